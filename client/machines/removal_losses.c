@@ -335,12 +335,14 @@ static void audit_slice(const struct audit *a)
         return;
     }
     audit_queues(a);
-    if (removal_slice(a->cluster, a->node->slice)->first) {
+    const Fly__V1__SliceInfo *slice = removal_slice(a->cluster, a->node->slice);
+    if (slice->first || slice->records_keys) {
         losses_add(a->losses, "invites", NULL, NULL,
-                   "invites, for good, because the first node's slice records them and is not "
-                   "replicated%s",
-                   is_up(a) ? ": three machines replicate it, as 'flyrpc cluster store' shows"
-                            : "");
+                   "all earlier invites, and the record of text keys: a launch that repeats its "
+                   "--key may start a second VM%s",
+                   is_up(a) && slice->first
+                       ? "; three machines replicate both, as 'flyrpc cluster store' shows"
+                       : "");
     }
 }
 

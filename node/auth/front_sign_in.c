@@ -4,7 +4,7 @@
  *
  * An invite is judged by its seal alone, so nobody keeps it. That it is used once is decided in the
  * root slice: using it settles a key there as CANCEL does, and who finds it settled comes too late
- * (decision 0021).
+ * (decision 0021). After the loss of that slice, the seal names its successor.
  */
 #include <sodium.h>
 #include <stdio.h>
@@ -15,6 +15,7 @@
 #include "node/auth/key_holder.h"
 #include "node/server/handler.h"
 #include "node/statedir/renewal.h"
+#include "node/successor/key_home.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/base/log.h"
@@ -45,22 +46,41 @@ void front_issuer_load(struct front *f)
     }
 }
 
+static uint32_t successor_in_seal(const struct front *f, uint32_t home)
+{
+    return home != f->config.root_tag ? home : 0;
+}
+
 /* An invite outlives a rotation, but not the retirement of its key. NULL: no key here sealed it. */
 static const struct token_secret_key *find_sealer(const struct front *f,
-                                                  const struct invite *invite)
+                                                  const struct invite *invite, uint32_t home)
 {
     for (uint32_t i = 0; i < f->config.keys->secret_count; i++) {
-        if (invite_sealed_by(invite, &f->config.keys->secrets[i])) {
+        if (invite_sealed_for(invite, &f->config.keys->secrets[i], successor_in_seal(f, home))) {
             return &f->config.keys->secrets[i];
         }
     }
     return NULL;
 }
 
+/* Only a lost slice could say whether such an invite was used. */
+static bool is_of_lost_slice(const struct front *f, const struct invite *invite)
+{
+    const struct successor *s = key_home_successor(f);
+    bool found = successor_is_lost(s, s->first) && find_sealer(f, invite, s->first) != NULL;
+
+    for (uint32_t i = 0; i < s->known.count && !found; i++) {
+        const uint32_t tag = s->known.slices[i].tag;
+        found = successor_is_lost(s, tag) && find_sealer(f, invite, tag) != NULL;
+    }
+    return found;
+}
+
 /* A revocation ends an invite as it ends a token that was issued at the same time. */
 static bool is_revoked(const struct front *f, const struct invite *invite)
 {
-    const struct token_public_key key = token_public_key_of(find_sealer(f, invite));
+    const struct token_public_key key =
+        token_public_key_of(find_sealer(f, invite, router_key_home(f->config.router)));
     const struct token_key_id kid = token_key_id_of(&key);
     char id[INVITE_ID_TEXT_SIZE];
 
@@ -191,7 +211,8 @@ static void make_invite(struct front *f, const struct front_request *in)
     const int64_t wall_ms = front_wall_ms(f, in->now);
 
     if (!may_issue(in->call, in->user) ||
-        !read_invite_request(f, in->call, in->user, wall_ms, &invite)) {
+        !read_invite_request(f, in->call, in->user, wall_ms, &invite) ||
+        key_home_require(f, in->call) == 0) {
         return;
     }
     memcpy(invite.tls_ca_hash, f->config.identity->record.tls_ca_hash, sizeof invite.tls_ca_hash);
@@ -202,7 +223,7 @@ static void make_invite(struct front *f, const struct front_request *in)
         known.key_ms >= invite_issued_ms(&invite)) {
         token_mark_of(known, invite.id + sizeof invite.id - TOKEN_MARK_SIZE);
     }
-    invite_seal(&invite, &f->issuer);
+    invite_seal_for(&invite, &f->issuer, successor_in_seal(f, router_key_home(f->config.router)));
     (void)invite_encode(&invite, word);
     invite_id_format(&invite, id);
     fly_log_info("node.invited", F_STR("subject", invite.subject), F_STR("id", id),
@@ -265,7 +286,13 @@ static bool read_login(const struct front *f, struct rpc_call *call, int64_t wal
 
     if (invite_decode(q->invite, out, &error) != FLY_OK) {
         refuse(call, error.status, FLY__V1__REASON__REASON_TOKEN_INVALID, error.text, NULL);
-    } else if (find_sealer(f, out) == NULL) {
+    } else if (is_of_lost_slice(f, out)) {
+        refuse(call, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_TOKEN_INVALID,
+               "the invite has ended, because the slice that recorded its use was declared lost",
+               "ask for a new invite code: flyrpc users invite");
+    } else if (key_home_require(f, call) == 0) {
+        return false;
+    } else if (find_sealer(f, out, router_key_home(f->config.router)) == NULL) {
         refuse(call, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_TOKEN_INVALID,
                "the invite does not belong to this cluster, or its key was retired", NULL);
     } else if ((int64_t)out->expires_s * 1000 <= wall_ms) {
@@ -304,12 +331,13 @@ static void login(struct front *f, const struct front_request *in)
     claim.ticket = front_slot_take(&f->directs, in->call);
     if (claim.ticket == 0) {
         front_refuse_overloaded(in->call, "calls");
-    } else if (!router_call(f->config.router, f->config.root_tag, &claim, token, in->call,
-                            in->now)) {
-        refuse(front_slot_give(&f->directs, claim.ticket), FLY_UNAVAILABLE,
-               FLY__V1__REASON__REASON_OWNER_UNREACHABLE,
-               "the owner of the cluster's first slice is unreachable: the invite was not used",
-               "try again; `flyrpc cluster slice list` shows why");
+    } else if (!router_call(f->config.router, router_key_home(f->config.router), &claim, token,
+                            in->call, in->now)) {
+        refuse(
+            front_slot_give(&f->directs, claim.ticket), FLY_UNAVAILABLE,
+            FLY__V1__REASON__REASON_OWNER_UNREACHABLE,
+            "the owner of the slice that records invites is unreachable: the invite was not used",
+            "try again; `flyrpc cluster slice list` shows why");
     }
     sodium_memzero(token, sizeof token);
 }

@@ -8,6 +8,7 @@
 #define FEATURES(ROW)                                                                              \
     ROW(node_feature)                                                                              \
     ROW(fallback_feature)                                                                          \
+    ROW(successor_feature)                                                                         \
     ROW(auth_feature)                                                                              \
     ROW(cluster_file_feature)                                                                      \
     ROW(admin_feature)                                                                             \

@@ -16,6 +16,7 @@
 #include "node/loop/node_parts.h"
 #include "node/server/handler.h"
 #include "node/statedir/renewal.h"
+#include "node/successor/key_home.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
 #include "proto/base/time.h"
@@ -268,6 +269,12 @@ static void members(struct node *n, struct rpc_call *call, struct owner_now now)
     strays_list(n->keys.store, &n->directory, &strays);
     reply.strays = strays.pointers;
     reply.n_strays = strays.count;
+    struct refusal obstacle;
+    if (router_key_home(n->router) == 0) {
+        key_home_explain(n->front, &obstacle);
+        reply.successor_obstacle = obstacle.message;
+        reply.successor_hint = obstacle.hint;
+    }
     rpc_call_reply(call, &reply.base);
     free(reply.missing);
     free(pointers);

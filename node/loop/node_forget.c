@@ -9,6 +9,7 @@
 #include "node/cluster/peers/answer.h"
 #include "node/loop/node_parts.h"
 #include "node/statedir/renewal.h"
+#include "node/successor/key_home.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/id.h"
@@ -111,6 +112,7 @@ static bool take(struct node *n, const struct forget_word *word, const uint8_t *
     const struct fly_field fields[] = {F_STR("slice", slice), F_STR("by", word->by.name)};
     call_log(FLY_LOG_WARN, "slice.forgotten", fields, FLY_ARRAY_COUNT(fields), call);
     streams_forget(n->streams, word->tag);
+    key_home_refresh(n->front);
     node_standing_forgotten(n, word->by.name);
     n->look_ms = 0; /* others hear of it now */
     return true;
@@ -160,8 +162,9 @@ static uint32_t read_slice(struct node *n, struct rpc_call *call)
         return 0;
     }
     const struct gossip_member *owner = directory_owner(&n->directory, tag);
-    if (tag == 0 || (owner == NULL && streams_find(n->streams, tag) == NULL &&
-                     !seen_find(n->seen, tag, NULL, NULL, NULL))) {
+    if (tag == 0 ||
+        (owner == NULL && streams_find(n->streams, tag) == NULL &&
+         !seen_find(n->seen, tag, NULL, NULL, NULL) && !key_home_knows_slice(n->front, tag))) {
         refuse(call, FLY_NOT_FOUND, "no such slice is known to this node",
                "list slices with `flyrpc cluster slice list`");
         return 0;

@@ -55,7 +55,7 @@ static bool has_heard_serving_slices(const struct node *n)
             return false;
         }
     }
-    return streams_complete(n->streams) && knows_machines(n, n->identity.record.root_tag);
+    return streams_complete(n->streams) && knows_machines(n, router_key_home(n->router));
 }
 
 bool node_settle_host_name(struct node *n, int64_t now_ms)

@@ -61,6 +61,7 @@ static void fill_slice(struct node *n, struct slice_message *m, const struct str
                   : owner != NULL ? (char *)owner->credential.name
                                   : m->pb.owner;
     m->pb.first = st->tag == n->identity.record.root_tag;
+    m->pb.records_keys = st->tag == router_key_home(n->router);
     m->pb.incarnation = st->incarnation;
     m->pb.seq = last;
     int64_t stale_ms = st->local ? 0 : follow_stale_ms(&st->follow, now_ms);

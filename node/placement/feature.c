@@ -21,7 +21,8 @@ static void create(struct front *f)
     fly_list_init(&s->free_launches);
     fly_list_init(&s->quotas);
     s->next_due_ms = INT64_MAX;
-    sweep_init(&s->sweep, f->config.tag, f->config.root_tag,
+    /* Only its home binds a key, so each hashed key that the sweep finds is at home here. */
+    sweep_init(&s->sweep, f->config.tag, f->config.tag,
                ticket_encode((struct ticket){.kind = TICKET_SWEEP}), fly_rng_next(&f->rng),
                fly_clock_boot_ms());
 }

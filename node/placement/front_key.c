@@ -114,7 +114,10 @@ static uint32_t choose_home(const struct front *f, const struct launch_spec *spe
             }
         }
     }
-    return f->config.root_tag;
+    uint32_t slices[STREAMS_MAX] = {f->config.root_tag};
+    const uint32_t home = router_key_home(f->config.router);
+    (void)front_slices_from(f, 0, slices);
+    return home != 0 ? home : slices[0];
 }
 
 void front_key_generate(const struct front *f, struct launch_spec *spec, uint32_t avoid,

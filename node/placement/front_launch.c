@@ -17,6 +17,7 @@
 #include "node/server/steps.h"
 #include "node/slice/core/base/limits.h"
 #include "node/slice/failpoint.h"
+#include "node/successor/key_home.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/base/time.h"
@@ -160,8 +161,11 @@ static struct launch_slot *launch_slot_take(struct front *f)
 static void begin(struct front *f, struct rpc_call *call, struct launch_spec *spec,
                   struct front_quota *quota, struct owner_now now)
 {
+    if (!spec->keyless && !key_minted(&spec->key) && key_home_require(f, call) == 0) {
+        front_quota_over(quota);
+        return;
+    }
     struct launch_slot *slot = launch_slot_take(f);
-
     if (slot == NULL) {
         front_refuse_overloaded(call, "launches");
         front_quota_over(quota);
@@ -172,7 +176,8 @@ static void begin(struct front *f, struct rpc_call *call, struct launch_spec *sp
     slot->call = call;
     slot->quota = quota;
     (void)fly_copy_string(spec->subject, sizeof spec->subject, front_user(call)->subject);
-    spec->root_tag = f->config.root_tag;
+    spec->root_tag = router_key_home(f->config.router);
+    spec->has_successor = spec->root_tag != f->config.root_tag;
     spec->deadline_ms = launch_deadline_of(call, now);
     spec->describes = true;
     if (spec->keyless) {
@@ -286,8 +291,8 @@ static void choose_slices(struct front *f, const struct launch_spec *spec,
                              region->candidates, max)
             : catalog_choose_best(c, region->code, launch_cores(spec), launch_memory(spec),
                                   spec->packing == PACKING_BINPACK,
-                                  launch_preferred_slice(spec, f->config.root_tag), &f->rng,
-                                  region->candidates, max);
+                                  launch_preferred_slice(spec, router_key_home(f->config.router)),
+                                  &f->rng, region->candidates, max);
 }
 
 /* The catalog lags behind a destroy or an uncordon that has been answered, so the other slices are

@@ -43,7 +43,7 @@ static void add_unlikely(const struct front *f, struct launch_spec *spec)
  * room, which a client without a key would have made the home. */
 static uint32_t first_slice(struct front *f, const struct launch_spec *spec)
 {
-    uint32_t slice = key_home(&spec->key, f->config.root_tag);
+    uint32_t slice = key_home(&spec->key, router_key_home(f->config.router));
     uint64_t seen = 0;
     struct region_tags tags;
 

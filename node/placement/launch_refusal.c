@@ -1,6 +1,7 @@
 /* launch_refusal - explains why a launch got no VM. */
 #include "node/placement/front_quota.h"
 #include "node/placement/launch.h"
+#include "node/successor/key_home.h"
 #include "proto/base/check.h"
 
 void front_launch_say(struct front *f, const struct launch *l, struct refusal *r)
@@ -25,6 +26,10 @@ void front_launch_say(struct front *f, const struct launch *l, struct refusal *r
                     "this key belongs to a launch with another region, size, name or program");
         return;
     case OWNER_KEY_EXPIRED:
+        if (!key_minted(&l->spec.key) && l->home != router_key_home(f->config.router)) {
+            key_home_explain(f, r); /* the home was declared lost during this launch */
+            return;
+        }
         refusal_set(r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_KEY_EXPIRED, true,
                     "launch again with a fresh key",
                     "this key has expired: the record of its launch is no longer kept");

@@ -62,7 +62,7 @@ static int64_t rank(const struct front *f, const struct catalog_candidate *slice
             int64_t order = spec->packing == PACKING_SPREAD    ? most
                             : spec->packing == PACKING_BINPACK ? UINT32_MAX - most
                                                                : 0;
-            bool home = launch_preferred_slice(spec, f->config.root_tag) == tag;
+            bool home = launch_preferred_slice(spec, router_key_home(f->config.router)) == tag;
             return most >= launch_cores(spec) ? (int64_t)(1 + fits + has) << 34 | order << 1 | home
                                               : 0;
         }

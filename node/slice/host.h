@@ -103,6 +103,8 @@ void host_bound_memory(struct host *h);
 void host_allow_series(struct host *h);
 /* Whether all nodes can read a log that corrects times. An older node may join again. */
 void host_allow_clock(struct host *h, bool allows);
+/* Replaces `root_tag`, as owner_set_key_home does. */
+void host_set_key_home(struct host *h, uint32_t tag);
 /* The slice was founded by this process: it had no log before. */
 bool host_founded(const struct host *h);
 /* Leads, and its disk answers: what health says. */

@@ -55,6 +55,14 @@ void host_owner_make(struct host *h)
     h->memory_max = config.slice.memory_max;
 }
 
+void host_set_key_home(struct host *h, uint32_t tag)
+{
+    h->config.root_tag = tag;
+    if (h->owner != NULL) {
+        owner_set_key_home(h->owner, tag);
+    }
+}
+
 void host_owner_tick(struct host *h, struct owner_now now)
 {
     owner_tick(h->owner, now);

@@ -15,7 +15,7 @@ static void refuse_unreached(struct rpc_call *call)
     front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
                     "try again; `flyrpc cluster slice list` shows why",
                     "the owner of %s is unreachable: nothing was changed",
-                    rpc_call_method(call) == &rpc_edge_login ? "the cluster's first slice"
+                    rpc_call_method(call) == &rpc_edge_login ? "the slice that records invites"
                                                              : "the VM's slice");
 }
 
@@ -97,7 +97,7 @@ void front_destroy_release(struct front *f, const struct owner_answer *a, struct
 {
     struct launch_call release;
 
-    if (release_after_destroy(a, f->config.root_tag, &release)) {
+    if (release_after_destroy(a, router_key_home(f->config.router), &release)) {
         release.call.ticket = ticket_encode((struct ticket){.kind = TICKET_QUIET});
         (void)router_call(f->config.router, release.to, &release.call, NULL, NULL, now);
     }

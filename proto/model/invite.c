@@ -104,7 +104,7 @@ int64_t invite_issued_ms(const struct invite *invite)
 /* --- the seal --- */
 
 static void seal_of(const struct invite *invite, const struct token_secret_key *issuer,
-                    uint8_t out[static INVITE_SEAL_SIZE])
+                    uint32_t successor, uint8_t out[static INVITE_SEAL_SIZE])
 {
     static const uint8_t purpose[] = "flylight invite";
     uint8_t key[32];
@@ -112,6 +112,9 @@ static void seal_of(const struct invite *invite, const struct token_secret_key *
     struct fly_writer w = fly_writer_over(bytes, sizeof bytes);
 
     put_body(&w, invite);
+    if (successor != 0) {
+        fly_put_u32(&w, successor);
+    }
     (void)crypto_generichash(key, sizeof key, purpose, sizeof purpose - 1, issuer->bytes,
                              TOKEN_SEED_SIZE);
     (void)crypto_generichash(out, INVITE_SEAL_SIZE, bytes, w.size, key, sizeof key);
@@ -120,15 +123,27 @@ static void seal_of(const struct invite *invite, const struct token_secret_key *
 
 void invite_seal(struct invite *invite, const struct token_secret_key *issuer)
 {
+    invite_seal_for(invite, issuer, 0);
+}
+
+void invite_seal_for(struct invite *invite, const struct token_secret_key *issuer,
+                     uint32_t successor)
+{
     FLY_CHECK(fly_name_ok(invite->subject) && invite->scopes != 0 && invite->edges[0] != '\0');
-    seal_of(invite, issuer, invite->seal);
+    seal_of(invite, issuer, successor, invite->seal);
 }
 
 bool invite_sealed_by(const struct invite *invite, const struct token_secret_key *issuer)
 {
+    return invite_sealed_for(invite, issuer, 0);
+}
+
+bool invite_sealed_for(const struct invite *invite, const struct token_secret_key *issuer,
+                       uint32_t successor)
+{
     uint8_t seal[INVITE_SEAL_SIZE];
 
-    seal_of(invite, issuer, seal);
+    seal_of(invite, issuer, successor, seal);
     return sodium_memcmp(seal, invite->seal, sizeof seal) == 0;
 }
 

@@ -58,6 +58,12 @@ int64_t invite_issued_ms(const struct invite *invite);
 /* Puts the seal in. FLY_CHECKs what decode would refuse. */
 void invite_seal(struct invite *invite, const struct token_secret_key *issuer);
 bool invite_sealed_by(const struct invite *invite, const struct token_secret_key *issuer);
+/* The same for an invite whose use a successor of the first slice records; 0: the first slice. The
+ * seal covers that slice's tag, so no other slice can take a used invite for a new one. */
+void invite_seal_for(struct invite *invite, const struct token_secret_key *issuer,
+                     uint32_t successor);
+bool invite_sealed_for(const struct invite *invite, const struct token_secret_key *issuer,
+                       uint32_t successor);
 /* The key that is settled in the root slice when the invite is used. */
 void invite_key(const struct invite *invite, struct fly_key *out);
 void invite_id_format(const struct invite *invite, char out[static INVITE_ID_TEXT_SIZE]);

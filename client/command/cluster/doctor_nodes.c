@@ -483,6 +483,9 @@ void doctor_check_nodes(struct doctor *d, const Fly__V1__MembersReply *all, int6
 {
     look_at_quorum(d, all);
     look_at_life(d, all);
+    if (all->successor_obstacle[0] != '\0') {
+        doctor_put(d, FINDING_SUCCESSOR_WAITS, NULL, all->successor_obstacle, all->successor_hint);
+    }
     look_at_ports(d, all);
     doctor_check_gossip(d, all);
     look_at_sandboxes(d, all);

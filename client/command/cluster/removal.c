@@ -8,6 +8,7 @@
 #include "client/cli/say.h"
 #include "client/command/auth/key_change.h"
 #include "client/command/cluster/drain.h"
+#include "client/command/cluster/successor.h"
 #include "client/lib/config/context_edges.h"
 #include "fly/v1/admin.rpc.h"
 #include "proto/base/clock.h"
@@ -387,6 +388,9 @@ static enum fly_status dismiss(struct removal *r, struct fly_error *error)
         (fate == SLICE_FORGOTTEN && await(r, SETTLE_MS, forget_slice, error) != FLY_OK) ||
         revoke_node(r, error) != FLY_OK) {
         return error->status;
+    }
+    if (fate == SLICE_FORGOTTEN) {
+        successor_await(r->command);
     }
     return fate == SLICE_CLEARED ? await(r, CLEAR_MS, clear_slice, error) : FLY_OK;
 }

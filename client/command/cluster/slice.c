@@ -8,6 +8,7 @@
 #include "client/cli/dispatch.h"
 #include "client/cli/machine_list.h"
 #include "client/cli/print.h"
+#include "client/command/cluster/successor.h"
 #include "client/command/volume/suspension.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
@@ -271,10 +272,16 @@ static int forget(int argc, char **argv)
         return command_end(&command, session_interrupted() ? EXIT_INTERRUPTED : EXIT_ERROR);
     }
     request.slice = (char *)(uintptr_t)slice;
+    const bool had_keys = successor_is_needed(&command, slice);
     if (command_call(&command, &rpc_admin_forget_slice, &request.base, true, &reply, &code) ==
         FLY_OK) {
         command_did(&command, "slice %s was declared lost", slice);
         suspension_warn(&command, slice);
+        if (had_keys) {
+            command_say(&command, "all earlier invites have ended, and a launch that repeats its "
+                                  "--key may start a second VM");
+        }
+        successor_await(&command);
         if (command.json) {
             command_put_json(json_pack("{s:o,s:b}", "slice", shape_text(slice), "forgotten", true));
         } else {

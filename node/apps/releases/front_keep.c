@@ -12,7 +12,7 @@
 /* The next one after home, and so the same one when this is asked again. False: there is none. */
 static bool choose(const struct front *f, struct launch_spec *spec)
 {
-    const uint32_t home = key_home(&spec->key, f->config.root_tag);
+    const uint32_t home = key_home(&spec->key, router_key_home(f->config.router));
     struct launch_region chosen = {.candidate_count = 0};
 
     for (uint32_t i = 0; i < spec->region_count && chosen.candidate_count == 0; i++) {
@@ -43,7 +43,7 @@ static void front_keep_release(struct front *f, const struct front_request *in)
     }
     front_hosts_choose(f, &spec, needs.program);
     if (needs.workload->release == NULL) { /* a dry run */
-        spec.only = key_home(&spec.key, f->config.root_tag);
+        spec.only = key_home(&spec.key, router_key_home(f->config.router));
         spec.regions[0].candidate_count = 0;
         spec.region_count = 1;
     } else if (!choose(f, &spec)) {

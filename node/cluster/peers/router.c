@@ -39,6 +39,7 @@ struct router {
     void *user;
     struct hosted hosted[ROUTER_HOSTS_MAX];
     uint32_t hosted_count; /* places that were ever used */
+    uint32_t key_home;
     struct flight *flights;
     uint32_t fresh_flight; /* flights from here on were never used: their pages are not there */
     uint32_t free_flight;  /* + 1, of those given back */
@@ -118,6 +119,24 @@ void router_attach(struct router *r, uint32_t tag, struct host *host)
     FLY_CHECK(i < ROUTER_HOSTS_MAX);
     r->hosted[i] = (struct hosted){.tag = tag, .host = host};
     r->hosted_count += i == r->hosted_count;
+    if (host != NULL) {
+        host_set_key_home(host, r->key_home);
+    }
+}
+
+void router_set_key_home(struct router *r, uint32_t tag)
+{
+    r->key_home = tag;
+    for (uint32_t i = 0; i < r->hosted_count; i++) {
+        if (r->hosted[i].host != NULL) {
+            host_set_key_home(r->hosted[i].host, tag);
+        }
+    }
+}
+
+uint32_t router_key_home(const struct router *r)
+{
+    return r->key_home;
 }
 
 struct owner *router_owner(const struct router *r, uint32_t tag)

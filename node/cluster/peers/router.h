@@ -61,6 +61,9 @@ void router_destroy(struct router *r);
 void router_listen(struct router *r, const struct router_hooks *hooks, void *user);
 /* `host` NULL: not here any more. */
 void router_attach(struct router *r, uint32_t tag, struct host *host);
+/* The home of hashed keys, which the slices here learn too. 0: it is lost, and has no successor. */
+void router_set_key_home(struct router *r, uint32_t tag);
+uint32_t router_key_home(const struct router *r);
 /* Who leads the slice here; NULL: nobody. */
 struct owner *router_owner(const struct router *r, uint32_t tag);
 /* Members changed: nobody waits for a slice's former leader any more. */

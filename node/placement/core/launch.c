@@ -242,7 +242,12 @@ static void at_open(struct launch *l, const struct owner_answer *a, int64_t now_
 
 static void at_hold(struct launch *l, const struct owner_answer *a, int64_t now_ms)
 {
-    if (a->code == OWNER_HELD) {
+    /* A VM may have outlived its key's home. The successor must bind the key before the user is
+     * told of that VM, or the next retry could get another. */
+    const bool has_survived =
+        a->code == OWNER_VM && l->spec.has_successor && !key_minted(&l->spec.key);
+
+    if (a->code == OWNER_HELD || has_survived) {
         l->hold = a->hold;
         go(l, LAUNCH_AT_BIND, now_ms);
         return;

@@ -125,9 +125,10 @@ struct launch_spec {
     uint32_t only; /* whose host has its volumes: home is asked about the key alone; 0: any */
     /* Who else has its name, so that `only` is LAUNCH_NOWHERE; "": nobody. */
     char name_of[FLY_SUBJECT_SIZE];
-    bool bounded;     /* by a quota, … */
-    uint32_t allowed; /* … to so many new VMs; with none `only` is LAUNCH_NOWHERE */
-    uint32_t root_tag;
+    bool bounded;        /* by a quota, … */
+    uint32_t allowed;    /* … to so many new VMs; with none `only` is LAUNCH_NOWHERE */
+    uint32_t root_tag;   /* the home of hashed keys */
+    bool has_successor;  /* that home has replaced a lost one, whose keys it does not know */
     bool cancel;         /* not a launch: settle this key for good (Cancel instead of Open) */
     int64_t deadline_ms; /* boot clock */
 };

@@ -1,10 +1,11 @@
 /*
  * sim_run - runs seeds. A violation prints the one line that replays it and exits 1.
  *
- *   sim_run [--seed S] [--seeds N] [--steps N] [--twice] [--cover] [--verbose]
+ *   sim_run [--seed S] [--seeds N] [--steps N] [--twice] [--cover] [--verbose] [--loss]
  *
  * --twice runs each seed again and compares the hash of the whole trace. --cover prints how often
- * each thing happened and fails when one that must happen never did.
+ * each thing happened and fails when one that must happen never did. --loss runs the scenario
+ * of loss.h instead.
  */
 #include <inttypes.h>
 #include <signal.h>
@@ -14,19 +15,21 @@
 #include <sys/time.h>
 #include <unistd.h>
 
+#include "tests/sim/launch/loss.h"
 #include "tests/sim/launch/sim.h"
 
 enum { STEPS_DEFAULT = 3000, SECONDS_MAX = 20 /* of the processor */ };
 
 static struct sim_world *current;
+static bool loses_slices;
 
 /* FLY_CHECK, a sanitizer, a crash, a loop without end: all of them name the seed. */
 static void on_signal(int signal_number)
 {
     if (current != NULL) {
         sim_print_trace(current);
-        (void)fprintf(stderr, "signal %d at step %" PRIu64 "\nsim_run --seed %" PRIu64 "\n",
-                      signal_number, current->steps, current->seed);
+        (void)fprintf(stderr, "signal %d at step %" PRIu64 "\nsim_run --seed %" PRIu64 "%s\n",
+                      signal_number, current->steps, current->seed, current->scenario);
     }
     _Exit(1);
 }
@@ -42,9 +45,10 @@ static uint64_t run_seed(uint64_t seed, uint64_t steps, bool verbose, bool quiet
     }
     w->seed = seed;
     w->verbose = verbose;
+    w->scenario = loses_slices ? " --loss" : "";
     current = w;
     (void)setitimer(ITIMER_PROF, &most, NULL);
-    world_run(w, steps);
+    (loses_slices ? loss_run : world_run)(w, steps);
     (void)setitimer(ITIMER_PROF, &none, NULL);
     current = NULL;
     uint64_t hash = w->hash;
@@ -92,9 +96,11 @@ int main(int argc, char **argv)
             cover = true;
         } else if (strcmp(argv[i], "--verbose") == 0) {
             verbose = true;
+        } else if (strcmp(argv[i], "--loss") == 0) {
+            loses_slices = true;
         } else {
             (void)fprintf(stderr, "usage: sim_run [--seed S] [--seeds N] [--steps N] [--twice] "
-                                  "[--cover] [--verbose]\n");
+                                  "[--cover] [--verbose] [--loss]\n");
             return 64;
         }
     }
@@ -116,7 +122,7 @@ int main(int argc, char **argv)
                all);
     }
     if (cover) {
-        unsigned missing = cover_print(stdout);
+        unsigned missing = loses_slices ? !loss_covered() : cover_print(stdout);
         if (missing > 0) {
             (void)fflush(stdout);
             (void)fprintf(stderr, "%u things that must happen never did\n", missing);

@@ -70,7 +70,7 @@ void sim_fail(struct sim_world *w, const char *format, ...)
     va_start(args, format);
     (void)vfprintf(stderr, format, args);
     va_end(args);
-    (void)fprintf(stderr, "\nsim_run --seed %" PRIu64 "\n", w->seed);
+    (void)fprintf(stderr, "\nsim_run --seed %" PRIu64 "%s\n", w->seed, w->scenario);
     (void)fflush(stderr);
     _Exit(1); /* memory is where the violation left it: no leak report on top */
 }

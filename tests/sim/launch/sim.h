@@ -388,6 +388,7 @@ struct sim_client {
 struct sim_world {
     uint64_t seed;
     bool verbose;
+    const char *scenario; /* its option, for the line that replays the seed */
     struct fly_rng rng;
     struct sim_faults faults;
     int64_t now_ms;

@@ -85,6 +85,8 @@ bool owner_skip_time(struct owner *o, struct skipped_time skipped);
 /* The machine that runs workloads, which need not be in the slice yet; "": none, as at first. Not
  * in the log: the shell says it at each start. */
 void owner_set_host(struct owner *o, const char *machine);
+/* Replaces `root_tag` after the loss of that slice. 0: its successor is not known yet. */
+void owner_set_key_home(struct owner *o, uint32_t tag);
 
 /* For snapshot_decode at start, reads, and views. */
 struct slice_state *owner_state(struct owner *o);

@@ -32,8 +32,17 @@ static void join(struct owner *o, const struct owner_call *c, struct flight *f)
     }
 }
 
+void owner_set_key_home(struct owner *o, uint32_t tag)
+{
+    o->config.root_tag = tag;
+}
+
 static bool at_home(struct owner *o, const struct owner_call *c)
 {
+    if (key_home(&c->key, o->config.root_tag) == 0) {
+        refuse(o, c, FLY_UNAVAILABLE, "the slice's leader has not learned of the successor yet");
+        return false;
+    }
     if (key_home(&c->key, o->config.root_tag) != o->config.tag) {
         answer(o, c, OWNER_KEY_INVALID);
         return false;

@@ -200,6 +200,7 @@ static const struct {
     {"fly.v1.Slice/Lead", SOME, 0, NODE_ROLE_EDGE},
     {"fly.v1.Slice/TokenNotes", SOME, 0, NODE_ROLE_ALL},
     {"fly.v1.Slice/Gossip", SOME, 0, NODE_ROLE_ALL},
+    {"fly.v1.Slice/Successor", SOME, 0, NODE_ROLE_ALL},
     {"fly.v1.Slice/Forget", SOME, 0,
      NODE_ROLE_PEER | NODE_ROLE_EDGE | NODE_ROLE_DASH | NODE_ROLE_ADMIT},
 };

@@ -1,0 +1,44 @@
+#include "client/command/cluster/successor.h"
+
+#include <string.h>
+
+#include "fly/v1/admin.rpc.h"
+#include "proto/base/clock.h"
+
+enum { WAIT_MS = 5000, PAUSE_MS = 100 };
+
+bool successor_is_needed(struct command *command, const char *slice)
+{
+    const Fly__V1__SlicesRequest request = FLY__V1__SLICES_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    bool is_needed = false;
+
+    if (session_call(&command->session, &rpc_admin_slices, &request.base, command->timeout_ms,
+                     &reply, NULL) == FLY_OK) {
+        const Fly__V1__SlicesReply *all = (const Fly__V1__SlicesReply *)reply.message;
+        for (size_t i = 0; i < all->n_slices; i++) {
+            is_needed |= all->slices[i]->records_keys && strcmp(all->slices[i]->slice, slice) == 0;
+        }
+    }
+    rpc_reply_fini(&reply);
+    return is_needed;
+}
+
+void successor_await(struct command *command)
+{
+    const Fly__V1__MembersRequest request = FLY__V1__MEMBERS_REQUEST__INIT;
+    const int64_t until_ms = fly_clock_boot_ms() + WAIT_MS;
+
+    for (bool waits = true; waits;) {
+        struct rpc_reply reply = {0};
+        const enum fly_status status = session_call(&command->session, &rpc_admin_members,
+                                                    &request.base, WAIT_MS, &reply, NULL);
+        const Fly__V1__MembersReply *all = (const Fly__V1__MembersReply *)reply.message;
+        waits = status == FLY_OK && all->successor_obstacle[0] != '\0';
+        if (waits && (fly_clock_boot_ms() >= until_ms || !session_pause(PAUSE_MS))) {
+            command_say(command, "%s: %s", all->successor_obstacle, all->successor_hint);
+            waits = false;
+        }
+        rpc_reply_fini(&reply);
+    }
+}
