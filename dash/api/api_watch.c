@@ -43,9 +43,11 @@ void api_watch(struct api *api, struct http_call *call, const char *rest)
     char since[HTTP_QUERY_MAX + 1] = "";
     char region[API_CODE_SIZE] = "";
     char types[TYPES_SIZE] = "";
+    char members[8] = "";
     const struct api_param params[] = {{"since", since, sizeof since},
                                        {"region", region, sizeof region},
-                                       {"type", types, sizeof types}};
+                                       {"type", types, sizeof types},
+                                       {"members", members, sizeof members}};
     struct sse_query query = {.since = since, .region = region};
     uint32_t ignored = 0;
 
@@ -53,6 +55,11 @@ void api_watch(struct api *api, struct http_call *call, const char *rest)
     if (!api_params(call, params, FLY_ARRAY_COUNT(params)) || !api_region(call, region) ||
         !take_types(call, types, &query) ||
         (region[0] != '\0' && !api_region_find(api, call, region, &ignored))) {
+        return;
+    }
+    query.members = strcmp(members, "true") == 0;
+    if (!query.members && members[0] != '\0' && strcmp(members, "false") != 0) {
+        api_refuse_input(call, "", "members must be true or false");
         return;
     }
     /* a browser that comes back knows better than the address that it was given once */

@@ -34,6 +34,7 @@ struct sse_query {
     const char *region;
     uint32_t types[SSE_TYPES_MAX];
     uint32_t type_count; /* 0: all */
+    bool members;
 };
 
 struct sse_log {

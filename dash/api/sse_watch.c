@@ -4,13 +4,15 @@
 #include <string.h>
 
 #include "client/lib/output/shape.h"
+#include "client/lib/output/shape_member_event.h"
 #include "client/lib/watching.h"
 #include "dash/api/sse_internal.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
+#include "proto/model/software.h"
 
 /* How far the message in hand was written. */
-enum stage { STAGE_NONE, STAGE_RESET, STAGE_VMS, STAGE_EVENTS, STAGE_PLACE };
+enum stage { STAGE_NONE, STAGE_MEMBERS, STAGE_RESET, STAGE_VMS, STAGE_EVENTS, STAGE_PLACE };
 
 struct watch {
     struct sse_stream st;
@@ -38,6 +40,13 @@ static enum fly_status ask(struct sse_stream *st, const struct rpc_call_options 
     struct watch *w = watch_of(st);
     char since[CURSORS_TEXT_SIZE];
 
+    request.members = w->watching.members;
+    if (request.members && session_need(&st->session.session, SOFTWARE_MEMBER_EVENTS >> 8,
+                                        ACTIONS_CONNECT_MS, &st->failure) != FLY_OK) {
+        (void)fly_error_set(error, st->failure.status, "%.200s", st->failure.message);
+        failure_fini(&st->failure);
+        return error->status;
+    }
     for (uint32_t i = 0; i < w->type_count; i++) {
         types[i] = (Fly__V1__EventType)w->types[i];
     }
@@ -115,6 +124,19 @@ static bool put_message(struct watch *w, const Fly__V1__WatchReply *message)
 {
     w->watching.message = message;
     if (w->stage == STAGE_NONE) {
+        if (message->members_reset &&
+            !sse_put(&w->st, NULL, "members", shape_members_reset(message))) {
+            return false;
+        }
+        w->stage = STAGE_MEMBERS;
+        w->at = 0;
+    }
+    if (w->stage == STAGE_MEMBERS) {
+        for (; w->at < message->n_members; w->at++) {
+            if (!sse_put(&w->st, NULL, "member", shape_member_event(message->members[w->at]))) {
+                return false;
+            }
+        }
         w->stage = STAGE_RESET;
     }
     if (w->stage == STAGE_RESET) {
@@ -178,6 +200,7 @@ void sse_watch(struct sse *sse, struct http_call *call, const struct sse_query *
     (void)fly_copy_string(w->region, sizeof w->region, query->region);
     memcpy(w->types, query->types, sizeof w->types);
     w->type_count = query->type_count;
+    w->watching.members = query->members;
     w->st.source = &source;
     sse_stream_open(sse, call, &w->st);
 }

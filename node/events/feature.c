@@ -1,4 +1,6 @@
 /* feature - event streams to clients, and the stored history of this node's slice. */
+#include <stdlib.h>
+
 #include "node/events/feature_state.h"
 #include "node/events/front_watch_parts.h"
 #include "node/events/watch.h"
@@ -57,6 +59,7 @@ static bool idle(const struct front *f)
 static void destroy(struct front *f)
 {
     history_store_destroy(events_state(f)->history);
+    free(events_state(f)->members);
     watch_batches_destroy(events_state(f)->batches);
 }
 

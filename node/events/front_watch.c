@@ -216,8 +216,10 @@ static void front_watch(struct front *f, const struct front_request *in)
     const Fly__V1__WatchRequest *q = in->message;
     struct watch_filter filter = {.types = 0};
     struct cursors since = {.count = 0};
+    struct members_place members;
 
-    if (!watcher_admit(f, in->call, q, &filter)) {
+    if (!watcher_admit(f, in->call, q, &filter) ||
+        !watch_members_admit(f, in, q->members, "", &members)) {
         return;
     }
     if (q->since[0] != '\0' && !cursors_parse(q->since, &since)) {
@@ -225,6 +227,7 @@ static void front_watch(struct front *f, const struct front_request *in)
         return;
     }
     struct watcher *w = watcher_create(f, in, &filter, &since);
+    w->members = members;
     if (filter.latest && q->pace_ms > WATCH_PACE_MS) {
         w->pace_ms = q->pace_ms;
     }
@@ -236,13 +239,15 @@ static void front_events(struct front *f, const struct front_request *in)
     Fly__V1__WatchRequest watch = FLY__V1__WATCH_REQUEST__INIT;
     struct watch_filter filter = {.types = 0};
     struct poll_cursor since;
+    struct members_place members;
 
     watch.since = q->since;
     watch.region = q->region;
     watch.types = q->types;
     watch.n_types = q->n_types;
     watch.policy = q->policy;
-    if (!watcher_admit(f, in->call, &watch, &filter)) {
+    if (!watcher_admit(f, in->call, &watch, &filter) ||
+        !watch_members_admit(f, in, q->members, q->members_since, &members)) {
         return;
     }
     if (!poll_cursor_parse(q->since, &since)) {
@@ -250,6 +255,7 @@ static void front_events(struct front *f, const struct front_request *in)
         return;
     }
     struct watcher *w = watcher_create(f, in, &filter, &since.places);
+    w->members = members;
     w->poll = watch_poll_create(in->call, in->now.boot_ms);
     w->turn = (uint32_t)fly_rng_below(&f->rng, STREAMS_MAX); /* no slice always comes first */
     if (since.after != 0) {
@@ -355,6 +361,19 @@ static void send_cursor(struct watcher *w)
     if (cursor[0] != '\0') {
         (void)send_message(w, &reply);
     }
+}
+
+static bool send_members(struct watcher *w, const Fly__V1__WatchReply *members)
+{
+    Fly__V1__WatchReply reply = *members;
+    char cursor[CURSORS_TEXT_SIZE];
+
+    if (w->poll != NULL) {
+        return watch_poll_add_members(w->poll, members);
+    }
+    (void)cursor_of(w, NULL, 0, 0, cursor);
+    reply.cursor = cursor;
+    return send_message(w, &reply);
 }
 
 void watch_start_reset(struct watch_slice *ws, const char *reason)
@@ -722,9 +741,11 @@ void front_watch_turn(struct front *f, struct owner_now now)
     uint64_t heard = events_state(f)->watcher_count > 0 ? streams_heard(f) : 0;
 
     events_state(f)->watch_due_ms = INT64_MAX;
+    watch_members_turn(f, now);
     for (struct fly_list *at = events_state(f)->watchers.next; at != &events_state(f)->watchers;) {
         struct watcher *w = FLY_CONTAINER(at, struct watcher, link);
         at = at->next;
+        watch_members_feed(f, w, send_members, now);
         feed_watcher(f, w, heard, now.boot_ms);
         if (w->refused != NULL) {
             watch_end(f, w, FLY_RESOURCE_EXHAUSTED, w->refused);

@@ -6,6 +6,7 @@
 #ifndef FLY_NODE_EVENTS_FRONT_WATCH_PARTS_H
 #define FLY_NODE_EVENTS_FRONT_WATCH_PARTS_H
 
+#include "node/events/watch_members.h"
 #include "node/server/handler.h"
 #include "proto/events/cursors.h"
 
@@ -51,6 +52,7 @@ struct watcher {
     struct watch_poll *poll; /* NULL: the call is a stream */
     uint64_t id;
     struct watch_filter filter;
+    struct members_place members;
     uint32_t pace_ms;           /* a slice's events go out once in this time */
     struct watch_slice *slices; /* CURSORS_MAX */
     uint32_t slice_count;

@@ -55,6 +55,16 @@ bool watch_poll_add_events(struct watch_poll *poll, struct fly_bytes packed)
     return true;
 }
 
+bool watch_poll_add_members(struct watch_poll *poll, const Fly__V1__WatchReply *members)
+{
+    if (poll->size > 0) {
+        return false;
+    }
+    (void)fly__v1__watch_reply__pack(members,
+                                     extend(poll, fly__v1__watch_reply__get_packed_size(members)));
+    return true;
+}
+
 bool watch_poll_add_snapshot(struct watch_poll *poll, const Fly__V1__WatchReply *part,
                              const struct watch_slice *unfinished)
 {
@@ -82,6 +92,7 @@ void watch_poll_reply(const struct watcher *w)
     Fly__V1__EventsReply *collected = fly__v1__events_reply__unpack(NULL, poll->size, poll->packed);
     struct poll_cursor cursor = {.after = 0};
     char text[POLL_CURSOR_TEXT_SIZE];
+    char members[MEMBERS_CURSOR_SIZE];
 
     FLY_CHECK(collected != NULL);
     for (const struct watch_slice *ws = w->slices; ws < w->slices + w->slice_count; ws++) {
@@ -99,6 +110,10 @@ void watch_poll_reply(const struct watcher *w)
     Fly__V1__EventsReply reply = *collected;
     reply.cursor = text;
     reply.reset_continues = poll->unfinished != NULL;
+    if (w->members.is_wanted) {
+        watch_members_format(&w->members, members);
+        reply.members_cursor = members;
+    }
     rpc_call_reply(w->call, &reply.base);
     fly__v1__events_reply__free_unpacked(collected, NULL);
 }

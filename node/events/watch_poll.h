@@ -24,6 +24,7 @@ void watch_poll_destroy(struct watch_poll *poll);
 
 /* Both return false if the reply has no room, and then change nothing. */
 bool watch_poll_add_events(struct watch_poll *poll, struct fly_bytes packed);
+bool watch_poll_add_members(struct watch_poll *poll, const Fly__V1__WatchReply *members);
 bool watch_poll_add_snapshot(struct watch_poll *poll, const Fly__V1__WatchReply *part,
                              const struct watch_slice *unfinished);
 

@@ -55,6 +55,7 @@ enum {
     SOFTWARE_STOP_ORDER = 17 << 8,        /* signals to the main process, and stopping first */
     SOFTWARE_LEFTOVERS = 17 << 8,         /* untracked files, unfinished keeps, and extra servers */
     SOFTWARE_SUCCESSOR = 18 << 8,         /* another slice takes the duties of a lost first slice */
+    SOFTWARE_MEMBER_EVENTS = 18 << 8,     /* a watch reports the members */
     SOFTWARE_CLUSTER_FILE = 18 << 8,      /* the cluster's machines file */
     SOFTWARE_CONDITIONS = 18 << 8,        /* machine labels, and stored conditions of a launch */
 };

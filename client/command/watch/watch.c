@@ -17,7 +17,15 @@
 #include "proto/base/clock.h"
 #include "proto/base/program.h"
 
-enum { KEY_SINCE = 1, KEY_REGION, KEY_TYPE, KEY_FOR, TYPES_MAX = 16, CONNECT_MS = 5000 };
+enum {
+    KEY_SINCE = 1,
+    KEY_REGION,
+    KEY_TYPE,
+    KEY_FOR,
+    KEY_MEMBERS,
+    TYPES_MAX = 16,
+    CONNECT_MS = 5000
+};
 enum { TICK_MS = 200, STANDS_MS = 1000 };
 
 static const struct argp_option options[] = {
@@ -25,6 +33,7 @@ static const struct argp_option options[] = {
     {"region", KEY_REGION, "CODE", 0, "Filter by region", 0},
     {"type", KEY_TYPE, "TYPE", 0, "Filter by type, such as vm_started (repeatable)", 0},
     {"for", KEY_FOR, "COND", 0, "Exit 0 as soon as COND is met (see below)", 0},
+    {"members", KEY_MEMBERS, NULL, 0, "Also show the nodes, and each change of their state", 0},
     {0},
 };
 
@@ -33,6 +42,7 @@ struct input {
     char region[64];
     Fly__V1__EventType types[TYPES_MAX];
     size_t type_count;
+    bool members;
 };
 
 /* One watch. */
@@ -77,6 +87,8 @@ static void take(int key, const char *value, void *user)
 
     if (key == KEY_SINCE) {
         w->input.since = value;
+    } else if (key == KEY_MEMBERS) {
+        w->input.members = true;
     } else if (key == KEY_TYPE) {
         take_type(&w->input, value);
     } else if (key == KEY_REGION) {
@@ -115,6 +127,7 @@ static void put_message(struct watch *w, int64_t now_ms)
 {
     const Fly__V1__WatchReply *message = w->watching.message;
 
+    watch_put_members(&w->command, message, w->painted ? &w->screen : NULL);
     if (message->reset || message->n_vms > 0) {
         watch_for_missed(&w->waits);
         if (w->painted) {
@@ -356,6 +369,7 @@ COMMAND_MAIN(command_watch)
                       connect_ms, &error) != FLY_OK) {
         command_usage("--since: %s", error.text);
     }
+    w.watching.members = w.input.members;
     w.watching.types = w.input.types;
     w.watching.type_count = waits ? 0 : w.input.type_count;
     w.begun_ms = fly_clock_boot_ms();

@@ -9,11 +9,16 @@
 #include "client/command/watch/condition.h"
 #include "client/lib/watching.h"
 
+struct screen;
+
 /* --- watch_print.c --- */
 
 void watch_put_event(const struct command *command, const struct watching *watching,
                      const Fly__V1__Event *event);
 void watch_put_reset(const struct command *command, const struct watching *watching);
+/* Writes to `screen` instead, unless that is NULL. */
+void watch_put_members(const struct command *command, const Fly__V1__WatchReply *message,
+                       struct screen *screen);
 /* A reader that was cut off before the first cursor came cannot know what it missed: a reset. */
 void watch_put_gap(void);
 

@@ -9,6 +9,7 @@
 #include "client/cli/print.h"
 #include "client/command/watch/watch.h"
 #include "client/lib/output/shape.h"
+#include "client/lib/output/shape_member_event.h"
 #include "client/lib/output/text.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"
@@ -120,6 +121,32 @@ void watch_put_reset(const struct command *command, const struct watching *watch
                   tag != 0 ? json_string(slice) : json_null(), "reason",
                   shape_text(message->reset_reason), "vms", vms, "cursor",
                   message->cursor[0] != '\0' ? shape_text(message->cursor) : json_null()));
+}
+
+void watch_put_members(const struct command *command, const Fly__V1__WatchReply *message,
+                       struct screen *screen)
+{
+    char time[FLY_TIME_TEXT_SIZE];
+    char line[SCREEN_LINE_SIZE];
+
+    if (command->json && message->members_reset) {
+        command_put_json(shape_members_reset(message));
+    }
+    for (size_t i = 0; i < message->n_members; i++) {
+        const Fly__V1__MemberEvent *event = message->members[i];
+        const char *type = shape_member_event_type(event);
+        fly_time_format(event->time_ms, time);
+        if (command->json) {
+            command_put_json(shape_member_event(event));
+        } else if (screen != NULL) {
+            (void)snprintf(line, sizeof line, "%.12s  %-17s %.63s  %.16s",
+                           time + strlen("2000-01-01T"), type, event->name, event->state);
+            screen_note(screen, line);
+        } else { /* "-" keeps the type in the column that it has for other events */
+            put_text_line("%s  -  %s  name=%s  state=%s  rpc=%s", time, type, event->name,
+                          event->state, event->rpc);
+        }
+    }
 }
 
 /* A reader that was cut off before the first cursor came cannot know what it missed: a reset. */

@@ -171,6 +171,7 @@ static void on_event(void *user)
 struct watch {
     struct question question; /* first: `finish` frees the watch */
     char cursor[POLL_CURSOR_TEXT_SIZE];
+    char members_cursor[64];
 };
 
 static nng_msg *pack_poll(struct watch *w)
@@ -186,6 +187,8 @@ static nng_msg *pack_poll(struct watch *w)
     events.types = q->types;
     events.n_types = q->n_types;
     events.policy = q->policy;
+    events.members = q->members;
+    events.members_since = w->members_cursor;
     events.wait_ms = POLL_WAIT_MS;
     request.method = (char *)(uintptr_t)rpc_edge_events.name;
     request.token = token != NULL ? token : request.token;
@@ -206,7 +209,8 @@ static bool pass_events(struct watch *w, struct fly_bytes body)
     const Fly__V1__EventsReply *in = (const void *)unpack(rpc_edge_events.reply, body, &memory);
     bool passed = in != NULL && !rpc_call_cancelled(w->question.call);
 
-    if (passed && (in->n_events > 0 || in->reset || strcmp(in->cursor, w->cursor) != 0)) {
+    if (passed && (in->n_events > 0 || in->n_members > 0 || in->reset ||
+                   strcmp(in->cursor, w->cursor) != 0)) {
         out.events = in->events;
         out.n_events = in->n_events;
         out.cursor = in->reset_continues ? out.cursor : in->cursor;
@@ -215,7 +219,11 @@ static bool pass_events(struct watch *w, struct fly_bytes body)
         out.reset_slice = in->reset_slice;
         out.vms = in->vms;
         out.n_vms = in->n_vms;
+        out.members = in->members;
+        out.n_members = in->n_members;
+        out.members_reset = in->members_reset;
         passed = fly_copy_string(w->cursor, sizeof w->cursor, in->cursor) &&
+                 fly_copy_string(w->members_cursor, sizeof w->members_cursor, in->members_cursor) &&
                  rpc_call_send_wait(w->question.call, &out.base, -1) == FLY_OK;
     }
     free(memory);

@@ -161,6 +161,7 @@ void directory_clock_text(const struct directory *d, const struct gossip_member 
 void directory_update(struct directory *d, uint32_t count)
 {
     d->member_count = count < DIRECTORY_MEMBERS_MAX ? count : DIRECTORY_MEMBERS_MAX;
+    d->updates++;
     compare_clocks(d);
     for (uint32_t i = 0; i < d->member_count; i++) {
         const struct gossip_member *m = &d->members[i];

@@ -35,6 +35,7 @@ struct directory {
     struct directory_slice slices[DIRECTORY_SLICES_MAX];
     uint32_t slice_count;
     uint64_t slices_lost; /* claims of slices over the maximum */
+    uint64_t updates;     /* calls of directory_update */
     uint64_t moves;       /* times that a slice got another leader */
     uint32_t clocks;      /* of living members, this node's among them, that are compared */
     int64_t own_clock_ms; /* clocks are told less this node's boot clock (gossip.h) */

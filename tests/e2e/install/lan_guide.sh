@@ -45,6 +45,7 @@ run_line() {
     "flyrpc watch "*)
         on_machine "$1" bash -ec "$line" >"$tmp/events" 2>&1 </dev/null
         await_watcher on_machine "$1" flyrpc
+        cp "$tmp/events" "$out"
         ;;
     "flyrpc members" | "flyrpc regions" | "flyrpc candidates "*) wait_for 60 "the guide's output" shows "$1" "$line" "$3" ;;
     "flyrpc launch "*)
@@ -60,6 +61,7 @@ run_line() {
 follow_page "$root/docs/guides/LAN.md" '[0-9]'
 
 step "the watcher follows the added peer"
+wait_for 30 "its join" grep -q ' member_joined  name=delta' "$tmp/events"
 run_line laptop "flyrpc launch --region AMS --memory 1 --cores 1"
 
 step "the invite code signs in at the separate dashboard, which shows all machines"
