@@ -43,6 +43,10 @@ struct settings_args {
     SETTING("host-cores", OPTION_FIRST + 32, "N",                                                  \
             "minimum cores that --host offers; programs share the physical cores [actual count]")
 
+#define SETTING_HOST_LABELS                                                                        \
+    SETTING("host-labels", OPTION_FIRST + 140, "LABELS",                                           \
+            "labels of the machine that --host adds, such as gpu=a100,ssd")
+
 #define SETTING_AGENT                                                                              \
     SETTING("runtime", OPTION_FIRST + 23, "PATH", "OCI runtime for VM containers [crun], or off"), \
         SETTING("host-access", OPTION_FIRST + 92, "FILE",                                          \
@@ -188,6 +192,7 @@ int command_line_dev(int argc, char **argv)
         SETTING("host", OPTION_FIRST + 19, NULL,
                 "add this machine as a host [on if it can run programs and --machines is not set]"),
         SETTING_HOST_CORES,
+        SETTING_HOST_LABELS,
         SETTING("region", OPTION_FIRST + 12, "R", "region of this machine [SIN]"),
         SETTING_SLICE,
         SETTING_AGENT,
@@ -265,6 +270,7 @@ int command_line_run(int argc, char **argv)
         SETTING("host-reserve", OPTION_FIRST + 20, "CORES/MEMORY",
                 "capacity that --host reserves for the system [a tenth, at least 1 core and 1 GB]"),
         SETTING_HOST_CORES,
+        SETTING_HOST_LABELS,
         SETTING_SLICE,
         SETTING("members", OPTION_FIRST + 37, "0|3|5", "number of managed etcd members [3]"),
         SETTING("etcd", OPTION_FIRST + 33, "URL,URL",

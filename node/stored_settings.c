@@ -124,7 +124,8 @@ enum fly_status node_check_run(struct node_config *config, struct config_run *ru
     }
     own_name_follow(&stored, &start.advertised);
     if (stored.host && config->host[0] == '\0' &&
-        (config->host_cores[0] != '\0' || config->host_reserve[0] != '\0')) {
+        (config->host_cores[0] != '\0' || config->host_labels[0] != '\0' ||
+         config->host_reserve[0] != '\0')) {
         (void)fly_copy_string(config->host, sizeof config->host, "on");
     }
     if (config->advertise[0] == '\0' && config->rpc[0] == '\0') {

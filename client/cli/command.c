@@ -411,6 +411,12 @@ void command_put_vm(const struct command *command, const Fly__V1__Vm *vm)
     if (vm->labels[0] != '\0') {
         command_put_line("labels", vm->labels);
     }
+    if (vm->where[0] != '\0') {
+        command_put_line("where", vm->where);
+    }
+    if (vm->machine_address[0] != '\0' && vm->workload.len == 0) {
+        command_put_line("address", vm->machine_address);
+    }
     fly_time_format(vm->created_at_ms, time);
     command_put_line("created", time);
     if (vm->ends_at_ms != 0) {

@@ -5,11 +5,13 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/cli/arguments.h"
 #include "client/cli/print.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/reservation.h"
 #include "proto/model/machine.h"
+#include "proto/model/machine_labels.h"
 
 enum { PAGE_SIZE = 4000, PAGES_MAX = 250 };
 
@@ -52,6 +54,8 @@ int machine_list_fetch(struct command *command, const char *region, const char *
 
     request.region = (char *)(uintptr_t)region;
     request.name_prefix = (char *)(uintptr_t)prefix;
+    request.where = list->where;
+    command->session.sends_conditions = list->where[0] != '\0';
     do {
         struct rpc_reply *reply = command_next_page(&list->pages, &list->page_count);
         size_t left = limit - (list->count - first);
@@ -79,6 +83,20 @@ int machine_list_fetch(struct command *command, const char *region, const char *
         }
     } while (request.after[0] != '\0' && (limit == 0 || list->count - first < limit));
     return EXIT_DONE;
+}
+
+void machine_take_where(const char *value, char where[static FLY_WHERE_SIZE])
+{
+    struct fly_error error;
+
+    if (where_add_conditions(where, command_plain(value), &error) != FLY_OK) {
+        command_usage("--where: %s; got '%.40s'", error.text, value);
+    }
+}
+
+bool machine_shows_details(const char *where)
+{
+    return where[0] != '\0' || isatty(STDOUT_FILENO) == 1;
 }
 
 /* "sin-9" stands before "sin-10". */

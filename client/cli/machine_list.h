@@ -11,9 +11,11 @@
 #include "fly/v1/edge.pb-c.h"
 #include "proto/base/reservation.h"
 #include "proto/base/time.h"
+#include "proto/model/placement.h"
 
 /* Zero: empty. The pages own the machines. */
 struct machine_list {
+    char where[FLY_WHERE_SIZE]; /* only machines that meet these conditions are fetched */
     struct rpc_reply *pages;
     size_t page_count;
     const Fly__V1__Machine **machines;
@@ -25,6 +27,13 @@ struct machine_list {
  * EXIT_DONE: why not was said, and is the command's exit code. */
 int machine_list_fetch(struct command *command, const char *region, const char *prefix,
                        uint32_t limit, struct machine_list *list);
+#define MACHINE_WHERE_HELP                                                                         \
+    "Only machines whose labels match KEY, KEY=VALUE or KEY!=VALUE (repeatable)"
+/* Adds the value of --where to the conditions, or calls command_usage. */
+void machine_take_where(const char *value, char where[static FLY_WHERE_SIZE]);
+/* Whether a table may have the columns ADDRESS and LABELS. A pipe keeps its released columns,
+ * unless the command has conditions. */
+bool machine_shows_details(const char *where);
 /* By region and name. */
 void machine_list_sort(const Fly__V1__Machine **machines, size_t count);
 /* Free cores for stdout. A pipe gets only the whole ones, which scripts read as an integer. */

@@ -225,6 +225,9 @@ static enum fly_status try_once(struct run *run)
     if (run->spec->not_with != NULL) {
         request.not_with = (char *)(uintptr_t)run->spec->not_with;
     }
+    if (run->spec->where != NULL) {
+        request.where = (char *)(uintptr_t)run->spec->where;
+    }
     request.candidates = names;
     for (; named != NULL && request.n_candidates < named->count; request.n_candidates++) {
         names[request.n_candidates] = (char *)(uintptr_t)named->names[request.n_candidates];
@@ -245,12 +248,15 @@ static enum fly_status try_once(struct run *run)
     run_request.partial = run->spec->partial;
     bool many = run->spec->count > 1;
     bool runs = workload->size > 0;
-    return session_call(run->session,
-                        many   ? &rpc_edge_launch_many
-                        : runs ? &rpc_edge_run
-                               : &rpc_edge_launch,
-                        many || runs ? &run_request.base : &request.base, left_ms(run),
-                        &result->reply, &result->failure);
+    run->session->sends_conditions = request.where[0] != '\0';
+    const enum fly_status status = session_call(run->session,
+                                                many   ? &rpc_edge_launch_many
+                                                : runs ? &rpc_edge_run
+                                                       : &rpc_edge_launch,
+                                                many || runs ? &run_request.base : &request.base,
+                                                left_ms(run), &result->reply, &result->failure);
+    run->session->sends_conditions = false;
+    return status;
 }
 
 /* A slice that has refused the time of one key would refuse the next, so the root slice's key is
@@ -260,6 +266,10 @@ static bool has_other_room(const struct run *run, const Fly__V1__Refusal *refusa
     const struct fly_key *key = &run->result->key;
     const uint32_t home = key_minted(key) ? key_home(key, 0) : 0;
 
+    if (run->spec->where != NULL && run->spec->where[0] != '\0' &&
+        refusal->reason != FLY__V1__REASON__REASON_OWNER_UNREACHABLE) {
+        return false; /* the tags say nothing about labels */
+    }
     for (size_t i = 0; i < refusal->n_tags; i++) {
         if (!avoided(refusal->tags[i], &run->misdated) &&
             launching_other_room(&refusal->tags[i], 1, run->spec, home)) {

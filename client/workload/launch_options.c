@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "client/cli/arguments.h"
+#include "client/cli/machine_list.h"
 #include "client/cli/setting_option.h"
 #include "client/workload/program_settings.h"
 #include "proto/base/check.h"
@@ -21,6 +22,7 @@ enum {
     KEY_LABEL,
     KEY_NOT_WITH,
     KEY_CANDIDATES,
+    KEY_WHERE,
     LIKE_MB = 128, /* from here on a number without a unit may have been meant in MB */
 };
 
@@ -45,6 +47,7 @@ static const struct argp_option own_options[] = {
      "Add a label, for --not-with and 'flyrpc list --label' (repeatable)", 0},
     {"not-with", KEY_NOT_WITH, "WORD", 0,
      "Avoid machines where one of your VMs has this label (repeatable)", 0},
+    {"where", KEY_WHERE, "CONDITION", 0, MACHINE_WHERE_HELP, 0},
     {"image", PROGRAM_IMAGE, "IMAGE", 0,
      "Image: a 'docker save' file, an OCI layout, or a name such as nginx:1.27", 1},
     {"dir", PROGRAM_DIR, "DIR", 0,
@@ -61,6 +64,10 @@ static const struct argp_option own_options[] = {
     {"useless", PROGRAM_USELESS, NULL, 0,
      "Run the useless machine, a demo that greets visitors, counts down and turns itself off", 1},
     {"wait", KEY_WAIT, NULL, 0, "Wait until the program has started, or failed", 1},
+    /* Released abbreviations, which later options would make ambiguous. */
+    {"w", KEY_WAIT, NULL, OPTION_HIDDEN, NULL, 1},
+    {"wa", KEY_WAIT, NULL, OPTION_HIDDEN, NULL, 1},
+    {"wai", KEY_WAIT, NULL, OPTION_HIDDEN, NULL, 1},
 };
 
 const struct argp_option *launch_options(void)
@@ -175,6 +182,9 @@ void launch_take(int key, const char *value, void *user)
     case KEY_CANDIDATES:
         take_candidates(input, value);
         break;
+    case KEY_WHERE:
+        machine_take_where(value, input->where);
+        break;
     case KEY_PARTIAL:
         input->partial = true;
         break;
@@ -221,6 +231,7 @@ struct launching_spec launch_spec(const struct launch_input *input, const struct
         .candidates = &input->candidates,
         .labels = input->labels,
         .not_with = input->not_with,
+        .where = input->where,
         .count = input->count,
         .partial = input->partial,
         .key_given = input->key_given,

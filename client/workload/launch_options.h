@@ -25,6 +25,7 @@ struct launch_input {
     enum vm_packing packing;
     char labels[FLY_LABELS_SIZE];
     char not_with[FLY_LABELS_SIZE];
+    char where[FLY_WHERE_SIZE];
     struct launching_candidates candidates;
     uint32_t count;
     bool partial;

@@ -59,6 +59,7 @@ unsigned api_http_status(enum fly_status status, uint32_t reason)
         return status == FLY_INVALID_ARGUMENT ? 400 : 404;
     case FLY__V1__REASON__REASON_REGION_FULL:
     case FLY__V1__REASON__REASON_TOO_LARGE:
+    case FLY__V1__REASON__REASON_NO_MATCH:
     case FLY__V1__REASON__REASON_CORDONED:
     case FLY__V1__REASON__REASON_BUSY:
     case FLY__V1__REASON__REASON_KEY_EXPIRED:

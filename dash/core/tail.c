@@ -267,6 +267,7 @@ const char *dash_event_type(uint8_t type)
         [EVENT_MACHINE_CORDONED] = "machine_cordoned",
         [EVENT_MACHINE_UNCORDONED] = "machine_uncordoned",
         [EVENT_VM_CHANGED] = "vm_changed",
+        [EVENT_MACHINE_CHANGED] = "machine_changed",
     };
 
     return type != 0 && type < FLY_ARRAY_COUNT(names) ? names[type] : "unknown";

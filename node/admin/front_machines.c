@@ -17,6 +17,7 @@
 #include "fly/v1/edge.rpc.h"
 #include "node/admin/feature_state.h"
 #include "node/server/handler.h"
+#include "node/server/machine_details.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/events/cursors.h"
@@ -32,9 +33,13 @@ enum {
     STATE_SIZE = sizeof "unreachable",
     MACHINE_BYTES_MAX = 3 + (1 + EVENT_NAME_SIZE) + (1 + EVENT_REGION_SIZE) +
                         (1 + SLICE_TEXT_SIZE) + 2 * 6 + 5 + 2 * 11 + 2 * 2 + (1 + STATE_SIZE),
+    /* Labels and addresses come on top, so a page with long ones ends before its limit. */
+    DETAILS_BYTES_MAX = 2 * 5 + sizeof(struct machine_details),
+    PAGE_BYTES = MACHINES_MAX * (MACHINE_BYTES_MAX - 8),
 };
 
-_Static_assert(MACHINES_MAX *MACHINE_BYTES_MAX + HOST_FACTS_MAX * (4 + HOST_BYTES_MAX) +
+_Static_assert(PAGE_BYTES + MACHINE_BYTES_MAX + DETAILS_BYTES_MAX +
+                       HOST_FACTS_MAX * (8 + HOST_BYTES_MAX + ADDRESS_TEXT_SIZE) +
                        CURSORS_TEXT_SIZE + 4096 <
                    MACHINES_FRAME,
                "a page fits a frame");
@@ -52,6 +57,8 @@ struct page {
     const char *region; /* NULL: all */
     const char *prefix;
     size_t prefix_size;
+    char where[FLY_WHERE_SIZE];
+    size_t bytes; /* on the wire, at most */
     uint32_t limit;
     struct catalog_machine *machines; /* limit of them */
     uint32_t *slices;                 /* of each */
@@ -116,7 +123,8 @@ static uint64_t go_on(const struct front *f, const struct catalog *c, const stru
 static bool matches(const struct page *page, const struct catalog_machine *m)
 {
     return (page->region == NULL || strcmp(page->region, m->region) == 0) &&
-           strncasecmp(m->name, page->prefix, page->prefix_size) == 0;
+           strncasecmp(m->name, page->prefix, page->prefix_size) == 0 &&
+           where_matches(page->where, m->labels);
 }
 
 /* From `at` on, until the page is full (then true: *at is behind the last one) or the slice ends.
@@ -125,13 +133,16 @@ static bool read_slice(struct page *page, uint32_t tag, uint64_t *at)
 {
     struct catalog_machine m;
 
-    while (page->count < page->limit) {
+    while (page->count < page->limit && page->bytes < PAGE_BYTES) {
         if (!catalog_machine_next(page->catalog, tag, at, &m)) {
             return false;
         }
         if (matches(page, &m)) {
             page->slices[page->count] = tag;
             page->machines[page->count++] = m;
+            const size_t details = strlen(m.labels) + strlen(m.address);
+            page->bytes += MACHINE_BYTES_MAX - sizeof m.name + strlen(m.name) + 1 +
+                           (details > 0 ? 2 * 5 + details : 0);
         }
     }
     return true;
@@ -208,10 +219,11 @@ static void send_page(struct front *f, struct rpc_call *call, const struct page 
     Fly__V1__Machine *machines = calloc(page->count + 1, sizeof *machines);
     Fly__V1__Machine **pointers = calloc(page->count + 1, sizeof *pointers);
     char(*slices)[SLICE_TEXT_SIZE] = calloc(page->count + 1, sizeof *slices);
+    char(*addresses)[FLY_MACHINE_ADDRESS_SIZE] = calloc(page->count + 1, sizeof *addresses);
     char cursor[CURSORS_TEXT_SIZE];
     struct slice_texts unheard;
 
-    FLY_CHECK(machines != NULL && pointers != NULL && slices != NULL);
+    FLY_CHECK(machines != NULL && pointers != NULL && slices != NULL && addresses != NULL);
     for (uint32_t i = 0; i < page->count; i++) {
         struct catalog_machine *m = &page->machines[i];
         slice_format(page->slices[i], slices[i]);
@@ -222,6 +234,10 @@ static void send_page(struct front *f, struct rpc_call *call, const struct page 
         machines[i].cores = m->cores;
         machines[i].memory_bytes = m->memory_bytes;
         machines[i].cordoned = m->cordoned;
+        machines[i].labels = (char *)m->labels;
+        (void)fly_copy_string(addresses[i], sizeof addresses[i], m->address);
+        front_complete_address(f, page->slices[i], m->name, addresses[i]);
+        machines[i].address = addresses[i];
         const struct machine_status status =
             MACHINE_STATUS(m, catalog_slice_reachable(f->config.catalog, page->slices[i]));
         machines[i].state = (char *)status.state;
@@ -236,12 +252,14 @@ static void send_page(struct front *f, struct rpc_call *call, const struct page 
     reply.machines = pointers;
     reply.next = (char *)next;
     reply.cursor = cursor;
+    reply.where = (char *)page->where;
     front_slices_fill(f, catalog_slice_unheard, true, &unheard);
     reply.n_unheard = unheard.count;
     reply.unheard = unheard.pointers;
     rpc_call_reply(call, &reply.base);
     free(hosts);
     free(slices);
+    free(addresses);
     free(pointers);
     free(machines);
 }
@@ -272,6 +290,9 @@ static void front_list_machines(struct front *f, const struct front_request *in)
                         .prefix = q->name_prefix,
                         .prefix_size = strlen(q->name_prefix),
                         .limit = limit_of(q->limit)};
+    if (!front_take_where(f, in->call, q->where, page.where)) {
+        return;
+    }
     page.machines = calloc(page.limit, sizeof *page.machines);
     page.slices = calloc(page.limit, sizeof *page.slices);
     FLY_CHECK(page.machines != NULL && page.slices != NULL);

@@ -107,6 +107,8 @@ static const struct setting settings[] = {
     {"host-reserve", "FLYNODE_HOST_RESERVE", offsetof(struct node_config, host_reserve), "", NULL,
      TEXT},
     {"host-cores", "FLYNODE_HOST_CORES", offsetof(struct node_config, host_cores), "", NULL, TEXT},
+    {"host-labels", "FLYNODE_HOST_LABELS", offsetof(struct node_config, host_labels), "", NULL,
+     TEXT},
     {"slice-memory", "FLYNODE_SLICE_MEMORY", offsetof(struct node_config, slice_memory), "512MB",
      NULL, TEXT},
     {"members", "FLYNODE_MEMBERS", offsetof(struct node_config, members), "3", NULL, TEXT},

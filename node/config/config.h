@@ -14,6 +14,7 @@
 
 #include "proto/base/log.h"
 #include "proto/base/status.h"
+#include "proto/model/placement.h"
 
 enum {
     CONFIG_TEXT_SIZE = 512,
@@ -95,6 +96,7 @@ struct node_config {
     char regions[CONFIG_TEXT_SIZE]; /* comma separated */
     char host_reserve[CONFIG_TEXT_SIZE];
     char host_cores[CONFIG_TEXT_SIZE];
+    char host_labels[CONFIG_TEXT_SIZE];
     char flush_interval[CONFIG_TEXT_SIZE];
     char reads_per_second[CONFIG_TEXT_SIZE]; /* calls of one person; "0": any, and so the next */
     char changes_per_second[CONFIG_TEXT_SIZE];
@@ -180,6 +182,7 @@ struct config_run {
     uint32_t reserve_cores;
     uint64_t reserve_memory_bytes;
     uint32_t host_cores; /* at least so many are offered */
+    char host_labels[FLY_MACHINE_LABELS_SIZE];
     int64_t flush_interval_ms;
     uint32_t reads_per_s; /* calls of one person; 0: any, and so the next one */
     uint32_t changes_per_s;
@@ -249,6 +252,8 @@ enum fly_status config_take_names(const struct node_config *c, const struct conf
 /* What the VMs and keys of the slice here may take. Part of both checks. */
 enum fly_status config_take_slice_memory(const struct node_config *c, uint64_t *out,
                                          struct fly_error *error);
+enum fly_status config_take_host_labels(const struct node_config *c, struct config_run *out,
+                                        struct fly_error *error);
 /* --host-cores into *out, which stays as it is without it. */
 enum fly_status config_take_host_cores(const struct node_config *c, uint32_t *out,
                                        struct fly_error *error);

@@ -17,6 +17,7 @@
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/base/time.h"
+#include "proto/model/machine_labels.h"
 
 enum {
     GOSSIP_PORT = 7400,
@@ -241,6 +242,17 @@ enum fly_status config_take_host_cores(const struct node_config *c, uint32_t *ou
     return FLY_OK;
 }
 
+enum fly_status config_take_host_labels(const struct node_config *c, struct config_run *out,
+                                        struct fly_error *error)
+{
+    const char *problem = machine_labels_parse(c->host_labels, out->host_labels);
+
+    return problem == NULL
+               ? FLY_OK
+               : fly_error_set(error, FLY_INVALID_ARGUMENT, "invalid host-labels '%.32s': %s",
+                               c->host_labels, problem);
+}
+
 static enum fly_status take_reserve(const struct node_config *c, struct config_run *out,
                                     struct fly_error *error)
 {
@@ -285,6 +297,12 @@ static enum fly_status take_brought(const struct node_config *c, struct config_r
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
                              "host-cores needs --host: the setting applies to this host");
     }
+    if (status == FLY_OK && c->host_labels[0] != '\0' && !out->host) {
+        return fly_error_set(
+            error, FLY_INVALID_ARGUMENT,
+            "host-labels needs --host: other machines get their labels from the machines file");
+    }
+    status = status == FLY_OK ? config_take_host_labels(c, out, error) : status;
     status = status == FLY_OK ? config_take_host_cores(c, &out->host_cores, error) : status;
     return status == FLY_OK ? take_reserve(c, out, error) : status;
 }

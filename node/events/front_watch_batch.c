@@ -23,7 +23,8 @@ enum {
     SCAN_MAX = 8192, /* events that one batch of a filter looks at */
     /* Of an event on the wire: 23 tags, 8 of two bytes, texts with lengths, numbers as varints. */
     PACKED_EVENT_MAX = 4 + 31 + (1 + SLICE_TEXT_SIZE) + (1 + VMID_TEXT_SIZE) +
-                       3 * (1 + EVENT_NAME_SIZE) + (1 + EVENT_REGION_SIZE) + 17 * 10,
+                       3 * (1 + EVENT_NAME_SIZE) + (1 + EVENT_REGION_SIZE) + 17 * 10 + 2 * 5 +
+                       sizeof(struct machine_details),
 };
 
 _Static_assert(WATCH_BATCH_MAX *PACKED_EVENT_MAX + WATCH_CURSOR_ROOM < 1 << 20,

@@ -289,6 +289,7 @@ enum fly_status bring_host(struct inventory *out, const struct config_run *run,
     bring_host_name(name, run->name, m.name);
     (void)fly_copy_string(m.region, sizeof m.region, region);
     (void)fly_copy_string(m.address, sizeof m.address, run->advertise);
+    (void)fly_copy_string(m.labels, sizeof m.labels, run->host_labels);
     m.cores = host.cores > run->host_cores ? host.cores : run->host_cores;
     m.memory_bytes = host.memory_bytes;
     if (!fly_name_ok(m.name)) {

@@ -58,6 +58,8 @@ int64_t node_inventory_deadline(const struct node *n);
 void node_inventory_new_owner(struct node *n);
 /* Returns the fly.v1.NoteKind of what an admin should know; `out` is empty if there is nothing. */
 unsigned node_inventory_note(const struct node *n, char out[static GOSSIP_NOTE_SIZE]);
+/* Tells the owners on this node whether every member reads labels and conditions. */
+void node_allow_conditions(struct node *n);
 void node_inventory_fini(struct node *n);
 
 #endif

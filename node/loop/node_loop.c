@@ -65,6 +65,7 @@ static void step_phase(struct node *n, struct owner_now now)
 {
     bool may_speak = node_standing_turn(n, now);
 
+    node_allow_conditions(n);
     node_reload_turn(n);
     node_inventory_turn(n, may_speak && may_begin(n), now);
     PLATFORM_CALL(n->hooks, slice_turn, n, may_speak, now);

@@ -103,7 +103,9 @@ void node_put_machines(struct node *n, const struct slice_state *s)
                                      .extra_millicores_free = machine_extra_millicores(m),
                                      .memory_bytes = m->memory_bytes,
                                      .memory_free_bytes = m->memory_bytes - m->memory_used_bytes,
-                                     .cordoned = m->cordoned};
+                                     .cordoned = m->cordoned,
+                                     .labels = slice_machine_details(s, slot)->labels,
+                                     .address = slice_machine_details(s, slot)->address};
         (void)fly_copy_string(to.name, sizeof to.name, m->name);
         (void)fly_copy_string(to.region, sizeof to.region, m->region);
         if (m->name[0] != '\0' && streams_snapshot_put(n->streams, sum->tag, &to) != FLY_OK) {

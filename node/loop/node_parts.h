@@ -148,6 +148,7 @@ struct node {
     struct reconcile reconcile;
     struct node_reload reload;
     struct node_applying applying;
+    bool members_read_conditions;
     bool inventory_applied;
     int64_t host_name_until_ms; /* a new host waits so long for the names of other machines */
     struct descriptor_shares shares;

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "node/placement/launch.h"
+#include "node/server/machine_details.h"
 #include "proto/base/check.h"
 #include "proto/model/placing.h"
 
@@ -26,6 +27,7 @@ struct match {
 
 struct lookup {
     struct placing_spec spec;
+    char where[FLY_WHERE_SIZE];
     const char *regions[REGION_LIST_MAX];
     uint32_t region_count;
     bool any;
@@ -96,7 +98,8 @@ static bool read_request(struct front *f, const struct front_request *in, struct
                                          .arch = q->arch[0] != '\0' ? q->arch : NULL,
                                          .packing = (enum vm_packing)q->packing};
     lookup->limit = q->count != 0 ? q->count : REGION_LIST_MAX;
-    return read_regions(f, in, q->region, lookup);
+    return front_take_where(f, in->call, q->where, lookup->where) &&
+           read_regions(f, in, q->region, lookup);
 }
 
 /* The best match sorts first. */
@@ -185,7 +188,7 @@ static void search_slice(const struct front *f, struct lookup *lookup, uint32_t 
             memcpy(region, m->region, sizeof region);
             match.region_order = region_order(catalog, lookup, region);
         }
-        if (match.region_order == UINT32_MAX) {
+        if (match.region_order == UINT32_MAX || !where_matches(lookup->where, m->labels)) {
             continue;
         }
         machine.cores = m->cores;
@@ -207,12 +210,27 @@ static void search_slice(const struct front *f, struct lookup *lookup, uint32_t 
     }
 }
 
+static bool has_matching_machine(const struct catalog *catalog, const struct lookup *lookup)
+{
+    const struct catalog_wish wish = {.where = lookup->where};
+
+    for (uint32_t i = 0; i < catalog_region_count(catalog); i++) {
+        const char *code = catalog_region_at(catalog, i)->code;
+        if (region_order(catalog, lookup, code) != UINT32_MAX &&
+            catalog_region_match(catalog, code, &wish) != CATALOG_NO_MATCH) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void reply(const struct front *f, struct rpc_call *call, struct lookup *lookup)
 {
     Fly__V1__CandidatesReply message = FLY__V1__CANDIDATES_REPLY__INIT;
     struct row {
         Fly__V1__Candidate pb;
         char slice[SLICE_TEXT_SIZE];
+        char address[FLY_MACHINE_ADDRESS_SIZE];
     } *rows = calloc(lookup->limit, sizeof *rows);
     Fly__V1__Candidate *pointers[CANDIDATES_MAX];
     struct slice_texts unheard;
@@ -231,6 +249,10 @@ static void reply(const struct front *f, struct rpc_call *call, struct lookup *l
         candidate->memory_free_bytes = match->machine.memory_free_bytes;
         candidate->fits = match->fits;
         candidate->age_ms = match->age_ms;
+        candidate->labels = (char *)match->machine.labels;
+        (void)fly_copy_string(rows[i].address, sizeof rows[i].address, match->machine.address);
+        front_complete_address(f, match->slice, match->machine.name, rows[i].address);
+        candidate->address = rows[i].address;
         pointers[i] = candidate;
     }
     front_slices_fill(f, catalog_slice_unheard, true, &unheard);
@@ -240,6 +262,9 @@ static void reply(const struct front *f, struct rpc_call *call, struct lookup *l
     message.fits = lookup->fits;
     message.unheard = unheard.pointers;
     message.n_unheard = unheard.count;
+    message.where = lookup->where;
+    message.no_match = lookup->where[0] != '\0' && lookup->count == 0 && unheard.count == 0 &&
+                       !has_matching_machine(f->config.catalog, lookup);
     rpc_call_reply(call, &message.base);
     free(rows);
 }

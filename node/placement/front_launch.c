@@ -12,8 +12,10 @@
 #include "node/placement/front_named.h"
 #include "node/placement/front_quota.h"
 #include "node/placement/front_size.h"
+#include "node/placement/front_where.h"
 #include "node/placement/launch.h"
 #include "node/server/handler.h"
+#include "node/server/machine_details.h"
 #include "node/server/steps.h"
 #include "node/slice/core/base/limits.h"
 #include "node/slice/failpoint.h"
@@ -257,7 +259,8 @@ bool front_launch_read(struct front *f, struct rpc_call *call, const Fly__V1__La
         return false;
     }
     if (!take_labels(call, q->labels, spec->labels) ||
-        !take_labels(call, q->not_with, spec->not_with)) {
+        !take_labels(call, q->not_with, spec->not_with) ||
+        !front_take_where(f, call, q->where, spec->where)) {
         return false;
     }
     if (strlen(q->labels) + strlen(q->name) > FLY_NAMED_MAX) {
@@ -301,6 +304,10 @@ void front_launch_choose(struct front *f, struct launch_spec *spec)
 {
     uint32_t left = LAUNCH_CANDIDATES_MAX;
 
+    if (spec->where[0] != '\0' && !launch_named(spec)) {
+        front_where_choose(f, spec);
+        return;
+    }
     for (uint32_t i = 0; i < spec->region_count && !launch_named(spec); i++) {
         struct launch_region *r = &spec->regions[i];
         choose_slices(f, spec, r);

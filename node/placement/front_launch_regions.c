@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "node/placement/front_where.h"
 #include "node/placement/launch.h"
 #include "node/server/handler.h"
 #include "proto/base/bytes.h"
@@ -62,11 +63,35 @@ static uint32_t first_slice(struct front *f, const struct launch_spec *spec)
     return slice;
 }
 
+static void add_if_matching(const struct front *f, struct launch_spec *spec,
+                            const struct catalog_region *r, enum catalog_match wanted)
+{
+    const struct catalog_wish wish = front_where_wish(f, spec);
+
+    if (spec->region_count < REGION_LIST_MAX &&
+        (!workload_given(&spec->workload) || front_has_host(f, r->code)) &&
+        (spec->where[0] == '\0' ||
+         catalog_region_match(f->config.catalog, r->code, &wish) == wanted)) {
+        add(spec, r->code);
+    }
+}
+
+/* The only matching machines may be far away. */
+static void add_all_matching(const struct front *f, struct launch_spec *spec,
+                             enum catalog_match wanted)
+{
+    for (uint32_t i = 0; i < catalog_region_count(f->config.catalog); i++) {
+        const struct catalog_region *r = catalog_region_at(f->config.catalog, i);
+        if (catalog_region_open(r)) {
+            add_if_matching(f, spec, r, wanted);
+        }
+    }
+}
+
 /* Every region: one of the first slice, then the nearest ones. */
 static void add_any(struct front *f, struct launch_spec *spec)
 {
     const struct catalog *c = f->config.catalog;
-    const bool runs = workload_given(&spec->workload);
     const uint32_t named = spec->region_count;
     const struct catalog_region *near[NEAR_MAX];
     const struct catalog_region *home =
@@ -76,16 +101,17 @@ static void add_any(struct front *f, struct launch_spec *spec)
                        : f->config.region != NULL ? f->config.region
                                                   : "";
 
-    if (home != NULL && (!runs || front_has_host(f, home->code))) {
-        add(spec, home->code);
+    if (home != NULL) {
+        add_if_matching(f, spec, home, CATALOG_MATCH_FITS);
     }
     uint32_t count = catalog_near(c, from, launch_cores(spec), launch_memory(spec), near, NEAR_MAX);
     for (uint32_t i = 0; i < count; i++) {
-        if (!runs || front_has_host(f, near[i]->code)) {
-            add(spec, near[i]->code);
-        }
+        add_if_matching(f, spec, near[i], CATALOG_MATCH_FITS);
     }
-    if (spec->region_count == named) {
+    if (spec->where[0] != '\0') {
+        add_all_matching(f, spec, CATALOG_MATCH_FITS);
+        add_all_matching(f, spec, CATALOG_MATCH_FULL);
+    } else if (spec->region_count == named) {
         add_unlikely(f, spec);
     }
     for (uint32_t i = 0; spec->region_count == 0 && i < catalog_region_count(c); i++) {

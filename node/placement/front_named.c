@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "node/placement/launch.h"
+#include "proto/model/machine_labels.h"
 
 static bool refuse(struct rpc_call *call, const char *message)
 {
@@ -98,7 +99,13 @@ bool front_launch_places(struct front *f, struct rpc_call *call, const Fly__V1__
 /* --- refusals --- */
 
 /* A refusal has the status of its most promising candidate, which is the lowest value. */
-enum prospect { PROSPECT_UNREACHABLE, PROSPECT_FULL, PROSPECT_CORDONED, PROSPECT_NEVER };
+enum prospect {
+    PROSPECT_UNREACHABLE,
+    PROSPECT_FULL,
+    PROSPECT_CORDONED,
+    PROSPECT_NEVER,
+    PROSPECT_NO_MATCH
+};
 
 struct obstacle {
     enum prospect prospect;
@@ -136,6 +143,9 @@ static struct obstacle obstacle_of(const struct front *f, const struct launch *l
 
     if (catalog_machine_lookup(f->config.catalog, entry->machine, &machine) == 0) {
         return (struct obstacle){PROSPECT_NEVER, "was removed"};
+    }
+    if (!where_matches(spec->where, machine.labels)) {
+        return (struct obstacle){PROSPECT_NO_MATCH, "does not match the conditions"};
     }
     if (machine.cores < cores_rounded_up(RESERVED(spec).millicores) ||
         machine.memory_bytes < launch_memory(spec)) {
@@ -183,8 +193,9 @@ void front_named_explain(const struct front *f, const struct launch *l, struct r
         [PROSPECT_FULL] = {FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_REGION_FULL},
         [PROSPECT_CORDONED] = {FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_CORDONED},
         [PROSPECT_NEVER] = {FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_TOO_LARGE},
+        [PROSPECT_NO_MATCH] = {FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NO_MATCH},
     };
-    enum prospect best = PROSPECT_NEVER;
+    enum prospect best = PROSPECT_NO_MATCH;
     char list[REFUSAL_TEXT_SIZE] = "";
 
     if (l->spec.regions[0].candidate_count == 0) {
@@ -198,7 +209,7 @@ void front_named_explain(const struct front *f, const struct launch *l, struct r
         (void)snprintf(list + used, sizeof list - used, "%s%s %s", i > 0 ? ", " : "",
                        l->spec.regions[i].machine, obstacle.text);
     }
-    refusal_set(r, codes[best].status, codes[best].reason, best != PROSPECT_NEVER,
+    refusal_set(r, codes[best].status, codes[best].reason, best < PROSPECT_NEVER,
                 "look up fresh candidates, or launch without candidates",
                 "no candidate accepted the VM: %s", list);
 }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "node/placement/front_named.h"
+#include "node/placement/front_where.h"
 #include "node/placement/launch.h"
 #include "node/server/handler.h"
 #include "node/slice/core/base/limits.h"
@@ -269,6 +270,10 @@ void front_no_room_say(const struct front *f, const struct launch *l, struct ref
 {
     if (launch_named(&l->spec) && l->result.room.folder_missing == 0) {
         front_named_explain(f, l, r);
+        return;
+    }
+    if (l->spec.where[0] != '\0' && l->result.room.folder_missing == 0 &&
+        front_where_explain(f, l, r)) {
         return;
     }
     if (l->result.room.apart && l->result.room.folder_missing == 0) {

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "node/server/handler.h"
+#include "node/server/machine_details.h"
 #include "proto/base/check.h"
 
 _Static_assert((int)FRONT_DIRECTS_MAX <= (int)TICKET_PLACES_MAX &&
@@ -84,10 +85,24 @@ const char *front_token(const struct rpc_call *call)
     return peer != NULL ? peer->token : NULL;
 }
 
+void front_complete_address(const struct front *f, uint32_t slice, const char *machine,
+                            char address[static FLY_MACHINE_ADDRESS_SIZE])
+{
+    uint32_t count = 0;
+    const struct host_facts *hosts = hosts_all(f->config.hosts, &count);
+
+    if (address[0] == '\0' && host_facts_find(hosts, count, slice, machine) != NULL) {
+        (void)directory_vm_address(f->config.directory, slice, address, FLY_MACHINE_ADDRESS_SIZE);
+    }
+}
+
 void front_vm_fill(const struct front *f, struct vm_message *m, const struct vm *vm)
 {
     vm_message_fill(m, vm);
     vm_message_locate(m, f->config.directory, f->config.node_name);
+    if (vm->state != VM_DESTROYED) {
+        front_complete_address(f, vmid_tag(vm->id), vm->machine, m->vm.machine_address);
+    }
 }
 
 void front_vm_fill_place(const struct front *f, struct vm_message *m, const struct vm *vm,

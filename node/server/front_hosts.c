@@ -6,10 +6,12 @@
 
 #include "node/cluster/peers/refusal_cause.h"
 #include "node/server/handler.h"
+#include "node/server/machine_details.h"
 #include "proto/base/append.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"
+#include "proto/model/cause.h"
 #include "proto/model/container/host_access.h"
 #include "proto/model/machine.h"
 #include "proto/model/old_member.h"
@@ -55,7 +57,13 @@ static int64_t rank(const struct front *f, const struct catalog_candidate *slice
     bool fits = facts != NULL && facts->memory_free_bytes >= launch_memory(spec) &&
                 suits(facts, spec->arch, NULL);
     bool has = fits && suits(facts, spec->arch, program);
+    struct catalog_machine machine;
 
+    if (spec->where[0] != '\0' && facts != NULL &&
+        catalog_machine_lookup(f->config.catalog, facts->machine, &machine) == tag &&
+        !where_matches(spec->where, machine.labels)) {
+        return -1;
+    }
     for (uint32_t i = 0; i < count; i++) {
         if (slices[i].slice == tag) {
             int64_t most = slices[i].cores_free_max;
@@ -418,4 +426,26 @@ bool front_hosts_agree(const struct front *f, struct rpc_call *call, uint32_t ne
                              version);
     }
     return false;
+}
+
+bool front_take_where(const struct front *f, struct rpc_call *call, const char *text,
+                      char out[static FLY_WHERE_SIZE])
+{
+    struct fly_error error;
+
+    if (where_parse(text, out, &error) != FLY_OK) {
+        front_refuse(call, error.status, FLY__V1__REASON__REASON_INVALID_SPEC, false,
+                     "for example, gpu=a100,rack!=3", "%s", error.text);
+        return false;
+    }
+    const struct gossip_member *older =
+        out[0] != '\0' ? front_older_than(f, SOFTWARE_CONDITIONS) : NULL;
+    if (older != NULL) {
+        struct refusal r;
+        refusal_set(&r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OLDER_NODE, false, OLDER_NODE_HINT,
+                    OLDER_NODE_FORMAT, older->credential.name);
+        r.cause = CAUSE(NEEDS_UPGRADE);
+        refusal_turn_away(call, &r);
+    }
+    return older == NULL;
 }

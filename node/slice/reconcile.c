@@ -7,6 +7,7 @@
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
+#include "proto/model/machine_labels.h"
 
 _Static_assert((int)INVENTORY_MACHINES_MAX <= (int)TICKET_PLACES_MAX &&
                    (int)SLICE_MACHINES_MAX <= (int)TICKET_PLACES_MAX,
@@ -98,12 +99,47 @@ static void refuse(struct reconcile *r, const struct inventory_machine *m, const
     }
 }
 
+static struct machine_details details_of(const struct reconcile *r,
+                                         const struct inventory_machine *m)
+{
+    struct machine_details details = {.labels = ""};
+
+    (void)fly_copy_string(details.labels, sizeof details.labels, m->labels);
+    if (strcmp(m->name, r->host_name) != 0) { /* gossip has a host's current address */
+        (void)fly_copy_string(details.address, sizeof details.address, m->address);
+    }
+    return details;
+}
+
+/* Whether the log lacks the row's labels or address, and can take them now. */
+static bool review_details(struct reconcile *r, const struct inventory_machine *m, uint32_t slot)
+{
+    const struct machine_details details = details_of(r, m);
+    struct owner *owner = host_owner(r->host);
+
+    if (machine_details_equal(&details, slice_machine_details(owner_state(owner), slot))) {
+        return false;
+    }
+    if (!owner_stores_conditions(owner)) {
+        r->details_due = true;
+        owner_await_labels(owner, true);
+    }
+    return owner_stores_conditions(owner);
+}
+
+bool reconcile_details_due(const struct reconcile *r)
+{
+    return r->details_due && state_of(r) != NULL && owner_stores_conditions(host_owner(r->host));
+}
+
 /* `kind` says whether `place` is one of the inventory or a slot of the slice. */
 static void change(struct reconcile *r, struct owner_now now, enum owner_machine_change what,
                    enum ticket_kind kind, size_t place, const struct inventory_machine *m)
 {
     const struct ticket ticket = {.kind = kind, .place = (uint32_t)place, .step = what};
+    const struct machine_details details = details_of(r, m);
     struct owner_call call = {.kind = OWNER_MACHINE,
+                              .details = &details,
                               .ticket = ticket_encode(ticket),
                               .machine_change = what,
                               .cores = m->cores,
@@ -156,6 +192,9 @@ static void compare_machine(struct reconcile *r, struct owner_now now, size_t pl
         return;
     }
     inventory_match_wanted(r->match, place, &m);
+    if (review_details(r, &m, slot) && slot != SLICE_NONE) {
+        change(r, now, OWNER_MACHINE_DESCRIBE, TICKET_LISTED, place, &m);
+    }
     if (slot == SLICE_NONE) {
         if (r->alone || place + 1 == r->inventory->host) { /* a host's name is unique */
             change(r, now, m.cordoned ? OWNER_MACHINE_ADD_CORDONED : OWNER_MACHINE_ADD,
@@ -252,6 +291,7 @@ bool reconcile_step(struct reconcile *r, struct owner_now now)
     if (r->waiting > 0 || r->next_machine < r->inventory->machine_count) {
         return false;
     }
+    owner_await_labels(host_owner(r->host), r->details_due);
     tell_hostname(r);
     reconcile_end(r);
     return true;
@@ -291,7 +331,8 @@ void reconcile_answer(struct reconcile *r, const struct owner_answer *answer)
     static const char *const words[] = {
         [OWNER_MACHINE_ADD] = "add",           [OWNER_MACHINE_RESIZE] = "resize",
         [OWNER_MACHINE_REMOVE] = "remove",     [OWNER_MACHINE_CORDON] = "cordon",
-        [OWNER_MACHINE_UNCORDON] = "uncordon", [OWNER_MACHINE_ADD_CORDONED] = "add"};
+        [OWNER_MACHINE_UNCORDON] = "uncordon", [OWNER_MACHINE_ADD_CORDONED] = "add",
+        [OWNER_MACHINE_DESCRIBE] = "label"};
     const struct ticket ticket = ticket_decode(answer->ticket);
     const enum owner_machine_change what = (enum owner_machine_change)ticket.step;
     const bool adds = what == OWNER_MACHINE_ADD || what == OWNER_MACHINE_ADD_CORDONED;

@@ -49,6 +49,7 @@ struct reconcile {
     uint32_t refused;
     char refusal[FLY_NAME_SIZE * 2]; /* "line: reason" of the first row that was refused */
     bool alone;       /* the cluster has no other slice, so the round adds rows itself */
+    bool details_due; /* the log could not take the labels or the address of a row yet */
     bool interrupted; /* the slice is not as the round has assumed: begin another one */
 };
 
@@ -58,6 +59,8 @@ void reconcile_begin(struct reconcile *r, const struct inventory *inventory, str
                      bool alone);
 /* Makes as many calls as may wait at once. True: all differences were made and answered. */
 bool reconcile_step(struct reconcile *r, struct owner_now now);
+/* Whether another round would now store labels and addresses that the last one left out. */
+bool reconcile_details_due(const struct reconcile *r);
 /* Frees what a round holds. */
 void reconcile_end(struct reconcile *r);
 /* These two are for the time after a round, and need an owner. The first adds a row cordoned. */

@@ -32,6 +32,8 @@ enum {
     FIELD_RESERVED_MILLICORES = 23,
     FIELD_RESERVED_MEMORY = 24,
     FIELD_EXTRA_MILLICORES_FREE = 25,
+    FIELD_MACHINE_LABELS = 26,
+    FIELD_MACHINE_ADDRESS = 27,
 };
 
 /* --- writing: msgpack-c into the caller's bytes --- */
@@ -142,6 +144,10 @@ __attribute__((flatten)) size_t event_encode(const struct event *event,
         {FIELD_RESERVED_MEMORY, event->reservation.memory_bytes},
         {FIELD_EXTRA_MILLICORES_FREE, event->machine_extra_millicores_free},
     };
+    const struct text_field details[] = {
+        {FIELD_MACHINE_LABELS, event->details.labels, sizeof event->details.labels},
+        {FIELD_MACHINE_ADDRESS, event->details.address, sizeof event->details.address},
+    };
     struct fly_writer w = fly_writer_over(out, EVENT_BODY_BYTES_MAX);
     msgpack_packer packer;
 
@@ -151,7 +157,8 @@ __attribute__((flatten)) size_t event_encode(const struct event *event,
                         count_texts(texts, FLY_ARRAY_COUNT(texts)) +
                         count_numbers(numbers, FLY_ARRAY_COUNT(numbers)) + count_texts(&by, 1) +
                         count_numbers(&process, 1) +
-                        count_numbers(reserved, FLY_ARRAY_COUNT(reserved)));
+                        count_numbers(reserved, FLY_ARRAY_COUNT(reserved)) +
+                        count_texts(details, FLY_ARRAY_COUNT(details)));
     event_pack_pair(&packer, FIELD_SEQ, event->seq);
     event_pack_pair(&packer, FIELD_TYPE, event->type);
     if (event->time_ms != 0) {
@@ -166,6 +173,7 @@ __attribute__((flatten)) size_t event_encode(const struct event *event,
     pack_texts(&packer, &by, 1);
     pack_numbers(&packer, &process, 1);
     pack_numbers(&packer, reserved, FLY_ARRAY_COUNT(reserved));
+    pack_texts(&packer, details, FLY_ARRAY_COUNT(details));
     FLY_CHECK(!w.failed);
     return w.size;
 }
@@ -266,6 +274,12 @@ static void get_field(struct fly_reader *r, unsigned key, struct event *event)
         break;
     case FIELD_EXTRA_MILLICORES_FREE:
         event->machine_extra_millicores_free = (uint16_t)mp_get_uint_max(r, MILLICORES - 1);
+        break;
+    case FIELD_MACHINE_LABELS:
+        mp_get_text(r, event->details.labels, sizeof event->details.labels);
+        break;
+    case FIELD_MACHINE_ADDRESS:
+        mp_get_text(r, event->details.address, sizeof event->details.address);
         break;
     default:
         get_seen(r, key, &event->seen);

@@ -10,7 +10,7 @@
  *               9 memory_bytes, 10 state, 11 machine_cores_free, 12 machine_memory_free_bytes,
  *               13 port, 14 exit_code, 15 signal, 16 reason, 17 restarts, 18 healthy, 19 turn,
  *               20 want, 21 by, 22 process, 23 reserved_millicores, 24 reserved_memory_bytes,
- *               25 machine_extra_millicores_free}
+ *               25 machine_extra_millicores_free, 26 machine_labels, 27 machine_address}
  *   EVENTS     {0: 1, 1 slice, 2 incarnation, 3 from, 4 to, 5 [body, ...]}   to - from + 1 bodies
  *   HEARTBEAT  {0: 3, 1 slice, 2 incarnation, 4 to}
  *
@@ -31,7 +31,7 @@
 enum {
     EVENT_NAME_SIZE = 64,       /* with the NUL */
     EVENT_REGION_SIZE = 16,     /* with the NUL */
-    EVENT_BODY_BYTES_MAX = 348, /* no encoded body is larger */
+    EVENT_BODY_BYTES_MAX = 736, /* no encoded body is larger */
     EVENT_HEAD_BYTES_MAX = 48,  /* head of EVENTS, or a whole HEARTBEAT */
     EVENT_RANGE_MAX = 65536,    /* events in one message */
     EVENT_MESSAGE_BYTES_MAX = 1 << 20,
@@ -47,7 +47,8 @@ enum event_type {
     EVENT_VM_DESTROYED = 5,
     EVENT_MACHINE_CORDONED = 6,   /* takes no new VMs; those it has stay. The type says it all: */
     EVENT_MACHINE_UNCORDONED = 7, /* `state` is 0, cores and memory are the machine's, free too */
-    EVENT_VM_CHANGED = 8, /* something else is wanted of what runs in it, or was seen of it */
+    EVENT_VM_CHANGED = 8,      /* something else is wanted of what runs in it, or was seen of it */
+    EVENT_MACHINE_CHANGED = 9, /* it has other labels, or another address */
 };
 
 /* One change of a slice. Values are absolute, never differences; what does not apply is 0 or "". */
@@ -73,6 +74,7 @@ struct event {
     char by[EVENT_NAME_SIZE]; /* who asked for it; "": nobody did, or it is not known */
     uint32_t process;         /* EVENT_VM_STARTED: process_key of the VM's labels */
     uint16_t machine_extra_millicores_free; /* the free part of a core; 0 before 0.17.0 */
+    struct machine_details details;         /* EVENT_MACHINE_ADDED and EVENT_MACHINE_CHANGED */
 };
 
 /* Encodes the body; returns its size in bytes. Own mistakes are FLY_CHECKed: seq and type 0, text

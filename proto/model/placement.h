@@ -110,6 +110,8 @@ struct vm {
     struct fly_key key;
     int64_t created_ms; /* wall */
     int64_t destroyed_ms;
+    struct vm_conditions conditions;
+    char machine_address[FLY_MACHINE_ADDRESS_SIZE];
 };
 
 /* A key at home here whose VM is elsewhere, or may be. */
@@ -160,6 +162,7 @@ enum owner_machine_change {
     OWNER_MACHINE_CORDON,
     OWNER_MACHINE_UNCORDON,
     OWNER_MACHINE_ADD_CORDONED, /* both in one entry of the log, so that no VM comes between */
+    OWNER_MACHINE_DESCRIBE,     /* replaces its labels and its address */
 };
 
 enum owner_call_kind {
@@ -228,6 +231,8 @@ struct owner_call {
     uint32_t turn;       /* OBSERVE: in which it was seen; WANT: that the caller knew, 0: any */
     enum vm_state state; /* OBSERVE */
     struct vm_seen seen; /* OBSERVE */
+    char where[FLY_WHERE_SIZE];            /* OPEN HOLD: conditions on the machine's labels */
+    const struct machine_details *details; /* MACHINE add and describe; borrowed, may be NULL */
 };
 
 enum owner_code {

@@ -201,6 +201,8 @@ static void move_allocation(struct drain *d, const Fly__V1__Vm *vm)
                                   .reservation = RESERVATION_OF(vm),
                                   .name = vm->name,
                                   .labels = vm->labels[0] != '\0' ? vm->labels : NULL,
+                                  .where = vm->where,
+                                  .not_with = vm->not_with,
                                   .packing = PACKING_SPREAD,
                                   .key_given = true,
                                   .timeout_ms = MOVE_MS};
@@ -339,7 +341,8 @@ COMMAND_MAIN(command_drain)
         .name = "flyrpc machines drain",
         .args_doc = "NAME",
         .doc = "Cordons a node's machines, or one machine, and moves their VMs elsewhere.\v"
-               "A moved allocation gets a new id. App replicas are replaced with zero downtime, "
+               "A moved allocation gets a new id, and keeps its --where and --not-with. App "
+               "replicas are replaced with zero downtime, "
                "unless they stop first. Those with volumes move as in 'flyrpc volume move'. If a "
                "VM or a "
                "volume cannot move, the command prints the reason and exits 2. Needs a token with "

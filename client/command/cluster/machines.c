@@ -22,11 +22,12 @@
 command_main command_cordon, command_drain, command_machines_apply, command_machines_export,
     command_uncordon;
 
-enum { KEY_REGION = 1, KEY_NAME, KEY_LIMIT, HOST_TEXT_SIZE = 512 };
+enum { KEY_REGION = 1, KEY_NAME, KEY_LIMIT, KEY_WHERE, HOST_TEXT_SIZE = 512 };
 
 static const struct argp_option options[] = {
     {"region", KEY_REGION, "CODE", 0, "Filter by region", 0},
     {"name", KEY_NAME, "PREFIX", 0, "Filter by name prefix", 0},
+    {"where", KEY_WHERE, "CONDITION", 0, MACHINE_WHERE_HELP, 0},
     {"limit", KEY_LIMIT, "N", 0, "Maximum number of machines to list", 0},
     {0},
 };
@@ -34,6 +35,7 @@ static const struct argp_option options[] = {
 struct input {
     char region[64];
     const char *prefix;
+    char where[FLY_WHERE_SIZE];
     uint32_t limit; /* 0: all */
 };
 
@@ -43,6 +45,10 @@ static void take(int key, const char *value, void *user)
 
     if (key == KEY_NAME) {
         input->prefix = value;
+        return;
+    }
+    if (key == KEY_WHERE) {
+        machine_take_where(value, input->where);
         return;
     }
     if (key == KEY_LIMIT) {
@@ -100,18 +106,35 @@ static bool has_hosts(const struct machine_list *shown)
     return false;
 }
 
+static bool has_details(const struct machine_list *shown)
+{
+    for (size_t i = 0; i < shown->count; i++) {
+        const Fly__V1__Machine *m = shown->machines[i];
+        if (m->labels[0] != '\0' || (m->address[0] != '\0' && m->host == NULL)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void put_table(const struct machine_list *shown)
 {
-    static const struct table_column columns[] = {{"NAME", false},
-                                                  {"REGION", false},
-                                                  {"SLICE", false},
-                                                  {"CORES FREE/TOTAL", true},
-                                                  {"MEMORY FREE/TOTAL", true},
-                                                  {"STATE", false},
-                                                  {"HOST", false}};
-    struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns) - !has_hosts(shown));
+    const bool details = machine_shows_details(shown->where) && has_details(shown);
+    const struct table_column columns[] = {{"NAME", false},
+                                           {"REGION", false},
+                                           {"SLICE", false},
+                                           {"CORES FREE/TOTAL", true},
+                                           {"MEMORY FREE/TOTAL", true},
+                                           {"STATE", false},
+                                           {details ? "ADDRESS" : "HOST", false},
+                                           {"LABELS", false},
+                                           {"HOST", false}};
+    struct table *table =
+        table_create(columns, FLY_ARRAY_COUNT(columns) - (details ? 0 : 2) - !has_hosts(shown));
 
-    TABLE_RANK(table, "MEMORY FREE/TOTAL", "CORES FREE/TOTAL", "REGION", "SLICE");
+    TABLE_RANK(table, "MEMORY FREE/TOTAL", "CORES FREE/TOTAL", "REGION", "LABELS", "ADDRESS",
+               "SLICE");
+    table_set_content(table, "LABELS", TABLE_SENTENCES);
     table_set_content(table, "HOST", TABLE_EXPLANATIONS);
     machine_list_sort(shown->machines, shown->count);
     for (size_t i = 0; i < shown->count; i++) {
@@ -121,8 +144,9 @@ static void put_table(const struct machine_list *shown)
         if (m->host != NULL) {
             host_text(m->host, host, sizeof host);
         }
-        FLY_CHECK(table_add(table, (const char *const[]){m->name, m->region, m->slice, room.cores,
-                                                         room.memory, state_of(m), host}));
+        FLY_CHECK(table_add(table, (const char *const[]){
+                                       m->name, m->region, m->slice, room.cores, room.memory,
+                                       state_of(m), details ? m->address : host, m->labels, host}));
     }
     table_finish(table, stdout);
 }
@@ -151,6 +175,7 @@ static int list(int argc, char **argv)
     struct command command;
 
     command_begin(&command, &spec, argc, argv);
+    memcpy(shown.where, input.where, sizeof shown.where);
     int code = machine_list_fetch(&command, input.region, input.prefix, input.limit, &shown);
     if (code == EXIT_DONE && command.json) {
         put_json(&shown);

@@ -39,12 +39,19 @@ static void take(int key, const char *value, void *user)
 
 static void put_table(const Fly__V1__CandidatesReply *reply)
 {
-    static const struct table_column columns[] = {{"MACHINE", false},   {"REGION", false},
-                                                  {"CORES FREE", true}, {"MEMORY FREE", true},
-                                                  {"FITS", true},       {"AGE", true}};
-    struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
+    static const struct table_column columns[] = {
+        {"MACHINE", false}, {"REGION", false}, {"CORES FREE", true}, {"MEMORY FREE", true},
+        {"FITS", true},     {"AGE", true},     {"ADDRESS", false},   {"LABELS", false}};
+    bool details = false;
 
-    TABLE_RANK(table, "CORES FREE", "MEMORY FREE", "REGION", "AGE");
+    for (size_t i = 0; i < reply->n_candidates; i++) {
+        details |=
+            reply->candidates[i]->address[0] != '\0' || reply->candidates[i]->labels[0] != '\0';
+    }
+    details = details && machine_shows_details(reply->where);
+    struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns) - (details ? 0 : 2));
+    table_set_content(table, "LABELS", TABLE_SENTENCES);
+    TABLE_RANK(table, "CORES FREE", "MEMORY FREE", "REGION", "ADDRESS", "LABELS", "AGE");
     for (size_t i = 0; i < reply->n_candidates; i++) {
         const Fly__V1__Candidate *c = reply->candidates[i];
         char cores[CORES_TEXT_SIZE];
@@ -55,8 +62,8 @@ static void put_table(const Fly__V1__CandidatesReply *reply)
         fly_size_format(c->memory_free_bytes, memory);
         (void)snprintf(fits, sizeof fits, "%llu", (unsigned long long)c->fits);
         (void)snprintf(age, sizeof age, "%llu ms", (unsigned long long)c->age_ms);
-        FLY_CHECK(table_add(
-            table, (const char *const[]){c->machine, c->region, cores, memory, fits, age}));
+        FLY_CHECK(table_add(table, (const char *const[]){c->machine, c->region, cores, memory, fits,
+                                                         age, c->address, c->labels}));
     }
     table_finish(table, stdout);
 }
@@ -72,13 +79,23 @@ static int put_reply(const struct command *command, const Fly__V1__CandidatesRep
     if (reply->n_candidates > 0) {
         return code;
     }
-    command_say(command, "no machine has capacity for this VM; 'flyrpc why' shows the reasons");
+    if (reply->no_match) {
+        command_say(command, "no machine matches %s; 'flyrpc machines' shows the labels",
+                    reply->where);
+    } else if (reply->where[0] != '\0') {
+        command_say(command,
+                    "the machines that match %s are full or cannot take this VM; 'flyrpc why' "
+                    "shows the reasons",
+                    reply->where);
+    } else {
+        command_say(command, "no machine has capacity for this VM; 'flyrpc why' shows the reasons");
+    }
     return code == EXIT_DONE ? EXIT_NO_PLACEMENT : code;
 }
 
 COMMAND_MAIN(command_candidates)
 {
-    static const char *const shared[] = {"region", "memory", "cores", "arch", "binpack"};
+    static const char *const shared[] = {"region", "memory", "cores", "arch", "binpack", "where"};
     static struct query query = {.input = {.region = "any"}};
     struct argp_option options[FLY_ARRAY_COUNT(shared) + 3] = {
         {"count", KEY_COUNT, "N", 0, "Number of machines to list (default 8, at most 1000)", 0},
@@ -114,6 +131,8 @@ COMMAND_MAIN(command_candidates)
     RESERVATION_SET(&request, VM_SIZE_RESERVATION(&query.input));
     request.packing = (Fly__V1__Packing)query.input.packing;
     request.count = query.count;
+    request.where = query.input.where;
+    command.session.sends_conditions = request.where[0] != '\0';
     request.program = query.program;
     if (query.input.arch != NULL) {
         request.arch = (char *)query.input.arch;

@@ -94,6 +94,10 @@ static void put_again(const struct command *command, const struct launch_input *
     }
     put_labels(" --label ", input->labels);
     put_labels(" --not-with ", input->not_with);
+    if (input->where[0] != '\0') {
+        (void)fputs(" --where ", stderr);
+        text_put_shell_word(stderr, input->where);
+    }
     program_put_options(&input->program);
     (void)fputs(input->wait ? " --wait" : "", stderr);
     put_edges(command);

@@ -207,6 +207,7 @@ static void take_spec(struct ask *ask)
     if (input.candidates.count > 0) {
         command_usage("--candidates cannot be previewed: 'flyrpc candidates' lists the machines");
     }
+    memcpy(ask->list.where, input.where, sizeof ask->list.where);
     ask->spec = (struct placing_spec){
         .cores = input.cores,
         .memory_bytes = input.memory_bytes,
@@ -399,6 +400,8 @@ COMMAND_MAIN(command_why)
     command_begin(&ask.command, &spec, argc, argv);
     if (ask.command.word_count > 0) {
         vm = ask_vm(&ask, &reply, &code);
+        (void)fly_copy_string(ask.list.where, sizeof ask.list.where,
+                              vm != NULL && input.where[0] == '\0' ? vm->where : input.where);
     } else {
         launch_check(&input);
         take_spec(&ask);

@@ -49,12 +49,14 @@ int exit_code(enum fly_status status, uint32_t reason)
         return EXIT_USAGE;
     case FLY__V1__REASON__REASON_REGION_FULL:
     case FLY__V1__REASON__REASON_TOO_LARGE:
+    case FLY__V1__REASON__REASON_NO_MATCH:
     case FLY__V1__REASON__REASON_CORDONED:
     case FLY__V1__REASON__REASON_HOST_ACCESS:
         return EXIT_NO_PLACEMENT;
     case FLY__V1__REASON__REASON_QUOTA: /* a full queue empties by itself, a user's VMs stay */
         return status == FLY_FAILED_PRECONDITION ? EXIT_NO_PLACEMENT : EXIT_TRY_AGAIN;
     case FLY__V1__REASON__REASON_RATE:
+    case FLY__V1__REASON__REASON_OLDER_NODE:
     case FLY__V1__REASON__REASON_OWNER_UNREACHABLE:
     case FLY__V1__REASON__REASON_BUSY:
     case FLY__V1__REASON__REASON_TABLE_FULL:

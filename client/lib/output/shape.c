@@ -14,6 +14,7 @@
 #include "proto/base/time.h"
 #include "proto/model/key.h"
 #include "proto/model/machine.h"
+#include "proto/model/placement.h"
 #include "proto/model/word_list.h"
 
 static const struct {
@@ -107,6 +108,7 @@ static const struct {
     {FLY__V1__EVENT_TYPE__EVENT_MACHINE_REMOVED, "machine_removed"},
     {FLY__V1__EVENT_TYPE__EVENT_MACHINE_CORDONED, "machine_cordoned"},
     {FLY__V1__EVENT_TYPE__EVENT_MACHINE_UNCORDONED, "machine_uncordoned"},
+    {FLY__V1__EVENT_TYPE__EVENT_MACHINE_CHANGED, "machine_changed"},
 };
 
 const char *shape_event_type(uint32_t type)
@@ -304,6 +306,27 @@ json_t *shape_host(const Fly__V1__Host *host)
     return object;
 }
 
+json_t *shape_labels(const char *list)
+{
+    json_t *array = json_array();
+
+    for (const char *at = list; at != NULL && *at != '\0'; at += *at == ',') {
+        char label[FLY_MACHINE_LABELS_SIZE];
+        const size_t size = strcspn(at, ",");
+        (void)snprintf(label, sizeof label, "%.*s", (int)size, at);
+        (void)json_array_append_new(array, shape_text(label));
+        at += size;
+    }
+    return array;
+}
+
+static void put_labels_if_any(json_t **object, const char *key, const char *list)
+{
+    if (list != NULL && list[0] != '\0') {
+        put(object, key, shape_labels(list));
+    }
+}
+
 json_t *shape_machine(const Fly__V1__Machine *machine)
 {
     json_t *object = json_object();
@@ -318,6 +341,8 @@ json_t *shape_machine(const Fly__V1__Machine *machine)
     put(&object, "memory_free_bytes", number(machine->memory_free_bytes));
     put(&object, "cordoned", json_boolean(machine->cordoned));
     put(&object, "state", shape_text_or_null(machine->state));
+    put(&object, "labels", shape_labels(machine->labels));
+    put(&object, "address", shape_text_or_null(machine->address));
     if (machine->host != NULL) {
         put(&object, "host", shape_host(machine->host));
         put(&object, "programs", json_boolean(machine->programs));
@@ -455,8 +480,11 @@ json_t *shape_vm(const Fly__V1__Vm *vm)
     put(&object, "seq", number(vm->seq));
     put(&object, "key", key_of(vm->key));
     put(&object, "subject", shape_text_or_null(vm->subject));
-    if (vm->labels != NULL && vm->labels[0] != '\0') {
-        put(&object, "labels", shape_words(vm->labels));
+    put_labels_if_any(&object, "labels", vm->labels);
+    put_labels_if_any(&object, "where", vm->where);
+    put_labels_if_any(&object, "not_with", vm->not_with);
+    if (vm->machine_address != NULL && vm->machine_address[0] != '\0') {
+        put(&object, "machine_address", shape_text(vm->machine_address));
     }
     put(&object, "created_at", time_of(vm->created_at_ms));
     if (vm->ends_at_ms != 0) {
@@ -488,6 +516,10 @@ json_t *shape_event(const Fly__V1__Event *event, const char *cursor)
     check(&object, shape_reservation(object, RESERVATION_OF(event)));
     put(&object, "machine_cores_free", number(event->machine_cores_free));
     put(&object, "machine_memory_free_bytes", number(event->machine_memory_free_bytes));
+    put_labels_if_any(&object, "machine_labels", event->machine_labels);
+    if (event->machine_address != NULL && event->machine_address[0] != '\0') {
+        put(&object, "machine_address", shape_text(event->machine_address));
+    }
     check(&object, running_put_json(&running, object));
     if (event->by != NULL && event->by[0] != '\0') {
         put(&object, "by", shape_text(event->by));

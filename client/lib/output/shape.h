@@ -28,6 +28,8 @@ char *shape_dump(const json_t *value, size_t flags);
 json_t *shape_region(const Fly__V1__Region *region);
 json_t *shape_host(const Fly__V1__Host *host);
 json_t *shape_machine(const Fly__V1__Machine *machine);
+/* An array of labels or conditions, which is empty for an empty list. */
+json_t *shape_labels(const char *list);
 json_t *shape_vm(const Fly__V1__Vm *vm);
 /* An array of a list such as "db,prod". */
 json_t *shape_words(const char *list);

@@ -380,6 +380,9 @@ static enum fly_status call_once(struct session *session, const struct rpc_metho
     if (status != FLY_OK) {
         return status;
     }
+    if (session_edge_ignores_conditions(session, failure)) {
+        return failure->status;
+    }
     int64_t left = until - fly_clock_boot_ms();
     if (left <= 0) {
         (void)fail(failure, FLY_DEADLINE_EXCEEDED, "the deadline passed before the call was sent");

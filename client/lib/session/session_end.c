@@ -114,6 +114,7 @@ static bool depends_on_news(const struct failure *failure)
     case FLY__V1__REASON__REASON_REGION_UNKNOWN:
     case FLY__V1__REASON__REASON_REGION_FULL:
     case FLY__V1__REASON__REASON_TOO_LARGE:
+    case FLY__V1__REASON__REASON_NO_MATCH:
     case FLY__V1__REASON__REASON_NOT_FOUND:
         return true;
     default:

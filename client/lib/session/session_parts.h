@@ -22,5 +22,7 @@ enum fly_status session_count_answer(struct session *session, struct rpc_reply *
 
 /* session_old_edge.c. True: the edge is too old for any request, and `failure` says so. */
 bool session_refuses_edge(const Fly__V1__HelloReply *hello, struct failure *failure);
+/* Whether the session sends conditions that its edge does not know. True fills `failure`. */
+bool session_edge_ignores_conditions(const struct session *session, struct failure *failure);
 
 #endif

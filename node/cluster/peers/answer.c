@@ -65,6 +65,9 @@ void vm_message_fill(struct vm_message *m, const struct vm *vm)
     m->pb.destroyed_at_ms = vm->destroyed_ms;
     m->pb.subject = m->vm.subject;
     m->pb.labels = m->vm.labels;
+    m->pb.machine_address = m->vm.machine_address;
+    m->pb.where = m->vm.conditions.where;
+    m->pb.not_with = m->vm.conditions.not_with;
     if (workload_given(&vm->workload)) {
         m->pb.workload =
             (ProtobufCBinaryData){.len = FLY_WORKLOAD_SIZE, .data = m->vm.workload.bytes};
@@ -132,6 +135,8 @@ void event_message_fill(struct event_message_pb *m, const struct event *event)
     m->pb.reason = (Fly__V1__VmReason)event->seen.reason;
     m->pb.restarts = event->seen.restarts;
     m->pb.by = m->event.by;
+    m->pb.machine_labels = m->event.details.labels;
+    m->pb.machine_address = m->event.details.address;
 }
 
 static void add_tags(struct region_tags *out, const struct catalog *c,

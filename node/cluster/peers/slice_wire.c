@@ -5,6 +5,7 @@
 #include "node/slice/core/base/limits.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
+#include "proto/model/machine_labels.h"
 
 enum { INTERN_MAX = 256, INTERN_SIZE = 160 };
 
@@ -79,6 +80,7 @@ void slice_call_fill(struct slice_call_message *m, uint32_t slice, const struct 
     m->pb.succeeds = call->succeeds;
     m->pb.labels = (char *)call->labels;
     m->pb.not_with = (char *)call->not_with;
+    m->pb.where = (char *)call->where;
     m->pb.machine = (char *)call->machine;
     m->pb.want = (Fly__V1__VmWant)call->want;
     if (token_hash != NULL) {
@@ -152,6 +154,9 @@ enum fly_status slice_call_read(const Fly__V1__SliceCallRequest *pb, struct owne
     if (!labels_read(pb->labels, c.labels) || !labels_read(pb->not_with, c.not_with) ||
         strlen(pb->labels) + strlen(pb->name) > FLY_NAMED_MAX) {
         return bad(error, "labels");
+    }
+    if (where_parse(pb->where, c.where, error) != FLY_OK) {
+        return bad(error, "condition");
     }
     if (!hold_read(pb->hold, &c.hold) || !hold_read(pb->replaces, &c.replaces)) {
         return bad(error, "hold");
@@ -260,7 +265,9 @@ enum fly_status vm_read(const Fly__V1__Vm *pb, struct vm *out, struct fly_error 
         !fly_copy_string(vm.region, sizeof vm.region, pb->region) ||
         !fly_copy_string(vm.machine, sizeof vm.machine, pb->machine) ||
         !fly_copy_string(vm.subject, sizeof vm.subject, pb->subject) ||
-        !labels_read(pb->labels, vm.labels)) {
+        !fly_copy_string(vm.machine_address, sizeof vm.machine_address, pb->machine_address) ||
+        !fly_copy_string(vm.conditions.where, sizeof vm.conditions.where, pb->where) ||
+        !labels_read(pb->not_with, vm.conditions.not_with) || !labels_read(pb->labels, vm.labels)) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT, "the slice owner returned an invalid VM");
     }
     vm.number = vmid_number(vm.id);

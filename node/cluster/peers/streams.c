@@ -391,7 +391,9 @@ static void put_machines(struct streams *s, struct stream *st, const Fly__V1__Ma
                                               m->extra_millicores_free % MILLICORES,
                                           .memory_bytes = m->memory_bytes,
                                           .memory_free_bytes = m->memory_free_bytes,
-                                          .cordoned = m->cordoned};
+                                          .cordoned = m->cordoned,
+                                          .labels = m->labels,
+                                          .address = m->address};
         if (!fly_copy_string(machine.name, sizeof machine.name, m->name) ||
             !fly_copy_string(machine.region, sizeof machine.region, m->region) ||
             streams_snapshot_put(s, st->tag, &machine) != FLY_OK) {

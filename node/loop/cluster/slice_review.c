@@ -78,6 +78,30 @@ void node_bound_slice(struct node *n)
     }
 }
 
+static void allow_conditions(struct host *host, bool allowed)
+{
+    if (host_owner(host) != NULL) {
+        owner_allow_conditions(host_owner(host), allowed);
+    }
+}
+
+/* This runs in every turn, because a new owner must know the answer before its first call. */
+void node_allow_conditions(struct node *n)
+{
+    if (n->host == NULL) {
+        return;
+    }
+    if (n->run == NULL || streams_complete(n->streams)) {
+        n->members_read_conditions = front_older_than(n->front, SOFTWARE_CONDITIONS) == NULL;
+    }
+    allow_conditions(n->host, n->members_read_conditions);
+    for (size_t i = 0; i < STANDBYS_MAX; i++) {
+        if (n->standbys[i].leads) {
+            allow_conditions(n->standbys[i].host, n->members_read_conditions);
+        }
+    }
+}
+
 bool node_knows_cluster(const struct node *n, int64_t now_ms)
 {
     bool awaits = n->phase == STARTING;

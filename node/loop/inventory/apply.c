@@ -142,7 +142,7 @@ static void end_pass(struct node *n, int64_t now_ms)
         return;
     }
     describe_waiting(a);
-    if (a->report_ms != 0) {
+    if (a->report_ms != 0 && !reconcile_details_due(r)) {
         a->report_ms = 0;
         n->inventory_applied = true;
         fly_log_info("inventory.applied", F_U64("added", r->added), F_U64("resized", r->resized),
@@ -166,6 +166,10 @@ void node_inventory_turn(struct node *n, bool may_change, struct owner_now now)
     if (r->interrupted && a->state != APPLY_DUE) {
         a->state = APPLY_DUE;
         a->due_ms = now.boot_ms + PAUSE_MS;
+    }
+    if (a->state == APPLY_PAUSE && reconcile_details_due(r)) {
+        a->state = APPLY_DUE;
+        a->due_ms = now.boot_ms;
     }
     a->runs =
         may_change && n->phase < DRAINING &&

@@ -28,7 +28,12 @@ static enum fly_status bring_this(struct node *n, struct fly_error *error)
     bool told = c->host[0] != '\0';
 
     if (told ? strcmp(c->host, "off") == 0 : c->machines[0] != '\0') {
-        return FLY_OK;
+        return c->host_labels[0] == '\0'
+                   ? FLY_OK
+                   : fly_error_set(error, FLY_INVALID_ARGUMENT, "host-labels needs --host");
+    }
+    if (config_take_host_labels(c, &run, error) != FLY_OK) {
+        return error->status;
     }
     const enum runtime_obstacle obstacle = told ? RUNTIME_NO_OBSTACLE
                                            : n->hooks->runtime_obstacle != NULL

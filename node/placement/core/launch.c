@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "proto/base/check.h"
+#include "proto/base/id.h"
 
 static void finish(struct launch *l, enum launch_end end, enum owner_code code)
 {
@@ -475,6 +476,11 @@ void launch_digest(const struct launch_spec *spec, struct fly_digest *out)
     where_add_number(where, "%", spec->reservation.millicores);
     where_add_number(where, "<", (uint32_t)(spec->reservation.memory_bytes / 1000000));
     spec_digest(where, spec->cores, spec->memory_bytes, spec->name, &spec->workload, out);
+    if (spec->where[0] != '\0') { /* in a second step, because the text above may be full */
+        char first[2 * FLY_DIGEST_SIZE + 1];
+        fly_hex_encode(out->bytes, FLY_DIGEST_SIZE, first);
+        spec_digest(spec->where, 0, 0, first, &spec->workload, out);
+    }
 }
 
 void launch_init(struct launch *l, const struct launch_spec *spec, uint64_t first_ticket,

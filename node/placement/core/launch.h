@@ -116,6 +116,7 @@ struct launch_spec {
     uint32_t ttl_s; /* an allocation is destroyed after so long; 0: never */
     char labels[FLY_LABELS_SIZE];
     char not_with[FLY_LABELS_SIZE]; /* on no machine with a VM of these labels */
+    char where[FLY_WHERE_SIZE];     /* conditions on the machine's labels */
     uint32_t together; /* VMs that are launched with this one and its next keys; 0: it is alone */
     uint32_t count;    /* … of which as many may be made at once, if home has room; 0: one */
     struct fly_workload workload; /* zero: an allocation */

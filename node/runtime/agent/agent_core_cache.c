@@ -8,7 +8,8 @@
 
 enum { MAGIC = 0x464c5643, VERSION = 1, CORES_MAX = 1024, ID_BITS = 60 };
 
-_Static_assert(sizeof(struct vm) <= AGENT_CACHE_RECORD_MAX, "a stored record is no larger");
+_Static_assert(offsetof(struct vm, conditions) <= AGENT_CACHE_RECORD_MAX,
+               "a stored record is no larger");
 
 int64_t agent_cache_wait_ms(const struct agent_cache_host *host)
 {

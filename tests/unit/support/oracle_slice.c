@@ -759,6 +759,9 @@ static enum slice_code run(struct oracle *o, const struct command *c, struct ora
     case COMMAND_LEAD:
     case COMMAND_LAUNCH_NEXT:
     case COMMAND_LABELLED:
+    case COMMAND_CONDITIONAL: /* test_conditions.c covers these three */
+    case COMMAND_MACHINE_DESCRIBE:
+    case COMMAND_MACHINE_ADD_DESCRIBED:
     case COMMAND_CLOCK: /* only a node with a timeline proposes it: see test_slice_clock.c */
     default:
         FLY_UNREACHABLE();

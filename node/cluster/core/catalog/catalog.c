@@ -20,6 +20,9 @@ size_t catalog_size(const struct catalog_config *config)
            aligned(config->machines_max * sizeof(struct machine)) +
            aligned(config->machines_max * sizeof(struct shard)) +
            aligned(CATALOG_SLICES_MAX * sizeof(struct slice)) +
+           aligned((config->machines_max + 1) * sizeof(struct label_set)) +
+           aligned(index_size(config->machines_max + 1)) +
+           aligned((size_t)config->machines_max * FLY_MACHINE_ADDRESS_SIZE) +
            aligned(index_size(CATALOG_SLICES_MAX)) + index_size(config->machines_max);
 }
 
@@ -40,6 +43,12 @@ struct catalog *catalog_init(void *memory, const struct catalog_config *config)
     p += aligned(config->machines_max * sizeof(struct shard));
     c->slices = (struct slice *)(void *)p;
     p += aligned(CATALOG_SLICES_MAX * sizeof(struct slice));
+    c->label_sets = (struct label_set *)(void *)p;
+    p += aligned((config->machines_max + 1) * sizeof(struct label_set));
+    index_init(&c->by_labels, p, config->machines_max + 1);
+    p += aligned(index_size(config->machines_max + 1));
+    c->addresses = (void *)p;
+    p += aligned((size_t)config->machines_max * FLY_MACHINE_ADDRESS_SIZE);
     index_init(&c->by_tag, p, CATALOG_SLICES_MAX);
     p += aligned(index_size(CATALOG_SLICES_MAX));
     index_init(&c->by_name, p, config->machines_max);
@@ -239,6 +248,9 @@ static void fold(struct catalog *c, struct machine *m, const struct event *e)
         m->cores = e->cores;
         m->memory_bytes = e->memory_bytes;
     }
+    if (e->type == EVENT_MACHINE_ADDED || e->type == EVENT_MACHINE_CHANGED) {
+        catalog_describe(c, m, e->details.labels, e->details.address);
+    }
     if (e->type == EVENT_MACHINE_ADDED) {
         m->cordoned = false; /* as every new one is */
     } else if (e->type == EVENT_MACHINE_CORDONED || e->type == EVENT_MACHINE_UNCORDONED) {
@@ -254,7 +266,7 @@ static void fold(struct catalog *c, struct machine *m, const struct event *e)
 static bool of_machine(const struct event *e)
 {
     return e->slice != 0 && e->machine[0] != '\0' && e->type >= EVENT_MACHINE_ADDED &&
-           e->type <= EVENT_MACHINE_UNCORDONED;
+           (e->type <= EVENT_MACHINE_UNCORDONED || e->type == EVENT_MACHINE_CHANGED);
 }
 
 enum fly_status catalog_apply(struct catalog *c, const struct event *e)
@@ -315,6 +327,7 @@ enum fly_status catalog_snapshot_put(struct catalog *c, uint32_t slice,
     m->memory_bytes = from->memory_bytes;
     m->memory_free_bytes = from->memory_free_bytes;
     m->cordoned = from->cordoned;
+    catalog_describe(c, m, from->labels, from->address);
     catalog_count(c, m, true);
     return FLY_OK;
 }
@@ -359,7 +372,9 @@ static void read_machine(const struct catalog *c, const struct machine *m,
                                     .extra_millicores_free = m->extra_millicores_free,
                                     .memory_bytes = m->memory_bytes,
                                     .memory_free_bytes = m->memory_free_bytes,
-                                    .cordoned = m->cordoned};
+                                    .cordoned = m->cordoned,
+                                    .labels = c->label_sets[m->label_set].text,
+                                    .address = c->addresses[m - c->machines]};
     memcpy(out->name, m->name, sizeof out->name);
     memcpy(out->region, c->regions[c->shards[m->shard].region].code, sizeof out->region);
 }

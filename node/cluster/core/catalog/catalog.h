@@ -87,7 +87,21 @@ struct catalog_machine {
     uint64_t memory_bytes;
     uint64_t memory_free_bytes;
     bool cordoned;
+    /* The catalog lends these until it changes. A caller who puts a machine may leave them NULL. */
+    const char *labels;
+    const char *address;
 };
+
+/* What a launch with conditions asks of a machine. */
+struct catalog_wish {
+    const char *where;
+    uint32_t cores;
+    uint64_t memory_bytes;
+    enum vm_packing packing;
+    uint32_t home; /* the slice that wins among equals; 0: chance decides */
+};
+
+enum catalog_match { CATALOG_NO_MATCH, CATALOG_MATCH_FULL, CATALOG_MATCH_FITS };
 
 /* The machines of a region against a spec, by their sizes and whatever is free on them. */
 struct catalog_sizes {
@@ -179,6 +193,10 @@ uint32_t catalog_region_unreachable(const struct catalog *c, uint32_t i);
 /* Of any region, known or not. O(machines of the region + slices): for refusals only. */
 struct catalog_sizes catalog_region_sizes(const struct catalog *c, const char *region,
                                           uint32_t cores, uint64_t memory_bytes);
+/* The same of the machines that meet the conditions. */
+struct catalog_sizes catalog_matching_sizes(const struct catalog *c, const char *region,
+                                            const char *where, uint32_t cores,
+                                            uint64_t memory_bytes);
 /* Its status is operational or degraded. */
 bool catalog_region_open(const struct catalog_region *region);
 /* The region nearest to this one that is open and where some machine seems to have room for the
@@ -206,5 +224,14 @@ uint32_t catalog_choose_best(const struct catalog *c, const char *region, uint32
  * heard, full or cordoned as they seem. Returns how many `out` has then, at most `max`. */
 uint32_t catalog_add_others(const struct catalog *c, const char *region, uint32_t *out,
                             uint32_t chosen, uint32_t max);
+
+/* The best that a region has for the wish. Unreachable machines count as full. O(its machines). */
+enum catalog_match catalog_region_match(const struct catalog *c, const char *region,
+                                        const struct catalog_wish *wish);
+/* Up to `max` (≤ CATALOG_CHOICES_MAX) slices with matching machines, the best first. The first
+ * *likely of them seem to have room. O(machines of the region). */
+uint32_t catalog_choose_matching(const struct catalog *c, const char *region,
+                                 const struct catalog_wish *wish, struct fly_rng *rng,
+                                 uint32_t *out, uint32_t max, uint32_t *likely);
 
 #endif

@@ -20,12 +20,20 @@ struct machine {
     uint32_t cores;
     uint32_t cores_free;
     uint32_t extra_millicores_free;
+    uint32_t label_set; /* 0: it has no labels */
     uint64_t memory_bytes;
     uint64_t memory_free_bytes;
     bool cordoned;
     bool has_copies; /* another slice has a machine of this name */
     bool uncounted;  /* another copy stands for the machine in the regions' sums */
     char name[EVENT_NAME_SIZE];
+};
+
+/* Machines with the same labels share one of these. */
+struct label_set {
+    uint32_t machines; /* 0: free */
+    uint32_t next_free;
+    char text[FLY_MACHINE_LABELS_SIZE];
 };
 
 /* The machines of one slice in one region; there is none without a machine. */
@@ -68,12 +76,24 @@ struct catalog {
     uint32_t slice_places;
     struct index by_tag;
     struct index by_name;
+    struct label_set *label_sets; /* machines_max + 1; the first is the empty set */
+    uint32_t label_set_last;      /* the highest that was ever used */
+    uint32_t label_set_free;      /* 0: none */
+    struct index by_labels;
+    char (*addresses)[FLY_MACHINE_ADDRESS_SIZE]; /* by machine; apart, so that scans stay fast */
     uint64_t version;
 };
 
 struct slice *catalog_slice_find(const struct catalog *c, uint32_t tag);
 /* The region's place, or region_count. */
 uint32_t catalog_region_place(const struct catalog *c, const char *code);
+
+/* details.c */
+
+/* Replaces a machine's labels and address. NULL stands for an empty text. */
+void catalog_describe(struct catalog *c, struct machine *m, const char *labels,
+                      const char *address);
+bool catalog_machine_matches(const struct catalog *c, const struct machine *m, const char *where);
 
 /* table.c */
 

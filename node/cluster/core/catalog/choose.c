@@ -55,13 +55,16 @@ uint32_t catalog_region_unreachable(const struct catalog *c, uint32_t i)
     return machines;
 }
 
-static void add_sizes(const struct catalog *c, const struct shard *shard, uint32_t cores,
-                      uint64_t memory_bytes, struct catalog_sizes *out)
+static void add_sizes(const struct catalog *c, const struct shard *shard, const char *where,
+                      uint32_t cores, uint64_t memory_bytes, struct catalog_sizes *out)
 {
     const struct slice *s = &c->slices[shard->slice];
 
     for (uint32_t i = shard->machines; i != CATALOG_NONE; i = c->machines[i].next) {
         const struct machine *m = &c->machines[i];
+        if (!catalog_machine_matches(c, m, where)) {
+            continue;
+        }
         bool fits = m->cores >= cores && m->memory_bytes >= memory_bytes;
         out->machines++;
         out->cores_max = m->cores > out->cores_max ? m->cores : out->cores_max;
@@ -79,12 +82,19 @@ static void add_sizes(const struct catalog *c, const struct shard *shard, uint32
 struct catalog_sizes catalog_region_sizes(const struct catalog *c, const char *region,
                                           uint32_t cores, uint64_t memory_bytes)
 {
+    return catalog_matching_sizes(c, region, "", cores, memory_bytes);
+}
+
+struct catalog_sizes catalog_matching_sizes(const struct catalog *c, const char *region,
+                                            const char *where, uint32_t cores,
+                                            uint64_t memory_bytes)
+{
     uint32_t place = catalog_region_place(c, region);
     struct catalog_sizes out = {.machines = 0};
 
     for (uint32_t i = place < c->region_count ? c->region_shards[place] : CATALOG_NONE;
          i != CATALOG_NONE; i = c->shards[i].region_next) {
-        add_sizes(c, &c->shards[i], cores, memory_bytes, &out);
+        add_sizes(c, &c->shards[i], where, cores, memory_bytes, &out);
     }
     for (uint32_t i = 0; i < c->slice_places; i++) {
         const struct slice *s = &c->slices[i];
@@ -292,6 +302,26 @@ uint32_t catalog_choose(const struct catalog *c, const char *region, uint32_t co
     return reservoir_pour(&doubtful, rng, out, chosen, count);
 }
 
+/* Keeps the `count` slices with the highest ranks in order, and returns how many it has. */
+static uint32_t insert_ranked(uint64_t *ranks, uint32_t *out, uint32_t chosen, uint32_t count,
+                              uint64_t rank, uint32_t tag)
+{
+    uint32_t at = chosen;
+
+    for (; at > 0 && ranks[at - 1] < rank; at--) {
+        if (at < count) {
+            ranks[at] = ranks[at - 1];
+            out[at] = out[at - 1];
+        }
+    }
+    if (at < count) {
+        ranks[at] = rank;
+        out[at] = tag;
+        chosen += chosen < count;
+    }
+    return chosen;
+}
+
 uint32_t catalog_choose_best(const struct catalog *c, const char *region, uint32_t cores,
                              uint64_t memory_bytes, bool least, uint32_t home, struct fly_rng *rng,
                              uint32_t *out, uint32_t count)
@@ -314,18 +344,7 @@ uint32_t catalog_choose_best(const struct catalog *c, const char *region, uint32
         uint64_t rank = (uint64_t)(trust == LIVE) << 63 |
                         (uint64_t)(least ? UINT32_MAX - free_cores : free_cores) << 31 |
                         (uint64_t)(s->tag == home) << 30 | fly_rng_below(rng, 1 << 30);
-        uint32_t at = chosen;
-        for (; at > 0 && ranks[at - 1] < rank; at--) {
-            if (at < count) {
-                ranks[at] = ranks[at - 1];
-                out[at] = out[at - 1];
-            }
-        }
-        if (at < count) {
-            ranks[at] = rank;
-            out[at] = s->tag;
-            chosen += chosen < count;
-        }
+        chosen = insert_ranked(ranks, out, chosen, count, rank, s->tag);
     }
     return chosen;
 }
@@ -348,4 +367,79 @@ uint32_t catalog_add_others(const struct catalog *c, const char *region, uint32_
         }
     }
     return count;
+}
+
+/* --- launches with conditions --- */
+
+/* *merit is higher for a shard whose best matching machine suits the packing better. */
+static enum catalog_match shard_match(const struct catalog *c, const struct shard *shard,
+                                      const struct catalog_wish *wish, uint16_t *merit)
+{
+    const bool placeable = slice_trust(&c->slices[shard->slice]) != NOT_PLACED;
+    enum catalog_match best = CATALOG_NO_MATCH;
+
+    *merit = 0;
+    for (uint32_t i = shard->machines; i != CATALOG_NONE; i = c->machines[i].next) {
+        const struct machine *m = &c->machines[i];
+        const bool fits = placeable && !m->cordoned && m->cores_free >= wish->cores &&
+                          m->memory_free_bytes >= wish->memory_bytes;
+        if ((!fits && best != CATALOG_NO_MATCH) || !catalog_machine_matches(c, m, wish->where)) {
+            continue;
+        }
+        best = fits ? CATALOG_MATCH_FITS : CATALOG_MATCH_FULL;
+        if (fits && wish->packing == PACKING_NONE) {
+            break;
+        }
+        const uint32_t cores = m->cores_free < UINT16_MAX ? m->cores_free : UINT16_MAX;
+        const uint32_t own = wish->packing == PACKING_BINPACK ? UINT16_MAX - cores : cores;
+        *merit = fits && own > *merit ? (uint16_t)own : *merit;
+    }
+    return best;
+}
+
+static uint32_t first_shard(const struct catalog *c, const char *region)
+{
+    const uint32_t place = catalog_region_place(c, region);
+
+    return place < c->region_count ? c->region_shards[place] : CATALOG_NONE;
+}
+
+enum catalog_match catalog_region_match(const struct catalog *c, const char *region,
+                                        const struct catalog_wish *wish)
+{
+    enum catalog_match best = CATALOG_NO_MATCH;
+    uint16_t merit = 0;
+
+    for (uint32_t i = first_shard(c, region); i != CATALOG_NONE && best != CATALOG_MATCH_FITS;
+         i = c->shards[i].region_next) {
+        const enum catalog_match match = shard_match(c, &c->shards[i], wish, &merit);
+        best = match > best ? match : best;
+    }
+    return best;
+}
+
+uint32_t catalog_choose_matching(const struct catalog *c, const char *region,
+                                 const struct catalog_wish *wish, struct fly_rng *rng,
+                                 uint32_t *out, uint32_t max, uint32_t *likely)
+{
+    uint64_t ranks[CATALOG_CHOICES_MAX];
+    uint32_t chosen = 0;
+
+    FLY_CHECK(max >= 1 && max <= CATALOG_CHOICES_MAX);
+    *likely = 0;
+    for (uint32_t i = first_shard(c, region); i != CATALOG_NONE; i = c->shards[i].region_next) {
+        const struct slice *s = &c->slices[c->shards[i].slice];
+        const bool live = slice_trust(s) == LIVE;
+        uint16_t merit = 0;
+        const enum catalog_match match = shard_match(c, &c->shards[i], wish, &merit);
+        const bool fits = match == CATALOG_MATCH_FITS;
+        if (fits || (match == CATALOG_MATCH_FULL && live)) {
+            const uint64_t rank = (uint64_t)fits << 63 | (uint64_t)live << 62 |
+                                  (uint64_t)merit << 31 | (uint64_t)(s->tag == wish->home) << 30 |
+                                  fly_rng_below(rng, 1 << 30);
+            chosen = insert_ranked(ranks, out, chosen, max, rank, s->tag);
+            *likely += fits && *likely < max;
+        }
+    }
+    return chosen;
 }

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "proto/base/check.h"
+#include "proto/model/machine_labels.h"
 
 enum { MAGIC = 0xf1, COMMAND_HEAD_SIZE = 3, COUNT_AT = 2 };
 
@@ -34,27 +35,69 @@ static void key_get(struct fly_reader *r, struct command *c)
     fly_get_string8(r, c->subject, sizeof c->subject);
 }
 
+static bool adds_machine(const struct command *c)
+{
+    return c->type == COMMAND_MACHINE_ADD || c->type == COMMAND_MACHINE_ADD_DESCRIBED;
+}
+
+static bool has_details(const struct command *c)
+{
+    return c->type == COMMAND_MACHINE_DESCRIBE || c->type == COMMAND_MACHINE_ADD_DESCRIBED;
+}
+
+void details_put(struct fly_writer *w, const struct machine_details *details)
+{
+    fly_put_string8(w, details->labels);
+    fly_put_string8(w, details->address);
+}
+
+void details_get(struct fly_reader *r, struct machine_details *out)
+{
+    fly_get_string8(r, out->labels, sizeof out->labels);
+    fly_get_string8(r, out->address, sizeof out->address);
+    r->failed = r->failed || !machine_details_ok(out);
+}
+
+void conditions_put(struct fly_writer *w, const struct vm_conditions *conditions)
+{
+    fly_put_string8(w, conditions->where);
+    fly_put_string8(w, conditions->not_with);
+}
+
+void conditions_get(struct fly_reader *r, struct vm_conditions *out)
+{
+    fly_get_string8(r, out->where, sizeof out->where);
+    fly_get_string8(r, out->not_with, sizeof out->not_with);
+    r->failed = r->failed || !vm_conditions_ok(out);
+}
+
 static void machine_put(struct fly_writer *w, const struct command *c)
 {
     fly_put_string8(w, c->name);
-    if (c->type == COMMAND_MACHINE_ADD) {
+    if (adds_machine(c)) {
         fly_put_string8(w, c->region);
     }
-    if (c->type == COMMAND_MACHINE_ADD || c->type == COMMAND_MACHINE_RESIZE) {
+    if (adds_machine(c) || c->type == COMMAND_MACHINE_RESIZE) {
         fly_put_u32(w, c->cores);
         fly_put_u64(w, c->memory_bytes);
+    }
+    if (has_details(c)) {
+        details_put(w, &c->details);
     }
 }
 
 static void machine_get(struct fly_reader *r, struct command *c)
 {
     fly_get_string8(r, c->name, sizeof c->name);
-    if (c->type == COMMAND_MACHINE_ADD) {
+    if (adds_machine(c)) {
         fly_get_string8(r, c->region, sizeof c->region);
     }
-    if (c->type == COMMAND_MACHINE_ADD || c->type == COMMAND_MACHINE_RESIZE) {
+    if (adds_machine(c) || c->type == COMMAND_MACHINE_RESIZE) {
         c->cores = fly_get_u32(r);
         c->memory_bytes = fly_get_u64(r);
+    }
+    if (has_details(c)) {
+        details_get(r, &c->details);
     }
 }
 
@@ -107,6 +150,16 @@ static void labelled_get(struct fly_reader *r, struct command *c)
     *c = (struct command){.type = (enum command_type)fly_get_u8(r)};
     fly_get_string8(r, c->labels, sizeof c->labels);
     r->failed = r->failed || !labels_ok(c->labels) || !command_launches(c->type);
+}
+
+/* The same for a launch with conditions, which need not have labels. */
+static void conditional_get(struct fly_reader *r, struct command *c)
+{
+    *c = (struct command){.type = (enum command_type)fly_get_u8(r)};
+    fly_get_string8(r, c->labels, sizeof c->labels);
+    conditions_get(r, &c->conditions);
+    r->failed = r->failed || (c->labels[0] != '\0' && !labels_ok(c->labels)) ||
+                !vm_conditions_given(&c->conditions) || !command_launches(c->type);
 }
 
 /* Of what runs in VMs. */
@@ -165,6 +218,8 @@ static void body_put(struct fly_writer *w, const struct command *c)
     case COMMAND_MACHINE_REMOVE:
     case COMMAND_MACHINE_CORDON:
     case COMMAND_MACHINE_UNCORDON:
+    case COMMAND_MACHINE_DESCRIBE:
+    case COMMAND_MACHINE_ADD_DESCRIBED:
         machine_put(w, c);
         break;
     case COMMAND_SERIES:
@@ -216,6 +271,7 @@ static void body_put(struct fly_writer *w, const struct command *c)
         break;
     case COMMAND_LAUNCH_NEXT:
     case COMMAND_LABELLED:
+    case COMMAND_CONDITIONAL:
     default:
         FLY_UNREACHABLE();
     }
@@ -239,6 +295,8 @@ static bool body_get(struct fly_reader *r, struct command *c)
     case COMMAND_MACHINE_REMOVE:
     case COMMAND_MACHINE_CORDON:
     case COMMAND_MACHINE_UNCORDON:
+    case COMMAND_MACHINE_DESCRIBE:
+    case COMMAND_MACHINE_ADD_DESCRIBED:
         machine_get(r, c);
         return true;
     case COMMAND_LOSS:
@@ -290,6 +348,7 @@ static bool body_get(struct fly_reader *r, struct command *c)
         return true;
     case COMMAND_LAUNCH_NEXT:
     case COMMAND_LABELLED:
+    case COMMAND_CONDITIONAL:
     default:
         return false;
     }
@@ -321,13 +380,18 @@ bool entry_put(struct fly_writer *w, const struct command *command)
     struct fly_writer b = fly_writer_over(body, sizeof body);
     unsigned count = batch_count(w);
     const bool labelled = command->labels[0] != '\0';
+    const bool conditional =
+        command_launches(command->type) && vm_conditions_given(&command->conditions);
 
     if (command->follows) {
         fly_put_u32(&b, command->machine);
     } else {
-        if (labelled) {
+        if (labelled || conditional) {
             fly_put_u8(&b, (uint8_t)command->type);
             fly_put_string8(&b, command->labels);
+        }
+        if (conditional) {
+            conditions_put(&b, &command->conditions);
         }
         body_put(&b, command);
     }
@@ -336,6 +400,7 @@ bool entry_put(struct fly_writer *w, const struct command *command)
         return false;
     }
     fly_put_u8(w, (uint8_t)(command->follows ? COMMAND_LAUNCH_NEXT
+                            : conditional    ? COMMAND_CONDITIONAL
                             : labelled       ? COMMAND_LABELLED
                                              : command->type));
     fly_put_u16(w, (uint16_t)b.size);
@@ -430,6 +495,8 @@ static enum fly_status command_get(struct fly_reader *r, struct command *out,
         follow_get(&b, out);
     } else if (type == COMMAND_LABELLED) {
         labelled_get(&b, out);
+    } else if (type == COMMAND_CONDITIONAL) {
+        conditional_get(&b, out);
     } else {
         *out = (struct command){.type = (enum command_type)type};
     }

@@ -28,7 +28,7 @@ enum {
     ENTRY_VERSION_RESERVATIONS = 3, /* of a batch in which a launch has a partial reservation */
     ENTRY_VERSION_FIRST = 1,
     ENTRY_HEAD_SIZE = 36,
-    ENTRY_COMMAND_BYTES_MAX = 512
+    ENTRY_COMMAND_BYTES_MAX = 576
 };
 
 enum command_type {
@@ -55,7 +55,10 @@ enum command_type {
     COMMAND_LABELLED = 21,    /* a launch of any type with labels: only on the wire */
     COMMAND_SERIES = 22, /* from here on keys that end one behind the other share a brief record */
     COMMAND_CLOCK = 23,  /* discards times that lie ahead, and counts a long downtime */
-    COMMAND_LAST = COMMAND_CLOCK
+    COMMAND_MACHINE_DESCRIBE = 24,      /* replaces a machine's labels and address */
+    COMMAND_MACHINE_ADD_DESCRIBED = 25, /* MACHINE_ADD with labels and an address */
+    COMMAND_CONDITIONAL = 26,           /* a launch of any type with conditions: only on the wire */
+    COMMAND_LAST = COMMAND_CONDITIONAL
 };
 
 /* Time that slice time has omitted. It counts for the VMs and jobs up to these numbers. */
@@ -107,6 +110,10 @@ struct command {
     enum vm_state state;         /* OBSERVE */
     struct vm_seen seen;         /* OBSERVE */
     struct skipped_time skipped; /* CLOCK */
+    union {
+        struct machine_details details;  /* MACHINE_DESCRIBE MACHINE_ADD_DESCRIBED */
+        struct vm_conditions conditions; /* LAUNCH LAUNCH_FOR RUN */
+    };
 };
 
 /* What stands before the commands of a batch. */
@@ -159,5 +166,9 @@ bool entry_asker(const struct command *c);
 
 void hold_put(struct fly_writer *w, const struct hold_id *hold);
 void hold_get(struct fly_reader *r, struct hold_id *out);
+void details_put(struct fly_writer *w, const struct machine_details *details);
+void details_get(struct fly_reader *r, struct machine_details *out);
+void conditions_put(struct fly_writer *w, const struct vm_conditions *conditions);
+void conditions_get(struct fly_reader *r, struct vm_conditions *out);
 
 #endif

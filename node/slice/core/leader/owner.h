@@ -72,6 +72,15 @@ void owner_bound_memory(struct owner *o, uint64_t memory_max, uint32_t whole_max
 /* Likewise SERIES, once the slice has brief records: until then older nodes can read its log. */
 void owner_allow_series(struct owner *o);
 
+/* Says whether every member reads the details of machines and the conditions of VMs. Until then the
+ * owner stores neither, and refuses a launch with `where`. */
+void owner_allow_conditions(struct owner *o, bool allowed);
+/* This stays true once the log has used that format. */
+bool owner_stores_conditions(const struct owner *o);
+/* While rows have labels that the log lacks, KEY!=VALUE would match the wrong machines. The owner
+ * then refuses a launch with `where`. */
+void owner_await_labels(struct owner *o, bool awaits);
+
 /* Whether a VM's lifetime or a job depends on slice time. */
 bool owner_has_deadlines(const struct owner *o);
 /* Logs the present time, if the slice has deadlines and the last entry is old or predates a jump.
@@ -142,9 +151,9 @@ int64_t owner_slice_ms(const struct owner *o, struct owner_now now);
 bool owner_away_at(const struct owner *o, uint32_t slot, struct key_away *out);
 
 /* Room for a spec in a region by the book (applied + proposed + held); with a workload, that of the
- * host only. O(machines). */
+ * host only. Only machines that meet `where` count. O(machines). */
 void owner_room(const struct owner *o, const char *region, struct reservation amount,
-                const struct fly_workload *workload, struct owner_room *out);
+                const struct fly_workload *workload, const char *where, struct owner_room *out);
 /* What the book has given away on a machine: committed + proposed + held. For invariants. */
 void owner_book(const struct owner *o, uint32_t machine, uint64_t *millicores,
                 uint64_t *memory_bytes);

@@ -69,9 +69,11 @@ void owner_answer_refused(struct owner *o, uint64_t ticket, enum owner_call_kind
     o->counters.refused++;
 }
 
-static void vm_from_record(const struct slice_totals *sum, const struct slice_record *r,
+static void vm_from_record(const struct slice_state *s, const struct slice_record *r,
                            struct vm *out)
 {
+    const struct slice_totals *sum = slice_totals(s);
+
     *out = (struct vm){
         .id = r->vm,
         .number = r->number,
@@ -94,6 +96,11 @@ static void vm_from_record(const struct slice_totals *sum, const struct slice_re
     memcpy(out->machine, r->machine_name, sizeof out->machine);
     memcpy(out->subject, r->subject, sizeof out->subject);
     memcpy(out->labels, r->labels, sizeof out->labels);
+    if (r->state != VM_DESTROYED) {
+        out->conditions = r->conditions;
+        memcpy(out->machine_address, slice_machine_details(s, r->machine)->address,
+               sizeof out->machine_address);
+    }
 }
 
 bool owner_vm_at(const struct owner *o, uint32_t slot, struct vm *out)
@@ -103,7 +110,7 @@ bool owner_vm_at(const struct owner *o, uint32_t slot, struct vm *out)
     if (r->kind != RECORD_VM) {
         return false;
     }
-    vm_from_record(slice_totals(o->state), r, out);
+    vm_from_record(o->state, r, out);
     return true;
 }
 
@@ -133,7 +140,7 @@ struct owner_answer *owner_answer_record(struct owner *o, uint64_t ticket,
     switch (r->kind) {
     case RECORD_VM:
         a->replayed = replayed;
-        vm_from_record(slice_totals(o->state), r, &a->vm);
+        vm_from_record(o->state, r, &a->vm);
         return a;
     case RECORD_BOUND:
         a->code = OWNER_BOUND;

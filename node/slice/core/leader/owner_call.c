@@ -118,7 +118,7 @@ static uint32_t choose(struct owner *o, const struct owner_call *c)
     uint32_t host = slice_machine_find(o->state, o->host);
     uint32_t other = SLICE_NONE;
 
-    if (c->not_with[0] != '\0' || c->machine[0] != '\0') {
+    if (c->not_with[0] != '\0' || c->where[0] != '\0' || c->machine[0] != '\0') {
         return owner_choose_apart(o, c);
     }
     if (!workload_given(&c->workload)) {
@@ -141,11 +141,15 @@ static struct flight *place(struct owner *o, const struct owner_call *c, enum fl
         refuse(o, c, FLY_UNAVAILABLE, "the host cannot store data at the moment");
         return NULL;
     }
+    if (c->where[0] != '\0' && !too_large && (!owner_stores_conditions(o) || o->awaits_labels)) {
+        refuse(o, c, FLY_UNAVAILABLE, "the slice's owner has not stored its machines' labels yet");
+        return NULL;
+    }
     if (machine == SLICE_NONE || c->folder_missing || c->disk_short ||
         c->lack.kind != HOST_LACKS_NOTHING) {
         struct owner_answer *a = owner_answer_new(o, c->ticket, c->kind, OWNER_ELSEWHERE);
         if (c->cores != PLACEMENT_KEY_ONLY && !keeps) { /* it looks at every machine */
-            owner_room(o, c->region, RESERVED(c), &c->workload, &a->room);
+            owner_room(o, c->region, RESERVED(c), &c->workload, c->where, &a->room);
         }
         a->room.fits_empty &= !too_large;
         if (machine == SLICE_NONE && !too_large && c->not_with[0] != '\0') {
@@ -171,6 +175,10 @@ static struct flight *place(struct owner *o, const struct owner_call *c, enum fl
                                     .millicores = RESERVED(c).millicores,
                                     .memory_bytes = RESERVED(c).memory_bytes};
     launch.machine = machine;
+    if (owner_stores_conditions(o)) {
+        memcpy(launch.conditions.where, c->where, sizeof c->where);
+        memcpy(launch.conditions.not_with, c->not_with, sizeof c->not_with);
+    }
     struct flight *f = book_add(&o->book, &launch, state, &reserve);
     if (f == NULL) {
         refuse(o, c, FLY_RESOURCE_EXHAUSTED, "too many calls are in progress on this slice owner");

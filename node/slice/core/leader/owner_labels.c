@@ -1,9 +1,25 @@
 /*
- * owner_labels - labels as the leader counts them, and machines for VMs that keep away from them.
+ * owner_labels - labels as the leader counts them, and machines for launches with conditions.
  */
 #include <string.h>
 
 #include "node/slice/core/leader/owner_parts.h"
+#include "proto/model/machine_labels.h"
+
+void owner_allow_conditions(struct owner *o, bool allowed)
+{
+    o->conditions_allowed = allowed;
+}
+
+bool owner_stores_conditions(const struct owner *o)
+{
+    return o->conditions_allowed || slice_totals(o->state)->conditions;
+}
+
+void owner_await_labels(struct owner *o, bool awaits)
+{
+    o->awaits_labels = awaits;
+}
 
 void owner_labels_lead(struct owner *o)
 {
@@ -59,6 +75,7 @@ uint32_t owner_choose_apart(const struct owner *o, const struct owner_call *c)
     for (uint32_t slot = first; slot < end; slot++) {
         if ((slot != host && workload_given(&c->workload)) ||
             !book_fits(&o->book, o->state, slot, c->region, RESERVED(c)) ||
+            !where_matches(c->where, slice_machine_details(o->state, slot)->labels) ||
             (c->not_with[0] != '\0' && labels_on(&o->book.labels, c->subject, c->not_with, slot))) {
             continue;
         }

@@ -7,6 +7,7 @@
 #include "node/slice/core/leader/owner_parts.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
+#include "proto/model/machine_labels.h"
 
 /* What a machine is about to lose is reserved, so that nothing is promised of it meanwhile.
  * False: answered. */
@@ -48,10 +49,27 @@ static bool machine_changes(const struct owner *o, const char *name)
     return false;
 }
 
+/* A machine without details is added in the form that every release reads. */
+static struct command machine_command(const struct owner *o, const struct owner_call *c,
+                                      enum command_type type)
+{
+    struct command command = owner_command_of(c, type);
+
+    if (type == COMMAND_MACHINE_DESCRIBE) {
+        FLY_CHECK(c->details != NULL && owner_stores_conditions(o));
+        command.details = *c->details;
+    } else if (type == COMMAND_MACHINE_ADD && c->details != NULL &&
+               machine_details_given(c->details) && owner_stores_conditions(o)) {
+        command.type = COMMAND_MACHINE_ADD_DESCRIBED;
+        command.details = *c->details;
+    }
+    return command;
+}
+
 static void add_cordoned(struct owner *o, const struct owner_call *c)
 {
     enum { CORDON_ROOM = 32 }; /* `behind` counts commands of a few bytes */
-    const struct command add = owner_command_of(c, COMMAND_MACHINE_ADD);
+    const struct command add = machine_command(o, c, COMMAND_MACHINE_ADD);
     const struct command cordon = owner_command_of(c, COMMAND_MACHINE_CORDON);
     struct flight *first = owner_propose(o, c, &add, NULL);
 
@@ -74,20 +92,24 @@ void owner_call_machine(struct owner *o, const struct owner_call *c)
         [OWNER_MACHINE_REMOVE] = COMMAND_MACHINE_REMOVE,
         [OWNER_MACHINE_CORDON] = COMMAND_MACHINE_CORDON,
         [OWNER_MACHINE_UNCORDON] = COMMAND_MACHINE_UNCORDON,
+        [OWNER_MACHINE_DESCRIBE] = COMMAND_MACHINE_DESCRIBE,
     };
     uint32_t slot = slice_machine_find(o->state, c->name);
     struct reserve reserve = {.machine = 0};
 
+    if (c->details != NULL && !machine_details_ok(c->details)) {
+        owner_answer_refused(o, c->ticket, c->kind, FLY_INVALID_ARGUMENT,
+                             "the machine's labels or address are not printable");
+        return;
+    }
     if (c->machine_change == OWNER_MACHINE_ADD_CORDONED) {
         add_cordoned(o, c);
         return;
     }
     FLY_CHECK(c->machine_change >= OWNER_MACHINE_ADD &&
-              c->machine_change <= OWNER_MACHINE_UNCORDON);
-    bool cordon =
-        c->machine_change == OWNER_MACHINE_CORDON || c->machine_change == OWNER_MACHINE_UNCORDON;
-    const struct command change = owner_command_of(c, types[c->machine_change]);
-    if (c->machine_change == OWNER_MACHINE_ADD || cordon) {
+              c->machine_change <= OWNER_MACHINE_DESCRIBE);
+    const struct command change = machine_command(o, c, types[c->machine_change]);
+    if (c->machine_change != OWNER_MACHINE_RESIZE && c->machine_change != OWNER_MACHINE_REMOVE) {
         (void)owner_propose(o, c, &change, NULL);
     } else if (slot == SLICE_NONE) {
         (void)owner_answer_new(o, c->ticket, c->kind, OWNER_NOT_FOUND);
@@ -151,7 +173,7 @@ void owner_set_host(struct owner *o, const char *machine)
 }
 
 void owner_room(const struct owner *o, const char *region, struct reservation amount,
-                const struct fly_workload *workload, struct owner_room *out)
+                const struct fly_workload *workload, const char *where, struct owner_room *out)
 {
     bool runs = workload_given(workload);
 
@@ -159,7 +181,8 @@ void owner_room(const struct owner *o, const char *region, struct reservation am
     for (uint32_t slot = 0; slot < slice_machine_slots(o->state) && !o->config.standby; slot++) {
         const struct slice_machine *m = slice_machine_at(o->state, slot);
         if (m->name[0] == '\0' || strcmp(m->region, region) != 0 ||
-            (runs && strcmp(m->name, o->host) != 0)) {
+            (runs && strcmp(m->name, o->host) != 0) ||
+            !where_matches(where, slice_machine_details(o->state, slot)->labels)) {
             continue;
         }
         out->machines++;

@@ -30,6 +30,8 @@ struct owner {
     int64_t ending_due_ms;    /* boot clock */
     bool upkeep_asked;        /* a MEMORY, SERIES or CLOCK is under way */
     char host[FLY_NAME_SIZE]; /* machine that runs workloads; "": none */
+    bool conditions_allowed;
+    bool awaits_labels;
     uint64_t term;
     int64_t lead_boot_ms; /* slice time = lead_slice_ms + boot clock since lead_boot_ms */
     int64_t lead_slice_ms;
@@ -60,7 +62,7 @@ void owner_ending_tick(struct owner *o, int64_t boot_ms, int64_t slice_ms);
 /* owner_labels.c. Begins to lead; an entry was applied. */
 void owner_labels_lead(struct owner *o);
 void owner_labels_applied(struct owner *o);
-/* A machine for a call that names labels beside which its VM is not to stand; SLICE_NONE: none. */
+/* A machine for a call that has conditions or names its machine; SLICE_NONE: none. */
 uint32_t owner_choose_apart(const struct owner *o, const struct owner_call *c);
 
 /* Room for one answer; both marks go back to 0 when all were taken. */

@@ -10,8 +10,10 @@
 #include "node/slice/core/queue/work_entry.h"
 #include "node/slice/core/state/apply_parts.h"
 #include "node/slice/core/state/machine_room.h"
+#include "node/slice/core/state/record.h"
 #include "node/slice/core/state/timeless_key.h"
 #include "proto/base/check.h"
+#include "proto/model/machine_labels.h"
 #include "proto/model/vmid.h"
 
 static struct slice_totals *totals(struct step *t)
@@ -127,6 +129,17 @@ static uint32_t claim_record(struct step *t, const struct command *c, uint32_t s
     return slot;
 }
 
+/* The machine's labels may have changed since the leader chose it. */
+static enum slice_code judge_conditions(const struct slice_state *s, const struct command *c)
+{
+    if (!where_matches(c->conditions.where, slice_machine_details(s, c->machine)->labels)) {
+        return SLICE_NO_ROOM;
+    }
+    return s->strings.count + s->core.totals.machines_max + RECORD_STRINGS_MAX <= SHARED_MAX
+               ? SLICE_OK
+               : SLICE_TABLE_FULL;
+}
+
 static enum slice_code apply_launch(struct step *t, const struct command *c)
 {
     uint32_t slot = SLICE_NONE;
@@ -140,6 +153,9 @@ static enum slice_code apply_launch(struct step *t, const struct command *c)
         c->memory_bytes < 1 || c->cores > SLICE_MACHINE_CORES_MAX ||
         !machine_has_room(m, RESERVED(c))) {
         return SLICE_NO_ROOM;
+    }
+    if (vm_conditions_given(&c->conditions) && (code = judge_conditions(t->s, c)) != SLICE_OK) {
+        return code;
     }
     if (totals(t)->vms_created == VMID_NUMBER_MAX ||
         (slot = claim_record(t, c, slot)) == SLICE_NONE) {
@@ -164,6 +180,7 @@ static enum slice_code apply_launch(struct step *t, const struct command *c)
         vmid_name(r->vm, r->name);
     }
     memcpy(r->labels, c->labels, sizeof r->labels);
+    r->conditions = c->conditions;
     r->machine = c->machine;
     r->cores = c->cores;
     r->memory_bytes = c->memory_bytes;
@@ -383,6 +400,8 @@ static enum slice_code apply_command(struct step *t, const struct command *c)
     case COMMAND_MACHINE_REMOVE:
     case COMMAND_MACHINE_CORDON:
     case COMMAND_MACHINE_UNCORDON:
+    case COMMAND_MACHINE_DESCRIBE:
+    case COMMAND_MACHINE_ADD_DESCRIBED:
         return apply_machine(t, c);
     case COMMAND_LOSS:
         return apply_loss(t, c);
@@ -414,6 +433,7 @@ static enum slice_code apply_command(struct step *t, const struct command *c)
     case COMMAND_LEAD:
     case COMMAND_LAUNCH_NEXT:
     case COMMAND_LABELLED:
+    case COMMAND_CONDITIONAL:
     default:
         FLY_UNREACHABLE();
     }

@@ -1,5 +1,5 @@
 /*
- * apply_machine - the inventory's commands: a machine is added, resized, removed, cordoned.
+ * apply_machine - the inventory's commands: add, resize, describe, remove and cordon a machine.
  *
  * A cordon is about placement only, and the leader's: apply() still takes a LAUNCH for a cordoned
  * machine, because its room was promised before the cordon was logged.
@@ -9,6 +9,7 @@
 #include "node/slice/core/state/apply_parts.h"
 #include "node/slice/core/state/machine_room.h"
 #include "proto/base/check.h"
+#include "proto/model/machine_labels.h"
 
 static void emit_machine(struct step *t, enum event_type type, const struct slice_machine *m)
 {
@@ -21,6 +22,9 @@ static void emit_machine(struct step *t, enum event_type type, const struct slic
     e->machine_cores_free = m->cores - m->cores_used;
     e->machine_extra_millicores_free = machine_extra_millicores(m);
     e->machine_memory_free_bytes = m->memory_bytes - m->memory_used_bytes;
+    if (type == EVENT_MACHINE_ADDED || type == EVENT_MACHINE_CHANGED) {
+        e->details = *slice_machine_details(t->s, t->result->machine);
+    }
 }
 
 static bool machine_size_ok(uint32_t cores, uint64_t memory_bytes)
@@ -56,6 +60,7 @@ static enum slice_code add(struct step *t, const struct command *c)
     memcpy(m.name, c->name, sizeof m.name);
     memcpy(m.region, c->region, sizeof m.region);
     state_machine_put(t->s, slot, &m);
+    state_machine_describe(t->s, slot, &c->details);
     t->result->machine = slot;
     emit_machine(t, EVENT_MACHINE_ADDED, &m);
     return SLICE_OK;
@@ -83,6 +88,22 @@ static enum slice_code resize(struct step *t, const struct command *c)
     w->cores = c->cores;
     w->memory_bytes = c->memory_bytes;
     emit_machine(t, EVENT_MACHINE_RESIZED, w);
+    return SLICE_OK;
+}
+
+static enum slice_code describe(struct step *t, const struct command *c)
+{
+    const uint32_t slot = slice_machine_find(t->s, c->name);
+
+    if (slot == SLICE_NONE) {
+        return SLICE_NOT_FOUND;
+    }
+    if (machine_details_equal(slice_machine_details(t->s, slot), &c->details)) {
+        return SLICE_REPLAYED;
+    }
+    state_machine_describe(t->s, slot, &c->details);
+    t->result->machine = slot;
+    emit_machine(t, EVENT_MACHINE_CHANGED, slice_machine_at(t->s, slot));
     return SLICE_OK;
 }
 
@@ -126,7 +147,10 @@ enum slice_code apply_machine(struct step *t, const struct command *c)
 {
     switch (c->type) {
     case COMMAND_MACHINE_ADD:
+    case COMMAND_MACHINE_ADD_DESCRIBED:
         return add(t, c);
+    case COMMAND_MACHINE_DESCRIBE:
+        return describe(t, c);
     case COMMAND_MACHINE_RESIZE:
         return resize(t, c);
     case COMMAND_MACHINE_REMOVE:
@@ -140,6 +164,7 @@ enum slice_code apply_machine(struct step *t, const struct command *c)
     case COMMAND_LAUNCH_FOR:
     case COMMAND_LAUNCH_NEXT:
     case COMMAND_LABELLED:
+    case COMMAND_CONDITIONAL:
     case COMMAND_BIND:
     case COMMAND_DONE:
     case COMMAND_CANCEL:

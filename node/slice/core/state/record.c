@@ -5,6 +5,7 @@
 #include "node/slice/core/state/state_parts.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
+#include "proto/model/machine_labels.h"
 #include "proto/model/vmid.h"
 
 enum { LEADER_SIZE = 20 };
@@ -145,6 +146,29 @@ void slice_vm_labels(const struct slice_state *s, uint32_t slot, char out[static
     }
 }
 
+/* --- the conditions of its launch, which many VMs share --- */
+
+_Static_assert(FLY_WHERE_SIZE <= 2 * SHARED_BYTES, "two strings hold the conditions");
+
+static void take_conditions(struct slice_state *s, const struct vm_conditions *conditions,
+                            uint32_t out[static CONDITION_STRINGS])
+{
+    const size_t head = strnlen(conditions->where, SHARED_BYTES);
+
+    out[0] = shared_take(&s->strings, conditions->where, head);
+    out[1] = shared_take(&s->strings, conditions->where + head, strlen(conditions->where + head));
+    out[2] = shared_take(&s->strings, conditions->not_with, strlen(conditions->not_with));
+    s->core.totals.conditions = true;
+}
+
+static void open_conditions(const struct slice_state *s, const struct packed_run *run,
+                            bool pictured, struct vm_conditions *out)
+{
+    copy_string(s, run->conditions[0], pictured, out->where);
+    copy_string(s, run->conditions[1], pictured, out->where + strlen(out->where));
+    copy_string(s, run->conditions[2], pictured, out->not_with);
+}
+
 /* --- what its user has in all --- */
 
 /* `by`: 1, or UINT64_MAX for one less. */
@@ -194,6 +218,9 @@ static void open_vm(const struct slice_state *s, uint32_t slot, const struct pac
     if (p->partial) {
         out->reservation = run->reservation;
     }
+    if (run != NULL) {
+        open_conditions(s, run, pictured, &out->conditions);
+    }
     if (run != NULL && run->want != 0) {
         out->workload = run->workload;
         out->want = (enum vm_want)run->want;
@@ -229,14 +256,22 @@ void record_open(const struct slice_state *s, uint32_t slot, bool pictured,
 
 static void pack_run(struct slice_state *s, uint32_t slot, const struct slice_record *r)
 {
-    if (r->want != 0 || reservation_is_partial(r->reservation) ||
+    const bool conditional = r->state != VM_DESTROYED && vm_conditions_given(&r->conditions);
+
+    if (r->want != 0 || conditional || reservation_is_partial(r->reservation) ||
         chunks_at(&s->runs, slot) != NULL) {
         struct packed_run *run = chunks_write(&s->runs, slot);
+        for (size_t i = 0; i < CONDITION_STRINGS; i++) {
+            shared_give_back(&s->strings, run->conditions[i]);
+        }
         *run = (struct packed_run){.workload = r->workload,
                                    .reservation = r->reservation,
                                    .seen = r->seen,
                                    .turn = r->turn,
                                    .want = (uint8_t)r->want};
+        if (conditional) {
+            take_conditions(s, &r->conditions, run->conditions);
+        }
     }
 }
 

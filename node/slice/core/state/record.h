@@ -9,6 +9,12 @@
 
 #include "node/slice/core/state/state.h"
 
+enum {
+    CONDITION_STRINGS = 3, /* two parts of `where`, and `not_with` */
+    /* A record has a user, a name and a leader, and either conditions or a former machine. */
+    RECORD_STRINGS_MAX = 3 + CONDITION_STRINGS,
+};
+
 /* Times are of 48 bits: they last for 8,900 years. Numbers of strings are shared.h's. */
 struct packed_record {
     struct fly_key key;
@@ -32,12 +38,13 @@ struct packed_record {
     uint32_t hold_leader : 24; /* slice, term and boot of the hold */
 } __attribute__((packed));
 
-/* What runs in a VM, and its partial reservation; beside the records, by the same slots. */
+/* What runs in a VM, its partial reservation and its conditions; by the slots of the records. */
 struct packed_run {
     struct fly_workload workload;
     struct reservation reservation;
     struct vm_seen seen;
     uint32_t turn;
+    uint32_t conditions[CONDITION_STRINGS];
     uint8_t want;
 };
 

@@ -16,11 +16,11 @@
 #define TTL_MAX_MS (INT64_C(1000) * UINT32_MAX)
 
 enum {
-    VERSION = SNAPSHOT_RESERVATIONS,
+    VERSION = SNAPSHOT_CONDITIONS,
     VERSION_FIRST = 1,
     HEAD_BYTES = 192,
-    MACHINE_BYTES_MAX = 128,
-    RECORD_BYTES_MAX = 512,
+    MACHINE_BYTES_MAX = 128 + sizeof(struct machine_details),
+    RECORD_BYTES_MAX = 576,
     FINISHED_BYTES_MIN = 1 + FLY_KEY_RANDOM_SIZE,
     FINISHED_BYTES_MAX = 32 + FLY_SUBJECT_SIZE,
 };
@@ -48,6 +48,9 @@ static unsigned version_of(const struct slice_view *view)
     struct slice_record r;
     bool runs = false;
 
+    if (view->core.totals.conditions) {
+        return SNAPSHOT_CONDITIONS;
+    }
     if (view->core.totals.series) {
         return view->core.totals.partial != 0 ? SNAPSHOT_RESERVATIONS : SNAPSHOT_SERIES;
     }
@@ -99,10 +102,15 @@ static void put_head(struct fly_writer *w, unsigned version, const struct slice_
         fly_put_u32(w, sum->whole_max);
         fly_put_u32(w, sum->finished);
     }
+    if (version >= SNAPSHOT_CONDITIONS) {
+        fly_put_u8(w, sum->series);
+    }
 }
 
-static void put_machines(struct fly_writer *w, const struct slice_view *view)
+static void put_machines(struct fly_writer *w, unsigned version, const struct slice_view *view)
 {
+    static const struct machine_details none;
+
     for (uint32_t slot = 0; slot < view->core.machines_used; slot++) {
         const struct slice_machine *m = machine_in(view, slot);
         if (m != NULL && m->name[0] != '\0') {
@@ -112,6 +120,11 @@ static void put_machines(struct fly_writer *w, const struct slice_view *view)
             fly_put_u32(w, m->cores);
             fly_put_u64(w, m->memory_bytes);
             fly_put_u8(w, m->cordoned);
+            if (version >= SNAPSHOT_CONDITIONS) {
+                const struct machine_details *details =
+                    chunks_picture_at(&view->state->details, slot);
+                details_put(w, details != NULL ? details : &none);
+            }
         }
     }
 }
@@ -167,7 +180,7 @@ size_t snapshot_encode(const struct slice_view *view, uint8_t *out, size_t max)
 
     FLY_CHECK(max >= snapshot_size_max(view));
     put_head(&w, version, &view->core);
-    put_machines(&w, view);
+    put_machines(&w, version, view);
     put_records(&w, version, view);
     if (version >= SNAPSHOT_SERIES) {
         fly_put_u8(&w, work_viewed(&view->state->work));
@@ -209,7 +222,6 @@ static enum fly_status get_head(struct fly_reader *r, unsigned *version, struct 
                              "snapshot version %u is newer than this node's %d: upgrade flynode",
                              *version, VERSION);
     }
-    sum->series = *version >= SNAPSHOT_SERIES;
     sum->tag = fly_get_u32(r);
     sum->incarnation = fly_get_u64(r);
     sum->machines_max = fly_get_u32(r);
@@ -233,7 +245,10 @@ static enum fly_status get_head(struct fly_reader *r, unsigned *version, struct 
         sum->whole_max = fly_get_u32(r);
         sum->finished = fly_get_u32(r);
     }
-    if (r->failed || sum->tag > FLY_TAG_MAX || sum->vms_created > VMID_NUMBER_MAX ||
+    sum->conditions = *version >= SNAPSHOT_CONDITIONS;
+    const unsigned series = sum->conditions ? fly_get_u8(r) : *version >= SNAPSHOT_SERIES;
+    sum->series = series == 1;
+    if (r->failed || series > 1 || sum->tag > FLY_TAG_MAX || sum->vms_created > VMID_NUMBER_MAX ||
         sum->seq > SLICE_SEQ_MAX || !slice_time_possible(sum->slice_ms) ||
         !time_possible(sum->wall_ms) ||
         (sum->memory_max != 0 && sum->memory_max < SLICE_MEMORY_MIN)) {
@@ -257,12 +272,17 @@ static enum fly_status get_machines(struct slice_state *s, struct fly_reader *r,
         m.memory_bytes = fly_get_u64(r);
         unsigned cordoned = version >= 2 ? fly_get_u8(r) : 0; /* version 1 knew no cordon */
         m.cordoned = cordoned == 1;
+        struct machine_details details = {.labels = ""};
+        if (version >= SNAPSHOT_CONDITIONS) {
+            details_get(r, &details);
+        }
         if (r->failed || cordoned > 1 || slot >= s->core.totals.machines_max || m.name[0] == '\0' ||
             (i > 0 && slot < s->core.machines_used) ||
             slice_machine_find(s, m.name) != SLICE_NONE) {
             return damaged(error, "machine");
         }
         state_machine_put(s, slot, &m);
+        state_machine_describe(s, slot, &details);
     }
     return FLY_OK;
 }
@@ -342,7 +362,7 @@ static bool queue_in_order(const struct slice_state *s, const struct slice_recor
 /* The tables have room for what any log makes; only a damaged snapshot has more. */
 static bool strings_fit(const struct slice_state *s)
 {
-    return s->strings.count + 4 <= s->strings.max;
+    return s->strings.count + RECORD_STRINGS_MAX <= s->strings.max;
 }
 
 /* Looking for each key and VM would take half of the time. Snapshots of many are read that way only

@@ -161,6 +161,9 @@ static void put_vm(struct fly_writer *w, unsigned version, const struct slice_re
     } else {
         fly_put_u32(w, r->machine);
         fly_put_u64(w, (uint64_t)r->ends_ms);
+        if (version >= SNAPSHOT_CONDITIONS) {
+            conditions_put(w, &r->conditions);
+        }
     }
     if (workload_given(&r->workload)) {
         put_run(w, r);
@@ -188,6 +191,9 @@ static void get_vm(struct fly_reader *r, unsigned version, bool runs, struct sli
     } else {
         out->machine = fly_get_u32(r);
         out->ends_ms = (int64_t)fly_get_u64(r);
+        if (version >= SNAPSHOT_CONDITIONS) {
+            conditions_get(r, &out->conditions);
+        }
     }
     if (runs) {
         get_run(r, out);

@@ -18,6 +18,7 @@ enum {
     SNAPSHOT_SERIES =
         7, /* with shorter brief records, and a byte that says whether there are queues */
     SNAPSHOT_RESERVATIONS = 8, /* like 7, but a VM has a partial reservation */
+    SNAPSHOT_CONDITIONS = 9,   /* with the details of machines and the conditions of VMs */
 };
 
 /* What the next record may have in common with the last one; zeroed at first. */

@@ -7,11 +7,13 @@
 #include "node/slice/core/state/state_parts.h"
 #include "node/slice/core/state/timeless_key.h"
 #include "proto/base/check.h"
+#include "proto/model/machine_labels.h"
 #include "proto/model/vmid.h"
 
 enum { KEY_LOAD = 1, NUMBER_LOAD = 4 };
 
 static const struct slice_machine no_machine;
+static const struct machine_details no_details;
 static const struct slice_record no_record;
 
 static size_t aligned(size_t size)
@@ -31,9 +33,8 @@ static struct table_sizes sizes_of(const struct slice_config *config)
 {
     uint64_t by_memory = config->memory_max / SLICE_RECORD_BYTES;
     uint32_t records = by_memory > config->records_max ? (uint32_t)by_memory : config->records_max;
-    /* of a record: its user, name, machine and leader */
-    uint64_t strings = 4 * (uint64_t)config->records_max + 2 * (uint64_t)config->machines_max +
-                       config->memory_max / SLICE_STRING_BYTES;
+    uint64_t strings = RECORD_STRINGS_MAX * (uint64_t)config->records_max +
+                       2 * (uint64_t)config->machines_max + config->memory_max / SLICE_STRING_BYTES;
 
     return (struct table_sizes){
         .records = records,
@@ -49,6 +50,7 @@ size_t slice_state_size(const struct slice_config *config)
 
     return aligned(sizeof(struct slice_state)) + aligned(sizeof(struct open_records)) +
            aligned(chunks_size(sizeof(struct slice_machine), config->machines_max)) +
+           aligned(chunks_size(sizeof(struct machine_details), config->machines_max)) +
            aligned(chunks_size(sizeof(struct packed_record), max.records)) +
            aligned(chunks_size(sizeof(struct packed_run), max.records)) +
            aligned(finished_size(max.finished)) + aligned(shared_size(max.strings)) +
@@ -86,6 +88,7 @@ struct slice_state *slice_state_init(void *memory, const struct slice_config *co
     s->config = *config;
     s->open = carve(&at, sizeof *s->open);
     init_chunks(&s->machines, &at, sizeof(struct slice_machine), config->machines_max);
+    init_chunks(&s->details, &at, sizeof(struct machine_details), config->machines_max);
     init_chunks(&s->records, &at, sizeof(struct packed_record), max.records);
     init_chunks(&s->runs, &at, sizeof(struct packed_run), max.records);
     finished_init(&s->finished, carve(&at, finished_size(max.finished)), max.finished, max.records);
@@ -161,6 +164,13 @@ const struct slice_machine *slice_machine_at(const struct slice_state *s, uint32
 {
     const void *m = slot < s->core.machines_used ? chunks_at(&s->machines, slot) : NULL;
     return m != NULL ? m : &no_machine;
+}
+
+const struct machine_details *slice_machine_details(const struct slice_state *s, uint32_t slot)
+{
+    const void *details = slot < s->core.machines_used ? chunks_at(&s->details, slot) : NULL;
+
+    return details != NULL ? details : &no_details;
 }
 
 const struct slice_record *slice_record_at(const struct slice_state *s, uint32_t slot)
@@ -291,6 +301,7 @@ struct slice_view *slice_view_take(struct slice_state *s)
         return NULL;
     }
     chunks_picture_take(&s->machines);
+    chunks_picture_take(&s->details);
     chunks_picture_take(&s->records);
     chunks_picture_take(&s->runs);
     chunks_picture_take(&s->finished.items);
@@ -305,6 +316,7 @@ void slice_view_drop(struct slice_state *s, struct slice_view *view)
 {
     FLY_CHECK(s->viewed && view == &s->view);
     chunks_picture_drop(&s->machines);
+    chunks_picture_drop(&s->details);
     chunks_picture_drop(&s->records);
     chunks_picture_drop(&s->runs);
     chunks_picture_drop(&s->finished.items);
@@ -470,12 +482,22 @@ void state_machine_put(struct slice_state *s, uint32_t slot, const struct slice_
     s->core.totals.machines++;
 }
 
+void state_machine_describe(struct slice_state *s, uint32_t slot,
+                            const struct machine_details *details)
+{
+    if (!machine_details_equal(slice_machine_details(s, slot), details)) {
+        *(struct machine_details *)chunks_write(&s->details, slot) = *details;
+        s->core.totals.conditions = true;
+    }
+}
+
 void state_machine_drop(struct slice_state *s, uint32_t slot)
 {
     struct slice_machine *m = state_machine_write(s, slot);
 
     index_drop(&s->machine_by_name, hash_bytes(s, m->name, strlen(m->name)), slot);
     *m = (struct slice_machine){.name = ""};
+    state_machine_describe(s, slot, &no_details);
     s->core.totals.machines--;
 }
 

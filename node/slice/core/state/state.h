@@ -86,7 +86,8 @@ struct slice_record {
     enum record_named named;
     char name[FLY_NAME_SIZE];
     char labels[FLY_LABELS_SIZE];
-    uint32_t machine; /* slot; SLICE_NONE: it is destroyed */
+    struct vm_conditions conditions; /* until it is destroyed */
+    uint32_t machine;                /* slot; SLICE_NONE: it is destroyed */
     uint32_t cores;
     uint64_t memory_bytes;
     struct reservation reservation;
@@ -152,6 +153,7 @@ struct slice_totals {
     uint64_t memory_max;  /* from the last MEMORY; 0: records_max counts */
     uint32_t whole_max;   /* likewise: keys in their last life that stay whole */
     bool series;          /* the log said SERIES */
+    bool conditions;      /* the log has stored a machine's details or a VM's conditions */
     uint32_t machines;
     uint32_t records;     /* whole ones */
     uint32_t finished;    /* brief ones; a series is one */
@@ -203,6 +205,8 @@ uint32_t slice_machine_slots(const struct slice_state *s);
 uint32_t slice_record_slots(const struct slice_state *s);
 /* Borrowed until the next apply; the name is empty in free slots. */
 const struct slice_machine *slice_machine_at(const struct slice_state *s, uint32_t slot);
+/* Borrowed likewise, and never NULL. */
+const struct machine_details *slice_machine_details(const struct slice_state *s, uint32_t slot);
 /* Borrowed until the next apply, or until SLICE_OPEN_MAX others were asked for. FREE in free slots.
  */
 const struct slice_record *slice_record_at(const struct slice_state *s, uint32_t slot);

@@ -53,6 +53,7 @@ struct slice_state {
     uint32_t free_first;
     uint32_t free_last;
     struct chunks machines;
+    struct chunks details;         /* machine_details of the same slots */
     struct chunks records;         /* packed_record */
     struct chunks runs;            /* packed_run of the same slots */
     struct finished_ring finished; /* its slots are behind those of the records */
@@ -94,6 +95,8 @@ void state_record_drop(struct slice_state *s, uint32_t slot);
 /* Fills a machine slot (free until now) and indexes it; raises machines_used. */
 void state_machine_put(struct slice_state *s, uint32_t slot, const struct slice_machine *machine);
 void state_machine_drop(struct slice_state *s, uint32_t slot);
+void state_machine_describe(struct slice_state *s, uint32_t slot,
+                            const struct machine_details *details);
 /* Appends to the record's expiry queue; its expires_ms must be set. */
 void state_queue_append(struct slice_state *s, unsigned queue, uint32_t slot);
 /* Takes the head off; FLY_CHECKs that there is one. */

@@ -100,6 +100,17 @@ static struct command some_command(enum command_type type)
         c.hold = c.replaces = (struct hold_id){.slice = 0};
         c.machine = 13;
         return c;
+    case COMMAND_CONDITIONAL:
+        c = some_command(COMMAND_LAUNCH_FOR);
+        c.conditions = (struct vm_conditions){.where = "gpu,rack!=3", .not_with = "db"};
+        return c;
+    case COMMAND_MACHINE_DESCRIBE:
+    case COMMAND_MACHINE_ADD_DESCRIBED:
+        c = some_command(type == COMMAND_MACHINE_DESCRIBE ? COMMAND_MACHINE_CORDON
+                                                          : COMMAND_MACHINE_ADD);
+        c.type = type;
+        c.details = (struct machine_details){.labels = "gpu=a100,ssd", .address = "10.0.0.7:22"};
+        return c;
     case COMMAND_LABELLED:
         c = some_command(COMMAND_RUN);
         memcpy(c.labels, "db,prod", 8);

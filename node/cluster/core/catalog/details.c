@@ -1,0 +1,59 @@
+/*
+ * details - the labels and addresses of a catalog's machines.
+ *
+ * A large inventory has few different sets of labels. The catalog therefore stores each set once,
+ * and a machine has only its number.
+ */
+#include <string.h>
+
+#include "node/cluster/core/catalog/catalog_parts.h"
+#include "proto/base/bytes.h"
+#include "proto/model/machine_labels.h"
+
+static uint32_t take_set(struct catalog *c, const char *labels)
+{
+    const uint32_t hash = catalog_hash_name(c, labels);
+    struct index_cursor at = index_search(&c->by_labels, hash);
+    uint32_t set = 0;
+
+    while ((set = index_next(&c->by_labels, &at)) != UINT32_MAX) {
+        if (strcmp(c->label_sets[set].text, labels) == 0) {
+            c->label_sets[set].machines++;
+            return set;
+        }
+    }
+    set = c->label_set_free != 0 ? c->label_set_free : ++c->label_set_last;
+    c->label_set_free = c->label_sets[set].next_free;
+    c->label_sets[set] = (struct label_set){.machines = 1};
+    (void)fly_copy_string(c->label_sets[set].text, FLY_MACHINE_LABELS_SIZE, labels);
+    index_add(&c->by_labels, hash, set);
+    return set;
+}
+
+static void release_set(struct catalog *c, uint32_t set)
+{
+    if (set != 0 && --c->label_sets[set].machines == 0) {
+        index_drop(&c->by_labels, catalog_hash_name(c, c->label_sets[set].text), set);
+        c->label_sets[set].next_free = c->label_set_free;
+        c->label_set_free = set;
+    }
+}
+
+void catalog_describe(struct catalog *c, struct machine *m, const char *labels, const char *address)
+{
+    char *stored = c->addresses[m - c->machines];
+    char text[FLY_MACHINE_LABELS_SIZE];
+
+    (void)fly_copy_string(text, sizeof text, labels != NULL ? labels : "");
+    release_set(c, m->label_set);
+    m->label_set = text[0] != '\0' ? take_set(c, text) : 0;
+    address = address != NULL ? address : "";
+    if (strcmp(stored, address) != 0) { /* a page that nobody writes takes no memory */
+        (void)fly_copy_string(stored, FLY_MACHINE_ADDRESS_SIZE, address);
+    }
+}
+
+bool catalog_machine_matches(const struct catalog *c, const struct machine *m, const char *where)
+{
+    return where_matches(where, c->label_sets[m->label_set].text);
+}

@@ -1,0 +1,160 @@
+#include "node/placement/front_where.h"
+
+#include <string.h>
+
+#include "node/slice/core/base/limits.h"
+#include "proto/model/machine_labels.h"
+
+struct catalog_wish front_where_wish(const struct front *f, const struct launch_spec *spec)
+{
+    return (struct catalog_wish){.where = spec->where,
+                                 .cores = launch_cores(spec),
+                                 .memory_bytes = launch_memory(spec),
+                                 .packing = spec->packing,
+                                 .home = launch_preferred_slice(spec, f->config.root_tag)};
+}
+
+/* The catalog may lag behind a destroy or a new label, so the launch also asks a few slices that
+ * seem to have nothing for it. */
+void front_where_choose(struct front *f, struct launch_spec *spec)
+{
+    const struct catalog_wish wish = front_where_wish(f, spec);
+    const struct catalog *c = f->config.catalog;
+    uint32_t left = LAUNCH_CANDIDATES_MAX;
+
+    for (uint32_t i = 0; i < spec->region_count; i++) {
+        struct launch_region *r = &spec->regions[i];
+        uint32_t likely = 0;
+        uint32_t count = catalog_choose_matching(c, r->code, &wish, &f->rng, r->candidates,
+                                                 LAUNCH_CANDIDATES_MAX, &likely);
+        if (spec->region_count == 1) {
+            count = catalog_add_others(c, r->code, r->candidates, count, LAUNCH_CANDIDATES_MAX);
+        }
+        r->unlikely_count = count - likely < left ? count - likely : left;
+        r->candidate_count = likely + r->unlikely_count;
+        left -= r->unlikely_count;
+    }
+}
+
+/* A refusal describes the most promising machine, which has the highest value. */
+enum prospect { NO_MATCH, TOO_SMALL, CORDONED, FULL, UNREACHABLE };
+
+static enum prospect better(enum prospect a, enum prospect b)
+{
+    return a > b ? a : b;
+}
+
+static enum prospect region_prospect(const struct front *f, const struct launch_spec *spec,
+                                     const char *region)
+{
+    const struct catalog_sizes sizes = catalog_matching_sizes(
+        f->config.catalog, region, spec->where,
+        (uint32_t)cores_rounded_up(RESERVED(spec).millicores), launch_memory(spec));
+
+    if (sizes.silent != 0) {
+        return UNREACHABLE;
+    }
+    return sizes.open           ? FULL
+           : sizes.cordoned     ? CORDONED
+           : sizes.machines > 0 ? TOO_SMALL
+                                : NO_MATCH;
+}
+
+/* Only hosts run programs, so other matching machines do not count. */
+static enum prospect host_prospect(const struct front *f, const struct launch_spec *spec,
+                                   const char *region)
+{
+    uint32_t count = 0;
+    const struct host_facts *hosts = hosts_all(f->config.hosts, &count);
+    enum prospect best = NO_MATCH;
+
+    for (uint32_t i = 0; i < count; i++) {
+        struct catalog_machine m;
+        if (hosts[i].slice == 0 || !front_slice_runs(f, hosts[i].slice) ||
+            catalog_machine_lookup(f->config.catalog, hosts[i].machine, &m) == 0 ||
+            strcmp(m.region, region) != 0 || !where_matches(spec->where, m.labels)) {
+            continue;
+        }
+        const bool small = m.cores < launch_cores(spec) || m.memory_bytes < launch_memory(spec);
+        const bool heard = catalog_slice_reachable(f->config.catalog, hosts[i].slice);
+        best = better(best, small ? TOO_SMALL : m.cordoned ? CORDONED : heard ? FULL : UNREACHABLE);
+    }
+    return best;
+}
+
+static enum prospect prospect_of(const struct front *f, const struct launch *l)
+{
+    const struct launch_spec *spec = &l->spec;
+    const struct catalog *c = f->config.catalog;
+    const uint32_t count = spec->region_count + (spec->any ? catalog_region_count(c) : 0);
+    enum prospect best = NO_MATCH;
+
+    for (uint32_t i = 0; i < count && spec->only == 0; i++) {
+        const struct catalog_region *other =
+            i < spec->region_count ? NULL : catalog_region_at(c, i - spec->region_count);
+        const char *code = other != NULL ? other->code : spec->regions[i].code;
+        if (other == NULL || catalog_region_open(other)) {
+            best = better(best, workload_given(&spec->workload) ? host_prospect(f, spec, code)
+                                                                : region_prospect(f, spec, code));
+        }
+    }
+    for (uint32_t i = 0; i <= l->result.region; i++) {
+        const struct launch_full *told = &l->result.full[i];
+        best = better(best, told->silent != 0    ? UNREACHABLE
+                            : told->fits_empty   ? FULL
+                            : told->machines > 0 ? TOO_SMALL
+                                                 : NO_MATCH);
+    }
+    const bool possible =
+        spec->cores <= SLICE_CORES_MAX && spec->memory_bytes <= SLICE_VM_MEMORY_MAX;
+    return possible || best == NO_MATCH ? best : TOO_SMALL;
+}
+
+bool front_where_explain(const struct front *f, const struct launch *l, struct refusal *r)
+{
+    static const char look[] = "`flyrpc machines --where` lists the matching machines";
+    const struct launch_spec *spec = &l->spec;
+    const char *noun = workload_given(&spec->workload) ? "host" : "machine";
+    const char *regions = spec->any ? "any region" : spec->asked;
+    char size[RESERVATION_TEXT_SIZE];
+    bool apart = false;
+
+    for (uint32_t i = 0; i <= l->result.region; i++) {
+        if (l->result.full[i].disk_short || l->result.full[i].lack != HOST_LACKS_NOTHING) {
+            return false;
+        }
+        apart = apart || l->result.full[i].apart;
+    }
+    (void)reservation_format(RESERVED(spec), size);
+    switch (prospect_of(f, l)) {
+    case NO_MATCH:
+        refusal_set(r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NO_MATCH, false,
+                    "`flyrpc machines` shows each machine's labels", "no %s%s matches %s in %s",
+                    noun, spec->only != 0 ? " that this VM is tied to" : "", spec->where, regions);
+        break;
+    case TOO_SMALL:
+        refusal_set(r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_TOO_LARGE, false, look,
+                    "the %ss that match %s in %s are too small for %s", noun, spec->where, regions,
+                    size);
+        break;
+    case CORDONED:
+        refusal_set(r, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_CORDONED, true, look,
+                    "the %ss that match %s in %s and are large enough are cordoned", noun,
+                    spec->where, regions);
+        break;
+    case FULL:
+        refusal_set(r, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_REGION_FULL, true, look,
+                    "the %ss that match %s in %s are full%s%s", noun, spec->where, regions,
+                    apart ? ", or have a VM labelled " : ": none can take ",
+                    apart ? spec->not_with : size);
+        break;
+    case UNREACHABLE:
+        refusal_set(
+            r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
+            "try again; `flyrpc cluster slice list` shows why",
+            "a peer is unreachable, and no other peer has a %s for %s that matches %s in %s", noun,
+            size, spec->where, regions);
+        break;
+    }
+    return true;
+}

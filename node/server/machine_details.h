@@ -1,0 +1,21 @@
+/*
+ * machine_details - how an edge reads conditions on labels, and which address it shows for a
+ * machine.
+ */
+#ifndef FLY_NODE_SERVER_MACHINE_DETAILS_H
+#define FLY_NODE_SERVER_MACHINE_DETAILS_H
+
+#include "node/server/handler.h"
+#include "proto/model/machine_labels.h"
+
+/* Reads a request's `where`. An older member would ignore the conditions, and its machines have no
+ * labels, so the edge refuses them until that member is upgraded. False: refused here. */
+bool front_take_where(const struct front *f, struct rpc_call *call, const char *text,
+                      char out[static FLY_WHERE_SIZE]);
+
+/* A host has no row. If `address` is empty and the machine is a host, this fills in where the
+ * host's VMs answer. */
+void front_complete_address(const struct front *f, uint32_t slice, const char *machine,
+                            char address[static FLY_MACHINE_ADDRESS_SIZE]);
+
+#endif
