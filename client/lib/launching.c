@@ -373,6 +373,20 @@ void launching_run(struct session *session, const struct launching_spec *spec,
     result->elapsed_ms = fly_clock_boot_ms() - start_ms;
 }
 
+const Fly__V1__Vm *launching_vm(const struct launching_result *result, size_t index)
+{
+    if (result->many != NULL) {
+        return index < result->many->n_vms ? result->many->vms[index] : NULL;
+    }
+    return result->launched != NULL && index == 0 ? result->launched->vm : NULL;
+}
+
+bool launching_replayed(const struct launching_result *result)
+{
+    return result->many != NULL ? result->many->replayed
+                                : result->launched != NULL && result->launched->replayed;
+}
+
 void launching_result_fini(struct launching_result *result)
 {
     rpc_reply_fini(&result->reply);

@@ -1,6 +1,7 @@
 /* api_candidates - GET /v1/candidates: machines that probably have capacity for a VM. */
 #include <string.h>
 
+#include "dash/api/conditions.h"
 #include "dash/api/task.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
@@ -38,11 +39,12 @@ void api_get_candidates(struct api *api, struct http_call *call, const char *res
     char program[NUMBER_SIZE] = "";
     char packing[NUMBER_SIZE] = "";
     char arch[FLY_ARCH_SIZE] = "";
+    char where[FLY_WHERE_SIZE] = "";
     const struct api_param params[] = {
         {"region", region, sizeof region},    {"cores", cores, sizeof cores},
         {"memory", memory, sizeof memory},    {"count", count, sizeof count},
         {"program", program, sizeof program}, {"packing", packing, sizeof packing},
-        {"arch", arch, sizeof arch}};
+        {"arch", arch, sizeof arch},          {"where", where, sizeof where}};
     uint64_t core_count = 0;
     uint64_t limit = 0;
 
@@ -51,7 +53,7 @@ void api_get_candidates(struct api *api, struct http_call *call, const char *res
         !api_param_number(call, "cores", cores, 1, CORES_MAX, &core_count) ||
         !api_param_number(call, "memory", memory, MEMORY_MIN, MEMORY_MAX, &request.memory_bytes) ||
         !api_param_number(call, "count", count, 1, COUNT_MAX, &limit) ||
-        !take_choices(call, program, packing, &request)) {
+        !take_choices(call, program, packing, &request) || !api_check_where(api, call, where)) {
         return;
     }
     if (cores[0] == '\0' || memory[0] == '\0') {
@@ -61,6 +63,7 @@ void api_get_candidates(struct api *api, struct http_call *call, const char *res
     }
     request.region = region;
     request.arch = arch;
+    request.where = where;
     request.cores = (uint32_t)core_count;
     request.count = (uint32_t)limit;
     api_forward(api, call, &rpc_edge_candidates, &request.base, shape_candidates);

@@ -110,8 +110,23 @@ static enum fly_status renew(struct api *api, struct session *session, int64_t t
     return status;
 }
 
+/* All or none. */
+static bool reserve(struct limits_vms *vms, uint32_t count)
+{
+    uint64_t used = 0;
+
+    (void)limits_vms_count(vms, &used);
+    if (used + count > limits_vms_max(vms)) {
+        return false;
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        FLY_CHECK(limits_vms_reserve(vms));
+    }
+    return true;
+}
+
 /* True: decided, *room says how. False: a newer list is needed first. */
-static bool decide(struct api *api, bool last, bool may_refuse, bool *room)
+static bool decide(struct api *api, uint32_t count, bool last, bool may_refuse, bool *room)
 {
     int64_t now_ms = fly_clock_boot_ms();
 
@@ -119,13 +134,14 @@ static bool decide(struct api *api, bool last, bool may_refuse, bool *room)
     api_cap_catch_up(api);
     int64_t as_of_ms = limits_vms_as_of(api->vms);
     bool known = as_of_ms != INT64_MIN && (last || now_ms - as_of_ms < LIST_OLD_MS);
-    *room = known && limits_vms_reserve(api->vms);
+    *room = known && reserve(api->vms, count);
     (void)pthread_mutex_unlock(&api->vms_lock);
     return *room || (known && may_refuse && (last || now_ms - as_of_ms < LIST_FRESH_MS));
 }
 
 enum fly_status api_cap_reserve(struct api *api, struct session *session, int64_t timeout_ms,
-                                const struct fly_key *key, bool *reserved, struct failure *failure)
+                                const struct fly_key *key, uint32_t count, bool *reserved,
+                                struct failure *failure)
 {
     bool room = false;
     bool replay = false;
@@ -134,9 +150,9 @@ enum fly_status api_cap_reserve(struct api *api, struct session *session, int64_
     if (api->vms == NULL) {
         return FLY_OK;
     }
-    if (!decide(api, false, key == NULL, &room)) {
+    if (!decide(api, count, false, key == NULL, &room)) {
         enum fly_status status = renew(api, session, timeout_ms, key, &replay, failure);
-        if (!replay && !decide(api, true, true, &room) && status != FLY_OK) {
+        if (!replay && !decide(api, count, true, true, &room) && status != FLY_OK) {
             if (status == FLY_PERMISSION_DENIED) {
                 (void)snprintf(failure->hint, sizeof failure->hint,
                                "the token also needs the read scope, because this dashboard counts "
@@ -156,9 +172,15 @@ enum fly_status api_cap_reserve(struct api *api, struct session *session, int64_
                                 .reason = FLY__V1__REASON__REASON_QUOTA,
                                 .connected = true,
                                 .retryable = true};
-    (void)snprintf(failure->message, sizeof failure->message,
-                   "at least %u VMs already exist: this dashboard's limit is %u",
-                   limits_vms_max(api->vms), limits_vms_max(api->vms));
+    if (count > 1) {
+        (void)snprintf(failure->message, sizeof failure->message,
+                       "%u more VMs would exceed this dashboard's limit of %u", count,
+                       limits_vms_max(api->vms));
+    } else {
+        (void)snprintf(failure->message, sizeof failure->message,
+                       "at least %u VMs already exist: this dashboard's limit is %u",
+                       limits_vms_max(api->vms), limits_vms_max(api->vms));
+    }
     (void)snprintf(failure->hint, sizeof failure->hint, "destroy a VM first");
     return FLY_RESOURCE_EXHAUSTED;
 }

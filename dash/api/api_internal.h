@@ -260,8 +260,9 @@ void api_cap_catch_up(struct api *api);
  * Asks an edge for a list when what is known is old, or says that there is no room.
  * RESOURCE_EXHAUSTED: the cap; else `failure` is filled. */
 enum fly_status api_cap_reserve(struct api *api, struct session *session, int64_t timeout_ms,
-                                const struct fly_key *key, bool *reserved, struct failure *failure);
-/* Any thread; for what was reserved. NULL: no VM. */
+                                const struct fly_key *key, uint32_t count, bool *reserved,
+                                struct failure *failure);
+/* Any thread; once for each VM that was reserved. NULL: no VM. */
 void api_cap_launched(struct api *api, const char *vm);
 
 /* --- near (api_near.c) --- */
@@ -273,7 +274,8 @@ struct api_place {
 struct api_need {
     uint32_t cores;
     uint64_t memory_bytes;
-    bool runs; /* a program: only where a node runs them */
+    bool runs;         /* a program: only where a node runs them */
+    const char *where; /* conditions on labels; may be NULL */
 };
 /* The dash's own region is one that it knows. */
 bool api_at_home(struct api *api);

@@ -6,12 +6,15 @@
 #include "client/lib/input/nametext.h"
 #include "client/lib/output/shape.h"
 #include "dash/api/api_key.h"
+#include "dash/api/conditions.h"
 #include "dash/api/task.h"
 #include "proto/base/append.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/base/time.h"
+#include "proto/model/workload.h"
 
-enum { CORES_MAX = 1024, LOCATION_SIZE = 64, NAME_TEXT_SIZE = 256 };
+enum { CORES_MAX = 1024, COUNT_MAX = 1000, LOCATION_SIZE = 64, NAME_TEXT_SIZE = 256 };
 
 #define MEMORY_MIN INT64_C(1000000)
 #define MEMORY_MAX INT64_C(64000000000000)
@@ -25,6 +28,7 @@ struct order {
     char name[EVENT_NAME_SIZE];
     enum vm_packing packing;
     struct launching_candidates candidates;
+    struct launch_choices choices;
     bool key_given;
     struct keytext key;
 };
@@ -100,6 +104,59 @@ static bool take_candidates(struct http_call *call, const json_t *value,
     return true;
 }
 
+static bool take_ttl(struct http_call *call, const json_t *value, uint32_t *out)
+{
+    int64_t seconds = json_integer_value(value);
+    int64_t ms = 0;
+
+    if (json_is_string(value) && fly_duration_parse(json_string_value(value), &ms) &&
+        ms % 1000 == 0) {
+        seconds = ms / 1000;
+    }
+    if (seconds < 1 || seconds > WORKLOAD_TTL_MAX_S) {
+        api_refuse_input(call, "for example, 600 or \"10m\"",
+                         "ttl must be whole seconds, from 1 second to 366 days");
+        return false;
+    }
+    *out = (uint32_t)seconds;
+    return true;
+}
+
+static bool take_choice(struct http_call *call, const char *name, const json_t *value,
+                        struct launch_choices *out)
+{
+    if (strcmp(name, "ttl") == 0) {
+        return take_ttl(call, value, &out->ttl_s);
+    }
+    if (strcmp(name, "count") == 0) {
+        uint64_t count = 0;
+        const bool good = take_whole(call, name, value, 1, COUNT_MAX, &count);
+        out->count = (uint32_t)count;
+        return good;
+    }
+    if (strcmp(name, "partial") == 0) {
+        out->partial = json_is_true(value);
+        if (!json_is_boolean(value)) {
+            api_refuse_input(call, "", "partial must be true or false");
+        }
+        return json_is_boolean(value);
+    }
+    if (strcmp(name, "labels") == 0) {
+        return api_take_labels(call, name, value, out->labels);
+    }
+    if (strcmp(name, "not_with") == 0) {
+        return api_take_labels(call, name, value, out->conditions.not_with);
+    }
+    if (strcmp(name, "where") == 0) {
+        return api_take_list(call, name, value, out->conditions.where, FLY_WHERE_SIZE);
+    }
+    api_refuse_input(call,
+                     "valid fields: region, cores, memory, name, packing, useless, latitude, "
+                     "longitude, candidates, ttl, labels, count, partial, where, not_with",
+                     "unknown field '%.64s' in the launch request", name);
+    return false;
+}
+
 static bool take_field(struct http_call *call, const char *name, const json_t *value,
                        struct order *order)
 {
@@ -145,11 +202,7 @@ static bool take_field(struct http_call *call, const char *name, const json_t *v
         }
         return true;
     }
-    api_refuse_input(call,
-                     "valid fields: region, cores, memory, name, packing, useless, latitude, "
-                     "longitude, candidates",
-                     "unknown field '%.64s' in the launch request", name);
-    return false;
+    return take_choice(call, name, value, &order->choices);
 }
 
 /* Each word of the list. */
@@ -320,6 +373,23 @@ static void refuse_launch(struct http_call *call, struct task *task)
     api_refuse_failure(call, failure, false, has_key ? key : NULL, task->region);
 }
 
+/* A request with a count gets a list, even of one VM. */
+static json_t *with_all_vms(const struct task *task, json_t *reply)
+{
+    const struct launching_result *result = &task->result;
+
+    if (task->choices.count == 0) {
+        return reply;
+    }
+    json_t *vms = json_array();
+    for (size_t i = 0; launching_vm(result, i) != NULL; i++) {
+        api_append(&vms, api_vm(launching_vm(result, i)));
+    }
+    return api_merge(
+        reply, json_pack("{s:o,s:o}", "vms", vms, "lack",
+                         shape_text_or_null(result->many != NULL ? result->many->lack : NULL)));
+}
+
 static void launch_ended(struct task *task)
 {
     struct http_call *call = http_find(task->api->server, task->call);
@@ -336,14 +406,16 @@ static void launch_ended(struct task *task)
         char key[FLY_KEY_TEXT_SIZE];
         char location[LOCATION_SIZE];
         /* with a key of ours only an earlier try of this call can have made it */
-        bool replayed = task->key_given && result->launched->replayed;
+        bool replayed = task->key_given && launching_replayed(result);
         key_format(&result->key, key);
         (void)snprintf(location, sizeof location, "Location: /v1/vms/%.16s\r\n",
-                       result->launched->vm->id);
-        api_reply(call, replayed ? 200 : 201, location,
-                  json_pack("{s:o,s:s,s:b,s:I,s:I}", "vm", api_vm(result->launched->vm), "key", key,
-                            "replayed", (int)replayed, "tries", (json_int_t)result->tries,
-                            "elapsed_ms", (json_int_t)result->elapsed_ms));
+                       launching_vm(result, 0)->id);
+        api_reply(
+            call, replayed ? 200 : 201, location,
+            with_all_vms(task, json_pack("{s:o,s:s,s:b,s:I,s:I}", "vm",
+                                         api_vm(launching_vm(result, 0)), "key", key, "replayed",
+                                         (int)replayed, "tries", (json_int_t)result->tries,
+                                         "elapsed_ms", (json_int_t)result->elapsed_ms)));
     }
     task_destroy(task);
 }
@@ -353,10 +425,16 @@ void api_launch_vm(struct api *api, struct http_call *call, const char *rest)
     struct order order = {.region = ""};
 
     (void)rest;
+    order.need.where = order.choices.conditions.where;
     if (!api_params(call, NULL, 0) || !api_key_take(call, &order.key, &order.key_given) ||
-        !take_body(call, &order) || !api_take_turn(api, call) ||
-        (order.near && !resolve_near(api, call, &order))) {
+        !take_body(call, &order) || !api_check_where(api, call, order.need.where) ||
+        !api_take_turn(api, call) || (order.near && !resolve_near(api, call, &order))) {
         return;
+    }
+    /* Each further VM uses up what is left of the address's launches. */
+    for (uint32_t i = 1; i < order.choices.count; i++) {
+        struct limits_left left;
+        (void)limits_take(api->limits, http_remote(call), fly_clock_boot_ms(), &left);
     }
     struct task *task = task_create_launch(api, http_token(call), launch_ended);
     (void)fly_copy_string(task->region, sizeof task->region, order.region);
@@ -365,6 +443,7 @@ void api_launch_vm(struct api *api, struct http_call *call, const char *rest)
     task->memory_bytes = order.need.memory_bytes;
     task->packing = order.packing;
     task->candidates = order.candidates;
+    task->choices = order.choices;
     task->useless = order.need.runs;
     task->key_given = order.key_given;
     task->key = order.key.key;

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "dash/api/api_internal.h"
+#include "proto/model/machine_labels.h"
 
 struct candidate {
     bool runs;  /* programs */
@@ -74,7 +75,8 @@ static void look_at(const struct picture *p, uint32_t index, const struct api_ne
         return;
     }
     if (picture_machine(p, index, &m) && !m.unreachable && m.cores_free >= need->cores &&
-        m.memory_free_bytes >= need->memory_bytes) {
+        m.memory_free_bytes >= need->memory_bytes &&
+        (need->where == NULL || where_matches(need->where, picture_details(p, index)->labels))) {
         w->all[region].fits = true;
         w->undecided--;
     }

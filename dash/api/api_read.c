@@ -10,6 +10,7 @@
 
 #include "client/lib/output/shape.h"
 #include "dash/api/api_internal.h"
+#include "dash/api/conditions.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/time.h"
@@ -68,12 +69,14 @@ void api_get_regions(struct api *api, struct http_call *call, const char *rest)
 struct row {
     uint32_t index;
     struct picture_machine machine;
+    struct machine_details details;
     char region[EVENT_REGION_SIZE];
 };
 
 struct scan {
     uint32_t region; /* PICTURE_NONE: all */
     const char *part;
+    char where[FLY_WHERE_SIZE];
     uint32_t at; /* next index to look at */
     uint32_t limit;
     struct row *rows;
@@ -89,6 +92,7 @@ static bool wanted(const struct scan *scan, const struct picture *p, uint32_t in
         return false;
     }
     return picture_machine(p, index, out) &&
+           where_matches(scan->where, picture_details(p, index)->labels) &&
            (scan->part[0] == '\0' || strcasestr(out->name, scan->part) != NULL);
 }
 
@@ -107,6 +111,7 @@ static void scan_run(struct scan *scan, struct dash_state *state)
             struct row *row = &scan->rows[scan->count];
             if (wanted(scan, p, scan->at, &row->machine)) {
                 row->index = scan->at;
+                row->details = *picture_details(p, scan->at);
                 (void)fly_copy_string(row->region, sizeof row->region,
                                       picture_region_at(p, row->machine.region)->code);
                 scan->count++;
@@ -145,13 +150,16 @@ static json_t *machine_of(const struct row *row, const struct host_facts *facts)
     if (facts != NULL) {
         host_facts_fill(&host, facts);
     }
-    return json_pack(
-        "{s:I,s:o,s:o,s:s,s:o,s:o,s:o,s:o,s:o,s:b,s:s,s:o*}", "index", (json_int_t)row->index,
-        "name", shape_text(m->name), "region", shape_text(row->region), "slice", slice, "cores",
-        api_number(m->cores), "cores_free", api_number(m->cores_free), "millicores_free",
-        api_number(status.millicores_free), "memory", api_number(m->memory_bytes), "memory_free",
-        api_number(status.memory_free_bytes), "cordoned", (int)m->cordoned, "state", status.state,
-        "host", facts != NULL ? shape_host(&host.pb) : NULL);
+    return json_pack("{s:I,s:o,s:o,s:s,s:o,s:o,s:o,s:o,s:o,s:b,s:s,s:o,s:o,s:o*}", "index",
+                     (json_int_t)row->index, "name", shape_text(m->name), "region",
+                     shape_text(row->region), "slice", slice, "cores", api_number(m->cores),
+                     "cores_free", api_number(m->cores_free), "millicores_free",
+                     api_number(status.millicores_free), "memory", api_number(m->memory_bytes),
+                     "memory_free", api_number(status.memory_free_bytes), "cordoned",
+                     (int)m->cordoned, "state", status.state, "labels",
+                     shape_labels(row->details.labels), "address",
+                     shape_text_or_null(facts != NULL ? facts->address : row->details.address),
+                     "host", facts != NULL ? shape_host(&host.pb) : NULL);
 }
 
 /* Of what these slices have the picture holds nothing. */
@@ -182,11 +190,12 @@ void api_get_machines(struct api *api, struct http_call *call, const char *rest)
     char part[EVENT_NAME_SIZE] = "";
     char after[24] = "";
     char limit[24] = "";
+    struct scan scan = {.region = PICTURE_NONE, .part = part};
     const struct api_param params[] = {{"region", region, sizeof region},
                                        {"q", part, sizeof part},
+                                       {"where", scan.where, sizeof scan.where},
                                        {"after", after, sizeof after},
                                        {"limit", limit, sizeof limit}};
-    struct scan scan = {.region = PICTURE_NONE, .part = part};
     uint64_t number = API_PAGE_DEFAULT;
     uint64_t last = UINT64_MAX;
     struct host_facts *hosts = NULL;
@@ -197,7 +206,7 @@ void api_get_machines(struct api *api, struct http_call *call, const char *rest)
     if (!api_params(call, params, FLY_ARRAY_COUNT(params)) ||
         !api_param_number(call, "limit", limit, 1, API_PAGE_MAX, &number) ||
         !api_param_number(call, "after", after, 0, PICTURE_MACHINES_MAX - 1, &last) ||
-        !api_region(call, region) ||
+        !api_region(call, region) || !api_check_where(api, call, scan.where) ||
         (region[0] != '\0' && !api_region_find(api, call, region, &scan.region))) {
         return;
     }

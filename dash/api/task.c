@@ -32,6 +32,12 @@ static void run_launch(struct task *task, struct session *session)
         .name = task->name,
         .packing = task->packing,
         .candidates = &task->candidates,
+        .ttl_s = task->choices.ttl_s,
+        .count = task->choices.count > 0 ? task->choices.count : 1,
+        .partial = task->choices.partial,
+        .labels = task->choices.labels,
+        .where = task->choices.conditions.where,
+        .not_with = task->choices.conditions.not_with,
         .workload = task->useless ? pack_useless(workload) : (struct fly_bytes){0},
         .key_given = task->key_given,
         .key = task->key,
@@ -44,7 +50,7 @@ static void run_launch(struct task *task, struct session *session)
         spec.reservation.memory_bytes = task->memory_bytes;
     }
     task->status = api_cap_reserve(task->api, session, left_ms, task->key_given ? &task->key : NULL,
-                                   &reserved, &task->failure);
+                                   spec.count, &reserved, &task->failure);
     if (task->status != FLY_OK) {
         task->capped = task->status == FLY_RESOURCE_EXHAUSTED &&
                        task->failure.reason == FLY__V1__REASON__REASON_QUOTA;
@@ -55,9 +61,10 @@ static void run_launch(struct task *task, struct session *session)
     launching_run(session, &spec, &task->result);
     task->launched = true;
     bool fresh =
-        task->result.end == OUTCOME_OK && !(task->key_given && task->result.launched->replayed);
-    if (reserved) {
-        api_cap_launched(task->api, fresh ? task->result.launched->vm->id : NULL);
+        task->result.end == OUTCOME_OK && !(task->key_given && launching_replayed(&task->result));
+    for (uint32_t i = 0; reserved && i < spec.count; i++) {
+        const Fly__V1__Vm *vm = fresh ? launching_vm(&task->result, i) : NULL;
+        api_cap_launched(task->api, vm != NULL ? vm->id : NULL);
     }
 }
 

@@ -13,6 +13,15 @@
 #include "proto/auth/token.h"
 #include "proto/model/region_list.h"
 
+/* The optional fields of a launch. */
+struct launch_choices {
+    uint32_t ttl_s;
+    uint32_t count; /* 0: the request has none */
+    bool partial;
+    char labels[FLY_LABELS_SIZE];
+    struct vm_conditions conditions;
+};
+
 struct task {
     struct action action;
     struct api *api;
@@ -38,6 +47,7 @@ struct task {
     uint64_t memory_bytes;
     enum vm_packing packing;
     struct launching_candidates candidates;
+    struct launch_choices choices;
     bool useless;
     bool key_given;
     struct fly_key key;

@@ -7,6 +7,7 @@
 
 #include "dash/core/picture_parts.h"
 #include "proto/base/check.h"
+#include "proto/model/machine_labels.h"
 
 /* Takes `size` bytes of the block, whole lines of memory, behind what was taken before; with no
  * block only counts. */
@@ -29,6 +30,7 @@ static size_t lay_out(struct picture *p, uint8_t *memory, uint32_t machines_max)
         offset += -(uintptr_t)(memory + offset) % PICTURE_LINE;
     }
     p->rows = take(memory, &offset, machines_max * sizeof *p->rows);
+    p->details = take(memory, &offset, machines_max * sizeof *p->details);
     p->cells = take(memory, &offset, machines_max);
     p->region_of = take(memory, &offset, machines_max * sizeof *p->region_of);
     p->queue = take(memory, &offset, machines_max * sizeof *p->queue);
@@ -70,7 +72,23 @@ struct picture *picture_init(void *memory, const struct picture_config *config)
 static bool of_machine(const struct event *e)
 {
     return e->slice != 0 && e->machine[0] != '\0' && e->type >= EVENT_MACHINE_ADDED &&
-           e->type <= EVENT_MACHINE_UNCORDONED;
+           (e->type <= EVENT_MACHINE_UNCORDONED || e->type == EVENT_MACHINE_CHANGED);
+}
+
+static void describe(struct picture *p, uint32_t i, const struct machine_details *details)
+{
+    static const struct machine_details none;
+
+    details = details != NULL ? details : &none;
+    if (!machine_details_equal(&p->details[i], details)) {
+        p->details[i] = *details;
+    }
+}
+
+const struct machine_details *picture_details(const struct picture *p, uint32_t index)
+{
+    FLY_CHECK(index < p->count);
+    return &p->details[index];
 }
 
 /* An event of a machine that is there and stays. */
@@ -86,6 +104,9 @@ static void fold(struct picture *p, uint32_t i, const struct event *e)
         n.cordoned = false; /* as every new one is */
     } else if (e->type == EVENT_MACHINE_CORDONED || e->type == EVENT_MACHINE_UNCORDONED) {
         n.cordoned = e->type == EVENT_MACHINE_CORDONED;
+    }
+    if (e->type == EVENT_MACHINE_CHANGED) {
+        describe(p, i, &e->details);
     }
     n.cores_free = e->machine_cores_free;
     n.extra_millicores_free = e->machine_extra_millicores_free;
@@ -124,6 +145,7 @@ enum fly_status picture_apply(struct picture *p, const struct event *event)
             p->refused++;
             return FLY_RESOURCE_EXHAUSTED;
         }
+        describe(p, i, &event->details);
     }
     if (i != PICTURE_NONE && event->type == EVENT_MACHINE_REMOVED) {
         picture_machine_drop(p, i);
@@ -163,6 +185,7 @@ enum fly_status picture_snapshot_put(struct picture *p, uint32_t slice,
         return FLY_RESOURCE_EXHAUSTED;
     }
     p->rows[i].generation = s->generation;
+    describe(p, i, m->details);
     const struct picture_numbers n = {.memory_bytes = m->memory_bytes,
                                       .memory_free_bytes = m->memory_free_bytes,
                                       .cores = m->cores,

@@ -9,8 +9,8 @@
  * dirty, once, however often it changes before picture_take_dirty: that is the conflation.
  *
  * Pure; memory is one zeroed block from the caller: 135 bytes a machine (64 of them its name, 16
- * the index) and 5 MB for regions and slices, most of which a small cluster never touches. One
- * thread at a time.
+ * the index) and 5 MB for regions and slices, most of which a small cluster never touches. Labels
+ * and addresses take memory only where machines have them. One thread at a time.
  */
 #ifndef FLY_DASH_PICTURE_H
 #define FLY_DASH_PICTURE_H
@@ -58,6 +58,7 @@ struct picture_machine {
     uint64_t memory_free_bytes;
     bool cordoned;
     bool unreachable; /* told by picture_machine, by picture_hear of its slice */
+    const struct machine_details *details; /* only for picture_snapshot_put; may be NULL */
 };
 
 struct picture_region {
@@ -112,6 +113,8 @@ uint32_t picture_region_find(const struct picture *p,
 uint8_t picture_cell(const struct picture *p, uint32_t index);
 uint16_t picture_machine_region(const struct picture *p, uint32_t index); /* or PICTURE_HOLE */
 bool picture_machine(const struct picture *p, uint32_t index, struct picture_machine *out);
+/* Borrowed until the next change. */
+const struct machine_details *picture_details(const struct picture *p, uint32_t index);
 uint32_t picture_find(const struct picture *p, uint32_t slice, const char *name); /* PICTURE_NONE */
 /* Columns of picture_count machines: cells, and region indices. Borrowed until the next change. */
 const uint8_t *picture_cells(const struct picture *p);

@@ -54,6 +54,7 @@ struct picture {
     uint8_t *cells;
     uint16_t *region_of;
     struct picture_row *rows;
+    struct machine_details *details;
     uint32_t count;
     uint32_t machines;
     uint32_t hole; /* first; PICTURE_NONE */

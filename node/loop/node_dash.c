@@ -8,6 +8,7 @@
 #include "node/admin/admin.h"
 #include "node/auth/shared_gate.h"
 #include "node/loop/node_parts.h"
+#include "node/server/handler.h"
 #include "node/statedir/sessions.h"
 #include "proto/auth/token.h"
 #include "proto/base/append.h"
@@ -15,6 +16,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
 #include "proto/base/small_file.h"
+#include "proto/model/software.h"
 
 enum {
     HEAR_MS = 500,  /* how old each slice's word is */
@@ -265,6 +267,10 @@ static void on_snapshot_put(void *user, uint32_t tag, const struct catalog_machi
 
     if (n->dash != NULL) {
         (void)fly_copy_string(to.name, sizeof to.name, m->name);
+        struct machine_details details = {.labels = ""};
+        (void)fly_copy_string(details.labels, sizeof details.labels, m->labels);
+        (void)fly_copy_string(details.address, sizeof details.address, m->address);
+        to.details = &details;
         dash_snapshot_put(n->dash->dash, tag, &to, m->region);
     }
 }
@@ -365,9 +371,11 @@ static void set_members(struct node *n)
 {
     struct node_dash *d = n->dash;
     uint32_t count = n->directory.member_count;
+    const struct gossip_member *older = front_older_than(n->front, SOFTWARE_CONDITIONS);
 
     for (uint32_t i = 0; i < count; i++) {
         fill_member(d, &n->directory.members[i], &d->members[i]);
+        d->members[i].lacks_labels = older == &n->directory.members[i];
     }
     qsort(d->members, count, sizeof d->members[0], by_name);
     dash_set_members(d->dash, d->members, count);

@@ -49,6 +49,7 @@ struct host_facts {
     uint32_t runtime_count;
     struct host_runtime runtimes[HOST_RUNTIMES_MAX];
     char firewall[12];
+    char address[64]; /* where its VMs answer; the asking node fills this in from gossip */
 };
 
 /* The longest fly.v1.Host of these facts, packed. */

@@ -62,6 +62,8 @@ static void on_told(void *user, uint64_t context, struct rpc_reply *reply)
             host_facts_read(r->host, facts);
             facts->slice = r->slice;
             (void)fly_copy_string(facts->machine, sizeof facts->machine, r->machine);
+            (void)directory_vm_address(h->config.directory, r->slice, facts->address,
+                                       sizeof facts->address);
         }
     } else if (reply->status == FLY_UNIMPLEMENTED) {
         a->again_ms = INT64_MAX;
@@ -126,7 +128,10 @@ void hosts_tick(struct hosts *h, int64_t now_ms)
     }
     if (now_ms >= h->asked[0].again_ms) {
         later(&h->asked[0], now_ms);
-        (void)hosts_own(h, &h->facts[0]);
+        struct host_facts *own = &h->facts[0];
+        if (hosts_own(h, own) && d != NULL) {
+            (void)directory_vm_address(d, own->slice, own->address, sizeof own->address);
+        }
     }
     h->due_ms = h->asked[0].again_ms;
     if (h->config.links == NULL) {
