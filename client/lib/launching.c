@@ -246,6 +246,7 @@ static enum fly_status try_once(struct run *run)
         (ProtobufCBinaryData){workload->size, (uint8_t *)(uintptr_t)workload->data};
     run_request.count = run->spec->count;
     run_request.partial = run->spec->partial;
+    run_request.only_if_all_fit = run->spec->only_if_all_fit;
     bool many = run->spec->count > 1;
     bool runs = workload->size > 0;
     run->session->sends_conditions = request.where[0] != '\0';

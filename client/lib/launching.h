@@ -36,11 +36,12 @@ struct launching_spec {
     const struct launching_candidates *candidates; /* may be NULL */
     const char *labels;                            /* NULL: none, and so is the next one */
     const char *not_with;                          /* on no machine with a VM of these labels */
-    const char *where; /* conditions on the machine's labels; may be NULL */
-    uint32_t count;    /* VMs; 0 and 1: one */
-    bool partial;      /* of several take fewer, if there is no room for all */
-    bool key_given;    /* by a person; else `key` is not looked at, … */
-    bool key_kept;     /* … unless an earlier try left it without a VM: this one begins with it */
+    const char *where;    /* conditions on the machine's labels; may be NULL */
+    uint32_t count;       /* VMs; 0 and 1: one */
+    bool partial;         /* of several take fewer, if there is no room for all */
+    bool only_if_all_fit; /* as in fly.v1.RunRequest */
+    bool key_given;       /* by a person; else `key` is not looked at, … */
+    bool key_kept; /* … unless an earlier try left it without a VM: this one begins with it */
     struct fly_key key;
     int64_t timeout_ms;
 };

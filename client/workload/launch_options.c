@@ -23,6 +23,7 @@ enum {
     KEY_NOT_WITH,
     KEY_CANDIDATES,
     KEY_WHERE,
+    KEY_WAIT_FOR_ROOM,
     LIKE_MB = 128, /* from here on a number without a unit may have been meant in MB */
 };
 
@@ -48,6 +49,8 @@ static const struct argp_option own_options[] = {
     {"not-with", KEY_NOT_WITH, "WORD", 0,
      "Avoid machines where one of your VMs has this label (repeatable)", 0},
     {"where", KEY_WHERE, "CONDITION", 0, MACHINE_WHERE_HELP, 0},
+    {"wait-for-room", KEY_WAIT_FOR_ROOM, "TIME", 0,
+     "If the machines are full, wait up to this time for capacity, such as 10m", 0},
     {"image", PROGRAM_IMAGE, "IMAGE", 0,
      "Image: a 'docker save' file, an OCI layout, or a name such as nginx:1.27", 1},
     {"dir", PROGRAM_DIR, "DIR", 0,
@@ -185,6 +188,12 @@ void launch_take(int key, const char *value, void *user)
     case KEY_WHERE:
         machine_take_where(value, input->where);
         break;
+    case KEY_WAIT_FOR_ROOM:
+        if (!fly_duration_parse(command_plain(value), &input->wait_for_room_ms) ||
+            input->wait_for_room_ms <= 0) {
+            command_usage("--wait-for-room: '%.40s' is not a time such as 30s, 10m or 2h", value);
+        }
+        break;
     case KEY_PARTIAL:
         input->partial = true;
         break;
@@ -234,6 +243,7 @@ struct launching_spec launch_spec(const struct launch_input *input, const struct
         .where = input->where,
         .count = input->count,
         .partial = input->partial,
+        .only_if_all_fit = input->wait_for_room_ms > 0,
         .key_given = input->key_given,
         .timeout_ms = command->timeout_ms,
     };

@@ -33,6 +33,7 @@ struct launch_input {
     struct keytext key;
     struct program program;
     bool wait;
+    int64_t wait_for_room_ms;
 };
 
 /* Ends with {0}. */

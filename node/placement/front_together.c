@@ -27,6 +27,7 @@ struct together_run {
     struct refusal why; /* the part that got no VM */
     uint32_t undo_left; /* answers that are still to come */
     bool undo_sure;
+    uint32_t too_few; /* only so many VMs fit, so the first part only asks about the key; or 0 */
     struct vm vms[];
 };
 
@@ -47,11 +48,26 @@ void front_launch_many(struct front *f, const struct front_request *in)
     }
 }
 
+/* Where nothing fits, the launch fails at its first VM and keeps its key anyway. */
+static void check_fit(const struct front *f, const Fly__V1__RunRequest *q, struct together_run *run,
+                      struct launch_spec *first)
+{
+    const uint64_t fits =
+        q->only_if_all_fit && !q->partial && first->only == 0 ? front_launch_fits(f, first) : 0;
+
+    if (fits > 0 && fits < first->together) {
+        run->too_few = (uint32_t)fits;
+        first->only = LAUNCH_NOWHERE;
+        first->region_count = 1;
+        first->regions[0].candidate_count = 0;
+        first->regions[0].unlikely_count = 0;
+    }
+}
+
 static void begin(struct front *f, struct launch_slot *slot, struct launch_spec *spec)
 {
     struct together_run *run = calloc(1, sizeof *run + spec->together * sizeof run->vms[0]);
 
-    (void)f;
     FLY_CHECK(run != NULL);
     if (spec->cancel) {
         together_init_cancel(&run->t);
@@ -63,6 +79,9 @@ static void begin(struct front *f, struct launch_slot *slot, struct launch_spec 
     spec->count = run->in_one ? spec->together : 0;
     run->spec = *spec;
     run->replayed = true;
+    if (!spec->cancel) {
+        check_fit(f, (const Fly__V1__RunRequest *)rpc_call_request(slot->call), run, spec);
+    }
     const int64_t now_ms = host_now().boot_ms;
     run->spreads_until_ms = now_ms + (spec->deadline_ms - now_ms) / 4;
     slot->together = run;
@@ -251,6 +270,12 @@ static void ended(struct front *f, struct launch_slot *slot)
         const bool stays = run->spec.spreads && run->spec.packing == PACKING_NONE &&
                            result->slice == launch_region(&slot->launch)->candidates[0];
         run->choose = !runs && !stays && !run->t.cancel && run->spec.packing != PACKING_SPREAD;
+    } else if (run->too_few > 0 && run->t.made == 0 && result->code == OWNER_ELSEWHERE) {
+        refusal_set(&run->why, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_REGION_FULL, true,
+                    "request fewer VMs, or launch as many as fit with --partial",
+                    "only %u of %u VMs fit in %s%s%s", run->too_few, run->t.wanted,
+                    run->spec.any ? "any region" : run->spec.asked,
+                    run->spec.where[0] != '\0' ? " on machines that match " : "", run->spec.where);
     } else if ((launching || run->t.made == 0) && result->end == LAUNCH_NOT_DONE) {
         front_launch_say(f, &slot->launch, &run->why);
     }

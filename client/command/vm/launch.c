@@ -13,6 +13,7 @@
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
 #include "client/command/vm/launch_many.h"
+#include "client/command/vm/launch_room.h"
 #include "client/lib/launching.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
@@ -100,6 +101,9 @@ static void put_again(const struct command *command, const struct launch_input *
     }
     program_put_options(&input->program);
     (void)fputs(input->wait ? " --wait" : "", stderr);
+    if (input->wait_for_room_ms > 0) {
+        (void)fprintf(stderr, " --wait-for-room %lldms", (long long)input->wait_for_room_ms);
+    }
     put_edges(command);
     if (command->flags.token_file[0] != '\0') {
         (void)fputs(" --token-file ", stderr);
@@ -314,7 +318,7 @@ COMMAND_MAIN(command_launch)
         }
         launch.timeout_ms -= fly_clock_boot_ms() - start_ms;
     }
-    program_launch(&input.program, &command, &launch, &result);
+    launch_when_room(&input, &command, &launch, &result);
     if (result.end == OUTCOME_OK && result.many != NULL) {
         code = launch_many_put(&command, &input, &result);
     } else if (result.end == OUTCOME_OK) {

@@ -1,0 +1,83 @@
+/*
+ * front_fits - estimates how many VMs of a launch fit, before the launch uses its key.
+ *
+ * The catalog does not know the labels of existing VMs, so the estimate may be too high for a
+ * launch with `not_with`.
+ */
+#include <string.h>
+
+#include "node/placement/launch.h"
+#include "proto/model/machine.h"
+#include "proto/model/machine_labels.h"
+
+static bool avoids_itself(const struct launch_spec *spec)
+{
+    char label[WORD_LIST_WORD_SIZE];
+    char avoided[WORD_LIST_WORD_SIZE];
+
+    for (const char *own = spec->labels; word_list_next(&own, label);) {
+        for (const char *at = spec->not_with; word_list_next(&at, avoided);) {
+            if (label[0] != '\0' && strcmp(label, avoided) == 0) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+static bool is_wanted(const struct launch_spec *spec, const struct catalog_machine *m)
+{
+    for (uint32_t i = 0; i < spec->region_count; i++) {
+        const struct launch_region *r = &spec->regions[i];
+        if (strcmp(r->code, m->region) == 0 &&
+            (!launch_named(spec) || strcmp(r->machine, m->name) == 0)) {
+            return !m->cordoned && where_matches(spec->where, m->labels);
+        }
+    }
+    return false;
+}
+
+static bool is_suitable_host(const struct front *f, const struct launch_spec *spec, uint32_t slice,
+                             const char *machine)
+{
+    uint32_t count = 0;
+    const struct host_facts *all = hosts_all(f->config.hosts, &count);
+    const struct host_facts *host = host_facts_find(all, count, slice, machine);
+
+    return host != NULL && front_slice_runs(f, slice) &&
+           (spec->arch[0] == '\0' || strcmp(spec->arch, host->arch) == 0);
+}
+
+static uint64_t fits_on(const struct catalog_machine *m, struct reservation size)
+{
+    const uint64_t by_memory = m->memory_free_bytes / size.memory_bytes;
+    const uint64_t by_cores =
+        size.millicores > 0 ? MILLICORES_FREE(m) / size.millicores : by_memory;
+
+    return by_cores < by_memory ? by_cores : by_memory;
+}
+
+uint64_t front_launch_fits(const struct front *f, const struct launch_spec *spec)
+{
+    const struct catalog *c = f->config.catalog;
+    const bool runs = workload_given(&spec->workload);
+    const bool one_each = avoids_itself(spec);
+    uint32_t slices[STREAMS_MAX];
+    const uint32_t count = front_slices_from(f, 0, slices);
+    struct catalog_machine m;
+    uint64_t sum = 0;
+
+    for (uint32_t i = 0; i < count; i++) {
+        if (!catalog_slice_reachable(c, slices[i])) {
+            continue;
+        }
+        for (uint64_t at = 0;
+             sum < spec->together && catalog_machine_next(c, slices[i], &at, &m);) {
+            if (is_wanted(spec, &m) && (!runs || is_suitable_host(f, spec, slices[i], m.name))) {
+                const uint64_t fits = fits_on(&m, RESERVED(spec));
+                sum += one_each && fits > 1 ? 1 : fits;
+            }
+        }
+    }
+    return sum;
+}
