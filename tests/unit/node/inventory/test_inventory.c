@@ -637,6 +637,36 @@ static void test_derived_names(void **state)
     inventory_fini(&inventory);
 }
 
+/* Releases without labels loaded all of these files. */
+static void test_labels(void **state)
+{
+    static const struct {
+        const char *text;
+        const char *labels;
+        size_t warnings;
+    } files[] = {
+        {"labels," MACHINES_HEAD "ssd gpu=a100,a,SIN,1,8GB\n", "gpu=a100,ssd", 0},
+        {"labels," MACHINES_HEAD "<none>,a,SIN,1,8GB\n", "", 0},
+        {"labels," MACHINES_HEAD "#1 ssd,a,SIN,1,8GB\n", "ssd", 1},
+        {"labels," MACHINES_HEAD "caf\351,a,SIN,1,8GB\n", "", 1},
+        {"labels,Labels," MACHINES_HEAD "ssd,hdd,a,SIN,1,8GB\n", "ssd", 1},
+        {"labels," MACHINES_HEAD "tags," MACHINES_HEAD "ssd,a,SIN,1,8GB\n", "ssd", 0},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(files); i++) {
+        struct inventory inventory = {0};
+        struct fly_error error;
+        assert_int_equal(inventory_load_regions(&inventory, "", &error), FLY_OK);
+        assert_int_equal(
+            inventory_parse_machines(&inventory, "m.csv", bytes_of(files[i].text), &error), FLY_OK);
+        assert_int_equal(inventory.machine_count, 1);
+        assert_string_equal(inventory.machines[0].labels, files[i].labels);
+        assert_int_equal(inventory.warning_count, files[i].warnings);
+        inventory_fini(&inventory);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -647,7 +677,7 @@ int main(void)
         cmocka_unit_test(test_long_field),      cmocka_unit_test(test_many_columns),
         cmocka_unit_test(test_files),           cmocka_unit_test(test_derived_names),
         cmocka_unit_test(test_names),           cmocka_unit_test(test_units),
-        cmocka_unit_test(test_equal_hostnames),
+        cmocka_unit_test(test_equal_hostnames), cmocka_unit_test(test_labels),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
