@@ -77,7 +77,8 @@ struct scan {
     uint32_t region; /* PICTURE_NONE: all */
     const char *part;
     char where[FLY_WHERE_SIZE];
-    uint32_t at; /* next index to look at */
+    char search[FLY_MACHINE_LABELS_SIZE]; /* a part of the name or of the labels */
+    uint32_t at;                          /* next index to look at */
     uint32_t limit;
     struct row *rows;
     uint32_t count;
@@ -93,7 +94,9 @@ static bool wanted(const struct scan *scan, const struct picture *p, uint32_t in
     }
     return picture_machine(p, index, out) &&
            where_matches(scan->where, picture_details(p, index)->labels) &&
-           (scan->part[0] == '\0' || strcasestr(out->name, scan->part) != NULL);
+           (scan->part[0] == '\0' || strcasestr(out->name, scan->part) != NULL) &&
+           (strcasestr(out->name, scan->search) != NULL ||
+            strcasestr(picture_details(p, index)->labels, scan->search) != NULL);
 }
 
 /* Fills the page; `at` is then where the next one begins. */
@@ -193,6 +196,7 @@ void api_get_machines(struct api *api, struct http_call *call, const char *rest)
     struct scan scan = {.region = PICTURE_NONE, .part = part};
     const struct api_param params[] = {{"region", region, sizeof region},
                                        {"q", part, sizeof part},
+                                       {"search", scan.search, sizeof scan.search},
                                        {"where", scan.where, sizeof scan.where},
                                        {"after", after, sizeof after},
                                        {"limit", limit, sizeof limit}};

@@ -80,6 +80,15 @@ test('news: a run that reaches the end of what was heard has no number', () => {
   expect(told(came)).toEqual(['63 machines joined'])
 })
 
+test('news: the cordon of a claim is left out, and that of an admin is not', () => {
+  const oak = (seq: number, type: string, timeMs = seq) => change(seq, `machine_${type}`, { machine: 'oak', timeMs })
+  const claim = [oak(3, 'uncordoned'), oak(2, 'cordoned', 1), oak(1, 'added')]
+  expect(told(claim)).toEqual(['oak joined'])
+  expect(told(claim.slice(0, 1))).toEqual([])
+  expect(told([oak(5, 'uncordoned'), oak(4, 'cordoned'), ...claim])).toEqual(['oak was uncordoned', 'oak was cordoned', 'oak joined'])
+  expect(told([oak(2, 'cordoned'), oak(1, 'added')])).toEqual(['oak was cordoned', 'oak joined'])
+})
+
 test('news: the end of a replica is not the end of its app', () => {
   const changes = ['api', 'photos'].map((name, i) => change(9 - i, 'vm_destroyed', { vm: name, name }))
   const lines = news(changes, [], () => '', 9, (name) => name === 'api').map((one) => `${one.name} ${one.did}`)

@@ -324,11 +324,31 @@ export interface Host {
   readonly runtimes: readonly { readonly name: string; readonly version: string }[]
 }
 
-/** What a machine is; null: no node stands on it, or none has told. */
-export async function hostOf(index: number): Promise<Host | null> {
+export interface MachineFacts {
+  /** Null: no node runs on the machine, or none has reported. */
+  readonly host: Host | null
+  readonly labels: readonly string[]
+  readonly address: string
+}
+
+/** Null: the machine is gone. */
+export async function factsOf(index: number): Promise<MachineFacts | null> {
   const answer = await ask('GET', `/v1/machines?limit=1${index > 0 ? `&after=${index - 1}` : ''}`)
   const machine: unknown = Array.isArray(answer['machines']) ? answer['machines'][0] : null
-  const from = isObject(machine) && machine['index'] === index ? machine['host'] : null
+  if (!isObject(machine) || machine['index'] !== index) {
+    return null
+  }
+  const labels = Array.isArray(machine['labels']) ? machine['labels'].map(String) : []
+  return { host: hostFrom(machine['host']), labels, address: text(machine, 'address') }
+}
+
+/** The indices of the machines whose name or labels contain the text. */
+export async function searchMachines(search: string, region: string, limit: number): Promise<number[]> {
+  const answer = await ask('GET', `/v1/machines?${new URLSearchParams({ search, limit: String(limit), ...(region === '' ? {} : { region }) })}`)
+  return Array.isArray(answer['machines']) ? answer['machines'].filter(isObject).map((one) => number(one, 'index')) : []
+}
+
+function hostFrom(from: unknown): Host | null {
   if (!isObject(from)) {
     return null
   }

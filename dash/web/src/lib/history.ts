@@ -47,6 +47,7 @@ export interface Deed {
 const MACHINES: Readonly<Record<string, Deed>> = {
   machine_added: { tone: 'ok', did: 'added' },
   machine_resized: { tone: 'ok', did: 'resized' },
+  machine_changed: { tone: 'ok', did: 'changed' },
   machine_removed: { tone: 'idle', did: 'removed' },
   machine_cordoned: { tone: 'shut', did: 'cordoned' },
   machine_uncordoned: { tone: 'ok', did: 'uncordoned' },

@@ -24,6 +24,7 @@ const MACHINES: Readonly<Record<string, readonly [one: string, many: string]>> =
   machine_added: ['joined', 'machines joined'],
   machine_removed: ['was removed', 'machines were removed'],
   machine_resized: ['was resized', 'machines were resized'],
+  machine_changed: ['has new labels or a new address', 'machines have new labels or addresses'],
   machine_cordoned: ['was cordoned', 'machines were cordoned'],
   machine_uncordoned: ['was uncordoned', 'machines were uncordoned'],
 }
@@ -56,11 +57,32 @@ function ofVm(change: Change, who: string, replica: boolean): News {
 }
 
 /**
- * Newest first, at most `most`. `changes` are newest first too. Of a VM only the latest is told:
+ * A peer claims a machine by adding and cordoning it in one entry of its log, and uncordons it when no other peer has
+ * it. The start of a large claim may be out of sight, so an uncordon is news only if its cordon was.
+ */
+function withoutClaims(changes: readonly Change[]): Change[] {
+  const bySeq = new Map(changes.map((one) => [`${one.slice}:${one.seq}`, one]))
+  const cordoned = new Set<string>()
+  const isNews = ({ type, slice, seq, machine, timeMs }: Change): boolean => {
+    if (type === 'machine_cordoned') {
+      const before = bySeq.get(`${slice}:${seq - 1}`)
+      const neighbour = before ?? bySeq.get(`${slice}:${seq + 1}`)
+      if (neighbour?.type === 'machine_added' && neighbour.timeMs === timeMs && (before === undefined || before.machine === machine)) {
+        return false
+      }
+      cordoned.add(`${slice}:${machine}`)
+    }
+    return type !== 'machine_uncordoned' || cordoned.delete(`${slice}:${machine}`)
+  }
+  return [...changes].reverse().filter(isNews).reverse()
+}
+
+/**
+ * Newest first, at most `most`. `heard` is newest first too. Of a VM only the latest is told:
  * that it starts is no news once it has started. The events of an app replace those of its replicas, except failures.
  */
 export function news(
-  changes: readonly Change[],
+  heard: readonly Change[],
   members: readonly Member[],
   whoLaunched: (vm: string) => string,
   most: number,
@@ -79,6 +101,7 @@ export function news(
       timeMs: member.sinceMs,
     }))
   found.push(...ofApps.map(({ key, tone, app, did, href, by, timeMs }) => ({ key, tone, name: `${app}:`, did, href, who: by, timeMs })))
+  const changes = withoutClaims(heard)
   const told = new Set<string>()
   for (let i = 0; i < changes.length; i++) {
     const change = changes[i] as Change
@@ -97,7 +120,7 @@ export function news(
       end++
     }
     const many = end - i
-    const number = end === changes.length && end >= TOLD ? 'Many' : count(many)
+    const number = end === changes.length && heard.length >= TOLD ? 'Many' : count(many)
     found.push({
       key: `${change.slice}:${change.seq}`,
       tone: changeLook(change.type).tone,

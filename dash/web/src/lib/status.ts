@@ -154,6 +154,7 @@ const CHANGES: Readonly<Record<string, Look>> = {
   vm_destroyed: { tone: 'idle', word: 'VM destroyed' },
   machine_added: { tone: 'ok', word: 'machine added' },
   machine_resized: { tone: 'ok', word: 'machine resized' },
+  machine_changed: { tone: 'ok', word: 'machine changed' },
   machine_removed: { tone: 'idle', word: 'machine removed' },
   machine_cordoned: { tone: 'shut', word: 'machine cordoned' },
   machine_uncordoned: { tone: 'ok', word: 'machine uncordoned' },

@@ -1,4 +1,4 @@
-<!-- Shelf - a machine as a card: its name and address, its real use, how much of it is allocated, and what runs on it. -->
+<!-- Shelf - a machine as a card: its name, address and labels, its real use, how much of it is allocated, and what runs on it. -->
 <script lang="ts">
   import type { Detail, Vm } from '../core/types'
   import { bytes, count, plural } from '../lib/format'
@@ -32,13 +32,23 @@
   const look = $derived(machineLook(machine, unreachable, host))
   const taken = $derived(takenOf([machine]) / 100)
   /** A host has the name of its node, with its slice if that name was taken. */
-  const address = $derived(live.members.find((one) => one.runs && [one.name, `${one.name}-${machine.slice}`].includes(machine.name))?.address.replace(/^\w+:\/\/|:\d+$/g, ''))
+  const nodeAddress = $derived(live.members.find((one) => one.runs && [one.name, `${one.name}-${machine.slice}`].includes(machine.name))?.address.replace(/^\w+:\/\/|:\d+$/g, ''))
+  /** Nothing measures a machine that is only a row of a file. */
+  const listed = $derived(nodeAddress === undefined && !watched.value)
+  const address = $derived(nodeAddress ?? watched.facts?.address)
+  const labels = $derived(watched.facts?.labels ?? [])
+  /** After a takeover, the former leader still claims the slice with a lower epoch. */
+  const peer = $derived(
+    live.members
+      .flatMap(({ name, slices }) => slices.filter((one) => one.slice === machine.slice).map(({ epoch }) => ({ name, epoch })))
+      .sort((a, b) => b.epoch - a.epoch)[0]?.name,
+  )
 </script>
 
 {#snippet meter(title: string, used: number | undefined, total: number | undefined, words: string)}
   <div data-use={title.toLowerCase()}>
     <dt>{title}</dt>
-    <dd>{#if total}<span class="board" aria-hidden="true"><i class:high={(used ?? 0) / total >= HIGH} style:--part={Math.min(1, (used ?? 0) / total)}></i></span>{/if}</dd>
+    <dd>{#if total}<span class="board" aria-hidden="true"><i class:high={!listed && (used ?? 0) / total >= HIGH} style:--part={Math.min(1, (used ?? 0) / total)}></i></span>{/if}</dd>
     <dd class="numbers" class:muted={!total}>{total ? words : host === undefined ? '…' : 'not measured'}</dd>
   </div>
 {/snippet}
@@ -51,13 +61,23 @@
       <span class="tag small" class:is-full={look.word === 'full'}>{#if look.word !== 'full'}<Shape tone={look.tone} />{/if}{look.word}</span>
     </header>
   {/if}
-  <p class="muted small cut" title={host?.model}>{[address, live.regions[machine.region]?.code, host?.arch].filter((one) => one).join(' · ')}</p>
-  <dl class="small">
-    {@render meter('CPU', host?.load, host?.cores, host ? `load ${host.load.toFixed(host.load < 10 ? 1 : 0)} on ${plural(host.cores, 'core')}` : '')}
-    {@render meter('Memory', host ? host.memory - host.memoryFree : 0, host?.memory, host ? `${bytes(host.memory - host.memoryFree)} of ${bytes(host.memory)}` : '')}
-    {@render meter('Disk', host ? host.disk - host.diskFree : 0, host?.disk, host ? `${bytes(host.disk - host.diskFree)} of ${bytes(host.disk)}` : '')}
+  <p class="muted small place" title={host?.model}>{[address, live.regions[machine.region]?.code, listed ? peer && `peer ${peer}` : host?.arch].filter((one) => one).join(' · ')}</p>
+  {#if labels.length > 0}
+    <p class="labels small" data-labels>{#each labels as label (label)}<code>{label}</code>{/each}</p>
+  {/if}
+  <dl class="small" class:listed>
+    {#if listed}
+      {@render meter('Cores', machine.cores - machine.coresFree, machine.cores, `${Number((machine.cores - machine.coresFree).toFixed(3))} of ${machine.cores}`)}
+      {@render meter('Memory', machine.memory - machine.memoryFree, machine.memory, `${bytes(machine.memory - machine.memoryFree)} of ${bytes(machine.memory)}`)}
+    {:else}
+      {@render meter('CPU', host?.load, host?.cores, host ? `load ${host.load.toFixed(host.load < 10 ? 1 : 0)} on ${plural(host.cores, 'core')}` : '')}
+      {@render meter('Memory', host ? host.memory - host.memoryFree : 0, host?.memory, host ? `${bytes(host.memory - host.memoryFree)} of ${bytes(host.memory)}` : '')}
+      {@render meter('Disk', host ? host.disk - host.diskFree : 0, host?.disk, host ? `${bytes(host.disk - host.diskFree)} of ${bytes(host.disk)}` : '')}
+    {/if}
   </dl>
-  <div class="board allocated" aria-hidden="true"><i style:--part={vms.length > 0 ? Math.max(taken, LEAST) : taken}></i></div>
+  {#if !listed}
+    <div class="board allocated" aria-hidden="true"><i style:--part={vms.length > 0 ? Math.max(taken, LEAST) : taken}></i></div>
+  {/if}
   <p class="numbers muted small" data-free={machine.coresFree}>{unreachable ? 'Unallocated when last heard' : 'Unallocated'}: {machine.coresFree} of {plural(machine.cores, 'core')}, {bytes(machine.memoryFree)}</p>
   {#if !alone}
     <ul aria-label="VMs on {machine.name}">
@@ -83,6 +103,16 @@
     justify-content: space-between;
     gap: var(--s2);
     font-size: var(--t-lead);
+  }
+  .place,
+  .labels {
+    overflow-wrap: anywhere;
+  }
+  .labels {
+    display: flex;
+    flex-wrap: wrap;
+    gap: 4px var(--s2);
+    margin-top: var(--s2);
   }
   dl {
     display: grid;
@@ -123,9 +153,17 @@
     height: 10px;
     margin-bottom: 6px;
   }
+  .listed {
+    margin-bottom: var(--s2);
+  }
+  .listed .board {
+    height: 10px;
+  }
+  .listed i,
   .allocated i {
     background: var(--allocated);
   }
+  .full .listed i,
   .full .allocated i {
     background: var(--stripes), var(--full);
   }

@@ -3,16 +3,21 @@
   canvas, whichever their number allows.
 -->
 <script lang="ts">
+  import { untrack } from 'svelte'
   import { exceptText } from '../core/words'
+  import { searchMachines } from '../lib/api'
   import { bytes, count, word } from '../lib/format'
   import { live } from '../lib/live.svelte'
   import { lookAtRegion, NAMED_MAX } from '../lib/look.svelte'
+  import { poll } from '../lib/poll'
   import { route } from '../lib/route.svelte'
   import { trouble } from '../lib/unwell.svelte'
   import AddMachine from '../parts/AddMachine.svelte'
   import Needs from '../parts/Needs.svelte'
   import Shelves from '../parts/Shelves.svelte'
   import Fleet from './Fleet.svelte'
+
+  const SEARCH_EVERY_MS = 10_000
 
   const code = $derived(route.get('region').toUpperCase())
   const region = $derived(live.region(code))
@@ -35,7 +40,20 @@
 
   const machines = lookAtRegion('machines', () => (code === '' ? undefined : region?.index))
   const q = $derived(route.get('q').trim().toLowerCase())
-  const shown = $derived(machines.all.filter((one) => one.name.includes(q) && (code === '' || one.region === region?.index)))
+  /** Only the server knows the labels. `indices` is null if it did not answer. */
+  let found = $state.raw<{ q: string; indices: readonly number[] | null }>({ q: '', indices: [] })
+  $effect(() => {
+    const [text, within] = [q, code]
+    const search = async (): Promise<number> => {
+      const indices = await searchMachines(text, within, NAMED_MAX).catch(() => null)
+      if (text === q && within === code) {
+        found = { q: text, indices }
+      }
+      return SEARCH_EVERY_MS
+    }
+    return text === '' ? undefined : untrack(() => poll(search))
+  })
+  const shown = $derived(machines.all.filter((one) => (one.name.includes(q) || found.indices?.includes(one.index)) && (code === '' || one.region === region?.index)))
   /** Too many for names. */
   const dots = $derived(sums.machines > NAMED_MAX)
   const ready = $derived(live.link !== 'connecting' && (dots || machines.all.length > 0 || sums.machines === 0))
@@ -91,8 +109,10 @@
       No machines yet{region === undefined ? '' : ` in ${region.city || code}`}. Add a machine, or make an existing node a host with <code>"host": true</code>
       in <code>/etc/flylight/flynode.json</code>.
     </p>
-  {:else if q !== ''}
-    <p class="muted">No machine matches “{route.get('q')}”. The search matches any part of a name.</p>
+  {:else if q !== '' && found.indices === null}
+    <p class="muted">No name matches “{route.get('q')}”, and the search of labels has failed.</p>
+  {:else if q !== '' && found.q === q}
+    <p class="muted">No machine matches “{route.get('q')}”. The search matches any part of a name or a label.</p>
   {/if}
 </div>
 {#if ready}

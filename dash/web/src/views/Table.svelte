@@ -179,7 +179,7 @@
     }
   })
 
-  /* --- search by name: the dash knows the names --- */
+  /* --- search: the dash knows the names and labels --- */
 
   let searching: ReturnType<typeof setTimeout> | undefined
   let searches = 0
@@ -196,7 +196,7 @@
   }
 
   async function search(q: string, life: number): Promise<void> {
-    const parameters = new URLSearchParams({ q, limit: String(SEARCH_MAX) })
+    const parameters = new URLSearchParams({ search: q, limit: String(SEARCH_MAX) })
     const code = only === null ? undefined : fleet.regions[only]?.code
     if (code !== undefined) {
       parameters.set('region', code)
@@ -310,8 +310,8 @@
     <input
       type="search"
       data-filter
-      placeholder="Filter by name"
-      aria-label="Filter by name"
+      placeholder="Filter by name or label"
+      aria-label="Filter by name or label"
       bind:value={query}
       oninput={onquery}
       autocomplete="off"
