@@ -13,7 +13,8 @@ embeds(deploy/builder/host_build.c ${builder_script})
 
 fly_library(fly_client GLOB lib/*.c lib/*/*.c source/compose/*.c source/detect/*.c source/toml/*.c
     LINK fly_rpc fly_nng fly_feed PkgConfig::JANSSON PkgConfig::UTF8PROC PkgConfig::YAML m)
-fly_library(fly_commands GLOB */*.c */*/*.c EXCEPT /client/lib/ "/client/source/(compose|detect|toml)/"
+fly_library(fly_commands GLOB */*.c */*/*.c EXCEPT /client/lib/ /client/examples/
+    "/client/source/(compose|detect|toml)/"
     LINK fly_client fly_exec PkgConfig::JANSSON PkgConfig::NCURSES PkgConfig::SSL m)
 add_executable(flyrpc flyrpc.c)
 target_link_libraries(flyrpc PRIVATE fly_commands fly_options fly_sanitize)

@@ -8,12 +8,14 @@ tree=${1:-$here/../..}
 cd "$tree"
 
 # Every C file of ours, committed or not. Generated code is in build/ and is not ours.
+# The examples stand for users' programs, so the rules of the product do not apply to them.
 sources() {
     local rooms=() room
     for room in proto gossip node client dash tests; do
         [ ! -d "$room" ] || rooms+=("$room")
     done
-    find "${rooms[@]}" -name node_modules -prune -o -type f -name '*.[ch]' -print | LC_ALL=C sort
+    find "${rooms[@]}" \( -name node_modules -o -path client/examples \) -prune -o -type f -name '*.[ch]' -print |
+        LC_ALL=C sort
 }
 
 # ours EXPRESSION - find, over all but what is built, fetched or hidden

@@ -40,7 +40,8 @@ def is_core(path):
 
 def read_includes():
     return {str(path): re.findall(r'(?m)^#\s*include "([^"]+)"', path.read_text())
-            for top in ("node", "client") for path in sorted(Path(top).rglob("*.[ch]"))}
+            for top in ("node", "client") for path in sorted(Path(top).rglob("*.[ch]"))
+            if path.parts[1] != "examples"}
 
 
 def read_symbols(build):

@@ -5,7 +5,7 @@
 needs python3:grpc python3:google.protobuf grpc_python_plugin nngcat
 
 step "the guide shows the examples as they are"
-for file in "$clients"/* "$root/tests/e2e/lib/nng/tour.sh"; do
+for file in "$clients"/* "$root/client/examples/http/launch.sh" "$root/client/examples/nng/tour.sh"; do
     [[ "$(<"$root/docs/reference/APIS.md")" == *"$(<"$file")"* ]] || fail "not ${file##*/}"
 done
 
@@ -33,14 +33,14 @@ only_vm() {
 step "regions, candidates, launch and events over gRPC, nng and HTTP"
 expect_exit 0 python3 "$clients/launch.py"
 only_vm
-expect_exit 0 bash "$root/tests/e2e/lib/nng/tour.sh"
+expect_exit 0 bash "$root/client/examples/nng/tour.sh"
 only_vm
-expect_exit 0 bash "$clients/launch.sh"
+expect_exit 0 bash "$root/client/examples/http/launch.sh"
 only_vm
 
 # Each of these launches with a text as its key, and prints the VM's ID.
 # shellcheck source=/dev/null
-. <(sed -n '/^pb()/,/^}/s/^call()/nng_call()/; /^pb()/,/^}/p' "$root/tests/e2e/lib/nng/tour.sh")
+. <(sed -n '/^pb()/,/^}/s/^call()/nng_call()/; /^pb()/,/^}/p' "$root/client/examples/nng/tour.sh")
 by_rpc() { flyrpc launch --region SIN --cores 1 --memory 1 --key "$1" --json | jq -r .id; }
 by_http() {
     curl -sS -H "Authorization: Bearer $FLYRPC_TOKEN" -H "Idempotency-Key: $1" "$DASH/v1/vms" \

@@ -3,16 +3,16 @@
 # whichever way it came.
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 
-examples=$root/tests/e2e/lib/nng
+examples=$root/client/examples/nng
 free_port
 door=$port
 FLYNODE_NNG=127.0.0.1:$door start_node a
 use a launch,read,regions,destroy
 export EDGE=tcp://127.0.0.1:$door PROTO=$root/proto
 
-# one_vm KEY - flyrpc finds what was launched with these 15 characters, and launches nothing
+# one_vm KEY - flyrpc finds what was launched with this key, and launches nothing
 one_vm() {
-    expect_exit 0 flyrpc launch --region SIN --memory 1 --cores 1 --json --key "00$(printf %s "$1" | xxd -p)"
+    expect_exit 0 flyrpc launch --region SIN --memory 1 --cores 1 --json --key "$1"
     expect_json .replayed
     expect_exit 0 flyrpc destroy "$(json_get .id)"
     expect_exit 0 flyrpc list --json

@@ -12,7 +12,7 @@ free_port
 status=127.0.0.1:$port
 start_edge() { start_member edge --roles edge --nng "${EDGE#tcp://}" --events-pub "$EVENTS" --status "$status" "$@"; }
 # shellcheck source=/dev/null
-. <(sed -n '/^pb()/,/^}/p' "$root/tests/e2e/lib/nng/tour.sh")
+. <(sed -n '/^pb()/,/^}/p' "$root/client/examples/nng/tour.sh")
 cd "$tmp" || exit 1
 
 cluster_init peer
@@ -43,7 +43,7 @@ subscribed() {
 
 step "nngcat and protoc: regions, candidates, launch and both kinds of subscription"
 wait_for 30 "the libnng link" logged placement.connected 1
-expect_exit 0 bash "$root/tests/e2e/lib/nng/tour.sh"
+expect_exit 0 bash "$root/client/examples/nng/tour.sh"
 expect_text "$out" Singapore
 expect_text "$out" 'machine: "big"'
 expect_text "$out" EVENT_VM_STARTED

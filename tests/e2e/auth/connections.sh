@@ -67,6 +67,6 @@ wait_for 30 "bob to get in" gets_in "$bob"
 step "idle sockets do not fill the nng gateway"
 hold "$nng" nng 2400
 expect_json '. == {open: 2400}'
-FLYRPC_TOKEN=$(token bob ,launch) expect_exit 0 python3 "$root/tests/e2e/lib/nng/launch.py" 127.0.0.1 "$nng" fifteen-letters
+FLYRPC_TOKEN=$(token bob ,launch) expect_exit 0 python3 "$root/client/examples/nng/launch.py" 127.0.0.1 "$nng" fifteen-letters
 stop_node b
 stop_node a

@@ -2,7 +2,7 @@
 # shellcheck shell=bash disable=SC2034,SC2154
 
 needs /usr/bin/grpc_python_plugin python3:grpc python3:google.protobuf
-clients=$root/tests/e2e/lib/clients
+clients=$root/client/examples/grpc
 export PYTHONPATH=$tmp/stubs PYTHONDONTWRITEBYTECODE=1
 
 # make_stubs - installs the development files below $tmp, and runs the guide's command. Sets PROTO.

@@ -7,15 +7,14 @@
 #include "fly/v1/edge.pb-c.h"
 #include "fly/v1/nng.pb-c.h"
 
-int main(int count, char *argv[count]) /* URL TOKEN KEY: 15 characters that no other launch has */
+int main(int count, char *argv[count]) /* URL TOKEN KEY: a text that no other launch has */
 {
     Fly__V1__LaunchRequest launch = FLY__V1__LAUNCH_REQUEST__INIT;
     Fly__V1__NngRequest call = FLY__V1__NNG_REQUEST__INIT;
-    uint8_t key[16] = {0}, body[256], request[4096], *answer = NULL;
+    uint8_t body[512], request[4096], *answer = NULL;
     nng_socket edge;
     launch.region = "SIN", launch.cores = 1, launch.memory_bytes = 1000000000;
-    memcpy(key + 1, argv[3], 15);
-    launch.key = (ProtobufCBinaryData){16, key};
+    launch.key = (ProtobufCBinaryData){strnlen(argv[3], 257), (uint8_t *)argv[3]};
     call.method = "fly.v1.Edge/Launch", call.token = argv[2];
     call.body = (ProtobufCBinaryData){fly__v1__launch_request__pack(&launch, body), body};
     size_t size = fly__v1__nng_request__pack(&call, request);

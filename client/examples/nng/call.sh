@@ -7,4 +7,4 @@ call() {
     nngcat --req --dial "$EDGE" --file request --raw | protoc -I "$PROTO" --decode=fly.v1.NngReply fly/v1/nng.proto
 }
 call Edge/Regions RegionsRequest ''
-call Edge/Launch LaunchRequest "region: \"SIN\" cores: 1 memory_bytes: 1000000000 key: \"\\000$KEY\""
+call Edge/Launch LaunchRequest "region: \"SIN\" cores: 1 memory_bytes: 1000000000 key: \"$KEY\""

@@ -8,8 +8,8 @@ def field(number, value):                      # protobuf: a number, or bytes wi
 def varint(n):
     return bytes([n]) if n < 128 else bytes([n & 127 | 128]) + varint(n >> 7)
 
-host, port, key = sys.argv[1:]                 # the key: 15 characters that no other launch has
-launch = field(1, b"SIN") + field(2, 1) + field(3, 10**9) + field(5, b"\0" + key.encode())
+host, port, key = sys.argv[1:]                 # the key: a text that no other launch has
+launch = field(1, b"SIN") + field(2, 1) + field(3, 10**9) + field(5, key.encode())
 call = field(2, b"fly.v1.Edge/Launch") + field(3, os.environb[b"FLYRPC_TOKEN"]) + field(6, launch)
 
 edge = socket.create_connection((host, port))
