@@ -20,4 +20,8 @@ unsigned event_get_key(struct fly_reader *r, int64_t *last);
 /* What is malformed fails the reader and leaves *out as it was. */
 void event_get_body(struct fly_reader *r, uint32_t slice, uint64_t incarnation, struct event *out);
 
+/* The largest body without a machine's labels and address. Programs that were written before those
+ * existed may have buffers of this size. */
+enum { EVENT_PLAIN_BYTES_MAX = 348 };
+
 #endif

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "proto/base/check.h"
+#include "proto/events/event_parts.h"
 
 void flush_init(struct flush *f, int64_t interval_ms, uint64_t last, int64_t now_ms)
 {
@@ -60,7 +61,7 @@ size_t flush_message(const struct flush_source *source, uint64_t from, uint64_t 
     size_t size = EVENT_HEAD_BYTES_MAX; /* bodies first: their number decides the head's size */
     uint64_t seq = from;
 
-    FLY_CHECK(from >= 1 && from <= to && max >= EVENT_HEAD_BYTES_MAX + EVENT_BODY_BYTES_MAX);
+    FLY_CHECK(from >= 1 && from <= to && max >= EVENT_HEAD_BYTES_MAX + EVENT_PLAIN_BYTES_MAX);
     for (; seq <= to && seq - from < EVENT_RANGE_MAX; seq++) {
         struct fly_bytes body = source->body(source->user, seq);
         if (body.size == 0 || body.size > max - size) {

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "proto/base/check.h"
+#include "proto/events/event_parts.h"
 
 static size_t aligned(size_t size)
 {
@@ -16,7 +17,7 @@ size_t retain_size(uint32_t events_max, uint32_t bytes_max)
 
 void retain_init(struct retain *r, void *memory, uint32_t events_max, uint32_t bytes_max)
 {
-    FLY_CHECK(events_max >= 1 && bytes_max >= EVENT_BODY_BYTES_MAX);
+    FLY_CHECK(events_max >= 1 && bytes_max >= EVENT_PLAIN_BYTES_MAX);
     *r = (struct retain){.entries = memory, .events_max = events_max, .bytes_max = bytes_max};
     r->bytes = (uint8_t *)memory + aligned(events_max * sizeof(struct retain_entry));
 }
@@ -70,19 +71,33 @@ void retain_back(struct retain *r, uint64_t last)
     r->write_at = newest->offset + newest->size;
 }
 
+/* A ring that is too small for a machine's labels and address keeps the event without them. */
+static size_t encode(const struct retain *r, const struct event *event,
+                     uint8_t out[static EVENT_BODY_BYTES_MAX])
+{
+    const size_t size = event_encode(event, out);
+
+    if (size <= r->bytes_max) {
+        return size;
+    }
+    struct event plain = *event;
+    plain.details = (struct machine_details){.labels = ""};
+    return event_encode(&plain, out);
+}
+
 void retain_add(struct retain *r, const struct event *event)
 {
     uint8_t body[EVENT_BODY_BYTES_MAX];
 
     FLY_CHECK(event->seq == r->last + 1);
-    retain_add_body(r, (struct fly_bytes){.data = body, .size = event_encode(event, body)});
+    retain_add_body(r, (struct fly_bytes){.data = body, .size = encode(r, event, body)});
 }
 
 void retain_add_body(struct retain *r, struct fly_bytes body)
 {
     uint32_t size = (uint32_t)body.size;
 
-    FLY_CHECK(size > 0 && size <= EVENT_BODY_BYTES_MAX);
+    FLY_CHECK(size > 0 && size <= EVENT_BODY_BYTES_MAX && size <= r->bytes_max);
     make_room(r, size);
     memcpy(r->bytes + r->write_at, body.data, size);
     r->last++;
@@ -108,7 +123,7 @@ static uint32_t place_before(const struct retain *r, uint32_t size)
 bool retain_add_before(struct retain *r, const struct event *event)
 {
     uint8_t body[EVENT_BODY_BYTES_MAX];
-    uint32_t size = (uint32_t)event_encode(event, body);
+    uint32_t size = (uint32_t)encode(r, event, body);
     uint32_t at = r->count < r->events_max ? place_before(r, size) : r->bytes_max;
 
     FLY_CHECK(event->seq + 1 == retain_first(r));
