@@ -190,10 +190,12 @@ static void dispatch(struct http_call *call)
     } else if (strncmp(path, HTTP_HOOKS_PATH, strlen(HTTP_HOOKS_PATH)) == 0) {
         deliver_hook(call);
     } else if (admit(call, http_method(call) != HTTP_GET) && !serve_own(call)) {
-        if (server->api != NULL) {
-            api_call(server->api, call);
-        } else {
+        if (server->api == NULL) {
             http_error(call, 503, "UNAVAILABLE", "the dashboard is shutting down", "", true);
+        } else if (strcmp(path, "/v1/session/renew") == 0) {
+            server_renew_session(call);
+        } else {
+            api_call(server->api, call);
         }
     }
 }

@@ -7,8 +7,10 @@
 #include <string.h>
 #include <strings.h>
 
+#include "dash/api/api.h"
 #include "dash/http/server_internal.h"
 #include "dash/http/server_socket.h"
+#include "proto/auth/token_chain.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/time.h"
@@ -105,23 +107,29 @@ static bool identify_session(struct http_call *call, const struct signin_session
     struct server_identity *identity =
         identity_new(call, session->token, session->token_size, &who);
     identity->by_cookie = true;
+    identity->continued = session->continued;
+    identity->remembered = session->remembered;
     memcpy(identity->session, session->id, sizeof identity->session);
     return true;
 }
 
-static bool identify_cookie(struct http_call *call)
+static bool find_session(const struct http_call *call, struct signin_session *session)
 {
     char name[HTTP_COOKIE_NAME_SIZE];
     const char *cookies = http_call_field(call, REQUEST_COOKIE);
     const char *cookie = NULL;
-    struct signin_session session;
     http_call_cookie_name(call, name);
     size_t size = cookie_find(cookies, name, &cookie);
     if (size == 0) { /* a program that gives it the name of the first releases */
         size = cookie_find(cookies, REQUEST_COOKIE_NAME, &cookie);
     }
-    bool good = size == 0 || !signin_find(call->server->signin, cookie, size, &session) ||
-                identify_session(call, &session);
+    return size != 0 && signin_find(call->server->signin, cookie, size, session);
+}
+
+static bool identify_cookie(struct http_call *call)
+{
+    struct signin_session session;
+    bool good = !find_session(call, &session) || identify_session(call, &session);
     explicit_bzero(&session, sizeof session);
     return good;
 }
@@ -160,7 +168,22 @@ bool server_identify(struct http_call *call)
 
 /* --- /v1/session --- */
 
-static void reply_who(struct http_call *call, const struct dash_who *who, const char *headers)
+/* How long each renewal of a verified token lasts; 0: the token cannot be renewed. */
+static int64_t renewal_ms(const char *token)
+{
+    struct token_claims claims;
+    return token_claims_peek(token, &claims) ? claims.renew_s * INT64_C(1000) : 0;
+}
+
+static int64_t seconds_until(int64_t wall_ms)
+{
+    const int64_t left_ms = wall_ms - fly_clock_wall_ms();
+    return left_ms > 0 ? (left_ms + 999) / 1000 : 0;
+}
+
+/* `login` is the token of a remembered session, or NULL. Like flyrpc's, it is due at half time. */
+static void reply_who(struct http_call *call, const struct dash_who *who, const char *login,
+                      const char *headers)
 {
     char words[TOKEN_SCOPES_TEXT_SIZE];
     token_scopes_format(who->scopes, ' ', words);
@@ -177,6 +200,10 @@ static void reply_who(struct http_call *call, const struct dash_who *who, const 
     json_t *root =
         json_pack("{s:s,s:o,s:s}", "subject", who->subject, "scopes", scopes, "expires", expires);
     FLY_CHECK(root != NULL);
+    if (login != NULL) {
+        const int64_t due_s = seconds_until(who->expires_ms - renewal_ms(login) / 2);
+        FLY_CHECK(json_object_set_new(root, "renew_in_s", json_integer(due_s)) == 0);
+    }
     char *text = json_dumps(root, JSON_COMPACT);
     FLY_CHECK(text != NULL);
     json_decref(root);
@@ -185,12 +212,52 @@ static void reply_who(struct http_call *call, const struct dash_who *who, const 
     free(text);
 }
 
+/* Sets a cookie with this token. `id` is the browser's session, or NULL to begin one. */
+static void reply_cookie(struct http_call *call, const uint8_t *id, bool remembered,
+                         const char *token, const struct dash_who *who)
+{
+    const struct signin *signin = call->server->signin;
+    uint8_t random[SIGNIN_RANDOM_SIZE + SIGNIN_NONCE_SIZE];
+    uint8_t new_id[SIGNIN_ID_SIZE];
+    char cookie[SIGNIN_COOKIE_SIZE];
+    char name[HTTP_COOKIE_NAME_SIZE];
+    char age[32] = "";
+    char header[SIGNIN_COOKIE_SIZE + 160];
+
+    randombytes_buf(random, sizeof random);
+    if (id == NULL && !remembered) {
+        signin_begin(signin, token, strlen(token), fly_clock_wall_ms(), random, cookie);
+    } else {
+        signin_new_id(signin, fly_clock_wall_ms(), random, new_id);
+        signin_continue(signin, id != NULL ? id : new_id, remembered, token, strlen(token),
+                        random + SIGNIN_RANDOM_SIZE, cookie);
+    }
+    if (remembered) {
+        snprintf(age, sizeof age, "; Max-Age=%lld", (long long)seconds_until(who->expires_ms));
+    }
+    const bool secure = call->server->tls != NULL || /* or a proxy has ended TLS */
+                        strncmp(http_call_field(call, REQUEST_ORIGIN), "https://", 8) == 0;
+    http_call_cookie_name(call, name);
+    snprintf(header, sizeof header, "Set-Cookie: %s=%s; HttpOnly; SameSite=Strict; Path=/%s%s\r\n",
+             name, cookie, age, secure ? "; Secure" : "");
+    reply_who(call, who, remembered ? token : NULL, header);
+    explicit_bzero(header, sizeof header);
+    explicit_bzero(cookie, sizeof cookie);
+}
+
 /* The token of {"token":"…"}: malloc'ed; NULL: the call was answered. */
-static char *body_token(struct http_call *call)
+static char *body_token(struct http_call *call, bool *remember)
 {
     struct fly_bytes body = http_body(call);
     json_t *root = json_loadb((const char *)body.data, body.size, JSON_REJECT_DUPLICATES, NULL);
     const char *token = json_string_value(json_object_get(root, "token"));
+    const json_t *wish = json_object_get(root, "remember");
+    *remember = json_is_true(wish);
+    if (wish != NULL && !json_is_boolean(wish)) {
+        json_decref(root);
+        http_error(call, 400, "INVALID_ARGUMENT", "remember must be true or false", "", false);
+        return NULL;
+    }
     char *copy = token == NULL || strlen(token) > TOKEN_TEXT_MAX ? NULL : strdup(token);
     json_decref(root);
     if (copy == NULL) {
@@ -223,7 +290,8 @@ static void sign_in(struct http_call *call)
                    "sign in from the dashboard's own page", false);
         return;
     }
-    char *token = body_token(call);
+    bool remember = false;
+    char *token = body_token(call, &remember);
     if (token == NULL) {
         return;
     }
@@ -234,24 +302,41 @@ static void sign_in(struct http_call *call)
     if (status != FLY_OK) {
         refuse_sign_in(call, status, &error);
     } else {
-        uint8_t random[SIGNIN_RANDOM_SIZE];
-        char cookie[SIGNIN_COOKIE_SIZE];
-        char name[HTTP_COOKIE_NAME_SIZE];
-        char header[SIGNIN_COOKIE_SIZE + 128];
-        http_call_cookie_name(call, name);
-        randombytes_buf(random, sizeof random);
-        signin_begin(call->server->signin, token, size, fly_clock_wall_ms(), random, cookie);
-        const bool secure = call->server->tls != NULL || /* or a proxy has ended TLS */
-                            strncmp(http_call_field(call, REQUEST_ORIGIN), "https://", 8) == 0;
-        snprintf(header, sizeof header,
-                 "Set-Cookie: %s=%s; HttpOnly; SameSite=Strict; Path=/%s\r\n", name, cookie,
-                 secure ? "; Secure" : "");
-        reply_who(call, &who, header);
-        explicit_bzero(header, sizeof header);
-        explicit_bzero(cookie, sizeof cookie);
+        struct signin_session earlier;
+        reply_cookie(call, find_session(call, &earlier) ? earlier.id : NULL,
+                     remember && renewal_ms(token) != 0, token, &who);
+        explicit_bzero(&earlier, sizeof earlier);
     }
     explicit_bzero(token, size);
     free(token);
+}
+
+static void on_renewed(struct http_call *call, const char *token)
+{
+    struct dash_who who;
+    struct fly_error error = {.text = "the renewed token is too long"};
+
+    if (call->identity->ended != NULL) {
+        http_error(call, 401, "UNAUTHENTICATED", call->identity->ended, "", false);
+    } else if (strlen(token) > TOKEN_TEXT_MAX ||
+               verify(call, token, strlen(token), &who, &error) != FLY_OK) {
+        /* This node may not know a new key yet. The browser keeps the cookie that works. */
+        http_error(call, 503, "UNAVAILABLE", error.text, "try again in a few seconds", true);
+    } else {
+        reply_cookie(call, call->identity->session, true, token, &who);
+    }
+}
+
+void server_renew_session(struct http_call *call)
+{
+    if (http_method(call) != HTTP_POST) {
+        server_refuse_method(call, "POST");
+    } else if (!call->identity->remembered) {
+        http_error(call, 409, "FAILED_PRECONDITION", "this session cannot be renewed",
+                   "POST /v1/session with a login's token and \"remember\": true", false);
+    } else {
+        api_renew(call->server->api, call, on_renewed);
+    }
 }
 
 void server_session(struct http_call *call)
@@ -273,6 +358,7 @@ void server_session(struct http_call *call)
     } else if (http_method(call) == HTTP_DELETE) {
         server_sign_out(call);
     } else {
-        reply_who(call, &call->identity->who, NULL);
+        reply_who(call, &call->identity->who,
+                  call->identity->remembered ? call->identity->token : NULL, NULL);
     }
 }

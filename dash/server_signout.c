@@ -13,6 +13,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/clock_watch.h"
 #include "proto/base/log.h"
+#include "proto/model/invite.h"
 
 /* One write at a time, of all that signed out until it began: on a thread of libuv's, since the
  * api's may all wait for edges. */
@@ -94,7 +95,10 @@ void server_sign_out_all(struct server *server)
 /* What the session's cookie opened and is still open ends with it. */
 static void end_session(struct server *server, const struct server_identity *who)
 {
-    signin_end(server->signin, who->session, who->who.expires_ms, clock_watch_passed_ms());
+    /* Another cookie of the session may hold a token that outlasts this one. */
+    const int64_t ends_ms = who->who.expires_ms + (who->continued ? INVITE_SESSION_MAX_MS : 0);
+
+    signin_end(server->signin, who->session, ends_ms, clock_watch_passed_ms());
     live_sign_out(server->live, who->session);
     websockets_sign_out(server, who->session);
     for (struct fly_list *at = server->calls.next; at != &server->calls; at = at->next) {

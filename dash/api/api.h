@@ -32,6 +32,9 @@ void api_destroy(struct api *api);
 void api_set_edges(struct api *api, const char *edges);
 /* POST /v1/login, where nobody is signed in yet. */
 void api_login(struct api *api, struct http_call *call);
+/* Asks for a successor of the caller's token. `renewed` answers the call, unless that fails. */
+typedef void api_renewed(struct http_call *call, const char *token);
+void api_renew(struct api *api, struct http_call *call, api_renewed *renewed);
 /* Whether the route of this path accepts a WebSocket or refuses at once (dash/http/websocket.h). */
 bool api_is_websocket(const char *path);
 /* POST /v1/hooks/{name}, whose caller has no token. */

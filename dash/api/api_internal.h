@@ -213,6 +213,7 @@ void api_check_backups(struct api *api, struct http_call *call, const char *rest
 void api_restore_backup(struct api *api, struct http_call *call, const char *rest);
 void api_get_backup_job(struct api *api, struct http_call *call, const char *id);
 void api_cancel_backup_job(struct api *api, struct http_call *call, const char *id);
+void api_create_sign_in_code(struct api *api, struct http_call *call, const char *rest);
 void api_create_invite(struct api *api, struct http_call *call, const char *rest);
 
 void api_put_job(struct api *api, struct http_call *call, const char *rest);

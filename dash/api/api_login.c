@@ -20,7 +20,7 @@ struct login {
     struct api *api;
     uint64_t call;
     char word[INVITE_TEXT_MAX];
-    bool is_code; /* `word` is from `flyrpc dash --open` */
+    bool is_code; /* `word` is a sign-in code */
     struct invite invite;
     enum fly_status status;
     struct failure failure;
@@ -98,7 +98,10 @@ static bool take_code(struct http_call *call, const json_t *root, struct login *
 
     if (code == NULL || json_object_size(root) != 1 || strlen(code) != CODE_SIZE ||
         strspn(code, "0123456789abcdef") != CODE_SIZE) {
-        api_refuse_input(call, "run `flyrpc dash --open` again", "the sign-in code is invalid");
+        api_refuse_input(call,
+                         "create a new code with \"Add a device\" in a signed-in browser, or run "
+                         "`flyrpc dash --open` again",
+                         "the sign-in code is invalid");
         return false;
     }
     return fly_copy_string(l->word, sizeof l->word, code);

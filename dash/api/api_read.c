@@ -269,15 +269,15 @@ static json_t *member_of(const struct dash_member *m)
     char since[FLY_TIME_TEXT_SIZE];
 
     fly_time_format(m->since_ms, since);
-    return json_pack("{s:o,s:o,s:o,s:o,s:b,s:b,s:b,s:o,s:o,s:o,s:o,s:o,s:o,s:o}", "name",
-                     shape_text(m->name), "region",
-                     m->region[0] != '\0' ? shape_text(m->region) : json_null(), "roles",
-                     roles_of(m->roles), "state", shape_text(m->state), "serving", (int)m->serving,
-                     "self", (int)m->self, "runs", (int)m->runs, "address", shape_text(m->address),
-                     "version", shape_text(m->version), "note", shape_text(m->note), "rtt_us",
-                     m->rtt_us != 0 ? api_number(m->rtt_us) : json_null(), "since",
-                     m->since_ms > 0 ? json_string(since) : json_null(), "generation",
-                     api_number(m->generation), "slices", slices_of(m));
+    return json_pack(
+        "{s:o,s:o,s:o,s:o,s:b,s:b,s:b,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o}", "name",
+        shape_text(m->name), "region", m->region[0] != '\0' ? shape_text(m->region) : json_null(),
+        "roles", roles_of(m->roles), "state", shape_text(m->state), "serving", (int)m->serving,
+        "self", (int)m->self, "runs", (int)m->runs, "address", shape_text(m->address), "version",
+        shape_text(m->version), "note", shape_text(m->note), "rtt_us",
+        m->rtt_us != 0 ? api_number(m->rtt_us) : json_null(), "since",
+        m->since_ms > 0 ? json_string(since) : json_null(), "generation", api_number(m->generation),
+        "slices", slices_of(m), "http", shape_text_or_null(m->http));
 }
 
 void api_get_members(struct api *api, struct http_call *call, const char *rest)

@@ -200,6 +200,7 @@ const struct api_route api_routes[] = {
     {HTTP_GET, "/v1/release/{name}", 0, "downloadReleaseFile", api_get_release_file},
     {HTTP_POST, "/v1/join-tokens", TOKEN_SCOPE_ADMIN, "createJoinToken", api_create_join_token},
     {HTTP_POST, "/v1/invites", TOKEN_SCOPE_ADMIN, "createInvite", api_create_invite},
+    {HTTP_POST, "/v1/sign-in-codes", TOKEN_SCOPE_READ, "createSignInCode", api_create_sign_in_code},
     {HTTP_GET, "/v1/work", TOKEN_SCOPE_READ, "listQueues", api_list_queues},
     {HTTP_GET, "/v1/jobs", TOKEN_SCOPE_READ, "listJobs", api_list_jobs},
     {HTTP_GET, "/v1/workers", TOKEN_SCOPE_READ, "listWorkers", api_list_workers},

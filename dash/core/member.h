@@ -20,6 +20,7 @@ struct dash_member {
     char roles[64];   /* "peer,edge" */
     char state[16];   /* alive, suspect, dead, left */
     char address[64]; /* of its RPC */
+    char http[96];    /* the URL of its dashboard; "": it has none */
     char version[16];
     char note[96];
     bool serving;

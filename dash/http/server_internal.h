@@ -98,6 +98,8 @@ struct server {
 /* Who asks, and how it was told. */
 struct server_identity {
     bool by_cookie;
+    bool continued;    /* as in struct signin_session */
+    bool remembered;   /* likewise */
     const char *ended; /* why access has ended since; NULL: it has not */
     uint32_t ended_s;  /* seconds since then */
     struct dash_who who;
@@ -199,6 +201,8 @@ const char *server_token_ended(const struct server *server, const char *token,
  * answered. */
 bool server_identify(struct http_call *call);
 void server_session(struct http_call *call); /* /v1/session */
+/* POST /v1/session/renew, once the caller is admitted. */
+void server_renew_session(struct http_call *call);
 
 /* --- server_signout.c --- */
 struct signouts *server_signouts_create(struct server *server); /* to be freed */

@@ -12,7 +12,9 @@ enum {
     FAILURE_MS = 60 * 1000 / SIGNIN_FAILURES_A_MINUTE, /* one failure is forgiven in this time */
     TIME_SIZE = SIGNIN_ID_SIZE - SIGNIN_RANDOM_SIZE,
     TAG_SIZE = crypto_aead_xchacha20poly1305_ietf_ABYTES,
-    SEALED_MAX = SIGNIN_ID_SIZE + TOKEN_TEXT_MAX + TAG_SIZE,
+    NONCE_AT = SIGNIN_ID_SIZE + 1, /* in a continued cookie, after the id and the flag */
+    CONTINUED_HEAD_SIZE = NONCE_AT + SIGNIN_NONCE_SIZE,
+    SEALED_MAX = CONTINUED_HEAD_SIZE + TOKEN_TEXT_MAX + TAG_SIZE,
     CLOCK_MS = 24 * 60 * 60 * 1000, /* clocks are set: a token may end later than it was thought */
     HEAD_SIZE = 8,
     ENDED_SIZE = SIGNIN_ID_SIZE + 8,
@@ -107,18 +109,60 @@ static bool has_ended(const struct signin *s, const uint8_t id[static SIGNIN_ID_
 
 /* --- sessions --- */
 
+void signin_new_id(const struct signin *s, int64_t now_ms,
+                   const uint8_t random[static SIGNIN_RANDOM_SIZE],
+                   uint8_t id[static SIGNIN_ID_SIZE])
+{
+    uint64_t first_ms = time_of(s->ended[0].id) + 1; /* whatever the clock was set to since */
+    time_put(id, (uint64_t)now_ms > first_ms ? (uint64_t)now_ms : first_ms);
+    memcpy(id + TIME_SIZE, random, SIGNIN_RANDOM_SIZE);
+}
+
 void signin_begin(const struct signin *s, const char *token, size_t size, int64_t now_ms,
                   const uint8_t random[static SIGNIN_RANDOM_SIZE],
                   char cookie[static SIGNIN_COOKIE_SIZE])
 {
     uint8_t sealed[SEALED_MAX];
-    uint64_t first_ms = time_of(s->ended[0].id) + 1; /* whatever the clock was set to since */
     FLY_CHECK(size <= TOKEN_TEXT_MAX);
-    time_put(sealed, (uint64_t)now_ms > first_ms ? (uint64_t)now_ms : first_ms);
-    memcpy(sealed + TIME_SIZE, random, SIGNIN_RANDOM_SIZE);
+    signin_new_id(s, now_ms, random, sealed);
     (void)crypto_aead_xchacha20poly1305_ietf_encrypt(
         sealed + SIGNIN_ID_SIZE, NULL, (const uint8_t *)token, size, NULL, 0, NULL, sealed, s->key);
     base64_encode(sealed, SIGNIN_ID_SIZE + size + TAG_SIZE, cookie, SIGNIN_COOKIE_SIZE);
+}
+
+void signin_continue(const struct signin *s, const uint8_t id[static SIGNIN_ID_SIZE],
+                     bool remembered, const char *token, size_t size,
+                     const uint8_t nonce[static SIGNIN_NONCE_SIZE],
+                     char cookie[static SIGNIN_COOKIE_SIZE])
+{
+    uint8_t sealed[SEALED_MAX];
+    FLY_CHECK(size <= TOKEN_TEXT_MAX);
+    memcpy(sealed, id, SIGNIN_ID_SIZE);
+    sealed[SIGNIN_ID_SIZE] = remembered;
+    memcpy(sealed + NONCE_AT, nonce, SIGNIN_NONCE_SIZE);
+    (void)crypto_aead_xchacha20poly1305_ietf_encrypt(sealed + CONTINUED_HEAD_SIZE, NULL,
+                                                     (const uint8_t *)token, size, sealed, NONCE_AT,
+                                                     NULL, nonce, s->key);
+    base64_encode(sealed, CONTINUED_HEAD_SIZE + size + TAG_SIZE, cookie, SIGNIN_COOKIE_SIZE);
+}
+
+/* The tag also covers the bytes before the nonce, so neither form can pass for the other. */
+static bool unseal(const struct signin *s, const uint8_t *sealed, size_t size, size_t nonce_at,
+                   struct signin_session *out)
+{
+    const size_t head = nonce_at + SIGNIN_NONCE_SIZE;
+    if (size < head + TAG_SIZE || size > head + TOKEN_TEXT_MAX + TAG_SIZE ||
+        crypto_aead_xchacha20poly1305_ietf_decrypt((uint8_t *)out->token, NULL, NULL, sealed + head,
+                                                   size - head, sealed, nonce_at, sealed + nonce_at,
+                                                   s->key) != 0) {
+        return false;
+    }
+    memcpy(out->id, sealed, sizeof out->id);
+    out->continued = nonce_at != 0;
+    out->remembered = out->continued && sealed[SIGNIN_ID_SIZE] != 0;
+    out->token_size = size - head - TAG_SIZE;
+    out->token[out->token_size] = '\0';
+    return true;
 }
 
 bool signin_find(const struct signin *s, const char *cookie, size_t size,
@@ -126,17 +170,10 @@ bool signin_find(const struct signin *s, const char *cookie, size_t size,
 {
     uint8_t sealed[SEALED_MAX];
     size_t sealed_size = 0;
-    if (!base64_decode(cookie, size, sealed, sizeof sealed, &sealed_size) ||
-        sealed_size < SIGNIN_ID_SIZE + TAG_SIZE || has_ended(s, sealed) ||
-        crypto_aead_xchacha20poly1305_ietf_decrypt(
-            (uint8_t *)out->token, NULL, NULL, sealed + SIGNIN_ID_SIZE,
-            sealed_size - SIGNIN_ID_SIZE, NULL, 0, sealed, s->key) != 0) {
-        return false;
-    }
-    memcpy(out->id, sealed, sizeof out->id);
-    out->token_size = sealed_size - SIGNIN_ID_SIZE - TAG_SIZE;
-    out->token[out->token_size] = '\0';
-    return true;
+    return base64_decode(cookie, size, sealed, sizeof sealed, &sealed_size) &&
+           (unseal(s, sealed, sealed_size, 0, out) ||
+            unseal(s, sealed, sealed_size, NONCE_AT, out)) &&
+           !has_ended(s, out->id);
 }
 
 static void forget_old(struct signin *s, int64_t now_ms)

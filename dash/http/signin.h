@@ -5,6 +5,9 @@
  * caller keeps (XChaCha20-Poly1305). So a session costs nothing here, goes on in the next process
  * with the same key, and ends with its token; whoever finds the key finds no token. Only which
  * sessions were signed out is remembered. No clock, no randomness of its own: both are arguments.
+ *
+ * A session keeps its id when the browser gets another token, so that signing out ends all of its
+ * cookies. Such a cookie has a nonce of its own after the id.
  * Source: OWASP, "Session Management Cheat Sheet"; GCRA: ITU-T I.371, Annex A.
  */
 #ifndef FLY_DASH_SIGNIN_H
@@ -21,8 +24,9 @@
 enum {
     SIGNIN_ID_SIZE = 24, /* when it began, then random bits: ids sort by age */
     SIGNIN_RANDOM_SIZE = 16,
-    /* base64url of id, token and tag, and the NUL: browsers take 4,096 with the name */
-    SIGNIN_COOKIE_SIZE = (SIGNIN_ID_SIZE + TOKEN_TEXT_MAX + 16) * 4 / 3 + 2,
+    SIGNIN_NONCE_SIZE = 24,
+    /* base64url of id, flag, nonce, token and tag, and the NUL: browsers take 4,096 in all */
+    SIGNIN_COOKIE_SIZE = (SIGNIN_ID_SIZE + 1 + SIGNIN_NONCE_SIZE + TOKEN_TEXT_MAX + 16) * 4 / 3 + 2,
     SIGNIN_ENDED_MAX = 4096,
     SIGNIN_FAILURES_A_MINUTE = 20, /* of one address; as many at once */
     SIGNIN_ADDRESSES_MAX = 4096,
@@ -32,6 +36,8 @@ struct signin;
 
 struct signin_session {
     uint8_t id[SIGNIN_ID_SIZE];
+    bool continued;  /* the cookie is from signin_continue, so the session may have others */
+    bool remembered; /* the browser keeps the cookie when it closes, and may renew it */
     size_t token_size;
     char token[TOKEN_TEXT_MAX + 1]; /* the caller's to wipe */
 };
@@ -44,10 +50,19 @@ struct signin *signin_init(void *memory, const uint8_t key[static DASH_SESSION_K
 /* Wipes the keys. */
 void signin_fini(struct signin *s);
 
+/* The id of a session that begins now. */
+void signin_new_id(const struct signin *s, int64_t now_ms,
+                   const uint8_t random[static SIGNIN_RANDOM_SIZE],
+                   uint8_t id[static SIGNIN_ID_SIZE]);
 /* A new session's cookie. FLY_CHECKs size ≤ TOKEN_TEXT_MAX. */
 void signin_begin(const struct signin *s, const char *token, size_t size, int64_t now_ms,
                   const uint8_t random[static SIGNIN_RANDOM_SIZE],
                   char cookie[static SIGNIN_COOKIE_SIZE]);
+/* A further cookie of the session `id`. `nonce` is random. FLY_CHECKs size ≤ TOKEN_TEXT_MAX. */
+void signin_continue(const struct signin *s, const uint8_t id[static SIGNIN_ID_SIZE],
+                     bool remembered, const char *token, size_t size,
+                     const uint8_t nonce[static SIGNIN_NONCE_SIZE],
+                     char cookie[static SIGNIN_COOKIE_SIZE]);
 /* False: no session of this key, or it was signed out. Whether its token still counts is for the
  * caller to find out. */
 bool signin_find(const struct signin *s, const char *cookie, size_t size,

@@ -1,4 +1,4 @@
-/* sign_in_codes - single-use codes that stand for a user's token, for two minutes at one edge. */
+/* sign_in_codes - single-use codes that stand for a user's token, for minutes at one edge. */
 #include <sodium.h>
 #include <string.h>
 
@@ -6,10 +6,11 @@
 #include "node/server/handler.h"
 #include "proto/auth/token.h"
 
-enum { CODE_BYTES = 32, CODES_MAX = 128, USER_CODES_MAX = 8, LIFE_MS = 120000 };
+enum { CODE_BYTES = 32, CODES_MAX = 128, USER_CODES_MAX = 8, LIFE_S = 120, DEVICE_LIFE_S = 600 };
 
 struct code {
     int64_t until_ms; /* boot clock; 0: unused */
+    int64_t created_ms;
     char text[2 * CODE_BYTES + 1];
     char subject[TOKEN_SUBJECT_SIZE];
     char token[TOKEN_TEXT_MAX + 1];
@@ -37,7 +38,7 @@ static struct code *find_place(const char *subject)
         if (c->until_ms == 0) {
             unused = unused != NULL ? unused : c;
         } else if (strcmp(c->subject, subject) == 0) {
-            oldest = oldest == NULL || c->until_ms < oldest->until_ms ? c : oldest;
+            oldest = oldest == NULL || c->created_ms < oldest->created_ms ? c : oldest;
             count++;
         }
     }
@@ -46,6 +47,7 @@ static struct code *find_place(const char *subject)
 
 static void create(struct front *f, const struct front_request *in)
 {
+    const Fly__V1__CreateSignInCodeRequest *request = in->message;
     Fly__V1__SignInCode reply = FLY__V1__SIGN_IN_CODE__INIT;
     uint8_t random[CODE_BYTES];
 
@@ -61,7 +63,9 @@ static void create(struct front *f, const struct front_request *in)
     (void)sodium_bin2hex(code->text, sizeof code->text, random, sizeof random);
     (void)fly_copy_string(code->subject, sizeof code->subject, in->user->subject);
     (void)fly_copy_string(code->token, sizeof code->token, in->token);
-    code->until_ms = in->now.boot_ms + LIFE_MS;
+    reply.life_s = request->for_other_device ? DEVICE_LIFE_S : LIFE_S;
+    code->created_ms = in->now.boot_ms;
+    code->until_ms = in->now.boot_ms + reply.life_s * INT64_C(1000);
     reply.code = code->text;
     rpc_call_reply(in->call, &reply.base);
 }
@@ -83,7 +87,8 @@ static void redeem(struct front *f, const struct front_request *in)
         }
     }
     front_turn_away(in->call, FLY_NOT_FOUND, FLY__V1__REASON__REASON_NOT_FOUND, false,
-                    "run `flyrpc dash --open` again",
+                    "create a new code with \"Add a device\" in a signed-in browser, or run "
+                    "`flyrpc dash --open` again",
                     "the sign-in code was already used, or has expired");
 }
 

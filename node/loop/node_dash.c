@@ -348,6 +348,8 @@ static void fill_member(const struct node_dash *d, const struct gossip_member *m
     (void)fly_copy_string(out->roles, sizeof out->roles, roles);
     (void)fly_copy_string(out->state, sizeof out->state, directory_state_name(m->state));
     (void)fly_copy_string(out->address, sizeof out->address, strstr(url, "://") + 3);
+    directory_http_url(m, url);
+    (void)fly_copy_string(out->http, sizeof out->http, url);
     (void)snprintf(out->version, sizeof out->version, "%u.%u.%u", v >> 16, v >> 8 & 0xff, v & 0xff);
     (void)fly_copy_string(out->note, sizeof out->note, m->meta.note);
     if (out->note[0] == '\0' && m->meta.serving && m->meta.address.port != 0) { /* not `dev` */

@@ -15,7 +15,7 @@
   import { listen } from './lib/keys'
   import { fleet, live } from './lib/live.svelte'
   import { INSIDE, PAGES, PLACES, route, type View } from './lib/route.svelte'
-  import { link } from './lib/session.svelte'
+  import { keepSignedIn, link } from './lib/session.svelte'
   import { theme } from './lib/theme.svelte'
   import { worst } from './lib/trouble'
   import { trouble } from './lib/unwell.svelte'
@@ -121,6 +121,7 @@
   // the menu shows the number of apps and their trouble in every view; views that list apps ask more often
   $effect(() => (live.link === 'live' ? untrack(() => apps.watch(MENU_MS)) : undefined))
   $effect(() => (live.link === 'live' ? untrack(() => checks.watch()) : undefined))
+  $effect(() => (live.link === 'live' && link.invite === '' ? untrack(keepSignedIn) : undefined))
   /** On a small screen these are tabs, and the others stand behind "More". */
   const TABS: readonly View[] = ['overview', 'apps', 'backups', 'machines']
 </script>

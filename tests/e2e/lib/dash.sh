@@ -94,3 +94,19 @@ owners_say() {
 same_picture() {
     dash_says >"$tmp/picture" && cmp -s "$tmp/picture" "$tmp/truth"
 }
+
+# two_dashboards - starts the key holder a at $url_a and the edge b at $url_b, and uses them as an admin
+two_dashboards() {
+    printf 'name,region,address,cores,memory_bytes,status\nsin-1,SIN,10.0.0.1:1,8,32000000000,available\n' >"$tmp/machines.csv"
+    cluster_init a --region SIN --roles-for-join edge,dash
+    free_port
+    url_a=http://127.0.0.1:$port
+    start_member a --roles peer,edge,dash --machines "$tmp/machines.csv" --http "${url_a#http://}"
+    cluster_join b --roles edge,dash
+    free_port
+    url_b=http://127.0.0.1:$port
+    start_member b --http "${url_b#http://}"
+    use_edges regions,launch,read,destroy,watch,admin b
+    wait_for "$ready_s" "both nodes" members_are alive a b
+    wait_for "$ready_s" "the machine" adds_up "$tmp/machines.csv"
+}

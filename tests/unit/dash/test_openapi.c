@@ -15,6 +15,7 @@ static const struct api_route server_routes[] = {
     {HTTP_GET, "/v1/session", 0, "getSession", NULL},
     {HTTP_POST, "/v1/session", 0, "signIn", NULL},
     {HTTP_DELETE, "/v1/session", 0, "signOut", NULL},
+    {HTTP_POST, "/v1/session/renew", 0, "renewSession", NULL},
     {HTTP_POST, "/v1/login", 0, "useInvite", NULL},
     {HTTP_POST, "/v1/hooks/{name}", 0, "deliverAppWebhook", NULL},
     {HTTP_GET, "/v1/fleet", TOKEN_SCOPE_READ, "getFleet", NULL},

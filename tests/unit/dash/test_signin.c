@@ -100,6 +100,38 @@ static void test_life(void **state)
     assert_true(there(other));
 }
 
+static void test_all_cookies_of_a_session_end_together(void **state)
+{
+    (void)state;
+    static char longest[TOKEN_TEXT_MAX];
+    char first[SIGNIN_COOKIE_SIZE];
+    char later[2][SIGNIN_COOKIE_SIZE];
+    char other[SIGNIN_COOKIE_SIZE];
+    struct signin_session found;
+    memset(longest, 'x', sizeof longest);
+    begin(1, "v4.public.a", 1000, first);
+    begin(2, "v4.public.a", 1000, other);
+    assert_true(signin_find(table, first, strlen(first), &found));
+    assert_false(found.continued || found.remembered);
+    for (uint8_t i = 0; i < 2; i++) {
+        const uint8_t nonce[SIGNIN_NONCE_SIZE] = {i};
+        signin_continue(table, found.id, i == 1, longest, sizeof longest, nonce, later[i]);
+        assert_true(signin_find(table, later[i], strlen(later[i]), &found));
+        assert_int_equal(found.remembered, i == 1);
+        assert_int_equal(found.token_size, sizeof longest);
+    }
+    for (size_t i = 0; i < 80; i++) { /* the id, the flag and the nonce are sealed too */
+        const char was = later[0][i];
+        later[0][i] = was == 'Q' ? 'A' : 'Q';
+        assert_false(there(later[0]));
+        later[0][i] = was;
+    }
+    end(later[1], 5000, 2000);
+    restart();
+    assert_false(there(first) || there(later[0]) || there(later[1]));
+    assert_true(there(other));
+}
+
 static void test_longest_token(void **state)
 {
     (void)state;
@@ -314,6 +346,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_life, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_all_cookies_of_a_session_end_together, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(test_longest_token, setup, teardown),
         cmocka_unit_test_setup_teardown(test_what_is_no_session, setup, teardown),
         cmocka_unit_test_setup_teardown(test_full, setup, teardown),

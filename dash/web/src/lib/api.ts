@@ -123,8 +123,8 @@ export function reasonOf(thrown: unknown): string {
   return thrown instanceof ApiError && thrown.hint !== '' ? `${message.replace(/\.$/, '')}. ${thrown.hint}` : message
 }
 
-export async function signIn(token: string): Promise<Who> {
-  const answer = await ask('POST', '/v1/session', { token })
+export async function signIn(token: string, remember = false): Promise<Who> {
+  const answer = await ask('POST', '/v1/session', { token, remember })
   const scopes = Array.isArray(answer['scopes']) ? answer['scopes'] : []
   return {
     subject: text(answer, 'subject'),
@@ -138,7 +138,7 @@ export async function useInvite(invite: string): Promise<string> {
   return text(await ask('POST', '/v1/login', { invite }), 'token')
 }
 
-/** So does the code of `flyrpc dash --open`. */
+/** So does a sign-in code. */
 export async function useCode(code: string): Promise<string> {
   return text(await ask('POST', '/v1/login', { code }), 'token')
 }

@@ -1,8 +1,17 @@
 /*
  * invite - the link that takes an invited person to the sign-in page. Pure.
  */
-function isLocal(origin: string): boolean {
+export function isLocal(origin: string): boolean {
   return /^(127\.\d+\.\d+\.\d+|(.+\.)?localhost|\[::1\]|0\.0\.0\.0)$/.test(new URL(origin).hostname)
+}
+
+/** What a person has pasted, without the rest of a link. */
+export function pastedCode(pasted: string): string {
+  return pasted.trim().replace(/^https?:\/\/.*#(invite|device)=/, '')
+}
+
+export function isDeviceCode(code: string): boolean {
+  return /^[0-9a-f]{64}$/.test(code)
 }
 
 /**

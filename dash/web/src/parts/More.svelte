@@ -7,8 +7,9 @@
   import { keep } from '../lib/kept'
   import { live } from '../lib/live.svelte'
   import { PLACES, type View } from '../lib/route.svelte'
-  import { leave } from '../lib/session.svelte'
+  import { leave, login } from '../lib/session.svelte'
   import { theme, type ThemeChoice } from '../lib/theme.svelte'
+  import AddDevice from './AddDevice.svelte'
   import NavIcon from './NavIcon.svelte'
 
   interface Props {
@@ -19,10 +20,13 @@
 
   let dialog: HTMLDialogElement
   let refused = $state('')
+  /** Each opening starts without the previous code. */
+  let opened = $state(0)
   const THEMES: readonly ThemeChoice[] = ['auto', 'light', 'dark']
 
   export function open(): void {
     refused = ''
+    opened++
     dialog.showModal()
   }
 
@@ -50,8 +54,9 @@
     <h2>{live.who.subject}</h2>
     <p class="muted">
       Scopes: {live.who.scopes.join(', ')}<br />
-      Expires: <span class="numbers">{stamp(live.who.expiresMs).slice(0, 16).replace('T', ' ')}</span> UTC
+      Expires: <span class="numbers">{stamp(login.expiresMs || live.who.expiresMs).slice(0, 16).replace('T', ' ')}</span> UTC{login.expiresMs === 0 ? '' : ', unless you keep using this dashboard. After signing out, you need a code from another device, or a new invite.'}
     </p>
+    {#key opened}<AddDevice />{/key}
   {/if}
   <fieldset>
     <legend class="muted small">Theme</legend>

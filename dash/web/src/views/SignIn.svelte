@@ -4,8 +4,9 @@
 -->
 <script lang="ts">
   import { onMount } from 'svelte'
-  import { ApiError, useInvite } from '../lib/api'
+  import { ApiError, useCode, useInvite } from '../lib/api'
   import { age, stamp } from '../lib/format'
+  import { isDeviceCode, pastedCode } from '../lib/invite'
   import { keep, kept } from '../lib/kept'
   import { live } from '../lib/live.svelte'
   import { enter, link } from '../lib/session.svelte'
@@ -34,7 +35,7 @@
 
   async function onsubmit(event: SubmitEvent): Promise<void> {
     event.preventDefault()
-    let given = token.trim()
+    let given = pastedCode(token)
     if (given === '') {
       error = new ApiError(0, 'NO_TOKEN', 'Paste a token first.', '', false, 0)
       field.focus()
@@ -45,6 +46,8 @@
     try {
       if (given.startsWith('fly-invite-')) {
         given = token = await useInvite(given) // it is used up now: whatever comes next, this is what one has
+      } else if (isDeviceCode(given)) {
+        given = token = await useCode(given)
       }
       const replaces = present !== undefined
       await enter(given)
@@ -67,15 +70,15 @@
 <div class="around" data-signin>
   <form {onsubmit} autocomplete="off">
     <Mark size={48} />
-    <h1>{link.invite !== '' ? 'You are invited' : who === '' ? 'Your apps, on your own machines' : `Welcome back, ${who}`}</h1>
+    <h1>{isDeviceCode(link.invite) ? 'Sign in on this device' : link.invite !== '' ? 'You are invited' : who === '' ? 'Your apps, on your own machines' : `Welcome back, ${who}`}</h1>
     <p class="muted">
       Flylight runs apps as containers on your machines, and <b>{live.node.name || window.location.host}</b> is one of its nodes.
-      {#if link.invite === ''}To sign in, run <code>flyrpc dash --open</code>, or paste your token or invite code.{/if}
+      {#if link.invite === ''}To sign in, run <code>flyrpc dash --open</code>, or paste your token or invite code. If another browser is signed in, get a code there with <b>Add a device</b>.{/if}
     </p>
     {#if link.error !== ''}
       <p class="note bad" role="alert" data-link-error>The link did not sign you in: {link.error}</p>
     {:else if present !== undefined}
-      <p class="note warn" data-present>You are signed in as {present}, and the invite would replace that session. <a href="/" onclick={() => (link.invite = '')}>Stay signed in as {present}</a></p>
+      <p class="note warn" data-present>You are signed in as {present}, and this link would replace that session. <a href="/" onclick={() => (link.invite = '')}>Stay signed in as {present}</a></p>
     {:else if who !== '' && link.invite === ''}
       <p class="note">
         {Number(until) <= live.now
@@ -104,8 +107,10 @@
         <dt>Scopes</dt><dd>{claims.scopes.join(', ')}</dd>
         <dt>{ended ? 'Expired' : 'Expires'}</dt>
         <dd class="numbers">{day(claims.expiresMs)}, {ended ? `${age(live.now - claims.expiresMs)} ago: you need a new token` : `in ${age(claims.expiresMs - live.now)}`}</dd>
-      {:else if token.trim().startsWith('fly-invite-')}
+      {:else if pastedCode(token).startsWith('fly-invite-')}
         <dt>Invite</dt><dd>It works once. This browser then stays signed in.</dd>
+      {:else if isDeviceCode(pastedCode(token))}
+        <dt>Device code</dt><dd>It works once, and signs you in as the user who created it.</dd>
       {:else if token.trim().startsWith('fly-join-')}
         <dt>Join token</dt><dd>It is for a machine. Use it with <code>flynode join</code>.</dd>
       {/if}

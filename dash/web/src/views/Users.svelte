@@ -105,7 +105,7 @@
     {/each}
   </ul>
 </section>
-<p class="muted about">An invite signs a person in once, who then appears here. Invite yourself to sign in on another device.</p>
+<p class="muted about">An invite signs a person in once, who then appears here. To sign in on another device or node, open your account's menu and choose <b>Add a device</b>.</p>
 <p class="same">Command line: <code>flyrpc users</code>, <code>flyrpc users invite NAME</code>, <code>flyrpc users remove NAME</code></p>
 
 <Question bind:this={question} title="Remove {chosen?.name}?" verb="Remove {chosen?.name}" danger submit={() => (chosen === null ? Promise.resolve('') : remove(chosen))} onclose={() => document.activeElement === document.body && heading?.focus()}>

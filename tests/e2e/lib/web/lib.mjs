@@ -26,6 +26,16 @@ export async function browser(more = [], options = {}) {
   })
 }
 
+/** A browser that keeps its cookies in this directory. */
+export async function profile(directory) {
+  const context = await chromium.launchPersistentContext(directory, {
+    executablePath: process.env.CHROMIUM ?? '/usr/bin/chromium',
+    args: ['--no-sandbox', '--disable-gpu'],
+  })
+  context.setDefaultTimeout(WAIT_MS)
+  return context
+}
+
 /** A page that fails the script on an error of its own: an exception, a refused style or script, or a warning. */
 export async function page(from, { width = 1280, height = 900, scheme = 'dark', motion = 'no-preference', zone } = {}) {
   const context = await from.newContext({
