@@ -40,7 +40,7 @@ static bool is_upper_name(const char *word, size_t size)
            strspn(word, "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_") >= size;
 }
 
-static bool names_a_secret(const char *word, size_t size)
+bool redact_names_a_secret(const char *word, size_t size)
 {
     static const char *const signs[] = {"pass", "secret", "token", "key"};
 
@@ -83,7 +83,7 @@ static void learn_word(const char *word, bool variable)
     learn_credentials(word);
     if (variable && plain < name && strchr(": \t", word[plain]) != NULL) {
         add(word, plain + 1, strlen(word));
-    } else if (word[name] != '\0' && (variable || names_a_secret(word, name))) {
+    } else if (word[name] != '\0' && (variable || redact_names_a_secret(word, name))) {
         add(word, name + 1, strlen(word));
     }
 }

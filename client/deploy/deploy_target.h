@@ -98,6 +98,7 @@ struct deploy_target {
     /* Turned on after the deploy, unless the app has it; NULL: it stays as it is. */
     const Fly__V1__AppProtection *protection;
     Fly__V1__AppPublic public_ports;
+    bool asks_private;           /* --private, which is known even if no process could be built */
     char what[64];               /* for the history: "secrets changed" */
     Fly__V1__AppPurpose purpose; /* this and the next two are as in AppRollout */
     uint32_t rollback_release;

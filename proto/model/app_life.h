@@ -18,7 +18,7 @@
 
 #define APP_PRESET_PROCESS "preset"
 
-enum { APP_BUILD_LOG_MAX = 16 << 10 };
+enum { APP_BUILD_LOG_MAX = 16 << 10, APP_FIRST_LIMITS_MAX = 16 << 10 };
 
 /* `app` may be NULL in these four. */
 

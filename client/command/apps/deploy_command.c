@@ -10,6 +10,7 @@
 #include "client/deploy/prepare/take_settings.h"
 #include "client/deploy/request/command_line.h"
 #include "client/deploy/request/node_order.h"
+#include "client/deploy/request/repeat.h"
 #include "proto/base/check.h"
 
 static struct command command;
@@ -29,6 +30,8 @@ COMMAND_MAIN(command_deploy)
     if (request_has(&request, "follow")) {
         return command_end(&command, deploy_follow(deploy_create(&command, &request), argc, given));
     }
+    request.repeat =
+        request.trust == REQUEST_OWN_SOURCE ? repeat_describe(&command, &request) : NULL;
     return command_end(&command, deploy_run(&command, &request));
 }
 

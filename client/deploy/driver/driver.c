@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "client/apps/app_service.h"
+#include "client/cli/end_hook.h"
 #include "client/deploy/builder/build_log.h"
 #include "client/deploy/compose/compose_translator.h"
 #include "client/deploy/compose/project.h"
@@ -17,6 +18,7 @@
 #include "client/deploy/prepare/take_settings.h"
 #include "client/deploy/prepare/whole_app.h"
 #include "client/deploy/program/program_translator.h"
+#include "client/deploy/request/repeat.h"
 #include "client/deploy/rollout/preset.h"
 #include "client/deploy/rollout/rollout.h"
 #include "client/lib/advice.h"
@@ -165,6 +167,33 @@ static int attempt(struct deploy *d, const struct deploy_translator *translator)
     return code;
 }
 
+/* A command may fail although its rollout has succeeded, or is still running. */
+static bool has_release_now(struct deploy_target *t)
+{
+    struct failure failure = {0};
+    struct app_view view = {0};
+
+    t->command->session.patient = false;
+    const bool found = app_try_get(t->command, t->owner, t->name, &view, &failure) == FLY_OK &&
+                       app_has_release(view.app);
+    app_view_fini(&view);
+    failure_fini(&failure);
+    return found;
+}
+
+static void end_first_deploy(void *user, int code)
+{
+    struct deploy *d = user;
+    struct deploy_target *t = &d->target;
+
+    t->asks_private = request_has(d->request, "private");
+    preset_record_failure(t, code);
+    if (code != EXIT_DONE && d->request->repeat != NULL && advice_has_command_line() &&
+        t->view.app != NULL && t->live == NULL && !has_release_now(t)) {
+        repeat_print(d->command, d->request->repeat);
+    }
+}
+
 int deploy_run(struct command *command, const struct deploy_request *request)
 {
     struct deploy *d = deploy_create(command, request);
@@ -176,7 +205,7 @@ int deploy_run(struct command *command, const struct deploy_request *request)
         advice_set_entrance(ADVICE_BRANCH);
     }
     if (!d->inherit.only_plan && !request->only_new) {
-        preset_watch_first_deploy(&d->target);
+        end_hook_set(end_first_deploy, d);
         build_log_watch(&d->target.view);
     }
     int code = open_source(d);

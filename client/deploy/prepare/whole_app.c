@@ -13,6 +13,7 @@
 #include "client/deploy/kept/record.h"
 #include "client/deploy/prepare/planned_links.h"
 #include "client/deploy/prepare/redeploy.h"
+#include "client/deploy/rollout/first_limits.h"
 #include "client/deploy/rollout/network.h"
 #include "client/lib/advice.h"
 #include "client/lib/output/shape_audience.h"
@@ -292,6 +293,7 @@ void deploy_choose_app_settings(struct deploy *d)
     deploy_choose_failover(d);
     choose_protection(d);
     choose_public(d);
+    first_limits_warn(&d->target);
 }
 
 /* --- plans --- */
@@ -336,6 +338,7 @@ json_t *deploy_summarise(struct deploy *d, deploy_outline *outline, void *user)
     take_failover(d);
     choose_protection(d);
     choose_public(d);
+    first_limits_warn(&d->target);
     (void)additions_keep(&d->target, d->plan.kept);
     json_t *summary = deploy_target_summarise_plan(&d->target, outline, user);
     if (d->target.live != NULL) {

@@ -37,6 +37,7 @@ struct deploy_request {
     const char *source_version; /* makes it a redeploy: client/deploy/prepare/redeploy.h */
     json_t *edits;              /* in a redeploy: texts by path, or null to remove; may be NULL */
 
+    json_t *repeat; /* from repeat_describe; NULL: nobody has typed this deploy */
     bool keeps_env; /* later releases keep the variables of --env */
 
     /* For a deploy that is one step of another command. */

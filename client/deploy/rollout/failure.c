@@ -189,7 +189,7 @@ void deploy_failure_say_volumes(const struct deploy_target *t)
             const Fly__V1__HostVolume *volume = list->volumes[i];
             if (strcmp(volume->subject, t->owner) == 0 && mounts(t, volume->name)) {
                 command_say(t->command,
-                            "volume '%s' stays with its data, and the next deploy uses it again",
+                            "volume '%s' stays with its data, for the next deploy that mounts it",
                             volume->name);
             }
         }

@@ -3,9 +3,9 @@
 #include <sodium.h>
 
 #include "client/cli/cluster_version.h"
-#include "client/cli/end_hook.h"
 #include "client/cli/print.h"
 #include "client/deploy/builder/build_log.h"
+#include "client/deploy/rollout/first_limits.h"
 #include "client/deploy/rollout/rollout.h"
 #include "client/deploy/rollout/stage.h"
 #include "proto/base/id.h"
@@ -111,9 +111,8 @@ int preset_store(struct deploy_target *t)
 }
 
 /* The release has a number once it is complete. Any later failure is a refusal or a rollout's. */
-static void record_failure(void *user, int code)
+void preset_record_failure(struct deploy_target *t, int code)
 {
-    struct deploy_target *t = user;
     struct rpc_reply reply = {0};
     struct failure failure = {0};
 
@@ -124,13 +123,9 @@ static void record_failure(void *user, int code)
     }
     Fly__V1__ChangeAppRequest request = new_request(t);
     request.failure = (char *)(uintptr_t) "its release could not be built";
+    request.first_limits = first_limits_collect(t);
     request.build_log = build_log_text();
     (void)app_try_change(t->command, &request, &reply, &failure);
     failure_fini(&failure);
     rpc_reply_fini(&reply);
-}
-
-void preset_watch_first_deploy(struct deploy_target *t)
-{
-    end_hook_set(record_failure, t);
 }

@@ -13,7 +13,7 @@
 int preset_store(struct deploy_target *t);
 /* Prints the result of a change that made no release. */
 void preset_report(const struct deploy_target *t);
-/* If the command fails before a new app's first rollout, the app's record will say so. */
-void preset_watch_first_deploy(struct deploy_target *t);
+/* If the command has failed before a new app's first rollout, notes that in the app's record. */
+void preset_record_failure(struct deploy_target *t, int code);
 
 #endif

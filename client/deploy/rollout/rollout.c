@@ -12,6 +12,7 @@
 #include "client/cli/say.h"
 #include "client/cli/summary_print.h"
 #include "client/deploy/kept/persistent.h"
+#include "client/deploy/rollout/first_limits.h"
 #include "client/deploy/rollout/kept_volumes.h"
 #include "client/deploy/rollout/network.h"
 #include "client/deploy/rollout/preset.h"
@@ -34,6 +35,7 @@ static Fly__V1__ChangeAppRequest new_request(struct deploy_target *t, Fly__V1__A
     request.owner = t->owner;
     request.change = change;
     request.revision = t->view.app->revision;
+    request.first_limits = first_limits_collect(t);
     request.beside = t->beside != NULL ? (char *)(uintptr_t)t->beside : request.beside;
     if (deploy_target_is_public(t) != (t->view.app->public_ports != 0)) {
         request.public_ports = t->public_ports;

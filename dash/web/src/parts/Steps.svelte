@@ -21,9 +21,10 @@
   const output = $derived(details.filter((one) => one.action === null && !error.includes(one.text)).map((one) => one.text).slice(-OUTPUT))
 </script>
 
+<!-- A link opens another tab while the user may still need the form around these steps. -->
 {#snippet remark({ level, text, action }: Notice)}
   {@const button = buttonOf(action)}
-  <p class={level === 'warning' ? 'note warn' : level === 'note' ? 'note' : 'muted'}>{text}{#if button !== null}: <a href={button.href}>{button.act}</a>{/if}</p>
+  <p class={level === 'warning' ? 'note warn' : level === 'note' ? 'note' : 'muted'}>{text}{#if button !== null}: <a href={button.href} target={state === 'done' ? undefined : '_blank'}>{button.act}</a>{/if}</p>
 {/snippet}
 
 <div class="small" data-steps={state}>

@@ -58,6 +58,7 @@ static bool destroy(const struct change *c)
     app->follow = NULL;
     app->preset = NULL;
     app->build_log.len = 0;
+    app->first_limits = NULL;
     app->n_restarts = app->n_snapshots = 0;
     app->n_slots = app->n_keepers = app->n_discarded = app->n_collaborators = 0;
     (void)note(c, FLY__V1__APP_EVENT_KIND__APP_EVENT_DESTROYED, "destroyed the app");
@@ -333,6 +334,25 @@ static bool is_ready_for(const struct change *c, const struct rule *rule)
                       "no such app: %s", app->name);
 }
 
+/* An older client sends no limits, and must not erase those of an earlier attempt. */
+static bool keep_first_limits(const struct change *c)
+{
+    Fly__V1__AppAccessLimits *limits = c->q->first_limits;
+    Fly__V1__App *app = &c->d->app;
+
+    if (c->q->change != FLY__V1__APP_CHANGE__APP_CHANGE_DEPLOY &&
+        c->q->change != FLY__V1__APP_CHANGE__APP_CHANGE_PRESET) {
+        return true;
+    }
+    if (limits != NULL &&
+        protobuf_c_message_get_packed_size(&limits->base) > APP_FIRST_LIMITS_MAX) {
+        return app_refuse(c->refusal, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC,
+                          NULL, "first_limits is too large");
+    }
+    app->first_limits = app->current != NULL ? NULL : limits != NULL ? limits : app->first_limits;
+    return true;
+}
+
 bool app_change(struct app_draft *d, const struct app_view *v, const Fly__V1__ChangeAppRequest *q,
                 const struct app_caller *caller, struct app_planned *planned,
                 struct app_refusal *refusal)
@@ -358,7 +378,7 @@ bool app_change(struct app_draft *d, const struct app_view *v, const Fly__V1__Ch
     const bool existed = app_has_release(&d->app);
     if (!is_ready_for(&c, rule) || !change_spares_restore(&c) || !change_spares_standbys(&c) ||
         !change_public_is_valid(&c) || !entrance_rule_for_request(actor, &d->app, q, refusal) ||
-        !change_public(&c) || !rule->apply(&c)) {
+        !change_public(&c) || !keep_first_limits(&c) || !rule->apply(&c)) {
         return false;
     }
     ledger_record(d, v, actor, q, existed);

@@ -1,0 +1,17 @@
+/*
+ * An app keeps no option of a failed first deploy, so a retry could expose what that deploy would
+ * have protected. Each attempt therefore leaves its limits on who may connect in the app's record,
+ * and the next one warns of those that it lacks, from whichever computer or entrance it comes.
+ */
+#ifndef FLY_CLIENT_DEPLOY_ROLLOUT_FIRST_LIMITS_H
+#define FLY_CLIENT_DEPLOY_ROLLOUT_FIRST_LIMITS_H
+
+#include "client/deploy/deploy_target.h"
+
+/* The limits of this attempt and the earlier ones, which last until the next call. NULL: there are
+ * none, or the app has a live release. */
+Fly__V1__AppAccessLimits *first_limits_collect(const struct deploy_target *t);
+/* Warns of each earlier limit that the wanted release lacks. */
+void first_limits_warn(const struct deploy_target *t);
+
+#endif
