@@ -219,9 +219,7 @@ struct phrase {
 static const struct {
     struct phrase terminal;
     struct phrase elsewhere;
-    const char *setting; /* does the same without a terminal, in place of `elsewhere` */
 } actions[ADVICE_ACTION_COUNT] = {
-    [ADVICE_WAIT_LONGER] = {{"--timeout", ""}, .setting = "health-start-period"},
     [ADVICE_CHOOSE_NAME] = {{"--name", ""}, .elsewhere = {"name", ""}},
     [ADVICE_CHOOSE_URL_SECRET] = {{"--variable", ""}, .elsewhere = {"\"Secret for its URL\"", ""}},
     [ADVICE_CHOOSE_BACKUP] = {{"--from", ""},
@@ -253,9 +251,6 @@ struct advice_text advice_of_action(enum advice_action action, const char *subje
 {
     struct advice_text result;
 
-    if (!advice_has_command_line() && actions[action].setting != NULL) {
-        return advice_of_setting(actions[action].setting, NULL);
-    }
     const struct phrase *phrase =
         advice_has_command_line() ? &actions[action].terminal : &actions[action].elsewhere;
     (void)snprintf(result.text, sizeof result.text, "%s%s%s", phrase->before,

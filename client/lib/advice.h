@@ -27,7 +27,6 @@ enum advice_entrance {
 
 /* What a user can do besides giving an app a setting. */
 enum advice_action {
-    ADVICE_WAIT_LONGER,
     ADVICE_CHOOSE_NAME,
     ADVICE_CHOOSE_URL_SECRET,
     ADVICE_CHOOSE_BACKUP,

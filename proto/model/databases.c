@@ -175,6 +175,16 @@ void databases_clients(const struct app_catalog *catalog, const Fly__V1__App *da
     }
 }
 
+const char *databases_other_user(const Fly__V1__AppStatus *database, const char *app)
+{
+    for (size_t i = 0; i < database->n_database_users; i++) {
+        if (strcmp(database->database_users[i], app) != 0) {
+            return database->database_users[i];
+        }
+    }
+    return NULL;
+}
+
 const Fly__V1__App *databases_owner(const struct app_catalog *catalog, const Fly__V1__App *database)
 {
     struct database_list users;

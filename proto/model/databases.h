@@ -45,6 +45,8 @@ void databases_users(const struct app_catalog *catalog, const Fly__V1__App *data
  * unit of a running app, but have its URL. */
 void databases_clients(const struct app_catalog *catalog, const Fly__V1__App *database,
                        struct database_list *out);
+/* A user of the database besides this app; NULL: its status names none. */
+const char *databases_other_user(const Fly__V1__AppStatus *database, const char *app);
 /* The app that the database belongs to; NULL: there is none, or this is no database. */
 const Fly__V1__App *databases_owner(const struct app_catalog *catalog,
                                     const Fly__V1__App *database);

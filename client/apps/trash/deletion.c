@@ -188,7 +188,7 @@ bool deletion_confirm_app(struct command *command, struct deletion *d, const Fly
     }
     return command_confirm_or_all(
         command, !d->purge, &d->with_databases,
-        "Destroy the app %s%s The answer all also destroys its database %s.", app->name,
+        "Destroy the app %s%s Type \"all\" to destroy its database %s too.", app->name,
         d->purge ? " permanently?" : "? The trash keeps it for up to 7 days.", d->databases);
 }
 

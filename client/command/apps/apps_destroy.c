@@ -14,6 +14,7 @@
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/id.h"
 #include "proto/base/json_member.h"
+#include "proto/model/databases.h"
 #include "proto/model/software.h"
 
 enum { KEY_PURGE = 0x200, KEY_YES, KEY_WITH_DATABASES, KEY_OWNER };
@@ -29,6 +30,27 @@ static void warn_of_domains(const struct command *command, const Fly__V1__AppSta
     }
 }
 
+/* The question offers no database that something else uses. NULL: none is left. */
+static const char *name_databases(struct command *command, const struct app_change_target *app,
+                                  char out[static RPC_TEXT_SIZE])
+{
+    const Fly__V1__App *record = app->before->app;
+    char *names[DATABASES_MAX];
+    size_t count = 0;
+
+    for (size_t i = 0; i < app->database_count && count < DATABASES_MAX; i++) {
+        struct failure failure = {0};
+        struct app_view view = {0};
+        if (app_try_get(command, record->owner, app->databases[i], &view, &failure) != FLY_OK ||
+            databases_other_user(view.status, record->name) == NULL) {
+            names[count++] = app->databases[i];
+        }
+        app_view_fini(&view);
+        failure_fini(&failure);
+    }
+    return count > 0 ? app_databases_join(names, count, out) : NULL;
+}
+
 static bool confirm(struct command *command, const struct app_change_target *app,
                     bool *with_databases, void *user)
 {
@@ -37,12 +59,10 @@ static bool confirm(struct command *command, const struct app_change_target *app
 
     if (!deletion.yes && command_asks(command)) {
         warn_of_domains(command, app->before);
+        deletion.databases = name_databases(command, app, names);
     }
     deletion.purge = deletion.purge || (app->has_only_values &&
                                         cluster_version_below(command, SOFTWARE_CREATED_APPS));
-    deletion.databases = app->database_count > 0
-                             ? app_databases_join(app->databases, app->database_count, names)
-                             : NULL;
     const bool proceeds = deletion_confirm_app(command, &deletion, app->before->app);
     *with_databases = deletion.with_databases;
     return proceeds;

@@ -34,6 +34,7 @@
 #include "proto/base/check.h"
 #include "proto/base/time.h"
 #include "proto/model/check_worker.h"
+#include "proto/model/host_advice.h"
 
 /* A worker's findings must fit into one reply. Its alerts are complete. */
 enum { WORKER_FINDINGS_MAX = 300 };
@@ -87,18 +88,17 @@ static void look_at_runtimes(struct doctor *d, const Fly__V1__MembersReply *all)
     }
     const Fly__V1__Member *peer = cluster_without_runtime(all);
     if (only_allocates(&list)) {
-        doctor_pass(
-            d, "runtimes",
-            doctor_text(d, "this cluster only allocates machines; apps need a host: %s",
-                        peer != NULL ? peer->runtime_obstacle : "`flynode run --host` as root"));
+        doctor_pass(d, "runtimes",
+                    doctor_text(d, "this cluster only allocates machines; apps need a host: %s",
+                                peer != NULL ? peer->runtime_obstacle : HOST_ADVICE));
     } else if (d->wrong == before && hosts == 0) {
-        doctor_add(
-            d, &(struct finding){
-                   .code = FINDING_NO_HOST,
-                   .summary = doctor_text(
-                       d, "no reachable machine runs programs, so apps cannot be deployed%s%s",
-                       peer != NULL ? ": " : "", peer != NULL ? peer->runtime_obstacle : ""),
-                   .hint = peer != NULL ? NULL : ": a host needs `flynode run --host` as root"});
+        doctor_add(d,
+                   &(struct finding){
+                       .code = FINDING_NO_HOST,
+                       .summary = doctor_text(
+                           d, "no reachable machine runs programs, so apps cannot be deployed%s%s",
+                           peer != NULL ? ": " : "", peer != NULL ? peer->runtime_obstacle : ""),
+                       .hint = peer != NULL ? NULL : ": to make a node a host, " HOST_ADVICE});
     } else if (d->wrong == before) {
         doctor_pass(d, "runtimes", doctor_text(d, "machines that run programs: %zu", hosts));
     }

@@ -133,6 +133,11 @@ static void check_lag(struct doctor *d, const Fly__V1__App *app,
         is_suspended
             ? "a standby is synchronous and fails over only with a quorum of three machines: add "
               "one with flyrpc machines add, or see flyrpc cluster store"
+        : survival->behind_is_absent
+            ? doctor_text(d,
+                          "the standby's host does not answer: start it, or choose another host: "
+                          "flyrpc volume standby %.63s --to MACHINE",
+                          survival->behind)
             : "keep that host running until the standby has caught up: see flyrpc volume list");
     doctor_alert(d, BEHIND_KEY, app->owner, app->name);
     if (!is_stale) { /* a stale copy often catches up within seconds */

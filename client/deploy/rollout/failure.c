@@ -24,28 +24,33 @@ static const char *timeout_hint(const struct deploy_target *t, const struct log_
 {
     const struct program *main_program = t->process_count > 0 ? t->processes[0].program : NULL;
     const bool is_program = main_program != NULL && main_program->workload.service == NULL;
+    char longer[160];
 
+    /* The app keeps a start period for later changes. --timeout would take precedence. */
+    (void)snprintf(longer, sizeof longer, "%.120s%s", ADVISE_SETTING("health-start-period", "5m"),
+                   t->command->timeout_given_ms != 0 && advice_has_command_line()
+                       ? " in place of --timeout"
+                       : "");
     if (signs->check_command_failed && is_program) {
         (void)snprintf(
             out, RPC_TEXT_SIZE,
             "the health check command fails: if the app is slow, allow more time with %s; if the "
             "command is wrong, as an image's HEALTHCHECK may be, replace it with %s",
-            ADVISE_ACTION(ADVICE_WAIT_LONGER), ADVISE_SETTING("health-cmd", "true"));
+            longer, ADVISE_SETTING("health-cmd", "true"));
     } else if (signs->check_command_failed && main_program != NULL) {
         (void)snprintf(out, RPC_TEXT_SIZE,
                        "the health check command fails: if the service is slow, allow more time "
                        "with %s; if the command is wrong, give the service `healthcheck: {test: "
                        "'true'}` in the Compose file",
-                       ADVISE_ACTION(ADVICE_WAIT_LONGER));
+                       longer);
     } else if (is_program && main_program->workload.port != 0) {
         (void)snprintf(out, RPC_TEXT_SIZE,
                        "check the port and the health check, or allow more time with %s; if the "
                        "program listens on no port, deploy it with %s",
-                       ADVISE_ACTION(ADVICE_WAIT_LONGER), ADVISE_SETTING("worker", NULL));
+                       longer, ADVISE_SETTING("worker", NULL));
     } else {
         (void)snprintf(out, RPC_TEXT_SIZE,
-                       "check the port and the health check, or allow more time with %s",
-                       ADVISE_ACTION(ADVICE_WAIT_LONGER));
+                       "check the port and the health check, or allow more time with %s", longer);
     }
     return out;
 }

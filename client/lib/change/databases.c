@@ -3,6 +3,7 @@
  * the databases that stay as they are. The databases come after their app, which may write to them
  * until it has stopped.
  */
+#include "proto/model/databases.h"
 #include "client/lib/change/parts.h"
 #include "client/lib/output/shape.h"
 
@@ -42,7 +43,6 @@ static void say_unchanged(struct app_change *c, const char *name)
                    "the database %s was not destroyed%s", name,
                    c->app.known.before->app->protection != NULL ? ", and loses the app's protection"
                                                                 : "");
-        change_advise(c, ": flyrpc apps destroy %s", name);
     } else {
         change_say(c, NOTICE_LEVEL(NOTE), "database_stays", name,
                    "another app also uses the database %s, so it stays", name);
@@ -79,6 +79,23 @@ static void compare_access(struct app_change *c)
     change_go(c, next_database);
 }
 
+/* A pending app, a VM or another user's app does not make a database shared, but needs it. */
+static void advise_on_database(struct app_change *c)
+{
+    const Fly__V1__AppStatus *status = change_got(c);
+    const char *name = c->call.get.name;
+    const char *user = status != NULL ? databases_other_user(status, c->app.name) : NULL;
+
+    say_unchanged(c, name);
+    if (user != NULL) {
+        change_advise(c, ": %s uses it", user);
+    } else if (status != NULL) {
+        change_advise(c, ": flyrpc apps destroy %s", name);
+    }
+    c->database_index++;
+    change_go(c, next_database);
+}
+
 static void next_database(struct app_change *c)
 {
     char *name = current_name(c);
@@ -90,6 +107,8 @@ static void next_database(struct app_change *c)
         change_enter(c, PHASE_READ);
     } else if (name != NULL && !destroys(c)) {
         change_get(c, name, CHANGE_LOOK_MS, compare_access);
+    } else if (name != NULL && is_own(c)) {
+        change_get(c, name, CHANGE_LOOK_MS, advise_on_database);
     } else {
         change_end(c, APP_OUTCOME_DONE);
     }

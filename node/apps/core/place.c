@@ -9,6 +9,7 @@
 #include "node/apps/core/unit.h"
 #include "proto/base/text.h"
 #include "proto/base/time.h"
+#include "proto/model/host_advice.h"
 #include "proto/model/region_list.h"
 #include "proto/model/word_list.h"
 
@@ -410,10 +411,9 @@ bool place_explain(const Fly__V1__App *app, const struct app_view *v, const Fly_
                               "the app's volume is on machine %s, which is not in region %s",
                               view_host(v, p->slice)->name, region);
         }
-        return app_refuse(
-            out, FLY_FAILED_PRECONDITION, full,
-            "`flyrpc machines` lists the hosts; add one by running `flynode run --host` as root",
-            "no machine in region %s runs programs", region[0] ? region : "any");
+        return app_refuse(out, FLY_FAILED_PRECONDITION, full,
+                          "`flyrpc machines` lists the hosts; to add one, " HOST_ADVICE,
+                          "no machine in region %s runs programs", region[0] ? region : "any");
     case OBSTACLE_ARCH:
         return app_refuse(out, FLY_FAILED_PRECONDITION, full,
                           "`flyrpc machines` shows each host's architecture",

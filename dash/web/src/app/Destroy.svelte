@@ -26,7 +26,7 @@
   <p>{app?.pending ? "The app's variables and secrets" : 'This destroys all replicas. The last release and its secrets'} stay in the trash for up to seven days, and are then deleted. Volumes are kept.</p>
   {#if users.length > 0}<p class="note warn" data-users>These link to {name}, and can then no longer reach it: {users.join(', ')}</p>{/if}
   {#if app !== null && app.databases.length > 0}
-    <label class="check"><input type="checkbox" bind:checked={withDatabases} data-with-databases /> Also destroy its own databases: {app.databases.join(', ')}</label>
+    <label class="check"><input type="checkbox" bind:checked={withDatabases} data-with-databases /> Also destroy its own databases, unless another app uses them: {app.databases.join(', ')}</label>
   {/if}
   {#if app !== null && app.sharedDatabases.length > 0}<p class="muted small">These databases stay, because other apps use them too: {app.sharedDatabases.join(', ')}</p>{/if}
 </Question>

@@ -70,7 +70,7 @@ function memberTrouble(member: Member, machines: number, now: number): Trouble |
     const heard = member.sinceMs > 0 ? `Unreachable for ${age(now - member.sinceMs)}. ` : ''
     const left =
       machines > 0
-        ? `${plural(machines, 'machine')} cannot be changed until the node returns. Existing VMs keep running${member.runs ? ' if their host is up' : ''}.`
+        ? `${plural(machines, 'machine')} cannot be changed until the node returns. If it has lost power, its programs have stopped.`
         : 'The node may be powered off or disconnected.'
     return { ...common, tone: 'bad', what: `${member.name} is dead`, why: heard + left }
   }

@@ -50,7 +50,7 @@
     {#if launcher.hint !== ''}<p class="small">{launcher.hint}</p>{/if}
   {:else if reason !== ''}
     <p>{reason}</p>
-    {#if reason === NO_HOST}<p>To add a host, run <code>flynode run --host</code> as root.</p>{/if}
+    {#if reason === NO_HOST}<p>To make a node a host, set <code>"host": true</code> in <code>/etc/flylight/flynode.json</code>, and restart its service. Without the package, run <code>flynode run --host</code> as root.</p>{/if}
   {:else if target !== undefined}
     <p>The VM will run in {target.city || target.code}, the nearest region with capacity.</p>
   {/if}

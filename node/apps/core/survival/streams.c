@@ -38,6 +38,7 @@ void streams_judge(Fly__V1__AppSurvival *out, const Fly__V1__App *app, const str
         all_current = all_current && entry->stream_current && obstacle != PROMOTION_LACKS_VOLUME;
         if (has_fallen_behind(v, entry)) {
             out->behind = entry->volumes[0];
+            out->behind_is_absent = view_host(v, entry->standby)->up == NULL;
         }
     }
     if (has_volumes) {
