@@ -36,6 +36,7 @@ pid_t command_again_redirected(const struct command *command, const char *const 
 
     FLY_CHECK(unsetenv("FLYRPC_EDGE") == 0 && setenv("FLYRPC_ADDR", settings->addr, 1) == 0 &&
               setenv("FLYRPC_TOKEN", settings->token, 1) == 0 &&
+              setenv(SETTINGS_PASSED_VARIABLE, "1", 1) == 0 &&
               (settings->ca[0] == '\0' || setenv("FLYRPC_CA", settings->ca, 1) == 0));
     if (output >= 0) {
         FLY_CHECK(pipe2(empty, O_CLOEXEC) == 0);

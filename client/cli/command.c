@@ -9,6 +9,7 @@
 #include "client/cli/end_hook.h"
 #include "client/cli/hint.h"
 #include "client/cli/near_app.h"
+#include "client/cli/overrides.h"
 #include "client/cli/print.h"
 #include "client/cli/redact.h"
 #include "client/cli/source_failure.h"
@@ -116,11 +117,45 @@ static bool hint_new_login(const struct settings *settings, struct failure *fail
     return true;
 }
 
+/* Whether another address or token could be the remedy. */
+static bool concerns_settings(const struct failure *failure)
+{
+    return failure->status == FLY_UNAUTHENTICATED ||
+           (!failure->connected &&
+            (failure->status == FLY_UNAVAILABLE || failure->status == FLY_DEADLINE_EXCEEDED));
+}
+
+/* Any failure may mean the wrong cluster if variables override a login. */
+static void say_sources(const struct command *command, const struct failure *failure)
+{
+    char text[OVERRIDES_TEXT_SIZE];
+
+    if ((concerns_settings(failure) || overrides_describe_current(&command->settings, text)) &&
+        overrides_name_sources(&command->settings, text)) {
+        command_say(command, "%s", text);
+    }
+}
+
+void command_warn_of_overrides(const struct command *command, const char *context)
+{
+    char text[OVERRIDES_TEXT_SIZE];
+
+    if (overrides_describe(context, text)) {
+        (void)fflush(stdout);
+        command_say(command, "warning: %s", text);
+    }
+}
+
 /* The line to type, where the edge could not know it. */
 static void add_hint(const struct settings *settings, struct failure *failure)
 {
     char context[CONTEXT_NAME_SIZE];
+    char overrides[OVERRIDES_TEXT_SIZE];
 
+    if (concerns_settings(failure) && settings->token[0] != '\0' &&
+        overrides_describe_current(settings, overrides)) {
+        (void)fly_copy_string(failure->hint, sizeof failure->hint, overrides);
+    }
     if (failure->hint[0] != '\0' || hint_new_login(settings, failure)) {
         return;
     }
@@ -170,6 +205,7 @@ int command_fail_as(const struct command *command, const struct failure *told, i
     } else {
         command_say(command, "%s", message);
     }
+    say_sources(command, failure);
     if (failure->hint[0] != '\0') {
         command_say(command, "hint: %s", failure->hint);
     }

@@ -86,6 +86,8 @@ struct command {
 /* Reads the command line and the settings; leaves the process with 64 when they are wrong and with
  * 0 after --help. Afterwards the session is ready to connect. One command a process. */
 void command_begin(struct command *command, const struct command_spec *spec, int argc, char **argv);
+/* After the user has chosen this context: warns if variables keep commands from using it. */
+void command_warn_of_overrides(const struct command *command, const char *context);
 /* Notes what the command changed, with the name by which it can be found again. It is said on
  * stderr if stdout does not take the output: who sees only an error would do it a second time. */
 __attribute__((format(printf, 2, 3))) void command_did(struct command *command, const char *format,

@@ -290,6 +290,7 @@ void command_begin_for_node(struct command *command, const char *name, const cha
         command->takes_app = true;
     }
     prepare_session(command, false);
+    command->settings.addr_source = command->settings.token_source = SETTINGS_UNSTATED;
 }
 
 /* A command that runs another as one of its steps passes its own name as the program's name. */

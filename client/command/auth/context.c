@@ -4,6 +4,7 @@
 
 #include "client/cli/command.h"
 #include "client/cli/dispatch.h"
+#include "client/cli/overrides.h"
 #include "client/cli/print.h"
 #include "client/lib/config/context.h"
 #include "client/lib/output/text.h"
@@ -47,6 +48,7 @@ static void say_user(const struct command *command)
     struct settings settings = {0};
     struct fly_error error = {0};
     const bool is_resolved = settings_resolve(&command->flags, &settings, &error) == FLY_OK;
+    char overrides[OVERRIDES_TEXT_SIZE];
     const struct token_claims claims = claims_of(&settings);
 
     (void)fflush(stdout);
@@ -56,6 +58,9 @@ static void say_user(const struct command *command)
         command_say(command, "commands use a token of %s", claims.subject);
     } else {
         command_say(command, "you are not signed in: run 'flyrpc login INVITE'");
+    }
+    if (is_resolved && overrides_describe_current(&settings, overrides)) {
+        command_say(command, "warning: %s", overrides);
     }
     explicit_bzero(&settings, sizeof settings);
 }
@@ -147,6 +152,7 @@ static int use(int argc, char **argv)
     } else {
         command_put_line("context", command.words[0]);
     }
+    command_warn_of_overrides(&command, command.words[0]);
     return command_end(&command, EXIT_DONE);
 }
 

@@ -212,6 +212,7 @@ static int keep(struct command *command, const struct invite *invite, const stru
         command_put_line("context", name);
         command_put_line("next", "flyrpc deploy DIRECTORY");
     }
+    command_warn_of_overrides(command, name);
     return EXIT_DONE;
 }
 

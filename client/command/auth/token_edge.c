@@ -246,12 +246,42 @@ static json_t *say_remains(struct command *command, const char *user)
     return all;
 }
 
+/* A mistyped name must not look like a removal. An edge that cannot list users decides nothing. */
+static bool is_unknown_user(struct command *command, const char *name)
+{
+    Fly__V1__UsersRequest request = FLY__V1__USERS_REQUEST__INIT;
+    struct rpc_reply *pages = NULL;
+    size_t page_count = 0;
+    bool is_unknown = true;
+
+    do {
+        struct rpc_reply *reply = command_next_page(&pages, &page_count);
+        if (command_try(command, &rpc_edge_users, &request.base, reply, NULL) != FLY_OK) {
+            is_unknown = false;
+            break;
+        }
+        const Fly__V1__UsersReply *page = (const Fly__V1__UsersReply *)reply->message;
+        for (size_t i = 0; i < page->n_users; i++) {
+            is_unknown = is_unknown && strcmp(page->users[i]->name, name) != 0;
+        }
+        request.after = page->next;
+    } while (is_unknown && request.after[0] != '\0');
+    command_free_pages(pages, page_count);
+    return is_unknown;
+}
+
 static int send_revocation(struct command *command, const Fly__V1__RevokeTokenRequest *request)
 {
     const bool of_user = request->kind == FLY__V1__TOKEN_NOTE_KIND__TOKEN_NOTE_SUBJECT;
     struct rpc_reply reply = {0};
     int code = EXIT_DONE;
 
+    if (of_user && is_unknown_user(command, request->value)) { /* who may still hold an invite */
+        command_say(command,
+                    "warning: the cluster knows no app or token of '%.63s': check the name in "
+                    "'flyrpc users'",
+                    request->value);
+    }
     if (command_call(command, &rpc_edge_revoke_token, &request->base, true, &reply, &code) ==
         FLY_OK) {
         command_did(command, "%s was revoked", request->value);
@@ -305,30 +335,6 @@ int token_revoke(int argc, char **argv)
     return command_end(&command, send_revocation(&command, &request));
 }
 
-/* A mistyped name must not look like a removal. An edge that cannot list users decides nothing. */
-static bool is_unknown_user(struct command *command, const char *name)
-{
-    Fly__V1__UsersRequest request = FLY__V1__USERS_REQUEST__INIT;
-    struct rpc_reply *pages = NULL;
-    size_t page_count = 0;
-    bool is_unknown = true;
-
-    do {
-        struct rpc_reply *reply = command_next_page(&pages, &page_count);
-        if (command_try(command, &rpc_edge_users, &request.base, reply, NULL) != FLY_OK) {
-            is_unknown = false;
-            break;
-        }
-        const Fly__V1__UsersReply *page = (const Fly__V1__UsersReply *)reply->message;
-        for (size_t i = 0; i < page->n_users; i++) {
-            is_unknown = is_unknown && strcmp(page->users[i]->name, name) != 0;
-        }
-        request.after = page->next;
-    } while (is_unknown && request.after[0] != '\0');
-    command_free_pages(pages, page_count);
-    return is_unknown;
-}
-
 int token_remove_user(int argc, char **argv)
 {
     const struct command_spec spec = {
@@ -347,11 +353,5 @@ int token_remove_user(int argc, char **argv)
     command_begin(&command, &spec, argc, argv);
     request.kind = FLY__V1__TOKEN_NOTE_KIND__TOKEN_NOTE_SUBJECT;
     request.value = (char *)(uintptr_t)command.words[0];
-    if (is_unknown_user(&command, request.value)) { /* who may still hold an invite */
-        command_say(&command,
-                    "warning: the cluster knows no app or token of '%.63s': check the name in "
-                    "'flyrpc users'",
-                    request.value);
-    }
     return command_end(&command, send_revocation(&command, &request));
 }

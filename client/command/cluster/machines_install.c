@@ -171,16 +171,7 @@ static void put_addition(const struct command *command, const struct addition *a
 
 static void warn_of_overrides(const struct command *command, const struct addition *add)
 {
-    static const char *const names[] = {"FLYRPC_EDGE", "FLYRPC_ADDR", "FLYRPC_TOKEN",
-                                        "FLYRPC_CONTEXT"};
-
-    for (size_t i = 0; i < FLY_ARRAY_COUNT(names) && add->context[0] != '\0'; i++) {
-        const char *value = getenv(names[i]);
-        if (value != NULL && value[0] != '\0' && strcmp(value, add->context) != 0) {
-            command_say(command, "warning: %s overrides the new context: run 'unset %s'", names[i],
-                        names[i]);
-        }
-    }
+    command_warn_of_overrides(command, add->context);
     if (add->kind == ADDITION_EXISTS && fact_flag(add->target.facts, "package_configured") &&
         strverscmp(fly_json_text(add->target.facts, "package"), add->target.release->version) < 0) {
         command_say(command, "%s has an older release: run 'flyrpc machines upgrade'", add->name);

@@ -10,6 +10,7 @@
 
 #include "client/lib/config/issuer.h"
 #include "client/lib/session/address.h"
+#include "proto/auth/token_chain.h"
 #include "proto/base/clock.h"
 #include "proto/base/small_file.h"
 
@@ -83,6 +84,18 @@ bool own_node_folder(char out[static SETTINGS_PATH_SIZE])
            info.st_uid == geteuid();
 }
 
+static bool has_signed(const struct issuer *issuer, const char *token)
+{
+    const struct token_public_key key = token_public_key_of(&issuer->key);
+    struct token_chain chain;
+    struct fly_error error;
+
+    return token_chain_peek(token, strlen(token), &chain, &error) == FLY_OK &&
+           token_chain_signed_by(
+               &chain, &key,
+               (struct fly_bytes){(const uint8_t *)issuer->record.id, strlen(issuer->record.id)});
+}
+
 void own_node_settings(struct settings *out)
 {
     char folder[SETTINGS_PATH_SIZE];
@@ -93,11 +106,16 @@ void own_node_settings(struct settings *out)
     if (!own_node_folder(folder) || issuer_open(folder, &issuer, &error) != FLY_OK) {
         return;
     }
-    if (find_node(folder, out->addr)) {
+    if ((out->token[0] == '\0' || has_signed(&issuer, out->token)) &&
+        find_node(folder, out->addr)) {
+        out->addr_source = SETTINGS_FROM_OWN_NODE;
         (void)snprintf(path, sizeof path, "%s/tls-ca.pem", folder);
         if (out->ca[0] == '\0' && access(path, R_OK) == 0) {
             (void)fly_copy_string(out->ca, sizeof out->ca, path);
         }
+    }
+    if (out->addr_source == SETTINGS_FROM_OWN_NODE && out->token[0] == '\0') {
+        out->token_source = SETTINGS_FROM_OWN_NODE;
         issuer.marks_subject = false; /* a node that cannot store its registry locks nobody out */
         (void)issuer_token(&issuer, "admin", TOKEN_SCOPE_ALL, TOKEN_TTL_MS, fly_clock_wall_ms(),
                            out->token, NULL, &error);

@@ -11,8 +11,9 @@
 
 #include "client/lib/config/settings.h"
 
-/* Fills addr and token, and ca where *out has none. Leaves all as it is when there is no such
- * folder, the caller may not read it, or its node does not run. */
+/* Fills addr, and token and ca where *out has none. Leaves all as it is when there is no such
+ * folder, the caller may not read it, its node does not run, or *out has another cluster's token.
+ */
 void own_node_settings(struct settings *out);
 
 /* That folder, if there is one that may be looked at. */

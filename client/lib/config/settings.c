@@ -142,10 +142,11 @@ static enum fly_status from_context(struct settings *out, struct fly_error *erro
     return status;
 }
 
-static void merge(struct settings *into, const struct settings *from)
+static void merge(struct settings *into, const struct settings *from, enum settings_source source)
 {
     if (into->addr[0] == '\0') {
         (void)fly_copy_string(into->addr, sizeof into->addr, from->addr);
+        into->addr_source = source;
     }
     if (into->ca[0] == '\0') {
         (void)fly_copy_string(into->ca, sizeof into->ca, from->ca);
@@ -158,6 +159,7 @@ static void merge(struct settings *into, const struct settings *from)
         (void)fly_copy_string(into->token, sizeof into->token, from->token);
         (void)fly_copy_string(into->token_file, sizeof into->token_file, from->token_file);
         (void)fly_copy_string(into->context, sizeof into->context, from->context);
+        into->token_source = source;
     }
 }
 
@@ -187,13 +189,13 @@ static bool resolve_to_tls(const char *list, struct settings *out)
 static void borrow_context(struct settings *out)
 {
     struct settings context = {0};
-    struct settings borrowed = {.transport = out->transport};
+    struct settings borrowed = {.transport = out->transport, .addr_source = out->addr_source};
     struct fly_error error;
 
     if (out->ca[0] == '\0' && out->token[0] == '\0' && out->token_file[0] == '\0' &&
         from_context(&context, &error) == FLY_OK && context.ca[0] != '\0' &&
         resolve_to_tls(out->addr, &borrowed)) {
-        merge(&borrowed, &context);
+        merge(&borrowed, &context, SETTINGS_FROM_CONTEXT);
         *out = borrowed;
     }
 }
@@ -218,23 +220,26 @@ enum fly_status settings_resolve(const struct settings *flags, struct settings *
         return status;
     }
     *out = *flags;
-    merge(out, &environment);
-    merge(out, &context);
-    merge(out, &user);
-    merge(out, &machine);
+    out->addr_source = out->token_source = SETTINGS_FROM_OPTION;
+    merge(out, &environment,
+          getenv(SETTINGS_PASSED_VARIABLE) != NULL ? SETTINGS_UNSTATED : SETTINGS_FROM_VARIABLE);
+    merge(out, &context, SETTINGS_FROM_CONTEXT);
+    merge(out, &user, SETTINGS_FROM_USER_FILE);
+    merge(out, &machine, SETTINGS_FROM_MACHINE_FILE);
     if (names_edge) {
         borrow_context(out);
     }
-    /* a token that somebody gave goes only where it always went */
-    if (out->addr[0] == '\0' && out->token[0] == '\0' && out->token_file[0] == '\0') {
-        own_node_settings(out);
-    }
-    merge(out, &defaults);
     fly_bare_token(out->token);
     if (out->token[0] != '\0' && out->token_file[0] != '\0') {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
                              "both a token and a token file are set: use only one");
     }
-    return out->token_file[0] != '\0' ? read_token_file(out->token_file, out->token, error)
-                                      : FLY_OK;
+    if (out->token_file[0] != '\0') {
+        status = read_token_file(out->token_file, out->token, error);
+    }
+    if (status == FLY_OK && out->addr[0] == '\0') {
+        own_node_settings(out);
+    }
+    merge(out, &defaults, SETTINGS_FROM_DEFAULT);
+    return status;
 }

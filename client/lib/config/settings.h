@@ -32,6 +32,20 @@ enum settings_transport {
     SETTINGS_TRANSPORT_SOCKET,
 };
 
+enum settings_source {
+    SETTINGS_UNSTATED, /* the user has not chosen the value: a node or a parent command passed it */
+    SETTINGS_FROM_OPTION,
+    SETTINGS_FROM_VARIABLE,
+    SETTINGS_FROM_CONTEXT,
+    SETTINGS_FROM_USER_FILE,
+    SETTINGS_FROM_MACHINE_FILE,
+    SETTINGS_FROM_OWN_NODE,
+    SETTINGS_FROM_DEFAULT,
+};
+
+/* flyrpc sets this variable for a child to which it passes its own address and token. */
+#define SETTINGS_PASSED_VARIABLE "FLYRPC_PASSED_SETTINGS"
+
 /* What one source says; empty: nothing. */
 struct settings {
     char addr[SETTINGS_ADDR_SIZE]; /* of one edge or several, with commas between */
@@ -40,6 +54,8 @@ struct settings {
     char ca[SETTINGS_PATH_SIZE]; /* file with the cluster's TLS certificate authority */
     char context[64];            /* whose token it is; empty: of another source */
     enum settings_transport transport;
+    enum settings_source addr_source; /* settings_resolve sets these two */
+    enum settings_source token_source;
 };
 
 /* Resolves all sources; `flags` is what the command line said. Afterwards addr is set and token is
