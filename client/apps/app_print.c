@@ -52,6 +52,17 @@ json_t *app_json_with_url(struct command *command, const Fly__V1__AppStatus *sta
     return object;
 }
 
+void app_explain_row(struct table *table, const Fly__V1__AppStatus *status, const char *cause)
+{
+    const Fly__V1__AppSurvival *survival = status->survival;
+
+    table_explain(table, "STATE", app_is_pending(status->app) ? "pending" : status->state, cause);
+    if (survival != NULL && !survival->survives) {
+        table_explain(table, "SURVIVES HOST LOSS", shape_app_survival_word(survival),
+                      survival->cause);
+    }
+}
+
 void app_put_service_summary(const Fly__V1__AppStatus *status, const char *service)
 {
     const Fly__V1__AppRelease *release = shape_app_release(status->app);
@@ -140,7 +151,6 @@ static void put_replicas(const Fly__V1__AppStatus *const *apps, size_t count, bo
     char release[NUMBER_SIZE];
 
     TABLE_RANK(table, "MACHINE", "RELEASE", "ADDRESS", "REGION");
-    table_set_content(table, "STATE", TABLE_STATES);
     for (size_t i = 0; i < count; i++) {
         for (size_t k = 0; k < apps[i]->n_replicas; k++) {
             const Fly__V1__AppReplica *replica = apps[i]->replicas[k];
@@ -149,15 +159,19 @@ static void put_replicas(const Fly__V1__AppStatus *const *apps, size_t count, bo
                 continue;
             }
             const struct running running = running_of_vm(vm);
-            shape_vm_words(&running, state);
-            if (vm->reason == FLY__V1__VM_REASON__VM_REASON_HOST) {
-                (void)snprintf(state, sizeof state, "unknown: the host is unreachable");
+            const bool is_unknown = vm->reason == FLY__V1__VM_REASON__VM_REASON_HOST;
+            const char *word = is_unknown ? "unknown" : shape_vm_word(&running);
+            char why[RUNNING_WHY_SIZE] = "the host is unreachable";
+            if (!is_unknown) {
+                running_why(&running, why);
             }
+            (void)snprintf(state, sizeof state, "%s%s%s", word, separator(why), why);
             (void)snprintf(release, sizeof release, "%u", replica->release);
             (void)app_network_replica_address(apps[i]->app, replica, address);
             FLY_CHECK(
                 table_add(table, (const char *const[]){vm->id, release, state, vm->region,
                                                        vm->machine, replica->process, address}));
+            table_explain(table, "STATE", word, why);
         }
         add_unreported(table, apps[i]);
     }

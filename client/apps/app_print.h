@@ -3,10 +3,13 @@
 #define FLY_CLIENT_APPS_APP_PRINT_H
 
 #include "client/cli/command.h"
+#include "client/lib/output/text.h"
 #include "fly/v1/apps.pb-c.h"
 
 /* "degraded: host beta is unreachable" */
 void app_state_text(const Fly__V1__AppStatus *status, char out[static RPC_TEXT_SIZE]);
+/* Lets a narrow table move the causes of the app's state and survival out of its latest row. */
+void app_explain_row(struct table *table, const Fly__V1__AppStatus *status, const char *cause);
 /* "1 of 2 replicas healthy", followed by the cause if there is one. */
 void app_health_text(const Fly__V1__AppStatus *status, char out[static RPC_TEXT_SIZE]);
 /* Sets the `url` of a shape_app object to the address that works from this machine. */

@@ -86,3 +86,13 @@ Fly__V1__AppRelease *app_preset_release(const Fly__V1__App *app, struct app_pres
     }
     return &out->release;
 }
+
+const Fly__V1__AppEvent *app_first_failure(const Fly__V1__App *app)
+{
+    for (size_t i = 0; i < app->n_history && app->history[i]->kind != EVENT(DESTROYED); i++) {
+        if (app->history[i]->kind == EVENT(FAILED)) {
+            return app->history[i];
+        }
+    }
+    return NULL;
+}

@@ -33,6 +33,8 @@ bool app_holds_name(const Fly__V1__App *app);
  * deploy that they do not. */
 bool app_is_listed(const Fly__V1__App *app);
 
+/* The latest failed deploy of a pending app; NULL: there is none. */
+const Fly__V1__AppEvent *app_first_failure(const Fly__V1__App *app);
 /* Whether the app's preset has a link to this name. */
 bool app_preset_links_to(const Fly__V1__App *app, const char *name);
 /* The logs of releases up to this time are not the app's, but those of an earlier one. */

@@ -23,7 +23,7 @@ command_main command_logs, command_open, command_releases, command_restart, comm
 
 static const char *ps_service; /* NULL: all processes */
 
-enum { KEY_ALL = 0x200 };
+enum { KEY_ALL = 0x200, PENDING_SIZE = 256 };
 
 static bool lists_all;
 
@@ -81,6 +81,24 @@ static int show_apps(const struct command_spec *spec, int argc, char **argv,
     return command_end(&command, code);
 }
 
+/* Scripts may rely on the words of a piped table, so only a terminal gets the failure there. */
+static void explain_pending(const struct command *command, const Fly__V1__App *app,
+                            char out[static PENDING_SIZE])
+{
+    const Fly__V1__AppEvent *failed = app_first_failure(app);
+
+    if (failed != NULL && text_terminal_width(stdout) != SIZE_MAX) {
+        (void)snprintf(out, PENDING_SIZE,
+                       "the first deploy of %.63s's app failed: see `flyrpc history %.63s`",
+                       app->owner, app->name);
+        return;
+    }
+    (void)snprintf(out, PENDING_SIZE, "%.63s has not deployed it yet", app->owner);
+    if (failed != NULL) {
+        command_say(command, "%s: %s", app->name, failed->text);
+    }
+}
+
 static void add_row(struct table *table, struct command *command, const Fly__V1__AppStatus *status,
                     bool is_indented)
 {
@@ -88,6 +106,7 @@ static void add_row(struct table *table, struct command *command, const Fly__V1_
     const Fly__V1__AppRelease *live = shape_app_release(status->app);
     char address[APP_ADDRESS_SIZE];
     char state[RPC_TEXT_SIZE];
+    char pending[PENDING_SIZE] = "";
     char release[16];
     char replicas[32];
     char survives[RPC_TEXT_SIZE];
@@ -97,8 +116,8 @@ static void add_row(struct table *table, struct command *command, const Fly__V1_
     (void)snprintf(name, sizeof name, "%s%s", is_indented ? "  " : "", status->app->name);
     app_state_text(status, state);
     if (app_is_pending(status->app)) { /* several users may have such an app under one name */
-        (void)snprintf(state, sizeof state, "pending: %.63s has not deployed it yet",
-                       status->app->owner);
+        explain_pending(command, status->app, pending);
+        (void)snprintf(state, sizeof state, "pending: %s", pending);
     }
     app_address(command, status, address);
     if (address[0] == '\0' && status->address != NULL && status->address->n_routes > 0) {
@@ -109,6 +128,7 @@ static void add_row(struct table *table, struct command *command, const Fly__V1_
     FLY_CHECK(table_add(
         table, (const char *const[]){name, release, replicas, state, address,
                                      shape_app_survival_text(status, survives, sizeof survives)}));
+    app_explain_row(table, status, pending[0] != '\0' ? pending : status->cause);
 }
 
 /* The app under which a database is shown; NULL: the list has none. */
@@ -164,8 +184,6 @@ static int put_list(struct command *command, const struct app_list *list)
     }
     struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
     TABLE_RANK(table, "ADDRESS", "HEALTHY", "SURVIVES HOST LOSS", "RELEASE");
-    table_set_content(table, "STATE", TABLE_STATES);
-    table_set_content(table, "SURVIVES HOST LOSS", TABLE_STATES);
     add_rows(table, command, list);
     table_finish(table, stdout);
     return EXIT_DONE;

@@ -165,6 +165,7 @@ static void put(struct drain *d, const Fly__V1__Vm *vm, const Fly__V1__Vm *moved
     }
     FLY_CHECK(table_add(d->table,
                         (const char *const[]){vm->id, vm->name, vm->subject, vm->machine, words}));
+    table_explain(d->table, "RESULT", "stays", moved == NULL && why != NULL ? why : "");
     json_t *object =
         json_pack("{ss,ss,ss,ss,ss?,ss?,ss?}", "id", vm->id, "name", vm->name, "subject",
                   vm->subject, "machine", vm->machine, "moved_to", moved != NULL ? moved->id : NULL,
@@ -301,7 +302,6 @@ static int drain_vms(struct drain *d, struct command *command, const char *name)
                         .array = json_array()};
     FLY_CHECK(machines != NULL && d->array != NULL);
     TABLE_RANK(d->table, "SUBJECT", "MACHINE");
-    table_set_content(d->table, "RESULT", TABLE_STATES);
     int code = cordon_ask(command, name, true, machines);
     json_decref(machines);
     code = code == EXIT_DONE ? find_slice(d, name) : code;

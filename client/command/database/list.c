@@ -40,8 +40,6 @@ static void put_table(const struct app_list *list)
 
     TABLE_RANK(table, "KIND", "USED BY", "SURVIVES HOST LOSS");
     table_set_content(table, "USED BY", TABLE_SENTENCES);
-    table_set_content(table, "STATE", TABLE_STATES);
-    table_set_content(table, "SURVIVES HOST LOSS", TABLE_STATES);
     for (size_t i = 0; i < list->count; i++) {
         const Fly__V1__AppStatus *status = list->apps[i];
         const char *kind = databases_kind(status->app);
@@ -54,6 +52,7 @@ static void put_table(const struct app_list *list)
             app_databases_join(status->database_users, status->n_database_users, users), state,
             shape_app_survival_text(status, survives, sizeof survives)};
         FLY_CHECK(table_add(table, cells));
+        app_explain_row(table, status, status->cause);
     }
     table_finish(table, stdout);
 }

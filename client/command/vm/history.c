@@ -314,7 +314,7 @@ COMMAND_MAIN(command_history)
 
     TABLE_RANK(h.table, "BY", "VM", "MACHINE", "SIZE");
     table_set_content(h.table, "TIME", TABLE_TIMES);
-    table_set_content(h.table, "WHAT", TABLE_SENTENCES);
+    table_set_content(h.table, "WHAT", TABLE_PARAGRAPHS);
     FLY_CHECK(h.array != NULL);
     command_begin(&command, &spec, argc, argv);
     const bool limit_given = input.limit != 0;
@@ -323,6 +323,9 @@ COMMAND_MAIN(command_history)
     if (code == EXIT_DONE && command.json) {
         command_put_json_lines(json_incref(h.array));
     } else if (code == EXIT_DONE) {
+        if (command.word_count > 0) { /* the user knows the name */
+            TABLE_RANK(h.table, "NAME");
+        }
         table_print(h.table, stdout);
         (void)fflush(stdout);
         if (!limit_given && is_full(&h)) {

@@ -1,9 +1,11 @@
 /* flyrpc stats - what VMs take, once or each second. */
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "client/apps/app_argument.h"
+#include "client/apps/app_list.h"
 #include "client/apps/app_outage.h"
 #include "client/apps/app_service.h"
 #include "client/apps/app_word.h"
@@ -12,6 +14,7 @@
 #include "client/cli/print.h"
 #include "client/cli/vm_word.h"
 #include "client/lib/output/shape.h"
+#include "client/lib/output/shape_app.h"
 #include "client/lib/output/shape_reply.h"
 #include "client/lib/output/text.h"
 #include "fly/v1/edge.rpc.h"
@@ -27,6 +30,7 @@ struct input {
     char vm[16];          /* "": all that run a program, and are the caller's */
     struct app_view view; /* with an `app`: its replicas instead */
     const char *service;
+    struct app_list apps; /* without an `app`: these name the services of replicas */
 };
 
 static const struct argp_option options[] = {
@@ -40,13 +44,55 @@ static double cores_of(const Fly__V1__StatsReply *stats)
     return stats->n_samples > 0 ? stats->samples[stats->n_samples - 1]->millicores / 1000.0 : 0;
 }
 
-static json_t *to_json(const Fly__V1__Vm *vm, const Fly__V1__StatsReply *stats)
+/* The apps whose replicas may be shown. NULL: `index` is beyond them. */
+static const Fly__V1__AppStatus *app_at(const struct input *input, size_t index)
+{
+    if (input->view.app != NULL) {
+        return index == 0 ? input->view.status : NULL;
+    }
+    return index < input->apps.count ? input->apps.apps[index] : NULL;
+}
+
+/* "": the VM is no known replica. */
+static const char *process_of(const struct input *input, const Fly__V1__Vm *vm)
+{
+    const Fly__V1__AppStatus *app = NULL;
+
+    for (size_t i = 0; (app = app_at(input, i)) != NULL; i++) {
+        for (size_t k = 0; k < app->n_replicas; k++) {
+            if (app->replicas[k]->vm != NULL && strcmp(app->replicas[k]->vm->id, vm->id) == 0) {
+                return app->replicas[k]->process;
+            }
+        }
+    }
+    return "";
+}
+
+/* Whether some app's name does not say what a replica runs. */
+static bool has_services(const struct input *input)
+{
+    const Fly__V1__AppStatus *app = NULL;
+
+    for (size_t i = 0; (app = app_at(input, i)) != NULL; i++) {
+        const Fly__V1__AppRelease *release = shape_app_release(app->app);
+        if (release != NULL && release->n_processes > 1) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static json_t *to_json(const struct input *input, const Fly__V1__Vm *vm,
+                       const Fly__V1__StatsReply *stats)
 {
     json_t *object =
         json_pack("{s:o, s:o, s:i, s:I}", "id", shape_text(vm->id), "name", shape_text(vm->name),
                   "cores", (int)vm->cores, "memory_bytes", (json_int_t)vm->memory_bytes);
 
     FLY_CHECK(json_object_update_new(object, shape_stats(&stats->base)) == 0);
+    const char *process = process_of(input, vm);
+    FLY_CHECK(process[0] == '\0' ||
+              json_object_set_new(object, "process", shape_text(process)) == 0);
     return object;
 }
 
@@ -79,8 +125,8 @@ static void add_row(const struct input *input, struct table *table, const Fly__V
     if (stats->started_at_ms != 0) {
         command_age_text(up_ms > 0 ? (uint64_t)up_ms : 0, up);
     }
-    FLY_CHECK(table_add(
-        table, (const char *const[]){vm->id, vm->name, cores, memory, processes, disk, up}));
+    FLY_CHECK(table_add(table, (const char *const[]){vm->id, vm->name, cores, memory, processes,
+                                                     disk, up, process_of(input, vm)}));
 }
 
 /* Asks for one VM and shows it; the exit code. */
@@ -96,7 +142,7 @@ static int show_one(struct input *input, struct table *table, const Fly__V1__Vm 
     request.vm = vm->id;
     enum fly_status status = command_try(command, &rpc_edge_stats, &request.base, &reply, &failure);
     if (status == FLY_OK && command->json) {
-        command_put_json(to_json(vm, (const Fly__V1__StatsReply *)reply.message));
+        command_put_json(to_json(input, vm, (const Fly__V1__StatsReply *)reply.message));
     } else if (status == FLY_OK) {
         add_row(input, table, vm, (const Fly__V1__StatsReply *)reply.message);
     } else if (!all || (status != FLY_NOT_FOUND &&
@@ -186,11 +232,15 @@ static int look(struct input *input)
 {
     static const struct table_column columns[] = {
         {"ID", false},       {"NAME", false}, {"CORES", true}, {"MEMORY", true},
-        {"PROCESSES", true}, {"DISK", true},  {"UP", true}};
-    struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
+        {"PROCESSES", true}, {"DISK", true},  {"UP", true},    {"SERVICE", false}};
+    struct failure ignored = {0}; /* the figures are right without the services */
     int code = EXIT_DONE;
 
-    TABLE_RANK(table, "MEMORY", "CORES", "DISK", "UP", "PROCESSES");
+    if (input->view.app == NULL && input->vm[0] == '\0') {
+        (void)app_list_records(&input->command, &input->apps, &ignored);
+    }
+    struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns) - !has_services(input));
+    TABLE_RANK(table, "DISK", "UP", "PROCESSES", input->view.app != NULL ? "NAME" : NULL);
     bool shown = input->view.app != NULL ? show_app(input, table, &code)
                  : input->vm[0] == '\0'  ? show_all(input, table, &code)
                                          : show_given(input, table, &code);
@@ -198,6 +248,9 @@ static int look(struct input *input)
         table_print(table, stdout);
     }
     table_destroy(table);
+    failure_fini(&ignored);
+    app_list_fini(&input->apps);
+    input->apps = (struct app_list){.count = 0};
     return code;
 }
 

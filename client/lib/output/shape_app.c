@@ -342,6 +342,14 @@ const char *shape_app_protection_text(const Fly__V1__AppStatus *status, char *ou
     return out;
 }
 
+const char *shape_app_survival_word(const Fly__V1__AppSurvival *s)
+{
+    if (s->survives) {
+        return s->sync == FLY__V1__STANDBY_SYNC__STANDBY_SYNC_CURRENT ? "yes, synchronous" : "yes";
+    }
+    return s->sync == FLY__V1__STANDBY_SYNC__STANDBY_SYNC_STALE ? "no, stale" : "no";
+}
+
 const char *shape_app_survival_text(const Fly__V1__AppStatus *status, char *out, size_t size)
 {
     const Fly__V1__AppSurvival *s = status->survival;
@@ -350,10 +358,9 @@ const char *shape_app_survival_text(const Fly__V1__AppStatus *status, char *out,
         return "";
     }
     if (s->survives) {
-        return s->sync == FLY__V1__STANDBY_SYNC__STANDBY_SYNC_CURRENT ? "yes, synchronous" : "yes";
+        return shape_app_survival_word(s);
     }
-    (void)snprintf(out, size, "no%s: %s",
-                   s->sync == FLY__V1__STANDBY_SYNC__STANDBY_SYNC_STALE ? ", stale" : "", s->cause);
+    (void)snprintf(out, size, "%s: %s", shape_app_survival_word(s), s->cause);
     return out;
 }
 

@@ -20,6 +20,8 @@ const char *shape_app_protection_text(const Fly__V1__AppStatus *status, char *ou
 /* The protection that is in force, which a database may have from its app; NULL: there is none. */
 const Fly__V1__AppProtection *shape_app_protection(const Fly__V1__AppStatus *status);
 const char *shape_app_survival_text(const Fly__V1__AppStatus *status, char *out, size_t size);
+/* The same without the cause. */
+const char *shape_app_survival_word(const Fly__V1__AppSurvival *s);
 /* An element of `flyrpc ps --json`. */
 json_t *shape_app_replica(const Fly__V1__App *app, const Fly__V1__AppReplica *replica);
 json_t *shape_app_event(const Fly__V1__AppEvent *event);

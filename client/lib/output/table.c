@@ -1,10 +1,10 @@
 /*
  * table - the tables of text.h.
  *
- * A table that is too wide for the terminal keeps one line for each row. Its explanations move
- * below it, and its times become relative. The ranked columns then get the room that the others
- * leave: first those whose cells differ, then the uniform ones, and never the empty ones. A last
- * line says what is missing. The first column names a row in the explanations.
+ * A table that is too wide for the terminal keeps one line for each row, unless it has paragraphs.
+ * Its explanations move below it, and its times become relative. The ranked columns then get the
+ * room that the others leave: first those whose cells differ, then the uniform ones, and never the
+ * empty ones. A last line says what is missing. The first column names a row in the explanations.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -26,7 +26,11 @@ struct table {
     size_t column_count;
     size_t ranked[TABLE_COLUMNS_MAX]; /* the columns that may be hidden, the most important first */
     size_t ranked_count;
-    char **rows; /* the cells of each in one block, with a NUL behind each; a note begins with \n */
+    /* Each row is a block of texts with a NUL behind each: its cells, then a title, a state and an
+     * explanation for each table_explain, and an empty text. A note is one text that begins with
+     * \n. */
+    char **rows;
+    size_t last_size; /* of the latest row */
     size_t row_count;
     size_t room;
 };
@@ -61,12 +65,13 @@ static bool add_row(struct table *table, const char *row, size_t size)
     }
     memcpy(copy, row, size);
     table->rows[table->row_count++] = copy;
+    table->last_size = size;
     return true;
 }
 
 bool table_add(struct table *table, const char *const *cells)
 {
-    char row[TABLE_COLUMNS_MAX * CELL_SIZE];
+    char row[TABLE_COLUMNS_MAX * CELL_SIZE + 1];
     size_t size = 0;
 
     for (size_t i = 0; i < table->column_count; i++) {
@@ -75,7 +80,25 @@ bool table_add(struct table *table, const char *const *cells)
                    CELL_SIZE);
         size += strlen(cell) + 1;
     }
-    return add_row(table, row, size);
+    row[size] = '\0';
+    return add_row(table, row, size + 1);
+}
+
+void table_explain(struct table *table, const char *title, const char *state,
+                   const char *explanation)
+{
+    const char *const texts[] = {title, state, explanation};
+
+    FLY_CHECK(table->row_count > 0);
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(texts) && explanation[0] != '\0'; i++) {
+        char *row = realloc(table->rows[table->row_count - 1], table->last_size + CELL_SIZE);
+        FLY_CHECK(row != NULL);
+        char *end = row + table->last_size - 1;
+        text_clean(texts[i], end, CELL_SIZE);
+        table->last_size += strlen(end) + 1;
+        row[table->last_size - 1] = '\0';
+        table->rows[table->row_count - 1] = row;
+    }
 }
 
 bool table_add_note(struct table *table, const char *text)
@@ -140,6 +163,17 @@ static const char *cell_of(const char *row, size_t column)
     return row;
 }
 
+/* The cell's short form, which its explanation follows. NULL: it has none. */
+static const char *state_of(const struct table *table, const char *row, size_t column)
+{
+    for (const char *at = cell_of(row, table->column_count); *at != '\0'; at = cell_of(at, 3)) {
+        if (strcmp(at, table->columns[column].title) == 0) {
+            return cell_of(at, 1);
+        }
+    }
+    return NULL;
+}
+
 /* Returns "5 min ago" or "in 6 days", or the cell if it is no time. */
 static const char *relative_time(const char *cell, int64_t now_ms, char out[static CELL_SIZE])
 {
@@ -174,16 +208,12 @@ static const char *shown_cell(const struct layout *l, const char *row, size_t co
 {
     const enum table_content content = l->is_narrow ? l->table->contents[column] : TABLE_VALUES;
     const char *cell = cell_of(row, column);
-    const char *end = content == TABLE_STATES ? strstr(cell, ": ") : NULL;
+    const char *state = l->is_narrow ? state_of(l->table, row, column) : NULL;
 
     if (content == TABLE_TIMES) {
         return relative_time(cell, l->now_ms, out);
     }
-    if (end == NULL) {
-        return cell;
-    }
-    (void)snprintf(out, CELL_SIZE, "%.*s", (int)(end - cell), cell);
-    return out;
+    return state != NULL ? state : cell;
 }
 
 /* Copies the next line of *text, and moves *text past that line. */
@@ -263,8 +293,9 @@ static bool fits(const struct layout *l, const size_t *widths)
 /* The width of a column whose title wraps, and whose sentences are cut at `sentence_width`. */
 static size_t least_width(const struct layout *l, size_t column, size_t sentence_width)
 {
-    const bool cuts =
-        l->table->contents[column] == TABLE_SENTENCES && l->cell_widths[column] > sentence_width;
+    const enum table_content content = l->table->contents[column];
+    const bool cuts = (content == TABLE_SENTENCES || content == TABLE_PARAGRAPHS) &&
+                      l->cell_widths[column] > sentence_width;
 
     return larger(cuts ? sentence_width : l->cell_widths[column], measure_title(l, column, 0));
 }
@@ -301,7 +332,8 @@ static void narrow_columns(struct layout *l, size_t sentence_width)
     }
 }
 
-/* A sentence that always stays claims half of the terminal before the ranked columns get room. */
+/* A sentence that always stays claims half of the terminal before the ranked columns get room, and
+ * a paragraph two thirds. */
 static void shrink(struct layout *l)
 {
     const struct table *table = l->table;
@@ -311,7 +343,9 @@ static void shrink(struct layout *l)
     measure(l);
     for (size_t i = 0; i < table->column_count; i++) {
         l->places[i] = table->contents[i] == TABLE_EXPLANATIONS ? BELOW_TABLE : IN_ROW;
-        claims[i] = least_width(l, i, larger(l->width / 2, SENTENCE_WIDTH_MIN));
+        const size_t share =
+            table->contents[i] == TABLE_PARAGRAPHS ? l->width / 3 * 2 : l->width / 2;
+        claims[i] = least_width(l, i, larger(share, SENTENCE_WIDTH_MIN));
     }
     for (size_t i = 0; i < table->ranked_count; i++) {
         l->places[table->ranked[i]] = HIDDEN;
@@ -338,7 +372,9 @@ static bool print_line(const struct layout *l, const char **cells, FILE *out)
             continue;
         }
         const size_t width = text_width(take_line(&cells[i], l->widths[i], line));
-        const size_t at = l->table->columns[i].right ? start + l->widths[i] - width : start;
+        const size_t place = l->table->columns[i].right ? start + l->widths[i] - width : start;
+        const size_t at =
+            printed > 0 ? larger(place, printed + GAP) : place; /* after a long word */
         if (line[0] != '\0') {
             (void)fprintf(out, "%*s%s", (int)(at - printed), "", line);
             printed = at + width;
@@ -381,7 +417,8 @@ static void print_row(const struct layout *l, const char *row, FILE *out)
                        ? cut_cell(cell_of(row, i), l->widths[i], texts[i])
                        : shown_cell(l, row, i, texts[i]);
     }
-    (void)print_line(l, cells, out);
+    while (print_line(l, cells, out)) {
+    }
 }
 
 static void print_omissions(const struct layout *l, FILE *out)
@@ -390,7 +427,8 @@ static void print_omissions(const struct layout *l, FILE *out)
     size_t used = 0;
 
     for (size_t i = 0; i < l->table->column_count; i++) {
-        const bool is_cut = l->places[i] == IN_ROW && l->widths[i] < l->cell_widths[i];
+        const bool is_cut = l->places[i] == IN_ROW && l->widths[i] < l->cell_widths[i] &&
+                            l->table->contents[i] != TABLE_PARAGRAPHS;
         if (is_cut || (l->places[i] == HIDDEN && variety_of(l->table, i) != EMPTY)) {
             fly_text_append(text, sizeof text, &used, "%s%s%s",
                             used == 0 ? "(`| cat` also shows " : ", ", is_cut ? "the rest of " : "",
@@ -413,8 +451,8 @@ static const char *explanation_of(const struct table *table, const char *row, si
     if (table->contents[column] == TABLE_EXPLANATIONS) {
         return is_empty(cell) ? NULL : cell;
     }
-    const char *colon = table->contents[column] == TABLE_STATES ? strstr(cell, ": ") : NULL;
-    return colon != NULL ? colon + strlen(": ") : NULL;
+    const char *state = state_of(table, row, column);
+    return state != NULL ? cell_of(state, 1) : NULL;
 }
 
 static void print_explanations(const struct layout *l, size_t column, FILE *out)

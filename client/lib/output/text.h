@@ -56,13 +56,17 @@ bool table_add_note(struct table *table, const char *text);
 /* What the cells of a column hold. It matters only where the table is too wide. */
 enum table_content {
     TABLE_VALUES,
-    TABLE_STATES,       /* "state" or "state: explanation" */
-    TABLE_EXPLANATIONS, /* the whole cell is one */
+    TABLE_EXPLANATIONS, /* texts that may move below the table */
     TABLE_TIMES,        /* a date and a time in UTC, in the order of RFC 3339; other texts stay */
     TABLE_SENTENCES,    /* texts and lists whose end may be cut off */
+    TABLE_PARAGRAPHS,   /* texts that wrap, and so stay whole */
 };
 /* Does nothing if no column has the title. */
 void table_set_content(struct table *table, const char *title, enum table_content content);
+/* Gives a cell of the latest row a short form: a narrow table shows only `state` there, and
+ * `explanation` below the table. Does nothing if `explanation` is empty. */
+void table_explain(struct table *table, const char *title, const char *state,
+                   const char *explanation);
 /* Names the columns that a narrow terminal may hide, the most important first. All other columns
  * always stay, so name neither a row's name nor its state. NULL ends `titles`. */
 void table_rank(struct table *table, const char *const *titles);

@@ -205,6 +205,22 @@ static void expect_within(const struct table *table, size_t width, const char *e
     free(text);
 }
 
+static void test_paragraphs_stay_whole(void **state)
+{
+    static const struct table_column columns[] = {{"BY", false}, {"WHAT", false}, {"VM", false}};
+    struct table *table = table_create(columns, 3);
+
+    (void)state;
+    table_set_content(table, "WHAT", TABLE_PARAGRAPHS);
+    assert_true(table_add(
+        table, (const char *const[]){"ada", "release 1 failed: it exited with code 7", "a1"}));
+    expect_within(table, 30,
+                  "BY   WHAT                   VM\n"
+                  "ada  release 1 failed: it   a1\n"
+                  "     exited with code 7\n");
+    table_destroy(table);
+}
+
 static void test_fitted_table(void **state)
 {
     static const struct table_column columns[] = {
@@ -217,9 +233,10 @@ static void test_fitted_table(void **state)
 
     (void)state;
     TABLE_RANK(table, "VM", "USER", "ADDRESS", "CORES FREE");
-    table_set_content(table, "STATE", TABLE_STATES);
     table_set_content(table, "HOST", TABLE_EXPLANATIONS);
-    assert_true(table_add(table, rows[0]) && table_add(table, rows[1]));
+    assert_true(table_add(table, rows[0]));
+    table_explain(table, "STATE", "down", "it is off");
+    assert_true(table_add(table, rows[1]));
 #define EXPLANATIONS "\nSTATE\nshop: it is off\n\nHOST\nshop: in São Paulo\n"
     expect_within(table, 80,
                   "NAME  CORES FREE  STATE  ADDRESS                   USER\n"
@@ -460,6 +477,7 @@ int main(void)
         cmocka_unit_test(test_region_orders),
         cmocka_unit_test(test_shapes),
         cmocka_unit_test(test_fitted_table),
+        cmocka_unit_test(test_paragraphs_stay_whole),
         cmocka_unit_test(test_times_and_sentences),
     };
 
