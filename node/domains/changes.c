@@ -49,6 +49,12 @@ const Fly__V1__App *domains_find_app(struct front *f, struct rpc_call *call,
 {
     const Fly__V1__App *app = apps_resolve(f, user, owner, name);
 
+    if (app_is_pending(app) && (app_is_listed(app) || apps_may_change(app, user))) {
+        front_turn_away(call, FLY_NOT_FOUND, FLY__V1__REASON__REASON_NOT_FOUND, false,
+                        "deploy it with `flyrpc deploy`, and then add its domains",
+                        "%s has no release yet", app->name);
+        return NULL;
+    }
     if (!app_has_release(app)) {
         front_turn_away(call, FLY_NOT_FOUND, FLY__V1__REASON__REASON_NOT_FOUND, false,
                         "list apps with `flyrpc apps`, or start one with `flyrpc deploy`",

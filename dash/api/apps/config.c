@@ -50,7 +50,7 @@ static bool stored_open(struct stored *s, struct task *task, struct session *ses
     *s = (struct stored){.task = task, .session = session, .app = reading_record(task, session)};
     if (s->app == NULL) {
         if (task->status == FLY_OK) {
-            reading_fail_missing(task, "there is no app with this name");
+            reading_fail_without_record(task);
         }
         return false;
     }

@@ -308,7 +308,7 @@ static void read_logs(struct task *task, struct session *session)
 
     if (app == NULL) {
         if (task->status == FLY_OK) {
-            reading_fail_missing(task, "there is no app with this name");
+            reading_fail_without_record(task);
         }
         return;
     }

@@ -27,6 +27,15 @@ void reading_fail_missing(struct task *task, const char *message)
     task->status = failure_set(&task->failure, FLY_NOT_FOUND, message);
 }
 
+void reading_fail_without_record(struct task *task)
+{
+    const Fly__V1__AppStatus *status = ((const Fly__V1__GetAppReply *)task->reply.message)->status;
+
+    reading_fail_missing(task, status != NULL && app_is_pending(status->app)
+                                   ? "the app has no release yet"
+                                   : "there is no app with this name");
+}
+
 const Fly__V1__App *reading_record(struct task *task, struct session *session)
 {
     struct reading *reading = task->user;

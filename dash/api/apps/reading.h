@@ -35,6 +35,8 @@ const Fly__V1__App *reading_record(struct task *task, struct session *session);
 /* The main process of the newest deployed release below a number. `app` may be NULL. */
 const Fly__V1__Release *reading_release_below(const Fly__V1__ReleasesReply *stored,
                                               const Fly__V1__App *app, uint64_t below);
+/* Says why reading_record has returned NULL after a call that succeeded. */
+void reading_fail_without_record(struct task *task);
 void reading_fail_missing(struct task *task, const char *message);
 
 #endif

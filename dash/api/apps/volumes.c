@@ -74,7 +74,7 @@ static bool reports_open(struct reports *r, struct task *task, struct session *s
     *r = (struct reports){.app = reading_record(task, session)};
     if (r->app == NULL) {
         if (task->status == FLY_OK) {
-            reading_fail_missing(task, "there is no app with this name");
+            reading_fail_without_record(task);
         }
         return false;
     }

@@ -15,6 +15,7 @@
 #include "node/server/handler.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
+#include "proto/model/app_life.h"
 
 enum {
     SECRET_BYTES = 24,
@@ -120,7 +121,10 @@ static void get(struct front *f, const struct front_request *in)
     Fly__V1__FollowHook reply = FLY__V1__FOLLOW_HOOK__INIT;
     char secret[SECRET_SIZE];
 
-    if (app == NULL || app->current == NULL) {
+    if (app_is_listed(app) && app->current == NULL) {
+        front_refuse(in->call, FLY_NOT_FOUND, FLY__V1__REASON__REASON_NOT_FOUND, false,
+                     "deploy it with `flyrpc deploy`", "%s has no release yet", app->name);
+    } else if (app == NULL || app->current == NULL) {
         front_refuse(in->call, FLY_NOT_FOUND, FLY__V1__REASON__REASON_NOT_FOUND, false,
                      "list apps with `flyrpc apps`", "no such app: %.64s", q->app);
     } else if (!apps_may_change(app, in->user)) {

@@ -355,7 +355,8 @@ void app_status_fill(struct app_status *out, const Fly__V1__App *app, const stru
         explain_rollout(app, v, cause);
     } else if (app_is_pending(app)) {
         state = "pending";
-        (void)snprintf(cause, CAUSE_SIZE, "it has no release yet");
+        (void)snprintf(cause, CAUSE_SIZE, "it has no release yet%s",
+                       app_first_failure(app) != NULL ? ", because its deploy failed" : "");
     } else if (release != NULL && pb->desired == 0) {
         state = idle_state(v, NULL);
         (void)snprintf(cause, CAUSE_SIZE,
