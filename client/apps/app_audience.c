@@ -9,6 +9,7 @@
 #include "client/lib/output/shape_app.h"
 #include "client/lib/output/shape_audience.h"
 #include "client/lib/output/shape_summary.h"
+#include "proto/base/append.h"
 #include "proto/base/json_member.h"
 #include "proto/model/cause.h"
 #include "proto/model/software.h"
@@ -50,7 +51,7 @@ json_t *app_say_entrances(const struct command *command, const Fly__V1__AppStatu
     json_t *list = shape_audiences(status, shape_app_release(status->app));
     char text[SHAPE_AUDIENCE_TEXT_SIZE];
 
-    for (size_t i = json_array_size(list); user != NULL && i-- > 0;) {
+    for (size_t i = json_array_size(list); i-- > 0;) {
         if (strcmp(fly_json_text(json_array_get(list, i), "added_by"), user) != 0) {
             (void)json_array_remove(list, i);
         }
@@ -184,4 +185,30 @@ int app_set_public(struct command *command, const char *name, Fly__V1__AppPublic
     rpc_reply_fini(&reply);
     app_view_fini(&view);
     return code;
+}
+
+void app_say_restored_entrances(const struct command *command, const Fly__V1__AppStatus *status)
+{
+    json_t *list = shape_audiences(status, shape_app_release(status->app));
+    char text[SHAPE_AUDIENCE_TEXT_SIZE];
+    char line[2 * SHAPE_AUDIENCE_TEXT_SIZE];
+    char audience[32];
+
+    while (json_array_size(list) > 0) {
+        size_t used = 0;
+        (void)snprintf(audience, sizeof audience, "%s",
+                       fly_json_text(json_array_get(list, 0), "audience"));
+        for (size_t i = 0; i < json_array_size(list) && used + 2 < sizeof text;) {
+            const json_t *entry = json_array_get(list, i);
+            if (used > 0 && strcmp(fly_json_text(entry, "audience"), audience) != 0) {
+                i++;
+                continue;
+            }
+            fly_text_append(line, sizeof line, &used, "%s%s", used > 0 ? "; " : "",
+                            shape_audience_text(entry, text));
+            (void)json_array_remove(list, i);
+        }
+        command_say(command, "%s is connected again (%s): %s", status->app->name, audience, line);
+    }
+    json_decref(list);
 }

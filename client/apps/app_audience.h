@@ -12,8 +12,10 @@ bool app_is_lan_only(const Fly__V1__AppStatus *status);
 void app_put_audiences(const json_t *list);
 /* Whether the app has --private, and no entrance for everyone or for all users. */
 bool app_is_private(const Fly__V1__AppStatus *status);
-/* Names each entrance that `user` has added, or all if `user` is NULL, in a line that begins with
- * the app's name and `verb`. The caller owns the list of those entries. */
+/* Names all entrances of an app that has returned, in one line for each audience. */
+void app_say_restored_entrances(const struct command *command, const Fly__V1__AppStatus *status);
+/* Names each entrance that `user` has added, in a line that begins with the app's name and `verb`.
+ * The caller owns the list of those entries. */
 json_t *app_say_entrances(const struct command *command, const Fly__V1__AppStatus *status,
                           const char *user, const char *verb);
 /* Whether an automatic port accepts everyone at a public address, although the app is not public.

@@ -13,6 +13,7 @@
 struct slot {
     struct actions_session kept;
     uint64_t generation; /* of the edges that it was made with */
+    int64_t made_ms;
     int64_t used_ms;
     uint64_t used; /* by a count: milliseconds are too coarse for an order */
     bool made;
@@ -233,6 +234,17 @@ static bool slot_alive(const struct slot *slot)
     return slot->kept.session.channel != NULL && rpc_channel_alive(slot->kept.session.channel);
 }
 
+/* An edge shows apps at its own address. A session therefore returns to the first edge, which is
+ * this node if possible, and does not leave it merely because an idle connection has closed. */
+static bool slot_strays(const struct slot *slot)
+{
+    enum { AWAY_MS = 30000 };
+    const struct session *session = &slot->kept.session;
+
+    return session->choices.at == 0 ? session->channel != NULL && !slot_alive(slot)
+                                    : fly_clock_boot_ms() - slot->made_ms > AWAY_MS;
+}
+
 static struct slot *slot_take(struct actions *a, const char *token)
 {
     (void)pthread_mutex_lock(&a->lock);
@@ -242,7 +254,7 @@ static struct slot *slot_take(struct actions *a, const char *token)
     slot->busy = true;
     (void)pthread_mutex_unlock(&a->lock);
     /* other edges are known by now: a connection that works is kept all the same */
-    if (slot->made && (strcmp(slot->kept.token, token) != 0 ||
+    if (slot->made && (strcmp(slot->kept.token, token) != 0 || slot_strays(slot) ||
                        (slot->generation != generation && !slot_alive(slot)))) {
         slot_close(slot);
     }
@@ -250,6 +262,7 @@ static struct slot *slot_take(struct actions *a, const char *token)
         session_make(a, &slot->kept, edges, token);
         slot->generation = generation;
         slot->made = true;
+        slot->made_ms = fly_clock_boot_ms();
     }
     free(edges);
     return slot;

@@ -60,6 +60,7 @@ struct copy {
     /* Results: */
     uint64_t files; /* and symbolic links */
     uint64_t bytes;
+    bool is_read_only;                /* the destination's file system has refused a write */
     dev_t device;                     /* that has received the root */
     char error[COPY_PATH_SIZE + 128]; /* after a failure; "": the stream ended early */
 

@@ -38,6 +38,7 @@ struct receiver {
 
 static bool fail_with_errno(struct copy *c)
 {
+    c->is_read_only = errno == EROFS;
     return copy_fail(c, strerror(errno));
 }
 

@@ -466,7 +466,7 @@ static void say_entrances(const struct revival *r)
     struct app_view view = {0};
 
     if (app_try_get(command, r->entry->subject, r->entry->name, &view, &failure) == FLY_OK) {
-        json_decref(app_say_entrances(command, view.status, NULL, "has this entrance again"));
+        app_say_restored_entrances(command, view.status);
     } else {
         command_say(command, "warning: cannot list the app's entrances: see `flyrpc apps show %s`",
                     r->entry->name);

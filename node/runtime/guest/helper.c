@@ -119,25 +119,6 @@ static bool find_kept(const char *path, const char *name, char *const *durable_p
     return false;
 }
 
-static bool receive(struct copy *c, const char *path, const char *name, char *const *durable_paths)
-{
-    char kept[COPY_PATH_SIZE];
-    const bool replaces_kept = find_kept(path, name, durable_paths, kept);
-    const struct copy_destination to = {
-        .path = replaces_kept ? kept : path, .name = name, .trusts_sender = true};
-
-    if (!copy_receive(c, &to)) {
-        return false;
-    }
-    if (!is_durable(c->device, durable_paths) && !replaces_kept) {
-        (void)fprintf(stderr,
-                      "%s is not in a volume, so the copy is lost when this replica or VM "
-                      "is replaced\n",
-                      path);
-    }
-    return true;
-}
-
 /* An app without an image changes the files of its release in an overlay. A download has those
  * changes, as it does for an image. */
 static const char *current_path(const char *path, char *const *durable_paths)
@@ -155,6 +136,39 @@ static const char *current_path(const char *path, char *const *durable_paths)
     }
     (void)snprintf(in_overlay, sizeof in_overlay, OVERLAY_PREFIX "%s", relative);
     return in_overlay;
+}
+
+static void name_writable_path(struct copy *c, const char *path, char *const *durable_paths)
+{
+    const char *current = current_path(path, durable_paths);
+    const size_t used = strlen(c->error);
+
+    if (c->is_read_only && current != path) {
+        (void)snprintf(c->error + used, sizeof c->error - used,
+                       "; the app's writable copy is %.200s", current);
+    } else if (c->is_read_only && access("/data", W_OK) == 0) {
+        (void)snprintf(c->error + used, sizeof c->error - used, "; /data is writable");
+    }
+}
+
+static bool receive(struct copy *c, const char *path, const char *name, char *const *durable_paths)
+{
+    char kept[COPY_PATH_SIZE];
+    const bool replaces_kept = find_kept(path, name, durable_paths, kept);
+    const struct copy_destination to = {
+        .path = replaces_kept ? kept : path, .name = name, .trusts_sender = true};
+
+    if (!copy_receive(c, &to)) {
+        name_writable_path(c, path, durable_paths);
+        return false;
+    }
+    if (!is_durable(c->device, durable_paths) && !replaces_kept) {
+        (void)fprintf(stderr,
+                      "%s is not in a volume, so the copy is lost when this replica or VM "
+                      "is replaced\n",
+                      path);
+    }
+    return true;
 }
 
 int helper_copy(char *const *durable_paths)

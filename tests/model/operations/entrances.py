@@ -139,6 +139,6 @@ def restore_neighbor(t):
     t.model.neighbors[app.name], app.earlier = app, ()
     text = t.send(["trash", "restore", app.name]).text
     wanted = [*["--open"] * app.is_open, *[f"port {PORTS[app.name]}/tcp"] * bool(app.published_by), *app.links]
-    lines = [line.partition("entrance again")[2] for line in text.splitlines()]
+    lines = [line.partition("connected again")[2] for line in text.splitlines()]
     if not all(any(each in line for line in lines) for each in wanted):
         raise Violation("a restore does not name the entrances that return", text)

@@ -74,7 +74,7 @@
         box?.scrollTo({ top: box.scrollHeight })
       }
     }
-    return Math.max(LIVE_MS, REST * (Date.now() - began))
+    return route.get('q') === '' ? LIVE_MS : Math.max(LIVE_MS, REST * (Date.now() - began))
   }
   $effect(() => {
     void query

@@ -90,7 +90,7 @@
     <label>
       Failover wait, in seconds
       <input class="field" type="number" min={chosen.mode === 'sync' ? 2 * chosen.takeoverS : 1} required bind:value={chosen.failoverS} data-failover />
-      <span class="muted small">{chosen.mode === 'sync' ? 'The wait after a blackout, or for a machine that hangs. At least twice the takeover wait.' : 'The copy takes over once the first machine is unreachable for this long.'}</span>
+      <span class="muted small">{chosen.mode === 'sync' ? 'The wait after all machines have lost power together, or for a machine that hangs. At least twice the takeover wait.' : 'The copy takes over once the first machine is unreachable for this long.'}</span>
     </label>
   {/if}
   <p class="note" role="status" data-restarts>{restartText(before.mode, chosen.mode, protection?.paused === true, stateful)}</p>
