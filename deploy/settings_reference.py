@@ -27,19 +27,23 @@ SCOPES = {"app": "the whole app", "main process": "the main process", "each proc
           "main code": "each process without an image of its own"}
 TYPE_DEFAULTS = {"flag": "off", "list": "none", "variables": "none"}
 # A row's help must fit a terminal and a form. The page adds these details and links.
+# For rows whose default value does not explain itself.
+DEFAULTS = {"failover": "the cluster replaces web replicas after 15 seconds", "spread": "replicas are spread"}
 DETAILS = {
     "name": "See [Names](APPS.md#names).",
     "memory": "A reservation is also the limit. `shared:2GB` sets only a limit. See [Sizes](APPS.md#sizes).",
     "cores": "See [Sizes](APPS.md#sizes).",
     "machine": "See [Machines](APPS.md#machines).",
-    "failover": "By default, the cluster replaces web replicas after 15 seconds. See [Failover](APPS.md#failover).",
+    "failover": "With `default`, a host that is only cut off keeps running its replica beside the replacement. "
+                "See [Failover](APPS.md#failover).",
     "protect": "A second host then keeps a copy of the app's volumes, and [takes over](../guides/FAILOVER.md).",
     "protect-sync": "A failover then [loses no synced write](../guides/FAILOVER.md#lose-no-synced-write).",
     "command": "See [what Flylight detects](../guides/BUILDS.md#what-flylight-detects).",
     "env-file": "See [the file's syntax](CONTAINERS.md#environment-variables).",
     "secret": "NAME alone passes your shell's value. See [Variables and secrets](APPS.md#variables-and-secrets).",
     "stop-timeout": "See [Graceful shutdown](CONTAINERS.md#graceful-shutdown).",
-    "stop-first": "See [Stopping first](APPS.md#stopping-first).",
+    "stop-first": "Compose's own `deploy.update_config.order: stop-first` does the same. "
+                  "See [Stopping first](APPS.md#stopping-first).",
     "health": "See [Health checks](APPS.md#health-checks).",
     "sleep": "See [Sleep](APPS.md#sleep).",
     "sticky": "See [Sticky sessions](NETWORK.md#sticky-sessions).",
@@ -80,7 +84,7 @@ def example(row: Row) -> str:
 
 
 def default(row: Row) -> str:
-    usual = row["program"]["default"] or TYPE_DEFAULTS.get(row["type"])
+    usual = DEFAULTS.get(row["name"]) or row["program"]["default"] or TYPE_DEFAULTS.get(row["type"])
     if not usual:
         sys.exit(f"the row {row['name']} needs a program_default")
     return f"{usual}; in Compose, {row['project']['default']}" if row["project"]["default"] else usual

@@ -7,8 +7,8 @@
 #include "proto/model/health_settings.h"
 #include "proto/model/software.h"
 
-#define PROGRAM_SETTING(take, ...) {__VA_ARGS__},
-#define DEPLOY_SETTING(take, ...) {__VA_ARGS__},
+#define PROGRAM_SETTING(take, show, ...) {__VA_ARGS__},
+#define DEPLOY_SETTING(take, show, ...) {__VA_ARGS__},
 const struct app_setting app_settings[] = {
 #include "client/lib/app_setting_rows.h"
 };

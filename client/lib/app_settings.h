@@ -112,6 +112,7 @@ struct app_setting {
     /* What applies without the setting. A Compose service gets `service_default` as its value. */
     const char *program_default;
     const char *service_default;
+    const char *shown_default; /* the value that `apps settings` has for `program_default` */
 
     /* Keys that fly.io's and Compose's formats have for it. A file must use these. */
     const char *toml_key;

@@ -27,6 +27,7 @@ static json_t *describe(struct deploy_target *t)
         to->variables->n_env = from->program->variables.count;
     }
     view.live = t->live;
+    view.status = t->view.status;
     return release_view_settings(&view, &view.processes[deploy_target_chosen(t) - t->processes]);
 }
 
@@ -61,8 +62,7 @@ int apps_settings_main(int argc, char **argv)
         .app = &app_argument_or_service,
         .doc = "Lists the value of each setting in an app's live release, and its source.\v"
                "The source is an option, a file of the app or its image, or the default. It is "
-               "unknown if the release does not record it. 'flyrpc apps set' changes a setting, "
-               "and 'flyrpc apps show' lists ports and volumes.",
+               "unknown if the release does not record it. 'flyrpc apps set' changes a setting.",
         .words_min = 1,
         .words_max = 1};
 

@@ -1,5 +1,7 @@
 #include "client/deploy/prepare/stated.h"
 
+#include <string.h>
+
 #include "client/deploy/kept/record.h"
 #include "client/lib/release/effective.h"
 
@@ -69,13 +71,29 @@ static json_t *values_of_app(const struct deploy *d)
     return values;
 }
 
+static json_t *mount_paths(const struct app *app)
+{
+    json_t *paths = json_object();
+
+    for (size_t i = 0; i < json_array_size(app->mounts); i++) {
+        const char *colon = strchr(json_string_value(json_array_get(app->mounts, i)), ':');
+        if (colon != NULL) {
+            (void)json_object_setn_new(paths, colon + 1, strcspn(colon + 1, ":"), json_true());
+        }
+    }
+    return paths;
+}
+
 void stated_write(const struct deploy *d, json_t *sizes)
 {
     struct variables *variables = &d->target.processes[0].program->variables;
     json_t *record = record_read(variables);
 
-    if (json_object_set_new(record, EFFECTIVE_STATED,
-                            json_pack("{s:o,s:o}", "app", values_of_app(d), "sizes", sizes)) == 0) {
+    if (json_object_set_new(
+            record, EFFECTIVE_STATED,
+            json_pack("{s:o,s:o,s:o,s:o}", "app", values_of_app(d), "sizes", sizes, "mounts",
+                      mount_paths(&d->plan.app), "wishes",
+                      d->wishes != NULL ? json_deep_copy(d->wishes) : json_object())) == 0) {
         record_replace(variables, record);
     }
     json_decref(record);

@@ -7,6 +7,7 @@
  * A deploy therefore keeps what the files state about these in the record's member "stated":
  *   {"app":{"region":"SIN","runtime":"image"},"sizes":{"web":{"count":2,"memory_bytes":256000000}}}
  * A size may also have "millicores", and "default_bytes" for a memory limit that nobody chose.
+ * "wishes" has the flags of the whole app, and the keys of "mounts" are the paths of volumes.
  */
 #ifndef FLY_CLIENT_LIB_RELEASE_EFFECTIVE_H
 #define FLY_CLIENT_LIB_RELEASE_EFFECTIVE_H
@@ -37,6 +38,9 @@ struct effective_input {
     const json_t *options; /* the kept ones; a null hides a value */
     const char *command;   /* these two are as a user wrote them; NULL hides them */
     const char *check_command;
+    const json_t *secret_names;
+    const Fly__V1__AppProtection *protection; /* may be NULL */
+    bool is_public;
 };
 
 /* An array of {"name", "value", "source"}, which the caller owns. A hidden value is null. The

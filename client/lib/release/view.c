@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "client/lib/output/shape.h"
+#include "client/lib/output/shape_app.h"
 #include "client/lib/output/shape_summary.h"
 #include "client/lib/output/text.h"
 #include "client/lib/release/effective.h"
@@ -224,6 +225,18 @@ static const Fly__V1__AppProcess *find_live(const struct release_view *release, 
     return NULL;
 }
 
+static json_t *secret_names(const Fly__V1__Workload *all)
+{
+    json_t *names = json_array();
+
+    for (size_t i = 0; i < all->n_env; i++) {
+        if (all->env[i]->secret && !begins(all->env[i]->name, INTERNAL)) {
+            (void)json_array_append_new(names, shape_text(all->env[i]->name));
+        }
+    }
+    return names;
+}
+
 json_t *release_view_settings(const struct release_view *release, const struct release_process *p)
 {
     const Fly__V1__AppProcess *process = find_live(release, p->name);
@@ -235,12 +248,16 @@ json_t *release_view_settings(const struct release_view *release, const struct r
     json_t *options = options_json(release, p);
     char *command = command_text(p->workload);
     char *check = check_text(p->workload->check);
+    json_t *secrets = secret_names(p->variables);
     json_t *rows = effective_settings(
         &(struct effective_input){.release = release->live,
                                   .process = process,
                                   .workload = p->workload,
                                   .record = record,
                                   .options = options,
+                                  .secret_names = secrets,
+                                  .protection = shape_app_protection(release->status),
+                                  .is_public = release->status->app->public_ports,
                                   .command = has_secret_command(p->variables) ? NULL : command,
                                   .check_command = has_secret_check(p->variables) ? NULL : check});
     for (size_t i = 0; i < json_array_size(rows); i++) {
@@ -251,6 +268,7 @@ json_t *release_view_settings(const struct release_view *release, const struct r
         }
     }
     free(check);
+    json_decref(secrets);
     free(command);
     json_decref(options);
     json_decref(record);
@@ -261,15 +279,13 @@ static json_t *process_json(const struct release_view *release, const struct rel
 {
     const Fly__V1__Workload *w = p->workload;
     json_t *env = json_array();
-    json_t *secrets = json_array();
+    json_t *secrets = secret_names(p->variables);
     json_t *mounts = json_array();
     char *command = command_text(w);
 
     for (size_t i = 0; i < p->variables->n_env; i++) {
         const Fly__V1__Variable *v = p->variables->env[i];
-        if (v->secret && !begins(v->name, INTERNAL)) {
-            (void)json_array_append_new(secrets, shape_text(v->name));
-        } else if (!begins(v->name, INTERNAL)) {
+        if (!v->secret && !begins(v->name, INTERNAL)) {
             (void)json_array_append_new(env,
                                         json_pack("{s:o,s:o,s:b}", "name", shape_text(v->name),
                                                   "value", visible(release, v->value), "persistent",

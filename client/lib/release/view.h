@@ -21,7 +21,8 @@ struct release_view {
     uint32_t number;
     struct release_process processes[RELEASE_PROCESSES_MAX]; /* the first is the main process */
     size_t count;
-    const Fly__V1__AppRelease *live; /* the same release in the app's record; may be NULL */
+    const Fly__V1__AppRelease *live;  /* the same release in the app's record; may be NULL */
+    const Fly__V1__AppStatus *status; /* of the app; it must be set with `live` */
 };
 
 /* {"release", "processes": […], "schedules": […]}. NULL: out of memory. */

@@ -248,6 +248,7 @@ static void read_config(struct task *task, struct session *session)
         const bool compose =
             release != NULL && release->n_processes > 0 && release->processes[0]->service != NULL;
         view.live = release;
+        view.status = ((const Fly__V1__GetAppReply *)s.record.message)->status;
         reading->result =
             api_merge(release_view_config(&view), json_pack("{s:b,s:b,s:o}", "compose", compose,
                                                             "open", w->open, "links", links_of(w)));

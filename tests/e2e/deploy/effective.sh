@@ -44,7 +44,10 @@ failover = "off"
 [[vm]]
 memory = "96mb"
 TOML
-expect_exit 0 flyrpc deploy "$tmp/shop" --health-cmd 'test -d /' --cores 0.25 --secret PIN=7654321
+expect_exit 0 flyrpc deploy "$tmp/shop" --health-cmd 'test -d /' --cores 0.25 --secret PIN=7654321 \
+    --volume uploads:/srv --publish 18053:53/udp --public
+shows shop/worker 'volume option uploads:/srv' 'publish option 18053:53/udp' 'public option on' 'secret option PIN' \
+    'protect default off'
 shows shop/worker 'command file sleep 100000' 'stop-timeout file 2s' 'region file SIN' 'min-uptime file 1s' \
     'failover file off' 'memory file 96' 'cores option 0.25' 'health-cmd option test -d /' 'count default 1' \
     'health-timeout default 30s' 'stop-signal default SIGTERM' 'runtime default host'
@@ -60,9 +63,10 @@ step "a Compose project"
 cat >"$tmp/stack/compose.yaml" <<YAML
 services:
   web: {image: "$image", ports: ["80:8080"], mem_limit: 100000000, stop_grace_period: 1s}
-  db: {image: "$image", scale: 1, stop_grace_period: 1s}
+  db: {image: "$image", scale: 1, profiles: [extra], stop_grace_period: 1s}
 YAML
-expect_exit 0 flyrpc deploy "$tmp/stack" --min-uptime 1s
+expect_exit 0 flyrpc deploy "$tmp/stack" --min-uptime 1s --profile extra
+shows stack/web 'profile option extra' 'compose file on' 'volume default none'
 shows stack/web 'port file 8080' 'memory file shared, up to 100' 'stop-timeout file 1s' 'pid1 default on' \
     'health-interval default 30s' 'min-uptime option 1s'
 shows stack/db 'count file 1' 'memory default shared'

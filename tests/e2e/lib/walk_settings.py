@@ -22,6 +22,11 @@ ROWS = json.loads((HOME / "rows.json").read_text())
 APART = [{"private", "http2", "volume"}, {"worker", "protect", "protect-sync"}]
 # These need a backup, a repository or PHP, and have tests of their own. Only their refusals are walked here.
 ELSEWHERE = {"copy", "subdirectory", "submodules", "private-submodule", "document-root"}
+# The manual's examples need programs that the test image lacks, or more time and space than a test should take.
+VALUES = {"memory": "100MB", "failover": "off", "command": "/bin/app", "entrypoint": "/bin/sh", "stop-timeout": "3s",
+          "port": "8081", "health-cmd": "true", "health-header": "X-Check: 1", "health-interval": "2s",
+          "health-start-period": "40s", "min-uptime": "1s", "publish": "18053:53/udp", "unpublish": "18053/udp",
+          "disk": "30MB", "volume": "data:/store:10MB"}
 
 
 def flyrpc(*words, code=0):
@@ -54,6 +59,8 @@ def example(row):
         return {"x86_64": "amd64", "aarch64": "arm64"}[platform.machine()]
     if row["name"] == "machine":
         return MACHINE
+    if row["name"] in VALUES:
+        return VALUES[row["name"]]
     return row["example"] or {"choice": (row["value_name"] or "").split("|")[0], "variables": "A=b"}.get(row["type"], "x")
 
 
@@ -249,6 +256,8 @@ def walk_plans(app, rows):
         if not app.refusal(row, "deploy"):
             needed = ["--health=/up"] if row["name"] == "health-header" else []
             changes, unknown = planned(app, *needed, *options([row]))
+            if row["name"] in VALUES:
+                app.deploy("--plan", *needed, "--" if row["type"] == "words" else f"--{row['name']}", row["example"])
             assert (changes and not needed) or row["name"] in unknown, f"{app.kind}: the plan omits {row['name']}"
     app.destroy()
 

@@ -1,4 +1,4 @@
-<!-- Options - every setting that `flyrpc apps set` takes, by group, with the value in effect and its source. -->
+<!-- Options - every setting that the app keeps, by group, with the value in effect and its source. -->
 <script lang="ts">
   import { onMount } from 'svelte'
   import { Resource } from '../lib/resource.svelte'
@@ -6,7 +6,7 @@
   import Question from '../parts/Question.svelte'
   import SettingField from '../parts/SettingField.svelte'
   import type { Page } from './page.svelte'
-  import { appSettings, changeOf, currentOf, helpOf, inGroups, useOf, type Setting, type SettingTable } from './settings'
+  import { appSettings, changeOf, currentOf, helpOf, shownGroups, useOf, type Setting, type SettingTable } from './settings'
   import type { Effective } from './types'
 
   let { page }: { page: Page } = $props()
@@ -23,8 +23,9 @@
   const names = $derived(page.detail?.processes.map((one) => one.name) ?? [])
   let wanted = $state('')
   const process = $derived(names.includes(wanted) ? wanted : (names[0] ?? ''))
-  const groups = $derived(inGroups(table.value, appSettings(table.value?.settings ?? [], compose, page.database !== null)))
   const config = $derived(page.config.value?.processes.find((one) => one.name === process))
+  const editable = $derived(appSettings(table.value?.settings ?? [], compose, page.database !== null))
+  const groups = $derived(shownGroups(table.value, editable, config?.settings ?? [], page.database !== null))
   let question: Question
   let edited = $state.raw<Row | null>(null)
   let typed = $state('')
@@ -63,18 +64,19 @@
         <div class="group" data-group={group.name}>
           <h3>{group.title}</h3>
           <ul class="items">
-            {#each group.settings as setting (setting.name)}
-              {@const value = currentOf(setting, page.detail, page.config.value, process)}
-              {@const effective = config?.settings.find((one) => one.name === setting.name)}
-              <li data-option={setting.name}>
-                <span title={helpOf(setting)} data-label>{setting.label}</span>
+            {#each group.rows as { name, setting, effective } (name)}
+              <li data-option={name}>
+                <span title={setting && helpOf(setting)} data-label>{setting?.label ?? name}</span>
                 <span class="value">
                   {#if effective !== undefined}
                     {#if effective.value === null}<span class="muted small">hidden: it contains a secret</span>{:else}<code class:chosen={effective.source !== 'default'}>{effective.value}</code>{/if}
                     <span class="muted small" data-source={effective.source}>{sourceOf(effective)}</span>
                   {/if}
                 </span>
-                <div class="acts"><Act class="slim" denied={page.blocked('change')} onpress={() => ask({ setting, value, effective })} aria-label="Change {setting.label}" data-edit>Change…</Act></div>
+                {#if setting !== undefined && editable.includes(setting)}
+                  {@const value = currentOf(setting, page.detail, page.config.value, process)}
+                  <div class="acts"><Act class="slim" denied={page.blocked('change')} onpress={() => ask({ setting, value, effective })} aria-label="Change {setting.label}" data-edit>Change…</Act></div>
+                {/if}
               </li>
             {/each}
           </ul>

@@ -2,7 +2,7 @@
  * settings - forms for the rows of GET /v1/app-settings: which rows a form has, and what it sends. Pure.
  */
 import { variablesOf } from '../lib/apps'
-import type { Config, Detail } from './types'
+import type { Config, Detail, Effective } from './types'
 
 interface Use {
   readonly default: string | null
@@ -53,6 +53,22 @@ export function appSettings(all: readonly Setting[], compose: boolean, database:
 /** In the table's order, without empty groups. */
 export function inGroups(table: SettingTable | null, settings: readonly Setting[]): { name: string; title: string; settings: Setting[] }[] {
   return (table?.groups ?? []).map((group) => ({ ...group, settings: settings.filter((one) => one.group === group.name) })).filter((group) => group.settings.length > 0)
+}
+
+export interface ShownRow {
+  readonly name: string
+  readonly setting: Setting | undefined
+  readonly effective: Effective | undefined
+}
+
+/** Every setting in effect, even if this page cannot change it. Those that the API does not take come last. */
+export function shownGroups(table: SettingTable | null, editable: readonly Setting[], inEffect: readonly Effective[], database: boolean): { name: string; title: string; rows: ShownRow[] }[] {
+  const all = table?.settings ?? []
+  const values = new Map(inEffect.filter(({ name, source }) => !database || source === 'option' || !NOT_OF_DATABASE.includes(name)).map((one) => [one.name, one]))
+  const shown = all.filter((one) => values.has(one.name) || editable.includes(one))
+  const groups = inGroups(table, shown).map(({ name, title, settings }) => ({ name, title, rows: settings.map((setting) => ({ name: setting.name, setting, effective: values.get(setting.name) })) }))
+  const rows = inEffect.filter(({ name }) => !all.some((one) => one.name === name)).map((effective) => ({ name: effective.name, setting: undefined, effective }))
+  return rows.length === 0 ? groups : [...groups, { name: 'other', title: 'Other', rows }]
 }
 
 export const hasLines = ({ type }: Setting): boolean => type === 'list' || type === 'words' || type === 'variables'

@@ -36,6 +36,8 @@ try {
   now = 'settings have a value and a source'
   await one.goto(`${url}/app/notes?tab=settings`)
   await shows('[data-option="command"]', /sleep 100000\s*file/)
+  await shows('[data-option="public"]', /off\s*default/)
+  await shows('[data-option="copy"]', /off\s*default/)
   await shows('[data-option="min-uptime"]', /1s\s*option/)
   await shows('[data-option="stop-timeout"]', /10s\s*default/)
   check((await one.locator('[data-option]:not(:has(code))').count()) === 0, 'a setting has no value')

@@ -29,8 +29,9 @@ static json_t *row_of(const char *record_text, const char *name)
     release.processes = processes;
     release.n_processes = 1;
     workload.stop_timeout_ms = 90000;
-    json_t *rows = effective_settings(&(struct effective_input){
-        &release, &process, &workload, record, json_object_get(record, "options"), "", ""});
+    json_t *rows = effective_settings(
+        &(struct effective_input){&release, &process, &workload, record,
+                                  json_object_get(record, "options"), "", "", NULL, NULL, false});
     for (size_t i = 0; i < json_array_size(rows); i++) {
         json_t *row = json_array_get(rows, i);
         if (strcmp(json_string_value(json_object_get(row, "name")), name) == 0) {
@@ -79,9 +80,9 @@ static void test_each_kept_option_has_a_value(void **state)
     for (size_t i = 0; i < app_setting_count; i++) {
         const char *name = app_settings[i].name;
         json_t *row = row_of("{}", name);
-        if (row == NULL && app_settings[i].kept == SETTING_KEPT_AS_OPTION &&
-            strcmp(name, "publish") != 0) {
-            fail_msg("add %s to client/lib/release/effective.c", name);
+        if (row == NULL && (app_settings[i].kept == SETTING_KEPT_AS_OPTION ||
+                            app_settings[i].kept == SETTING_KEPT_BY_APP)) {
+            fail_msg("%s has no value", name);
         }
         json_decref(row);
     }
