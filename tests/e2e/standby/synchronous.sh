@@ -39,6 +39,7 @@ fly volume list >"$out" 2>"$err" </dev/null || true # the list is incomplete
 expect_text "$out" "unreachable, stale"
 expect_exit 1 fly doctor
 expect_text "$out" "the standby of volume data is stale"
+refuse_text "$out" "until the standby has caught up"
 wait_for 120 "the alert" heard standby_behind firing
 power_on "$standby"
 await_synchronous
