@@ -4,6 +4,7 @@
  */
 #include "node/apps/host/front_failover.h"
 #include "node/apps/host/host.h"
+#include "node/cluster/peers/log_page.h"
 #include "node/platform/parts.h"
 #include "node/slice/ticket.h"
 #include "proto/base/clock_watch.h"
@@ -11,8 +12,9 @@
 #include "proto/base/sleep_time.h"
 #include "proto/model/extra_server.h"
 #include "proto/model/failover.h"
+#include "proto/model/vmid.h"
 
-enum { CLOCK_MS = 1000 };
+enum { CLOCK_MS = 1000, HURRY_MS = 200 };
 
 enum { RENEWALS = 5 /* in the time of one lease */ };
 
@@ -50,6 +52,50 @@ static int64_t lease_ms(struct node_programs *p, const struct slice_record *r)
     return p->proved_ms != 0 ? p->proved_ms + ms : 1;
 }
 
+/* --- restarts --- */
+
+static bool is_restarting(const struct slice_record *r)
+{
+    return r->state == VM_CREATING && r->turn > 1 && r->seen.restarts == 0 &&
+           r->seen.reason == FLY__V1__VM_REASON__VM_REASON_NONE;
+}
+
+static bool is_reachable(const void *user, uint64_t vm)
+{
+    const struct node *n = user;
+    const struct gossip_member *host = directory_host(&n->directory, vmid_tag(vm));
+
+    return place_of(&n->platform->programs, vm) < n->platform->programs.count ||
+           (host != NULL && directory_serves(host));
+}
+
+/* A keeper drains fully unless it hears that visitors wait. The other replica can fail during the
+ * drain, so the node decides again until the restart has ended. */
+static void hurry_restarts(struct node *n, int64_t now_ms)
+{
+    struct node_programs *p = &n->platform->programs;
+
+    if (p->hurry_ms == 0 || now_ms < p->hurry_ms) {
+        return;
+    }
+    struct owner *owner = n->platform->agent.told ? host_owner(n->host) : NULL;
+    p->hurry_ms = 0;
+    for (uint32_t at = 0; owner != NULL && at < p->count; at++) {
+        const struct slice_state *s = owner_state(owner);
+        const uint32_t slot = slice_vm_find(s, p->vms[at]);
+        if (slot == SLICE_NONE || !is_restarting(slice_record_at(s, slot))) {
+            continue;
+        }
+        p->hurry_ms = now_ms + HURRY_MS;
+        if (!names_other_serves(registry_names(n->platform->registry), p->vms[at], is_reachable,
+                                n)) {
+            log_pages_order(n->platform->agent.logs, p->vms[at], "hurry_restart");
+        }
+    }
+}
+
+/* --- the log --- */
+
 static void tell(struct node *n, const struct slice_state *s, const struct slice_record *r)
 {
     struct node_programs *p = &n->platform->programs;
@@ -64,6 +110,9 @@ static void tell(struct node *n, const struct slice_state *s, const struct slice
     }
     if (place_of(p, r->vm) == p->count && p->count < AGENT_VMS_MAX) {
         p->vms[p->count++] = r->vm;
+    }
+    if (p->hurry_ms == 0 && is_restarting(r)) {
+        p->hurry_ms = host_now().boot_ms + HURRY_MS;
     }
     struct agent_vm vm = {.id = r->vm,
                           .workload = r->workload,
@@ -144,12 +193,19 @@ static void follow_clock(struct node *n, int64_t now_ms)
 
 /* --- leases --- */
 
-int64_t node_programs_deadline(const struct node *n)
+static int64_t renewal_deadline(const struct node *n)
 {
     const struct node_programs *p = &n->platform->programs;
     const bool may_ask = n->platform->agent.told && p->asked_ms == 0 && host_owner(n->host) != NULL;
 
     return p->renew_ms != 0 && may_ask ? p->renew_ms : INT64_MAX;
+}
+
+int64_t node_programs_deadline(const struct node *n)
+{
+    const int64_t hurry_ms = n->platform->programs.hurry_ms;
+
+    return hurry_ms != 0 && hurry_ms < renewal_deadline(n) ? hurry_ms : renewal_deadline(n);
 }
 
 /* An owner answers about a VM that it does not have only when it has proved that it leads. */
@@ -159,7 +215,8 @@ void node_programs_turn(struct node *n, struct owner_now now)
         .kind = OWNER_DESTROY, .ticket = ticket_encode((struct ticket){.kind = TICKET_LEASE})};
 
     follow_clock(n, now.boot_ms);
-    if (node_programs_deadline(n) <= now.boot_ms) {
+    hurry_restarts(n, now.boot_ms);
+    if (renewal_deadline(n) <= now.boot_ms) {
         n->platform->programs.asked_ms = now.boot_ms;
         host_call(n->host, &question, now);
     }

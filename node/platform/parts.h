@@ -56,6 +56,7 @@ struct node_programs {
     int64_t asked_ms;  /* the owner was asked then; 0: no question is open */
     int64_t proved_ms; /* this node led its slice then, or later; 0: not known */
     int64_t clock_ms;  /* the next look at whether the wall clock has settled */
+    int64_t hurry_ms;  /* the next look at the VMs that restart; 0: none does */
     bool clock_unsettled;
     uint64_t vms[AGENT_VMS_MAX];
 };

@@ -114,27 +114,17 @@ static bool is_evacuated(const struct reconciler *r, const struct app_share *sha
            app_slots(share->app, NULL, share->slice, SLOTS_ACTIVE) > 0;
 }
 
-static void on_hurried(void *user, uint64_t context, const struct fly_error *error,
-                       struct fly_bytes text, uint64_t next)
-{
-    (void)user;
-    (void)context;
-    (void)error;
-    (void)text;
-    (void)next;
-}
-
 /* Tells the keepers of the stopping replicas that a successor waits. The host repeats that instead
  * of reading their answers. */
 static void hurry(struct pass *pass, struct app_progress *progress, const struct app_share *share)
 {
     const bool is_due = pass->now.boot_ms >= progress->hurry_due_ms;
-    struct log_question order = {.hurries = true};
+    uint64_t id = 0;
 
     for (size_t i = 0; is_due && i < share->replica_count; i++) {
         const Fly__V1__Vm *vm = share->replicas[i]->vm;
-        if (app_vm_state(vm) == APP_REPLICA_STOPPING && vmid_parse(vm->id, &order.vm)) {
-            log_pages_ask(pass->r->f->config.platform->logs, &order, on_hurried, NULL, 0);
+        if (app_vm_state(vm) == APP_REPLICA_STOPPING && vmid_parse(vm->id, &id)) {
+            log_pages_order(pass->r->f->config.platform->logs, id, "hurry");
         }
     }
     progress->hurry_due_ms = is_due ? pass->now.boot_ms + HURRY_MS : progress->hurry_due_ms;

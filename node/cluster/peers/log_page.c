@@ -207,7 +207,7 @@ void log_pages_ask(struct log_pages *p, const struct log_question *q, log_page_d
     page->until_ms = fly_clock_boot_ms() + LOG_PAGE_WAIT_MS;
     page->fd = -1;
     page->handles = 1;
-    page->headed = q->stats || q->hurries;
+    page->headed = q->stats || q->order != NULL;
     if (q->last_lines > 0) {
         page->want.last_lines =
             q->last_lines < LOG_PAGE_LINES_MAX ? q->last_lines : LOG_PAGE_LINES_MAX;
@@ -255,8 +255,9 @@ void log_pages_opened(struct log_pages *p, uint64_t ticket, int fd, const struct
         FLY_CHECK(uv_poll_start(&page->poll, UV_READABLE, on_readable) == 0);
         bool follows = page->want.wait && page->starts == NULL;
         int size =
-            page->want.stats     ? snprintf(line, sizeof line, "{\"do\":\"stats\"}\n")
-            : page->want.hurries ? snprintf(line, sizeof line, "{\"do\":\"hurry\"}\n")
+            page->want.stats ? snprintf(line, sizeof line, "{\"do\":\"stats\"}\n")
+            : page->want.order != NULL
+                ? snprintf(line, sizeof line, "{\"do\":\"%s\"}\n", page->want.order)
             : page->want.deletes
                 ? snprintf(line, sizeof line, "{\"do\":\"delete_log\"}\n")
                 : snprintf(line, sizeof line, "{\"do\":\"log\",\"since\":%llu,\"follow\":%s}\n",
@@ -265,4 +266,15 @@ void log_pages_opened(struct log_pages *p, uint64_t ticket, int fd, const struct
     }
     int64_t pause_ms = fd < 0 && left_ms > AGAIN_MS ? AGAIN_MS : left_ms > 0 ? left_ms : 0;
     FLY_CHECK(uv_timer_start(&page->timer, on_time, (uint64_t)pause_ms, 0) == 0);
+}
+
+static void ignore_answer(void *user, uint64_t context, const struct fly_error *error,
+                          struct fly_bytes text, uint64_t next)
+{
+    (void)user, (void)context, (void)error, (void)text, (void)next;
+}
+
+void log_pages_order(struct log_pages *p, uint64_t vm, const char *order)
+{
+    log_pages_ask(p, &(struct log_question){.vm = vm, .order = order}, ignore_answer, NULL, 0);
 }

@@ -30,7 +30,7 @@ struct log_question {
     uint32_t last_lines; /* not 0: the page is empty, and its `next` is where they begin */
     bool wait;           /* while there is nothing new, or no keeper yet */
     bool stats;          /* no page, but the keeper's answer to that */
-    bool hurries;        /* no page, but the order "hurry" */
+    const char *order;   /* set by log_pages_order */
     bool deletes;        /* all that is there; the page is empty */
 };
 
@@ -54,6 +54,8 @@ void log_pages_destroy(struct log_pages *p);
 /* `done` runs once, now or later. */
 void log_pages_ask(struct log_pages *p, const struct log_question *q, log_page_done *done,
                    void *user, uint64_t context);
+/* Sends a keeper an order without arguments, and ignores the answer. `order` is a constant. */
+void log_pages_order(struct log_pages *p, uint64_t vm, const char *order);
 /* Takes the connection; -1: there is none, `error` says why. */
 void log_pages_opened(struct log_pages *p, uint64_t ticket, int fd, const struct fly_error *error);
 

@@ -299,3 +299,22 @@ const struct named_vm *names_holder(const struct names *n, const char *name)
     }
     return oldest;
 }
+
+bool names_other_serves(const struct names *n, uint64_t id,
+                        bool (*is_reachable)(const void *user, uint64_t vm), const void *user)
+{
+    const struct named_vm *own = names_by_id(n, id);
+
+    if (own == NULL) {
+        return false;
+    }
+    struct index_cursor cursor = names_find(n, own->name);
+    for (const struct named_vm *other; (other = names_next(n, own->name, &cursor)) != NULL;) {
+        if (other->id != id && other->state == VM_STARTED && other->healthy &&
+            other->process == own->process && strcmp(other->subject, own->subject) == 0 &&
+            is_reachable(user, other->id)) {
+            return true;
+        }
+    }
+    return false;
+}

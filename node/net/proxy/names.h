@@ -81,5 +81,8 @@ static inline bool names_is_older(const struct named_vm *a, const struct named_v
 
 /* The VM whose owner has the name; NULL: it is free. */
 const struct named_vm *names_holder(const struct names *n, const char *name);
+/* Whether another copy of the same process is healthy, on a host that `is_reachable` accepts. */
+bool names_other_serves(const struct names *n, uint64_t id,
+                        bool (*is_reachable)(const void *user, uint64_t vm), const void *user);
 
 #endif

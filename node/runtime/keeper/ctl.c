@@ -174,8 +174,8 @@ static void obey(struct ctl_client *client, const json_t *request)
         if (json_is_true(json_object_get(request, "lease_ended"))) {
             lease_note_end();
         }
-    } else if (strcmp(what, "hurry") == 0) {
-        client->ctl->hurry(client->ctl);
+    } else if (strcmp(what, "hurry") == 0 || strcmp(what, "hurry_restart") == 0) {
+        client->ctl->hurry(client->ctl, strcmp(what, "hurry_restart") == 0);
         ctl_answer(client, "{\"ok\":true}", -1);
     } else if (strcmp(what, "lease") == 0) {
         lease_renew(client->ctl->lease, json_integer_value(json_object_get(request, "until_ms")));
@@ -199,7 +199,8 @@ static void obey(struct ctl_client *client, const json_t *request)
     } else {
         ctl_refuse(client,
                    "\"do\" must be watch, stop, kill, start, restart, end, lease, log, delete_log, "
-                   "bind, dial, link, link_udp, exec, exec_with, size, signal, hurry or stats");
+                   "bind, dial, link, link_udp, exec, exec_with, size, signal, hurry, "
+                   "hurry_restart or stats");
     }
 }
 

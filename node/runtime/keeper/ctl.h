@@ -6,6 +6,7 @@
  *   {"do":"stop","grace_ms":10000}                   drains, sends the stop signal, then kills
  *   {"do":"kill"}  {"do":"start"}  {"do":"restart","grace_ms":10000}
  *   {"do":"hurry"}                                   a successor waits for the stop (drain.h)
+ *   {"do":"hurry_restart"}                           the same, but only if a restart is draining
  *   {"do":"end"}                                     kills it and ends the keeper
  *   {"do":"end","lease_ended":true}                  the same, because its volumes' lease is over
  *   {"do":"lease","until_ms":86400000}               renews its lease, if it has one (lease.h)
@@ -74,7 +75,7 @@ struct ctl {
     const char *(*state)(struct ctl *ctl); /* the present line */
     /* `turn`: negative: as it was */
     void (*want)(struct ctl *ctl, enum ctl_want want, int64_t grace_ms, int64_t turn);
-    void (*hurry)(struct ctl *ctl);
+    void (*hurry)(struct ctl *ctl, bool only_restart);
     const struct life *life;
     bool (*bind)(struct ctl *ctl, const char *address); /* false: it is no IP address */
 

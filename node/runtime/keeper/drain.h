@@ -14,6 +14,9 @@ enum {
     DRAIN_ACCEPT_MS = 1000, /* edges that learn of the stop late can still connect */
     DRAIN_IDLE_MS = 30000,  /* a quiet connection of the proxy may be a paused response */
     DRAIN_STREAM_MS = 1000, /* for a response that has begun, while a successor waits */
+    /* A restart follows that of another replica at once. For this long, the node may not know yet
+     * that the other one serves again. */
+    DRAIN_NEWS_MS = 750,
     /* Routers learn of the stop late too. A replica that they have reached waits until no
      * connection has arrived for the first time, and at most for the second. */
     DRAIN_ROUTED_QUIET_MS = 250,

@@ -143,7 +143,7 @@ static void obey(struct keeper *k, enum life_step step)
     }
     if (!k->life.draining) {
         drain_cancel(&k->drain);
-    } else if (k->life.again || k->life.failing) { /* a restart */
+    } else if (k->life.failing) {
         k->drain.awaited = true;
     }
     if (!k->life.alive && k->sleep.phase == SLEEP_AWAKE) {
@@ -345,15 +345,22 @@ static void on_want(struct ctl *ctl, enum ctl_want want, int64_t grace_ms, int64
         return;
     case CTL_RESTART:
         obey(k, sleep_restart(&k->sleep, &k->life, grace_ms, now));
+        /* Without a turn, the keeper itself repairs the VM, and no node watches that restart. */
+        k->drain.awaited = k->drain.awaited || (turn < 0 && k->life.draining);
         return;
     }
 }
 
-static void on_hurry(struct ctl *ctl)
+static void on_hurry(struct ctl *ctl, bool only_restart)
 {
     struct keeper *k = FLY_CONTAINER(ctl, struct keeper, ctl);
 
-    k->drain.awaited = k->life.alive;
+    if (!only_restart) {
+        k->drain.awaited = k->life.alive;
+    } else if (k->life.draining && k->life.again &&
+               fly_clock_boot_ms() - k->drain.since_ms >= DRAIN_NEWS_MS) {
+        k->drain.awaited = true;
+    }
 }
 
 /* Such a program may trust the old address, which another machine can get now. */

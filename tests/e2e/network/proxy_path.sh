@@ -73,6 +73,23 @@ start
 wait_for 60 "another HAProxy" eval '[ "$(grep -c names.serving "$tmp/one/log")" -eq 2 ]'
 wait_for 60 "the router's path" uses_router
 
+step "a restart waits for a response that pauses, while another replica serves"
+expect_exit 0 flyrpc scale shop 2
+has_two_servers() { [ "$(servers | grep -c '^247')" = 2 ]; }
+wait_for 60 "both replicas in the proxy" has_two_servers
+requests=()
+for n in 1 2 3 4; do
+    curl -sSN -m 60 -H "Host: shop.localhost" "http://$at/slow" >"$tmp/slow$n" &
+    requests[n]=$!
+    wait_for 30 "the slow response to begin" test -s "$tmp/slow$n"
+done
+expect_exit 0 flyrpc restart shop
+for n in 1 2 3 4; do
+    wait "${requests[n]}" || fail "the restart broke a request"
+    expect_text "$tmp/slow$n" "the end"
+done
+expect_exit 0 flyrpc scale shop 1
+
 step "a stop without a successor waits for a response that pauses"
 curl -sSN -m 60 -H "Host: shop.localhost" "http://$at/slow" >"$tmp/slow" &
 request=$!

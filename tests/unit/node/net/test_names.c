@@ -134,6 +134,33 @@ static void test_the_oldest_has_the_name(void **state)
     free(n);
 }
 
+static bool is_not_in(const void *dead_slice, uint64_t vm)
+{
+    return vmid_tag(vm) != *(const uint32_t *)dead_slice;
+}
+
+static void test_another_copy_serves(void **state)
+{
+    struct names *n = make();
+    const uint64_t own = vmid_make(1, 1);
+    const uint32_t none = 0;
+    const uint32_t second = 2;
+
+    (void)state;
+    start(n, 1, 1, 1, "shop", "ada");
+    change(n, 1, 1, 2, VM_STARTED, 20001);
+    start(n, 1, 2, 3, "shop", "bob");
+    change(n, 1, 2, 4, VM_STARTED, 20002);
+    start(n, 2, 1, 1, "shop", "ada");
+    assert_false(names_other_serves(n, own, is_not_in, &none));
+    change(n, 2, 1, 2, VM_STARTED, 20001);
+    assert_true(names_other_serves(n, own, is_not_in, &none));
+    assert_false(names_other_serves(n, own, is_not_in, &second));
+    change(n, 2, 1, 3, VM_CREATING, 0);
+    assert_false(names_other_serves(n, own, is_not_in, &none));
+    free(n);
+}
+
 static void test_as_old(void **state)
 {
     const uint64_t a = vmid_make(5, 1);
@@ -324,6 +351,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_oldest_has_the_name),
         cmocka_unit_test(test_as_old),
+        cmocka_unit_test(test_another_copy_serves),
         cmocka_unit_test(test_allocations),
         cmocka_unit_test(test_a_list_amid_events),
         cmocka_unit_test(test_half_known),
