@@ -142,12 +142,20 @@ static void read_from_null(void)
     }
 }
 
+/* Returns -1 if no signal has arrived. A negative limit is none. */
+static int await_signal(const sigset_t *signals, int limit_ms)
+{
+    const struct timespec limit = {.tv_sec = limit_ms / 1000,
+                                   .tv_nsec = limit_ms % 1000 * 1000000L};
+
+    return sigtimedwait(signals, NULL, limit_ms >= 0 ? &limit : NULL);
+}
+
 int main(int argc, char **argv)
 {
     static struct options options;
     sigset_t all;
     sigset_t before;
-    int signal = 0;
 
     if (argc < 2) {
         (void)fputs("Usage: flyinit PROGRAM [ARGUMENT...] (started by flykeeper)\n", stderr);
@@ -183,7 +191,8 @@ int main(int argc, char **argv)
     pid_t program = start(options.command, &before);
     struct stop stop = plan_stop(program);
     for (;;) {
-        if (sigwait(&all, &signal) != 0) {
+        const int signal = await_signal(&all, stop_signal_orphans(&stop));
+        if (signal < 0) {
             continue;
         }
         if (signal == SIGCHLD) {

@@ -158,7 +158,7 @@ void session_run(char **argv, const struct user *user)
     }
     struct stop stop = {.program = program, .rule = STOP_PARENTS_FIRST};
     for (;;) {
-        (void)poll(heard, 2, -1);
+        (void)poll(heard, 2, stop_signal_orphans(&stop));
         if (heard[0].revents != 0 && !obey(&stop)) {
             hang_up(program);
         }

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { TEXT_SIZE = 512 };
+enum { TEXT_SIZE = 512, ORPHAN_SEARCH_MS = 100 };
 
 static void read_process_file(pid_t pid, const char *name, char out[static TEXT_SIZE])
 {
@@ -119,8 +119,18 @@ void stop_ask(struct stop *stop)
     if (stop->rule == STOP_GROUP || is_shell(stop->program)) {
         signal_members(stop);
     } else {
+        (void)remember(stop, stop->program);
         (void)kill(stop->program, stop->signal);
     }
+}
+
+int stop_signal_orphans(struct stop *stop)
+{
+    if (!stop->asked || stop->rule != STOP_PARENTS_FIRST || stop->group_signalled) {
+        return -1;
+    }
+    (void)signal_due(stop);
+    return ORPHAN_SEARCH_MS;
 }
 
 bool stop_continue(struct stop *stop)

@@ -31,6 +31,9 @@ struct stop {
 
 /* The members before `asked` are set, and the others are zero at first. */
 void stop_ask(struct stop *stop);
+/* Call it before each wait, because the kernel reports no adoption of an orphan. Returns the most
+ * milliseconds that the caller may wait, or -1 for no limit. */
+int stop_signal_orphans(struct stop *stop);
 /* Call it whenever a child has exited, from the exit of the main process on. Returns whether a stop
  * is in progress, and must wait for further processes. */
 bool stop_continue(struct stop *stop);
