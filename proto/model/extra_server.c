@@ -103,5 +103,6 @@ const Fly__V1__Workload *extra_server_workload(const Fly__V1__Workload *w, struc
             out->volumes[out->workload.n_volumes++] = w->volumes[i];
         }
     }
+    out->directories = out->workload.n_disposable - w->n_disposable;
     return &out->workload;
 }

@@ -26,6 +26,7 @@ struct extra_server {
     Fly__V1__Workload workload;
     Fly__V1__Volume *volumes[WORKLOAD_VOLUMES_MAX];
     char *disposable[MOUNTS_DISPOSABLE_MAX + WORKLOAD_VOLUMES_MAX];
+    size_t directories; /* the number of temporary directories, which end `disposable` */
 };
 
 /* Returns what an extra replica of a valid workload runs. The result borrows from `w`. */

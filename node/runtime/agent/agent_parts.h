@@ -55,6 +55,7 @@ enum { VARIABLES_PATH_SIZE = 64 };
 /* What vm.json keeps for the next keeper of the same folder. */
 struct vm_file {
     struct json_t *container; /* from grant_container, while the file is encoded; else NULL */
+    size_t directories;       /* so many disposable paths, the last ones, replace volumes */
     uint32_t turn;
     uint32_t restarts; /* of earlier keepers in this turn */
     uint16_t host_port;

@@ -265,8 +265,9 @@ static enum fly_status write_file(struct local *l, const struct folder *dir,
         return fly_error_set(error, FLY_UNIMPLEMENTED,
                              "flyuseless is missing on the host: install it beside flynode");
     }
-    struct extra_server extra;
+    struct extra_server extra = {.directories = 0};
     workload = step->vm.is_extra ? extra_server_workload(workload, &extra) : workload;
+    l->file.directories = extra.directories;
     *volumes = workload->n_volumes > 0;
     status = standbys_admit(a, l->id, workload, error);
     status = status == FLY_OK ? volumes_take(a, &step->vm, workload, error) : status;

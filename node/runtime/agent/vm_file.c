@@ -7,6 +7,7 @@
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
+#include "proto/base/start_script.h"
 #include "proto/model/compat/sentences.h"
 #include "proto/model/container/untracked.h"
 #include "proto/model/mounts.h"
@@ -41,6 +42,20 @@ static json_t *proxy_address(const char *bind)
     return json_string(address != 0 ? private_format(address, text) : bind);
 }
 
+/* The digest does not describe the files of a volume that covers the whole site. */
+static void add_site_digest(json_t *env, const Fly__V1__Workload *w)
+{
+    char digest[2 * FLY_WORKLOAD_SIZE + 1];
+
+    for (size_t i = 0; i < w->n_volumes; i++) {
+        if (start_script_path_is(w->volumes[i]->path, "/app")) {
+            return;
+        }
+    }
+    fly_hex_encode(w->folder.data, w->folder.len, digest);
+    (void)json_object_set_new(env, "FLY_SITE_DIGEST", json_string(digest));
+}
+
 /* What a program may want to know of where it runs, and then the user's own: they win. */
 static json_t *encode_env(const struct agent_config *config, const char *id, const char *name,
                           const Fly__V1__Workload *w)
@@ -56,6 +71,9 @@ static json_t *encode_env(const struct agent_config *config, const char *id, con
     }
     if (w->signals_main) { /* likewise */
         (void)json_object_set_new(env, "FLY_STOP_MAIN", json_string("1"));
+    }
+    if (workload_is_site(w)) {
+        add_site_digest(env, w);
     }
     if (w->port != 0 && config->bind != NULL) {
         (void)json_object_set_new(env, "FLY_PROXY", proxy_address(config->bind));
@@ -155,7 +173,7 @@ static void add_stop(json_t *all, const Fly__V1__Workload *w)
     }
 }
 
-static void add_disposable(json_t *all, const Fly__V1__Workload *w)
+static void add_disposable(json_t *all, const Fly__V1__Workload *w, size_t directories)
 {
     if (w->tmp_on_disk) {
         (void)json_object_set_new(all, "tmp_on_disk", json_true());
@@ -168,6 +186,11 @@ static void add_disposable(json_t *all, const Fly__V1__Workload *w)
         (void)json_array_append_new(paths, json_string(w->disposable[i]));
     }
     (void)json_object_set_new(all, "disposable", paths);
+    if (directories > 0) {
+        (void)json_object_set_new(
+            all, "directories",
+            encode_strings(w->disposable + w->n_disposable - directories, directories));
+    }
 }
 
 static void add_untracked(json_t *all, const Fly__V1__Workload *w)
@@ -249,7 +272,7 @@ char *vm_file_encode(const struct agent_config *config, const char *dir, const s
                               w->release != NULL ? json_sprintf("%s/%s", w->owner, w->release->app)
                                                  : json_string(""));
     service_file_add(all, w);
-    add_disposable(all, w);
+    add_disposable(all, w, file->directories);
     add_untracked(all, w);
     add_network(all, vm, w);
     char *text = json_dumps(all, JSON_INDENT(1));

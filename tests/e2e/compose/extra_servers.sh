@@ -27,7 +27,7 @@ mkdir -p "$tree/data" "$tmp/shop"
 image_push redis:7 --config.volume /data --config.workingdir /data --config.cmd redis-server
 cat >"$tmp/shop/compose.yaml" <<'YAML'
 services:
-  cache: {image: "redis:7", command: redis-server --appendonly yes, scale: 2}
+  cache: {image: "redis:7", command: redis-server --appendonly yes, scale: 2, volumes: [/store/deep]}
   hidden: {image: "redis:7", command: [sh, -c, "cd /data && exec redis-server"], scale: 2}
   other: {image: "redis:7", command: sleep 100000, init: true, scale: 2}
 YAML
@@ -38,6 +38,9 @@ expect_text "$err" "of cache has temporary directories"
 wait_for 60 "the separate directories" has_directories hidden 2
 has_directories cache 2 || fail "the servers share a directory"
 has_directories other 1 || fail "an ordinary service does not share its volume"
+for id in $(stack_ids shop cache); do # the image lacks this directory
+    expect_exit 0 fly exec "$id" -- sh -c ': >/store/deep/file'
+done
 
 step "the volume's data survives scaling and a new release"
 expect_exit 0 fly scale shop cache=1

@@ -13,7 +13,8 @@
  * What may be absent: name (the id), processes_max, env, ports (no way in), bind, health, restart,
  * folder, disk_bytes (/data is not limited), turn, runtime, out, env_file, image (the program finds
  * the host's /usr), volumes, links, open, lease_ms, stop_timeout_ms, check, sleep_ms, asleep,
- * container (vm_container.h), app, address, tmp_on_disk, builds_for.
+ * container (vm_container.h), app, address, tmp_on_disk, builds_for, directories (which the
+ * keeper creates if the image lacks them).
  * Members that are not known here are left to newer keepers.
  */
 #ifndef FLY_NODE_RUNTIME_KEEPER_BASE_VM_H

@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <sched.h>
 #include <stdio.h>
 #include <string.h>
@@ -119,6 +120,27 @@ static void put_docker_mark(int top, uint32_t ids)
     }
 }
 
+/* A new directory belongs to root, like the volume that it replaces. The kernel resolves each
+ * parent within the image. */
+static void make_directory(int top, const char *path, uint32_t ids)
+{
+    char parent[PATH_MAX];
+    char name[NAME_MAX + 1];
+
+    for (const char *at = path; at != NULL; at = strchr(at + 1, '/')) {
+        (void)snprintf(parent, sizeof parent, "%.*s/", (int)(at - path), path);
+        (void)snprintf(name, sizeof name, "%.*s", (int)strcspn(at + 1, "/"), at + 1);
+        const int fd = volume_open_in_image(top, parent, O_DIRECTORY);
+        if (fd < 0) {
+            return;
+        }
+        if (mkdirat(fd, name, 0755) == 0) {
+            (void)fchownat(fd, name, ids, ids, AT_SYMLINK_NOFOLLOW);
+        }
+        (void)close(fd);
+    }
+}
+
 static enum fly_status open_image(const struct vm *vm, int ids, struct fly_error *error)
 {
     upper_keep_spare(false);
@@ -129,6 +151,10 @@ static enum fly_status open_image(const struct vm *vm, int ids, struct fly_error
         status = put_etc(top, vm->ids, error);
         if (json_object_get(vm->json, "service") != NULL) {
             put_docker_mark(top, vm->ids);
+        }
+        const json_t *directories = json_object_get(vm->json, "directories");
+        for (size_t i = 0; i < json_array_size(directories); i++) {
+            make_directory(top, json_string_value(json_array_get(directories, i)), vm->ids);
         }
         (void)close(top);
     }
