@@ -233,10 +233,14 @@ static struct MHD_Response *create_content(int fd, uint64_t size, struct part pa
 
 /* libmicrohttpd always states a length. Caches ignore it in a 304 (RFC 9111, section 3.2), but some
  * clients would wait for a body unless it is 0. */
-static struct MHD_Response *create_unmodified(const char *tag)
+static struct MHD_Response *create_unmodified(const char *tag, bool is_compressed)
 {
-    const char *const headers[][2] = {{"ETag", tag}, {NULL, NULL}};
+    char weak[sizeof "W/" + SITE_TAG_SIZE];
 
+    (void)snprintf(weak, sizeof weak, "W/%s", tag);
+    const char *const headers[][2] = {{"ETag", is_compressed ? weak : tag},
+                                      {is_compressed ? "Vary" : NULL, "Accept-Encoding"},
+                                      {NULL, NULL}};
     return with_headers(MHD_create_response_from_buffer(0, NULL, MHD_RESPMEM_PERSISTENT), headers);
 }
 
@@ -250,6 +254,14 @@ static bool browser_has(struct MHD_Connection *from, const char *tag)
     const char *list = header_of(from, "If-None-Match");
 
     return list != NULL && site_tag_is_listed(list, tag, true);
+}
+
+/* The proxy weakens the tag of a response that it compresses, and adds Vary. A 304 must repeat both
+ * (RFC 9110, section 15.4.5), but the proxy passes it on unchanged. */
+static bool has_compressed_copy(struct MHD_Connection *from, const char *tag)
+{
+    return header_of(from, "Accept-Encoding") != NULL &&
+           !site_tag_is_listed(header_of(from, "If-None-Match"), tag, false);
 }
 
 /* Takes the descriptor. RFC 9110, section 13.2.2, gives the order of the conditions. */
@@ -270,7 +282,8 @@ static enum MHD_Result answer_file(struct MHD_Connection *to, int fd, const stru
     }
     if (browser_has(to, tag)) {
         (void)close(fd);
-        return answer(to, MHD_HTTP_NOT_MODIFIED, create_unmodified(tag));
+        return answer(to, MHD_HTTP_NOT_MODIFIED,
+                      create_unmodified(tag, has_compressed_copy(to, tag)));
     }
     if ((resumed == NULL || strcmp(resumed, tag) == 0) &&
         !read_range(header_of(to, "Range"), size, &part)) {
@@ -292,7 +305,7 @@ static const struct cached_file *add_to_cache(const char *path, int fd, const st
 
     site_tag_make(fd, info, file.tag);
     file.whole = create_content(fd, whole.size, whole, name, file.tag);
-    file.unmodified = create_unmodified(file.tag);
+    file.unmodified = create_unmodified(file.tag, false);
     return site_cache_add(path, &file);
 }
 
@@ -301,9 +314,12 @@ static enum MHD_Result answer_cached(struct MHD_Connection *to, const struct cac
     if (file == NULL) {
         return MHD_NO;
     }
-    return browser_has(to, file->tag)
-               ? MHD_queue_response(to, MHD_HTTP_NOT_MODIFIED, file->unmodified)
-               : MHD_queue_response(to, MHD_HTTP_OK, file->whole);
+    if (!browser_has(to, file->tag)) {
+        return MHD_queue_response(to, MHD_HTTP_OK, file->whole);
+    }
+    return has_compressed_copy(to, file->tag)
+               ? answer(to, MHD_HTTP_NOT_MODIFIED, create_unmodified(file->tag, true))
+               : MHD_queue_response(to, MHD_HTTP_NOT_MODIFIED, file->unmodified);
 }
 
 /* --- paths --- */

@@ -2,8 +2,9 @@
  * site_tags - makes and compares the entity tags of a static site's files (RFC 9110, 8.8.3).
  *
  * A tag is a hash of the content, so all replicas agree on it, and a browser keeps an unchanged
- * file across deploys. The server sends no modification date, because a rollback brings older
- * files.
+ * file across deploys. A large file would take too long to read, so its tag is a hash of its path
+ * and of $FLY_SITE_DIGEST, which identifies the release's files. The server sends no modification
+ * date, because a rollback brings older files.
  */
 #ifndef FLY_NODE_RUNTIME_GUEST_SITE_TAGS_H
 #define FLY_NODE_RUNTIME_GUEST_SITE_TAGS_H

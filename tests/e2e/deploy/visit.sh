@@ -44,13 +44,7 @@ enter dual-stack
 publish_gunicorn '[::]'
 trusts_only_proxy
 
-mv "$tmp/debian/usr/lib/python3/dist-packages" "$tmp/library"
-enter library
-rm -r django/contrib/*/locale django/contrib/gis
-find . -type l -delete
-expect_exit 0 python3 -B -m django startproject library .
-add_django_pages
-publish assets/news.txt /static/news.txt
+publish_debians_django
 visit_program
 trusts_only_proxy
 return_with_cache

@@ -9,13 +9,17 @@ host_address=10.9.0.1
 client_address=10.9.0.2
 options=() # of each deploy
 
+make_certificate() {
+    expect_exit 0 openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 90 -subj /CN=visit \
+        -addext 'subjectAltName=DNS:*.example.org' -keyout "$tmp/tls.key" -out "$tmp/tls.crt"
+}
+
 start_visited_host() {
     local any=0.0.0.0
     [[ $host_address != \[* ]] || any='[::]'
     ip address add "${host_address//[][]/}" dev lo
     ip address add "$client_address" dev lo
-    expect_exit 0 openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 90 -subj /CN=visit \
-        -addext 'subjectAltName=DNS:*.example.org' -keyout "$tmp/tls.key" -out "$tmp/tls.crt"
+    make_certificate
     export XDG_CACHE_HOME=$tmp/cache
     ports_of one
     local addresses=(--advertise "${host_address//[][]/}" --rpc "$any:${node_port[one]}")
@@ -94,6 +98,17 @@ SECRET_KEY = os.environ["SECRET_KEY"]
 ALLOWED_HOSTS = ["$app.example.org"]
 STATICFILES_DIRS = [BASE_DIR / "assets"]
 PYTHON
+}
+
+# Deploys a new project that contains the packages in $tmp/debian.
+publish_debians_django() {
+    mv "$tmp/debian/usr/lib/python3/dist-packages" "$tmp/library"
+    enter library
+    rm -r django/contrib/*/locale django/contrib/gis
+    find . -type l -delete
+    expect_exit 0 python3 -B -m django startproject library .
+    add_django_pages
+    publish assets/news.txt /static/news.txt
 }
 
 add_whitenoise() {

@@ -5,6 +5,7 @@ import re
 import socket
 import ssl
 import sys
+import time
 import urllib.parse
 from pathlib import Path
 
@@ -91,6 +92,37 @@ def use_cache(path, cache, wanted):
                   [("ETag", "If-None-Match"), ("Last-Modified", "If-Modified-Since")] if name in response.headers}
     ask(path, 304, headers=conditions)
     Path(cache).write_text(json.dumps(conditions))
+
+
+def seek(path: str) -> None:
+    """A player repeats the tag of its first response, whichever replica gets the request."""
+    tag = ask(path, 206, headers={"Range": "bytes=0-9"}).headers["ETag"]
+    for start in range(10**5, 2 * 10**6, 10**5):
+        assert len(ask(path, 206, headers={"Range": f"bytes={start}-{start + 9}", "If-Range": tag}).text) == 10
+
+
+def revalidate(path: str) -> None:
+    for encoding in "gzip", "identity":
+        whole = ask(path, 200, headers={"Accept-Encoding": encoding}).headers
+        again = ask(path, 304, headers={"Accept-Encoding": encoding, "If-None-Match": whole["ETag"]}).headers
+        for name in "ETag", "Vary":
+            assert again.get_all(name) == whole.get_all(name), f"{whole}{again}"
+
+
+def download(path: str, mark: str) -> None:
+    """Creates the file `mark`, and downloads at 8 MB/s, again and again, until that file is gone."""
+    has_begun = False
+    while not has_begun or Path(mark).exists():
+        connection = connect()
+        connection.request("GET", path)
+        response = connection.getresponse()
+        assert response.status == 200, response.status
+        if not has_begun:
+            Path(mark).touch()
+        has_begun = True
+        while response.read(400000):
+            time.sleep(0.05)
+        assert response.length == 0, f"the download lacks {response.length} bytes"
 
 
 globals()[STEP](*ARGUMENTS)
