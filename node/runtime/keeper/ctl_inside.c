@@ -249,6 +249,10 @@ static void start_command(struct ctl_client *client, const json_t *request)
         return;
     }
     database_guard_refresh(client->ctl->databases);
+    if (log == NULL && !json_is_true(json_object_get(request, "copy"))) {
+        database_guard_announce(client->ctl->databases,
+                                client->fds[terminal != NULL ? 0 : STDERR_FILENO]);
+    }
     char *text = exec_process_describe(client->ctl->vm, request);
     int process = memfd_create("process", MFD_CLOEXEC);
     bool ok = process >= 0 && write(process, text, strlen(text)) == (ssize_t)strlen(text) &&

@@ -59,10 +59,21 @@ static int open_stderr(pid_t pid)
     return fd;
 }
 
-static void explain(const struct data_directory *d, pid_t pid)
+/* The reader may have gone, or may not read. */
+static bool say_to(int fd, const char *text)
 {
     const struct sigaction ignore = {.sa_handler = SIG_IGN};
     struct sigaction before;
+    struct pollfd room = {.fd = fd, .events = POLLOUT};
+
+    FLY_CHECK(sigaction(SIGPIPE, &ignore, &before) == 0);
+    const bool said = poll(&room, 1, 0) == 1 && dprintf(fd, "flylight: %s\n", text) > 0;
+    (void)sigaction(SIGPIPE, &before, NULL);
+    return said;
+}
+
+static void explain(const struct data_directory *d, pid_t pid)
+{
     char text[TEXT_SIZE];
     const int fd = open_stderr(pid);
 
@@ -70,11 +81,9 @@ static void explain(const struct data_directory *d, pid_t pid)
                    "%s already runs on these files in another replica, and a second server would "
                    "destroy the database",
                    d->server->title);
-    FLY_CHECK(sigaction(SIGPIPE, &ignore, &before) == 0);
-    if (fd < 0 || dprintf(fd, "flylight: %s\n", text) < 0) {
+    if (!say_to(fd, text)) {
         output_say(d->guard->output, text);
     }
-    (void)sigaction(SIGPIPE, &before, NULL);
     if (fd >= 0) {
         (void)close(fd);
     }
@@ -191,6 +200,26 @@ static void review_fence(struct data_directory *d)
     if (d->needs_fence && (d->entries.fd < 0 || d->fence_error != 0 ||
                            !database_server_runs_as(d->server, d->fenced_for))) {
         set_fence(d);
+    }
+}
+
+void database_guard_announce(const struct database_guard *guard, int fd)
+{
+    char text[TEXT_SIZE];
+
+    for (size_t i = 0; i < guard->count; i++) {
+        const struct data_directory *d = &guard->directories[i];
+        bool is_news = d->fenced_for != 0;
+        for (const struct data_directory *e = guard->directories; e < d; e++) {
+            is_news = is_news && (e->fenced_for == 0 || e->server != d->server);
+        }
+        if (is_news) {
+            (void)snprintf(text, sizeof text,
+                           "%s already runs on these files in another replica: do not start a "
+                           "second server, and do not remove a lock file",
+                           d->server->title);
+            (void)say_to(fd, text);
+        }
     }
 }
 

@@ -60,6 +60,9 @@ void database_guard_begin(struct database_guard *guard);
 void database_guard_enter(struct database_guard *guard, pid_t first);
 /* Guards the directories that other VMs have begun to use. Call it before a command starts. */
 void database_guard_refresh(struct database_guard *guard);
+/* Tells a new command's stderr about each fence. A fenced server exits before the keeper sees it,
+ * and PostgreSQL then advises the user to remove the lock file. */
+void database_guard_announce(const struct database_guard *guard, int fd);
 /* The program has left no process. Releases the volumes, and may be repeated. */
 void database_guard_end(struct database_guard *guard);
 

@@ -24,6 +24,7 @@ expect_rows() {
 expect_refusal() {
     expect_exit 1 fly "$1" "shop/$2" -- entrypoint "$second"
     expect_text "$err" 'lock file "postmaster.pid"'
+    expect_text "$err" "PostgreSQL already runs on these files"
 }
 
 step "the probe and doctor name the protection"
@@ -75,6 +76,7 @@ services:
 YAML
 stack_deploy "$tmp/shop"
 expect_exit 0 fly exec shop/db -- psql -c 'create table t (n int)'
+refuse_text "$err" "already runs"
 
 step "a temporary replica cannot start a server, but other programs read and write the files"
 expect_refusal run db
