@@ -54,6 +54,7 @@ target_link_options(test_file PRIVATE
     LINKER:--wrap=openat,--wrap=read,--wrap=write,--wrap=pwrite,--wrap=fsync,--wrap=close,--wrap=renameat)
 target_link_options(test_late_file PRIVATE LINKER:--wrap=fsync)
 target_link_libraries(test_round_file PRIVATE fly_round_file)
+target_link_libraries(test_nbd_server PRIVATE fly_stream nbd)
 foreach(name test_client_image test_client_image_run test_client_unpack) # which write archives
     target_link_libraries(${name} PRIVATE PkgConfig::ARCHIVE)
 endforeach()

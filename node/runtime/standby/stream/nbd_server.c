@@ -35,6 +35,7 @@ enum {
     OPTION_HEADER_SIZE = 16,
     REPLY_HEADER_SIZE = 20,
     FLAG_NO_HOLE = 2,
+    FLAG_FAST_ZERO = 16,
     FLAG_DONE = 1,
     STATE_HOLE_OF_ZEROS = 3,
     CONTEXT_ID = 1,
@@ -158,6 +159,28 @@ static bool negotiate(struct client *c)
 
 /* --- transmission --- */
 
+/* The file system may be unable to zero a range. A trim is only a hint, and a request for fast
+ * zeros may fail, but plain zeros must then be written. */
+static int zero_range(const struct client *c, const struct request *q)
+{
+    enum { PIECE = 1 << 20 };
+    int error = disks_zero(&c->disk, q->offset, q->size, (q->flags & FLAG_NO_HOLE) == 0);
+
+    if (error != EOPNOTSUPP || (q->flags & FLAG_FAST_ZERO) != 0) {
+        return error;
+    }
+    if (q->type == TRIM) {
+        return 0;
+    }
+    error = 0;
+    memset(c->buffer, 0, PIECE);
+    for (uint64_t done = 0; error == 0 && done < q->size; done += PIECE) {
+        const uint64_t left = q->size - done;
+        error = disks_write(&c->disk, c->buffer, q->offset + done, left < PIECE ? left : PIECE);
+    }
+    return error;
+}
+
 /* Returns 0 or an errno. The data of a write is at the start of the buffer. */
 static int perform(struct client *c, const struct request *q, uint16_t *chunk)
 {
@@ -177,8 +200,8 @@ static int perform(struct client *c, const struct request *q, uint16_t *chunk)
     case FLUSH:
         return disks_flush(&c->disk);
     case TRIM:
-    case WRITE_ZEROES: /* after EOPNOTSUPP, the daemon writes the zeros itself */
-        return disks_zero(&c->disk, q->offset, q->size, (q->flags & FLAG_NO_HOLE) == 0);
+    case WRITE_ZEROES:
+        return zero_range(c, q);
     case BLOCK_STATUS:
         *chunk = CHUNK_STATUS;
         put_number(&c->body, CONTEXT_ID, 4);
@@ -197,7 +220,8 @@ static bool answer_request(struct client *c, const struct request *q)
     const int error = perform(c, q, &chunk);
 
     if (error != 0) { /* the protocol has Linux's numbers for these errors */
-        const bool is_defined = error == ENOSPC || error == EINVAL || error == EOPNOTSUPP;
+        const bool is_defined = error == ENOSPC || error == EINVAL ||
+                                (error == EOPNOTSUPP && (q->flags & FLAG_FAST_ZERO) != 0);
         chunk = CHUNK_ERROR;
         c->body.size = 0;
         put_number(&c->body, is_defined ? (uint64_t)error : EIO, 4);
