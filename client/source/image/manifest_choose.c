@@ -45,9 +45,29 @@ static bool is_for_linux(const json_t *one)
     return os[0] == '\0' || strcmp(os, "linux") == 0;
 }
 
+static const char *variant_of(const json_t *one)
+{
+    const char *variant = fly_json_text(json_object_get(one, "platform"), "variant");
+
+    if (variant[0] != '\0') {
+        return variant;
+    }
+    return strcmp(arch_of(one), "arm64") == 0   ? "v8"
+           : strcmp(arch_of(one), "arm") == 0   ? "v7"
+           : strcmp(arch_of(one), "amd64") == 0 ? "v1"
+                                                : "";
+}
+
+/* A replica may move to any host, and a CPU that runs one variant runs all lower ones. */
+static bool is_lower_variant(const json_t *one, const json_t *other)
+{
+    return strcmp(arch_of(one), arch_of(other)) == 0 &&
+           strverscmp(variant_of(one), variant_of(other)) < 0;
+}
+
 struct choice {
-    const json_t *first;
-    bool more; /* another one than the first fits too */
+    const json_t *first; /* of those with the lowest variant */
+    bool more;           /* another one than the first fits too */
 };
 
 /* NULL: any. */
@@ -68,6 +88,7 @@ static struct choice choose(const json_t *index, const char *tag, const char *ar
         }
         choice.more = choice.more || strcmp(fly_json_text(one, "digest"),
                                             fly_json_text(choice.first, "digest")) != 0;
+        choice.first = is_lower_variant(one, choice.first) ? one : choice.first;
     }
     return choice;
 }
@@ -144,7 +165,7 @@ const json_t *manifest_choose(const json_t *index, const struct manifest_wish *w
                             ADVISE_SETTING("arch", NULL));
         return NULL;
     }
-    /* variants of one architecture have no names: the first is the most common */
+    /* variants of one architecture have no names */
     if (fit.more && wish->tag == NULL && tag_of(fit.first)[0] != '\0') {
         put_names(index, tag_of, names);
         (void)fly_error_set(error, FLY_INVALID_ARGUMENT,

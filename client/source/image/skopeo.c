@@ -19,11 +19,13 @@
 #include "client/source/image/edge_fetch.h"
 #include "client/source/image/login.h"
 #include "proto/base/check.h"
+#include "proto/base/clock.h"
 #include "proto/base/process.h"
 #include "proto/base/program.h"
 
 enum { TEXT_MAX = 8 << 20, MESSAGE_SIZE = 4096 };
 enum { POLL_MS = 20, ATTEMPTS_MAX = 4, FIRST_PAUSE_MS = 500 };
+enum { RATE_LIMIT_WAIT_S = 30 }; /* the sum of skopeo's own pauses, without a Retry-After */
 
 static bool loopback_distrusted;
 static bool has_run_here;
@@ -38,7 +40,9 @@ struct run {
     char message[MESSAGE_SIZE]; /* why it failed */
     int log;
     off_t log_searched;
-    bool limited; /* the registry has answered 429 */
+    bool limited;       /* the registry has answered 429 */
+    long paused_s;      /* the sum of the pauses that skopeo has announced */
+    int64_t give_up_ms; /* 0: those pauses end in time */
 };
 
 void skopeo_distrust_loopback(void)
@@ -193,33 +197,50 @@ static void show_progress(const struct run *run)
     }
 }
 
-/* skopeo repeats a request for half a minute after a 429, and says so only in its debug log. */
-static bool log_shows_limit(struct run *run)
+/* After a 429, skopeo pauses for as long as the registry asks, and says so only in its debug log.
+ * Returns the seconds of the next such pause there, or -1. */
+static long read_pause(struct run *run)
 {
-    static const char mark[] = "msg=\"Too many requests to ";
-    char text[MESSAGE_SIZE];
+    static const char sleeps[] = "sleeping for ";
+    char line[MESSAGE_SIZE];
 
-    for (ssize_t got;
-         (got = pread(run->log, text, sizeof text, run->log_searched)) >= (ssize_t)sizeof mark;) {
-        if (memmem(text, (size_t)got, mark, strlen(mark)) != NULL) {
-            return true;
+    for (ssize_t got; (got = pread(run->log, line, sizeof line - 1, run->log_searched)) > 0;) {
+        const char *end = memchr(line, '\n', (size_t)got);
+        if (end == NULL && got < (ssize_t)sizeof line - 1) {
+            break;
         }
-        run->log_searched += got - (ssize_t)strlen(mark);
+        got = end != NULL ? end + 1 - line : got;
+        line[got] = '\0';
+        run->log_searched += got;
+        if (strstr(line, "msg=\"Too many requests to ") != NULL) {
+            const char *number = strstr(line, sleeps);
+            return number != NULL ? strtol(number + strlen(sleeps), NULL, 10) : 0;
+        }
     }
-    return false;
+    return -1;
 }
 
-/* Some registries limit the requests per second, so one wait is worthwhile. */
+/* Some registries limit the requests per second, so one wait is worthwhile. Only the pauses count,
+ * because a download may take long after a single 429. */
 static void watch_rate_limit(const struct skopeo *skopeo, pid_t child, struct run *run)
 {
-    if (run->limited || !log_shows_limit(run)) {
-        return;
+    const int64_t now_ms = fly_clock_boot_ms();
+    const long pause_s = run->give_up_ms == 0 ? read_pause(run) : -1;
+    const long left_s = skopeo->has_waited ? -1 : RATE_LIMIT_WAIT_S - run->paused_s;
+
+    if (pause_s > left_s) {
+        run->give_up_ms = now_ms + 1000 * left_s;
+    } else if (pause_s > 0) {
+        run->paused_s += pause_s;
     }
-    run->limited = true;
-    if (skopeo->has_waited) {
+    if (run->give_up_ms != 0 && now_ms >= run->give_up_ms) {
         (void)kill(child, SIGKILL);
         return;
     }
+    if (pause_s < 0 || run->limited) {
+        return;
+    }
+    run->limited = true;
     progress_end();
     fly_program_say("%.200s: the registry's rate limit is reached (HTTP 429); waiting to try again",
                     skopeo->name);
@@ -263,6 +284,8 @@ static enum fly_status run_once(struct skopeo *skopeo, struct run *run, struct f
     run->log = errors;
     run->log_searched = 0;
     run->limited = false;
+    run->paused_s = 0;
+    run->give_up_ms = 0;
     (void)ftruncate(run->out, 0);
     (void)lseek(run->out, 0, SEEK_SET);
     const struct fly_process process = {
@@ -285,8 +308,7 @@ static enum fly_status run_once(struct skopeo *skopeo, struct run *run, struct f
     if (status == 0) {
         return FLY_OK;
     }
-    skopeo->fault =
-        run->limited && skopeo->has_waited ? SKOPEO_RATE_LIMIT : skopeo_classify(run->message);
+    skopeo->fault = run->give_up_ms != 0 ? SKOPEO_RATE_LIMIT : skopeo_classify(run->message);
     stored_scrub(run->message);
     return explain(skopeo, run->message, error);
 }

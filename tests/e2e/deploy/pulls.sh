@@ -114,6 +114,10 @@ survey=$!
 wait_for 60 "the report" grep -q "HTTP 429); waiting" "$tmp/waiting"
 kill "$survey"
 wait "$survey" && fail "the interrupted command succeeded"
+# The last step reads this result. A command that outlasts the pause finds the limit lifted, and succeeds.
+flyrpc launch --region SIN --memory 50MB --cores 1 --image "$image" >"$tmp/patient" 2>&1 </dev/null &
+patient=$!
+wait_for 60 "the report" grep -q "HTTP 429); waiting" "$tmp/patient"
 echo 1 >"$hub/limited"
 counted 75 apps outdated --json
 expect_json '.images | length == 3 and all(.cause | contains("rate limit"))'
@@ -201,3 +205,7 @@ mkdir "$tmp/spy"
 printf '#!/bin/sh\ncp "$DOCKER_CONFIG/config.json" %s\nexit 1\n' "$tmp/seen.json" | install /dev/stdin "$tmp/spy/skopeo"
 PATH=$tmp/spy:$PATH expect_exit 1 flyrpc deploy "$registry/private/tools:2" --name other --worker
 expect_equal "$(jq -r '.auths | keys | join(" ")' "$tmp/seen.json")" "$hub" "the logins that skopeo sees"
+
+step "a long Retry-After does not prolong the wait"
+wait "$patient" && fail "the command waited for as long as the registry asked"
+expect_text "$tmp/patient" "the rate limit of $registry is used up"

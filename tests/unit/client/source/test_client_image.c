@@ -92,6 +92,9 @@ static void test_equal_layers(void **state)
 #define IMAGE(digest, tag, arch)                                                                   \
     "{\"digest\":\"" digest "\",\"annotations\":{\"org.opencontainers.image.ref.name\":\"" tag     \
     "\"},\"platform\":{\"architecture\":\"" arch "\"}}"
+#define VARIANT(digest, arch, variant)                                                             \
+    "{\"digest\":\"" digest "\",\"platform\":{\"architecture\":\"" arch                            \
+    "\",\"variant\":\"" variant "\"}}"
 
 static void test_choose(void **state)
 {
@@ -111,6 +114,12 @@ static void test_choose(void **state)
         {"one with two names", IMAGE("1", "a", "") "," IMAGE("1", "b", ""), NULL, "amd64", "1"},
         {"the wanted architecture", platforms, NULL, "amd64", "1"},
         {"the first of its variants", platforms, NULL, "arm64", "2"},
+        {"the plain variant", VARIANT("1", "amd64", "v4") "," IMAGE("2", "", "amd64"), NULL,
+         "amd64", "2"},
+        {"the lowest variant", VARIANT("1", "arm64", "v9") "," VARIANT("2", "arm64", "v8.2"), NULL,
+         "arm64", "2"},
+        {"equal variants", VARIANT("1", "arm64", "v8") "," IMAGE("2", "", "arm64"), NULL, "arm64",
+         "1"},
         {"no such architecture", platforms, NULL, "riscv64",
          "not for riscv64, but for amd64, arm64: choose"},
         {"several, and no tag", two, NULL, "amd64", "one of these names: app:v1, app:v2"},
