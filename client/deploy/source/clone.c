@@ -10,15 +10,30 @@
 
 enum { CLONE_MEMORY = 512000000 };
 
+/* git has one exit code for all failures, so only its message shows the cause. */
+enum { EXIT_CLONE_DENIED = 91, EXIT_CLONE_NO_REPOSITORY = 92, EXIT_CLONE_NO_COMMIT = 93 };
+#define EXIT_WITH_CAUSE                                                                            \
+    "{ cat errors >&2; case $(cat errors) in "                                                     \
+    "*'could not read Username'* | *'could not read Password'* | *'Authentication failed'* | "     \
+    "*'returned error: 40'[13]* | *'Permission denied ('*) exit 91 ;; "                            \
+    "*\"repository '\"*\"' not found\"*) exit 92 ;; esac; exit 1; }"
+
 /* The arguments are the URL, the branch and the commit. An old server sends a commit only as part
  * of a branch's history. */
 #define FETCH                                                                                      \
-    "{ if [ -z \"$3\" ]; then git clone --quiet --depth 1 ${2:+--branch=\"$2\"} -- \"$1\" code; "  \
+    "(export LC_ALL=C; rm -rf code; "                                                              \
+    "if [ -z \"$3\" ]; then git clone --quiet --depth 1 ${2:+--branch=\"$2\"} -- \"$1\" code; "    \
     "else git init --quiet code && git -C code remote add -- origin \"$1\" && "                    \
-    "{ git -C code fetch --quiet --depth 1 origin $3 2>/dev/null || git -C code fetch --quiet "    \
-    "--tags origin; } && "                                                                         \
-    "git -C code checkout --quiet --detach $3; fi; } >&2 && "                                      \
+    "{ git -C code fetch --quiet --depth 1 origin $3 2>/dev/null || "                              \
+    "git -C code fetch --quiet --tags origin; }; fi) >errors 2>&1 || " EXIT_WITH_CAUSE "; "        \
+    "cat errors >&2; if [ -n \"$3\" ]; then git -C code cat-file -e $3 || exit 93; "               \
+    "git -C code checkout --quiet --detach $3 >&2; fi && "                                         \
     "(cd code && " GIT_HEAD_DESCRIBE ") >head && rm -rf code/.git"
+
+/* After a refusal, git would tell the helpers to erase the user's own credential. */
+#define DROP_HELPERS                                                                               \
+    "git() { command git -c credential.helper= \"$@\"; }; "                                        \
+    "export GIT_TERMINAL_PROMPT=0 GIT_ALLOW_PROTOCOL=git:http:https:ssh; "
 
 /* The home directory has .netrc, and settings that can add a token to a request. Only the settings
  * that lead to the server are carried over. */
@@ -50,8 +65,24 @@ static void read_head(const char *to, char head[static GIT_HEAD_SIZE])
     free(text);
 }
 
-bool clone_in_vm(struct command *command, const struct git_wanted *wanted, const char *to,
-                 char head[static GIT_HEAD_SIZE])
+static enum clone_outcome outcome_of(int exit_code)
+{
+    switch (exit_code) {
+    case 0:
+        return CLONE_DONE;
+    case EXIT_CLONE_DENIED:
+        return CLONE_DENIED;
+    case EXIT_CLONE_NO_REPOSITORY:
+        return CLONE_NO_REPOSITORY;
+    case EXIT_CLONE_NO_COMMIT:
+        return CLONE_NO_COMMIT;
+    default:
+        return CLONE_FAILED;
+    }
+}
+
+enum clone_outcome clone_in_vm(struct command *command, const struct git_wanted *wanted,
+                               const char *to, char head[static GIT_HEAD_SIZE])
 {
     static const char script[] =
         "cd /data && export HOME=/data GIT_CONFIG_NOSYSTEM=1 GIT_TERMINAL_PROMPT=0 "
@@ -74,19 +105,22 @@ bool clone_in_vm(struct command *command, const struct git_wanted *wanted, const
         exit(command_end(command, code != EXIT_DONE ? code : ended));
     }
     read_head(to, head);
-    return ended == 0;
+    return outcome_of(ended);
 }
 
-bool clone_here(const struct git_wanted *wanted, bool has_access, const char *to,
-                char head[static GIT_HEAD_SIZE])
+enum clone_outcome clone_here(const struct git_wanted *wanted, enum clone_access access,
+                              const char *to, char head[static GIT_HEAD_SIZE])
 {
-    const char *script = has_access ? ENTER "export GIT_ALLOW_PROTOCOL=git:http:https:ssh; " FETCH
-                                    : ENTER DROP_ACCESS FETCH;
+    static const char *const scripts[] = {
+        [CLONE_ANONYMOUSLY] = ENTER DROP_ACCESS FETCH,
+        [CLONE_AS_USER] = ENTER "export GIT_ALLOW_PROTOCOL=git:http:https:ssh; " FETCH,
+        [CLONE_WITH_LOGIN] = ENTER DROP_HELPERS FETCH,
+    };
     const char *const argv[] = {
-        "sh", "-c", script, "sh", wanted->url, word(wanted->branch), word(wanted->commit),
+        "sh", "-c", scripts[access], "sh", wanted->url, word(wanted->branch), word(wanted->commit),
         to,   NULL};
-    const bool done = tool_run(argv) == 0;
+    const int code = tool_run(argv);
 
     read_head(to, head);
-    return done;
+    return outcome_of(code);
 }

@@ -253,6 +253,7 @@ void deploy_source_find(struct deploy_source *source, const char *word, const ch
         source->is_copy = true;
         take_head(source, here ? source->origin : without_password(word),
                   describe_clone(source->path));
+        source->login_url = !here && source->url != word ? word : NULL;
         return;
     }
     if (branch != NULL) {
@@ -327,8 +328,14 @@ void deploy_source_isolated(struct deploy_source *source, struct command *comman
     if (mkdir(to, 0700) != 0) {
         command_usage("cannot create a temporary directory: %s", strerror(errno));
     }
-    if (!private_clone(&wanted, to, head) && !clone_in_vm(command, &wanted, to, head)) {
+    const enum clone_outcome outcome =
+        private_clone(&wanted, to, head) ? CLONE_DONE : clone_in_vm(command, &wanted, to, head);
+    if (outcome == CLONE_DENIED || outcome == CLONE_NO_REPOSITORY) {
         private_clone_refuse(word);
+    }
+    if (outcome != CLONE_DONE) {
+        source_failure_note();
+        command_usage("git cannot clone %.200s", word);
     }
     take_head(source, word, head);
 }

@@ -31,9 +31,10 @@ struct deploy_source {
     char hash[GIT_COMMIT_SIZE];           /* of `commit`; "": unknown */
 
     /* Only a clone has these. */
-    const char *url;     /* without a password */
-    const char *head;    /* see client/source/files/git_head.h */
-    bool has_submodules; /* they were cloned too */
+    const char *url;       /* without a password */
+    const char *login_url; /* as the user gave it, if it has a login; else NULL */
+    const char *head;      /* see client/source/files/git_head.h */
+    bool has_submodules;   /* they were cloned too */
 
     /* deploy_source_survey fills these. */
     struct context context;

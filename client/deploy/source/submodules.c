@@ -30,6 +30,7 @@ struct job {
     struct command *command;
     bool isolated;
     const json_t *named;
+    const char *login_url;                     /* as in struct deploy_source */
     struct module modules[1 + SUBMODULES_MAX]; /* the first is the repository itself */
     size_t count;
 };
@@ -97,6 +98,49 @@ static bool resolve_url(const char *parent, const char *url, char out[static URL
                            *end == ':' ? ':' : '/', url);
 }
 
+/* The length of "scheme://host:port" in an HTTP URL, without a port that is the default. */
+static size_t origin_size(const char *url)
+{
+    const char *end = strchrnul(strstr(url, "://") + strlen("://"), '/');
+    const char *port = begins_with(url, "https:") ? ":443" : ":80";
+
+    return (size_t)(end - url) - (begins_with(end - strlen(port), port) ? strlen(port) : 0);
+}
+
+/* Returns the URL with the repository's login. NULL: there is none, or it is for another server. */
+static const char *add_login(const struct job *job, const char *url)
+{
+    const char *top = job->modules[0].url;
+
+    if (job->login_url == NULL || !(begins_with(url, "https://") || begins_with(url, "http://")) ||
+        origin_size(url) != origin_size(top) || strncasecmp(url, top, origin_size(top)) != 0) {
+        return NULL;
+    }
+    const size_t size = strlen(job->login_url) + strlen(url);
+    char *whole = deploy_allocate(size);
+    (void)snprintf(whole, size, "%.*s%s", (int)origin_size(job->login_url), job->login_url,
+                   url + origin_size(url));
+    return whole;
+}
+
+static bool uses_ssh(const char *url)
+{
+    return begins_with(url, "ssh://") || strstr(url, "://") == NULL;
+}
+
+/* Public forges serve "git@host:path" and "ssh://git@host:22/path" as "https://host/path" too. */
+static void guess_https_url(const char *url, char out[static URL_SIZE])
+{
+    const bool has_scheme = begins_with(url, "ssh://");
+    const char *host = has_scheme ? url + strlen("ssh://") : url;
+    const char *user_end = host + strcspn(host, "@:/");
+
+    host = *user_end == '@' ? user_end + 1 : host;
+    const char *path = strchrnul(host, has_scheme ? '/' : ':');
+    (void)snprintf(out, URL_SIZE, "https://%.*s/%.200s", (int)strcspn(host, ":/"), host,
+                   path + strspn(path, ":/"));
+}
+
 static bool is_named(const struct job *job, const char *url)
 {
     for (size_t i = 0; json_is_string(json_array_get(job->named, i)); i++) {
@@ -151,25 +195,60 @@ static void add_modules(struct job *job, const struct module *parent, const char
     }
 }
 
-static bool fetch(const struct job *job, const struct module *m, const char *to,
-                  char head[static GIT_HEAD_SIZE])
+/* A token may be valid for one repository only, so the user's other credentials get a try too. */
+static enum clone_outcome fetch_named(const struct job *job, const struct git_wanted *wanted,
+                                      const char *to, char head[static GIT_HEAD_SIZE])
+{
+    const struct git_wanted with_login = {.url = add_login(job, wanted->url),
+                                          .commit = wanted->commit};
+    const enum clone_outcome first =
+        with_login.url != NULL ? clone_here(&with_login, CLONE_WITH_LOGIN, to, head) : CLONE_DENIED;
+
+    if (first != CLONE_DENIED && first != CLONE_NO_REPOSITORY) {
+        return first;
+    }
+    const enum clone_outcome second = clone_here(wanted, CLONE_AS_USER, to, head);
+    return second == CLONE_DENIED ? first : second;
+}
+
+static enum clone_outcome fetch(const struct job *job, const struct module *m, const char *to,
+                                char head[static GIT_HEAD_SIZE])
 {
     const struct git_wanted wanted = {.url = m->url, .commit = m->commit};
 
-    if (!job->isolated) {
-        return clone_here(&wanted, is_named(job, m->url), to, head);
+    if (is_named(job, m->url) && !job->isolated) {
+        return fetch_named(job, &wanted, to, head);
     }
     /* A collaborator can add a URL to the app's options, but not to the user's credentials. */
     if (is_named(job, m->url) && private_git_has_own_credential(m->url) &&
         private_clone(&wanted, to, head)) {
-        return true;
+        return CLONE_DONE;
     }
-    return git_url_is_public(m->url) && clone_in_vm(job->command, &wanted, to, head);
+    if (uses_ssh(m->url)) {
+        return CLONE_DENIED;
+    }
+    if (!job->isolated) {
+        return clone_here(&wanted, CLONE_ANONYMOUSLY, to, head);
+    }
+    if (!git_url_is_public(m->url)) {
+        source_failure_note();
+        command_usage("the cluster cannot clone the submodule '%s' from %.200s: it needs an https "
+                      "URL without a user in .gitmodules",
+                      m->shown, m->url);
+    }
+    return clone_in_vm(job->command, &wanted, to, head);
 }
 
-static _Noreturn void refuse(const struct job *job, const struct module *m)
+static _Noreturn void refuse_access(const struct job *job, const struct module *m)
 {
-    source_failure_note();
+    char https[URL_SIZE];
+
+    if (!is_named(job, m->url) && uses_ssh(m->url)) {
+        guess_https_url(m->url, https);
+        command_usage("the submodule '%s' has an SSH URL: if it is public, put %.120s into "
+                      ".gitmodules; otherwise allow a key with %s",
+                      m->shown, https, ADVISE_SETTING("private-submodule", m->url));
+    }
     if (!is_named(job, m->url)) {
         command_usage("git cannot clone the submodule '%s' without a credential: allow one with %s",
                       m->shown, ADVISE_SETTING("private-submodule", m->url));
@@ -178,6 +257,22 @@ static _Noreturn void refuse(const struct job *job, const struct module *m)
         command_usage(
             "git cannot clone the submodule '%s', which needs a credential of its own: %s",
             m->shown, private_git_advice(m->url));
+    }
+    command_usage("git cannot clone the submodule '%s': it has no credential that %.200s accepts",
+                  m->shown, m->url);
+}
+
+static _Noreturn void refuse(const struct job *job, const struct module *m,
+                             enum clone_outcome outcome)
+{
+    source_failure_note();
+    if (outcome == CLONE_DENIED) {
+        refuse_access(job, m);
+    }
+    if (outcome == CLONE_NO_COMMIT) {
+        command_usage(
+            "the submodule '%s' needs the commit %.12s, which %.200s lacks: push that commit",
+            m->shown, m->commit, m->url);
     }
     command_usage("git cannot clone the submodule '%s' from %.200s", m->shown, m->url);
 }
@@ -203,6 +298,7 @@ void submodules_clone(const struct deploy_source *source, struct command *comman
     job->command = command;
     job->isolated = isolated;
     job->named = named;
+    job->login_url = source->login_url;
     job->count = 1;
     (void)fly_copy_string(job->modules[0].url, URL_SIZE, source->url);
     if (realpath(source->path, job->modules[0].directory) == NULL) {
@@ -213,8 +309,9 @@ void submodules_clone(const struct deploy_source *source, struct command *comman
         const struct module *m = &job->modules[i];
         const char *to = deploy_source_make_directory();
         command_say(command, "cloning the submodule %s", m->shown);
-        if (!fetch(job, m, to, head)) {
-            refuse(job, m);
+        const enum clone_outcome outcome = fetch(job, m, to, head);
+        if (outcome != CLONE_DONE) {
+            refuse(job, m, outcome);
         }
         move_into_place(m, to);
         add_modules(job, m, head);

@@ -319,12 +319,23 @@ static enum git_outcome fetch_commit(const Fly__V1__CredentialEntry *entry,
                          "--", NULL,  wanted->commit, NULL};
     const char *all[] = {
         "-C", clone, "fetch", "--quiet", "--tags", "--", NULL, "refs/heads/*:refs/heads/*", NULL};
-    const char *const choose[] = {"-C", clone, "update-ref", "HEAD", wanted->commit, NULL};
     enum git_outcome outcome = judge(run(NULL, create), &last);
 
     outcome = outcome == GIT_DONE ? contact(entry, wanted->url, one, 6, &last) : outcome;
-    outcome = outcome == GIT_FAILED ? contact(entry, wanted->url, all, 6, &last) : outcome;
-    return outcome == GIT_DONE ? judge(run(NULL, choose), &last) : outcome;
+    return outcome == GIT_FAILED ? contact(entry, wanted->url, all, 6, &last) : outcome;
+}
+
+/* The server has accepted the credential by now, so a failure must not blame it. */
+static enum git_outcome choose_commit(const char *clone, const char *commit)
+{
+    const char *const choose[] = {"-C", clone, "update-ref", "HEAD", commit, NULL};
+
+    if (run(NULL, choose) == 0) {
+        return GIT_DONE;
+    }
+    (void)fly_error_set(&last, FLY_FAILED_PRECONDITION,
+                        "it lacks the commit %.12s: push that commit", commit);
+    return GIT_FAILED;
 }
 
 enum git_outcome private_git_archive(const struct git_wanted *wanted, int archive,
@@ -344,6 +355,9 @@ enum git_outcome private_git_archive(const struct git_wanted *wanted, int archiv
     git = (struct capture){0};
     outcome = conclude(
         entry, (wanted->commit != NULL ? fetch_commit : fetch_branch)(entry, wanted, clone));
+    if (outcome == GIT_DONE && wanted->commit != NULL) {
+        outcome = choose_commit(clone, wanted->commit);
+    }
     outcome = outcome == GIT_DONE ? export_head(clone, archive, head) : outcome;
     scratch_remove(clone);
     return outcome;

@@ -32,7 +32,7 @@ store() { flyrpc credentials set "$1" --no-verify <<<"$token"; }
 
 start_git_server
 python3 "$root/tests/e2e/lib/private_git.py" "$tmp/git" 10.9.0.1 8443 "$tmp/git.crt" "$tmp/git.key" "$token" \
-    >"$tmp/requests" 2>"$tmp/https.log" </dev/null &
+    >>"$tmp/requests" 2>"$tmp/https.log" </dev/null &
 mkdir "$HOME"
 for name in public/{blog,theme,icons} acme/fonts; do commit "$name" "$name"; done
 include public/theme icons public/icons "$https/public/icons.git"
@@ -73,6 +73,37 @@ include public/blog fonts acme/fonts \
 expect_exit 64 flyrpc deploy "$blog"
 expect_text "$err" "an invalid path"
 
+step "a failure names its cause"
+# fails_with URL TEXT [OPTION...] - the submodule has a commit that only acme/fonts has
+fails_with() {
+    include public/blog fonts acme/fonts "$1"
+    expect_exit 64 flyrpc deploy "$blog" "${@:3}"
+    expect_text "$err" "$2"
+    refuse_text "$err" credential
+}
+fails_with ../icons.git "push that commit"
+fails_with ../theme.git "push that commit" --isolated
+fails_with ../nothing.git "not found"
+fails_with https://10.9.0.1:1/fonts.git "unable to access"
+fails_with git@10.9.0.1:acme/fonts.git "put https://10.9.0.1/acme/fonts.git into"
+
+step "the login of the URL reaches only a named submodule on the same server"
+with_login=${blog/:\/\//://ci:$token@} elsewhere=${fonts/8443/8444}
+python3 "$root/tests/e2e/lib/private_git.py" "$tmp/git" 10.9.0.1 8444 "$tmp/git.crt" "$tmp/git.key" "$token" \
+    >"$tmp/elsewhere" 2>&1 </dev/null &
+wait_for 60 "the second git server" curl -s -o /dev/null "$elsewhere"
+include public/blog fonts acme/fonts "$elsewhere"
+GIT_TERMINAL_PROMPT=0 expect_exit 64 flyrpc deploy "$with_login" --private-submodule "$elsewhere"
+expect_text "$err" "no credential that"
+refuse_text "$tmp/elsewhere" "$token"
+include public/blog fonts acme/fonts "$fonts"
+expect_exit 64 flyrpc deploy "$with_login"
+refuse_text "$tmp/requests" "$token"
+expect_exit 0 flyrpc deploy "$with_login" --private-submodule "$fonts"
+refuse_text "$err" "$token"
+serves fonts/ acme/fonts
+: >"$tmp/requests"
+
 step "the user's own credentials reach only a named submodule"
 include public/blog fonts acme/fonts ../../acme/fonts.git
 echo "machine 10.9.0.1 login ada password $token" >"$HOME/.netrc"
@@ -80,7 +111,7 @@ git config --global credential.helper "!f() { echo username=ada; echo password=$
 expect_exit 64 flyrpc deploy "$blog"
 expect_text "$err" "--private-submodule $fonts"
 ! grep "^/acme/.*$token" "$tmp/requests" || fail "the submodule got a credential"
-expect_exit 0 flyrpc deploy "$blog" --private-submodule "$fonts"
+expect_exit 0 flyrpc deploy "${with_login/$token/only-for-blog}" --private-submodule "$fonts"
 serves fonts/ acme/fonts
 : >"$tmp/requests"
 expect_exit 64 flyrpc deploy "$blog" # a collaborator could have stored the option
@@ -95,6 +126,9 @@ commit acme/fonts "new fonts"
 include public/blog fonts acme/fonts "$fonts"
 serves fonts/ "new fonts"
 serves themes/my%20theme/icons/ public/icons
+include public/blog fonts public/icons "$fonts"
+wait_for 90 "the refusal" follow_says "push that commit"
+refuse_text "$out" "replaces the token"
 
 step "neither the option nor the stored credential suffices alone"
 : >"$tmp/requests"
