@@ -11,6 +11,10 @@ set_property(SOURCE deploy/builder/host_build.c APPEND PROPERTY
     COMPILE_DEFINITIONS FLY_BUILDER_SCRIPT="${builder_script}")
 embeds(deploy/builder/host_build.c ${builder_script})
 
+set(python ${CMAKE_CURRENT_SOURCE_DIR}/source/detect/python)
+set_property(SOURCE source/detect/python_serving.c APPEND PROPERTY COMPILE_DEFINITIONS FLY_PYTHON_DIR="${python}")
+embeds(source/detect/python_serving.c ${python}/server_hooks.py ${python}/collect_static.py)
+
 fly_library(fly_client GLOB lib/*.c lib/*/*.c source/compose/*.c source/detect/*.c source/toml/*.c
     LINK fly_rpc fly_nng fly_feed PkgConfig::JANSSON PkgConfig::UTF8PROC PkgConfig::YAML m)
 fly_library(fly_commands GLOB */*.c */*/*.c EXCEPT /client/lib/ /client/examples/

@@ -302,12 +302,13 @@ void deploy_plan_finish(struct deploy_plan *plan, struct command *command, bool 
         app_note_other_files(app, plan->source.path);
     }
     python_supply_django(app, plan->source.path);
-    python_reword_collectstatic(app);
+    python_write_collectstatic(app);
     if (first) {
         setup_notes_add(app, plan->source.path);
     }
     if (first && (app->kind == APP_PROGRAM || app->kind == APP_BUILD)) {
         python_note_django_hosts(app, plan->source.path);
+        python_note_threads(app, plan->source.path);
     }
     file_settings_note_overrides(app, plan->options, &plan->input);
     file_settings_take_scalars(app, plan->options, &plan->input);

@@ -18,6 +18,13 @@
 #include "proto/model/ports/published.h"
 
 enum { APP_TEXT_SIZE = 4096, APP_WORD_SIZE = 512, APP_FILE_MAX = 1 << 20 };
+
+/* How a start command that detection has written runs gunicorn. */
+enum app_gunicorn {
+    APP_NO_GUNICORN,
+    APP_GUNICORN_COMMAND,  /* as a program, which reads gunicorn.conf.py */
+    APP_GUNICORN_EMBEDDED, /* as a library, in place of the framework's development server */
+};
 enum { APP_PIP_SIZE = 6656 };
 enum { APP_PORT = 8080 }; /* if neither a file nor an option names one */
 
@@ -109,13 +116,15 @@ struct app {
     bool generated; /* the deploy has chosen to generate the Dockerfile; `build` is only a name */
 
     char exports[APP_WORD_SIZE * 6]; /* shell commands that set variables before `start` */
-    char serving[2 * APP_TEXT_SIZE]; /* these follow, and count in no digest */
+    char serving[3 * APP_TEXT_SIZE]; /* these follow, and count in no digest */
     bool installs_own;               /* the installation reads source files, so it is not cached */
     bool single_page;                /* a built site answers unknown paths with index.html */
     const char *dockerfile;          /* of a refused app: one to start from; NULL: none */
     enum app_host_names host_names;
-    bool turns_debug_off;   /* Django starts without the DEBUG of its settings */
-    bool collects_static;   /* a build step runs Django's collectstatic */
+    bool turns_debug_off; /* Django starts without the DEBUG of its settings */
+    bool collects_static; /* a build step runs Django's collectstatic */
+    size_t collect_at;    /* where `build_npm` still lacks that step's commands; 0: nowhere */
+    enum app_gunicorn gunicorn;
     bool starts_flask;      /* detection has written `start` for a Flask app */
     unsigned django_major;  /* of the Django that is installed without a manifest; 0: none is */
     bool yields_to_compose; /* a Compose file that runs the app precedes `start` */

@@ -7,7 +7,7 @@
 #include "proto/base/append.h"
 #include "proto/base/check.h"
 
-void detect_add_build(struct app *app, const char *commands)
+size_t detect_add_build(struct app *app, const char *commands)
 {
     const size_t size = strlen(app->build_npm);
     const size_t room = sizeof app->build_npm - size;
@@ -15,6 +15,7 @@ void detect_add_build(struct app *app, const char *commands)
                                STEP_BEGIN, commands, STEP_END);
 
     FLY_CHECK(added > 0 && (size_t)added < room);
+    return size + (size_t)added - strlen(STEP_END) - strlen(commands);
 }
 
 bool detect_quote(const char *text, char *out, size_t max)

@@ -27,8 +27,8 @@
     "--root-user-action=ignore --target "
 #define PIP_INSTALL "need pip3 python3-pip && " PYTHON_PIP_TARGET APP_PYTHON_PACKAGES
 
-/* Appends a step to app->build_npm. */
-void detect_add_build(struct app *app, const char *commands);
+/* Appends a step to app->build_npm, and returns the offset of `commands` there. */
+size_t detect_add_build(struct app *app, const char *commands);
 /* Writes `text` as one shell word. False: it does not fit. */
 bool detect_quote(const char *text, char *out, size_t max);
 /* Whether the file exists and contains `text`. */

@@ -292,6 +292,9 @@ static enum fly_status find_language(struct app *app, const char *folder, struct
     FLY_CHECK((size_t)snprintf(app->build_npm + size, sizeof app->build_npm - size, "%s%s",
                                size > 0 && later[0] != '\0' ? " && " : "",
                                later) < sizeof app->build_npm - size);
+    if (app->collect_at != 0) {
+        app->collect_at += strlen(app->build_npm) - strlen(later);
+    }
     json_decref(package);
     return status == FLY_OK ? found : status;
 }

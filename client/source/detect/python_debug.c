@@ -274,6 +274,7 @@ void python_start_django(struct app *app)
                                django_program) < sizeof app->exports);
     app_start(app, APP_BY_DJANGO, "manage.py",
               "python3 -c \"$manage_without_debug\" 0.0.0.0:$PORT");
+    app->gunicorn = APP_GUNICORN_EMBEDDED;
     app->turns_debug_off = app->command == NULL;
 }
 
@@ -355,6 +356,7 @@ void python_start_flask(struct app *app, const char *file, const char *module, c
     app_start(app, APP_BY_OTHER, file, "python3 -c \"$flask_with_gunicorn\" %s%s%s $PORT", module,
               name[0] != '\0' ? ":" : "", name);
     app->starts_flask = true;
+    app->gunicorn = APP_GUNICORN_EMBEDDED;
     if (!installs && app->command == NULL) {
         app_note(&(struct app_file){.app = app, .name = file}, 0,
                  "the app lists no dependencies, so Flask's development server runs unless the "

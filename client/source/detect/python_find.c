@@ -83,6 +83,7 @@ static bool find_framework(struct app *app, const char *folder, const char *need
             app_start(app, APP_BY_OTHER, file, "python3 -m gunicorn -b 0.0.0.0:$PORT %s:%s", module,
                       name);
             app->starts_flask = true;
+            app->gunicorn = APP_GUNICORN_COMMAND;
         } else if (strstr(text, "__main__") == NULL || python_starts_debugger(text)) {
             python_start_flask(app, file, module, name, installs);
             if (strstr(text, "__main__") != NULL) {

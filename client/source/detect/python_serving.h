@@ -9,10 +9,12 @@
 
 #include "client/source/detect/app.h"
 
-/* Adds the build step that collects Django's static files. */
+/* Reserves the place of the build step that collects Django's static files. */
 void python_add_collectstatic(struct app *app);
-/* Once the app's habits are known: rewords that step's warning, unless that changes a live app. */
-void python_reword_collectstatic(struct app *app);
+/* Writes that step, if the app has one. Its text depends on the app's habits. */
+void python_write_collectstatic(struct app *app);
+/* Adds a note for the first deploy if Flylight chooses the number of threads. */
+void python_note_threads(struct app *app, const char *folder);
 /* Sets app->serving if the app is a Python program that answers requests. */
 void python_prepare_server(struct app *app, const char *folder);
 

@@ -81,6 +81,7 @@ bool site_source_take_generator(struct app *app, const char *folder)
     app->language = hugo ? APP_HUGO : APP_JEKYLL;
     app->image_need = APP_IMAGE_REQUIRED;
     app->site[0] = app->pip[0] = app->build_npm[0] = '\0';
+    app->collect_at = 0;
     app_set_basis(app, APP_BY_OTHER, "%s: %s", found->file, found->name);
     return true;
 }
