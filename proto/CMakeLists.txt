@@ -2,7 +2,10 @@
 
 set(base_shells base/clock.c base/clock_watch.c base/descriptors.c base/file.c base/help.c base/host_features.c
     base/log.c base/process.c base/program.c base/shell_word.c base/sibling.c base/small_file.c base/sockets.c
-    base/time_zone.c)
+    base/time_zone.c base/help_abbreviations.c)
+set(abbreviations ${CMAKE_CURRENT_SOURCE_DIR}/base/abbreviations.txt)
+set_property(SOURCE base/help_abbreviations.c APPEND PROPERTY COMPILE_DEFINITIONS FLY_ABBREVIATIONS="${abbreviations}")
+embeds(base/help_abbreviations.c ${abbreviations})
 fly_library(fly_base GLOB base/*.c EXCEPT ${base_shells})
 fly_library(fly_log GLOB ${base_shells} LINK fly_base)
 

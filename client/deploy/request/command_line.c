@@ -11,7 +11,7 @@
 #include "client/source/detect/app.h"
 #include "proto/base/check.h"
 
-enum { KEY_UNTRUSTED_SOURCE = 0x200, KEY_IMAGE, KEY_ISOLATED, PASSED_NAME_SIZE = 48 };
+enum { KEY_UNTRUSTED_SOURCE = 0x200, KEY_IMAGE, PASSED_NAME_SIZE = 48 };
 
 static const char doc[] =
     "Deploys a directory (default: .), Compose project, git repository or image.\v"
@@ -128,8 +128,6 @@ static void take(int key, const char *value, void *user)
 
     if (key == KEY_IMAGE) {
         take_image(request, value);
-    } else if (key == KEY_ISOLATED) {
-        request_add(request, app_setting_named("isolated"), NULL);
     } else if (key != KEY_UNTRUSTED_SOURCE) {
         const struct app_setting *setting = setting_option_find(key);
         request_add(request, setting, is_build_arg(setting) ? hide_value(value) : value);
@@ -147,8 +145,6 @@ void deploy_options_parse(struct command *command, struct deploy_request *reques
         /* A node of 0.13 gives its worker a command line with this option. */
         {"untrusted-source", KEY_UNTRUSTED_SOURCE, "directory|image", OPTION_HIDDEN, NULL, 0},
         {"image", KEY_IMAGE, "IMAGE", OPTION_HIDDEN, NULL, 0},
-        /* A released abbreviation, which --image would make ambiguous. */
-        {"i", KEY_ISOLATED, NULL, OPTION_HIDDEN, NULL, 0},
     };
     static struct argp_option options[APP_SETTINGS_MAX + FLY_ARRAY_COUNT(hidden) + 1];
     const char *groups[SETTING_GROUP_COUNT + 1] = {0};

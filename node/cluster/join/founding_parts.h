@@ -41,11 +41,7 @@ enum {
     {"machines", OPTION_MACHINES, "FILE", 0, "machines that this peer owns, CSV", 0},              \
     {"share", OPTION_SHARE, "K/N", 0, "use only the K-th of N equal parts of --machines", 0},      \
     {"regions", OPTION_REGIONS, "A,B", 0, "use only these regions of --machines", 0},              \
-    {"regions-file", OPTION_REGIONS_FILE, "FILE", 0, "regions, CSV [the shipped regions.csv]", 0}, \
-    /* Released abbreviations, which the options above would make ambiguous. */                    \
-    {"s", 's', "DIR", OPTION_HIDDEN, NULL, 0}, {"re", 'r', "CODE", OPTION_HIDDEN, NULL, 0},        \
-    {"reg", 'r', "CODE", OPTION_HIDDEN, NULL, 0}, {"regi", 'r', "CODE", OPTION_HIDDEN, NULL, 0},   \
-    {"regio", 'r', "CODE", OPTION_HIDDEN, NULL, 0}
+    {"regions-file", OPTION_REGIONS_FILE, "FILE", 0, "regions, CSV [the shipped regions.csv]", 0}
 /* clang-format on */
 
 struct founding_args {
