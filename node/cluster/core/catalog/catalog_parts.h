@@ -90,6 +90,7 @@ uint32_t catalog_region_place(const struct catalog *c, const char *code);
 
 /* details.c */
 
+uint32_t catalog_hash_name(const struct catalog *c, const char *name);
 /* Replaces a machine's labels and address. NULL stands for an empty text. */
 void catalog_describe(struct catalog *c, struct machine *m, const char *labels,
                       const char *address);
@@ -101,7 +102,6 @@ bool catalog_machine_matches(const struct catalog *c, const struct machine *m, c
 void catalog_region_refresh(struct catalog *c, uint32_t region);
 /* Makes `best` and the maximum true again. */
 void catalog_shard_refresh(const struct catalog *c, struct shard *shard);
-uint32_t catalog_hash_name(const struct catalog *c, const char *name);
 struct machine *catalog_machine_find(const struct catalog *c, uint32_t tag, const char *name);
 /* The same, added without cores or memory when it is not there, or is in another region. NULL: a
  * table is full, and nothing was changed but for a bare region. */

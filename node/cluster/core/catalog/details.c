@@ -10,6 +10,17 @@
 #include "proto/base/bytes.h"
 #include "proto/model/machine_labels.h"
 
+/* FNV-1a over name and seed. Names and labels come from inventories, not from users. */
+uint32_t catalog_hash_name(const struct catalog *c, const char *name)
+{
+    uint64_t h = UINT64_C(0xcbf29ce484222325) ^ c->config.hash_seed;
+
+    for (; *name != '\0'; name++) {
+        h = (h ^ (uint8_t)*name) * UINT64_C(0x100000001b3);
+    }
+    return (uint32_t)(h ^ h >> 32);
+}
+
 static uint32_t take_set(struct catalog *c, const char *labels)
 {
     const uint32_t hash = catalog_hash_name(c, labels);

@@ -136,17 +136,6 @@ void catalog_shard_refresh(const struct catalog *c, struct shard *shard)
 
 /* --- machines --- */
 
-/* FNV-1a over name and seed. Machine names come from inventories, not from users. */
-uint32_t catalog_hash_name(const struct catalog *c, const char *name)
-{
-    uint64_t h = UINT64_C(0xcbf29ce484222325) ^ c->config.hash_seed;
-
-    for (; *name != '\0'; name++) {
-        h = (h ^ (uint8_t)*name) * UINT64_C(0x100000001b3);
-    }
-    return (uint32_t)(h ^ h >> 32);
-}
-
 struct machine *catalog_machine_find(const struct catalog *c, uint32_t tag, const char *name)
 {
     struct index_cursor at = index_search(&c->by_name, catalog_hash_name(c, name));

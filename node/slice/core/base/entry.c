@@ -35,6 +35,22 @@ static void key_get(struct fly_reader *r, struct command *c)
     fly_get_string8(r, c->subject, sizeof c->subject);
 }
 
+static void found_put(struct fly_writer *w, const struct command *c)
+{
+    fly_put_u32(w, c->tag);
+    fly_put_u64(w, c->incarnation);
+    fly_put_u32(w, c->machines_max);
+    fly_put_u32(w, c->records_max);
+}
+
+static void found_get(struct fly_reader *r, struct command *c)
+{
+    c->tag = fly_get_u32(r);
+    c->incarnation = fly_get_u64(r);
+    c->machines_max = fly_get_u32(r);
+    c->records_max = fly_get_u32(r);
+}
+
 static bool adds_machine(const struct command *c)
 {
     return c->type == COMMAND_MACHINE_ADD || c->type == COMMAND_MACHINE_ADD_DESCRIBED;
@@ -205,10 +221,7 @@ static void body_put(struct fly_writer *w, const struct command *c)
 {
     switch (c->type) {
     case COMMAND_FOUND:
-        fly_put_u32(w, c->tag);
-        fly_put_u64(w, c->incarnation);
-        fly_put_u32(w, c->machines_max);
-        fly_put_u32(w, c->records_max);
+        found_put(w, c);
         break;
     case COMMAND_LEAD:
         fly_put_u64(w, c->term);
@@ -282,10 +295,7 @@ static bool body_get(struct fly_reader *r, struct command *c)
 {
     switch (c->type) {
     case COMMAND_FOUND:
-        c->tag = fly_get_u32(r);
-        c->incarnation = fly_get_u64(r);
-        c->machines_max = fly_get_u32(r);
-        c->records_max = fly_get_u32(r);
+        found_get(r, c);
         return true;
     case COMMAND_LEAD:
         c->term = fly_get_u64(r);
