@@ -11,6 +11,7 @@ RANDOM=$seed
 ((seed % 2 == 0)) || with_etcd
 export FLYNODE_STORE_TRIGGER=$tmp/calls
 peers_max=5 laptop=6 rows=12 peers=1 lease=100
+. "$root/tests/e2e/lib/operator_labels.sh"
 declare -a owner starts address watcher
 hosts_up "$laptop"
 
@@ -21,10 +22,10 @@ client() { at "$laptop" env FLYRPC_ADDR=10.74.0.1 FLYRPC_CA="$tmp/home1/state/tl
 write_file() {
     local row
     {
-        echo name,region,cores,memory_gb
-        echo "spare$1,NRT,8,64" # a file without rows is refused
+        echo name,region,cores,memory_gb,labels
+        echo "spare$1,NRT,8,64," # a file without rows is refused
         for row in "${!owner[@]}"; do
-            [ "${owner[row]}" != "$1" ] || echo "m$row,SIN,8,64"
+            [ "${owner[row]}" != "$1" ] || echo "m$row,SIN,8,64,$(labels_of "$row")"
         done
     } >"$tmp/next.csv"
     mv "$tmp/next.csv" "$tmp/$1.csv"
@@ -125,9 +126,11 @@ work() {
             printf '{"gone": "%s"}\n' "${live[i]}" >>"$tmp/ledger"
             live=("${live[@]:0:i}" "${live[@]:i+1}")
         else
-            wait_for 240 "a launch" settled launch --key "call-$calls" --region SIN --memory 1 --cores $((RANDOM % 6 + 3))
+            where=$(condition_of "$calls")
+            wait_for 240 "a launch" settled launch --key "call-$calls" --region SIN --memory 1 --cores $((RANDOM % 6 + 3)) \
+                ${where:+--where "$where"}
             if [ "$code" = 0 ]; then
-                jq -c '{id, machine, slice, cores}' "$out" >>"$tmp/ledger"
+                jq -c --arg where "$where" '{id, machine, slice, cores, $where}' "$out" >>"$tmp/ledger"
                 live+=("$(json_get .id)")
             fi
         fi
@@ -145,7 +148,7 @@ add_peer
 add_peer
 for i in 1 2 3; do
     FLYRPC_ADDR=10.74.0.$i,10.74.0.1 FLYRPC_CA=$tmp/home1/state/tls-ca.pem FLYRPC_TOKEN=$token \
-        setsid nsenter --net="/run/netns/$(space "$laptop")" flyrpc watch --json --timeout 1h >"$tmp/watch$i" 2>"$tmp/watch$i.err" &
+        setsid nsenter --net="/run/netns/$(space "$laptop")" flyrpc watch --members --json --timeout 1h >"$tmp/watch$i" 2>"$tmp/watch$i.err" &
     watcher[i]=$!
     node_pid[watcher$i]=$!
 done
@@ -165,6 +168,7 @@ for ((round = 1; round <= ${ROUNDS:-2}; round++)); do
         wait_for 300 "the client's calls" has_called $(($(wc -l <"$tmp/calls") + 20))
         i=$((RANDOM % ${#changes[@]})) peer=$((RANDOM % peers + 1))
         step "round $round: ${changes[i]} $peer"
+        label_turn=$((label_turn + 1))
         "${changes[i]}" "$peer"
         changes=("${changes[@]:0:i}" "${changes[@]:i+1}")
     done
@@ -190,11 +194,13 @@ events=$(jq -sc 'map(if .gone then ["vm_destroyed", .gone] else ["vm_started", .
 has_seen_all() { [ "$(jq -sc 'map(select(.type | startswith("vm_")) | [.type, .vm]) | sort' "$1")" = "$events" ]; }
 for i in 1 2 3; do
     wait_for 60 "watcher $i to have each event once" has_seen_all "$tmp/watch$i"
+    wait_for 60 "watcher $i to know the members" knows_members "$tmp/watch$i"
     kill "${watcher[i]}"
     wait "${watcher[i]}" || true
     unset "node_pid[watcher$i]"
-    expect_exit 0 jq -se 'group_by(.slice) |
+    expect_exit 0 jq -se 'map(select(.seq)) | group_by(.slice) |
         all(map(.seq) | . == [range(.[0]; .[-1] + 1)])' "$tmp/watch$i"
+    check_conditions "$tmp/watch$i"
 done
 
 step "without VMs, each machine ends open at the peer that lists it"
