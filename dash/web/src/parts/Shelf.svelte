@@ -48,7 +48,7 @@
 {#snippet meter(title: string, used: number | undefined, total: number | undefined, words: string)}
   <div data-use={title.toLowerCase()}>
     <dt>{title}</dt>
-    <dd>{#if total}<span class="board" aria-hidden="true"><i class:high={!listed && (used ?? 0) / total >= HIGH} style:--part={Math.min(1, (used ?? 0) / total)}></i></span>{/if}</dd>
+    <dd>{#if total}<span class="board" aria-hidden="true"><i class:spent={listed && used === total} class:high={!listed && (used ?? 0) / total >= HIGH} style:--part={Math.min(1, (used ?? 0) / total)}></i></span>{/if}</dd>
     <dd class="numbers" class:muted={!total}>{total ? words : host === undefined ? '…' : 'not measured'}</dd>
   </div>
 {/snippet}
@@ -163,7 +163,7 @@
   .allocated i {
     background: var(--allocated);
   }
-  .full .listed i,
+  .listed .spent,
   .full .allocated i {
     background: var(--stripes), var(--full);
   }
