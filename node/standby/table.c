@@ -10,7 +10,6 @@
 #include "node/apps/host/host.h"
 #include "node/apps/records/apps.h"
 #include "node/apps/records/extensions.h"
-#include "node/apps/records/local.h"
 #include "node/apps/records/members.h"
 #include "node/runtime/standby/layout.h"
 #include "node/standby/calls.h"

@@ -34,5 +34,7 @@ typedef int64_t apps_run_age(const struct front *f, const char *queue, const cha
 void apps_use_run_ages(struct front *f, apps_run_age *find);
 /* For the functions of members.h and store.h. */
 struct reconciler *apps_reconciler(const struct front *f);
+/* Whether this node leads its slice, and has an agent that runs programs. */
+bool local_runs_programs(const struct reconciler *r);
 
 #endif

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/apps/records/extensions.h"
 #include "proto/base/check.h"
 #include "proto/model/failover.h"
 

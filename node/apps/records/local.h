@@ -22,7 +22,6 @@ const struct vm *local_vms(const struct led_slice *slice, const char *name, cons
 Fly__V1__AppReplica **local_replicas(const struct reconciler *r, const struct led_slice *slice,
                                      const char *name, const char *owner, struct pool *pool,
                                      size_t *count);
-bool local_runs_programs(const struct reconciler *r);
 /* NULL: this node runs no programs now. */
 Fly__V1__AppHostReport *local_host(const struct reconciler *r, struct pool *pool);
 
