@@ -68,7 +68,7 @@ static const struct {
      NULL},
     {{.want = WANT(RUN), .state = STATE(DESTROYED), .exit_code = 3}, "destroyed", NULL},
     /* of a newer server */
-    {{.want = WANT(RUN), .state = STATE(FAILED), .reason = 77, .exit_code = 1},
+    {{.want = WANT(RUN), .state = STATE(FAILED), .reason = 250, .exit_code = 1},
      "failed: exit code 1",
      NULL},
 };
