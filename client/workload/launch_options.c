@@ -67,10 +67,6 @@ static const struct argp_option own_options[] = {
     {"useless", PROGRAM_USELESS, NULL, 0,
      "Run the useless machine, a demo that greets visitors, counts down and turns itself off", 1},
     {"wait", KEY_WAIT, NULL, 0, "Wait until the program has started, or failed", 1},
-    /* Released abbreviations, which later options would make ambiguous. */
-    {"w", KEY_WAIT, NULL, OPTION_HIDDEN, NULL, 1},
-    {"wa", KEY_WAIT, NULL, OPTION_HIDDEN, NULL, 1},
-    {"wai", KEY_WAIT, NULL, OPTION_HIDDEN, NULL, 1},
 };
 
 const struct argp_option *launch_options(void)
