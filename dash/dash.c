@@ -223,6 +223,12 @@ void dash_hear(struct dash *d, uint32_t slice, int64_t stale_ms)
     }
 }
 
+void dash_withhold(struct dash *d, uint32_t slice, const char *name, bool withheld)
+{
+    picture_withhold(enter(d), slice, name, withheld);
+    pthread_mutex_unlock(&d->state.lock);
+}
+
 void dash_set_members(struct dash *d, const struct dash_member *members, size_t count)
 {
     enter(d);

@@ -47,6 +47,8 @@ void dash_drop_slice(struct dash *d, uint32_t slice);
  * itself has not been told about for PICTURE_STALE_MS is stale too: the node's loop may be standing
  * still. */
 void dash_hear(struct dash *d, uint32_t slice, int64_t stale_ms);
+/* As picture_withhold. Browsers learn of it with the next dash_hear. */
+void dash_withhold(struct dash *d, uint32_t slice, const char *name, bool withheld);
 
 /* All members as they are now; browsers are told when something of it changed. Past
  * DASH_MEMBERS_MAX the rest is left out. */

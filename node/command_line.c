@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "node/config/config.h"
+#include "node/inventory/reload.h"
 #include "node/node.h"
 #include "node/slice/check.h"
 #include "node/slice/failpoint.h"
@@ -262,7 +263,7 @@ int command_line_run(int argc, char **argv)
                 "IP address or host name at which other nodes reach this node, or auto[:IP] to "
                 "follow this machine's address; it is remembered"),
         SETTING("join", OPTION_FIRST + 16, "ADDR", "gossip address of a member; may be repeated"),
-        SETTING("machines", 'm', "FILE", "machines that this peer owns, CSV"),
+        SETTING("machines", 'm', "FILE", "machines that this peer owns, CSV, or off"),
         SETTING("share", OPTION_FIRST + 17, "K/N",
                 "use only the K-th of N equal parts of --machines"),
         SETTING("regions", OPTION_FIRST + 18, "A,B", "use only these regions of --machines"),
@@ -306,6 +307,29 @@ int command_line_run(int argc, char **argv)
                           .usual = " state host machines "},
         "Runs a cluster node that was set up with `flynode init` or `flynode join`.\v" PRECEDENCE);
     return check_and_run(&config);
+}
+
+int command_line_reload(int argc, char **argv)
+{
+    static const struct argp_option options[] = {
+        SETTING("state", 's', "DIR", "state directory of the running node"),
+        {0},
+    };
+    struct node_config config;
+    struct fly_error error;
+
+    if (config_load_run(&config, &error) != FLY_OK) {
+        command_line_die(&error);
+    }
+    command_line_settings(
+        argc, argv, &config, options, (struct fly_help){.example = "--state /var/lib/flylight"},
+        "Makes a running node read its machines and regions files again.\vExit code 0: "
+        "the node has accepted the files. 1: it has not, and the cause is printed.");
+    if (reload_request(config.state, &error) != FLY_OK) {
+        fly_program_say("%s", error.text);
+        return EXIT_FAILURE;
+    }
+    return EXIT_SUCCESS;
 }
 
 /* --- check --- */

@@ -23,6 +23,7 @@ int command_line_main(const struct node_command *commands, int argc, char **argv
 
 int command_line_dev(int argc, char **argv);
 int command_line_run(int argc, char **argv);
+int command_line_reload(int argc, char **argv);
 int command_line_check(int argc, char **argv);
 int command_line_version(int argc, char **argv);
 

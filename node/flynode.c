@@ -57,6 +57,7 @@ static const struct node_command commands[] = {
     {"init", init_run, "create a cluster, its keys and a join token"},
     {"join", join_run, "join this machine to a cluster"},
     {"run", command_line_run, "run a cluster node"},
+    {"reload", command_line_reload, "make a running node read its machines file again"},
     {"probe", run_probe, "test whether this machine can run containers"},
     {"check", command_line_check, "verify the logs in a state directory"},
     {"accept-loss", accept_loss_run, "resume a quarantined slice without its lost events"},

@@ -4,6 +4,7 @@
 #include <sodium.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "node/cluster/address/follow.h"
 #include "node/cluster/address/moved.h"
@@ -26,6 +27,7 @@ static struct {
     enum origin origin;
     struct settings_found advertised; /* with the host name that node_check_run resolved */
     struct node_settings saved;       /* the content of node.json */
+    bool drops_machines;              /* --machines off */
 } start;
 
 /* --- before the state directory is locked --- */
@@ -113,6 +115,12 @@ enum fly_status node_check_run(struct node_config *config, struct config_run *ru
     struct node_settings stored = {.host = false};
     const bool has_stored = read_stored_settings(config->state, &stored);
 
+    start.drops_machines = strcmp(config->machines, "off") == 0 && access("off", F_OK) != 0;
+    if (start.drops_machines) {
+        config->machines[0] = '\0';
+        stored.inventory.machines[0] = stored.inventory.share[0] = stored.inventory.regions[0] =
+            '\0';
+    }
     stored_inventory_apply(&stored.inventory, config);
     if (find_origin(config, &stored, error) != FLY_OK ||
         own_name_resolve_settings(config, &stored, &start.advertised, error) != FLY_OK) {
@@ -276,7 +284,8 @@ void stored_settings_save_inventory(struct node *n)
     struct node_settings settings = start.saved;
     struct fly_error error;
 
-    if (settings.inventory.machines[0] != '\0' && n->config->machines[0] != '\0' &&
+    if (settings.inventory.machines[0] != '\0' &&
+        (n->config->machines[0] != '\0' || start.drops_machines) &&
         (stored_inventory_take(n->config, &settings.inventory, &error) != FLY_OK ||
          save(n, &settings, &error) != FLY_OK)) {
         fly_log_warn("node.inventory_unsaved", F_STR("error", error.text));

@@ -274,6 +274,7 @@ bool picture_machine(const struct picture *p, uint32_t index, struct picture_mac
                                     .memory_free_bytes = n.memory_free_bytes,
                                     .cordoned = n.cordoned,
                                     .unreachable =
+                                        p->rows[index].withheld ||
                                         picture_slice_silent(&p->slices[p->rows[index].slice])};
     memcpy(out->name, p->rows[index].name, sizeof out->name);
     return true;

@@ -102,6 +102,8 @@ void picture_drop_slice(struct picture *p, uint32_t slice);
  * PICTURE_STALE_MS its machines become unreachable, or are so no more, and their regions dirty.
  * O(regions of the slice). */
 void picture_hear(struct picture *p, uint32_t slice, int64_t stale_ms);
+/* A withheld machine is unreachable although its slice is heard. */
+void picture_withhold(struct picture *p, uint32_t slice, const char *name, bool withheld);
 
 uint32_t picture_count(const struct picture *p); /* indices given out, holes included */
 uint32_t picture_machines(const struct picture *p);

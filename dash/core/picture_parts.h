@@ -35,7 +35,8 @@ struct picture_row {
     uint8_t generation; /* of the slice when it was put last */
     bool has_copies;    /* another slice has a machine of this name */
     bool counted;       /* in its region's sums, as one copy of each machine is */
-    uint8_t unused[13];
+    bool withheld;      /* it is unreachable even while its slice is heard */
+    uint8_t unused[12];
 };
 _Static_assert(sizeof(struct picture_row) == 2 * PICTURE_LINE, "two lines");
 
@@ -45,6 +46,7 @@ struct picture_slice {
     uint64_t incarnation; /* 0: any may come */
     int64_t stale_ms;
     uint64_t regions[PICTURE_REGION_WORDS]; /* where it has machines */
+    uint32_t withheld;                      /* of its machines */
     uint8_t generation;
     uint16_t last_region; /* of the machine that came last: the next one's, most likely */
 };
@@ -109,6 +111,9 @@ struct picture_slice *picture_slice_in(struct picture *p, uint32_t tag);
 void picture_slice_empty(struct picture *p, struct picture_slice *s, uint8_t generation);
 /* Its owner was not heard of lately. */
 bool picture_slice_silent(const struct picture_slice *s);
+/* A withheld machine of a slice that is heard enters or leaves its region's unreachable ones. */
+void picture_count_withheld(struct picture *p, uint32_t index, bool in);
+void picture_set_withheld(struct picture *p, uint32_t index, bool withheld);
 void picture_slice_enter(struct picture *p, struct picture_slice *s, uint16_t region);
 void picture_slice_leave(struct picture *p, struct picture_slice *s, uint16_t region);
 

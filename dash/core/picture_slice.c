@@ -114,16 +114,59 @@ static void count_unreachable(struct picture *p, uint32_t region, uint32_t machi
     picture_region_touch(p, region);
 }
 
+void picture_count_withheld(struct picture *p, uint32_t index, bool in)
+{
+    const struct picture_row *m = &p->rows[index];
+
+    if (m->withheld && m->counted && !picture_slice_silent(&p->slices[m->slice])) {
+        count_unreachable(p, p->region_of[index], 1, in);
+    }
+}
+
+static void count_all_withheld(struct picture *p, const struct picture_slice *s, bool in)
+{
+    for (uint32_t i = s->withheld > 0 ? s->first : PICTURE_NONE; i != PICTURE_NONE;
+         i = p->rows[i].next) {
+        picture_count_withheld(p, i, in);
+    }
+}
+
+void picture_set_withheld(struct picture *p, uint32_t index, bool withheld)
+{
+    struct picture_row *m = &p->rows[index];
+
+    if (m->withheld != withheld) {
+        picture_count_withheld(p, index, false);
+        m->withheld = withheld;
+        p->slices[m->slice].withheld += withheld ? 1 : UINT32_MAX;
+        picture_count_withheld(p, index, true);
+        p->unreachable_changed = true;
+    }
+}
+
+void picture_withhold(struct picture *p, uint32_t slice, const char *name, bool withheld)
+{
+    const struct picture_slice *s = picture_slice_in(p, slice);
+    const uint32_t index = s != NULL ? picture_machine_find(p, s, name) : PICTURE_NONE;
+
+    if (index != PICTURE_NONE) {
+        picture_set_withheld(p, index, withheld);
+    }
+}
+
 size_t picture_unreachable(const struct picture *p, uint8_t *out)
 {
     bool any = false;
 
     for (uint32_t place = 0; place < p->slice_places; place++) {
         const struct picture_slice *s = &p->slices[place];
-        for (uint32_t i = s->tag != 0 && picture_slice_silent(s) ? s->first : PICTURE_NONE;
+        const bool silent = picture_slice_silent(s);
+        for (uint32_t i = s->tag != 0 && (silent || s->withheld > 0) ? s->first : PICTURE_NONE;
              i != PICTURE_NONE; i = p->rows[i].next) {
-            out[i / 8] |= (uint8_t)(1u << i % 8);
-            any = true;
+            if (silent || p->rows[i].withheld) {
+                out[i / 8] |= (uint8_t)(1u << i % 8);
+                any = true;
+            }
         }
     }
     return any ? (p->count + 7) / 8 : 0;
@@ -147,7 +190,13 @@ void picture_hear(struct picture *p, uint32_t slice, int64_t stale_ms)
     }
     int64_t was_ms = s->stale_ms;
     bool was_silent = picture_slice_silent(s);
+    if (!was_silent && stale_ms >= PICTURE_STALE_MS) {
+        count_all_withheld(p, s, false);
+    }
     s->stale_ms = stale_ms > 0 ? stale_ms : 0;
+    if (was_silent) {
+        count_all_withheld(p, s, true);
+    }
     p->unreachable_changed |= was_silent != picture_slice_silent(s) && s->first != PICTURE_NONE;
     for (uint32_t w = 0; w < PICTURE_REGION_WORDS; w++) {
         for (uint64_t bits = s->regions[w]; bits != 0; bits &= bits - 1) {

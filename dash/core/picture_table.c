@@ -203,7 +203,9 @@ static void set_counted(struct picture *p, uint32_t index, bool counted)
     if (m->counted == counted) {
         return;
     }
+    picture_count_withheld(p, index, false);
     m->counted = counted;
+    picture_count_withheld(p, index, true);
     add_to_sums(p, index, counted);
     if (counted) {
         picture_slice_enter(p, &p->slices[m->slice], p->region_of[index]);
@@ -390,6 +392,7 @@ void picture_machine_drop(struct picture *p, uint32_t index)
     struct picture_row *m = &p->rows[index];
     struct picture_slice *s = &p->slices[m->slice];
 
+    picture_set_withheld(p, index, false);
     set_counted(p, index, false);
     count(p, index, false);
     p->unreachable_changed |= picture_slice_silent(s);

@@ -6,10 +6,6 @@
 
 #include "node/server/front.h"
 
-/* Whether a person cordoned this machine of the slice here: then it is not uncordoned because the
- * inventory has it open. */
-bool front_cordoned(const struct front *f, const char *machine);
-
 /* Another number whenever admins may have changed what the catalog says of regions. */
 uint64_t front_regions_version(const struct front *f);
 /* Puts the regions of `flyrpc regions add` into the catalog, over those of the regions file. */

@@ -1,9 +1,9 @@
 /*
  * front_cordon - machines that a person cordoned, or uncordoned again.
  *
- * A cordon is an entry of the slice's log. Why a machine is cordoned no log says, and this node
- * uncordons what its inventory has open; so the names of those that a person cordoned are kept in
- * the state folder, before the log hears of it. One change at a time.
+ * A cordon is an entry of the slice's log, but the log does not say why a machine is cordoned, and
+ * a leader opens what its rows have open. An admin's decision therefore goes into the ledger, and
+ * to the disks of the other peers, before the call succeeds. A node makes one change at a time.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -12,129 +12,50 @@
 #include "fly/v1/slice.rpc.h"
 #include "node/admin/admin.h"
 #include "node/admin/feature_state.h"
+#include "node/admin/ledger_sync.h"
+#include "node/admin/row_status.h"
+#include "node/inventory/cordons.h"
 #include "node/server/forward.h"
 #include "node/server/handler.h"
 #include "node/server/node_name.h"
-#include "node/statedir/late_file.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/base/log.h"
 
 enum {
     AT_ONCE_MAX = 512, /* machines of one call */
-    FILE_MAX = SLICE_MACHINES_MAX * FLY_NAME_SIZE,
     SAVE_LOOK_MS = 5,
     SAVE_MS = 5000,
+    COPIES_MS = 2000, /* a peer that seems alive delays a change for at most so long */
     AWAY_MS = 8000,
 };
-
-#define CORDONS_FILE "cordons"
 
 struct name {
     char text[FLY_NAME_SIZE];
 };
 
 struct front_cordons {
-    struct name *names; /* in their order */
-    size_t count;
-    struct late_file *file; /* NULL: there is no folder */
-    uint64_t version;
     struct rpc_call *call; /* under way; NULL: none */
+    uint32_t slice;
     bool cordon;
-    bool proposed; /* the log decides; else the file is awaited */
-    int64_t until_ms;
+    bool whole_peer;
+    bool needs_majority; /* another leader could open one of the machines */
+    struct name closed;  /* the named machine, if its row keeps it cordoned */
+    bool proposed;       /* the log decides; else the disks are awaited */
+    int64_t began_ms;
     struct name changed[AT_ONCE_MAX];
     uint32_t changed_count;
     bool more;
 };
 
-/* --- the names --- */
-
-static int in_order(const void *a, const void *b)
-{
-    return strcmp(((const struct name *)a)->text, ((const struct name *)b)->text);
-}
-
-static struct name *find(const struct front_cordons *c, const char *machine)
-{
-    struct name wanted;
-
-    return c->count > 0 && fly_copy_string(wanted.text, sizeof wanted.text, machine)
-               ? bsearch(&wanted, c->names, c->count, sizeof *c->names, in_order)
-               : NULL;
-}
-
-bool front_cordoned(const struct front *f, const char *machine)
-{
-    return find(admin_state(f)->cordons, machine) != NULL;
-}
-
-static void add(struct front_cordons *c, const char *machine)
-{
-    c->names = realloc(c->names, (c->count + 1) * sizeof *c->names);
-    FLY_CHECK(c->names != NULL);
-    FLY_CHECK(fly_copy_string(c->names[c->count++].text, sizeof c->names->text, machine));
-}
-
-static void load(struct front_cordons *c, const struct folder *folder)
-{
-    char *text = malloc(FILE_MAX + 1);
-    ssize_t size = -1;
-    struct fly_error error;
-
-    FLY_CHECK(text != NULL);
-    if (folder_read(folder, CORDONS_FILE, text, FILE_MAX, &size, &error) != FLY_OK) {
-        fly_log_warn("cordons.not_read", F_STR("error", error.text));
-    }
-    text[size > 0 ? size : 0] = '\0';
-    for (char *line = text, *end; (end = strchr(line, '\n')) != NULL; line = end + 1) {
-        *end = '\0';
-        if (fly_name_ok(line)) {
-            add(c, line);
-        }
-    }
-    free(text);
-    if (c->count > 0) {
-        qsort(c->names, c->count, sizeof *c->names, in_order);
-    }
-}
-
-static void save(struct front_cordons *c)
-{
-    char *text = malloc(c->count * FLY_NAME_SIZE + 1);
-    size_t size = 0;
-
-    FLY_CHECK(text != NULL);
-    for (size_t i = 0; i < c->count; i++) {
-        size_t length = strlen(c->names[i].text);
-        memcpy(text + size, c->names[i].text, length);
-        text[size + length] = '\n';
-        size += length + 1;
-    }
-    c->version++;
-    if (c->file != NULL) {
-        late_file_put(c->file, text, size, c->version);
-    } else {
-        free(text);
-    }
-}
-
 void front_cordons_create(struct front *f)
 {
-    const struct identity *identity = f->config.identity;
-
     admin_state(f)->cordons = calloc(1, sizeof *admin_state(f)->cordons);
     FLY_CHECK(admin_state(f)->cordons != NULL);
-    if (identity != NULL && identity->folder.fd > 0) {
-        load(admin_state(f)->cordons, &identity->folder);
-        admin_state(f)->cordons->file = late_file_create(&identity->folder, CORDONS_FILE);
-    }
 }
 
 void front_cordons_destroy(struct front *f)
 {
-    late_file_destroy(admin_state(f)->cordons->file);
-    free(admin_state(f)->cordons->names);
     free(admin_state(f)->cordons);
 }
 
@@ -150,11 +71,21 @@ static void finish(struct front_cordons *c)
     Fly__V1__CordonReply reply = FLY__V1__CORDON_REPLY__INIT;
     char *machines[AT_ONCE_MAX];
 
+    if (c->closed.text[0] != '\0') {
+        front_refuse(
+            c->call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_CORDONED, false,
+            "correct the machines file, and the machine opens by itself",
+            "%s stays cordoned, because its row is unavailable, deleted, or too small for its VMs",
+            c->closed.text);
+        c->call = NULL;
+        return;
+    }
     for (uint32_t i = 0; i < c->changed_count; i++) {
         machines[i] = c->changed[i].text;
     }
     reply.machines = machines;
     reply.n_machines = c->changed_count;
+    reply.slice = c->whole_peer ? c->slice : 0;
     reply.more = c->more;
     rpc_call_reply(c->call, &reply.base);
     c->call = NULL;
@@ -167,80 +98,122 @@ static void fail(struct front_cordons *c, const char *text)
     c->call = NULL;
 }
 
+static bool is_held(const struct front *f, uint32_t slice, const char *machine)
+{
+    return cordons_hold(front_ledger(f), slice, ledger_locate(front_ledger(f), slice, machine));
+}
+
 /* Whether another slice has or may have this machine, so that opening it could overbook it. */
-static bool is_contested(const struct front *f, const struct slice_machine *m)
+static bool is_contested(const struct front *f, uint32_t slice, const struct slice_machine *m)
 {
     struct catalog_slice_state own = {.claiming = false};
-    uint32_t slices[2];
 
-    (void)catalog_slice_read(f->config.catalog, f->config.tag, &own);
-    return m->cordoned && (catalog_machine_slices(f->config.catalog, m->name, slices, 2) > 1 ||
-                           (own.claiming && !front_cordoned(f, m->name)));
+    (void)catalog_slice_read(f->config.catalog, slice, &own);
+    return m->cordoned && (row_status_has_rival(f, slice, m->name) ||
+                           (own.claiming && !is_held(f, slice, m->name)));
 }
 
-/* Which machines have to change, and what is kept of that. */
-static void choose(const struct front *f, const struct slice_state *s, const char *machine)
+/* Records the decision about one machine, and whether the log has to change. False: the ledger is
+ * full. */
+static bool choose_machine(const struct front *f, const struct slice_machine *m, bool whole_peer,
+                           int64_t wall_ms)
 {
     struct front_cordons *c = admin_state(f)->cordons;
-    size_t known = c->count;
+    struct ledger *l = front_ledger(f);
+    const uint32_t flags = ledger_flags(l, c->slice, m->name);
+    /* node/slice/claims.h opens such a machine later. */
+    const bool waits = !c->cordon && ((flags & (LEDGER_CLOSED | LEDGER_CLAIMED)) != 0 ||
+                                      is_contested(f, c->slice, m));
 
-    c->changed_count = 0;
-    c->more = false;
-    for (uint32_t slot = 0; slot < slice_machine_slots(s); slot++) {
+    if (m->cordoned != c->cordon && !waits) {
+        (void)fly_copy_string(c->changed[c->changed_count++].text, FLY_NAME_SIZE, m->name);
+    }
+    if (c->cordon) {
+        c->needs_majority |= (flags & LEDGER_OF_CLUSTER) != 0 && host_shares(f->host);
+        return cordons_begin(l, whole_peer ? LEDGER_PEER_CORDON : LEDGER_CORDON, c->slice, m->name,
+                             wall_ms);
+    }
+    if (!whole_peer && (flags & LEDGER_CLOSED) != 0) {
+        (void)fly_copy_string(c->closed.text, FLY_NAME_SIZE, m->name);
+    }
+    cordons_end(l, c->slice, m->name, wall_ms);
+    return true;
+}
+
+static bool choose(const struct front *f, const struct slice_state *s, const char *machine,
+                   int64_t wall_ms)
+{
+    struct front_cordons *c = admin_state(f)->cordons;
+    const struct ledger_entry closed = {.kind = LEDGER_PEER_CLOSED, .slice = c->slice};
+    bool good = true;
+
+    if (machine[0] != '\0') {
+        return choose_machine(f, slice_machine_at(s, slice_machine_find(s, machine)), false,
+                              wall_ms);
+    }
+    for (uint32_t slot = 0; good && !c->more && slot < slice_machine_slots(s); slot++) {
         const struct slice_machine *m = slice_machine_at(s, slot);
-        if (m->name[0] == '\0' || (machine[0] != '\0' && strcmp(machine, m->name) != 0)) {
-            continue;
-        }
-        if (c->changed_count == AT_ONCE_MAX) {
-            c->more = true;
-            break;
-        }
-        const bool waits = !c->cordon && is_contested(f, m); /* node/slice/claims.h opens it */
-        struct name *kept =
-            known > 0 ? bsearch(m->name, c->names, known, sizeof *c->names, in_order) : NULL;
-        if (c->cordon && kept == NULL) {
-            add(c, m->name);
-        } else if (!c->cordon && kept != NULL) { /* the empty name goes to the front, and out */
-            memmove(kept, kept + 1, (size_t)(c->names + c->count - kept - 1) * sizeof *kept);
-            c->count--;
-            known--;
-        }
-        if (m->cordoned != c->cordon && !waits) {
-            c->changed[c->changed_count] = (struct name){.text = ""};
-            memcpy(c->changed[c->changed_count++].text, m->name, strlen(m->name));
+        if (m->name[0] != '\0') {
+            c->more = c->changed_count == AT_ONCE_MAX;
+            good = c->more || choose_machine(f, m, true, wall_ms);
         }
     }
-    if (c->count > 0) {
-        qsort(c->names, c->count, sizeof *c->names, in_order);
+    if (c->cordon) {
+        ledger_put(front_ledger(f), closed, wall_ms);
+    } else if (!c->more) {
+        cordons_end_peer(front_ledger(f), c->slice, wall_ms);
     }
+    return good;
 }
 
-static void begin(struct front *f, struct rpc_call *call, const char *machine, bool cordon,
-                  struct owner_now now)
+/* Why the change cannot begin now; NULL: it can. */
+static const char *obstacle(const struct front *f, uint32_t slice, const char *machine)
+{
+    struct owner *owner = router_owner(f->config.router, slice);
+
+    if (admin_state(f)->cordons->call != NULL) {
+        return "another cordon is in progress on that node";
+    }
+    if (owner == NULL || owner_quarantined(owner) != NULL ||
+        (slice != f->config.tag && !front_ledger_stands_in(f, slice))) {
+        return "the slice of these machines is unavailable";
+    }
+    return machine[0] != '\0' && slice_machine_find(owner_state(owner), machine) == SLICE_NONE
+               ? "the machine has just left its slice"
+               : NULL;
+}
+
+static void begin(struct front *f, const struct front_request *in, uint32_t slice,
+                  const char *machine, bool cordon)
 {
     struct front_cordons *c = admin_state(f)->cordons;
-    struct owner *owner = router_owner(f->config.router, f->config.tag);
+    const char *why = obstacle(f, slice, machine);
 
-    if (owner == NULL || owner_quarantined(owner) != NULL || c->call != NULL) {
-        front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_BUSY, true, "try again",
-                        c->call != NULL ? "another cordon is in progress on that node"
-                                        : "the slice of these machines is unavailable");
+    if (why != NULL) {
+        front_turn_away(in->call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_BUSY, true, "try again",
+                        "%s", why);
         return;
     }
-    const uint32_t slot = slice_machine_find(owner_state(owner), machine);
+    const struct slice_state *s = owner_state(router_owner(f->config.router, slice));
+    const uint32_t slot = slice_machine_find(s, machine);
     if (!cordon && slot != SLICE_NONE &&
-        is_contested(f, slice_machine_at(owner_state(owner), slot))) {
-        front_turn_away(call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_CORDONED, false,
+        (is_contested(f, slice, slice_machine_at(s, slot)) ||
+         (ledger_flags(front_ledger(f), slice, machine) & LEDGER_CLAIMED) != 0)) {
+        front_turn_away(in->call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_CORDONED, false,
                         "`flyrpc doctor` says what the machine waits for",
                         "another slice may use %s too, so it stays cordoned", machine);
         return;
     }
-    c->call = call;
-    c->cordon = cordon;
-    c->proposed = false;
-    c->until_ms = now.boot_ms + SAVE_MS;
-    choose(f, owner_state(owner), machine);
-    save(c);
+    *c = (struct front_cordons){.call = in->call,
+                                .slice = slice,
+                                .cordon = cordon,
+                                .whole_peer = machine[0] == '\0',
+                                .began_ms = in->now.boot_ms};
+    if (choose(f, s, machine, in->now.wall_ms)) {
+        front_ledger_await_copies(f, true);
+    } else {
+        fail(c, "this node cannot record any further cordon");
+    }
 }
 
 /* All go into the log together; the last one's answer is that of all. */
@@ -261,7 +234,7 @@ static void propose(struct front *f, struct owner_now now)
                                       c->cordon ? OWNER_MACHINE_CORDON : OWNER_MACHINE_UNCORDON,
                                   .ticket = i + 1 < c->changed_count ? quiet : last};
         memcpy(call.name, c->changed[i].text, sizeof call.name);
-        router_call_here(f->config.router, f->config.tag, &call, now);
+        router_call_here(f->config.router, c->slice, &call, now);
     }
 }
 
@@ -272,11 +245,20 @@ void front_cordons_turn(struct front *f, struct owner_now now)
     if (c->call == NULL || c->proposed) {
         return;
     }
-    if (c->file != NULL && late_file_durable(c->file) < c->version) {
-        if (now.boot_ms >= c->until_ms) {
-            fail(c, "cannot write the change to this node's disk");
-        }
-    } else if (c->changed_count == 0 || f->host == NULL) {
+    const struct ledger_copies copies = front_ledger_copies(f);
+    const bool is_safe = copies.here && (copies.majority || !c->needs_majority);
+    if (now.boot_ms - c->began_ms < (!is_safe ? SAVE_MS : !copies.living_peers ? COPIES_MS : 0)) {
+        return;
+    }
+    front_ledger_await_copies(f, false);
+    if (!is_safe) {
+        fail(c,
+             copies.here
+                 ? "the cordon is in effect, but too few peers have stored it to survive a takeover"
+                 : "cannot write the change to this node's disk");
+    } else if (c->changed_count > 0 && router_owner(f->config.router, c->slice) == NULL) {
+        fail(c, "the slice of these machines is unavailable");
+    } else if (c->changed_count == 0) {
         finish(c);
     } else {
         propose(f, now);
@@ -304,7 +286,8 @@ static void front_cordon_answer(struct front *f, struct rpc_call *call,
 
     (void)now;
     FLY_CHECK(call == c->call);
-    if (answer->code == OWNER_DONE_OK) {
+    /* The ledger has the decision for a machine that has moved on meanwhile. */
+    if (answer->code == OWNER_DONE_OK || answer->code == OWNER_NOT_FOUND) {
         fly_log_info(c->cordon ? "machines.cordoned" : "machines.uncordoned",
                      F_U64("count", c->changed_count), F_STR("first", c->changed[0].text));
         finish(c);
@@ -316,10 +299,11 @@ static void front_cordon_answer(struct front *f, struct rpc_call *call,
 /* --- the way there --- */
 
 /* Whose machines, and which; false: refused here. */
-static bool look_up(const struct front *f, struct rpc_call *call, const char *name, uint32_t *slice,
-                    const char **machine)
+static bool look_up(const struct front *f, struct rpc_call *call, const Fly__V1__CordonRequest *q,
+                    uint32_t *slice, const char **machine)
 {
     const struct directory *d = f->config.directory;
+    const char *name = q->name;
 
     if (!node_name_check(f, call, name, NODE_NAME_HINT_ID)) {
         return false;
@@ -328,7 +312,9 @@ static bool look_up(const struct front *f, struct rpc_call *call, const char *na
     *slice = strcmp(name, f->config.node_name) == 0 ? f->config.tag : 0;
     for (uint32_t i = 0; i < d->member_count; i++) {
         const struct gossip_member *m = &d->members[i];
-        if (node_name_matches(m, name) && m->meta.slice_count > 0 &&
+        if (node_name_matches(m, name) &&
+            (m->meta.slice_count > 0 ||
+             (q->finds_absent_peer && front_ledger_stands_in(f, m->credential.slice_tag))) &&
             (*slice == 0 || m->state != GOSSIP_LEFT)) {
             *slice = m->credential.slice_tag;
         }
@@ -340,6 +326,11 @@ static bool look_up(const struct front *f, struct rpc_call *call, const char *na
     if (fly_name_ok(name) && catalog_machine_slices(f->config.catalog, name, slice, 1) > 0) {
         return true;
     }
+    struct refusal waits;
+    if (row_status_explain_waiting(f, (struct row_query){.machine = name}, &waits)) {
+        refusal_turn_away(call, &waits);
+        return false;
+    }
     front_turn_away(call, FLY_NOT_FOUND, FLY__V1__REASON__REASON_NOT_FOUND, false,
                     "list nodes with 'flyrpc members' and machines with 'flyrpc machines'",
                     "no machine, or node that owns machines, has that name");
@@ -350,7 +341,9 @@ static void ask_away(struct front *f, struct rpc_call *call, uint32_t slice, con
                      bool cordon)
 {
     Fly__V1__SliceCordonRequest q = FLY__V1__SLICE_CORDON_REQUEST__INIT;
-    const struct remote_call remote = {.to = directory_host(f->config.directory, slice),
+    const struct remote_call remote = {.to = front_ledger_stands_in(f, slice)
+                                                 ? directory_leader(f->config.directory, slice)
+                                                 : directory_host(f->config.directory, slice),
                                        .method = &rpc_slice_cordon,
                                        .request = &q.base,
                                        .timeout_ms = AWAY_MS};
@@ -369,7 +362,10 @@ static void cordon_here(struct front *f, const struct front_request *in)
 {
     const Fly__V1__SliceCordonRequest *q = in->message;
 
-    begin(f, in->call, q->machine, q->cordon, in->now);
+    if (front_leader(f, in->call, q->slice) != NULL &&
+        front_presented(f, in->call, TOKEN_SCOPE_ADMIN, q->token_hash, in->now) != NULL) {
+        begin(f, in, q->slice, q->machine, q->cordon);
+    }
 }
 
 static void cordon_anywhere(struct front *f, const struct front_request *in)
@@ -378,11 +374,12 @@ static void cordon_anywhere(struct front *f, const struct front_request *in)
     const char *machine = NULL;
     uint32_t slice = 0;
 
-    if (!look_up(f, in->call, q->name, &slice, &machine)) {
+    if (!look_up(f, in->call, q, &slice, &machine)) {
         return;
     }
-    if (slice == f->config.tag) {
-        begin(f, in->call, machine, q->cordon, in->now);
+    if (front_ledger_stands_in(f, slice) ? router_owner(f->config.router, slice) != NULL
+                                         : slice == f->config.tag) {
+        begin(f, in, slice, machine, q->cordon);
     } else {
         ask_away(f, in->call, slice, machine, q->cordon);
     }
@@ -391,7 +388,7 @@ static void cordon_anywhere(struct front *f, const struct front_request *in)
 const struct front_method cordon_methods[] = {
     {&rpc_edge_cordon, .scope = TOKEN_SCOPE_ADMIN, .route = ROUTE_EDGE,
      .answer = front_cordon_answer, .handle = cordon_anywhere},
-    {&rpc_slice_cordon, .roles = NODE_ROLE_EDGE, .route = ROUTE_LOCAL_SLICE,
-     .user_scope = TOKEN_SCOPE_ADMIN, .answer = front_cordon_answer, .handle = cordon_here},
+    {&rpc_slice_cordon, .roles = NODE_ROLE_EDGE, .answer = front_cordon_answer,
+     .handle = cordon_here},
     {.method = NULL},
 };

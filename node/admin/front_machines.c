@@ -16,6 +16,7 @@
 
 #include "fly/v1/edge.rpc.h"
 #include "node/admin/feature_state.h"
+#include "node/admin/row_status.h"
 #include "node/server/handler.h"
 #include "node/server/machine_details.h"
 #include "proto/base/check.h"
@@ -238,8 +239,8 @@ static void send_page(struct front *f, struct rpc_call *call, const struct page 
         (void)fly_copy_string(addresses[i], sizeof addresses[i], m->address);
         front_complete_address(f, page->slices[i], m->name, addresses[i]);
         machines[i].address = addresses[i];
-        const struct machine_status status =
-            MACHINE_STATUS(m, catalog_slice_reachable(f->config.catalog, page->slices[i]));
+        const struct machine_status status = MACHINE_STATUS(
+            m, !m->withheld && catalog_slice_reachable(f->config.catalog, page->slices[i]));
         machines[i].state = (char *)status.state;
         machines[i].cores_free = (uint32_t)(status.millicores_free / MILLICORES);
         machines[i].extra_millicores_free = (uint32_t)(status.millicores_free % MILLICORES);
@@ -276,7 +277,7 @@ static void front_list_machines(struct front *f, const struct front_request *in)
     struct place from = {.slice = 0};
     char next[EVENT_NAME_SIZE + 64] = "";
 
-    if (q->region[0] != '\0' && (region = front_region(f, in->call, q->region)) == NULL) {
+    if (q->region[0] != '\0' && (region = row_status_region(f, in->call, q->region)) == NULL) {
         return;
     }
     if (q->after[0] != '\0' && !place_parse(q->after, &from)) {

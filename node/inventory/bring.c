@@ -323,11 +323,7 @@ enum fly_status bring_files(struct inventory *out, const struct node_config *con
                            config->machines);
         }
     }
-    if (status == FLY_OK && !file && !run->host) {
-        out->untold = true;
-        inventory_warn(
-            out, "neither --machines nor --host is set: the slice keeps its current machines");
-    }
+    out->untold = !file && !run->host;
     return status;
 }
 

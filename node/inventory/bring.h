@@ -30,7 +30,7 @@ struct bring_size {
 
 /* Loads regions and machines into *out (which is `= {0}`). In `run` the roles, name and region are
  * those that count, whoever told them: without the role peer only the regions are loaded. A peer
- * that was told of no machines has `untold` and a warning. The caller logs `warnings`. Errors as
+ * that was told of no machines has `untold`. The caller logs `warnings`. Errors as
  * inventory_load_machines; FAILED_PRECONDITION when the host has nothing left to bring. */
 enum fly_status bring_load(struct inventory *out, const struct node_config *config,
                            const struct config_run *run, struct fly_error *error);

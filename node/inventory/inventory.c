@@ -17,6 +17,7 @@ void inventory_fini(struct inventory *inventory)
 {
     free(inventory->regions);
     free(inventory->machines);
+    free(inventory->spare);
     for (size_t i = 0; i < inventory->warning_count; i++) {
         free(inventory->warnings[i]);
     }

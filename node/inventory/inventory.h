@@ -21,6 +21,7 @@
 enum {
     INVENTORY_FILE_SIZE_MAX = 64 << 20,
     INVENTORY_MACHINES_MAX = 65536,
+    INVENTORY_SPARE_MAX = 1 << 18,
     INVENTORY_REGIONS_MAX = 1024,
     INVENTORY_FIELD_SIZE_MAX = 1024,
     INVENTORY_CORES_MAX = 4096,
@@ -42,6 +43,12 @@ struct inventory_region {
     bool has_position;
 };
 
+enum inventory_source {
+    INVENTORY_OWN,        /* this peer's options select the row */
+    INVENTORY_OTHER_PEER, /* another peer's options do, or should */
+    INVENTORY_CLUSTER,    /* the row is in the cluster's file */
+};
+
 /* cores and memory_bytes are what may be given to VMs: the file's totals less what it says is
  * already allocated, which is in the reserved fields. Both are at least 1. */
 struct inventory_machine {
@@ -56,6 +63,10 @@ struct inventory_machine {
     bool cordoned; /* its status says that nothing new may be placed on it: brought all the same */
     bool unsized;  /* it is cordoned, and its row has no size: an existing machine keeps its own */
     uint32_t line; /* of its file; 0: of none */
+
+    /* node/inventory/assign.h sets these two. */
+    uint8_t source; /* enum inventory_source */
+    bool elsewhere; /* the machine obeys this row, but moves to another peer once it is empty */
 };
 
 /* Whether this peer takes a machine of a file; asked once for each, in the order of the file. */
@@ -67,6 +78,9 @@ struct inventory {
     size_t region_count;
     struct inventory_machine *machines;
     size_t machine_count;
+    struct inventory_machine *spare; /* the first INVENTORY_SPARE_MAX rows that `takes` declined */
+    size_t spare_count;
+    size_t spare_room;
     char *warnings[INVENTORY_WARNINGS_MAX]; /* "file:line: text", in the order they were found */
     size_t warning_count;
     size_t warnings_lost;   /* found after the list was full */

@@ -73,7 +73,7 @@ static const struct csv_column columns[] = {
 };
 
 struct rows {
-    const struct inventory *inventory;
+    struct inventory *inventory;
     struct inventory_machine *machines;
     size_t count;
     size_t room;
@@ -438,6 +438,27 @@ static enum fly_status take_size(struct csv_table *table, struct inventory_machi
     return status == FLY_OK ? sizes_take_memory(table, machine) : status;
 }
 
+/* This peer may still have the machine. The warnings about the row are left to the row's peer. */
+static enum fly_status keep_spare(struct inventory *inventory, struct csv_table *table,
+                                  struct inventory_machine *machine)
+{
+    const size_t warnings = inventory->warning_count;
+    const size_t lost = inventory->warnings_lost;
+
+    if (inventory->spare_count == INVENTORY_SPARE_MAX) {
+        return FLY_OK;
+    }
+    if (!inventory_reserve((void **)&inventory->spare, &inventory->spare_room,
+                           inventory->spare_count, sizeof *machine)) {
+        return no_memory(table);
+    }
+    take_status(table, machine);
+    inventory_unwarn(inventory, warnings);
+    inventory->warnings_lost = lost;
+    inventory->spare[inventory->spare_count++] = *machine;
+    return FLY_OK;
+}
+
 static enum fly_status take_row(void *user, struct csv_table *table)
 {
     struct rows *rows = user;
@@ -463,7 +484,7 @@ static enum fly_status take_row(void *user, struct csv_table *table)
     rows->usable++;
     if (rows->inventory->takes != NULL &&
         !rows->inventory->takes(rows->inventory->taker, machine.region)) {
-        return FLY_OK;
+        return keep_spare(rows->inventory, table, &machine);
     }
     if (rows->inventory->machine_count + rows->count >= INVENTORY_MACHINES_MAX) {
         return fly_error_set(

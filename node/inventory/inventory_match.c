@@ -28,12 +28,18 @@ struct inventory_match {
     size_t listed;             /* a row that is the host; SIZE_MAX: none */
     struct part *parts;        /* by place */
     uint8_t kind[SLICE_MACHINES_MAX];
+    bool replaced[SLICE_MACHINES_MAX];
     uint32_t place[SLICE_MACHINES_MAX]; /* by slot */
 };
 
 static bool is_host_line(const struct inventory_known_machine *m)
 {
     return m->region[0] == '\0';
+}
+
+static bool has_address(const struct inventory_machine *m)
+{
+    return m->address[0] != '\0' && (m->line != 0 || m->source != INVENTORY_OWN);
 }
 
 static void take(struct inventory_match *x, size_t place, uint32_t slot)
@@ -128,7 +134,7 @@ static bool names_make(const struct inventory_match *x, struct names *out)
     for (size_t i = 0; good && i < x->inventory->machine_count; i++) {
         const struct inventory_machine *m = &x->inventory->machines[i];
         uint32_t place = (uint32_t)i;
-        if (m->address[0] == '\0' || m->line == 0) {
+        if (!has_address(m)) {
             continue;
         }
         place_text(m->region, m->address, text);
@@ -181,12 +187,15 @@ static void settle(struct inventory_match *x, size_t place, uint32_t slot)
     bool renamed = host && cordoned_for_its_name(x, m);
 
     if (m->vm_count == 0 && (had || !host || renamed)) {
+        x->replaced[slot] = true;
+        x->place[slot] = (uint32_t)place;
         return;
     }
     if (!renamed &&
         (!had || (slice_machine_at(x->s, part->slot - 1)->vm_count == 0 && !m->cordoned))) {
         if (had) {
             x->kind[part->slot - 1] = GONE;
+            x->replaced[part->slot - 1] = true;
         }
         take(x, place, slot);
         if (host && !x->known->there) {
@@ -198,6 +207,46 @@ static void settle(struct inventory_match *x, size_t place, uint32_t slot)
     x->place[slot] = (uint32_t)place;
     part->cores += m->cores_used;
     part->memory_bytes += m->memory_used_bytes;
+}
+
+/* Whether the machine and that of another row are both busy, and have exchanged their addresses.
+ * Their names then decide, as after two new DHCP leases. */
+static bool is_swap(const struct inventory_match *x, const struct names *names, uint32_t slot,
+                    uint32_t other_place)
+{
+    const struct slice_machine *other = slice_machine_at(x->s, x->parts[other_place].slot - 1);
+
+    return other->vm_count > 0 && place_of(x, names, other) == x->place[slot];
+}
+
+/* A busy machine whose name now stands beside another address is still the row with its own
+ * address, if there is one. That row would otherwise offer the same cores again. */
+static bool release_reused_names(struct inventory_match *x)
+{
+    struct names names = {.places = {0}};
+    char text[PLACE_SIZE];
+    bool good = true;
+
+    for (size_t i = 0; good && i < x->known->count; i++) {
+        const struct inventory_known_machine *k = &x->known->machines[i];
+        const uint32_t slot = is_host_line(k) ? SLICE_NONE : slice_machine_find(x->s, k->name);
+        uint32_t place = 0;
+        if (slot == SLICE_NONE || x->kind[slot] != IS ||
+            slice_machine_at(x->s, slot)->vm_count == 0 ||
+            strcmp(x->inventory->machines[x->place[slot]].address, k->address) == 0) {
+            continue;
+        }
+        good = names.known.used > 0 || names_make(x, &names);
+        place_text(k->region, k->address, text);
+        if (good && inventory_set_find(&names.places, text, &place) &&
+            !is_swap(x, &names, slot, place)) {
+            x->parts[x->place[slot]].slot = 0;
+            x->kind[slot] = GONE;
+        }
+    }
+    inventory_set_fini(&names.places);
+    inventory_set_fini(&names.known);
+    return good;
 }
 
 static bool match_others(struct inventory_match *x)
@@ -248,7 +297,7 @@ struct inventory_match *inventory_match_create(const struct inventory *inventory
     if (x->parts != NULL && x->host != SIZE_MAX) {
         find_host(x);
     }
-    if (x->parts == NULL || !match_others(x)) {
+    if (x->parts == NULL || !release_reused_names(x) || !match_others(x)) {
         inventory_match_destroy(x);
         return NULL;
     }
@@ -298,7 +347,10 @@ void inventory_match_wanted(const struct inventory_match *match, size_t place,
     } else if (place == match->host) {
         (void)fly_copy_string(out->name, sizeof out->name, new_host_name(match));
     }
-    if (part->cores > 0) {
+    if (out->unsized) {
+        out->cores = there->cores;
+        out->memory_bytes = there->memory_bytes;
+    } else if (part->cores > 0) {
         /* a machine has a core at least: with none left nothing may be placed on it */
         out->cordoned |= there->cores_used == 0 &&
                          (out->cores <= part->cores || out->memory_bytes <= part->memory_bytes);
@@ -319,6 +371,11 @@ bool inventory_match_gone(const struct inventory_match *match, uint32_t slot)
     return match->kind[slot] == GONE && slice_machine_at(match->s, slot)->name[0] != '\0';
 }
 
+uint32_t inventory_match_successor(const struct inventory_match *match, uint32_t slot)
+{
+    return match->replaced[slot] ? match->place[slot] : SLICE_NONE;
+}
+
 const struct inventory_machine *inventory_match_listed(const struct inventory_match *match)
 {
     return match->listed != SIZE_MAX ? &match->inventory->machines[match->listed] : NULL;
@@ -337,8 +394,7 @@ static bool keep(const struct inventory_match *x, size_t place, const char *name
     if (place == x->host || place == x->listed) {
         return inventory_known_add(out, name, "", x->hostname);
     }
-    return m->line == 0 || m->address[0] == '\0' ||
-           inventory_known_add(out, name, m->region, m->address);
+    return !has_address(m) || inventory_known_add(out, name, m->region, m->address);
 }
 
 bool inventory_match_keep(const struct inventory_match *match, const struct inventory_known *known,
@@ -349,7 +405,10 @@ bool inventory_match_keep(const struct inventory_match *match, const struct inve
 
     for (size_t i = 0; good && i < match->inventory->machine_count; i++) {
         inventory_match_wanted(match, i, &m);
-        good = keep(match, i, m.name, out);
+        const uint32_t namesake = slice_machine_find(match->s, m.name);
+        if (namesake == inventory_match_slot(match, i) || match->kind[namesake] == GONE) {
+            good = keep(match, i, m.name, out);
+        }
     }
     for (uint32_t slot = 0; good && slot < slice_machine_slots(match->s); slot++) {
         if (match->kind[slot] == DOUBLED) {

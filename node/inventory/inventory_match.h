@@ -42,6 +42,8 @@ void inventory_match_wanted(const struct inventory_match *match, size_t place,
 uint32_t inventory_match_doubled(const struct inventory_match *match, uint32_t slot);
 /* Nothing in the inventory is the machine in this slot. */
 bool inventory_match_gone(const struct inventory_match *match, uint32_t slot);
+/* The place of the row that replaces the empty machine in this slot; SLICE_NONE: none does. */
+uint32_t inventory_match_successor(const struct inventory_match *match, uint32_t slot);
 /* The row that is the host, which --host brings already: the host is not brought. Or NULL. */
 const struct inventory_machine *inventory_match_listed(const struct inventory_match *match);
 

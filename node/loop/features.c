@@ -11,6 +11,7 @@
     ROW(successor_feature)                                                                         \
     ROW(auth_feature)                                                                              \
     ROW(cluster_file_feature)                                                                      \
+    ROW(ledger_feature)                                                                            \
     ROW(admin_feature)                                                                             \
     ROW(vms_feature)                                                                               \
     ROW(placement_feature)                                                                         \

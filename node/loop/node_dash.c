@@ -326,6 +326,13 @@ static void hear(struct node *n, int64_t now_ms)
     }
 }
 
+void node_dash_withhold(struct node *n, uint32_t tag, const char *machine, bool withheld)
+{
+    if (n->dash != NULL) {
+        dash_withhold(n->dash->dash, tag, machine, withheld);
+    }
+}
+
 /* --- members --- */
 
 static void fill_member(const struct node_dash *d, const struct gossip_member *m,

@@ -27,6 +27,8 @@ void node_dash_close(struct node *n);
 struct streams_observer node_dash_observer(struct node *n);
 /* The directory was filled anew. */
 void node_dash_members(struct node *n, struct owner_now now);
+/* As catalog_withhold. */
+void node_dash_withhold(struct node *n, uint32_t tag, const char *machine, bool withheld);
 void node_dash_turn(struct node *n, struct owner_now now);
 int64_t node_dash_deadline(const struct node *n);
 /* Its url for people; "": there is none. */

@@ -1,8 +1,9 @@
 /*
  * node_inventory - a node's machines and regions, from its files into its catalog and its slice.
  *
- * In inventory/, load.c reads the files at the start and after SIGHUP. apply.c brings the slice in
- * line with them, and goes on watching, because another slice may give a machine up at any time.
+ * In inventory/, load.c reads the files at the start and after SIGHUP. apply.c brings each slice
+ * that the node leads in line with those files and the cluster's file. It goes on watching, because
+ * another slice may give a machine up at any time.
  */
 #ifndef FLY_NODE_LOOP_NODE_INVENTORY_H
 #define FLY_NODE_LOOP_NODE_INVENTORY_H
@@ -11,9 +12,11 @@
 
 #include "gossip/gossip.h"
 #include "node/config/config.h"
+#include "node/inventory/assign.h"
 #include "node/slice/claims.h"
 
 struct node;
+struct standby;
 
 struct node_reload {
     enum { RELOAD_IDLE, RELOAD_READING, RELOAD_READ } state;
@@ -25,10 +28,30 @@ struct node_reload {
     struct inventory next;
     struct fly_error error;
 
+    int answer_fd;                  /* for `flynode reload`, unless the state is IDLE */
     char problem[GOSSIP_NOTE_SIZE]; /* why the last reload was refused */
 };
 
+/* If one of these changes, a slice may have other rows. */
+struct row_versions {
+    uint64_t file;
+    uint64_t peer_rows;
+    uint64_t peers; /* a digest */
+    uint64_t current;
+};
+
+/* The work on one slice that this node leads. */
 struct node_applying {
+    uint32_t tag;
+    struct host *host;
+    struct reconcile *reconcile;
+    struct assignment assignment;
+    struct row_versions sources; /* of `assignment` */
+    bool has_read_peers;         /* since this node began to lead */
+    bool repeats;                /* the files have not changed since the last round */
+    uint64_t published; /* the ledger's version when the pass began; 0: it follows a round */
+    int64_t look_ms;    /* when `sources` are compared again */
+
     enum { APPLY_DUE, APPLY_ROUND, APPLY_PAUSE, APPLY_PASS } state;
     bool runs;         /* the slice could be changed in the last turn */
     int64_t due_ms;    /* of the next round or pass */
@@ -39,6 +62,12 @@ struct node_applying {
     uint32_t silent;  /* a slice that had not answered by then */
     bool claiming;    /* for catalog_slice_state */
     char waiting[GOSSIP_NOTE_SIZE];
+};
+
+/* The same for the slice of a peer that is away. */
+struct stand_in_rows {
+    struct node_applying applying;
+    struct reconcile reconcile;
 };
 
 /* Lets the process survive SIGHUP until the event loop watches that signal. */
@@ -61,5 +90,16 @@ unsigned node_inventory_note(const struct node *n, char out[static GOSSIP_NOTE_S
 /* Tells the owners on this node whether every member reads labels and conditions. */
 void node_allow_conditions(struct node *n);
 void node_inventory_fini(struct node *n);
+/* Another node may have led the slice, so its rows and cordons count only once peers confirm them.
+ */
+void node_inventory_confirm(struct node *n, struct node_applying *a);
+
+/* stand_in.c. This node has begun or ceased to lead the standby's slice. */
+void node_stand_in_begin(struct node *n, struct standby *s);
+void node_stand_in_end(struct node *n, struct standby *s);
+/* After each pass over such a slice. */
+void node_stand_in_offer(struct node *n, const struct node_applying *a, int64_t wall_ms);
+/* Completes the judgement of any slice, before the catalog gets it. */
+void node_stand_in_judge(struct node *n, uint32_t tag, struct catalog_slice_state *state);
 
 #endif

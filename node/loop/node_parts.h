@@ -108,6 +108,7 @@ struct standby {
     int64_t asked_ms; /* a person wants it led here: that is tried until then */
     bool silent;      /* a heartbeat of its events is missing */
     struct outlet outlet;
+    struct stand_in_rows *rows; /* while it leads */
 };
 
 enum { DEFERRED_MAX = 256 };
@@ -193,6 +194,7 @@ struct node {
     struct forgotten_members forgotten_members;
     struct peers_file *peers_file; /* NULL in dev */
     int64_t look_ms;               /* when slices are judged again */
+    uint64_t stand_ins_judged;     /* their version in the ledger at the last look */
     uint32_t streams_judged;       /* their version at the last look */
     int64_t await_until_ms;        /* users are served by then, whoever is silent */
     struct admitting *admitting;   /* NULL: this node admits nobody */

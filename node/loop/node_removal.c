@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "fly/v1/admin.rpc.h"
+#include "node/admin/ledger_sync.h"
 #include "node/cluster/peers/answer.h"
 #include "node/loop/node_parts.h"
 #include "node/server/handler.h"
@@ -79,6 +80,8 @@ static void clear_slice(struct front *f, const struct front_request *in)
                         "`flyrpc cluster slice list` names the leader",
                         "this node does not lead slice %06x", tag);
     } else {
+        const struct ledger_entry gone = {.kind = LEDGER_PEER_GONE, .slice = tag};
+        ledger_put(front_ledger(f), gone, in->now.wall_ms);
         reply.machines = slice_totals(owner_state(owner))->machines;
         propose_clearing(f, tag, owner_state(owner), in->now);
         rpc_call_reply(in->call, &reply.base);

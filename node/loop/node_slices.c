@@ -2,6 +2,8 @@
 #include <stdlib.h>
 
 #include "fly/v1/admin.pb-c.h"
+#include "node/admin/ledger_sync.h"
+#include "node/admin/row_status.h"
 #include "node/cluster/peers/answer.h"
 #include "node/loop/node_parts.h"
 #include "proto/base/check.h"
@@ -39,6 +41,9 @@ static void judge(struct node *n, const struct stream *st, const struct gossip_m
     } else if (!stream_live(st, now_ms)) {
         pb->state = (char *)"stale";
         pb->reason = (char *)"this node is behind on the slice's events";
+    } else if (front_ledger_stands_in(n->front, st->tag)) {
+        pb->reason =
+            (char *)"not led by its home node: new VMs only on machines of the cluster's file";
     } else if (owner->credential.slice_tag != st->tag) {
         pb->reason = (char *)"not led by its home node: no new VMs on its machines";
     }
@@ -109,6 +114,8 @@ void node_list_slices(struct node *n, struct rpc_call *call, struct owner_now no
     }
     reply.n_slices = count;
     reply.slices = pointers;
+    struct row_problems problems;
+    row_status_list_problems(n->front, &problems, &reply);
     rpc_call_reply(call, &reply.base);
     free(pointers);
     free(messages);

@@ -14,6 +14,7 @@
 
 #include "node/cluster/peers/answer.h"
 #include "node/loop/node_parts.h"
+#include "node/slice/ticket.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
 
@@ -81,8 +82,13 @@ static uint32_t rank(const struct node *n, uint32_t tag)
 static void on_answer(void *user, const struct owner_answer *answer)
 {
     const struct standby *s = user;
+    const enum ticket_kind kind = ticket_decode(answer->ticket).kind;
 
-    router_answer(s->node->router, answer, host_now());
+    if (kind != TICKET_LISTED && kind != TICKET_MACHINE) {
+        router_answer(s->node->router, answer, host_now());
+    } else if (s->rows != NULL) {
+        reconcile_answer(&s->rows->reconcile, answer);
+    }
 }
 
 static void on_restored(void *user, const struct slice_state *state)
@@ -118,6 +124,7 @@ static void on_ready(void *user)
     s->asked_ms = 0;
     s->leads_ms = host_now().boot_ms;
     s->node->look_ms = 0;
+    node_stand_in_begin(s->node, s);
 }
 
 static void on_lost(void *user)
@@ -141,6 +148,7 @@ static void on_closed(void *user)
     struct standby *s = user;
     struct node *n = s->node;
 
+    node_stand_in_end(n, s);
     router_attach(n->router, s->tag, NULL);
     *s = (struct standby){.tag = 0};
     n->standby_count--;

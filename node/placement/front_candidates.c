@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/admin/row_status.h"
 #include "node/placement/launch.h"
 #include "node/server/machine_details.h"
 #include "proto/base/check.h"
@@ -61,7 +62,7 @@ static bool read_regions(struct front *f, const struct front_request *in, const 
             lookup->any = true;
             continue;
         }
-        const struct catalog_region *region = front_region(f, in->call, word);
+        const struct catalog_region *region = row_status_region(f, in->call, word);
         if (region == NULL || !front_may_be_in(in->call, in->user, region->code)) {
             return false;
         }
@@ -188,7 +189,8 @@ static void search_slice(const struct front *f, struct lookup *lookup, uint32_t 
             memcpy(region, m->region, sizeof region);
             match.region_order = region_order(catalog, lookup, region);
         }
-        if (match.region_order == UINT32_MAX || !where_matches(lookup->where, m->labels)) {
+        if (match.region_order == UINT32_MAX || m->withheld ||
+            !where_matches(lookup->where, m->labels)) {
             continue;
         }
         machine.cores = m->cores;

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "node/admin/row_status.h"
 #include "node/placement/front_where.h"
 #include "node/placement/launch.h"
 #include "node/server/handler.h"
@@ -152,7 +153,7 @@ bool front_launch_regions(struct front *f, struct rpc_call *call, const char *li
             note(spec, "any");
             continue;
         }
-        if (region == NULL && (region = front_region(f, call, word)) == NULL) {
+        if (region == NULL && (region = row_status_region(f, call, word)) == NULL) {
             return false;
         }
         if (spec->any) {
@@ -172,7 +173,12 @@ bool front_launch_regions(struct front *f, struct rpc_call *call, const char *li
         add_any(f, spec);
     }
     if (spec->region_count == 0) {
-        refuse(call, "no region has machines");
+        struct refusal waits;
+        if (row_status_explain_waiting(f, (struct row_query){.region = NULL}, &waits)) {
+            refusal_send(call, &waits);
+        } else {
+            refuse(call, "no region has machines");
+        }
         return false;
     }
     return true;

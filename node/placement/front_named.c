@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "node/admin/row_status.h"
 #include "node/placement/launch.h"
 #include "proto/model/machine_labels.h"
 
@@ -154,7 +155,7 @@ static struct obstacle obstacle_of(const struct front *f, const struct launch *l
     if (spec->only != 0 && spec->only != slice) {
         return (struct obstacle){PROSPECT_NEVER, "does not have the volume"};
     }
-    if (l->result.full[index].silent != 0) {
+    if (l->result.full[index].silent != 0 || machine.withheld) {
         return (struct obstacle){PROSPECT_UNREACHABLE, "is unreachable"};
     }
     if (workload_given(&spec->workload) &&
@@ -170,6 +171,9 @@ static void explain_unknown(const struct front *f, const char *machine, struct r
 {
     struct slice_texts unheard;
 
+    if (row_status_explain_waiting(f, (struct row_query){.machine = machine}, r)) {
+        return;
+    }
     front_slices_fill(f, catalog_slice_unheard, true, &unheard);
     if (unheard.count > 0) {
         refusal_set(r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,

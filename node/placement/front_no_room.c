@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "node/admin/row_status.h"
 #include "node/placement/front_named.h"
 #include "node/placement/front_where.h"
 #include "node/placement/launch.h"
@@ -266,6 +267,19 @@ static void say_regions(const struct front *f, const struct launch *l, struct re
                 l->spec.any ? ", and no other region has capacity" : "");
 }
 
+/* Replaces the refusal if a row that waits for a peer could take the VM. */
+static void say_waiting(const struct front *f, const struct launch_spec *spec, struct refusal *r)
+{
+    struct row_query query = {
+        .where = spec->where, .cores = launch_cores(spec), .memory_bytes = launch_memory(spec)};
+    bool done = r->status == FLY_UNAVAILABLE || workload_given(&spec->workload);
+
+    for (uint32_t i = 0; !done && i < (spec->any ? 1 : spec->region_count); i++) {
+        query.region = spec->any ? NULL : spec->regions[i].code;
+        done = row_status_explain_waiting(f, query, r);
+    }
+}
+
 void front_no_room_say(const struct front *f, const struct launch *l, struct refusal *r)
 {
     if (launch_named(&l->spec) && l->result.room.folder_missing == 0) {
@@ -274,6 +288,7 @@ void front_no_room_say(const struct front *f, const struct launch *l, struct ref
     }
     if (l->spec.where[0] != '\0' && l->result.room.folder_missing == 0 &&
         front_where_explain(f, l, r)) {
+        say_waiting(f, &l->spec, r);
         return;
     }
     if (l->result.room.apart && l->result.room.folder_missing == 0) {
@@ -290,4 +305,5 @@ void front_no_room_say(const struct front *f, const struct launch *l, struct ref
     } else {
         say_region(f, l, r);
     }
+    say_waiting(f, &l->spec, r);
 }

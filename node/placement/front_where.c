@@ -76,7 +76,8 @@ static enum prospect host_prospect(const struct front *f, const struct launch_sp
             continue;
         }
         const bool small = m.cores < launch_cores(spec) || m.memory_bytes < launch_memory(spec);
-        const bool heard = catalog_slice_reachable(f->config.catalog, hosts[i].slice);
+        const bool heard =
+            !m.withheld && catalog_slice_reachable(f->config.catalog, hosts[i].slice);
         best = better(best, small ? TOO_SMALL : m.cordoned ? CORDONED : heard ? FULL : UNREACHABLE);
     }
     return best;

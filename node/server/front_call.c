@@ -99,7 +99,10 @@ void front_complete_address(const struct front *f, uint32_t slice, const char *m
 void front_vm_fill(const struct front *f, struct vm_message *m, const struct vm *vm)
 {
     vm_message_fill(m, vm);
-    vm_message_locate(m, f->config.directory, f->config.node_name);
+    if (workload_given(&m->vm.workload) ||
+        !catalog_is_stood_in(f->config.catalog, vmid_tag(m->vm.id), m->vm.machine)) {
+        vm_message_locate(m, f->config.directory, f->config.node_name);
+    }
     if (vm->state != VM_DESTROYED) {
         front_complete_address(f, vmid_tag(vm->id), vm->machine, m->vm.machine_address);
     }

@@ -102,6 +102,30 @@ void front_slices_fill(const struct front *f, slice_is *is, bool wanted, struct 
     }
 }
 
+enum { WITHHELD_MAX = 4096 };
+
+/* The caller frees the list and its names. */
+static void list_withheld(const struct front *f, Fly__V1__RegionsReply *reply)
+{
+    for (uint32_t i = 0; i < streams_count(f->config.streams); i++) {
+        const uint32_t slice = streams_at(f->config.streams, i)->tag;
+        struct catalog_slice_state state = {.stood_in = false};
+        struct catalog_machine m;
+        (void)catalog_slice_read(f->config.catalog, slice, &state);
+        for (uint64_t at = 0; state.stood_in && reply->n_unreachable_machines < WITHHELD_MAX &&
+                              catalog_machine_next(f->config.catalog, slice, &at, &m);) {
+            if (m.withheld) {
+                const size_t count = ++reply->n_unreachable_machines;
+                char **names = realloc(reply->unreachable_machines, count * sizeof *names);
+                char *name = strdup(m.name);
+                FLY_CHECK(names != NULL && name != NULL);
+                names[count - 1] = name;
+                reply->unreachable_machines = names;
+            }
+        }
+    }
+}
+
 static void front_regions(struct front *f, const struct front_request *in)
 {
     const struct catalog *c = f->config.catalog;
@@ -129,7 +153,12 @@ static void front_regions(struct front *f, const struct front_request *in)
     front_slices_fill(f, catalog_slice_unheard, true, &unheard);
     reply.n_unheard = unheard.count;
     reply.unheard = unheard.pointers;
+    list_withheld(f, &reply);
     rpc_call_reply(in->call, &reply.base);
+    for (size_t i = 0; i < reply.n_unreachable_machines; i++) {
+        free(reply.unreachable_machines[i]);
+    }
+    free(reply.unreachable_machines);
     free(pointers);
     free(regions);
 }

@@ -2,24 +2,78 @@
 
 #include <string.h>
 
+#include "node/inventory/assign.h"
+#include "node/inventory/cordons.h"
 #include "proto/base/bytes.h"
 #include "proto/base/log.h"
 
 enum { LOOKS_MAX = 4096 }; /* in one turn of the event loop */
 
-static enum duplicate_action decide(struct claims_pass *pass, const struct duplicate_machine *m)
-{
-    const struct duplicate_verdict verdict = duplicate_decide(&pass->view, m);
+struct aliases {
+    const char *name;
+    struct duplicate_alias all[DUPLICATE_ALIASES_MAX];
+    uint32_t count;
+};
 
-    pass->pending |= verdict.action != DUPLICATE_KEEP || verdict.rival != 0 || m->dropped;
+static void add_alias(void *user, const struct ledger_entry *e, bool by_address)
+{
+    struct aliases *a = user;
+
+    if (by_address && !e->ended && strcmp(e->machine.name, a->name) != 0 &&
+        a->count < DUPLICATE_ALIASES_MAX) {
+        a->all[a->count++] = (struct duplicate_alias){e->slice, e->machine.name};
+    }
+}
+
+static enum duplicate_action decide(struct claims_pass *pass, const struct reconcile *r,
+                                    struct ledger_machine identity, struct duplicate_machine m,
+                                    bool may_stay_away)
+{
+    struct aliases aliases = {.name = m.name};
+
+    ledger_search(r->terms.ledger, LEDGER_MACHINE, identity, add_alias, &aliases);
+    m.aliases = aliases.all;
+    m.alias_count = aliases.count;
+    const struct duplicate_verdict verdict = duplicate_decide(&pass->view, &m);
+
+    if (may_stay_away && verdict.rival != 0) {
+        return verdict.action;
+    }
+    pass->pending |= verdict.action != DUPLICATE_KEEP || verdict.rival != 0 || m.dropped;
     if (verdict.action == DUPLICATE_WAIT) {
         pass->waiting.unanswered += verdict.rival == 0;
         if (pass->waiting.count++ == 0) {
-            (void)fly_copy_string(pass->waiting.name, sizeof pass->waiting.name, m->name);
+            (void)fly_copy_string(pass->waiting.name, sizeof pass->waiting.name, m.name);
             pass->waiting.rival = verdict.rival;
         }
     }
     return verdict.action;
+}
+
+/* Whether the machine goes to another peer once it is empty. A machine of the cluster's file stays
+ * while a slice is silent, because no peer could add it then. */
+static bool leaves(const struct claims_pass *pass, const struct inventory_machine *row)
+{
+    return row != NULL && row->elsewhere && !row->unsized &&
+           (row->source != INVENTORY_CLUSTER || pass->view.heard);
+}
+
+/* The machine's VMs have kept it from taking its row's name, size or peer, and may end at any time.
+ */
+static void review_delays(struct claims_pass *pass, const struct reconcile *r, uint32_t slot)
+{
+    const struct slice_machine *there = slice_machine_at(host_state(r->host), slot);
+    const struct inventory_machine *row = reconcile_row(r, slot);
+
+    if (row == NULL || r->places[slot] == r->inventory->host) {
+        return;
+    }
+    const bool renamed = strcmp(row->name, there->name) != 0;
+    const bool exceeded = r->marks[slot] == RECONCILE_EXCEEDED;
+    pass->pending |= renamed || exceeded || row->elsewhere;
+    pass->needs_round |= renamed && there->vm_count == 0 && pass->view.heard;
+    pass->needs_round |= exceeded && there->cores_used <= row->cores &&
+                         there->memory_used_bytes <= row->memory_bytes;
 }
 
 static void review_slot(struct claims_pass *pass, struct reconcile *r, uint32_t slot,
@@ -30,22 +84,31 @@ static void review_slot(struct claims_pass *pass, struct reconcile *r, uint32_t 
     if (there->name[0] == '\0') {
         return;
     }
+    const enum reconcile_mark mark = r->marks[slot];
+    const struct ledger_machine identity = ledger_locate(r->terms.ledger, r->slice, there->name);
+    const bool must_close =
+        reconcile_closes(mark) || cordons_hold(r->terms.ledger, r->slice, identity);
     const struct duplicate_machine m = {
         .name = there->name,
         .present = true,
         .cordoned = there->cordoned,
         .has_vms = there->vm_count > 0,
-        .dropped = r->marks[slot] == RECONCILE_DROPPED,
-        .wanted_open =
-            r->marks[slot] == RECONCILE_OPEN && !pass->admin_cordoned(pass->user, there->name),
-        .permanent = r->inventory->untold || strcmp(there->name, r->host_name) == 0,
+        .dropped = mark == RECONCILE_DROPPED || mark == RECONCILE_DELETED ||
+                   leaves(pass, reconcile_row(r, slot)),
+        .wanted_open = (mark == RECONCILE_OPEN || mark == RECONCILE_KEPT) && !must_close,
+        .must_close = must_close,
+        .permanent = mark == RECONCILE_UNMARKED || mark == RECONCILE_KEPT ||
+                     strcmp(there->name, r->host_name) == 0,
     };
-    const enum duplicate_action action = decide(pass, &m);
+    const enum duplicate_action action = decide(pass, r, identity, m, false);
 
+    review_delays(pass, r, slot);
     if (action == DUPLICATE_OPEN) {
         reconcile_change(r, slot, OWNER_MACHINE_UNCORDON, now);
     } else if (action == DUPLICATE_REMOVE) {
         reconcile_change(r, slot, OWNER_MACHINE_REMOVE, now);
+    } else if (action == DUPLICATE_CORDON && must_close) {
+        reconcile_change(r, slot, OWNER_MACHINE_CORDON, now);
     } else if (action == DUPLICATE_CORDON) {
         fly_log_warn("machine.twice", F_STR("machine", m.name),
                      F_STR("effect", "cordoned on this node, because another slice uses it too"));
@@ -56,11 +119,17 @@ static void review_slot(struct claims_pass *pass, struct reconcile *r, uint32_t 
 static void review_row(struct claims_pass *pass, struct reconcile *r, size_t place,
                        struct owner_now now)
 {
-    const struct duplicate_machine m = {.name = r->inventory->machines[place].name};
+    const struct inventory_machine *row = &r->inventory->machines[place];
+    const struct duplicate_machine m = {.name = row->name};
 
-    if (place + 1 != r->inventory->host && !r->barred[place] &&
-        slice_machine_find(host_state(r->host), m.name) == SLICE_NONE &&
-        decide(pass, &m) == DUPLICATE_CLAIM) {
+    if (!reconcile_lacks(r, place)) {
+        return;
+    }
+    /* The ledger may still describe a machine that had this name when the pass began. */
+    if (strcmp(ledger_locate(r->terms.ledger, r->slice, row->name).address, row->address) != 0) {
+        pass->pending = true;
+    } else if (decide(pass, r, assign_identity(row), m, row->source == INVENTORY_CLUSTER) ==
+               DUPLICATE_CLAIM) {
         pass->claimed = true;
         reconcile_claim(r, place, now);
     }

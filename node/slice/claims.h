@@ -11,7 +11,8 @@
 #include "node/cluster/core/catalog/duplicate.h"
 #include "node/slice/reconcile.h"
 
-/* The machines that take no VMs here because of other slices. */
+/* The machines that take no VMs here because of other slices. A row of the cluster's file whose
+ * machine works in another slice does not count, because nobody has asked for that move. */
 struct claims_waiting {
     uint32_t count;
     uint32_t unanswered;      /* of these: no rival is known, but a slice has not answered */
@@ -19,17 +20,16 @@ struct claims_waiting {
     uint32_t rival;           /* of the first */
 };
 
-/* The caller sets the first three members, and zeroes the rest. */
+/* The caller sets the first member, and zeroes the rest. */
 struct claims_pass {
     struct duplicate_view view;
-    bool (*admin_cordoned)(void *user, const char *name);
-    void *user;
 
     uint32_t next_slot;
     size_t next_row;
     struct claims_waiting waiting;
-    bool claimed; /* `view.fresh` does not hold for another pass */
-    bool pending; /* another pass may act even if no machine comes or goes */
+    bool claimed;     /* `view.fresh` does not hold for another pass */
+    bool needs_round; /* a machine can now take its row's name or size */
+    bool pending;     /* another pass may act even if no machine comes or goes */
 };
 
 /* Does a bounded part of the pass. True: the pass is over, and all its changes were answered. The

@@ -3,6 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "node/inventory/assign.h"
+#include "node/inventory/cordons.h"
 #include "node/slice/ticket.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
@@ -23,48 +25,91 @@ void reconcile_end(struct reconcile *r)
 /* Written before any change: a name that the slice does not have yet does no harm. */
 static void keep_known(const struct reconcile *r)
 {
+    struct inventory_known before = {0};
     struct inventory_known now = {0};
     struct fly_error error;
 
+    if (r->inventory->state[0] == '\0' ||
+        (r->inventory->untold && r->inventory->machine_count == 0)) {
+        return;
+    }
     FLY_CHECK(inventory_match_keep(r->match, &r->known, &now));
-    if (r->inventory->state[0] != '\0' &&
-        inventory_known_write(r->inventory->state, &r->known, &now, &error) != FLY_OK) {
+    (void)inventory_known_read(r->inventory->state, &before, &error);
+    if (inventory_known_write(r->inventory->state, &before, &now, &error) != FLY_OK) {
         fly_log_warn("inventory.not_kept", F_STR("error", error.text),
                      F_STR("effect", "a renamed machine will be treated as a new machine"));
     }
+    inventory_known_fini(&before);
     inventory_known_fini(&now);
 }
 
+static bool is_outdated(const struct reconcile *r, const struct inventory_machine *row)
+{
+    return row->source == INVENTORY_CLUSTER && !r->terms.current;
+}
+
+/* Whether this leader lacks what it needs to judge the machine. `row` may be NULL. */
+static bool must_leave_alone(struct reconcile *r, const char *name,
+                             const struct inventory_machine *row)
+{
+    const struct ledger_entry *e = ledger_find(r->terms.ledger, LEDGER_MACHINE, r->slice, name);
+    const bool of_cluster = e != NULL && (e->flags & LEDGER_OF_CLUSTER) != 0;
+
+    if (r->terms.stands_in && !of_cluster) {
+        return true;
+    }
+    /* Without its entry, a machine may be of a file whose copy was lost too. */
+    const bool may_be_listed =
+        of_cluster || r->terms.has_file || (e == NULL && r->terms.may_have_file);
+    const bool waits = row != NULL ? is_outdated(r, row) : !r->terms.current && may_be_listed;
+    r->undecided |= waits;
+    /* A machine of a file that no peer has any more was not deleted from that file. */
+    return waits || (row == NULL && of_cluster && !r->terms.has_file);
+}
+
+static enum reconcile_mark judge_unlisted(struct reconcile *r, uint32_t slot, const char *name)
+{
+    const uint32_t successor = inventory_match_successor(r->match, slot);
+
+    if (must_leave_alone(r, name,
+                         successor != SLICE_NONE ? &r->inventory->machines[successor] : NULL)) {
+        return RECONCILE_UNMARKED;
+    }
+    if ((ledger_flags(r->terms.ledger, r->slice, name) & LEDGER_OF_CLUSTER) != 0) {
+        return RECONCILE_DELETED;
+    }
+    return r->inventory->untold && successor == SLICE_NONE ? RECONCILE_KEPT : RECONCILE_DROPPED;
+}
+
 /* Before the first call, because the match has relied on which machines have VMs. */
-static void mark_dropped(struct reconcile *r, const struct slice_state *s)
+static void mark_unlisted(struct reconcile *r, const struct slice_state *s)
 {
     for (uint32_t slot = 0; slot < r->slots; slot++) {
         const struct slice_machine *m = slice_machine_at(s, slot);
-        if (inventory_match_gone(r->match, slot) && m->vm_count > 0) {
-            r->marks[slot] = RECONCILE_DROPPED;
-            r->refused++;
+        if (!inventory_match_gone(r->match, slot)) {
+            continue;
+        }
+        r->marks[slot] = judge_unlisted(r, slot, m->name);
+        if (r->marks[slot] < RECONCILE_DROPPED || m->vm_count == 0) {
+            continue;
+        }
+        r->refused++;
+        if (!r->terms.repeats) {
             fly_log_warn("inventory.refused", F_STR("change", "remove"), F_STR("machine", m->name),
                          F_STR("reason", "the machine has VMs, and is removed when it has none"));
         }
     }
 }
 
-void reconcile_begin(struct reconcile *r, const struct inventory *inventory, struct host *host,
-                     bool alone)
+void reconcile_begin(struct reconcile *r, const struct inventory *inventory,
+                     struct inventory_known known, struct host *host, struct reconcile_terms terms)
 {
     const struct slice_state *s = host_state(host);
-    struct fly_error error;
 
     reconcile_end(r);
-    *r = (struct reconcile){.inventory = inventory, .host = host, .alone = alone};
+    *r = (struct reconcile){.inventory = inventory, .host = host, .known = known, .terms = terms};
+    r->slice = slice_totals(s)->tag;
     r->slots = slice_machine_slots(s);
-    if (inventory->untold) {
-        memset(r->marks, RECONCILE_OPEN, r->slots);
-        return;
-    }
-    if (inventory_known_read(inventory->state, &r->known, &error) != FLY_OK) {
-        fly_log_warn("inventory.not_kept", F_STR("error", error.text));
-    }
     r->match = inventory_match_create(inventory, s, &r->known);
     FLY_CHECK(r->match != NULL);
     if (inventory->host != 0 && inventory_match_listed(r->match) == NULL) {
@@ -73,7 +118,13 @@ void reconcile_begin(struct reconcile *r, const struct inventory *inventory, str
         (void)fly_copy_string(r->host_name, sizeof r->host_name, m.name);
     }
     keep_known(r);
-    mark_dropped(r, s);
+    mark_unlisted(r, s);
+    if (!terms.repeats && !terms.has_file && memchr(r->marks, RECONCILE_KEPT, r->slots) != NULL) {
+        fly_log_warn(
+            "inventory.warning",
+            F_STR("text",
+                  "neither --machines nor --host is set: the slice keeps its current machines"));
+    }
 }
 
 static const struct slice_state *state_of(const struct reconcile *r)
@@ -81,20 +132,38 @@ static const struct slice_state *state_of(const struct reconcile *r)
     return r->host != NULL && host_owner(r->host) != NULL ? host_state(r->host) : NULL;
 }
 
-static void mark_listed(struct reconcile *r, const struct inventory_machine *m)
+static void mark_listed(struct reconcile *r, size_t place, const struct inventory_machine *m,
+                        bool exceeded)
 {
     const struct slice_state *s = state_of(r);
     uint32_t slot = s != NULL ? slice_machine_find(s, m->name) : SLICE_NONE;
 
     if (slot != SLICE_NONE) {
-        r->marks[slot] = m->cordoned ? RECONCILE_UNAVAILABLE : RECONCILE_OPEN;
+        r->places[slot] = (uint32_t)place + 1;
+        r->marks[slot] = exceeded      ? RECONCILE_EXCEEDED
+                         : m->cordoned ? RECONCILE_UNAVAILABLE
+                                       : RECONCILE_OPEN;
     }
+}
+
+const struct inventory_machine *reconcile_row(const struct reconcile *r, uint32_t slot)
+{
+    return r->places[slot] != 0 ? &r->inventory->machines[r->places[slot] - 1] : NULL;
+}
+
+bool reconcile_lacks(const struct reconcile *r, size_t place)
+{
+    const struct inventory_machine *row = &r->inventory->machines[place];
+
+    return place + 1 != r->inventory->host && !r->barred[place] && !row->elsewhere &&
+           !row->unsized && !is_outdated(r, row) &&
+           slice_machine_find(host_state(r->host), row->name) == SLICE_NONE;
 }
 
 static void refuse(struct reconcile *r, const struct inventory_machine *m, const char *reason)
 {
     r->refused++;
-    if (m->line != 0 && r->refusal[0] == '\0') {
+    if (m->line != 0 && m->source == INVENTORY_OWN && r->refusal[0] == '\0') {
         (void)snprintf(r->refusal, sizeof r->refusal, "%u: %.100s", m->line, reason);
     }
 }
@@ -157,14 +226,20 @@ static void tell_other_name(struct reconcile *r, size_t place, const char *name)
     const struct inventory_machine *m = &r->inventory->machines[place];
     char reason[1024];
 
+    r->barred[place] = true;
+    if (m->source != INVENTORY_OWN) {
+        return;
+    }
+    refuse(r, m, "a machine with VMs cannot be renamed");
+    if (r->terms.repeats) {
+        return;
+    }
     (void)snprintf(reason, sizeof reason,
                    "%s:%u: %s is already machine %s, which has VMs and cannot be renamed: name it "
                    "%s in the file, or destroy its VMs and reload",
                    r->inventory->file, m->line, m->address, name, name);
     fly_log_warn("inventory.refused", F_STR("change", "rename"), F_STR("machine", m->name),
                  F_STR("reason", reason));
-    r->barred[place] = true;
-    refuse(r, m, "a machine with VMs cannot be renamed");
 }
 
 static void tell_listed(struct reconcile *r, const struct inventory_machine *m)
@@ -180,6 +255,20 @@ static void tell_listed(struct reconcile *r, const struct inventory_machine *m)
     refuse(r, m, "the row is this host, which --host also adds");
 }
 
+/* No other slice can have a host, whose name is unique, or the row of a cluster's only peer. */
+static void add_unclaimed(struct reconcile *r, struct owner_now now, size_t place,
+                          const struct inventory_machine *m)
+{
+    const bool is_host = place + 1 == r->inventory->host;
+
+    if (is_host || (r->terms.alone && reconcile_lacks(r, place))) {
+        const bool cordoned = m->cordoned || (!is_host && cordons_hold(r->terms.ledger, r->slice,
+                                                                       assign_identity(m)));
+        change(r, now, cordoned ? OWNER_MACHINE_ADD_CORDONED : OWNER_MACHINE_ADD, TICKET_LISTED,
+               place, m);
+    }
+}
+
 static void compare_machine(struct reconcile *r, struct owner_now now, size_t place)
 {
     const struct slice_state *s = host_state(r->host);
@@ -192,21 +281,28 @@ static void compare_machine(struct reconcile *r, struct owner_now now, size_t pl
         return;
     }
     inventory_match_wanted(r->match, place, &m);
-    if (review_details(r, &m, slot) && slot != SLICE_NONE) {
-        change(r, now, OWNER_MACHINE_DESCRIBE, TICKET_LISTED, place, &m);
-    }
     if (slot == SLICE_NONE) {
-        if (r->alone || place + 1 == r->inventory->host) { /* a host's name is unique */
-            change(r, now, m.cordoned ? OWNER_MACHINE_ADD_CORDONED : OWNER_MACHINE_ADD,
-                   TICKET_LISTED, place, &m);
-        }
+        (void)review_details(r, &m, slot);
+        add_unclaimed(r, now, place, &m);
         return;
     }
     const struct slice_machine *there = slice_machine_at(s, slot);
-    if (m.line != 0 && strcmp(m.name, r->inventory->machines[place].name) != 0) {
+    if (must_leave_alone(r, there->name, &m)) {
+        r->barred[place] = true;
+        return;
+    }
+    if (m.source != INVENTORY_OWN && strcmp(there->region, m.region) != 0) {
+        r->marks[slot] = RECONCILE_DELETED; /* the row is added once this machine has gone */
+        return;
+    }
+    if (place + 1 != r->inventory->host &&
+        strcmp(m.name, r->inventory->machines[place].name) != 0) {
         tell_other_name(r, place, m.name);
     }
-    mark_listed(r, &m);
+    mark_listed(r, place, &m, false);
+    if (review_details(r, &m, slot)) {
+        change(r, now, OWNER_MACHINE_DESCRIBE, TICKET_LISTED, place, &m);
+    }
     if (m.cordoned && !there->cordoned) {
         change(r, now, OWNER_MACHINE_CORDON, TICKET_LISTED, place, &m);
     }
@@ -230,11 +326,12 @@ static void compare_slot(struct reconcile *r, struct owner_now now, uint32_t slo
                                   .memory_bytes = there->memory_used_bytes};
 
     (void)fly_copy_string(m.name, sizeof m.name, there->name);
-    if (inventory_match_gone(r->match, slot) && r->marks[slot] != RECONCILE_DROPPED) {
+    if (r->marks[slot] >= RECONCILE_DROPPED &&
+        (there->vm_count == 0 || inventory_match_successor(r->match, slot) != SLICE_NONE)) {
         change(r, now, OWNER_MACHINE_REMOVE, TICKET_MACHINE, slot, &m);
         return;
     }
-    if (place == SLICE_NONE) {
+    if (place == SLICE_NONE || must_leave_alone(r, m.name, &r->inventory->machines[place])) {
         return;
     }
     struct inventory_machine same;
@@ -255,7 +352,7 @@ static void tell_hostname(const struct reconcile *r)
 {
     struct inventory_machine m;
 
-    if (r->inventory->host == 0 || inventory_match_listed(r->match) != NULL) {
+    if (r->terms.repeats || r->inventory->host == 0 || inventory_match_listed(r->match) != NULL) {
         return;
     }
     const char *hostname = r->inventory->machines[r->inventory->host - 1].name;
@@ -272,9 +369,6 @@ bool reconcile_step(struct reconcile *r, struct owner_now now)
 {
     if (host_owner(r->host) == NULL) {
         return false;
-    }
-    if (r->inventory->untold) {
-        return true;
     }
     for (; r->next_slot < r->slots && r->waiting < RECONCILE_WAITING_MAX; r->next_slot++) {
         compare_slot(r, now, r->next_slot);
@@ -293,7 +387,8 @@ bool reconcile_step(struct reconcile *r, struct owner_now now)
     }
     owner_await_labels(host_owner(r->host), r->details_due);
     tell_hostname(r);
-    reconcile_end(r);
+    inventory_match_destroy(r->match);
+    r->match = NULL;
     return true;
 }
 
@@ -351,18 +446,21 @@ void reconcile_answer(struct reconcile *r, const struct owner_answer *answer)
     machine_of(r, ticket, &m);
     if (answer->code == OWNER_DONE_OK) {
         if (adds) {
-            mark_listed(r, &m);
+            mark_listed(r, ticket.place, &m, false);
         }
         r->changes++;
-        r->added += adds;
-        r->resized += what == OWNER_MACHINE_RESIZE;
-        r->removed += what == OWNER_MACHINE_REMOVE;
+        r->counts.added += adds;
+        r->counts.resized += what == OWNER_MACHINE_RESIZE;
+        r->counts.removed += what == OWNER_MACHINE_REMOVE;
     } else if (what == OWNER_MACHINE_REMOVE && answer->status == FLY_FAILED_PRECONDITION) {
         r->interrupted = r->match != NULL; /* a launch came first */
     } else {
         const char *reason = answer->text != NULL ? answer->text : "no such machine";
         if (adds) {
             r->barred[ticket.place] = true;
+        } else if (what == OWNER_MACHINE_RESIZE && ticket.kind == TICKET_LISTED &&
+                   ticket.place + 1 != r->inventory->host) {
+            mark_listed(r, ticket.place, &m, true);
         }
         refuse(r, &m, reason);
         fly_log_warn("inventory.refused", F_STR("change", words[what]), F_STR("machine", m.name),

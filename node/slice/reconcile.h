@@ -3,8 +3,8 @@
  *
  * The inventory founds the slice once; later differences are entries: add, resize, remove, cordon,
  * uncordon. A remove or a shrink that its VMs do not allow is refused by the owner and reported,
- * not forced. An inventory that nobody told changes nothing. Which machine of the slice is meant
- * inventory_match.h tells: not always the one of that name.
+ * not forced. A peer without options keeps the machines that no row lists. Which machine of the
+ * slice is meant inventory_match.h tells: not always the one of that name.
  *
  * A round makes the changes that concern only this slice. Whether a row may be added or a machine
  * uncordoned depends on the other slices, so node/slice/claims.h does that after the round. Shell.
@@ -17,6 +17,7 @@
 
 #include "node/inventory/inventory.h"
 #include "node/inventory/inventory_match.h"
+#include "node/inventory/ledger.h"
 #include "node/slice/core/base/limits.h"
 #include "node/slice/host.h"
 
@@ -24,14 +25,42 @@ enum { RECONCILE_WAITING_MAX = 1024 };
 
 /* What the inventory says of a machine of the slice. */
 enum reconcile_mark {
-    RECONCILE_UNMARKED,
+    RECONCILE_UNMARKED, /* this leader cannot judge it, and neither opens nor removes it */
     RECONCILE_OPEN,
+    RECONCILE_KEPT,        /* it has no row, but the peer has no options that could drop it */
+    RECONCILE_DROPPED,     /* the peer's own file has dropped it, so it stays only for its VMs */
+    RECONCILE_DELETED,     /* the same for the cluster's file */
     RECONCILE_UNAVAILABLE, /* by its status */
-    RECONCILE_DROPPED,     /* it is not listed, and stays only for its VMs */
+    RECONCILE_EXCEEDED,    /* its VMs need more than its row offers */
+};
+
+/* Whether a machine with this mark must be cordoned. */
+static inline bool reconcile_closes(enum reconcile_mark mark)
+{
+    return mark >= RECONCILE_DELETED;
+}
+
+/* What a round may rely on. */
+struct reconcile_terms {
+    const struct ledger *ledger;
+    bool alone;         /* the cluster has no other slice, so the round adds rows itself */
+    bool stands_in;     /* for the slice's peer, whose own machines stay as they are */
+    bool may_have_file; /* all members understand the cluster's file */
+    bool has_file;      /* this node has a copy */
+    bool current;       /* that copy, or its absence, and the ledger are up to date */
+    bool repeats;       /* an earlier round has logged the warnings about these files */
+};
+
+struct reconcile_counts {
+    uint32_t added;
+    uint32_t resized;
+    uint32_t removed;
 };
 
 struct reconcile {
     const struct inventory *inventory;
+    struct reconcile_terms terms;
+    uint32_t slice;
     struct host *host;
     struct inventory_known known;
     struct inventory_match *match;       /* while a round is under way */
@@ -40,29 +69,33 @@ struct reconcile {
     uint32_t next_slot;                  /* of these, for what goes */
     size_t next_machine;                 /* of the inventory */
     uint8_t marks[SLICE_MACHINES_MAX];   /* by slot: enum reconcile_mark */
+    uint32_t places[SLICE_MACHINES_MAX]; /* by slot: its row's place + 1; 0: it has none */
     bool barred[INVENTORY_MACHINES_MAX]; /* by place: the row must not be added */
     uint32_t waiting;                    /* calls not answered yet */
     uint32_t changes;                    /* that have succeeded */
-    uint32_t added;
-    uint32_t resized;
-    uint32_t removed;
+    struct reconcile_counts counts;
     uint32_t refused;
     char refusal[FLY_NAME_SIZE * 2]; /* "line: reason" of the first row that was refused */
-    bool alone;       /* the cluster has no other slice, so the round adds rows itself */
+    bool undecided;                  /* a machine waits for the current rows */
     bool details_due; /* the log could not take the labels or the address of a row yet */
     bool interrupted; /* the slice is not as the round has assumed: begin another one */
 };
 
-/* Starts over; the host must be ready, and no call may be waiting. What DIR/machines keeps is
- * written first: it waits for the disk, and only when an inventory has changed. */
-void reconcile_begin(struct reconcile *r, const struct inventory *inventory, struct host *host,
-                     bool alone);
+/* Starts over; the host must be ready, and no call may be waiting. The round takes `known`. What
+ * DIR/machines keeps is written first: it waits for the disk, and only when an inventory has
+ * changed. */
+void reconcile_begin(struct reconcile *r, const struct inventory *inventory,
+                     struct inventory_known known, struct host *host, struct reconcile_terms terms);
 /* Makes as many calls as may wait at once. True: all differences were made and answered. */
 bool reconcile_step(struct reconcile *r, struct owner_now now);
 /* Whether another round would now store labels and addresses that the last one left out. */
 bool reconcile_details_due(const struct reconcile *r);
 /* Frees what a round holds. */
 void reconcile_end(struct reconcile *r);
+/* The row that the machine in this slot obeys; NULL: there is none. */
+const struct inventory_machine *reconcile_row(const struct reconcile *r, uint32_t slot);
+/* Whether the slice should add the row at this place, and has not yet. */
+bool reconcile_lacks(const struct reconcile *r, size_t place);
 /* These two are for the time after a round, and need an owner. The first adds a row cordoned. */
 void reconcile_claim(struct reconcile *r, size_t place, struct owner_now now);
 void reconcile_change(struct reconcile *r, uint32_t slot, enum owner_machine_change what,

@@ -8,7 +8,8 @@
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 
-int cordon_ask(struct command *command, const char *name, bool cordon, json_t *machines)
+int cordon_ask(struct command *command, const char *name, bool cordon, json_t *machines,
+               uint32_t *slice)
 {
     Fly__V1__CordonRequest request = FLY__V1__CORDON_REQUEST__INIT;
     int code = EXIT_DONE;
@@ -16,11 +17,15 @@ int cordon_ask(struct command *command, const char *name, bool cordon, json_t *m
 
     request.name = (char *)(uintptr_t)name;
     request.cordon = cordon;
+    request.finds_absent_peer = true;
     while (more) {
         struct rpc_reply reply = {0};
         more = false;
         if (command_call(command, &rpc_edge_cordon, &request.base, true, &reply, &code) == FLY_OK) {
             const Fly__V1__CordonReply *m = (const Fly__V1__CordonReply *)reply.message;
+            if (slice != NULL) {
+                *slice = m->slice;
+            }
             for (size_t i = 0; i < m->n_machines; i++) {
                 FLY_CHECK(json_array_append_new(machines, json_string(m->machines[i])) == 0);
             }
@@ -38,7 +43,7 @@ static int run(int argc, char **argv, const struct command_spec *spec, bool cord
 
     FLY_CHECK(machines != NULL);
     command_begin(&command, spec, argc, argv);
-    int code = cordon_ask(&command, command.words[0], cordon, machines);
+    int code = cordon_ask(&command, command.words[0], cordon, machines, NULL);
     if (code == EXIT_DONE) {
         size_t count = json_array_size(machines);
         command_did(&command, "%zu machines were %scordoned", count, cordon ? "" : "un");

@@ -106,6 +106,7 @@ static void look_at_runtimes(struct doctor *d, const Fly__V1__MembersReply *all)
     doctor_check_disk_space(d, all, &list);
     doctor_check_networks(d, &list);
     doctor_check_copies(d, &list);
+    doctor_check_rows(d);
     machine_list_fini(&list);
 }
 

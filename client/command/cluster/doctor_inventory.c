@@ -4,8 +4,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "fly/v1/admin.rpc.h"
+#include "proto/base/append.h"
 #include "proto/model/compat/sentences.h"
 #include "proto/model/machine.h"
+
+enum { LOOK_MS = 5000, NAMES_SIZE = 160 };
 
 bool doctor_report_inventory_note(struct doctor *d, const Fly__V1__Member *m)
 {
@@ -84,4 +88,50 @@ void doctor_check_copies(struct doctor *d, struct machine_list *list)
         }
         check_machine(d, &list->machines[first], end - first);
     }
+}
+
+static void report_rows(struct doctor *d, enum finding_code code,
+                        const Fly__V1__RowProblem *problem, const char *what, const char *remedy)
+{
+    char names[DOCTOR_TEXT_SIZE] = "";
+    size_t used = 0;
+    size_t shown = 0;
+
+    if (problem == NULL || problem->count == 0) {
+        return;
+    }
+    for (; shown < problem->n_names && used < NAMES_SIZE; shown++) {
+        fly_text_append(names, sizeof names, &used, "%s%s", shown > 0 ? ", " : "",
+                        problem->names[shown]);
+    }
+    if (problem->count > shown) {
+        fly_text_append(names, sizeof names, &used, " and %llu more",
+                        (unsigned long long)(problem->count - shown));
+    }
+    doctor_put(d, code, NULL, doctor_text(d, "%s: %s. %s", what, names, remedy), NULL);
+}
+
+void doctor_check_rows(struct doctor *d)
+{
+    const Fly__V1__SlicesRequest request = FLY__V1__SLICES_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+
+    if (session_call(&d->command->session, &rpc_admin_slices, &request.base, LOOK_MS, &reply,
+                     NULL) == FLY_OK) {
+        const Fly__V1__SlicesReply *told = (const Fly__V1__SlicesReply *)reply.message;
+        report_rows(
+            d, FINDING_ROWS_UNOWNED, told->unowned, "no peer owns these rows",
+            "Give the file to the cluster with flyrpc machines apply, or correct the peers' "
+            "--share and --regions. A cordoned peer takes no rows of the cluster's file");
+        report_rows(d, FINDING_ROWS_EXCEEDED, told->exceeded,
+                    "the VMs of these machines exceed their rows",
+                    "They take no new VMs until you correct the rows, or destroy or move some VMs");
+        report_rows(d, FINDING_ROWS_DELETED, told->deleted,
+                    "these machines still have VMs, but their rows were deleted",
+                    "Move the VMs with flyrpc machines drain, or restore the rows");
+        report_rows(d, FINDING_MACHINES_UNLISTED, told->unlisted,
+                    "these machines remain from a peer's former options, and no file lists them",
+                    "Add them to the cluster's file, which can then also remove them");
+    }
+    rpc_reply_fini(&reply);
 }

@@ -302,9 +302,14 @@ static int drain_vms(struct drain *d, struct command *command, const char *name)
                         .array = json_array()};
     FLY_CHECK(machines != NULL && d->array != NULL);
     TABLE_RANK(d->table, "SUBJECT", "MACHINE");
-    int code = cordon_ask(command, name, true, machines);
+    uint32_t slice = 0;
+    int code = cordon_ask(command, name, true, machines, &slice);
     json_decref(machines);
-    code = code == EXIT_DONE ? find_slice(d, name) : code;
+    if (slice != 0) {
+        (void)snprintf(d->slice, sizeof d->slice, "%06x", slice & 0xffffff);
+    } else if (code == EXIT_DONE) {
+        code = find_slice(d, name);
+    }
     return code == EXIT_DONE ? move_all(d) : code;
 }
 

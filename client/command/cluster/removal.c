@@ -7,6 +7,7 @@
 #include "client/cli/admitting.h"
 #include "client/cli/say.h"
 #include "client/command/auth/key_change.h"
+#include "client/command/cluster/cordon.h"
 #include "client/command/cluster/drain.h"
 #include "client/command/cluster/successor.h"
 #include "client/lib/config/context_edges.h"
@@ -298,6 +299,30 @@ static const Fly__V1__Member *find_leader(const struct removal *r)
     return leader != NULL && member_lives(leader) ? leader : NULL;
 }
 
+/* A stand-in could place a VM on the machines of an absent peer after the last check for losses. */
+static enum fly_status cordon_absent(struct removal *r, struct fly_error *error)
+{
+    const struct removal_cluster *cluster = &r->survey.cluster;
+    bool takes_vms = false;
+
+    for (size_t i = 0; i < cluster->machine_count; i++) {
+        const Fly__V1__Machine *m = cluster->machines[i];
+        takes_vms |= strcmp(m->slice, r->node.slice) == 0 && strcmp(m->state, "free") == 0;
+    }
+    /* Without a stand-in, the edge may only be late in calling the machines unreachable. */
+    if (r->node.state != REMOVAL_DOWN || !takes_vms || find_leader(r) == NULL ||
+        removal_member(cluster, &r->node) == NULL) {
+        return FLY_OK;
+    }
+    json_t *machines = json_array();
+    r->command->session.limits = (struct session_limits){.time_ms = 0};
+    const int code = cordon_ask(r->command, r->node.id, true, machines, NULL);
+    json_decref(machines);
+    r->has_changed = true;
+    r->is_cordoned = code == EXIT_DONE;
+    return from_code(r, code, error);
+}
+
 static enum fly_status check_led(struct removal *r, struct fly_error *error)
 {
     if (survey_cluster(&r->survey, r->command, error) != FLY_OK) {
@@ -384,6 +409,7 @@ static enum fly_status dismiss(struct removal *r, struct fly_error *error)
         return error->status;
     }
     r->has_changed = true;
+    r->is_cordoned = false;
     if ((r->installed == UNINSTALL_FOUND && uninstall_mark(&r->target, error) != FLY_OK) ||
         (fate == SLICE_FORGOTTEN && await(r, SETTLE_MS, forget_slice, error) != FLY_OK) ||
         revoke_node(r, error) != FLY_OK) {
@@ -404,8 +430,8 @@ enum fly_status removal_run(struct removal *r, struct fly_error *error)
         return error->status;
     }
     /* A queue may have arrived, and a person may have taken long to confirm. */
-    if (check_losses(r, error) != FLY_OK || dismiss(r, error) != FLY_OK ||
-        rotate_token_key(r, &rotated, error) != FLY_OK) {
+    if (cordon_absent(r, error) != FLY_OK || check_losses(r, error) != FLY_OK ||
+        dismiss(r, error) != FLY_OK || rotate_token_key(r, &rotated, error) != FLY_OK) {
         return error->status;
     }
     if (r->installed != UNINSTALL_NOTHING) {

@@ -36,6 +36,7 @@ void top_model_destroy(struct top_model *model)
         free(model->order);
         free(model->fresh);
         free(model->spare);
+        free(model->withheld);
         free(model);
     }
 }
@@ -133,18 +134,43 @@ static void count_in(struct top_model *model, uint32_t slot)
 
 /* ---- slices that cannot be asked ---- */
 
-static bool is_silent(const struct top_model *model, uint32_t slice)
+static int by_text(const void *a, const void *b)
+{
+    return strcmp(a, b);
+}
+
+static bool is_silent(const struct top_model *model, const struct top_machine *m)
 {
     for (uint32_t i = 0; i < model->silent_count; i++) {
-        if (model->silent[i] == slice) {
+        if (model->silent[i] == m->slice) {
             return true;
         }
     }
-    return false;
+    return model->withheld_count > 0 && bsearch(m->name, model->withheld, model->withheld_count,
+                                                sizeof *model->withheld, by_text) != NULL;
 }
 
-/* O(machines) when they are others than before. */
-static void put_silent(struct top_model *model, char *const *slices, size_t count)
+/* False: there were none, and there are none. */
+static bool put_withheld(struct top_model *model, char *const *names, size_t count)
+{
+    if (count == 0 && model->withheld_count == 0) {
+        return false;
+    }
+    free(model->withheld);
+    model->withheld = calloc(count + 1, sizeof *model->withheld);
+    model->withheld_count = 0;
+    if (model->withheld != NULL) {
+        for (size_t i = 0; i < count; i++) {
+            text_clean(names[i], model->withheld[i], sizeof *model->withheld);
+        }
+        qsort(model->withheld, count, sizeof *model->withheld, by_text);
+        model->withheld_count = count;
+    }
+    return true;
+}
+
+/* O(machines) when they are others than before, or with `review`. */
+static void put_silent(struct top_model *model, char *const *slices, size_t count, bool review)
 {
     uint32_t before[TOP_SLICES_MAX];
     uint32_t before_count = model->silent_count;
@@ -154,13 +180,13 @@ static void put_silent(struct top_model *model, char *const *slices, size_t coun
     for (size_t i = 0; i < count && i < TOP_SLICES_MAX; i++) {
         model->silent[model->silent_count++] = watching_slice(slices[i]);
     }
-    if (model->silent_count == before_count &&
+    if (!review && model->silent_count == before_count &&
         memcmp(before, model->silent, before_count * sizeof before[0]) == 0) {
         return;
     }
     for (uint32_t slot = 0; slot < model->slots; slot++) {
         struct top_machine *m = &model->machines[slot];
-        bool silent = !m->gone && is_silent(model, m->slice);
+        bool silent = !m->gone && is_silent(model, m);
         if (!m->gone && silent != m->unreachable) {
             count_out(model, slot);
             m->unreachable = silent;
@@ -222,7 +248,8 @@ void top_model_put_regions(struct top_model *model, const Fly__V1__RegionsReply 
         region->told = true;
     }
     model->order_changes += told_now != told_before ? 1 : 0;
-    put_silent(model, reply->unreachable, reply->n_unreachable);
+    put_silent(model, reply->unreachable, reply->n_unreachable,
+               put_withheld(model, reply->unreachable_machines, reply->n_unreachable_machines));
 }
 
 uint64_t top_region_age_ms(const struct top_region *region, int64_t now_ms)
@@ -337,7 +364,7 @@ static bool put(struct top_model *model, const struct top_machine *m)
     model->machines[slot] = *m;
     model->machines[slot].uncounted = true;
     model->machines[slot].fill = model->fill;
-    model->machines[slot].unreachable = is_silent(model, m->slice);
+    model->machines[slot].unreachable = is_silent(model, m);
     count_in(model, slot);
     return true;
 }

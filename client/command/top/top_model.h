@@ -78,7 +78,7 @@ struct top_machine {
     uint32_t fill; /* of the last refill that told of it */
     uint8_t region;
     bool cordoned;
-    bool unreachable; /* its slice is among the silent ones */
+    bool unreachable; /* its slice is among the silent ones, or it is withheld */
     bool uncounted;   /* its copy in another slice is in the sums */
     bool gone;        /* until the next settle */
 };
@@ -157,6 +157,8 @@ struct top_model {
     struct top_sums sums;
     uint32_t silent[TOP_SLICES_MAX]; /* slices whose owner cannot be asked, by Regions */
     uint32_t silent_count;
+    char (*withheld)[64]; /* the sorted names of unreachable machines in other slices */
+    size_t withheld_count;
 
     struct top_member members[TOP_MEMBERS_MAX]; /* by name */
     uint32_t member_count;

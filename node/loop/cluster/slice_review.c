@@ -58,6 +58,7 @@ void node_judge_slices(struct node *n, struct owner_now now)
             state.changing = may_be_changing(st, owner, now.boot_ms);
             state.stale_ms = follow_stale_ms(&st->follow, now.boot_ms);
         }
+        node_stand_in_judge(n, st->tag, &state);
         catalog_set_slice(n->catalog, st->tag, &state);
     }
 }

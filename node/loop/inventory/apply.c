@@ -1,96 +1,152 @@
-/* apply - runs a round of reconcile.h for each inventory, and passes of claims.h after it. */
+/* apply - runs a round of reconcile.h whenever a slice's rows change, and then passes of claims.h.
+ */
 #include <stdio.h>
 #include <string.h>
 
-#include "node/admin/admin.h"
+#include "node/admin/ledger_sync.h"
+#include "node/cluster_file/cluster_file.h"
 #include "node/loop/cluster/parts.h"
+#include "node/loop/inventory/survey.h"
+#include "node/server/feature.h"
+#include "node/server/handler.h"
+#include "node/slice/publish.h"
 #include "proto/base/append.h"
 #include "proto/base/log.h"
 #include "proto/model/compat/sentences.h"
+#include "proto/model/software.h"
 
 enum {
     PAUSE_MS = 500,
     SHORT_PAUSE_MS = 10,
     ANSWER_MS = 10000, /* a starting node waits so long for the slices of living peers */
+    CONFIRM_MS = 3000, /* and so long for the current version of the cluster's file */
 };
 
-struct others {
-    uint32_t count;
-    uint32_t unheard; /* a slice that has not been heard lately */
-    uint32_t unread;  /* a slice that has not answered since the last claim */
-};
+/* --- rounds --- */
 
-static void add_other(const struct node *n, uint32_t tag, int64_t now_ms, struct others *others)
+static struct row_versions read_versions(struct node *n, struct node_applying *a, int64_t now_ms)
 {
-    bool forgotten = false;
+    const struct cluster_file file = cluster_file_get(n->front);
+    struct row_versions versions = {
+        .file = file.version, .peer_rows = ledger_kind_version(front_ledger(n->front), LEDGER_ROW)};
+    struct assign_peers peers;
 
-    if (tag == 0 || tag == n->tag ||
-        (seen_find(n->seen, tag, NULL, NULL, &forgotten) && forgotten)) {
-        return;
+    a->has_read_peers = a->has_read_peers || (survey_slices(n, a->tag, now_ms).complete &&
+                                              front_ledger_has_read_peers(n->front));
+    versions.current = file.current && a->has_read_peers;
+    front_ledger_peers(n->front, &peers);
+    for (uint32_t i = 0; i < peers.count; i++) {
+        versions.peers = versions.peers * UINT64_C(0x100000001b3) + peers.slices[i] * UINT64_C(2) +
+                         peers.cordoned[i];
     }
-    const struct stream *st = streams_find(n->streams, tag);
-    others->count++;
-    if (st == NULL || !stream_live(st, now_ms)) {
-        others->unheard = tag;
-    }
-    if (st == NULL || !streams_is_fresh(n->streams, st)) {
-        others->unread = tag;
-    }
+    return versions;
 }
 
-/* A node that has reached nobody knows at least that the first slice exists. */
-static struct others survey(const struct node *n, int64_t now_ms)
+/* The caller owns the result. */
+static struct inventory_known select_rows(struct node *n, struct node_applying *a)
 {
-    const uint32_t first = n->identity.record.root_tag;
-    const struct gossip_member *founder = directory_host(&n->directory, first);
-    struct others others = {.count = 0};
+    const struct cluster_file file = cluster_file_get(n->front);
+    struct inventory_known known = {0};
+    struct assign_peers peers;
+    struct fly_error error;
+    const struct assign_sources sources = {.state = host_state(a->host),
+                                           .known = &known,
+                                           .own = a->tag == n->tag ? &n->inventory : NULL,
+                                           .cluster_rows = file.rows,
+                                           .cluster_count = file.count,
+                                           .ledger = front_ledger(n->front),
+                                           .peers = &peers};
 
-    if (founder != NULL && (founder->meta.roles & NODE_ROLE_PEER) == 0) {
-        others.count++; /* that slice may never have existed, but the founder may know of others */
-    } else {
-        add_other(n, first, now_ms, &others);
+    if (sources.own != NULL && inventory_known_read(n->inventory.state, &known, &error) != FLY_OK) {
+        fly_log_warn("inventory.not_kept", F_STR("error", error.text));
     }
-    for (uint32_t i = 0; i < streams_count(n->streams); i++) {
-        add_other(n, streams_at(n->streams, i)->tag, now_ms, &others);
-    }
-    for (uint32_t i = 0; i < n->directory.member_count; i++) {
-        const struct gossip_member *m = &n->directory.members[i];
-        if (m->state == GOSSIP_ALIVE && (m->meta.roles & NODE_ROLE_PEER) != 0) {
-            add_other(n, m->credential.slice_tag, now_ms, &others);
-        }
-    }
-    return others;
+    front_ledger_peers(n->front, &peers);
+    assign_complete_known(&known, sources.ledger, sources.state);
+    assignment_fini(&a->assignment);
+    assign_rows(&sources, &a->assignment);
+    return known;
 }
 
-static bool admin_cordoned(void *front, const char *name)
+static void begin_round(struct node *n, struct node_applying *a, int64_t now_ms)
 {
-    return front_cordoned(front, name);
+    const struct row_versions versions = read_versions(n, a, now_ms);
+    struct reconcile *r = a->reconcile;
+    const struct reconcile_counts unreported = r->counts;
+    const struct reconcile_terms terms = {
+        .ledger = front_ledger(n->front),
+        .alone = survey_slices(n, a->tag, now_ms).count == 0,
+        .stands_in = a->tag != n->tag,
+        .may_have_file = front_older_than(n->front, SOFTWARE_CLUSTER_FILE) == NULL,
+        .has_file = versions.file != 0,
+        .current = versions.current != 0,
+        .repeats = a->repeats && versions.file == a->sources.file && !r->undecided};
+
+    reconcile_end(r);
+    reconcile_begin(r, &a->assignment.rows, select_rows(n, a), a->host, terms);
+    if (a->report_ms != 0) {
+        r->counts = unreported;
+    }
+    if (!terms.repeats) {
+        a->report_ms = now_ms + ANSWER_MS;
+    }
+    a->sources = versions;
+    a->repeats = true;
+    a->published = 0;
+    a->state = APPLY_ROUND;
 }
 
-static void begin_pass(struct node *n, int64_t now_ms)
-{
-    struct node_applying *a = &n->applying;
-    const struct others others = survey(n, now_ms);
-    const bool complete = others.count == 0 || streams_complete(n->streams);
+/* --- passes --- */
 
-    a->pass = (struct claims_pass){
-        .view = {.catalog = n->catalog,
-                 .slice = n->tag,
-                 .heard = complete && others.unheard == 0,
-                 .fresh = complete && others.unread == 0},
-        .admin_cordoned = admin_cordoned,
-        .user = n->front,
-    };
+static void publish(struct node *n, struct node_applying *a, int64_t wall_ms)
+{
+    struct ledger *l = front_ledger(n->front);
+    const bool knows_rows = a->sources.peer_rows == ledger_kind_version(l, LEDGER_ROW);
+
+    publish_machines(l, a->reconcile, a->pass.view.fresh, wall_ms);
+    reconcile_end(a->reconcile);
+    if (a->tag == n->tag && n->run != NULL) {
+        publish_peer(l, a->reconcile, wall_ms);
+        front_ledger_set_ready(n->front);
+    }
+    if (a->tag == n->tag && a->pass.view.heard) {
+        publish_unowned(l, a->tag, &a->assignment, n->catalog, wall_ms);
+    }
+    if (knows_rows) { /* a peer's own rows are no news to it */
+        a->sources.peer_rows = ledger_kind_version(l, LEDGER_ROW);
+    }
+    a->published = ledger_version(l);
+}
+
+static bool has_news(const struct node *n, const struct node_applying *a)
+{
+    return a->version != catalog_version(n->catalog) ||
+           a->published != ledger_version(front_ledger(n->front));
+}
+
+static void begin_pass(struct node *n, struct node_applying *a, struct owner_now now)
+{
+    const struct other_slices others = survey_slices(n, a->tag, now.boot_ms);
+    const struct duplicate_view before = a->pass.view;
+
+    a->pass = (struct claims_pass){.view = {.catalog = n->catalog,
+                                            .slice = a->tag,
+                                            .heard = others.complete && others.unheard == 0,
+                                            .fresh = others.complete && others.unread == 0}};
+    if (a->published == 0 || has_news(n, a) || before.fresh != a->pass.view.fresh ||
+        before.heard != a->pass.view.heard) {
+        publish(n, a, now.wall_ms);
+    }
     a->silent = others.unheard != 0 ? others.unheard : others.unread;
     a->version = catalog_version(n->catalog);
-    a->changes = n->reconcile.changes;
+    a->changes = a->reconcile->changes;
     a->state = APPLY_PASS;
 }
 
-static bool expects_answer(const struct node *n)
+static bool expects_answer(const struct node *n, const struct node_applying *a, int64_t now_ms)
 {
-    const struct node_applying *a = &n->applying;
-
+    if (a->reconcile->undecided && now_ms < a->report_ms - ANSWER_MS + CONFIRM_MS) {
+        return true;
+    }
     if (a->pass.waiting.unanswered == 0) {
         return false;
     }
@@ -126,17 +182,21 @@ static void describe_waiting(struct node_applying *a)
     memcpy(a->waiting, text, sizeof text);
 }
 
-static void end_pass(struct node *n, int64_t now_ms)
+static void end_pass(struct node *n, struct node_applying *a, struct owner_now now)
 {
-    struct node_applying *a = &n->applying;
-    const struct reconcile *r = &n->reconcile;
+    const int64_t now_ms = now.boot_ms;
+    const struct reconcile *r = a->reconcile;
 
+    if (a->tag != n->tag && !r->interrupted) {
+        node_stand_in_offer(n, a, now.wall_ms);
+    }
     if (a->pass.claimed) {
-        streams_refresh(n->streams);
+        survey_refresh(n);
         a->report_ms = now_ms + ANSWER_MS;
     }
-    const bool goes_on = r->changes != a->changes || (now_ms < a->report_ms && expects_answer(n));
-    a->state = APPLY_PAUSE;
+    const bool goes_on =
+        r->changes != a->changes || (now_ms < a->report_ms && expects_answer(n, a, now_ms));
+    a->state = a->pass.needs_round ? APPLY_DUE : APPLY_PAUSE;
     a->due_ms = now_ms + (goes_on ? SHORT_PAUSE_MS : PAUSE_MS);
     if (goes_on) {
         return;
@@ -144,24 +204,44 @@ static void end_pass(struct node *n, int64_t now_ms)
     describe_waiting(a);
     if (a->report_ms != 0 && !reconcile_details_due(r)) {
         a->report_ms = 0;
-        n->inventory_applied = true;
-        fly_log_info("inventory.applied", F_U64("added", r->added), F_U64("resized", r->resized),
-                     F_U64("removed", r->removed), F_U64("refused", r->refused),
-                     F_U64("waiting", a->pass.waiting.count));
+        n->inventory_applied |= a->tag == n->tag;
+        fly_log_info("inventory.applied", F_U64("added", r->counts.added),
+                     F_U64("resized", r->counts.resized), F_U64("removed", r->counts.removed),
+                     F_U64("refused", r->refused), F_U64("waiting", a->pass.waiting.count));
     }
 }
 
-static bool needs_pass(const struct node *n)
+static bool needs_pass(const struct node *n, const struct node_applying *a)
 {
-    const struct node_applying *a = &n->applying;
-
-    return a->pass.pending || !a->pass.view.fresh || a->version != catalog_version(n->catalog);
+    return a->pass.pending || !a->pass.view.fresh || a->report_ms != 0 || has_news(n, a);
 }
 
-void node_inventory_turn(struct node *n, bool may_change, struct owner_now now)
+/* --- each turn --- */
+
+/* Other peers' rows arrive in many pages, so they wait for the end of the pause. */
+static void look_for_new_rows(struct node *n, struct node_applying *a, int64_t now_ms)
 {
-    struct node_applying *a = &n->applying;
-    struct reconcile *r = &n->reconcile;
+    const struct cluster_file file = cluster_file_get(n->front);
+
+    if (now_ms < a->look_ms && file.version == a->sources.file &&
+        file.current == (a->sources.current != 0) &&
+        a->published == ledger_version(front_ledger(n->front))) {
+        return;
+    }
+    const struct row_versions now = read_versions(n, a, now_ms);
+    const bool uses_file = now.file != 0 || a->reconcile->undecided;
+    a->look_ms = now_ms + SHORT_PAUSE_MS;
+    if (now.file != a->sources.file || now.peers != a->sources.peers ||
+        (uses_file && now.current != a->sources.current) ||
+        (now.peer_rows != a->sources.peer_rows && now_ms >= a->due_ms)) {
+        a->state = APPLY_DUE;
+        a->due_ms = 0;
+    }
+}
+
+static void apply(struct node *n, struct node_applying *a, struct owner_now now)
+{
+    struct reconcile *r = a->reconcile;
 
     if (r->interrupted && a->state != APPLY_DUE) {
         a->state = APPLY_DUE;
@@ -171,31 +251,29 @@ void node_inventory_turn(struct node *n, bool may_change, struct owner_now now)
         a->state = APPLY_DUE;
         a->due_ms = now.boot_ms;
     }
-    a->runs =
-        may_change && n->phase < DRAINING &&
-        (n->inventory_applied || a->state != APPLY_DUE || node_settle_host_name(n, now.boot_ms));
+    if (a->runs && a->state == APPLY_PAUSE) {
+        look_for_new_rows(n, a, now.boot_ms);
+    }
     if (!a->runs || now.boot_ms < a->due_ms) {
         return;
     }
     if (a->state == APPLY_DUE && r->waiting == 0) {
-        reconcile_begin(r, &n->inventory, n->host, survey(n, now.boot_ms).count == 0);
-        a->state = APPLY_ROUND;
+        begin_round(n, a, now.boot_ms);
     }
     if (a->state == APPLY_ROUND && reconcile_step(r, now)) {
         /* A cordoned machine may be a claim that a restart or an interruption has left. */
-        if (!n->inventory_applied || a->claiming) {
-            streams_refresh(n->streams);
+        if (a->pass.view.catalog == NULL || a->pass.claimed) {
+            survey_refresh(n);
         }
-        a->report_ms = now.boot_ms + ANSWER_MS;
-        begin_pass(n, now.boot_ms);
-    } else if (a->state == APPLY_PAUSE && needs_pass(n)) {
-        begin_pass(n, now.boot_ms);
+        begin_pass(n, a, now);
+    } else if (a->state == APPLY_PAUSE && needs_pass(n, a)) {
+        begin_pass(n, a, now);
     }
     if (a->state != APPLY_PASS) {
         return;
     }
     if (claims_step(&a->pass, r, now)) {
-        end_pass(n, now.boot_ms);
+        end_pass(n, a, now);
     }
     if (n->run != NULL && a->claiming != (a->pass.claimed || !a->pass.view.fresh)) {
         a->claiming = !a->claiming;
@@ -203,19 +281,73 @@ void node_inventory_turn(struct node *n, bool may_change, struct owner_now now)
     }
 }
 
-int64_t node_inventory_deadline(const struct node *n)
+void node_inventory_turn(struct node *n, bool may_change, struct owner_now now)
 {
-    const struct node_applying *a = &n->applying;
+    struct node_applying *a = &n->applying;
 
-    return a->runs && n->reconcile.waiting == 0 && (a->state != APPLY_PAUSE || needs_pass(n))
+    a->tag = n->tag;
+    a->host = n->host;
+    a->runs =
+        may_change && n->phase < DRAINING &&
+        (n->inventory_applied || a->state != APPLY_DUE || node_settle_host_name(n, now.boot_ms));
+    apply(n, a, now);
+    for (size_t i = 0; i < STANDBYS_MAX && n->standby_count > 0; i++) {
+        struct standby *s = &n->standbys[i];
+        if (!s->leads) {
+            node_stand_in_end(n, s);
+            continue;
+        }
+        s->rows->applying.runs = n->phase == SERVING && host_owner(s->host) != NULL &&
+                                 cluster_file_get(n->front).version != 0;
+        apply(n, &s->rows->applying, now);
+    }
+    const uint64_t stand_ins = ledger_kind_version(front_ledger(n->front), LEDGER_STAND_IN);
+    if (n->stand_ins_judged != stand_ins) {
+        n->stand_ins_judged = stand_ins;
+        n->look_ms = 0;
+    }
+}
+
+static int64_t deadline_of(const struct node *n, const struct node_applying *a)
+{
+    return a->runs && a->reconcile->waiting == 0 && (a->state != APPLY_PAUSE || needs_pass(n, a))
                ? a->due_ms
                : INT64_MAX;
+}
+
+int64_t node_inventory_deadline(const struct node *n)
+{
+    int64_t due_ms = deadline_of(n, &n->applying);
+
+    for (size_t i = 0; i < STANDBYS_MAX && n->standby_count > 0; i++) {
+        if (n->standbys[i].leads) {
+            due_ms = earlier_ms(due_ms, deadline_of(n, &n->standbys[i].rows->applying));
+        }
+    }
+    return due_ms;
+}
+
+void node_inventory_confirm(struct node *n, struct node_applying *a)
+{
+    cluster_file_confirm(n->front);
+    survey_refresh(n);
+    a->has_read_peers = false;
+    a->state = APPLY_DUE;
+    a->due_ms = 0;
 }
 
 void node_inventory_new_owner(struct node *n)
 {
     n->reconcile.interrupted |= n->applying.state == APPLY_ROUND || n->reconcile.waiting > 0;
     n->reconcile.waiting = 0;
+    if (!n->inventory_applied || !host_shares(n->host)) {
+        return;
+    }
+    /* A stand-in may have changed the machines, even by a file that this node has not seen yet. */
+    if (cluster_file_get(n->front).version != 0 ||
+        n->applying.version != catalog_version(n->catalog)) {
+        node_inventory_confirm(n, &n->applying);
+    }
 }
 
 unsigned node_inventory_note(const struct node *n, char out[static GOSSIP_NOTE_SIZE])
@@ -243,6 +375,7 @@ unsigned node_inventory_note(const struct node *n, char out[static GOSSIP_NOTE_S
 void node_inventory_fini(struct node *n)
 {
     reconcile_end(&n->reconcile);
+    assignment_fini(&n->applying.assignment);
     inventory_fini(&n->reload.next);
     inventory_fini(&n->inventory);
 }

@@ -5,6 +5,7 @@
 
 #include "node/admin/admin.h"
 #include "node/inventory/bring.h"
+#include "node/inventory/reload.h"
 #include "node/loop/node_parts.h"
 #include "proto/base/append.h"
 #include "proto/base/log.h"
@@ -83,6 +84,7 @@ enum fly_status node_load_inventory(struct node *n, struct fly_error *error)
 {
     enum fly_status status = FLY_OK;
 
+    n->applying.reconcile = &n->reconcile;
     copy_options(n, &n->reload.run);
     if (n->run != NULL) {
         status = bring_load(&n->inventory, n->config, &n->reload.run, error);
@@ -197,7 +199,6 @@ static void accept_files(struct node *n)
 {
     struct node_reload *reload = &n->reload;
 
-    reconcile_end(&n->reconcile);
     reload->next.node_name_is_free = n->inventory.node_name_is_free;
     inventory_fini(&n->inventory);
     n->inventory = reload->next;
@@ -208,6 +209,7 @@ static void accept_files(struct node *n)
     front_put_custom_regions(n->front);
     n->applying.state = APPLY_DUE;
     n->applying.due_ms = 0;
+    n->applying.repeats = false;
     fly_log_info("inventory.reloaded", F_U64("machines", n->inventory.machine_count),
                  F_U64("regions", n->inventory.region_count));
 }
@@ -216,17 +218,18 @@ void node_reload_turn(struct node *n)
 {
     struct node_reload *reload = &n->reload;
 
-    /* Calls that are under way refer to rows of the present inventory. */
-    if (reload->state == RELOAD_READ && n->reconcile.waiting == 0) {
+    if (reload->state == RELOAD_READ) {
         reload->state = RELOAD_IDLE;
         if (reload->error.status == FLY_OK) {
             accept_files(n);
         } else {
             refuse_files(n);
         }
+        reload_answer(reload->answer_fd, reload->error.status == FLY_OK ? "" : reload->error.text);
     }
     if (reload->state == RELOAD_IDLE && n->phase < DRAINING && atomic_exchange(&hangup, false)) {
         reload->state = RELOAD_READING;
+        reload->answer_fd = reload_open_answer(n->identity.folder.fd);
         reload->work.data = n;
         FLY_CHECK(uv_queue_work(&n->loop, &reload->work, read_again, on_read) == 0);
     }

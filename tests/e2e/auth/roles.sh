@@ -109,7 +109,7 @@ declare -A roles_of=([Council/Carry]=peer [Council/Sit]=peer [Work/At]=edge [Wor
     [DomainNodes/Store]=peer [DomainNodes/Sync]="edge peer" [DomainNodes/Report]=edge [DomainNodes/Commit]=edge
     [Slice/Exec]=edge [Slice/Stats]=edge [Slice/DeleteLog]=edge [Slice/Upload]=edge [Slice/Replay]="edge peer dash"
     [Slice/Machines]="edge peer dash" [Slice/Host]="edge dash" [Slice/List]="edge peer dash" [Slice/Seen]=peer
-    [Slice/Gossip]="edge peer dash" [Slice/Successor]="edge peer dash"
+    [Slice/Gossip]="edge peer dash" [Slice/Successor]="edge peer dash" [Slice/Ledger]="edge peer dash"
     [Slice/Forget]="edge peer dash" [Slice/TokenNotes]="edge peer dash" [Slice/Cordon]=edge [Slice/Trace]=edge
     [AppMetrics/NodeRead]=edge
     [Slice/Uses]=edge [Slice/Past]=edge [Slice/Lead]=edge [AppLogs/HostRetained]=edge)

@@ -2,9 +2,11 @@
 # A client launches and destroys VMs while an operator adds peers, moves and deletes rows, reloads, restarts, and peers
 # get new addresses. The cluster and three watchers must agree with the client's ledger, and no machine may ever be
 # overbooked. SEED and ROUNDS vary the run; with an odd seed, the slices move into etcd.
+# lib/operator_file.sh goes on with shares and the cluster's file.
 # Labels: slow cost=60
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/hosts.sh"
+. "$root/tests/e2e/lib/operator_file.sh"
 seed=${SEED:-$default_seed}
 echo "$script: seed $seed"
 RANDOM=$seed
@@ -115,8 +117,12 @@ settled() {
     *) fail "$* has ended with $code" ;;
     esac
 }
+# living_vms FILTER
+living_vms() { jq -rs "(map(select(.id) | select($1).id) - map(.gone))[]" "$tmp/ledger"; }
 work() {
-    local out=$tmp/client.out err=$tmp/client.err calls=0 live=() i
+    local out=$tmp/client.out err=$tmp/client.err calls live i
+    calls=$(wc -l <"$tmp/calls")
+    mapfile -t live < <(living_vms true)
     RANDOM=$seed
     until [ -e "$tmp/enough" ]; do
         echo $((++calls)) >>"$tmp/calls"
@@ -137,13 +143,19 @@ work() {
     done
 }
 has_called() { [ "$(wc -l <"$tmp/calls")" -ge "$1" ]; }
+check_bookings() {
+    expect_exit 0 jq -s 'reduce .[] as $e ({live: {}, bad: []}; if $e.gone then del(.live[$e.gone]) else .live[$e.id] = $e |
+        [.live[] | select(.machine == $e.machine)] as $on |
+        if ($on | map(.cores) | add) > 8 or any($on[]; .slice != $e.slice) then .bad += [$on] else . end end)' "$tmp/ledger"
+    expect_json '.bad == []'
+}
 
 step "three peers, each with a watcher"
 deal
 expect_exit 0 at 1 flynode init --region SIN --advertise 10.74.0.1 --json
 join_token=$(json_get .join_token)
 start 1
-token=$(flyrpc token create --state "$tmp/home1/state" --scope regions,launch,destroy,read,watch,admin)
+token=$(flyrpc token create --state "$tmp/home1/state" --scope regions,launch,destroy,read,run,exec,watch,admin)
 add_peer
 add_peer
 for i in 1 2 3; do
@@ -159,6 +171,7 @@ all_watch() {
 }
 wait_for 60 "the watchers" all_watch
 : >"$tmp/calls"
+: >"$tmp/ledger"
 work &
 worker=$!
 
@@ -177,10 +190,7 @@ touch "$tmp/enough"
 wait "$worker" || fail "the client has failed"
 
 step "no machine ever had more than its cores, or VMs of two slices"
-expect_exit 0 jq -s 'reduce .[] as $e ({live: {}, bad: []}; if $e.gone then del(.live[$e.gone]) else .live[$e.id] = $e |
-    [.live[] | select(.machine == $e.machine)] as $on |
-    if ($on | map(.cores) | add) > 8 or any($on[]; .slice != $e.slice) then .bad += [$on] else . end end)' "$tmp/ledger"
-expect_json '.bad == []'
+check_bookings
 alive=$(jq -c '.live | keys' "$out")
 expect_exit 0 jq -sc 'map(select(.id)) |
     {launches: length, moved: (group_by(.machine) | map(select(unique_by(.slice) | length > 1)) | length)}' "$tmp/ledger"
@@ -219,6 +229,8 @@ matches_files() {
 wait_for 120 "the machines to match the files" matches_files
 expect_exit 0 client regions --json
 expect_json "map(select(.code == \"SIN\") | [.machines, .cores_free]) == [[${#owner[@]}, ${#owner[@]} * 8]]"
+
+use_one_file
 for ((i = peers; i >= 1; i--)); do
     stop_node "h$i"
 done

@@ -373,6 +373,7 @@ static void read_machine(const struct catalog *c, const struct machine *m,
                                     .memory_bytes = m->memory_bytes,
                                     .memory_free_bytes = m->memory_free_bytes,
                                     .cordoned = m->cordoned,
+                                    .withheld = m->withheld,
                                     .labels = c->label_sets[m->label_set].text,
                                     .address = c->addresses[m - c->machines]};
     memcpy(out->name, m->name, sizeof out->name);
@@ -432,6 +433,26 @@ uint32_t catalog_machine_lookup(const struct catalog *c, const char *name,
         }
     }
     return slice;
+}
+
+void catalog_withhold(struct catalog *c, uint32_t slice, const char *name, bool withheld)
+{
+    struct machine *m = catalog_machine_find(c, slice, name);
+
+    if (m != NULL && m->withheld != withheld) {
+        catalog_count(c, m, false);
+        m->withheld = withheld;
+        catalog_count(c, m, true);
+    }
+}
+
+bool catalog_is_stood_in(const struct catalog *c, uint32_t slice, const char *name)
+{
+    const struct slice *s = catalog_slice_find(c, slice);
+    const struct machine *m =
+        s != NULL && s->state.stood_in ? catalog_machine_find(c, slice, name) : NULL;
+
+    return m != NULL && !m->withheld;
 }
 
 uint64_t catalog_version(const struct catalog *c)

@@ -61,6 +61,7 @@ struct catalog_region {
 /* What the node knows of a slice from gossip, its follower and its memory. */
 struct catalog_slice_state {
     bool placeable;     /* a living member leads it, serves and may decide */
+    bool stood_in;      /* that member is not the slice's peer, so some machines may be withheld */
     bool doubtful;      /* that member is suspect: placed on only for want of others */
     bool changing;      /* it may have machines of which nothing was heard yet */
     bool claiming;      /* this node's slice: its cordoned machines may belong to another slice */
@@ -87,6 +88,7 @@ struct catalog_machine {
     uint64_t memory_bytes;
     uint64_t memory_free_bytes;
     bool cordoned;
+    bool withheld; /* as catalog_withhold has set it; a snapshot does not */
     /* The catalog lends these until it changes. A caller who puts a machine may leave them NULL. */
     const char *labels;
     const char *address;
@@ -139,6 +141,10 @@ enum fly_status catalog_apply(struct catalog *c, const struct event *event);
 /* What is known of a slice's owner now; adds the slice. Past CATALOG_SLICES_MAX it is left out: so
  * is whatever comes of its machines. */
 void catalog_set_slice(struct catalog *c, uint32_t slice, const struct catalog_slice_state *state);
+/* A withheld machine is unreachable although its slice is not, because it needs its own peer. */
+void catalog_withhold(struct catalog *c, uint32_t slice, const char *name, bool withheld);
+/* Whether a leader that stands in for the slice's peer serves this machine. */
+bool catalog_is_stood_in(const struct catalog *c, uint32_t slice, const char *name);
 /* Takes the slice with all its machines out: it was forgotten. O(its machines). */
 void catalog_drop_slice(struct catalog *c, uint32_t slice);
 

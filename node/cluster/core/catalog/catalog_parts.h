@@ -24,6 +24,7 @@ struct machine {
     uint64_t memory_bytes;
     uint64_t memory_free_bytes;
     bool cordoned;
+    bool withheld;
     bool has_copies; /* another slice has a machine of this name */
     bool uncounted;  /* another copy stands for the machine in the regions' sums */
     char name[EVENT_NAME_SIZE];
@@ -43,6 +44,7 @@ struct shard {
     uint32_t machines; /* first of the list */
     uint32_t count;    /* of them */
     uint32_t counted;  /* of them, in the sums of the region */
+    uint32_t withheld; /* of those counted */
     uint32_t region_next, region_prev;
     uint32_t slice_next, slice_prev; /* slice_next: of the free ones too */
     uint32_t found; /* the machine that had room when one was looked for last; CATALOG_NONE */

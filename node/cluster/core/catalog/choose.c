@@ -50,7 +50,8 @@ uint32_t catalog_region_unreachable(const struct catalog *c, uint32_t i)
 
     FLY_CHECK(i < c->region_count);
     for (uint32_t at = c->region_shards[i]; at != CATALOG_NONE; at = c->shards[at].region_next) {
-        machines += reachable(&c->slices[c->shards[at].slice]) ? 0 : c->shards[at].counted;
+        machines += reachable(&c->slices[c->shards[at].slice]) ? c->shards[at].withheld
+                                                               : c->shards[at].counted;
     }
     return machines;
 }
@@ -71,7 +72,7 @@ static void add_sizes(const struct catalog *c, const struct shard *shard, const 
         out->memory_max_bytes =
             m->memory_bytes > out->memory_max_bytes ? m->memory_bytes : out->memory_max_bytes;
         out->cordoned |= fits && m->cordoned;
-        if (fits && !m->cordoned && reachable(s)) {
+        if (fits && !m->cordoned && !m->withheld && reachable(s)) {
             out->open = true;
         } else if (fits && !m->cordoned) {
             out->silent = s->tag;
@@ -129,7 +130,8 @@ static bool shard_fits(const struct catalog *c, struct shard *shard, uint32_t co
     for (uint32_t left = shard->count; left > 0; left--) {
         at = at != CATALOG_NONE ? at : shard->machines;
         const struct machine *m = &c->machines[at];
-        if (!m->cordoned && m->cores_free >= cores && m->memory_free_bytes >= memory_bytes) {
+        if (!m->cordoned && !m->withheld && m->cores_free >= cores &&
+            m->memory_free_bytes >= memory_bytes) {
             shard->found = at;
             return true;
         }
@@ -381,7 +383,8 @@ static enum catalog_match shard_match(const struct catalog *c, const struct shar
     *merit = 0;
     for (uint32_t i = shard->machines; i != CATALOG_NONE; i = c->machines[i].next) {
         const struct machine *m = &c->machines[i];
-        const bool fits = placeable && !m->cordoned && m->cores_free >= wish->cores &&
+        const bool fits = placeable && !m->cordoned && !m->withheld &&
+                          m->cores_free >= wish->cores &&
                           m->memory_free_bytes >= wish->memory_bytes;
         if ((!fits && best != CATALOG_NO_MATCH) || !catalog_machine_matches(c, m, wish->where)) {
             continue;

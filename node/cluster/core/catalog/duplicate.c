@@ -24,6 +24,23 @@ static int strength(bool has_vms, bool cordoned)
     return has_vms ? 2 : cordoned ? 0 : 1;
 }
 
+static void add_rival(const struct duplicate_view *view, const struct duplicate_machine *own,
+                      struct duplicate_alias copy, struct rivals *rivals)
+{
+    const struct machine *m = catalog_machine_find(view->catalog, copy.slice, copy.name);
+
+    if (m == NULL) {
+        return;
+    }
+    const bool has_vms = m->memory_free_bytes < m->memory_bytes; /* every VM reserves some */
+    const bool older = is_older(view->catalog, copy.slice, view->slice);
+    const int lead = strength(has_vms, m->cordoned) - strength(own->has_vms, own->cordoned);
+    rivals->slice = copy.slice;
+    rivals->stronger |= lead > 0 || (lead == 0 && older);
+    /* Before 0.17.0, the older slice keeps its copy open in any case. */
+    rivals->allocates |= has_vms || (older && !m->cordoned);
+}
+
 static struct rivals find_rivals(const struct duplicate_view *view,
                                  const struct duplicate_machine *own)
 {
@@ -32,17 +49,15 @@ static struct rivals find_rivals(const struct duplicate_view *view,
     struct rivals rivals = {.slice = 0};
 
     for (uint32_t i = 0; i < count; i++) {
-        if (slices[i] == view->slice) {
-            continue;
+        if (slices[i] != view->slice) {
+            add_rival(view, own, (struct duplicate_alias){slices[i], own->name}, &rivals);
         }
-        const struct machine *m = catalog_machine_find(view->catalog, slices[i], own->name);
-        const bool has_vms = m->memory_free_bytes < m->memory_bytes; /* every VM reserves some */
-        const bool older = is_older(view->catalog, slices[i], view->slice);
-        const int lead = strength(has_vms, m->cordoned) - strength(own->has_vms, own->cordoned);
-        rivals.slice = slices[i];
-        rivals.stronger |= lead > 0 || (lead == 0 && older);
-        /* Before 0.17.0, the older slice keeps its copy open in any case. */
-        rivals.allocates |= has_vms || (older && !m->cordoned);
+    }
+    /* Two names that are both in this slice already share the machine's size. */
+    for (uint32_t i = 0; i < own->alias_count; i++) {
+        if (own->aliases[i].slice != view->slice || !own->present) {
+            add_rival(view, own, own->aliases[i], &rivals);
+        }
     }
     return rivals;
 }
@@ -57,7 +72,7 @@ static enum duplicate_action choose(const struct duplicate_view *view,
         return DUPLICATE_REMOVE;
     }
     if (!m->cordoned) {
-        return rivals.allocates ? DUPLICATE_CORDON : DUPLICATE_KEEP;
+        return rivals.allocates || m->must_close ? DUPLICATE_CORDON : DUPLICATE_KEEP;
     }
     if (!m->wanted_open) {
         return DUPLICATE_KEEP;

@@ -34,14 +34,25 @@ struct duplicate_view {
     bool fresh;     /* all others were read after this slice's last claim was committed */
 };
 
+enum { DUPLICATE_ALIASES_MAX = 8 };
+
+/* A name under which a slice may have the same machine, going by its region and address. */
+struct duplicate_alias {
+    uint32_t slice;
+    const char *name;
+};
+
 /* A machine in the deciding peer's slice or inventory. */
 struct duplicate_machine {
     const char *name;
+    const struct duplicate_alias *aliases;
+    uint32_t alias_count;
     bool present; /* in the slice */
     bool cordoned;
     bool has_vms;
     bool dropped;     /* the inventory no longer lists it */
     bool wanted_open; /* neither the inventory nor an admin has cordoned it */
+    bool must_close;  /* its row or an admin forbids new VMs */
     bool permanent;   /* nothing would add it again after a removal */
 };
 

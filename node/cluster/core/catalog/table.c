@@ -101,7 +101,7 @@ static bool roomier(const struct machine *a, const struct machine *b)
 /* A machine's values are in. */
 static void shard_raise(const struct catalog *c, struct shard *shard, const struct machine *m)
 {
-    if (shard->dirty || m->cordoned) {
+    if (shard->dirty || m->cordoned || m->withheld) {
         return;
     }
     if (shard->best == CATALOG_NONE || roomier(m, &c->machines[shard->best])) {
@@ -160,6 +160,7 @@ static void count_in_region(struct catalog *c, const struct machine *m, bool in)
     const uint64_t free_sign = m->cordoned ? 0 : sign;
 
     shard->counted += (uint32_t)sign;
+    shard->withheld += m->withheld ? (uint32_t)sign : 0;
     r->machines += (uint32_t)sign;
     r->cordoned += m->cordoned ? (uint32_t)sign : 0;
     r->cores_total += sign * m->cores;

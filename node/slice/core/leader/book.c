@@ -16,7 +16,8 @@ size_t book_size(uint32_t flights_max, uint32_t machines_max)
 {
     return aligned(flights_max * sizeof(struct flight)) + aligned(index_size(flights_max)) +
            aligned(machines_max * sizeof(uint64_t)) + aligned(machines_max * sizeof(uint32_t)) +
-           aligned(rooms_size(machines_max)) + aligned(labels_size());
+           aligned(machines_max * sizeof(bool)) + aligned(rooms_size(machines_max)) +
+           aligned(labels_size());
 }
 
 void book_init(struct book *b, void *memory, const struct slice_state *state, const char *apart,
@@ -35,6 +36,8 @@ void book_init(struct book *b, void *memory, const struct slice_state *state, co
     p += aligned(machines_max * sizeof(uint64_t));
     b->millicores_held = (uint32_t *)(void *)p;
     p += aligned(machines_max * sizeof(uint32_t));
+    b->offered = (bool *)p;
+    p += aligned(machines_max * sizeof(bool));
     rooms_init(&b->rooms, p, hash_seed);
     p += aligned(rooms_size(machines_max));
     labels_init(&b->labels, p, hash_seed);
@@ -195,7 +198,8 @@ bool book_fits(const struct book *b, const struct slice_state *s, uint32_t machi
 {
     const struct slice_machine *m = slice_machine_at(s, machine);
 
-    return serves(m, region) && millicores_free(b, m, machine) >= amount.millicores &&
+    return serves(m, region) && !book_withholds(b, machine) &&
+           millicores_free(b, m, machine) >= amount.millicores &&
            memory_free(b, m, machine) >= amount.memory_bytes;
 }
 
@@ -212,7 +216,8 @@ void book_look(struct book *b, uint32_t machine)
     const struct slice_machine *m = slice_machine_at(b->state, machine);
     const struct room room =
         room_of(m->region, millicores_free(b, m, machine), memory_free(b, m, machine));
-    bool takes = m->name[0] != '\0' && !m->cordoned && strcmp(m->name, b->apart) != 0;
+    bool takes = m->name[0] != '\0' && !m->cordoned && strcmp(m->name, b->apart) != 0 &&
+                 !book_withholds(b, machine);
 
     rooms_put(&b->rooms, machine, takes ? &room : NULL);
 }

@@ -62,6 +62,8 @@ struct book {
     struct index by_key;
     uint64_t *memory_held; /* per machine slot */
     uint32_t *millicores_held;
+    bool *offered; /* per machine slot; with `only_offered`, no other machine takes VMs */
+    bool only_offered;
     struct rooms rooms;   /* of the machines that take VMs, but the one apart */
     struct labels labels; /* of VMs that are there, and of flights */
     const struct slice_state *state;
@@ -96,6 +98,11 @@ bool flight_wait(struct flight *f, uint64_t ticket, enum owner_call_kind kind);
 /* Free on a machine by the book. */
 uint32_t book_millicores_free(const struct book *b, const struct slice_state *s, uint32_t machine);
 uint64_t book_memory_free(const struct book *b, const struct slice_state *s, uint32_t machine);
+static inline bool book_withholds(const struct book *b, uint32_t machine)
+{
+    return b->only_offered && !b->offered[machine];
+}
+
 /* Whether the machine can take the spec now: it is of the region, not cordoned, and has the room.
  * False for SLICE_NONE. */
 bool book_fits(const struct book *b, const struct slice_state *s, uint32_t machine,

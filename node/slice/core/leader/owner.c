@@ -40,6 +40,7 @@ struct owner *owner_init(void *memory, const struct owner_config *config)
     p += slice_state_size(&config->slice);
     book_init(&o->book, p, o->state, o->host, config->flights_max, config->slice.machines_max,
               config->slice.hash_seed);
+    o->book.only_offered = config->standby;
     p += book_size(config->flights_max, config->slice.machines_max);
     retain_init(&o->retain, p, config->events_max, config->events_bytes_max);
     p += retain_size(config->events_max, config->events_bytes_max);

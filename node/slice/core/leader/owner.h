@@ -41,7 +41,7 @@ struct owner_config {
     uint32_t events_bytes_max; /* retention, bytes: 64 MiB */
     uint64_t boot;             /* random, nonzero, never used before */
     uint64_t seed;
-    bool standby; /* the machines' node is away: they take nothing new */
+    bool standby; /* the machines' node is away: only those of owner_offer take new VMs */
 };
 
 /* Both clocks, read once per turn by the shell. */
@@ -96,6 +96,8 @@ bool owner_skip_time(struct owner *o, struct skipped_time skipped);
 void owner_set_host(struct owner *o, const char *machine);
 /* Replaces `root_tag` after the loss of that slice. 0: its successor is not known yet. */
 void owner_set_key_home(struct owner *o, uint32_t tag);
+/* Lets a standby place allocations on the machine in this slot, or ends that. */
+void owner_offer(struct owner *o, uint32_t slot, bool offered);
 
 /* For snapshot_decode at start, reads, and views. */
 struct slice_state *owner_state(struct owner *o);

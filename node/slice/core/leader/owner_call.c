@@ -112,9 +112,6 @@ static bool key_young(struct owner *o, const struct owner_call *c, struct owner_
 /* Only the host takes a workload; an allocation leaves it free for them where it can. */
 static uint32_t choose(struct owner *o, const struct owner_call *c)
 {
-    if (o->config.standby) {
-        return SLICE_NONE;
-    }
     uint32_t host = slice_machine_find(o->state, o->host);
     uint32_t other = SLICE_NONE;
 

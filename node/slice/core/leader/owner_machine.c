@@ -172,16 +172,24 @@ void owner_set_host(struct owner *o, const char *machine)
     }
 }
 
+void owner_offer(struct owner *o, uint32_t slot, bool offered)
+{
+    if (o->book.offered[slot] != offered) {
+        o->book.offered[slot] = offered;
+        book_look(&o->book, slot);
+    }
+}
+
 void owner_room(const struct owner *o, const char *region, struct reservation amount,
                 const struct fly_workload *workload, const char *where, struct owner_room *out)
 {
     bool runs = workload_given(workload);
 
     *out = (struct owner_room){.machines = 0};
-    for (uint32_t slot = 0; slot < slice_machine_slots(o->state) && !o->config.standby; slot++) {
+    for (uint32_t slot = 0; slot < slice_machine_slots(o->state); slot++) {
         const struct slice_machine *m = slice_machine_at(o->state, slot);
         if (m->name[0] == '\0' || strcmp(m->region, region) != 0 ||
-            (runs && strcmp(m->name, o->host) != 0) ||
+            book_withholds(&o->book, slot) || (runs && strcmp(m->name, o->host) != 0) ||
             !where_matches(where, slice_machine_details(o->state, slot)->labels)) {
             continue;
         }

@@ -174,6 +174,8 @@ static const struct {
     {"fly.v1.Slice/Dial", SOME, 0, NODE_ROLE_PEER | NODE_ROLE_EDGE},
     {"fly.v1.Slice/Replay", SOME, 0, NODE_ROLE_EDGE | NODE_ROLE_PEER | NODE_ROLE_DASH},
     {"fly.v1.Slice/Machines", SOME, 0, NODE_ROLE_EDGE | NODE_ROLE_PEER | NODE_ROLE_DASH},
+    {"fly.v1.Slice/Ledger", SOME, 0,
+     NODE_ROLE_PEER | NODE_ROLE_EDGE | NODE_ROLE_DASH | NODE_ROLE_ADMIT},
     {"fly.v1.Slice/Host", SOME, 0, NODE_ROLE_EDGE | NODE_ROLE_DASH | NODE_ROLE_ADMIT},
     {"fly.v1.Slice/List", SOME, 0, NODE_ROLE_EDGE | NODE_ROLE_PEER | NODE_ROLE_DASH},
     {"fly.v1.Trash/List", SOME, TOKEN_SCOPE_READ, 0},

@@ -254,7 +254,7 @@ static void test_who_brings(void **state)
     load(&i, &c, &r);
     assert_int_equal(i.machine_count, 0);
     assert_true(i.untold);
-    assert_int_equal(i.warning_count, 1);
+    assert_int_equal(i.warning_count, 0); /* the cluster's file may give it machines */
     inventory_fini(&i);
 
     r.host = true; /* this very host, whatever it has */

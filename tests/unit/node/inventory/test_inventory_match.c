@@ -73,6 +73,12 @@ static const struct row rows[] = {
      NULL,
      "beta",
      "+beta 8/16 -x"},
+    {"the name of a busy machine goes to another address",
+     {"web-1 32/64 1"},
+     OLD "at web-1 FRA 10.0.0.1:80\n",
+     HEAD "web-1,FRA,10.0.0.2:80,8,16GB\nold,FRA,10.0.0.1:80,32,64GB\n",
+     NULL,
+     "+web-1 8/16 web-1 32/64"},
 
     /* folders that have no DIR/machines yet */
     {"renamed with the upgrade", {"alpha 8/16 1"}, NULL, NULL, "beta", "alpha 8/16"},

@@ -1,0 +1,217 @@
+#include "node/admin/ledger_store.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "node/inventory/cordons.h"
+#include "node/slice/core/base/limits.h"
+#include "node/statedir/record_file.h"
+#include "proto/base/check.h"
+#include "proto/base/id.h"
+#include "proto/base/log.h"
+
+enum {
+    SAVE_EVERY_MS = 1000,
+    NAMES_FILE_MAX = SLICE_MACHINES_MAX * 64,
+    ENDED_KEPT_MS = 7 * 24 * 3600 * 1000,
+};
+
+static const char names_file[] = "cordons";
+static const struct record_format format = {
+    .name = "machine-ledger", .magic = "flyledg1", .event = "ledger.not_read"};
+
+Fly__V1__LedgerEntry ledger_entry_write(const struct ledger_entry *e)
+{
+    Fly__V1__LedgerEntry pb = FLY__V1__LEDGER_ENTRY__INIT;
+
+    pb.kind = e->kind;
+    pb.slice = e->slice;
+    pb.name = (char *)e->machine.name;
+    pb.region = (char *)e->machine.region;
+    pb.address = (char *)e->machine.address;
+    pb.labels = (char *)e->labels;
+    pb.ended = e->ended;
+    pb.flags = e->flags;
+    pb.cores = e->cores;
+    pb.memory_bytes = e->memory_bytes;
+    pb.number = e->number;
+    pb.stamp = e->stamp;
+    return pb;
+}
+
+struct ledger_entry ledger_entry_read(const Fly__V1__LedgerEntry *pb)
+{
+    return (struct ledger_entry){.kind = pb->kind,
+                                 .slice = pb->slice,
+                                 .machine = {pb->name, pb->region, pb->address},
+                                 .labels = pb->labels,
+                                 .ended = pb->ended,
+                                 .flags = pb->flags,
+                                 .cores = pb->cores,
+                                 .memory_bytes = pb->memory_bytes,
+                                 .number = pb->number,
+                                 .stamp = pb->stamp};
+}
+
+static bool is_cordoned(const struct ledger_store *s, const char *name)
+{
+    return cordons_hold(s->ledger, s->slice, ledger_locate(s->ledger, s->slice, name));
+}
+
+/* A leader ends such a fact again if an old copy brings it back. Nobody would end a cordon again.
+ */
+static bool has_expired(const struct ledger_entry *e, int64_t wall_ms)
+{
+    return e->ended && e->kind < LEDGER_CORDON && e->stamp < wall_ms - ENDED_KEPT_MS;
+}
+
+static void load_entries(struct ledger_store *s, const struct folder *folder, int64_t wall_ms)
+{
+    Fly__V1__LedgerReply *all =
+        record_file_read_message(folder, &format, &fly__v1__ledger_reply__descriptor);
+
+    if (all == NULL) {
+        return;
+    }
+    for (size_t i = 0; i < all->n_entries; i++) {
+        const struct ledger_entry e = ledger_entry_read(all->entries[i]);
+        if (!has_expired(&e, wall_ms)) {
+            (void)ledger_merge(s->ledger, &e);
+        }
+    }
+    protobuf_c_message_free_unpacked(&all->base, NULL);
+}
+
+static void load_names(struct ledger_store *s, const struct folder *folder, int64_t wall_ms)
+{
+    char *text = malloc(NAMES_FILE_MAX + 1);
+    ssize_t size = -1;
+    struct fly_error error;
+
+    FLY_CHECK(text != NULL);
+    if (folder_read(folder, names_file, text, NAMES_FILE_MAX, &size, &error) != FLY_OK) {
+        fly_log_warn("cordons.not_read", F_STR("error", error.text));
+    }
+    text[size > 0 ? size : 0] = '\0';
+    for (char *line = text, *end; (end = strchr(line, '\n')) != NULL; line = end + 1) {
+        *end = '\0';
+        if (fly_name_ok(line) && !is_cordoned(s, line)) {
+            (void)cordons_begin(s->ledger, LEDGER_CORDON, s->slice, line, wall_ms);
+        }
+    }
+    free(text);
+}
+
+void ledger_store_open(struct ledger_store *s, const struct folder *folder, uint32_t slice,
+                       int64_t wall_ms)
+{
+    *s = (struct ledger_store){.ledger = ledger_create(), .slice = slice};
+    if (folder == NULL) {
+        return;
+    }
+    load_entries(s, folder, wall_ms);
+    s->saved = ledger_version(s->ledger);
+    s->saved_cordons = cordons_version(s->ledger);
+    s->file = late_file_create(folder, format.name);
+    if (slice != 0) {
+        load_names(s, folder, wall_ms);
+        s->names_file = late_file_create(folder, names_file);
+    }
+}
+
+static int by_name(const void *a, const void *b)
+{
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+static void save_names(struct ledger_store *s, const Fly__V1__LedgerReply *all)
+{
+    const char **names = calloc(all->n_entries + 1, sizeof *names);
+    size_t count = 0;
+    char *text = NULL;
+    size_t size = 0;
+    FILE *out = open_memstream(&text, &size);
+
+    FLY_CHECK(names != NULL && out != NULL);
+    for (size_t i = 0; i < all->n_entries; i++) {
+        const Fly__V1__LedgerEntry *e = all->entries[i];
+        if ((e->kind == LEDGER_CORDON || e->kind == LEDGER_PEER_CORDON) && e->slice == s->slice &&
+            !e->ended && is_cordoned(s, e->name)) {
+            names[count++] = e->name;
+        }
+    }
+    qsort(names, count, sizeof *names, by_name);
+    for (size_t i = 0; i < count; i++) {
+        if (i == 0 || strcmp(names[i], names[i - 1]) != 0) {
+            (void)fprintf(out, "%s\n", names[i]);
+        }
+    }
+    FLY_CHECK(fclose(out) == 0);
+    late_file_put(s->names_file, text, size, s->saved);
+    free(names);
+}
+
+static void save(struct ledger_store *s)
+{
+    const struct ledger *l = s->ledger;
+    Fly__V1__LedgerReply all = FLY__V1__LEDGER_REPLY__INIT;
+    size_t count = 1;
+
+    for (const struct ledger_entry *e = ledger_after(l, 0); e != NULL; e = ledger_next(l, e)) {
+        count++;
+    }
+    Fly__V1__LedgerEntry *entries = calloc(count, sizeof *entries);
+    all.entries = calloc(count, sizeof(Fly__V1__LedgerEntry *));
+    FLY_CHECK(entries != NULL && all.entries != NULL);
+    for (const struct ledger_entry *e = ledger_after(l, 0); e != NULL; e = ledger_next(l, e)) {
+        entries[all.n_entries] = ledger_entry_write(e);
+        all.entries[all.n_entries] = &entries[all.n_entries];
+        all.n_entries++;
+    }
+    s->saved = ledger_version(l);
+    record_file_put_message(s->file, &format, &all.base, s->saved);
+    if (s->saved_cordons != cordons_version(l)) {
+        s->saved_cordons = cordons_version(l);
+        s->awaited = s->saved;
+        if (s->names_file != NULL) {
+            save_names(s, &all);
+        }
+    }
+    free(all.entries);
+    free(entries);
+}
+
+int64_t ledger_store_deadline(const struct ledger_store *s)
+{
+    if (s->file == NULL || s->saved == ledger_version(s->ledger)) {
+        return INT64_MAX;
+    }
+    return s->saved_cordons != cordons_version(s->ledger) ? 0 : s->again_ms;
+}
+
+void ledger_store_turn(struct ledger_store *s, int64_t now_ms)
+{
+    if (now_ms >= ledger_store_deadline(s)) {
+        s->again_ms = now_ms + SAVE_EVERY_MS;
+        save(s);
+    }
+}
+
+bool ledger_store_has_cordons(const struct ledger_store *s)
+{
+    return s->file == NULL ||
+           (s->saved_cordons == cordons_version(s->ledger) &&
+            late_file_durable(s->file) >= s->awaited &&
+            (s->names_file == NULL || late_file_durable(s->names_file) >= s->awaited));
+}
+
+void ledger_store_close(struct ledger_store *s)
+{
+    if (ledger_store_deadline(s) != INT64_MAX) {
+        save(s);
+    }
+    late_file_destroy(s->file);
+    late_file_destroy(s->names_file);
+    ledger_destroy(s->ledger);
+}

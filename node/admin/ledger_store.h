@@ -1,0 +1,38 @@
+/*
+ * ledger_store - keeps this node's ledger in its state directory, and converts its entries.
+ *
+ * The store also writes the names of the slice's cordoned machines to the file `cordons`, which is
+ * all that earlier releases read and write. At a start, it adds the names that the ledger lacks.
+ */
+#ifndef FLY_NODE_ADMIN_LEDGER_STORE_H
+#define FLY_NODE_ADMIN_LEDGER_STORE_H
+
+#include "fly/v1/slice.pb-c.h"
+#include "node/inventory/ledger.h"
+#include "node/statedir/folder.h"
+
+struct ledger_store {
+    struct ledger *ledger;
+    uint32_t slice;
+    struct late_file *file; /* NULL: the node has no state directory */
+    struct late_file *names_file;
+    uint64_t saved;         /* the version that the writer has got */
+    uint64_t saved_cordons; /* cordons_version at that time */
+    uint64_t awaited;       /* the first saved version with the present cordons */
+    int64_t again_ms;
+};
+
+/* `folder` may be NULL. */
+void ledger_store_open(struct ledger_store *s, const struct folder *folder, uint32_t slice,
+                       int64_t wall_ms);
+void ledger_store_close(struct ledger_store *s);
+/* Saves changed cordons at once, and other changes at most once a second. */
+void ledger_store_turn(struct ledger_store *s, int64_t now_ms);
+int64_t ledger_store_deadline(const struct ledger_store *s);
+bool ledger_store_has_cordons(const struct ledger_store *s);
+
+/* Both results borrow the texts. */
+Fly__V1__LedgerEntry ledger_entry_write(const struct ledger_entry *e);
+struct ledger_entry ledger_entry_read(const Fly__V1__LedgerEntry *pb);
+
+#endif

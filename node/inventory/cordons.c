@@ -1,0 +1,125 @@
+#include "node/inventory/cordons.h"
+
+#include <stddef.h>
+
+struct decisions {
+    uint32_t only_slice; /* 0: the decisions of all slices count */
+    const struct ledger_entry *latest;
+    const struct ledger_entry *latest_of_address;
+    const struct ledger_entry *unended_of_address;
+};
+
+static const struct ledger_entry *later(const struct ledger_entry *a, const struct ledger_entry *b)
+{
+    return a == NULL || b->stamp > a->stamp || (b->stamp == a->stamp && !b->ended) ? b : a;
+}
+
+static void collect(void *user, const struct ledger_entry *e, bool by_address)
+{
+    struct decisions *d = user;
+
+    if (d->only_slice != 0 && e->slice != d->only_slice) {
+        return;
+    }
+    d->latest = later(d->latest, e);
+    if (by_address) {
+        d->latest_of_address = later(d->latest_of_address, e);
+        d->unended_of_address = e->ended ? d->unended_of_address : e;
+    }
+}
+
+static struct decisions decisions_about(const struct ledger *l, enum ledger_kind kind,
+                                        uint32_t slice, struct ledger_machine m)
+{
+    struct decisions d = {.only_slice = 0};
+
+    if (kind == LEDGER_PEER_CORDON || (ledger_flags(l, slice, m.name) & LEDGER_HOST) != 0) {
+        d.only_slice = slice;
+    }
+    ledger_search(l, kind, m, collect, &d);
+    return d;
+}
+
+static const struct ledger_entry *in_force(struct decisions d)
+{
+    if (d.latest != NULL && !d.latest->ended) {
+        return d.latest;
+    }
+    return d.latest_of_address != NULL && !d.latest_of_address->ended ? d.latest_of_address : NULL;
+}
+
+bool cordons_hold(const struct ledger *l, uint32_t slice, struct ledger_machine machine)
+{
+    return in_force(decisions_about(l, LEDGER_CORDON, slice, machine)) != NULL ||
+           in_force(decisions_about(l, LEDGER_PEER_CORDON, slice, machine)) != NULL;
+}
+
+/* The stamp overrules every known decision, whatever the clocks say. */
+static bool decide(struct ledger *l, struct ledger_entry e, int64_t wall_ms)
+{
+    const struct ledger_entry *last = decisions_about(l, e.kind, e.slice, e.machine).latest;
+
+    e.stamp = last != NULL && last->stamp >= wall_ms ? last->stamp + 1 : wall_ms;
+    return ledger_merge(l, &e);
+}
+
+bool cordons_begin(struct ledger *l, enum ledger_kind kind, uint32_t slice, const char *name,
+                   int64_t wall_ms)
+{
+    const struct ledger_entry e = {
+        .kind = kind, .slice = slice, .machine = ledger_locate(l, slice, name)};
+
+    return (kind == LEDGER_PEER_CORDON &&
+            in_force(decisions_about(l, kind, slice, e.machine)) != NULL) ||
+           decide(l, e, wall_ms);
+}
+
+static void end_entry(struct ledger *l, struct ledger_entry e, int64_t wall_ms)
+{
+    e.ended = true;
+    ledger_put(l, e, wall_ms);
+}
+
+void cordons_end(struct ledger *l, uint32_t slice, const char *name, int64_t wall_ms)
+{
+    struct ledger_entry e = {
+        .slice = slice, .machine = ledger_locate(l, slice, name), .ended = true};
+
+    for (e.kind = LEDGER_CORDON; e.kind <= LEDGER_PEER_CORDON; e.kind++) {
+        struct decisions d = decisions_about(l, e.kind, slice, e.machine);
+        if (in_force(d) == NULL) {
+            continue;
+        }
+        /* A former name of this machine must not cordon the next machine that gets that name. The
+         * smallest step of the stamp leaves later decisions about that name in force. */
+        for (; d.unended_of_address != NULL; d = decisions_about(l, e.kind, slice, e.machine)) {
+            end_entry(l, *d.unended_of_address, 0);
+        }
+        (void)decide(l, e, wall_ms);
+    }
+}
+
+void cordons_end_peer(struct ledger *l, uint32_t slice, int64_t wall_ms)
+{
+    ledger_sweep(l, LEDGER_PEER_CORDON, slice, 0, wall_ms);
+    end_entry(l, (struct ledger_entry){.kind = LEDGER_PEER_CLOSED, .slice = slice}, wall_ms);
+}
+
+void cordons_follow(struct ledger *l, uint32_t slice, const char *name)
+{
+    struct ledger_entry e = {.slice = slice, .machine = ledger_locate(l, slice, name)};
+
+    for (e.kind = LEDGER_CORDON; e.kind <= LEDGER_PEER_CORDON; e.kind++) {
+        const struct ledger_entry *cordon = in_force(decisions_about(l, e.kind, slice, e.machine));
+        if (cordon != NULL) {
+            e.stamp = cordon->stamp;
+            (void)ledger_merge(l, &e);
+        }
+    }
+}
+
+uint64_t cordons_version(const struct ledger *l)
+{
+    return ledger_kind_version(l, LEDGER_CORDON) + ledger_kind_version(l, LEDGER_PEER_CORDON) +
+           ledger_kind_version(l, LEDGER_PEER_CLOSED) + ledger_kind_version(l, LEDGER_PEER_GONE);
+}

@@ -1,0 +1,28 @@
+/*
+ * cordons - what the ledger says about an admin's cordon of a machine.
+ *
+ * A cordon names a machine and its address, so it survives a new name, a new address and a move to
+ * another slice. The latest decision about either counts, but a decision about a name never opens
+ * a cordoned address, because names can be swapped. A host heeds only the cordons of its own slice,
+ * since its replacement may have the same name. This module does no I/O.
+ */
+#ifndef FLY_NODE_INVENTORY_CORDONS_H
+#define FLY_NODE_INVENTORY_CORDONS_H
+
+#include "node/inventory/ledger.h"
+
+bool cordons_hold(const struct ledger *l, uint32_t slice, struct ledger_machine machine);
+/* `kind` is LEDGER_CORDON or LEDGER_PEER_CORDON. False: the ledger is full. */
+bool cordons_begin(struct ledger *l, enum ledger_kind kind, uint32_t slice, const char *name,
+                   int64_t wall_ms);
+/* Ends both kinds. */
+void cordons_end(struct ledger *l, uint32_t slice, const char *name, int64_t wall_ms);
+/* Ends what remains of a peer's cordon, also for machines that have left the slice. */
+void cordons_end_peer(struct ledger *l, uint32_t slice, int64_t wall_ms);
+/* Repeats a cordon under the machine's present name and address, either of which may change next.
+ * The copy keeps its stamp, so it cannot overrule a later decision. */
+void cordons_follow(struct ledger *l, uint32_t slice, const char *name);
+/* Changes whenever an admin's decision does. */
+uint64_t cordons_version(const struct ledger *l);
+
+#endif

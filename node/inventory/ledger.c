@@ -1,0 +1,311 @@
+#include "node/inventory/ledger.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "node/inventory/inventory.h"
+#include "node/inventory/inventory_parts.h"
+#include "proto/base/check.h"
+#include "proto/base/id.h"
+#include "proto/base/index.h"
+#include "proto/base/list.h"
+
+#define STAMP_MAX (INT64_MAX / 2)
+
+struct item {
+    struct ledger_entry entry;
+    struct fly_list link;
+    uint64_t version;
+    bool was_put; /* since the last sweep */
+    char texts[];
+};
+
+struct ledger {
+    struct item **items;
+    size_t count;
+    size_t room;
+    struct fly_list changes; /* all items, by version */
+    void *index_memory;
+    struct index by_name;
+    struct index by_address;
+    uint64_t version;
+    uint64_t kind_versions[LEDGER_STAND_IN + 1];
+};
+
+struct ledger *ledger_create(void)
+{
+    const size_t size = index_size(LEDGER_ENTRIES_MAX);
+    struct ledger *l = calloc(1, sizeof *l);
+    char *memory = calloc(2, size); /* an index touches only the pages that it needs */
+
+    FLY_CHECK(l != NULL && memory != NULL);
+    l->index_memory = memory;
+    index_init(&l->by_name, memory, LEDGER_ENTRIES_MAX);
+    index_init(&l->by_address, memory + size, LEDGER_ENTRIES_MAX);
+    fly_list_init(&l->changes);
+    return l;
+}
+
+void ledger_destroy(struct ledger *l)
+{
+    for (size_t i = 0; i < l->count; i++) {
+        free(l->items[i]);
+    }
+    free(l->items);
+    free(l->index_memory);
+    free(l);
+}
+
+/* --- keys --- */
+
+static struct ledger_machine without_nulls(struct ledger_machine m)
+{
+    return (struct ledger_machine){m.name != NULL ? m.name : "", m.region != NULL ? m.region : "",
+                                   m.address != NULL ? m.address : ""};
+}
+
+static uint32_t hash(uint32_t kind, const char *text)
+{
+    const uint32_t mixed = (inventory_hash(text) + kind) * UINT32_C(0x9e3779b1);
+
+    return mixed ^ mixed >> 16;
+}
+
+static int compare_addresses(struct ledger_machine a, struct ledger_machine b)
+{
+    const int order = strcmp(a.address, b.address);
+
+    return order != 0 ? order : strcmp(a.region, b.region);
+}
+
+static uint32_t place_of(const struct ledger *l, const struct ledger_entry *key)
+{
+    const bool is_cordon = key->kind == LEDGER_CORDON || key->kind == LEDGER_PEER_CORDON;
+    struct index_cursor at = index_search(&l->by_name, hash(key->kind, key->machine.name));
+
+    for (uint32_t place; (place = index_next(&l->by_name, &at)) != UINT32_MAX;) {
+        const struct ledger_entry *e = &l->items[place]->entry;
+        if (e->kind == key->kind && e->slice == key->slice &&
+            strcmp(e->machine.name, key->machine.name) == 0 &&
+            (!is_cordon || compare_addresses(e->machine, key->machine) == 0)) {
+            return place;
+        }
+    }
+    return UINT32_MAX;
+}
+
+/* --- changes --- */
+
+/* This order decides between equal stamps, alike on every node. */
+static int compare_values(const struct ledger_entry *a, const struct ledger_entry *b)
+{
+    const uint64_t pairs[][2] = {{!a->ended, !b->ended},
+                                 {a->flags, b->flags},
+                                 {a->cores, b->cores},
+                                 {a->memory_bytes, b->memory_bytes},
+                                 {a->number, b->number}};
+
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(pairs); i++) {
+        if (pairs[i][0] != pairs[i][1]) {
+            return pairs[i][0] < pairs[i][1] ? -1 : 1;
+        }
+    }
+    const int order = strcmp(a->labels, b->labels);
+    return order != 0 ? order : compare_addresses(a->machine, b->machine);
+}
+
+static struct item *item_create(const struct ledger_entry *entry)
+{
+    const struct ledger_machine m = entry->machine;
+    const size_t name = strlen(m.name) + 1;
+    const size_t region = strlen(m.region) + 1;
+    const size_t address = strlen(m.address) + 1;
+    const size_t labels = strlen(entry->labels) + 1;
+    struct item *item = calloc(1, sizeof *item + name + region + address + labels);
+
+    FLY_CHECK(item != NULL);
+    item->entry = *entry;
+    item->entry.machine.name = memcpy(item->texts, m.name, name);
+    item->entry.machine.region = memcpy(item->texts + name, m.region, region);
+    item->entry.machine.address = memcpy(item->texts + name + region, m.address, address);
+    item->entry.labels = memcpy(item->texts + name + region + address, entry->labels, labels);
+    return item;
+}
+
+/* The entry's texts may belong to the item that it replaces. */
+static struct item *store(struct ledger *l, uint32_t place, const struct ledger_entry *entry)
+{
+    struct item *item = item_create(entry);
+    const struct ledger_entry *e = &item->entry;
+
+    if (place == UINT32_MAX) {
+        FLY_CHECK(inventory_reserve((void **)&l->items, &l->room, l->count, sizeof(struct item *)));
+        place = (uint32_t)l->count++;
+        index_add(&l->by_name, hash(e->kind, e->machine.name), place);
+    } else {
+        struct item *old = l->items[place];
+        if (old->entry.machine.address[0] != '\0') {
+            index_drop(&l->by_address, hash(e->kind, old->entry.machine.address), place);
+        }
+        fly_list_drop(&old->link);
+        free(old);
+    }
+    if (e->machine.address[0] != '\0') {
+        index_add(&l->by_address, hash(e->kind, e->machine.address), place);
+    }
+    l->items[place] = item;
+    fly_list_append(&l->changes, &item->link);
+    item->version = l->kind_versions[e->kind] = ++l->version;
+    return item;
+}
+
+static bool is_valid(const struct ledger_entry *e)
+{
+    const struct inventory_machine *row = NULL;
+
+    return e->kind >= LEDGER_MACHINE && e->kind <= LEDGER_STAND_IN && e->slice != 0 &&
+           e->stamp >= 0 && e->stamp < STAMP_MAX &&
+           (e->kind >= LEDGER_PEER ? e->machine.name[0] == '\0' : fly_name_ok(e->machine.name)) &&
+           strlen(e->machine.region) < sizeof row->region &&
+           strlen(e->machine.address) < sizeof row->address &&
+           strlen(e->labels) < sizeof row->labels;
+}
+
+bool ledger_merge(struct ledger *l, const struct ledger_entry *entry)
+{
+    struct ledger_entry e = *entry;
+
+    e.machine = without_nulls(e.machine);
+    e.labels = e.labels != NULL ? e.labels : "";
+    const uint32_t place = place_of(l, &e);
+    const struct ledger_entry *old = place != UINT32_MAX ? &l->items[place]->entry : NULL;
+    const bool prevails = old == NULL             ? l->count < LEDGER_ENTRIES_MAX
+                          : e.stamp != old->stamp ? e.stamp > old->stamp
+                                                  : compare_values(&e, old) > 0;
+    if (!prevails || !is_valid(&e)) {
+        return false;
+    }
+    (void)store(l, place, &e);
+    return true;
+}
+
+void ledger_put(struct ledger *l, struct ledger_entry entry, int64_t wall_ms)
+{
+    entry.machine = without_nulls(entry.machine);
+    entry.labels = entry.labels != NULL ? entry.labels : "";
+    const uint32_t place = place_of(l, &entry);
+    struct item *item = place != UINT32_MAX ? l->items[place] : NULL;
+
+    if (item == NULL && (entry.ended || l->count == LEDGER_ENTRIES_MAX)) {
+        return;
+    }
+    if (item == NULL || compare_values(&entry, &item->entry) != 0) {
+        entry.stamp =
+            item != NULL && item->entry.stamp >= wall_ms ? item->entry.stamp + 1 : wall_ms;
+        item = store(l, place, &entry);
+    }
+    item->was_put = true;
+}
+
+void ledger_sweep(struct ledger *l, enum ledger_kind kind, uint32_t slice, uint32_t spared,
+                  int64_t wall_ms)
+{
+    for (size_t i = 0; i < l->count; i++) {
+        struct ledger_entry e = l->items[i]->entry;
+        if (e.kind != kind || e.slice != slice) {
+            continue;
+        }
+        if (!l->items[i]->was_put && !e.ended && (e.flags & spared) == 0) {
+            e.ended = true;
+            ledger_put(l, e, wall_ms);
+        }
+        l->items[i]->was_put = false;
+    }
+}
+
+/* --- reading --- */
+
+uint64_t ledger_version(const struct ledger *l)
+{
+    return l->version;
+}
+
+uint64_t ledger_kind_version(const struct ledger *l, enum ledger_kind kind)
+{
+    return l->kind_versions[kind];
+}
+
+uint64_t ledger_entry_version(const struct ledger_entry *entry)
+{
+    return ((const struct item *)entry)->version;
+}
+
+static const struct ledger_entry *entry_at(const struct ledger *l, struct fly_list *link)
+{
+    return link != &l->changes ? &FLY_CONTAINER(link, struct item, link)->entry : NULL;
+}
+
+const struct ledger_entry *ledger_after(const struct ledger *l, uint64_t version)
+{
+    struct fly_list *link = l->changes.prev;
+
+    if (version == 0) {
+        return entry_at(l, l->changes.next);
+    }
+    while (link != &l->changes && FLY_CONTAINER(link, struct item, link)->version > version) {
+        link = link->prev;
+    }
+    return entry_at(l, link->next);
+}
+
+const struct ledger_entry *ledger_next(const struct ledger *l, const struct ledger_entry *entry)
+{
+    return entry_at(l, ((const struct item *)entry)->link.next);
+}
+
+const struct ledger_entry *ledger_find(const struct ledger *l, enum ledger_kind kind,
+                                       uint32_t slice, const char *name)
+{
+    const struct ledger_entry key = {.kind = kind, .slice = slice, .machine = {name, "", ""}};
+    const uint32_t place = place_of(l, &key);
+
+    return place != UINT32_MAX && !l->items[place]->entry.ended ? &l->items[place]->entry : NULL;
+}
+
+uint32_t ledger_flags(const struct ledger *l, uint32_t slice, const char *name)
+{
+    const struct ledger_entry *e = ledger_find(l, LEDGER_MACHINE, slice, name);
+
+    return e != NULL ? e->flags : 0;
+}
+
+struct ledger_machine ledger_locate(const struct ledger *l, uint32_t slice, const char *name)
+{
+    const struct ledger_entry *e = ledger_find(l, LEDGER_MACHINE, slice, name);
+
+    return e != NULL ? e->machine : (struct ledger_machine){name, "", ""};
+}
+
+void ledger_search(const struct ledger *l, enum ledger_kind kind, struct ledger_machine machine,
+                   ledger_visit *visit, void *user)
+{
+    const struct ledger_machine m = without_nulls(machine);
+
+    if (l->kind_versions[kind] == 0) {
+        return;
+    }
+    struct index_cursor at = index_search(&l->by_address, hash(kind, m.address));
+    for (uint32_t place; (place = index_next(&l->by_address, &at)) != UINT32_MAX;) {
+        const struct ledger_entry *e = &l->items[place]->entry;
+        if (e->kind == kind && compare_addresses(e->machine, m) == 0) {
+            visit(user, e, true);
+        }
+    }
+    at = index_search(&l->by_name, hash(kind, m.name));
+    for (uint32_t place; (place = index_next(&l->by_name, &at)) != UINT32_MAX;) {
+        const struct ledger_entry *e = &l->items[place]->entry;
+        if (e->kind == kind && strcmp(e->machine.name, m.name) == 0) {
+            visit(user, e, false);
+        }
+    }
+}

@@ -1,0 +1,99 @@
+/*
+ * ledger - what the nodes tell each other about machines, beside the slices' logs.
+ *
+ * A log knows a machine's name and size, and only while the machine is in that slice. The ledger
+ * has the facts that another slice or another leader needs: where a machine is, which file lists
+ * it, and whether an admin has cordoned it. Each entry merges on its own, and the later stamp
+ * prevails, so copies converge in any order. This module uses the heap, but does no I/O.
+ */
+#ifndef FLY_NODE_INVENTORY_LEDGER_H
+#define FLY_NODE_INVENTORY_LEDGER_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+enum { LEDGER_ENTRIES_MAX = 1 << 21 };
+
+/* These numbers and the flags are stored, and sent to other nodes. */
+enum ledger_kind {
+    LEDGER_MACHINE = 1, /* the slice has this machine, or waits to add it */
+    LEDGER_ROW,         /* the peer's own options give it this row */
+    LEDGER_UNOWNED,     /* no peer takes this row; `number` counts all such rows */
+    LEDGER_CORDON,      /* an admin's cordon of one machine, which holds in every slice */
+    LEDGER_PEER_CORDON, /* this machine was cordoned with its peer, which holds only there */
+    LEDGER_PEER,        /* the slice takes part in the division of the cluster's file */
+    LEDGER_PEER_CLOSED, /* an admin has cordoned the whole peer */
+    LEDGER_PEER_GONE,   /* the peer was removed, but its slice lives on */
+    LEDGER_STAND_IN,    /* the leader of term `number` serves the cluster's machines */
+};
+
+enum {
+    LEDGER_OF_CLUSTER = 1 << 0, /* the cluster's file governs the machine */
+    LEDGER_HOST = 1 << 1,
+    LEDGER_UNAVAILABLE = 1 << 2, /* by the row's status */
+    LEDGER_UNLISTED = 1 << 3,    /* the machine has no row any more */
+    LEDGER_EXCEEDED = 1 << 4,    /* its VMs need more than its row offers */
+    LEDGER_CLOSED = 1 << 5,      /* its row, or the lack of one, keeps it cordoned */
+    LEDGER_CLAIMED = 1 << 6,     /* it came with a cordon, and its claim is not settled yet */
+};
+
+/* A machine is known by its name, and by its region with its address. NULL counts as "". */
+struct ledger_machine {
+    const char *name;
+    const char *region;
+    const char *address;
+};
+
+/* The key is the kind, the slice and the name. The key of a cordon has the address too. */
+struct ledger_entry {
+    uint32_t kind;
+    uint32_t slice;
+    struct ledger_machine machine;
+    const char *labels; /* of a row; NULL counts as "" */
+    bool ended; /* the fact no longer holds, and the entry remains to overrule older copies */
+    uint32_t flags;
+    uint32_t cores;
+    uint64_t memory_bytes;
+    uint64_t number;
+    int64_t stamp; /* wall time in milliseconds, raised above the stamp that it replaces */
+};
+
+struct ledger;
+
+struct ledger *ledger_create(void);
+void ledger_destroy(struct ledger *l);
+
+/* Takes an entry of another copy. False: the entry is outdated or invalid. */
+bool ledger_merge(struct ledger *l, const struct ledger_entry *entry);
+/* States a fact on this node. Nothing changes if the ledger says so already. */
+void ledger_put(struct ledger *l, struct ledger_entry entry, int64_t wall_ms);
+/* Ends the slice's entries of this kind that were not put since the previous sweep, except for
+ * those with one of the flags `spared`. */
+void ledger_sweep(struct ledger *l, enum ledger_kind kind, uint32_t slice, uint32_t spared,
+                  int64_t wall_ms);
+
+/* Each change gets the next version. These return the last one, in all and of one kind. */
+uint64_t ledger_version(const struct ledger *l);
+uint64_t ledger_kind_version(const struct ledger *l, enum ledger_kind kind);
+uint64_t ledger_entry_version(const struct ledger_entry *entry);
+
+/* All entries below are borrowed until the ledger changes. */
+
+/* These two list the entries after a version in the order of their changes, ended ones too. */
+const struct ledger_entry *ledger_after(const struct ledger *l, uint64_t version);
+const struct ledger_entry *ledger_next(const struct ledger *l, const struct ledger_entry *entry);
+/* NULL: there is no such entry, or it has ended. Facts about a whole slice have the name "". */
+const struct ledger_entry *ledger_find(const struct ledger *l, enum ledger_kind kind,
+                                       uint32_t slice, const char *name);
+/* The flags of the slice's machine; 0 if the ledger lacks the machine. */
+uint32_t ledger_flags(const struct ledger *l, uint32_t slice, const char *name);
+/* The slice's machine, with its address if the ledger has one. */
+struct ledger_machine ledger_locate(const struct ledger *l, uint32_t slice, const char *name);
+
+typedef void ledger_visit(void *user, const struct ledger_entry *entry, bool by_address);
+/* Visits the entries of this kind with the machine's address, and then those with its name. That
+ * includes ended entries. The visitor must not change the ledger. */
+void ledger_search(const struct ledger *l, enum ledger_kind kind, struct ledger_machine machine,
+                   ledger_visit *visit, void *user);
+
+#endif

@@ -1,0 +1,138 @@
+#include "node/slice/publish.h"
+
+#include <string.h>
+
+#include "node/inventory/cordons.h"
+
+enum { UNOWNED_NAMES_MAX = 8 };
+
+static uint32_t source_flag(const struct inventory_machine *row)
+{
+    return row->source == INVENTORY_CLUSTER ? LEDGER_OF_CLUSTER : 0;
+}
+
+static struct ledger_entry describe_slot(const struct ledger *l, const struct reconcile *r,
+                                         uint32_t slot, bool settled)
+{
+    const struct slice_machine *m = slice_machine_at(host_state(r->host), slot);
+    const struct inventory_machine *row = reconcile_row(r, slot);
+    const enum reconcile_mark mark = r->marks[slot];
+    struct ledger_entry e = {
+        .kind = LEDGER_MACHINE,
+        .slice = r->slice,
+        .machine = {m->name, m->region, ledger_locate(l, r->slice, m->name).address},
+        .flags = ledger_flags(l, r->slice, m->name),
+        .cores = m->cores,
+        .memory_bytes = m->memory_bytes};
+    const uint32_t claimed = settled ? 0 : e.flags & LEDGER_CLAIMED;
+
+    if (mark == RECONCILE_UNMARKED) {
+        return e;
+    }
+    if (strcmp(m->name, r->host_name) == 0) {
+        e.flags = LEDGER_HOST;
+    } else if (row != NULL) {
+        e.machine.address = row->address;
+        e.labels = row->labels;
+        e.flags = source_flag(row);
+    } else {
+        e.flags &= LEDGER_OF_CLUSTER | LEDGER_HOST;
+        e.flags |= mark != RECONCILE_KEPT || r->terms.has_file ? LEDGER_UNLISTED : 0;
+    }
+    e.flags |= mark == RECONCILE_EXCEEDED ? LEDGER_EXCEEDED : 0;
+    e.flags |= reconcile_closes(mark) ? LEDGER_CLOSED : 0;
+    e.flags |= claimed;
+    return e;
+}
+
+/* An earlier release may have left a machine without a row, whose address only this node knows. */
+static void adopt_known(struct ledger *l, const struct reconcile *r, int64_t wall_ms)
+{
+    for (size_t i = 0; i < r->known.count; i++) {
+        const struct inventory_known_machine *k = &r->known.machines[i];
+        const uint32_t slot = slice_machine_find(host_state(r->host), k->name);
+        const struct ledger_entry e = {
+            .kind = LEDGER_MACHINE, .slice = r->slice, .machine = {k->name, k->region, k->address}};
+        if (slot != SLICE_NONE && k->region[0] != '\0' && r->marks[slot] != RECONCILE_UNMARKED &&
+            ledger_find(l, LEDGER_MACHINE, r->slice, k->name) == NULL) {
+            ledger_put(l, e, wall_ms);
+        }
+    }
+}
+
+void publish_machines(struct ledger *l, const struct reconcile *r, bool settled, int64_t wall_ms)
+{
+    const struct slice_state *s = host_state(r->host);
+
+    adopt_known(l, r, wall_ms);
+    for (uint32_t slot = 0; slot < slice_machine_slots(s); slot++) {
+        const char *name = slice_machine_at(s, slot)->name;
+        /* A guess about an unknown machine would overrule what other nodes know. */
+        if (name[0] != '\0' && (r->marks[slot] != RECONCILE_UNMARKED ||
+                                ledger_find(l, LEDGER_MACHINE, r->slice, name) != NULL)) {
+            ledger_put(l, describe_slot(l, r, slot, settled), wall_ms);
+            cordons_follow(l, r->slice, name);
+        }
+    }
+    for (size_t place = 0; place < r->inventory->machine_count; place++) {
+        const struct inventory_machine *row = &r->inventory->machines[place];
+        struct ledger_entry e = {.kind = LEDGER_MACHINE,
+                                 .slice = r->slice,
+                                 .machine = assign_identity(row),
+                                 .labels = row->labels,
+                                 .flags = source_flag(row) | (row->cordoned ? LEDGER_CLOSED : 0),
+                                 .cores = row->cores,
+                                 .memory_bytes = row->memory_bytes};
+        if (reconcile_lacks(r, place)) {
+            e.flags |= cordons_hold(l, r->slice, e.machine) ? LEDGER_CLAIMED : 0;
+            ledger_put(l, e, wall_ms);
+        }
+    }
+    ledger_sweep(l, LEDGER_MACHINE, r->slice, r->terms.current ? 0 : LEDGER_OF_CLUSTER, wall_ms);
+}
+
+void publish_peer(struct ledger *l, const struct reconcile *r, int64_t wall_ms)
+{
+    ledger_put(l, (struct ledger_entry){.kind = LEDGER_PEER, .slice = r->slice}, wall_ms);
+    for (size_t place = 0; place < r->inventory->machine_count; place++) {
+        const struct inventory_machine *row = &r->inventory->machines[place];
+        struct ledger_entry e = {.kind = LEDGER_ROW,
+                                 .slice = r->slice,
+                                 .machine = assign_identity(row),
+                                 .labels = row->labels,
+                                 .flags = row->cordoned ? LEDGER_UNAVAILABLE : 0,
+                                 .cores = row->cores,
+                                 .memory_bytes = row->memory_bytes};
+        if (place + 1 == r->inventory->host) {
+            e.machine.name = r->host_name;
+            e.flags = LEDGER_HOST;
+        }
+        if (row->source == INVENTORY_OWN && e.machine.name[0] != '\0') {
+            ledger_put(l, e, wall_ms);
+        }
+    }
+    ledger_sweep(l, LEDGER_ROW, r->slice, 0, wall_ms);
+}
+
+void publish_unowned(struct ledger *l, uint32_t slice, const struct assignment *assignment,
+                     const struct catalog *catalog, int64_t wall_ms)
+{
+    struct ledger_entry e = {.kind = LEDGER_UNOWNED, .slice = slice};
+    const char *names[UNOWNED_NAMES_MAX];
+    uint32_t holder = 0;
+
+    for (size_t i = 0; i < assignment->unowned_count; i++) {
+        if (catalog_machine_slices(catalog, assignment->unowned[i], &holder, 1) > 0) {
+            continue;
+        }
+        if (e.number < UNOWNED_NAMES_MAX) {
+            names[e.number] = assignment->unowned[i];
+        }
+        e.number++;
+    }
+    for (size_t i = 0; i < e.number && i < UNOWNED_NAMES_MAX; i++) {
+        e.machine.name = names[i];
+        ledger_put(l, e, wall_ms);
+    }
+    ledger_sweep(l, LEDGER_UNOWNED, slice, 0, wall_ms);
+}

@@ -1,0 +1,23 @@
+/*
+ * publish - states in the ledger what a slice's leader knows of its machines and rows.
+ *
+ * The leader does this before each pass of claims.h. Whoever sees a claim in the slice's log and
+ * then reads the leader's ledger therefore knows the claimed machine's address.
+ */
+#ifndef FLY_NODE_SLICE_PUBLISH_H
+#define FLY_NODE_SLICE_PUBLISH_H
+
+#include "node/cluster/core/catalog/catalog.h"
+#include "node/inventory/assign.h"
+#include "node/slice/reconcile.h"
+
+/* The round must be over, and the slice must have an owner. `settled`: all other slices were read
+ * after the last claim. */
+void publish_machines(struct ledger *l, const struct reconcile *r, bool settled, int64_t wall_ms);
+/* States the peer itself, and the rows that its options give it. */
+void publish_peer(struct ledger *l, const struct reconcile *r, int64_t wall_ms);
+/* States the first few unowned rows. The catalog has the machines of peers that keep no ledger. */
+void publish_unowned(struct ledger *l, uint32_t slice, const struct assignment *assignment,
+                     const struct catalog *catalog, int64_t wall_ms);
+
+#endif

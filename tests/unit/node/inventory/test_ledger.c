@@ -1,0 +1,193 @@
+/* ledger, cordons and assign: copies converge, cordons follow machines, and each row has one peer.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "node/inventory/assign.h"
+#include "node/inventory/cordons.h"
+#include "proto/base/rng.h"
+
+enum { COPIES = 3, MACHINES = 4, SEEDS = 100, STEPS = 200 };
+
+static bool copy_all(struct ledger *to, const struct ledger *from)
+{
+    bool changed = false;
+
+    for (const struct ledger_entry *e = ledger_after(from, 0); e != NULL;
+         e = ledger_next(from, e)) {
+        changed |= ledger_merge(to, e);
+    }
+    return changed;
+}
+
+static void hold(struct ledger *l, uint32_t slice, const char *name, const char *address,
+                 uint32_t flags)
+{
+    const struct ledger_entry e = {
+        .kind = LEDGER_MACHINE, .slice = slice, .machine = {name, "SIN", address}, .flags = flags};
+
+    ledger_put(l, e, 1);
+    cordons_follow(l, slice, name);
+}
+
+static bool is_cordoned(const struct ledger *l, uint32_t slice, const char *name)
+{
+    return cordons_hold(l, slice, ledger_locate(l, slice, name));
+}
+
+struct machine {
+    uint32_t peer;
+    char name[16];
+    char address[16];
+    bool cordoned;
+};
+
+/* The clocks are random. A peer reads the former peer before it opens a machine, as in a claim. */
+static void change(struct ledger **copies, struct machine *m, struct fly_rng *rng, unsigned step)
+{
+    const uint32_t other = (uint32_t)fly_rng_below(rng, COPIES);
+    const int64_t wall_ms = (int64_t)fly_rng_below(rng, 50);
+
+    switch (fly_rng_below(rng, 6)) {
+    case 0:
+        m->cordoned = true;
+        assert_true(cordons_begin(copies[m->peer], LEDGER_CORDON, m->peer + 1, m->name, wall_ms));
+        break;
+    case 1:
+        m->cordoned = false;
+        cordons_end(copies[m->peer], m->peer + 1, m->name, wall_ms);
+        break;
+    case 2:
+        (void)snprintf(m->name, sizeof m->name, "n%u", step);
+        break;
+    case 3:
+        (void)snprintf(m->address, sizeof m->address, "a%u", step);
+        break;
+    case 4:
+        (void)copy_all(copies[other], copies[m->peer]);
+        m->peer = other;
+        break;
+    default:
+        (void)copy_all(copies[other], copies[fly_rng_below(rng, COPIES)]);
+    }
+}
+
+static void test_cordon_follows_its_machine(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+        struct ledger *copies[COPIES] = {ledger_create(), ledger_create(), ledger_create()};
+        struct machine machines[MACHINES] = {
+            {0, "p", "w", false}, {1, "q", "x", false}, {2, "r", "y", false}, {0, "s", "z", false}};
+        struct fly_rng rng;
+        fly_rng_seed(&rng, seed);
+        for (unsigned step = 0; step < STEPS; step++) {
+            for (const struct machine *m = machines; m < machines + MACHINES; m++) {
+                hold(copies[m->peer], m->peer + 1, m->name, m->address, 0);
+                if (is_cordoned(copies[m->peer], m->peer + 1, m->name) != m->cordoned) {
+                    fail_msg("seed %u, step %u: %s", (unsigned)seed, step, m->name);
+                }
+            }
+            change(copies, &machines[fly_rng_below(&rng, MACHINES)], &rng, step);
+        }
+        for (unsigned i = 0; i < 3 * COPIES; i++) {
+            assert_true(!copy_all(copies[(i + 1) % COPIES], copies[i % COPIES]) || i < 2 * COPIES);
+        }
+        for (unsigned i = 0; i < COPIES; i++) {
+            ledger_destroy(copies[i]);
+        }
+    }
+}
+
+static void test_cordons_that_stay_behind(void **state)
+{
+    struct ledger *l = ledger_create();
+
+    (void)state;
+    for (uint32_t slice = 1; slice <= 2; slice++) {
+        hold(l, slice, "row", "a", 0);
+        hold(l, slice, "host", "", LEDGER_HOST);
+    }
+    assert_true(cordons_begin(l, LEDGER_PEER_CORDON, 1, "row", 5));
+    assert_true(cordons_begin(l, LEDGER_CORDON, 1, "host", 5));
+    assert_true(is_cordoned(l, 1, "row") && is_cordoned(l, 1, "host"));
+    assert_false(is_cordoned(l, 2, "row") || is_cordoned(l, 2, "host"));
+    cordons_end_peer(l, 1, 0);
+    assert_false(is_cordoned(l, 1, "row"));
+    ledger_destroy(l);
+}
+
+static void test_swapped_name_opens_nothing(void **state)
+{
+    struct ledger *l = ledger_create();
+
+    (void)state;
+    hold(l, 1, "one", "a", 0);
+    hold(l, 1, "two", "b", 0);
+    assert_true(cordons_begin(l, LEDGER_CORDON, 1, "one", 10));
+    assert_true(cordons_begin(l, LEDGER_CORDON, 1, "two", 20));
+    cordons_end(l, 1, "two", 30);
+    hold(l, 1, "two", "a", 0);
+    assert_true(is_cordoned(l, 1, "two"));
+    ledger_destroy(l);
+}
+
+static void test_changes_in_order(void **state)
+{
+    struct ledger *l = ledger_create();
+    const struct ledger_entry bad = {.kind = LEDGER_STAND_IN + 1, .slice = 1};
+
+    (void)state;
+    hold(l, 1, "kept", "a", 0);
+    hold(l, 1, "gone", "b", 0);
+    hold(l, 1, "spared", "c", LEDGER_OF_CLUSTER);
+    ledger_sweep(l, LEDGER_MACHINE, 1, 0, 1);
+    const uint64_t version = ledger_version(l);
+    hold(l, 1, "kept", "a", 0);
+    assert_false(ledger_merge(l, &bad));
+    assert_null(ledger_after(l, version));
+    ledger_sweep(l, LEDGER_MACHINE, 1, LEDGER_OF_CLUSTER, 1);
+    assert_string_equal(ledger_after(l, version)->machine.name, "gone");
+    assert_null(ledger_next(l, ledger_after(l, version)));
+    assert_null(ledger_find(l, LEDGER_MACHINE, 1, "gone"));
+    ledger_destroy(l);
+}
+
+static void test_division_is_even_and_stable(void **state)
+{
+    const struct assign_peers two = {.slices = {2, 1}, .count = 2};
+    const struct assign_peers three = {.slices = {1, 2, 3}, .count = 3};
+    const struct assign_peers cordoned = {.slices = {1, 2, 3}, .cordoned[2] = true, .count = 3};
+    unsigned counts[4] = {0};
+    char name[16];
+
+    (void)state;
+    for (unsigned i = 0; i < 3000; i++) {
+        (void)snprintf(name, sizeof name, "web-%u", i);
+        const uint32_t slice = assign_slice(&three, name);
+        counts[slice]++;
+        assert_true(slice == 3 || slice == assign_slice(&two, name));
+        assert_int_equal(assign_slice(&cordoned, name), assign_slice(&two, name));
+    }
+    for (unsigned slice = 1; slice <= 3; slice++) {
+        assert_in_range(counts[slice], 900, 1100);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_cordon_follows_its_machine),
+        cmocka_unit_test(test_cordons_that_stay_behind),
+        cmocka_unit_test(test_swapped_name_opens_nothing),
+        cmocka_unit_test(test_changes_in_order),
+        cmocka_unit_test(test_division_is_even_and_stable),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
