@@ -32,7 +32,7 @@ void member_log_update(struct member_log *log, const struct member_entry *member
                                                      [MEMBER_IS_DEAD] = MEMBER_EVENT(DIED),
                                                      [MEMBER_HAS_LEFT] = MEMBER_EVENT(LEFT)};
 
-    FLY_CHECK(count <= MEMBER_LOG_MEMBERS_MAX);
+    FLY_CHECK(members != NULL && count <= MEMBER_LOG_MEMBERS_MAX);
     for (uint32_t i = 0; i < log->count; i++) {
         if (find(members, count, &log->members[i].id, i) == NULL) {
             add(log, MEMBER_EVENT(REMOVED), &log->members[i], time_ms);
