@@ -67,11 +67,6 @@ json_t *shape_summary(const struct summary_app *before, const struct summary_app
     return summary;
 }
 
-json_t *shape_summary_of_records(const Fly__V1__App *before, const Fly__V1__App *after)
-{
-    return shape_summary_in_cluster(before, after, false);
-}
-
 json_t *shape_summary_in_cluster(const Fly__V1__App *before, const Fly__V1__App *after,
                                  bool lan_only)
 {

@@ -17,9 +17,8 @@
 
 json_t *shape_summary_empty(void);
 json_t *shape_summary(const struct summary_app *before, const struct summary_app *after);
-/* The same for two records without workloads. Either may be NULL. */
-json_t *shape_summary_of_records(const Fly__V1__App *before, const Fly__V1__App *after);
-/* The same for a change that may alter an audience. `lan_only` is as in struct summary_app. */
+/* The same for two records without workloads. Either may be NULL.
+ * `lan_only` is as in struct summary_app. */
 json_t *shape_summary_in_cluster(const Fly__V1__App *before, const Fly__V1__App *after,
                                  bool lan_only);
 /* From the history. `stored` may be NULL. */

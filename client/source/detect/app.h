@@ -180,7 +180,6 @@ void app_fini(struct app *app);
 /* These read app->scalars. The text is "" if the file has none. */
 const char *app_scalar_text(const struct app *app, const char *name);
 bool app_turns_on(const struct app *app, const char *name);
-bool app_turns_off(const struct app *app, const char *name);
 
 /* INVALID_ARGUMENT: a file is wrong, "fly.toml:12: …"; NOT_FOUND: nothing says how to start it. */
 enum fly_status app_find(struct app *app, const char *folder, struct fly_error *error);

@@ -89,8 +89,3 @@ bool app_turns_on(const struct app *app, const char *name)
 {
     return json_is_true(value_of(app, name));
 }
-
-bool app_turns_off(const struct app *app, const char *name)
-{
-    return json_is_false(value_of(app, name));
-}
