@@ -15,24 +15,29 @@ endfunction()
 
 set(product flynode flyrpc flyagent flykeeper flyinit flylayer flyuseless flysite flyvolume)
 
-add_library(fly_everything INTERFACE)
-target_link_libraries(fly_everything INTERFACE fly_platform fly_keeper fly_volume_tool fly_commands fly_options fly_sanitize)
-target_compile_definitions(fly_everything INTERFACE FLY_SOURCE="${CMAKE_SOURCE_DIR}")
+# What every test program may use.
+add_library(fly_testing INTERFACE)
+target_link_libraries(fly_testing INTERFACE fly_wire fly_log fly_options fly_sanitize Threads::Threads m)
+target_compile_definitions(fly_testing INTERFACE FLY_SOURCE="${CMAKE_SOURCE_DIR}")
 # hundreds of programs: gold links them in a third of the time
 include(CheckLinkerFlag)
 check_linker_flag(C -fuse-ld=gold FLY_HAS_GOLD)
-target_link_options(fly_everything INTERFACE $<$<BOOL:${FLY_HAS_GOLD}>:-fuse-ld=gold>)
+target_link_options(fly_testing INTERFACE $<$<BOOL:${FLY_HAS_GOLD}>:-fuse-ld=gold>)
+add_library(fly_everything INTERFACE)
+target_link_libraries(fly_everything INTERFACE fly_platform fly_keeper fly_volume_tool fly_commands fly_testing)
+include(unit/libraries.cmake)
 
 set(vectors ${CMAKE_CURRENT_SOURCE_DIR}/vectors)
 file(GLOB unit_tests CONFIGURE_DEPENDS unit/*/test_*.c unit/*/*/test_*.c)
 file(GLOB unit_helpers CONFIGURE_DEPENDS unit/support/oracle_*.c)
 add_library(fly_oracles STATIC ${unit_helpers} unit/support/empty.c)
-target_link_libraries(fly_oracles PUBLIC fly_everything)
+target_link_libraries(fly_oracles PUBLIC fly_slice fly_testing)
 foreach(source ${unit_tests})
     get_filename_component(name ${source} NAME_WE)
     string(REGEX REPLACE ".*/([^/]+)/[^/]+$" "\\1" subject ${source})
     add_executable(${name} ${source})
-    target_link_libraries(${name} PRIVATE fly_oracles fly_everything PkgConfig::CMOCKA)
+    link_included_libraries(${name} ${source})
+    target_link_libraries(${name} PRIVATE fly_testing PkgConfig::CMOCKA)
     target_compile_definitions(${name} PRIVATE FLY_VECTORS="${vectors}"
         FLY_BINARY="${CMAKE_BINARY_DIR}")
     # the test's own code is not worth optimising, and compiles in half the time
@@ -53,7 +58,6 @@ add_dependencies(test_volumes flylayer)
 target_link_options(test_file PRIVATE
     LINKER:--wrap=openat,--wrap=read,--wrap=write,--wrap=pwrite,--wrap=fsync,--wrap=close,--wrap=renameat)
 target_link_options(test_late_file PRIVATE LINKER:--wrap=fsync)
-target_link_libraries(test_round_file PRIVATE fly_round_file)
 target_link_libraries(test_nbd_server PRIVATE fly_stream nbd)
 foreach(name test_client_image test_client_image_run test_client_unpack) # which write archives
     target_link_libraries(${name} PRIVATE PkgConfig::ARCHIVE)
