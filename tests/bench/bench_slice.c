@@ -15,9 +15,9 @@
 
 #include "node/cluster/core/catalog/catalog.h"
 #include "node/slice/core/leader/owner.h"
-#include "node/slice/core/leader/rooms.h"
 #include "node/slice/core/state/snapshot.h"
 #include "proto/base/check.h"
+#include "proto/base/rooms.h"
 
 enum { MACHINES = 65536, TAG = 7, BATCH = 200 };
 

@@ -11,11 +11,11 @@
 
 #include "node/slice/core/base/key_hash.h"
 #include "node/slice/core/leader/labels.h"
-#include "node/slice/core/leader/rooms.h"
 #include "node/slice/core/state/state.h"
 #include "proto/base/index.h"
 #include "proto/base/list.h"
 #include "proto/base/rng.h"
+#include "proto/base/rooms.h"
 #include "proto/model/placement.h"
 
 enum flight_state { FLIGHT_FREE = 0, FLIGHT_HELD, FLIGHT_WAITING, FLIGHT_PROPOSED };

@@ -8,8 +8,8 @@
 
 #include <cmocka.h>
 
-#include "node/slice/core/leader/rooms.h"
 #include "proto/base/bytes.h"
+#include "proto/base/rooms.h"
 
 enum { MACHINES = 60 };
 

@@ -1,20 +1,9 @@
-#include "node/slice/core/leader/rooms.h"
+#include "proto/base/rooms.h"
 
 #include <string.h>
 
-#include "proto/base/bytes.h"
 #include "proto/base/check.h"
-
-enum side { LOW = 0, HIGH = 1 };
-
-struct rooms_node {
-    struct room room;
-    uint64_t memory_most; /* in this node and below */
-    uint32_t child[2];
-    uint32_t parent;
-    uint32_t priority; /* none below has a higher one; 0: the machine is not here */
-    uint64_t turn;     /* among equals */
-};
+#include "proto/base/rooms_parts.h"
 
 size_t rooms_size(uint32_t machines_max)
 {
@@ -23,24 +12,8 @@ size_t rooms_size(uint32_t machines_max)
 
 void rooms_init(struct rooms *r, void *memory, uint64_t seed)
 {
-    *r = (struct rooms){.nodes = memory, .turn = UINT64_MAX};
+    *r = (struct rooms){.nodes = memory, .turn = UINT64_MAX, .clock = 1};
     fly_rng_seed(&r->rng, seed);
-}
-
-static int compare(const struct room *a, uint64_t a_turn, const struct room *b, uint64_t b_turn)
-{
-    for (size_t i = 0; i < sizeof a->region;
-         i += sizeof(uint64_t)) { /* any order of regions does */
-        const uint64_t x = fly_load_u64((const uint8_t *)a->region + i);
-        const uint64_t y = fly_load_u64((const uint8_t *)b->region + i);
-        if (x != y) {
-            return x < y ? -1 : 1;
-        }
-    }
-    if (a->cores != b->cores) {
-        return a->cores < b->cores ? -1 : 1;
-    }
-    return a_turn < b_turn ? -1 : a_turn > b_turn;
 }
 
 /* --- the tree: 0 is no node --- */
@@ -53,6 +26,14 @@ static void sum_up(struct rooms *r, uint32_t at)
     for (unsigned side = LOW; side <= HIGH; side++) {
         uint64_t below = r->nodes[n->child[side]].memory_most;
         n->memory_most = below > n->memory_most ? below : n->memory_most;
+    }
+}
+
+/* Outdates the summaries of the node and those above it. */
+static void mark_changed(struct rooms *r, uint32_t at)
+{
+    for (; at != 0 && r->nodes[at].changed != r->clock; at = r->nodes[at].parent) {
+        r->nodes[at].changed = r->clock;
     }
 }
 
@@ -80,6 +61,7 @@ static void rotate(struct rooms *r, uint32_t at)
     if (moved != 0) {
         r->nodes[moved].parent = above;
     }
+    n->changed = r->clock; /* the caller has marked the former parent */
     sum_up(r, above);
     sum_up(r, at);
 }
@@ -115,13 +97,14 @@ static void put_in(struct rooms *r, uint32_t at, const struct room *room)
 
     *n = (struct rooms_node){.room = *room,
                              .priority = 1 + (uint32_t)fly_rng_below(&r->rng, UINT32_MAX),
-                             .turn = --r->turn};
+                             .turn = r->by_memory ? room->memory_bytes : --r->turn};
     while (*place != 0) {
         struct rooms_node *p = &r->nodes[*place];
         n->parent = *place;
-        place = &p->child[compare(room, n->turn, &p->room, p->turn) > 0];
+        place = &p->child[rooms_compare(room, n->turn, &p->room, p->turn) > 0];
     }
     *place = at;
+    mark_changed(r, at);
     sum_up_to_root(r, at);
     while (n->parent != 0 && r->nodes[n->parent].priority < n->priority) {
         rotate(r, at);
@@ -139,6 +122,9 @@ void rooms_put(struct rooms *r, uint32_t machine, const struct room *room)
     uint32_t at = machine + 1;
     bool there = r->nodes[at].priority != 0;
 
+    if (there) {
+        mark_changed(r, at); /* even with the same room, it may pass other filters now */
+    }
     if (there && room != NULL && same_room(&r->nodes[at].room, room)) {
         return;
     }
@@ -177,7 +163,7 @@ static uint32_t nearest(const struct rooms *r, const struct room *from, uint64_t
     /* Each node on the way down that lies on that side stands before all that were met earlier. */
     while (at != 0) {
         const struct rooms_node *n = &r->nodes[at];
-        bool beyond = (compare(&n->room, n->turn, from, turn) >= 0) == (side == HIGH);
+        bool beyond = (rooms_compare(&n->room, n->turn, from, turn) >= 0) == (side == HIGH);
         if (beyond) {
             uint32_t behind = n->child[side];
             if (n->room.memory_bytes >= memory_bytes) {
@@ -203,4 +189,20 @@ uint32_t rooms_find(const struct rooms *r, const struct room *wanted, bool least
                 room->cores >= wanted->cores;
 
     return fits ? at - 1 : UINT32_MAX;
+}
+
+uint32_t rooms_last(const struct rooms *r, const struct room *region)
+{
+    struct room end = *region;
+    uint32_t found = 0;
+
+    end.cores = UINT32_MAX;
+    for (uint32_t at = r->root; at != 0;) {
+        const bool before = rooms_compare(&r->nodes[at].room, 0, &end, 0) <= 0;
+        found = before ? at : found;
+        at = r->nodes[at].child[before ? HIGH : LOW];
+    }
+    return found != 0 && memcmp(r->nodes[found].room.region, end.region, sizeof end.region) == 0
+               ? found - 1
+               : UINT32_MAX;
 }

@@ -7,8 +7,8 @@
  * free cores the one that changed last is the last to be found as the freest: they take turns.
  * Pure; memory is one zeroed block.
  */
-#ifndef FLY_NODE_SLICE_CORE_LEADER_ROOMS_H
-#define FLY_NODE_SLICE_CORE_LEADER_ROOMS_H
+#ifndef FLY_PROTO_BASE_ROOMS_H
+#define FLY_PROTO_BASE_ROOMS_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -28,7 +28,10 @@ struct room {
 struct rooms {
     struct rooms_node *nodes; /* by machine, + 1 */
     uint32_t root;
-    uint64_t turn; /* of the next change; counts down */
+    uint64_t turn;  /* of the next change; counts down */
+    uint64_t clock; /* each search advances it (rooms_search.h) */
+    bool
+        by_memory; /* memory orders equal machines, instead of turns; set it before the first put */
     struct fly_rng rng;
 };
 
@@ -39,5 +42,7 @@ void rooms_put(struct rooms *r, uint32_t machine, const struct room *room);
 /* The machine of the region that takes `wanted` and has the most free cores, or the least;
  * UINT32_MAX: none does. */
 uint32_t rooms_find(const struct rooms *r, const struct room *wanted, bool least);
+/* The machine of the region with the most free cores, whatever its memory; UINT32_MAX: none. */
+uint32_t rooms_last(const struct rooms *r, const struct room *region);
 
 #endif

@@ -1,0 +1,289 @@
+#include "proto/base/rooms_search.h"
+
+#include <string.h>
+
+#include "proto/base/check.h"
+#include "proto/base/rooms_parts.h"
+
+/* The priorities are random, so the tree of a million machines has about 60 levels at most. */
+enum { DEPTH_MAX = 256, INSIDE = 1 << LOW | 1 << HIGH };
+
+struct view {
+    char filter[ROOMS_FILTER_SIZE];
+    uint64_t since; /* older summaries belong to another filter */
+    uint64_t used;
+};
+
+struct rooms_search {
+    struct rooms_search_config config;
+    struct view views[1 + ROOMS_FILTERS]; /* the first has the empty filter */
+    struct rooms_summary summaries[];     /* by view and node */
+};
+
+struct branch {
+    uint32_t at;
+    unsigned inside; /* a bit for each end of the range that the branch cannot pass */
+};
+
+/* One search, through the machines of a region that have enough cores. */
+struct walk {
+    const struct rooms_search_config *config;
+    const struct rooms_node *nodes;
+    const struct rooms_query *q;
+    const struct view *view;
+    struct rooms_summary *summaries;
+    struct room end;
+    size_t depth;
+    struct branch stack[DEPTH_MAX];
+};
+
+size_t rooms_search_size(uint32_t machines_max)
+{
+    return sizeof(struct rooms_search) +
+           ((size_t)machines_max + 1) * (1 + ROOMS_FILTERS) * sizeof(struct rooms_summary);
+}
+
+struct rooms_search *rooms_search_init(void *memory, const struct rooms_search_config *config)
+{
+    struct rooms_search *s = memory;
+
+    s->config = *config;
+    return s;
+}
+
+/* --- summaries --- */
+
+static size_t choose_view(struct rooms_search *s, const char *filter)
+{
+    size_t oldest = 1;
+
+    for (size_t i = 0; i <= ROOMS_FILTERS; i++) {
+        if (strcmp(s->views[i].filter, filter) == 0) {
+            return i;
+        }
+        oldest = i > 0 && s->views[i].used < s->views[oldest].used ? i : oldest;
+    }
+    FLY_CHECK(fly_copy_string(s->views[oldest].filter, ROOMS_FILTER_SIZE, filter));
+    s->views[oldest].since = s->config.rooms->clock;
+    return oldest;
+}
+
+static bool passes(const struct walk *w, uint32_t at)
+{
+    return w->q->filter[0] == '\0' || w->config->passes(w->config->user, at - 1, w->q->filter);
+}
+
+static bool is_current(const struct walk *w, uint32_t at)
+{
+    const uint64_t made = w->summaries[at].made;
+
+    return at == 0 || (made >= w->nodes[at].changed && made >= w->view->since);
+}
+
+static void merge(const struct walk *w, struct rooms_summary *sum, const struct rooms_summary *part)
+{
+    if (part->count == 0) {
+        return;
+    }
+    if (sum->count == 0 || w->config->precedes(w->config->user, part->first, sum->first)) {
+        sum->first = part->first;
+    }
+    for (unsigned side = LOW; side <= HIGH; side++) {
+        if (sum->count == 0 || (part->cores[side] > sum->cores[side]) == (side == HIGH)) {
+            sum->cores[side] = part->cores[side];
+        }
+        if (sum->count == 0 ||
+            (part->memory_bytes[side] > sum->memory_bytes[side]) == (side == HIGH)) {
+            sum->memory_bytes[side] = part->memory_bytes[side];
+        }
+    }
+    sum->count = ((uint32_t)sum->count + part->count) & INT32_MAX;
+}
+
+/* Renews the outdated summaries of a branch, children first. */
+static const struct rooms_summary *summary_of(const struct walk *w, uint32_t top)
+{
+    for (uint32_t at = top; !is_current(w, top);) {
+        const struct rooms_node *n = &w->nodes[at];
+        const uint32_t child = n->child[is_current(w, n->child[LOW]) ? HIGH : LOW];
+        if (!is_current(w, child)) {
+            at = child;
+            continue;
+        }
+        const bool own = passes(w, at);
+        struct rooms_summary *sum = &w->summaries[at];
+        *sum = (struct rooms_summary){.made = w->view->used,
+                                      .memory_bytes = {n->room.memory_bytes, n->room.memory_bytes},
+                                      .cores = {n->room.cores, n->room.cores},
+                                      .first = at - 1,
+                                      .count = own,
+                                      .own = own};
+        merge(w, sum, &w->summaries[n->child[LOW]]);
+        merge(w, sum, &w->summaries[n->child[HIGH]]);
+        at = n->parent;
+    }
+    return &w->summaries[top];
+}
+
+/* --- the walk --- */
+
+static void push(struct walk *w, uint32_t at, unsigned inside)
+{
+    if (at != 0) {
+        FLY_CHECK(w->depth < DEPTH_MAX);
+        w->stack[w->depth++] = (struct branch){at, inside};
+    }
+}
+
+static void begin(struct walk *w, struct rooms_search *s, const struct rooms_query *q)
+{
+    const size_t view = choose_view(s, q->filter);
+
+    s->views[view].used = s->config.rooms->clock++;
+    w->config = &s->config;
+    w->nodes = s->config.rooms->nodes;
+    w->q = q;
+    w->view = &s->views[view];
+    w->summaries = s->summaries + view * ((size_t)s->config.machines_max + 1);
+    w->end = q->wanted;
+    w->end.cores = UINT32_MAX;
+    w->depth = 0;
+    push(w, s->config.rooms->root, 0);
+}
+
+/* Queues the children that reach into the range, so that the side `first` comes next. Returns
+ * whether the branch's own machine passes the filter and takes the VM. */
+static bool descend(struct walk *w, struct branch b, unsigned first)
+{
+    const struct rooms_node *n = &w->nodes[b.at];
+
+    if ((b.inside & 1 << LOW) == 0 && rooms_compare(&n->room, 0, &w->q->wanted, 0) < 0) {
+        push(w, n->child[HIGH], b.inside);
+        return false;
+    }
+    if ((b.inside & 1 << HIGH) == 0 && rooms_compare(&n->room, 0, &w->end, 0) > 0) {
+        push(w, n->child[LOW], b.inside);
+        return false;
+    }
+    push(w, n->child[!first], b.inside | 1U << first);
+    push(w, n->child[first], b.inside | 1U << !first);
+    return n->room.memory_bytes >= w->q->wanted.memory_bytes &&
+           (b.inside == INSIDE ? w->summaries[b.at].own : passes(w, b.at));
+}
+
+/* --- counting --- */
+
+static uint64_t fits(const struct room *wanted, uint32_t cores, uint64_t memory_bytes)
+{
+    const uint64_t by_cores = wanted->cores == 0 ? UINT64_MAX : cores / wanted->cores;
+    const uint64_t by_memory = memory_bytes / wanted->memory_bytes;
+
+    return by_cores < by_memory ? by_cores : by_memory;
+}
+
+struct rooms_total rooms_count(struct rooms_search *s, const struct rooms_query *q)
+{
+    struct rooms_total total = {0, 0};
+    struct walk w;
+
+    FLY_CHECK(q->wanted.memory_bytes > 0);
+    for (begin(&w, s, q); w.depth > 0;) {
+        const struct branch b = w.stack[--w.depth];
+        if (b.inside == INSIDE) {
+            const struct rooms_summary *sum = summary_of(&w, b.at);
+            const uint64_t each = fits(&q->wanted, sum->cores[LOW], sum->memory_bytes[LOW]);
+            if (sum->count == 0 ||
+                each == fits(&q->wanted, sum->cores[HIGH], sum->memory_bytes[HIGH])) {
+                total.machines += each > 0 ? (uint32_t)sum->count : 0;
+                total.fits += each * sum->count;
+                continue;
+            }
+        }
+        if (descend(&w, b, LOW)) {
+            total.machines++;
+            total.fits +=
+                fits(&q->wanted, w.nodes[b.at].room.cores, w.nodes[b.at].room.memory_bytes);
+        }
+    }
+    return total;
+}
+
+/* --- ranking --- */
+
+struct rank {
+    uint32_t cores;
+    uint32_t machine;
+};
+
+static bool beats(const struct walk *w, struct rank a, struct rank b)
+{
+    return a.cores != b.cores ? (a.cores < b.cores) == w->q->least
+                              : w->config->precedes(w->config->user, a.machine, b.machine);
+}
+
+static struct rank rank_of(const struct walk *w, uint32_t machine)
+{
+    return (struct rank){w->nodes[machine + 1].room.cores, machine};
+}
+
+/* No machine of the branch beats this rank. */
+static struct rank bound_of(const struct walk *w, const struct rooms_summary *sum)
+{
+    return (struct rank){sum->cores[w->q->least ? LOW : HIGH], sum->first};
+}
+
+static unsigned better_side(const struct walk *w, struct branch b)
+{
+    const struct rooms_summary *low = &w->summaries[w->nodes[b.at].child[LOW]];
+    const struct rooms_summary *high = &w->summaries[w->nodes[b.at].child[HIGH]];
+
+    if (b.inside != INSIDE || low->count == 0 || high->count == 0) {
+        return w->q->least ? LOW : HIGH;
+    }
+    return beats(w, bound_of(w, low), bound_of(w, high)) ? LOW : HIGH;
+}
+
+static uint32_t insert(const struct walk *w, uint32_t machine, uint32_t *out, uint32_t count,
+                       uint32_t max)
+{
+    uint32_t at = 0;
+
+    for (uint32_t end = count; at < end;) {
+        const uint32_t middle = at + (end - at) / 2;
+        if (beats(w, rank_of(w, machine), rank_of(w, out[middle]))) {
+            end = middle;
+        } else {
+            at = middle + 1;
+        }
+    }
+    if (at == max || (w->q->accepts != NULL && !w->q->accepts(w->q->user, machine))) {
+        return count;
+    }
+    count += count < max;
+    memmove(out + at + 1, out + at, (count - at - 1) * sizeof *out);
+    out[at] = machine;
+    return count;
+}
+
+uint32_t rooms_rank(struct rooms_search *s, const struct rooms_query *q, uint32_t *out,
+                    uint32_t max)
+{
+    uint32_t count = 0;
+    struct walk w;
+
+    FLY_CHECK(max > 0);
+    for (begin(&w, s, q); w.depth > 0;) {
+        const struct branch b = w.stack[--w.depth];
+        if (b.inside == INSIDE) {
+            const struct rooms_summary *sum = summary_of(&w, b.at);
+            if (sum->count == 0 || sum->memory_bytes[HIGH] < q->wanted.memory_bytes ||
+                (count == max && !beats(&w, bound_of(&w, sum), rank_of(&w, out[max - 1])))) {
+                continue;
+            }
+        }
+        if (descend(&w, b, better_side(&w, b))) {
+            count = insert(&w, b.at - 1, out, count, max);
+        }
+    }
+    return count;
+}

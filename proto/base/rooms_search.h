@@ -1,0 +1,53 @@
+/*
+ * rooms_search - counts and ranks the machines that take a VM, without visiting each of them.
+ *
+ * A search keeps a summary of every branch of the tree: how many of its machines pass the filter,
+ * and the bounds of their free capacity. A count takes a branch as a whole if equally many VMs fit
+ * at both bounds. A ranking skips a branch whose bounds cannot beat what it has found.
+ *
+ * A change only marks its path, and the next search renews those summaries, so launches pay almost
+ * nothing for them. The most recently used filters keep their summaries. The first search with
+ * another filter visits the region once. Pure; memory is one zeroed block.
+ */
+#ifndef FLY_PROTO_BASE_ROOMS_SEARCH_H
+#define FLY_PROTO_BASE_ROOMS_SEARCH_H
+
+#include "proto/base/rooms.h"
+
+enum { ROOMS_FILTERS = 8, ROOMS_FILTER_SIZE = 256 };
+
+struct rooms_search;
+
+struct rooms_search_config {
+    struct rooms *rooms; /* its place must not change */
+    uint32_t machines_max;
+    const void *user;
+    /* The answers for a machine may change only with a rooms_put of it. */
+    bool (*passes)(const void *user, uint32_t machine, const char *filter);
+    bool (*precedes)(const void *user, uint32_t a, uint32_t b); /* among equally free machines */
+};
+
+struct rooms_query {
+    struct room wanted;
+    const char *filter; /* empty: every machine passes */
+    /* The rest is for rooms_rank. */
+    bool least; /* the fewest free cores come first */
+    bool (*accepts)(const void *user,
+                    uint32_t machine); /* NULL: all. It is asked anew each time. */
+    const void *user;
+};
+
+struct rooms_total {
+    uint32_t machines;
+    uint64_t fits; /* VMs on all of them */
+};
+
+size_t rooms_search_size(uint32_t machines_max);
+struct rooms_search *rooms_search_init(void *memory, const struct rooms_search_config *config);
+/* The query must want memory. This is fastest if the rooms are ordered `by_memory`. */
+struct rooms_total rooms_count(struct rooms_search *s, const struct rooms_query *q);
+/* Writes the best machines in order, and returns how many. `max` is at least 1. */
+uint32_t rooms_rank(struct rooms_search *s, const struct rooms_query *q, uint32_t *out,
+                    uint32_t max);
+
+#endif
