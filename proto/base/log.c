@@ -1,7 +1,9 @@
 #include "proto/base/log.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "proto/base/clock.h"
@@ -102,6 +104,22 @@ void fly_log_setup(enum fly_log_level level, bool json)
     as_json = json;
 }
 
+/* A child process inherits the variable even if its standard error leads elsewhere, so systemd
+ * names the stream's device and inode in it. */
+static bool writes_to_journal(void)
+{
+    const char *stream = getenv("JOURNAL_STREAM");
+    char own[48];
+    struct stat st;
+
+    if (stream == NULL || fstat(STDERR_FILENO, &st) != 0) {
+        return false;
+    }
+    (void)snprintf(own, sizeof own, "%llu:%llu", (unsigned long long)st.st_dev,
+                   (unsigned long long)st.st_ino);
+    return strcmp(stream, own) == 0;
+}
+
 void fly_log_write(enum fly_log_level level, const char *event, const struct fly_field *fields,
                    size_t count)
 {
@@ -110,6 +128,9 @@ void fly_log_write(enum fly_log_level level, const char *event, const struct fly
 
     if (level > max_level) {
         return;
+    }
+    if (level <= FLY_LOG_WARN && writes_to_journal()) {
+        put_text(&line, level == FLY_LOG_ERROR ? "<3>" : "<4>"); /* journald removes the priority */
     }
     fly_time_format(fly_clock_wall_ms(), now);
     if (as_json) {

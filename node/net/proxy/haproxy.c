@@ -194,6 +194,8 @@ static void look_after(struct haproxy *h, int64_t now_ms)
         h->ready = true;
         enter(h, HAPROXY_SERVES, "");
     } else if (!h->ready && now_ms - h->since_ms > READY_MS) {
+        fly_log_warn("names.not_ready", F_U64("waited_s", READY_MS / 1000),
+                     F_STR("effect", "the node starts HAProxy again"));
         haproxy_end(&h->process);
         pause_first(h, now_ms);
     }

@@ -1,0 +1,26 @@
+#!/bin/bash
+# Errors and warnings have their priority in systemd's journal, and only there. A proxy that hangs gets a line.
+# Labels: slow no-asan
+. "$(dirname "$0")/../lib/lib.sh"
+
+step "only the stream that systemd names gets priorities"
+printf 'name,region,cores,memory_gb\nm1,SIN,x,32\n' >"$tmp/bad.csv"
+refused() { expect_exit 1 env JOURNAL_STREAM="$(stat -c %d:%i "$1")" flynode dev --state "$tmp/s" --machines "$tmp/bad.csv"; }
+refused "$err"
+grep -q '^<3>[0-9].* error node.refused' "$err" || fail "the error has no priority"
+refused "$out"
+grep -q '^[0-9].* error node.refused' "$err" || fail "the line has another format outside the journal"
+
+step "the node reports an HAProxy that never listens"
+needs haproxy
+cat >"$tmp/tools/haproxy" <<END
+#!/bin/sh
+case " \$* " in *" -v"* | *" -c "*) exec $(command -v haproxy) "\$@" ;; esac
+exec sleep 600
+END
+chmod +x "$tmp/tools/haproxy"
+mkdir "$tmp/a" && : >"$tmp/a/log"
+free_port
+JOURNAL_STREAM=$(stat -c %d:%i "$tmp/a/log") start_node a --names "127.0.0.1:$port"
+wait_for 60 "the warning" grep -q '^<4>.* names.not_ready' "$tmp/a/log"
+grep -q '^[0-9].* info node.serving' "$tmp/a/log" || fail "an ordinary line has a priority"
