@@ -29,6 +29,7 @@ struct channel {
     struct ends ends;
     struct end end;
     struct carrier_process *owner;
+    pid_t pid;
     int pidfd;
     bool greeted;
     bool ready;
@@ -84,6 +85,27 @@ static void replace(struct carrier_process *p, const char *reason)
     carrier_process_end(p);
 }
 
+/* An update replaces a library's file, and the kernel then marks its mappings as deleted. */
+static bool runs_deleted_code(pid_t pid)
+{
+    char path[64];
+    char *line = NULL;
+    size_t capacity = 0;
+    bool found = false;
+
+    (void)snprintf(path, sizeof path, "/proc/%d/maps", (int)pid);
+    FILE *maps = fopen(path, "re");
+    if (maps == NULL) {
+        return true; /* connections survive a needless replacement */
+    }
+    while (!found && getline(&line, &capacity, maps) > 0) {
+        found = strstr(line, " r-xp ") != NULL && strstr(line, " (deleted)\n") != NULL;
+    }
+    free(line);
+    (void)fclose(maps);
+    return found;
+}
+
 static void take_greeting(struct carrier_process *p, const struct carrier_greeting *greeting,
                           int device)
 {
@@ -97,8 +119,9 @@ static void take_greeting(struct carrier_process *p, const struct carrier_greeti
     }
     (void)stat("/proc/self/exe", &own);
     p->channel->greeted = true;
-    p->channel->outdated =
-        greeting->program_device != own.st_dev || greeting->program_inode != own.st_ino;
+    p->channel->outdated = greeting->program_device != own.st_dev ||
+                           greeting->program_inode != own.st_ino ||
+                           runs_deleted_code(p->channel->pid);
     if (greeting->protocol != CARRIER_PROTOCOL) {
         replace(p, "it is of another version");
     }
@@ -159,6 +182,7 @@ static bool open_channel(struct carrier_process *p, int fd, pid_t pid)
     *c = (struct channel){.ends = {.loop = p->config.loop, .gone = on_channel_gone},
                           .end = {.of = &c->ends, .ready = on_channel, .fd = -1},
                           .owner = p,
+                          .pid = pid,
                           .pidfd = pidfd,
                           .owes_answer = true,
                           .due_ms = fly_clock_boot_ms() + ANSWER_MS};

@@ -159,6 +159,20 @@ for pid in "${held[@]}"; do wait "$pid" || fail "a connection did not survive: $
 expect_exit 0 fly restart "$db" --wait
 wait_for 60 "the restarted replica" says "$near" "$db $(address_of "$near")" tcp db 7000
 
+step "a restarted node replaces a carrier whose library was updated"
+mkdir "$tmp/libraries"
+cp "$(ldd "$FLY_BIN/flynode" | awk '/libssl/ { print $3 }')" "$tmp/libraries"
+carrier_maps() { grep -qs "$1" "/proc/$(carrier_of "$host")/maps"; }
+kill -KILL "${node_pid[h$host]}" "$(carrier_of "$host")"
+LD_LIBRARY_PATH=$tmp/libraries start_host "$host"
+wait_for 90 "a carrier with the copy" carrier_maps "$tmp/libraries/"
+rm -r "$tmp/libraries"
+kill -KILL "${node_pid[h$host]}"
+start_host "$host"
+wait_for 90 "a carrier with the system's library" carrier_maps '/usr/lib/.*libssl'
+wait_for 90 "the hosts to connect again" says "$far" "$db $(address_of "$far")" tcp db 7000
+wait_for 60 "the node to run commands" fly exec "$near" -- true
+
 step "a connection that only waits is reset when the other host is lost"
 enter "$far" "${tool[@]}" listen db 7000 >"$tmp/idle" 2>&1 </dev/null &
 wait_for 60 "the first answer" grep -qs "$db" "$tmp/idle"
