@@ -8,6 +8,7 @@ foreach(source ${benches})
 endforeach()
 target_sources(bench_dev PRIVATE control.c figure.c)
 target_sources(bench_lasting PRIVATE figure.c)
+target_sources(bench_lookups PRIVATE figure.c)
 
 add_library(fly_turns MODULE turns.c)
 target_link_libraries(fly_turns PRIVATE fly_options)
