@@ -142,6 +142,7 @@ static void turn(struct node *n, struct owner_now now)
     node_proxy_turn(n, now.boot_ms);
     lan_tick(n->platform->lan, ingress_lan_port(n->platform->ingress), now.boot_ms);
     ports_tick(n->platform->ports, now.boot_ms);
+    tunnels_tick(n->platform->tunnels, now.boot_ms);
     node_network_turn(n, now.boot_ms);
 }
 
@@ -161,6 +162,7 @@ static int64_t deadline(const struct front *f)
     due_ms = earlier_ms(due_ms, node_proxy_deadline(n));
     due_ms = earlier_ms(due_ms, ports_deadline(n->platform->ports));
     due_ms = earlier_ms(due_ms, private_network_deadline(n->platform->network));
+    due_ms = earlier_ms(due_ms, tunnels_deadline(n->platform->tunnels));
     return earlier_ms(due_ms, lan_deadline(n->platform->lan));
 }
 

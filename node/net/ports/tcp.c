@@ -162,7 +162,6 @@ void tcp_accept(struct listener *listener, const struct end *end)
                                   .address = source_of(fd),
                                   .sockets = listener->sockets,
                                   .until_ms = fly_clock_boot_ms() + HAPROXY_CONNECT_MS};
-        relay_prepare(fd);
         try_replica(client, 0, fd, NULL);
     }
 }

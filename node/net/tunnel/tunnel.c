@@ -290,6 +290,17 @@ void tunnels_turn(struct tunnels *all)
     free_ended(all);
 }
 
+void tunnels_tick(struct tunnels *all, int64_t now_ms)
+{
+    spares_expire(&all->spares, now_ms);
+    free_ended(all);
+}
+
+int64_t tunnels_deadline(const struct tunnels *all)
+{
+    return fly_list_empty(&all->ended) ? spares_deadline(&all->spares) : 0;
+}
+
 void tunnels_stop(struct tunnels *all)
 {
     all->stopped = true;
@@ -297,5 +308,5 @@ void tunnels_stop(struct tunnels *all)
         tunnel_fail_with(FLY_CONTAINER(all->live.next, struct tunnel, link), FLY_UNAVAILABLE,
                          "the node is stopping");
     }
-    free_ended(all);
+    tunnels_tick(all, INT64_MAX);
 }

@@ -72,6 +72,9 @@ void tunnels_stop(struct tunnels *all);
 /* After those turns. NULL is fine. */
 void tunnels_destroy(struct tunnels *all);
 void tunnels_turn(struct tunnels *all);
+/* In each turn of the loop: frees what has ended or expired. */
+void tunnels_tick(struct tunnels *all, int64_t now_ms);
+int64_t tunnels_deadline(const struct tunnels *all);
 
 /* A keeper here has something to ask: takes its connection. */
 void tunnels_ask(struct tunnels *all, int fd);

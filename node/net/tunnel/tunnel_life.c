@@ -27,7 +27,6 @@ void tunnel_finish(struct tunnel *t)
     t->all->count--;
     fly_list_drop(&t->link);
     fly_list_append(&t->all->ended, &t->link);
-    t->all->config.ring(t->all->config.user);
 }
 
 void tunnel_answer(struct tunnel *t, json_t *all, int fd)

@@ -8,6 +8,7 @@
 #include "node/cluster/peers/bells.h"
 #include "node/cluster/peers/pump.h"
 #include "node/net/tunnel/bridge.h"
+#include "node/net/tunnel/spares.h"
 #include "node/net/tunnel/where.h"
 #include "proto/base/list.h"
 
@@ -47,6 +48,7 @@ struct tunnels {
     uint32_t count; /* of those that live */
     bool stopped;
     uint64_t next_id;
+    struct spares spares;
     struct bells bells;
     struct bell bell_memory[TUNNELS_MAX];
 };

@@ -13,6 +13,7 @@
 #include "node/runtime/keeper/private_net/link_wire.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
+#include "proto/base/clock.h"
 #include "proto/base/descriptors.h"
 #include "proto/model/compat/sentences.h"
 
@@ -62,6 +63,9 @@ void tunnel_on_keeper(struct end *end)
     const char *why = json_string_value(json_object_get(all, "error"));
     const char *again = json_string_value(json_object_get(all, "again"));
     if (t->carried >= 0 && json_is_true(json_object_get(all, "ok"))) {
+        if (json_is_true(json_object_get(all, "reuse"))) {
+            spares_keep(&t->all->spares, t->vm, end->fd, fly_clock_boot_ms());
+        }
         tunnel_confirm(t, -1);
         tunnel_finish(t);
     } else if (why != NULL && compat_keeper_is_too_old(why)) {
@@ -81,9 +85,10 @@ void tunnel_on_keeper(struct end *end)
 static void ask_keeper(struct tunnel *t, int fd)
 {
     char line[LINKS_PACKET_MAX];
-    json_t *request = json_pack("{s:s, s:I, s:b, s:b, s:s}", "do", t->udp ? "link_udp" : "link",
-                                "port", (json_int_t)t->port, "stranger", t->stranger, "published",
-                                t->published, "client", t->client);
+    json_t *request =
+        json_pack("{s:s, s:I, s:b, s:b, s:s, s:b}", "do", t->udp ? "link_udp" : "link", "port",
+                  (json_int_t)t->port, "stranger", t->stranger, "published", t->published, "client",
+                  t->client, "reuse", t->published);
     const size_t size = json_dumpb(request, line, sizeof line, JSON_COMPACT);
 
     json_decref(request);
@@ -124,6 +129,11 @@ static void reach_here(struct tunnel *t, const char *subject)
 
     if (where_is(config, t->vm, subject, &t->stranger, &error) != FLY_OK) {
         tunnel_fail(t, &error);
+        return;
+    }
+    const int spare = spares_take(&t->all->spares, t->vm);
+    if (spare >= 0) {
+        ask_keeper(t, spare);
     } else if (!config->open(config->user, t->vm, t->id)) {
         tunnel_fail_with(t, FLY_UNAVAILABLE, "the target host's agent is restarting or busy");
     }

@@ -153,6 +153,8 @@ static void bind_to(struct ctl_client *client, const json_t *request)
     }
 }
 
+static void add_client(void *user, int fd);
+
 static void obey(struct ctl_client *client, const json_t *request)
 {
     const char *what = json_string_value(json_object_get(request, "do"));
@@ -189,7 +191,7 @@ static void obey(struct ctl_client *client, const json_t *request)
     } else if (strcmp(what, "dial") == 0) {
         ctl_dial(client, client->ctl->vm->port);
     } else if (strcmp(what, "link") == 0 || strcmp(what, "link_udp") == 0) {
-        ctl_link(client, request);
+        ctl_link(client, request, (struct inbound_reuse){add_client, client->ctl});
     } else if (strcmp(what, "exec") == 0 || strcmp(what, "exec_with") == 0) {
         ctl_exec(client, request);
     } else if (strcmp(what, "stats") == 0) {
@@ -312,13 +314,11 @@ static void on_client(struct loop_watch *watch, uint32_t events)
     }
 }
 
-static void on_connection(struct loop_watch *watch, uint32_t events)
+static void add_client(void *user, int fd)
 {
-    struct ctl *ctl = FLY_CONTAINER(watch, struct ctl, listener);
-    int fd = accept4(watch->fd, NULL, NULL, SOCK_CLOEXEC);
+    struct ctl *ctl = user;
     struct ctl_client *client = fd >= 0 ? calloc(1, sizeof *client) : NULL;
 
-    (void)events;
     if (client == NULL) {
         if (fd >= 0) {
             (void)close(fd);
@@ -331,11 +331,18 @@ static void on_connection(struct loop_watch *watch, uint32_t events)
     client->hears = EPOLLIN;
     fly_list_append(&ctl->clients, &client->link);
     if (++ctl->count == CTL_CLIENTS_MAX) {
-        loop_change(ctl->loop, watch, 0);
+        loop_change(ctl->loop, &ctl->listener, 0);
     }
     if (!loop_watch(ctl->loop, &client->watch, fd, EPOLLIN)) {
         ctl_end(client);
     }
+}
+
+static void on_connection(struct loop_watch *watch, uint32_t events)
+{
+    (void)events;
+    add_client(FLY_CONTAINER(watch, struct ctl, listener),
+               accept4(watch->fd, NULL, NULL, SOCK_CLOEXEC));
 }
 
 bool ctl_open(struct ctl *ctl)

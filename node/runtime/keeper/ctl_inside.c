@@ -48,7 +48,7 @@ void ctl_dial(struct ctl_client *client, uint16_t port)
 }
 
 /* The connection stops being a client, so that callers who wait cannot keep out the agent. */
-void ctl_link(struct ctl_client *client, const json_t *request)
+void ctl_link(struct ctl_client *client, const json_t *request, struct inbound_reuse reuse)
 {
     struct inbound *inbound = client->ctl->inbound;
     const int control = loop_release(client->ctl->loop, &client->watch);
@@ -56,7 +56,7 @@ void ctl_link(struct ctl_client *client, const json_t *request)
 
     client->fds[0] = 0;
     ctl_end(client);
-    inbound_take(inbound, control, request, carried);
+    inbound_take(inbound, control, request, carried, reuse);
 }
 
 /* --- one more program --- */

@@ -47,7 +47,7 @@ void ctl_close_fds(struct ctl_client *client);
 
 /* ctl_inside.c: what reaches into the VM. */
 void ctl_dial(struct ctl_client *client, uint16_t port);
-void ctl_link(struct ctl_client *client, const json_t *request);
+void ctl_link(struct ctl_client *client, const json_t *request, struct inbound_reuse reuse);
 void ctl_exec(struct ctl_client *client, const json_t *request);
 /* For ctl->late. */
 void ctl_end_lost(struct loop_timer *timer);

@@ -20,7 +20,8 @@ struct request {
     struct inbound *inbound;
     struct loop_watch control;
     int carried;
-    bool neighbor; /* the caller is a VM of the same owner */
+    bool neighbor;              /* the caller is a VM of the same owner */
+    struct inbound_reuse reuse; /* all zero unless the asker wants that */
     struct dial dial;
 };
 
@@ -84,11 +85,16 @@ static void on_dialled(struct dial *dial, int fd, int error)
         refuse(r, starting ? "again" : "error", why);
         return;
     }
-    if (answer(r, "ok", "true", r->carried < 0 ? fd : -1) && r->carried >= 0) {
+    const bool reuses = r->reuse.adopt != NULL;
+    if (answer(r, "ok", reuses ? "true,\"reuse\":true" : "true", r->carried < 0 ? fd : -1) &&
+        r->carried >= 0) {
         relay_join(r->inbound->relay, r->carried, fd);
         r->carried = -1;
     } else {
         (void)close(fd);
+    }
+    if (reuses) {
+        r->reuse.adopt(r->reuse.user, loop_release(r->inbound->loop, &r->control));
     }
     end(r);
 }
@@ -130,7 +136,8 @@ static void serve_tcp(struct request *r, uint16_t port, bool published, const ch
     dial_from(&r->dial, inbound->loop, inbound->inside, main ? 0 : port, &source);
 }
 
-void inbound_take(struct inbound *inbound, int control, const json_t *request, int carried)
+void inbound_take(struct inbound *inbound, int control, const json_t *request, int carried,
+                  struct inbound_reuse reuse)
 {
     const json_int_t port = json_integer_value(json_object_get(request, "port"));
     const char *verb = json_string_value(json_object_get(request, "do"));
@@ -145,6 +152,9 @@ void inbound_take(struct inbound *inbound, int control, const json_t *request, i
                           .carried = carried,
                           .neighbor = !published && !stranger,
                           .dial.done = on_dialled};
+    if (carried >= 0 && json_is_true(json_object_get(request, "reuse"))) {
+        r->reuse = reuse;
+    }
     inbound->waiting++;
     if (!loop_watch(inbound->loop, &r->control, control, 0)) {
         end(r);

@@ -28,8 +28,15 @@ struct inbound {
 void inbound_init(struct inbound *inbound);
 /* Whether the program may begin to listen soon. */
 bool inbound_is_starting(const struct inbound *inbound);
+/* Gets a connection back, so that the asker can send its next request there. */
+struct inbound_reuse {
+    void (*adopt)(void *user, int control);
+    void *user;
+};
+
 /* Takes over `control`, on which it answers, and the socket that came with the request (-1: none).
  */
-void inbound_take(struct inbound *inbound, int control, const json_t *request, int carried);
+void inbound_take(struct inbound *inbound, int control, const json_t *request, int carried,
+                  struct inbound_reuse reuse);
 
 #endif
