@@ -22,6 +22,8 @@ fly_library(fly_commands GLOB */*.c */*/*.c EXCEPT /client/lib/ /client/examples
     LINK fly_client fly_exec PkgConfig::JANSSON PkgConfig::NCURSES PkgConfig::SSL m)
 add_executable(flyrpc flyrpc.c)
 target_link_libraries(flyrpc PRIVATE fly_commands fly_options fly_sanitize)
+# The loader searches the libraries in this order for each of OpenSSL's thousands of symbols.
+target_link_options(flyrpc PRIVATE LINKER:--push-state,--no-as-needed,-lcrypto,-lssl,--pop-state)
 install(TARGETS flyrpc RUNTIME COMPONENT programs)
 
 # link_statically(TARGET LIBRARY...): links these libraries and all that they use, each as an archive
