@@ -2,19 +2,17 @@
  * front_candidates - Edge.Candidates: machines that probably have capacity for a VM.
  *
  * The edge answers from its catalog with the rules of proto/model/placing.h, and
- * reserves nothing. A lookup visits every machine once and keeps at most twice the requested
- * number.
+ * reserves nothing. The catalog offers the best machines of each slice and region
+ * (node/cluster/core/catalog/lookup.h), and this file merges them.
  */
 #include <stdlib.h>
 #include <string.h>
 
 #include "node/admin/row_status.h"
+#include "node/cluster/core/catalog/lookup.h"
 #include "node/placement/launch.h"
 #include "node/server/machine_details.h"
 #include "proto/base/check.h"
-#include "proto/model/placing.h"
-
-enum { CANDIDATES_MAX = 1000 };
 
 struct match {
     uint32_t region_order; /* position in the request's list; `any` is last */
@@ -27,17 +25,15 @@ struct match {
 };
 
 struct lookup {
-    struct placing_spec spec;
-    char where[FLY_WHERE_SIZE];
+    const struct catalog *catalog;
+    struct catalog_lookup search;
+    struct match next; /* has the slice and the region that are being searched */
     const char *regions[REGION_LIST_MAX];
     uint32_t region_count;
     bool any;
-    size_t limit;
     struct match *matches; /* 2 * limit */
     size_t count;
     bool trimmed; /* the first `limit` matches are sorted, and worse machines can be skipped */
-    uint32_t machines;
-    uint64_t fits;
 };
 
 static bool refuse(struct rpc_call *call, const char *message)
@@ -92,14 +88,14 @@ static bool read_request(struct front *f, const struct front_request *in, struct
     if ((uint32_t)q->packing > FLY__V1__PACKING__PACKING_BINPACK) {
         return refuse(in->call, "unknown placement strategy");
     }
-    lookup->spec = (struct placing_spec){.cores = q->cores,
-                                         .memory_bytes = q->memory_bytes,
-                                         .reservation = RESERVATION_OF(q),
-                                         .runs = q->program || q->arch[0] != '\0',
-                                         .arch = q->arch[0] != '\0' ? q->arch : NULL,
-                                         .packing = (enum vm_packing)q->packing};
-    lookup->limit = q->count != 0 ? q->count : REGION_LIST_MAX;
-    return front_take_where(f, in->call, q->where, lookup->where) &&
+    lookup->search.spec = (struct placing_spec){.cores = q->cores,
+                                                .memory_bytes = q->memory_bytes,
+                                                .reservation = RESERVATION_OF(q),
+                                                .runs = q->program || q->arch[0] != '\0',
+                                                .arch = q->arch[0] != '\0' ? q->arch : NULL,
+                                                .packing = (enum vm_packing)q->packing};
+    lookup->search.limit = q->count != 0 ? q->count : REGION_LIST_MAX;
+    return front_take_where(f, in->call, q->where, lookup->search.where) &&
            read_regions(f, in, q->region, lookup);
 }
 
@@ -124,19 +120,24 @@ static int compare_matches(const void *left, const void *right)
 static void trim(struct lookup *lookup)
 {
     qsort(lookup->matches, lookup->count, sizeof *lookup->matches, compare_matches);
-    lookup->trimmed = lookup->count >= lookup->limit;
-    lookup->count = lookup->trimmed ? lookup->limit : lookup->count;
+    lookup->trimmed = lookup->count >= lookup->search.limit;
+    lookup->count = lookup->trimmed ? lookup->search.limit : lookup->count;
 }
 
-static void add(struct lookup *lookup, const struct match *match)
+static void add(void *user, const struct catalog_machine *machine, uint64_t rank, uint64_t fits)
 {
-    lookup->machines++;
-    lookup->fits += match->fits;
-    if (lookup->trimmed && compare_matches(match, &lookup->matches[lookup->limit - 1]) >= 0) {
+    struct lookup *lookup = user;
+    struct match *match = &lookup->next;
+
+    match->machine = *machine;
+    match->rank = rank;
+    match->fits = fits;
+    if (lookup->trimmed &&
+        compare_matches(match, &lookup->matches[lookup->search.limit - 1]) >= 0) {
         return;
     }
     lookup->matches[lookup->count++] = *match;
-    if (lookup->count == 2 * lookup->limit) {
+    if (lookup->count == 2 * (size_t)lookup->search.limit) {
         trim(lookup);
     }
 }
@@ -153,6 +154,14 @@ static uint32_t region_order(const struct catalog *catalog, const struct lookup 
     return lookup->any && catalog_region_open(catalog_region_find(catalog, code))
                ? lookup->region_count
                : UINT32_MAX;
+}
+
+static bool enters(void *user, const char *code)
+{
+    struct lookup *lookup = user;
+
+    lookup->next.region_order = region_order(lookup->catalog, lookup, code);
+    return lookup->next.region_order != UINT32_MAX;
 }
 
 /* NULL: no host has reported for the slice. */
@@ -174,47 +183,24 @@ static void search_slice(const struct front *f, struct lookup *lookup, uint32_t 
     const struct catalog *catalog = f->config.catalog;
     const struct host_facts *facts = host_of(f, slice);
     struct catalog_slice_state state;
-    char region[FLY_REGION_SIZE] = "";
+    struct host_message message;
+    struct catalog_host host;
 
     if (!catalog_slice_reachable(catalog, slice) || !catalog_slice_read(catalog, slice, &state)) {
         return;
     }
-    struct match match = {
+    lookup->next = (struct match){
         .slice = slice, .doubtful = state.doubtful, .age_ms = (uint64_t)state.stale_ms};
-    const struct catalog_machine *m = &match.machine;
-    for (uint64_t at = 0; catalog_machine_next(catalog, slice, &at, &match.machine);) {
-        Fly__V1__Machine machine = FLY__V1__MACHINE__INIT;
-        struct host_message host;
-        if (strcmp(region, m->region) != 0) { /* the catalog groups machines by region */
-            memcpy(region, m->region, sizeof region);
-            match.region_order = region_order(catalog, lookup, region);
-        }
-        if (match.region_order == UINT32_MAX || m->withheld ||
-            !where_matches(lookup->where, m->labels)) {
-            continue;
-        }
-        machine.cores = m->cores;
-        machine.cores_free = m->cores_free;
-        machine.extra_millicores_free = m->extra_millicores_free;
-        machine.memory_bytes = m->memory_bytes;
-        machine.memory_free_bytes = m->memory_free_bytes;
-        machine.cordoned = m->cordoned;
-        if (facts != NULL && strcmp(facts->machine, m->name) == 0) {
-            host_facts_fill(&host, facts);
-            machine.host = &host.pb;
-            machine.programs = front_slice_runs(f, slice);
-        }
-        match.fits = placing_fits(&machine, &lookup->spec);
-        if (match.fits > 0) {
-            match.rank = placing_rank(&machine, &lookup->spec);
-            add(lookup, &match);
-        }
+    if (facts != NULL) {
+        host_facts_fill(&message, facts);
+        host = (struct catalog_host){facts->machine, &message.pb, front_slice_runs(f, slice)};
     }
+    catalog_look_up(catalog, slice, facts != NULL ? &host : NULL, &lookup->search);
 }
 
 static bool has_matching_machine(const struct catalog *catalog, const struct lookup *lookup)
 {
-    const struct catalog_wish wish = {.where = lookup->where};
+    const struct catalog_wish wish = {.where = lookup->search.where};
 
     for (uint32_t i = 0; i < catalog_region_count(catalog); i++) {
         const char *code = catalog_region_at(catalog, i)->code;
@@ -233,7 +219,7 @@ static void reply(const struct front *f, struct rpc_call *call, struct lookup *l
         Fly__V1__Candidate pb;
         char slice[SLICE_TEXT_SIZE];
         char address[FLY_MACHINE_ADDRESS_SIZE];
-    } *rows = calloc(lookup->limit, sizeof *rows);
+    } *rows = calloc(lookup->search.limit, sizeof *rows);
     Fly__V1__Candidate *pointers[CANDIDATES_MAX];
     struct slice_texts unheard;
 
@@ -260,26 +246,27 @@ static void reply(const struct front *f, struct rpc_call *call, struct lookup *l
     front_slices_fill(f, catalog_slice_unheard, true, &unheard);
     message.candidates = pointers;
     message.n_candidates = lookup->count;
-    message.machines = lookup->machines;
-    message.fits = lookup->fits;
+    message.machines = lookup->search.machines;
+    message.fits = lookup->search.fits;
     message.unheard = unheard.pointers;
     message.n_unheard = unheard.count;
-    message.where = lookup->where;
-    message.no_match = lookup->where[0] != '\0' && lookup->count == 0 && unheard.count == 0 &&
-                       !has_matching_machine(f->config.catalog, lookup);
+    message.where = lookup->search.where;
+    message.no_match = lookup->search.where[0] != '\0' && lookup->count == 0 &&
+                       unheard.count == 0 && !has_matching_machine(f->config.catalog, lookup);
     rpc_call_reply(call, &message.base);
     free(rows);
 }
 
 void front_candidates(struct front *f, const struct front_request *in)
 {
-    struct lookup lookup = {.count = 0};
+    struct lookup lookup = {.catalog = f->config.catalog,
+                            .search = {.user = &lookup, .enters = enters, .offer = add}};
     uint32_t slices[STREAMS_MAX];
 
     if (!read_request(f, in, &lookup)) {
         return;
     }
-    lookup.matches = calloc(2 * lookup.limit, sizeof *lookup.matches);
+    lookup.matches = calloc(2 * (size_t)lookup.search.limit, sizeof *lookup.matches);
     FLY_CHECK(lookup.matches != NULL);
     const uint32_t count = front_slices_from(f, 0, slices);
     for (uint32_t i = 0; i < count; i++) {

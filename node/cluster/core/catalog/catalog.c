@@ -23,7 +23,23 @@ size_t catalog_size(const struct catalog_config *config)
            aligned((config->machines_max + 1) * sizeof(struct label_set)) +
            aligned(index_size(config->machines_max + 1)) +
            aligned((size_t)config->machines_max * FLY_MACHINE_ADDRESS_SIZE) +
+           aligned(rooms_size(config->machines_max)) +
+           aligned(rooms_search_size(config->machines_max)) +
            aligned(index_size(CATALOG_SLICES_MAX)) + index_size(config->machines_max);
+}
+
+static bool passes(const void *user, uint32_t machine, const char *where)
+{
+    const struct catalog *c = user;
+
+    return catalog_machine_matches(c, &c->machines[machine], where);
+}
+
+static bool precedes(const void *user, uint32_t a, uint32_t b)
+{
+    const struct catalog *c = user;
+
+    return strcmp(c->machines[a].name, c->machines[b].name) < 0;
 }
 
 struct catalog *catalog_init(void *memory, const struct catalog_config *config)
@@ -49,6 +65,12 @@ struct catalog *catalog_init(void *memory, const struct catalog_config *config)
     p += aligned(index_size(config->machines_max + 1));
     c->addresses = (void *)p;
     p += aligned((size_t)config->machines_max * FLY_MACHINE_ADDRESS_SIZE);
+    rooms_init(&c->rooms, p, config->hash_seed);
+    c->rooms.by_memory = true;
+    p += aligned(rooms_size(config->machines_max));
+    c->search = rooms_search_init(
+        p, &(struct rooms_search_config){&c->rooms, config->machines_max, c, passes, precedes});
+    p += aligned(rooms_search_size(config->machines_max));
     index_init(&c->by_tag, p, CATALOG_SLICES_MAX);
     p += aligned(index_size(CATALOG_SLICES_MAX));
     index_init(&c->by_name, p, config->machines_max);
@@ -364,8 +386,8 @@ static uint32_t place_after(const struct catalog *c, const struct slice *s, uint
     return shard != CATALOG_NONE ? c->shards[shard].machines : CATALOG_NONE;
 }
 
-static void read_machine(const struct catalog *c, const struct machine *m,
-                         struct catalog_machine *out)
+void catalog_machine_read(const struct catalog *c, const struct machine *m,
+                          struct catalog_machine *out)
 {
     *out = (struct catalog_machine){.cores = m->cores,
                                     .cores_free = m->cores_free,
@@ -395,7 +417,7 @@ bool catalog_machine_next(const struct catalog *c, uint32_t slice, uint64_t *cur
         *cursor = UINT64_MAX;
         return false;
     }
-    read_machine(c, &c->machines[place], out);
+    catalog_machine_read(c, &c->machines[place], out);
     *cursor = (uint64_t)place + 1;
     return true;
 }
@@ -429,7 +451,7 @@ uint32_t catalog_machine_lookup(const struct catalog *c, const char *name,
         const struct machine *m = &c->machines[place];
         if (strcmp(m->name, name) == 0 && (slice == 0 || out->cordoned)) {
             slice = c->slices[c->shards[m->shard].slice].tag;
-            read_machine(c, m, out);
+            catalog_machine_read(c, m, out);
         }
     }
     return slice;

@@ -7,8 +7,8 @@
  * state) decides whether placement looks at the slice at all; sums count every slice that is in
  * here.
  *
- * Machines of one slice in one region make a shard, which remembers its roomiest machine: a launch
- * looks at shards, and into one only when its best does not settle the question.
+ * Machines of one slice in one region make a shard. One tree (proto/base/rooms.h) orders the
+ * machines by shard and free capacity, so neither a launch nor a lookup visits them all.
  * Pure; memory is one zeroed block from the caller.
  */
 #ifndef FLY_NODE_CLUSTER_CORE_CATALOG_CATALOG_H
@@ -134,8 +134,8 @@ struct catalog *catalog_init(void *memory, const struct catalog_config *config);
 enum fly_status catalog_put_region(struct catalog *c, const struct catalog_region *region);
 /* Folds one event in; its slice and region are added when they are new (a slice of which nothing
  * was told counts as live). An event of another incarnation empties the slice first.
- * RESOURCE_EXHAUSTED: a table is full; the event is not counted. O(1), but for a machine's first
- * event O(regions). */
+ * RESOURCE_EXHAUSTED: a table is full; the event is not counted. O(log machines), but for a
+ * machine's first event O(regions). */
 enum fly_status catalog_apply(struct catalog *c, const struct event *event);
 
 /* What is known of a slice's owner now; adds the slice. Past CATALOG_SLICES_MAX it is left out: so
@@ -190,8 +190,7 @@ uint32_t catalog_machine_lookup(const struct catalog *c, const char *name,
 uint64_t catalog_version(const struct catalog *c);
 
 /* Slices with machines in the region that may be placed on, each once, at most out_max (≤
- * CATALOG_CANDIDATES_MAX); those of fresh state first. O(slices there), and machines whose shard
- * lost its best since the last look. */
+ * CATALOG_CANDIDATES_MAX); those of fresh state first. O(slices there * log machines). */
 uint32_t catalog_slices(const struct catalog *c, const char *region, struct catalog_candidate *out,
                         uint32_t out_max);
 /* Machines of the i-th region whose slices are not reachable. O(slices there). */
@@ -231,11 +230,11 @@ uint32_t catalog_choose_best(const struct catalog *c, const char *region, uint32
 uint32_t catalog_add_others(const struct catalog *c, const char *region, uint32_t *out,
                             uint32_t chosen, uint32_t max);
 
-/* The best that a region has for the wish. Unreachable machines count as full. O(its machines). */
+/* The best that a region has for the wish. Unreachable machines count as full. */
 enum catalog_match catalog_region_match(const struct catalog *c, const char *region,
                                         const struct catalog_wish *wish);
 /* Up to `max` (≤ CATALOG_CHOICES_MAX) slices with matching machines, the best first. The first
- * *likely of them seem to have room. O(machines of the region). */
+ * *likely of them seem to have room. */
 uint32_t catalog_choose_matching(const struct catalog *c, const char *region,
                                  const struct catalog_wish *wish, struct fly_rng *rng,
                                  uint32_t *out, uint32_t max, uint32_t *likely);

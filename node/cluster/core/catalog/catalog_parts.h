@@ -7,6 +7,7 @@
 
 #include "node/cluster/core/catalog/catalog.h"
 #include "proto/base/index.h"
+#include "proto/base/rooms_search.h"
 
 /* No machine, shard or slice. */
 #define CATALOG_NONE UINT32_MAX
@@ -47,11 +48,6 @@ struct shard {
     uint32_t withheld; /* of those counted */
     uint32_t region_next, region_prev;
     uint32_t slice_next, slice_prev; /* slice_next: of the free ones too */
-    uint32_t found; /* the machine that had room when one was looked for last; CATALOG_NONE */
-    /* Of the machines that are not cordoned, unless `dirty`. */
-    bool dirty;
-    uint32_t best; /* most free cores, then memory; CATALOG_NONE: all are cordoned */
-    uint64_t memory_free_max_bytes;
 };
 
 struct slice {
@@ -83,12 +79,17 @@ struct catalog {
     uint32_t label_set_free;      /* 0: none */
     struct index by_labels;
     char (*addresses)[FLY_MACHINE_ADDRESS_SIZE]; /* by machine; apart, so that scans stay fast */
+    struct rooms rooms;                          /* by shard and free millicores */
+    struct rooms_search *search;
     uint64_t version;
 };
 
 struct slice *catalog_slice_find(const struct catalog *c, uint32_t tag);
 /* The region's place, or region_count. */
 uint32_t catalog_region_place(const struct catalog *c, const char *code);
+
+void catalog_machine_read(const struct catalog *c, const struct machine *m,
+                          struct catalog_machine *out);
 
 /* details.c */
 
@@ -102,8 +103,9 @@ bool catalog_machine_matches(const struct catalog *c, const struct machine *m, c
 
 /* Makes the region's stale_ms true again. */
 void catalog_region_refresh(struct catalog *c, uint32_t region);
-/* Makes `best` and the maximum true again. */
-void catalog_shard_refresh(const struct catalog *c, struct shard *shard);
+/* A place in `rooms`. A shard's closed machines, cordoned or withheld, are a region apart. */
+struct room catalog_room(const struct catalog *c, const struct shard *shard, bool closed,
+                         uint64_t millicores, uint64_t memory_bytes);
 struct machine *catalog_machine_find(const struct catalog *c, uint32_t tag, const char *name);
 /* The same, added without cores or memory when it is not there, or is in another region. NULL: a
  * table is full, and nothing was changed but for a bare region. */

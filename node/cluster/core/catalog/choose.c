@@ -115,30 +115,26 @@ bool catalog_region_open(const struct catalog_region *region)
     return strcmp(region->status, "maintenance") != 0 && strcmp(region->status, "offline") != 0;
 }
 
-/* Whether a machine of the shard seems to have room. Each launch takes from the roomiest, so while
- * launches go on that one is not known: any will do, and the search goes on where the last ended.
- */
-static bool shard_fits(const struct catalog *c, struct shard *shard, uint32_t cores,
+/* The open machine with the most free cores, and then memory; NULL: there is none. */
+static const struct machine *shard_best(const struct catalog *c, const struct shard *shard)
+{
+    const struct room open = catalog_room(c, shard, false, 0, 0);
+    const uint32_t best = rooms_last(&c->rooms, &open);
+
+    return best != CATALOG_NONE ? &c->machines[best] : NULL;
+}
+
+/* Whether a machine of the shard seems to have room. */
+static bool shard_fits(const struct catalog *c, const struct shard *shard, uint32_t cores,
                        uint64_t memory_bytes)
 {
-    if (!shard->dirty &&
-        (shard->best == CATALOG_NONE || c->machines[shard->best].cores_free < cores ||
-         shard->memory_free_max_bytes < memory_bytes)) {
-        return false;
-    }
-    uint32_t at = shard->dirty ? shard->found : shard->best;
-    for (uint32_t left = shard->count; left > 0; left--) {
-        at = at != CATALOG_NONE ? at : shard->machines;
-        const struct machine *m = &c->machines[at];
-        if (!m->cordoned && !m->withheld && m->cores_free >= cores &&
-            m->memory_free_bytes >= memory_bytes) {
-            shard->found = at;
-            return true;
-        }
-        at = m->next;
-    }
-    catalog_shard_refresh(c, shard); /* the next such question is answered at once */
-    return false;
+    const struct room wanted =
+        catalog_room(c, shard, false, (uint64_t)cores * MILLICORES, memory_bytes);
+    const struct machine *best = shard_best(c, shard);
+
+    return best != NULL && best->cores_free >= cores &&
+           (best->memory_free_bytes >= memory_bytes ||
+            rooms_find(&c->rooms, &wanted, false) != CATALOG_NONE);
 }
 
 /* Those of one trust behind the `found` that are in. */
@@ -149,9 +145,8 @@ static uint32_t add_slices(const struct catalog *c, uint32_t region, enum trust 
          i = c->shards[i].region_next) {
         struct shard *shard = &c->shards[i];
         const struct slice *s = &c->slices[shard->slice];
-        catalog_shard_refresh(c, shard);
-        if (slice_trust(s) == trust && shard->best != CATALOG_NONE) {
-            const struct machine *best = &c->machines[shard->best];
+        const struct machine *best = shard_best(c, shard);
+        if (slice_trust(s) == trust && best != NULL) {
             out[found++] =
                 (struct catalog_candidate){.slice = s->tag,
                                            .cores_free_max = best->cores_free,
@@ -341,8 +336,7 @@ uint32_t catalog_choose_best(const struct catalog *c, const char *region, uint32
         if (trust == NOT_PLACED || !shard_fits(c, shard, cores, memory_bytes)) {
             continue;
         }
-        catalog_shard_refresh(c, shard);
-        uint32_t free_cores = c->machines[shard->best].cores_free;
+        uint32_t free_cores = shard_best(c, shard)->cores_free;
         uint64_t rank = (uint64_t)(trust == LIVE) << 63 |
                         (uint64_t)(least ? UINT32_MAX - free_cores : free_cores) << 31 |
                         (uint64_t)(s->tag == home) << 30 | fly_rng_below(rng, 1 << 30);
@@ -378,26 +372,29 @@ static enum catalog_match shard_match(const struct catalog *c, const struct shar
                                       const struct catalog_wish *wish, uint16_t *merit)
 {
     const bool placeable = slice_trust(&c->slices[shard->slice]) != NOT_PLACED;
-    enum catalog_match best = CATALOG_NO_MATCH;
+    struct rooms_query q = {
+        .wanted =
+            catalog_room(c, shard, false, (uint64_t)wish->cores * MILLICORES, wish->memory_bytes),
+        .filter = wish->where,
+        .least = wish->packing == PACKING_BINPACK};
+    uint32_t best = 0;
 
     *merit = 0;
-    for (uint32_t i = shard->machines; i != CATALOG_NONE; i = c->machines[i].next) {
-        const struct machine *m = &c->machines[i];
-        const bool fits = placeable && !m->cordoned && !m->withheld &&
-                          m->cores_free >= wish->cores &&
-                          m->memory_free_bytes >= wish->memory_bytes;
-        if ((!fits && best != CATALOG_NO_MATCH) || !catalog_machine_matches(c, m, wish->where)) {
-            continue;
+    if (placeable && rooms_rank(c->search, &q, &best, 1) > 0) {
+        const uint32_t free = c->machines[best].cores_free;
+        const uint32_t cores = free < UINT16_MAX ? free : UINT16_MAX;
+        if (wish->packing != PACKING_NONE) {
+            *merit = (uint16_t)(q.least ? UINT16_MAX - cores : cores);
         }
-        best = fits ? CATALOG_MATCH_FITS : CATALOG_MATCH_FULL;
-        if (fits && wish->packing == PACKING_NONE) {
-            break;
-        }
-        const uint32_t cores = m->cores_free < UINT16_MAX ? m->cores_free : UINT16_MAX;
-        const uint32_t own = wish->packing == PACKING_BINPACK ? UINT16_MAX - cores : cores;
-        *merit = fits && own > *merit ? (uint16_t)own : *merit;
+        return CATALOG_MATCH_FITS;
     }
-    return best;
+    for (int closed = 0; closed <= 1; closed++) {
+        q.wanted = catalog_room(c, shard, closed, 0, 0);
+        if (rooms_rank(c->search, &q, &best, 1) > 0) {
+            return CATALOG_MATCH_FULL;
+        }
+    }
+    return CATALOG_NO_MATCH;
 }
 
 static uint32_t first_shard(const struct catalog *c, const char *region)

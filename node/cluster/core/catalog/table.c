@@ -50,9 +50,7 @@ static struct shard *shard_add(struct catalog *c, struct slice *s, uint32_t regi
                             .region_next = c->region_shards[region],
                             .region_prev = CATALOG_NONE,
                             .slice_next = s->shards,
-                            .slice_prev = CATALOG_NONE,
-                            .found = CATALOG_NONE,
-                            .best = CATALOG_NONE};
+                            .slice_prev = CATALOG_NONE};
     if (shard->region_next != CATALOG_NONE) {
         c->shards[shard->region_next].region_prev = place;
     }
@@ -92,46 +90,15 @@ static void shard_drop(struct catalog *c, struct shard *shard)
     c->shard_free = place;
 }
 
-static bool roomier(const struct machine *a, const struct machine *b)
+struct room catalog_room(const struct catalog *c, const struct shard *shard, bool closed,
+                         uint64_t millicores, uint64_t memory_bytes)
 {
-    return a->cores_free != b->cores_free ? a->cores_free > b->cores_free
-                                          : a->memory_free_bytes > b->memory_free_bytes;
-}
+    const uint32_t group[2] = {(uint32_t)(shard - c->shards), closed};
+    struct room room = {.cores = millicores < UINT32_MAX ? (uint32_t)millicores : UINT32_MAX,
+                        .memory_bytes = memory_bytes};
 
-/* A machine's values are in. */
-static void shard_raise(const struct catalog *c, struct shard *shard, const struct machine *m)
-{
-    if (shard->dirty || m->cordoned || m->withheld) {
-        return;
-    }
-    if (shard->best == CATALOG_NONE || roomier(m, &c->machines[shard->best])) {
-        shard->best = (uint32_t)(m - c->machines);
-    }
-    if (m->memory_free_bytes > shard->memory_free_max_bytes) {
-        shard->memory_free_max_bytes = m->memory_free_bytes;
-    }
-}
-
-/* A machine's values are about to go: was the best or the maximum its own? */
-static void shard_lower(const struct catalog *c, struct shard *shard, const struct machine *m)
-{
-    if (!m->cordoned && (shard->best == (uint32_t)(m - c->machines) ||
-                         shard->memory_free_max_bytes == m->memory_free_bytes)) {
-        shard->dirty = true;
-    }
-}
-
-void catalog_shard_refresh(const struct catalog *c, struct shard *shard)
-{
-    if (!shard->dirty) {
-        return;
-    }
-    shard->dirty = false;
-    shard->best = CATALOG_NONE;
-    shard->memory_free_max_bytes = 0;
-    for (uint32_t i = shard->machines; i != CATALOG_NONE; i = c->machines[i].next) {
-        shard_raise(c, shard, &c->machines[i]);
-    }
+    memcpy(room.region, group, sizeof group);
+    return room;
 }
 
 /* --- machines --- */
@@ -223,9 +190,9 @@ void catalog_count(struct catalog *c, const struct machine *m, bool in)
     s->memory_total_bytes += sign * m->memory_bytes;
     s->memory_free_bytes += free_sign * m->memory_free_bytes;
     if (in) {
-        shard_raise(c, shard, m);
-    } else {
-        shard_lower(c, shard, m);
+        const struct room room = catalog_room(c, shard, m->cordoned || m->withheld,
+                                              MILLICORES_FREE(m), m->memory_free_bytes);
+        rooms_put(&c->rooms, (uint32_t)(m - c->machines), &room);
     }
 }
 
@@ -299,7 +266,7 @@ void catalog_machine_drop(struct catalog *c, struct machine *m)
     } else {
         shard->machines = m->next;
     }
-    shard->found = shard->found == place ? m->next : shard->found;
+    rooms_put(&c->rooms, place, NULL);
     shard->count--;
     if (m->has_copies) {
         count_once(c, m->name);

@@ -4,6 +4,7 @@
 
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
+#include "proto/model/machine_labels.h"
 
 enum { SLOT_BITS = 16 };
 
@@ -16,8 +17,19 @@ size_t book_size(uint32_t flights_max, uint32_t machines_max)
 {
     return aligned(flights_max * sizeof(struct flight)) + aligned(index_size(flights_max)) +
            aligned(machines_max * sizeof(uint64_t)) + aligned(machines_max * sizeof(uint32_t)) +
-           aligned(machines_max * sizeof(bool)) + aligned(rooms_size(machines_max)) +
-           aligned(labels_size());
+           aligned(rooms_size(machines_max)) + aligned(rooms_search_size(machines_max)) +
+           aligned(machines_max * sizeof(bool)) + aligned(labels_size());
+}
+
+static bool passes(const void *state, uint32_t machine, const char *where)
+{
+    return where_matches(where, slice_machine_details(state, machine)->labels);
+}
+
+static bool precedes(const void *state, uint32_t a, uint32_t b)
+{
+    (void)state;
+    return a < b;
 }
 
 void book_init(struct book *b, void *memory, const struct slice_state *state, const char *apart,
@@ -40,6 +52,9 @@ void book_init(struct book *b, void *memory, const struct slice_state *state, co
     p += aligned(machines_max * sizeof(bool));
     rooms_init(&b->rooms, p, hash_seed);
     p += aligned(rooms_size(machines_max));
+    b->search = rooms_search_init(
+        p, &(struct rooms_search_config){&b->rooms, machines_max, state, passes, precedes});
+    p += aligned(rooms_search_size(machines_max));
     labels_init(&b->labels, p, hash_seed);
     for (unsigned i = 0; i < FLY_ARRAY_COUNT(b->lists); i++) {
         fly_list_init(&b->lists[i]);
@@ -228,4 +243,14 @@ uint32_t book_choose(const struct book *b, const char *region, struct reservatio
     const struct room wanted = room_of(region, amount.millicores, amount.memory_bytes);
 
     return rooms_find(&b->rooms, &wanted, least);
+}
+
+uint32_t book_choose_matching(const struct book *b, const char *region, struct reservation amount,
+                              struct rooms_query query)
+{
+    uint32_t best = SLICE_NONE;
+
+    query.wanted = room_of(region, amount.millicores, amount.memory_bytes);
+    (void)rooms_rank(b->search, &query, &best, 1);
+    return best;
 }

@@ -15,7 +15,7 @@
 #include "proto/base/index.h"
 #include "proto/base/list.h"
 #include "proto/base/rng.h"
-#include "proto/base/rooms.h"
+#include "proto/base/rooms_search.h"
 #include "proto/model/placement.h"
 
 enum flight_state { FLIGHT_FREE = 0, FLIGHT_HELD, FLIGHT_WAITING, FLIGHT_PROPOSED };
@@ -64,7 +64,8 @@ struct book {
     uint32_t *millicores_held;
     bool *offered; /* per machine slot; with `only_offered`, no other machine takes VMs */
     bool only_offered;
-    struct rooms rooms;   /* of the machines that take VMs, but the one apart */
+    struct rooms rooms; /* of the machines that take VMs, but the one apart */
+    struct rooms_search *search;
     struct labels labels; /* of VMs that are there, and of flights */
     const struct slice_state *state;
     const char *apart; /* name of a machine that is chosen by name only; "": none */
@@ -111,5 +112,10 @@ bool book_fits(const struct book *b, const struct slice_state *s, uint32_t machi
  * the least; SLICE_NONE when none can. O(log machines). */
 uint32_t book_choose(const struct book *b, const char *region, struct reservation amount,
                      bool least);
+
+/* Like book_choose, among the machines that pass the query's filter and that it accepts. Of equally
+ * free machines, it takes the lowest slot. */
+uint32_t book_choose_matching(const struct book *b, const char *region, struct reservation amount,
+                              struct rooms_query query);
 
 #endif

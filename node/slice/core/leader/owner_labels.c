@@ -60,31 +60,38 @@ void owner_labels_applied(struct owner *o)
     }
 }
 
-/* O(machines): no order of them knows their labels. An allocation leaves the host free for programs
- * where it can. A call that names a machine gets that machine or none. */
+struct choice {
+    const struct owner *owner;
+    const struct owner_call *call;
+};
+
+static bool takes(const void *user, uint32_t slot)
+{
+    const struct owner *o = ((const struct choice *)user)->owner;
+    const struct owner_call *c = ((const struct choice *)user)->call;
+
+    return slot != SLICE_NONE && book_fits(&o->book, o->state, slot, c->region, RESERVED(c)) &&
+           where_matches(c->where, slice_machine_details(o->state, slot)->labels) &&
+           (c->not_with[0] == '\0' || !labels_on(&o->book.labels, c->subject, c->not_with, slot));
+}
+
+/* An allocation leaves the host free for programs where it can. A call that names a machine gets
+ * that machine or none. */
 uint32_t owner_choose_apart(const struct owner *o, const struct owner_call *c)
 {
+    const struct choice choice = {o, c};
+    const struct rooms_query query = {.filter = c->where,
+                                      .least = c->packing == PACKING_BINPACK,
+                                      .accepts = takes,
+                                      .user = &choice};
     const uint32_t host = slice_machine_find(o->state, o->host);
-    const bool least = c->packing == PACKING_BINPACK;
-    uint32_t best = SLICE_NONE;
-    uint32_t best_free = 0;
-    const bool named = c->machine[0] != '\0';
-    const uint32_t first = named ? slice_machine_find(o->state, c->machine) : 0;
-    const uint32_t end = named && first != SLICE_NONE ? first + 1 : slice_machine_slots(o->state);
+    const bool runs = workload_given(&c->workload);
 
-    for (uint32_t slot = first; slot < end; slot++) {
-        if ((slot != host && workload_given(&c->workload)) ||
-            !book_fits(&o->book, o->state, slot, c->region, RESERVED(c)) ||
-            !where_matches(c->where, slice_machine_details(o->state, slot)->labels) ||
-            (c->not_with[0] != '\0' && labels_on(&o->book.labels, c->subject, c->not_with, slot))) {
-            continue;
-        }
-        uint32_t free = book_millicores_free(&o->book, o->state, slot);
-        bool better = least ? free < best_free : free > best_free;
-        if (best == SLICE_NONE || best == host || (slot != host && better)) {
-            best = slot;
-            best_free = free;
-        }
+    if (c->machine[0] != '\0') {
+        const uint32_t named = slice_machine_find(o->state, c->machine);
+        return (!runs || named == host) && takes(&choice, named) ? named : SLICE_NONE;
     }
-    return best;
+    const uint32_t best =
+        runs ? SLICE_NONE : book_choose_matching(&o->book, c->region, RESERVED(c), query);
+    return best == SLICE_NONE && takes(&choice, host) ? host : best;
 }

@@ -1,0 +1,40 @@
+/*
+ * lookup - finds a slice's best machines for a VM, and counts all that take it.
+ *
+ * The answer is that of applying proto/model/placing.h to every machine. The catalog's tree gives
+ * it without such a scan, which would stall an edge with a large inventory. Pure.
+ */
+#ifndef FLY_NODE_CLUSTER_CORE_CATALOG_LOOKUP_H
+#define FLY_NODE_CLUSTER_CORE_CATALOG_LOOKUP_H
+
+#include "node/cluster/core/catalog/catalog.h"
+#include "proto/model/placing.h"
+
+enum { CANDIDATES_MAX = 1000 };
+
+/* The one machine of a slice that may run programs. */
+struct catalog_host {
+    const char *name;
+    Fly__V1__Host *facts;
+    bool runs;
+};
+
+struct catalog_lookup {
+    struct placing_spec spec; /* it must have cores and memory */
+    char where[FLY_WHERE_SIZE];
+    uint32_t limit; /* 1 to CANDIDATES_MAX */
+    void *user;
+    /* Whether to search a region. Its machines are offered before the next question. */
+    bool (*enters)(void *user, const char *region);
+    /* Gets at least the region's best `limit` machines, by rank and then by name, in any order. */
+    void (*offer)(void *user, const struct catalog_machine *m, uint64_t rank, uint64_t fits);
+    /* Each search adds to these totals. */
+    uint32_t machines;
+    uint64_t fits;
+};
+
+/* `host` is NULL if the slice has none. */
+void catalog_look_up(const struct catalog *c, uint32_t slice, const struct catalog_host *host,
+                     struct catalog_lookup *lookup);
+
+#endif
