@@ -47,6 +47,20 @@ foreach(preload fly_slow_disk fly_killer fly_clock)
     set_target_properties(${preload} PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 endforeach()
 
+# long_test(NAME SCRIPT ARGUMENT... [SANITIZED_TOO]): runs alone, and makes its own namespaces, because it may first
+# download what it needs.
+function(long_test name script)
+    cmake_parse_arguments(ARG SANITIZED_TOO "" "" ${ARGN})
+    if(FLY_SANITIZE AND NOT ARG_SANITIZED_TOO)
+        return()
+    endif()
+    list(TRANSFORM product REPLACE ".+" "$<TARGET_FILE:\\0>" OUTPUT_VARIABLE needs)
+    add_test(NAME ${name} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}
+        COMMAND env -u FLY_ISOLATED bash ${CMAKE_CURRENT_SOURCE_DIR}/${script} ${ARG_UNPARSED_ARGUMENTS})
+    set_tests_properties(${name} PROPERTIES LABELS long RUN_SERIAL ON TIMEOUT 21600 SKIP_RETURN_CODE 77
+        REQUIRED_FILES "${needs}" ENVIRONMENT FLY_BIN=${CMAKE_BINARY_DIR}/bin)
+endfunction()
+
 # e2e_test(NAME SCRIPT [LABELS label...] [ENVIRONMENT variable=value...]). The script's line "# Labels:" adds labels;
 # CONTRIBUTING.md explains them.
 function(e2e_test name script)
@@ -55,7 +69,8 @@ function(e2e_test name script)
     file(STRINGS ${script} line REGEX "^# Labels: " LIMIT_COUNT 1)
     string(REPLACE "# Labels: " "" line "${line}")
     separate_arguments(labels UNIX_COMMAND "${line}")
-    if(long IN_LIST labels) # tests/run starts these one at a time
+    if(long IN_LIST labels)
+        long_test(e2e.${name} ${script})
         return()
     endif()
     fly_test(NAME e2e.${name} COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/${script} NEEDS ${product})
@@ -87,4 +102,31 @@ if(TARGET flynode AND TARGET flyrpc)
         e2e_test(${name} ${script})
     endforeach()
     e2e_test(runtime.container_runc runtime/container.sh LABELS slow no-asan ENVIRONMENT RUNTIME=runc)
+
+    # The system tests have no suffix. Those named here are parts that another one starts.
+    file(GLOB scripts RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS system/*)
+    list(FILTER scripts EXCLUDE REGEX "\\.sh$|/guest_|/installed$")
+    foreach(script ${scripts})
+        string(REPLACE / . name ${script})
+        long_test(e2e.${name} ${script})
+    endforeach()
+    long_test(e2e.system.fresh_package system/fresh --package)
+    long_test(e2e.system.fresh_install system/fresh --install)
+    cmake_host_system_information(RESULT own_suite QUERY DISTRIB_VERSION_CODENAME)
+    foreach(suite bookworm trixie)
+        if(NOT suite STREQUAL own_suite)
+            long_test(e2e.system.fresh_${suite} system/fresh --suite ${suite} --tests)
+        endif()
+    endforeach()
+
+    # The same scripts at their full size.
+    foreach(name faults.chaos faults.garbage faults.garbage_cluster faults.chaos_cluster api.watch_cluster
+            faults.descriptors dashboard.halfclosed faults.wire faults.kills apps.kills faults.limits)
+        string(REPLACE . / script ${name})
+        long_test(e2e.${name}_long ${script}.sh --long SANITIZED_TOO)
+    endforeach()
+    foreach(name runtime.image_same runtime.image_wire network.names_held)
+        string(REPLACE . / script ${name})
+        long_test(e2e.${name}_long ${script}.sh --long)
+    endforeach()
 endif()
