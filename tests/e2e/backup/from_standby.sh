@@ -31,7 +31,7 @@ follow_advice() {
     grep -oP '`flyrpc \K[^`]+' "$err" | uniq >"$tmp/advice"
     [ -s "$tmp/advice" ] || fail "the refusal names no command"
     while read -ra words; do
-        [ "${words[0]}" != slice ] || words+=(--yes)
+        [[ ! ${words[*]} =~ "slice forget"|"machines remove" ]] || words+=(--yes)
         wait_for 60 "'${words[*]}' to succeed" admin "${words[@]}"
     done <"$tmp/advice"
 }
