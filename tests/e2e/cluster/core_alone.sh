@@ -13,18 +13,15 @@ for i in 2 3; do
     cluster_join "p$i"
     start_member "p$i" --machines "$machines" --share "$i/3"
 done
-use_edges regions,launch,run,read,watch,admin p3
+use_edges regions,launch,run,read,watch p3
 wait_for 20 "all members" members_are alive p1 p2 p3
 wait_for 20 "all machines" adds_up "$machines"
 expect_exit 0 flyrpc candidates --cores 2 --memory 1 --json
 expect_json '[.candidates[].machine] | sort == ["m1", "m2", "m3"]'
 
 step "a watcher sees a launch on each peer"
-flyrpc watch --json >"$tmp/events" 2>"$tmp/watch.err" &
-watch_has_begun() {
-    flyrpc machines cordon m1 >/dev/null 2>&1 && flyrpc machines uncordon m1 >/dev/null 2>&1 && [ -s "$tmp/events" ]
-}
-wait_for 20 "the watch to begin" watch_has_begun
+flyrpc watch --members --json >"$tmp/events" 2>"$tmp/watch.err" &
+wait_for 20 "the watch to begin" test -s "$tmp/events"
 for i in 1 2 3; do
     expect_exit 0 flyrpc launch --candidates "m$i" --cores 2 --memory 1 --json
     wait_for 20 "the event of the VM on m$i" grep -q "$(json_get .id)" "$tmp/events"
@@ -32,7 +29,7 @@ done
 
 step "the nodes refuse the platform's calls, and stop cleanly"
 run flyrpc launch --region SIN --cores 1 --memory 1 -- /bin/true
-expect_text "$err" UNIMPLEMENTED
+expect_text "$err" "does not support this request"
 for i in 1 2 3; do
     stop_node "p$i"
 done

@@ -13,12 +13,14 @@ grep -q '^[0-9].* error node.refused' "$err" || fail "the line has another forma
 
 step "the node reports an HAProxy that never listens"
 needs haproxy
-cat >"$tmp/tools/haproxy" <<END
+[[ $EUID -eq 0 && -n ${FLY_ISOLATED:-} ]] || skip "needs root, and mounts of its own"
+mount -t tmpfs programs /usr/local/sbin || fail "cannot mount"
+cat >/usr/local/sbin/haproxy <<END
 #!/bin/sh
-case " \$* " in *" -v"* | *" -c "*) exec $(command -v haproxy) "\$@" ;; esac
+case " \$* " in *" -v"* | *" -c "*) exec /usr/sbin/haproxy "\$@" ;; esac
 exec sleep 600
 END
-chmod +x "$tmp/tools/haproxy"
+chmod +x /usr/local/sbin/haproxy
 mkdir "$tmp/a" && : >"$tmp/a/log"
 free_port
 JOURNAL_STREAM=$(stat -c %d:%i "$tmp/a/log") start_node a --names "127.0.0.1:$port"

@@ -193,6 +193,7 @@ enum fly_status audit_event(struct audit_ledger *l, const struct event *event,
         return vm_destroyed(l, event->vm, error);
     case EVENT_MACHINE_CORDONED: /* changes no capacity: what was promised before may still come */
     case EVENT_MACHINE_UNCORDONED:
+    case EVENT_MACHINE_CHANGED:
     case EVENT_VM_CHANGED:
         return FLY_OK;
     }
