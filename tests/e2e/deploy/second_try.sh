@@ -1,0 +1,92 @@
+#!/bin/bash
+# After a failed first deploy, flyrpc reports the app as it is, prints a command that works, and warns of a retry that
+# opens the app. Its advice for a slow start and for a database can be followed.
+# Labels: slow no-asan
+# shellcheck disable=SC2016,SC2154
+. "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
+. "$root/tests/e2e/lib/run.sh"
+. "$root/tests/e2e/lib/database_images.sh"
+needs script skopeo umoci
+call_s=$((3 * call_s))
+
+in_terminal() { expect_exit 0 script -qec "stty cols 80 rows 24; flyrpc $1" /dev/null; }
+serves() { echo 'web: exec python3 -m http.server $PORT' >"$1/Procfile"; }
+quick=(--min-uptime 1s --stop-timeout 1s)
+
+cluster_init one --region SIN
+start_member one --host --host-cores 8
+use_edges regions,launch,run,read,destroy,exec,watch,admin one
+stand_in_postgres
+cd "$tmp" || exit
+mkdir api 'my shop' stack
+echo 'web: sh -c "exit 7"' | tee api/Procfile >'my shop/Procfile'
+
+step "the printed command has the options, and no value"
+expect_exit 0 flyrpc apps create shop
+expect_exit 1 flyrpc deploy 'my shop' --name shop --private --volume uploads:/srv --secr KEY=hunter2 --env=color=teal \
+    --health-cmd 'test -n hunter2' --token "$FLYRPC_TOKEN" "${quick[@]}"
+expect_text "$err" "export KEY color FLYRPC_TOKEN, then fill in each ***"
+for value in hunter2 teal "${FLYRPC_TOKEN:20:40}"; do refuse_text "$err" "$value"; done
+again=$(tail -n 1 "$err")
+
+step "the app is reported with its failure"
+in_terminal apps
+expect_text "$out" failed
+expect_exit 0 flyrpc apps
+expect_text "$out" "has not deployed it yet"
+expect_text "$err" "exited with code 7"
+expect_exit 1 flyrpc domains add shop shop.test --no-https
+expect_text "$err" "shop has no release yet"
+in_terminal "history shop"
+refuse_text "$out" ...
+
+step "that command makes the app as it was meant"
+serves 'my shop'
+KEY=hunter2 color=teal expect_exit 0 bash -c "${again/\*\*\*/word}"
+refuse_text "$err" "the failed deploy"
+expect_exit 0 flyrpc apps settings shop --json
+expect_json 'from_entries | [.private, .volume, .secret] == ["on", "uploads:/srv", "KEY"]'
+expect_exit 1 flyrpc cp api/Procfile shop:/app/
+expect_exit 0 flyrpc cp api/Procfile "shop:$(sed -n 's/.*writable copy is //p' "$err")"
+
+step "each retry without --private warns before its rollout"
+expect_exit 1 flyrpc deploy api --private -- sh -c 'exit 7' --password swordfish https://me:marlin@example.test/
+[[ $(tail -n 1 "$err") = *--private*--password* ]] || fail "the command is incomplete"
+[[ ! $(tail -n 1 "$err") =~ swordfish|marlin ]] || fail "the command has a password"
+expect_exit 1 flyrpc deploy api --timeout 10s "${quick[@]}" -- sleep 1000
+expect_text "$err" "the failed deploy of api was private"
+expect_text "$err" "--health-start-period 5m in place of --timeout"
+serves api
+expect_exit 0 flyrpc deploy api --plan
+expect_text "$err" "the failed deploy of api was private"
+expect_exit 0 flyrpc deploy api --worker "${quick[@]}" -- sleep infinity
+expect_exit 0 flyrpc deploy api --unset worker --unset command --health-start-period 5m
+refuse_text "$err" "the failed deploy"
+
+step "so does a project that loses a file with a loopback port"
+project() {
+    printf 'services:\n'
+    printf '  %s: {image: "%s", entrypoint: %s, ports: [%s], stop_grace_period: 1s, restart: always}\n' \
+        db "$image" "$1" "\"$2\"" mailer "$image" "$1" ''
+}
+project '[sh, -c, "exit 7"]' 127.0.0.1:18053:53/udp >stack/closed.yaml
+project '[sleep, "1000"]' 18053:53/udp >stack/compose.yaml
+expect_exit 1 flyrpc deploy stack --file stack/closed.yaml --timeout 20s
+expect_exit 0 flyrpc deploy stack --min-uptime 1s
+expect_text "$err" "the failed deploy kept the service db private or on 127.0.0.1"
+refuse_text "$err" "kept the service mailer"
+for words in stats "stats stack"; do
+    in_terminal "$words"
+    expect_text "$out" mailer
+    expect_text "$out" CORES
+done
+
+step "no hint destroys the database of a created app"
+expect_exit 0 flyrpc databases add postgres --to shop --image "$image"
+expect_exit 0 flyrpc apps create store
+expect_exit 0 flyrpc databases add postgres --to store --name shop-postgres
+expect_exit 0 flyrpc apps destroy shop
+expect_text "$err" "store uses it"
+refuse_text "$err" "apps destroy shop-postgres"
+expect_exit 0 flyrpc apps destroy store
+expect_text "$err" "apps destroy shop-postgres"
