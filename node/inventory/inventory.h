@@ -25,6 +25,7 @@ enum {
     INVENTORY_REGIONS_MAX = 1024,
     INVENTORY_FIELD_SIZE_MAX = 1024,
     INVENTORY_CORES_MAX = 4096,
+    INVENTORY_ROW_SIZE = 56,
     INVENTORY_WARNINGS_MAX = 64,
     INVENTORY_COLUMNS_MAX = 2048,
     INVENTORY_BAD_LINES_MAX = 20,
@@ -83,8 +84,9 @@ struct inventory {
     size_t spare_room;
     char *warnings[INVENTORY_WARNINGS_MAX]; /* "file:line: text", in the order they were found */
     size_t warning_count;
-    size_t warnings_lost;   /* found after the list was full */
-    inventory_takes *takes; /* NULL: all */
+    size_t warnings_lost;                 /* found after the list was full */
+    char refused_row[INVENTORY_ROW_SIZE]; /* "machines.csv:7"; empty: no row made the load fail */
+    inventory_takes *takes;               /* NULL: all */
     void *taker;
     bool untold;            /* nobody said which machines there are: a slice keeps what it has */
     char file[512];         /* that machines were loaded from last; cut when it is longer */

@@ -25,12 +25,21 @@ void csv_quote(const char *text, size_t size, char out[static CSV_QUOTED_SIZE])
     memcpy(out + at, at < size ? "..." : "", at < size ? 4 : 1);
 }
 
+static void note_refused_row(const struct csv_table *table, uint32_t line)
+{
+    const char *slash = strrchr(table->file, '/');
+
+    (void)snprintf(table->warn_to->refused_row, INVENTORY_ROW_SIZE, "%.40s:%u",
+                   slash != NULL ? slash + 1 : table->file, line);
+}
+
 static enum fly_status refuse_at(struct csv_table *table, uint32_t line, const char *format,
                                  va_list args)
 {
     char text[FLY_ERROR_TEXT_SIZE];
 
     (void)vsnprintf(text, sizeof text, format, args);
+    note_refused_row(table, line);
     return fly_error_set(table->error, FLY_INVALID_ARGUMENT, "%s:%u: %s", table->file, line, text);
 }
 
@@ -54,6 +63,7 @@ enum fly_status csv_refuse_value(struct csv_table *table, int slot, const char *
     va_start(args, reason);
     (void)vsnprintf(why, sizeof why, reason, args);
     va_end(args);
+    note_refused_row(table, field->line);
     if (table->secretive || field->fault != NULL) {
         return fly_error_set(table->error, FLY_INVALID_ARGUMENT, "%s:%u: %s: the value %s",
                              table->file, field->line, field->column, why);

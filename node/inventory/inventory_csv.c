@@ -463,6 +463,7 @@ enum fly_status csv_parse_table(struct csv_table *table, struct fly_bytes text, 
         inventory_unwarn(table->warn_to, warned);
         memset(table->fields, 0, sizeof table->fields);
         table->loose = true;
+        table->warn_to->refused_row[0] = '\0';
         status = parse_sheet(table, &sheet, parse, &accepted);
     }
     inventory_sheet_close(&sheet);

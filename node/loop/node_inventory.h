@@ -28,8 +28,9 @@ struct node_reload {
     struct inventory next;
     struct fly_error error;
 
-    int answer_fd;                  /* for `flynode reload`, unless the state is IDLE */
-    char problem[GOSSIP_NOTE_SIZE]; /* why the last reload was refused */
+    int answer_fd;                        /* for `flynode reload`, unless the state is IDLE */
+    char problem[GOSSIP_NOTE_SIZE];       /* why the last reload was refused */
+    char problem_row[INVENTORY_ROW_SIZE]; /* as inventory.refused_row */
 };
 
 /* If one of these changes, a slice may have other rows. */
@@ -85,8 +86,10 @@ void node_inventory_turn(struct node *n, bool may_change, struct owner_now now);
 int64_t node_inventory_deadline(const struct node *n);
 /* The slice has a new owner, which knows nothing of the calls that were under way. */
 void node_inventory_new_owner(struct node *n);
-/* Returns the fly.v1.NoteKind of what an admin should know; `out` is empty if there is nothing. */
-unsigned node_inventory_note(const struct node *n, char out[static GOSSIP_NOTE_SIZE]);
+/* Returns the fly.v1.NoteKind of what an admin should know; `out` is empty if there is nothing.
+ * `row` gets the file and line that it concerns, or "". */
+unsigned node_inventory_note(const struct node *n, char out[static GOSSIP_NOTE_SIZE],
+                             char row[static INVENTORY_ROW_SIZE]);
 /* Tells the owners on this node whether every member reads labels and conditions. */
 void node_allow_conditions(struct node *n);
 void node_inventory_fini(struct node *n);

@@ -164,7 +164,8 @@ static void refuse(struct reconcile *r, const struct inventory_machine *m, const
 {
     r->refused++;
     if (m->line != 0 && m->source == INVENTORY_OWN && r->refusal[0] == '\0') {
-        (void)snprintf(r->refusal, sizeof r->refusal, "%u: %.100s", m->line, reason);
+        (void)snprintf(r->refusal, sizeof r->refusal, "%.100s", reason);
+        r->refused_line = m->line;
     }
 }
 

@@ -75,8 +75,9 @@ struct reconcile {
     uint32_t changes;                    /* that have succeeded */
     struct reconcile_counts counts;
     uint32_t refused;
-    char refusal[FLY_NAME_SIZE * 2]; /* "line: reason" of the first row that was refused */
-    bool undecided;                  /* a machine waits for the current rows */
+    char refusal[FLY_NAME_SIZE * 2]; /* why the first refused row was refused */
+    uint32_t refused_line;
+    bool undecided;   /* a machine waits for the current rows */
     bool details_due; /* the log could not take the labels or the address of a row yet */
     bool interrupted; /* the slice is not as the round has assumed: begin another one */
 };

@@ -45,15 +45,13 @@ static void set_note(struct gossip_meta *meta, unsigned kind, const char *note)
 
 /* Gossip carries one note, and neither of two lasting faults may hide the other. The refused row
  * therefore follows the first note, in place of its last words if necessary. */
-static void append_refused_row(char note[static GOSSIP_NOTE_SIZE], const char *refusal)
+static void append_refused_row(char note[static GOSSIP_NOTE_SIZE], const char *place)
 {
-    const char *reason = strstr(refusal, ": ");
     char row[GOSSIP_NOTE_SIZE / 2];
     size_t size = 0;
     size_t used = strlen(note);
 
-    fly_text_append(row, sizeof row, &size, "; not applied: %.*s",
-                    (int)(reason != NULL ? (size_t)(reason - refusal) : strlen(refusal)), refusal);
+    fly_text_append(row, sizeof row, &size, "; not applied: %s", place);
     while (used + size >= GOSSIP_NOTE_SIZE) {
         const char *space = memrchr(note, ' ', used);
         used = space != NULL ? (size_t)(space - note) : used - 1;
@@ -65,13 +63,14 @@ static void append_refused_row(char note[static GOSSIP_NOTE_SIZE], const char *r
 static void add_inventory_note(const struct node *n, struct gossip_meta *meta)
 {
     char note[GOSSIP_NOTE_SIZE];
-    const unsigned kind = node_inventory_note(n, note);
+    char row[INVENTORY_ROW_SIZE];
+    const unsigned kind = node_inventory_note(n, note, row);
     const bool lasts = meta->note_kind == NOTE_KIND(NO_TLS) || meta->note_kind == NOTE_KIND(OTHER);
 
     if (meta->serving && meta->note[0] == '\0') {
         set_note(meta, kind, note);
     } else if (lasts && kind == NOTE_KIND(INVENTORY_FILE)) {
-        append_refused_row(meta->note, note);
+        append_refused_row(meta->note, row[0] != '\0' ? row : note);
     }
 }
 

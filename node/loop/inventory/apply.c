@@ -350,25 +350,36 @@ void node_inventory_new_owner(struct node *n)
     }
 }
 
-unsigned node_inventory_note(const struct node *n, char out[static GOSSIP_NOTE_SIZE])
+/* Gossip carries only printable ASCII. */
+static void make_printable(char *text)
+{
+    for (; *text != '\0'; text++) {
+        if (*text < ' ' || *text > '~') {
+            *text = '?';
+        }
+    }
+}
+
+unsigned node_inventory_note(const struct node *n, char out[static GOSSIP_NOTE_SIZE],
+                             char row[static INVENTORY_ROW_SIZE])
 {
     const char *slash = strrchr(n->inventory.file, '/');
     size_t used = 0;
 
     if (n->reload.problem[0] != '\0') {
         fly_text_append(out, GOSSIP_NOTE_SIZE, &used, "%s", n->reload.problem);
+        memcpy(row, n->reload.problem_row, INVENTORY_ROW_SIZE);
     } else if (n->reconcile.refusal[0] != '\0') {
-        fly_text_append(out, GOSSIP_NOTE_SIZE, &used, "%.40s:%s",
-                        slash != NULL ? slash + 1 : n->inventory.file, n->reconcile.refusal);
+        (void)snprintf(row, INVENTORY_ROW_SIZE, "%.40s:%u",
+                       slash != NULL ? slash + 1 : n->inventory.file, n->reconcile.refused_line);
+        fly_text_append(out, GOSSIP_NOTE_SIZE, &used, "%s: %s", row, n->reconcile.refusal);
     } else {
+        row[0] = '\0';
         memcpy(out, n->applying.waiting, GOSSIP_NOTE_SIZE);
         return NOTE_KIND(MACHINES_WAIT);
     }
-    for (size_t i = 0; i < used; i++) {
-        if (out[i] < ' ' || out[i] > '~') { /* gossip carries only printable ASCII */
-            out[i] = '?';
-        }
-    }
+    make_printable(out);
+    make_printable(row);
     return NOTE_KIND(INVENTORY_FILE);
 }
 

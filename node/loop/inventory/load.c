@@ -192,6 +192,7 @@ static void refuse_files(struct node *n)
                   F_STR("effect", "the node keeps its machines and regions"));
     fly_text_append(reload->problem, sizeof reload->problem, &used, "%s",
                     without_directory(text, n->config->regions_file));
+    memcpy(reload->problem_row, reload->next.refused_row, sizeof reload->problem_row);
     inventory_fini(&reload->next);
 }
 
