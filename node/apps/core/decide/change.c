@@ -345,7 +345,7 @@ static bool keep_first_limits(const struct change *c)
         return true;
     }
     if (limits != NULL &&
-        protobuf_c_message_get_packed_size(&limits->base) > APP_FIRST_LIMITS_MAX) {
+        fly__v1__app_access_limits__get_packed_size(limits) > APP_FIRST_LIMITS_MAX) {
         return app_refuse(c->refusal, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC,
                           NULL, "first_limits is too large");
     }
