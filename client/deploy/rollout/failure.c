@@ -12,6 +12,7 @@
 #include "client/workload/launch_wait.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/model/compat/sentences.h"
+#include "proto/model/workload.h"
 
 void deploy_failure_put_log(struct command *command, const char *vm)
 {
@@ -19,18 +20,39 @@ void deploy_failure_put_log(struct command *command, const char *vm)
     launch_wait_put_log(command, vm);
 }
 
+enum { LONGER_SIZE = 160 };
+
+/* The app keeps a start period for later changes, but only a process with a health check can have
+ * one, and the option reaches only the main process `w`. --timeout would take precedence. */
+static void advise_longer(const struct deploy_target *t, const Fly__V1__Workload *w,
+                          char out[static LONGER_SIZE])
+{
+    const bool is_unchecked =
+        w != NULL && w->check == NULL && strcmp(workload_health(w), "none") == 0;
+    const char *instead = t->command->timeout_given_ms != 0 && advice_has_command_line()
+                              ? " in place of --timeout"
+                              : "";
+
+    if (w != NULL && w->service != NULL && (is_unchecked || t->process_count > 1)) {
+        (void)snprintf(out, LONGER_SIZE,
+                       "a test and `start_period: 5m` in the slow service's healthcheck%s",
+                       instead);
+    } else if (is_unchecked && advice_has_command_line()) {
+        (void)snprintf(out, LONGER_SIZE, "--timeout"); /* the host was slow, not the program */
+    } else {
+        (void)snprintf(out, LONGER_SIZE, "%.120s%s", ADVISE_SETTING("health-start-period", "5m"),
+                       instead);
+    }
+}
+
 static const char *timeout_hint(const struct deploy_target *t, const struct log_signs *signs,
                                 char out[static RPC_TEXT_SIZE])
 {
     const struct program *main_program = t->process_count > 0 ? t->processes[0].program : NULL;
     const bool is_program = main_program != NULL && main_program->workload.service == NULL;
-    char longer[160];
+    char longer[LONGER_SIZE];
 
-    /* The app keeps a start period for later changes. --timeout would take precedence. */
-    (void)snprintf(longer, sizeof longer, "%.120s%s", ADVISE_SETTING("health-start-period", "5m"),
-                   t->command->timeout_given_ms != 0 && advice_has_command_line()
-                       ? " in place of --timeout"
-                       : "");
+    advise_longer(t, main_program != NULL ? &main_program->workload : NULL, longer);
     if (signs->check_command_failed && is_program) {
         (void)snprintf(
             out, RPC_TEXT_SIZE,
