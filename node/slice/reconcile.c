@@ -395,6 +395,8 @@ bool reconcile_step(struct reconcile *r, struct owner_now now)
 
 void reconcile_claim(struct reconcile *r, size_t place, struct owner_now now)
 {
+    /* An older member may have joined since the round. */
+    (void)review_details(r, &r->inventory->machines[place], SLICE_NONE);
     change(r, now, OWNER_MACHINE_ADD_CORDONED, TICKET_LISTED, place,
            &r->inventory->machines[place]);
 }
