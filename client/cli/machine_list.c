@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/cli/absent_peer.h"
 #include "client/cli/arguments.h"
 #include "client/cli/print.h"
 #include "fly/v1/edge.rpc.h"
@@ -143,23 +144,13 @@ struct machine_room machine_room_text(const Fly__V1__Machine *machine)
     return out;
 }
 
-int command_say_unheard(const struct command *command, char *const *slices, size_t count)
-{
-    for (size_t i = 0; i < count; i++) {
-        command_say(command,
-                    "incomplete result: the owner of slice %.15s did not answer, so its machines "
-                    "are missing",
-                    slices[i]);
-    }
-    return count > 0 ? EXIT_TRY_AGAIN : EXIT_DONE;
-}
-
 int machine_list_end(const struct command *command, const struct machine_list *list)
 {
     const Fly__V1__ListMachinesReply *last =
         (const Fly__V1__ListMachinesReply *)list->pages[list->page_count - 1].message;
 
-    return command_say_unheard(command, last->unheard, last->n_unheard);
+    return command_say_unheard(command, last->unheard, last->n_unheard, last->absent,
+                               last->n_absent);
 }
 
 void machine_list_fini(struct machine_list *list)

@@ -28,8 +28,6 @@ void command_size_text(uint32_t cores, uint64_t memory_bytes, struct reservation
 /* "4", "0.25" or "shared" */
 void command_cores_text(uint32_t cores, struct reservation reservation,
                         char out[static CORES_TEXT_SIZE]);
-/* Says which slices' machines are missing in what was shown. The exit code. */
-int command_say_unheard(const struct command *command, char *const *slices, size_t count);
 /* Prints a "key  value" line; the value is cleaned. */
 void command_put_line(const char *key, const char *value);
 /* Prints a VM as such lines. */

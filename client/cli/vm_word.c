@@ -10,6 +10,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "client/cli/absent_peer.h"
 #include "client/cli/command.h"
 #include "client/cli/vm_word.h"
 #include "client/lib/app_groups.h"
@@ -37,6 +38,7 @@ struct search {
     char found[VMID_TEXT_SIZE];     /* id of the one that is called so */
     char (*copies)[VMID_TEXT_SIZE]; /* of an app, among those; the first one is well if any is */
     size_t copy_count;
+    char absent[ABSENT_PEER_TEXT_SIZE]; /* a peer that did not list its VMs; or empty */
     struct failure failure;
 };
 
@@ -139,6 +141,10 @@ static enum fly_status look_through(struct command *command, struct search *sear
                 look_at(search, list->vms[i]);
             }
             search->whole = search->whole && list->n_unreachable == 0;
+            if (list->n_unreachable > 0) {
+                (void)absent_peer_text(list->unreachable[0], list->absent, list->n_absent,
+                                       search->absent);
+            }
             request.after = list->next;
         }
         rpc_reply_fini(&reply);
@@ -181,8 +187,8 @@ static _Noreturn void refuse(struct command *command, struct search *search)
         failure->reason = FLY__V1__REASON__REASON_OWNER_UNREACHABLE;
         failure->retryable = true;
         (void)snprintf(failure->message, sizeof failure->message,
-                       "cannot resolve the name '%.63s': some VMs could not be listed",
-                       search->name);
+                       "cannot resolve the name '%.63s': some VMs%s%s could not be listed",
+                       search->name, search->absent[0] != '\0' ? " of " : "", search->absent);
         (void)snprintf(failure->hint, sizeof failure->hint, "use the VM's id from 'flyrpc list'");
     } else {
         failure->status = FLY_NOT_FOUND;

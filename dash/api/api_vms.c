@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "client/lib/output/shape.h"
+#include "client/lib/output/shape_reply.h"
 #include "dash/api/api_key.h"
 #include "dash/api/task.h"
 #include "fly/v1/edge.rpc.h"
@@ -68,8 +69,9 @@ static json_t *list_json(const ProtobufCMessage *message)
     }
     (void)snprintf(next, sizeof next, "%llu", (unsigned long long)page->next);
     /* a text: it is larger than what JavaScript's numbers hold exactly */
-    return json_pack("{s:o,s:o,s:o}", "vms", vms, "next",
-                     page->next != 0 ? json_string(next) : json_null(), "unreachable", missing);
+    return json_pack("{s:o,s:o,s:o,s:o}", "vms", vms, "next",
+                     page->next != 0 ? json_string(next) : json_null(), "unreachable", missing,
+                     "absent", shape_absent_peers(page->absent, page->n_absent));
 }
 
 void api_list_vms(struct api *api, struct http_call *call, const char *rest)

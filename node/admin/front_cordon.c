@@ -15,6 +15,7 @@
 #include "node/admin/ledger_sync.h"
 #include "node/admin/row_status.h"
 #include "node/inventory/cordons.h"
+#include "node/server/absence.h"
 #include "node/server/forward.h"
 #include "node/server/handler.h"
 #include "node/server/node_name.h"
@@ -91,10 +92,12 @@ static void finish(struct front_cordons *c)
     c->call = NULL;
 }
 
-static void fail(struct front_cordons *c, const char *text)
+static void fail(const struct front *f, const char *text)
 {
+    struct front_cordons *c = admin_state(f)->cordons;
+
     front_refuse(c->call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_JOURNAL, true,
-                 "the request is safe to retry", "%s", text);
+                 "the request is safe to retry", "%s: %s", f->config.node_name, text);
     c->call = NULL;
 }
 
@@ -191,7 +194,7 @@ static void begin(struct front *f, const struct front_request *in, uint32_t slic
 
     if (why != NULL) {
         front_turn_away(in->call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_BUSY, true, "try again",
-                        "%s", why);
+                        "%s: %s", absence_of(f, slice).who, why);
         return;
     }
     const struct slice_state *s = owner_state(router_owner(f->config.router, slice));
@@ -212,7 +215,7 @@ static void begin(struct front *f, const struct front_request *in, uint32_t slic
     if (choose(f, s, machine, in->now.wall_ms)) {
         front_ledger_await_copies(f, true);
     } else {
-        fail(c, "this node cannot record any further cordon");
+        fail(f, "this node cannot record any further cordon");
     }
 }
 
@@ -224,7 +227,7 @@ static void propose(struct front *f, struct owner_now now)
     const uint64_t last = front_slot_take(&f->directs, c->call);
 
     if (last == 0) {
-        fail(c, "too many calls are in progress on this node");
+        fail(f, "too many calls are in progress on this node");
         return;
     }
     c->proposed = true;
@@ -252,12 +255,12 @@ void front_cordons_turn(struct front *f, struct owner_now now)
     }
     front_ledger_await_copies(f, false);
     if (!is_safe) {
-        fail(c,
+        fail(f,
              copies.here
                  ? "the cordon is in effect, but too few peers have stored it to survive a takeover"
                  : "cannot write the change to this node's disk");
     } else if (c->changed_count > 0 && router_owner(f->config.router, c->slice) == NULL) {
-        fail(c, "the slice of these machines is unavailable");
+        fail(f, "the slice of these machines is unavailable");
     } else if (c->changed_count == 0) {
         finish(c);
     } else {
@@ -275,7 +278,7 @@ int64_t front_cordons_deadline(const struct front *f)
 void front_cordons_abandon(struct front *f)
 {
     if (admin_state(f)->cordons->call != NULL && !admin_state(f)->cordons->proposed) {
-        fail(admin_state(f)->cordons, "the node is stopping");
+        fail(f, "the node is stopping");
     }
 }
 
@@ -292,11 +295,33 @@ static void front_cordon_answer(struct front *f, struct rpc_call *call,
                      F_U64("count", c->changed_count), F_STR("first", c->changed[0].text));
         finish(c);
     } else {
-        fail(c, answer->text != NULL ? answer->text : "cannot write the change to the slice's log");
+        fail(f, answer->text != NULL ? answer->text : "cannot write the change to the slice's log");
     }
 }
 
 /* --- the way there --- */
+
+/* The name may be that of a peer which leads no slice now, or of a machine that only an absent peer
+ * knows. True: refused here. */
+static bool refuse_if_absent(const struct front *f, struct rpc_call *call, const char *name)
+{
+    uint32_t slices[STREAMS_MAX];
+    const uint32_t count = front_slices_from(f, 0, slices);
+    uint32_t absent = absence_unheard(f);
+    struct refusal r;
+
+    for (uint32_t i = 0; i < count && name[0] != '\0'; i++) {
+        if (!catalog_slice_reachable(f->config.catalog, slices[i]) &&
+            strcmp(absence_of(f, slices[i]).node, name) == 0) {
+            absent = slices[i];
+        }
+    }
+    if (absent != 0) {
+        absence_refusal(f, absent, &r, "cannot look up '%.63s'", name);
+        refusal_turn_away(call, &r);
+    }
+    return absent != 0;
+}
 
 /* Whose machines, and which; false: refused here. */
 static bool look_up(const struct front *f, struct rpc_call *call, const Fly__V1__CordonRequest *q,
@@ -331,6 +356,9 @@ static bool look_up(const struct front *f, struct rpc_call *call, const Fly__V1_
         refusal_turn_away(call, &waits);
         return false;
     }
+    if (refuse_if_absent(f, call, name)) {
+        return false;
+    }
     front_turn_away(call, FLY_NOT_FOUND, FLY__V1__REASON__REASON_NOT_FOUND, false,
                     "list nodes with 'flyrpc members' and machines with 'flyrpc machines'",
                     "no machine, or node that owns machines, has that name");
@@ -351,11 +379,7 @@ static void ask_away(struct front *f, struct rpc_call *call, uint32_t slice, con
     q.slice = slice;
     q.machine = (char *)(uintptr_t)machine;
     q.cordon = cordon;
-    if (!front_forward(f, call, remote, front_relay)) {
-        front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
-                        "try again; a node that is down receives no new VMs",
-                        "the node that owns these machines is unreachable: nothing was changed");
-    }
+    front_forward_to_slice(f, call, slice, remote);
 }
 
 static void cordon_here(struct front *f, const struct front_request *in)

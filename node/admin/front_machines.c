@@ -17,6 +17,7 @@
 #include "fly/v1/edge.rpc.h"
 #include "node/admin/feature_state.h"
 #include "node/admin/row_status.h"
+#include "node/server/absence.h"
 #include "node/server/handler.h"
 #include "node/server/machine_details.h"
 #include "proto/base/check.h"
@@ -223,6 +224,7 @@ static void send_page(struct front *f, struct rpc_call *call, const struct page 
     char(*addresses)[FLY_MACHINE_ADDRESS_SIZE] = calloc(page->count + 1, sizeof *addresses);
     char cursor[CURSORS_TEXT_SIZE];
     struct slice_texts unheard;
+    struct absent_peers absent;
 
     FLY_CHECK(machines != NULL && pointers != NULL && slices != NULL && addresses != NULL);
     for (uint32_t i = 0; i < page->count; i++) {
@@ -257,6 +259,9 @@ static void send_page(struct front *f, struct rpc_call *call, const struct page 
     front_slices_fill(f, catalog_slice_unheard, true, &unheard);
     reply.n_unheard = unheard.count;
     reply.unheard = unheard.pointers;
+    absent_peers_fill(&absent, f);
+    reply.n_absent = absent.count;
+    reply.absent = absent.pointers;
     rpc_call_reply(call, &reply.base);
     free(hosts);
     free(slices);

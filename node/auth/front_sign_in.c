@@ -13,6 +13,7 @@
 #include "fly/v1/edge.rpc.h"
 #include "node/auth/auth.h"
 #include "node/auth/key_holder.h"
+#include "node/server/absence.h"
 #include "node/server/handler.h"
 #include "node/statedir/renewal.h"
 #include "node/successor/key_home.h"
@@ -311,6 +312,18 @@ static bool read_login(const struct front *f, struct rpc_call *call, int64_t wal
     return false;
 }
 
+static void send_claim(struct front *f, const struct front_request *in, uint32_t slice,
+                       const struct owner_call *claim, const char *token)
+{
+    struct refusal r;
+
+    *front_slot_slice(&f->directs, claim->ticket) = slice;
+    if (!router_call(f->config.router, slice, claim, token, in->call, in->now)) {
+        absence_refusal(f, slice, &r, "cannot record the use of the invite");
+        refusal_turn_away(front_slot_give(&f->directs, claim->ticket), &r);
+    }
+}
+
 static void login(struct front *f, const struct front_request *in)
 {
     const int64_t wall_ms = front_wall_ms(f, in->now);
@@ -331,13 +344,8 @@ static void login(struct front *f, const struct front_request *in)
     claim.ticket = front_slot_take(&f->directs, in->call);
     if (claim.ticket == 0) {
         front_refuse_overloaded(in->call, "calls");
-    } else if (!router_call(f->config.router, router_key_home(f->config.router), &claim, token,
-                            in->call, in->now)) {
-        refuse(
-            front_slot_give(&f->directs, claim.ticket), FLY_UNAVAILABLE,
-            FLY__V1__REASON__REASON_OWNER_UNREACHABLE,
-            "the owner of the slice that records invites is unreachable: the invite was not used",
-            "try again; `flyrpc cluster slice list` shows why");
+    } else {
+        send_claim(f, in, router_key_home(f->config.router), &claim, token);
     }
     sodium_memzero(token, sizeof token);
 }
@@ -352,7 +360,8 @@ static void front_login_answer(struct front *f, struct rpc_call *call, const str
     if (a->code != OWNER_CANCELLED) {
         front_refuse(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
                      "try again; if the invite is then reported as used, ask for a new one",
-                     "cannot check whether the invite was already used");
+                     "cannot check whether the invite was already used: %s",
+                     absence_of(f, *front_slot_slice(&f->directs, a->ticket)).text);
         return;
     }
     if (a->replayed) {

@@ -75,7 +75,8 @@ static bool edge_serves(const struct front *f, struct rpc_call *call, bool early
     if (!f->open && !(edge && early)) {
         front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
                         "try again in a moment, or use another edge",
-                        "this node has just started and is still discovering the cluster");
+                        "%s has just started and is still discovering the cluster",
+                        f->config.node_name);
         return false;
     }
     if (!edge) {

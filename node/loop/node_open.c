@@ -11,6 +11,7 @@
 
 #include "dash/dash.h"
 #include "node/auth/shared_gate.h"
+#include "node/cluster/keys/sync.h"
 #include "node/loop/features.h"
 #include "node/loop/node_gateways.h"
 #include "node/loop/node_parts.h"
@@ -200,6 +201,7 @@ void node_make_front(struct node *n, front_lead *lead)
     config.dispatch = front_call;
     config.keys = &n->keys.view;
     config.key_store = n->keys.store;
+    config.contacts = n->keys.sync != NULL ? key_sync_contacts(n->keys.sync) : NULL;
     config.hosts = n->hosts;
     config.settings = n->config;
     config.shared_gate = n->gate;

@@ -11,8 +11,10 @@
 #include "node/admin/row_status.h"
 #include "node/cluster/core/catalog/lookup.h"
 #include "node/placement/launch.h"
+#include "node/server/absence.h"
 #include "node/server/machine_details.h"
 #include "proto/base/check.h"
+#include "proto/model/machine_labels.h"
 
 struct match {
     uint32_t region_order; /* position in the request's list; `any` is last */
@@ -212,6 +214,48 @@ static bool has_matching_machine(const struct catalog *catalog, const struct loo
     return false;
 }
 
+/* Whether a machine had room for the VM when its peer was last heard, and now waits for that peer.
+ */
+static bool has_absent_room(const struct front *f, const struct lookup *lookup, uint32_t slice)
+{
+    const struct catalog *catalog = f->config.catalog;
+    const struct gossip_member *host = directory_host(f->config.directory, slice);
+    const struct reservation needs = RESERVED(&lookup->search.spec);
+    const bool reachable = catalog_slice_reachable(catalog, slice);
+    struct catalog_machine m;
+
+    if ((reachable && host == directory_owner(f->config.directory, slice)) ||
+        (lookup->search.spec.runs && host != NULL && !host->meta.runs)) {
+        return false;
+    }
+    for (uint64_t at = 0; catalog_machine_next(catalog, slice, &at, &m);) {
+        if ((!reachable || m.withheld) && !m.cordoned &&
+            (uint64_t)m.cores_free * MILLICORES + m.extra_millicores_free >= needs.millicores &&
+            m.memory_free_bytes >= needs.memory_bytes &&
+            region_order(catalog, lookup, m.region) != UINT32_MAX &&
+            where_matches(lookup->search.where, m.labels)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Only an empty answer claims that there is no room, so only that one pays for a scan. */
+static void find_absent(const struct front *f, const struct lookup *lookup,
+                        struct absent_peers *out)
+{
+    uint32_t slices[STREAMS_MAX];
+    const uint32_t count = front_slices_from(f, 0, slices);
+
+    out->count = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        if (catalog_slice_unheard(f->config.catalog, slices[i]) ||
+            (lookup->count == 0 && has_absent_room(f, lookup, slices[i]))) {
+            absent_peers_add(out, f, slices[i]);
+        }
+    }
+}
+
 static void reply(const struct front *f, struct rpc_call *call, struct lookup *lookup)
 {
     Fly__V1__CandidatesReply message = FLY__V1__CANDIDATES_REPLY__INIT;
@@ -222,6 +266,7 @@ static void reply(const struct front *f, struct rpc_call *call, struct lookup *l
     } *rows = calloc(lookup->search.limit, sizeof *rows);
     Fly__V1__Candidate *pointers[CANDIDATES_MAX];
     struct slice_texts unheard;
+    struct absent_peers absent;
 
     FLY_CHECK(rows != NULL);
     for (size_t i = 0; i < lookup->count; i++) {
@@ -250,6 +295,9 @@ static void reply(const struct front *f, struct rpc_call *call, struct lookup *l
     message.fits = lookup->search.fits;
     message.unheard = unheard.pointers;
     message.n_unheard = unheard.count;
+    find_absent(f, lookup, &absent);
+    message.absent = absent.pointers;
+    message.n_absent = absent.count;
     message.where = lookup->search.where;
     message.no_match = lookup->search.where[0] != '\0' && lookup->count == 0 &&
                        unheard.count == 0 && !has_matching_machine(f->config.catalog, lookup);

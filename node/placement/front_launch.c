@@ -91,7 +91,7 @@ static void launch_finish(struct front *f, struct launch_slot *slot)
         front_launch_say(f, &slot->launch, &r);
         front_launch_refuse(f, slot, &r);
     } else {
-        front_launch_say_unknown(result->text, &r);
+        front_launch_say_unknown(f, &slot->launch, &r);
         front_key_advise(&slot->launch.spec, &r);
         refusal_send(slot->call, &r);
     }

@@ -7,6 +7,7 @@
 #include "node/admin/row_status.h"
 #include "node/placement/front_where.h"
 #include "node/placement/launch.h"
+#include "node/server/absence.h"
 #include "node/server/handler.h"
 #include "proto/base/bytes.h"
 
@@ -171,6 +172,12 @@ bool front_launch_regions(struct front *f, struct rpc_call *call, const char *li
         spec->any = false;
     } else if (spec->any) {
         add_any(f, spec);
+    }
+    if (spec->region_count == 0 && absence_unheard(f) != 0) {
+        struct refusal r;
+        absence_refusal(f, absence_unheard(f), &r, "cannot tell which regions have machines");
+        refusal_send(call, &r);
+        return false;
     }
     if (spec->region_count == 0) {
         struct refusal waits;

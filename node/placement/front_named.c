@@ -12,6 +12,7 @@
 
 #include "node/admin/row_status.h"
 #include "node/placement/launch.h"
+#include "node/server/absence.h"
 #include "proto/model/machine_labels.h"
 
 static bool refuse(struct rpc_call *call, const char *message)
@@ -155,7 +156,9 @@ static struct obstacle obstacle_of(const struct front *f, const struct launch *l
     if (spec->only != 0 && spec->only != slice) {
         return (struct obstacle){PROSPECT_NEVER, "does not have the volume"};
     }
-    if (l->result.full[index].silent != 0 || machine.withheld) {
+    /* A peer that has taken the slice over answers, but may have no right to use this machine. */
+    if (l->result.full[index].silent != 0 || machine.withheld ||
+        !catalog_slice_reachable(f->config.catalog, slice)) {
         return (struct obstacle){PROSPECT_UNREACHABLE, "is unreachable"};
     }
     if (workload_given(&spec->workload) &&
@@ -169,17 +172,13 @@ static struct obstacle obstacle_of(const struct front *f, const struct launch *l
 
 static void explain_unknown(const struct front *f, const char *machine, struct refusal *r)
 {
-    struct slice_texts unheard;
+    const uint32_t unheard = absence_unheard(f);
 
     if (row_status_explain_waiting(f, (struct row_query){.machine = machine}, r)) {
         return;
     }
-    front_slices_fill(f, catalog_slice_unheard, true, &unheard);
-    if (unheard.count > 0) {
-        refusal_set(r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
-                    "try again; `flyrpc cluster slice list` shows why",
-                    "unknown machine '%s': this edge has not heard from slice %s", machine,
-                    unheard.texts[0]);
+    if (unheard != 0) {
+        absence_refusal(f, unheard, r, "cannot look up machine '%s'", machine);
     } else {
         refusal_set(r, FLY_NOT_FOUND, FLY__V1__REASON__REASON_NOT_FOUND, false,
                     "`flyrpc candidates` lists machines with capacity", "unknown machine '%s'",
@@ -193,13 +192,13 @@ void front_named_explain(const struct front *f, const struct launch *l, struct r
         enum fly_status status;
         Fly__V1__Reason reason;
     } codes[] = {
-        [PROSPECT_UNREACHABLE] = {FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE},
         [PROSPECT_FULL] = {FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_REGION_FULL},
         [PROSPECT_CORDONED] = {FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_CORDONED},
         [PROSPECT_NEVER] = {FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_TOO_LARGE},
         [PROSPECT_NO_MATCH] = {FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NO_MATCH},
     };
     enum prospect best = PROSPECT_NO_MATCH;
+    uint32_t absent = 0;
     char list[REFUSAL_TEXT_SIZE] = "";
 
     if (l->spec.regions[0].candidate_count == 0) {
@@ -209,9 +208,15 @@ void front_named_explain(const struct front *f, const struct launch *l, struct r
     for (uint32_t i = 0; i < l->spec.region_count; i++) {
         const struct obstacle obstacle = obstacle_of(f, l, i);
         const size_t used = strlen(list);
+        absent =
+            obstacle.prospect == PROSPECT_UNREACHABLE ? l->spec.regions[i].candidates[0] : absent;
         best = obstacle.prospect < best ? obstacle.prospect : best;
         (void)snprintf(list + used, sizeof list - used, "%s%s %s", i > 0 ? ", " : "",
                        l->spec.regions[i].machine, obstacle.text);
+    }
+    if (absent != 0) {
+        absence_refusal(f, absent, r, "no candidate accepted the VM (%s)", list);
+        return;
     }
     refusal_set(r, codes[best].status, codes[best].reason, best < PROSPECT_NEVER,
                 "look up fresh candidates, or launch without candidates",

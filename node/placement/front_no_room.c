@@ -8,6 +8,7 @@
 #include "node/placement/front_named.h"
 #include "node/placement/front_where.h"
 #include "node/placement/launch.h"
+#include "node/server/absence.h"
 #include "node/server/handler.h"
 #include "node/slice/core/base/limits.h"
 #include "proto/base/append.h"
@@ -27,16 +28,15 @@ static bool placeable(const struct launch_spec *spec)
 static void say_silent(const struct front *f, const struct launch *l, uint32_t silent,
                        const char *hint, struct refusal *r)
 {
-    const struct gossip_member *owner = directory_host(f->config.directory, silent);
+    const struct absence peer = absence_of(f, silent);
     const struct launch_spec *spec = &l->spec;
-    char who[sizeof "slice " + SLICE_TEXT_SIZE] = "slice ";
     char asked[RESERVATION_TEXT_SIZE];
 
-    slice_format(silent, who + strlen(who));
     (void)reservation_format(RESERVED(spec), asked);
-    refusal_set(r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true, hint,
-                "%s is unreachable, and no other node has capacity for %s in region %s",
-                owner != NULL ? owner->credential.name : who, asked, launch_region(l)->code);
+    refusal_set(r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
+                hint != NULL ? hint : peer.hint,
+                "%s, and no other node has capacity for %s in region %s", peer.text, asked,
+                launch_region(l)->code);
 }
 
 /* No machine is large enough, as the catalog has them all. */
@@ -124,8 +124,8 @@ static void say_region(const struct front *f, const struct launch *l, struct ref
     const struct catalog_region *near =
         catalog_nearest_fit(f->config.catalog, region, launch_cores(spec), launch_memory(spec));
     const enum why why = why_full(spec, &l->result.full[l->result.region], &sizes);
-    const char *hint = why == OF_SILENCE ? "try again; `flyrpc cluster slice list` shows why"
-                                         : "request a smaller VM: no region has that much capacity";
+    const char *hint =
+        why == OF_SILENCE ? NULL : "request a smaller VM: no region has that much capacity";
     char place[REFUSAL_TEXT_SIZE];
 
     if (near != NULL) {
@@ -217,6 +217,27 @@ static void meet_all(const struct front *f, const struct launch_spec *spec, bool
     }
 }
 
+/* A slice that did not say whether it has room in one of the launch's regions; 0: none. */
+static uint32_t find_silent(const struct front *f, const struct launch *l)
+{
+    const struct catalog *c = f->config.catalog;
+    const struct launch_spec *spec = &l->spec;
+    const uint32_t count = spec->any ? catalog_region_count(c) : l->result.region + 1;
+    uint32_t silent = 0;
+
+    for (uint32_t i = 0; i <= l->result.region && silent == 0; i++) {
+        silent = l->result.full[i].silent;
+    }
+    for (uint32_t i = 0; i < count && silent == 0; i++) {
+        const char *code = spec->any ? catalog_region_at(c, i)->code : spec->regions[i].code;
+        silent =
+            workload_given(&spec->workload)
+                ? front_absent_host(f, code, spec)
+                : catalog_region_sizes(c, code, launch_cores(spec), launch_memory(spec)).silent;
+    }
+    return placeable(spec) ? silent : 0;
+}
+
 static void say_regions(const struct front *f, const struct launch *l, struct refusal *r)
 {
     static const struct {
@@ -262,6 +283,12 @@ static void say_regions(const struct front *f, const struct launch *l, struct re
         end = met[hopes[i]] ? hopes[i] : end;
     }
     (void)reservation_format(RESERVED(&l->spec), asked);
+    const uint32_t silent = find_silent(f, l);
+    if (silent != 0) {
+        absence_refusal(f, silent, r, "no reachable machine has capacity for %s (%s)", asked,
+                        words);
+        return;
+    }
     refusal_set(r, ends[end].status, ends[end].reason, ends[end].retryable, ends[end].hint,
                 "no capacity for %s: %s%s", asked, words,
                 l->spec.any ? ", and no other region has capacity" : "");
@@ -291,7 +318,7 @@ void front_no_room_say(const struct front *f, const struct launch *l, struct ref
         say_waiting(f, &l->spec, r);
         return;
     }
-    if (l->result.room.apart && l->result.room.folder_missing == 0) {
+    if (l->result.room.apart && l->result.room.folder_missing == 0 && find_silent(f, l) == 0) {
         refusal_set(r, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_REGION_FULL, true,
                     "launch without --not-with, or add another machine",
                     "every machine in %s with capacity has a VM labelled %s",

@@ -222,7 +222,7 @@ static void answer(struct front *f, struct launch_slot *slot)
         }
         front_launch_refuse(f, slot, &run->why);
     } else {
-        front_launch_say_unknown(slot->launch.result.text, &r);
+        front_launch_say_unknown(f, &slot->launch, &r);
         front_key_advise(&run->spec, &r);
         refusal_send(slot->call, &r);
     }
@@ -317,6 +317,7 @@ void front_together_undone(struct front *f, uint64_t ticket, bool sure)
 static void abandon(struct front *f, struct launch_slot *slot)
 {
     slot->launch.result.text = "the node is stopping";
+    slot->launch.result.blamed = 0;
     slot->together->t.end = LAUNCH_UNKNOWN;
     answer(f, slot);
 }

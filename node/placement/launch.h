@@ -53,7 +53,7 @@ void front_launch_again(struct front *f, struct launch_slot *slot, struct launch
                         struct owner_now now);
 /* Why it got no VM: into `r`, but for the tags. */
 void front_launch_say(struct front *f, const struct launch *l, struct refusal *r);
-void front_launch_say_unknown(const char *why, struct refusal *r);
+void front_launch_say_unknown(const struct front *f, const struct launch *l, struct refusal *r);
 /* With what its regions have instead. */
 void front_launch_refuse(struct front *f, struct launch_slot *slot, struct refusal *r);
 /* Its call was answered. */

@@ -1,8 +1,32 @@
 /* launch_refusal - explains why a launch got no VM. */
+#include <stdio.h>
+
 #include "node/placement/front_quota.h"
 #include "node/placement/launch.h"
+#include "node/server/absence.h"
 #include "node/successor/key_home.h"
 #include "proto/base/check.h"
+
+/* Says which node has kept the launch from a decision, and how. */
+static void describe_failure(const struct front *f, const struct launch *l,
+                             char out[static REFUSAL_TEXT_SIZE])
+{
+    const struct launch_result *result = &l->result;
+    const char *text = result->text != NULL ? result->text : "a slice owner did not respond";
+
+    if (result->blamed == 0) {
+        (void)fly_copy_string(out, REFUSAL_TEXT_SIZE, text);
+        return;
+    }
+    const struct absence peer = absence_of(f, result->blamed);
+    if (result->unanswered) {
+        (void)snprintf(out, REFUSAL_TEXT_SIZE, "%s%s",
+                       result->blamed == l->home ? "cannot check the launch's key: " : "",
+                       peer.text);
+    } else {
+        (void)snprintf(out, REFUSAL_TEXT_SIZE, "%s (on %s)", text, peer.who);
+    }
+}
 
 void front_launch_say(struct front *f, const struct launch *l, struct refusal *r)
 {
@@ -62,13 +86,20 @@ void front_launch_say(struct front *f, const struct launch *l, struct refusal *r
     Fly__V1__Reason reason = status == FLY_RESOURCE_EXHAUSTED
                                  ? FLY__V1__REASON__REASON_TABLE_FULL
                                  : FLY__V1__REASON__REASON_OWNER_UNREACHABLE;
-    refusal_set(r, status, reason, true, "nothing was launched; try again", "%s",
-                result->text != NULL ? result->text : "the slice's owner did not decide in time");
+    char why[REFUSAL_TEXT_SIZE];
+    describe_failure(f, l, why);
+    /* The key may have a VM from an earlier request, so nothing is claimed about that. */
+    refusal_set(r, status, reason, true,
+                result->unanswered ? absence_of(f, result->blamed).hint
+                                   : "try again with the same key",
+                "%s", why);
 }
 
-void front_launch_say_unknown(const char *why, struct refusal *r)
+void front_launch_say_unknown(const struct front *f, const struct launch *l, struct refusal *r)
 {
+    char why[REFUSAL_TEXT_SIZE];
+
+    describe_failure(f, l, why);
     refusal_set(r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OUTCOME_UNKNOWN, true,
-                "try again with the same key", "the outcome is not known: %s",
-                why != NULL ? why : "a slice owner did not respond");
+                "try again with the same key", "the outcome is not known: %s", why);
 }

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/server/absence.h"
 #include "node/server/handler.h"
 #include "proto/base/check.h"
 
@@ -79,6 +80,7 @@ bool front_send(struct front *f, const struct remote_call *remote, links_done *d
 struct forward {
     struct front *front;
     forward_done *done;
+    uint32_t slice; /* not 0: a call without an answer is blamed on this slice's node */
 };
 
 void front_relay(struct front *f, struct rpc_call *call, const struct rpc_reply *reply)
@@ -91,20 +93,43 @@ void front_relay(struct front *f, struct rpc_call *call, const struct rpc_reply 
     }
 }
 
+static void refuse_unanswered(const struct front *f, struct rpc_call *call, uint32_t slice,
+                              bool sent)
+{
+    struct refusal r;
+
+    absence_refusal(f, slice, &r, "%s",
+                    sent ? "the outcome is not known" : "cannot make the change");
+    if (sent) {
+        r.reason = FLY__V1__REASON__REASON_OUTCOME_UNKNOWN;
+        refusal_send(call, &r);
+    } else {
+        refusal_turn_away(call, &r);
+    }
+}
+
+static bool is_silence(const struct rpc_reply *reply)
+{
+    return reply->status == FLY_DEADLINE_EXCEEDED ||
+           (reply->status == FLY_UNAVAILABLE && reply->detail.size == 0);
+}
+
 static void on_forwarded(void *user, uint64_t ticket, struct rpc_reply *reply)
 {
     struct forward *forward = user;
     struct rpc_call *call = front_slot_give(&forward->front->served, ticket);
 
-    if (call != NULL) {
+    if (call != NULL && forward->slice != 0 && is_silence(reply)) {
+        refuse_unanswered(forward->front, call, forward->slice, reply->sent);
+    } else if (call != NULL) {
         forward->done(forward->front, call, reply);
     }
     rpc_reply_fini(reply);
     free(forward);
 }
 
-bool front_forward(struct front *f, struct rpc_call *call, struct remote_call remote,
-                   forward_done *done)
+static bool begin_forward(struct front *f, struct rpc_call *call, struct remote_call remote,
+                          forward_done *done, uint32_t slice)
 {
     const uint64_t ticket = front_slot_take(&f->served, call);
 
@@ -113,7 +138,7 @@ bool front_forward(struct front *f, struct rpc_call *call, struct remote_call re
     }
     struct forward *forward = malloc(sizeof *forward);
     FLY_CHECK(forward != NULL);
-    *forward = (struct forward){.front = f, .done = done};
+    *forward = (struct forward){.front = f, .done = done, .slice = slice};
     remote.parent = call;
     remote.as_user = true;
     if (front_send(f, &remote, on_forwarded, forward, ticket)) {
@@ -122,6 +147,27 @@ bool front_forward(struct front *f, struct rpc_call *call, struct remote_call re
     (void)front_slot_give(&f->served, ticket);
     free(forward);
     return false;
+}
+
+bool front_forward(struct front *f, struct rpc_call *call, struct remote_call remote,
+                   forward_done *done)
+{
+    return begin_forward(f, call, remote, done, 0);
+}
+
+void front_forward_to_slice(struct front *f, struct rpc_call *call, uint32_t slice,
+                            struct remote_call remote)
+{
+    const int64_t deadline_ms = rpc_call_deadline_ms(call);
+    /* The caller must still be waiting when it learns who was silent. */
+    const int64_t patience_ms = (deadline_ms - host_now().boot_ms) * 3 / 4;
+
+    if (deadline_ms != 0 && patience_ms > 0 && patience_ms < remote.timeout_ms) {
+        remote.timeout_ms = patience_ms;
+    }
+    if (!begin_forward(f, call, remote, front_relay, slice)) {
+        refuse_unanswered(f, call, slice, false);
+    }
 }
 
 /* --- fan-out --- */

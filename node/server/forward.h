@@ -38,6 +38,9 @@ forward_done front_relay;
  * False: nothing was sent, and the caller must refuse the call. */
 bool front_forward(struct front *f, struct rpc_call *call, struct remote_call remote,
                    forward_done *done);
+/* Forwards a change to the node of a slice, and relays its answer or says that it is absent. */
+void front_forward_to_slice(struct front *f, struct rpc_call *call, uint32_t slice,
+                            struct remote_call remote);
 
 /* Concurrent calls with one completion. Embed the struct in the state that collects the replies. */
 struct fanout;

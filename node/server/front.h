@@ -23,6 +23,7 @@
 #include "node/statedir/identity.h"
 #include "proto/rpc/server.h"
 
+struct contacts;
 struct etcd;
 struct front;
 struct front_method;
@@ -42,6 +43,7 @@ struct front_config {
     const struct node_config *settings; /* NULL: this node stores no domains */
     const struct key_view *keys;        /* in force; front_issuer_load follows each change */
     struct key_store *key_store;
+    struct contacts *contacts; /* NULL: no other nodes (dev) */
     const char *node_name;
     const char *state; /* its folder; NULL: no history is stored */
     uint32_t roles;    /* of enum node_role */

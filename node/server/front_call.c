@@ -53,6 +53,11 @@ struct rpc_call *front_slot_peek(const struct direct_table *t, uint64_t ticket)
     return t->slots[of.place].generation == of.generation ? t->slots[of.place].call : NULL;
 }
 
+uint32_t *front_slot_slice(const struct direct_table *t, uint64_t ticket)
+{
+    return &t->slots[ticket_decode(ticket).place].slice;
+}
+
 struct rpc_call *front_slot_give(struct direct_table *t, uint64_t ticket)
 {
     const struct ticket of = ticket_decode(ticket);

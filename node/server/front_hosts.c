@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "node/cluster/peers/refusal_cause.h"
+#include "node/server/absence.h"
 #include "node/server/handler.h"
 #include "node/server/machine_details.h"
 #include "proto/base/append.h"
@@ -140,6 +141,17 @@ bool front_has_host(const struct front *f, const char *region)
     /* `dev`, without gossip */
     return d->member_count == 0 && f->config.region != NULL &&
            strcmp(f->config.region, region) == 0;
+}
+
+uint32_t front_absent_host(const struct front *f, const char *region,
+                           const struct launch_spec *spec)
+{
+    const uint32_t silent =
+        catalog_region_sizes(f->config.catalog, region, launch_cores(spec), launch_memory(spec))
+            .silent;
+    const struct gossip_member *m = directory_host(f->config.directory, silent);
+
+    return (spec->only == 0 || spec->only == silent) && (m == NULL || m->meta.runs) ? silent : 0;
 }
 
 /* What to do: "other regions with one: NRT, FRA". `has`: `region` has one too. */
@@ -286,12 +298,28 @@ static void say_memory(const struct launch_spec *spec, const struct host_lack *l
         lack->machine, asked, left, all);
 }
 
+static void say_full(const struct owner_room *room, const char *region, const char *asked,
+                     const char *hint, struct refusal *r)
+{
+    char cores[CORES_TEXT_SIZE];
+    char most[FLY_TIME_TEXT_SIZE];
+
+    fly_size_format(room->memory_free_max_bytes, most);
+    (void)millicores_format(machine_millicores(room->cores_free_max, room->extra_millicores_free),
+                            cores);
+    refusal_set(r, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_REGION_FULL, true, hint,
+                "no host in %s has %s free; the most available is %s cores and %s", region, asked,
+                cores, most);
+}
+
 void front_hosts_say(const struct front *f, const struct launch *l, struct refusal *r)
 {
     const struct owner_room *room = &l->result.room;
     const struct launch_spec *spec = &l->spec;
     const char *region = launch_region(l)->code;
     const bool has = front_has_host(f, region);
+    const uint32_t silent = l->result.full[l->result.region].silent;
+    const uint32_t absent = silent != 0 ? silent : front_absent_host(f, region, spec);
     char hint[REFUSAL_TEXT_SIZE];
     char asked[RESERVATION_TEXT_SIZE];
     char most[FLY_TIME_TEXT_SIZE];
@@ -320,11 +348,12 @@ void front_hosts_say(const struct front *f, const struct launch *l, struct refus
         return;
     }
     find_hint(f, region, has, hint, sizeof hint);
-    /* of no region: only what was not heard yet, which may run programs anywhere */
-    if (!has && catalog_region_sizes(f->config.catalog, "", 0, 0).silent == 0) {
+    if (absent != 0 && (silent != 0 || room->lack.kind == HOST_LACKS_NOTHING)) {
+        absence_refusal(f, absent, r, "no reachable host in region %s has capacity", region);
+    } else if (!has && catalog_region_sizes(f->config.catalog, "", 0, 0).silent == 0) {
         refusal_set(r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_REGION_FULL, false, hint,
                     "no machine in region %s runs programs", region);
-    } else if (!has || l->result.full[l->result.region].silent != 0 || room->machines == 0) {
+    } else if (!has || room->machines == 0) {
         refusal_set(r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
                     "try again; `flyrpc members` shows why", "a host in region %s is unreachable",
                     region);
@@ -339,14 +368,7 @@ void front_hosts_say(const struct front *f, const struct launch *l, struct refus
     } else if (room->lack.kind == HOST_LACKS_ARCH) {
         say_arch(f, &room->lack, region, spec->arch, r);
     } else if (room->fits_empty) {
-        char cores[CORES_TEXT_SIZE];
-        fly_size_format(room->memory_free_max_bytes, most);
-        refusal_set(
-            r, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_REGION_FULL, true, hint,
-            "no host in %s has %s free; the most available is %s cores and %s", region, asked,
-            millicores_format(machine_millicores(room->cores_free_max, room->extra_millicores_free),
-                              cores),
-            most);
+        say_full(room, region, asked, hint, r);
     } else {
         fly_size_format(room->memory_max_bytes, most);
         refusal_set(r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_TOO_LARGE, false, hint,

@@ -7,6 +7,7 @@
 
 #include "fly/v1/edge.rpc.h"
 #include "node/placement/core/nearest.h"
+#include "node/server/absence.h"
 #include "node/server/handler.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
@@ -31,10 +32,9 @@ const struct catalog_region *front_region(struct front *f, struct rpc_call *call
     const struct nearest_place *near = nearest_find(code, places, count);
     const struct catalog_sizes sizes = catalog_region_sizes(c, code, 0, 0);
     if (sizes.silent != 0 && (near == NULL || sizes.changing)) {
-        front_refuse(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
-                     "try again; `flyrpc cluster slice list` shows why",
-                     "region '%.32s' is unknown, but slice %06x is unreachable", code,
-                     sizes.silent);
+        struct refusal r;
+        absence_refusal(f, sizes.silent, &r, "cannot tell whether region '%.32s' exists", code);
+        refusal_send(call, &r);
         return NULL;
     }
     if (near != NULL) {
@@ -135,6 +135,7 @@ static void front_regions(struct front *f, const struct front_request *in)
     Fly__V1__Region **pointers = calloc(count + 1, sizeof *pointers);
     struct slice_texts silent;
     struct slice_texts unheard;
+    struct absent_peers absent;
     struct region_tags tags;
 
     FLY_CHECK(regions != NULL && pointers != NULL);
@@ -154,6 +155,9 @@ static void front_regions(struct front *f, const struct front_request *in)
     reply.n_unheard = unheard.count;
     reply.unheard = unheard.pointers;
     list_withheld(f, &reply);
+    absent_peers_fill(&absent, f);
+    reply.n_absent = absent.count;
+    reply.absent = absent.pointers;
     rpc_call_reply(in->call, &reply.base);
     for (size_t i = 0; i < reply.n_unreachable_machines; i++) {
         free(reply.unreachable_machines[i]);

@@ -39,6 +39,7 @@ struct direct_slot {
     struct rpc_call *call;
     uint32_t generation;
     uint32_t next_free;
+    uint32_t slice; /* that the call waits for, if its handler has noted that */
 };
 
 /* All zero but for kind, slots and max: empty. A slot that was never needed is not touched, nor its
@@ -126,6 +127,8 @@ uint64_t front_slot_ticket(const struct direct_table *t, uint32_t i);
 struct rpc_call *front_slot_give(struct direct_table *t, uint64_t ticket);
 /* The same, but the call keeps its slot. */
 struct rpc_call *front_slot_peek(const struct direct_table *t, uint64_t ticket);
+/* The slot's `slice`, which stays until the slot is taken again. */
+uint32_t *front_slot_slice(const struct direct_table *t, uint64_t ticket);
 /* Whether the slice here has the VM. */
 bool front_is_here(const struct front *f, uint64_t vm);
 /* `owner` (may be NULL), if it is another node and was shown the caller's token; else NULL. */
@@ -170,7 +173,10 @@ uint32_t front_slices_from(const struct front *f, uint32_t from, uint32_t out[st
 void front_hosts_choose(struct front *f, struct launch_spec *spec, const char *program);
 /* Whether a node of the region runs programs. */
 bool front_has_host(const struct front *f, const char *region);
-/* Whether the node of a slice does. */
+/* The slice of an unavailable host that is, or may be, in the region and large enough; 0: none. */
+uint32_t front_absent_host(const struct front *f, const char *region,
+                           const struct launch_spec *spec);
+/* Whether the node of a slice runs programs. */
 bool front_slice_runs(const struct front *f, uint32_t slice);
 /* Why none of the region that was tried last took it. */
 void front_hosts_say(const struct front *f, const struct launch *l, struct refusal *r);

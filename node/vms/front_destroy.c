@@ -4,19 +4,21 @@
  */
 #include "fly/v1/edge.rpc.h"
 #include "node/admin/front_settings.h"
+#include "node/server/absence.h"
 #include "node/server/handler.h"
 #include "node/server/steps.h"
 #include "node/vms/vm.h"
 #include "proto/base/bytes.h"
 #include "proto/model/vmid.h"
 
-static void refuse_unreached(struct rpc_call *call)
+static void refuse_unreached(const struct front *f, struct rpc_call *call, uint32_t slice)
 {
-    front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
-                    "try again; `flyrpc cluster slice list` shows why",
-                    "the owner of %s is unreachable: nothing was changed",
-                    rpc_call_method(call) == &rpc_edge_login ? "the slice that records invites"
-                                                             : "the VM's slice");
+    struct refusal r;
+
+    absence_refusal(f, slice, &r, "cannot %s",
+                    rpc_call_method(call) == &rpc_edge_login ? "record the use of the invite"
+                                                             : "change the VM");
+    refusal_turn_away(call, &r);
 }
 
 static void begin(struct front *f, struct rpc_call *call, struct owner_call *c,
@@ -27,10 +29,11 @@ static void begin(struct front *f, struct rpc_call *call, struct owner_call *c,
         front_refuse_overloaded(call, "calls");
         return;
     }
+    *front_slot_slice(&f->directs, c->ticket) = vmid_tag(c->vm);
     steps_put_vm(f->steps, rpc_call_trace(call), c->vm);
     (void)fly_copy_string(c->subject, sizeof c->subject, front_user(call)->subject);
     if (!router_call(f->config.router, vmid_tag(c->vm), c, front_token(call), call, now)) {
-        refuse_unreached(front_slot_give(&f->directs, c->ticket));
+        refuse_unreached(f, front_slot_give(&f->directs, c->ticket), vmid_tag(c->vm));
     }
 }
 
@@ -126,13 +129,14 @@ static void answered(struct front *f, struct rpc_call *call, const struct owner_
         reply_vm(f, call, a);
         return;
     }
+    const struct absence owner = absence_of(f, *front_slot_slice(&f->directs, a->ticket));
     if (a->code == OWNER_NOT_FOUND) {
         refusal_set(&r, FLY_NOT_FOUND, FLY__V1__REASON__REASON_NOT_FOUND, false, NULL,
                     "no such VM");
     } else if (a->code == OWNER_UNKNOWN) {
         refusal_set(&r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OUTCOME_UNKNOWN, true,
                     destroys ? "destroying the VM again is safe" : "repeat the request",
-                    "the outcome is not known: the slice's log failed");
+                    "the outcome is not known: %s did not confirm the change", owner.who);
     } else if (a->status == FLY_PERMISSION_DENIED) {
         refusal_set(&r, a->status, FLY__V1__REASON__REASON_SCOPE_MISSING, false,
                     "ask the VM's owner, or use a token with the scope admin", "%s",
@@ -142,7 +146,7 @@ static void answered(struct front *f, struct rpc_call *call, const struct owner_
                     a->text != NULL ? a->text : "the slice owner rejected the request");
     } else {
         refusal_set(&r, a->status != FLY_OK ? a->status : FLY_UNAVAILABLE,
-                    FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true, NULL, "%s",
+                    FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true, NULL, "%s: %s", owner.who,
                     a->text != NULL ? a->text : "the slice owner rejected the request");
     }
     refusal_send(call, &r);
@@ -163,7 +167,7 @@ void front_destroy_not_sent(struct front *f, uint64_t ticket)
     struct rpc_call *call = front_slot_give(&f->directs, ticket);
 
     if (call != NULL) {
-        refuse_unreached(call);
+        refuse_unreached(f, call, *front_slot_slice(&f->directs, ticket));
     }
 }
 

@@ -12,6 +12,7 @@
 #include "fly/v1/edge.rpc.h"
 #include "fly/v1/slice.rpc.h"
 #include "node/cluster/peers/slice_wire.h"
+#include "node/server/absence.h"
 #include "node/server/forward.h"
 #include "node/server/handler.h"
 #include "node/vms/feature_state.h"
@@ -46,7 +47,7 @@ struct query {
     struct vm *vms; /* limit of them */
     uint32_t count;
     uint64_t next; /* where the next page begins; 0: not in a slice that was asked */
-    char unreachable[STREAMS_MAX][SLICE_TEXT_SIZE];
+    uint32_t unreachable[STREAMS_MAX];
     uint32_t unreachable_count;
     struct rpc_reply first; /* EXEC: what the caller has said */
     struct fly_list link;
@@ -69,19 +70,24 @@ static void reply_list(const struct front *f, struct query *q)
     struct vm_message *vms = calloc(q->count + 1, sizeof *vms);
     Fly__V1__Vm **pointers = calloc(q->count + 1, sizeof *pointers);
     char *missing[STREAMS_MAX];
+    struct absent_peers absent;
 
+    absent.count = 0;
     FLY_CHECK(vms != NULL && pointers != NULL);
     for (uint32_t i = 0; i < q->count; i++) {
         front_vm_fill(f, &vms[i], &q->vms[i]);
         pointers[i] = &vms[i].pb;
     }
     for (uint32_t i = 0; i < q->unreachable_count; i++) {
-        missing[i] = q->unreachable[i];
+        absent_peers_add(&absent, f, q->unreachable[i]);
+        missing[i] = absent.rows[i].slice;
     }
     reply.n_vms = q->count;
     reply.vms = pointers;
     reply.n_unreachable = q->unreachable_count;
     reply.unreachable = missing;
+    reply.n_absent = absent.count;
+    reply.absent = absent.pointers;
     reply.next = q->next != 0                 ? q->next
                  : q->next_tag < q->tag_count ? (uint64_t)q->tags[q->next_tag] << PLACE_BITS
                                               : 0;
@@ -90,7 +96,7 @@ static void reply_list(const struct front *f, struct query *q)
     free(vms);
 }
 
-static void refuse_vm(const struct query *q)
+static void refuse_vm(const struct front *f, const struct query *q)
 {
     char id[VMID_TEXT_SIZE];
     char hint[REFUSAL_TEXT_SIZE];
@@ -98,10 +104,9 @@ static void refuse_vm(const struct query *q)
 
     if (q->count == 1) { /* of those that answered */
         vmid_format(q->vms[0].id, id);
-        (void)snprintf(hint, sizeof hint, "use the full id: %s", id);
-        refusal_set(&r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true, hint,
-                    "id prefix '%s' may match other VMs too: slice %s is unreachable", q->text,
-                    q->unreachable[0]);
+        absence_refusal(f, q->unreachable[0], &r, "id prefix '%s' may match other VMs too",
+                        q->text);
+        (void)snprintf(r.hint, sizeof r.hint, "use the full id: %s", id);
     } else if (q->count > 0) {
         size_t at = 0;
 
@@ -113,11 +118,7 @@ static void refuse_vm(const struct query *q)
         refusal_set(&r, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_NOT_FOUND, false, hint,
                     "id prefix '%s' matches several VMs", q->text);
     } else if (q->unreachable_count > 0) {
-        refusal_set(
-            &r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
-            "try again; `flyrpc cluster slice list` shows why",
-            "no VM id starts with '%s' in the slices that responded; slice %s is unreachable",
-            q->text, q->unreachable[0]);
+        absence_refusal(f, q->unreachable[0], &r, "cannot look up VM '%s'", q->text);
     } else {
         refusal_set(&r, FLY_NOT_FOUND, FLY__V1__REASON__REASON_NOT_FOUND, false,
                     "list VMs with `flyrpc list`", "no VM id starts with '%s'", q->text);
@@ -144,7 +145,7 @@ static void query_finish(struct front *f, struct query *q, struct owner_now now)
     if (q->found == NULL) {
         reply_list(f, q);
     } else if (!one) {
-        refuse_vm(q);
+        refuse_vm(f, q);
     } else {
         struct front_request in = front_request_of(q->call, now);
         in.vm = q->vms[0].id;
@@ -179,7 +180,7 @@ static void ask_here(struct query *q, struct owner *owner)
 
 static void missing(struct query *q, uint32_t tag)
 {
-    slice_format(tag, q->unreachable[q->unreachable_count++]);
+    q->unreachable[q->unreachable_count++] = tag;
 }
 
 static void query_run(struct front *f, struct query *q, struct owner_now now);

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "client/cli/absent_peer.h"
 #include "client/cli/command.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/machine_list.h"
@@ -183,7 +184,8 @@ COMMAND_MAIN(command_regions_list)
             put_table(shown, count, input.all);
         }
         free(shown);
-        code = command_say_unheard(&command, message->unheard, message->n_unheard);
+        code = command_say_unheard(&command, message->unheard, message->n_unheard, message->absent,
+                                   message->n_absent);
     }
     rpc_reply_fini(&reply);
     return command_end(&command, code);

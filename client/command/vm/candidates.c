@@ -3,6 +3,7 @@
  */
 #include <stdio.h>
 
+#include "client/cli/absent_peer.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/machine_list.h"
 #include "client/cli/print.h"
@@ -75,9 +76,17 @@ static int put_reply(const struct command *command, const Fly__V1__CandidatesRep
     } else if (reply->n_candidates > 0) {
         put_table(reply);
     }
-    const int code = command_say_unheard(command, reply->unheard, reply->n_unheard);
+    const int code = command_say_unheard(command, reply->unheard, reply->n_unheard, reply->absent,
+                                         reply->n_absent);
     if (reply->n_candidates > 0) {
         return code;
+    }
+    if (reply->n_absent > 0) {
+        char peer[ABSENT_PEER_TEXT_SIZE];
+        command_say(
+            command, "no reachable machine has capacity for this VM, and %s is unavailable",
+            absent_peer_text(reply->absent[0]->slice, reply->absent, reply->n_absent, peer));
+        return EXIT_TRY_AGAIN;
     }
     if (reply->no_match) {
         command_say(command, "no machine matches %s; 'flyrpc machines' shows the labels",
@@ -108,7 +117,7 @@ COMMAND_MAIN(command_candidates)
                "The edge answers from its cache and reserves nothing. FITS is the number of such "
                "VMs that fit on the machine. AGE is the time since the edge heard from the "
                "machine's owner. 'flyrpc launch --candidates' tries machines in turn. Exits 2 if "
-               "no machine has capacity.",
+               "no machine has capacity, or 75 if an unavailable peer may have some.",
         .options = options,
         .take = take,
         .user = &query,

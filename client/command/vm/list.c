@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/cli/absent_peer.h"
 #include "client/cli/arguments.h"
 #include "client/cli/command.h"
 #include "client/cli/dispatch.h"
@@ -65,25 +66,25 @@ static void take(int key, const char *value, void *user)
     command_region(value, input->region, sizeof input->region);
 }
 
-enum { SLICE_SIZE = 16, MISSING_MAX = 64 };
+enum { MISSING_MAX = 64 };
 
 /* What came. */
 struct shown {
     struct rpc_reply *pages;
     size_t page_count;
-    char missing[MISSING_MAX][SLICE_SIZE]; /* slices that did not answer, each once */
+    char missing[MISSING_MAX][ABSENT_PEER_TEXT_SIZE]; /* peers that did not answer, each once */
     size_t missing_count;
 };
 
-static void add_missing(struct shown *shown, const char *slice)
+static void add_missing(struct shown *shown, const char *peer)
 {
     for (size_t i = 0; i < shown->missing_count; i++) {
-        if (strncmp(shown->missing[i], slice, SLICE_SIZE - 1) == 0) {
+        if (strcmp(shown->missing[i], peer) == 0) {
             return;
         }
     }
     if (shown->missing_count < MISSING_MAX) {
-        (void)snprintf(shown->missing[shown->missing_count++], SLICE_SIZE, "%s", slice);
+        (void)snprintf(shown->missing[shown->missing_count++], ABSENT_PEER_TEXT_SIZE, "%s", peer);
     }
 }
 
@@ -107,7 +108,9 @@ static int fetch(struct command *command, const struct input *input, struct show
         }
         const Fly__V1__ListReply *page = (const Fly__V1__ListReply *)reply->message;
         for (size_t i = 0; i < page->n_unreachable; i++) {
-            add_missing(shown, page->unreachable[i]);
+            char peer[ABSENT_PEER_TEXT_SIZE];
+            add_missing(shown,
+                        absent_peer_text(page->unreachable[i], page->absent, page->n_absent, peer));
         }
         if (page->n_vms > PAGE_SIZE || (page->next != 0 && page->next == request.after)) {
             return command_fail_text(
@@ -175,7 +178,7 @@ COMMAND_MAIN(command_list)
     }
     command_free_pages(shown.pages, shown.page_count);
     for (size_t i = 0; code != EXIT_ERROR && i < shown.missing_count; i++) {
-        command_say(&command, "incomplete result: slice %s does not answer, so its VMs are missing",
+        command_say(&command, "incomplete result: %s does not answer, so its VMs are missing",
                     shown.missing[i]);
         code = code == EXIT_DONE ? EXIT_TRY_AGAIN : code;
     }

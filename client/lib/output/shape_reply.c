@@ -25,6 +25,17 @@ static void append(json_t **array, json_t *value)
     }
 }
 
+json_t *shape_absent_peers(Fly__V1__AbsentPeer *const *absent, size_t count)
+{
+    json_t *peers = json_array();
+
+    for (size_t i = 0; i < count; i++) {
+        append(&peers, json_pack("{s:o,s:o}", "slice", shape_text(absent[i]->slice), "node",
+                                 shape_text(absent[i]->node)));
+    }
+    return peers;
+}
+
 json_t *shape_candidates(const ProtobufCMessage *message)
 {
     const Fly__V1__CandidatesReply *reply = (const Fly__V1__CandidatesReply *)message;
@@ -45,9 +56,10 @@ json_t *shape_candidates(const ProtobufCMessage *message)
     for (size_t i = 0; i < reply->n_unheard; i++) {
         append(&unheard, shape_text(reply->unheard[i]));
     }
-    return json_pack("{s:o,s:o,s:o,s:o,s:o*}", "candidates", candidates, "machines",
+    return json_pack("{s:o,s:o,s:o,s:o,s:o,s:o*}", "candidates", candidates, "machines",
                      number(reply->machines), "fits", number(reply->fits), "unheard", unheard,
-                     "no_match", reply->where[0] != '\0' ? json_boolean(reply->no_match) : NULL);
+                     "absent", shape_absent_peers(reply->absent, reply->n_absent), "no_match",
+                     reply->where[0] != '\0' ? json_boolean(reply->no_match) : NULL);
 }
 
 json_t *shape_deleted_log(const ProtobufCMessage *message)

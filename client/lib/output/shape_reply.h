@@ -8,6 +8,8 @@
 #include <jansson.h>
 #include <protobuf-c/protobuf-c.h>
 
+#include "fly/v1/edge.pb-c.h"
+
 /* The caller owns the result. NULL: out of memory, or the reply is incomplete. */
 typedef json_t *shape_reply(const ProtobufCMessage *message);
 
@@ -17,5 +19,8 @@ shape_reply shape_follow_hook; /* FollowHook */
 shape_reply shape_history;     /* HistoryReply */
 shape_reply shape_stats;       /* StatsReply, without its samples */
 shape_reply shape_store;       /* ReplicasReply */
+
+/* The field `absent` of a reply. */
+json_t *shape_absent_peers(Fly__V1__AbsentPeer *const *absent, size_t count);
 
 #endif

@@ -141,12 +141,20 @@ static void apply(void *user, const struct event *event)
     take_event(a->s, a->st, event, (struct fly_bytes){.size = 0});
 }
 
+void streams_expect_own(struct streams *s)
+{
+    if (s->config.tag != 0) {
+        (void)stream_make(s, s->config.tag);
+    }
+}
+
 void streams_host(struct streams *s, uint32_t tag, uint64_t incarnation, uint64_t last,
                   int64_t founded_ms)
 {
     struct stream *st = stream_make(s, tag);
 
     FLY_CHECK(st != NULL);
+    s->answers += !st->local;
     st->local = true;
     st->founded_ms = founded_ms;
     if (st->incarnation != incarnation) {
@@ -163,6 +171,7 @@ void streams_host_event(struct streams *s, const struct event *event, struct fly
     struct stream *st = stream_make(s, event->slice);
 
     FLY_CHECK(st != NULL);
+    s->answers += !st->local;
     st->local = true;
     if (event->incarnation != st->incarnation || event->seq > st->retain.last) {
         take_event(s, st, event, body); /* a log that is read again tells what was told */

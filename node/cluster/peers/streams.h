@@ -103,6 +103,9 @@ void streams_receive(struct streams *s, uint64_t source, struct fly_bytes messag
 void streams_tick(struct streams *s, int64_t now_ms);
 int64_t streams_deadline(const struct streams *s);
 
+/* Makes this node's own slice known before its log is read, which needs a quorum if the log is in
+ * etcd. Until then the slice counts as unheard, and not as gone. */
+void streams_expect_own(struct streams *s);
 /* A slice that is led here. `last`: seq before its next event. */
 void streams_host(struct streams *s, uint32_t tag, uint64_t incarnation, uint64_t last,
                   int64_t founded_ms);

@@ -149,6 +149,7 @@ enum fly_status node_open_admission(struct node *n, struct fly_error *error)
  * is down. */
 static void remember_slices(struct node *n)
 {
+    streams_expect_own(n->streams);
     for (uint32_t i = 0; i < seen_count(n->seen); i++) {
         const struct seen_slice *s = seen_at(n->seen, i);
         if (!s->forgotten && s->logs[0].incarnation != 0) {

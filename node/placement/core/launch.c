@@ -26,10 +26,18 @@ static void finish_without(struct launch *l, enum owner_code code)
     finish(l, doubt ? LAUNCH_UNKNOWN : LAUNCH_NOT_DONE, code);
 }
 
-static void finish_refused(struct launch *l, enum fly_status status, const char *text)
+/* Notes why the last call failed. The launch reports that if it ends without a decision. */
+static void blame(struct launch *l, enum fly_status status, const char *text, bool unanswered)
 {
     l->result.status = status;
     l->result.text = text;
+    l->result.blamed = l->result.asked;
+    l->result.unanswered = unanswered;
+}
+
+static void finish_refused(struct launch *l, enum fly_status status, const char *text)
+{
+    blame(l, status, text, false);
     finish_without(l, OWNER_REFUSED);
 }
 
@@ -38,6 +46,10 @@ static void go(struct launch *l, enum launch_step_name at, int64_t now_ms)
     l->at = at;
     l->pause_ms = LAUNCH_PAUSE_MS;
     if (l->result.tries >= LAUNCH_TRIES_MAX) {
+        if (l->result.unanswered && l->result.blamed == l->result.asked) {
+            finish_without(l, OWNER_REFUSED); /* a silent owner has used up the tries */
+            return;
+        }
         finish_refused(l, FLY_ABORTED,
                        "the launch was redirected between slice owners too many times");
         return;
@@ -184,8 +196,7 @@ static void open_again(struct launch *l, const struct hold_id *dead, int64_t now
 static void refused(struct launch *l, const struct owner_answer *a, int64_t now_ms)
 {
     if (a->status == FLY_UNAVAILABLE || a->status == FLY_ABORTED) {
-        l->result.status = a->status; /* told if the deadline ends it */
-        l->result.text = a->text;
+        blame(l, a->status, a->text, false);
         pause_then_again(l, now_ms);
     } else {
         launch_give_up_hold(l);
@@ -343,8 +354,7 @@ static void at_close(struct launch *l, const struct owner_answer *a, int64_t now
         finish_without(l, a->code);
     } else if (a->code == OWNER_REFUSED) {
         l->doubt_hold = true; /* whoever bound the key may still get a VM */
-        l->result.status = a->status;
-        l->result.text = a->text;
+        blame(l, a->status, a->text, false);
         pause_then_again(l, now_ms);
     } else {
         l->doubt_hold = true;
@@ -417,8 +427,7 @@ void launch_not_sent(struct launch *l, uint64_t ticket, int64_t now_ms)
     if (l->result.end != LAUNCH_RUNNING || !l->waiting || ticket != l->ticket) {
         return;
     }
-    l->result.status = FLY_UNAVAILABLE;
-    l->result.text = "the slice owner is unreachable";
+    blame(l, FLY_UNAVAILABLE, "the slice owner is unreachable", true);
     if (l->at == LAUNCH_AT_CLOSE) {
         doubt(l); /* not ours, but whoever bound the key may still get a VM */
     }
@@ -435,8 +444,7 @@ void launch_lost(struct launch *l, uint64_t ticket, int64_t now_ms)
     if (l->result.end != LAUNCH_RUNNING || !l->waiting || ticket != l->ticket) {
         return;
     }
-    l->result.status = FLY_UNAVAILABLE;
-    l->result.text = "the slice owner did not respond";
+    blame(l, FLY_UNAVAILABLE, "the slice owner did not respond", true);
     doubt(l);
     again_or_next(l, now_ms);
 }
@@ -520,8 +528,8 @@ void launch_tick(struct launch *l, int64_t now_ms)
             launch_give_up_hold(l);
         }
         if (l->result.status == FLY_OK) {
-            l->result.status = FLY_DEADLINE_EXCEEDED;
-            l->result.text = "the deadline passed before a slice owner decided";
+            blame(l, FLY_DEADLINE_EXCEEDED, "the deadline passed before a slice owner decided",
+                  false);
         }
         finish_without(l, OWNER_REFUSED);
     } else if (now_ms >= l->due_ms && l->waiting) {

@@ -74,6 +74,9 @@ struct launch_result {
     enum owner_code code; /* what decided it: OWNER_VM, OWNER_ELSEWHERE (no room), OWNER_KEY_… */
     enum fly_status status; /* of a NOT_DONE by OWNER_REFUSED, or DEADLINE_EXCEEDED */
     const char *text;       /* static; NULL: none */
+    uint32_t asked;         /* the slice that got the last call */
+    uint32_t blamed;        /* the slice of which `text` speaks */
+    bool unanswered;        /* `text` says that this slice was silent, and is not its refusal */
     bool replayed;
     uint32_t tries;
     uint32_t slice; /* where the VM is */

@@ -101,6 +101,7 @@ void launch_make_call(struct launch *l, int64_t now_ms)
     c->hold = kind == OWNER_CLOSE ? l->bound : l->hold;
     c->ticket = l->ticket = l->first_ticket + l->result.tries;
     l->result.tries++;
+    l->result.asked = to;
     l->waiting = true;
     l->due_ms = l->at == LAUNCH_AT_HOLD && launch_passes_home(l) ? launch_optional_until(l, now_ms)
                                                                  : now_ms + LAUNCH_CALL_MS;
