@@ -7,6 +7,7 @@
 #include "client/cli/near_app.h"
 #include "client/cli/say.h"
 #include "client/lib/app_departures.h"
+#include "client/lib/session/attempts.h"
 #include "fly/v1/apps.rpc.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/clock.h"
@@ -54,29 +55,28 @@ static enum fly_status call(struct command *command, const struct rpc_method *me
         fly_clock_boot_ms() +
         (command->timeout_given_ms != 0 ? command->timeout_given_ms : retry_ms);
     int64_t notice_ms = fly_clock_boot_ms() + FIRST_PROGRESS_MS;
-    bool sent = false;
+    struct attempts attempts = {0};
+    enum fly_status status;
 
     /* Renews the limit on all calls together, which a rollout may outlast. */
     session_limit(session, session->limits.time_ms, session->limits.bytes);
-    for (;;) {
-        const enum fly_status status =
-            session_call(session, method, request, command->timeout_ms, reply, failure);
-        if (status == FLY_OK) {
-            return status;
-        }
-        sent = sent || failure->sent;
-        failure->sent = sent;
+    while ((status = session_call(session, method, request, command->timeout_ms, reply, failure)) !=
+           FLY_OK) {
+        attempts_count(&attempts, method, failure);
         if (!may_pass(session, failure) || fly_clock_boot_ms() + RETRY_PAUSE_MS >= until_ms ||
             !session_pause(RETRY_PAUSE_MS)) {
-            return status;
+            status = attempts_report(&attempts, failure);
+            break;
         }
         if (fly_clock_boot_ms() >= notice_ms) {
             command_step(command, "retry", NULL, "retrying: %s", failure->message);
             notice_ms = INT64_MAX;
         }
         rpc_reply_fini(reply);
-        failure_fini(failure);
+        attempts_keep(&attempts, failure);
     }
+    attempts_fini(&attempts);
+    return status;
 }
 
 static enum fly_status get(struct command *command, const char *owner, const char *name,

@@ -6,6 +6,7 @@
 #include <strings.h>
 #include <sys/random.h>
 
+#include "client/lib/session/attempts.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -19,6 +20,7 @@ struct run {
     const struct launching_spec *spec;
     struct launching_result *result;
     struct outcome outcome;
+    struct attempts attempts;
     struct launching_avoid avoid;
     struct launching_avoid misdated; /* slices that have refused the time of a fresh key */
     int64_t deadline_ms;
@@ -355,7 +357,6 @@ void launching_run(struct session *session, const struct launching_spec *spec,
         if (result->end != OUTCOME_AGAIN_SAME && result->end != OUTCOME_AGAIN_FRESH) {
             break;
         }
-        /* without time for another try, what the last one said counts */
         if (session_stopped(session) || !session_pause(pause_ms) || left_ms(&run) <= 0) {
             result->end = run.outcome.doubt ? OUTCOME_UNKNOWN : OUTCOME_NOT_DONE;
             break;
@@ -364,8 +365,17 @@ void launching_run(struct session *session, const struct launching_spec *spec,
             mint_again(&run);
         }
         rpc_reply_fini(&result->reply);
+        /* One slice that is full, or that refuses a key, says nothing about a fresh key. */
+        if (result->end == OUTCOME_AGAIN_SAME || status == FLY_UNAVAILABLE) {
+            attempts_keep(&run.attempts, &result->failure);
+        }
         failure_fini(&result->failure);
     }
+    if (result->end != OUTCOME_OK) {
+        run.attempts.doubt = result->end == OUTCOME_UNKNOWN;
+        (void)attempts_report(&run.attempts, &result->failure);
+    }
+    attempts_fini(&run.attempts);
     result->tries = run.outcome.tries;
     uint32_t tries = result->launched != NULL ? result->launched->tries
                      : result->many != NULL   ? result->many->tries

@@ -55,7 +55,7 @@ struct launching_result {
     struct rpc_reply reply;               /* owns `launched` */
     const Fly__V1__LaunchReply *launched; /* end OK */
     const Fly__V1__LaunchManyReply *many; /* the same of several VMs: `launched` is NULL then */
-    struct failure failure;               /* of the last try, otherwise */
+    struct failure failure;               /* otherwise, as attempts.h chooses it */
 };
 
 /* Runs to an end; a deadline, an interrupt (session.h) and a lost edge are ends too. */

@@ -9,6 +9,7 @@
 #include <sys/random.h>
 #include <unistd.h>
 
+#include "client/lib/session/attempts.h"
 #include "client/lib/session/nng_way.h"
 #include "client/lib/session/outcome.h"
 #include "client/lib/session/session_parts.h"
@@ -465,29 +466,27 @@ enum fly_status session_call_again(struct session *session, const struct rpc_met
     int64_t until = session_end_of(session, timeout_ms);
     int64_t pause_ms = PAUSE_FIRST_MS;
     bool was_connected = false;
-    bool sent = false;
+    struct attempts attempts = {0};
     struct failure unwanted = {0};
+    enum fly_status status;
 
     failure = failure != NULL ? failure : &unwanted;
-    for (;;) {
-        int64_t left = until - fly_clock_boot_ms();
-        enum fly_status status = session_call(session, method, request, left, reply, failure);
-        if (status == FLY_OK) {
-            return status;
-        }
+    while ((status = session_call(session, method, request, until - fly_clock_boot_ms(), reply,
+                                  failure)) != FLY_OK) {
         was_connected = was_connected || failure->connected;
-        sent = sent || failure->sent;
-        /* of all tries: the caller asks whether anything can have been done */
-        failure->sent = sent;
+        attempts_count(&attempts, method, failure);
         if (!session_worth_again(session, failure, was_connected) ||
             fly_clock_boot_ms() + pause_ms >= until || !session_pause(pause_ms)) {
-            failure_fini(&unwanted);
-            return status;
+            status = attempts_report(&attempts, failure);
+            break;
         }
         rpc_reply_fini(reply);
-        failure_fini(failure);
+        attempts_keep(&attempts, failure);
         pause_ms = pause_ms * 2 < OUTCOME_PAUSE_MAX_MS ? pause_ms * 2 : OUTCOME_PAUSE_MAX_MS;
     }
+    attempts_fini(&attempts);
+    failure_fini(&unwanted);
+    return status;
 }
 
 bool session_pause(int64_t pause_ms)

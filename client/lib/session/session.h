@@ -108,7 +108,7 @@ enum fly_status session_call(struct session *session, const struct rpc_method *m
                              struct rpc_reply *reply, struct failure *failure);
 /* The same for calls that may be made twice: breaks and passing refusals are tried again, with
  * pauses, until the time is over. Nothing listening at the first try ends at once, unless the
- * session is `patient`. */
+ * session is `patient`. attempts.h says which failure is reported. */
 enum fly_status session_call_again(struct session *session, const struct rpc_method *method,
                                    const ProtobufCMessage *request, int64_t timeout_ms,
                                    struct rpc_reply *reply, struct failure *failure);
