@@ -59,7 +59,8 @@ static size_t refuse_large(struct door_line *line, const uint8_t *data, size_t s
     memcpy(head.bytes, data, head.size);
     door_refuse(line, &head, FLY_RESOURCE_EXHAUSTED,
                 length > DOOR_MESSAGE_MAX ? "the request is larger than 1 MiB"
-                                          : "too many large requests are in progress: try again");
+                                          : "too many large requests are in progress: try again",
+                length > DOOR_MESSAGE_MAX);
     line->skip = length - size;
     return SP_LENGTH_SIZE + size;
 }

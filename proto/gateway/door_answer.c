@@ -57,13 +57,13 @@ void door_answer(struct door_line *line, const struct door_head *head, Fly__V1__
 }
 
 void door_refuse(struct door_line *line, const struct door_head *head, enum fly_status status,
-                 const char *text)
+                 const char *text, bool untouched)
 {
     Fly__V1__NngReply reply = FLY__V1__NNG_REPLY__INIT;
 
     reply.status = (uint32_t)status;
     reply.message = (char *)(uintptr_t)text;
-    reply.untouched = true;
+    reply.untouched = untouched;
     door_answer(line, head, &reply, NULL);
 }
 
@@ -80,9 +80,16 @@ static void finish(struct door_call *call)
     free(call);
 }
 
+/* Whatever refuses this copy, such as a restart or an expired token, may have let an earlier copy
+ * pass. So only a call that changes nothing is certain to have done nothing. */
+static bool is_harmless(const struct door_call *call)
+{
+    return call->method == NULL || (call->method->flags & RPC_READ_ONLY) != 0;
+}
+
 void door_call_refuse(struct door_call *call, enum fly_status status, const char *text)
 {
-    door_refuse(call->line, &call->head, status, text);
+    door_refuse(call->line, &call->head, status, text, is_harmless(call));
     finish(call);
 }
 
@@ -94,7 +101,7 @@ void door_call_answer(struct door_call *call, const struct rpc_reply *reply)
     if (reply->status != FLY_OK) {
         answer.status = (uint32_t)reply->status;
         answer.message = (char *)(uintptr_t)reply->text;
-        answer.untouched = !reply->sent;
+        answer.untouched = !reply->sent && is_harmless(call);
         answer.refusal =
             (ProtobufCBinaryData){reply->detail.size, (uint8_t *)(uintptr_t)reply->detail.data};
         refusal = fly__v1__refusal__unpack(NULL, reply->detail.size, reply->detail.data);

@@ -154,7 +154,7 @@ void door_call_take(struct door_line *line, const struct door_head *head, struct
     size_t size = 0;
 
     if (validate_message(type, bytes, 2 * DOOR_MESSAGE_MAX, &size, &error) != FLY_OK) {
-        door_refuse(line, head, error.status, error.text);
+        door_refuse(line, head, error.status, error.text, true);
         return;
     }
     void *memory = size > sizeof room ? malloc(size) : room;
@@ -169,7 +169,8 @@ void door_call_take(struct door_line *line, const struct door_head *head, struct
     if (call != NULL) {
         relay(call, q->token);
     } else {
-        door_refuse(line, head, error.status, error.text);
+        /* Every copy is as malformed as this one, but memory may have been free earlier. */
+        door_refuse(line, head, error.status, error.text, error.status != FLY_RESOURCE_EXHAUSTED);
     }
     if (memory != room) {
         free(memory);

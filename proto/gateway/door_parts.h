@@ -76,8 +76,10 @@ struct door_call {
  * cut off. */
 void door_answer(struct door_line *line, const struct door_head *head, Fly__V1__NngReply *reply,
                  const ProtobufCMessage *body);
+/* A REQ socket resends a request by itself, and the door cannot tell a first copy from a later one.
+ * `untouched` must therefore hold for every copy. */
 void door_refuse(struct door_line *line, const struct door_head *head, enum fly_status status,
-                 const char *text);
+                 const char *text, bool untouched);
 
 /* The same for a call, which is then gone. */
 void door_call_refuse(struct door_call *call, enum fly_status status, const char *text);

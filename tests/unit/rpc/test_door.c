@@ -97,6 +97,21 @@ static void test_answers(void **state)
     (void)close(fd);
 }
 
+/* Another edge, or this one before a restart, may have executed an earlier copy. */
+static void test_a_refused_change_is_not_untouched(void **state)
+{
+    Fly__V1__NngRequest request = FLY__V1__NNG_REQUEST__INIT;
+    int fd = door_world_dial(*state);
+
+    request.method = "fly.v1.Edge/Launch";
+    Fly__V1__NngReply *reply = call(fd, &request);
+    assert_non_null(reply);
+    assert_int_equal(reply->status, FLY_UNIMPLEMENTED);
+    assert_false(reply->untouched);
+    fly__v1__nng_reply__free_unpacked(reply, NULL);
+    (void)close(fd);
+}
+
 static void test_hello(void **state)
 {
     const Fly__V1__NngRequest request = FLY__V1__NNG_REQUEST__INIT;
@@ -404,12 +419,20 @@ static int teardown(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_answers),    cmocka_unit_test(test_hello),
-        cmocka_unit_test(test_way_back),   cmocka_unit_test(test_large),
-        cmocka_unit_test(test_cut),        cmocka_unit_test(test_many),
-        cmocka_unit_test(test_tokens),     cmocka_unit_test(test_close_early),
-        cmocka_unit_test(test_close_busy), cmocka_unit_test(test_too_large_for_the_server),
-        cmocka_unit_test(test_promises),   cmocka_unit_test(test_reserve),
+        cmocka_unit_test(test_answers),
+        cmocka_unit_test(test_hello),
+        cmocka_unit_test(test_a_refused_change_is_not_untouched),
+        cmocka_unit_test(test_hello),
+        cmocka_unit_test(test_way_back),
+        cmocka_unit_test(test_large),
+        cmocka_unit_test(test_cut),
+        cmocka_unit_test(test_many),
+        cmocka_unit_test(test_tokens),
+        cmocka_unit_test(test_close_early),
+        cmocka_unit_test(test_close_busy),
+        cmocka_unit_test(test_too_large_for_the_server),
+        cmocka_unit_test(test_promises),
+        cmocka_unit_test(test_reserve),
     };
 
     return cmocka_run_group_tests(tests, setup, teardown);
