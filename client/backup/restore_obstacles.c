@@ -59,15 +59,13 @@ static bool refuse_silence(const struct checking *c, uint32_t slice, const char 
 {
     struct backup_job *job = c->r->job;
     const Fly__V1__Member *m = find_member(c, slice);
-    const bool forgets = m == NULL || slice_is(c, slice, "unreachable");
 
     return backup_fail(
         job, FLY_UNAVAILABLE,
-        "host %s does not answer, and may have %s %s: start the host, or give it up with %s%s%s",
+        "host %s does not answer, and may have %s %s: start the host, or give it up with %s",
         m != NULL ? m->name : backup_text(job, "of slice %06x", slice), what, volume,
-        m != NULL ? backup_text(job, "`flyrpc members revoke %s`", m->name) : "",
-        m != NULL && forgets ? " and " : "",
-        forgets ? backup_text(job, "`flyrpc cluster slice forget %06x`", slice) : "");
+        m != NULL ? backup_text(job, "`flyrpc machines remove %s`", m->name)
+                  : backup_text(job, "`flyrpc cluster slice forget %06x`", slice));
 }
 
 /* The record of an app says which host has the volume. Without an app, any host may have it. */

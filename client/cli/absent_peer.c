@@ -28,3 +28,17 @@ int command_say_unheard(const struct command *command, char *const *slices, size
     }
     return count > 0 ? EXIT_TRY_AGAIN : EXIT_DONE;
 }
+
+void command_warn_of_unasked_hosts(const struct command *command,
+                                   const Fly__V1__VolumesReply *reply, const char *volume)
+{
+    for (size_t i = 0; i < reply->n_absent; i++) {
+        const Fly__V1__AbsentPeer *host = reply->absent[i];
+        const bool is_named = host->node[0] != '\0';
+        command_say(
+            command,
+            "warning: host %s%.63s is not running and may have volume '%s': a new volume of "
+            "that name gets none of its data, and `flyrpc doctor` names both once the host is back",
+            is_named ? "" : "of slice ", is_named ? host->node : host->slice, volume);
+    }
+}

@@ -172,7 +172,7 @@ static void on_located(struct front_work *w, struct rpc_call *call, enum home_ou
     if (outcome == HOME_UNREACHABLE) {
         front_turn_away(
             call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
-            "start its node; if the node is permanently lost, use `flyrpc cluster slice forget`",
+            "start its node; if the node is permanently lost, use `flyrpc machines remove`",
             "slice %06x may hold this queue and is unreachable", search->silent);
     } else if (outcome == HOME_CONFLICT) {
         front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,

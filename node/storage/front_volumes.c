@@ -8,6 +8,7 @@
 #include "fly/v1/volume_transfers.rpc.h"
 #include "node/platform_base/front_round.h"
 #include "node/platform_base/handler.h"
+#include "node/server/absence.h"
 #include "node/storage/storage.h"
 #include "node/storage/volume_users.h"
 
@@ -93,6 +94,24 @@ static Fly__V1__VolumesReply copy_of(const ProtobufCMessage *all, struct pool *p
     return reply;
 }
 
+/* A round asks no host that was shut down, or that gossip has not listed since this node started.
+ * A node that is starting does not say yet whether it is a host. */
+static void find_unasked(const struct front *f, struct absent_peers *out)
+{
+    uint32_t slices[STREAMS_MAX];
+    const uint32_t count = front_slices_from(f, 0, slices);
+
+    out->count = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        const struct gossip_member *m = directory_host(f->config.directory, slices[i]);
+        if (slices[i] != f->config.tag &&
+            (m == NULL || (m->meta.runs ? m->state == GOSSIP_LEFT
+                                        : m->state == GOSSIP_ALIVE && !m->meta.serving))) {
+            absent_peers_add(out, f, slices[i]);
+        }
+    }
+}
+
 static void answer_list(struct front *f, struct rpc_call *call, const ProtobufCMessage *all,
                         void *user)
 {
@@ -115,6 +134,10 @@ static void answer_list(struct front *f, struct rpc_call *call, const ProtobufCM
         }
     }
     volume_users_name(f, &reply, &pool);
+    struct absent_peers absent;
+    find_unasked(f, &absent);
+    reply.absent = absent.pointers;
+    reply.n_absent = absent.count;
     rpc_call_reply(call, &reply.base);
     pool_free(&pool);
 }
@@ -253,7 +276,7 @@ void front_volumes_refuse(struct rpc_call *call, const struct fly_error *why)
         call, why->status,
         silent ? FLY__V1__REASON__REASON_OWNER_UNREACHABLE : FLY__V1__REASON__REASON_INVALID_SPEC,
         silent,
-        silent ? "try again; if that host is permanently lost, use `flyrpc cluster slice forget`"
+        silent ? "try again; if that host is permanently lost, use `flyrpc machines remove`"
                : "`flyrpc volume list` shows where volumes are",
         "%s", why->text);
 }

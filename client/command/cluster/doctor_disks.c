@@ -4,6 +4,7 @@
 #include <string.h>
 #include <sys/statvfs.h>
 
+#include "client/command/cluster/doctor_twin_volumes.h"
 #include "client/command/cluster/leftover_findings.h"
 #include "client/lib/config/own_node.h"
 #include "fly/v1/edge.rpc.h"
@@ -325,6 +326,7 @@ void doctor_check_volumes(struct doctor *d, const Fly__V1__MembersReply *all)
         check_reservation(d, found->volumes[i]);
     }
     doctor_check_leftovers(d, found);
+    doctor_check_twin_volumes(d, found);
     /* The edge does not ask a host that was shut down, and does not call it unreachable. */
     for (size_t i = 0; i < count_nodes(all); i++) {
         has_silent_peer = has_silent_peer || silent_peer(all, i) != NULL;

@@ -5,6 +5,7 @@
 
 #include "client/apps/database_secrets.h"
 #include "client/apps/trash/deletion.h"
+#include "client/cli/absent_peer.h"
 #include "client/cli/arguments.h"
 #include "client/cli/command.h"
 #include "client/cli/confirm.h"
@@ -105,6 +106,11 @@ static int say_unreachable(const struct command *command, const Fly__V1__Volumes
 {
     for (size_t i = 0; i < told->n_unreachable; i++) {
         command_say(command, "incomplete result: host %.63s does not answer", told->unreachable[i]);
+    }
+    for (size_t i = 0; i < told->n_absent; i++) {
+        char host[ABSENT_PEER_TEXT_SIZE];
+        command_say(command, "%s is not running, so its volumes are not included",
+                    absent_peer_text(told->absent[i]->slice, told->absent, told->n_absent, host));
     }
     return told->n_unreachable > 0 ? EXIT_TRY_AGAIN : EXIT_DONE;
 }

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/cli/absent_peer.h"
 #include "client/deploy/rollout/earlier_volumes.h"
 #include "client/deploy/rollout/missing_volume.h"
 #include "client/deploy/rollout/spec.h"
@@ -153,13 +154,17 @@ static int locate(struct deploy_target *t, struct deploy_process *p, Fly__V1__Vo
             p->slice = has->slice;
             p->volumes_held = p->volumes_held || is_held_by_app(t, has);
         } else if (found->n_unreachable > 0 || t->unlisted_host[0] != '\0') {
+            const char *host = found->n_unreachable > 0 ? found->unreachable[0] : t->unlisted_host;
             code = deploy_refuse(
                 t->command, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE,
                 "host %s is unreachable and may have volume '%s': try again when the host is "
-                "back, or use `flyrpc cluster slice forget` if the host is lost",
-                found->n_unreachable > 0 ? found->unreachable[0] : t->unlisted_host, wanted->name);
+                "back, or run `flyrpc machines remove %s` if the host is lost",
+                host, wanted->name, host);
         } else {
             code = missing_volume_check(t, p, wanted);
+            if (code == EXIT_DONE) {
+                command_warn_of_unasked_hosts(t->command, found, wanted->name);
+            }
         }
     }
     rpc_reply_fini(&reply);

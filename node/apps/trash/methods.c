@@ -292,10 +292,10 @@ static void on_volumes(struct front *f, struct rpc_call *call, const ProtobufCMe
         }
     }
     if (told->n_unreachable > 0) {
-        front_turn_away(
-            call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
-            "try again; if that host is permanently lost, use `flyrpc cluster slice forget`",
-            "host %s is unreachable, and may have a volume '%s'", told->unreachable[0], q.name);
+        front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
+                        "try again; if that host is permanently lost, use `flyrpc machines remove`",
+                        "host %s is unreachable, and may have a volume '%s'", told->unreachable[0],
+                        q.name);
         return;
     }
     ask(f, call, &q, false);
