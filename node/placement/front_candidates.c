@@ -11,6 +11,7 @@
 #include "node/admin/row_status.h"
 #include "node/cluster/core/catalog/lookup.h"
 #include "node/placement/launch.h"
+#include "node/placement/older_peers.h"
 #include "node/server/absence.h"
 #include "node/server/machine_details.h"
 #include "proto/base/check.h"
@@ -318,7 +319,9 @@ void front_candidates(struct front *f, const struct front_request *in)
     FLY_CHECK(lookup.matches != NULL);
     const uint32_t count = front_slices_from(f, 0, slices);
     for (uint32_t i = 0; i < count; i++) {
-        search_slice(f, &lookup, slices[i]);
+        if (lookup.spec.runs || older_peers_find(f, slices[i]) == NULL) {
+            search_slice(f, &lookup, slices[i]);
+        }
     }
     trim(&lookup);
     reply(f, in->call, &lookup);

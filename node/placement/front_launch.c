@@ -14,6 +14,7 @@
 #include "node/placement/front_size.h"
 #include "node/placement/front_where.h"
 #include "node/placement/launch.h"
+#include "node/placement/older_peers.h"
 #include "node/server/handler.h"
 #include "node/server/machine_details.h"
 #include "node/server/steps.h"
@@ -118,6 +119,7 @@ static void launch_run(struct front *f, struct launch_slot *slot, struct owner_n
             workload_given(&out.call.workload)) { /* this owner may be the one to keep it */
             front_env_describe(f, slot->call, out.to, &out.call);
         }
+        older_peers_restrict(f, &out);
         bool sent = router_call(f->config.router, out.to, &out.call, front_token(slot->call),
                                 slot->call, now);
         if (!sent && !out.off_path && slot->call != NULL) {

@@ -5,11 +5,9 @@
 #include "node/placement/launch.h"
 #include "node/server/handler.h"
 #include "proto/model/app_volumes.h"
-#include "proto/model/container/container.h"
 #include "proto/model/failover.h"
-#include "proto/model/mounts.h"
-#include "proto/model/software.h"
 #include "proto/model/workload.h"
+#include "proto/model/workload_software.h"
 
 bool front_workload(struct rpc_call *call, struct fly_bytes packed, struct fly_workload *digest,
                     struct front_needs *needs)
@@ -22,29 +20,7 @@ bool front_workload(struct rpc_call *call, struct fly_bytes packed, struct fly_w
     if (workload_check(packed, &arena, &workload, digest, &error) == FLY_OK &&
         app_volumes_check(workload, &error) == FLY_OK) {
         needs->scopes = TOKEN_SCOPE_RUN | (workload_is_demo(workload) ? TOKEN_SCOPE_LAUNCH : 0);
-        needs->software = workload->subnet != 0 || container_sets_dns(workload->container)
-                              ? SOFTWARE_ADDRESSES
-                              : 0;
-        needs->software = workload->builder ? SOFTWARE_DATA_SAFETY : needs->software;
-        for (size_t i = 0; i < workload->n_links; i++) {
-            needs->software =
-                workload->links[i]->owner[0] != '\0' ? SOFTWARE_ENTRANCES : needs->software;
-        }
-        needs->software =
-            mounts_concern_written_files(workload) ? SOFTWARE_WRITTEN_FILES : needs->software;
-        if (workload_has_project_choices(workload)) {
-            needs->software = SOFTWARE_PROJECT_CHOICES;
-        }
-        if (workload->sticky) {
-            needs->software = SOFTWARE_PROXY_OPTIONS;
-        }
-        if (workload->tmp_on_disk ||
-            (workload->release != NULL && workload->release->commit[0] != '\0')) {
-            needs->software = SOFTWARE_SERVING;
-        }
-        if (workload->signals_main || workload->stop_first) {
-            needs->software = SOFTWARE_STOP_ORDER;
-        }
+        needs->software = workload_software(workload);
         needs->workload = workload;
         needs->image = workload->image != NULL;
         needs->program =

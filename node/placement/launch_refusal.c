@@ -3,6 +3,7 @@
 
 #include "node/placement/front_quota.h"
 #include "node/placement/launch.h"
+#include "node/placement/older_peers.h"
 #include "node/server/absence.h"
 #include "node/successor/key_home.h"
 #include "proto/base/check.h"
@@ -40,7 +41,7 @@ void front_launch_say(struct front *f, const struct launch *l, struct refusal *r
                         l->spec.name, l->spec.name_of);
         } else if (l->spec.bounded && l->spec.allowed == 0) {
             front_quota_say(FLY_CONTAINER(l, struct launch_slot, launch)->quota, r);
-        } else {
+        } else if (!older_peers_explain(f, &l->spec, r)) {
             front_no_room_say(f, l, r);
         }
         return;

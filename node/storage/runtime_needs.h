@@ -1,6 +1,7 @@
 /*
- * runtime_needs - remembers which language runtimes the workloads on this host need, and observes
- * which ones the host lacks. Placement compares the two across hosts. The loop's thread only.
+ * runtime_needs - remembers which language runtimes and which version of Flylight the workloads on
+ * this host need, and observes which runtimes the host lacks. Placement compares the two across
+ * hosts. The loop's thread only.
  */
 #ifndef FLY_NODE_STORAGE_RUNTIME_NEEDS_H
 #define FLY_NODE_STORAGE_RUNTIME_NEEDS_H

@@ -20,6 +20,7 @@
 #include "client/command/cluster/doctor_addresses.h"
 #include "client/command/cluster/doctor_disks.h"
 #include "client/command/cluster/doctor_inventory.h"
+#include "client/command/cluster/doctor_limits.h"
 #include "client/command/cluster/doctor_machines_file.h"
 #include "client/command/cluster/doctor_network.h"
 #include "client/command/cluster/doctor_nodes.h"
@@ -349,6 +350,7 @@ static void look_at_all(struct doctor *d, const Fly__V1__MembersReply *all)
     doctor_check_nodes(d, all, now_ms);
     doctor_check_keys(d);
     doctor_check_versions(d, all);
+    doctor_check_limits(d, all);
     if (doctor_lacks_quorum(all)) { /* without it, no host reports its runtime or its replicas */
         look_at_apps_without_quorum(d, all);
         leave_apps_unknown(d);

@@ -16,6 +16,7 @@ struct app_host {
     const char *region; /* as membership knows it; NULL: not known */
     int64_t away_ms;    /* how long membership has not seen the host serve; 0: it serves */
     bool forgotten;     /* an admin declared its slice lost */
+    uint32_t software;  /* its version; 0: not known */
     bool disk_failed;
     bool vanished;    /* its node has stopped answering without leaving the cluster */
     bool departed;    /* its node is not a member, as after a revocation */

@@ -65,7 +65,9 @@ static void on_stored(void *user, const struct fly_error *error,
 {
     struct copy *c = user;
 
-    runtime_needs_note(app_host_state(c->front)->runtime_needs, result);
+    if (error->status == FLY_OK) {
+        runtime_needs_note(app_host_state(c->front)->runtime_needs, result);
+    }
     finish(c, error);
 }
 

@@ -149,7 +149,9 @@ static void on_stored(void *user, const struct fly_error *error,
     struct staging *s = user;
     struct rpc_call *call = take_call(s);
 
-    runtime_needs_note(app_host_state(s->front)->runtime_needs, result);
+    if (error->status == FLY_OK) {
+        runtime_needs_note(app_host_state(s->front)->runtime_needs, result);
+    }
     if (error->status == FLY_OK || (call == NULL && s->front->stopping)) {
         reply(call, false);
         free_staging(s);

@@ -243,6 +243,13 @@ static bool has_failed_disk(const struct reconciler *r, uint32_t slice)
     return m != NULL && m->state == GOSSIP_ALIVE && m->meta.disk_failed;
 }
 
+static uint32_t software_of(const struct reconciler *r, uint32_t slice)
+{
+    const struct gossip_member *m = directory_host(r->f->config.directory, slice);
+
+    return m != NULL ? m->meta.software : 0;
+}
+
 static bool has_vanished(const struct reconciler *r, uint32_t slice)
 {
     const struct gossip_member *m = directory_host(r->f->config.directory, slice);
@@ -281,6 +288,7 @@ struct app_host *members_hosts(struct reconciler *r, const Fly__V1__App *app, in
                                               .region = copies[*count].region,
                                               .away_ms = away_ms_of(host, now_ms),
                                               .forgotten = host->forgotten,
+                                              .software = software_of(r, host->slice),
                                               .disk_failed = has_failed_disk(r, host->slice),
                                               .vanished = has_vanished(r, host->slice),
                                               .departed = has_departed(r, app, host)};

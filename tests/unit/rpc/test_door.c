@@ -420,7 +420,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_answers),
-        cmocka_unit_test(test_hello),
+
         cmocka_unit_test(test_a_refused_change_is_not_untouched),
         cmocka_unit_test(test_hello),
         cmocka_unit_test(test_way_back),
