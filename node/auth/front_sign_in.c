@@ -320,6 +320,7 @@ static void send_claim(struct front *f, const struct front_request *in, uint32_t
     *front_slot_slice(&f->directs, claim->ticket) = slice;
     if (!router_call(f->config.router, slice, claim, token, in->call, in->now)) {
         absence_refusal(f, slice, &r, "cannot record the use of the invite");
+        r.retryable = false; /* a person waits at the sign-in, and learns the cause at once */
         refusal_turn_away(front_slot_give(&f->directs, claim->ticket), &r);
     }
 }

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "client/apps/app_list.h"
+#include "client/cli/absent_peer.h"
 #include "client/cli/cluster_version.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
@@ -20,6 +21,7 @@
 #include "client/workload/launch_options.h"
 #include "client/workload/launch_wait.h"
 #include "client/workload/program.h"
+#include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/id.h"
@@ -279,6 +281,27 @@ static void choose_link_owners(struct command *command, struct vm_links *links)
     }
 }
 
+/* The edge refuses a new volume while a host is unreachable, but not while one is shut down. */
+static void warn_of_new_volumes(struct command *command, const struct vm_volumes *volumes)
+{
+    Fly__V1__VolumesRequest request = FLY__V1__VOLUMES_REQUEST__INIT;
+
+    for (size_t i = 0; i < volumes->count; i++) {
+        struct rpc_reply reply = {0};
+        request.name = volumes->list[i]->name;
+        if (session_call_again(&command->session, &rpc_edge_volumes, &request.base,
+                               command->timeout_ms, &reply, NULL) != FLY_OK) {
+            rpc_reply_fini(&reply);
+            return;
+        }
+        const Fly__V1__VolumesReply *found = (const Fly__V1__VolumesReply *)reply.message;
+        if (found->n_volumes == 0) {
+            command_warn_of_unasked_hosts(command, found, request.name);
+        }
+        rpc_reply_fini(&reply);
+    }
+}
+
 COMMAND_MAIN(command_launch)
 {
     static struct launch_input input;
@@ -318,6 +341,7 @@ COMMAND_MAIN(command_launch)
         }
         launch.timeout_ms -= fly_clock_boot_ms() - start_ms;
     }
+    warn_of_new_volumes(&command, &input.program.volumes);
     launch_when_room(&input, &command, &launch, &result);
     if (result.end == OUTCOME_OK && result.many != NULL) {
         code = launch_many_put(&command, &input, &result);
