@@ -3,9 +3,10 @@
 #include <stdio.h>
 #include <string.h>
 
+/* `apps` goes by the name alone, and so is the same for both volumes. */
 static bool is_used(const Fly__V1__HostVolume *v)
 {
-    return v->vm[0] != '\0' || v->n_apps > 0;
+    return v->vm[0] != '\0';
 }
 
 static void report(struct doctor *d, const Fly__V1__HostVolume *a, const Fly__V1__HostVolume *b)
