@@ -13,7 +13,7 @@
 #include "proto/base/id.h"
 #include "proto/model/region_list.h"
 
-enum { TAGS_TIMEOUT_MS = 2000 };
+enum { TAGS_TIMEOUT_MS = 2000, LAST_TRY_MS = 200 };
 
 struct run {
     struct session *session;
@@ -282,6 +282,14 @@ static bool has_other_room(const struct run *run, const Fly__V1__Refusal *refusa
     return false;
 }
 
+/* A try that is cut short would turn a clear refusal into an unknown outcome. */
+static bool has_time(const struct run *run)
+{
+    const int64_t tenth_ms = run->spec->timeout_ms / 10;
+
+    return left_ms(run) > (tenth_ms < LAST_TRY_MS ? tenth_ms : LAST_TRY_MS);
+}
+
 static struct outcome_try describe(const struct run *run, enum fly_status status)
 {
     const struct failure *failure = &run->result->failure;
@@ -357,7 +365,7 @@ void launching_run(struct session *session, const struct launching_spec *spec,
         if (result->end != OUTCOME_AGAIN_SAME && result->end != OUTCOME_AGAIN_FRESH) {
             break;
         }
-        if (session_stopped(session) || !session_pause(pause_ms) || left_ms(&run) <= 0) {
+        if (session_stopped(session) || !session_pause(pause_ms) || !has_time(&run)) {
             result->end = run.outcome.doubt ? OUTCOME_UNKNOWN : OUTCOME_NOT_DONE;
             break;
         }

@@ -317,7 +317,7 @@ static void send_claim(struct front *f, const struct front_request *in, uint32_t
 {
     struct refusal r;
 
-    *front_slot_slice(&f->directs, claim->ticket) = slice;
+    front_slot_await(&f->directs, claim->ticket, slice, in->now.boot_ms);
     if (!router_call(f->config.router, slice, claim, token, in->call, in->now)) {
         absence_refusal(f, slice, &r, "cannot record the use of the invite");
         r.retryable = false; /* a person waits at the sign-in, and learns the cause at once */
@@ -362,7 +362,7 @@ static void front_login_answer(struct front *f, struct rpc_call *call, const str
         front_refuse(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
                      "try again; if the invite is then reported as used, ask for a new one",
                      "cannot check whether the invite was already used: %s",
-                     absence_of(f, *front_slot_slice(&f->directs, a->ticket)).text);
+                     absence_of(f, front_slot_slice(&f->directs, a->ticket)).text);
         return;
     }
     if (a->replayed) {

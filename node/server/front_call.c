@@ -42,6 +42,7 @@ uint64_t front_slot_take(struct direct_table *t, struct rpc_call *call)
     t->count++;
     slot->call = call;
     slot->generation++;
+    slot->due_ms = 0;
     return front_slot_ticket(t, (uint32_t)(slot - t->slots));
 }
 
@@ -53,9 +54,21 @@ struct rpc_call *front_slot_peek(const struct direct_table *t, uint64_t ticket)
     return t->slots[of.place].generation == of.generation ? t->slots[of.place].call : NULL;
 }
 
-uint32_t *front_slot_slice(const struct direct_table *t, uint64_t ticket)
+void front_slot_await(struct direct_table *t, uint64_t ticket, uint32_t slice, int64_t now_ms)
 {
-    return &t->slots[ticket_decode(ticket).place].slice;
+    struct direct_slot *slot = &t->slots[ticket_decode(ticket).place];
+    const int64_t deadline_ms = rpc_call_deadline_ms(slot->call);
+
+    slot->slice = slice;
+    if (deadline_ms != 0) {
+        slot->due_ms = deadline_ms - (deadline_ms - now_ms) / 10;
+        t->due_ms = t->due_ms == 0 || slot->due_ms < t->due_ms ? slot->due_ms : t->due_ms;
+    }
+}
+
+uint32_t front_slot_slice(const struct direct_table *t, uint64_t ticket)
+{
+    return t->slots[ticket_decode(ticket).place].slice;
 }
 
 struct rpc_call *front_slot_give(struct direct_table *t, uint64_t ticket)

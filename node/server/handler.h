@@ -40,6 +40,7 @@ struct direct_slot {
     uint32_t generation;
     uint32_t next_free;
     uint32_t slice; /* that the call waits for, if its handler has noted that */
+    int64_t due_ms; /* when the caller must learn that this slice is silent; 0: never */
 };
 
 /* All zero but for kind, slots and max: empty. A slot that was never needed is not touched, nor its
@@ -51,6 +52,7 @@ struct direct_table {
     uint32_t fresh;     /* slots from here on were never used */
     uint32_t free_slot; /* + 1, of those given back */
     uint32_t count;     /* in use */
+    int64_t due_ms;     /* no slot is due earlier; 0: none ever is */
 };
 
 /* What all features share. A feature's own state is in its directory (feature.h). */
@@ -127,8 +129,10 @@ uint64_t front_slot_ticket(const struct direct_table *t, uint32_t i);
 struct rpc_call *front_slot_give(struct direct_table *t, uint64_t ticket);
 /* The same, but the call keeps its slot. */
 struct rpc_call *front_slot_peek(const struct direct_table *t, uint64_t ticket);
+/* Notes that the call waits for a slice, and makes it due shortly before its deadline. */
+void front_slot_await(struct direct_table *t, uint64_t ticket, uint32_t slice, int64_t now_ms);
 /* The slot's `slice`, which stays until the slot is taken again. */
-uint32_t *front_slot_slice(const struct direct_table *t, uint64_t ticket);
+uint32_t front_slot_slice(const struct direct_table *t, uint64_t ticket);
 /* Whether the slice here has the VM. */
 bool front_is_here(const struct front *f, uint64_t vm);
 /* `owner` (may be NULL), if it is another node and was shown the caller's token; else NULL. */

@@ -29,7 +29,7 @@ static void begin(struct front *f, struct rpc_call *call, struct owner_call *c,
         front_refuse_overloaded(call, "calls");
         return;
     }
-    *front_slot_slice(&f->directs, c->ticket) = vmid_tag(c->vm);
+    front_slot_await(&f->directs, c->ticket, vmid_tag(c->vm), now.boot_ms);
     steps_put_vm(f->steps, rpc_call_trace(call), c->vm);
     (void)fly_copy_string(c->subject, sizeof c->subject, front_user(call)->subject);
     if (!router_call(f->config.router, vmid_tag(c->vm), c, front_token(call), call, now)) {
@@ -129,7 +129,7 @@ static void answered(struct front *f, struct rpc_call *call, const struct owner_
         reply_vm(f, call, a);
         return;
     }
-    const struct absence owner = absence_of(f, *front_slot_slice(&f->directs, a->ticket));
+    const struct absence owner = absence_of(f, front_slot_slice(&f->directs, a->ticket));
     if (a->code == OWNER_NOT_FOUND) {
         refusal_set(&r, FLY_NOT_FOUND, FLY__V1__REASON__REASON_NOT_FOUND, false, NULL,
                     "no such VM");
@@ -167,7 +167,7 @@ void front_destroy_not_sent(struct front *f, uint64_t ticket)
     struct rpc_call *call = front_slot_give(&f->directs, ticket);
 
     if (call != NULL) {
-        refuse_unreached(f, call, *front_slot_slice(&f->directs, ticket));
+        refuse_unreached(f, call, front_slot_slice(&f->directs, ticket));
     }
 }
 
@@ -176,6 +176,30 @@ void front_destroy_lost(struct front *f, uint64_t ticket, struct owner_now now)
     const struct owner_answer unknown = {.code = OWNER_UNKNOWN, .ticket = ticket};
 
     front_destroy_answer(f, &unknown, now);
+}
+
+int64_t front_destroy_deadline(const struct front *f)
+{
+    return f->directs.due_ms != 0 ? f->directs.due_ms : INT64_MAX;
+}
+
+void front_destroy_turn(struct front *f, struct owner_now now)
+{
+    if (now.boot_ms < front_destroy_deadline(f)) {
+        return;
+    }
+    f->directs.due_ms = 0;
+    for (uint32_t i = 0; i < f->directs.fresh; i++) {
+        const struct direct_slot *slot = &f->directs.slots[i];
+        if (slot->call == NULL || slot->due_ms == 0) {
+            continue;
+        }
+        if (slot->due_ms <= now.boot_ms) {
+            front_destroy_lost(f, front_slot_ticket(&f->directs, i), now);
+        } else if (slot->due_ms < front_destroy_deadline(f)) {
+            f->directs.due_ms = slot->due_ms;
+        }
+    }
 }
 
 void front_destroy_abandon(struct front *f, struct owner_now now)
