@@ -319,7 +319,7 @@ void front_candidates(struct front *f, const struct front_request *in)
     FLY_CHECK(lookup.matches != NULL);
     const uint32_t count = front_slices_from(f, 0, slices);
     for (uint32_t i = 0; i < count; i++) {
-        if (lookup.spec.runs || older_peers_find(f, slices[i]) == NULL) {
+        if (lookup.search.spec.runs || older_peers_find(f, slices[i]) == NULL) {
             search_slice(f, &lookup, slices[i]);
         }
     }

@@ -315,6 +315,10 @@ void front_no_room_say(const struct front *f, const struct launch *l, struct ref
     }
     if (l->spec.where[0] != '\0' && l->result.room.folder_missing == 0 &&
         front_where_explain(f, l, r)) {
+        if (r->status == FLY_UNAVAILABLE && find_silent(f, l) != 0) {
+            absence_refusal(f, find_silent(f, l), r,
+                            "no reachable machine that matches %s has capacity", l->spec.where);
+        }
         say_waiting(f, &l->spec, r);
         return;
     }
