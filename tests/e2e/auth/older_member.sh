@@ -11,6 +11,9 @@ holds() { flyrpc "${@:2}" --json >"$out" 2>"$err" </dev/null && jq -e "$1" "$out
 await_hosts() { wait_for 60 "both hosts" holds 'map(.programs and .state == "free") == [true, true]' machines; }
 launch() { flyrpc launch --cores 0.1 --memory 64MB --timeout 30s --json "$@"; }
 
+# An older coordinator places by its own rules, so only the result is checked.
+avoids_spare() { holds "map(.region) == [range($1) | \"SIN\"]" list --name shop; }
+
 cluster_init alpha --region SIN
 start_member alpha --host
 use_edges regions,launch,run,read,destroy,exec,watch,admin alpha
@@ -39,10 +42,10 @@ expect_text "$out" "spare runs 0.16.0, and cannot enforce destroy-policy owner"
 
 step "replicas avoid the host, also after a change and a restart"
 expect_exit 0 flyrpc scale shop 2
-holds 'map(.region) == ["SIN", "SIN"]' list --name shop || fail "a replica is on the older host"
+avoids_spare 2 || fail "a replica is on the older host"
 expect_exit 0 flyrpc env set shop COLOUR=red
 stop_node alpha
 start_member alpha --host
 await_hosts
 expect_exit 0 flyrpc scale shop 3
-refuse_text "$tmp/spare/log" "cannot fetch release"
+avoids_spare 3 || fail "a replica is on the older host"

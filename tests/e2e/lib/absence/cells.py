@@ -115,11 +115,16 @@ def invite_and_sign_in(seconds: int) -> Answer:
         return command(seconds, "login", answer.value["invite"], timed=False, env=env)
 
 
+def is_denial(answer: Answer) -> bool:
+    """A replicated first slice outlives its peer, and shows that peer's VMs as destroyed."""
+    return not answer.ok or answer.value.get("vm", answer.value).get("state") in ("destroyed", "VM_STATE_DESTROYED")
+
+
 def judge(cell: Cell) -> tuple[str, str]:
     for seconds in (2, 4, 8, 16):
         answer = cell.ask(seconds)
         if not answer.temporary:
-            is_true = not answer.ok if cell.gone else answer.ok and cell.is_true(answer.value)
+            is_true = is_denial(answer) if cell.gone else answer.ok and cell.is_true(answer.value)
             return "true" if is_true else "FALSE", f"{answer.words} {answer.value}"
         if any(peer in answer.words for peer in away):
             return "named", answer.words
