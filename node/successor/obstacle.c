@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "node/cluster/peers/refusal_cause.h"
+#include "node/server/absence.h"
 #include "node/successor/feature_state.h"
 #include "proto/model/software.h"
 
@@ -105,17 +106,11 @@ void key_home_explain(const struct front *f, struct refusal *r)
     } else if (slice == 0) {
         (void)snprintf(text, sizeof text, WAITS "the cluster has no peer");
         (void)snprintf(hint, sizeof hint, "join a node with the role peer");
-    } else if (host == NULL) {
-        (void)snprintf(text, sizeof text, WAITS "the peer of slice %06x is unavailable", slice);
-        (void)snprintf(hint, sizeof hint,
-                       "start that peer; if it is gone for good, run `flyrpc cluster slice forget "
-                       "%06x`",
-                       slice);
-    } else if (!directory_serves(host)) {
-        (void)snprintf(text, sizeof text, WAITS "peer %s is unavailable", host->credential.name);
-        (void)snprintf(hint, sizeof hint,
-                       "start that peer; if it is gone for good, run `flyrpc machines remove %s`",
-                       host->credential.name);
+    } else if (host == NULL || !directory_serves(host)) {
+        const struct absence absence = absence_of(f, slice);
+        (void)snprintf(text, sizeof text, WAITS "%s%s is unavailable",
+                       absence.node[0] != '\0' ? "peer " : "", absence.who);
+        (void)fly_copy_string(hint, sizeof hint, absence.hint);
     } else {
         (void)snprintf(text, sizeof text, WAITS "peer %s has not agreed yet",
                        host->credential.name);

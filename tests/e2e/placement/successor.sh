@@ -86,7 +86,7 @@ step "a restart, after which gossip lists no other peer, changes nothing"
 stop_node b
 start b
 expect_exit 75 keyed new --timeout 4s
-expect_text "$err" "is unavailable"
+expect_text "$err" "peer c is unavailable"
 
 step "with that peer back, each text key has one VM, and minted keys of the lost slice stay expired"
 start c
