@@ -12,7 +12,6 @@
 #include "node/slice/publish.h"
 #include "proto/base/append.h"
 #include "proto/base/log.h"
-#include "proto/model/compat/sentences.h"
 #include "proto/model/software.h"
 
 enum {
@@ -327,15 +326,6 @@ int64_t node_inventory_deadline(const struct node *n)
     return due_ms;
 }
 
-void node_inventory_confirm(struct node *n, struct node_applying *a)
-{
-    cluster_file_confirm(n->front);
-    survey_refresh(n);
-    a->has_read_peers = false;
-    a->state = APPLY_DUE;
-    a->due_ms = 0;
-}
-
 void node_inventory_new_owner(struct node *n)
 {
     n->reconcile.interrupted |= n->applying.state == APPLY_ROUND || n->reconcile.waiting > 0;
@@ -348,39 +338,6 @@ void node_inventory_new_owner(struct node *n)
         n->applying.version != catalog_version(n->catalog)) {
         node_inventory_confirm(n, &n->applying);
     }
-}
-
-/* Gossip carries only printable ASCII. */
-static void make_printable(char *text)
-{
-    for (; *text != '\0'; text++) {
-        if (*text < ' ' || *text > '~') {
-            *text = '?';
-        }
-    }
-}
-
-unsigned node_inventory_note(const struct node *n, char out[static GOSSIP_NOTE_SIZE],
-                             char row[static INVENTORY_ROW_SIZE])
-{
-    const char *slash = strrchr(n->inventory.file, '/');
-    size_t used = 0;
-
-    if (n->reload.problem[0] != '\0') {
-        fly_text_append(out, GOSSIP_NOTE_SIZE, &used, "%s", n->reload.problem);
-        memcpy(row, n->reload.problem_row, INVENTORY_ROW_SIZE);
-    } else if (n->reconcile.refusal[0] != '\0') {
-        (void)snprintf(row, INVENTORY_ROW_SIZE, "%.40s:%u",
-                       slash != NULL ? slash + 1 : n->inventory.file, n->reconcile.refused_line);
-        fly_text_append(out, GOSSIP_NOTE_SIZE, &used, "%s: %s", row, n->reconcile.refusal);
-    } else {
-        row[0] = '\0';
-        memcpy(out, n->applying.waiting, GOSSIP_NOTE_SIZE);
-        return NOTE_KIND(MACHINES_WAIT);
-    }
-    make_printable(out);
-    make_printable(row);
-    return NOTE_KIND(INVENTORY_FILE);
 }
 
 void node_inventory_fini(struct node *n)

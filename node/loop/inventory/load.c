@@ -1,5 +1,6 @@
 /* load - reads the machines and regions files, at the start and after SIGHUP. */
 #include <signal.h>
+#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -9,6 +10,7 @@
 #include "node/loop/node_parts.h"
 #include "proto/base/append.h"
 #include "proto/base/log.h"
+#include "proto/model/compat/sentences.h"
 
 static void log_warnings(const struct inventory *inventory)
 {
@@ -234,4 +236,37 @@ void node_reload_turn(struct node *n)
         reload->work.data = n;
         FLY_CHECK(uv_queue_work(&n->loop, &reload->work, read_again, on_read) == 0);
     }
+}
+
+/* Gossip carries only printable ASCII. */
+static void make_printable(char *text)
+{
+    for (; *text != '\0'; text++) {
+        if (*text < ' ' || *text > '~') {
+            *text = '?';
+        }
+    }
+}
+
+unsigned node_inventory_note(const struct node *n, char out[static GOSSIP_NOTE_SIZE],
+                             char row[static INVENTORY_ROW_SIZE])
+{
+    const char *slash = strrchr(n->inventory.file, '/');
+    size_t used = 0;
+
+    if (n->reload.problem[0] != '\0') {
+        fly_text_append(out, GOSSIP_NOTE_SIZE, &used, "%s", n->reload.problem);
+        memcpy(row, n->reload.problem_row, INVENTORY_ROW_SIZE);
+    } else if (n->reconcile.refusal[0] != '\0') {
+        (void)snprintf(row, INVENTORY_ROW_SIZE, "%.40s:%u",
+                       slash != NULL ? slash + 1 : n->inventory.file, n->reconcile.refused_line);
+        fly_text_append(out, GOSSIP_NOTE_SIZE, &used, "%s: %s", row, n->reconcile.refusal);
+    } else {
+        row[0] = '\0';
+        memcpy(out, n->applying.waiting, GOSSIP_NOTE_SIZE);
+        return NOTE_KIND(MACHINES_WAIT);
+    }
+    make_printable(out);
+    make_printable(row);
+    return NOTE_KIND(INVENTORY_FILE);
 }
