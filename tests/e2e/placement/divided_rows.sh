@@ -101,12 +101,21 @@ settles 107 "${names[2]}" "${names[4]}"
 expect_equal "$(slice_of "${names[1]}")" "$three"
 expect_exit 0 flyrpc status "$vm"
 
-step "a peer that has shut down can be drained"
+step "a peer that has handed its slice over can be drained"
 victim=$(names_in "$two" | sed -n 1p)
 expect_exit 0 launch_on "$victim" 1
+cluster_join p4 --roles peer
+start_member p4
+wait_for 120 "the fourth log" shared 4
 stop_node p2
 wait_for 60 "p2 to have left" members_are left p2
-wait_for 60 "a stand-in" launch_on "$victim" 1 >"$out" 2>"$err"
+has_stand_in() {
+    run flyrpc cluster slice list --json
+    jq -e --arg slice "$two" 'any(.[]; .slice == $slice and .state == "serving" and .owner != "p2")' "$out" >/dev/null
+}
+wait_for 60 "a stand-in" has_stand_in
+settles 107 "${names[2]}" "${names[4]}"
+expect_exit 0 launch_on "$victim" 1
 expect_exit 0 flyrpc machines drain p2
 expect_exit 0 flyrpc list --json
 expect_json "length >= 3 and all(.[]; .slice != \"$two\")"
@@ -117,9 +126,6 @@ settles 107 "${names[2]}" "${names[4]}"
 step "the rows of the removed first peer go to the others, with a machine's cordon and without the peer's"
 held=$(names_in "$one" | sed -n 1p)
 expect_exit 0 flyrpc machines cordon "$held"
-cluster_join p4 --roles peer
-start_member p4
-wait_for 120 "the fourth log" shared 4
 wait_for 120 "the removal" remove_peer p1
 settles 107 "${names[2]}" "${names[4]}" "$held"
 expect_json "all(.[]; .slice != \"$one\")"
