@@ -33,7 +33,7 @@ endfunction()
 if(FLY_QUICK_BUILD)
     optimize_lightly(fly_commands "client/(apps|backup|cli|deploy|machines|source|worker|workload)")
     optimize_lightly(fly_commands
-        "client/command/(apps|auth|backup|cluster|database|domains|rollback|rpc|trash|vm|volume)")
+        "client/command/(apps|auth|backup|cluster|database|domains|machines_file|rollback|rpc|trash|vm|volume)")
     optimize_lightly(fly_client "client/(source|lib/config|lib/input|lib/output)")
     optimize_lightly(fly_dash "dash/api/(apps|git)")
     optimize_lightly(fly_wire "proto/model/(container|ports|summary)")

@@ -17,19 +17,13 @@ json_t *shape_machine_row(const Fly__V1__MachineRow *row)
     if (row == NULL) {
         return json_null();
     }
-    json_t *labels = json_array();
-    for (const char *at = row->labels; *at != '\0';) {
-        const size_t length = strcspn(at, ",");
-        (void)json_array_append_new(labels, json_stringn(at, length));
-        at += length + (at[length] == ',');
-    }
     return json_pack("{s:o,s:o,s:o,s:I,s:I,s:I,s:I,s:s,s:o}", "name", shape_text(row->name),
                      "region", shape_text(row->region), "address",
                      row->address[0] != '\0' ? shape_text(row->address) : json_null(), "cores",
                      (json_int_t)row->cores, "memory_bytes", (json_int_t)row->memory_bytes,
                      "cores_allocated", (json_int_t)row->cores_allocated, "memory_allocated_bytes",
                      (json_int_t)row->memory_allocated_bytes, "status", status_of(row), "labels",
-                     labels);
+                     shape_labels(row->labels));
 }
 
 json_t *shape_machines_file(const Fly__V1__ExportMachinesReply *file)

@@ -53,11 +53,34 @@ static struct {
 
 static uint64_t versions_under_faults;
 
+static void print_edition(const char *title, const struct file_edition *e)
+{
+    (void)fprintf(stderr, "; %s %u, version %u, voters", title, (unsigned)e->serial,
+                  (unsigned)e->version);
+    for (uint32_t i = 0; i < e->voter_count; i++) {
+        (void)fprintf(stderr, " %u.%u", e->voters[i].slice, e->voters[i].incarnation);
+    }
+}
+
+static void print_peers(void)
+{
+    for (uint32_t i = 0; i < world.count; i++) {
+        const struct file_votes *v = &world.nodes[i].disk;
+        (void)fprintf(stderr, "peer %u.%u%s: lost %u, promised %u, accepted %u", i, v->incarnation,
+                      world.nodes[i].removed ? " (removed)" : "", (unsigned)v->lost_serial,
+                      (unsigned)v->promised.round, (unsigned)v->accepted.round);
+        print_edition("decided", &v->decided);
+        print_edition("proposal", &v->proposal);
+        (void)fputc('\n', stderr);
+    }
+}
+
 static void require(bool holds, const char *what)
 {
     if (!holds) {
         (void)fprintf(stderr, "seed %llu, at %lld ms: expected that %s\n",
                       (unsigned long long)world.seed, (long long)world.now_ms, what);
+        print_peers();
         exit(1);
     }
 }

@@ -13,7 +13,7 @@
 #include "client/cli/confirm.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
-#include "client/command/cluster/machines_division.h"
+#include "client/command/machines_file/division.h"
 #include "client/lib/machines_file.h"
 #include "client/lib/output/shape_machines_file.h"
 #include "client/lib/output/text.h"

@@ -1,4 +1,4 @@
-#include "client/command/cluster/machines_division.h"
+#include "client/command/machines_file/division.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -66,7 +66,7 @@ static void index_rows(struct watch *w, const Fly__V1__ApplyMachinesReply *appli
 static void note_machine(struct watch *w, const Fly__V1__Machine *m)
 {
     char key[KEY_SIZE];
-    const json_t *index = json_object_get(w->rows, place_key(m->region, "", key));
+    const json_t *index = json_object_get(w->rows, place_key(m->region, m->address, key));
     const bool busy = m->memory_free_bytes < m->memory_bytes;
 
     index = index != NULL ? index : json_object_get(w->rows, m->name);

@@ -1,11 +1,11 @@
 /*
- * machines_division - watches the peers take up a machines file that has just been stored.
+ * division - watches the peers take up a machines file that has just been stored.
  *
  * Some rows may wait indefinitely, such as those of a peer that is down. The watch therefore also
  * ends when the machines have stopped changing.
  */
-#ifndef FLY_CLIENT_COMMAND_CLUSTER_MACHINES_DIVISION_H
-#define FLY_CLIENT_COMMAND_CLUSTER_MACHINES_DIVISION_H
+#ifndef FLY_CLIENT_COMMAND_MACHINES_FILE_DIVISION_H
+#define FLY_CLIENT_COMMAND_MACHINES_FILE_DIVISION_H
 
 #include "client/cli/command.h"
 #include "fly/v1/machines_file.pb-c.h"
