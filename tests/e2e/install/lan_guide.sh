@@ -1,6 +1,6 @@
 #!/bin/bash
 # The commands of docs/guides/LAN.md print what the guide shows, on four nodes and a laptop in network namespaces, with
-# default settings. The test pastes the printed codes, copies the file without scp, and confines pkill to one machine.
+# default settings. The test pastes the printed codes and names.
 # Labels: slow cost=20
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/hosts.sh"
@@ -33,8 +33,7 @@ run_line() {
     local i=${number[$1]} line=$2
     line=${line/fly-join-1.…/$join_token}
     line=${line/fly-invite-1.…/$invite}
-    line=${line/scp alpha:/cp $tmp/home1/}
-    line=${line/pkill /pkill --ns \$\$ --nslist net }
+    [[ $line != *beta…* ]] || line=${line/beta…/$(on_machine laptop flyrpc members | awk '/^beta/ { print $1 }')}
     case $line in
     "flynode run "*)
         ln -s "$tmp/home$i/node.log" "$tmp/h$i/log"
@@ -60,7 +59,7 @@ run_line() {
 
 follow_page "$root/docs/guides/LAN.md" '[0-9]'
 
-step "the watcher follows the added peer"
+step "the watcher outlives the change of peers"
 wait_for 30 "its join" grep -q ' member_joined  name=delta' "$tmp/events"
 run_line laptop "flyrpc launch --region AMS --memory 1 --cores 1"
 
@@ -72,4 +71,4 @@ dashboard() {
 expect_exit 0 dashboard /v1/login --json "{\"invite\": \"$invite\"}"
 expect_exit 0 dashboard /v1/session --json "$(jq -c '{token}' "$out")"
 expect_exit 0 dashboard /v1/machines
-expect_json '[.machines[].name] | sort == ["ams-01", "nrt-01", "nrt-02", "sin-01", "sin-02", "sin-03"]'
+expect_json '[.machines[].name] | sort == ["ams-01", "nrt-01", "nrt-02", "sin-01", "sin-02"]'

@@ -45,5 +45,19 @@ for count in 1 "${PEERS:-16}"; do
     expect_exit 0 "${up[@]}"
     expect_text "$err" "up: peer-$count ("
     wait_for 30 "all machines" has_each_sample_once
+
+    step "an admin's file stays, unless the sample has changed and removes none of its machines"
+    { cat "$root/data/machines.csv" && echo own,SIN,,4,8GB,available; } >"$tmp/own.csv"
+    expect_exit 0 flyrpc machines apply "$tmp/own.csv" --detach
+    expect_exit 0 "${up[@]}"
+    echo "another-checksum 1" >"$dir/applied"
+    expect_exit 1 "${up[@]}"
+    expect_text "$err" "removes 1 machine: own"
+
+    step "a changed sample replaces the previous sample"
+    echo "another-checksum 2" >"$dir/applied"
+    expect_exit 0 "${up[@]}"
+    expect_exit 0 flyrpc machines export --json
+    expect_json '.version == 3 and (.rows | length) == 99'
     expect_exit 0 "$root/deploy/down" --dir "$dir" --purge
 done
