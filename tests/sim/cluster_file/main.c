@@ -300,12 +300,17 @@ static void disturb(void)
     }
 }
 
+/* A proposer may name voters of whose loss it has not heard, so two tolerable losses can add up to
+ * a majority. The peers then rightly report damage. */
 static bool all_have(enum file_standing standing, uint64_t version)
 {
+    const bool may_be_damaged = !keeps_majority(&world.latest, NULL);
+
     for (uint32_t i = 0; i < world.count; i++) {
         struct node *n = &world.nodes[i];
-        if (n->up && (agreement_standing(&n->agreement) != standing ||
-                      votes(n)->decided.version < version)) {
+        const enum file_standing found = agreement_standing(&n->agreement);
+        const bool fits = found == standing || (found == FILE_DAMAGED && may_be_damaged);
+        if (n->up && (!fits || votes(n)->decided.version < version)) {
             return false;
         }
     }
@@ -377,7 +382,7 @@ static void run(uint64_t seed)
     }
     require(count > 0, "a peer is left");
     settle(FILE_CURRENT, world.latest.version, "every peer gets the latest file");
-    apply_and_settle(left[0], false);
+    apply_and_settle(left[0], !keeps_majority(&world.latest, NULL));
     require(world.latest.voter_count == count, "exactly the remaining peers vote");
     if (count >= 3) {
         lose_majority(left[0], left[1]);
