@@ -30,6 +30,9 @@ static struct tally count_founders(const struct agreement *a, const bool *set)
     for (uint32_t i = 0; i < a->peer_count; i++) {
         const struct file_peer *p = a->peers[i];
         agreed = agreed && p->view == a->peers[0]->view && p->votes.decided.serial == 0;
+        /* A majority of an earlier view may have decided, and have left only this one witness. */
+        agreed =
+            agreed && (set[i] || p->votes.accepted.round == 0 || p->votes.accepted.view == p->view);
         t.present += set[i];
         t.forgetful += p->votes.lost_version != 0;
     }
