@@ -1,6 +1,6 @@
 #!/bin/bash
 # The commands of docs/guides/LAN.md print what the guide shows, on four nodes and a laptop in network namespaces, with
-# default settings. The test pastes the printed codes and names.
+# default settings. The test pastes the printed codes.
 # Labels: slow cost=20
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/hosts.sh"
@@ -33,7 +33,6 @@ run_line() {
     local i=${number[$1]} line=$2
     line=${line/fly-join-1.…/$join_token}
     line=${line/fly-invite-1.…/$invite}
-    [[ $line != *beta…* ]] || line=${line/beta…/$(on_machine laptop flyrpc members | awk '/^beta/ { print $1 }')}
     case $line in
     "flynode run "*)
         ln -s "$tmp/home$i/node.log" "$tmp/h$i/log"
