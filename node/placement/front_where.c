@@ -7,11 +7,12 @@
 
 struct catalog_wish front_where_wish(const struct front *f, const struct launch_spec *spec)
 {
-    return (struct catalog_wish){.where = spec->where,
-                                 .cores = launch_cores(spec),
-                                 .memory_bytes = launch_memory(spec),
-                                 .packing = spec->packing,
-                                 .home = launch_preferred_slice(spec, f->config.root_tag)};
+    return (struct catalog_wish){
+        .where = spec->where,
+        .cores = launch_cores(spec),
+        .memory_bytes = launch_memory(spec),
+        .packing = spec->packing,
+        .home = launch_preferred_slice(spec, router_key_home(f->config.router))};
 }
 
 /* The catalog may lag behind a destroy or a new label, so the launch also asks a few slices that
