@@ -335,14 +335,12 @@ static void audit_slice(const struct audit *a)
         return;
     }
     audit_queues(a);
-    const Fly__V1__SliceInfo *slice = removal_slice(a->cluster, a->node->slice);
-    if (slice->first || slice->records_keys) {
+    if (removal_slice(a->cluster, a->node->slice)->first) {
         losses_add(a->losses, "invites", NULL, NULL,
                    "all earlier invites, and the record of text keys: a launch that repeats its "
                    "--key may start a second VM%s",
-                   is_up(a) && slice->first
-                       ? "; three machines replicate both, as 'flyrpc cluster store' shows"
-                       : "");
+                   is_up(a) ? "; three machines replicate both, as 'flyrpc cluster store' shows"
+                            : "");
     }
 }
 

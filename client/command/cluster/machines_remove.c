@@ -65,6 +65,20 @@ static json_t *shape_losses(const struct removal *removal)
     return array;
 }
 
+/* This needs no --accept-loss: any peer may be the successor, and scripts remove peers without it.
+ */
+static void warn_of_successor(const struct removal *removal)
+{
+    const Fly__V1__SliceInfo *slice = removal_slice(&removal->survey.cluster, removal->node.slice);
+
+    if (slice != NULL && slice->records_keys && !slice->first) {
+        command_say(removal->command,
+                    "%s records invites and text keys: without it, all earlier invites end, and a "
+                    "launch that repeats its --key may start a second VM",
+                    removal->node.name);
+    }
+}
+
 static void say_losses(const struct removal *removal)
 {
     if (removal->losses.count > 0) {
@@ -201,6 +215,7 @@ int command_machines_remove(int argc, char **argv)
         code = report_failure(removal, &error);
     } else {
         say_losses(removal);
+        warn_of_successor(removal);
         if (!input.plan && !input.yes && !confirm(removal)) {
             code = session_interrupted() ? EXIT_INTERRUPTED : EXIT_ERROR;
         } else if (!input.plan && removal_run(removal, &error) != FLY_OK) {

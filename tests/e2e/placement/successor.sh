@@ -128,9 +128,10 @@ home=b other=c
 [[ $(slice_of b) < $(slice_of c) ]] || home=c other=b
 use_edges "$scopes" "$other"
 lose "$home"
-expect_exit 1 flyrpc machines remove "$home" --yes --accept-loss unchecked
-expect_text "$err" "may start a second VM"
-expect_exit 0 flyrpc machines remove "$home" --yes --accept-loss invites,unchecked
+for option in --plan --yes; do
+    expect_exit 0 flyrpc machines remove "$home" "$option" --accept-loss unchecked
+    expect_text "$err" "may start a second VM"
+done
 expect_one_vm newer "$other" d
 expect_exit 77 login "$second"
 expect_exit 0 login "$(invite)"
