@@ -12,6 +12,8 @@
 /* An app with this habit gets threads, and does not start without the static files that it needs.
  */
 #define HABIT "python_serving"
+/* Without this habit, a class such as gevent keeps the threads that a live app may depend on. */
+#define CLASS_HABIT "worker_class"
 #define NO_MANIFEST "78" /* an exit code of collect_static.py */
 
 enum { THREADS = 32 };
@@ -65,7 +67,7 @@ void python_write_collectstatic(struct app *app)
 
 /* --- threads --- */
 
-enum thread_wish { WISH_NOTHING, WISH_ONE_THREAD, WISH_OTHER };
+enum thread_wish { WISH_NOTHING, WISH_THREADS, WISH_CLASS };
 
 /* The value of the last assignment at the top level of a Python file, or NULL. */
 static const char *find_value(const char *text, const char *name)
@@ -100,9 +102,9 @@ static enum thread_wish read_wish(const char *folder)
         const char *threads = find_value(text, "threads");
         const char *class = find_value(text, "worker_class");
         if (threads != NULL) {
-            wish = is_literal(threads, "1") ? WISH_ONE_THREAD : WISH_OTHER;
+            wish = WISH_THREADS;
         } else if (class != NULL && !is_literal(class, "gthread")) {
-            wish = is_literal(class, "sync") ? WISH_ONE_THREAD : WISH_OTHER;
+            wish = is_literal(class, "sync") ? WISH_THREADS : WISH_CLASS;
         }
     }
     free(text);
@@ -120,10 +122,10 @@ void python_note_threads(struct app *app, const char *folder)
             app->notes, json_sprintf("gunicorn gets %d threads: if the app is not thread-safe, put "
                                      "'threads = 1' into gunicorn.conf.py",
                                      THREADS));
-    } else if (wish == WISH_OTHER && app->gunicorn == APP_GUNICORN_EMBEDDED) {
+    } else if (wish == WISH_CLASS && app->gunicorn == APP_GUNICORN_EMBEDDED) {
         app_note(&(struct app_file){.app = app, .name = "gunicorn.conf.py"}, 0,
-                 "gunicorn gets %d threads, and only 'threads = 1' changes that: to use the whole "
-                 "file, start gunicorn in a Procfile",
+                 "the worker class gthread gets %d threads, and any other runs as sync with one: "
+                 "to use the whole file, start gunicorn in a Procfile",
                  THREADS);
     }
 }
@@ -151,15 +153,16 @@ static void add_python(struct app *app, size_t *used, const char *text)
 /* The module is in memory, so that a full disk prevents no start. */
 static void add_hooks(struct app *app, size_t *used, const char *folder, bool is_chosen)
 {
-    const bool is_single =
-        is_chosen && app->gunicorn == APP_GUNICORN_EMBEDDED && read_wish(folder) == WISH_ONE_THREAD;
+    const char *classes = !is_chosen || app->gunicorn != APP_GUNICORN_EMBEDDED ? ""
+                          : app_follows(app, CLASS_HABIT)                      ? "all"
+                                                                               : "sync";
 
     fly_text_append(app->serving, sizeof app->serving, used, "%s",
                     PYTHON_HOOKS_BEGIN("-dp /dev/shm"));
     add_python(app, used, fly_python_server_hooks);
     fly_text_append(app->serving, sizeof app->serving, used,
-                    "changes = list_changes(threads=%d, single=%s, django=%s)\n%s",
-                    is_chosen && app->starts_flask ? THREADS : 1, is_single ? "True" : "False",
+                    "changes = list_changes(threads=%d, classes=\"%s\", django=%s)\n%s",
+                    is_chosen && app->starts_flask ? THREADS : 1, classes,
                     app_has(folder, "manage.py") ? "True" : "False",
                     PYTHON_HOOKS_FINDER PYTHON_HOOKS_END);
 }

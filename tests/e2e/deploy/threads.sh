@@ -36,6 +36,10 @@ serves_with True ''
 expect_text "$tmp/said" "gunicorn gets 32 threads: if the app is not thread-safe, put 'threads = 1' into gunicorn.conf.py"
 serves_with False 'threads = 1'
 serves_with False 'worker_class = "sync"  # one connection'
+serves_with False 'worker_class = "ge" + "vent"'
+serves_with True 'import missing_module'
+serves_with False 'worker_class = "gthread"' --env "GUNICORN_CMD_ARGS=-k eventlet"
+serves_with True 'threads = 2\nworker_class = "sync"' --env GUNICORN_CMD_ARGS=
 
 step "an app that lists gunicorn chooses its worker class"
 printf -- '--no-index\ngunicorn; python_version < "3"\n' >requirements.txt # so the host's gunicorn runs

@@ -34,13 +34,46 @@ def add_ipv6(addresses: list) -> list:
     return addresses + [("::1", port) for port in {port for _, port in tcp}]
 
 
+# The number of threads that the files and variables of the app ask for, or None. `classes` is described at the end.
+def read_threads(config: object, classes: str) -> object:
+    import runpy
+    given = config.parser().parse_known_args(config.get_cmd_args_from_env())[0]
+    path = given.config or "gunicorn.conf.py"
+    own = runpy.run_path(path) if os.path.exists(path) else {}
+    chosen = str(given.worker_class or own.get("worker_class", "gthread"))
+    is_single = "gthread" not in chosen if classes == "all" else chosen == "sync"
+    return given.threads or own.get("threads") or (1 if is_single else None)
+
+
+# A child process runs the configuration file, because such a file may patch the standard library, or fail.
+def ask_threads(config: object, classes: str) -> int:
+    if not os.path.exists("gunicorn.conf.py") and "GUNICORN_CMD_ARGS" not in os.environ:
+        return 0
+    source, sink = os.pipe()
+    child = os.fork()
+    if child == 0:
+        try:
+            os.write(sink, b"%d" % int(read_threads(config, classes) or 0))
+        except Exception as error:
+            print("warning: cannot read the settings of gunicorn:", repr(error), file=sys.stderr, flush=True)
+        finally:
+            os._exit(0)
+    os.close(sink)
+    answer = os.read(source, 20)
+    os.close(source)
+    os.waitpid(child, 0)
+    return int(answer or 0)
+
+
 # With several threads, gunicorn replaces the worker class "sync", even if the app has chosen it. The configuration
 # file, GUNICORN_CMD_ARGS and the command line all pass through Config.set, in any order of their settings.
-def offer_threads(m: ModuleType, threads: int, single: bool) -> None:
+def offer_threads(m: ModuleType, threads: int, classes: str) -> None:
     original = m.Config.set
 
     def set_value(self, name: str, value: object) -> None:
-        original(self, name, 1 if single and name == "threads" else value)
+        if classes and name == "threads":
+            value = ask_threads(self, classes) or value
+        original(self, name, value)
         setting = self.settings["threads"]
         if name == "threads":
             setting.is_chosen = True
@@ -50,10 +83,10 @@ def offer_threads(m: ModuleType, threads: int, single: bool) -> None:
 
 
 # gunicorn gets the limits of the proxy for headers.
-def gunicorn(m: ModuleType, threads: int, single: bool) -> None:
+def gunicorn(m: ModuleType, threads: int, classes: str) -> None:
     m.LimitRequestFieldSize.default, m.LimitRequestFields.default = 32768, 256
     m.LimitRequestLine.default = 8190
-    offer_threads(m, threads, single)
+    offer_threads(m, threads, classes)
     if ":" in os.environ.get("FLY_PROXY", ""):
         listed = m.Config.address.fget
         m.Config.address = property(lambda self: add_ipv6(listed(self)))
@@ -109,11 +142,14 @@ def tolerate(change: Callable) -> Callable:
     return apply
 
 
-# Maps the name of a module to the function that changes it. `threads` is the default of gunicorn. `single` overrules
-# the threads that the start programs of python_debug.c set, whose text cannot change without restarting live apps.
-def list_changes(threads: int, single: bool, django: bool) -> dict:
+# Maps the name of a module to the function that changes it. `threads` is the default of gunicorn.
+#
+# The start programs of python_debug.c read no settings of the app, and their text cannot change without restarting live
+# apps. For them, `classes` says which worker classes get one thread: "all" but gthread, or only "sync". If it is empty,
+# their threads stay.
+def list_changes(threads: int, classes: str, django: bool) -> dict:
     changes = {
-        "gunicorn.config": lambda m: gunicorn(m, threads, single),
+        "gunicorn.config": lambda m: gunicorn(m, threads, classes),
         "werkzeug.serving": lambda m: trust_proxy(m.WSGIRequestHandler, "make_environ"),
     }
     if django:
