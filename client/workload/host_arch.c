@@ -11,42 +11,52 @@
 
 enum { PAGE_MACHINES = 4000 };
 
-static void count_hosts(const Fly__V1__ListMachinesReply *page, json_t *counts)
+/* Visits the machines that may get programs, until `visit` returns false. False: the cluster has
+ * not answered. */
+static bool visit_hosts(struct command *command,
+                        bool (*visit)(const Fly__V1__Machine *m, void *user), void *user)
 {
-    for (size_t i = 0; i < page->n_machines; i++) {
-        const Fly__V1__Machine *m = page->machines[i];
-        if (m->programs && !m->cordoned && m->host != NULL && m->host->arch[0] != '\0') {
-            const json_int_t count = json_integer_value(json_object_get(counts, m->host->arch));
-            (void)json_object_set_new(counts, m->host->arch, json_integer(count + 1));
+    Fly__V1__ListMachinesRequest request = FLY__V1__LIST_MACHINES_REQUEST__INIT;
+    char after[256] = "";
+    bool answered = true;
+
+    request.limit = PAGE_MACHINES;
+    request.after = after;
+    for (bool more = true; more;) {
+        struct rpc_reply reply = {0};
+        answered = command_try(command, &rpc_edge_machines, &request.base, &reply, NULL) == FLY_OK;
+        const Fly__V1__ListMachinesReply *page = (const Fly__V1__ListMachinesReply *)reply.message;
+        more = answered;
+        for (size_t i = 0; more && i < page->n_machines; i++) {
+            const Fly__V1__Machine *m = page->machines[i];
+            more = !m->programs || m->cordoned || visit(m, user);
         }
+        more = more && page->next[0] != '\0' && fly_copy_string(after, sizeof after, page->next);
+        rpc_reply_fini(&reply);
     }
+    return answered;
+}
+
+static bool count_host(const Fly__V1__Machine *m, void *counts)
+{
+    if (m->host != NULL && m->host->arch[0] != '\0') {
+        const json_int_t count = json_integer_value(json_object_get(counts, m->host->arch));
+        (void)json_object_set_new(counts, m->host->arch, json_integer(count + 1));
+    }
+    return json_object_get(counts, image_own_arch()) == NULL;
 }
 
 /* Hosts by architecture. Stops early at a host with this machine's. The caller frees the result. */
 static json_t *ask_cluster(struct command *command)
 {
-    Fly__V1__ListMachinesRequest request = FLY__V1__LIST_MACHINES_REQUEST__INIT;
     json_t *counts = json_object();
-    char after[256] = "";
 
-    request.limit = PAGE_MACHINES;
-    request.after = after;
-    for (bool more = true; more && json_object_get(counts, image_own_arch()) == NULL;) {
-        struct rpc_reply reply = {0};
-        more = command_try(command, &rpc_edge_machines, &request.base, &reply, NULL) == FLY_OK;
-        if (more) {
-            const Fly__V1__ListMachinesReply *page =
-                (const Fly__V1__ListMachinesReply *)reply.message;
-            count_hosts(page, counts);
-            more = page->next[0] != '\0' && fly_copy_string(after, sizeof after, page->next);
-        } else {
-            command_say(command,
-                        "cannot list the hosts, so the image is for %s: use %s to choose another "
-                        "architecture",
-                        image_own_arch(), ADVISE_SETTING("arch", NULL));
-            json_object_clear(counts);
-        }
-        rpc_reply_fini(&reply);
+    if (!visit_hosts(command, count_host, counts)) {
+        command_say(command,
+                    "cannot list the hosts, so the image is for %s: use %s to choose another "
+                    "architecture",
+                    image_own_arch(), ADVISE_SETTING("arch", NULL));
+        json_object_clear(counts);
     }
     return counts;
 }
@@ -73,4 +83,64 @@ const char *host_arch_find(struct command *command)
         asked = true;
     }
     return arch[0] != '\0' ? arch : NULL;
+}
+
+/* --- variants --- */
+
+struct variant_survey {
+    const char *arch;
+    const char *variant;
+    bool has_able;
+    bool has_unknown;           /* a host is silent, or older than 0.18.0 */
+    char unable[FLY_NAME_SIZE]; /* one such host; "": none */
+};
+
+static bool survey_host(const Fly__V1__Machine *m, void *user)
+{
+    struct variant_survey *s = user;
+
+    if (m->host != NULL && strcmp(m->host->arch, s->arch) != 0) {
+        return true;
+    }
+    if (m->host == NULL || m->host->variant[0] == '\0') {
+        s->has_unknown = true;
+    } else if (strverscmp(s->variant, m->host->variant) <= 0) {
+        s->has_able = true;
+    } else {
+        (void)fly_copy_string(s->unable, sizeof s->unable, m->name);
+    }
+    return true;
+}
+
+/* Where hosts differ, the app may be bound to an able one, so a refusal would break its deploys. */
+static bool may_run_variant(void *command, const char *arch, const char *variant)
+{
+    struct variant_survey s = {.arch = arch, .variant = variant};
+    const bool is_sure = visit_hosts(command, survey_host, &s) && !s.has_unknown;
+
+    if (s.unable[0] != '\0' && is_sure && !s.has_able) {
+        return false;
+    }
+    if (s.unable[0] != '\0') {
+        command_say(command,
+                    "warning: the image needs a processor of level %.16s, which %s lacks: choose "
+                    "another machine for it",
+                    variant, s.unable);
+    } else if (!is_sure) {
+        command_say(command,
+                    "warning: the image needs a processor of level %.16s, and not every host has "
+                    "reported its level",
+                    variant);
+    }
+    return true;
+}
+
+static const char *ask_hosts(void *command)
+{
+    return host_arch_find(command);
+}
+
+void host_arch_guide_images(struct command *command)
+{
+    image_prefer_arch(ask_hosts, may_run_variant, command);
 }

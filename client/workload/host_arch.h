@@ -7,5 +7,7 @@
 /* The most common architecture among the cluster's hosts. NULL: use this machine's, because a host
  * has it too, or because the hosts are unknown. Asks the cluster only once. */
 const char *host_arch_find(struct command *command);
+/* From now on, the choice among the images of an index follows the processors of the hosts. */
+void host_arch_guide_images(struct command *command);
 
 #endif

@@ -160,11 +160,6 @@ static _Noreturn void refuse(struct program *program, struct command *command,
         command_fail_as(command, &failure, session_interrupted() ? EXIT_INTERRUPTED : EXIT_ERROR)));
 }
 
-static const char *ask_hosts(void *command)
-{
-    return host_arch_find(command);
-}
-
 void program_take_image(struct program *program, struct command *command)
 {
     struct image *image = &program->image;
@@ -173,7 +168,7 @@ void program_take_image(struct program *program, struct command *command)
     if (program->workload.useless) {
         command_usage("--useless cannot be combined with --image");
     }
-    image_prefer_arch(ask_hosts, command);
+    host_arch_guide_images(command);
     edge_fetch_allow(&command->session);
     const char *from = program->image_from;
     const enum fly_status status =

@@ -40,6 +40,58 @@ static void read_text(const char *path, char *out, size_t max)
     (void)fly_file_read_text(AT_FDCWD, path, FILE_FOLLOW, out, max);
 }
 
+/* Whether the line that begins at `line` has each of the words. */
+static bool has_features(const char *line, const char *words)
+{
+    char padded[4096];
+    char word[32];
+
+    (void)snprintf(padded, sizeof padded, "%.*s ", (int)strcspn(line, "\n"), line);
+    while (*words != '\0') {
+        const size_t size = strcspn(words, " ");
+        (void)snprintf(word, sizeof word, " %.*s ", (int)size, words);
+        if (strstr(padded, word) == NULL) {
+            return false;
+        }
+        words += size + (words[size] == ' ');
+    }
+    return true;
+}
+
+/* Each level needs the features of the lower ones too. The last two levels of arm64 each stand for
+ * several that this table does not tell apart. */
+static const char *find_variant(const char *arch, const char *cpuinfo)
+{
+    static const struct {
+        const char *arch;
+        const char *variant;
+        const char *features;
+    } levels[] = {
+        {"amd64", "v1", "sse2"},
+        {"amd64", "v2", "cx16 lahf_lm popcnt pni sse4_1 sse4_2 ssse3"},
+        {"amd64", "v3", "avx avx2 bmi1 bmi2 f16c fma abm movbe xsave"},
+        {"amd64", "v4", "avx512f avx512bw avx512cd avx512dq avx512vl"},
+        {"arm64", "v8.0", "asimd"},
+        {"arm64", "v8.1", "atomics asimdrdm crc32"},
+        {"arm64", "v8.2", "dcpop"},
+        {"arm64", "v8.3", "jscvt fcma lrcpc"},
+        {"arm64", "v8.4", "ilrcpc flagm"},
+        {"arm64", "v8.9", "frint"},
+        {"arm64", "v9.9", "sve2"},
+    };
+    const char *line = strstr(cpuinfo, strcmp(arch, "amd64") == 0 ? "\nflags" : "\nFeatures");
+    const char *variant = "";
+    bool runs = line != NULL && strchr(line + 1, '\n') != NULL;
+
+    for (size_t i = 0; runs && i < FLY_ARRAY_COUNT(levels); i++) {
+        if (strcmp(levels[i].arch, arch) == 0) {
+            runs = has_features(line + 1, levels[i].features);
+            variant = runs ? levels[i].variant : variant;
+        }
+    }
+    return variant;
+}
+
 static void read_processor(struct host_facts *out)
 {
     char text[4096];
@@ -51,6 +103,7 @@ static void read_processor(struct host_facts *out)
                           : strcmp(name.machine, "aarch64") == 0 ? "arm64"
                                                                  : name.machine);
     read_text("/proc/cpuinfo", text, sizeof text);
+    (void)fly_copy_string(out->variant, sizeof out->variant, find_variant(out->arch, text));
     char *model = strstr(text, "model name");
     model = model != NULL ? strchr(model, ':') : NULL;
     if (model == NULL) { /* boards tell their own name instead: "Raspberry Pi 4 Model B Rev 1.4" */

@@ -10,6 +10,7 @@ void host_facts_fill(struct host_message *message, const struct host_facts *fact
 {
     message->pb = (Fly__V1__Host)FLY__V1__HOST__INIT;
     message->pb.arch = (char *)facts->arch;
+    message->pb.variant = (char *)facts->variant;
     message->pb.model = (char *)facts->model;
     message->pb.cores = facts->cores;
     message->pb.load = facts->load;
@@ -67,6 +68,7 @@ void host_facts_read(const Fly__V1__Host *pb, struct host_facts *out)
     (void)fly_copy_string(out->builder, sizeof out->builder, pb->builder);
     (void)fly_copy_string(out->buildah, sizeof out->buildah, pb->buildah);
     (void)fly_copy_string(out->firewall, sizeof out->firewall, pb->firewall);
+    (void)fly_copy_string(out->variant, sizeof out->variant, pb->variant);
     read_network(pb, &out->network);
     for (size_t i = 0; i < pb->n_runtimes && i < HOST_RUNTIMES_MAX; i++) {
         struct host_runtime *to = &out->runtimes[out->runtime_count++];

@@ -49,6 +49,7 @@ struct host_facts {
     uint32_t runtime_count;
     struct host_runtime runtimes[HOST_RUNTIMES_MAX];
     char firewall[12];
+    char variant[8];
     char address[64]; /* where its VMs answer; the asking node fills this in from gossip */
 };
 
@@ -56,7 +57,7 @@ struct host_facts {
 enum {
     HOST_BYTES_MAX = (2 + FLY_ARCH_SIZE) + (2 + 64) + 6 + 9 + 3 * 11 + 2 * 12 + 12 + 7 * 4 +
                      sizeof(struct host_network) + (4 + BUILDER_SETTING_SIZE) + (3 + 24) +
-                     HOST_RUNTIMES_MAX * (2 + (2 + 16) + (2 + 24)) + (3 + 12),
+                     HOST_RUNTIMES_MAX * (2 + (2 + 16) + (2 + 24)) + (3 + 12) + (4 + 8),
 };
 
 struct host_message {

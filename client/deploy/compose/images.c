@@ -36,11 +36,6 @@ enum source {
     SOURCE_COUNT,
 };
 
-static const char *ask_hosts(void *command)
-{
-    return host_arch_find(command);
-}
-
 /* "arm64" for "linux/arm64/v8". NULL: any. */
 static const char *arch_of(const struct loading *l, const struct stack_service *service)
 {
@@ -436,7 +431,7 @@ int images_load(const struct stack *stack, struct deploy *d)
     if (builds && code == EXIT_DONE) {
         service_arguments_say_dropped(stack, d);
     }
-    image_prefer_arch(ask_hosts, l.command);
+    host_arch_guide_images(l.command);
     edge_fetch_allow(&l.command->session);
     for (size_t i = 0; i < stack->count && code == EXIT_DONE; i++) {
         code = choose_source(&l, &stack->services[i], &sources[i], &live[i]);

@@ -16,12 +16,16 @@ struct manifest_wish {
     const char *arch;             /* of its programs */
     bool arch_given;              /* by a person: no other will do */
     image_arch_source *preferred; /* overrides `arch` if there is a choice; may be NULL */
+    image_variant_check *runs;    /* may be NULL */
     void *user;
 };
 
 /* The one of an index that is wanted; NULL: `error` says what there is to choose from. */
 const json_t *manifest_choose(const json_t *index, const struct manifest_wish *wish,
                               struct fly_error *error);
+/* Whether a host may run the variant of an index's entry. False: `error` says why not. */
+bool manifest_variant_runs(const json_t *one, const struct manifest_wish *wish,
+                           struct fly_error *error);
 /* The digest that a descriptor has. */
 enum fly_status manifest_digest(const json_t *descriptor, uint8_t out[static IMAGE_DIGEST_SIZE],
                                 struct fly_error *error);

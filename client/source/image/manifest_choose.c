@@ -45,17 +45,37 @@ static bool is_for_linux(const json_t *one)
     return os[0] == '\0' || strcmp(os, "linux") == 0;
 }
 
-static const char *variant_of(const json_t *one)
+static const char *default_variant(const json_t *one)
 {
-    const char *variant = fly_json_text(json_object_get(one, "platform"), "variant");
-
-    if (variant[0] != '\0') {
-        return variant;
-    }
     return strcmp(arch_of(one), "arm64") == 0   ? "v8"
            : strcmp(arch_of(one), "arm") == 0   ? "v7"
            : strcmp(arch_of(one), "amd64") == 0 ? "v1"
                                                 : "";
+}
+
+static const char *variant_of(const json_t *one)
+{
+    const char *variant = fly_json_text(json_object_get(one, "platform"), "variant");
+
+    return variant[0] != '\0' ? variant : default_variant(one);
+}
+
+bool manifest_variant_runs(const json_t *one, const struct manifest_wish *wish,
+                           struct fly_error *error)
+{
+    const char *variant = variant_of(one);
+    const bool is_level =
+        variant[0] == 'v' && variant[1 + strspn(variant + 1, "0123456789.")] == '\0';
+
+    if (wish->runs == NULL || !is_level || strverscmp(variant, default_variant(one)) <= 0 ||
+        wish->runs(wish->user, arch_of(one), variant)) {
+        return true;
+    }
+    (void)fly_error_set(
+        error, FLY_INVALID_ARGUMENT,
+        "needs a processor for %.32s/%.16s, which no host has: use a tag for older processors",
+        arch_of(one), variant);
+    return false;
 }
 
 /* A replica may move to any host, and a CPU that runs one variant runs all lower ones. */

@@ -100,7 +100,8 @@ static enum fly_status read_manifest(struct skopeo *skopeo, struct image *image,
     memcpy(image->tag_digest, image->manifest, sizeof image->tag_digest);
     if (json_object_get(manifest, "manifests") != NULL) {
         const json_t *one = manifest_choose(manifest, wish, error);
-        const bool chosen = one != NULL && manifest_digest(one, digest, error) == FLY_OK;
+        const bool chosen = one != NULL && manifest_variant_runs(one, wish, error) &&
+                            manifest_digest(one, digest, error) == FLY_OK;
         json_decref(manifest);
         if (!chosen) {
             return error->status;

@@ -11,6 +11,7 @@ Files in DIRECTORY cause faults:
   garbled   the same for a layer with the right size and wrong bytes
   busy      the same for one download of a manifest that gets the answer 429
   altered   every manifest that is requested by its digest has other bytes
+  variant   every index names the variant that the file holds
 """
 import base64
 import hashlib
@@ -34,6 +35,8 @@ def index_of(tag):
     entry = {one.pop("annotations")["org.opencontainers.image.ref.name"]: one for one in listed}[tag]
     config = json.loads(blob(json.loads(blob(entry["digest"]))["config"]["digest"]))
     entry["platform"] = {"os": "linux", "architecture": config["architecture"]}
+    if (HOME / "variant").exists():
+        entry["platform"]["variant"] = (HOME / "variant").read_text().strip()
     return json.dumps({"schemaVersion": 2, "mediaType": INDEX, "manifests": [entry]}).encode()
 
 

@@ -40,6 +40,7 @@ static void test_there_and_back(void **state)
     fill_text(facts.network.overlap, sizeof facts.network.overlap);
     fill_text(facts.network.nat_obstacle, sizeof facts.network.nat_obstacle);
     fill_text(facts.network.nat_fix, sizeof facts.network.nat_fix);
+    fill_text(facts.variant, sizeof facts.variant);
     fill_text(facts.network.carrier_fault, sizeof facts.network.carrier_fault);
     fill_text(facts.network.proxy_obstacle, sizeof facts.network.proxy_obstacle);
     fill_text(facts.builder, sizeof facts.builder);
