@@ -18,7 +18,7 @@ void service_check_port(struct vm *vm)
     if (service_of(vm) != NULL && vm->port != 0 && strcmp(vm->health, "none") == 0 &&
         !others_listen) {
         vm->health = "tcp";
-        vm->check.policy.no_restart = true;
+        vm->check.policy.no_restart = vm->check.policy.restart_after_ms == 0;
     }
 }
 
