@@ -14,7 +14,7 @@
 #include "proto/model/failover.h"
 #include "proto/model/vmid.h"
 
-enum { CLOCK_MS = 1000, HURRY_MS = 200 };
+enum { CLOCK_MS = 1000, HURRY_MS = 200, HURRY_UNHEALTHY_MS = 1000 };
 
 enum { RENEWALS = 5 /* in the time of one lease */ };
 
@@ -60,6 +60,19 @@ static bool is_restarting(const struct slice_record *r)
            r->seen.reason == FLY__V1__VM_REASON__VM_REASON_NONE;
 }
 
+/* Returns whether the VM may be restarting, and then plans the next look at it. The log shows a
+ * keeper's own restart only as an unhealthy VM, and that state can last. */
+static bool watch_restart(struct node_programs *p, const struct slice_record *r, int64_t now_ms)
+{
+    const int64_t due_ms = now_ms + (is_restarting(r) ? HURRY_MS : HURRY_UNHEALTHY_MS);
+
+    if (!is_restarting(r) && (r->state != VM_STARTED || r->seen.healthy)) {
+        return false;
+    }
+    p->hurry_ms = p->hurry_ms == 0 || due_ms < p->hurry_ms ? due_ms : p->hurry_ms;
+    return true;
+}
+
 static bool is_reachable(const void *user, uint64_t vm)
 {
     const struct node *n = user;
@@ -83,10 +96,9 @@ static void hurry_restarts(struct node *n, int64_t now_ms)
     for (uint32_t at = 0; owner != NULL && at < p->count; at++) {
         const struct slice_state *s = owner_state(owner);
         const uint32_t slot = slice_vm_find(s, p->vms[at]);
-        if (slot == SLICE_NONE || !is_restarting(slice_record_at(s, slot))) {
+        if (slot == SLICE_NONE || !watch_restart(p, slice_record_at(s, slot), now_ms)) {
             continue;
         }
-        p->hurry_ms = now_ms + HURRY_MS;
         if (!names_other_serves(registry_names(n->platform->registry), p->vms[at], is_reachable,
                                 n)) {
             log_pages_order(n->platform->agent.logs, p->vms[at], "hurry_restart");
@@ -111,9 +123,7 @@ static void tell(struct node *n, const struct slice_state *s, const struct slice
     if (place_of(p, r->vm) == p->count && p->count < AGENT_VMS_MAX) {
         p->vms[p->count++] = r->vm;
     }
-    if (p->hurry_ms == 0 && is_restarting(r)) {
-        p->hurry_ms = host_now().boot_ms + HURRY_MS;
-    }
+    (void)watch_restart(p, r, host_now().boot_ms);
     struct agent_vm vm = {.id = r->vm,
                           .workload = r->workload,
                           .cores = r->cores,

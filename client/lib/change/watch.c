@@ -235,13 +235,23 @@ static void confirm_departures(struct app_change *c)
 
 /* --- polling --- */
 
+/* Each replica that restarts after another one gets the whole time. */
+static int64_t start_limit_ms(const Fly__V1__App *app)
+{
+    int64_t rounds = 1;
+
+    for (size_t i = 0; i < app->n_restarts; i++) {
+        rounds += app->restarts[i]->after[0] != '\0';
+    }
+    return rounds * app_start_limit_ms(app);
+}
+
 static void renew_deadline(struct app_change *c)
 {
     const struct app_change_options *o = &c->options;
     const bool adds = o->adds_start_limit || (o->timeout_ms == 0 && starts_replicas(c));
     const int64_t limit_ms =
-        o->detaches ? BEGIN_MS
-                    : o->timeout_ms + (adds ? app_start_limit_ms(c->at->known.accepted) : 0);
+        o->detaches ? BEGIN_MS : o->timeout_ms + (adds ? start_limit_ms(c->at->known.accepted) : 0);
 
     c->at->until_ms = limit_ms != 0 ? c->now_ms + limit_ms : INT64_MAX;
 }

@@ -143,8 +143,6 @@ static void obey(struct keeper *k, enum life_step step)
     }
     if (!k->life.draining) {
         drain_cancel(&k->drain);
-    } else if (k->life.failing) {
-        k->drain.awaited = true;
     }
     if (!k->life.alive && k->sleep.phase == SLEEP_AWAKE) {
         relay_finish(&k->relay);
@@ -345,8 +343,6 @@ static void on_want(struct ctl *ctl, enum ctl_want want, int64_t grace_ms, int64
         return;
     case CTL_RESTART:
         obey(k, sleep_restart(&k->sleep, &k->life, grace_ms, now));
-        /* Without a turn, the keeper itself repairs the VM, and no node watches that restart. */
-        k->drain.awaited = k->drain.awaited || (turn < 0 && k->life.draining);
         return;
     }
 }
@@ -357,7 +353,7 @@ static void on_hurry(struct ctl *ctl, bool only_restart)
 
     if (!only_restart) {
         k->drain.awaited = k->life.alive;
-    } else if (k->life.draining && k->life.again &&
+    } else if (k->life.draining && (k->life.again || k->life.failing) &&
                fly_clock_boot_ms() - k->drain.since_ms >= DRAIN_NEWS_MS) {
         k->drain.awaited = true;
     }

@@ -134,6 +134,20 @@ static void retire(const struct app_share *s, const Fly__V1__AppReplica *r, bool
     }
 }
 
+/* Whether another replica of the service restarts first, so that this one serves meanwhile. */
+static bool is_queued(const Fly__V1__App *app, const Fly__V1__Vm *vm)
+{
+    for (size_t i = 0; i < app->n_restarts; i++) {
+        const Fly__V1__AppRestart *own = app->restarts[i];
+        for (size_t k = 0; k < i && own->turn == vm->turn && strcmp(own->vm, vm->id) == 0; k++) {
+            if (strcmp(app->restarts[k]->vm, own->after) == 0) {
+                return app_vm_state(vm) == APP_REPLICA_HEALTHY;
+            }
+        }
+    }
+    return false;
+}
+
 /* A service that has exited stays so, unless the record lists its replica for a restart. */
 static void keep_service(const struct app_share *s, const Fly__V1__AppProcess *p,
                          const Fly__V1__AppReplica *r, struct app_actions *out)
@@ -146,7 +160,7 @@ static void keep_service(const struct app_share *s, const Fly__V1__AppProcess *p
                          (!wants_stop && completed != (p->completed != 0));
     } else if (p->waiting) {
         out->revived = out->revived && !wants_stop;
-    } else {
+    } else if (!is_queued(s->app, r->vm)) {
         (void)add(out, APP_RESTART, p, r);
     }
 }

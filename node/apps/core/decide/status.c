@@ -288,6 +288,13 @@ static bool starts_services(const Fly__V1__App *app, const struct app_view *v)
         }
         waits = waits || (p->waiting && !app_is_stopped(app, p));
     }
+    for (size_t i = 0; i < app->n_restarts; i++) {
+        for (size_t k = 0; k < v->replica_count && app->restarts[i]->after[0] != '\0'; k++) {
+            const Fly__V1__AppReplica *r = v->replicas[k];
+            waits = waits || (strcmp(r->vm->id, app->restarts[i]->vm) == 0 &&
+                              view_state(v, r) == APP_REPLICA_HEALTHY);
+        }
+    }
     return waits;
 }
 

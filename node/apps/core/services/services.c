@@ -121,16 +121,25 @@ void services_hand_over(struct app_draft *d)
 
 /* --- restarts --- */
 
+static const Fly__V1__AppReplica *find_replica(const struct app_view *v, const char *id)
+{
+    for (size_t i = 0; i < v->replica_count; i++) {
+        if (strcmp(v->replicas[i]->vm->id, id) == 0) {
+            return v->replicas[i];
+        }
+    }
+    return NULL;
+}
+
 /* Whether the entry can no longer cause a restart. */
 static bool is_spent(const Fly__V1__App *app, const struct app_view *v,
                      const Fly__V1__AppRestart *restart)
 {
-    for (size_t i = 0; i < v->replica_count; i++) {
-        const Fly__V1__AppReplica *r = v->replicas[i];
-        if (strcmp(r->vm->id, restart->vm) == 0) {
-            const Fly__V1__AppProcess *p = app_process_of(app, r->release, r->digest);
-            return r->vm->turn > restart->turn || p == NULL || app_is_stopped(app, p);
-        }
+    const Fly__V1__AppReplica *r = find_replica(v, restart->vm);
+
+    if (r != NULL) {
+        const Fly__V1__AppProcess *p = app_process_of(app, r->release, r->digest);
+        return r->vm->turn > restart->turn || p == NULL || app_is_stopped(app, p);
     }
     for (size_t i = 0; i < v->host_count; i++) {
         if (v->hosts[i].up == NULL && app_slots(app, NULL, v->hosts[i].slice, SLOTS_RUNNING) > 0) {
@@ -140,10 +149,50 @@ static bool is_spent(const Fly__V1__App *app, const struct app_view *v,
     return true;
 }
 
+/* Whether a later entry must still wait for this one's replica. None waits for a replica that has
+ * failed to start, or whose host is away. */
+static bool holds_queue(struct app_draft *d, const struct app_view *v, size_t index)
+{
+    const Fly__V1__AppReplica *r = find_replica(v, d->restarts[index].vm);
+    const bool is_away = r == NULL || view_host(v, r->slice)->up == NULL;
+    bool is_awaited = false;
+
+    for (size_t i = index + 1; i < d->app.n_restarts; i++) {
+        if (strcmp(d->restarts[i].after, d->restarts[index].vm) != 0) {
+            continue;
+        }
+        is_awaited = true;
+        if (is_away) {
+            d->restarts[i].after = d->restarts[index].after;
+            d->changed = true;
+        }
+    }
+    return is_awaited && !is_away && app_vm_state(r->vm) == APP_REPLICA_STARTING &&
+           r->vm->restarts == 0 && r->vm->reason != FLY__V1__VM_REASON__VM_REASON_UNHEALTHY;
+}
+
+/* Adds a restart behind those of the service's other replicas. */
+static void queue_restart(struct app_draft *d, const struct app_view *v,
+                          const Fly__V1__AppProcess *p, const Fly__V1__Vm *vm)
+{
+    if (app_restarts_vm(&d->app, vm)) {
+        return;
+    }
+    draft_add_restart(d, vm);
+    const size_t last = d->app.n_restarts - 1;
+    for (size_t i = 0; i < last && app_vm_state(vm) == APP_REPLICA_HEALTHY; i++) {
+        const Fly__V1__AppReplica *r = find_replica(v, d->restarts[i].vm);
+        if (r != NULL && r->vm != vm && app_process_is(p, r->release, r->digest) &&
+            (d->restarts[last].after[0] == '\0' || app_vm_state(r->vm) == APP_REPLICA_HEALTHY)) {
+            d->restarts[last].after = r->vm->id;
+        }
+    }
+}
+
 static void drop_spent_restarts(struct app_draft *d, const struct app_view *v)
 {
     for (size_t i = d->app.n_restarts; i-- > 0;) {
-        if (is_spent(&d->app, v, &d->restarts[i])) {
+        if (!holds_queue(d, v, i) && is_spent(&d->app, v, &d->restarts[i])) {
             draft_drop_restart(d, i);
         }
     }
@@ -164,7 +213,7 @@ void services_start(struct app_draft *d, const struct app_view *v, Fly__V1__AppP
         const enum app_replica_state state = app_vm_state(r->vm);
         if (app_process_is(p, r->release, r->digest) &&
             (all || (state != APP_REPLICA_HEALTHY && state != APP_REPLICA_STARTING))) {
-            draft_add_restart(d, r->vm);
+            queue_restart(d, v, p, r->vm);
             starts = true;
         }
     }

@@ -250,6 +250,35 @@ static void test_no_restart_during_a_shutdown(void **state)
     assert_int_equal(x.app->n_restarts, 1);
 }
 
+static void test_a_restart_waits_only_for_a_replica_that_may_return(void **state)
+{
+    enum { STARTING, HEALTHY, CRASHED, AWAY, FATES };
+
+    (void)state;
+    for (int fate = 0; fate < FATES; fate++) {
+        reset();
+        prepare_services();
+        x.release.n_processes = 1;
+        services[0].n_depends_on = 0;
+        x.web.count = 2;
+        deploy();
+        prepare(CHANGE(RESTART));
+        assert_true(submit());
+        assert_string_equal(x.app->restarts[1]->after, x.vms[0].id);
+        if (fate == AWAY) {
+            lose_host(x.replicas[0].slice, 1);
+        } else {
+            x.vms[0].turn++;
+            x.vms[0].state =
+                fate == HEALTHY ? x.vms[0].state : FLY__V1__VM_STATE__VM_STATE_CREATING;
+            x.vms[0].restarts = fate == CRASHED;
+        }
+        (void)plan();
+        const bool waits = x.app->n_restarts == 2 && x.app->restarts[1]->after[0] != '\0';
+        assert_int_equal(waits, fate == STARTING);
+    }
+}
+
 static void test_stop_order_needs_reachable_and_new_nodes(void **state)
 {
     (void)state;
@@ -279,6 +308,7 @@ int main(void)
         cmocka_unit_test(test_a_crash_loop_does_not_wait_for_dependents),
         cmocka_unit_test(test_a_crash_loop_waits_only_for_services_that_may_be_starting),
         cmocka_unit_test(test_host_access),
+        cmocka_unit_test(test_a_restart_waits_only_for_a_replica_that_may_return),
         cmocka_unit_test(test_stop_order_needs_reachable_and_new_nodes),
         cmocka_unit_test(test_a_destroyed_replica_of_an_exited_web_service_is_replaced),
         cmocka_unit_test(test_no_restart_during_a_shutdown),
