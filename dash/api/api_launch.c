@@ -321,11 +321,24 @@ static bool resolve_near(struct api *api, struct http_call *call, struct order *
     return true;
 }
 
+static bool refuse_rate(struct http_call *call, const char *words, int64_t retry_ms)
+{
+    char hint[96];
+
+    (void)snprintf(hint, sizeof hint, "try again in %lld s", (long long)((retry_ms + 999) / 1000));
+    api_refuse(call, &(struct api_refusal){.status = 429,
+                                           .code = "RATE",
+                                           .message = words,
+                                           .hint = hint,
+                                           .retryable = true,
+                                           .retry_after_ms = retry_ms});
+    return false;
+}
+
 bool api_take_turn(struct api *api, struct http_call *call)
 {
     struct limits_left left = {0};
     char words[160];
-    char hint[96];
 
     if (limits_take(api->limits, http_remote(call), fly_clock_boot_ms(), &left)) {
         return true;
@@ -333,15 +346,38 @@ bool api_take_turn(struct api *api, struct http_call *call)
     (void)snprintf(words, sizeof words,
                    "this address has reached the limit of %u launches per minute",
                    limits_per_minute(api->limits));
-    (void)snprintf(hint, sizeof hint, "try again in %lld s",
-                   (long long)((left.retry_ms + 999) / 1000));
-    api_refuse(call, &(struct api_refusal){.status = 429,
-                                           .code = "RATE",
-                                           .message = words,
-                                           .hint = hint,
-                                           .retryable = true,
-                                           .retry_after_ms = left.retry_ms});
-    return false;
+    return refuse_rate(call, words, left.retry_ms);
+}
+
+/* Each VM counts as a launch, and a refused request counts as none. */
+static bool take_turns(struct api *api, struct http_call *call, uint32_t count)
+{
+    const uint32_t limit = limits_per_minute(api->limits);
+    const int64_t now_ms = fly_clock_boot_ms();
+    int64_t wait_ms = 0;
+    char words[160];
+
+    if (count <= 1) {
+        return api_take_turn(api, call);
+    }
+    (void)snprintf(words, sizeof words,
+                   "%u VMs would exceed this address's limit of %u launches per minute", count,
+                   limit);
+    if (count > limit) {
+        api_refuse_input(call, "request fewer VMs, or raise the node's --launches-per-minute", "%s",
+                         words);
+        return false;
+    }
+    while (limits_look(api->limits, http_remote(call), now_ms + wait_ms).left < count) {
+        wait_ms += 1000;
+    }
+    if (wait_ms > 0) {
+        return refuse_rate(call, words, wait_ms);
+    }
+    while (count > 0 && api_take_turn(api, call)) {
+        count--;
+    }
+    return count == 0;
 }
 
 static void refuse_launch(struct http_call *call, struct task *task)
@@ -428,13 +464,9 @@ void api_launch_vm(struct api *api, struct http_call *call, const char *rest)
     order.need.where = order.choices.conditions.where;
     if (!api_params(call, NULL, 0) || !api_key_take(call, &order.key, &order.key_given) ||
         !take_body(call, &order) || !api_check_where(api, call, order.need.where) ||
-        !api_take_turn(api, call) || (order.near && !resolve_near(api, call, &order))) {
+        !take_turns(api, call, order.choices.count) ||
+        (order.near && !resolve_near(api, call, &order))) {
         return;
-    }
-    /* Each further VM uses up what is left of the address's launches. */
-    for (uint32_t i = 1; i < order.choices.count; i++) {
-        struct limits_left left;
-        (void)limits_take(api->limits, http_remote(call), fly_clock_boot_ms(), &left);
     }
     struct task *task = task_create_launch(api, http_token(call), launch_ended);
     (void)fly_copy_string(task->region, sizeof task->region, order.region);

@@ -148,6 +148,14 @@ for bad in '"ttl": 0' '"count": 0' '"labels": ["a b"]' '"where": [1]' '"where": 
 done
 post '"count": 18'
 http_error 409 QUOTA
+
+step "a count stays within --launches-per-minute, and a refused one uses none of it"
+post '"count": 31'
+http_error 400 INVALID_ARGUMENT
+post '"count": 30'
+http_error 429 RATE
+post '"count": 2'
+http_is 201
 destroy_all
 
 step "a drain moves an allocation only to a machine that meets its conditions, also after a restart"
