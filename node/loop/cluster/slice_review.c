@@ -1,4 +1,5 @@
 /* slice_review - judges the known slices. */
+#include "node/cluster_file/cluster_file.h"
 #include "node/loop/cluster/parts.h"
 #include "node/server/handler.h"
 #include "proto/model/software.h"
@@ -86,6 +87,22 @@ static void allow_conditions(struct host *host, bool allowed)
     }
 }
 
+/* Gossip does not list a member that has been down since before this node's start, so its release
+ * is unknown. Only a cluster that is fully upgraded has a machines file of its own. */
+static bool may_miss_older_member(const struct node *n)
+{
+    if (n->run == NULL || cluster_file_get(n->front).version != 0) {
+        return false;
+    }
+    for (uint32_t i = 0; i < peers_count(n->peers); i++) {
+        if (missing_is(&n->forgotten_members, peers_at(n->peers, i), &n->directory,
+                       n->keys.store)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* This runs in every turn, because a new owner must know the answer before its first call. */
 void node_allow_conditions(struct node *n)
 {
@@ -93,7 +110,8 @@ void node_allow_conditions(struct node *n)
         return;
     }
     if (n->run == NULL || streams_complete(n->streams)) {
-        n->members_read_conditions = front_older_than(n->front, SOFTWARE_CONDITIONS) == NULL;
+        n->members_read_conditions = front_older_than(n->front, SOFTWARE_CONDITIONS) == NULL &&
+                                     (n->members_read_conditions || !may_miss_older_member(n));
     }
     allow_conditions(n->host, n->members_read_conditions);
     for (size_t i = 0; i < STANDBYS_MAX; i++) {

@@ -139,7 +139,9 @@ static struct flight *place(struct owner *o, const struct owner_call *c, enum fl
         return NULL;
     }
     if (c->where[0] != '\0' && !too_large && (!owner_stores_conditions(o) || o->awaits_labels)) {
-        refuse(o, c, FLY_UNAVAILABLE, "the slice's owner has not stored its machines' labels yet");
+        refuse(o, c, FLY_UNAVAILABLE,
+               "the slice's owner has not stored its machines' labels yet: a member may be missing "
+               "or older");
         return NULL;
     }
     if (machine == SLICE_NONE || c->folder_missing || c->disk_short ||
