@@ -229,6 +229,7 @@ enum fly_status settings_resolve(const struct settings *flags, struct settings *
     if (names_edge) {
         borrow_context(out);
     }
+    const bool was_given = out->token[0] != '\0';
     fly_bare_token(out->token);
     if (out->token[0] != '\0' && out->token_file[0] != '\0') {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
@@ -237,7 +238,8 @@ enum fly_status settings_resolve(const struct settings *flags, struct settings *
     if (out->token_file[0] != '\0') {
         status = read_token_file(out->token_file, out->token, error);
     }
-    if (status == FLY_OK && out->addr[0] == '\0') {
+    /* Nothing is left of a token such as "***", and the admin's must not take its place. */
+    if (status == FLY_OK && out->addr[0] == '\0' && (!was_given || out->token[0] != '\0')) {
         own_node_settings(out);
     }
     merge(out, &defaults, SETTINGS_FROM_DEFAULT);

@@ -262,6 +262,9 @@ static void test_own_node(void **state)
     assert_int_equal(settings_resolve(&none, &out, &error), FLY_OK);
     assert_string_equal(out.addr, SETTINGS_ADDR_DEFAULT);
     assert_string_equal(out.token, "given");
+    assert_int_equal(setenv("FLYRPC_TOKEN", "***", 1), 0);
+    assert_int_equal(settings_resolve(&none, &out, &error), FLY_OK);
+    assert_string_equal(out.token, "");
     assert_int_equal(unsetenv("FLYRPC_TOKEN"), 0);
 
     write_file(path, "17\n"); /* it does not listen yet */
