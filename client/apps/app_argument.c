@@ -184,7 +184,7 @@ static const char *find(struct command *command, const struct command_spec *spec
     }
     if (name == NULL) {
         command_usage("%.*s is missing: give it as the first argument or with -a, or run the "
-                      "command in a directory that you have deployed",
+                      "command in a directory that you have deployed; 'flyrpc apps' lists the apps",
                       (int)strcspn(spec->args_doc, " "), spec->args_doc);
     }
     say_choice(command, name);

@@ -48,7 +48,7 @@ static void take(int key, const char *value, void *user)
 static bool follows_app(const char *word)
 {
     return app_argument_is_number(word) || strchr(word, '=') != NULL ||
-           strcmp(word, "count") == 0 || strcmp(word, "memory") == 0;
+           strcmp(word, "count") == 0 || strcmp(word, "memory") == 0 || strcmp(word, "show") == 0;
 }
 
 static void add_count(struct scale *s, const char *process, size_t size, uint32_t count)
@@ -68,6 +68,10 @@ static void take_count(struct scale *s, const char *word)
     const size_t size = equals != NULL ? (size_t)(equals - word) : strlen(s->process);
     const uint32_t count = command_number(digits, 4);
 
+    if (strcmp(word, "show") == 0) {
+        command_usage("this command only changes an app: 'flyrpc apps settings APP' shows its "
+                      "count and size");
+    }
     if (equals == word || (count == 0 && strcmp(digits, "0") != 0) || count > COUNT_MAX) {
         command_usage("invalid replica count '%.40s': must be 0 to %d, such as 3 or worker=3", word,
                       COUNT_MAX);

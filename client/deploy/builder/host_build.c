@@ -428,6 +428,8 @@ const char *builder_build(const struct builder_request *request,
     if (image == NULL && (builder.place != BUILDER_NOWHERE || build_log_text().len > 0) &&
         error->status == FLY_FAILED_PRECONDITION && !session_interrupted()) {
         end_hook_run(EXIT_ERROR);
+    } else if (image == NULL && session_interrupted()) {
+        end_hook_run(EXIT_INTERRUPTED);
     }
     free(text);
     return image;

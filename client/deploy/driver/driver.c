@@ -24,6 +24,8 @@
 #include "client/lib/advice.h"
 #include "client/source/compose/compose.h"
 
+enum { LAST_CALL_MS = 3000 };
+
 /* --- the source --- */
 
 static void take_secrets(struct deploy *d)
@@ -186,11 +188,20 @@ static void end_first_deploy(void *user, int code)
     struct deploy *d = user;
     struct deploy_target *t = &d->target;
 
+    if (code == EXIT_DONE || t->view.app == NULL || t->live != NULL) {
+        return;
+    }
+    const bool was_interrupted = session_resume();
+    if (code != EXIT_ERROR) { /* the user wants to leave, or the cluster may be away */
+        d->command->timeout_ms = d->command->timeout_given_ms = LAST_CALL_MS;
+    }
     t->asks_private = request_has(d->request, "private");
     preset_record_failure(t, code);
-    if (code != EXIT_DONE && d->request->repeat != NULL && advice_has_command_line() &&
-        t->view.app != NULL && t->live == NULL && !has_release_now(t)) {
+    if (d->request->repeat != NULL && advice_has_command_line() && !has_release_now(t)) {
         repeat_print(d->command, d->request->repeat);
+    }
+    if (was_interrupted) {
+        session_interrupt();
     }
 }
 

@@ -31,12 +31,24 @@ static char *copy_with_room(const char *text, size_t *room)
     return copy;
 }
 
+/* The query of a URL or a health path may be a signature or a token, under any name. */
+static void mask_query(char *text)
+{
+    const char *url = text[0] == '/' ? text : strstr(text, "://");
+    const char *query = url != NULL ? strchr(url, '?') : NULL;
+
+    if (query != NULL && strchr(query, '=') != NULL) {
+        memcpy(text + (query - text) + 1, MASK, sizeof MASK);
+    }
+}
+
 static void add_word(struct repeat *r, const char *word)
 {
     size_t room = 0;
     char *text = copy_with_room(word, &room);
 
     redact(text, room);
+    mask_query(text);
     r->has_mask = r->has_mask || strstr(text, MASK) != NULL;
     (void)json_array_append_new(r->words, json_string_nocheck(text));
     free(text);
@@ -93,7 +105,9 @@ static void add_setting(struct repeat *r, const struct request_value *given)
         (void)json_array_append_new(r->words,
                                     json_sprintf("%.*s: " MASK, (int)strcspn(text, ":"), text));
         r->has_mask = true;
-    } else if (setting == app_setting_named("health-cmd")) {
+    } else if (setting == app_setting_named("health-cmd") ||
+               setting == app_setting_named("command") ||
+               setting == app_setting_named("entrypoint")) {
         add_free_text(r, text);
     } else if (setting->type != SETTING_FLAG) {
         add_word(r, text);

@@ -93,6 +93,16 @@ Fly__V1__AppAccessLimits *first_limits_collect(const struct deploy_target *t)
     return t->live == NULL && protobuf_c_message_get_packed_size(&limits.base) > 0 ? &limits : NULL;
 }
 
+bool first_limits_are_new(const struct deploy_target *t)
+{
+    const Fly__V1__AppAccessLimits *earlier = earlier_limits(t);
+    const Fly__V1__AppAccessLimits *all = first_limits_collect(t);
+
+    return all != NULL && (all->is_private != earlier->is_private ||
+                           all->is_not_public != earlier->is_not_public ||
+                           all->n_loopback_ports > earlier->n_loopback_ports);
+}
+
 static void warn_of_ports(const struct deploy_target *t, const struct deploy_process *p)
 {
     const Fly__V1__AppAccessLimits *earlier = earlier_limits(t);

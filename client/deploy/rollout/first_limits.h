@@ -11,6 +11,9 @@
 /* The limits of this attempt and the earlier ones, which last until the next call. NULL: there are
  * none, or the app has a live release. */
 Fly__V1__AppAccessLimits *first_limits_collect(const struct deploy_target *t);
+/* Whether this attempt has asked for a limit that the record lacks. A service without ports does
+ * not count, because nearly every project has one. */
+bool first_limits_are_new(const struct deploy_target *t);
 /* Warns of each earlier limit that the wanted release lacks. */
 void first_limits_warn(const struct deploy_target *t);
 

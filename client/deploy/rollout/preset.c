@@ -110,21 +110,25 @@ int preset_store(struct deploy_target *t)
     return code;
 }
 
-/* The release has a number once it is complete. Any later failure is a refusal or a rollout's. */
+/* The release has a number once it is complete. Any later failure is a refusal or a rollout's.
+ * A refusal or an interruption leaves a record only if the retry could otherwise open the app. */
 void preset_record_failure(struct deploy_target *t, int code)
 {
     struct rpc_reply reply = {0};
     struct failure failure = {0};
+    const bool build_failed = code == EXIT_ERROR && t->of.number == 0;
 
-    if (code != EXIT_ERROR || t->view.app == NULL || app_has_release(t->view.app) ||
-        t->current != NULL || t->of.number != 0 ||
+    if (code == EXIT_DONE || t->view.app == NULL || app_has_release(t->view.app) ||
+        t->current != NULL || (!build_failed && !first_limits_are_new(t)) ||
         !cluster_version_reaches(t->command, SOFTWARE_PRESETS)) {
         return;
     }
     Fly__V1__ChangeAppRequest request = new_request(t);
-    request.failure = (char *)(uintptr_t) "its release could not be built";
+    const char *cause =
+        code == EXIT_INTERRUPTED ? "it was interrupted" : "its rollout could not start";
+    request.failure = (char *)(uintptr_t)(build_failed ? "its release could not be built" : cause);
     request.first_limits = first_limits_collect(t);
-    request.build_log = build_log_text();
+    request.build_log = build_failed ? build_log_text() : request.build_log;
     (void)app_try_change(t->command, &request, &reply, &failure);
     failure_fini(&failure);
     rpc_reply_fini(&reply);

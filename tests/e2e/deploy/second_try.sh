@@ -46,13 +46,18 @@ KEY=hunter2 color=teal expect_exit 0 bash -c "${again/\*\*\*/word}"
 refuse_text "$err" "the failed deploy"
 expect_exit 0 flyrpc apps settings shop --json
 expect_json 'from_entries | [.private, .volume, .secret] == ["on", "uploads:/srv", "KEY"]'
+expect_exit 64 flyrpc scale show -a shop
+expect_text "$err" "flyrpc apps settings"
+expect_exit 64 flyrpc ps
+expect_text "$err" "'flyrpc apps' lists"
 expect_exit 1 flyrpc cp api/Procfile shop:/app/
 expect_exit 0 flyrpc cp api/Procfile "shop:$(sed -n 's/.*writable copy is //p' "$err")"
 
 step "each retry without --private warns before its rollout"
-expect_exit 1 flyrpc deploy api --private -- sh -c 'exit 7' --password swordfish https://me:marlin@example.test/
+expect_exit 1 flyrpc deploy api --private -- sh -c 'exit 7' --password swordfish https://me:marlin@example.test/ \
+    'https://example.test/?v=1&sig=tuna'
 [[ $(tail -n 1 "$err") = *--private*--password* ]] || fail "the command is incomplete"
-[[ ! $(tail -n 1 "$err") =~ swordfish|marlin ]] || fail "the command has a password"
+[[ ! $(tail -n 1 "$err") =~ swordfish|marlin|tuna ]] || fail "the command has a password"
 expect_exit 1 flyrpc deploy api --timeout 10s "${quick[@]}" -- sleep 1000
 expect_text "$err" "the failed deploy of api was private"
 expect_text "$err" "--health-start-period 5m in place of --timeout"
@@ -62,6 +67,29 @@ expect_text "$err" "the failed deploy of api was private"
 expect_exit 0 flyrpc deploy api --worker "${quick[@]}" -- sleep infinity
 expect_exit 0 flyrpc deploy api --unset worker --unset command --health-start-period 5m
 refuse_text "$err" "the failed deploy"
+
+step "so does a retry after a refusal, which otherwise leaves no record"
+flyrpc deploy api --name huge --cores 64 2>"$err" && fail "the host has room"
+expect_exit 0 flyrpc apps --all
+refuse_text "$out" huge
+flyrpc deploy api --name huge --cores 64 --private 2>"$err" && fail "the host has room"
+expect_text "$err" "--cores 64 --private"
+expect_exit 0 flyrpc deploy api --name huge --plan
+expect_text "$err" "the failed deploy of huge was private"
+
+step "so does a retry after an interruption while the image is fetched"
+expect_exit 130 python3 -c '
+import signal, socket, subprocess, sys
+registry = socket.create_server(("127.0.0.1", 0))
+image = "127.0.0.1:%d/silent:1" % registry.getsockname()[1]
+deploy = subprocess.Popen(["flyrpc", "deploy", "--image", image, "--name", "cut", "--private"])
+connection, _ = registry.accept()
+deploy.send_signal(signal.SIGINT)
+registry.close()
+connection.close()
+sys.exit(deploy.wait())'
+expect_exit 0 flyrpc deploy api --name cut --plan
+expect_text "$err" "the failed deploy of cut was private"
 
 step "so does a project that loses a file with a loopback port"
 project() {
