@@ -8,6 +8,7 @@
 #include <strings.h>
 
 #include "dash/api/api.h"
+#include "dash/api/browser.h"
 #include "dash/http/server_internal.h"
 #include "dash/http/server_socket.h"
 #include "proto/auth/token_chain.h"
@@ -164,6 +165,17 @@ bool server_identify(struct http_call *call)
     }
     value += strlen("Bearer ");
     return identify_bearer(call, value + strspn(value, " "));
+}
+
+struct fly_bytes http_session(const struct http_call *call)
+{
+    return (struct fly_bytes){call->identity->session,
+                              call->identity->by_cookie ? SIGNIN_ID_SIZE : 0};
+}
+
+bool http_session_is_remembered(const struct http_call *call)
+{
+    return call->identity->remembered;
 }
 
 /* --- /v1/session --- */

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "dash/api/browser.h"
 #include "dash/http/server_internal.h"
 #include "dash/http/websocket.h"
 #include "dash/live/live.h"
@@ -99,6 +100,10 @@ static void end_session(struct server *server, const struct server_identity *who
     const int64_t ends_ms = who->who.expires_ms + (who->continued ? INVITE_SESSION_MAX_MS : 0);
 
     signin_end(server->signin, who->session, ends_ms, clock_watch_passed_ms());
+    if (who->continued && server->api != NULL) {
+        api_withdraw_codes(server->api, who->token,
+                           (struct fly_bytes){who->session, SIGNIN_ID_SIZE});
+    }
     live_sign_out(server->live, who->session);
     websockets_sign_out(server, who->session);
     for (struct fly_list *at = server->calls.next; at != &server->calls; at = at->next) {

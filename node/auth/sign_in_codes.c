@@ -11,6 +11,7 @@ enum { CODE_BYTES = 32, CODES_MAX = 128, USER_CODES_MAX = 8, LIFE_S = 120, DEVIC
 struct code {
     int64_t until_ms; /* boot clock; 0: unused */
     int64_t created_ms;
+    uint8_t session[crypto_generichash_BYTES]; /* the hash of its id, which may be empty */
     char text[2 * CODE_BYTES + 1];
     char subject[TOKEN_SUBJECT_SIZE];
     char token[TOKEN_TEXT_MAX + 1];
@@ -45,6 +46,23 @@ static struct code *find_place(const char *subject)
     return count < USER_CODES_MAX && unused != NULL ? unused : oldest;
 }
 
+static void hash_session(ProtobufCBinaryData id, uint8_t out[static crypto_generichash_BYTES])
+{
+    (void)crypto_generichash(out, crypto_generichash_BYTES, id.data, id.len, NULL, 0);
+}
+
+static void withdraw(ProtobufCBinaryData id)
+{
+    uint8_t session[crypto_generichash_BYTES];
+
+    hash_session(id, session);
+    for (size_t i = 0; i < CODES_MAX; i++) {
+        if (sodium_memcmp(codes[i].session, session, sizeof session) == 0) {
+            sodium_memzero(&codes[i], sizeof codes[i]);
+        }
+    }
+}
+
 static void create(struct front *f, const struct front_request *in)
 {
     const Fly__V1__CreateSignInCodeRequest *request = in->message;
@@ -63,6 +81,7 @@ static void create(struct front *f, const struct front_request *in)
     (void)sodium_bin2hex(code->text, sizeof code->text, random, sizeof random);
     (void)fly_copy_string(code->subject, sizeof code->subject, in->user->subject);
     (void)fly_copy_string(code->token, sizeof code->token, in->token);
+    hash_session(request->session, code->session);
     reply.life_s = request->for_other_device ? DEVICE_LIFE_S : LIFE_S;
     code->created_ms = in->now.boot_ms;
     code->until_ms = in->now.boot_ms + reply.life_s * INT64_C(1000);
@@ -78,6 +97,11 @@ static void redeem(struct front *f, const struct front_request *in)
 
     (void)f;
     expire(in->now.boot_ms);
+    if (request->ended_session.len > 0) {
+        withdraw(request->ended_session);
+        rpc_call_reply(in->call, &reply.base);
+        return;
+    }
     for (size_t i = 0; strlen(request->code) == size && i < CODES_MAX; i++) {
         if (codes[i].until_ms != 0 && sodium_memcmp(codes[i].text, request->code, size) == 0) {
             reply.token = codes[i].token;

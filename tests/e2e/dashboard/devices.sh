@@ -18,9 +18,9 @@ is_out() {
     [ "$http" = 401 ]
 }
 
-# pass_on JAR - creates a code at a, and uses it at b; the token is then in $passed
+# pass_on JAR [CURL ARGUMENTS] - creates a code at a, and uses it at b; the token is then in $passed
 pass_on() {
-    as "$1" POST /v1/sign-in-codes
+    as "$1" POST /v1/sign-in-codes "${@:2}"
     expect_json '.expires_in_s == 600'
     local body
     body=$(jq -c '{code}' "$out")
@@ -45,6 +45,8 @@ for given in "$login false" "$FLYRPC_TOKEN true" "$narrowed true"; do
     expect_json 'has("renew_in_s") | not'
     as plain POST /v1/session/renew
     http_error 409 FAILED_PRECONDITION
+    as plain POST /v1/sign-in-codes
+    http_error 403 PERMISSION_DENIED
 done
 sign_in laptop "$login" false
 cp "$tmp/laptop" "$tmp/oldest"
@@ -57,8 +59,8 @@ expect_json '.subject == "bob" and .scopes == ["regions", "read", "watch"] and .
 expect_text "$tmp/headers" Max-Age
 
 step "a code passes on exactly its creator's token, once"
-pass_on plain
-expect_equal "$passed" "$narrowed" "the token of a narrowed session"
+pass_on none -H "Authorization: Bearer $narrowed"
+expect_equal "$passed" "$narrowed" "the narrowed token"
 as laptop POST /v1/sign-in-codes --data '{"scope":"admin"}'
 http_is 400
 as laptop POST /v1/invites --data '{"subject":"bob"}'
@@ -72,10 +74,19 @@ pass_on laptop
 sign_in tablet "$passed" true
 dash_url=$url_b sign_in phone "$passed" true
 
-step "signing out ends that browser's earlier cookies, and no other device"
+step "signing out ends that browser's earlier cookies and unused codes, and no other device"
 cp "$tmp/laptop" "$tmp/newest"
+for jar in laptop tablet; do
+    as "$jar" POST /v1/sign-in-codes
+    jq -c '{code}' "$out" >"$tmp/$jar.code"
+done
 as laptop DELETE /v1/session
 http_is 204
+sleep 5 # a code cannot be polled, because the first try would use it up
+dash_url=$url_b call POST /v1/login --data "@$tmp/laptop.code"
+http_is 404
+dash_url=$url_b call POST /v1/login --data "@$tmp/tablet.code"
+http_is 200
 kill9_node a
 dash_url=$url_b as phone POST /v1/session/renew
 [[ $http = 5* ]] || fail "a renewal without a key holder answers $http"

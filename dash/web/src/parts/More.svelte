@@ -56,7 +56,7 @@
       Scopes: {live.who.scopes.join(', ')}<br />
       Expires: <span class="numbers">{stamp(login.expiresMs || live.who.expiresMs).slice(0, 16).replace('T', ' ')}</span> UTC{login.expiresMs === 0 ? '' : ', unless you keep using this dashboard. After signing out, you need a code from another device, or a new invite.'}
     </p>
-    {#key opened}<AddDevice />{/key}
+    {#if login.expiresMs !== 0}{#key opened}<AddDevice />{/key}{/if}
   {/if}
   <fieldset>
     <legend class="muted small">Theme</legend>
