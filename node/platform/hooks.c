@@ -277,7 +277,7 @@ const struct feature platform_feature = {
 
 const struct platform_hooks app_platform = {
     .features = features,
-    .control_letters_max = AGENT_JOBS_MAX,
+    .control_letters_max = NODE_AGENT_JOBS_MAX,
     .runtime_obstacle = node_runtime_obstacle,
     .open = open_platform,
     .configure_front = configure_front,

@@ -173,17 +173,25 @@ bool node_agent_upload(void *user, const struct agent_upload *part, uint64_t tic
     return count_job(n, may_ask(n) && agent_upload(n->platform->agent.agent, part, ticket));
 }
 
+/* Leases depend on two kinds of questions, so the jobs that wait for a busy agent must not crowd
+ * those out. Other questions leave room for launches. */
+static uint32_t job_limit(enum agent_question question)
+{
+    return question == AGENT_STANDBY || question == AGENT_DISK_ERROR ? NODE_AGENT_JOBS_MAX
+                                                                     : AGENT_JOBS_MAX / 2;
+}
+
 bool node_agent_ask(void *user, enum agent_question question, const struct agent_upload *about,
                     uint64_t ticket)
 {
     struct node *n = user;
-    bool room = n->platform->agent.jobs < AGENT_JOBS_MAX / 2; /* launches need the rest */
+    const bool room = n->platform->agent.jobs < job_limit(question);
 
     /* A failed disk lists volumes that have left it, and omits those that it cannot read. */
     if (question == AGENT_VOLUMES && n->platform->disk.failed) {
         return false;
     }
-    return count_job(n, room && may_ask(n) &&
+    return count_job(n, room && n->platform->agent.agent != NULL &&
                             agent_ask(n->platform->agent.agent, question, about, ticket));
 }
 

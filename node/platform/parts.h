@@ -32,6 +32,9 @@ enum platform_mail {
     MAIL_EXECS,
 };
 
+/* More than the agent's queue holds, because renewals bypass that queue. */
+enum { NODE_AGENT_JOBS_MAX = 2 * AGENT_JOBS_MAX };
+
 /* The agent of the machine that this node runs on, which has a thread of its own. */
 struct node_agent {
     struct agent *agent;            /* NULL: not yet, or … */
