@@ -2,7 +2,7 @@
 #ifndef FLY_CLIENT_COMMAND_CLUSTER_BACKUP_FINDINGS_H
 #define FLY_CLIENT_COMMAND_CLUSTER_BACKUP_FINDINGS_H
 
-#include "client/command/cluster/doctor_report.h"
+#include "client/command/doctor/doctor_report.h"
 
 /* Reports nothing for a cluster that has neither volumes nor backups, or is too old for them. */
 void doctor_check_backups(struct doctor *d);

@@ -3,7 +3,7 @@
 #define FLY_CLIENT_COMMAND_CLUSTER_DOCTOR_ADDRESSES_H
 
 #include "client/apps/app_list.h"
-#include "client/command/cluster/doctor_report.h"
+#include "client/command/doctor/doctor_report.h"
 #include "fly/v1/admin.pb-c.h"
 
 /* A closed port is only a warning, because its owner may want to serve nothing but domains. */

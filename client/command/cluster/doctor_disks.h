@@ -3,7 +3,7 @@
 #define FLY_CLIENT_COMMAND_CLUSTER_DOCTOR_DISKS_H
 
 #include "client/cli/machine_list.h"
-#include "client/command/cluster/doctor_report.h"
+#include "client/command/doctor/doctor_report.h"
 #include "fly/v1/admin.pb-c.h"
 
 /* Needs no quorum. */

@@ -3,7 +3,7 @@
 #define FLY_CLIENT_DOCTOR_INVENTORY_H
 
 #include "client/cli/machine_list.h"
-#include "client/command/cluster/doctor_report.h"
+#include "client/command/doctor/doctor_report.h"
 #include "fly/v1/admin.pb-c.h"
 
 /* Reports the member's first note if it is about the inventory, and returns whether it is. */

@@ -4,7 +4,7 @@
 #define FLY_CLIENT_COMMAND_CLUSTER_DOCTOR_NETWORK_H
 
 #include "client/cli/machine_list.h"
-#include "client/command/cluster/doctor_report.h"
+#include "client/command/doctor/doctor_report.h"
 
 void doctor_check_networks(struct doctor *d, const struct machine_list *list);
 /* Says what carries this command's connection to the edge. */

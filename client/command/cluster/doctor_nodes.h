@@ -2,7 +2,7 @@
 #ifndef FLY_CLIENT_COMMAND_CLUSTER_DOCTOR_NODES_H
 #define FLY_CLIENT_COMMAND_CLUSTER_DOCTOR_NODES_H
 
-#include "client/command/cluster/doctor_report.h"
+#include "client/command/doctor/doctor_report.h"
 #include "fly/v1/admin.pb-c.h"
 
 bool doctor_lacks_quorum(const Fly__V1__MembersReply *all);

@@ -2,7 +2,7 @@
 #ifndef FLY_CLIENT_COMMAND_CLUSTER_DOCTOR_NOTIFY_H
 #define FLY_CLIENT_COMMAND_CLUSTER_DOCTOR_NOTIFY_H
 
-#include "client/command/cluster/doctor_report.h"
+#include "client/command/doctor/doctor_report.h"
 
 void doctor_check_notifications(struct doctor *d);
 

@@ -2,7 +2,7 @@
 #ifndef FLY_CLIENT_COMMAND_CLUSTER_DOCTOR_OLD_COPIES_H
 #define FLY_CLIENT_COMMAND_CLUSTER_DOCTOR_OLD_COPIES_H
 
-#include "client/command/cluster/doctor_report.h"
+#include "client/command/doctor/doctor_report.h"
 #include "fly/v1/standby.pb-c.h"
 
 /* `list` NULL: the cluster did not answer. */

@@ -2,7 +2,7 @@
 #ifndef FLY_CLIENT_COMMAND_CLUSTER_DOCTOR_STANDBY_H
 #define FLY_CLIENT_COMMAND_CLUSTER_DOCTOR_STANDBY_H
 
-#include "client/command/cluster/doctor_report.h"
+#include "client/command/doctor/doctor_report.h"
 #include "fly/v1/apps.pb-c.h"
 
 /* An app stays healthy without its standby, so no other check notices. */

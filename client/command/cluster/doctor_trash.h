@@ -2,7 +2,7 @@
 #ifndef FLY_CLIENT_COMMAND_CLUSTER_DOCTOR_TRASH_H
 #define FLY_CLIENT_COMMAND_CLUSTER_DOCTOR_TRASH_H
 
-#include "client/command/cluster/doctor_report.h"
+#include "client/command/doctor/doctor_report.h"
 
 void doctor_check_trash(struct doctor *d, int64_t now_ms);
 

@@ -5,7 +5,7 @@
 #ifndef FLY_CLIENT_COMMAND_CLUSTER_DOCTOR_TWIN_VOLUMES_H
 #define FLY_CLIENT_COMMAND_CLUSTER_DOCTOR_TWIN_VOLUMES_H
 
-#include "client/command/cluster/doctor_report.h"
+#include "client/command/doctor/doctor_report.h"
 
 /* `all` may be NULL. */
 void doctor_check_twin_volumes(struct doctor *d, const Fly__V1__VolumesReply *all);

@@ -4,7 +4,7 @@
 #ifndef FLY_CLIENT_COMMAND_CLUSTER_DOMAIN_FINDINGS_H
 #define FLY_CLIENT_COMMAND_CLUSTER_DOMAIN_FINDINGS_H
 
-#include "client/command/cluster/doctor_report.h"
+#include "client/command/doctor/doctor_report.h"
 
 /* Reports nothing if the user can see no domain. */
 void doctor_check_domains(struct doctor *doctor);

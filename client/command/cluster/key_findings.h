@@ -4,7 +4,7 @@
 #ifndef FLY_CLIENT_COMMAND_CLUSTER_KEY_FINDINGS_H
 #define FLY_CLIENT_COMMAND_CLUSTER_KEY_FINDINGS_H
 
-#include "client/command/cluster/doctor_report.h"
+#include "client/command/doctor/doctor_report.h"
 
 void doctor_check_keys(struct doctor *d);
 

@@ -5,7 +5,7 @@
 #ifndef FLY_CLIENT_COMMAND_CLUSTER_LEFTOVER_FINDINGS_H
 #define FLY_CLIENT_COMMAND_CLUSTER_LEFTOVER_FINDINGS_H
 
-#include "client/command/cluster/doctor_report.h"
+#include "client/command/doctor/doctor_report.h"
 #include "fly/v1/edge.pb-c.h"
 
 void doctor_check_leftovers(struct doctor *d, const Fly__V1__VolumesReply *all);

@@ -2,7 +2,7 @@
 #ifndef FLY_CLIENT_COMMAND_CLUSTER_TOKEN_FINDINGS_H
 #define FLY_CLIENT_COMMAND_CLUSTER_TOKEN_FINDINGS_H
 
-#include "client/command/cluster/doctor_report.h"
+#include "client/command/doctor/doctor_report.h"
 
 /* Checks the caller's own token, and for an admin all tokens that are in use. */
 void doctor_check_tokens(struct doctor *d, int64_t now_ms);

@@ -2,7 +2,7 @@
 #ifndef FLY_CLIENT_COMMAND_MACHINES_FILE_DOCTOR_MACHINES_FILE_H
 #define FLY_CLIENT_COMMAND_MACHINES_FILE_DOCTOR_MACHINES_FILE_H
 
-#include "client/command/cluster/doctor_report.h"
+#include "client/command/doctor/doctor_report.h"
 
 void doctor_check_machines_file(struct doctor *d);
 

@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 #include "client/apps/app_findings.h"
-#include "client/command/cluster/doctor_report.h"
+#include "client/command/doctor/doctor_report.h"
 
 #define KIND(name) FLY__V1__APP_PROBLEM_KIND__APP_PROBLEM_##name
 

@@ -1,4 +1,4 @@
-#include "client/command/cluster/doctor_report.h"
+#include "client/command/doctor/doctor_report.h"
 
 #include <stdarg.h>
 #include <stdio.h>

@@ -1,6 +1,6 @@
 /* doctor_report - what the checks of `flyrpc doctor` have found so far. */
-#ifndef FLY_CLIENT_COMMAND_CLUSTER_DOCTOR_REPORT_H
-#define FLY_CLIENT_COMMAND_CLUSTER_DOCTOR_REPORT_H
+#ifndef FLY_CLIENT_COMMAND_DOCTOR_DOCTOR_REPORT_H
+#define FLY_CLIENT_COMMAND_DOCTOR_DOCTOR_REPORT_H
 
 #include <jansson.h>
 
