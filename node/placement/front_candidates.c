@@ -221,6 +221,7 @@ static bool has_absent_room(const struct front *f, const struct lookup *lookup, 
 {
     const struct catalog *catalog = f->config.catalog;
     const struct gossip_member *host = directory_host(f->config.directory, slice);
+    const struct host_facts *only = lookup->search.spec.runs ? host_of(f, slice) : NULL;
     const struct reservation needs = RESERVED(&lookup->search.spec);
     const bool reachable = catalog_slice_reachable(catalog, slice);
     struct catalog_machine m;
@@ -231,6 +232,7 @@ static bool has_absent_room(const struct front *f, const struct lookup *lookup, 
     }
     for (uint64_t at = 0; catalog_machine_next(catalog, slice, &at, &m);) {
         if ((!reachable || m.withheld) && !m.cordoned &&
+            (only == NULL || strcmp(only->machine, m.name) == 0) &&
             (uint64_t)m.cores_free * MILLICORES + m.extra_millicores_free >= needs.millicores &&
             m.memory_free_bytes >= needs.memory_bytes &&
             region_order(catalog, lookup, m.region) != UINT32_MAX &&

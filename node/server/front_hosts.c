@@ -143,15 +143,42 @@ bool front_has_host(const struct front *f, const char *region)
            strcmp(f->config.region, region) == 0;
 }
 
+/* Only a peer's own machine runs programs, so its other machines say nothing about capacity. If
+ * this edge does not know that machine, `is_silent` decides. */
+static bool is_absent_host(const struct front *f, uint32_t slice, const char *region,
+                           const struct launch_spec *spec, bool is_silent)
+{
+    const struct gossip_member *m = directory_host(f->config.directory, slice);
+    const struct host_facts *facts = facts_of(f, slice);
+    struct catalog_machine own;
+
+    if (m != NULL && (!m->meta.runs || strcmp(m->meta.region, region) != 0)) {
+        return false;
+    }
+    if (facts == NULL || catalog_machine_lookup(f->config.catalog, facts->machine, &own) != slice) {
+        return is_silent;
+    }
+    return (own.withheld || !catalog_slice_reachable(f->config.catalog, slice)) && !own.cordoned &&
+           strcmp(own.region, region) == 0 && suits(facts, spec->arch, NULL) &&
+           own.cores >= launch_cores(spec) && own.memory_bytes >= launch_memory(spec);
+}
+
 uint32_t front_absent_host(const struct front *f, const char *region,
                            const struct launch_spec *spec)
 {
     const uint32_t silent =
         catalog_region_sizes(f->config.catalog, region, launch_cores(spec), launch_memory(spec))
             .silent;
-    const struct gossip_member *m = directory_host(f->config.directory, silent);
+    uint32_t slices[STREAMS_MAX];
+    const uint32_t count = front_slices_from(f, 0, slices);
 
-    return (spec->only == 0 || spec->only == silent) && (m == NULL || m->meta.runs) ? silent : 0;
+    for (uint32_t i = 0; i < count; i++) {
+        if ((spec->only == 0 || spec->only == slices[i]) &&
+            is_absent_host(f, slices[i], region, spec, slices[i] == silent)) {
+            return slices[i];
+        }
+    }
+    return 0;
 }
 
 /* What to do: "other regions with one: NRT, FRA". `has`: `region` has one too. */
@@ -318,7 +345,9 @@ void front_hosts_say(const struct front *f, const struct launch *l, struct refus
     const struct launch_spec *spec = &l->spec;
     const char *region = launch_region(l)->code;
     const bool has = front_has_host(f, region);
-    const uint32_t silent = l->result.full[l->result.region].silent;
+    /* A peer that was not heard yet may run programs anywhere. */
+    const uint32_t silent = has ? l->result.full[l->result.region].silent
+                                : catalog_region_sizes(f->config.catalog, "", 0, 0).silent;
     const uint32_t absent = silent != 0 ? silent : front_absent_host(f, region, spec);
     char hint[REFUSAL_TEXT_SIZE];
     char asked[RESERVATION_TEXT_SIZE];
@@ -350,10 +379,10 @@ void front_hosts_say(const struct front *f, const struct launch *l, struct refus
     find_hint(f, region, has, hint, sizeof hint);
     if (absent != 0 && (silent != 0 || room->lack.kind == HOST_LACKS_NOTHING)) {
         absence_refusal(f, absent, r, "no reachable host in region %s has capacity", region);
-    } else if (!has && catalog_region_sizes(f->config.catalog, "", 0, 0).silent == 0) {
+    } else if (!has) {
         refusal_set(r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_REGION_FULL, false, hint,
                     "no machine in region %s runs programs", region);
-    } else if (!has || room->machines == 0) {
+    } else if (room->machines == 0) {
         refusal_set(r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
                     "try again; `flyrpc members` shows why", "a host in region %s is unreachable",
                     region);
