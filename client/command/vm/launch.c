@@ -281,18 +281,22 @@ static void choose_link_owners(struct command *command, struct vm_links *links)
     }
 }
 
-/* The edge refuses a new volume while a host is unreachable, but not while one is shut down. */
-static void warn_of_new_volumes(struct command *command, const struct vm_volumes *volumes)
+/* The edge refuses a new volume while a host is unreachable, but not while one is shut down.
+ * Takes at most half of `timeout_ms`, and returns what is left of it for the launch. */
+static int64_t warn_of_new_volumes(struct command *command, const struct vm_volumes *volumes,
+                                   int64_t timeout_ms)
 {
+    const int64_t until_ms = fly_clock_boot_ms() + timeout_ms;
     Fly__V1__VolumesRequest request = FLY__V1__VOLUMES_REQUEST__INIT;
 
     for (size_t i = 0; i < volumes->count; i++) {
         struct rpc_reply reply = {0};
         request.name = volumes->list[i]->name;
         if (session_call_again(&command->session, &rpc_edge_volumes, &request.base,
-                               command->timeout_ms, &reply, NULL) != FLY_OK) {
+                               until_ms - timeout_ms / 2 - fly_clock_boot_ms(), &reply,
+                               NULL) != FLY_OK) {
             rpc_reply_fini(&reply);
-            return;
+            break;
         }
         const Fly__V1__VolumesReply *found = (const Fly__V1__VolumesReply *)reply.message;
         if (found->n_volumes == 0) {
@@ -300,6 +304,7 @@ static void warn_of_new_volumes(struct command *command, const struct vm_volumes
         }
         rpc_reply_fini(&reply);
     }
+    return until_ms - fly_clock_boot_ms();
 }
 
 COMMAND_MAIN(command_launch)
@@ -341,7 +346,7 @@ COMMAND_MAIN(command_launch)
         }
         launch.timeout_ms -= fly_clock_boot_ms() - start_ms;
     }
-    warn_of_new_volumes(&command, &input.program.volumes);
+    launch.timeout_ms = warn_of_new_volumes(&command, &input.program.volumes, launch.timeout_ms);
     launch_when_room(&input, &command, &launch, &result);
     if (result.end == OUTCOME_OK && result.many != NULL) {
         code = launch_many_put(&command, &input, &result);
