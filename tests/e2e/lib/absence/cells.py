@@ -87,7 +87,7 @@ def command_cells(peer: str, own: dict[str, Any]) -> Iterator[Cell]:
 def watch_for_end(vm: Vm, seconds: int) -> Answer:
     """The VM lives, so the true answer is that the time runs out."""
     answer = command(seconds, "watch", "--for", f"vm={vm['id']}:destroyed")
-    return Answer(answer.ok or answer.temporary, False, answer.words, answer.ok)
+    return Answer(True, False, answer.words, answer.ok) if answer.ok or answer.words.startswith("exit 124:") else answer
 
 
 def protocol_cells(peer: str, vm: Vm) -> Iterator[Cell]:
