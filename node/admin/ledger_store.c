@@ -97,7 +97,7 @@ static void load_names(struct ledger_store *s, const struct folder *folder, int6
     for (char *line = text, *end; (end = strchr(line, '\n')) != NULL; line = end + 1) {
         *end = '\0';
         if (fly_name_ok(line) && !is_cordoned(s, line)) {
-            (void)cordons_begin(s->ledger, LEDGER_CORDON, s->slice, line, wall_ms);
+            cordons_inherit(s->ledger, s->slice, line, wall_ms);
         }
     }
     free(text);

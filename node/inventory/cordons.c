@@ -74,6 +74,16 @@ bool cordons_begin(struct ledger *l, enum ledger_kind kind, uint32_t slice, cons
            decide(l, e, wall_ms);
 }
 
+void cordons_inherit(struct ledger *l, uint32_t slice, const char *name, int64_t wall_ms)
+{
+    const struct ledger_entry e = {.kind = LEDGER_PEER_CORDON,
+                                   .slice = slice,
+                                   .machine = ledger_locate(l, slice, name),
+                                   .flags = CORDON_INHERITED};
+
+    (void)decide(l, e, wall_ms);
+}
+
 static void end_entry(struct ledger *l, struct ledger_entry e, int64_t wall_ms)
 {
     e.ended = true;
@@ -101,7 +111,7 @@ void cordons_end(struct ledger *l, uint32_t slice, const char *name, int64_t wal
 
 void cordons_end_peer(struct ledger *l, uint32_t slice, int64_t wall_ms)
 {
-    ledger_sweep(l, LEDGER_PEER_CORDON, slice, 0, wall_ms);
+    ledger_sweep(l, LEDGER_PEER_CORDON, slice, CORDON_INHERITED, wall_ms);
     end_entry(l, (struct ledger_entry){.kind = LEDGER_PEER_CLOSED, .slice = slice}, wall_ms);
 }
 
@@ -111,7 +121,11 @@ void cordons_follow(struct ledger *l, uint32_t slice, const char *name)
 
     for (e.kind = LEDGER_CORDON; e.kind <= LEDGER_PEER_CORDON; e.kind++) {
         const struct ledger_entry *cordon = in_force(decisions_about(l, e.kind, slice, e.machine));
-        if (cordon != NULL) {
+        if (cordon != NULL && (cordon->flags & CORDON_INHERITED) != 0) {
+            if (cordons_begin(l, LEDGER_CORDON, slice, name, cordon->stamp)) {
+                end_entry(l, *cordon, 0);
+            }
+        } else if (cordon != NULL) {
             e.stamp = cordon->stamp;
             (void)ledger_merge(l, &e);
         }

@@ -11,10 +11,15 @@
 
 #include "node/inventory/ledger.h"
 
+enum { CORDON_INHERITED = 1 << 0 }; /* the only flag of a cordon's entry, which is stored */
+
 bool cordons_hold(const struct ledger *l, uint32_t slice, struct ledger_machine machine);
 /* `kind` is LEDGER_CORDON or LEDGER_PEER_CORDON. False: the ledger is full. */
 bool cordons_begin(struct ledger *l, enum ledger_kind kind, uint32_t slice, const char *name,
                    int64_t wall_ms);
+/* Takes a name from a peer's list of cordons. Earlier releases kept the names of machines that had
+ * left and were open elsewhere, so it holds only in this slice until cordons_follow finds it. */
+void cordons_inherit(struct ledger *l, uint32_t slice, const char *name, int64_t wall_ms);
 /* Ends both kinds. */
 void cordons_end(struct ledger *l, uint32_t slice, const char *name, int64_t wall_ms);
 /* Ends what remains of a peer's cordon, also for machines that have left the slice. */
