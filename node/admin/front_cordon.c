@@ -124,9 +124,12 @@ static bool choose_machine(const struct front *f, const struct slice_machine *m,
     struct front_cordons *c = admin_state(f)->cordons;
     struct ledger *l = front_ledger(f);
     const uint32_t flags = ledger_flags(l, c->slice, m->name);
+    /* An admin who names a machine overrules the status in its peer's own file. */
+    const bool closed =
+        (flags & LEDGER_CLOSED) != 0 && (whole_peer || (flags & LEDGER_UNAVAILABLE) == 0);
     /* node/slice/claims.h opens such a machine later. */
-    const bool waits = !c->cordon && ((flags & (LEDGER_CLOSED | LEDGER_CLAIMED)) != 0 ||
-                                      is_contested(f, c->slice, m));
+    const bool waits =
+        !c->cordon && (closed || (flags & LEDGER_CLAIMED) != 0 || is_contested(f, c->slice, m));
 
     if (m->cordoned != c->cordon && !waits) {
         (void)fly_copy_string(c->changed[c->changed_count++].text, FLY_NAME_SIZE, m->name);
@@ -136,7 +139,7 @@ static bool choose_machine(const struct front *f, const struct slice_machine *m,
         return cordons_begin(l, whole_peer ? LEDGER_PEER_CORDON : LEDGER_CORDON, c->slice, m->name,
                              wall_ms);
     }
-    if (!whole_peer && (flags & LEDGER_CLOSED) != 0) {
+    if (!whole_peer && closed) {
         (void)fly_copy_string(c->closed.text, FLY_NAME_SIZE, m->name);
     }
     cordons_end(l, c->slice, m->name, wall_ms);

@@ -86,8 +86,12 @@ static void review_slot(struct claims_pass *pass, struct reconcile *r, uint32_t 
     }
     const enum reconcile_mark mark = r->marks[slot];
     const struct ledger_machine identity = ledger_locate(r->terms.ledger, r->slice, there->name);
-    const bool must_close =
-        reconcile_closes(mark) || cordons_hold(r->terms.ledger, r->slice, identity);
+    /* The round has cordoned such a machine, so it is open only if an admin has opened it. */
+    const bool may_stay_open =
+        mark == RECONCILE_UNAVAILABLE &&
+        (ledger_flags(r->terms.ledger, r->slice, there->name) & LEDGER_UNAVAILABLE) != 0;
+    const bool must_close = (reconcile_closes(mark) && !may_stay_open) ||
+                            cordons_hold(r->terms.ledger, r->slice, identity);
     const struct duplicate_machine m = {
         .name = there->name,
         .present = true,

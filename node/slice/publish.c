@@ -11,6 +11,12 @@ static uint32_t source_flag(const struct inventory_machine *row)
     return row->source == INVENTORY_CLUSTER ? LEDGER_OF_CLUSTER : 0;
 }
 
+/* An admin may overrule the status in a peer's own file, and no other reason to close a machine. */
+static uint32_t status_flag(const struct inventory_machine *row)
+{
+    return row != NULL && row->source == INVENTORY_OWN && row->cordoned ? LEDGER_UNAVAILABLE : 0;
+}
+
 static struct ledger_entry describe_slot(const struct ledger *l, const struct reconcile *r,
                                          uint32_t slot, bool settled)
 {
@@ -41,6 +47,7 @@ static struct ledger_entry describe_slot(const struct ledger *l, const struct re
     }
     e.flags |= mark == RECONCILE_EXCEEDED ? LEDGER_EXCEEDED : 0;
     e.flags |= reconcile_closes(mark) ? LEDGER_CLOSED : 0;
+    e.flags |= mark == RECONCILE_UNAVAILABLE ? status_flag(row) : 0;
     e.flags |= claimed;
     return e;
 }
@@ -84,6 +91,7 @@ void publish_machines(struct ledger *l, const struct reconcile *r, bool settled,
                                  .cores = row->cores,
                                  .memory_bytes = row->memory_bytes};
         if (reconcile_lacks(r, place)) {
+            e.flags |= status_flag(row);
             e.flags |= cordons_hold(l, r->slice, e.machine) ? LEDGER_CLAIMED : 0;
             ledger_put(l, e, wall_ms);
         }

@@ -270,6 +270,13 @@ static void add_unclaimed(struct reconcile *r, struct owner_now now, size_t plac
     }
 }
 
+/* The status of a peer's own row cordons its machine once for each reading of the files. */
+static bool has_applied_status(const struct reconcile *r, const struct inventory_machine *m)
+{
+    return r->terms.repeats && m->source == INVENTORY_OWN &&
+           (ledger_flags(r->terms.ledger, r->slice, m->name) & LEDGER_UNAVAILABLE) != 0;
+}
+
 static void compare_machine(struct reconcile *r, struct owner_now now, size_t place)
 {
     const struct slice_state *s = host_state(r->host);
@@ -304,7 +311,7 @@ static void compare_machine(struct reconcile *r, struct owner_now now, size_t pl
     if (review_details(r, &m, slot)) {
         change(r, now, OWNER_MACHINE_DESCRIBE, TICKET_LISTED, place, &m);
     }
-    if (m.cordoned && !there->cordoned) {
+    if (m.cordoned && !there->cordoned && !has_applied_status(r, &m)) {
         change(r, now, OWNER_MACHINE_CORDON, TICKET_LISTED, place, &m);
     }
     if (strcmp(there->region, m.region) != 0) {

@@ -27,6 +27,21 @@ expect_exit 1 reload a
 expect_text "$err" rows.csv:8
 edit '/^bad/d'
 
+step "an admin overrules the status of a peer's own row until the next reload"
+edit '/^m5,/s/up$/down/'
+settles 6 m5
+expect_exit 0 flyrpc machines uncordon a
+settles 6 m5
+expect_exit 0 flyrpc machines uncordon m5
+expect_exit 0 flyrpc machines cordon b # a change of the peers makes a compare its rows again
+expect_exit 0 flyrpc machines uncordon b
+sleep 1 # longer than a peer's pause between two looks at its machines
+settles 6
+edit ''
+settles 6 m5
+edit '/^m5,/s/down$/up/'
+settles 6
+
 step "a new first row swaps the shares: a cordon follows its machine, even under a new name"
 expect_exit 0 launch_on m1 4
 first=$(json_get .id)
@@ -68,7 +83,8 @@ step "the cordons of an earlier release hold, and a lost ledger returns"
 stop_node b
 expect_exit 1 reload b
 kept=$(names_in "$(slice_led_by b)" | grep -v m3 | sed -n 1p)
-echo "$kept" >"$tmp/b/state/cordons"
+left=$(names_in "$odd" | sed -n 1p) # that release also kept the names of machines that had left
+printf '%s\n' "$kept" "$left" >"$tmp/b/state/cordons"
 rm "$tmp/b/state/machine-ledger"
 start_member b --machines "$file" --share 2/2
 settles 7 m3 "$kept"
