@@ -24,7 +24,8 @@
 #include "proto/base/log.h"
 
 enum {
-    AT_ONCE_MAX = 512, /* machines of one call */
+    AT_ONCE_MAX = 4096, /* machines of one call, for which every node writes its whole ledger */
+    BATCH_MAX = 512,    /* of these, so many wait for the log at once */
     SAVE_LOOK_MS = 5,
     SAVE_MS = 5000,
     COPIES_MS = 2000, /* a peer that seems alive delays a change for at most so long */
@@ -46,6 +47,7 @@ struct front_cordons {
     int64_t began_ms;
     struct name changed[AT_ONCE_MAX];
     uint32_t changed_count;
+    uint32_t sent_count; /* of these, to the log */
     bool more;
 };
 
@@ -222,7 +224,7 @@ static void begin(struct front *f, const struct front_request *in, uint32_t slic
     }
 }
 
-/* All go into the log together; the last one's answer is that of all. */
+/* A batch goes into the log together; the last one's answer is that of all. */
 static void propose(struct front *f, struct owner_now now)
 {
     struct front_cordons *c = admin_state(f)->cordons;
@@ -234,11 +236,13 @@ static void propose(struct front *f, struct owner_now now)
         return;
     }
     c->proposed = true;
-    for (uint32_t i = 0; i < c->changed_count; i++) {
+    const uint32_t first = c->sent_count;
+    c->sent_count = c->changed_count - first > BATCH_MAX ? first + BATCH_MAX : c->changed_count;
+    for (uint32_t i = first; i < c->sent_count; i++) {
         struct owner_call call = {.kind = OWNER_MACHINE,
                                   .machine_change =
                                       c->cordon ? OWNER_MACHINE_CORDON : OWNER_MACHINE_UNCORDON,
-                                  .ticket = i + 1 < c->changed_count ? quiet : last};
+                                  .ticket = i + 1 < c->sent_count ? quiet : last};
         memcpy(call.name, c->changed[i].text, sizeof call.name);
         router_call_here(f->config.router, c->slice, &call, now);
     }
@@ -252,8 +256,11 @@ void front_cordons_turn(struct front *f, struct owner_now now)
         return;
     }
     const struct ledger_copies copies = front_ledger_copies(f);
-    const bool is_safe = copies.here && (copies.majority || !c->needs_majority);
-    if (now.boot_ms - c->began_ms < (!is_safe ? SAVE_MS : !copies.living_peers ? COPIES_MS : 0)) {
+    const bool has_begun = c->sent_count > 0;
+    const bool is_safe = has_begun || (copies.here && (copies.majority || !c->needs_majority));
+    if (!has_begun && now.boot_ms - c->began_ms < (!is_safe               ? SAVE_MS
+                                                   : !copies.living_peers ? COPIES_MS
+                                                                          : 0)) {
         return;
     }
     front_ledger_await_copies(f, false);
@@ -293,7 +300,10 @@ static void front_cordon_answer(struct front *f, struct rpc_call *call,
     (void)now;
     FLY_CHECK(call == c->call);
     /* The ledger has the decision for a machine that has moved on meanwhile. */
-    if (answer->code == OWNER_DONE_OK || answer->code == OWNER_NOT_FOUND) {
+    const bool done = answer->code == OWNER_DONE_OK || answer->code == OWNER_NOT_FOUND;
+    if (done && c->sent_count < c->changed_count) {
+        c->proposed = false;
+    } else if (done) {
         fly_log_info(c->cordon ? "machines.cordoned" : "machines.uncordoned",
                      F_U64("count", c->changed_count), F_STR("first", c->changed[0].text));
         finish(c);
