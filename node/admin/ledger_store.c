@@ -13,6 +13,7 @@
 
 enum {
     SAVE_EVERY_MS = 1000,
+    ENTRIES_PER_PAUSE_MS = 100,
     NAMES_FILE_MAX = SLICE_MACHINES_MAX * 64,
     ENDED_KEPT_MS = 7 * 24 * 3600 * 1000,
 };
@@ -152,7 +153,8 @@ static void save_names(struct ledger_store *s, const Fly__V1__LedgerReply *all)
     free(names);
 }
 
-static void save(struct ledger_store *s)
+/* Returns the number of entries. */
+static size_t save(struct ledger_store *s)
 {
     const struct ledger *l = s->ledger;
     Fly__V1__LedgerReply all = FLY__V1__LEDGER_REPLY__INIT;
@@ -180,6 +182,7 @@ static void save(struct ledger_store *s)
     }
     free(all.entries);
     free(entries);
+    return all.n_entries;
 }
 
 int64_t ledger_store_deadline(const struct ledger_store *s)
@@ -187,14 +190,16 @@ int64_t ledger_store_deadline(const struct ledger_store *s)
     if (s->file == NULL || s->saved == ledger_version(s->ledger)) {
         return INT64_MAX;
     }
-    return s->saved_cordons != cordons_version(s->ledger) ? 0 : s->again_ms;
+    return s->saved_cordons != cordons_version(s->ledger) ? s->cordons_again_ms : s->again_ms;
 }
 
 void ledger_store_turn(struct ledger_store *s, int64_t now_ms)
 {
     if (now_ms >= ledger_store_deadline(s)) {
         s->again_ms = now_ms + SAVE_EVERY_MS;
-        save(s);
+        /* Many cordons arrive in many pages, and each must not cost a write of a large ledger. */
+        const int64_t pause_ms = (int64_t)(save(s) / ENTRIES_PER_PAUSE_MS);
+        s->cordons_again_ms = pause_ms < SAVE_EVERY_MS ? now_ms + pause_ms : s->again_ms;
     }
 }
 
@@ -209,7 +214,7 @@ bool ledger_store_has_cordons(const struct ledger_store *s)
 void ledger_store_close(struct ledger_store *s)
 {
     if (ledger_store_deadline(s) != INT64_MAX) {
-        save(s);
+        (void)save(s);
     }
     late_file_destroy(s->file);
     late_file_destroy(s->names_file);

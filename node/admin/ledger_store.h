@@ -19,6 +19,7 @@ struct ledger_store {
     uint64_t saved;         /* the version that the writer has got */
     uint64_t saved_cordons; /* cordons_version at that time */
     uint64_t awaited;       /* the first saved version with the present cordons */
+    int64_t cordons_again_ms;
     int64_t again_ms;
 };
 
