@@ -365,8 +365,6 @@ static void front_list(struct front *f, const struct front_request *in)
     query_run(f, q, in->now);
 }
 
-/* One VM, by its id or a unique prefix: ids say their slice, prefixes do not. `first` is moved;
- * NULL: none. */
 bool front_vm_is_gone(const struct front *f, uint64_t vm)
 {
     const struct slice_state *s = owner_state(host_owner(f->host));
@@ -375,6 +373,8 @@ bool front_vm_is_gone(const struct front *f, uint64_t vm)
     return slot == SLICE_NONE || slice_record_at(s, slot)->state == VM_DESTROYED;
 }
 
+/* One VM, by its id or a unique prefix: ids say their slice, prefixes do not. `first` is moved;
+ * NULL: none. */
 void front_look_up(struct front *f, struct rpc_call *call, front_vm_found *found, const char *text,
                    struct rpc_reply *first, struct owner_now now)
 {
