@@ -103,13 +103,22 @@ static bool may_miss_older_member(const struct node *n)
     return false;
 }
 
+/* A new cluster has no other member yet, so its first machines need no second event each. */
+static bool founds_cluster(const struct node *n)
+{
+    struct owner *owner = host_owner(n->host);
+
+    return owner != NULL && slice_totals(owner_state(owner))->seq == 0 &&
+           n->tag == n->identity.record.root_tag && peers_count(n->peers) == 0;
+}
+
 /* This runs in every turn, because a new owner must know the answer before its first call. */
 void node_allow_conditions(struct node *n)
 {
     if (n->host == NULL) {
         return;
     }
-    if (n->run == NULL || streams_complete(n->streams)) {
+    if (n->run == NULL || streams_complete(n->streams) || founds_cluster(n)) {
         n->members_read_conditions = front_older_than(n->front, SOFTWARE_CONDITIONS) == NULL &&
                                      (n->members_read_conditions || !may_miss_older_member(n));
     }
