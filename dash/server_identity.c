@@ -167,17 +167,6 @@ bool server_identify(struct http_call *call)
     return identify_bearer(call, value + strspn(value, " "));
 }
 
-struct fly_bytes http_session(const struct http_call *call)
-{
-    return (struct fly_bytes){call->identity->session,
-                              call->identity->by_cookie ? SIGNIN_ID_SIZE : 0};
-}
-
-bool http_session_is_remembered(const struct http_call *call)
-{
-    return call->identity->remembered;
-}
-
 /* --- /v1/session --- */
 
 /* How long each renewal of a verified token lasts; 0: the token cannot be renewed. */

@@ -220,3 +220,14 @@ struct http_call *http_find(struct server *server, uint64_t id)
     }
     return NULL;
 }
+
+struct fly_bytes http_session(const struct http_call *call)
+{
+    return (struct fly_bytes){call->identity->session,
+                              call->identity->by_cookie ? SIGNIN_ID_SIZE : 0};
+}
+
+bool http_session_is_remembered(const struct http_call *call)
+{
+    return call->identity->remembered;
+}
