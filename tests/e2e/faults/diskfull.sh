@@ -13,6 +13,10 @@ kind=$(findmnt -no FSTYPE "$tmp/disk")
 ln -s "$tmp/disk/state" "$tmp/a/state"
 mkdir -m 0700 "$tmp/disk/state"
 
+# The hole below begins after one block, so the log must fit into that block. With addresses it would not.
+FLY_MACHINES=$tmp/machines.csv
+cut -d, -f1,2,4- "$root/data/machines.csv" >"$FLY_MACHINES"
+
 step "a node on $kind, and a few launches"
 start_node a
 use a launch

@@ -198,7 +198,7 @@ static void test_pages(void **state)
     follow_init(&w->follow, SLICE, 1);
     follow_resume(&w->follow, INCARNATION, 0);
     for (uint64_t from = 1, end = 0; from <= 500; from = end + 1) {
-        size_t least = EVENT_HEAD_BYTES_MAX + EVENT_BODY_BYTES_MAX;
+        size_t least = EVENT_HEAD_BYTES_MAX + EVENT_PLAIN_BYTES_MAX;
         size_t max = least + (size_t)fly_rng_below(&rng, sizeof page - least);
         size_t size = flush_message(&source, from, 500, page, max, &end);
         assert_true(size > 0 && size <= max && end >= from && end <= 500);
