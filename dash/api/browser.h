@@ -8,9 +8,6 @@
 #include "dash/api/api.h"
 #include "proto/base/bytes.h"
 
-/* The id of the caller's session. It is empty if the caller has sent the token itself. */
-struct fly_bytes http_session(const struct http_call *call);
-bool http_session_is_remembered(const struct http_call *call);
 /* Asks every edge to delete the session's unused codes, and does not wait for the answers. */
 void api_withdraw_codes(struct api *api, const char *token, struct fly_bytes session);
 

@@ -60,6 +60,9 @@ const char *http_sender(const struct http_call *call);
 /* Who asks, by bearer token or session cookie; NULL: nobody, and the answer is 401. */
 const struct dash_who *http_who(const struct http_call *call);
 const char *http_token(const struct http_call *call); /* of who asks; NULL: nobody */
+/* The id of the caller's session. It is empty if the caller has sent the token itself. */
+struct fly_bytes http_session(const struct http_call *call);
+bool http_session_is_remembered(const struct http_call *call);
 /* Why the caller may get nothing more, such as a sign-out or a revocation; NULL: access goes on. A
  * stream should send the reason and end, because the server closes its connection soon. */
 const char *http_access_ended(const struct http_call *call);

@@ -11,6 +11,7 @@
 
 #include "proto/base/check.h"
 #include "proto/base/rng.h"
+#include "proto/events/event_parts.h"
 #include "proto/events/flush.h"
 #include "proto/events/follow.h"
 #include "proto/events/retain.h"
