@@ -3,10 +3,18 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/lib/session/attempts.h"
 #include "fly/v1/machines_file.rpc.h"
 #include "proto/base/check.h"
+#include "proto/base/clock.h"
 
-enum { PART_BYTES = 512 << 10, BYTES_PER_MS = 500, ATTEMPTS = 3, ROWS_MAX = 1 << 20 };
+enum {
+    PART_BYTES = 512 << 10,
+    BYTES_PER_MS = 500,
+    PAUSE_MS = 250,
+    ATTEMPTS = 3,
+    ROWS_MAX = 1 << 20
+};
 
 int64_t machines_file_extra_ms(uint64_t size)
 {
@@ -28,25 +36,43 @@ static enum fly_status send_parts(struct session *session,
             (ProtobufCBinaryData){part.more ? PART_BYTES : left, request->text.data + part.offset};
         rpc_reply_fini(reply);
         failure_fini(failure);
-        status = session_call_again(session, &rpc_machines_file_apply, &part.base,
-                                    timeout_ms +
-                                        (part.more ? 0 : machines_file_extra_ms(request->text.len)),
-                                    reply, failure);
+        status = (part.more ? session_call_again : session_call)(
+            session, &rpc_machines_file_apply, &part.base, timeout_ms, reply, failure);
+    }
+    if (status == FLY_ABORTED) { /* the peer has restarted, or the session has left it */
+        status = failure->status = FLY_UNAVAILABLE;
+        failure->reason = FLY__V1__REASON__REASON_BUSY;
+        failure->retryable = true;
     }
     return status;
 }
 
-/* The parts are lost if their peer restarts, or if the session moves to another edge. */
+/* A refusal or a timeout may move the session to another edge, which lacks the earlier parts. Each
+ * attempt therefore sends the whole text. */
 enum fly_status machines_file_apply(struct session *session,
                                     const Fly__V1__ApplyMachinesRequest *request,
                                     int64_t timeout_ms, struct rpc_reply *reply,
                                     struct failure *failure)
 {
-    enum fly_status status = FLY_ABORTED;
+    const int64_t until_ms =
+        fly_clock_boot_ms() + timeout_ms + machines_file_extra_ms(request->text.len);
+    struct attempts attempts = {0};
+    bool was_connected = false;
+    enum fly_status status;
 
-    for (int i = 0; i < ATTEMPTS && status == FLY_ABORTED; i++) {
-        status = send_parts(session, request, timeout_ms, reply, failure);
+    while ((status = send_parts(session, request, until_ms - fly_clock_boot_ms(), reply,
+                                failure)) != FLY_OK) {
+        was_connected = was_connected || failure->connected;
+        attempts_count(&attempts, &rpc_machines_file_apply, failure);
+        attempts.doubt = attempts.doubt && !request->plan;
+        if (!session_worth_again(session, failure, was_connected) ||
+            fly_clock_boot_ms() + PAUSE_MS >= until_ms || !session_pause(PAUSE_MS)) {
+            status = attempts_report(&attempts, failure);
+            break;
+        }
+        attempts_keep(&attempts, failure);
     }
+    attempts_fini(&attempts);
     return status;
 }
 

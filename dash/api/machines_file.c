@@ -32,6 +32,8 @@ static void on_part(struct http_call *call, uint64_t offset, struct fly_bytes pa
     struct task *task = task_create(x->api, http_token(call), &rpc_machines_file_apply,
                                     &x->request.base, on_part_sent);
     task->until_ms += x->request.more ? 0 : machines_file_extra_ms(offset);
+    /* Another edge lacks the earlier parts, and its refusal would hide this call's outcome. */
+    task->once = offset != 0 && !x->request.more;
     api_submit(call, task);
 }
 

@@ -19,7 +19,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
 
-enum { APPLIES_MAX = 4, DECIDE_MS = 20000, NAME_MAX_BYTES = 100 };
+enum { APPLIES_MAX = 4, DECIDE_MS = 20000, ROWS_PER_MS = 8, NAME_MAX_BYTES = 100 };
 
 struct applying {
     struct front_timer timer;
@@ -223,7 +223,10 @@ static void await_reader(struct front *f, struct front_timer *timer)
         return;
     }
     x->confirmation = file_replica_confirm(x->replica);
-    x->until_ms = file_call_limit(x->call, fly_clock_boot_ms(), FILE_CONFIRM_MS);
+    /* The peers of a large file are busy for longer, and a refusal costs another upload. */
+    x->until_ms =
+        file_call_limit(x->call, fly_clock_boot_ms(),
+                        FILE_CONFIRM_MS + (int64_t)(x->inventory.machine_count / ROWS_PER_MS));
     front_timer_set(f, timer, FILE_CALL_LOOK_MS, await_confirmation);
 }
 
