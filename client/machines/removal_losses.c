@@ -22,9 +22,10 @@ struct audit {
 
 bool loss_name_ok(const char *name)
 {
-    static const char *const forms[] = {"volume:", "snapshots:", "standby:",  "old-copy:", "files:",
-                                        "queue:",  "vm:",        "replicas:", "release:",  "trash",
-                                        "backups", "failover",   "invites",   "unchecked"};
+    static const char *const forms[] = {
+        "volume:", "snapshots:", "standby:",  "old-copy:", "files:",
+        "queue:",  "vm:",        "replicas:", "release:",  "trash",
+        "backups", "failover",   "invites",   "unchecked", "machines-file"};
 
     for (size_t i = 0; i < FLY_ARRAY_COUNT(forms); i++) {
         const size_t size = strlen(forms[i]);

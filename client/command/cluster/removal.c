@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "client/cli/admitting.h"
+#include "client/cli/cluster_version.h"
 #include "client/cli/say.h"
 #include "client/command/auth/key_change.h"
 #include "client/command/cluster/cordon.h"
@@ -12,7 +13,9 @@
 #include "client/command/cluster/successor.h"
 #include "client/lib/config/context_edges.h"
 #include "fly/v1/admin.rpc.h"
+#include "fly/v1/machines_file.rpc.h"
 #include "proto/base/clock.h"
+#include "proto/model/software.h"
 
 enum {
     CALL_MS = 20000,
@@ -167,6 +170,49 @@ static enum fly_status find_losses(struct removal *r, struct fly_error *error)
     return removal_losses(&survey->cluster, &survey->data, &r->node, &r->losses, error);
 }
 
+static bool may_keep_machines_file(const struct removal *r)
+{
+    const Fly__V1__MembersReply *all = r->survey.cluster.members;
+    const Fly__V1__Member *member = removal_member(&r->survey.cluster, &r->node);
+
+    for (size_t i = 0; i < all->n_members; i++) {
+        if ((all->members[i]->self || all->members[i] == member) &&
+            version_is_below(all->members[i]->version_text, SOFTWARE_CLUSTER_FILE)) {
+            return false;
+        }
+    }
+    return r->node.state != REMOVAL_STOPPED && r->node.state != REMOVAL_REVOKED &&
+           (member == NULL || member_has_role(member, "peer"));
+}
+
+/* Without a known file, the doubt is only a warning, because scripts that are older than the file
+ * do not accept its loss. A damaged file has lost nothing that this node could restore. */
+static void check_machines_file(struct removal *r)
+{
+    Fly__V1__ExportMachinesRequest request = FLY__V1__EXPORT_MACHINES_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+
+    request.limit = 1;
+    const bool answered = session_call(&r->command->session, &rpc_machines_file_export,
+                                       &request.base, CALL_MS, &reply, NULL) == FLY_OK;
+    const Fly__V1__ExportMachinesReply *file = (const Fly__V1__ExportMachinesReply *)reply.message;
+    const bool in_doubt = !answered || !(file->current || file->damaged);
+
+    if (in_doubt && answered && file->version != 0) {
+        losses_add(&r->losses, "machines-file", NULL, NULL,
+                   "any version of the machines file after %llu, which too few peers answer to "
+                   "rule out: start the peers that are down, or apply your latest file afterwards",
+                   (unsigned long long)file->version);
+    } else if (in_doubt && !r->has_warned_of_file) {
+        r->has_warned_of_file = true;
+        command_say(r->command,
+                    "too few peers answer to rule out that a machines file is lost with %s: if you "
+                    "have applied one, apply it again afterwards",
+                    r->node.name);
+    }
+    rpc_reply_fini(&reply);
+}
+
 static enum fly_status check_losses(struct removal *r, struct fly_error *error)
 {
     size_t count = 0;
@@ -174,6 +220,9 @@ static enum fly_status check_losses(struct removal *r, struct fly_error *error)
     r->has_unaccepted = false;
     if (await(r, SETTLE_MS, find_losses, error) != FLY_OK) {
         return error->status;
+    }
+    if (may_keep_machines_file(r)) {
+        check_machines_file(r);
     }
     if (r->node.state == REMOVAL_REVOKED && r->installed == UNINSTALL_FOUND) {
         losses_add(&r->losses, "unchecked", NULL, NULL,

@@ -21,9 +21,10 @@ struct removal {
 
     struct removal_node node;
     struct losses losses; /* of the last check */
-    bool has_unaccepted;  /* … which failed for that reason */
-    bool has_changed;     /* the cluster */
-    bool is_cordoned;     /* by this command, and the node still runs */
+    bool has_warned_of_file;
+    bool has_unaccepted; /* … which failed for that reason */
+    bool has_changed;    /* the cluster */
+    bool is_cordoned;    /* by this command, and the node still runs */
     bool has_uninstalled;
     int code; /* not 0: a step has already shown its failure */
     enum uninstall_state installed;

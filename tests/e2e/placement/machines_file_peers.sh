@@ -33,12 +33,23 @@ start_member edge
 use_edges read,destroy,admin a
 wait_for 30 "all members" members_are alive a b c edge
 
+step "a removal warns of a first file that only the absent peers could have"
+crash b
+crash c
+wait_for 30 "b and c to be dead" members_are dead b c
+expect_exit 0 flyrpc machines remove b --plan --accept-loss unchecked
+expect_text "$err" "a machines file is lost with b"
+start_member b
+start_member c
+wait_for 30 "all members" members_are alive a b c edge
+
 step "the file outlives the peer that acknowledged it, and two of three peers can replace it"
 apply 0 c 1.csv
 crash c
 wait_for 30 "version 1" has b 1 1
 wait_for 30 "c to be dead" members_are dead c
 apply 0 edge 2.csv --timeout 60s
+expect_exit 0 flyrpc machines remove c --plan --accept-loss unchecked
 
 step "one peer alone stores nothing, and does not vouch for its copy"
 crash b
@@ -52,7 +63,10 @@ truncate -s 1000 b/state/cluster-file
 launch_member b
 launch_member c
 wait_for 60 "b and c" eval 'member_serves b && member_serves c'
-apply 75 c 3.csv --timeout 8s
+# Each refusal moves the command to another edge, which needs all parts of the file again.
+sed "s/\$/,$(printf 'x%0200d' 0)/" 3.csv >parts.csv
+expect_exit 75 flyrpc machines apply parts.csv --timeout 10s --addr "127.0.0.1:${node_port[c]},127.0.0.1:${node_port[b]}"
+expect_text "$err" "too few peers"
 start_member a
 for name in a b c edge; do wait_for 30 "version 2 at $name" has "$name" 2 2; done
 
@@ -74,7 +88,11 @@ step "removed peers no longer count, and a new peer gets the file"
 crash b
 crash c
 wait_for 30 "b and c to be dead" members_are dead b c
-for name in b c; do expect_exit 0 flyrpc machines remove "$name" --yes --accept-loss unchecked; done
+for name in b c; do
+    expect_exit 1 flyrpc machines remove "$name" --yes --accept-loss unchecked
+    expect_text "$err" "machines file after 3"
+    expect_exit 0 flyrpc machines remove "$name" --yes --accept-loss unchecked,machines-file
+done
 apply 0 a 5.csv
 cluster_join d
 start_member d
