@@ -14,7 +14,7 @@ static size_t aligned(size_t size)
 
 size_t catalog_size(const struct catalog_config *config)
 {
-    return aligned(sizeof(struct catalog)) +
+    return aligned(sizeof(struct catalog)) + aligned(sizeof(struct catalog_order)) +
            aligned(config->regions_max * sizeof(struct catalog_region)) +
            aligned(config->regions_max * sizeof(uint32_t)) +
            aligned(config->machines_max * sizeof(struct machine)) +
@@ -65,11 +65,14 @@ struct catalog *catalog_init(void *memory, const struct catalog_config *config)
     p += aligned(index_size(config->machines_max + 1));
     c->addresses = (void *)p;
     p += aligned((size_t)config->machines_max * FLY_MACHINE_ADDRESS_SIZE);
-    rooms_init(&c->rooms, p, config->hash_seed);
-    c->rooms.by_memory = true;
+    c->order = (void *)p;
+    p += aligned(sizeof *c->order);
+    rooms_init(&c->order->rooms, p, config->hash_seed);
+    c->order->rooms.by_memory = true;
     p += aligned(rooms_size(config->machines_max));
-    c->search = rooms_search_init(
-        p, &(struct rooms_search_config){&c->rooms, config->machines_max, c, passes, precedes});
+    c->search =
+        rooms_search_init(p, &(struct rooms_search_config){&c->order->rooms, config->machines_max,
+                                                           c, passes, precedes});
     p += aligned(rooms_search_size(config->machines_max));
     index_init(&c->by_tag, p, CATALOG_SLICES_MAX);
     p += aligned(index_size(CATALOG_SLICES_MAX));

@@ -26,6 +26,7 @@ struct machine {
     uint64_t memory_free_bytes;
     bool cordoned;
     bool withheld;
+    bool unsorted;   /* the tree has its former values, or none */
     bool has_copies; /* another slice has a machine of this name */
     bool uncounted;  /* another copy stands for the machine in the regions' sums */
     char name[EVENT_NAME_SIZE];
@@ -59,6 +60,15 @@ struct slice {
     uint32_t generation; /* of its snapshots; 0: none was begun */
 };
 
+enum { UNSORTED_MAX = 1024 }; /* bounds the work of one catalog_sort */
+
+/* Plain launches need no order, so changed machines wait here until a question does. */
+struct catalog_order {
+    struct rooms rooms; /* by shard and free millicores */
+    uint32_t unsorted_count;
+    uint32_t unsorted[UNSORTED_MAX];
+};
+
 struct catalog {
     struct catalog_config config;
     struct catalog_region *regions;
@@ -79,7 +89,7 @@ struct catalog {
     uint32_t label_set_free;      /* 0: none */
     struct index by_labels;
     char (*addresses)[FLY_MACHINE_ADDRESS_SIZE]; /* by machine; apart, so that scans stay fast */
-    struct rooms rooms;                          /* by shard and free millicores */
+    struct catalog_order *order;
     struct rooms_search *search;
     uint64_t version;
 };
@@ -103,6 +113,8 @@ bool catalog_machine_matches(const struct catalog *c, const struct machine *m, c
 
 /* Makes the region's stale_ms true again. */
 void catalog_region_refresh(struct catalog *c, uint32_t region);
+/* Brings the tree up to date. */
+void catalog_sort(const struct catalog *c);
 /* A place in `rooms`. A shard's closed machines, cordoned or withheld, are a region apart. */
 struct room catalog_room(const struct catalog *c, const struct shard *shard, bool closed,
                          uint64_t millicores, uint64_t memory_bytes);

@@ -119,8 +119,9 @@ bool catalog_region_open(const struct catalog_region *region)
 static const struct machine *shard_best(const struct catalog *c, const struct shard *shard)
 {
     const struct room open = catalog_room(c, shard, false, 0, 0);
-    const uint32_t best = rooms_last(&c->rooms, &open);
 
+    catalog_sort(c);
+    const uint32_t best = rooms_last(&c->order->rooms, &open);
     return best != CATALOG_NONE ? &c->machines[best] : NULL;
 }
 
@@ -130,11 +131,18 @@ static bool shard_fits(const struct catalog *c, const struct shard *shard, uint3
 {
     const struct room wanted =
         catalog_room(c, shard, false, (uint64_t)cores * MILLICORES, memory_bytes);
-    const struct machine *best = shard_best(c, shard);
+    const uint32_t last = rooms_last(&c->order->rooms, &wanted);
+    const struct machine *best = last != CATALOG_NONE ? &c->machines[last] : NULL;
 
+    /* Any machine with room settles the question, and the formerly best one usually has some. */
+    if (best != NULL && !best->cordoned && !best->withheld && best->cores_free >= cores &&
+        best->memory_free_bytes >= memory_bytes) {
+        return true;
+    }
+    best = shard_best(c, shard);
     return best != NULL && best->cores_free >= cores &&
            (best->memory_free_bytes >= memory_bytes ||
-            rooms_find(&c->rooms, &wanted, false) != CATALOG_NONE);
+            rooms_find(&c->order->rooms, &wanted, false) != CATALOG_NONE);
 }
 
 /* Those of one trust behind the `found` that are in. */
@@ -380,6 +388,7 @@ static enum catalog_match shard_match(const struct catalog *c, const struct shar
     uint32_t best = 0;
 
     *merit = 0;
+    catalog_sort(c);
     if (placeable && rooms_rank(c->search, &q, &best, 1) > 0) {
         const uint32_t free = c->machines[best].cores_free;
         const uint32_t cores = free < UINT16_MAX ? free : UINT16_MAX;

@@ -55,6 +55,7 @@ void catalog_look_up(const struct catalog *c, uint32_t slice, const struct catal
     const struct slice *s = catalog_slice_find(c, slice);
     const struct machine *own = host != NULL ? catalog_machine_find(c, slice, host->name) : NULL;
 
+    catalog_sort(c);
     for (uint32_t i = s != NULL ? s->shards : CATALOG_NONE; i != CATALOG_NONE;
          i = c->shards[i].slice_next) {
         if (!lookup->enters(lookup->user, c->regions[c->shards[i].region].code)) {

@@ -101,6 +101,21 @@ struct room catalog_room(const struct catalog *c, const struct shard *shard, boo
     return room;
 }
 
+void catalog_sort(const struct catalog *c)
+{
+    while (c->order->unsorted_count > 0) {
+        const uint32_t place = c->order->unsorted[--c->order->unsorted_count];
+        struct machine *m = &c->machines[place];
+        if (m->unsorted) { /* otherwise it was dropped */
+            const struct room room =
+                catalog_room(c, &c->shards[m->shard], m->cordoned || m->withheld,
+                             MILLICORES_FREE(m), m->memory_free_bytes);
+            rooms_put(&c->order->rooms, place, &room);
+            m->unsorted = false;
+        }
+    }
+}
+
 /* --- machines --- */
 
 struct machine *catalog_machine_find(const struct catalog *c, uint32_t tag, const char *name)
@@ -189,10 +204,12 @@ void catalog_count(struct catalog *c, const struct machine *m, bool in)
     s->extra_millicores_free += free_sign * m->extra_millicores_free;
     s->memory_total_bytes += sign * m->memory_bytes;
     s->memory_free_bytes += free_sign * m->memory_free_bytes;
-    if (in) {
-        const struct room room = catalog_room(c, shard, m->cordoned || m->withheld,
-                                              MILLICORES_FREE(m), m->memory_free_bytes);
-        rooms_put(&c->rooms, (uint32_t)(m - c->machines), &room);
+    if (in && !m->unsorted) {
+        c->machines[m - c->machines].unsorted = true;
+        c->order->unsorted[c->order->unsorted_count++] = (uint32_t)(m - c->machines);
+        if (c->order->unsorted_count == UNSORTED_MAX) {
+            catalog_sort(c);
+        }
     }
 }
 
@@ -266,7 +283,7 @@ void catalog_machine_drop(struct catalog *c, struct machine *m)
     } else {
         shard->machines = m->next;
     }
-    rooms_put(&c->rooms, place, NULL);
+    rooms_put(&c->order->rooms, place, NULL);
     shard->count--;
     if (m->has_copies) {
         count_once(c, m->name);
