@@ -346,7 +346,7 @@ COMMAND_MAIN(command_drain)
         .name = "flyrpc machines drain",
         .args_doc = "NAME",
         .doc = "Cordons a node's machines, or one machine, and moves their VMs elsewhere.\v"
-               "A moved allocation gets a new id, and keeps its --where and --not-with. App "
+               "A moved allocation gets a new id, and keeps the conditions of its launch. App "
                "replicas are replaced with zero downtime, "
                "unless they stop first. Those with volumes move as in 'flyrpc volume move'. If a "
                "VM or a "

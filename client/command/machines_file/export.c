@@ -35,7 +35,7 @@ COMMAND_MAIN(command_machines_export)
     const struct command_spec spec = {
         .name = "flyrpc machines export",
         .doc = "Prints the cluster's machines file as CSV.\v"
-               "The file has neither the hosts nor the rows of a peer's own --machines file. With "
+               "The file has neither the hosts nor the rows of a peer's own machines file. With "
                "--json, the output includes the file's version. Needs a token with scope admin.",
     };
     struct machines_export export = {.page_count = 0};
