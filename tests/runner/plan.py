@@ -43,7 +43,7 @@ def main():
                 words += each["value"]
         names.update(re.findall(r"/bin/([\w-]+)", " ".join(words)))
         if test["name"].startswith("e2e."):
-            script = Path(test["command"][test["command"].index("bash") + 1])
+            script = Path(test["command"][words.index("bash") + 1 if "bash" in words else -1])
             names.update(re.findall(r"\b(?:fly|bench)_\w+", text_with_named(script, set())))
     for name in sorted(names & programs.keys()):
         print(programs[name])
