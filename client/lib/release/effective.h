@@ -13,6 +13,7 @@
 #define FLY_CLIENT_LIB_RELEASE_EFFECTIVE_H
 
 #include <jansson.h>
+#include <stdbool.h>
 
 #include "fly/v1/apps.pb-c.h"
 

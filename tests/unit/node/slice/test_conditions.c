@@ -21,7 +21,8 @@ enum { TAG = 7, MACHINES = 6, CORES = 2, STEPS = 1500 };
 #define LONG_KEY                                                                                   \
     "example.com/aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaz"
 
-static const char *const label_sets[] = {"", "gpu", "gpu=a100,ssd", "gpu=h100", "gpus=2," LONG_KEY};
+static const char *const label_sets[] = {"", "gpu", "gpu=a100,ssd", "gpu=h100",
+                                         ("gpus=2," LONG_KEY)};
 static const struct {
     const char *where;
     const char *matches; /* one letter for each label set */
@@ -154,7 +155,7 @@ static void test_syntax(void **state)
                                       "a,",
                                       "a b",
                                       "a>3",
-                                      LONG_KEY "=" LONG_KEY};
+                                      (LONG_KEY "=" LONG_KEY)};
     char labels[FLY_MACHINE_LABELS_SIZE];
     char where[FLY_WHERE_SIZE] = "";
 
