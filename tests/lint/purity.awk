@@ -39,6 +39,9 @@ FILENAME != "-" {
 $(NF - 1) == "U" || $(NF - 1) == "w" {
     symbol = $NF
     sub(/@.*/, "", symbol)
+    if (symbol ~ /^__.+_chk$/) { # the checked variant that _FORTIFY_SOURCE substitutes
+        symbol = substr(symbol, 3, length(symbol) - 6)
+    }
     count++
     if (symbol in ours) {
         next

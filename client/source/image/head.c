@@ -69,7 +69,7 @@ static char *request(const char *options, const char *url, bool head)
     }
     char *text = calloc(ANSWER_MAX + 1, 1);
     FLY_CHECK(text != NULL);
-    (void)fread(text, 1, ANSWER_MAX, output);
+    (void)!fread(text, 1, ANSWER_MAX, output);
     (void)fclose(output);
     return text;
 }

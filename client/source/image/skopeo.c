@@ -286,7 +286,7 @@ static enum fly_status run_once(struct skopeo *skopeo, struct run *run, struct f
     run->limited = false;
     run->paused_s = 0;
     run->give_up_ms = 0;
-    (void)ftruncate(run->out, 0);
+    (void)!ftruncate(run->out, 0);
     (void)lseek(run->out, 0, SEEK_SET);
     const struct fly_process process = {
         .argv = run->argv,

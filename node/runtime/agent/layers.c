@@ -308,7 +308,7 @@ static enum fly_status append(int fd, uint64_t have, struct fly_bytes bytes,
 {
     if (!fly_write_all_at(fd, bytes.data, bytes.size, (off_t)have)) {
         int kept = errno;
-        (void)ftruncate(fd, (off_t)have);
+        (void)!ftruncate(fd, (off_t)have);
         return fly_error_set(error, FLY_RESOURCE_EXHAUSTED,
                              "cannot write the image to the host's disk: %s", strerror(kept));
     }

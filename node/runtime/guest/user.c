@@ -154,8 +154,8 @@ static bool drop_from_process(uint64_t set)
 
 bool user_become(const struct user *user)
 {
-    (void)fchown(STDOUT_FILENO, user->uid, user->gid);
-    (void)fchown(STDERR_FILENO, user->uid, user->gid);
+    (void)!fchown(STDOUT_FILENO, user->uid, user->gid);
+    (void)!fchown(STDERR_FILENO, user->uid, user->gid);
     return drop_from_bounding_set(user->surplus) &&
            setgroups(user->group_count, user->groups) == 0 && setgid(user->gid) == 0 &&
            setuid(user->uid) == 0 && drop_from_process(user->surplus);

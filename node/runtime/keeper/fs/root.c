@@ -94,7 +94,7 @@ static enum fly_status put_etc(int top, uint32_t ids, struct fly_error *error)
     struct stat info;
 
     if (mkdirat(top, "etc", 0755) == 0) {
-        (void)fchownat(top, "etc", ids, ids, AT_SYMLINK_NOFOLLOW);
+        (void)!fchownat(top, "etc", ids, ids, AT_SYMLINK_NOFOLLOW);
     }
     int etc = volume_open_in_image(top, "etc", O_DIRECTORY);
     bool ok = etc >= 0 && fstat(etc, &info) == 0;
@@ -116,7 +116,7 @@ static enum fly_status put_etc(int top, uint32_t ids, struct fly_error *error)
 static void put_docker_mark(int top, uint32_t ids)
 {
     if (mknodat(top, ".dockerenv", S_IFREG | 0755, 0) == 0) {
-        (void)fchownat(top, ".dockerenv", ids, ids, AT_SYMLINK_NOFOLLOW);
+        (void)!fchownat(top, ".dockerenv", ids, ids, AT_SYMLINK_NOFOLLOW);
     }
 }
 
@@ -135,7 +135,7 @@ static void make_directory(int top, const char *path, uint32_t ids)
             return;
         }
         if (mkdirat(fd, name, 0755) == 0) {
-            (void)fchownat(fd, name, ids, ids, AT_SYMLINK_NOFOLLOW);
+            (void)!fchownat(fd, name, ids, ids, AT_SYMLINK_NOFOLLOW);
         }
         (void)close(fd);
     }

@@ -226,7 +226,7 @@ static int open_parent(int top, const char *path, uint32_t ids)
         (void)snprintf(directory, sizeof directory, "%.*s", (int)(slash - path), path);
         const char *name = strrchr(directory, '/') + 1;
         if (mkdirat(parent, name, 0755) == 0) {
-            (void)fchownat(parent, name, ids, ids, AT_SYMLINK_NOFOLLOW);
+            (void)!fchownat(parent, name, ids, ids, AT_SYMLINK_NOFOLLOW);
         }
         (void)close(parent);
         parent = volume_open_in_image(top, directory, O_DIRECTORY);

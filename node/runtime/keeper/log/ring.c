@@ -144,7 +144,7 @@ static bool put(struct ring *ring, const char *text, size_t size)
         return true;
     }
     ring->why = done < 0 ? errno : ENOSPC;
-    (void)ftruncate(fd, at);
+    (void)!ftruncate(fd, at);
     return false;
 }
 
