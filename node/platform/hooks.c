@@ -89,7 +89,8 @@ static void configure_front(struct node *n, struct front_config *config)
                                    .upload = p->agent.logs != NULL ? node_agent_upload : NULL,
                                    .fetch = p->fetch,
                                    .host_machine = node_agent_machine,
-                                   .disk_failed = &p->disk.failed};
+                                   .disk_failed = &p->disk.failed,
+                                   .disk_verdict_is_due = &p->disk.verdict_is_due};
     config->platform = &p->services;
     config->region = p->agent.region;
 }

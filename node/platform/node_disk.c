@@ -49,6 +49,7 @@ void node_disk_turn(struct node *n, int64_t now_ms)
     }
     ask_agent(n, now_ms);
     disk->full = disk_monitor_is_full(disk->monitor);
+    disk->verdict_is_due = disk_monitor_verdict_is_due(disk->monitor);
     const int own_error = disk_monitor_error(disk->monitor);
     const int error = own_error != 0 ? own_error : disk->agent_error;
     const bool failed = error != 0;

@@ -17,7 +17,8 @@ struct host_facts;
 /* All zero at first. */
 struct node_disk {
     bool failed;
-    bool full; /* the node cannot store a record */
+    bool verdict_is_due; /* see disk_monitor_verdict_is_due */
+    bool full;           /* the node cannot store a record */
     struct disk_monitor *monitor;
     int agent_error; /* flyagent's last answer, which holds while it does not answer */
     bool asking;

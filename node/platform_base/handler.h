@@ -45,6 +45,7 @@ struct platform_services {
      * the disk has failed. */
     const char *(*host_machine)(void *user, const char **arch);
     const bool *disk_failed; /* the node's verdict, which changes */
+    const bool *disk_verdict_is_due;
 
     /* Questions to features of a higher layer, which set these hooks. */
     const struct front_sharing *sharing;

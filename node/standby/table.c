@@ -95,6 +95,7 @@ struct duty_facts group_facts(struct group *g)
         .entry = entry,
         .regroups = regroups,
         .disk_failed = *f->config.platform->disk_failed,
+        .disk_verdict_is_due = *f->config.platform->disk_verdict_is_due,
         .copy = g->copy,
         .quorum = store_guards(apps_reconciler(f), app),
         .synced = apps_synced(f),

@@ -36,6 +36,7 @@ struct duty_facts {
     uint32_t takeover_s;              /* see proto/model/takeover.h */
     bool sync_is_obsolete;            /* entry->sync has outlived the app's setting */
     bool disk_failed;                 /* the host neither renews a lease nor takes a step */
+    bool disk_verdict_is_due;         /* the disk is about to count as hung */
     bool agent_silent;                /* the agent has not answered the latest question */
     bool runs_no_programs;            /* the node does not lead its slice, or has no agent */
     bool stays_on;                    /* the host is not shutting down */

@@ -26,11 +26,12 @@ static void report_lag(const struct duty *d, const struct duty_facts *f,
     const int64_t bound_ms = loss_bound_ms(e);
     const int64_t lag_ms = f->now_ms - (d->copied_ms != 0 ? d->copied_ms : d->lag_peer_ms);
     const bool may_promise = d->protector == e->standby && lag_ms <= bound_ms / 2;
+    /* A withdrawal would bar the failover from a hung disk. The lease still bounds the loss. */
+    const bool may_keep = lag_ms <= bound_ms || f->disk_verdict_is_due;
 
     if (e->sync && !f->may_stream) { /* an older node would promote a stale copy on a promise */
         report->excess_lag_ms = LOSS_LAG_UNKNOWN;
-    } else if (d->copied_ms != 0 && lag_ms <= bound_ms &&
-               (e->promised_lag_ms != 0 || may_promise)) {
+    } else if (d->copied_ms != 0 && may_keep && (e->promised_lag_ms != 0 || may_promise)) {
         report->promised_lag_ms = (uint32_t)bound_ms;
     } else if (lag_ms > bound_ms || e->excess_lag_ms != 0) {
         report->excess_lag_ms = excess_lag_ms(d, e, lag_ms);

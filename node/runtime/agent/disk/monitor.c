@@ -21,6 +21,7 @@
 #include "proto/base/clock.h"
 
 enum { BLOCK_BYTES = 4096, PROBE_MS = 2000, SUSPECT_PROBE_MS = 1000, WRITE_MS = 600000 };
+enum { MARGIN_MS = 1000 };
 
 struct disk_monitor {
     char directory[PATH_MAX];
@@ -41,11 +42,16 @@ static int64_t awake_ms(void)
     return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }
 
-static bool probe_hangs(struct disk_monitor *m)
+static int64_t probe_wait_ms(struct disk_monitor *m)
 {
     const int64_t began_ms = atomic_load(&m->probe_began_ms);
 
-    return began_ms != 0 && awake_ms() - began_ms >= DISK_HANG_MS;
+    return began_ms != 0 ? awake_ms() - began_ms : 0;
+}
+
+static bool probe_hangs(struct disk_monitor *m)
+{
+    return probe_wait_ms(m) >= DISK_HANG_MS;
 }
 
 static int open_probe(const char *path)
@@ -138,6 +144,12 @@ void disk_monitor_destroy(struct disk_monitor *m)
 int disk_monitor_error(struct disk_monitor *m)
 {
     return probe_hangs(m) ? ETIMEDOUT : atomic_load(&m->error);
+}
+
+/* The disk may have hung for PROBE_MS before the probe began. */
+bool disk_monitor_verdict_is_due(struct disk_monitor *m)
+{
+    return probe_wait_ms(m) >= DISK_HANG_MS - PROBE_MS - MARGIN_MS;
 }
 
 bool disk_monitor_is_full(struct disk_monitor *m)

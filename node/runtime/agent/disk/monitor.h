@@ -19,6 +19,8 @@ struct disk_monitor *disk_monitor_create(const char *directory);
 void disk_monitor_destroy(struct disk_monitor *m);
 /* The errno with which the disk has failed; 0: it has not. */
 int disk_monitor_error(struct disk_monitor *m);
+/* Whether a probe has waited for so long that the next seconds decide whether the disk hangs. */
+bool disk_monitor_verdict_is_due(struct disk_monitor *m);
 /* Whether the disk has no room even for a small file. */
 bool disk_monitor_is_full(struct disk_monitor *m);
 

@@ -98,6 +98,25 @@ static void test_promise_limits_the_lease(void **state)
     assert_true(duty_lease_ms(&duty, &facts) > copied_ms + BOUND_MS + LEASE_MS);
 }
 
+static void test_a_promise_awaits_the_verdict_on_a_hung_disk(void **state)
+{
+    (void)state;
+    begin(PRIMARY);
+    pass(STEP_MS, true);
+    complete_round();
+    const int64_t copied_ms = facts.now_ms;
+    facts.disk_verdict_is_due = true;
+    pass(BOUND_MS + 2000, true);
+    assert_int_equal(report().promised_lag_ms, BOUND_MS);
+    assert_int_equal(report().excess_lag_ms, 0);
+    assert_int_equal(duty_lease_ms(&duty, &facts), copied_ms + BOUND_MS + LEASE_MS);
+    facts.disk_verdict_is_due = false;
+    assert_int_equal(report().promised_lag_ms, 0);
+    entry.promised_lag_ms = 0;
+    facts.disk_verdict_is_due = true;
+    assert_int_equal(report().promised_lag_ms, 0);
+}
+
 static void test_failed_disk_ends_renewals(void **state)
 {
     (void)state;
@@ -401,6 +420,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_promise_limits_the_lease),
+        cmocka_unit_test(test_a_promise_awaits_the_verdict_on_a_hung_disk),
         cmocka_unit_test(test_an_unheard_primary_withdraws_its_promise),
         cmocka_unit_test(test_a_healthy_primary_lifts_an_unforced_fence),
         cmocka_unit_test(test_an_unhealthy_primary_lifts_only_a_futile_fence),
