@@ -7,13 +7,15 @@
 needs strace
 strace -o /dev/null true 2>/dev/null || skip "strace cannot trace here"
 
-is_traced() { ! grep -qE '^TracerPid:\s+0$' "/proc/${node_pid[h$primary]}"/task/*/status; }
+is_traced() { ! grep -qsE '^TracerPid:\s+0$' "${threads[@]/%//status}"; }
 names_lease() { fly history "$1" >"$out" 2>"$err" </dev/null && grep -qF "lease ended" "$out"; }
 
-# delay_next CALL TIME - in the primary's node
+# delay_next CALL TIME - in the primary's node. strace slows every call, so it leaves out the event loop and the named
+# threads, which serve the network.
 delay_next() {
-    strace -f -b execve -qq -o "$tmp/trace" -p "${node_pid[h$primary]}" -e "trace=$1" \
-        -e "inject=$1:delay_exit=$2:when=1" 2>/dev/null &
+    local pid=${node_pid[h$primary]}
+    mapfile -t threads < <(grep -lsx flynode "/proc/$pid"/task/*/comm | sed "/task.$pid.comm/d; s,/comm,,")
+    strace -qq -o "$tmp/trace" -p "${threads[*]##*/}" -e "trace=$1" -e "inject=$1:delay_exit=$2:when=1" 2>/dev/null &
     tracer=$!
     wait_for 20 "strace to attach" is_traced
 }
@@ -36,11 +38,20 @@ await_uploads
 program=$(pgrep -xf '[^ ]*python3 uploads.py')
 worker=$(pgrep -xf 'sleep 86399')
 
-step "the sync of a deploy outlasts a lease"
-delay_next syncfs 14s
-expect_exit 0 fly deploy "$tmp/site" --memory 64MB
+step "the sync of a deploy outlasts a lease, and users' questions fill the agent's queue"
+delay_next syncfs 300s
+fly deploy "$tmp/site" --memory 64MB --timeout 10m >"$tmp/deployed" 2>&1 </dev/null &
+deploy=$!
+wait_for 60 "the sync" grep -q DELAYED "$tmp/trace"
+askers=()
+for _ in {1..140}; do
+    fly images --timeout 20s >/dev/null 2>&1 </dev/null &
+    askers+=($!)
+done
+wait "${askers[@]}"
+sleep 12 # a lease
 end_delay
-expect_text "$tmp/trace" DELAYED
+wait "$deploy" || fail "the deploy failed: $(<"$tmp/deployed")"
 expect_all_uploads
 ! is_killed "$program" || fail "the protected app was killed"
 ! is_killed "$worker" || fail "the replica with a lease was killed"
