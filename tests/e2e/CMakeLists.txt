@@ -61,6 +61,18 @@ function(long_test name script)
         REQUIRED_FILES "${needs}" ENVIRONMENT FLY_BIN=${CMAKE_BINARY_DIR}/bin)
 endfunction()
 
+# long_script(NAME SCRIPT): CI takes turns with the scripts that neither download software nor build an older release.
+function(long_script name script)
+    file(STRINGS ${script} prepares REGEX "^ *(run_isolated|old_version) " LIMIT_COUNT 1)
+    if(prepares)
+        long_test(${name} ${script})
+    elseif(NOT FLY_SANITIZE)
+        fly_test(NAME ${name} COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/${script} NEEDS ${product})
+        set_tests_properties(${name} PROPERTIES LABELS "long;rotating" PROCESSORS 2 TIMEOUT 3600
+            ENVIRONMENT FLY_BIN=${CMAKE_BINARY_DIR}/bin)
+    endif()
+endfunction()
+
 # e2e_test(NAME SCRIPT [LABELS label...] [ENVIRONMENT variable=value...]). The script's line "# Labels:" adds labels;
 # CONTRIBUTING.md explains them.
 function(e2e_test name script)
@@ -70,7 +82,7 @@ function(e2e_test name script)
     string(REPLACE "# Labels: " "" line "${line}")
     separate_arguments(labels UNIX_COMMAND "${line}")
     if(long IN_LIST labels)
-        long_test(e2e.${name} ${script})
+        long_script(e2e.${name} ${script})
         return()
     endif()
     fly_test(NAME e2e.${name} COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/${script} NEEDS ${product})
@@ -105,12 +117,12 @@ if(TARGET flynode AND TARGET flyrpc)
 
     # The system tests have no suffix. Those named here are parts that another one starts.
     file(GLOB scripts RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS system/*)
-    list(FILTER scripts EXCLUDE REGEX "\\.sh$|/guest_|/installed$")
+    list(FILTER scripts EXCLUDE REGEX "\\.sh$|/guest_")
     foreach(script ${scripts})
         string(REPLACE / . name ${script})
         long_test(e2e.${name} ${script})
     endforeach()
-    long_test(e2e.system.fresh_package system/fresh --package)
+    long_test(e2e.system.fleet_upgrade_latest system/fleet_upgrade --from 8f81875b)
     long_test(e2e.system.fresh_install system/fresh --install)
     cmake_host_system_information(RESULT own_suite QUERY DISTRIB_VERSION_CODENAME)
     foreach(suite bookworm trixie)

@@ -3,11 +3,11 @@
 # shellcheck shell=bash disable=SC2034,SC2154
 . "$root/tests/e2e/lib/guest_disk.sh"
 
-# fleet_disks RELEASE-DIRECTORY - apt on these disks installs from a local directory, which has what that release needs
+# fleet_disks RELEASE-DIRECTORY [SUITE] - apt on these disks installs from a directory with what that release needs
 fleet_disks() {
     local install=(openssh-server sudo ufw) offer suite system i
     mapfile -t offer < <(ls "$1"/flylight_*_amd64.deb && packages_of run names copies backups deploy)
-    for suite in bookworm trixie; do
+    for suite in ${2:-bookworm trixie}; do
         [ -z "$(find "$guests/$suite/fleet" -newer "$root/deploy/packages" -mtime -7 2>/dev/null)" ] || continue
         system=$guests/$suite/fleet.system
         rm -rf --one-file-system "$system"
