@@ -93,7 +93,7 @@ static bool may(struct http_call *call, const struct api_route *route)
     if ((who->scopes & route->scope) == route->scope) {
         return true;
     }
-    token_scopes_format(route->scope, ' ', scope);
+    token_scopes_format(route->scope & ~who->scopes, ' ', scope);
     (void)snprintf(words, sizeof words, "the token lacks the %s scope", scope);
     api_refuse(
         call,

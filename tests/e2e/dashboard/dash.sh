@@ -44,6 +44,10 @@ http_error 403 SCOPE_MISSING
 use a launch
 dash GET /v1/machines
 http_error 403 SCOPE_MISSING
+use a launch,read,destroy,run
+dash POST /v1/apps --data '{}'
+http_error 403 SCOPE_MISSING
+expect_text "$out" "lacks the exec scope"
 
 step "signing in gives a cookie that no script reads"
 use a regions,read,launch,destroy,watch
