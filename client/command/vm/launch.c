@@ -291,10 +291,18 @@ static int64_t warn_of_new_volumes(struct command *command, const struct vm_volu
 
     for (size_t i = 0; i < volumes->count; i++) {
         struct rpc_reply reply = {0};
+        struct failure failure = {0};
         request.name = volumes->list[i]->name;
         if (session_call_again(&command->session, &rpc_edge_volumes, &request.base,
                                until_ms - timeout_ms / 2 - fly_clock_boot_ms(), &reply,
-                               NULL) != FLY_OK) {
+                               &failure) != FLY_OK) {
+            if (failure.connected && failure.status != FLY_UNAUTHENTICATED &&
+                !session_interrupted()) {
+                command_say(command,
+                            "warning: cannot check whether a stopped host has volume '%s': %s",
+                            request.name, failure.message);
+            }
+            failure_fini(&failure);
             rpc_reply_fini(&reply);
             break;
         }

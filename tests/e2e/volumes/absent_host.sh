@@ -31,6 +31,9 @@ expect_exit 0 flyrpc volume list
 expect_text "$err" "beta (slice"
 expect_exit 0 flyrpc launch --region SIN --cores 0.1 --memory 64MB --timeout 60s --volume job:/v:20MB -- true
 expect_text "$err" "host beta is not running and may have volume 'job'"
+FLYRPC_TOKEN=$(token_of alpha launch,run) expect_exit 0 flyrpc launch --region SIN --cores 0.1 --memory 64MB \
+    --timeout 60s --volume unseen:/v:20MB -- true
+expect_text "$err" "cannot check whether a stopped host has volume 'unseen'"
 
 step "a host that gossip has not listed since the edge's start"
 stop_node alpha
