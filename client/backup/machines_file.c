@@ -42,6 +42,9 @@ void save_machines_file(struct saving *s)
             s, backup_text(job, "the machines file %s: %s",
                            m->machines_file_version != 0 ? "may be outdated" : "was not saved",
                            failure.message));
+    } else if (read && !current) {
+        char *none = backup_text(job, "%s", "");
+        save_skip(s, none, none, backup_text(job, "any machines file that only absent peers have"));
     }
     machines_export_fini(&export);
     failure_fini(&failure);

@@ -5,6 +5,7 @@
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
 #include "client/command/auth/key_change.h"
+#include "client/command/machines_file/file_doubt.h"
 #include "client/command/volume/suspension.h"
 #include "client/lib/output/shape.h"
 #include "fly/v1/admin.rpc.h"
@@ -86,8 +87,10 @@ COMMAND_MAIN(command_members_revoke)
 
     command_begin(&command, &spec, argc, argv);
     change.node = command.words[0];
+    const struct file_doubt doubt = file_doubt_find(&command, command.timeout_ms);
     const int code = key_change_run(&command, &change);
     if (code == EXIT_DONE) {
+        file_doubt_warn(&command, doubt, change.node);
         say_orphaned_slices(&command);
         suspension_warn(&command, change.node);
         report_revoked(&command, &change);

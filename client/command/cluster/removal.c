@@ -11,9 +11,9 @@
 #include "client/command/cluster/cordon.h"
 #include "client/command/cluster/drain.h"
 #include "client/command/cluster/successor.h"
+#include "client/command/machines_file/file_doubt.h"
 #include "client/lib/config/context_edges.h"
 #include "fly/v1/admin.rpc.h"
-#include "fly/v1/machines_file.rpc.h"
 #include "proto/base/clock.h"
 #include "proto/model/software.h"
 
@@ -186,31 +186,20 @@ static bool may_keep_machines_file(const struct removal *r)
 }
 
 /* Without a known file, the doubt is only a warning, because scripts that are older than the file
- * do not accept its loss. A damaged file has lost nothing that this node could restore. */
+ * do not accept its loss. */
 static void check_machines_file(struct removal *r)
 {
-    Fly__V1__ExportMachinesRequest request = FLY__V1__EXPORT_MACHINES_REQUEST__INIT;
-    struct rpc_reply reply = {0};
+    const struct file_doubt doubt = file_doubt_find(r->command, CALL_MS);
 
-    request.limit = 1;
-    const bool answered = session_call(&r->command->session, &rpc_machines_file_export,
-                                       &request.base, CALL_MS, &reply, NULL) == FLY_OK;
-    const Fly__V1__ExportMachinesReply *file = (const Fly__V1__ExportMachinesReply *)reply.message;
-    const bool in_doubt = !answered || !(file->current || file->damaged);
-
-    if (in_doubt && answered && file->version != 0) {
+    if (doubt.exists && doubt.version != 0) {
         losses_add(&r->losses, "machines-file", NULL, NULL,
                    "any version of the machines file after %llu, which too few peers answer to "
                    "rule out: start the peers that are down, or apply your latest file afterwards",
-                   (unsigned long long)file->version);
-    } else if (in_doubt && !r->has_warned_of_file) {
+                   (unsigned long long)doubt.version);
+    } else if (doubt.exists && !r->has_warned_of_file) {
         r->has_warned_of_file = true;
-        command_say(r->command,
-                    "too few peers answer to rule out that a machines file is lost with %s: if you "
-                    "have applied one, apply it again afterwards",
-                    r->node.name);
+        file_doubt_warn(r->command, doubt, r->node.name);
     }
-    rpc_reply_fini(&reply);
 }
 
 static enum fly_status check_losses(struct removal *r, struct fly_error *error)

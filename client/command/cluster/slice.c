@@ -9,6 +9,7 @@
 #include "client/cli/machine_list.h"
 #include "client/cli/print.h"
 #include "client/command/cluster/successor.h"
+#include "client/command/machines_file/file_doubt.h"
 #include "client/command/volume/suspension.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
@@ -224,6 +225,7 @@ static bool confirmed(struct command *command, const char *slice)
     command_say(command, "this declares slice %s permanently lost in the whole cluster:", slice);
     (void)fputs("  - the slice's VMs are considered gone, and no node manages them any more\n"
                 "  - an idempotency key stored in the slice can launch a second VM elsewhere\n"
+                "  - a machines file that no remaining peer has is lost\n"
                 "  - if the owner comes back, the slice stays quarantined and its VMs are orphans\n"
                 "If the owner may come back, wait for it instead.\n",
                 stderr);
@@ -273,10 +275,12 @@ static int forget(int argc, char **argv)
     }
     request.slice = (char *)(uintptr_t)slice;
     const bool had_keys = successor_is_needed(&command, slice);
+    const struct file_doubt doubt = file_doubt_find(&command, command.timeout_ms);
     if (command_call(&command, &rpc_admin_forget_slice, &request.base, true, &reply, &code) ==
         FLY_OK) {
         command_did(&command, "slice %s was declared lost", slice);
         suspension_warn(&command, slice);
+        file_doubt_warn(&command, doubt, slice);
         if (had_keys) {
             command_say(&command, "all earlier invites have ended, and a launch that repeats its "
                                   "--key may start a second VM");

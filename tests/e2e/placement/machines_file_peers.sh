@@ -91,8 +91,11 @@ wait_for 30 "b and c to be dead" members_are dead b c
 for name in b c; do
     expect_exit 1 flyrpc machines remove "$name" --yes --accept-loss unchecked
     expect_text "$err" "machines file after 3"
-    expect_exit 0 flyrpc machines remove "$name" --yes --accept-loss unchecked,machines-file
 done
+expect_exit 0 flyrpc machines remove b --yes --accept-loss unchecked,machines-file
+expect_exit 0 flyrpc members revoke c
+expect_text "$err" "a machines file is lost with c"
+expect_exit 0 flyrpc machines remove c --yes --accept-loss unchecked
 apply 0 a 5.csv
 cluster_join d
 start_member d
