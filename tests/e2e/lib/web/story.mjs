@@ -16,7 +16,7 @@ const chrome = await browser()
 try {
   const one = await page(chrome)
   const shows = (selector, hasText) => one.locator(selector, { hasText }).first().waitFor()
-  const colourOf = (selector) => one.locator(`${selector} .allocated i`).evaluate((bar) => getComputedStyle(bar).backgroundColor)
+  const colourOf = (selector) => one.locator(`${selector} [data-use="cores"] i`).evaluate((bar) => getComputedStyle(bar).backgroundColor)
   await signIn(one)
 
   step('recent events and the history tell of the app, not of its replicas')
