@@ -2,7 +2,7 @@
 # shellcheck shell=bash disable=SC2034,SC2154
 
 # old_version COMMIT TARGET... - sets `old` to FLY_OLD_BIN, or else builds the targets into build/old-COMMIT once.
-# It does not optimize, which halves the time.
+# It does not optimize, to shorten the build.
 old_version() {
     local source=$root/build/old-$1
     old=${FLY_OLD_BIN:-$source/build/bin}
