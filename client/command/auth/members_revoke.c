@@ -87,7 +87,7 @@ COMMAND_MAIN(command_members_revoke)
 
     command_begin(&command, &spec, argc, argv);
     change.node = command.words[0];
-    const struct file_doubt doubt = file_doubt_find(&command, command.timeout_ms);
+    const struct file_doubt doubt = file_doubt_find_first(&command);
     const int code = key_change_run(&command, &change);
     if (code == EXIT_DONE) {
         file_doubt_warn(&command, doubt, change.node);

@@ -275,7 +275,7 @@ static int forget(int argc, char **argv)
     }
     request.slice = (char *)(uintptr_t)slice;
     const bool had_keys = successor_is_needed(&command, slice);
-    const struct file_doubt doubt = file_doubt_find(&command, command.timeout_ms);
+    const struct file_doubt doubt = file_doubt_find_first(&command);
     if (command_call(&command, &rpc_admin_forget_slice, &request.base, true, &reply, &code) ==
         FLY_OK) {
         command_did(&command, "slice %s was declared lost", slice);

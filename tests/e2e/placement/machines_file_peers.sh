@@ -38,7 +38,7 @@ crash b
 crash c
 wait_for 30 "b and c to be dead" members_are dead b c
 expect_exit 0 flyrpc machines remove b --plan --accept-loss unchecked
-expect_text "$err" "a machines file is lost with b"
+expect_text "$err" "a machines file is lost with b (too few peers answer)"
 start_member b
 start_member c
 wait_for 30 "all members" members_are alive a b c edge
