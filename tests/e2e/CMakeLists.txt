@@ -61,7 +61,7 @@ function(long_test name script)
         REQUIRED_FILES "${needs}" ENVIRONMENT FLY_BIN=${CMAKE_BINARY_DIR}/bin)
 endfunction()
 
-# long_script(NAME SCRIPT): `--part longN` has the scripts that neither download software nor build an older release.
+# long_script(NAME SCRIPT): CI takes turns with the scripts that neither download software nor build an older release.
 function(long_script name script)
     file(STRINGS ${script} prepares REGEX "^ *(run_isolated|old_version) " LIMIT_COUNT 1)
     if(prepares)

@@ -32,7 +32,8 @@ git -C "$tmp/clone" init -q
 git -C "$tmp/clone" -c user.name=test -c user.email=test@localhost -c commit.gpgsign=false commit -qm one --allow-empty
 FAILING=none expect_exit 0 "$tmp/clone/.ci/run"
 part=$(sed -n 's,.*To repeat that part: FLY_CI=1 ./tests/run --part ,,p' "$out")
-expect_equal "$(cat "$err")" "1:default 1:lint 1:package 1:asan 1:$part " "the stages"
+share=$(grep -oE 'long([1-9]|1[0-4])$' "$out")
+expect_equal "$(cat "$err")" "1:default 1:lint 1:package 1:asan 1:$part 1:$share " "the stages"
 FAILING=lint expect_exit 1 "$tmp/clone/.ci/run"
 expect_equal "$(cat "$err")" "1:default 1:lint " "the stages"
 
