@@ -229,8 +229,7 @@ enum fly_status settings_resolve(const struct settings *flags, struct settings *
     if (names_edge) {
         borrow_context(out);
     }
-    const char *variable = getenv("FLYRPC_TOKEN"); /* with its blanks and quotes */
-    const bool was_given = out->token[0] != '\0' || (variable != NULL && variable[0] != '\0');
+    const bool was_given = out->token[0] != '\0';
     fly_bare_token(out->token);
     if (out->token[0] != '\0' && out->token_file[0] != '\0') {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
