@@ -13,7 +13,8 @@ bool successor_is_needed(struct command *command, const char *slice)
     struct rpc_reply reply = {0};
     bool is_needed = false;
 
-    if (session_call(&command->session, &rpc_admin_slices, &request.base, command->timeout_ms,
+    command_limit(command); /* the change that follows needs the rest of --timeout */
+    if (session_call(&command->session, &rpc_admin_slices, &request.base, command->timeout_ms / 4,
                      &reply, NULL) == FLY_OK) {
         const Fly__V1__SlicesReply *all = (const Fly__V1__SlicesReply *)reply.message;
         for (size_t i = 0; i < all->n_slices; i++) {
