@@ -12,12 +12,14 @@
 #include "node/slice/failpoint.h"
 #include "proto/base/check.h"
 #include "proto/base/help.h"
+#include "proto/base/log_priority.h"
 #include "proto/base/program.h"
 
 enum { EXIT_USAGE = 64 };
 
 void command_line_die(const struct fly_error *error)
 {
+    (void)fputs(fly_error_priority(), stderr);
     fly_program_say("%s", error->text);
     exit(EXIT_USAGE);
 }

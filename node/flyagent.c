@@ -17,6 +17,7 @@
 #include "node/runtime/agent/serve.h"
 #include "node/statedir/folder.h"
 #include "proto/base/log.h"
+#include "proto/base/log_priority.h"
 #include "proto/base/program.h"
 
 enum { EXIT_USAGE = 64 };
@@ -38,7 +39,7 @@ struct options {
 
 static _Noreturn void give_up(int code, const char *what, const char *why)
 {
-    (void)fprintf(stderr, "flyagent: %s: %s\n", what, why);
+    (void)fprintf(stderr, "%sflyagent: %s: %s\n", fly_error_priority(), what, why);
     exit(code);
 }
 

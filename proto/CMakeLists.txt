@@ -2,7 +2,7 @@
 
 set(base_shells base/clock.c base/clock_watch.c base/descriptors.c base/file.c base/help.c base/host_features.c
     base/log.c base/process.c base/program.c base/shell_word.c base/sibling.c base/small_file.c base/sockets.c
-    base/time_zone.c base/help_abbreviations.c)
+    base/time_zone.c base/help_abbreviations.c base/log_priority.c)
 set(abbreviations ${CMAKE_CURRENT_SOURCE_DIR}/base/abbreviations.txt)
 set_property(SOURCE base/help_abbreviations.c APPEND PROPERTY COMPILE_DEFINITIONS FLY_ABBREVIATIONS="${abbreviations}")
 embeds(base/help_abbreviations.c ${abbreviations})

@@ -1,12 +1,11 @@
 #include "proto/base/log.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "proto/base/clock.h"
+#include "proto/base/log_priority.h"
 #include "proto/base/text.h"
 #include "proto/base/time.h"
 
@@ -104,22 +103,6 @@ void fly_log_setup(enum fly_log_level level, bool json)
     as_json = json;
 }
 
-/* A child process inherits the variable even if its standard error leads elsewhere, so systemd
- * names the stream's device and inode in it. */
-static bool writes_to_journal(void)
-{
-    const char *stream = getenv("JOURNAL_STREAM");
-    char own[48];
-    struct stat st;
-
-    if (stream == NULL || fstat(STDERR_FILENO, &st) != 0) {
-        return false;
-    }
-    (void)snprintf(own, sizeof own, "%llu:%llu", (unsigned long long)st.st_dev,
-                   (unsigned long long)st.st_ino);
-    return strcmp(stream, own) == 0;
-}
-
 void fly_log_write(enum fly_log_level level, const char *event, const struct fly_field *fields,
                    size_t count)
 {
@@ -129,8 +112,8 @@ void fly_log_write(enum fly_log_level level, const char *event, const struct fly
     if (level > max_level) {
         return;
     }
-    if (level <= FLY_LOG_WARN && writes_to_journal()) {
-        put_text(&line, level == FLY_LOG_ERROR ? "<3>" : "<4>"); /* journald removes the priority */
+    if (level <= FLY_LOG_WARN) {
+        put_text(&line, level == FLY_LOG_ERROR ? fly_error_priority() : fly_warning_priority());
     }
     fly_time_format(fly_clock_wall_ms(), now);
     if (as_json) {
