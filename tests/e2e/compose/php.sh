@@ -2,6 +2,8 @@
 # nginx and PHP-FPM share two volumes: the site, which PHP's image fills and nginx only reads, and PHP's socket. What PHP
 # writes survives a redeploy, a rollback and a power cut.
 # Labels: long
+. "$(dirname "$0")/../lib/isolated.sh"
+run_isolated "unpacked stacks" "" "$@"
 . "$(dirname "$0")/../lib/lib.sh"
 . "$root/tests/e2e/lib/compose/stack.sh"
 

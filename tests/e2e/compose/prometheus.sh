@@ -2,6 +2,8 @@
 # Prometheus with a mounted configuration, from a Compose file: its samples survive a redeploy, a rollback and a power
 # cut, and the configuration follows the release.
 # Labels: long
+. "$(dirname "$0")/../lib/isolated.sh"
+run_isolated "unpacked stacks" "" "$@"
 . "$(dirname "$0")/../lib/lib.sh"
 . "$root/tests/e2e/lib/compose/stack.sh"
 

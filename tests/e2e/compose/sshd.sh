@@ -2,6 +2,8 @@
 # OpenSSH under runit, which refuses to run unless it is process 1. sshd confines each connection with chroot.
 # Labels: long
 # shellcheck disable=SC2016,SC2317
+. "$(dirname "$0")/../lib/isolated.sh"
+run_isolated "unpacked stacks" "" "$@"
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/compose/stack.sh"
 

@@ -1,6 +1,8 @@
 #!/bin/bash
 # WordPress with MariaDB, from a Compose file: comments and files survive a redeploy, a rollback and a power cut.
 # Labels: long
+. "$(dirname "$0")/../lib/isolated.sh"
+run_isolated "unpacked stacks" "" "$@"
 . "$(dirname "$0")/../lib/lib.sh"
 . "$root/tests/e2e/lib/compose/stack.sh"
 
