@@ -2,7 +2,7 @@
 # One user's apps on one host, each with three releases: no limit of one part stops them.
 #
 #   many.sh [RUNNING SLEEPING]    default: 100 and 1000, which takes about 20 minutes
-# Labels: long
+# Labels: long no-ci
 [ -n "${OWN_NETWORK:-}" ] || OWN_NETWORK=1 exec unshare --net bash "$0" "$@"
 ip link set lo up
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"

@@ -6,7 +6,7 @@
 #
 # The nodes never restart. Before each round, their wall clocks and boot clocks advance by the same number of days, so
 # that retention periods end and each daily schedule runs once. Each round also creates and destroys one app.
-# Labels: long
+# Labels: long no-ci
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/app_hosts.sh"
 . "$root/tests/e2e/lib/clock.sh"

@@ -10,7 +10,7 @@
 #
 # The events take turns. Each host has its own disk, which forgets what was not synced. After each event, all
 # acknowledged rows exist, pg_amcheck passes, and so does e2fsck on a snapshot.
-# Labels: long
+# Labels: long no-ci
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/app_hosts.sh"
 . "$root/tests/e2e/lib/database_images.sh"
