@@ -6,6 +6,7 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/compose/stack.sh"
 . "$root/tests/e2e/lib/standby/verbs.sh"
+. "$root/tests/e2e/lib/standby/advice.sh"
 needs restic
 
 volumes=(shop_rows)
@@ -24,25 +25,6 @@ describe() {
 refused() {
     expect_exit 1 "${@:2}"
     expect_text "$err" "$1"
-}
-# The removal of a dead host first names the losses to accept.
-accepts_losses() {
-    local losses
-    run admin "$@"
-    if losses=$(grep -oP 'add --accept-loss \K.*' "$err"); then
-        run admin "$@" --accept-loss "$losses"
-    fi
-    [ "$code" -eq 0 ]
-}
-# Runs the commands that the last refusal names.
-follow_advice() {
-    local words
-    grep -oP '`flyrpc \K[^`]+' "$err" | uniq >"$tmp/advice"
-    [ -s "$tmp/advice" ] || fail "the refusal names no command"
-    while read -ra words; do
-        [[ ! ${words[*]} =~ "slice forget"|"machines remove" ]] || words+=(--yes)
-        wait_for 60 "'${words[*]}' to succeed" accepts_losses "${words[@]}"
-    done <"$tmp/advice"
 }
 lose() {
     power_off "$1"

@@ -5,6 +5,7 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/compose/stack.sh"
 . "$root/tests/e2e/lib/standby/verbs.sh"
+. "$root/tests/e2e/lib/standby/advice.sh"
 needs restic
 
 volumes=(shop_db shop_uploads)
@@ -133,12 +134,7 @@ write unsaved
 lose "$to"
 wait_for 60 "the host to count as dead" is_dead "$to"
 expect_exit 1 backup restore --app shop --yes
-grep -oP '`flyrpc \K[^`]+' "$err" | uniq >"$tmp/advice"
-[ -s "$tmp/advice" ] || fail "the refusal names no command"
-while read -ra words; do
-    [ "${words[0]}" != slice ] || words+=(--yes)
-    wait_for 60 "'${words[*]}' to succeed" admin "${words[@]}"
-done <"$tmp/advice"
+follow_advice
 expect_exit 0 backup restore --app shop --yes
 expect_word one
 write restored

@@ -19,7 +19,7 @@
 # and of the recovery once. A deploy, a sleeping app and the loss of a bystander cause no alert about an app.
 #
 # The script prints figures for each event, and fails at the end. `tests/run --long` runs it.
-# Labels: long
+# Labels: long no-ci
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/compose/stack.sh"
 . "$root/tests/e2e/lib/compose/shop_images.sh"
