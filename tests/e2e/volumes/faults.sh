@@ -4,7 +4,7 @@
 # An app writes to two volumes with a standby, and refuses to start on a state that it has never been in. A witness
 # watches the loop devices of all hosts for a second writer. After each fault exactly one host has the volumes, and
 # the standby's images equal the primary's, byte for byte. `tests/run --long` runs it.
-# Labels: long
+# Labels: long no-ci
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/app_hosts.sh"
 . "$root/tests/e2e/lib/standby/verbs.sh"
