@@ -12,10 +12,10 @@ run_isolated unpacked "" "$@"
 answers_with() { [ "$(ask "$1.localhost" "${3:-}")" = 200 ] && grep -qF -- "$2" "$out"; }
 # says APP TEXT [PATH]
 says() { wait_for 30 "$1 to say $2" answers_with "$@"; }
-# deploys [OPTION...] - the current directory, with at most two notes
+# deploys [OPTION...] - the current directory, with at most two notes beside the one about gunicorn's threads
 deploys() {
     expect_exit 0 flyrpc deploy --plan --json "$@"
-    expect_json '.notes | length <= 2'
+    expect_json '.notes | map(select(startswith("gunicorn gets") | not)) | length <= 2'
     call_s=600 run flyrpc deploy "$@"
     [ "$code" -eq 0 ] || fail "the deploy ended with: $(tail -n 25 "$err")"
 }
