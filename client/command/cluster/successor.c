@@ -11,17 +11,21 @@ bool successor_is_needed(struct command *command, const char *slice)
 {
     const Fly__V1__SlicesRequest request = FLY__V1__SLICES_REQUEST__INIT;
     struct rpc_reply reply = {0};
+    struct session session;
     bool is_needed = false;
 
-    command_limit(command); /* the change that follows needs the rest of --timeout */
-    if (session_call(&command->session, &rpc_admin_slices, &request.base, command->timeout_ms / 4,
-                     &reply, NULL) == FLY_OK) {
+    /* The change that follows needs the rest of --timeout, and the node that the user named. */
+    command_limit(command);
+    session_init_beside(&session, &command->session);
+    if (session_call(&session, &rpc_admin_slices, &request.base, command->timeout_ms / 4, &reply,
+                     NULL) == FLY_OK) {
         const Fly__V1__SlicesReply *all = (const Fly__V1__SlicesReply *)reply.message;
         for (size_t i = 0; i < all->n_slices; i++) {
             is_needed |= all->slices[i]->records_keys && strcmp(all->slices[i]->slice, slice) == 0;
         }
     }
     rpc_reply_fini(&reply);
+    session_fini(&session);
     return is_needed;
 }
 

@@ -1,32 +1,51 @@
 #include "client/command/machines_file/file_doubt.h"
 
+#include "client/cli/cluster_version.h"
 #include "fly/v1/machines_file.rpc.h"
+#include "proto/base/clock.h"
+#include "proto/model/software.h"
 
-static bool predates_file(const struct failure *failure)
+/* A cluster with an older member has no machines file. */
+static bool met_older_node(const struct session *session)
 {
-    return failure->status == FLY_UNIMPLEMENTED ||
-           failure_cause(failure) == FLY__V1__CAUSE__CAUSE_NEEDS_UPGRADE;
+    return session->hello != NULL &&
+           version_is_below(session->hello->version, SOFTWARE_CLUSTER_FILE);
+}
+
+static const char *cause_of(struct file_doubt doubt)
+{
+    if (doubt.status == FLY_OK) {
+        return "too few peers answer";
+    }
+    return doubt.status == FLY_UNIMPLEMENTED ? "no edge answers" : fly_status_name(doubt.status);
 }
 
 struct file_doubt file_doubt_find(struct command *command, int64_t timeout_ms)
 {
     Fly__V1__ExportMachinesRequest request = FLY__V1__EXPORT_MACHINES_REQUEST__INIT;
+    const int64_t until_ms = fly_clock_boot_ms() + timeout_ms;
     struct rpc_reply reply = {0};
     struct failure failure = {0};
     struct file_doubt doubt = {.exists = false};
+    struct session session;
 
+    /* The question may move to an edge, but the change must stay with the node that admits. */
+    session_init_beside(&session, &command->session);
     request.limit = 1;
-    if (session_call(&command->session, &rpc_machines_file_export, &request.base, timeout_ms,
-                     &reply, &failure) == FLY_OK) {
+    if (session_need(&session, SOFTWARE_CLUSTER_FILE >> 8, timeout_ms, &failure) == FLY_OK &&
+        session_call(&session, &rpc_machines_file_export, &request.base,
+                     until_ms - fly_clock_boot_ms(), &reply, &failure) == FLY_OK) {
         const Fly__V1__ExportMachinesReply *file = (const void *)reply.message;
         /* A damaged file has lost nothing that an absent peer could restore. */
         doubt = (struct file_doubt){!file->current && !file->damaged, file->version, FLY_OK};
     } else {
-        doubt.exists = !predates_file(&failure);
+        doubt.exists = !met_older_node(&session) &&
+                       failure_cause(&failure) != FLY__V1__CAUSE__CAUSE_NEEDS_UPGRADE;
         doubt.status = failure.status;
     }
     failure_fini(&failure);
     rpc_reply_fini(&reply);
+    session_fini(&session);
     return doubt;
 }
 
@@ -43,6 +62,6 @@ void file_doubt_warn(struct command *command, struct file_doubt doubt, const cha
             command,
             "cannot rule out that a machines file is lost with %s (%s): if you have applied one, "
             "apply it again afterwards",
-            lost, doubt.status == FLY_OK ? "too few peers answer" : fly_status_name(doubt.status));
+            lost, cause_of(doubt));
     }
 }

@@ -100,6 +100,14 @@ void session_init(struct session *session, const char *addr, const char *token)
     }
 }
 
+void session_init_beside(struct session *session, const struct session *other)
+{
+    *session = *other;
+    session->way = NULL;
+    session->channel = NULL;
+    session->hello = NULL;
+}
+
 void session_trace(struct session *session, const struct frame_trace *trace)
 {
     session->trace = *trace;

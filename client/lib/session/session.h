@@ -84,6 +84,9 @@ struct failure {
 
 /* Borrows both texts. Installs nothing and connects nothing. */
 void session_init(struct session *session, const char *addr, const char *token);
+/* A second session with the settings, limits and current node of `other`, and its own connection.
+ * When it moves to another node, `other` stays. */
+void session_init_beside(struct session *session, const struct session *other);
 void session_fini(struct session *session);
 /* From now on all calls together end within that time, and their answers hold so many bytes at
  * most. A call past it fails with DEADLINE_EXCEEDED or FAILED_PRECONDITION, and says which limit it
