@@ -252,11 +252,17 @@ static bool is_unknown_user(struct command *command, const char *name)
     Fly__V1__UsersRequest request = FLY__V1__USERS_REQUEST__INIT;
     struct rpc_reply *pages = NULL;
     size_t page_count = 0;
+    struct session session;
     bool is_unknown = true;
 
+    /* An edge that has just started already revokes, so the revocation must not wait for a list. */
+    command_limit(command);
+    session_init_beside(&session, &command->session);
+    session_limit(&session, command->timeout_ms / 4, session.limits.bytes);
     do {
         struct rpc_reply *reply = command_next_page(&pages, &page_count);
-        if (command_try(command, &rpc_edge_users, &request.base, reply, NULL) != FLY_OK) {
+        if (session_call(&session, &rpc_edge_users, &request.base, command->timeout_ms, reply,
+                         NULL) != FLY_OK) {
             is_unknown = false;
             break;
         }
@@ -267,6 +273,7 @@ static bool is_unknown_user(struct command *command, const char *name)
         request.after = page->next;
     } while (is_unknown && request.after[0] != '\0');
     command_free_pages(pages, page_count);
+    session_fini(&session);
     return is_unknown;
 }
 
