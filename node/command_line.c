@@ -328,6 +328,7 @@ int command_line_reload(int argc, char **argv)
         "Makes a running node read its machines and regions files again.\vExit code 0: "
         "the node has accepted the files. 1: it has not, and the cause is printed.");
     if (reload_request(config.state, &error) != FLY_OK) {
+        (void)fputs(fly_error_priority(), stderr);
         fly_program_say("%s", error.text);
         return EXIT_FAILURE;
     }

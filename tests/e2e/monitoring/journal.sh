@@ -12,6 +12,8 @@ refused "$out"
 grep -q '^[0-9].* error node.refused' "$err" || fail "the line has another format outside the journal"
 expect_exit 64 env JOURNAL_STREAM="$(stat -c %d:%i "$err")" flynode run --log-level bogus
 grep -q '^<3>flynode: .*log-level' "$err" || fail "the refusal of a setting has no priority"
+expect_exit 1 env JOURNAL_STREAM="$(stat -c %d:%i "$err")" flynode reload --state "$tmp/s"
+grep -q '^<3>flynode' "$err" || fail "a failed reload has no priority"
 
 step "the node reports an HAProxy that never listens"
 needs haproxy
