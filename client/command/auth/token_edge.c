@@ -255,14 +255,15 @@ static bool is_unknown_user(struct command *command, const char *name)
     struct session session;
     bool is_unknown = true;
 
-    /* An edge that has just started already revokes, so the revocation must not wait for a list. */
+    /* An edge that has just started revokes, but lists users only later. The revocation needs the
+     * rest of --timeout. */
     command_limit(command);
     session_init_beside(&session, &command->session);
-    session_limit(&session, command->timeout_ms / 4, session.limits.bytes);
+    session_limit(&session, session.limits.time_ms / 2, session.limits.bytes);
     do {
         struct rpc_reply *reply = command_next_page(&pages, &page_count);
-        if (session_call(&session, &rpc_edge_users, &request.base, command->timeout_ms, reply,
-                         NULL) != FLY_OK) {
+        if (session_call_again(&session, &rpc_edge_users, &request.base, command->timeout_ms, reply,
+                               NULL) != FLY_OK) {
             is_unknown = false;
             break;
         }
