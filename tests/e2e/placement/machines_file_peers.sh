@@ -81,7 +81,7 @@ for name in a b c; do wait_for 30 "the winner at $name" has "$name" 3 $((3 + fir
 
 step "a file with too many rows is refused"
 { echo name,region,cores,memory && seq -f 'm%g,SIN,1,1GB' 65537; } >huge.csv
-apply 64 edge huge.csv --yes
+apply 64 edge huge.csv --yes --timeout 60s
 expect_text "$err" "more than 65536 machines"
 
 step "removed peers no longer count, and a new peer gets the file"
