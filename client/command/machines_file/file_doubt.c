@@ -57,7 +57,9 @@ struct file_doubt file_doubt_find_first(struct command *command)
 
 void file_doubt_warn(struct command *command, struct file_doubt doubt, const char *lost)
 {
-    if (doubt.exists) {
+    /* An older edge refuses the question as a node without that role does. */
+    if (doubt.exists && !(doubt.status == FLY_UNIMPLEMENTED &&
+                          cluster_version_below(command, SOFTWARE_CLUSTER_FILE))) {
         command_say(
             command,
             "cannot rule out that a machines file is lost with %s (%s): if you have applied one, "
