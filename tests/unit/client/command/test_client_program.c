@@ -236,7 +236,7 @@ static void test_unknown_then_settled(void **state)
             &edge,
             LAUNCH
             "--port 80 --env PATH --restart no --link db:5432 --open --volume a:/b --rm --timeout "
-            "200ms -- app --key 1",
+            "1s -- app --key 1",
             output),
         75);
     const char *line = strstr(output, "  flyrpc launch ");
