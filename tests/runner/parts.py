@@ -1,4 +1,4 @@
-"""Divides tests into four parts of similar cost, and prints one part as the argument of ctest's option -I.
+"""Divides tests into eight parts of similar cost, and prints one part as the argument of ctest's option -I.
 
     parts.py PART BUILD [CTEST-ARGUMENT...]
 
@@ -10,8 +10,8 @@ import subprocess
 import sys
 from typing import NamedTuple
 
-# Part 4 also builds and tests with TSan.
-SHARES = {1: 1.0, 2: 1.0, 3: 1.0, 4: 0.6}
+# Part 8 also builds and tests with TSan.
+SHARES = {**dict.fromkeys(range(1, 8), 1.0), 8: 0.4}
 
 
 class Test(NamedTuple):

@@ -42,9 +42,9 @@ step "each test is in exactly one part"
 echo "subdirs(\"$FLY_BIN/..\")" >"$tmp/CTestTestfile.cmake" # ctest writes its logs beside this file
 chosen=(-L slow -LE lint)
 names() { ctest --test-dir "$tmp" -N "${chosen[@]}" "$@" | sed -n 's/^ *Test *#[0-9]*: //p'; }
-for part in 1 2 3 4; do
+for part in {1..8}; do
     expect_exit 0 python3 "$root/tests/runner/parts.py" "$part" "$tmp" "${chosen[@]}"
     names -I "$(cat "$out")" >"$tmp/part$part"
-    [ "$(wc -l <"$tmp/part$part")" -gt "$(($(names | wc -l) / 10))" ] || fail "part $part is too small"
+    [ "$(wc -l <"$tmp/part$part")" -gt "$(($(names | wc -l) / 25))" ] || fail "part $part is too small"
 done
 expect_equal "$(sort "$tmp"/part?)" "$(names | sort)" "the tests of all parts"
