@@ -274,17 +274,14 @@ static int forget(int argc, char **argv)
         return command_end(&command, session_interrupted() ? EXIT_INTERRUPTED : EXIT_ERROR);
     }
     request.slice = (char *)(uintptr_t)slice;
-    const bool had_keys = successor_is_needed(&command, slice);
+    const enum successor_need need = successor_need_find(&command, slice);
     const struct file_doubt doubt = file_doubt_find_first(&command);
     if (command_call(&command, &rpc_admin_forget_slice, &request.base, true, &reply, &code) ==
         FLY_OK) {
         command_did(&command, "slice %s was declared lost", slice);
         suspension_warn(&command, slice);
         file_doubt_warn(&command, doubt, slice);
-        if (had_keys) {
-            command_say(&command, "all earlier invites have ended, and a launch that repeats its "
-                                  "--key may start a second VM");
-        }
+        successor_warn(&command, need);
         successor_await(&command);
         if (command.json) {
             command_put_json(json_pack("{s:o,s:b}", "slice", shape_text(slice), "forgotten", true));

@@ -7,12 +7,12 @@
 
 enum { WAIT_MS = 5000, PAUSE_MS = 100 };
 
-bool successor_is_needed(struct command *command, const char *slice)
+enum successor_need successor_need_find(struct command *command, const char *slice)
 {
     const Fly__V1__SlicesRequest request = FLY__V1__SLICES_REQUEST__INIT;
     struct rpc_reply reply = {0};
     struct session session;
-    bool is_needed = false;
+    enum successor_need need = SUCCESSOR_UNKNOWN;
 
     /* The change that follows needs the rest of --timeout, and the node that the user named. */
     command_limit(command);
@@ -21,12 +21,26 @@ bool successor_is_needed(struct command *command, const char *slice)
                      NULL) == FLY_OK) {
         const Fly__V1__SlicesReply *all = (const Fly__V1__SlicesReply *)reply.message;
         for (size_t i = 0; i < all->n_slices; i++) {
-            is_needed |= all->slices[i]->records_keys && strcmp(all->slices[i]->slice, slice) == 0;
+            if (strcmp(all->slices[i]->slice, slice) == 0) {
+                need = all->slices[i]->records_keys ? SUCCESSOR_NEEDED : SUCCESSOR_NOT_NEEDED;
+            }
         }
     }
     rpc_reply_fini(&reply);
     session_fini(&session);
-    return is_needed;
+    return need;
+}
+
+void successor_warn(struct command *command, enum successor_need need)
+{
+    if (need != SUCCESSOR_NOT_NEEDED) {
+        command_say(command,
+                    "%sall earlier invites have ended, and a launch that repeats its --key may "
+                    "start a second VM",
+                    need == SUCCESSOR_UNKNOWN
+                        ? "cannot tell whether this slice recorded invites and text keys: if so, "
+                        : "");
+    }
 }
 
 void successor_await(struct command *command)

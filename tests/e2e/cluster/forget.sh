@@ -91,6 +91,7 @@ stop_node p2
 trace=4bf92f3577b34da6a3ce929d0e0e4736
 expect_exit 0 flyrpc slice forget "$slice" --yes --json --trace="00-$trace-00f067aa0ba902b7-01"
 expect_json '.forgotten and .slice == $slice' --arg slice "$slice"
+refuse_text "$err" "earlier invites"
 forgets p1 || fail "it is not on p1's disk"
 grep -q " slice.forgotten .* trace=$trace" "$tmp/p1/log" || fail "the log does not say for whom"
 expect_exit 0 flyrpc slice forget "$slice" --yes # said twice is said once

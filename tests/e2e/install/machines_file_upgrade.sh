@@ -18,6 +18,16 @@ for edge in a b; do
     expect_text "$err" 0.17.0
 done
 
+step "a revocation does not warn of a file that the cluster cannot have"
+cluster_join c
+start_member c --roles edge
+use_edges read,admin a
+wait_for 30 "the third member" members_are alive c
+expect_exit 0 flyrpc members revoke c --force
+refuse_text "$err" "machines file"
+kill9_node c
+use_edges read,admin b
+
 step "an older peer that is stopped may return"
 stop_node a
 expect_exit 75 "${apply[@]}"

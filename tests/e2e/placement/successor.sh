@@ -74,6 +74,7 @@ stop_node c
 lose a
 expect_exit 0 flyrpc cluster slice forget "$first" --yes
 expect_text "$err" "may start a second VM"
+refuse_text "$err" "if so"
 expect_text "$err" "peer c is unavailable"
 expect_exit 75 keyed new --timeout 4s
 expect_text "$err" "flyrpc machines remove c"
