@@ -7,6 +7,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "proto/base/check_prefix.h"
+
 /* A child process inherits the variable even if its standard error leads elsewhere, so systemd
  * names the stream's device and inode in it. */
 static bool writes_to_journal(void)
@@ -31,4 +33,10 @@ const char *fly_error_priority(void)
 const char *fly_warning_priority(void)
 {
     return writes_to_journal() ? "<4>" : "";
+}
+
+/* A constructor reaches every program that marks its other errors. */
+__attribute__((constructor)) static void mark_failed_checks(void)
+{
+    fly_check_set_prefix(fly_error_priority);
 }
