@@ -29,7 +29,9 @@ has_vms() { [ "$(find "$(vms_of a)" -mindepth 1 -maxdepth 1 | wc -l)" -eq "$1" ]
 
 cluster_init a --region SIN
 start_member a --host --names "$at"
-use_edges regions,launch,run,read,destroy,exec a
+scopes=regions,launch,run,read,destroy,exec
+use_edges "$scopes" a
+FLYRPC_TOKEN=$(token_of a "$scopes" 12h) # a busy machine needs more than the usual hour
 for release in 1 2 3; do
     step "release $release of $total apps"
     deploy_all "$release"
