@@ -72,7 +72,8 @@ add_executable(flykeeper runtime/keeper/main.c)
 target_link_libraries(flykeeper PRIVATE fly_keeper fly_options fly_sanitize)
 add_executable(flyinit runtime/guest/init.c runtime/guest/env.c runtime/guest/guard.c runtime/guest/stop.c
     runtime/guest/options.c runtime/guest/session.c runtime/guest/told.c runtime/guest/user.c
-    runtime/guest/helper.c ../proto/exec/copy.c ../proto/exec/copy_receive.c ../proto/exec/copy_send.c)
+    runtime/guest/helper.c runtime/guest/terminal.c ../proto/exec/copy.c ../proto/exec/copy_receive.c
+    ../proto/exec/copy_send.c)
 target_link_libraries(flyinit PRIVATE fly_options)
 target_link_options(flyinit PRIVATE -static-pie)
 

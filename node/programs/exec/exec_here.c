@@ -147,7 +147,7 @@ static bool read_output(struct exec_here *h)
         h->size = got > 0 ? (size_t)got : 0;
         h->from_errors = which == ERRORS;
         bool over = got == 0 || (got < 0 && errno != EAGAIN && errno != EINTR);
-        h->late[which] += h->ended && !h->terminal ? h->size : 0;
+        h->late[which] += h->ended ? h->size : 0;
         if (end->fd >= 0 && (over || h->late[which] >= PIPE_SIZE)) {
             end_close(end);
         }
@@ -171,13 +171,10 @@ static bool tell(struct exec_here *h, bool last)
     return true;
 }
 
-/* A terminal says itself when all of its output was read, if the program was started; pipes may be
- * held open by what it has left behind. */
+/* The end of the output is not awaited, because the VM may hold the pipes or the terminal open. */
 static bool is_all(const struct exec_here *h)
 {
-    bool says = h->terminal && h->fault[0] == '\0';
-
-    return h->ended && h->size == 0 && (!says || h->ends[OUTPUT].fd < 0);
+    return h->ended && h->size == 0;
 }
 
 static void give(struct exec *x)

@@ -97,7 +97,7 @@ static bool set_size(int terminal, const Fly__V1__TerminalSize *size)
     return ioctl(terminal, TIOCSWINSZ, &window) == 0;
 }
 
-/* `theirs` becomes the one end for the program. It is raw: the runtime gives the program a terminal
+/* `theirs` becomes the one end for the program. It is raw: flyinit gives the program a terminal
  * of the VM's own, which does what terminals do. */
 static bool open_terminal(struct exec_pipes *pipes, int *theirs, const Fly__V1__TerminalSize *size)
 {

@@ -29,6 +29,7 @@
 #include "node/runtime/guest/options.h"
 #include "node/runtime/guest/session.h"
 #include "node/runtime/guest/stop.h"
+#include "node/runtime/guest/terminal.h"
 #include "node/runtime/guest/told.h"
 #include "node/runtime/guest/user.h"
 
@@ -171,6 +172,9 @@ int main(int argc, char **argv)
         return helper_copy(argv + 2);
     }
     (void)fcntl(TOLD_FD, F_SETFD, FD_CLOEXEC);
+    if (getpid() != 1) {
+        terminal_enter();
+    }
     options_take(argv + 1, &options);
     if (getpid() != 1) {
         session_run(options.command, options.user);

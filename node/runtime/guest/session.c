@@ -26,7 +26,7 @@ enum {
     PATIENCE_TICKS = 20, /* for a program that was hung up */
 };
 
-/* The runtime has made us the leader of the terminal's session: the program is its foreground. */
+/* flyinit leads the terminal's session: the program is its foreground. */
 void session_detach(void)
 {
     if (isatty(STDIN_FILENO) == 1) {

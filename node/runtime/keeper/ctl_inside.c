@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
+#include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -109,8 +110,10 @@ static void tell_end(struct ctl_client *client, int code)
         ctl_answer(client, line, -1);
         return;
     }
-    if (!client->told &&
-        (client->lost || code == EXIT_SIGNAL + SIGKILL || !client->ctl->vm_lives(client->ctl))) {
+    const bool killed = code == EXIT_SIGNAL + SIGKILL;
+    const bool output_is_cut = client->relayed && killed && client->code != code;
+    if (client->told ? output_is_cut
+                     : client->lost || killed || !client->ctl->vm_lives(client->ctl)) {
         ctl_answer(client,
                    "{\"error\":\"the VM stopped while the command was running\",\"stopped\":true}",
                    -1);
@@ -193,7 +196,6 @@ static bool run(struct ctl_client *client, bool terminal, int process, int sessi
         .argv = argv,
         .fds = {fds[0], terminal ? fds[0] : fds[1], terminal ? fds[0] : fds[2], session, process},
         .oom_score_adj = OOM_SCORE_SHARED, /* at the memory limit, the command goes first */
-        .terminal = terminal,
         .without_unified = ctl->without_unified};
 
     client->program.ended = on_program_ended;
@@ -253,7 +255,11 @@ static void start_command(struct ctl_client *client, const json_t *request)
         database_guard_announce(client->ctl->databases,
                                 client->fds[terminal != NULL ? 0 : STDERR_FILENO]);
     }
-    char *text = exec_process_describe(client->ctl->vm, request);
+    struct winsize window = {0};
+    if (terminal != NULL) {
+        (void)ioctl(client->fds[0], TIOCGWINSZ, &window);
+    }
+    char *text = exec_process_describe(client->ctl->vm, request, window);
     int process = memfd_create("process", MFD_CLOEXEC);
     bool ok = process >= 0 && write(process, text, strlen(text)) == (ssize_t)strlen(text) &&
               socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) == 0;
@@ -261,6 +267,7 @@ static void start_command(struct ctl_client *client, const json_t *request)
     if (ok) {
         client->told = false;
         client->lost = false;
+        client->relayed = terminal != NULL;
         client->scheduled = log != NULL;
         client->stopped = client->timed_out = false;
         client->session.ready = on_told;

@@ -27,6 +27,7 @@ struct ctl_client {
         session; /* the program's socket (node/runtime/guest/session.h); closed, it is hung up */
     bool told;   /* that it ended by itself, with this: */
     int code;
+    bool relayed;     /* flyinit copies its output from a terminal, until after it has ended */
     bool scheduled;   /* the program is a scheduled run … */
     bool stopped;     /* … that has got its stop signal … */
     bool timed_out;   /* … and then SIGKILL */

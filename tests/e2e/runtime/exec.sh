@@ -84,7 +84,12 @@ END
 expect_exit 9 script -qec "sh $tmp/resize" /dev/null
 # at some moment script(1) types that its own input has ended: ^@
 expect_equal "$(tr -d '\r^@' <"$out" | sed -n '2,3p' | xargs)" "33 77 44 88" "its sizes"
-expect_equal "$(tr -d '\r^@' <"$out" | tail -1)" 20000 "the last line"
+tr -d '\r^@' <"$out" | tail -n +4 | cmp - <(seq 20000) || fail "the terminal has lost output"
+
+step "a terminal passes all to a slow reader, and ends although a leftover process prints"
+expect_exit 0 bash -c 'script -qec "flyrpc exec $0 -- seq 200000" /dev/null | { sleep 1 && cat; }' "$vm"
+tr -d '\r^@' <"$out" | cmp - <(seq 200000) || fail "the terminal has lost output"
+expect_exit 3 script -qec "flyrpc exec $vm -- sh -c 'trap \"\" HUP; yes & exit 3'" /dev/null
 
 step "what is typed goes there, ctrl-C too"
 rm "$data/ready"

@@ -60,6 +60,31 @@ s.sendall(b"{\"do\":\"signal\",\"signal\":18}\n{\"do\":\"size\",\"rows\":31,\"co
 read_until(b"31 97")' "$vm"
 has_two_processes # flyinit and the server are left
 
+step "an exit code is withheld if the terminal's last output was lost"
+cat >"$tmp/cut.py" <<'PYTHON'
+import json, os, socket, sys, termios, time
+os.chdir(sys.argv[1])
+
+def begin(script, *fds):
+    s = socket.socket(socket.AF_UNIX)
+    s.connect("ctl")
+    request = {"do": "exec", "command": ["sh", "-c", script]} | ({"terminal": "xterm"} if len(fds) == 1 else {})
+    socket.send_fds(s, [json.dumps(request).encode() + b"\n"], fds)
+    return s.makefile()
+
+master, slave = os.openpty()
+termios.tcflow(slave, termios.TCOOFF)
+session = begin("echo last; cut -d' ' -f4 /proc/$PPID/stat >/data/relay; echo $PPID >/data/session", slave)
+deadline = time.time() + 60
+while not os.path.exists("data/session") and time.time() < deadline:
+    time.sleep(0.1)
+begin("""until [ -s /data/session ] && [ ! -e /proc/$(cat /data/session) ]; do sleep 0.1; done
+    kill -KILL $(cat /data/relay)""", os.pipe()[0], 1, 2).readline()
+print(session.readline())
+PYTHON
+expect_exit 0 python3 "$tmp/cut.py" "$vm"
+expect_json '.stopped and .exit_code == null'
+
 step "stop, start, and a new life for whoever ends badly"
 ctl '{"do":"stop","turn":2}'
 settles '.state == "stopped" and .turn == 2 and .signal == 15'

@@ -9,7 +9,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/ioctl.h>
 #include <sys/mount.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
@@ -101,8 +100,7 @@ static _Noreturn void become(const struct child_way *way, pid_t keeper)
     }
     set_oom_score(way->oom_score_adj);
     if (place_fds(way->fds) && (!way->without_unified || hide_unified()) &&
-        (way->prepare == NULL || way->prepare()) &&
-        (!way->terminal || (setsid() >= 0 && ioctl(STDIN_FILENO, TIOCSCTTY, 0) == 0))) {
+        (way->prepare == NULL || way->prepare())) {
         run_read_only(way->argv);
         (void)execvp(way->argv[0], (char *const *)way->argv);
     }

@@ -25,7 +25,6 @@ struct child_way {
     int fds[CHILD_FDS];      /* borrowed; they become 0, 1, 2 and so on. 0: /dev/null */
     bool (*prepare)(void);   /* runs in the child before exec, unless NULL. False: errno */
     int oom_score_adj;       /* 0: the keeper's */
-    bool terminal;           /* fds[0] is one, and shall control it */
     bool without_unified; /* where cgroup v2 stands beside v1, hides it: crun takes no such mix */
 };
 

@@ -55,9 +55,9 @@ static char *text_of(json_t *all)
     return with_unlimited(with_unlimited(text, "\"soft\": "), "\"hard\": ");
 }
 
-char *bundle_process(const struct vm *vm, const json_t *command, const char *terminal)
+char *bundle_process(const struct vm *vm, const json_t *command)
 {
-    return text_of(process_describe(vm, command, terminal));
+    return text_of(process_describe(vm, command, NULL));
 }
 
 /* --- mounts --- */

@@ -34,9 +34,8 @@ struct bundle_host {
 /* Pure: the text of config.json, to be freed. */
 char *bundle_config(const struct vm *vm, const struct bundle_host *host);
 
-/* Pure: the same for one more program beside the VM's own; `command` is a list of texts.
- * `terminal`: what TERM says of it; NULL: none. */
-char *bundle_process(const struct vm *vm, const json_t *command, const char *terminal);
+/* Pure: the same for one more program beside the VM's own; `command` is a list of texts. */
+char *bundle_process(const struct vm *vm, const json_t *command);
 
 /* Shell: writes the bundle anew below the current folder, which is the keeper's. `access`: as in
  * struct bundle_host. */

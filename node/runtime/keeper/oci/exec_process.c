@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "node/runtime/guest/helper.h"
+#include "node/runtime/guest/terminal.h"
 #include "node/runtime/keeper/fs/app_share.h"
 #include "node/runtime/keeper/fs/volume_links.h"
 #include "node/runtime/keeper/oci/bundle.h"
@@ -84,8 +85,9 @@ static json_t *command_for(const struct vm *vm, const json_t *request)
     return all;
 }
 
-static json_t *environment_for(const struct vm *vm, const json_t *request)
+static json_t *environment_for(const struct vm *vm, const json_t *request, struct winsize window)
 {
+    json_t *terminal = json_object_get(request, "terminal");
     const json_t *given = json_object_get(request, "env");
     json_t *all = vm->env != NULL ? json_deep_copy(vm->env) : json_object();
     char name[sizeof HELPER_VARIABLE_PREFIX + 24];
@@ -94,14 +96,20 @@ static json_t *environment_for(const struct vm *vm, const json_t *request)
         (void)snprintf(name, sizeof name, HELPER_VARIABLE_PREFIX "%zu", i);
         (void)json_object_set(all, name, json_array_get(given, i));
     }
+    (void)json_object_del(all, TERMINAL_VARIABLE);
+    if (json_is_string(terminal)) {
+        (void)json_object_set(all, "TERM", terminal);
+        (void)json_object_set_new(all, TERMINAL_VARIABLE,
+                                  json_sprintf("%u %u", window.ws_row, window.ws_col));
+    }
     return all;
 }
 
-char *exec_process_describe(const struct vm *vm, const json_t *request)
+char *exec_process_describe(const struct vm *vm, const json_t *request, struct winsize window)
 {
     const char *user = fly_json_text(request, "user");
     json_t *command = copies(request) ? copy_command(vm) : command_for(vm, request);
-    json_t *environment = environment_for(vm, request);
+    json_t *environment = environment_for(vm, request, window);
     json_t *file_access = json_pack("[s, s]", "CAP_CHOWN", "CAP_DAC_OVERRIDE");
     struct vm changed = *vm;
 
@@ -110,8 +118,7 @@ char *exec_process_describe(const struct vm *vm, const json_t *request)
     if (copies(request) && vm->container.capabilities != NULL) { /* it may have dropped them */
         changed.container.capabilities = file_access;
     }
-    char *text =
-        bundle_process(&changed, command, json_string_value(json_object_get(request, "terminal")));
+    char *text = bundle_process(&changed, command);
     json_decref(file_access);
     json_decref(environment);
     json_decref(command);

@@ -71,7 +71,7 @@ static bool start_runtime(struct health_command *c, int output, int session)
                                   .fds = {input, output, output, session, process},
                                   .oom_score_adj = shares_oom_score(vm),
                                   .without_unified = c->run->cgroup->hybrid};
-    char *text = bundle_process(vm, vm->check.command, NULL);
+    char *text = bundle_process(vm, vm->check.command);
 
     c->runtime.ended = on_ended;
     const bool ok = input > 0 && process > 0 &&

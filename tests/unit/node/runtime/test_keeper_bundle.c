@@ -13,6 +13,7 @@
 #include "node/runtime/keeper/base/state.h"
 #include "node/runtime/keeper/fs/root.h"
 #include "node/runtime/keeper/oci/bundle.h"
+#include "node/runtime/keeper/oci/exec_process.h"
 #include "node/runtime/keeper/private_net/link_names.h"
 
 static const char *const least = "{\"id\":\"a1\",\"cores\":2,\"memory_bytes\":64000000,"
@@ -258,14 +259,19 @@ static void test_process(void **state)
     (void)state;
     assert_int_equal(parse(",\"env\":{\"A\":\"b\"}", &vm, &error), FLY_OK);
     for (int terminal = 0; terminal < 2; terminal++) {
-        char *text = bundle_process(&vm, command, terminal != 0 ? "vt100" : NULL);
+        json_t *request = json_pack("{s:O, s:s*}", "command", command, "terminal",
+                                    terminal != 0 ? "vt100" : NULL);
+        char *text =
+            exec_process_describe(&vm, request, (struct winsize){.ws_row = 33, .ws_col = 77});
+        json_decref(request);
         json_t *process = json_loads(text, 0, NULL);
         free(text);
         assert_string_equal(json_string_value(at(process, "args/0")), "/run/flyinit");
         assert_string_equal(json_string_value(at(process, "args/2")), "-l");
         assert_true(has_text(at(process, "env"), "A=b"));
         assert_int_equal(has_text(at(process, "env"), "TERM=vt100"), terminal != 0);
-        assert_int_equal(json_is_true(at(process, "terminal")), terminal != 0);
+        assert_int_equal(has_text(at(process, "env"), "FLYLIGHT_TERMINAL=33 77"), terminal != 0);
+        assert_true(json_is_false(at(process, "terminal")));
         json_decref(process);
     }
     vm_free(&vm);
