@@ -14,6 +14,9 @@ type_at() {
     expect_exit 0 at "$@"
 }
 
+# A list is incomplete while the node of a host that has just joined is starting.
+has_all_slices() { at 4 flyrpc machines --json >"$out" 2>"$err" && jq -e 'length == 3' "$out" >/dev/null; }
+
 hosts_up 4
 
 step "three hosts become a cluster, and a person who has a shell on none of them launches"
@@ -35,6 +38,7 @@ expect_text "$out" "1 core, 1 GB"
 printf '%s: %s commands, 0 files copied\n' "$script" "$typed"
 
 step "she finds what she has, in another shell, as herself"
+wait_for "$ready_s" "all three slices to answer" has_all_slices
 expect_exit 0 at 4 flyrpc list --json
 expect_json 'length == 1 and .[0].subject == "ada"'
 expect_exit 0 at 4 flyrpc list --json --addr 10.74.0.1
