@@ -26,6 +26,8 @@ enum {
     READY_MS = 20000, /* it listens by then, or is started anew */
     SILENT_MAX = 5,   /* commands in a row that it did not do: likewise */
     GOOD_MS = 60000,  /* pauses begin anew */
+    /* Each miss doubles the limit, because a starved machine would miss the same one for ever. */
+    READY_MAX_MS = 16 * READY_MS,
     COUNT_EVERY_MS = 10000,
     BACKENDS_MIN = 1024, /* then four times as many with each reload */
 };
@@ -193,9 +195,10 @@ static void look_after(struct haproxy *h, int64_t now_ms)
     } else if (!h->ready && haproxy_is_ready(h->dir, h->layout.socket)) {
         h->ready = true;
         enter(h, HAPROXY_SERVES, "");
-    } else if (!h->ready && now_ms - h->since_ms > READY_MS) {
-        fly_log_warn("names.not_ready", F_U64("waited_s", READY_MS / 1000),
+    } else if (!h->ready && now_ms - h->since_ms > h->ready_ms) {
+        fly_log_warn("names.not_ready", F_U64("waited_s", (uint64_t)h->ready_ms / 1000),
                      F_STR("effect", "the node starts HAProxy again"));
+        h->ready_ms = 2 * h->ready_ms < READY_MAX_MS ? 2 * h->ready_ms : READY_MAX_MS;
         haproxy_end(&h->process);
         pause_first(h, now_ms);
     }
@@ -363,6 +366,7 @@ enum fly_status haproxy_create(struct haproxy **out, const struct haproxy_config
     h->plan = calloc(1, sizeof *h->plan);
     FLY_CHECK(h->plan != NULL);
     h->pause_ms = PAUSE_MIN_MS;
+    h->ready_ms = READY_MS;
     FLY_CHECK(pthread_mutex_init(&h->mutex, NULL) == 0);
     h->dir = haproxy_open_directory(config->dir);
     h->wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);

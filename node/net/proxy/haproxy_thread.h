@@ -42,6 +42,7 @@ struct haproxy {
     int64_t since_ms; /* it was started */
     int64_t start_ms; /* not before */
     int64_t pause_ms;
+    int64_t ready_ms; /* how long a start may take; it stays high on a machine that was slow once */
     int64_t count_ms; /* when the counters are read next */
 };
 

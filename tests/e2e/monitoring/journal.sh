@@ -15,18 +15,20 @@ grep -q '^<3>flynode: .*log-level' "$err" || fail "the refusal of a setting has 
 expect_exit 1 env JOURNAL_STREAM="$(stat -c %d:%i "$err")" flynode reload --state "$tmp/s"
 grep -q '^<3>flynode' "$err" || fail "a failed reload has no priority"
 
-step "the node reports an HAProxy that never listens"
+step "the node reports an HAProxy that starts too slowly, and then gives it more time"
 needs haproxy
 [[ $EUID -eq 0 && -n ${FLY_ISOLATED:-} ]] || skip "needs root, and mounts of its own"
 mount -t tmpfs programs /usr/local/sbin || fail "cannot mount"
 cat >/usr/local/sbin/haproxy <<END
 #!/bin/sh
 case " \$* " in *" -v"* | *" -c "*) exec /usr/sbin/haproxy "\$@" ;; esac
-exec sleep 600
+sleep 22
+exec /usr/sbin/haproxy "\$@"
 END
 chmod +x /usr/local/sbin/haproxy
 mkdir "$tmp/a" && : >"$tmp/a/log"
 free_port
 JOURNAL_STREAM=$(stat -c %d:%i "$tmp/a/log") start_node a --names "127.0.0.1:$port"
 wait_for 60 "the warning" grep -q '^<4>.* names.not_ready' "$tmp/a/log"
+wait_for 60 "the second start" grep -q 'info names.serving' "$tmp/a/log"
 grep -q '^[0-9].* info node.serving' "$tmp/a/log" || fail "an ordinary line has a priority"
