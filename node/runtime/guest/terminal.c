@@ -10,9 +10,11 @@
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/signalfd.h>
+#include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "node/runtime/guest/session.h"
 #include "node/runtime/guest/told.h"
 
 enum {
@@ -145,13 +147,11 @@ static void attach(int slave)
 }
 
 /* Returns the master. */
-static int open_pair(const char *size, int *slave)
+static int open_pair(struct terminal_request request, int *slave)
 {
-    char *rest = NULL;
-    struct winsize window = {.ws_row = (unsigned short)strtoul(size, &rest, 10)};
+    const struct winsize window = {.ws_row = request.rows, .ws_col = request.columns};
     const int master = open("/dev/ptmx", O_RDWR | O_NOCTTY | O_CLOEXEC | O_NONBLOCK);
 
-    window.ws_col = (unsigned short)strtoul(rest, NULL, 10);
     if (master < 0 || unlockpt(master) != 0 || ioctl(master, TIOCSWINSZ, &window) != 0) {
         refuse();
     }
@@ -162,18 +162,26 @@ static int open_pair(const char *size, int *slave)
     return master;
 }
 
+static bool take_request(struct terminal_request *request)
+{
+    _Static_assert(sizeof *request < sizeof(struct session_order), "a request is no order");
+
+    return recv(TOLD_FD, request, sizeof *request, MSG_PEEK | MSG_TRUNC | MSG_DONTWAIT) ==
+               (ssize_t)sizeof *request &&
+           recv(TOLD_FD, request, sizeof *request, MSG_DONTWAIT) > 0;
+}
+
 void terminal_enter(void)
 {
-    const char *size = getenv(TERMINAL_VARIABLE);
+    struct terminal_request request;
     sigset_t all;
     sigset_t before;
     int slave = -1;
 
-    if (size == NULL) {
+    if (!take_request(&request)) {
         return;
     }
-    const int master = open_pair(size, &slave);
-    (void)unsetenv(TERMINAL_VARIABLE);
+    const int master = open_pair(request, &slave);
     (void)sigfillset(&all);
     (void)sigprocmask(SIG_BLOCK, &all, &before);
     const int signals = signalfd(-1, &all, SFD_CLOEXEC);

@@ -5,11 +5,17 @@
 #ifndef FLY_NODE_RUNTIME_GUEST_TERMINAL_H
 #define FLY_NODE_RUNTIME_GUEST_TERMINAL_H
 
-/* Asks for a terminal, with the value "ROWS COLUMNS". It is no option, because an older flyinit
- * would take that for the program after a downgrade. */
-#define TERMINAL_VARIABLE "FLYLIGHT_TERMINAL"
+#include <stdint.h>
 
-/* Returns at once if the variable is not set. Otherwise it returns in a child that leads a session
+/* Asks for a terminal, as the first packet on the session's socket (session.h). After a downgrade,
+ * an older flyinit would take an option for the program, but it ignores a packet that is shorter
+ * than an order. */
+struct terminal_request {
+    uint16_t rows;
+    uint16_t columns;
+};
+
+/* Returns at once unless a request is waiting. Otherwise it returns in a child that leads a session
  * on the new terminal. The parent copies, and exits as that child does. */
 void terminal_enter(void);
 

@@ -260,7 +260,7 @@ static bool make_room(struct ctl_client *client)
 static bool waits(const struct ctl_client *client)
 {
     return client->watches || client->counts || client->reads || client->program.pid != 0 ||
-           client->dial.loop != NULL || client->held != NULL;
+           client->dial.loop != NULL || client->held != NULL || client->killed;
 }
 
 static void on_client(struct loop_watch *watch, uint32_t events)

@@ -23,6 +23,8 @@ void ctl_end(struct ctl_client *client)
 
     loop_close(ctl->loop, &client->watch);
     dial_drop(&client->dial);
+    loop_unset(&client->loss);
+    client->killed = false;
     gate_leave(&client->wait);
     json_decref(client->held);
     client->held = NULL;

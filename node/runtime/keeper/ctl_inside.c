@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "node/runtime/guest/session.h"
+#include "node/runtime/guest/terminal.h"
 #include "node/runtime/guest/told.h"
 #include "node/runtime/keeper/ctl_parts.h"
 #include "node/runtime/keeper/database_guard.h"
@@ -97,6 +98,39 @@ static void on_told(struct loop_watch *watch, uint32_t events)
     }
 }
 
+static bool has_lost_vm(const struct ctl_client *client)
+{
+    return client->lost || !client->ctl->vm_lives(client->ctl);
+}
+
+static void tell_loss(struct ctl_client *client)
+{
+    if (has_lost_vm(client)) {
+        ctl_answer(client,
+                   "{\"error\":\"the VM stopped while the command was running\",\"stopped\":true}",
+                   -1);
+    } else {
+        ctl_refuse(client, "the session was killed, perhaps for lack of memory, so the command's "
+                           "result or last output is missing");
+    }
+}
+
+static void on_loss_due(struct loop_timer *timer)
+{
+    struct ctl_client *client = FLY_CONTAINER(timer, struct ctl_client, loss);
+
+    client->killed = false;
+    tell_loss(client);
+}
+
+/* A kill of the whole VM may reach the session before it reaches process 1. */
+static void await_cause(struct ctl_client *client)
+{
+    client->killed = true;
+    client->loss.due = on_loss_due;
+    loop_set(client->ctl->loop, &client->loss, LOST_MS);
+}
+
 /* `code`: the runtime's. Without flyinit's word the program was killed with what stood over it, or
  * the runtime came too late. */
 static void tell_end(struct ctl_client *client, int code)
@@ -112,11 +146,8 @@ static void tell_end(struct ctl_client *client, int code)
     }
     const bool killed = code == EXIT_SIGNAL + SIGKILL;
     const bool output_is_cut = client->relayed && killed && client->code != code;
-    if (client->told ? output_is_cut
-                     : client->lost || killed || !client->ctl->vm_lives(client->ctl)) {
-        ctl_answer(client,
-                   "{\"error\":\"the VM stopped while the command was running\",\"stopped\":true}",
-                   -1);
+    if (client->told ? output_is_cut : killed || has_lost_vm(client)) {
+        (has_lost_vm(client) ? tell_loss : await_cause)(client);
         return;
     }
     (void)snprintf(line, sizeof line, "{\"exit_code\":%d}", client->told ? client->code : code);
@@ -140,7 +171,10 @@ void ctl_ending(struct ctl *ctl)
 {
     for (struct fly_list *at = ctl->clients.next; at != &ctl->clients; at = at->next) {
         struct ctl_client *client = FLY_CONTAINER(at, struct ctl_client, link);
-        client->lost = client->program.pid != 0;
+        client->lost = client->program.pid != 0 || client->killed;
+        if (client->killed) {
+            loop_set(ctl->loop, &client->loss, 0);
+        }
     }
     loop_set(ctl->loop, &ctl->late, LOST_MS);
 }
@@ -177,8 +211,9 @@ static const char *find_fault(const struct ctl_client *client, const json_t *req
 {
     const char *fault = exec_process_fault(client->ctl->vm, request);
 
-    return fault != NULL                         ? fault
-           : client->program.pid != 0            ? "a connection can run only one program at a time"
+    return fault != NULL ? fault
+           : client->program.pid != 0 || client->killed
+               ? "a connection can run only one program at a time"
            : !client->ctl->vm_lives(client->ctl) ? "the VM is not running"
            : client->fds[0] == 0 || (!terminal && (client->fds[1] == 0 || client->fds[2] == 0))
                ? "the request must include descriptors 0, 1 and 2, or one terminal"
@@ -229,6 +264,15 @@ static void withhold_devices(struct ctl_client *client)
     }
 }
 
+static bool request_terminal(int session, int terminal)
+{
+    struct winsize window = {0};
+
+    (void)ioctl(terminal, TIOCGWINSZ, &window);
+    const struct terminal_request request = {.rows = window.ws_row, .columns = window.ws_col};
+    return send(session, &request, sizeof request, MSG_DONTWAIT | MSG_NOSIGNAL) > 0;
+}
+
 static void start_command(struct ctl_client *client, const json_t *request)
 {
     const char *terminal = json_string_value(json_object_get(request, "terminal"));
@@ -255,11 +299,7 @@ static void start_command(struct ctl_client *client, const json_t *request)
         database_guard_announce(client->ctl->databases,
                                 client->fds[terminal != NULL ? 0 : STDERR_FILENO]);
     }
-    struct winsize window = {0};
-    if (terminal != NULL) {
-        (void)ioctl(client->fds[0], TIOCGWINSZ, &window);
-    }
-    char *text = exec_process_describe(client->ctl->vm, request, window);
+    char *text = exec_process_describe(client->ctl->vm, request);
     int process = memfd_create("process", MFD_CLOEXEC);
     bool ok = process >= 0 && write(process, text, strlen(text)) == (ssize_t)strlen(text) &&
               socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) == 0;
@@ -272,6 +312,7 @@ static void start_command(struct ctl_client *client, const json_t *request)
         client->stopped = client->timed_out = false;
         client->session.ready = on_told;
         ok = loop_watch(client->ctl->loop, &client->session, ends[0], EPOLLIN) &&
+             (terminal == NULL || request_terminal(ends[0], client->fds[0])) &&
              run(client, terminal != NULL, process, ends[1]);
         (void)close(ends[1]);
     }
@@ -378,7 +419,7 @@ void ctl_order(struct ctl_client *client, const json_t *request)
     const struct session_order order = {
         .signal = (int32_t)signal, .rows = (uint16_t)rows, .columns = (uint16_t)columns};
 
-    if (client->program.pid == 0) {
+    if (client->program.pid == 0 && !client->killed) {
         ctl_refuse(client, "no program is running on this connection");
     } else if (signal < 0 || signal >= NSIG || rows < 0 || rows > UINT16_MAX || columns < 0 ||
                columns > UINT16_MAX || (signal == 0 && (rows == 0 || columns == 0))) {

@@ -27,11 +27,13 @@ struct ctl_client {
         session; /* the program's socket (node/runtime/guest/session.h); closed, it is hung up */
     bool told;   /* that it ended by itself, with this: */
     int code;
-    bool relayed;     /* flyinit copies its output from a terminal, until after it has ended */
-    bool scheduled;   /* the program is a scheduled run … */
-    bool stopped;     /* … that has got its stop signal … */
-    bool timed_out;   /* … and then SIGKILL */
-    bool lost;        /* the VM that it was started in has ended */
+    bool relayed;   /* flyinit copies its output from a terminal, until after it has ended */
+    bool scheduled; /* the program is a scheduled run … */
+    bool stopped;   /* … that has got its stop signal … */
+    bool timed_out; /* … and then SIGKILL */
+    bool lost;      /* the VM that it was started in has ended */
+    bool killed;    /* its answer waits for `loss`, in case the VM ends too */
+    struct loop_timer loss;
     int fds[CTL_FDS]; /* that came with the line; 0: none */
     size_t size;
     size_t max;

@@ -321,7 +321,9 @@ static void dial_in(struct relay *relay, struct dial *dial, int caller)
 
 static bool vm_lives(const struct ctl *ctl)
 {
-    return run_lives(&FLY_CONTAINER(ctl, struct keeper, ctl)->run);
+    const struct run *run = &FLY_CONTAINER(ctl, struct keeper, ctl)->run;
+
+    return run_lives(run) && !run_is_exiting(run);
 }
 
 static void on_want(struct ctl *ctl, enum ctl_want want, int64_t grace_ms, int64_t turn)

@@ -29,6 +29,20 @@ expect_log "pid 1 hello port="
 ! log_has "port=80" || fail "PORT was set"
 says "hello 33" 'echo "$GREETING $(id -u)"; echo from-exec >/proc/1/fd/1'
 expect_log from-exec
+cat >"$tmp/terminal.py" <<'PYTHON'
+import json, os, socket, sys, tty
+os.chdir(sys.argv[1])
+master, slave = os.openpty()
+tty.setraw(slave)
+s = socket.socket(socket.AF_UNIX)
+s.connect("ctl")
+request = {"do": "exec", "terminal": "xterm", "command": ["sh", "-c", 'echo "$TERM $(tty)" >/dev/tty; exit 6']}
+socket.send_fds(s, [json.dumps(request).encode() + b"\n"], [slave])
+print(s.makefile().readline(), os.read(master, 4096).decode())
+PYTHON
+expect_exit 0 python3 "$tmp/terminal.py" "$vm"
+expect_text "$out" '{"exit_code":6}'
+expect_text "$out" "xterm /dev/pts/"
 ctl '{"do":"stop"}'
 settles '.state == "stopped" and .exit_code == 7'
 end_keeper
@@ -45,6 +59,32 @@ start_container '{pid1: true}' 'echo no-handler; sleep 1; trap "exit 7" TERM; '"
 expect_log no-handler
 ctl '{"do":"stop","grace_ms":30000}'
 settles '.state == "stopped" and .exit_code == 7'
+end_keeper
+
+step "a session learns that the VM stopped, although another process delays the VM's end"
+start_container '{pid1: true}' "$idle"
+settles '.state == "started"'
+cat >"$tmp/slow_end.py" <<'PYTHON'
+import json, os, signal, socket, subprocess, sys
+os.chdir(sys.argv[1])
+first = open("bundle/pid").read().strip()
+# Process 1 cannot end while the stopped nsenter has not reaped its child in the VM's namespace.
+straggler = subprocess.Popen(["nsenter", "-t", first, "-p", "sh", "-c", "echo; exec sleep 1000"], stdout=subprocess.PIPE)
+straggler.stdout.readline()
+straggler.send_signal(signal.SIGSTOP)
+output, into = os.pipe()
+s = socket.socket(socket.AF_UNIX)
+s.connect("ctl")
+request = {"do": "exec", "command": ["sh", "-c", "echo; exec sleep 1000"]}
+socket.send_fds(s, [json.dumps(request).encode() + b"\n"], [os.pipe()[0], into, into])
+os.read(output, 1)
+os.kill(int(first), signal.SIGKILL)
+print(s.makefile().readline())
+straggler.kill()
+PYTHON
+expect_exit 0 python3 "$tmp/slow_end.py" "$vm"
+expect_json .stopped
+settles '.state == "failed"'
 end_keeper
 
 step "a program or group that does not exist is named"

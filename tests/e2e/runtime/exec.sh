@@ -91,6 +91,32 @@ expect_exit 0 bash -c 'script -qec "flyrpc exec $0 -- seq 200000" /dev/null | { 
 tr -d '\r^@' <"$out" | cmp - <(seq 200000) || fail "the terminal has lost output"
 expect_exit 3 script -qec "flyrpc exec $vm -- sh -c 'trap \"\" HUP; yes & exit 3'" /dev/null
 
+step "a terminal's session ends although another process in the VM holds the terminal open"
+expect_exit 4 script -qec "flyrpc exec $vm -- sh -c 'trap \"\" HUP; setsid sleep ${mark}9 & exit 4'" /dev/null
+wait_for 30 "the holder" runs "${mark}9"
+pkill -f "^sleep ${mark}9\$"
+
+step "and although the host's terminal stays open"
+script -qec "flyrpc exec $vm -- sh -c 'sleep ${mark}8; exit 4'" /dev/null </dev/null >"$out" 2>"$err" &
+client=$!
+wait_for 30 "the program" runs "${mark}8"
+program=$(pgrep -f "^sleep ${mark}8\$")
+parent_of() { ps -o ppid= -p "$1" | xargs; }
+relay=$(parent_of "$(parent_of "$(parent_of "$program")")")
+[[ -c /proc/$relay/fd/1 && ! /proc/$relay/fd/1 -ef /proc/$program/fd/1 ]] || fail "process $relay is not the relay"
+sleep "${mark}7" >"/proc/$relay/fd/1" &
+holder=$!
+wait_for 30 "the holder" runs "${mark}7"
+kill "$program"
+wait_for 30 "the session to end" ended
+kill "$holder"
+wait "$client"
+expect_equal "$?" 4 "its exit code"
+
+step "a session that is killed is not reported as a stop of the VM"
+expect_exit 1 flyrpc exec "$vm" -- sh -c 'kill -KILL $PPID'
+expect_text "$err" "the session was killed"
+
 step "what is typed goes there, ctrl-C too"
 rm "$data/ready"
 {

@@ -83,7 +83,7 @@ begin("""until [ -s /data/session ] && [ ! -e /proc/$(cat /data/session) ]; do s
 print(session.readline())
 PYTHON
 expect_exit 0 python3 "$tmp/cut.py" "$vm"
-expect_json '.stopped and .exit_code == null'
+expect_json '(.error | test("session was killed")) and .stopped == null and .exit_code == null'
 
 step "stop, start, and a new life for whoever ends badly"
 ctl '{"do":"stop","turn":2}'
@@ -172,8 +172,9 @@ run_in_vm
 expect_text "$out" '{"exit_code":3}'
 # the runtime's own end must not be the first that the keeper hears of
 end_vm="pid=\$(cat "$vm/bundle/pid"); kill -KILL \$pid; while grep -qs '^State:.[^Z]' /proc/\$pid/status; do :; done"
-for late in 'exit 1' 'exec sleep 100000'; do
-    echo "$end_vm; $late" >"$tmp/exec"
+end_vm_last="pid=\$(cat "$vm/bundle/pid"); { while kill -0 \$\$; do :; done 2>&-; kill -KILL \$pid; } & exit 137"
+for order in "$end_vm; exit 1" "$end_vm; exec sleep 100000" "$end_vm_last"; do
+    echo "$order" >"$tmp/exec"
     run_in_vm
     expect_text "$out" "the VM stopped while the command was running"
     settles '.state == "failed"'

@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "node/runtime/guest/helper.h"
-#include "node/runtime/guest/terminal.h"
 #include "node/runtime/keeper/fs/app_share.h"
 #include "node/runtime/keeper/fs/volume_links.h"
 #include "node/runtime/keeper/oci/bundle.h"
@@ -85,7 +84,7 @@ static json_t *command_for(const struct vm *vm, const json_t *request)
     return all;
 }
 
-static json_t *environment_for(const struct vm *vm, const json_t *request, struct winsize window)
+static json_t *environment_for(const struct vm *vm, const json_t *request)
 {
     json_t *terminal = json_object_get(request, "terminal");
     const json_t *given = json_object_get(request, "env");
@@ -96,20 +95,17 @@ static json_t *environment_for(const struct vm *vm, const json_t *request, struc
         (void)snprintf(name, sizeof name, HELPER_VARIABLE_PREFIX "%zu", i);
         (void)json_object_set(all, name, json_array_get(given, i));
     }
-    (void)json_object_del(all, TERMINAL_VARIABLE);
     if (json_is_string(terminal)) {
         (void)json_object_set(all, "TERM", terminal);
-        (void)json_object_set_new(all, TERMINAL_VARIABLE,
-                                  json_sprintf("%u %u", window.ws_row, window.ws_col));
     }
     return all;
 }
 
-char *exec_process_describe(const struct vm *vm, const json_t *request, struct winsize window)
+char *exec_process_describe(const struct vm *vm, const json_t *request)
 {
     const char *user = fly_json_text(request, "user");
     json_t *command = copies(request) ? copy_command(vm) : command_for(vm, request);
-    json_t *environment = environment_for(vm, request, window);
+    json_t *environment = environment_for(vm, request);
     json_t *file_access = json_pack("[s, s]", "CAP_CHOWN", "CAP_DAC_OVERRIDE");
     struct vm changed = *vm;
 

@@ -479,6 +479,22 @@ bool run_lives(const struct run *run)
     return run->inside.vm >= 0 && poll(&told, 1, 0) == 0;
 }
 
+bool run_is_exiting(const struct run *run)
+{
+    enum { FLAGS_AFTER_NAME = 7, PF_EXITING = 0x4 }; /* proc(5) */
+    char path[32];
+    char text[2048];
+
+    (void)snprintf(path, sizeof path, "/proc/%d/stat", (int)run->first.pid);
+    const char *field = fly_file_read_text(AT_FDCWD, path, FILE_NOFOLLOW, text, sizeof text) > 0
+                            ? strrchr(text, ')')
+                            : NULL;
+    for (int i = 0; field != NULL && i < FLAGS_AFTER_NAME; i++) {
+        field = strchr(field + 1, ' ');
+    }
+    return field != NULL && (strtoul(field, NULL, 10) & PF_EXITING) != 0;
+}
+
 void run_signal(struct run *run, int number)
 {
     bool running = run->first.pid != 0 && run->stage == RUN_RUNNING;

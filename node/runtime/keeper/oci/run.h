@@ -92,6 +92,8 @@ enum fly_status run_prepare(struct run *run, struct fly_error *error);
 void run_begin(struct run *run);
 /* More programs can begin in the VM. */
 bool run_lives(const struct run *run);
+/* Process 1 has begun to exit. Its end is reported only after that of all other processes. */
+bool run_is_exiting(const struct run *run);
 /* SIGKILL ends it at any stage. Other signals only reach one that runs; if its program has not
  * begun, `refused` follows. */
 void run_signal(struct run *run, int number);

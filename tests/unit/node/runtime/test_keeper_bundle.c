@@ -261,8 +261,7 @@ static void test_process(void **state)
     for (int terminal = 0; terminal < 2; terminal++) {
         json_t *request = json_pack("{s:O, s:s*}", "command", command, "terminal",
                                     terminal != 0 ? "vt100" : NULL);
-        char *text =
-            exec_process_describe(&vm, request, (struct winsize){.ws_row = 33, .ws_col = 77});
+        char *text = exec_process_describe(&vm, request);
         json_decref(request);
         json_t *process = json_loads(text, 0, NULL);
         free(text);
@@ -270,7 +269,6 @@ static void test_process(void **state)
         assert_string_equal(json_string_value(at(process, "args/2")), "-l");
         assert_true(has_text(at(process, "env"), "A=b"));
         assert_int_equal(has_text(at(process, "env"), "TERM=vt100"), terminal != 0);
-        assert_int_equal(has_text(at(process, "env"), "FLYLIGHT_TERMINAL=33 77"), terminal != 0);
         assert_true(json_is_false(at(process, "terminal")));
         json_decref(process);
     }
