@@ -132,12 +132,14 @@ class Cluster:
             options += ["--http", "http://%s:%d" % DASHBOARD, "--launches-per-minute", "10000", "--domain", DOMAIN]
         else:
             options += ["--roles", "peer,admit", "--http", "off"]
+        # A node without root cannot read the private directory that flyrpc creates, and would refuse to start.
+        environment = os.environ | self.clocks.environment(name) | {"XDG_CONFIG_HOME": "/nonexistent"}
         with open(self.directory / f"{name}.log", "a") as log:
             starts = self.log(name).count(" node.serving ")
             self.processes[name] = subprocess.Popen(
                 [self.clocks.flynode(name), "run", "--state", self.directory / name, "--rpc", ADDRESSES[name],
                  "--beacon=off", "--mdns=off", *options], stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                start_new_session=True, user=self.user, env=os.environ | self.clocks.environment(name))
+                start_new_session=True, user=self.user, env=environment)
         return starts
 
     def start(self, name):
