@@ -100,6 +100,11 @@ class Cluster:
         """Only a key holder can replace its credential after that has expired."""
         return name != "edge" or self.edge_holds_keys or self.clocks.errors[name] < self.clocks.valid_s
 
+    def trusts_etcd(self, name):
+        """A node whose clock alone is past the end of the others' credentials cannot open its slice in etcd."""
+        errors = self.clocks.errors
+        return len(self.hosts) < 3 or errors[name] < self.clocks.valid_s or errors[name] == min(errors.values())
+
     def log(self, name):
         return (self.directory / f"{name}.log").read_text(errors="replace")
 
@@ -166,7 +171,14 @@ class Cluster:
 
     def restart(self, name, how):
         self.stop(name, how)
-        self.start_agent() if name == "agent" else self.start(name)
+        if name == "agent":
+            self.start_agent()
+        elif self.trusts_etcd(name):
+            self.start(name)
+        else:  # it must serve after the correction, without another restart
+            refusals = self.log(name).count(" node.hello_refused ")
+            self.spawn(name)
+            self.await_log(name, " node.hello_refused ", refusals)
         self.restarted, self.restarted_at = True, time.monotonic()
 
     def join_again(self, name):
