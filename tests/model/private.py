@@ -58,6 +58,7 @@ class PrivateServer(http.server.ThreadingHTTPServer):
         host, port = ADDRESS.split(":")
         super().__init__((host, int(port)), Handler)
         self.root, self.contents = directory / "git", public.contents
+        self.parents = {}  # for each app, the options that make its newest commit a parent
         for app in "shop", "site":
             registry.output_of("git", "init", "--quiet", "--bare", "--template=", self.repository(app))
         self.socket = public.context.wrap_socket(self.socket, server_side=True, do_handshake_on_connect=False)
@@ -74,10 +75,13 @@ class PrivateServer(http.server.ThreadingHTTPServer):
                                   "user.email=model@example.org", *words).strip()
 
     def commit(self, app, files, subject):
-        """Returns the ID of a commit that is on no branch yet."""
+        """Returns the ID of a commit that is on no branch yet. It has all earlier commits in its history, because
+        the cluster refuses a push that lacks the live one."""
         check_out(self.root / "work", files)
         self.git(app, "--work-tree", self.root / "work", "add", "--all")
-        return self.git(app, "commit-tree", "-m", subject, self.git(app, "write-tree"))
+        commit = self.git(app, "commit-tree", *self.parents.get(app, []), "-m", subject, self.git(app, "write-tree"))
+        self.parents[app] = ["-p", commit]
+        return commit
 
     def set_branch(self, app, branch, commit):
         self.git(app, "update-ref", f"refs/heads/{branch}", commit)
