@@ -225,9 +225,18 @@ bool database_is_stopped(const struct deploy_target *database)
 
 enum { RESTART_MS = 30000 };
 
-/* A change of the standby restarts the server, which is unhealthy meanwhile. */
+/* A change of the standby restarts the server, which is unhealthy meanwhile. From its third restart
+ * on, it counts as failed until it is back. */
 static bool may_be_restarting(const Fly__V1__AppStatus *status)
 {
+    const bool has_failed = strcmp(status->state, "failed") == 0;
+
+    for (size_t i = 0; has_failed && i < status->n_replicas; i++) {
+        const Fly__V1__Vm *vm = status->replicas[i]->vm;
+        if (vm != NULL && vm->state == FLY__V1__VM_STATE__VM_STATE_CREATING) {
+            return true;
+        }
+    }
     return strcmp(status->state, "unhealthy") == 0;
 }
 
