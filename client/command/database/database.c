@@ -20,6 +20,7 @@
 #include "client/lib/scratch.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
+#include "proto/base/clock.h"
 #include "proto/base/id.h"
 #include "proto/base/process.h"
 #include "proto/model/software.h"
@@ -240,24 +241,31 @@ static bool may_be_restarting(const Fly__V1__AppStatus *status)
     return strcmp(status->state, "unhealthy") == 0;
 }
 
+/* `user` points to the time at which a restart is overdue, which is 0 until one is seen. */
 static bool start_has_ended(void *user, const Fly__V1__AppStatus *status)
 {
-    (void)user;
-    return status->healthy > 0 ||
-           (strcmp(status->state, "starting") != 0 && !may_be_restarting(status));
+    int64_t *overdue_ms = user;
+
+    if (status->healthy > 0 || !may_be_restarting(status)) {
+        return status->healthy > 0 || strcmp(status->state, "starting") != 0;
+    }
+    if (*overdue_ms == 0) {
+        *overdue_ms = fly_clock_boot_ms() + RESTART_MS;
+    }
+    return fly_clock_boot_ms() >= *overdue_ms;
 }
 
 int database_require_running(const struct database *d)
 {
     const struct deploy_target *t = &d->app;
+    int64_t overdue_ms = 0;
     const struct app_wait wait = {.done = start_has_ended,
-                                  .timeout_ms = may_be_restarting(t->view.status)
-                                                    ? RESTART_MS
-                                                    : app_start_limit_ms(t->view.app)};
+                                  .user = &overdue_ms,
+                                  .timeout_ms = app_start_limit_ms(t->view.app)};
     struct app_view view = {0};
     int code = EXIT_DONE;
 
-    if (!start_has_ended(NULL, t->view.status)) {
+    if (!start_has_ended(&overdue_ms, t->view.status)) {
         command_step(t->command, "start_app", t->name, "waiting for %s to start", t->name);
         code = app_wait(t->command, t->owner, t->name, &wait, &view);
     }
