@@ -449,7 +449,9 @@ enum request_body request_take_body(struct request *r, char *body, size_t *size,
     while (r->chunk != CHUNK_DONE) {
         at = take_chunk_data(r, body, at, end);
         char *line = at;
-        if (r->chunk_left > 0 || memchr(line, '\n', (size_t)(end - line)) == NULL) {
+        const char *line_end = r->chunk_left > 0 ? NULL : memchr(line, '\n', (size_t)(end - line));
+        /* A long line is refused below, whether or not its end has arrived. */
+        if (line_end == NULL || line_end - line > REQUEST_CHUNK_LINE_MAX) {
             break;
         }
         line = next_line(&at, end);
