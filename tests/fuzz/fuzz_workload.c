@@ -26,7 +26,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         return 0;
     }
     FLY_CHECK(size <= WORKLOAD_BYTES_MAX && w->port <= UINT16_MAX && workload_given(&digest));
-    FLY_CHECK((w->n_command > 0 && w->command[0][0] != '\0') || w->useless != 0);
+    FLY_CHECK((w->n_command > 0 && w->command[0][0] != '\0') || w->useless != 0 ||
+              workload_is_site(w));
     for (size_t i = 0; i < w->n_env; i++) {
         FLY_CHECK(w->env[i]->name[0] != '\0' && strchr(w->env[i]->name, '=') == NULL);
     }
