@@ -16,9 +16,10 @@ static uint32_t number_of(const char *labels, const char *name, const char **res
 
     while (strncmp(at, name, strlen(name)) != 0) {
         at = strchr(at, ',');
-        if (at++ == NULL) {
+        if (at == NULL) {
             return 0;
         }
+        at++;
     }
     for (at += strlen(name); *at >= '0' && *at <= '9' && number <= UINT32_MAX; at++) {
         number = 10 * number + (uint64_t)(*at - '0');
