@@ -443,7 +443,11 @@ bool entry_put_asked(struct fly_writer *w, char asker[static FLY_SUBJECT_SIZE],
     bool asked = command->type == COMMAND_DESTROY || command->type == COMMAND_WANT;
 
     if (!asked || strcmp(asker, command->subject) == 0) {
-        return entry_put(w, command);
+        const bool fits = entry_put(w, command);
+        if (fits && entry_asker(command)) { /* a user's own key may be that of zeros */
+            memcpy(asker, command->subject, FLY_SUBJECT_SIZE);
+        }
+        return fits;
     }
     struct command teller = {.type = COMMAND_RELEASE, .vm = command->vm};
     unsigned count = batch_count(w);

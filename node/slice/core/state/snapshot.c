@@ -300,9 +300,7 @@ static bool state_possible(const struct slice_record *r)
  * is asked for its home again. */
 static bool key_possible(const struct slice_record *r)
 {
-    static const struct fly_key none;
-
-    return r->kind == RECORD_VM ? !key_equal(&r->key, &none) : key_valid(&r->key);
+    return r->kind == RECORD_VM || key_valid(&r->key);
 }
 
 /* Whether a log could have made this record. */

@@ -286,10 +286,32 @@ static void test_asker(void **state)
     assert_true(entry_put(&w, &c));
 }
 
+/* The release of a user's key of zeros reads as that user asking for what follows. */
+static void test_asker_after_key_of_zeros(void **state)
+{
+    static uint8_t data[SLICE_BATCH_BYTES_MAX];
+    const struct command release = {.type = COMMAND_RELEASE, .subject = "ada", .vm = 1};
+    const struct command destroy = {.type = COMMAND_DESTROY, .vm = 2};
+    struct batch_head head = {.boot = 1};
+    char asker[FLY_SUBJECT_SIZE] = "";
+    struct fly_writer w;
+
+    (void)state;
+    entry_begin(&w, data, sizeof data, &head);
+    assert_true(entry_put_asked(&w, asker, &release));
+    assert_true(entry_put_asked(&w, asker, &destroy));
+    struct fly_reader r = fly_reader_over(data, entry_end(&w));
+    assert_int_equal(entry_head_decode(&r, &head, NULL), FLY_OK);
+    expect_command(&r, COMMAND_RELEASE, "ada");
+    expect_command(&r, COMMAND_RELEASE, "");
+    expect_command(&r, COMMAND_DESTROY, "");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_asker),
+        cmocka_unit_test(test_asker_after_key_of_zeros),
         cmocka_unit_test(test_round_trip),
         cmocka_unit_test(test_newer_forms_stop),
         cmocka_unit_test(test_a_full_batch_takes_no_more),

@@ -516,11 +516,27 @@ static void test_version_2(void **unused)
     free(s);
 }
 
+/* A client that counts its binary keys from 0 sends this one. */
+static void test_vm_with_key_of_zeros(void **state)
+{
+    struct slice_state *s = some_state(false);
+    struct fly_writer w;
+
+    (void)state;
+    begin(&w, 4000);
+    add(&w, &(struct command){
+                .type = COMMAND_LAUNCH, .subject = "carol", .cores = 1, .memory_bytes = 1000000});
+    apply(s, &w);
+    check_fixed_point(s);
+    free(s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_round_trip),
         cmocka_unit_test(test_empty),
+        cmocka_unit_test(test_vm_with_key_of_zeros),
         cmocka_unit_test(test_every_truncation),
         cmocka_unit_test(test_every_flip),
         cmocka_unit_test(test_garbage),
