@@ -159,9 +159,9 @@ enum fly_status entry_command_check(struct fly_reader *r, struct command *out,
                                     struct fly_error *error);
 void entry_command_read(struct fly_reader *r, struct command *out);
 
-/* Whether `c` does nothing but tell who asks for each DESTROY and WANT behind it, until the next of
- * its kind: it releases the key of zeros, which is nobody's. So every node can read it, also one
- * that does not know what it tells. */
+/* Whether `c` tells who asks for each DESTROY and WANT behind it, until the next of its kind. It is
+ * a RELEASE of the key of zeros, so every node can read it. A user may have that key too, but a VM
+ * of this slice matches no record that RELEASE looks for. */
 bool entry_asker(const struct command *c);
 
 void hold_put(struct fly_writer *w, const struct hold_id *hold);

@@ -39,7 +39,7 @@ void owner_stamp_time(struct owner *o, struct owner_now now)
     const struct slice_totals *sum = slice_totals(o->state);
     const int64_t silent_ms = owner_slice_ms(o, now) - sum->slice_ms;
     const int64_t jump_ms = now.wall_ms - sum->wall_ms - silent_ms;
-    /* the key of zeros is nobody's, so this command changes nothing on a node of any version */
+    /* no key has an empty subject, so this command changes nothing on a node of any version */
     const struct command nothing = {.type = COMMAND_RELEASE};
 
     if (owner_may_speak(o) && owner_has_deadlines(o) && o->book.flight_count == 0 &&
