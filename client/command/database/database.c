@@ -226,33 +226,35 @@ bool database_is_stopped(const struct deploy_target *database)
 
 enum { RESTART_MS = 30000 };
 
-/* A change of the standby restarts the server, which is unhealthy meanwhile. From its third restart
- * on, it counts as failed until it is back. */
+/* A change of the standby restarts the server, which is unhealthy meanwhile. */
 static bool may_be_restarting(const Fly__V1__AppStatus *status)
 {
-    const bool has_failed = strcmp(status->state, "failed") == 0;
-
-    for (size_t i = 0; has_failed && i < status->n_replicas; i++) {
-        const Fly__V1__Vm *vm = status->replicas[i]->vm;
-        if (vm != NULL && vm->state == FLY__V1__VM_STATE__VM_STATE_CREATING) {
-            return true;
-        }
-    }
     return strcmp(status->state, "unhealthy") == 0;
 }
 
-/* `user` points to the time at which a restart is overdue, which is 0 until one is seen. */
+/* From its third restart on, the server counts as failed until it is back. */
+static bool restarts_as_failed(const Fly__V1__AppStatus *status)
+{
+    for (size_t i = 0; i < status->n_replicas; i++) {
+        const Fly__V1__Vm *vm = status->replicas[i]->vm;
+        if (vm != NULL && vm->state == FLY__V1__VM_STATE__VM_STATE_CREATING) {
+            return strcmp(status->state, "failed") == 0;
+        }
+    }
+    return false;
+}
+
+/* `user` points to the time at which such a restart is a crash loop; 0 until one is seen. */
 static bool start_has_ended(void *user, const Fly__V1__AppStatus *status)
 {
     int64_t *overdue_ms = user;
 
-    if (status->healthy > 0 || !may_be_restarting(status)) {
-        return status->healthy > 0 || strcmp(status->state, "starting") != 0;
+    if (restarts_as_failed(status)) {
+        *overdue_ms = *overdue_ms != 0 ? *overdue_ms : fly_clock_boot_ms() + RESTART_MS;
+        return fly_clock_boot_ms() >= *overdue_ms;
     }
-    if (*overdue_ms == 0) {
-        *overdue_ms = fly_clock_boot_ms() + RESTART_MS;
-    }
-    return fly_clock_boot_ms() >= *overdue_ms;
+    return status->healthy > 0 ||
+           (strcmp(status->state, "starting") != 0 && !may_be_restarting(status));
 }
 
 int database_require_running(const struct database *d)
@@ -261,7 +263,9 @@ int database_require_running(const struct database *d)
     int64_t overdue_ms = 0;
     const struct app_wait wait = {.done = start_has_ended,
                                   .user = &overdue_ms,
-                                  .timeout_ms = app_start_limit_ms(t->view.app)};
+                                  .timeout_ms = may_be_restarting(t->view.status)
+                                                    ? RESTART_MS
+                                                    : app_start_limit_ms(t->view.app)};
     struct app_view view = {0};
     int code = EXIT_DONE;
 
