@@ -58,6 +58,13 @@ enum {
     SOFTWARE_MEMBER_EVENTS = 18 << 8,     /* a watch reports the members */
     SOFTWARE_CLUSTER_FILE = 18 << 8,      /* the cluster's machines file */
     SOFTWARE_CONDITIONS = 18 << 8,        /* machine labels, and stored conditions of a launch */
+    SOFTWARE_ANNOUNCED_STOPS = 19 << 8,   /* a peer that stops hands over, and keeps its seat */
+    SOFTWARE_SECOND_FOUNDER = 19 << 8,    /* the successor may create the store */
+    SOFTWARE_RETIRED_SLICES = 19 << 8,    /* another peer serves the slice of a removed peer */
+    SOFTWARE_SHARING = 19 << 8,           /* whole machines, and lifetimes that can be extended */
+    SOFTWARE_DEVICES = 19 << 8,           /* numbered devices of listed machines */
+    SOFTWARE_TURNS = 19 << 8,             /* the line of launches that wait for room */
+    SOFTWARE_CORDON_REASONS = 19 << 8,    /* a cordon has an author and a reason */
 };
 
 /* Names in released headers. Every member has these features, so they gate nothing. */
