@@ -99,7 +99,16 @@ static bool key_young(struct owner *o, const struct owner_call *c, struct owner_
     if (slice_record_find(o->state, c->subject, &c->key) != SLICE_NONE) {
         return true; /* a record keeps its key alive */
     }
-    enum slice_code age = slice_key_age(o->state, &c->key, now.wall_ms);
+    const enum retirement_intake intake =
+        key_minted(&c->key) && key_home(&c->key, 0) == o->config.tag ? retirement_intake(o)
+                                                                     : RETIREMENT_OPEN;
+    if (intake == RETIREMENT_UNKNOWN) {
+        refuse(o, c, FLY_UNAVAILABLE, "the slice's new leader has not heard from the peers yet");
+        return false;
+    }
+    enum slice_code age = intake == RETIREMENT_CLOSED
+                              ? SLICE_KEY_EXPIRED
+                              : slice_key_age(o->state, &c->key, now.wall_ms);
     if (age == SLICE_OK && (c->succeeds || !key_is_timeless(&c->key))) {
         return true;
     }

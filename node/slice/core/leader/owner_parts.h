@@ -8,6 +8,7 @@
 #include "node/slice/core/base/ending.h"
 #include "node/slice/core/leader/book.h"
 #include "node/slice/core/leader/owner.h"
+#include "node/slice/core/leader/retirement.h"
 #include "node/slice/core/queue/desk.h"
 #include "proto/events/retain.h"
 
@@ -32,6 +33,7 @@ struct owner {
     char host[FLY_NAME_SIZE]; /* machine that runs workloads; "": none */
     bool conditions_allowed;
     bool awaits_labels;
+    struct retirement retirement;
     uint64_t term;
     int64_t lead_boot_ms; /* slice time = lead_slice_ms + boot clock since lead_boot_ms */
     int64_t lead_slice_ms;
