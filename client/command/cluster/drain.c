@@ -39,6 +39,7 @@ static const char no_token[] = "cannot create a token for the VM's owner";
 
 struct drain {
     bool host_leaves; /* the cluster, with its trash */
+    struct drain_limits limits;
     struct command *command;
     char slice[SLICE_SIZE]; /* of the node; "": `machine` is one */
     const char *machine;
@@ -81,6 +82,7 @@ static int find_slice(struct drain *d, const char *name)
 static bool is_there(const struct drain *d, const Fly__V1__Vm *vm)
 {
     return vm->state != FLY__V1__VM_STATE__VM_STATE_DESTROYED &&
+           (d->limits.stays == NULL || !d->limits.stays(d->limits.user, vm)) &&
            (d->slice[0] != '\0' ? strcmp(vm->slice, d->slice) == 0
                                 : strcmp(vm->machine, d->machine) == 0);
 }
@@ -289,20 +291,27 @@ static int move_all(struct drain *d)
     return code;
 }
 
-static int drain_vms(struct drain *d, struct command *command, const char *name)
+static void drain_init(struct drain *d, struct command *command, const char *name)
 {
     static const struct table_column columns[] = {
         {"VM", false}, {"NAME", false}, {"SUBJECT", false}, {"MACHINE", false}, {"RESULT", false}};
-    json_t *machines = json_array();
 
     *d = (struct drain){.command = command,
                         .host_leaves = d->host_leaves,
                         .machine = name,
                         .table = table_create(columns, FLY_ARRAY_COUNT(columns)),
                         .array = json_array()};
-    FLY_CHECK(machines != NULL && d->array != NULL);
+    FLY_CHECK(d->array != NULL);
     TABLE_RANK(d->table, "SUBJECT", "MACHINE");
+}
+
+static int drain_vms(struct drain *d, struct command *command, const char *name)
+{
+    json_t *machines = json_array();
     uint32_t slice = 0;
+
+    FLY_CHECK(machines != NULL);
+    drain_init(d, command, name);
     int code = cordon_ask(command, name, true, machines, &slice);
     json_decref(machines);
     if (slice != 0) {
@@ -336,6 +345,28 @@ int drain_node(struct command *command, const char *name)
     code = code == EXIT_DONE
                ? vacate_host(command, name, (uint32_t)strtoul(d.slice, NULL, 16), &d.copies_stay)
                : code;
+    drain_fini(&d);
+    return code;
+}
+
+int drain_slice(struct command *command, const char *slice, struct drain_limits limits)
+{
+    static struct drain d;
+    char name[sizeof "slice " + SLICE_SIZE];
+
+    (void)snprintf(name, sizeof name, "slice %.6s", slice);
+    drain_init(&d, command, limits.host != NULL ? limits.host : name);
+    (void)fly_copy_string(d.slice, sizeof d.slice, slice);
+    d.host_leaves = true;
+    d.limits = limits;
+    int code = move_all(&d);
+    if (json_array_size(d.array) > 0) {
+        table_print(d.table, stderr);
+    }
+    if (code == EXIT_DONE && limits.host != NULL) {
+        code =
+            vacate_host(command, limits.host, (uint32_t)strtoul(slice, NULL, 16), &d.copies_stay);
+    }
     drain_fini(&d);
     return code;
 }
