@@ -87,6 +87,13 @@ bool removal_runs_programs(const struct removal_cluster *cluster, const struct r
     return false;
 }
 
+bool removal_never_hosted(const struct removal_cluster *cluster, const struct removal_node *node)
+{
+    const Fly__V1__SliceInfo *slice = removal_slice(cluster, node->slice);
+
+    return slice != NULL && slice->never_hosted && !removal_runs_programs(cluster, node);
+}
+
 static bool lists_its_disk(const struct audit *a)
 {
     return is_up(a) && removal_runs_programs(a->cluster, a->node);
@@ -394,6 +401,27 @@ static bool has_reported(const struct audit *a)
            !lists(d->queues->unreachable, d->queues->n_unreachable, a->node->slice);
 }
 
+/* Without programs, a peer has nothing but its slice, which any leader of that slice can list. */
+static void audit_unlisted(const struct audit *a)
+{
+    const struct removal_data *d = a->data;
+
+    if (!removal_never_hosted(a->cluster, a->node)) {
+        if (!lists_its_disk(a)) {
+            losses_add(a->losses, "unchecked", NULL, NULL,
+                       "whatever else %s has, such as snapshots, queues, and volumes that no app "
+                       "mounts: the node %s, so it cannot list them",
+                       a->node->name, is_up(a) ? "runs no programs now" : "is down");
+        }
+    } else if (d->vms_unknown ||
+               strcmp(removal_slice(a->cluster, a->node->slice)->state, "serving") != 0 ||
+               lists(d->queues->unreachable, d->queues->n_unreachable, a->node->slice)) {
+        losses_add(a->losses, "unchecked", NULL, NULL,
+                   "the VMs and queues of %s: no node serves its slice, so none can list them",
+                   a->node->name);
+    }
+}
+
 enum fly_status removal_losses(const struct removal_cluster *cluster,
                                const struct removal_data *data, const struct removal_node *node,
                                struct losses *out, struct fly_error *error)
@@ -432,11 +460,8 @@ enum fly_status removal_losses(const struct removal_cluster *cluster,
     if (a.slice != 0 && node->state != REMOVAL_LIVE) {
         audit_releases(&a);
     }
-    if (a.slice != 0 && !lists_its_disk(&a)) {
-        losses_add(out, "unchecked", NULL, NULL,
-                   "whatever else %s has, such as snapshots, queues, and volumes that no app "
-                   "mounts: the node %s, so it cannot list them",
-                   node->name, is_up(&a) ? "runs no programs now" : "is down");
+    if (a.slice != 0) {
+        audit_unlisted(&a);
     }
     return FLY_OK;
 }

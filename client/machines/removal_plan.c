@@ -313,6 +313,25 @@ static enum fly_status check_keys(const Fly__V1__ListKeysReply *keys,
                                "restore the cluster from a backup");
 }
 
+const char *removal_last_key_holder(const struct removal_cluster *cluster,
+                                    const struct removal_node *node)
+{
+    const char *last = NULL;
+    size_t count = 0;
+    bool may_hold_keys = true; /* an absent node may be unlisted */
+
+    for (size_t i = 0; i < cluster->keys->n_nodes; i++) {
+        const Fly__V1__KeyNode *other = cluster->keys->nodes[i];
+        if (node->id[0] != '\0' ? same(other->id, node->id) : same(other->name, node->name)) {
+            may_hold_keys = other->admits;
+        } else if (other->admits) {
+            last = other->name;
+            count++;
+        }
+    }
+    return may_hold_keys && count == 1 ? last : NULL;
+}
+
 static enum fly_status check_quorum(const Fly__V1__ReplicasReply *store,
                                     const struct removal_node *node, struct fly_error *error)
 {

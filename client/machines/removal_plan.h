@@ -65,6 +65,10 @@ const Fly__V1__Member *removal_member(const struct removal_cluster *cluster,
 enum fly_status removal_check(const struct removal_cluster *cluster,
                               const struct removal_node *node, struct fly_error *error);
 
+/* The only key holder that the removal of another one leaves. NULL: there is no such case. */
+const char *removal_last_key_holder(const struct removal_cluster *cluster,
+                                    const struct removal_node *node);
+
 enum slice_fate {
     SLICE_ABSENT,
     SLICE_FORGOTTEN,
@@ -97,6 +101,8 @@ enum fly_status removal_losses(const struct removal_cluster *cluster,
                                struct losses *out, struct fly_error *error);
 /* False also for a moment after the edge or the node has started. */
 bool removal_runs_programs(const struct removal_cluster *cluster, const struct removal_node *node);
+/* False also if the node's past is unknown. */
+bool removal_never_hosted(const struct removal_cluster *cluster, const struct removal_node *node);
 /* Whether `name` has the form of a loss's name. */
 bool loss_name_ok(const char *name);
 

@@ -6,6 +6,7 @@
 #include "node/admin/row_status.h"
 #include "node/cluster/peers/answer.h"
 #include "node/loop/node_parts.h"
+#include "node/slice/publish.h"
 #include "proto/base/check.h"
 
 struct slice_message {
@@ -67,6 +68,7 @@ static void fill_slice(struct node *n, struct slice_message *m, const struct str
                                   : m->pb.owner;
     m->pb.first = st->tag == n->identity.record.root_tag;
     m->pb.records_keys = st->tag == router_key_home(n->router);
+    m->pb.never_hosted = publish_never_hosted(front_ledger(n->front), st->tag);
     m->pb.incarnation = st->incarnation;
     m->pb.seq = last;
     int64_t stale_ms = st->local ? 0 : follow_stale_ms(&st->follow, now_ms);

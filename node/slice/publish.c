@@ -5,6 +5,7 @@
 #include "node/inventory/cordons.h"
 
 enum { UNOWNED_NAMES_MAX = 8 };
+enum { PEER_NEVER_HOSTED = 1 << 0 }; /* a flag of LEDGER_PEER, which is stored and sent */
 
 static uint32_t source_flag(const struct inventory_machine *row)
 {
@@ -99,9 +100,30 @@ void publish_machines(struct ledger *l, const struct reconcile *r, bool settled,
     ledger_sweep(l, LEDGER_MACHINE, r->slice, r->terms.current ? 0 : LEDGER_OF_CLUSTER, wall_ms);
 }
 
+bool publish_never_hosted(const struct ledger *l, uint32_t slice)
+{
+    const struct ledger_entry *peer = ledger_find(l, LEDGER_PEER, slice, "");
+
+    return peer != NULL && (peer->flags & PEER_NEVER_HOSTED) != 0;
+}
+
+/* Only a new peer knows its past. A start as a host clears the flag for good, and so does a start
+ * of an earlier release, which states the entry without flags. */
+static uint32_t peer_flags(const struct ledger *l, const struct reconcile *r)
+{
+    const bool is_new = ledger_find(l, LEDGER_PEER, r->slice, "") == NULL && host_founded(r->host);
+
+    return r->inventory->host == 0 && (is_new || publish_never_hosted(l, r->slice))
+               ? PEER_NEVER_HOSTED
+               : 0;
+}
+
 void publish_peer(struct ledger *l, const struct reconcile *r, int64_t wall_ms)
 {
-    ledger_put(l, (struct ledger_entry){.kind = LEDGER_PEER, .slice = r->slice}, wall_ms);
+    const struct ledger_entry peer = {
+        .kind = LEDGER_PEER, .slice = r->slice, .flags = peer_flags(l, r)};
+
+    ledger_put(l, peer, wall_ms);
     for (size_t place = 0; place < r->inventory->machine_count; place++) {
         const struct inventory_machine *row = &r->inventory->machines[place];
         struct ledger_entry e = {.kind = LEDGER_ROW,

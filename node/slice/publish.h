@@ -19,5 +19,7 @@ void publish_peer(struct ledger *l, const struct reconcile *r, int64_t wall_ms);
 /* States the first few unowned rows. The catalog has the machines of peers that keep no ledger. */
 void publish_unowned(struct ledger *l, uint32_t slice, const struct assignment *assignment,
                      const struct catalog *catalog, int64_t wall_ms);
+/* Whether the slice's peer has never been a host. False also if its past is unknown. */
+bool publish_never_hosted(const struct ledger *l, uint32_t slice);
 
 #endif

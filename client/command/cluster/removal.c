@@ -154,6 +154,7 @@ static enum fly_status survey_with_host(struct removal *r, struct fly_error *err
             return error->status;
         }
     } while (is_host && !removal_runs_programs(&r->survey.cluster, &r->node) &&
+             !removal_never_hosted(&r->survey.cluster, &r->node) &&
              fly_clock_boot_ms() < until_ms && session_pause(PAUSE_MS));
     return FLY_OK;
 }
@@ -229,6 +230,19 @@ static enum fly_status check_losses(struct removal *r, struct fly_error *error)
                                       r->node.name, count, count == 1 ? "" : "es");
 }
 
+static void warn_of_last_key_holder(const struct removal *r)
+{
+    const char *holder = removal_last_key_holder(&r->survey.cluster, &r->node);
+
+    if (holder != NULL && r->node.state != REMOVAL_REVOKED) {
+        command_say(
+            r->command,
+            "without %s, only %s holds the cluster's keys, and its loss would end joins, "
+            "removals and new tokens: run 'flyrpc cluster keys share NODE' for another peer",
+            r->node.name, holder);
+    }
+}
+
 enum fly_status removal_prepare(struct removal *r, struct fly_error *error)
 {
     if (survey_cluster(&r->survey, r->command, error) != FLY_OK ||
@@ -236,6 +250,7 @@ enum fly_status removal_prepare(struct removal *r, struct fly_error *error)
         await(r, SETTLE_MS, find_node, error) != FLY_OK) {
         return error->status;
     }
+    warn_of_last_key_holder(r);
     const Fly__V1__Member *member = removal_member(&r->survey.cluster, &r->node);
     if (member != NULL && member->self &&
         (await(r, SETTLE_MS, find_losses, error) != FLY_OK || change_edge(r, error) != FLY_OK)) {

@@ -58,6 +58,10 @@ run_line() {
 
 follow_page "$root/docs/guides/LAN.md" '[0-9]'
 
+step "the replacement leaves two key holders"
+expect_exit 0 on_machine laptop flyrpc members --json
+expect_json '[.[] | select(.state == "alive" and (.roles | index("admit")))] | length == 2'
+
 step "the watcher outlives the change of peers"
 wait_for 30 "its join" grep -q ' member_joined  name=delta' "$tmp/events"
 run_line laptop "flyrpc launch --region AMS --memory 1 --cores 1"

@@ -399,12 +399,49 @@ static void test_slices(void **state)
     assert_false(loss_name_ok("volumes"));
 }
 
+static void test_peer_that_never_hosted(void **state)
+{
+    static char *gamma[] = {"00000c"};
+
+    (void)state;
+    expect_node("gamma", REMOVAL_LIVE, "00000c");
+    w.machine[GAMMA].programs = false;
+    expect_losses(REMOVAL_LIVE, "unchecked");
+    w.slice[GAMMA].never_hosted = true;
+    expect_losses(REMOVAL_LIVE, "");
+    expect_losses(REMOVAL_DOWN, "");
+    w.queues.unreachable = gamma;
+    w.queues.n_unreachable = 1;
+    expect_losses(REMOVAL_DOWN, "unchecked");
+    w.queues.n_unreachable = 0;
+    w.slice[GAMMA].state = "unreachable";
+    expect_losses(REMOVAL_DOWN, "unchecked");
+    w.slice[GAMMA].state = "serving";
+    w.machine[GAMMA].programs = true; /* the edge's ledger is behind */
+    expect_losses(REMOVAL_DOWN, "unchecked");
+}
+
+static void test_last_key_holder(void **state)
+{
+    (void)state;
+    expect_node("gamma", REMOVAL_LIVE, "00000c");
+    assert_null(removal_last_key_holder(&w.cluster, &w.node));
+    w.holder[BETA].admits = false;
+    assert_string_equal(removal_last_key_holder(&w.cluster, &w.node), "alpha");
+    w.holder[GAMMA].admits = false;
+    assert_null(removal_last_key_holder(&w.cluster, &w.node));
+    gossip_drops_gamma();
+    assert_string_equal(removal_last_key_holder(&w.cluster, &w.node), "alpha");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(test_names, set_up),
         cmocka_unit_test_setup(test_node_that_gossip_has_dropped, set_up),
         cmocka_unit_test_setup(test_refusals, set_up),
+        cmocka_unit_test_setup(test_peer_that_never_hosted, set_up),
+        cmocka_unit_test_setup(test_last_key_holder, set_up),
         cmocka_unit_test_setup(test_volumes, set_up),
         cmocka_unit_test_setup(test_copies, set_up),
         cmocka_unit_test_setup(test_files_of_replicas, set_up),
