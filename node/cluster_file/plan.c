@@ -4,6 +4,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/inventory/inventory_sheet.h"
+
+enum { OWN_WARNINGS_MAX = 4 };
+
 typedef const struct inventory_machine *row_pointer;
 
 struct pairing {
@@ -109,19 +113,80 @@ static void add_change(Fly__V1__ApplyMachinesReply *reply, row_pointer before, r
     }
 }
 
-static void add_warnings(const struct inventory *next, Fly__V1__ApplyMachinesReply *reply,
-                         struct pool *pool)
+static void warn(Fly__V1__ApplyMachinesReply *reply, const char *text, struct pool *pool)
+{
+    reply->warnings[reply->n_warnings++] = pool_text(pool, text);
+}
+
+static void check_numbers(const struct inventory *next, Fly__V1__ApplyMachinesReply *reply,
+                          struct pool *pool)
+{
+    row_pointer first = NULL;
+    char more[32] = "";
+    char text[256];
+
+    for (size_t i = 0; i < next->machine_count; i++) {
+        if (inventory_sheet_is_numeral(next->machines[i].address)) {
+            first = first != NULL ? first : &next->machines[i];
+            reply->numeric_addresses++;
+        }
+    }
+    if (first == NULL) {
+        return;
+    }
+    if (reply->numeric_addresses > 1) {
+        (void)snprintf(more, sizeof more, " and of %u more", reply->numeric_addresses - 1);
+    }
+    (void)snprintf(text, sizeof text,
+                   "the address of machine %s%s is a number: a spreadsheet may have removed its "
+                   "points, so import that column as text",
+                   first->name, more);
+    warn(reply, text, pool);
+}
+
+/* A column with another title is ignored, which empties it in every row. */
+static void check_erasures(const struct pairing *p, const struct inventory *next,
+                           Fly__V1__ApplyMachinesReply *reply, struct pool *pool)
+{
+    bool had_address = false;
+    bool had_labels = false;
+    bool has_address = false;
+    bool has_labels = false;
+
+    for (size_t i = 0; i < next->machine_count; i++) {
+        had_address |= p->before[i] != NULL && p->before[i]->address[0] != '\0';
+        had_labels |= p->before[i] != NULL && p->before[i]->labels[0] != '\0';
+        has_address |= next->machines[i].address[0] != '\0';
+        has_labels |= next->machines[i].labels[0] != '\0';
+    }
+    reply->erases_addresses = had_address && !has_address;
+    reply->erases_labels = had_labels && !has_labels;
+    if (reply->erases_addresses) {
+        warn(reply, "the file erases all addresses: no row has a value in a column 'address'",
+             pool);
+    }
+    if (reply->erases_labels) {
+        warn(reply, "the file erases all labels: no row has a label in a column 'labels'", pool);
+    }
+}
+
+/* The warnings about the whole file come last, where a long list does not hide them. */
+static void add_warnings(const struct pairing *p, const struct inventory *next,
+                         Fly__V1__ApplyMachinesReply *reply, struct pool *pool)
 {
     char text[64];
 
-    reply->warnings = (char **)pool_take(pool, next->warning_count + 1, sizeof(char *));
+    reply->warnings =
+        (char **)pool_take(pool, next->warning_count + OWN_WARNINGS_MAX, sizeof(char *));
     for (; reply->n_warnings < next->warning_count; reply->n_warnings++) {
         reply->warnings[reply->n_warnings] = next->warnings[reply->n_warnings];
     }
     if (next->warnings_lost > 0) {
         (void)snprintf(text, sizeof text, "further warnings: %zu", next->warnings_lost);
-        reply->warnings[reply->n_warnings++] = pool_text(pool, text);
+        warn(reply, text, pool);
     }
+    check_numbers(next, reply, pool);
+    check_erasures(p, next, reply, pool);
 }
 
 void file_plan(const struct cluster_file *stored, const struct catalog *catalog,
@@ -161,5 +226,5 @@ void file_plan(const struct cluster_file *stored, const struct catalog *catalog,
             add_change(reply, NULL, &rows[i], pool);
         }
     }
-    add_warnings(next, reply, pool);
+    add_warnings(&p, next, reply, pool);
 }

@@ -189,8 +189,15 @@ static enum fly_status take_header_column(struct parse *parse, const char *name,
         table->secretive = true;
         return FLY_OK;
     }
+    csv_quote(name, strlen(name), shown);
+    for (const struct csv_hint *hint = table->hints; hint != NULL && hint->title != NULL; hint++) {
+        if (fly_text_same_name(name, hint->title)) {
+            csv_warn(table, "column '%s' is unknown and is ignored; did you mean '%s'?", shown,
+                     hint->column);
+            return FLY_OK;
+        }
+    }
     if (++parse->unknown_count <= NAMED_UNKNOWN_MAX) {
-        csv_quote(name, strlen(name), shown);
         csv_warn(table, "column '%s' is unknown and is ignored", shown);
     } else if (parse->unknown_count == NAMED_UNKNOWN_MAX + 1) {
         csv_warn(table, "further columns are unknown and are ignored");
@@ -261,6 +268,25 @@ static bool has_words(const struct csv_table *table, const struct csv_field *fie
     return (flags_of(table, field->rank) & CSV_WORDS) != 0;
 }
 
+static void unify_blanks(struct csv_field *field)
+{
+    size_t used = 0;
+
+    for (size_t at = 0, step = 0; at < field->size; at += step) {
+        uint32_t c = 0;
+        step = fly_text_next(field->text + at, field->size - at, &c);
+        if (step > 0 && fly_text_blank(c)) {
+            field->text[used++] = ' ';
+        } else {
+            step = step > 0 ? step : 1;
+            memmove(field->text + used, field->text + at, step);
+            used += step;
+        }
+    }
+    field->text[used] = '\0';
+    field->size = used;
+}
+
 static void take_field(void *data, size_t size, void *user)
 {
     struct parse *parse = user;
@@ -289,8 +315,8 @@ static void take_field(void *data, size_t size, void *user)
     }
     struct csv_field *field = &table->fields[parse->slots[parse->field_count - 1]];
     field->line = parse->line;
-    field->fault = text.size > INVENTORY_FIELD_SIZE_MAX ? "is too long" : text_fault(text);
-    if (text.size > INVENTORY_FIELD_SIZE_MAX) {
+    const bool too_long = text.size > INVENTORY_FIELD_SIZE_MAX;
+    if (too_long) {
         text.size = 0;
         if (is_strict(table, parse->slots[parse->field_count - 1])) {
             parse->long_column = parse->field_count;
@@ -299,6 +325,12 @@ static void take_field(void *data, size_t size, void *user)
     field->size = text.size;
     memcpy(field->text, text.data, text.size);
     field->text[text.size] = '\0';
+    if ((flags_of(table, field->rank) & CSV_LIST) != 0) {
+        unify_blanks(field);
+    }
+    field->fault = too_long
+                       ? "is too long"
+                       : text_fault((struct fly_bytes){(const uint8_t *)field->text, field->size});
     if (field->fault == NULL && !has_words(table, field)) {
         field->size = inventory_sheet_plain(field->text);
     }

@@ -36,6 +36,14 @@ enum {
     /* Older releases ignored this column, so it must not change how the rest of a file is read.
      * The caller looks at the field's `fault`. */
     CSV_LENIENT = 0x1000,
+    CSV_LIST =
+        0x2000, /* every kind of blank, such as a no-break space or a line break, is a space */
+};
+
+/* A title that is ignored, but probably means this column. A list ends with a NULL title. */
+struct csv_hint {
+    const char *title;
+    const char *column;
 };
 
 struct csv_field {
@@ -61,15 +69,16 @@ struct csv_table {
     size_t known_count;
     struct inventory *warn_to;
     struct fly_error *error;
-    uint32_t line;  /* of the row in hand */
-    char separator; /* of the file's fields */
-    bool secretive; /* the file has credential columns: no value is ever quoted */
-    bool loose;     /* a column is missing, so that other titles count too */
+    const struct csv_hint *hints; /* may be NULL */
+    uint32_t line;                /* of the row in hand */
+    char separator;               /* of the file's fields */
+    bool secretive;               /* the file has credential columns: no value is ever quoted */
+    bool loose;                   /* a column is missing, so that other titles count too */
     struct csv_field fields[CSV_SLOTS_MAX]; /* by slot */
 };
 
 /* Parses text; calls `header` when the columns are known, then `row` for each row. The caller has
- * set the first five members of `table` and zeroed the rest; it is large: keep it on the heap.
+ * set the first six members of `table` and zeroed the rest; it is large: keep it on the heap.
  * Errors name file, line and column. */
 enum fly_status csv_parse_table(struct csv_table *table, struct fly_bytes text, csv_row_fn *header,
                                 csv_row_fn *row, void *user);

@@ -65,11 +65,17 @@ static const struct csv_column columns[] = {
     {"memory_allocated_bytes", MEMORY_ALLOCATED},
     {"memory_allocated", MEMORY_ALLOCATED | CSV_OTHER | CSV_UNIT},
     {"status", STATUS},
-    {"labels", LABELS | CSV_SPARE | CSV_LENIENT},
+    {"labels", LABELS | CSV_SPARE | CSV_LENIENT | CSV_LIST},
     /* the ancestor's, of no use here */
     {"scheme", CSV_DROPPED},
     {"datacenter", CSV_DROPPED},
     {"wait_time", CSV_DROPPED},
+};
+
+/* These are not read as our columns, because that would change the machines of existing files. */
+static const struct csv_hint hints[] = {
+    {"ip", "address"},  {"ip_address", "address"}, {"ipv4", "address"},
+    {"tags", "labels"}, {"label", "labels"},       {NULL, NULL},
 };
 
 struct rows {
@@ -505,6 +511,12 @@ static enum fly_status take_row(void *user, struct csv_table *table)
                  machine.name,
                  (unsigned long long)(machine.memory_bytes + machine.memory_reserved_bytes));
     }
+    /* The plan of the cluster's file has one warning for all such rows. */
+    if (!rows->inventory->for_cluster && inventory_sheet_is_numeral(machine.address)) {
+        csv_warn(table,
+                 "machine %s: its address is a number: a spreadsheet may have removed its points",
+                 machine.name);
+    }
     take_status(table, &machine);
     take_labels(table, &machine);
     if (!inventory_reserve((void **)&rows->machines, &rows->room, rows->count, sizeof machine)) {
@@ -568,6 +580,7 @@ enum fly_status inventory_parse_machines(struct inventory *inventory, const char
         table->file = name;
         table->known = columns;
         table->known_count = FLY_ARRAY_COUNT(columns);
+        table->hints = hints;
         table->warn_to = inventory;
         table->error = error;
         status = csv_parse_table(table, text, take_header, take_row, &rows);

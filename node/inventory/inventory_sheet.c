@@ -347,6 +347,19 @@ bool inventory_sheet_number(const char *text, char separator, uint64_t *out, boo
            (separator == '\t' && read_number(text, ',', out, rounded));
 }
 
+bool inventory_sheet_is_numeral(const char *text)
+{
+    const char *rest = text + strspn(text, "0123456789");
+
+    if (rest == text || *rest == '\0') {
+        return rest > text;
+    }
+    if (*rest == '.' || *rest == ',') {
+        rest += 1 + strspn(rest + 1, "0123456789");
+    }
+    return strncasecmp(rest, "e+", 2) == 0 && exponent_of(rest) >= 0;
+}
+
 bool inventory_sheet_doubtful(const char *text, char separator)
 {
     const char *mark = strpbrk(text, ".,");

@@ -43,6 +43,9 @@ size_t inventory_sheet_plain(char *text);
 /* A whole number as a cell of such a file shows it; false: it is none. `rounded`: a spreadsheet may
  * have left out digits. */
 bool inventory_sheet_number(const char *text, char separator, uint64_t *out, bool *rounded);
+/* Whether the text is only digits, or has the form 1.92168E+11, as an IPv4 address does after a
+ * spreadsheet has read its points as thousands separators. */
+bool inventory_sheet_is_numeral(const char *text);
 /* Bytes: "64 GB", "1,024 MB" or "62.5", which is in `unit`. False also where that has two readings,
  * but for "1,024" between tabs: files are there in which it is a thousand and more. */
 bool inventory_sheet_size(const char *text, char separator, const char *unit, uint64_t *out);

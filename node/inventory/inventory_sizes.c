@@ -60,6 +60,19 @@ static bool has_unit(const struct csv_field *field)
     return field->size > 0 && isalpha((unsigned char)field->text[field->size - 1]) != 0;
 }
 
+/* "32 GB DDR3" */
+static bool continues_after_unit(const struct csv_field *field)
+{
+    const char *unit = field->text + strspn(field->text, "0123456789., ");
+    const char *rest = unit;
+
+    while (isalpha((unsigned char)*rest) != 0) {
+        rest++;
+    }
+    return unit > field->text && rest > unit && strchr("bBkKmMgGtT", *unit) != NULL &&
+           *rest != '\0';
+}
+
 /* No machine is smaller than a VM: such a number was meant in another unit. */
 static enum fly_status refuse_small(struct csv_table *table, int slot, uint64_t bytes)
 {
@@ -112,6 +125,10 @@ enum fly_status sizes_take_memory(struct csv_table *table, struct inventory_mach
 
     const struct csv_field *field = &table->fields[slot];
 
+    if (continues_after_unit(field) && !fly_size_parse(field->text, &total)) {
+        return csv_refuse_value(table, slot,
+                                "has text after its unit: write only the size, such as 64GB");
+    }
     if (slot == MEMORY_WITH_UNIT && field->unit[0] == '\0' && !has_unit(field)) {
         return csv_refuse_value(table, slot, "has no unit: append GB, MB or B");
     }

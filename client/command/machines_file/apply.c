@@ -29,7 +29,7 @@ static const struct argp_option options[] = {
     {"plan", KEY_PLAN, NULL, 0, "Show what would change, and change nothing", 0},
     {"region", KEY_REGION, "CODE", 0, "Region of the rows that have none", 0},
     {"replaces", KEY_REPLACES, "VERSION", 0, "Replace only this version (0: there is no file)", 0},
-    {"yes", KEY_YES, NULL, 0, "Confirm that the file may remove machines", 0},
+    {"yes", KEY_YES, NULL, 0, "Let the file remove machines, or all addresses or labels", 0},
     {"detach", KEY_DETACH, NULL, 0, "Do not wait for the peers to divide the rows", 0},
     {0},
 };
@@ -268,6 +268,20 @@ static int confirm(struct command *command, const Fly__V1__ApplyMachinesReply *p
     return session_interrupted() ? EXIT_INTERRUPTED : EXIT_ERROR;
 }
 
+/* A script only gets the plan's warning, because applying the earlier file restores these values.
+ */
+static int confirm_erasure(struct command *command, const Fly__V1__ApplyMachinesReply *plan)
+{
+    const char *what = !plan->erases_labels     ? "addresses"
+                       : plan->erases_addresses ? "addresses and labels"
+                                                : "labels";
+
+    if (command_confirm(command, "Apply the file, and erase all %s?", what)) {
+        return EXIT_DONE;
+    }
+    return session_interrupted() ? EXIT_INTERRUPTED : EXIT_ERROR;
+}
+
 static int store(struct command *command, struct input *input, Fly__V1__ApplyMachinesReply *plan)
 {
     Fly__V1__ApplyMachinesRequest *request = &input->request;
@@ -279,6 +293,8 @@ static int store(struct command *command, struct input *input, Fly__V1__ApplyMac
     if (!request->confirmed && (plan->removed > 0 || plan->damaged)) {
         code = confirm(command, plan);
         request->confirmed = true;
+    } else if (!request->confirmed && (plan->erases_addresses || plan->erases_labels)) {
+        code = confirm_erasure(command, plan);
     }
     if (code == EXIT_DONE && (count_changes(plan) > 0 || plan->damaged)) {
         code = send_file(command, request, &reply);

@@ -59,11 +59,13 @@ json_t *shape_machines_applied(const Fly__V1__ApplyMachinesReply *reply, bool pl
     for (size_t i = 0; i < reply->n_warnings; i++) {
         (void)json_array_append_new(warnings, shape_text(reply->warnings[i]));
     }
-    return json_pack("{s:b,s:I,s:I,s:I,s:I,s:I,s:I,s:b,s:o,s:o}", "plan", plan, "version",
-                     (json_int_t)reply->version, "machines", (json_int_t)reply->machines, "added",
-                     (json_int_t)reply->added, "changed", (json_int_t)reply->changed, "renamed",
-                     (json_int_t)reply->renamed, "removed", (json_int_t)reply->removed,
-                     "replaces_damaged", reply->damaged, "changes", changes, "warnings", warnings);
+    return json_pack("{s:b,s:I,s:I,s:I,s:I,s:I,s:I,s:b,s:o,s:o,s:I,s:b,s:b}", "plan", plan,
+                     "version", (json_int_t)reply->version, "machines", (json_int_t)reply->machines,
+                     "added", (json_int_t)reply->added, "changed", (json_int_t)reply->changed,
+                     "renamed", (json_int_t)reply->renamed, "removed", (json_int_t)reply->removed,
+                     "replaces_damaged", reply->damaged, "changes", changes, "warnings", warnings,
+                     "numeric_addresses", (json_int_t)reply->numeric_addresses, "erases_addresses",
+                     reply->erases_addresses, "erases_labels", reply->erases_labels);
 }
 
 /* A leading apostrophe makes a cell text, for the reader as for a spreadsheet. */
@@ -71,7 +73,7 @@ static void put_cell(FILE *out, const char *text, char comma)
 {
     const char *quote = strpbrk(text, comma == ',' ? ",\"" : "\"") != NULL ? "\"" : "";
 
-    (void)fprintf(out, "%s%s", quote, strspn(text, "'=+@") > 0 ? "'" : "");
+    (void)fprintf(out, "%s%s", quote, strspn(text, "'=+-@") > 0 ? "'" : "");
     for (; *text != '\0'; text++) {
         if (*text == '"') {
             (void)fputc('"', out);

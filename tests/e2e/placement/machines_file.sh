@@ -90,7 +90,7 @@ start_node a
 stored '.version == 5'
 stop_node a
 rm "$tmp/a/state/cluster-file"
-start_node a
+start_node a --http "${dash_url#http://}"
 expect_exit 1 flyrpc machines export
 expect_text "$err" "lost their copies"
 run flyrpc doctor --json
@@ -98,4 +98,25 @@ expect_json 'any(.code | ascii_upcase? == "MACHINES_FILE_DAMAGED")'
 apply 1 long.csv
 apply 0 long.csv --yes
 stored '.version == 6'
+
+step "the export keeps a leading hyphen as text, and an apply notices a spreadsheet's changes"
+printf 'name,region,cores,memory,address,labels\nm2,SIN,2,8GB,192.168.100.101,-old\n' >full.csv
+apply 0 full.csv
+flyrpc machines export >export.csv
+expect_text export.csv ",'-old"
+apply 0 export.csv --json
+expect_json '.changed == 0 and .numeric_addresses == 0 and (.erases_addresses or .erases_labels | not)'
+tr -d . <export.csv >number.csv
+apply 0 number.csv --plan --json
+expect_json '.numeric_addresses == 1'
+expect_text "$err" "warning: the address of machine m2 is a number"
+sed '1s/address,labels/IP,tags/' full.csv >titles.csv
+dash PUT '/v1/machines/file?plan=true' -T titles.csv
+expect_json '.erases_addresses and .erases_labels and (.warnings | length) == 4'
+expect_exit 1 sh -c 'echo n | script -qec "flyrpc machines apply titles.csv" /dev/null'
+expect_text "$out" "erase all addresses and labels? [y/N]"
+stored '.rows[0].labels == ["-old"]'
+apply 0 titles.csv
+expect_text "$err" "warning: the file erases all labels"
+stored '.rows[0].labels == []'
 stop_node a

@@ -146,6 +146,11 @@ static const struct refusal bad_machines[] = {
      "m.csv:1: column 'region' is missing"},
     {"memory without a unit", "name,region,cores,memory\na,SIN,1,64\n",
      "m.csv:2: memory: '64' has no unit: append GB, MB or B"},
+    {"memory with its kind", "name,region,cores,memory\na,SIN,1,32 GB DDR3\n",
+     "m.csv:2: memory: '32 GB DDR3' has text after its unit: write only the size, such as 64GB"},
+    {"memory with its modules", "name,region,cores,memory_gb\na,SIN,1,32GB (2x16GB)\n",
+     "m.csv:2: memory_gb: '32GB (2x16GB)' has text after its unit: write only the size, such as "
+     "64GB"},
     {"a workbook", "PK\3\4....", "m.csv: is a workbook, not a table: save it as CSV"},
     {"JSON", " [\n {\"name\":1}]", "m.csv: is JSON, not a table: save it as CSV"},
     {"a web page", "<!DOCTYPE html>\n<p>",
@@ -646,6 +651,9 @@ static void test_labels(void **state)
         size_t warnings;
     } files[] = {
         {"labels," MACHINES_HEAD "ssd gpu=a100,a,SIN,1,8GB\n", "gpu=a100,ssd", 0},
+        {"labels," MACHINES_HEAD "ssd\u00a0gpu=a100,a,SIN,1,8GB\n", "gpu=a100,ssd", 0},
+        {"labels," MACHINES_HEAD "\"ssd\r\ngpu=a100\",a,SIN,1,8GB\n", "gpu=a100,ssd", 0},
+        {"labels," MACHINES_HEAD "'-old ssd,a,SIN,1,8GB\n", "-old,ssd", 0},
         {"labels," MACHINES_HEAD "<none>,a,SIN,1,8GB\n", "", 0},
         {"labels," MACHINES_HEAD "#1 ssd,a,SIN,1,8GB\n", "ssd", 1},
         {"labels," MACHINES_HEAD "caf\351,a,SIN,1,8GB\n", "", 1},

@@ -277,12 +277,48 @@ static void test_decimal_comma(void **state)
     inventory_fini(&inventory);
 }
 
+static void test_warnings(void **state)
+{
+    static const struct {
+        const char *title;
+        const char *cell;
+        const char *warning; /* NULL: none */
+    } rows[] = {
+        {"address", "192168100101", "its address is a number"},
+        {"address", "1,92168E+11", "its address is a number"},
+        {"address", "192.168.100.101", NULL},
+        {"address", "1e5", NULL},
+        {"address", "", NULL},
+        {"IP", "10.0.0.1", "column 'IP' is unknown and is ignored; did you mean 'address'?"},
+        {"IP Address", "10.0.0.1", "did you mean 'address'?"},
+        {"Tags", "ssd", "did you mean 'labels'?"},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(rows); i++) {
+        struct inventory inventory = {0};
+        struct fly_error error = {0};
+        char text[128];
+        (void)snprintf(text, sizeof text, "name;region;cores;memory;%s\na;SIN;1;8GB;%s\n",
+                       rows[i].title, rows[i].cell);
+        assert_int_equal(inventory_load_regions(&inventory, "", &error), FLY_OK);
+        assert_int_equal(inventory_parse_machines(&inventory, "m.csv", bytes_of(text), &error),
+                         FLY_OK);
+        assert_int_equal(inventory.warning_count, rows[i].warning != NULL);
+        if (rows[i].warning != NULL && strstr(inventory.warnings[0], rows[i].warning) == NULL) {
+            fail_msg("%s: %s", rows[i].title, inventory.warnings[0]);
+        }
+        inventory_fini(&inventory);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_numbers), cmocka_unit_test(test_forms),
-        cmocka_unit_test(test_utf16),   cmocka_unit_test(test_decimal_comma),
-        cmocka_unit_test(test_degrees), cmocka_unit_test(test_regions_titles),
+        cmocka_unit_test(test_numbers),  cmocka_unit_test(test_forms),
+        cmocka_unit_test(test_utf16),    cmocka_unit_test(test_decimal_comma),
+        cmocka_unit_test(test_degrees),  cmocka_unit_test(test_regions_titles),
+        cmocka_unit_test(test_warnings),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
