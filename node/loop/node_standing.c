@@ -18,7 +18,12 @@
 #include "proto/base/log.h"
 #include "proto/model/compat/sentences.h"
 
-enum { SEEN_CALL_MS = 1000, ORPHANS_MAX = 10000 };
+enum {
+    SEEN_CALL_MS = 1000,
+    ORPHANS_MAX = 10000,
+    STORE_PATIENCE_MS = 10000, /* a local log must also start beside a store without a quorum */
+    STORE_LOOK_MS = 50,
+};
 
 static uint64_t handle_of(const struct node_id *id)
 {
@@ -136,6 +141,12 @@ void node_standing_ready(struct node *n, struct owner_now now)
 {
     const struct slice_totals *sum = slice_totals(host_state(n->host));
 
+    if (host_take_adoption(n->host)) { /* any verdict was about the folder's log */
+        n->standing_begun = false;
+        if (n->seating != NULL) {
+            seating_begin(n->seating);
+        }
+    }
     if (!n->standing_begun) {
         struct standing_log log = {.incarnation = sum->incarnation,
                                    .seq = sum->seq,
@@ -249,12 +260,35 @@ void node_standing_loss(struct node *n, const struct owner_answer *answer, struc
     standing_accept(&n->standing, &n->loss, now.boot_ms);
 }
 
+static bool others_replicate(const struct node *n)
+{
+    for (uint32_t i = 0; i < n->directory.member_count; i++) {
+        const struct gossip_member *m = &n->directory.members[i];
+        if (!m->self && presence_of(m) == STANDING_ALIVE && m->meta.logs_together) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Events do not show every entry of a log, so only etcd can tell that it has a later one. */
+static bool awaits_store(const struct node *n, int64_t now_ms)
+{
+    return standing_state(&n->standing) != STANDING_SERVE &&
+           host_awaits_store(n->host, STORE_PATIENCE_MS, now_ms);
+}
+
 /* True while the slice may decide. */
 bool node_standing_turn(struct node *n, struct owner_now now)
 {
     uint64_t handle = 0;
 
     if (!n->standing_begun || n->host == NULL) {
+        return false;
+    }
+    host_ask_store(n->host, n->phase < DRAINING && !standing_forgotten(&n->standing) &&
+                                !host_shares(n->host) && others_replicate(n));
+    if (awaits_store(n, now.boot_ms)) {
         return false;
     }
     standing_tick(&n->standing, now.boot_ms);
@@ -268,7 +302,11 @@ bool node_standing_turn(struct node *n, struct owner_now now)
 
 int64_t node_standing_deadline(const struct node *n)
 {
-    return n->standing_begun && n->host != NULL ? standing_deadline(&n->standing) : INT64_MAX;
+    if (!n->standing_begun || n->host == NULL) {
+        return INT64_MAX;
+    }
+    const int64_t now_ms = fly_clock_boot_ms();
+    return awaits_store(n, now_ms) ? now_ms + STORE_LOOK_MS : standing_deadline(&n->standing);
 }
 
 void node_serve_seen(struct node *n, struct rpc_call *call)

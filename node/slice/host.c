@@ -75,6 +75,7 @@ static void on_lead(void *user, uint64_t term)
 {
     struct host *h = user;
 
+    h->adoption.founds = false;
     if (h->dead || moves(h, term)) {
         return;
     }
@@ -101,6 +102,13 @@ static void on_failed(void *user, const struct fly_error *error)
 
     if (error->status == FLY_CANCELLED && h->log.etcd != NULL && !h->standby) {
         return_home(h);
+        return;
+    }
+    if (error->status == FLY_FAILED_PRECONDITION && h->adoption.founds) {
+        h->adoption.founds = false;
+        h->moves = false;
+        return_home(h);
+        host_adopt_begin(h);
         return;
     }
     h->failures++;
@@ -152,6 +160,9 @@ static void open_etcd(struct host *h)
                                            .founding = h->state,
                                            .founding_term = h->moving_term};
 
+    host_ask_store(h, false);
+    h->adoption.knows = true;
+    h->adoption.founds = h->state.data != NULL;
     h->reading = h->state.data == NULL;
     h->state = (struct fly_bytes){.size = 0};
     h->moving_term = 0;
@@ -182,7 +193,7 @@ static enum fly_status log_start(struct host *h, struct fly_error *error)
 {
     const uint64_t before = h->memory_max;
 
-    if (h->moved.tag != 0 || h->standby) {
+    if (h->moved.tag != 0 || h->standby || h->adoption.compares) {
         host_owner_make(h);
         h->told = 0;
         open_etcd(h);
@@ -248,6 +259,9 @@ static void on_log_closed(void *user)
 {
     struct host *h = user;
 
+    if (h->log.journal != NULL) {
+        h->adoption.folder = *slice_totals(owner_state(h->owner));
+    }
     h->log = (struct host_log){.journal = NULL};
     h->log_closing = false;
     h->silent = false;
@@ -293,7 +307,7 @@ static void on_written(uv_work_t *work, int status)
                      F_STR("effect", "the slice's log stays in etcd"));
         h->home_ms = fly_clock_boot_ms() + HOME_AGAIN_MS;
         h->together = true;
-        h->switches = true;
+        h->switches = !h->adoption.compares; /* which would fail again at once */
         close_log(h);
     }
 }
@@ -339,6 +353,7 @@ void host_close(struct host *h, void (*closed)(void *user))
     FLY_CHECK(!h->closing);
     h->closing = true;
     h->closed = closed;
+    host_ask_store(h, false);
     host_owner_stop(h, FLY_UNAVAILABLE, "the node is stopping");
     if (host_log_open(&h->log)) {
         close_log(h);
@@ -352,9 +367,20 @@ bool host_closes(const struct host *h)
     return !host_log_stuck(&h->log);
 }
 
+void host_reopen(struct host *h)
+{
+    h->switches = true;
+    h->move_began_ms = fly_clock_boot_ms();
+    host_owner_stop(h, FLY_UNAVAILABLE, recovers(h));
+    if (h->log.etcd != NULL) {
+        h->config.hooks.lost(h->config.user);
+    }
+    close_log(h);
+}
+
 void host_share(struct host *h, bool together)
 {
-    if (h->together == together || h->standby || h->dead || h->closing ||
+    if (h->together == together || h->standby || h->dead || h->closing || h->adoption.compares ||
         (!together && fly_clock_boot_ms() < h->home_ms)) {
         return;
     }
@@ -363,13 +389,7 @@ void host_share(struct host *h, bool together)
         h->moving_term != 0) {
         return; /* whoever opens it next sees it */
     }
-    h->switches = true;
-    h->move_began_ms = fly_clock_boot_ms();
-    host_owner_stop(h, FLY_UNAVAILABLE, recovers(h));
-    if (h->log.etcd != NULL) {
-        h->config.hooks.lost(h->config.user);
-    }
-    close_log(h);
+    host_reopen(h);
 }
 
 void host_read_again(struct host *h)

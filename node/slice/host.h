@@ -91,6 +91,14 @@ void host_read_again(struct host *h);
 /* It is in etcd, so that others can lead it. */
 bool host_shares(const struct host *h);
 
+/* While the store `exists`, asks it once whether it has a log of this slice beside the folder's.
+ * The host then continues with the later of the two. */
+void host_ask_store(struct host *h, bool exists);
+/* Whether the two logs are being compared, or the question is open and younger than the limit. */
+bool host_awaits_store(const struct host *h, int64_t patience_ms, int64_t now_ms);
+/* True once after the log in etcd has replaced the folder's. */
+bool host_take_adoption(struct host *h);
+
 /* One call to the owner; its answer comes through hooks.answer during host_turn, later or now. */
 void host_call(struct host *h, const struct owner_call *call, struct owner_now now);
 /* Expiries; hands out answers until none is left; appends what waits. Once or more per turn. */

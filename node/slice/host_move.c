@@ -85,7 +85,11 @@ void host_write_home(uv_work_t *work)
     struct host *h = work->data;
 
     h->write_error.status = FLY_OK;
-    (void)home_write(h->config.dir, h->moving_term, h->state, &h->write_error);
+    if (h->adoption.compares) {
+        (void)host_keep_stored(h, &h->write_error);
+    } else {
+        (void)home_write(h->config.dir, h->moving_term, h->state, &h->write_error);
+    }
 }
 
 bool host_came_home(struct host *h)
@@ -97,6 +101,7 @@ bool host_came_home(struct host *h)
         return false;
     }
     h->moved = (struct moved){.tag = 0};
+    h->adoption.compares = false;
     return true;
 }
 
@@ -113,6 +118,9 @@ enum host_way host_way(struct host *h)
     if (!shared) {
         h->moves = true;
         return HOST_GOES;
+    }
+    if (h->adoption.compares && (empty || !host_adopts(h))) {
+        return empty ? HOST_IS_BACK : HOST_GOES;
     }
     /* the move of an earlier life came to nothing, or there never was anything */
     if (empty && (!h->together || (!moves && h->moved.under_way))) {

@@ -1,7 +1,7 @@
 /*
  * host_parts - the insides of a host: host.c (its log, opened and opened again, and its turns),
- * host_move.c (where the log is, and how it moves) and host_owner.c (its owner, and what the log
- * tells it).
+ * host_move.c (where the log is, and how it moves), host_adopt.c (a log in both places) and
+ * host_owner.c (its owner, and what the log tells it).
  */
 #ifndef FLY_NODE_SLICE_HOST_PARTS_H
 #define FLY_NODE_SLICE_HOST_PARTS_H
@@ -14,6 +14,16 @@
 #include "node/slice/moved.h"
 #include "node/slice/picture.h"
 #include "proto/base/list.h"
+
+struct host_adoption {
+    int64_t asked_ms;           /* when the open question went to etcd; 0: none is open */
+    bool knows;                 /* whether etcd has a log of the slice */
+    bool founds;                /* the open log in etcd is to begin with the folder's state */
+    bool compares;              /* the log in etcd is open only for the comparison */
+    bool is_news;               /* for host_take_adoption */
+    struct slice_totals folder; /* when the folder's log was last closed */
+    uint64_t stored_seq;
+};
 
 struct host {
     struct host_config config;
@@ -37,6 +47,7 @@ struct host {
     bool waits; /* the log was closed meanwhile */
     struct fly_error write_error;
     int64_t home_ms; /* not tried before */
+    struct host_adoption adoption;
     struct fly_list unproved;
     struct gather gather;
     uint64_t told; /* seq of the last event handed out */
@@ -83,6 +94,14 @@ bool host_take_state(struct host *h);
 void host_drop_state(struct host *h);
 /* In the pool: the state into the folder. */
 void host_write_home(uv_work_t *work);
+/* host_adopt.c. The next log to open is that in etcd, which is then compared with the folder's. */
+void host_adopt_begin(struct host *h);
+/* This node leads the log in etcd. False: the folder's log is the later one. */
+bool host_adopts(struct host *h);
+/* In the thread pool: writes the state that etcd had beside the folder. */
+enum fly_status host_keep_stored(const struct host *h, struct fly_error *error);
+/* Closes the log in order to open it in its other place. */
+void host_reopen(struct host *h);
 /* All that was in the log is known, and is told. */
 void host_was_read(struct host *h);
 void host_hand_out(struct host *h);

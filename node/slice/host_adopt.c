@@ -1,0 +1,179 @@
+/*
+ * host_adopt - a node whose log is in its folder finds that etcd has a log of the slice too.
+ *
+ * Either the folder is a restored copy, or the store was rescued from a member that had missed the
+ * slice's departure. The node leads the log in etcd, compares the two logs before it answers any
+ * call, and continues with the later one. The other log stays on disk, beside the slice's folder.
+ */
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "node/etcd/txn.h"
+#include "node/slice/home.h"
+#include "node/slice/host_parts.h"
+#include "proto/base/clock.h"
+#include "proto/base/log.h"
+
+enum { QUESTION_ID = 1 };
+
+/* --- the question --- */
+
+static bool has_log(const struct replica_answer *answer)
+{
+    return answer->floor.index > 0 ? answer->floor.size > 0 : answer->entry_count > 0;
+}
+
+static void on_answer(void *user, uint64_t id, struct fly_bytes reply)
+{
+    struct host *h = user;
+    struct txn_answer answer;
+    struct fly_error error;
+    const bool found =
+        txn_read(REPLICA_READ, id, reply, &answer, &error) == FLY_OK && has_log(&answer.answer);
+
+    txn_answer_fini(&answer);
+    h->adoption.asked_ms = 0;
+    h->adoption.knows = !found;
+    /* A log that is being opened or moved has no end to compare, so the node asks again later. */
+    if (found && h->log.journal != NULL && !h->log_closing && !h->dead && h->moving_term == 0 &&
+        owner_ready(h->owner)) {
+        host_adopt_begin(h);
+        host_reopen(h);
+    }
+}
+
+void host_ask_store(struct host *h, bool exists)
+{
+    const struct replica_ask read = {.kind = REPLICA_READ, .id = QUESTION_ID, .index = 1};
+    char prefix[TXN_PREFIX_SIZE];
+
+    if (!exists && h->adoption.asked_ms != 0) {
+        etcd_drop(h->config.etcd, h);
+        h->adoption.asked_ms = 0;
+    } else if (exists && h->config.etcd != NULL && !h->adoption.knows &&
+               h->adoption.asked_ms == 0 && !h->closing) {
+        h->adoption.asked_ms = fly_clock_boot_ms();
+        txn_prefix(h->config.cluster, h->config.tag, prefix);
+        etcd_txn(h->config.etcd, txn_pack(prefix, &read), read.id, on_answer, h);
+    }
+}
+
+bool host_awaits_store(const struct host *h, int64_t patience_ms, int64_t now_ms)
+{
+    return h->adoption.compares ||
+           (h->adoption.asked_ms != 0 && now_ms - h->adoption.asked_ms < patience_ms);
+}
+
+/* --- the comparison --- */
+
+void host_adopt_begin(struct host *h)
+{
+    h->adoption.compares = true;
+    h->together = true;
+}
+
+static bool folder_is_later(const struct slice_totals *folder, const struct slice_totals *stored)
+{
+    if (folder->incarnation == stored->incarnation) {
+        return folder->seq != stored->seq ? folder->seq > stored->seq : folder->term > stored->term;
+    }
+    for (size_t i = 0; i < SLICE_LOST_MAX; i++) {
+        if (folder->lost[i] == stored->incarnation) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum fly_status make_aside(const struct host *h, char path[static JOURNAL_DIR_MAX],
+                                  struct fly_error *error)
+{
+    const int size = snprintf(path, JOURNAL_DIR_MAX, "%s.superseded-%" PRId64, h->config.dir,
+                              fly_clock_wall_ms());
+
+    if (size < 0 || size >= JOURNAL_DIR_MAX) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "state: the path is too long");
+    }
+    return mkdir(path, 0700) == 0
+               ? FLY_OK
+               : fly_error_set(error, FLY_UNAVAILABLE, "%.200s: %s", path, strerror(errno));
+}
+
+static enum fly_status link_files(const char *from, const char *to, struct fly_error *error)
+{
+    DIR *files = opendir(from);
+    const int target = open(to, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int cause = files != NULL && target >= 0 ? 0 : errno;
+
+    for (const struct dirent *at = NULL;
+         files != NULL && cause == 0 && (at = readdir(files)) != NULL;) {
+        if (at->d_name[0] != '.' && linkat(dirfd(files), at->d_name, target, at->d_name, 0) != 0) {
+            cause = errno;
+        }
+    }
+    if (files != NULL) {
+        (void)closedir(files);
+    }
+    if (target >= 0) {
+        (void)close(target);
+    }
+    return cause == 0 ? FLY_OK
+                      : fly_error_set(error, FLY_UNAVAILABLE, "%.200s: %s", to, strerror(cause));
+}
+
+/* The folder's files stay in place until the log returns from etcd, which replaces them. */
+static void keep_folder(const struct host *h, const struct slice_totals *stored)
+{
+    char path[JOURNAL_DIR_MAX];
+    struct fly_error error;
+    const bool kept =
+        make_aside(h, path, &error) == FLY_OK && link_files(h->config.dir, path, &error) == FLY_OK;
+
+    fly_log_warn("slice.superseded", F_STR("continues_from", "etcd"),
+                 F_U64("local_events", h->adoption.folder.seq), F_U64("etcd_events", stored->seq),
+                 F_STR("copy", kept ? path : h->config.dir),
+                 F_STR("error", kept ? "" : error.text));
+}
+
+bool host_adopts(struct host *h)
+{
+    const struct slice_totals *stored = slice_totals(owner_state(h->owner));
+
+    if (folder_is_later(&h->adoption.folder, stored)) {
+        h->adoption.stored_seq = stored->seq;
+        return false;
+    }
+    keep_folder(h, stored);
+    h->adoption.compares = false;
+    h->adoption.is_news = true;
+    h->together = true;
+    return true;
+}
+
+enum fly_status host_keep_stored(const struct host *h, struct fly_error *error)
+{
+    char path[JOURNAL_DIR_MAX];
+    enum fly_status status = make_aside(h, path, error);
+
+    status = status == FLY_OK ? home_write(path, h->moving_term, h->state, error) : status;
+    if (status == FLY_OK) {
+        fly_log_warn("slice.superseded", F_STR("continues_from", h->config.dir),
+                     F_U64("local_events", h->adoption.folder.seq),
+                     F_U64("etcd_events", h->adoption.stored_seq), F_STR("copy", path));
+    }
+    return status;
+}
+
+bool host_take_adoption(struct host *h)
+{
+    const bool is_news = h->adoption.is_news;
+
+    h->adoption.is_news = false;
+    return is_news;
+}
