@@ -248,6 +248,15 @@ void dash_set_hosts(struct dash *d, const struct host_facts *hosts, uint32_t cou
     pthread_mutex_unlock(&d->state.lock);
 }
 
+void dash_set_cordons(struct dash *d, struct dash_cordons cordons)
+{
+    dash_cordons_sort(&cordons);
+    enter(d);
+    free(d->state.cordons.all);
+    d->state.cordons = cordons;
+    pthread_mutex_unlock(&d->state.lock);
+}
+
 void dash_set_edges(struct dash *d, const char *edges)
 {
     api_set_edges(d->api, edges);

@@ -16,6 +16,7 @@
 #include "dash/core/member.h"
 #include "dash/core/picture.h"
 #include "dash/core/shared.h"
+#include "dash/live/cordon_notes.h"
 #include "proto/base/status.h"
 #include "proto/events/event.h"
 #include "proto/model/host_facts.h"
@@ -55,6 +56,8 @@ void dash_withhold(struct dash *d, uint32_t slice, const char *name, bool withhe
 void dash_set_members(struct dash *d, const struct dash_member *members, size_t count);
 /* What the machines are that nodes stand on, at most HOST_FACTS_MAX; told when it is asked for. */
 void dash_set_hosts(struct dash *d, const struct host_facts *hosts, uint32_t count);
+/* Replaces all notes of cordons, and takes the array over. */
+void dash_set_cordons(struct dash *d, struct dash_cordons cordons);
 /* Living edges, for actions: "127.0.0.1:7401,10.0.0.2:7401" with schemes as session.h takes them.
  */
 void dash_set_edges(struct dash *d, const char *edges);

@@ -100,6 +100,27 @@ bool machine_shows_details(const char *where)
     return where[0] != '\0' || isatty(STDOUT_FILENO) == 1;
 }
 
+bool machine_list_shows_cordons(const struct machine_list *list)
+{
+    const bool is_terminal = isatty(STDOUT_FILENO) == 1;
+
+    for (size_t i = 0; i < list->count; i++) {
+        const Fly__V1__Machine *m = list->machines[i];
+        if (m->cordon_reason[0] != '\0' || (is_terminal && m->cordoned_by[0] != '\0')) {
+            return true;
+        }
+    }
+    return false;
+}
+
+const char *machine_cordon_text(const Fly__V1__Machine *machine,
+                                char out[static MACHINE_CORDON_TEXT_SIZE])
+{
+    (void)snprintf(out, MACHINE_CORDON_TEXT_SIZE, "%s%s%s", machine->cordoned_by,
+                   machine->cordon_reason[0] != '\0' ? ": " : "", machine->cordon_reason);
+    return out;
+}
+
 /* "sin-9" stands before "sin-10". */
 static int by_place(const void *a, const void *b)
 {

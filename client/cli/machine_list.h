@@ -11,6 +11,7 @@
 #include "fly/v1/edge.pb-c.h"
 #include "proto/base/reservation.h"
 #include "proto/base/time.h"
+#include "proto/model/cordon_note.h"
 #include "proto/model/placement.h"
 
 /* Zero: empty. The pages own the machines. */
@@ -34,6 +35,13 @@ void machine_take_where(const char *value, char where[static FLY_WHERE_SIZE]);
 /* Whether a table may have the columns ADDRESS and LABELS. A pipe keeps its released columns,
  * unless the command has conditions. */
 bool machine_shows_details(const char *where);
+/* Whether a table gets the last column CORDON. A pipe keeps its released columns, unless a cordon
+ * has a reason. */
+bool machine_list_shows_cordons(const struct machine_list *list);
+/* "ada: bad disk", "ada" or "". Returns `out`. */
+enum { MACHINE_CORDON_TEXT_SIZE = CORDON_AUTHOR_SIZE + CORDON_REASON_SIZE + 2 };
+const char *machine_cordon_text(const Fly__V1__Machine *machine,
+                                char out[static MACHINE_CORDON_TEXT_SIZE]);
 /* By region and name. */
 void machine_list_sort(const Fly__V1__Machine **machines, size_t count);
 /* Free cores for stdout. A pipe gets only the whole ones, which scripts read as an integer. */

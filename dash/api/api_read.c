@@ -70,6 +70,7 @@ struct row {
     uint32_t index;
     struct picture_machine machine;
     struct machine_details details;
+    struct dash_cordon cordon; /* if the machine is cordoned */
     char region[EVENT_REGION_SIZE];
 };
 
@@ -115,6 +116,10 @@ static void scan_run(struct scan *scan, struct dash_state *state)
             if (wanted(scan, p, scan->at, &row->machine)) {
                 row->index = scan->at;
                 row->details = *picture_details(p, scan->at);
+                if (row->machine.cordoned) {
+                    row->cordon =
+                        dash_cordons_find(&state->cordons, row->machine.slice, row->machine.name);
+                }
                 (void)fly_copy_string(row->region, sizeof row->region,
                                       picture_region_at(p, row->machine.region)->code);
                 scan->count++;
@@ -153,8 +158,8 @@ static json_t *machine_of(const struct row *row, const struct host_facts *facts)
     if (facts != NULL) {
         host_facts_fill(&host, facts);
     }
-    return json_pack("{s:I,s:o,s:o,s:s,s:o,s:o,s:o,s:o,s:o,s:b,s:s,s:o,s:o,s:o*}", "index",
-                     (json_int_t)row->index, "name", shape_text(m->name), "region",
+    return json_pack("{s:I,s:o,s:o,s:s,s:o,s:o,s:o,s:o,s:o,s:b,s:s,s:o,s:o,s:o*,s:o*,s:o*}",
+                     "index", (json_int_t)row->index, "name", shape_text(m->name), "region",
                      shape_text(row->region), "slice", slice, "cores", api_number(m->cores),
                      "cores_free", api_number(m->cores_free), "millicores_free",
                      api_number(status.millicores_free), "memory", api_number(m->memory_bytes),
@@ -162,7 +167,9 @@ static json_t *machine_of(const struct row *row, const struct host_facts *facts)
                      (int)m->cordoned, "state", status.state, "labels",
                      shape_labels(row->details.labels), "address",
                      shape_text_or_null(facts != NULL ? facts->address : row->details.address),
-                     "host", facts != NULL ? shape_host(&host.pb) : NULL);
+                     "host", facts != NULL ? shape_host(&host.pb) : NULL, "cordoned_by",
+                     m->cordoned ? shape_text_or_null(row->cordon.author) : NULL, "cordon_reason",
+                     m->cordoned ? shape_text_or_null(row->cordon.reason) : NULL);
 }
 
 /* Of what these slices have the picture holds nothing. */

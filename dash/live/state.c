@@ -31,6 +31,7 @@ void dash_state_fini(struct dash_state *state)
 {
     free(state->picture);
     free(state->hosts);
+    free(state->cordons.all);
     free(state->members);
     free(state->heard);
     pthread_mutex_destroy(&state->lock);

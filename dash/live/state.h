@@ -12,6 +12,7 @@
 
 #include "dash/core/member.h"
 #include "dash/core/picture.h"
+#include "dash/live/cordon_notes.h"
 #include "dash/core/shared.h"
 #include "proto/events/event.h"
 #include "proto/model/host_facts.h"
@@ -37,6 +38,7 @@ struct dash_state {
     uint64_t members_version; /* moves on when something of a member changed */
     struct host_facts *hosts; /* HOST_FACTS_MAX */
     uint32_t host_count;
+    struct dash_cordons cordons;
     struct dash_heard *heard; /* PICTURE_SLICES_MAX */
     uint32_t heard_count;
 };

@@ -22,6 +22,7 @@
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/base/log.h"
+#include "proto/model/software.h"
 
 enum {
     AT_ONCE_MAX = 4096, /* machines of one call, for which every node writes its whole ledger */
@@ -36,11 +37,21 @@ struct name {
     char text[FLY_NAME_SIZE];
 };
 
+/* What an admin has asked for. */
+struct order {
+    uint32_t slice;
+    const char *machine; /* "": the slice's peer */
+    bool cordon;
+    struct cordon_note note;
+};
+
 struct front_cordons {
     struct rpc_call *call; /* under way; NULL: none */
     uint32_t slice;
     bool cordon;
-    bool whole_peer;
+    struct name machine; /* "": the whole peer */
+    char author[CORDON_AUTHOR_SIZE];
+    char reason[CORDON_REASON_SIZE];
     bool needs_majority; /* another leader could open one of the machines */
     struct name closed;  /* the named machine, if its row keeps it cordoned */
     bool proposed;       /* the log decides; else the disks are awaited */
@@ -49,6 +60,8 @@ struct front_cordons {
     uint32_t changed_count;
     uint32_t sent_count; /* of these, to the log */
     bool more;
+    struct name kept[AT_ONCE_MAX]; /* machines that stay cordoned, although their peer opens */
+    uint32_t kept_count;           /* may exceed the array */
 };
 
 void front_cordons_create(struct front *f)
@@ -73,6 +86,7 @@ static void finish(struct front_cordons *c)
 {
     Fly__V1__CordonReply reply = FLY__V1__CORDON_REPLY__INIT;
     char *machines[AT_ONCE_MAX];
+    char *kept[AT_ONCE_MAX];
 
     if (c->closed.text[0] != '\0') {
         front_refuse(
@@ -88,7 +102,14 @@ static void finish(struct front_cordons *c)
     }
     reply.machines = machines;
     reply.n_machines = c->changed_count;
-    reply.slice = c->whole_peer ? c->slice : 0;
+    for (; reply.n_still_cordoned < c->kept_count && reply.n_still_cordoned < AT_ONCE_MAX;
+         reply.n_still_cordoned++) {
+        kept[reply.n_still_cordoned] = c->kept[reply.n_still_cordoned].text;
+    }
+    reply.still_cordoned = kept;
+    reply.still_cordoned_count = c->kept_count;
+    reply.machine = c->machine.text;
+    reply.slice = c->machine.text[0] == '\0' ? c->slice : 0;
     reply.more = c->more;
     rpc_call_reply(c->call, &reply.base);
     c->call = NULL;
@@ -118,56 +139,96 @@ static bool is_contested(const struct front *f, uint32_t slice, const struct sli
                            (own.claiming && !is_held(f, slice, m->name)));
 }
 
-/* Records the decision about one machine, and whether the log has to change. False: the ledger is
- * full. */
-static bool choose_machine(const struct front *f, const struct slice_machine *m, bool whole_peer,
-                           int64_t wall_ms)
+/* The log stores a note only once every member reads it, and the ledger follows suit. */
+static struct cordon_note note_of(const struct front *f)
+{
+    const struct front_cordons *c = admin_state(f)->cordons;
+
+    return front_older_than(f, SOFTWARE_CORDON_REASONS) == NULL
+               ? (struct cordon_note){c->author, c->reason}
+               : (struct cordon_note){"", ""};
+}
+
+static void note_change(struct front_cordons *c, const struct slice_machine *m)
+{
+    (void)fly_copy_string(c->changed[c->changed_count++].text, FLY_NAME_SIZE, m->name);
+}
+
+/* False: the ledger is full. */
+static bool close_machine(const struct front *f, const struct slice_machine *m, int64_t wall_ms)
 {
     struct front_cordons *c = admin_state(f)->cordons;
     struct ledger *l = front_ledger(f);
+
+    if (!m->cordoned) {
+        note_change(c, m);
+    }
+    c->needs_majority |=
+        (ledger_flags(l, c->slice, m->name) & LEDGER_OF_CLUSTER) != 0 && host_shares(f->host);
+    return c->machine.text[0] == '\0' ? cordons_begin_with_peer(l, c->slice, m->name, wall_ms)
+                                      : cordons_begin(l, c->slice, m->name, note_of(f), wall_ms);
+}
+
+static void open_machine(const struct front *f, const struct slice_machine *m, const char *peer,
+                         int64_t wall_ms)
+{
+    struct front_cordons *c = admin_state(f)->cordons;
+    struct ledger *l = front_ledger(f);
+    const bool whole_peer = c->machine.text[0] == '\0';
     const uint32_t flags = ledger_flags(l, c->slice, m->name);
     /* An admin who names a machine overrules the status in its peer's own file. */
     const bool closed =
         (flags & LEDGER_CLOSED) != 0 && (whole_peer || (flags & LEDGER_UNAVAILABLE) == 0);
     /* node/slice/claims.h opens such a machine later. */
-    const bool waits =
-        !c->cordon && (closed || (flags & LEDGER_CLAIMED) != 0 || is_contested(f, c->slice, m));
+    const bool waits = closed || (flags & LEDGER_CLAIMED) != 0 || is_contested(f, c->slice, m);
 
-    if (m->cordoned != c->cordon && !waits) {
-        (void)fly_copy_string(c->changed[c->changed_count++].text, FLY_NAME_SIZE, m->name);
-    }
-    if (c->cordon) {
-        c->needs_majority |= (flags & LEDGER_OF_CLUSTER) != 0 && host_shares(f->host);
-        return cordons_begin(l, whole_peer ? LEDGER_PEER_CORDON : LEDGER_CORDON, c->slice, m->name,
-                             wall_ms);
+    /* A command cannot name a machine apart from the peer whose name it has. */
+    if (!whole_peer || strcmp(m->name, peer) == 0) {
+        cordons_end(l, c->slice, m->name, wall_ms);
+    } else {
+        cordons_end_with_peer(l, c->slice, m->name, wall_ms);
     }
     if (!whole_peer && closed) {
         (void)fly_copy_string(c->closed.text, FLY_NAME_SIZE, m->name);
     }
-    cordons_end(l, c->slice, m->name, wall_ms);
+    if (m->cordoned && !waits && !is_held(f, c->slice, m->name)) {
+        note_change(c, m);
+    } else if (m->cordoned && whole_peer && c->kept_count++ < AT_ONCE_MAX) {
+        (void)fly_copy_string(c->kept[c->kept_count - 1].text, FLY_NAME_SIZE, m->name);
+    }
+}
+
+/* Records the decision about one machine, and whether the log has to change. False: the ledger is
+ * full. */
+static bool choose_machine(const struct front *f, const struct slice_machine *m, const char *peer,
+                           int64_t wall_ms)
+{
+    if (admin_state(f)->cordons->cordon) {
+        return close_machine(f, m, wall_ms);
+    }
+    open_machine(f, m, peer, wall_ms);
     return true;
 }
 
-static bool choose(const struct front *f, const struct slice_state *s, const char *machine,
-                   int64_t wall_ms)
+static bool choose(const struct front *f, const struct slice_state *s, int64_t wall_ms)
 {
     struct front_cordons *c = admin_state(f)->cordons;
-    const struct ledger_entry closed = {.kind = LEDGER_PEER_CLOSED, .slice = c->slice};
+    const struct absence peer = absence_of(f, c->slice);
     bool good = true;
 
-    if (machine[0] != '\0') {
-        return choose_machine(f, slice_machine_at(s, slice_machine_find(s, machine)), false,
-                              wall_ms);
+    if (c->machine.text[0] != '\0') {
+        return choose_machine(f, slice_machine_at(s, slice_machine_find(s, c->machine.text)),
+                              peer.node, wall_ms);
     }
     for (uint32_t slot = 0; good && !c->more && slot < slice_machine_slots(s); slot++) {
         const struct slice_machine *m = slice_machine_at(s, slot);
         if (m->name[0] != '\0') {
             c->more = c->changed_count == AT_ONCE_MAX;
-            good = c->more || choose_machine(f, m, true, wall_ms);
+            good = c->more || choose_machine(f, m, peer.node, wall_ms);
         }
     }
     if (c->cordon) {
-        ledger_put(front_ledger(f), closed, wall_ms);
+        cordons_begin_peer(front_ledger(f), c->slice, note_of(f), wall_ms);
     } else if (!c->more) {
         cordons_end_peer(front_ledger(f), c->slice, wall_ms);
     }
@@ -191,10 +252,31 @@ static const char *obstacle(const struct front *f, uint32_t slice, const char *m
                : NULL;
 }
 
-static void begin(struct front *f, const struct front_request *in, uint32_t slice,
-                  const char *machine, bool cordon)
+/* False: refused here. */
+static bool check_reason(const struct front *f, struct rpc_call *call, bool cordon,
+                         const char *reason)
+{
+    if (reason[0] == '\0') {
+        return true;
+    }
+    if (!cordon || !cordon_reason_ok(reason)) {
+        front_refuse(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false, NULL,
+                     "%s", cordon ? CORDON_REASON_RULE : "only a cordon has a reason");
+        return false;
+    }
+    const struct gossip_member *older = front_older_than(f, SOFTWARE_CORDON_REASONS);
+    if (older != NULL) {
+        front_refuse(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OLDER_NODE, false,
+                     CORDON_OLDER_HINT, CORDON_OLDER_FORMAT, older->credential.name);
+    }
+    return older == NULL;
+}
+
+static void begin(struct front *f, const struct front_request *in, struct order order)
 {
     struct front_cordons *c = admin_state(f)->cordons;
+    const uint32_t slice = order.slice;
+    const char *machine = order.machine;
     const char *why = obstacle(f, slice, machine);
 
     if (why != NULL) {
@@ -204,7 +286,7 @@ static void begin(struct front *f, const struct front_request *in, uint32_t slic
     }
     const struct slice_state *s = owner_state(router_owner(f->config.router, slice));
     const uint32_t slot = slice_machine_find(s, machine);
-    if (!cordon && slot != SLICE_NONE &&
+    if (!order.cordon && slot != SLICE_NONE &&
         (is_contested(f, slice, slice_machine_at(s, slot)) ||
          (ledger_flags(front_ledger(f), slice, machine) & LEDGER_CLAIMED) != 0)) {
         front_turn_away(in->call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_CORDONED, false,
@@ -212,12 +294,12 @@ static void begin(struct front *f, const struct front_request *in, uint32_t slic
                         "another slice may use %s too, so it stays cordoned", machine);
         return;
     }
-    *c = (struct front_cordons){.call = in->call,
-                                .slice = slice,
-                                .cordon = cordon,
-                                .whole_peer = machine[0] == '\0',
-                                .began_ms = in->now.boot_ms};
-    if (choose(f, s, machine, in->now.wall_ms)) {
+    *c = (struct front_cordons){
+        .call = in->call, .slice = slice, .cordon = order.cordon, .began_ms = in->now.boot_ms};
+    (void)fly_copy_string(c->machine.text, sizeof c->machine.text, machine);
+    (void)fly_copy_string(c->author, sizeof c->author, order.note.author);
+    (void)fly_copy_string(c->reason, sizeof c->reason, order.note.reason);
+    if (choose(f, s, in->now.wall_ms)) {
         front_ledger_await_copies(f, true);
     } else {
         fail(f, "this node cannot record any further cordon");
@@ -305,7 +387,8 @@ static void front_cordon_answer(struct front *f, struct rpc_call *call,
         c->proposed = false;
     } else if (done) {
         fly_log_info(c->cordon ? "machines.cordoned" : "machines.uncordoned",
-                     F_U64("count", c->changed_count), F_STR("first", c->changed[0].text));
+                     F_U64("count", c->changed_count), F_STR("first", c->changed[0].text),
+                     F_STR("by", c->author));
         finish(c);
     } else {
         fail(f, answer->text != NULL ? answer->text : "cannot write the change to the slice's log");
@@ -378,9 +461,9 @@ static bool look_up(const struct front *f, struct rpc_call *call, const Fly__V1_
     return false;
 }
 
-static void ask_away(struct front *f, struct rpc_call *call, uint32_t slice, const char *machine,
-                     bool cordon)
+static void ask_away(struct front *f, struct rpc_call *call, struct order order)
 {
+    const uint32_t slice = order.slice;
     Fly__V1__SliceCordonRequest q = FLY__V1__SLICE_CORDON_REQUEST__INIT;
     const struct remote_call remote = {.to = front_ledger_stands_in(f, slice)
                                                  ? directory_leader(f->config.directory, slice)
@@ -390,35 +473,37 @@ static void ask_away(struct front *f, struct rpc_call *call, uint32_t slice, con
                                        .timeout_ms = AWAY_MS};
 
     q.slice = slice;
-    q.machine = (char *)(uintptr_t)machine;
-    q.cordon = cordon;
+    q.machine = (char *)(uintptr_t)order.machine;
+    q.cordon = order.cordon;
+    q.reason = (char *)(uintptr_t)order.note.reason;
     front_forward_to_slice(f, call, slice, remote);
 }
 
 static void cordon_here(struct front *f, const struct front_request *in)
 {
     const Fly__V1__SliceCordonRequest *q = in->message;
+    const struct gate_peer *admin =
+        front_user_here(f, in->call, q->slice, TOKEN_SCOPE_ADMIN, q->token_hash, in->now);
 
-    if (front_leader(f, in->call, q->slice) != NULL &&
-        front_presented(f, in->call, TOKEN_SCOPE_ADMIN, q->token_hash, in->now) != NULL) {
-        begin(f, in, q->slice, q->machine, q->cordon);
+    if (admin != NULL && check_reason(f, in->call, q->cordon, q->reason)) {
+        begin(f, in, (struct order){q->slice, q->machine, q->cordon, {admin->subject, q->reason}});
     }
 }
 
 static void cordon_anywhere(struct front *f, const struct front_request *in)
 {
     const Fly__V1__CordonRequest *q = in->message;
-    const char *machine = NULL;
-    uint32_t slice = 0;
+    struct order order = {.cordon = q->cordon, .note = {front_user(in->call)->subject, q->reason}};
 
-    if (!look_up(f, in->call, q, &slice, &machine)) {
+    if (!check_reason(f, in->call, q->cordon, q->reason) ||
+        !look_up(f, in->call, q, &order.slice, &order.machine)) {
         return;
     }
-    if (front_ledger_stands_in(f, slice) ? router_owner(f->config.router, slice) != NULL
-                                         : slice == f->config.tag) {
-        begin(f, in, slice, machine, q->cordon);
+    if (front_ledger_stands_in(f, order.slice) ? router_owner(f->config.router, order.slice) != NULL
+                                               : order.slice == f->config.tag) {
+        begin(f, in, order);
     } else {
-        ask_away(f, in->call, slice, machine, q->cordon);
+        ask_away(f, in->call, order);
     }
 }
 

@@ -16,7 +16,9 @@
 
 #include "fly/v1/edge.rpc.h"
 #include "node/admin/feature_state.h"
+#include "node/admin/ledger_sync.h"
 #include "node/admin/row_status.h"
+#include "node/inventory/cordons.h"
 #include "node/server/absence.h"
 #include "node/server/handler.h"
 #include "node/server/machine_details.h"
@@ -35,8 +37,9 @@ enum {
     STATE_SIZE = sizeof "unreachable",
     MACHINE_BYTES_MAX = 3 + (1 + EVENT_NAME_SIZE) + (1 + EVENT_REGION_SIZE) +
                         (1 + SLICE_TEXT_SIZE) + 2 * 6 + 5 + 2 * 11 + 2 * 2 + (1 + STATE_SIZE),
-    /* Labels and addresses come on top, so a page with long ones ends before its limit. */
-    DETAILS_BYTES_MAX = 2 * 5 + sizeof(struct machine_details),
+    /* Labels, addresses and notes come on top, so a page with long ones ends before its limit. */
+    DETAILS_BYTES_MAX =
+        4 * 5 + sizeof(struct machine_details) + CORDON_AUTHOR_SIZE + CORDON_REASON_SIZE,
     PAGE_BYTES = MACHINES_MAX * (MACHINE_BYTES_MAX - 8),
 };
 
@@ -56,6 +59,7 @@ struct place {
 
 struct page {
     const struct catalog *catalog;
+    const struct ledger *ledger;
     const char *region; /* NULL: all */
     const char *prefix;
     size_t prefix_size;
@@ -129,6 +133,12 @@ static bool matches(const struct page *page, const struct catalog_machine *m)
            where_matches(page->where, m->labels);
 }
 
+static struct cordon_note note_of(const struct page *page, uint32_t slice,
+                                  const struct catalog_machine *m)
+{
+    return m->cordoned ? cordons_note(page->ledger, slice, m->name) : (struct cordon_note){"", ""};
+}
+
 /* From `at` on, until the page is full (then true: *at is behind the last one) or the slice ends.
  */
 static bool read_slice(struct page *page, uint32_t tag, uint64_t *at)
@@ -143,8 +153,10 @@ static bool read_slice(struct page *page, uint32_t tag, uint64_t *at)
             page->slices[page->count] = tag;
             page->machines[page->count++] = m;
             const size_t details = strlen(m.labels) + strlen(m.address);
+            const struct cordon_note note = note_of(page, tag, &m);
+            const size_t noted = strlen(note.author) + strlen(note.reason);
             page->bytes += MACHINE_BYTES_MAX - sizeof m.name + strlen(m.name) + 1 +
-                           (details > 0 ? 2 * 5 + details : 0);
+                           (details > 0 ? 2 * 5 + details : 0) + (noted > 0 ? 2 * 5 + noted : 0);
         }
     }
     return true;
@@ -237,6 +249,9 @@ static void send_page(struct front *f, struct rpc_call *call, const struct page 
         machines[i].cores = m->cores;
         machines[i].memory_bytes = m->memory_bytes;
         machines[i].cordoned = m->cordoned;
+        const struct cordon_note note = note_of(page, page->slices[i], m);
+        machines[i].cordoned_by = (char *)note.author;
+        machines[i].cordon_reason = (char *)note.reason;
         machines[i].labels = (char *)m->labels;
         (void)fly_copy_string(addresses[i], sizeof addresses[i], m->address);
         front_complete_address(f, page->slices[i], m->name, addresses[i]);
@@ -292,6 +307,7 @@ static void front_list_machines(struct front *f, const struct front_request *in)
         return;
     }
     struct page page = {.catalog = f->config.catalog,
+                        .ledger = front_ledger(f),
                         .region = region != NULL ? region->code : NULL,
                         .prefix = q->name_prefix,
                         .prefix_size = strlen(q->name_prefix),

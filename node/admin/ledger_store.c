@@ -32,6 +32,8 @@ Fly__V1__LedgerEntry ledger_entry_write(const struct ledger_entry *e)
     pb.region = (char *)e->machine.region;
     pb.address = (char *)e->machine.address;
     pb.labels = (char *)e->labels;
+    pb.author = (char *)e->note.author;
+    pb.reason = (char *)e->note.reason;
     pb.ended = e->ended;
     pb.flags = e->flags;
     pb.cores = e->cores;
@@ -47,6 +49,7 @@ struct ledger_entry ledger_entry_read(const Fly__V1__LedgerEntry *pb)
                                  .slice = pb->slice,
                                  .machine = {pb->name, pb->region, pb->address},
                                  .labels = pb->labels,
+                                 .note = {pb->author, pb->reason},
                                  .ended = pb->ended,
                                  .flags = pb->flags,
                                  .cores = pb->cores,

@@ -63,15 +63,51 @@ static bool decide(struct ledger *l, struct ledger_entry e, int64_t wall_ms)
     return ledger_merge(l, &e);
 }
 
-bool cordons_begin(struct ledger *l, enum ledger_kind kind, uint32_t slice, const char *name,
+static bool has_author(const struct ledger_entry *cordon)
+{
+    return cordon != NULL && cordon->note.author[0] != '\0';
+}
+
+struct cordon_note cordons_note(const struct ledger *l, uint32_t slice, const char *name)
+{
+    const struct ledger_entry *e =
+        in_force(decisions_about(l, LEDGER_CORDON, slice, ledger_locate(l, slice, name)));
+
+    e = has_author(e) ? e : ledger_find(l, LEDGER_PEER_CLOSED, slice, "");
+    return e != NULL ? e->note : (struct cordon_note){"", ""};
+}
+
+/* A drain repeats the cordon, and must not erase why the machine was closed. */
+static struct cordon_note renew_note(const struct ledger_entry *cordon, struct cordon_note note)
+{
+    return has_author(cordon) && (note.reason == NULL || note.reason[0] == '\0') ? cordon->note
+                                                                                 : note;
+}
+
+bool cordons_begin(struct ledger *l, uint32_t slice, const char *name, struct cordon_note note,
                    int64_t wall_ms)
 {
-    const struct ledger_entry e = {
-        .kind = kind, .slice = slice, .machine = ledger_locate(l, slice, name)};
+    struct ledger_entry e = {
+        .kind = LEDGER_CORDON, .slice = slice, .machine = ledger_locate(l, slice, name)};
 
-    return (kind == LEDGER_PEER_CORDON &&
-            in_force(decisions_about(l, kind, slice, e.machine)) != NULL) ||
-           decide(l, e, wall_ms);
+    e.note = renew_note(in_force(decisions_about(l, e.kind, slice, e.machine)), note);
+    return decide(l, e, wall_ms);
+}
+
+void cordons_begin_peer(struct ledger *l, uint32_t slice, struct cordon_note note, int64_t wall_ms)
+{
+    struct ledger_entry e = {.kind = LEDGER_PEER_CLOSED, .slice = slice};
+
+    e.note = renew_note(ledger_find(l, e.kind, slice, ""), note);
+    ledger_put(l, e, wall_ms);
+}
+
+bool cordons_begin_with_peer(struct ledger *l, uint32_t slice, const char *name, int64_t wall_ms)
+{
+    const struct ledger_entry e = {
+        .kind = LEDGER_PEER_CORDON, .slice = slice, .machine = ledger_locate(l, slice, name)};
+
+    return in_force(decisions_about(l, e.kind, slice, e.machine)) != NULL || decide(l, e, wall_ms);
 }
 
 void cordons_inherit(struct ledger *l, uint32_t slice, const char *name, int64_t wall_ms)
@@ -87,26 +123,61 @@ void cordons_inherit(struct ledger *l, uint32_t slice, const char *name, int64_t
 static void end_entry(struct ledger *l, struct ledger_entry e, int64_t wall_ms)
 {
     e.ended = true;
+    e.note = (struct cordon_note){"", ""};
     ledger_put(l, e, wall_ms);
+}
+
+static void end_kind(struct ledger *l, enum ledger_kind kind, uint32_t slice, const char *name,
+                     int64_t wall_ms)
+{
+    const struct ledger_entry e = {
+        .kind = kind, .slice = slice, .machine = ledger_locate(l, slice, name), .ended = true};
+    struct decisions d = decisions_about(l, kind, slice, e.machine);
+
+    if (in_force(d) == NULL) {
+        return;
+    }
+    /* A former name of this machine must not cordon the next machine that gets that name. The
+     * smallest step of the stamp leaves later decisions about that name in force. */
+    for (; d.unended_of_address != NULL; d = decisions_about(l, kind, slice, e.machine)) {
+        end_entry(l, *d.unended_of_address, 0);
+    }
+    (void)decide(l, e, wall_ms);
 }
 
 void cordons_end(struct ledger *l, uint32_t slice, const char *name, int64_t wall_ms)
 {
-    struct ledger_entry e = {
-        .slice = slice, .machine = ledger_locate(l, slice, name), .ended = true};
+    end_kind(l, LEDGER_CORDON, slice, name, wall_ms);
+    end_kind(l, LEDGER_PEER_CORDON, slice, name, wall_ms);
+}
 
-    for (e.kind = LEDGER_CORDON; e.kind <= LEDGER_PEER_CORDON; e.kind++) {
-        struct decisions d = decisions_about(l, e.kind, slice, e.machine);
-        if (in_force(d) == NULL) {
-            continue;
-        }
-        /* A former name of this machine must not cordon the next machine that gets that name. The
-         * smallest step of the stamp leaves later decisions about that name in force. */
-        for (; d.unended_of_address != NULL; d = decisions_about(l, e.kind, slice, e.machine)) {
-            end_entry(l, *d.unended_of_address, 0);
-        }
-        (void)decide(l, e, wall_ms);
+struct origin_search {
+    const struct ledger_entry *cordon;
+    bool found;
+};
+
+/* cordons_follow gives the cordon the stamp of the inherited entry, and ends that one step later.
+ */
+static void find_origin(void *user, const struct ledger_entry *e, bool by_address)
+{
+    struct origin_search *search = user;
+
+    (void)by_address;
+    search->found |= (e->flags & CORDON_INHERITED) != 0 && e->stamp == search->cordon->stamp + 1;
+}
+
+void cordons_end_with_peer(struct ledger *l, uint32_t slice, const char *name, int64_t wall_ms)
+{
+    const struct ledger_machine m = ledger_locate(l, slice, name);
+    struct origin_search search = {.cordon = in_force(decisions_about(l, LEDGER_CORDON, slice, m))};
+
+    if (search.cordon != NULL && !has_author(search.cordon)) {
+        ledger_search(l, LEDGER_PEER_CORDON, m, find_origin, &search);
     }
+    if (search.found) {
+        end_kind(l, LEDGER_CORDON, slice, name, wall_ms);
+    }
+    end_kind(l, LEDGER_PEER_CORDON, slice, name, wall_ms);
 }
 
 void cordons_end_peer(struct ledger *l, uint32_t slice, int64_t wall_ms)
@@ -122,11 +193,12 @@ void cordons_follow(struct ledger *l, uint32_t slice, const char *name)
     for (e.kind = LEDGER_CORDON; e.kind <= LEDGER_PEER_CORDON; e.kind++) {
         const struct ledger_entry *cordon = in_force(decisions_about(l, e.kind, slice, e.machine));
         if (cordon != NULL && (cordon->flags & CORDON_INHERITED) != 0) {
-            if (cordons_begin(l, LEDGER_CORDON, slice, name, cordon->stamp)) {
+            if (cordons_begin(l, slice, name, cordon->note, cordon->stamp)) {
                 end_entry(l, *cordon, 0);
             }
         } else if (cordon != NULL) {
             e.stamp = cordon->stamp;
+            e.note = cordon->note;
             (void)ledger_merge(l, &e);
         }
     }

@@ -14,14 +14,24 @@
 enum { CORDON_INHERITED = 1 << 0 }; /* the only flag of a cordon's entry, which is stored */
 
 bool cordons_hold(const struct ledger *l, uint32_t slice, struct ledger_machine machine);
-/* `kind` is LEDGER_CORDON or LEDGER_PEER_CORDON. False: the ledger is full. */
-bool cordons_begin(struct ledger *l, enum ledger_kind kind, uint32_t slice, const char *name,
+/* The note of the machine's own cordon, or else that of its peer's. The texts are borrowed until
+ * the ledger changes. */
+struct cordon_note cordons_note(const struct ledger *l, uint32_t slice, const char *name);
+/* In these two, a cordon that exists keeps its note unless `note` has a reason. The first returns
+ * false if the ledger is full. */
+bool cordons_begin(struct ledger *l, uint32_t slice, const char *name, struct cordon_note note,
                    int64_t wall_ms);
+void cordons_begin_peer(struct ledger *l, uint32_t slice, struct cordon_note note, int64_t wall_ms);
+/* Cordons one machine as a part of its peer. False: the ledger is full. */
+bool cordons_begin_with_peer(struct ledger *l, uint32_t slice, const char *name, int64_t wall_ms);
 /* Takes a name from a peer's list of cordons. Earlier releases kept the names of machines that had
  * left and were open elsewhere, so it holds only in this slice until cordons_follow finds it. */
 void cordons_inherit(struct ledger *l, uint32_t slice, const char *name, int64_t wall_ms);
 /* Ends both kinds. */
 void cordons_end(struct ledger *l, uint32_t slice, const char *name, int64_t wall_ms);
+/* Ends the machine's part of its peer's cordon. That includes an inherited cordon, because earlier
+ * releases did not record whether an admin had named the peer or the machine. */
+void cordons_end_with_peer(struct ledger *l, uint32_t slice, const char *name, int64_t wall_ms);
 /* Ends what remains of a peer's cordon, also for machines that have left the slice. */
 void cordons_end_peer(struct ledger *l, uint32_t slice, int64_t wall_ms);
 /* Repeats a cordon under the machine's present name and address, either of which may change next.

@@ -64,6 +64,15 @@ static struct ledger_machine without_nulls(struct ledger_machine m)
                                    m.address != NULL ? m.address : ""};
 }
 
+static struct ledger_entry complete(struct ledger_entry e)
+{
+    e.machine = without_nulls(e.machine);
+    e.labels = e.labels != NULL ? e.labels : "";
+    e.note.author = e.note.author != NULL ? e.note.author : "";
+    e.note.reason = e.note.reason != NULL ? e.note.reason : "";
+    return e;
+}
+
 static uint32_t hash(uint32_t kind, const char *text)
 {
     const uint32_t mixed = (inventory_hash(text) + kind) * UINT32_C(0x9e3779b1);
@@ -110,25 +119,32 @@ static int compare_values(const struct ledger_entry *a, const struct ledger_entr
             return pairs[i][0] < pairs[i][1] ? -1 : 1;
         }
     }
-    const int order = strcmp(a->labels, b->labels);
-    return order != 0 ? order : compare_addresses(a->machine, b->machine);
+    int order = strcmp(a->labels, b->labels);
+    order = order != 0 ? order : compare_addresses(a->machine, b->machine);
+    /* Last, because an earlier release passes an entry on without its note. */
+    order = order != 0 ? order : strcmp(a->note.author, b->note.author);
+    return order != 0 ? order : strcmp(a->note.reason, b->note.reason);
 }
 
 static struct item *item_create(const struct ledger_entry *entry)
 {
-    const struct ledger_machine m = entry->machine;
-    const size_t name = strlen(m.name) + 1;
-    const size_t region = strlen(m.region) + 1;
-    const size_t address = strlen(m.address) + 1;
-    const size_t labels = strlen(entry->labels) + 1;
-    struct item *item = calloc(1, sizeof *item + name + region + address + labels);
+    struct ledger_entry e = *entry;
+    const char **texts[] = {&e.machine.name, &e.machine.region, &e.machine.address,
+                            &e.labels,       &e.note.author,    &e.note.reason};
+    size_t size = 0;
 
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(texts); i++) {
+        size += strlen(*texts[i]) + 1;
+    }
+    struct item *item = calloc(1, sizeof *item + size);
     FLY_CHECK(item != NULL);
-    item->entry = *entry;
-    item->entry.machine.name = memcpy(item->texts, m.name, name);
-    item->entry.machine.region = memcpy(item->texts + name, m.region, region);
-    item->entry.machine.address = memcpy(item->texts + name + region, m.address, address);
-    item->entry.labels = memcpy(item->texts + name + region + address, entry->labels, labels);
+    char *to = item->texts;
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(texts); i++) {
+        size = strlen(*texts[i]) + 1;
+        *texts[i] = memcpy(to, *texts[i], size);
+        to += size;
+    }
+    item->entry = e;
     return item;
 }
 
@@ -168,15 +184,13 @@ static bool is_valid(const struct ledger_entry *e)
            (e->kind >= LEDGER_PEER ? e->machine.name[0] == '\0' : fly_name_ok(e->machine.name)) &&
            strlen(e->machine.region) < sizeof row->region &&
            strlen(e->machine.address) < sizeof row->address &&
-           strlen(e->labels) < sizeof row->labels;
+           strlen(e->labels) < sizeof row->labels && strlen(e->note.author) < CORDON_AUTHOR_SIZE &&
+           cordon_reason_ok(e->note.reason);
 }
 
 bool ledger_merge(struct ledger *l, const struct ledger_entry *entry)
 {
-    struct ledger_entry e = *entry;
-
-    e.machine = without_nulls(e.machine);
-    e.labels = e.labels != NULL ? e.labels : "";
+    const struct ledger_entry e = complete(*entry);
     const uint32_t place = place_of(l, &e);
     const struct ledger_entry *old = place != UINT32_MAX ? &l->items[place]->entry : NULL;
     const bool prevails = old == NULL             ? l->count < LEDGER_ENTRIES_MAX
@@ -191,8 +205,7 @@ bool ledger_merge(struct ledger *l, const struct ledger_entry *entry)
 
 void ledger_put(struct ledger *l, struct ledger_entry entry, int64_t wall_ms)
 {
-    entry.machine = without_nulls(entry.machine);
-    entry.labels = entry.labels != NULL ? entry.labels : "";
+    entry = complete(entry);
     const uint32_t place = place_of(l, &entry);
     struct item *item = place != UINT32_MAX ? l->items[place] : NULL;
 

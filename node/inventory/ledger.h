@@ -1,16 +1,19 @@
 /*
  * ledger - what the nodes tell each other about machines, beside the slices' logs.
  *
- * A log knows a machine's name and size, and only while the machine is in that slice. The ledger
- * has the facts that another slice or another leader needs: where a machine is, which file lists
- * it, and whether an admin has cordoned it. Each entry merges on its own, and the later stamp
- * prevails, so copies converge in any order. This module uses the heap, but does no I/O.
+ * A log describes a machine only while the machine is in that slice, and does not say why it is
+ * cordoned. The ledger has the facts that another slice or another leader needs: where a machine
+ * is, which file lists it, and whether an admin has cordoned it. Each entry merges on its own, and
+ * the later stamp prevails, so copies converge in any order. This module uses the heap, but does no
+ * I/O.
  */
 #ifndef FLY_NODE_INVENTORY_LEDGER_H
 #define FLY_NODE_INVENTORY_LEDGER_H
 
 #include <stdbool.h>
 #include <stdint.h>
+
+#include "proto/model/cordon_note.h"
 
 enum { LEDGER_ENTRIES_MAX = 1 << 21 };
 
@@ -35,6 +38,8 @@ enum {
     LEDGER_EXCEEDED = 1 << 4,    /* its VMs need more than its row offers */
     LEDGER_CLOSED = 1 << 5,      /* its row, or the lack of one, keeps it cordoned */
     LEDGER_CLAIMED = 1 << 6,     /* it came with a cordon, and its claim is not settled yet */
+    LEDGER_RETIRED = 1 << 8,     /* of LEDGER_PEER_GONE: the slice keeps its allocations */
+    LEDGER_SPENT = 1 << 9,       /* and has nothing left, so a key holder may forget it */
 };
 
 /* A machine is known by its name, and by its region with its address. NULL counts as "". */
@@ -49,7 +54,8 @@ struct ledger_entry {
     uint32_t kind;
     uint32_t slice;
     struct ledger_machine machine;
-    const char *labels; /* of a row; NULL counts as "" */
+    const char *labels;      /* of a row; NULL counts as "" */
+    struct cordon_note note; /* of LEDGER_CORDON and LEDGER_PEER_CLOSED; likewise */
     bool ended; /* the fact no longer holds, and the entry remains to overrule older copies */
     uint32_t flags;
     uint32_t cores;

@@ -6,7 +6,9 @@
 
 #include "dash/dash.h"
 #include "node/admin/admin.h"
+#include "node/admin/ledger_sync.h"
 #include "node/auth/shared_gate.h"
+#include "node/inventory/cordons.h"
 #include "node/loop/node_parts.h"
 #include "node/server/handler.h"
 #include "node/statedir/sessions.h"
@@ -37,6 +39,7 @@ struct node_dash {
     char url[CONFIG_ADDRESS_TEXT_SIZE + 16];
     int64_t hear_ms; /* next */
     uint64_t regions_version;
+    uint64_t cordons_version;
     int64_t look_ms;
     int64_t wall_offset_ms; /* wall clock less boot clock, held still against jitter */
     char edges[EDGES_MAX * EDGE_SIZE];
@@ -491,12 +494,41 @@ static void set_hosts(struct node *n)
     dash_set_hosts(n->dash->dash, hosts, count);
 }
 
+/* A leader repeats each cordon under its machine's present slice and name. */
+static void set_cordons(struct node_dash *d, const struct ledger *l)
+{
+    struct dash_cordons cordons = {.count = 0};
+    size_t room = 0;
+
+    d->cordons_version = cordons_version(l);
+    for (const struct ledger_entry *e = ledger_after(l, 0); e != NULL; e = ledger_next(l, e)) {
+        if (e->ended || e->note.author[0] == '\0') {
+            continue;
+        }
+        const struct cordon_note note = cordons_note(l, e->slice, e->machine.name);
+        if (cordons.count == room) {
+            room = 2 * room + 1;
+            cordons.all = reallocarray(cordons.all, room, sizeof *cordons.all);
+            FLY_CHECK(cordons.all != NULL);
+        }
+        struct dash_cordon *c = &cordons.all[cordons.count++];
+        c->slice = e->slice;
+        (void)fly_copy_string(c->machine, sizeof c->machine, e->machine.name);
+        (void)fly_copy_string(c->author, sizeof c->author, note.author);
+        (void)fly_copy_string(c->reason, sizeof c->reason, note.reason);
+    }
+    dash_set_cordons(d->dash, cordons);
+}
+
 void node_dash_turn(struct node *n, struct owner_now now)
 {
     struct node_dash *d = n->dash;
 
     if (d == NULL) {
         return;
+    }
+    if (d->cordons_version != cordons_version(front_ledger(n->front))) {
+        set_cordons(d, front_ledger(n->front));
     }
     if (now.boot_ms >= d->hear_ms) {
         d->hear_ms = now.boot_ms + HEAR_MS - node_into_round_ms(now, HEAR_MS);

@@ -6,29 +6,77 @@
 #include "client/cli/print.h"
 #include "client/command/cluster/cordon.h"
 #include "fly/v1/edge.rpc.h"
+#include "proto/base/append.h"
 #include "proto/base/check.h"
+#include "proto/model/cordon_note.h"
+#include "proto/model/software.h"
 
-int cordon_ask(struct command *command, const char *name, bool cordon, json_t *machines,
-               uint32_t *slice)
+enum { KEY_REASON = 1, KEPT_SHOWN_MAX = 10 };
+
+const char *cordon_take_reason(const char *value)
+{
+    if (!cordon_reason_ok(value)) {
+        command_usage("--reason: " CORDON_REASON_RULE);
+    }
+    return value;
+}
+
+/* An older edge would drop the reason without a word. False: *code is how the command ends. */
+static bool check_edge(struct command *command, int *code)
+{
+    struct failure failure = {0};
+    const enum fly_status status = session_need(&command->session, SOFTWARE_CORDON_REASONS >> 8,
+                                                command->timeout_ms, &failure);
+
+    if (status == FLY_UNIMPLEMENTED && command->session.hello != NULL) {
+        failure.status = FLY_UNAVAILABLE;
+        failure.reason = FLY__V1__REASON__REASON_OLDER_NODE;
+        failure.connected = true;
+        (void)fly_copy_string(failure.hint, sizeof failure.hint, CORDON_OLDER_HINT);
+        (void)snprintf(failure.message, sizeof failure.message, CORDON_OLDER_FORMAT,
+                       command->session.hello->node);
+    }
+    *code = status != FLY_OK ? command_fail(command, &failure) : EXIT_DONE;
+    failure_fini(&failure);
+    return status == FLY_OK;
+}
+
+static void append_names(json_t *array, char *const *names, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        FLY_CHECK(json_array_append_new(array, json_string(names[i])) == 0);
+    }
+}
+
+static void take_reply(struct cordon *cordon, const Fly__V1__CordonReply *reply)
+{
+    cordon->slice = reply->slice;
+    (void)fly_copy_string(cordon->machine, sizeof cordon->machine, reply->machine);
+    append_names(cordon->changed, reply->machines, reply->n_machines);
+    if (!reply->more) { /* each call starts over at the peer's first machine */
+        append_names(cordon->kept, reply->still_cordoned, reply->n_still_cordoned);
+        cordon->kept_count = reply->still_cordoned_count;
+    }
+}
+
+int cordon_ask(struct command *command, struct cordon *cordon)
 {
     Fly__V1__CordonRequest request = FLY__V1__CORDON_REQUEST__INIT;
     int code = EXIT_DONE;
-    bool more = true;
 
-    request.name = (char *)(uintptr_t)name;
-    request.cordon = cordon;
+    cordon->changed = json_array();
+    cordon->kept = json_array();
+    FLY_CHECK(cordon->changed != NULL && cordon->kept != NULL);
+    request.name = (char *)(uintptr_t)cordon->name;
+    request.cordon = !cordon->opens;
+    request.reason = cordon->reason != NULL ? (char *)(uintptr_t)cordon->reason : request.reason;
     request.finds_absent_peer = true;
-    while (more) {
+    for (bool more = request.reason[0] == '\0' || check_edge(command, &code); more;) {
         struct rpc_reply reply = {0};
         more = false;
         if (command_call(command, &rpc_edge_cordon, &request.base, true, &reply, &code) == FLY_OK) {
             const Fly__V1__CordonReply *m = (const Fly__V1__CordonReply *)reply.message;
-            if (slice != NULL) {
-                *slice = m->slice;
-            }
-            for (size_t i = 0; i < m->n_machines; i++) {
-                FLY_CHECK(json_array_append_new(machines, json_string(m->machines[i])) == 0);
-            }
+            take_reply(cordon, m);
             more = m->more && m->n_machines > 0;
         }
         rpc_reply_fini(&reply);
@@ -36,35 +84,82 @@ int cordon_ask(struct command *command, const char *name, bool cordon, json_t *m
     return code;
 }
 
-static int run(int argc, char **argv, const struct command_spec *spec, bool cordon)
+void cordon_fini(struct cordon *cordon)
 {
-    json_t *machines = json_array();
+    json_decref(cordon->changed);
+    json_decref(cordon->kept);
+}
+
+static void tell_kept(const struct command *command, const struct cordon *cordon)
+{
+    char names[KEPT_SHOWN_MAX * (FLY_NAME_SIZE + 2) + 32] = "";
+    size_t used = 0;
+    size_t shown = 0;
+
+    for (; shown < json_array_size(cordon->kept) && shown < KEPT_SHOWN_MAX; shown++) {
+        fly_text_append(names, sizeof names, &used, "%s%.63s", shown > 0 ? ", " : "",
+                        json_string_value(json_array_get(cordon->kept, shown)));
+    }
+    if (cordon->kept_count > shown) {
+        fly_text_append(names, sizeof names, &used, " and %zu more", cordon->kept_count - shown);
+    }
+    command_say(command,
+                "still cordoned: %s. 'flyrpc machines uncordon MACHINE' opens one, or says why it "
+                "cannot",
+                names);
+}
+
+static void put_result(const struct command *command, const struct cordon *cordon)
+{
+    const char *state = cordon->opens ? "open" : "cordoned";
+
+    if (command->json) {
+        command_put_json(json_pack("{ss,sb,sO,sO*}", "name", cordon->name, "cordoned",
+                                   !cordon->opens, "machines", cordon->changed, "still_cordoned",
+                                   cordon->kept_count > 0 ? cordon->kept : NULL));
+        return;
+    }
+    for (size_t i = 0; i < json_array_size(cordon->changed); i++) {
+        command_put_line(state, json_string_value(json_array_get(cordon->changed, i)));
+    }
+    if (cordon->kept_count > 0) {
+        tell_kept(command, cordon);
+    } else if (json_array_size(cordon->changed) == 0) {
+        (void)printf(
+            "%s was already %s%s\n", cordon->name, state,
+            cordon->reason != NULL && cordon->reason[0] != '\0' ? ", and now has this reason" : "");
+    }
+}
+
+static int run(int argc, char **argv, const struct command_spec *spec, struct cordon *cordon)
+{
     struct command command;
 
-    FLY_CHECK(machines != NULL);
     command_begin(&command, spec, argc, argv);
-    int code = cordon_ask(&command, command.words[0], cordon, machines, NULL);
+    cordon->name = command.words[0];
+    const int code = cordon_ask(&command, cordon);
     if (code == EXIT_DONE) {
-        size_t count = json_array_size(machines);
-        command_did(&command, "%zu machines were %scordoned", count, cordon ? "" : "un");
-        if (command.json) {
-            command_put_json(json_pack("{ss,sb,sO}", "name", command.words[0], "cordoned", cordon,
-                                       "machines", machines));
-        } else if (count == 0) {
-            (void)printf("%s was already %s\n", command.words[0], cordon ? "cordoned" : "open");
-        } else {
-            for (size_t i = 0; i < count; i++) {
-                command_put_line(cordon ? "cordoned" : "open",
-                                 json_string_value(json_array_get(machines, i)));
-            }
-        }
+        command_did(&command, "%zu machines were %scordoned", json_array_size(cordon->changed),
+                    cordon->opens ? "un" : "");
+        put_result(&command, cordon);
     }
-    json_decref(machines);
+    cordon_fini(cordon);
     return command_end(&command, code);
+}
+
+static void take(int key, const char *value, void *user)
+{
+    (void)key;
+    ((struct cordon *)user)->reason = cordon_take_reason(value);
 }
 
 COMMAND_MAIN(command_cordon)
 {
+    static const struct argp_option options[] = {
+        {"reason", KEY_REASON, "TEXT", 0, CORDON_REASON_HELP, 0},
+        {0},
+    };
+    struct cordon cordon = {.opens = false};
     const struct command_spec spec = {
         .name = "flyrpc machines cordon",
         .args_doc = "NAME",
@@ -73,21 +168,26 @@ COMMAND_MAIN(command_cordon)
                "with scope admin.",
         .words_min = 1,
         .words_max = 1,
+        .options = options,
+        .take = take,
+        .user = &cordon,
     };
 
-    return run(argc, argv, &spec, true);
+    return run(argc, argv, &spec, &cordon);
 }
 
 COMMAND_MAIN(command_uncordon)
 {
+    struct cordon cordon = {.opens = true};
     const struct command_spec spec = {
         .name = "flyrpc machines uncordon",
         .args_doc = "NAME",
         .doc = "Allows new VMs again on a node's machines, or on one machine.\v"
+               "A machine that was cordoned by its own name stays cordoned when its node opens. "
                "Needs a token with scope admin.",
         .words_min = 1,
         .words_max = 1,
     };
 
-    return run(argc, argv, &spec, false);
+    return run(argc, argv, &spec, &cordon);
 }

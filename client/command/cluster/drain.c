@@ -43,6 +43,7 @@ struct drain {
     struct command *command;
     char slice[SLICE_SIZE]; /* of the node; "": `machine` is one */
     const char *machine;
+    char former_name[FLY_NAME_SIZE]; /* `machine` may point here */
     struct table *table;
     json_t *array;
     size_t stay;
@@ -305,15 +306,17 @@ static void drain_init(struct drain *d, struct command *command, const char *nam
     TABLE_RANK(d->table, "SUBJECT", "MACHINE");
 }
 
-static int drain_vms(struct drain *d, struct command *command, const char *name)
+static int drain_vms(struct drain *d, struct command *command, const char *name, const char *reason)
 {
-    json_t *machines = json_array();
-    uint32_t slice = 0;
+    struct cordon cordon = {.name = name, .reason = reason};
 
-    FLY_CHECK(machines != NULL);
     drain_init(d, command, name);
-    int code = cordon_ask(command, name, true, machines, &slice);
-    json_decref(machines);
+    int code = cordon_ask(command, &cordon);
+    const uint32_t slice = cordon.slice;
+    if (cordon.machine[0] != '\0') {
+        d->machine = memcpy(d->former_name, cordon.machine, sizeof d->former_name);
+    }
+    cordon_fini(&cordon);
     if (slice != 0) {
         (void)snprintf(d->slice, sizeof d->slice, "%06x", slice & 0xffffff);
     } else if (code == EXIT_DONE) {
@@ -337,7 +340,7 @@ int drain_node(struct command *command, const char *name)
     static struct drain d;
 
     d.host_leaves = true;
-    int code = drain_vms(&d, command, name);
+    int code = drain_vms(&d, command, name, NULL);
 
     if (json_array_size(d.array) > 0) {
         table_print(d.table, stderr);
@@ -371,8 +374,17 @@ int drain_slice(struct command *command, const char *slice, struct drain_limits 
     return code;
 }
 
+static void take_reason(int key, const char *value, void *reason)
+{
+    (void)key;
+    *(const char **)reason = cordon_take_reason(value);
+}
+
 COMMAND_MAIN(command_drain)
 {
+    static const struct argp_option options[] = {{"reason", 1, "TEXT", 0, CORDON_REASON_HELP, 0},
+                                                 {0}};
+    const char *reason = NULL;
     const struct command_spec spec = {
         .name = "flyrpc machines drain",
         .args_doc = "NAME",
@@ -385,12 +397,15 @@ COMMAND_MAIN(command_drain)
                "all scopes. 'flyrpc machines uncordon' allows new VMs again.",
         .words_min = 1,
         .words_max = 1,
+        .options = options,
+        .take = take_reason,
+        .user = &reason,
     };
     static struct drain d;
     struct command command;
 
     command_begin(&command, &spec, argc, argv);
-    int code = drain_vms(&d, &command, command.words[0]);
+    int code = drain_vms(&d, &command, command.words[0], reason);
     const uint32_t slice = (uint32_t)strtoul(d.slice, NULL, 16);
     code = code == EXIT_DONE && d.stay == 0
                ? vacate_host(&command, d.machine, slice, &d.copies_stay)

@@ -117,36 +117,66 @@ static bool has_details(const struct machine_list *shown)
     return false;
 }
 
+enum column {
+    COLUMN_ADDRESS = 6, /* the columns before it are always there */
+    COLUMN_LABELS,
+    COLUMN_HOST,
+    COLUMN_CORDON,
+    COLUMNS
+};
+
+static void add_row(struct table *table, const Fly__V1__Machine *m,
+                    const bool omitted[static COLUMNS])
+{
+    const struct machine_room room = machine_room_text(m);
+    char host[HOST_TEXT_SIZE] = "-";
+    char cordon[MACHINE_CORDON_TEXT_SIZE];
+    const char *cells[COLUMNS] = {m->name,     m->region,  m->slice,  room.cores, room.memory,
+                                  state_of(m), m->address, m->labels, host,       cordon};
+
+    if (m->host != NULL) {
+        host_text(m->host, host, sizeof host);
+    }
+    (void)machine_cordon_text(m, cordon);
+    for (size_t i = 0, count = 0; i < COLUMNS; i++) {
+        cells[count] = cells[i];
+        count += !omitted[i];
+    }
+    FLY_CHECK(table_add(table, cells));
+}
+
 static void put_table(const struct machine_list *shown)
 {
     const bool details = machine_shows_details(shown->where) && has_details(shown);
-    const struct table_column columns[] = {{"NAME", false},
-                                           {"REGION", false},
-                                           {"SLICE", false},
-                                           {"CORES FREE/TOTAL", true},
-                                           {"MEMORY FREE/TOTAL", true},
-                                           {"STATE", false},
-                                           {details ? "ADDRESS" : "HOST", false},
-                                           {"LABELS", false},
-                                           {"HOST", false}};
-    struct table *table =
-        table_create(columns, FLY_ARRAY_COUNT(columns) - (details ? 0 : 2) - !has_hosts(shown));
+    const bool omitted[COLUMNS] = {[COLUMN_ADDRESS] = !details,
+                                   [COLUMN_LABELS] = !details,
+                                   [COLUMN_HOST] = !has_hosts(shown),
+                                   [COLUMN_CORDON] = !machine_list_shows_cordons(shown)};
+    struct table_column columns[COLUMNS] = {{"NAME", false},
+                                            {"REGION", false},
+                                            {"SLICE", false},
+                                            {"CORES FREE/TOTAL", true},
+                                            {"MEMORY FREE/TOTAL", true},
+                                            {"STATE", false},
+                                            {"ADDRESS", false},
+                                            {"LABELS", false},
+                                            {"HOST", false},
+                                            {"CORDON", false}};
+    size_t count = 0;
 
-    TABLE_RANK(table, "MEMORY FREE/TOTAL", "CORES FREE/TOTAL", "REGION", "LABELS", "ADDRESS",
-               "SLICE");
+    for (size_t i = 0; i < COLUMNS; i++) {
+        columns[count] = columns[i];
+        count += !omitted[i];
+    }
+    struct table *table = table_create(columns, count);
+    TABLE_RANK(table, "CORDON", "MEMORY FREE/TOTAL", "CORES FREE/TOTAL", "REGION", "LABELS",
+               "ADDRESS", "SLICE");
     table_set_content(table, "LABELS", TABLE_SENTENCES);
     table_set_content(table, "HOST", TABLE_EXPLANATIONS);
+    table_set_content(table, "CORDON", TABLE_SENTENCES);
     machine_list_sort(shown->machines, shown->count);
     for (size_t i = 0; i < shown->count; i++) {
-        const Fly__V1__Machine *m = shown->machines[i];
-        const struct machine_room room = machine_room_text(m);
-        char host[HOST_TEXT_SIZE] = "-";
-        if (m->host != NULL) {
-            host_text(m->host, host, sizeof host);
-        }
-        FLY_CHECK(table_add(table, (const char *const[]){
-                                       m->name, m->region, m->slice, room.cores, room.memory,
-                                       state_of(m), details ? m->address : host, m->labels, host}));
+        add_row(table, shown->machines[i], omitted);
     }
     table_finish(table, stdout);
 }
@@ -165,7 +195,8 @@ static int list(int argc, char **argv)
     const struct command_spec spec = {
         .name = "flyrpc machines list",
         .doc = "Lists the machines and their free capacity, as known to the edge.\v"
-               "A cordoned machine accepts no new VMs. HOST describes a machine that runs a node; "
+               "A cordoned machine accepts no new VMs, and CORDON says who closed it and why. HOST "
+               "describes a machine that runs a node; "
                "its free memory also reflects programs outside Flylight.",
         .options = options,
         .take = take,

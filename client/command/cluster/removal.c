@@ -367,10 +367,10 @@ static enum fly_status cordon_absent(struct removal *r, struct fly_error *error)
         removal_member(cluster, &r->node) == NULL) {
         return FLY_OK;
     }
-    json_t *machines = json_array();
+    struct cordon cordon = {.name = r->node.id};
     r->command->session.limits = (struct session_limits){.time_ms = 0};
-    const int code = cordon_ask(r->command, r->node.id, true, machines, NULL);
-    json_decref(machines);
+    const int code = cordon_ask(r->command, &cordon);
+    cordon_fini(&cordon);
     r->has_changed = true;
     r->is_cordoned = code == EXIT_DONE;
     return from_code(r, code, error);

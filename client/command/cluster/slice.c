@@ -65,9 +65,8 @@ static void put_notes(const Fly__V1__SliceInfo *slice)
         command_put_note(slice->slice, note);
     }
     if (slice->cordoned > 0) {
-        (void)snprintf(note, sizeof note, "%u of its machines %s cordoned: an older slice has %s",
-                       slice->cordoned, slice->cordoned == 1 ? "is" : "are",
-                       slice->cordoned == 1 ? "it" : "them");
+        (void)snprintf(note, sizeof note, "%u of its machines %s cordoned: see 'flyrpc machines'",
+                       slice->cordoned, slice->cordoned == 1 ? "is" : "are");
         command_put_note(slice->slice, note);
     }
 }

@@ -19,6 +19,7 @@
 #include "proto/base/time.h"
 #include "proto/base/timeline.h"
 #include "proto/events/cursors.h"
+#include "proto/model/cordon_note.h"
 
 enum { KEY_REGION = 1, KEY_TYPE, KEY_BY, KEY_SINCE, KEY_LIMIT = 'n' };
 enum { TYPES_MAX = 16, PAGE_SIZE = 500, LIMIT_DEFAULT = 50, LIMIT_MAX = 1000000 };
@@ -196,6 +197,11 @@ static void add_event(struct history *h, const Fly__V1__Event *event)
     }
     FLY_CHECK(table_add(h->table, (const char *const[]){time, by, what, event->vm, event->name,
                                                         event->machine, size}));
+    if (event->cordon_reason[0] != '\0') {
+        char reason[sizeof "  reason: " + CORDON_REASON_SIZE];
+        (void)snprintf(reason, sizeof reason, "  reason: %s", event->cordon_reason);
+        FLY_CHECK(table_add_note(h->table, reason));
+    }
     FLY_CHECK(json_array_append_new(h->array, object) == 0);
 }
 

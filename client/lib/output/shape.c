@@ -340,6 +340,10 @@ json_t *shape_machine(const Fly__V1__Machine *machine)
     put(&object, "memory_bytes", number(machine->memory_bytes));
     put(&object, "memory_free_bytes", number(machine->memory_free_bytes));
     put(&object, "cordoned", json_boolean(machine->cordoned));
+    if (machine->cordoned) {
+        put(&object, "cordoned_by", shape_text_or_null(machine->cordoned_by));
+        put(&object, "cordon_reason", shape_text_or_null(machine->cordon_reason));
+    }
     put(&object, "state", shape_text_or_null(machine->state));
     put(&object, "labels", shape_labels(machine->labels));
     put(&object, "address", shape_text_or_null(machine->address));
@@ -523,6 +527,9 @@ json_t *shape_event(const Fly__V1__Event *event, const char *cursor)
     check(&object, running_put_json(&running, object));
     if (event->by != NULL && event->by[0] != '\0') {
         put(&object, "by", shape_text(event->by));
+    }
+    if (event->cordon_reason != NULL && event->cordon_reason[0] != '\0') {
+        put(&object, "cordon_reason", shape_text(event->cordon_reason));
     }
     if (cursor != NULL) {
         put(&object, "cursor", shape_text(cursor));

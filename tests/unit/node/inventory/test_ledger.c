@@ -15,6 +15,8 @@
 
 enum { COPIES = 3, MACHINES = 4, SEEDS = 100, STEPS = 200 };
 
+static const struct cordon_note by_ada = {"ada", "bad disk"};
+
 static bool copy_all(struct ledger *to, const struct ledger *from)
 {
     bool changed = false;
@@ -57,7 +59,7 @@ static void change(struct ledger **copies, struct machine *m, struct fly_rng *rn
     switch (fly_rng_below(rng, 6)) {
     case 0:
         m->cordoned = true;
-        assert_true(cordons_begin(copies[m->peer], LEDGER_CORDON, m->peer + 1, m->name, wall_ms));
+        assert_true(cordons_begin(copies[m->peer], m->peer + 1, m->name, by_ada, wall_ms));
         break;
     case 1:
         m->cordoned = false;
@@ -93,6 +95,8 @@ static void test_cordon_follows_its_machine(void **state)
                 if (is_cordoned(copies[m->peer], m->peer + 1, m->name) != m->cordoned) {
                     fail_msg("seed %u, step %u: %s", (unsigned)seed, step, m->name);
                 }
+                assert_string_equal(cordons_note(copies[m->peer], m->peer + 1, m->name).reason,
+                                    m->cordoned ? by_ada.reason : "");
             }
             change(copies, &machines[fly_rng_below(&rng, MACHINES)], &rng, step);
         }
@@ -114,8 +118,8 @@ static void test_cordons_that_stay_behind(void **state)
         hold(l, slice, "row", "a", 0);
         hold(l, slice, "host", "", LEDGER_HOST);
     }
-    assert_true(cordons_begin(l, LEDGER_PEER_CORDON, 1, "row", 5));
-    assert_true(cordons_begin(l, LEDGER_CORDON, 1, "host", 5));
+    assert_true(cordons_begin_with_peer(l, 1, "row", 5));
+    assert_true(cordons_begin(l, 1, "host", by_ada, 5));
     assert_true(is_cordoned(l, 1, "row") && is_cordoned(l, 1, "host"));
     assert_false(is_cordoned(l, 2, "row") || is_cordoned(l, 2, "host"));
     cordons_end_peer(l, 1, 0);
@@ -130,11 +134,55 @@ static void test_swapped_name_opens_nothing(void **state)
     (void)state;
     hold(l, 1, "one", "a", 0);
     hold(l, 1, "two", "b", 0);
-    assert_true(cordons_begin(l, LEDGER_CORDON, 1, "one", 10));
-    assert_true(cordons_begin(l, LEDGER_CORDON, 1, "two", 20));
+    assert_true(cordons_begin(l, 1, "one", by_ada, 10));
+    assert_true(cordons_begin(l, 1, "two", by_ada, 20));
     cordons_end(l, 1, "two", 30);
     hold(l, 1, "two", "a", 0);
     assert_true(is_cordoned(l, 1, "two"));
+    ledger_destroy(l);
+}
+
+static void test_notes(void **state)
+{
+    struct ledger *l = ledger_create();
+
+    (void)state;
+    hold(l, 1, "broken", "a", 0);
+    hold(l, 1, "sound", "b", 0);
+    assert_true(cordons_begin(l, 1, "broken", by_ada, 10));
+    struct ledger_entry stripped = *ledger_after(l, ledger_version(l) - 1);
+    stripped.note = (struct cordon_note){NULL, NULL};
+    assert_false(ledger_merge(l, &stripped));
+    assert_true(cordons_begin(l, 1, "broken", (struct cordon_note){"bob", ""}, 20));
+    cordons_begin_peer(l, 1, (struct cordon_note){"bob", "reboot"}, 30);
+    assert_string_equal(cordons_note(l, 1, "broken").author, "ada");
+    assert_string_equal(cordons_note(l, 1, "sound").reason, "reboot");
+    assert_true(cordons_begin(l, 1, "broken", (struct cordon_note){"bob", "fan"}, 40));
+    assert_string_equal(cordons_note(l, 1, "broken").author, "bob");
+    cordons_end_peer(l, 1, 50);
+    assert_string_equal(cordons_note(l, 1, "sound").author, "");
+    assert_false(cordons_begin(l, 1, "sound", (struct cordon_note){"bob", "a\033[2J"}, 60));
+    ledger_destroy(l);
+}
+
+static void test_open_peer_ends_only_its_cordon(void **state)
+{
+    static const char *const names[] = {"named", "old", "old-and-named", "plain"};
+    const struct cordon_note none = {"", ""};
+    struct ledger *l = ledger_create();
+
+    (void)state;
+    cordons_inherit(l, 1, "old", 5);
+    cordons_inherit(l, 1, "old-and-named", 5);
+    for (size_t i = 0; i < 4; i++) {
+        hold(l, 1, names[i], names[i], 0);
+        assert_true(i % 2 != 0 || cordons_begin(l, 1, names[i], none, 10));
+        assert_true(cordons_begin_with_peer(l, 1, names[i], 20));
+    }
+    for (size_t i = 0; i < 4; i++) {
+        cordons_end_with_peer(l, 1, names[i], 30);
+        assert_int_equal(is_cordoned(l, 1, names[i]), i % 2 == 0);
+    }
     ledger_destroy(l);
 }
 
@@ -186,6 +234,8 @@ int main(void)
         cmocka_unit_test(test_cordon_follows_its_machine),
         cmocka_unit_test(test_cordons_that_stay_behind),
         cmocka_unit_test(test_swapped_name_opens_nothing),
+        cmocka_unit_test(test_notes),
+        cmocka_unit_test(test_open_peer_ends_only_its_cordon),
         cmocka_unit_test(test_changes_in_order),
         cmocka_unit_test(test_division_is_even_and_stable),
     };

@@ -1,0 +1,22 @@
+/* cordon_note - who cordoned a machine or a peer, and why. Pure. */
+#ifndef FLY_PROTO_MODEL_CORDON_NOTE_H
+#define FLY_PROTO_MODEL_CORDON_NOTE_H
+
+#include <stdbool.h>
+
+enum { CORDON_AUTHOR_SIZE = 64, CORDON_REASON_SIZE = 201 }; /* with the NUL */
+
+#define CORDON_REASON_RULE "a reason is one line of text, of at most 200 bytes"
+#define CORDON_OLDER_FORMAT "node %.63s runs a release that cannot store the reason of a cordon"
+#define CORDON_OLDER_HINT "upgrade every node, or omit the reason"
+
+/* Both texts are borrowed, and may be empty. */
+struct cordon_note {
+    const char *author;
+    const char *reason;
+};
+
+/* Whether the text fits, is UTF-8, and is safe on a terminal. */
+bool cordon_reason_ok(const char *text);
+
+#endif
