@@ -12,12 +12,8 @@ COMMAND("logs log", command_logs, "Show the output of an app or a VM", "web --fo
 COMMAND("exec", command_exec, "Run a program or a shell in an app or a VM",
         "web -- tar x -C /data <files.tar")
 COMMAND("restart", command_restart, "Restart an app, or the program in a VM", "web")
-COMMAND("scale", command_scale, "Change the number or size of an app's replicas",
-        "shop 3 --memory 512MB")
 COMMAND("rollback", command_rollback, "Roll an app back to an earlier release", "shop")
 COMMAND("secrets secret", command_secrets, "Manage an app's secret environment variables", NULL)
-COMMAND("domains domain", command_domains, "Manage an app's domains and their HTTPS certificates",
-        NULL)
 COMMAND("databases database", command_databases,
         "List, add or upgrade PostgreSQL, MariaDB and Redis databases", NULL)
 COMMAND("volume volumes", command_volume, "Manage persistent volumes and their snapshots", NULL)
@@ -26,8 +22,6 @@ COMMAND("backup backups", command_backup, "Back up and restore volumes, apps or 
 COMMAND("protect", command_protect, "Make an app survive the loss of a host", "shop")
 COMMAND("machines machine", command_machines, "List, add, drain, remove or upgrade machines", NULL)
 COMMAND("users user", command_users, "List, invite or remove users, and set their quotas", NULL)
-COMMAND("cluster clusters", command_cluster,
-        "Manage the cluster's keys, join tokens, store and slices", NULL)
 COMMAND("doctor", command_doctor, "Check the cluster for problems and suggest fixes", NULL)
 COMMAND("dash dashboard", command_dash, "Show the address of the dashboard", "--open")
 COMMAND("login", command_login, "Sign in with an invite code", "fly-invite-1.…")
@@ -38,12 +32,21 @@ COMMAND("candidates candidate", command_candidates,
         "List machines that probably have capacity for a VM", "--region SIN --memory 6 --cores 4")
 COMMAND("launch", command_launch, "Launch a VM (a container) and run a program in it",
         "--region SIN --memory 6 --cores 4 -- sleep 60")
+COMMAND("reserve", command_reserve, "Reserve a machine for a time, or while a command runs",
+        "--where gpu --ttl 2h")
+COMMAND("list", command_list, "List VMs and reservations, with their owners", "--region SIN")
+COMMAND("destroy", command_destroy, "Destroy a VM or a reservation; for an app, use 'apps destroy'",
+        "web")
 COMMAND("watch", command_watch, "Stream cluster events", "--for name=web")
 
 HEADING("Apps:")
 COMMAND("ps", command_ps, "List the replicas of an app", "shop")
 COMMAND("releases release", command_releases, "List the releases of an app", "shop")
 COMMAND("env envs", command_env, "Manage an app's persistent environment variables", NULL)
+COMMAND("scale", command_scale, "Change the number or size of an app's replicas",
+        "shop 3 --memory 512MB")
+COMMAND("domains domain", command_domains, "Manage an app's domains and their HTTPS certificates",
+        NULL)
 COMMAND("open", command_open, "Show and open the URL of an app or a VM", "web")
 COMMAND("stats", command_stats, "Show the CPU, memory, process and disk usage of VMs", NULL)
 COMMAND("run", command_run, "Run a one-off program with an app's files", "shop -- ./migrate")
@@ -59,9 +62,7 @@ COMMAND("images image", command_images, "List cached images, or remove unused im
 COMMAND("work", command_work, "Manage job queues and run workers", NULL)
 
 HEADING("VMs:")
-COMMAND("list", command_list, "List VMs", "--region SIN")
-COMMAND("destroy", command_destroy, "Permanently destroy a VM; for an app, use 'apps destroy'",
-        "web")
+COMMAND("extend", command_extend, "Give a reservation a new end", "krvnwd50h8q9 4h")
 COMMAND("cancel", command_cancel, "Cancel a launch whose outcome is unknown", "order-17")
 COMMAND("place", command_place_vm, "Preview where a launch would go, and how many VMs fit",
         "--region SIN --memory 6 --cores 4")
@@ -81,6 +82,8 @@ COMMAND("context contexts", command_context, "Manage the clusters that you are s
 COMMAND("token tokens", command_token, "Manage access tokens", NULL)
 COMMAND("credentials credential", command_credentials,
         "Manage logins for private registries and repositories", NULL)
+COMMAND("cluster clusters", command_cluster,
+        "Manage the cluster's keys, join tokens, store and slices", NULL)
 COMMAND("whoami", command_whoami, NULL, NULL)
 
 /* Released spellings of commands that the help shows under their noun. */

@@ -203,13 +203,53 @@ static void mint_again(struct run *run)
                                        &run->session->rng));
 }
 
+static char *text_or_empty(const char *text)
+{
+    return (char *)(uintptr_t)(text != NULL ? text : protobuf_c_empty_string);
+}
+
+static bool wants_reservation(const struct launching_spec *spec)
+{
+    return spec->whole_machine || spec->reserves || text_or_empty(spec->devices)[0] != '\0';
+}
+
+void launching_fill_request(const struct launching_spec *spec, char *names[static REGION_LIST_MAX],
+                            Fly__V1__LaunchRequest *request)
+{
+    const struct launching_candidates *named = spec->candidates;
+
+    fly__v1__launch_request__init(request);
+    request->arch = text_or_empty(spec->arch);
+    request->labels = text_or_empty(spec->labels);
+    request->not_with = text_or_empty(spec->not_with);
+    request->where = text_or_empty(spec->where);
+    request->devices = text_or_empty(spec->devices);
+    request->owner = text_or_empty(spec->owner);
+    request->candidates = names;
+    for (; named != NULL && request->n_candidates < named->count; request->n_candidates++) {
+        names[request->n_candidates] = (char *)(uintptr_t)named->names[request->n_candidates];
+    }
+    /* protobuf-c's structs know no const; packing only reads */
+    request->region = (char *)(uintptr_t)spec->region;
+    request->name = (char *)(uintptr_t)spec->name;
+    request->cores = spec->cores;
+    request->ttl_s = spec->ttl_s;
+    request->memory_bytes = spec->memory_bytes;
+    RESERVATION_SET(request, spec->reservation);
+    request->whole_machine = spec->whole_machine;
+    request->reserved = spec->reserves;
+    request->lease_s = spec->lease_s;
+    request->holder = spec->holder;
+    request->packing = (Fly__V1__Packing)spec->packing;
+    request->only_existing = spec->only_existing;
+}
+
 static enum fly_status try_once(struct run *run)
 {
     struct launching_result *result = run->result;
-    Fly__V1__LaunchRequest request = FLY__V1__LAUNCH_REQUEST__INIT;
+    Fly__V1__LaunchRequest request;
     Fly__V1__RunRequest run_request = FLY__V1__RUN_REQUEST__INIT;
     const struct fly_bytes *workload = &run->spec->workload;
-    const struct launching_candidates *named = run->spec->candidates;
     char *names[REGION_LIST_MAX];
 
     if (!result->has_key) {
@@ -218,30 +258,7 @@ static enum fly_status try_once(struct run *run)
             return status;
         }
     }
-    if (run->spec->arch != NULL) {
-        request.arch = (char *)(uintptr_t)run->spec->arch;
-    }
-    if (run->spec->labels != NULL) {
-        request.labels = (char *)(uintptr_t)run->spec->labels;
-    }
-    if (run->spec->not_with != NULL) {
-        request.not_with = (char *)(uintptr_t)run->spec->not_with;
-    }
-    if (run->spec->where != NULL) {
-        request.where = (char *)(uintptr_t)run->spec->where;
-    }
-    request.candidates = names;
-    for (; named != NULL && request.n_candidates < named->count; request.n_candidates++) {
-        names[request.n_candidates] = (char *)(uintptr_t)named->names[request.n_candidates];
-    }
-    /* protobuf-c's structs know no const; packing only reads */
-    request.region = (char *)(uintptr_t)run->spec->region;
-    request.name = (char *)(uintptr_t)run->spec->name;
-    request.cores = run->spec->cores;
-    request.ttl_s = run->spec->ttl_s;
-    request.memory_bytes = run->spec->memory_bytes;
-    RESERVATION_SET(&request, run->spec->reservation);
-    request.packing = (Fly__V1__Packing)run->spec->packing;
+    launching_fill_request(run->spec, names, &request);
     request.key = (ProtobufCBinaryData){sizeof result->key.bytes, result->key.bytes};
     run_request.launch = &request;
     run_request.workload =
@@ -252,13 +269,14 @@ static enum fly_status try_once(struct run *run)
     bool many = run->spec->count > 1;
     bool runs = workload->size > 0;
     run->session->sends_conditions = request.where[0] != '\0';
+    run->session->sends_sharing = wants_reservation(run->spec);
     const enum fly_status status = session_call(run->session,
                                                 many   ? &rpc_edge_launch_many
                                                 : runs ? &rpc_edge_run
                                                        : &rpc_edge_launch,
                                                 many || runs ? &run_request.base : &request.base,
                                                 left_ms(run), &result->reply, &result->failure);
-    run->session->sends_conditions = false;
+    run->session->sends_conditions = run->session->sends_sharing = false;
     return status;
 }
 
@@ -398,6 +416,12 @@ const Fly__V1__Vm *launching_vm(const struct launching_result *result, size_t in
         return index < result->many->n_vms ? result->many->vms[index] : NULL;
     }
     return result->launched != NULL && index == 0 ? result->launched->vm : NULL;
+}
+
+bool launching_confirms(const struct launching_spec *spec, const Fly__V1__Vm *vm)
+{
+    return (vm->whole_machine || !spec->whole_machine) &&
+           (vm->reserved || !wants_reservation(spec)) && (vm->held || spec->lease_s == 0);
 }
 
 bool launching_replayed(const struct launching_result *result)

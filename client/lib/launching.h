@@ -40,8 +40,15 @@ struct launching_spec {
     uint32_t count;       /* VMs; 0 and 1: one */
     bool partial;         /* of several take fewer, if there is no room for all */
     bool only_if_all_fit; /* as in fly.v1.RunRequest */
-    bool key_given;       /* by a person; else `key` is not looked at, … */
-    bool key_kept; /* … unless an earlier try left it without a VM: this one begins with it */
+    const char *devices;  /* these seven: as in fly.v1.LaunchRequest; the texts may be NULL */
+    const char *owner;
+    bool whole_machine;
+    bool reserves;
+    uint32_t lease_s;
+    uint64_t holder;
+    bool only_existing;
+    bool key_given; /* by a person; else `key` is not looked at, … */
+    bool key_kept;  /* … unless an earlier try left it without a VM: this one begins with it */
     struct fly_key key;
     int64_t timeout_ms;
 };
@@ -58,12 +65,17 @@ struct launching_result {
     struct failure failure;               /* otherwise, as attempts.h chooses it */
 };
 
+/* All of the request but its key. It borrows the spec's texts, and `names` for its candidates. */
+void launching_fill_request(const struct launching_spec *spec, char *names[static REGION_LIST_MAX],
+                            Fly__V1__LaunchRequest *request);
 /* Runs to an end; a deadline, an interrupt (session.h) and a lost edge are ends too. */
 void launching_run(struct session *session, const struct launching_spec *spec,
                    struct launching_result *result);
 void launching_result_fini(struct launching_result *result);
 /* The VMs of a launch, of one or of several, by their index. NULL follows the last one. */
 const Fly__V1__Vm *launching_vm(const struct launching_result *result, size_t index);
+/* Whether the VM is the kind of reservation that was asked for. An older node ignores that. */
+bool launching_confirms(const struct launching_spec *spec, const Fly__V1__Vm *vm);
 bool launching_replayed(const struct launching_result *result);
 
 /* The key by which a launch with this text goes: what older clients made of it, if they launched a

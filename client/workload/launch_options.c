@@ -24,6 +24,8 @@ enum {
     KEY_CANDIDATES,
     KEY_WHERE,
     KEY_WAIT_FOR_ROOM,
+    KEY_WHOLE_MACHINE,
+    KEY_DEVICE,
     LIKE_MB = 128, /* from here on a number without a unit may have been meant in MB */
 };
 
@@ -35,6 +37,10 @@ static const struct argp_option own_options[] = {
     {"vm-memory", KEY_VM_MEMORY, NULL, OPTION_ALIAS, NULL, 0},
     {.name = "cores"},
     {"vm-cores", 0, NULL, OPTION_ALIAS, NULL, 0},
+    {"whole-machine", KEY_WHOLE_MACHINE, NULL, 0,
+     "Take a listed machine of any size alone, instead of --cores and --memory", 0},
+    {"device", KEY_DEVICE, "KIND=N", 0,
+     "Take so many numbered devices of a listed machine, such as gpu=2 (repeatable)", 0},
     {"key", KEY_KEY, "HEX|TEXT", 0, "Idempotency key: the same key never creates a second VM", 0},
     {.name = "name"},
     {"spread", KEY_SPREAD, NULL, 0, "Prefer the machine with the most free cores in the region", 0},
@@ -128,6 +134,17 @@ static void take_candidates(struct launch_input *input, const char *value)
     }
 }
 
+static void take_device(struct launch_input *input, const char *value)
+{
+    const size_t size = strlen(input->devices);
+    const size_t room = sizeof input->devices - size;
+
+    if (command_plain(value)[0] == '\0' ||
+        (size_t)snprintf(input->devices + size, room, "%s%s", size > 0 ? "," : "", value) >= room) {
+        command_usage("--device: expected a kind and a count, such as gpu=2; got '%.40s'", value);
+    }
+}
+
 void launch_options_take(const char *const *names, size_t count, struct argp_option *out)
 {
     size_t found = 0;
@@ -190,6 +207,12 @@ void launch_take(int key, const char *value, void *user)
             command_usage("--wait-for-room: '%.40s' is not a time such as 30s, 10m or 2h", value);
         }
         break;
+    case KEY_WHOLE_MACHINE:
+        input->whole_machine = true;
+        break;
+    case KEY_DEVICE:
+        take_device(input, value);
+        break;
     case KEY_PARTIAL:
         input->partial = true;
         break;
@@ -201,8 +224,41 @@ void launch_take(int key, const char *value, void *user)
     }
 }
 
-void launch_check(const struct launch_input *input)
+static void check_whole_machine(const struct launch_input *input)
 {
+    if (input->memory != NULL || input->cores != 0) {
+        command_usage("--whole-machine takes all cores and all memory: omit --cores and --memory, "
+                      "and choose the machine with --where");
+    }
+    if (input->devices[0] != '\0') {
+        command_usage("--whole-machine includes all devices: omit --device");
+    }
+    if (input->region[0] == '\0') {
+        command_usage("--region is missing");
+    }
+}
+
+void launch_check(struct launch_input *input)
+{
+    static char shared_cores[] = "shared"; /* not const, because a value is trimmed in place */
+    static char least_memory[] = "1MB";
+
+    if ((input->whole_machine || input->devices[0] != '\0') &&
+        (input->program.given || input->arch != NULL)) {
+        command_usage("%s needs a listed machine, which runs no program; for a local command, use "
+                      "'flyrpc reserve -- COMMAND'",
+                      input->whole_machine ? "--whole-machine" : "--device");
+    }
+    if (input->whole_machine) {
+        check_whole_machine(input);
+        return;
+    }
+    if (input->devices[0] != '\0' && input->cores == 0) {
+        workload_setting_take(app_setting_named("cores"), shared_cores, input);
+    }
+    if (input->devices[0] != '\0' && input->memory == NULL) {
+        workload_setting_take(app_setting_named("memory"), least_memory, input);
+    }
     const char *missing = input->region[0] == '\0' ? "--region"
                           : input->memory == NULL  ? "--memory"
                           : input->cores == 0      ? "--cores"
@@ -227,7 +283,7 @@ struct launching_spec launch_spec(const struct launch_input *input, const struct
         .region = input->region,
         .cores = input->cores,
         .memory_bytes = input->memory_bytes,
-        .reservation = VM_SIZE_RESERVATION(input),
+        .reservation = input->whole_machine ? (struct reservation){0} : VM_SIZE_RESERVATION(input),
         .name = input->name != NULL ? input->name : "",
         .workload = workload,
         .ttl_s = workload.size == 0 ? input->program.workload.ttl_s : 0,
@@ -240,6 +296,11 @@ struct launching_spec launch_spec(const struct launch_input *input, const struct
         .count = input->count,
         .partial = input->partial,
         .only_if_all_fit = input->wait_for_room_ms > 0,
+        .devices = input->devices,
+        .whole_machine = input->whole_machine,
+        .reserves = input->reserves,
+        .lease_s = input->lease_s,
+        .holder = input->holder,
         .key_given = input->key_given,
         .timeout_ms = command->timeout_ms,
     };

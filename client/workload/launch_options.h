@@ -12,6 +12,8 @@
 #include "client/workload/program.h"
 #include "client/workload/vm_size.h"
 
+enum { LAUNCH_DEVICES_SIZE = 256 };
+
 struct launch_input {
     char region[COMMAND_REGIONS_SIZE];
     const char *memory; /* as the person wrote it, for the command to run again */
@@ -34,6 +36,11 @@ struct launch_input {
     struct program program;
     bool wait;
     int64_t wait_for_room_ms;
+    bool whole_machine;
+    char devices[LAUNCH_DEVICES_SIZE]; /* "gpu=2,fpga=1" */
+    bool reserves;                     /* the command is `flyrpc reserve` */
+    uint32_t lease_s;                  /* not 0: it holds the VMs for a local command */
+    uint64_t holder;
 };
 
 /* Ends with {0}. */
@@ -42,8 +49,9 @@ const struct argp_option *launch_options(void);
 void launch_options_take(const char *const *names, size_t count, struct argp_option *out);
 /* `user`: a struct launch_input whose program is initialised. May call command_usage. */
 void launch_take(int key, const char *value, void *user);
-/* Calls command_usage when region, memory or cores are missing. */
-void launch_check(const struct launch_input *input);
+/* Calls command_usage when region, memory or cores are missing, or contradict --whole-machine.
+ * Devices need no size, and then get the smallest. */
+void launch_check(struct launch_input *input);
 /* What it comes to, without a key. `workload`: program_pack's. Borrows all of it. */
 struct launching_spec launch_spec(const struct launch_input *input, const struct command *command,
                                   struct fly_bytes workload);

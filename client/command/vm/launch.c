@@ -4,6 +4,8 @@
  * When the outcome is not known it exits 75 and prints the command that settles it: the same
  * launch with the same key.
  */
+#include "client/command/vm/launch.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -27,6 +29,7 @@
 #include "proto/base/id.h"
 #include "proto/base/shell_word.h"
 #include "proto/base/time.h"
+#include "proto/model/cause.h"
 #include "proto/model/software.h"
 
 static const char doc[] =
@@ -61,22 +64,32 @@ static void put_labels(const char *option, const char *labels)
     }
 }
 
-/* The same launch with its key, ready to paste. The token stays out of it. */
-static void put_again(const struct command *command, const struct launch_input *input,
-                      const struct fly_key *key)
+static void put_size(const struct launch_input *input)
 {
-    char text[FLY_KEY_TEXT_SIZE];
     char cores[CORES_TEXT_SIZE];
 
-    key_format(key, text);
-    (void)fputs("  flyrpc launch --region ", stderr);
-    text_put_shell_word(stderr, input->region);
+    if (input->whole_machine) {
+        (void)fputs(" --whole-machine", stderr);
+        return;
+    }
     (void)fputs(" --memory ", stderr);
     text_put_shell_word(stderr, input->memory);
     (void)fprintf(stderr, " --cores %s",
                   input->reserved.millicores != 0
                       ? millicores_format(input->reserved.millicores, cores)
                       : "shared");
+}
+
+/* The same launch with its key, ready to paste. The token stays out of it. */
+static void put_again(const struct command *command, const struct launch_input *input,
+                      const struct fly_key *key)
+{
+    char text[FLY_KEY_TEXT_SIZE];
+
+    key_format(key, text);
+    (void)fprintf(stderr, "  flyrpc %s --region ", input->reserves ? "reserve" : "launch");
+    text_put_shell_word(stderr, input->region);
+    put_size(input);
     if (input->name != NULL) {
         (void)fprintf(stderr, " --name %s", input->name);
     }
@@ -94,6 +107,10 @@ static void put_again(const struct command *command, const struct launch_input *
     for (size_t i = 0; i < input->candidates.count; i++) {
         (void)fputs(i == 0 ? " --candidates " : ",", stderr);
         text_put_shell_word(stderr, input->candidates.names[i]);
+    }
+    if (input->devices[0] != '\0') {
+        (void)fputs(" --device ", stderr);
+        text_put_shell_word(stderr, input->devices);
     }
     put_labels(" --label ", input->labels);
     put_labels(" --not-with ", input->not_with);
@@ -210,14 +227,18 @@ static int put_unknown(struct command *command, const struct launch_input *input
     bool stopped = session_interrupted();
 
     (void)snprintf(failure->hint, sizeof failure->hint, "%s",
-                   "repeat the launch with the same key, or cancel the key");
+                   input->lease_s != 0
+                       ? "the command has not run, and a reservation ends with its lease"
+                       : "repeat the launch with the same key, or cancel the key");
     failure->reason = FLY__V1__REASON__REASON_OUTCOME_UNKNOWN;
     failure->retryable = true;
     command_say(command, "%s: the outcome is not known: a VM may have been launched",
                 stopped ? "interrupted" : "no answer");
     int code = command_fail_as(command, failure, stopped ? EXIT_INTERRUPTED : EXIT_TRY_AGAIN);
-    command_say(command, "to find out safely, run again:");
-    put_again(command, input, &result->key);
+    if (input->lease_s == 0) { /* the key of a held VM serves only the process that has used it */
+        command_say(command, "to find out safely, run again:");
+        put_again(command, input, &result->key);
+    }
     return code;
 }
 
@@ -238,14 +259,18 @@ static int put_not_done(struct command *command, const struct launch_input *inpu
     struct failure *failure = &result->failure;
 
     command_explain_old(command, failure);
-    if (failure->reason == FLY__V1__REASON__REASON_TOO_LARGE && launch_like_mb(input) &&
-        !memory_is_there(&command->session, input->memory_bytes)) {
+    if (failure->reason == FLY__V1__REASON__REASON_KEY_REUSED && input->lease_s != 0) {
+        (void)snprintf(failure->hint, sizeof failure->hint,
+                       "a key runs a held command only once: give a new key, or none");
+    }
+    if (failure->reason == FLY__V1__REASON__REASON_TOO_LARGE && input->memory != NULL &&
+        launch_like_mb(input) && !memory_is_there(&command->session, input->memory_bytes)) {
         (void)snprintf(failure->hint, sizeof failure->hint,
                        "the default unit is GB: did you mean %sMB?", input->memory);
     }
     int code = command_fail(command, failure);
 
-    if (code == EXIT_TRY_AGAIN && result->has_key) {
+    if (code == EXIT_TRY_AGAIN && result->has_key && input->lease_s == 0) {
         command_say(command, "nothing was launched by this call; to try again:");
         put_again(command, input, &result->key);
     }
@@ -315,6 +340,84 @@ static int64_t warn_of_new_volumes(struct command *command, const struct vm_volu
     return until_ms - fly_clock_boot_ms();
 }
 
+/* Returns a living VM that a node has made without knowing all of the request, or NULL. */
+static const Fly__V1__Vm *find_unconfirmed(const struct launching_spec *spec,
+                                           const struct launching_result *result)
+{
+    for (size_t i = 0; launching_vm(result, i) != NULL; i++) {
+        const Fly__V1__Vm *vm = launching_vm(result, i);
+        if (vm->state == FLY__V1__VM_STATE__VM_STATE_STARTED && !launching_confirms(spec, vm)) {
+            return vm;
+        }
+    }
+    return NULL;
+}
+
+static int put_unconfirmed(struct command *command, const struct launching_result *result,
+                           const Fly__V1__Vm *vm)
+{
+    struct failure failure = {.status = FLY_UNAVAILABLE,
+                              .reason = FLY__V1__REASON__REASON_OLDER_NODE,
+                              .cause = CAUSE(NEEDS_UPGRADE),
+                              .connected = true,
+                              .sent = true};
+    char key[FLY_KEY_TEXT_SIZE];
+
+    key_format(&result->key, key);
+    (void)snprintf(failure.message, sizeof failure.message,
+                   "VM %.16s is only a plain allocation: the edge %.63s or a node behind it does "
+                   "not know reservations",
+                   vm->id, command->session.hello->node);
+    (void)snprintf(failure.hint, sizeof failure.hint,
+                   "destroy the VMs that 'flyrpc cancel %s' shows, and upgrade every node", key);
+    return command_fail_as(command, &failure, EXIT_TRY_AGAIN);
+}
+
+int launch_put(struct command *command, const struct launch_input *input,
+               const struct launching_result *result)
+{
+    return result->many != NULL ? launch_many_put(command, input, result)
+                                : put_launched(command, input, result);
+}
+
+int launch_perform(struct command *command, struct launch_input *input, launch_granted *granted)
+{
+    struct launching_result result;
+    int code = EXIT_DONE;
+
+    if (input->like_mb) {
+        command_say(command, "--vm-memory: a size without a unit is GB; for megabytes write %sMB",
+                    input->memory);
+    }
+    struct fly_bytes workload =
+        input->reserves ? (struct fly_bytes){0} : program_pack(&input->program, command);
+    if (input->program.links.count > 0) { /* only now, so that bad input needs no cluster */
+        choose_link_owners(command, &input->program.links);
+        workload = program_bytes(&input->program);
+    }
+    struct launching_spec launch = launch_spec(input, command, workload);
+    if (input->key_given) {
+        int64_t start_ms = fly_clock_boot_ms();
+        if (settle_key(command, &input->key, &launch.key, &code) != FLY_OK) {
+            return code;
+        }
+        launch.timeout_ms -= fly_clock_boot_ms() - start_ms;
+    }
+    launch.timeout_ms = warn_of_new_volumes(command, &input->program.volumes, launch.timeout_ms);
+    launch_when_room(input, command, &launch, &result);
+    if (result.end == OUTCOME_OK) {
+        const Fly__V1__Vm *plain = find_unconfirmed(&launch, &result);
+        code = plain != NULL ? put_unconfirmed(command, &result, plain)
+                             : granted(command, input, &result);
+    } else if (result.end == OUTCOME_UNKNOWN) {
+        code = put_unknown(command, input, &result);
+    } else {
+        code = put_not_done(command, input, &result);
+    }
+    launching_result_fini(&result);
+    return code;
+}
+
 COMMAND_MAIN(command_launch)
 {
     static struct launch_input input;
@@ -329,42 +432,12 @@ COMMAND_MAIN(command_launch)
         .user = &input,
         .program = true,
     };
-    struct launching_result result;
     struct command command;
-    int code = EXIT_DONE;
 
     program_init(&input.program);
     command_begin(&command, &spec, argc, argv);
+    input.program.given = input.program.given || command.program != NULL;
     launch_check(&input);
-    if (input.like_mb) {
-        command_say(&command, "--vm-memory: a size without a unit is GB; for megabytes write %sMB",
-                    input.memory);
-    }
     input.program.arch = input.arch;
-    struct fly_bytes workload = program_pack(&input.program, &command);
-    if (input.program.links.count > 0) { /* only now, so that bad input needs no cluster */
-        choose_link_owners(&command, &input.program.links);
-        workload = program_bytes(&input.program);
-    }
-    struct launching_spec launch = launch_spec(&input, &command, workload);
-    if (input.key_given) {
-        int64_t start_ms = fly_clock_boot_ms();
-        if (settle_key(&command, &input.key, &launch.key, &code) != FLY_OK) {
-            return command_end(&command, code);
-        }
-        launch.timeout_ms -= fly_clock_boot_ms() - start_ms;
-    }
-    launch.timeout_ms = warn_of_new_volumes(&command, &input.program.volumes, launch.timeout_ms);
-    launch_when_room(&input, &command, &launch, &result);
-    if (result.end == OUTCOME_OK && result.many != NULL) {
-        code = launch_many_put(&command, &input, &result);
-    } else if (result.end == OUTCOME_OK) {
-        code = put_launched(&command, &input, &result);
-    } else if (result.end == OUTCOME_UNKNOWN) {
-        code = put_unknown(&command, &input, &result);
-    } else {
-        code = put_not_done(&command, &input, &result);
-    }
-    launching_result_fini(&result);
-    return command_end(&command, code);
+    return command_end(&command, launch_perform(&command, &input, launch_put));
 }

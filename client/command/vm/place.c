@@ -207,6 +207,10 @@ static void take_spec(struct ask *ask)
     if (input.candidates.count > 0) {
         command_usage("--candidates cannot be previewed: 'flyrpc candidates' lists the machines");
     }
+    if (input.whole_machine || input.devices[0] != '\0') {
+        command_usage("--whole-machine and --device cannot be previewed: 'flyrpc candidates' lists "
+                      "the machines");
+    }
     memcpy(ask->list.where, input.where, sizeof ask->list.where);
     ask->spec = (struct placing_spec){
         .cores = input.cores,

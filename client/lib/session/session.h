@@ -55,6 +55,7 @@ struct session {
     struct session_limits limits; /* session_limit */
     char early[ADDRESS_URL_SIZE]; /* an edge that had just started when it was asked; or empty */
     bool sends_conditions;        /* so its calls must not reach an edge that would ignore them */
+    bool sends_sharing;           /* the same for whole machines, reservations and leases */
     bool patient; /* it is amid several calls: an edge that is gone may be restarting */
     int stop_fd;  /* while it is readable this session is as good as interrupted; -1: none */
 

@@ -24,9 +24,12 @@ bool session_refuses_edge(const Fly__V1__HelloReply *hello, struct failure *fail
 bool session_edge_ignores_conditions(const struct session *session, struct failure *failure)
 {
     const Fly__V1__HelloReply *hello = session->hello;
+    const unsigned needed = session->sends_sharing      ? SOFTWARE_SHARING
+                            : session->sends_conditions ? SOFTWARE_CONDITIONS
+                                                        : 0;
 
-    if (!session->sends_conditions || strncmp(hello->version, "0.", 2) != 0 ||
-        strtoul(hello->version + 2, NULL, 10) >= SOFTWARE_CONDITIONS >> 8) {
+    if (strncmp(hello->version, "0.", 2) != 0 ||
+        strtoul(hello->version + 2, NULL, 10) >= needed >> 8) {
         return false;
     }
     *failure = (struct failure){.status = FLY_UNAVAILABLE,
@@ -34,6 +37,11 @@ bool session_edge_ignores_conditions(const struct session *session, struct failu
                                 .cause = CAUSE(NEEDS_UPGRADE),
                                 .connected = true,
                                 .hint = OLDER_NODE_HINT};
-    (void)snprintf(failure->message, sizeof failure->message, OLDER_NODE_FORMAT, hello->node);
+    (void)snprintf(
+        failure->message, sizeof failure->message,
+        session->sends_sharing
+            ? "node %.63s runs a release that knows neither reservations nor whole machines"
+            : OLDER_NODE_FORMAT,
+        hello->node);
     return true;
 }

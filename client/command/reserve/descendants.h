@@ -1,0 +1,20 @@
+/*
+ * descendants - signals every process below this one. Shell.
+ *
+ * A process group would miss the jobs of a shell and every daemon, and a cgroup needs privileges. A
+ * subreaper inherits all orphans instead, so the parent links in /proc lead to it.
+ */
+#ifndef FLY_CLIENT_COMMAND_RESERVE_DESCENDANTS_H
+#define FLY_CLIENT_COMMAND_RESERVE_DESCENDANTS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <sys/types.h>
+
+/* Makes this process a subreaper. False: it cannot be one, or /proc does not show its processes. */
+bool descendants_adopt(void);
+/* Returns how many there are, without zombies. *refused becomes one that may not be signalled, and
+ * otherwise stays. `refused` may be NULL. */
+size_t descendants_signal(int number, pid_t *refused);
+
+#endif

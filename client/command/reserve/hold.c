@@ -1,0 +1,285 @@
+#include "client/command/reserve/hold.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "client/command/reserve/guard.h"
+#include "client/command/reserve/hold_variables.h"
+#include "client/command/reserve/leases.h"
+#include "client/command/reserve/reserved_text.h"
+#include "client/command/vm/launch.h"
+#include "client/lib/config/context_renew.h"
+#include "proto/base/clock.h"
+#include "proto/base/program.h"
+
+enum {
+    PATIENCE_MS = 30000, /* of the first renewal and the release; enough for a takeover */
+    NOTE_SIZE = 160,
+};
+
+struct hold {
+    struct command *command;
+    struct leases leases;
+    char last_failure[RPC_TEXT_SIZE]; /* empty: the last renewal succeeded */
+    bool has_warned;
+    bool has_explained;
+};
+
+static int fatal_signal; /* of the command; 0: it has exited */
+
+/* Makes the calls that are due until each has succeeded once, and returns whether they have. */
+static bool call_patiently(struct leases *leases, int64_t until_ms)
+{
+    const int64_t most_ms = fly_clock_boot_ms() + PATIENCE_MS;
+
+    for (;;) {
+        leases_pass(leases);
+        const bool is_done =
+            leases->releases ? leases_due_ms(leases) == INT64_MAX
+                             : leases_grant(leases).until_ms != 0 || leases->cause != HOLD_RUNNING;
+        const int64_t due_ms = leases_due_ms(leases);
+        if (is_done || due_ms >= until_ms || due_ms >= most_ms ||
+            leases->failure.status == FLY_PERMISSION_DENIED ||
+            !session_pause(due_ms - fly_clock_boot_ms())) {
+            return is_done;
+        }
+    }
+}
+
+static void release(struct hold *hold)
+{
+    struct leases *leases = &hold->leases;
+    const int64_t until_ms = leases_grant(leases).until_ms;
+
+    (void)session_resume();
+    hold->command->session.stop_fd = -1;
+    leases_begin_release(leases);
+    if (!call_patiently(leases, until_ms)) {
+        command_say(hold->command,
+                    "warning: cannot release the reservation, which ends within %u s: %s",
+                    leases->lease_s, leases->failure.message);
+    }
+}
+
+static void renew(struct hold *hold)
+{
+    struct leases *leases = &hold->leases;
+
+    leases_pass(leases);
+    const struct hold_grant grant = leases_grant(leases);
+    const int64_t now_ms = fly_clock_boot_ms();
+    hold_guard_renewed(&grant);
+    if (leases->cause != HOLD_RUNNING) {
+        hold_guard_stop(leases->cause);
+    }
+    if (leases->failure.status == FLY_OK) {
+        if (hold->has_warned && !hold->has_explained) {
+            command_say(hold->command, "the reservation is renewed again");
+        }
+        hold->has_warned = false;
+        hold->last_failure[0] = '\0';
+        context_renew(&hold->command->settings, hold->command->session.ca_pem);
+    } else if (leases->failure.status != FLY_CANCELLED) { /* by a report of the guard */
+        const int64_t left_ms = hold_notice_ms(&grant) - now_ms;
+        /* A single failure is only the loss of an edge. */
+        if (!hold->has_warned && hold->last_failure[0] != '\0' && left_ms > 0) {
+            command_say(hold->command,
+                        "warning: cannot renew the reservation, and keeps trying for %lld s: %s",
+                        (long long)(left_ms + 999) / 1000, leases->failure.message);
+            hold->has_warned = true;
+        }
+        (void)fly_copy_string(hold->last_failure, sizeof hold->last_failure,
+                              leases->failure.message);
+    }
+}
+
+static void explain(struct hold *hold, enum hold_cause cause, const char *result)
+{
+    const struct command *command = hold->command;
+
+    if (hold->has_explained) {
+        return;
+    }
+    hold->has_explained = true;
+    if (cause == HOLD_TIME_UP) {
+        command_say(command, "%s: the reservation's time is up", result);
+        command_say(command, "hint: --ttl, 'flyrpc extend' and your quota set that time");
+    } else if (cause == HOLD_DESTROYED) {
+        command_say(command, "%s: %s has destroyed the reservation", result,
+                    hold->leases.revoked_by);
+    } else if (cause == HOLD_ENDED) {
+        command_say(command, "%s: the reservation has ended", result);
+    } else if (cause == HOLD_UNRENEWED) {
+        command_say(command, "%s: the reservation was not renewed in time: %s", result,
+                    hold->last_failure[0] != '\0' ? hold->last_failure
+                                                  : "flyrpc was suspended, or got no answer");
+        command_say(command, "hint: a longer --lease outlasts a longer interruption");
+    } else if (cause == HOLD_ABANDONED) {
+        command_say(command, "%s: the process that guards it was killed", result);
+    } else {
+        command_say(command, "stopping the processes that the command has left running");
+    }
+}
+
+static int code_of(enum hold_cause cause, int status)
+{
+    if (cause != HOLD_EXITED) {
+        return cause == HOLD_TIME_UP ? EXIT_DEADLINE : EXIT_TRY_AGAIN;
+    }
+    fatal_signal = WIFSIGNALED(status) ? WTERMSIG(status) : 0;
+    return fatal_signal != 0 ? 128 + fatal_signal : WEXITSTATUS(status);
+}
+
+static int run_program(struct hold *hold)
+{
+    static char note[NOTE_SIZE];
+    struct command *command = hold->command;
+    const struct hold_grant grant = leases_grant(&hold->leases);
+    struct guard_report report = {.news = GUARD_NOTHING};
+
+    (void)snprintf(note, sizeof note,
+                   "\n%.40s: a suspended job renews nothing, so resume it before its lease of %u s "
+                   "runs out\n",
+                   command->name, hold->leases.lease_s);
+    hold_guard_start(&grant, note);
+    if (session_resume()) { /* the signal came just before the handler that passes it on */
+        (void)raise(SIGTERM);
+    }
+    command->session.stop_fd = hold_guard_fd();
+    while (report.news != GUARD_FINISHED) {
+        const int64_t due_ms = leases_due_ms(&hold->leases);
+        report = hold_guard_wait(due_ms);
+        if (report.news == GUARD_NOTHING && fly_clock_boot_ms() >= due_ms) {
+            renew(hold);
+        } else if (report.news == GUARD_STOPPING) {
+            explain(hold, report.cause, "stopping the command");
+        } else if (report.news == GUARD_STUCK) {
+            command_say(command, "warning: may not kill process %d, and waits for its end",
+                        (int)report.process);
+        }
+    }
+    if (report.cause != HOLD_EXITED) {
+        explain(hold, report.cause, "the command was stopped");
+    }
+    return code_of(report.cause, report.status);
+}
+
+/* Standard output belongs to the command, unless the user has asked for JSON. */
+static bool announce(const struct leases *leases, const struct launch_input *input,
+                     const struct launching_result *result)
+{
+    struct command *command = leases->command;
+
+    if (command->json) {
+        return launch_put(command, input, result) == EXIT_DONE && fly_program_flush();
+    }
+    for (size_t i = 0; i < leases->count; i++) {
+        reserved_put(stderr, command, leases->all[i].vm);
+    }
+    if (result->many != NULL && result->many->lack[0] != '\0') {
+        command_say(command, "%zu of %u VMs: %s", result->many->n_vms, input->count,
+                    result->many->lack);
+    }
+    return true;
+}
+
+static int hold_granted(struct command *command, const struct launch_input *input,
+                        const struct launching_result *result)
+{
+    struct hold hold = {.command = command};
+    int code = EXIT_ERROR;
+
+    leases_init(&hold.leases, command, result, input->lease_s);
+    if (!call_patiently(&hold.leases, INT64_MAX) || session_interrupted()) {
+        if (session_interrupted()) {
+            failure_fini(&hold.leases.failure);
+            (void)failure_set(&hold.leases.failure, FLY_CANCELLED, "interrupted");
+        }
+        command_say(command, "the command has not run");
+        code = command_fail(command, &hold.leases.failure);
+    } else if (hold.leases.cause != HOLD_RUNNING) {
+        explain(&hold, hold.leases.cause, "the command has not run");
+        code = code_of(hold.leases.cause, 0);
+    } else if (announce(&hold.leases, input, result)) {
+        hold_variables_set(&hold.leases);
+        code = run_program(&hold);
+    }
+    release(&hold);
+    leases_fini(&hold.leases);
+    return code;
+}
+
+static int check_file(const char *path)
+{
+    struct stat info;
+
+    return stat(path, &info) != 0                              ? ENOENT
+           : !S_ISREG(info.st_mode) || access(path, X_OK) != 0 ? EACCES
+                                                               : 0;
+}
+
+/* Returns the error that execvp would, so that nobody waits for a machine to learn of a typo. */
+static int check_program(const char *name)
+{
+    const char *at = getenv("PATH");
+    int error = ENOENT;
+
+    if (strchr(name, '/') != NULL) {
+        return check_file(name);
+    }
+    for (at = at != NULL ? at : "/bin:/usr/bin"; error != 0; at++) {
+        const int size = (int)strcspn(at, ":");
+        char path[PATH_MAX];
+        (void)snprintf(path, sizeof path, "%.*s%s%s", size, at, size > 0 ? "/" : "", name);
+        const int its = check_file(path);
+        error = its != ENOENT ? its : error;
+        at += size;
+        if (*at == '\0') {
+            break;
+        }
+    }
+    return error;
+}
+
+/* A shell ends a loop or a script only if its child has died of the user's Ctrl-C. */
+static void die_of(int number)
+{
+    const struct sigaction standard = {.sa_handler = SIG_DFL};
+
+    (void)prctl(PR_SET_DUMPABLE, 0); /* our core would replace the command's */
+    (void)sigaction(number, &standard, NULL);
+    (void)raise(number);
+}
+
+int hold_main(struct command *command, struct launch_input *input)
+{
+    const int refusal = check_program(command->program[0]);
+    struct fly_error error = {0};
+    struct failure failure = {0};
+
+    hold_variables_clear();
+    if (refusal != 0) {
+        (void)fly_error_set(&error, refusal == ENOENT ? FLY_NOT_FOUND : FLY_INVALID_ARGUMENT,
+                            "cannot run %.200s on this computer: %s", command->program[0],
+                            strerror(refusal));
+    }
+    if (refusal != 0 || hold_guard_create(command->program, &error) != FLY_OK) {
+        (void)failure_set(&failure, error.status, error.text);
+        return command_end(command,
+                           command_fail_as(command, &failure,
+                                           refusal == ENOENT ? GUARD_NOT_FOUND : GUARD_CANNOT_RUN));
+    }
+    const int code = command_end(command, launch_perform(command, input, hold_granted));
+    if (fatal_signal != 0) {
+        die_of(fatal_signal);
+    }
+    return code;
+}

@@ -1,0 +1,17 @@
+/*
+ * hold_variables - tells a held command what it has.
+ *
+ * With several VMs, each variable has a word for each VM, and "-" stands for an empty value.
+ */
+#ifndef FLY_CLIENT_COMMAND_RESERVE_HOLD_VARIABLES_H
+#define FLY_CLIENT_COMMAND_RESERVE_HOLD_VARIABLES_H
+
+#include "client/command/reserve/leases.h"
+
+/* Removes the devices of an outer reservation from the environment. Call it before
+ * hold_guard_create. */
+void hold_variables_clear(void);
+/* Passes the variables to the guard. */
+void hold_variables_set(const struct leases *leases);
+
+#endif

@@ -1,0 +1,210 @@
+#include "client/command/reserve/leases.h"
+
+#include <semaphore.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "fly/v1/edge.rpc.h"
+#include "proto/base/check.h"
+#include "proto/base/clock.h"
+
+enum {
+    CALL_MAX_MS = 10000, /* a long --timeout must not spend the lease on one silent edge */
+    RETRY_MS = 250,      /* up to twice that, by chance */
+    BATCH_SIZE = 128,
+};
+
+struct call {
+    struct lease *lease;
+    sem_t *answered;
+    struct rpc_reply reply;
+};
+
+void leases_init(struct leases *leases, struct command *command,
+                 const struct launching_result *result, uint32_t lease_s)
+{
+    *leases = (struct leases){.command = command,
+                              .count = result->many != NULL ? result->many->n_vms : 1,
+                              .lease_s = lease_s};
+    leases->all = calloc(leases->count, sizeof *leases->all);
+    FLY_CHECK(leases->all != NULL);
+    for (size_t i = 0; i < leases->count; i++) {
+        leases->all[i].vm = launching_vm(result, i);
+    }
+    session_limit(&command->session, 0, 0);
+}
+
+void leases_fini(struct leases *leases)
+{
+    failure_fini(&leases->failure);
+    for (size_t i = 0; i < leases->count; i++) {
+        rpc_reply_fini(&leases->all[i].reply);
+    }
+    free(leases->all);
+}
+
+void leases_begin_release(struct leases *leases)
+{
+    leases->releases = true;
+    for (size_t i = 0; i < leases->count; i++) {
+        leases->all[i].due_ms = leases->all[i].has_ended ? INT64_MAX : 0;
+    }
+}
+
+static Fly__V1__LeaseRequest request_of(const struct leases *leases, const struct lease *lease)
+{
+    Fly__V1__LeaseRequest request = FLY__V1__LEASE_REQUEST__INIT;
+
+    request.vm = (char *)(uintptr_t)lease->vm->id;
+    request.release = leases->releases;
+    request.lease_s = leases->releases ? 0 : leases->lease_s;
+    return request;
+}
+
+static void take_answer(struct leases *leases, struct lease *lease, struct rpc_reply *reply,
+                        int64_t sent_ms)
+{
+    const Fly__V1__LeaseReply *answer = (const Fly__V1__LeaseReply *)reply->message;
+    const Fly__V1__Vm *vm = answer->vm;
+    const int64_t lease_ms = leases->lease_s * 1000LL;
+
+    if (vm == NULL) {
+        (void)failure_set(&leases->failure, FLY_INTERNAL,
+                          "the edge reported success but returned no VM");
+        return;
+    }
+    rpc_reply_fini(&lease->reply);
+    rpc_reply_move(&lease->reply, reply);
+    lease->vm = vm;
+    lease->due_ms = INT64_MAX;
+    lease->has_ended = vm->state == FLY__V1__VM_STATE__VM_STATE_DESTROYED;
+    if (leases->releases) {
+        return;
+    }
+    if (lease->has_ended) {
+        leases->cause = HOLD_ENDED;
+    } else if (answer->left_ms > 0) {
+        const int64_t total_ms = vm->limit_at_ms != 0 ? vm->limit_at_ms - vm->created_at_ms : 0;
+        const int64_t left_ms =
+            answer->left_ms < (uint64_t)lease_ms ? (int64_t)answer->left_ms : lease_ms;
+        lease->grant = hold_grant_of(sent_ms, left_ms, lease_ms, total_ms);
+        lease->due_ms = sent_ms + hold_interval_ms(&lease->grant);
+    } else if (leases->cause == HOLD_RUNNING) {
+        leases->cause = vm->revoked_by[0] != '\0' ? HOLD_DESTROYED : HOLD_TIME_UP;
+        (void)fly_copy_string(leases->revoked_by, sizeof leases->revoked_by, vm->revoked_by);
+    }
+}
+
+static void on_answer(void *user, struct rpc_reply *reply)
+{
+    struct call *call = user;
+
+    rpc_reply_move(&call->reply, reply);
+    (void)sem_post(call->answered);
+}
+
+/* Calls for the due leases from `first` on, all at once, so that a --count costs few round trips.
+ * Returns the index at which to go on. */
+static size_t call_batch(struct leases *leases, size_t first, int64_t pass_ms, int64_t timeout_ms)
+{
+    struct session *session = &leases->command->session;
+    struct call calls[BATCH_SIZE];
+    size_t count = 0;
+    size_t next = first;
+    sem_t answered;
+
+    FLY_CHECK(sem_init(&answered, 0, 0) == 0);
+    for (; next < leases->count && count < BATCH_SIZE; next++) {
+        if (leases->all[next].due_ms <= pass_ms) {
+            const Fly__V1__LeaseRequest request = request_of(leases, &leases->all[next]);
+            const struct rpc_call_options options = session_options(session, timeout_ms);
+            calls[count] = (struct call){.lease = &leases->all[next], .answered = &answered};
+            count += rpc_channel_start(session->channel, &rpc_edge_lease, &request.base, &options,
+                                       on_answer, &calls[count], NULL) == FLY_OK;
+        }
+    }
+    for (size_t waiting = count; waiting > 0;) {
+        waiting -= sem_wait(&answered) == 0;
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (calls[i].reply.status == FLY_OK) {
+            take_answer(leases, calls[i].lease, &calls[i].reply, pass_ms);
+        } else if (leases->failure.status == FLY_OK) {
+            failure_from_reply(&leases->failure, &calls[i].reply);
+        }
+        rpc_reply_fini(&calls[i].reply);
+    }
+    (void)sem_destroy(&answered);
+    return next;
+}
+
+/* A command may outlive a token. Its file or its context may have a new one by then. */
+static void reread_token(struct command *command)
+{
+    struct settings now;
+    struct fly_error error = {0};
+
+    if (settings_resolve(&command->flags, &now, &error) == FLY_OK &&
+        strcmp(now.context, command->settings.context) == 0 &&
+        strcmp(now.token, command->settings.token) != 0) {
+        memcpy(command->settings.token, now.token, sizeof now.token);
+        session_fini(&command->session);
+    }
+    explicit_bzero(&now, sizeof now);
+}
+
+void leases_pass(struct leases *leases)
+{
+    struct command *command = leases->command;
+    const int64_t timeout_ms =
+        command->timeout_ms < CALL_MAX_MS ? command->timeout_ms : CALL_MAX_MS;
+    const int64_t pass_ms = fly_clock_boot_ms(); /* no call of this pass is sent earlier */
+    struct rpc_reply reply = {0};
+    size_t next = 0;
+
+    while (next < leases->count && leases->all[next].due_ms > pass_ms) {
+        next++;
+    }
+    if (next == leases->count) {
+        return;
+    }
+    /* The first call goes through the session, which connects, and leaves a bad edge. */
+    const Fly__V1__LeaseRequest request = request_of(leases, &leases->all[next]);
+    failure_fini(&leases->failure);
+    if (session_call(&command->session, &rpc_edge_lease, &request.base, timeout_ms, &reply,
+                     &leases->failure) == FLY_OK) {
+        take_answer(leases, &leases->all[next++], &reply, pass_ms);
+    }
+    rpc_reply_fini(&reply);
+    while (leases->failure.status == FLY_OK && next < leases->count) {
+        next = call_batch(leases, next, pass_ms, timeout_ms);
+    }
+    const int64_t retry_ms =
+        fly_clock_boot_ms() + RETRY_MS + (int64_t)fly_rng_below(&command->session.rng, RETRY_MS);
+    for (size_t i = 0; i < leases->count; i++) {
+        leases->all[i].due_ms = leases->all[i].due_ms <= pass_ms ? retry_ms : leases->all[i].due_ms;
+    }
+    if (leases->failure.status == FLY_UNAUTHENTICATED) {
+        reread_token(command);
+    }
+}
+
+int64_t leases_due_ms(const struct leases *leases)
+{
+    int64_t due_ms = INT64_MAX;
+
+    for (size_t i = 0; i < leases->count; i++) {
+        due_ms = leases->all[i].due_ms < due_ms ? leases->all[i].due_ms : due_ms;
+    }
+    return due_ms;
+}
+
+struct hold_grant leases_grant(const struct leases *leases)
+{
+    struct hold_grant first = leases->all[0].grant;
+
+    for (size_t i = 1; i < leases->count; i++) {
+        first = leases->all[i].grant.until_ms < first.until_ms ? leases->all[i].grant : first;
+    }
+    return first;
+}

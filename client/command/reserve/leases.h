@@ -1,0 +1,41 @@
+/* leases - renews and releases the VMs of one held command, which stand or fall together. Shell. */
+#ifndef FLY_CLIENT_COMMAND_RESERVE_LEASES_H
+#define FLY_CLIENT_COMMAND_RESERVE_LEASES_H
+
+#include "client/cli/command.h"
+#include "client/command/reserve/hold_timer.h"
+#include "client/lib/launching.h"
+
+struct lease {
+    const Fly__V1__Vm *vm; /* of the last answer: a repeated launch may not know the machine */
+    struct rpc_reply reply;
+    struct hold_grant grant; /* zero before the first renewal */
+    int64_t due_ms;          /* of its next call; INT64_MAX: it needs none */
+    bool has_ended;
+};
+
+/* Caller's memory; fields may be read. Times are of the boot clock. */
+struct leases {
+    struct command *command;
+    struct lease *all;
+    size_t count;
+    uint32_t lease_s;
+    bool releases;
+    enum hold_cause cause;             /* why an owner wants the command stopped */
+    char revoked_by[FLY_SUBJECT_SIZE]; /* HOLD_DESTROYED */
+    struct failure failure;            /* of the last pass; FLY_OK: all its calls succeeded */
+};
+
+/* Borrows both. Every renewal is due at once. */
+void leases_init(struct leases *leases, struct command *command,
+                 const struct launching_result *result, uint32_t lease_s);
+void leases_fini(struct leases *leases);
+/* From now on, the calls release the VMs, and each is due at once. */
+void leases_begin_release(struct leases *leases);
+/* Makes each call that is due, once. A call that fails is due again soon. */
+void leases_pass(struct leases *leases);
+int64_t leases_due_ms(const struct leases *leases);
+/* The grant that ends first. */
+struct hold_grant leases_grant(const struct leases *leases);
+
+#endif

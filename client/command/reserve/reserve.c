@@ -1,0 +1,120 @@
+/* flyrpc reserve - `launch` with the defaults of a team that shares machines. */
+#include <stdio.h>
+#include <sys/random.h>
+
+#include "client/cli/dispatch.h"
+#include "client/command/reserve/hold.h"
+#include "client/command/reserve/hold_timer.h"
+#include "client/command/reserve/reserved_text.h"
+#include "client/command/vm/launch.h"
+#include "proto/base/check.h"
+#include "proto/base/time.h"
+
+enum { KEY_LEASE = 0x400 };
+
+static const char doc[] =
+    "Reserves a whole listed machine in any region, or a share of a machine with --cores and "
+    "--memory, or --device.\v"
+    "With a command after --, the reservation lasts while that command runs on this computer. The "
+    "command gets FLY_VM, FLY_MACHINE and FLY_MACHINE_ADDRESS, and is stopped if the reservation "
+    "is lost.\n\n"
+    "Exit codes: those of 'flyrpc launch', or the command's own; 75 if the reservation was lost; "
+    "124 if --ttl ran out.";
+
+static void take(int key, const char *value, void *user)
+{
+    struct launch_input *input = user;
+    int64_t ms = 0;
+
+    if (key != KEY_LEASE) {
+        launch_take(key, value, user);
+        return;
+    }
+    if (!fly_duration_parse(command_plain(value), &ms) || ms / 1000 < HOLD_LEASE_MIN_S ||
+        ms / 1000 > HOLD_LEASE_MAX_S) {
+        command_usage("--lease: invalid duration '%.40s': must be %ds to %dh, such as 10m", value,
+                      HOLD_LEASE_MIN_S, HOLD_LEASE_MAX_S / 3600);
+    }
+    input->lease_s = (uint32_t)(ms / 1000);
+}
+
+static const struct argp_option *list_options(void)
+{
+    static const char *const shared[] = {"region",        "vm-region", "memory",        "vm-memory",
+                                         "cores",         "vm-cores",  "key",           "name",
+                                         "spread",        "binpack",   "candidates",    "count",
+                                         "partial",       "label",     "not-with",      "where",
+                                         "wait-for-room", "ttl",       "whole-machine", "device"};
+    static struct argp_option options[1 + FLY_ARRAY_COUNT(shared) + 1] = {
+        {"lease", KEY_LEASE, "TIME", 0,
+         "With a command: how long the reservation outlasts its last renewal, as in an outage or "
+         "after a kill (default: 1m)",
+         0}};
+
+    launch_options_take(shared, FLY_ARRAY_COUNT(shared), options + 1);
+    return options;
+}
+
+static void complete_input(struct launch_input *input, const struct command *command)
+{
+    if (command->program != NULL && command->program_count == 0) {
+        command_usage("missing command: give it after --, as in -- ./tests.sh");
+    }
+    if (command->program == NULL && input->lease_s != 0) {
+        command_usage("--lease needs a command after --; to end a reservation after a fixed time, "
+                      "use --ttl");
+    }
+    if (command->program != NULL) {
+        input->lease_s = input->lease_s != 0 ? input->lease_s : HOLD_LEASE_DEFAULT_S;
+        FLY_CHECK(getrandom(&input->holder, sizeof input->holder, 0) ==
+                  (ssize_t)sizeof input->holder);
+    }
+    if (input->region[0] == '\0') {
+        (void)fly_copy_string(input->region, sizeof input->region, "any");
+    }
+    input->whole_machine = input->whole_machine || (input->memory == NULL && input->cores == 0 &&
+                                                    input->devices[0] == '\0');
+    input->reserves = true;
+    launch_check(input);
+}
+
+static int put_reserved(struct command *command, const struct launch_input *input,
+                        const struct launching_result *result)
+{
+    const Fly__V1__Vm *vm = launching_vm(result, 0);
+
+    /* A repeated key may lead to a VM that has ended, or whose slice is down. */
+    if (command->json || result->many != NULL || vm->state != FLY__V1__VM_STATE__VM_STATE_STARTED) {
+        return launch_put(command, input, result);
+    }
+    command_did(command, "VM %s was reserved", vm->id);
+    reserved_put(stdout, command, vm);
+    if (launching_replayed(result)) {
+        command_say(command, "this key had already made the reservation");
+    }
+    return EXIT_DONE;
+}
+
+COMMAND_MAIN(command_reserve)
+{
+    static struct launch_input input;
+    const struct command_spec spec = {
+        .name = "flyrpc reserve",
+        .over_nng = true,
+        .args_doc = "[-- COMMAND [ARGUMENT...]]",
+        .doc = doc,
+        .usual = " where ttl wait-for-room device cores memory lease ",
+        .options = list_options(),
+        .take = take,
+        .user = &input,
+        .program = true,
+    };
+    struct command command;
+
+    program_init(&input.program);
+    command_begin(&command, &spec, argc, argv);
+    complete_input(&input, &command);
+    return command.program != NULL
+               ? hold_main(&command, &input)
+               : command_end(&command, launch_perform(&command, &input, put_reserved));
+}

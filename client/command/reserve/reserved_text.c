@@ -1,0 +1,83 @@
+#include "client/command/reserve/reserved_text.h"
+
+#include <string.h>
+#include <time.h>
+
+#include "client/cli/print.h"
+#include "client/lib/output/text.h"
+#include "proto/auth/token_chain.h"
+#include "proto/base/append.h"
+
+enum { END_SIZE = 32 };
+
+/* In the user's time zone, with the date unless it is today. */
+static void describe_end(int64_t end_ms, int64_t now_ms, char out[static END_SIZE])
+{
+    const time_t end_s = (time_t)(end_ms / 1000);
+    const time_t now_s = (time_t)(now_ms / 1000);
+    struct tm end = {0};
+    struct tm now = {0};
+
+    tzset();
+    (void)localtime_r(&end_s, &end);
+    (void)localtime_r(&now_s, &now);
+    if (end.tm_year == now.tm_year && end.tm_yday == now.tm_yday) {
+        (void)strftime(out, END_SIZE, "%H:%M", &end);
+    } else {
+        (void)strftime(out, END_SIZE, "%Y-%m-%d %H:%M", &end);
+    }
+}
+
+static bool is_callers(const struct command *command, const Fly__V1__Vm *vm)
+{
+    struct token_claims claims;
+
+    return !token_claims_peek(command->settings.token, &claims) ||
+           strcmp(claims.subject, vm->subject) == 0;
+}
+
+static void put_clean(FILE *out, const char *line)
+{
+    char clean[RPC_TEXT_SIZE];
+
+    text_clean(line, clean, sizeof clean);
+    (void)fprintf(out, "%s\n", clean);
+}
+
+void reserved_put(FILE *out, const struct command *command, const Fly__V1__Vm *vm)
+{
+    const int64_t end_ms = vm->held ? vm->limit_at_ms : vm->ends_at_ms;
+    char line[RPC_TEXT_SIZE] = "";
+    char text[COMMAND_SIZE_TEXT];
+    size_t size = 0;
+
+    fly_text_append(line, sizeof line, &size, "%s%.63s", vm->whole_machine ? "" : "A share of ",
+                    vm->machine);
+    if (vm->machine_address[0] != '\0') {
+        fly_text_append(line, sizeof line, &size, " (%.128s)", vm->machine_address);
+    }
+    if (is_callers(command, vm)) {
+        fly_text_append(line, sizeof line, &size, " is yours");
+    } else {
+        fly_text_append(line, sizeof line, &size, " is reserved for %.63s", vm->subject);
+    }
+    if (vm->held) {
+        fly_text_append(line, sizeof line, &size, " while the command runs%s",
+                        end_ms != 0 ? ", at most" : "");
+    }
+    if (end_ms != 0) {
+        describe_end(end_ms, session_wall_ms(&command->session), text);
+        fly_text_append(line, sizeof line, &size, " until %s", text);
+    } else if (!vm->held) {
+        fly_text_append(line, sizeof line, &size, " until you destroy the reservation");
+    }
+    fly_text_append(line, sizeof line, &size, ". Its id is %.16s.", vm->id);
+    put_clean(out, line);
+    if (vm->devices[0] != '\0') {
+        (void)snprintf(line, sizeof line, "The numbers of its devices are %.256s.", vm->devices);
+        put_clean(out, line);
+    } else if (!vm->whole_machine) {
+        command_size_text(vm->cores, vm->memory_bytes, RESERVATION_OF(vm), text);
+        (void)fprintf(out, "Its size is %s.\n", text);
+    }
+}
