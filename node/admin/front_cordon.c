@@ -13,6 +13,7 @@
 #include "node/admin/admin.h"
 #include "node/admin/feature_state.h"
 #include "node/admin/ledger_sync.h"
+#include "node/admin/retired.h"
 #include "node/admin/row_status.h"
 #include "node/inventory/cordons.h"
 #include "node/server/absence.h"
@@ -43,6 +44,7 @@ struct order {
     const char *machine; /* "": the slice's peer */
     bool cordon;
     struct cordon_note note;
+    bool spares_cluster_file; /* of a peer, whose slice is about to retire */
 };
 
 struct front_cordons {
@@ -50,10 +52,12 @@ struct front_cordons {
     uint32_t slice;
     bool cordon;
     struct name machine; /* "": the whole peer */
+    bool spares_cluster_file;
     char author[CORDON_AUTHOR_SIZE];
     char reason[CORDON_REASON_SIZE];
     bool needs_majority; /* another leader could open one of the machines */
     struct name closed;  /* the named machine, if its row keeps it cordoned */
+    bool is_retired;     /* … or the retirement of its slice does */
     bool proposed;       /* the log decides; else the disks are awaited */
     int64_t began_ms;
     struct name changed[AT_ONCE_MAX];
@@ -88,6 +92,14 @@ static void finish(struct front_cordons *c)
     char *machines[AT_ONCE_MAX];
     char *kept[AT_ONCE_MAX];
 
+    if (c->closed.text[0] != '\0' && c->is_retired) {
+        front_refuse(c->call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_CORDONED, false,
+                     "the machine opens by itself once its VMs have ended",
+                     "%s stays cordoned while it has VMs, because its peer was removed",
+                     c->closed.text);
+        c->call = NULL;
+        return;
+    }
     if (c->closed.text[0] != '\0') {
         front_refuse(
             c->call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_CORDONED, false,
@@ -180,7 +192,8 @@ static void open_machine(const struct front *f, const struct slice_machine *m, c
     const bool closed =
         (flags & LEDGER_CLOSED) != 0 && (whole_peer || (flags & LEDGER_UNAVAILABLE) == 0);
     /* node/slice/claims.h opens such a machine later. */
-    const bool waits = closed || (flags & LEDGER_CLAIMED) != 0 || is_contested(f, c->slice, m);
+    const bool waits = closed || (flags & LEDGER_CLAIMED) != 0 || is_contested(f, c->slice, m) ||
+                       front_ledger_is_retired(f, c->slice);
 
     /* A command cannot name a machine apart from the peer whose name it has. */
     if (!whole_peer || strcmp(m->name, peer) == 0) {
@@ -188,7 +201,8 @@ static void open_machine(const struct front *f, const struct slice_machine *m, c
     } else {
         cordons_end_with_peer(l, c->slice, m->name, wall_ms);
     }
-    if (!whole_peer && closed) {
+    c->is_retired = !closed && front_ledger_is_retired(f, c->slice);
+    if (!whole_peer && (closed || c->is_retired)) {
         (void)fly_copy_string(c->closed.text, FLY_NAME_SIZE, m->name);
     }
     if (m->cordoned && !waits && !is_held(f, c->slice, m->name)) {
@@ -210,6 +224,14 @@ static bool choose_machine(const struct front *f, const struct slice_machine *m,
     return true;
 }
 
+static bool is_spared(const struct front *f, const struct slice_machine *m)
+{
+    const struct front_cordons *c = admin_state(f)->cordons;
+
+    return c->spares_cluster_file &&
+           (ledger_flags(front_ledger(f), c->slice, m->name) & LEDGER_OF_CLUSTER) != 0;
+}
+
 static bool choose(const struct front *f, const struct slice_state *s, int64_t wall_ms)
 {
     struct front_cordons *c = admin_state(f)->cordons;
@@ -222,14 +244,14 @@ static bool choose(const struct front *f, const struct slice_state *s, int64_t w
     }
     for (uint32_t slot = 0; good && !c->more && slot < slice_machine_slots(s); slot++) {
         const struct slice_machine *m = slice_machine_at(s, slot);
-        if (m->name[0] != '\0') {
+        if (m->name[0] != '\0' && !is_spared(f, m)) {
             c->more = c->changed_count == AT_ONCE_MAX;
             good = c->more || choose_machine(f, m, peer.node, wall_ms);
         }
     }
-    if (c->cordon) {
+    if (c->cordon && !c->spares_cluster_file) {
         cordons_begin_peer(front_ledger(f), c->slice, note_of(f), wall_ms);
-    } else if (!c->more) {
+    } else if (!c->cordon && !c->more) {
         cordons_end_peer(front_ledger(f), c->slice, wall_ms);
     }
     return good;
@@ -296,6 +318,7 @@ static void begin(struct front *f, const struct front_request *in, struct order 
     }
     *c = (struct front_cordons){
         .call = in->call, .slice = slice, .cordon = order.cordon, .began_ms = in->now.boot_ms};
+    c->spares_cluster_file = order.cordon && order.spares_cluster_file;
     (void)fly_copy_string(c->machine.text, sizeof c->machine.text, machine);
     (void)fly_copy_string(c->author, sizeof c->author, order.note.author);
     (void)fly_copy_string(c->reason, sizeof c->reason, order.note.reason);
@@ -419,6 +442,27 @@ static bool refuse_if_absent(const struct front *f, struct rpc_call *call, const
     return absent != 0;
 }
 
+static bool take_slice(const struct front *f, struct rpc_call *call,
+                       const Fly__V1__CordonRequest *q, uint32_t *slice, const char **machine)
+{
+    const struct stream *st = streams_find(f->config.streams, q->slice);
+
+    if (q->name[0] != '\0') {
+        front_turn_away(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_NONE, false, NULL,
+                        "give either a name or a slice");
+        return false;
+    }
+    if (st == NULL || st->forgotten) {
+        front_turn_away(call, FLY_NOT_FOUND, FLY__V1__REASON__REASON_NOT_FOUND, false,
+                        "list slices with `flyrpc cluster slice list`", "there is no slice %06x",
+                        q->slice);
+        return false;
+    }
+    *slice = q->slice;
+    *machine = "";
+    return true;
+}
+
 /* Whose machines, and which; false: refused here. */
 static bool look_up(const struct front *f, struct rpc_call *call, const Fly__V1__CordonRequest *q,
                     uint32_t *slice, const char **machine)
@@ -426,6 +470,9 @@ static bool look_up(const struct front *f, struct rpc_call *call, const Fly__V1_
     const struct directory *d = f->config.directory;
     const char *name = q->name;
 
+    if (q->slice != 0) {
+        return take_slice(f, call, q, slice, machine);
+    }
     if (!node_name_check(f, call, name, NODE_NAME_HINT_ID)) {
         return false;
     }
@@ -475,6 +522,7 @@ static void ask_away(struct front *f, struct rpc_call *call, struct order order)
     q.slice = slice;
     q.machine = (char *)(uintptr_t)order.machine;
     q.cordon = order.cordon;
+    q.spares_cluster_file = order.spares_cluster_file;
     q.reason = (char *)(uintptr_t)order.note.reason;
     front_forward_to_slice(f, call, slice, remote);
 }
@@ -483,17 +531,26 @@ static void cordon_here(struct front *f, const struct front_request *in)
 {
     const Fly__V1__SliceCordonRequest *q = in->message;
     const struct gate_peer *admin =
-        front_user_here(f, in->call, q->slice, TOKEN_SCOPE_ADMIN, q->token_hash, in->now);
+        front_leader(f, in->call, q->slice) != NULL
+            ? front_presented(f, in->call, TOKEN_SCOPE_ADMIN, q->token_hash, in->now)
+            : NULL;
 
     if (admin != NULL && check_reason(f, in->call, q->cordon, q->reason)) {
-        begin(f, in, (struct order){q->slice, q->machine, q->cordon, {admin->subject, q->reason}});
+        begin(f, in,
+              (struct order){q->slice,
+                             q->machine,
+                             q->cordon,
+                             {admin->subject, q->reason},
+                             q->spares_cluster_file});
     }
 }
 
 static void cordon_anywhere(struct front *f, const struct front_request *in)
 {
     const Fly__V1__CordonRequest *q = in->message;
-    struct order order = {.cordon = q->cordon, .note = {front_user(in->call)->subject, q->reason}};
+    struct order order = {.cordon = q->cordon,
+                          .note = {front_user(in->call)->subject, q->reason},
+                          .spares_cluster_file = q->spares_cluster_file};
 
     if (!check_reason(f, in->call, q->cordon, q->reason) ||
         !look_up(f, in->call, q, &order.slice, &order.machine)) {

@@ -249,6 +249,8 @@ static void send_page(struct front *f, struct rpc_call *call, const struct page 
         machines[i].cores = m->cores;
         machines[i].memory_bytes = m->memory_bytes;
         machines[i].cordoned = m->cordoned;
+        machines[i].of_cluster_file =
+            (ledger_flags(front_ledger(f), page->slices[i], m->name) & LEDGER_OF_CLUSTER) != 0;
         const struct cordon_note note = note_of(page, page->slices[i], m);
         machines[i].cordoned_by = (char *)note.author;
         machines[i].cordon_reason = (char *)note.reason;

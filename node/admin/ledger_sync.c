@@ -393,7 +393,7 @@ void front_ledger_await_copies(struct front *f, bool awaits)
     }
 }
 
-struct ledger_copies front_ledger_copies(const struct front *f)
+static struct ledger_copies count_copies(const struct front *f, uint64_t version)
 {
     const struct sync *s = sync_of(f);
     struct ledger_copies copies = {.here = ledger_store_has_cordons(&s->store),
@@ -404,7 +404,7 @@ struct ledger_copies front_ledger_copies(const struct front *f)
     for (uint32_t i = 0; i < f->config.directory->member_count; i++) {
         const struct gossip_member *m = &f->config.directory->members[i];
         const struct partner *p = find_partner(s, &m->credential.id);
-        const bool has_copy = p != NULL && p->stored >= s->awaited;
+        const bool has_copy = p != NULL && p->stored >= version;
         if (takes_part(m) && is_peer(m)) {
             count += has_copy;
             copies.living_peers &= has_copy || m->state != GOSSIP_ALIVE;
@@ -413,6 +413,21 @@ struct ledger_copies front_ledger_copies(const struct front *f)
     front_ledger_peers(f, &peers);
     copies.majority = 2 * count > peers.count;
     return copies;
+}
+
+struct ledger_copies front_ledger_copies(const struct front *f)
+{
+    return count_copies(f, sync_of(f)->awaited);
+}
+
+bool front_ledger_reaches_majority(struct front *f, const struct ledger_entry *e)
+{
+    const struct ledger_copies copies = count_copies(f, ledger_entry_version(e));
+
+    if (!copies.majority) {
+        call_all(sync_of(f));
+    }
+    return copies.here && copies.majority;
 }
 
 /* --- the feature --- */

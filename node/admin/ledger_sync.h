@@ -38,5 +38,8 @@ struct ledger_copies {
 /* Begins to ask for confirmations of the cordons as they are now, or ceases to. */
 void front_ledger_await_copies(struct front *f, bool awaits);
 struct ledger_copies front_ledger_copies(const struct front *f);
+/* Whether a majority of the peers has this fact about a peer on disk. If not, this node asks them.
+ */
+bool front_ledger_reaches_majority(struct front *f, const struct ledger_entry *e);
 
 #endif

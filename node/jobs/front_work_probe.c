@@ -5,7 +5,9 @@
 #include <sodium.h>
 #include <string.h>
 
+#include "node/admin/retired.h"
 #include "node/jobs/front_work_parts.h"
+#include "node/slice/core/leader/retirement.h"
 
 void work_make_key(const char *user, const Fly__V1__WorkRequest *q, uint8_t out[WORK_KEY_SIZE])
 {
@@ -75,6 +77,9 @@ bool work_holds(struct front_work *w, struct owner *owner, const Fly__V1__WorkRe
     if (work_queue_find(slice_work(owner_state(owner)), q->queue) != UINT32_MAX) {
         return true;
     }
+    if (retirement_intake(owner) != RETIREMENT_OPEN) {
+        return false;
+    }
     const struct home_key key = key_of(owner, q->queue);
     const int64_t wait_ms = q->wait_ms < WORK_WAIT_MAX_MS ? (int64_t)q->wait_ms : WORK_WAIT_MAX_MS;
     return home_claimed(w->claims, &key, now.boot_ms, wait_ms + HOME_CLAIM_MS) ||
@@ -90,20 +95,25 @@ bool work_probe(struct front_work *w, struct owner *owner, const char *user,
     const struct work *work = slice_work(owner_state(owner));
     const struct home_key key = key_of(owner, probe->request->queue);
     const struct work_queue *queue = work_queue_at(work, work_queue_find(work, key.queue));
+    const bool is_open = retirement_intake(owner) == RETIREMENT_OPEN;
 
-    *report =
-        (struct home_report){.open_jobs = work_ready(queue) + queue->lists[WORK_DELAYED].count +
-                                          queue->lists[WORK_WORKING].count,
-                             .jobs_max = queue->set.jobs_max,
-                             .holds = queue->name[0] != '\0' || has_waiting_call(w, &key),
-                             .configured = work_configured(queue),
-                             .has_ready = work_ready(queue) > 0,
-                             .has_key = work_find_keyed(work, user, probe->request) != UINT32_MAX};
+    *report = (struct home_report){
+        .open_jobs =
+            work_ready(queue) + queue->lists[WORK_DELAYED].count + queue->lists[WORK_WORKING].count,
+        .jobs_max = queue->set.jobs_max,
+        .holds = queue->name[0] != '\0' || (is_open && has_waiting_call(w, &key)),
+        .retired = !is_open || front_ledger_is_retired(w->front, key.slice),
+        .configured = work_configured(queue),
+        .has_ready = work_ready(queue) > 0,
+        .has_key = work_find_keyed(work, user, probe->request) != UINT32_MAX};
     for (unsigned i = 0; i < WORK_PLACES; i++) {
         report->has_jobs = report->has_jobs || queue->lists[i].count > 0;
     }
-    home_probe(w->claims, &key, (enum home_step)probe->step, probe->reservation, host_now().boot_ms,
-               report);
+    /* In a closed slice, a claim counts only while its first job may be on its way to the log. */
+    if (is_open || retirement_is_busy(owner)) {
+        home_probe(w->claims, &key, (enum home_step)probe->step, probe->reservation,
+                   host_now().boot_ms, report);
+    }
     return true;
 }
 
@@ -127,6 +137,7 @@ void work_probe_serve(struct front_work *w, struct rpc_call *call, struct owner 
     message.has_jobs = report.has_jobs;
     message.has_ready = report.has_ready;
     message.has_key = report.has_key;
+    message.retired = report.retired;
     message.slices = known;
     message.n_slices = work_known_slices(w, known);
     reply.report = &message;

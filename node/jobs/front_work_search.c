@@ -99,7 +99,8 @@ static void on_report(struct fanout *fan, uint64_t slice, const struct rpc_reply
                                        .configured = m->configured,
                                        .has_jobs = m->has_jobs,
                                        .has_ready = m->has_ready,
-                                       .has_key = m->has_key};
+                                       .has_key = m->has_key,
+                                       .retired = m->retired};
     home_answer(&s->core, (uint32_t)slice, &report, known, count);
 }
 

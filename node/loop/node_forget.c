@@ -184,10 +184,20 @@ static uint32_t read_slice(struct node *n, struct rpc_call *call)
     return tag;
 }
 
-void node_forget_admin(struct node *n, struct rpc_call *call)
+/* False: no room for it. `call` may be NULL. */
+static bool declare(struct node *n, uint32_t tag, const struct rpc_call *call)
 {
     uint8_t bytes[FORGET_SIZE_MAX];
+    struct forget_word word = {.tag = tag};
 
+    renewal_credential(&n->identity, &word.by);
+    size_t size = forget_sign(&word.by, &n->identity.keys, n->identity.record.id, tag,
+                              fly_clock_wall_ms(), bytes);
+    return take(n, &word, bytes, size, call);
+}
+
+void node_forget_admin(struct node *n, struct rpc_call *call)
+{
     if (n->peers_file == NULL || !n->identity.has_admission) {
         node_refuse_admission(n, call);
         return;
@@ -196,14 +206,18 @@ void node_forget_admin(struct node *n, struct rpc_call *call)
     if (tag == 0) {
         return;
     }
-    struct forget_word word = {.tag = tag};
-    renewal_credential(&n->identity, &word.by);
-    size_t size = forget_sign(&word.by, &n->identity.keys, n->identity.record.id, tag,
-                              fly_clock_wall_ms(), bytes);
-    if (take(n, &word, bytes, size, call)) {
+    if (declare(n, tag, call)) {
         wait_for_disk(n, call, true);
     } else {
         refuse(call, FLY_RESOURCE_EXHAUSTED, "this node has reached its limit of lost slices", "");
+    }
+}
+
+void node_forget_spent(struct node *n, uint32_t tag)
+{
+    if (n->peers_file != NULL && n->identity.has_admission &&
+        peers_word_count(n->peers) < PEERS_WORDS_MAX && declare(n, tag, NULL)) {
+        peers_file_tick(n->peers_file, n->peers, n->seen, fly_clock_boot_ms(), true);
     }
 }
 

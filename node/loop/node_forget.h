@@ -50,6 +50,8 @@ struct node_forget {
 /* Admin/ForgetSlice and Slice/Forget. */
 void node_forget_admin(struct node *n, struct rpc_call *call);
 void node_forget_word(struct node *n, struct rpc_call *call);
+/* Forgets a retired slice that has nothing left, if this node is a key holder. */
+void node_forget_spent(struct node *n, uint32_t tag);
 /* Pushes; answers what waited for the disk. */
 void node_forget_turn(struct node *n, int64_t now_ms);
 int64_t node_forget_deadline(const struct node *n);

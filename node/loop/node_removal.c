@@ -3,11 +3,14 @@
 
 #include "fly/v1/admin.rpc.h"
 #include "node/admin/ledger_sync.h"
+#include "node/admin/retired.h"
 #include "node/cluster/peers/answer.h"
 #include "node/loop/node_parts.h"
 #include "node/server/handler.h"
 #include "node/slice/ticket.h"
+#include "node/successor/key_home.h"
 #include "proto/base/log.h"
+#include "proto/model/software.h"
 
 enum { CHANGES_MAX = 256 }; /* for one call */
 
@@ -31,25 +34,39 @@ static void leave(struct front *f, const struct front_request *in)
     rpc_call_reply(in->call, &reply.base);
 }
 
-/* Nobody waits for the answers, because the caller's next call reads the slice again. */
-static void propose_clearing(struct front *f, uint32_t tag, const struct slice_state *s,
-                             struct owner_now now)
+static bool is_cleared(const struct front *f, uint32_t tag, const char *machine, bool retires)
+{
+    return machine[0] != '\0' &&
+           (!retires || (ledger_flags(front_ledger(f), tag, machine) & LEDGER_OF_CLUSTER) == 0);
+}
+
+/* Nobody waits for the answers, because the caller's next call reads the slice again. Returns the
+ * number of machines that have yet to go. */
+static uint32_t propose_clearing(struct front *f, const struct slice_state *s, bool retires,
+                                 struct owner_now now)
 {
     const uint64_t quiet = ticket_encode((struct ticket){.kind = TICKET_QUIET});
+    const uint32_t tag = slice_totals(s)->tag;
     uint32_t count = 0;
+    uint32_t machines = 0;
 
     for (uint32_t slot = 0; slot < slice_record_slots(s) && count < CHANGES_MAX; slot++) {
         const struct slice_record *r = slice_record_at(s, slot);
         if (r->kind == RECORD_VM && r->state != VM_DESTROYED &&
+            is_cleared(f, tag, slice_machine_at(s, r->machine)->name, retires) &&
             !PLATFORM_ASK(f->config.hooks, awaits_failover, f, r)) {
             const struct owner_call call = {.kind = OWNER_DESTROY, .ticket = quiet, .vm = r->vm};
             router_call_here(f->config.router, tag, &call, now);
             count++;
         }
     }
-    for (uint32_t slot = 0; slot < slice_machine_slots(s) && count < CHANGES_MAX; slot++) {
+    for (uint32_t slot = 0; slot < slice_machine_slots(s); slot++) {
         const struct slice_machine *m = slice_machine_at(s, slot);
-        if (m->name[0] != '\0' && m->vm_count == 0) {
+        if (!is_cleared(f, tag, m->name, retires)) {
+            continue;
+        }
+        machines++;
+        if (m->vm_count == 0 && count < CHANGES_MAX) {
             struct owner_call call = {
                 .kind = OWNER_MACHINE, .machine_change = OWNER_MACHINE_REMOVE, .ticket = quiet};
             (void)fly_copy_string(call.name, sizeof call.name, m->name);
@@ -57,6 +74,45 @@ static void propose_clearing(struct front *f, uint32_t tag, const struct slice_s
             count++;
         }
     }
+    return machines;
+}
+
+/* Until then, the ledger may not know that a machine is of the cluster's file. */
+static bool has_applied_retirement(const struct node *n, uint32_t tag)
+{
+    for (size_t i = 0; i < STANDBYS_MAX; i++) {
+        const struct stand_in_rows *rows = n->standbys[i].rows;
+        if (rows != NULL && n->standbys[i].tag == tag) {
+            return rows->reconcile.terms.retired && rows->reconcile.terms.current &&
+                   (rows->applying.state == APPLY_PASS || rows->applying.state == APPLY_PAUSE);
+        }
+    }
+    return false;
+}
+
+/* False: the call is refused here, if only for the moment. */
+static bool retire(struct front *f, const struct front_request *in, uint32_t tag)
+{
+    const struct ledger_entry entry = {
+        .kind = LEDGER_PEER_GONE, .slice = tag, .flags = LEDGER_RETIRED};
+    char slice[SLICE_TEXT_SIZE];
+
+    if (front_ledger_retirement(f, tag) == NULL) {
+        if (!front_hosts_agree(f, in->call, SOFTWARE_RETIRED_SLICES) ||
+            key_home_require(f, in->call) == 0) {
+            return false;
+        }
+        ledger_put(front_ledger(f), entry, in->now.wall_ms);
+        slice_format(tag, slice);
+        const struct fly_field fields[] = {F_STR("slice", slice), F_STR("by", in->user->subject)};
+        call_log(FLY_LOG_INFO, "slice.retired", fields, FLY_ARRAY_COUNT(fields), in->call);
+    }
+    if (!has_applied_retirement(f->config.agent_user, tag)) {
+        front_turn_away(in->call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_BUSY, true, "try again",
+                        "the leader of slice %06x has not confirmed the machines file yet", tag);
+        return false;
+    }
+    return true;
 }
 
 static void clear_slice(struct front *f, const struct front_request *in)
@@ -71,6 +127,7 @@ static void clear_slice(struct front *f, const struct front_request *in)
         return;
     }
     struct owner *owner = router_owner(f->config.router, tag);
+    const bool was_retired = front_ledger_retirement(f, tag) != NULL;
     if (tag == f->config.tag || directory_host(f->config.directory, tag) != NULL) {
         front_turn_away(in->call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false,
                         "use `flyrpc machines remove`", "the node of slice %06x is still a member",
@@ -79,11 +136,16 @@ static void clear_slice(struct front *f, const struct front_request *in)
         front_turn_away(in->call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false,
                         "`flyrpc cluster slice list` names the leader",
                         "this node does not lead slice %06x", tag);
-    } else {
-        const struct ledger_entry gone = {.kind = LEDGER_PEER_GONE, .slice = tag};
-        ledger_put(front_ledger(f), gone, in->now.wall_ms);
-        reply.machines = slice_totals(owner_state(owner))->machines;
-        propose_clearing(f, tag, owner_state(owner), in->now);
+    } else if (was_retired && !q->retire && !q->even_if_retired) {
+        /* An older client takes this slice for the rest of an interrupted removal. */
+        front_turn_away(in->call, FLY_ALREADY_EXISTS, FLY__V1__REASON__REASON_NONE, false,
+                        "upgrade flyrpc", "slice %06x is retired, and keeps its allocations", tag);
+    } else if (!q->retire || retire(f, in, tag)) {
+        if (!was_retired && !q->retire) {
+            const struct ledger_entry gone = {.kind = LEDGER_PEER_GONE, .slice = tag};
+            ledger_put(front_ledger(f), gone, in->now.wall_ms);
+        }
+        reply.machines = propose_clearing(f, owner_state(owner), q->retire, in->now);
         rpc_call_reply(in->call, &reply.base);
     }
 }

@@ -3,15 +3,21 @@
 
 #include "fly/v1/admin.pb-c.h"
 #include "node/admin/ledger_sync.h"
+#include "node/admin/retired.h"
 #include "node/admin/row_status.h"
 #include "node/cluster/peers/answer.h"
 #include "node/loop/node_parts.h"
+#include "node/server/handler.h"
+#include "node/server/absence.h"
 #include "node/slice/publish.h"
 #include "proto/base/check.h"
+
+#define RETIRED_REASON "retired: its peer was removed, and its machines move as they empty"
 
 struct slice_message {
     Fly__V1__SliceInfo pb;
     char slice[SLICE_TEXT_SIZE];
+    char node[FLY_NAME_SIZE];
 };
 
 /* How the slice stands as seen from here, in a word, and why. */
@@ -27,6 +33,7 @@ static void judge(struct node *n, const struct stream *st, const struct gossip_m
         pb->reason = (char *)standing_text(&n->standing);
     } else if (st->local) {
         pb->state = atomic_load(&n->serving) ? pb->state : (char *)"starting";
+        pb->reason = pb->retired ? (char *)RETIRED_REASON : pb->reason;
     } else if (owner == NULL || owner->state == GOSSIP_DEAD || owner->state == GOSSIP_LEFT) {
         pb->state = (char *)"unreachable";
         pb->reason = owner == NULL                 ? (char *)"no known leader"
@@ -42,12 +49,27 @@ static void judge(struct node *n, const struct stream *st, const struct gossip_m
     } else if (!stream_live(st, now_ms)) {
         pb->state = (char *)"stale";
         pb->reason = (char *)"this node is behind on the slice's events";
+    } else if (pb->retired) {
+        pb->reason = (char *)RETIRED_REASON;
     } else if (front_ledger_stands_in(n->front, st->tag)) {
         pb->reason =
             (char *)"not led by its home node: new VMs only on machines of the cluster's file";
     } else if (owner->credential.slice_tag != st->tag) {
         pb->reason = (char *)"not led by its home node: no new VMs on its machines";
     }
+}
+
+static void fill_node(struct node *n, struct slice_message *m, uint32_t tag)
+{
+    const struct gossip_member *host = directory_host(&n->directory, tag);
+    const bool may_be_missing =
+        n->gossip != NULL && n->front->config.misses_members(n->front->config.agent_user);
+
+    (void)fly_copy_string(m->node, sizeof m->node,
+                          host != NULL ? host->credential.name : absence_of(n->front, tag).node);
+    m->pb.node = m->node;
+    m->pb.retired = front_ledger_is_retired(n->front, tag);
+    m->pb.left_behind = front_ledger_is_left_behind(n->front, tag, may_be_missing);
 }
 
 static void fill_slice(struct node *n, struct slice_message *m, const struct stream *st,
@@ -80,6 +102,7 @@ static void fill_slice(struct node *n, struct slice_message *m, const struct str
     m->pb.memory_total_bytes = sums.memory_total_bytes;
     m->pb.memory_free_bytes = sums.memory_free_bytes;
     m->pb.cordoned = sums.cordoned;
+    fill_node(n, m, st->tag);
     judge(n, st, owner, now_ms, &m->pb);
 }
 

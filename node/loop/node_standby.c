@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/admin/retired.h"
 #include "node/cluster/peers/answer.h"
 #include "node/loop/node_parts.h"
 #include "node/slice/ticket.h"
@@ -260,9 +261,11 @@ static void look_at(struct node *n, uint32_t tag, int64_t now_ms)
     const struct gossip_member *host = directory_host(&n->directory, tag);
     const uint32_t place = rank(n, tag);
     struct standby *s = find(n, tag);
-    const bool only_root = n->told.log_at_home && !n->told.logs_together;
-    const bool may = n->told.shares && (!only_root || tag == n->identity.record.root_tag) &&
-                     !streams_find(n->streams, tag)->forgotten;
+    const bool is_local = n->told.log_at_home && !n->told.logs_together;
+    const bool stays_in_etcd =
+        tag == n->identity.record.root_tag || front_ledger_is_retired(n->front, tag);
+    const bool may =
+        n->told.shares && (!is_local || stays_in_etcd) && !streams_find(n->streams, tag)->forgotten;
     const bool follows = may && place < EACH && (host == NULL || directory_shares_slice(host));
 
     if (s == NULL && follows) {

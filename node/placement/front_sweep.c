@@ -33,17 +33,40 @@ static void move_calls(struct front *f, struct owner_now now)
     }
 }
 
+/* The node's own slice takes turns with those that it leads for nodes that are gone. */
+static uint32_t slice_after(const struct front *f, uint32_t current)
+{
+    bool is_past = current == f->config.tag;
+
+    for (uint32_t i = 0; i < streams_count(f->config.streams); i++) {
+        const uint32_t tag = streams_at(f->config.streams, i)->tag;
+        if (is_past && tag != f->config.tag && router_owner(f->config.router, tag) != NULL &&
+            directory_host(f->config.directory, tag) == NULL) {
+            return tag;
+        }
+        is_past = is_past || tag == current;
+    }
+    return f->config.tag;
+}
+
 void front_sweep_turn(struct front *f, struct owner_now now)
 {
-    struct owner *owner = f->host != NULL ? host_owner(f->host) : NULL;
+    struct sweep *sweep = &placement_state(f)->sweep;
 
-    if (owner == NULL || owner_quarantined(owner) != NULL || f->stopping ||
-        now.boot_ms < sweep_deadline(&placement_state(f)->sweep)) {
+    if (f->host == NULL || f->stopping || now.boot_ms < sweep_deadline(sweep)) {
         return;
     }
-    const struct sweep_source source = {.user = owner, .at = away_at};
-    sweep_tick(&placement_state(f)->sweep, &source, now.boot_ms, owner_slice_ms(owner, now));
-    move_calls(f, now);
+    struct owner *owner = router_owner(f->config.router, sweep->tag);
+    const bool speaks = owner != NULL && owner_quarantined(owner) == NULL;
+    const uint64_t rounds = sweep->counters.rounds;
+    if (speaks) {
+        const struct sweep_source source = {.user = owner, .at = away_at};
+        sweep_tick(sweep, &source, now.boot_ms, owner_slice_ms(owner, now));
+        move_calls(f, now);
+    }
+    if ((!speaks || sweep->counters.rounds != rounds) && slice_after(f, sweep->tag) != sweep->tag) {
+        sweep_move_to(sweep, slice_after(f, sweep->tag), now.boot_ms);
+    }
 }
 
 void front_sweep_answer(struct front *f, const struct owner_answer *answer, struct owner_now now)

@@ -90,19 +90,20 @@ static void review_slot(struct claims_pass *pass, struct reconcile *r, uint32_t 
     const bool may_stay_open =
         mark == RECONCILE_UNAVAILABLE &&
         (ledger_flags(r->terms.ledger, r->slice, there->name) & LEDGER_UNAVAILABLE) != 0;
-    const bool must_close = (reconcile_closes(mark) && !may_stay_open) ||
+    const bool must_close = (reconcile_closes(mark) && !may_stay_open) || r->terms.retired ||
                             cordons_hold(r->terms.ledger, r->slice, identity);
+    const bool retires = r->terms.retired && pass->view.heard;
     const struct duplicate_machine m = {
         .name = there->name,
         .present = true,
         .cordoned = there->cordoned,
         .has_vms = there->vm_count > 0,
-        .dropped = mark == RECONCILE_DROPPED || mark == RECONCILE_DELETED ||
+        .dropped = mark == RECONCILE_DROPPED || mark == RECONCILE_DELETED || retires ||
                    leaves(pass, reconcile_row(r, slot)),
         .wanted_open = (mark == RECONCILE_OPEN || mark == RECONCILE_KEPT) && !must_close,
         .must_close = must_close,
-        .permanent = mark == RECONCILE_UNMARKED || mark == RECONCILE_KEPT ||
-                     strcmp(there->name, r->host_name) == 0,
+        .permanent = !retires && (mark == RECONCILE_UNMARKED || mark == RECONCILE_KEPT ||
+                                  strcmp(there->name, r->host_name) == 0),
     };
     const enum duplicate_action action = decide(pass, r, identity, m, false);
 

@@ -55,7 +55,12 @@ static bool must_leave_alone(struct reconcile *r, const char *name,
     const struct ledger_entry *e = ledger_find(r->terms.ledger, LEDGER_MACHINE, r->slice, name);
     const bool of_cluster = e != NULL && (e->flags & LEDGER_OF_CLUSTER) != 0;
 
-    if (r->terms.stands_in && !of_cluster) {
+    /* A removed peer's own row no longer hides the row that the cluster's file has for a machine.
+     */
+    const bool is_inherited = r->terms.retired && row != NULL && row->source == INVENTORY_CLUSTER &&
+                              (e == NULL || (e->flags & LEDGER_HOST) == 0);
+
+    if (r->terms.stands_in && !of_cluster && !is_inherited) {
         return true;
     }
     /* Without its entry, a machine may be of a file whose copy was lost too. */

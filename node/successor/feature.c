@@ -97,6 +97,13 @@ void key_home_refresh(struct front *f)
     }
 }
 
+void key_home_note_retired(struct front *f, uint32_t tag)
+{
+    if (successor_note_retired(&successor_state(f)->agreement, tag)) {
+        key_home_refresh(f);
+    }
+}
+
 const struct successor *key_home_successor(const struct front *f)
 {
     return &successor_state(f)->agreement;
@@ -171,7 +178,7 @@ static void ask_peers(struct front *f)
     for (uint32_t i = 0; i < a->known.count; i++) {
         const struct successor_slice *slice = &a->known.slices[i];
         const bool is_needed = candidate == a->own ? !slice->agrees : slice->tag == candidate;
-        if (s->is_asked[i] || successor_is_lost(a, slice->tag) || (!is_needed && i != drawn)) {
+        if (s->is_asked[i] || !successor_has_peer(a, slice->tag) || (!is_needed && i != drawn)) {
             continue;
         }
         const struct remote_call remote = {.to = directory_host(f->config.directory, slice->tag),

@@ -13,6 +13,7 @@
 
 /* Call this when a slice has been declared lost. */
 void key_home_refresh(struct front *f);
+void key_home_note_retired(struct front *f, uint32_t tag);
 const struct successor *key_home_successor(const struct front *f);
 /* Whether the agreement has this slice, which this node may know only from a peer's record. */
 bool key_home_knows_slice(const struct front *f, uint32_t tag);

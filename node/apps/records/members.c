@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/admin/retired.h"
 #include "node/apps/core/decide/host.h"
 #include "node/apps/core/standby/standbys.h"
 #include "node/apps/records/app_names.h"
@@ -90,6 +91,8 @@ static void look_at(struct reconciler *r, struct known_host *host, int64_t now_m
 
     if (f->config.seen != NULL) {
         (void)seen_find(f->config.seen, host->slice, NULL, NULL, &forgotten);
+        /* A retired slice has lost its host for good too. */
+        forgotten = forgotten || (m == NULL && !dev && front_ledger_is_retired(f, host->slice));
     }
     if (m != NULL || dev) {
         (void)fly_copy_string(host->name, sizeof host->name,

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "node/admin/ledger_sync.h"
+#include "node/admin/retired.h"
 #include "node/cluster_file/cluster_file.h"
 #include "node/loop/cluster/parts.h"
 #include "node/loop/inventory/survey.h"
@@ -33,6 +34,7 @@ static struct row_versions read_versions(struct node *n, struct node_applying *a
     a->has_read_peers = a->has_read_peers || (survey_slices(n, a->tag, now_ms).complete &&
                                               front_ledger_has_read_peers(n->front));
     versions.current = file.current && a->has_read_peers;
+    versions.peers = front_ledger_is_retired(n->front, a->tag);
     front_ledger_peers(n->front, &peers);
     for (uint32_t i = 0; i < peers.count; i++) {
         versions.peers = versions.peers * UINT64_C(0x100000001b3) + peers.slices[i] * UINT64_C(2) +
@@ -75,6 +77,7 @@ static void begin_round(struct node *n, struct node_applying *a, int64_t now_ms)
         .ledger = front_ledger(n->front),
         .alone = survey_slices(n, a->tag, now_ms).count == 0,
         .stands_in = a->tag != n->tag,
+        .retired = front_ledger_is_retired(n->front, a->tag),
         .may_have_file = front_older_than(n->front, SOFTWARE_CLUSTER_FILE) == NULL,
         .has_file = versions.file != 0,
         .current = versions.current != 0,

@@ -3,11 +3,13 @@
  *
  * The peer that has taken over a slice reconciles it like its own. Once it has applied the current
  * rows and cordons, it offers those machines to the slice's owner, and says so in the ledger. Every
- * node then counts the slice as reachable, except for its host and its peer's own machines.
+ * node then counts the slice as reachable, except for its host and its peer's own machines. The
+ * same holds for a retired slice, although its machines are cordoned.
  */
 #include <stdlib.h>
 
 #include "node/admin/ledger_sync.h"
+#include "node/admin/retired.h"
 #include "node/loop/node_parts.h"
 
 void node_stand_in_begin(struct node *n, struct standby *s)
@@ -37,16 +39,17 @@ void node_stand_in_offer(struct node *n, const struct node_applying *a, int64_t 
 {
     struct ledger *l = front_ledger(n->front);
     struct owner *owner = host_ready_owner(a->host);
-    const bool is_peer = front_ledger_is_peer(n->front, a->tag);
-    struct ledger_entry e = {.kind = LEDGER_STAND_IN, .slice = a->tag, .ended = true};
+    const bool is_retired = front_ledger_is_retired(n->front, a->tag);
+    const bool serves = is_retired || front_ledger_is_peer(n->front, a->tag);
+    struct ledger_entry e = {.kind = LEDGER_STAND_IN, .slice = a->tag, .ended = !is_retired};
 
-    if (owner == NULL || (is_peer && !a->reconcile->terms.current)) {
+    if (owner == NULL || (serves && !a->reconcile->terms.current)) {
         return;
     }
     const struct slice_state *s = owner_state(owner);
     for (uint32_t slot = 0; slot < slice_machine_slots(s); slot++) {
-        const bool offered = is_peer && (ledger_flags(l, a->tag, slice_machine_at(s, slot)->name) &
-                                         LEDGER_OF_CLUSTER) != 0;
+        const bool offered = serves && (ledger_flags(l, a->tag, slice_machine_at(s, slot)->name) &
+                                        LEDGER_OF_CLUSTER) != 0;
         owner_offer(owner, slot, offered);
         e.ended &= !offered;
     }

@@ -15,6 +15,15 @@ void sweep_init(struct sweep *s, uint32_t tag, uint32_t root_tag, uint64_t first
     fly_rng_seed(&s->rng, seed);
 }
 
+void sweep_move_to(struct sweep *s, uint32_t tag, int64_t now_ms)
+{
+    s->tag = s->root_tag = tag; /* only its home binds a key */
+    s->step = SWEEP_WALK;
+    s->slot = 0;
+    s->call_ready = false;
+    s->due_ms = now_ms + SWEEP_ROUND_MS;
+}
+
 static uint64_t take_tickets(struct sweep *s, uint64_t count)
 {
     uint64_t first = s->next_ticket;

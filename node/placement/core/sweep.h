@@ -72,6 +72,8 @@ struct sweep {
 /* `first_ticket`: its calls carry this one and those above it, each once. */
 void sweep_init(struct sweep *s, uint32_t tag, uint32_t root_tag, uint64_t first_ticket,
                 uint64_t seed, int64_t now_ms);
+/* Gives up the walk under way. The next one is over this slice, of which the node is the leader. */
+void sweep_move_to(struct sweep *s, uint32_t tag, int64_t now_ms);
 /* Walks on, times out. Only while the own slice is ready and speaks. slice_ms: its time now. */
 void sweep_tick(struct sweep *s, const struct sweep_source *source, int64_t now_ms,
                 int64_t slice_ms);

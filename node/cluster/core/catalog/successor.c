@@ -20,6 +20,30 @@ bool successor_is_lost(const struct successor *s, uint32_t tag)
     return seen_find(s->seen, tag, NULL, NULL, &forgotten) && forgotten;
 }
 
+static bool is_retired(const struct successor *s, uint32_t tag)
+{
+    for (uint32_t i = 0; i < s->retired_count; i++) {
+        if (s->retired[i] == tag) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool successor_has_peer(const struct successor *s, uint32_t tag)
+{
+    return !successor_is_lost(s, tag) && !is_retired(s, tag);
+}
+
+bool successor_note_retired(struct successor *s, uint32_t tag)
+{
+    if (is_retired(s, tag) || s->retired_count == SUCCESSOR_SLICES_MAX) {
+        return false;
+    }
+    s->retired[s->retired_count++] = tag;
+    return true;
+}
+
 void successor_note(struct successor *s, uint32_t tag, bool has_succeeded)
 {
     struct successor_record *r = &s->known;
@@ -78,7 +102,7 @@ static uint32_t candidate_of(const struct successor *s, const struct successor_r
     }
     for (uint32_t i = 0; i < r->count; i++) {
         const uint32_t tag = r->slices[i].tag;
-        if (!successor_is_lost(s, tag) && (lowest == 0 || tag < lowest)) {
+        if (successor_has_peer(s, tag) && (lowest == 0 || tag < lowest)) {
             lowest = tag;
         }
     }
@@ -106,7 +130,7 @@ void successor_take_vote(struct successor *s, uint32_t from, uint32_t vote)
 
 bool successor_awaits(const struct successor *s, const struct successor_slice *slice)
 {
-    return slice->tag != s->own && !slice->agrees && !successor_is_lost(s, slice->tag);
+    return slice->tag != s->own && !slice->agrees && successor_has_peer(s, slice->tag);
 }
 
 void successor_decide(struct successor *s)

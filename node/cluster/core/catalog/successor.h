@@ -9,7 +9,11 @@
  * its record has agreed. A peer agrees when its stored record has the same candidate, and it sends
  * that record with its answer. Of two candidates that know one peer in common, at least one thus
  * learns of the other. The higher one then yields, unless it has already succeeded, which the lower
- * one learns from its answer. The module does no I/O.
+ * one learns from its answer.
+ *
+ * A retired slice has no peer, so it is no candidate and has no vote. It remains the home if it is
+ * one. A leader retires a slice only while it knows the home, so that this knowledge is not lost
+ * with the slice's peer. The module does no I/O.
  */
 #ifndef FLY_NODE_CLUSTER_CORE_CATALOG_SUCCESSOR_H
 #define FLY_NODE_CLUSTER_CORE_CATALOG_SUCCESSOR_H
@@ -37,16 +41,22 @@ struct successor {
     const struct seen *seen; /* says which slices are lost */
     struct successor_record known;
     struct successor_record stored;
+    uint32_t retired_count;
+    uint32_t retired[SUCCESSOR_SLICES_MAX];
 };
 
 /* Adds what this node has seen, or one entry of a peer's stored record. */
 void successor_note(struct successor *s, uint32_t tag, bool has_succeeded);
+/* False: this node knew it already. */
+bool successor_note_retired(struct successor *s, uint32_t tag);
 /* Takes a peer's vote, after the entries of the same answer. */
 void successor_take_vote(struct successor *s, uint32_t from, uint32_t vote);
 /* Makes this node's slice the successor, if it is the candidate and all others have agreed. */
 void successor_decide(struct successor *s);
 
 bool successor_is_lost(const struct successor *s, uint32_t tag);
+/* Whether the slice is neither lost nor retired. */
+bool successor_has_peer(const struct successor *s, uint32_t tag);
 /* The slice that records text keys. 0: there is none yet, or this node cannot tell. */
 uint32_t successor_home(const struct successor *s);
 /* 0: no successor is needed, or no slice remains. */

@@ -22,16 +22,25 @@ bool retirement_is_busy(const struct owner *o)
 }
 
 /* Another slice takes over the schedules of apps, unless one of them is running. */
+static bool is_needed(const struct work_queue *q)
+{
+    uint32_t jobs = 0;
+
+    if (strncmp(q->name, APP_CRON_QUEUE, sizeof APP_CRON_QUEUE - 1) == 0) {
+        return q->lists[WORK_WORKING].count > 0;
+    }
+    for (unsigned place = 0; place < WORK_PLACES; place++) {
+        jobs += q->lists[place].count;
+    }
+    return jobs > 0 || work_configured(q);
+}
+
 static bool has_queues(const struct owner *o)
 {
     const struct work *work = slice_work(o->state);
 
     for (uint32_t slot = 0; slot < work_queue_slots(work); slot++) {
-        const struct work_queue *q = work_queue_at(work, slot);
-        const bool is_idle_schedule =
-            strncmp(q->name, APP_CRON_QUEUE, sizeof APP_CRON_QUEUE - 1) == 0 &&
-            q->lists[WORK_WORKING].count == 0;
-        if (q->name[0] != '\0' && !is_idle_schedule) {
+        if (is_needed(work_queue_at(work, slot))) {
             return true;
         }
     }

@@ -41,7 +41,7 @@ void home_probe(struct home_claims *claims, const struct home_key *key, enum hom
 
     if (report->holds || (c != NULL && c->confirmed)) {
         report->holds = true;
-    } else if (step == HOME_RESERVE) {
+    } else if (step == HOME_RESERVE && !report->retired) {
         c = c != NULL ? c : add_claim(claims, key, now_ms);
         report->reservation = c != NULL ? c->reservation : 0;
     } else if (step == HOME_REVOKE && c != NULL) {
@@ -169,7 +169,7 @@ static const struct home_slice *candidate(const struct home_search *s, uint32_t 
 
     for (uint32_t i = 0; i < s->count; i++) {
         const struct home_slice *slice = &s->slices[i];
-        if (slice->known_by >= answers &&
+        if (slice->known_by >= answers && !slice->report.retired &&
             (best == NULL || home_precedes(s->queue, slice->tag, false, best->tag, false))) {
             best = slice;
         }

@@ -27,6 +27,7 @@ struct home_report {
     bool has_jobs;   /* in any state, including schedules */
     bool has_ready;
     bool has_key; /* the request's idempotency key or schedule name */
+    bool retired; /* the slice takes no new queue */
 };
 
 /* --- a slice's leader --- */
