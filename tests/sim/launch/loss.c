@@ -13,6 +13,8 @@ static struct {
     unsigned two_admins;
     unsigned edges_differ;
     unsigned joins;
+    unsigned homes_retired;
+    unsigned successors_beside_retired;
 } met;
 
 bool loss_covered(void)
@@ -20,8 +22,10 @@ bool loss_covered(void)
     printf("first slices lost %u, successors lost %u, two admins at once %u, "
            "edges with different homes %u, joins without a home %u\n",
            met.first_lost, met.successor_lost, met.two_admins, met.edges_differ, met.joins);
-    return met.first_lost > 0 && met.successor_lost > 0 && met.two_admins > 0 &&
-           met.edges_differ > 0 && met.joins > 0;
+    printf("homes retired %u, homes lost beside a retired slice %u\n", met.homes_retired,
+           met.successors_beside_retired);
+    return met.homes_retired > 0 && met.successors_beside_retired > 0 && met.first_lost > 0 &&
+           met.successor_lost > 0 && met.two_admins > 0 && met.edges_differ > 0 && met.joins > 0;
 }
 
 struct loss_node *loss_node_of(struct loss_world *x, uint32_t tag)
@@ -121,7 +125,7 @@ static void deliver(struct loss_world *x)
     const struct loss_message m = *slot;
 
     *slot = x->messages[--x->message_count];
-    if (m.to->is_down) {
+    if ((m.kind == LOSS_CALL && m.to->stand_in != NULL ? m.to->stand_in : m.to)->is_down) {
         return;
     }
     if (m.kind == LOSS_ASK) {
@@ -143,6 +147,11 @@ static void gossip(struct loss_world *x, const struct loss_node *from, struct lo
         FLY_CHECK(!slice.forgotten || !sim_chance(x->w, losses) ||
                   seen_forget(to->seen, slice.tag));
     }
+    for (uint32_t i = 0; i < from->successor.retired_count; i++) {
+        if (sim_chance(x->w, losses)) {
+            (void)successor_note_retired(&to->successor, from->successor.retired[i]);
+        }
+    }
 }
 
 /* --- faults --- */
@@ -157,6 +166,8 @@ static bool forget(struct loss_world *x, struct loss_node *admin, uint32_t tag)
     sim_trace(x->w, "an admin at %06x forgets %06x", admin->tag, tag);
     met.first_lost += !n->is_lost && n == x->nodes;
     met.successor_lost += !n->is_lost && n != x->nodes && successor_home(&n->successor) == tag;
+    met.successors_beside_retired +=
+        admin->successor.retired_count > 0 && successor_home(&admin->successor) == tag;
     n->is_lost = true;
     n->is_down |= sim_chance(x->w, 600);
     FLY_CHECK(seen_forget(admin->seen, tag));
@@ -174,6 +185,21 @@ static void crash(struct loss_world *x, struct loss_node *n)
     n->is_down = true;
 }
 
+/* As node/loop/node_removal.c, the stand-in must know the home. */
+static void retire(struct loss_world *x, struct loss_node *n)
+{
+    struct loss_node *stand_in = &x->nodes[1];
+    const uint32_t home = successor_home(&stand_in->successor);
+
+    if (n->tag != 0 && n != stand_in && !n->is_lost && !stand_in->is_down && home != 0) {
+        crash(x, n);
+        sim_trace(x->w, "%06x retires", n->tag);
+        n->stand_in = stand_in;
+        (void)successor_note_retired(&stand_in->successor, n->tag);
+        met.homes_retired += home == n->tag;
+    }
+}
+
 static void strike(struct loss_world *x, struct loss_node *n)
 {
     const uint32_t home = successor_home(&n->successor);
@@ -188,6 +214,8 @@ static void strike(struct loss_world *x, struct loss_node *n)
         sim_trace(x->w, "%06x joins", joined->tag);
         gossip(x, n, joined, 1000, 700);
         met.joins += home == 0;
+    } else if (sim_chance(x->w, 40)) {
+        retire(x, n);
     } else {
         crash(x, n);
     }
@@ -202,7 +230,7 @@ static void step(struct loss_world *x, unsigned disk_speed)
         deliver(x);
     }
     if (n->is_down) {
-        n->is_down = !sim_chance(x->w, n->is_lost ? 5 : 200);
+        n->is_down = n->stand_in != NULL || !sim_chance(x->w, n->is_lost ? 5 : 200);
         return;
     }
     loss_launch_tick(x, n);
@@ -237,7 +265,7 @@ static void heal(struct loss_world *x)
 
     x->w->healing = true;
     for (struct loss_node *n = x->nodes; n < end; n++) {
-        n->is_down = n->is_lost;
+        n->is_down = n->is_lost || n->stand_in != NULL;
         n->launches = false;
         for (struct loss_node *to = x->nodes; to < end; to++) {
             gossip(x, n, to, 1000, 1000);

@@ -4,6 +4,7 @@
  * The other scenario's checks assume that a key keeps its home, so this one has a smaller world of
  * its own, with the same owners and launch machines. Each node learns of slices, losses and
  * successors at its own time. A forgotten peer may keep running until it hears of its loss.
+ * Admins also remove dead peers, whose retired slices another peer then serves.
  */
 #ifndef FLY_TESTS_SIM_LAUNCH_LOSS_H
 #define FLY_TESTS_SIM_LAUNCH_LOSS_H
@@ -16,7 +17,8 @@ enum { LOSS_NODES_MAX = 9, LOSS_KEYS = 6, LOSS_MESSAGES_MAX = 48 };
 struct loss_node {
     uint32_t tag; /* 0: only an edge */
     bool is_down;
-    bool is_lost; /* some admin has said so */
+    bool is_lost;               /* some admin has said so */
+    struct loss_node *stand_in; /* leads the slice, which is retired; the node never returns */
     struct seen *seen;
     struct successor successor;
     struct owner *owner;

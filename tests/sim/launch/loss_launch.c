@@ -152,10 +152,11 @@ void loss_launch_receive(struct loss_world *x, const struct loss_message *m)
         launch_receive(&n->launch, &m->answer, x->w->now_ms);
         advance(x, n);
     }
-    if (m->kind == LOSS_ANSWER || successor_is_lost(&n->successor, n->tag)) {
+    const struct successor *known = &(n->stand_in != NULL ? n->stand_in : n)->successor;
+    if (m->kind == LOSS_ANSWER || successor_is_lost(known, n->tag)) {
         return;
     }
-    owner_set_key_home(n->owner, successor_home(&n->successor));
+    owner_set_key_home(n->owner, successor_home(known));
     call_owner(x, n->owner, &m->call, &reply.answer);
     x->raced[m->key] |= m->call.kind == OWNER_COMMIT && m->home->is_lost;
     if (reply.answer.code == OWNER_KEY_INVALID && !n->is_lost) {
