@@ -278,18 +278,28 @@ static void audit_releases(const struct audit *a)
 
 /* --- the node's slice --- */
 
+static void add_vm(const struct audit *a, const Fly__V1__Vm *vm, bool will_drain)
+{
+    if (!will_drain || vm->workload.len > 0) {
+        losses_add(a->losses, "vm", NULL, vm->id, "the VM %s of %s, which cannot move",
+                   vm->name[0] != '\0' ? vm->name : vm->id, vm->subject);
+    }
+}
+
 static void audit_vms(const struct audit *a)
 {
+    const bool retires = removal_slice_fate(a->cluster, a->node) == SLICE_RETIRED;
+    const bool will_drain =
+        a->node->state == REMOVAL_LIVE || removal_drains_absent(a->cluster, a->node);
+
     for (size_t i = 0; i < a->data->vm_count; i++) {
         const Fly__V1__Vm *vm = a->data->vms[i];
         const bool is_replica = app_groups_release(vm) != 0;
-        const bool will_move = a->node->state == REMOVAL_LIVE && vm->workload.len == 0;
         if (is_replica && a->node->state == REMOVAL_DRAINED) {
             losses_add(a->losses, "replicas", vm->subject, vm->name,
                        "replicas of the app %s, which could not move", vm->name);
-        } else if (!is_replica && !will_move) {
-            losses_add(a->losses, "vm", NULL, vm->id, "the VM %s of %s, which cannot move",
-                       vm->name[0] != '\0' ? vm->name : vm->id, vm->subject);
+        } else if (!is_replica && !(retires && removal_is_on_file_machine(a->cluster, vm))) {
+            add_vm(a, vm, will_drain);
         }
     }
 }
@@ -323,11 +333,11 @@ static void audit_pinned_apps(const struct audit *a)
 }
 
 /* Another slice takes over the schedules of apps. */
-static void audit_queues(const struct audit *a)
+static void audit_queues(const struct audit *a, const char *slice)
 {
     for (size_t i = 0; i < a->data->queues->n_queues; i++) {
         const Fly__V1__WorkQueue *q = a->data->queues->queues[i];
-        if (strcmp(q->slice, a->node->slice) == 0 &&
+        if (strcmp(q->slice, slice) == 0 &&
             strncmp(q->name, APP_CRON_QUEUE, strlen(APP_CRON_QUEUE)) != 0) {
             losses_add(a->losses, "queue", NULL, q->name,
                        "the queue %s, with its settings, its schedules, %u unfinished jobs and %u "
@@ -342,13 +352,51 @@ static void audit_slice(const struct audit *a)
     if (removal_slice_fate(a->cluster, a->node) != SLICE_FORGOTTEN) {
         return;
     }
-    audit_queues(a);
+    audit_queues(a, a->node->slice);
     if (removal_slice(a->cluster, a->node->slice)->first) {
         losses_add(a->losses, "invites", NULL, NULL,
                    "all earlier invites, and the record of text keys: a launch that repeats its "
                    "--key may start a second VM%s",
                    is_up(a) ? "; three machines replicate both, as 'flyrpc cluster store' shows"
                             : "");
+    }
+}
+
+static enum fly_status audit_retired(const struct audit *a, struct fly_error *error)
+{
+    const struct removal_data *d = a->data;
+    const char *silent = d->silent_retired;
+
+    for (size_t i = 0; i < a->cluster->slices->n_slices; i++) {
+        const Fly__V1__SliceInfo *slice = a->cluster->slices->slices[i];
+        if (removal_ends_slice(a->cluster, a->node, slice) && !slice->records_keys) {
+            audit_queues(a, slice->slice);
+            silent = lists(d->queues->unreachable, d->queues->n_unreachable, slice->slice)
+                         ? slice->slice
+                         : silent;
+        }
+    }
+    for (size_t i = 0; i < d->retired_vm_count; i++) {
+        add_vm(a, d->retired_vms[i], !a->node->has_drained);
+    }
+    return silent == NULL ? FLY_OK
+                          : fly_error_set(error, FLY_UNAVAILABLE,
+                                          "the retired slice %s must end with this removal, but "
+                                          "does not answer: see 'flyrpc cluster slice list'",
+                                          silent);
+}
+
+/* The node is stopped or revoked, so an earlier check has covered its disk. */
+static void audit_remains(const struct audit *a)
+{
+    if (a->data->vms_unknown && removal_expects_stand_in(a->cluster, a->node) &&
+        removal_slice_fate(a->cluster, a->node) != SLICE_RETIRED) {
+        losses_add(a->losses, "unchecked", NULL, NULL,
+                   "the VMs and queues of %s: no node serves its slice, so none can list them",
+                   a->node->name);
+    }
+    if (removal_has_unchecked_vms(a->cluster, a->node)) {
+        audit_vms(a);
     }
 }
 
@@ -439,11 +487,12 @@ enum fly_status removal_losses(const struct removal_cluster *cluster,
                              "remove it as a dead one",
                              node->name);
     }
-    if (audit_replica_files(&a, error) != FLY_OK) {
+    if (audit_replica_files(&a, error) != FLY_OK || audit_retired(&a, error) != FLY_OK) {
         return error->status;
     }
     audit_slice(&a);
     if (node->state == REMOVAL_STOPPED || node->state == REMOVAL_REVOKED) {
+        audit_remains(&a);
         return FLY_OK;
     }
     audit_backups(&a);

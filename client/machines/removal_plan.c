@@ -35,8 +35,7 @@ const Fly__V1__Member *removal_member(const struct removal_cluster *cluster,
     return NULL;
 }
 
-/* NULL: gossip does not list the slice's own node. */
-static const Fly__V1__SharedSlice *home_of(const struct removal_cluster *cluster, const char *slice)
+const Fly__V1__SharedSlice *removal_home(const struct removal_cluster *cluster, const char *slice)
 {
     for (size_t i = 0; i < cluster->store->n_slices; i++) {
         if (same(cluster->store->slices[i]->slice, slice)) {
@@ -53,7 +52,7 @@ static const char *node_of_machine(const struct removal_cluster *cluster, const 
     for (size_t i = 0; i < cluster->machine_count; i++) {
         const Fly__V1__Machine *machine = cluster->machines[i];
         if (same(machine->name, name)) {
-            const Fly__V1__SharedSlice *home = home_of(cluster, machine->slice);
+            const Fly__V1__SharedSlice *home = removal_home(cluster, machine->slice);
             const Fly__V1__SliceInfo *slice = removal_slice(cluster, machine->slice);
             const bool is_host = machine->host != NULL || (slice != NULL && slice->machines == 1);
             return home != NULL && is_host ? home->node : NULL;
@@ -119,12 +118,15 @@ static enum fly_status take_member(const struct removal_cluster *cluster,
     return FLY_OK;
 }
 
+bool removal_is_cleared(const Fly__V1__SliceInfo *slice)
+{
+    return slice->first && slice->machines == 0 && same(slice->state, "serving");
+}
+
 static bool is_orphan(const struct removal_cluster *cluster, const Fly__V1__SliceInfo *slice)
 {
-    const bool is_cleared = slice->first && slice->machines == 0 && same(slice->state, "serving");
-
-    return home_of(cluster, slice->slice) == NULL && !same(slice->state, "forgotten") &&
-           !is_cleared;
+    return removal_home(cluster, slice->slice) == NULL && !same(slice->state, "forgotten") &&
+           !removal_is_cleared(slice) && (!slice->retired || slice->left_behind);
 }
 
 /* Counts the slice's known machines, and says whether one is named after the node. */
@@ -145,7 +147,7 @@ static size_t count_machines(const struct removal_cluster *cluster, const char *
     return count;
 }
 
-/* Only gossip says which slice is whose. Without it, a machine's name tells, or else the fact that
+/* The edge may remember whose slice it is. If not, a machine's name tells, or else the fact that
  * one node and one slice are left over. Returns the number of slices that may be the node's. */
 static size_t find_orphan(const struct removal_cluster *cluster, bool is_only_candidate,
                           struct removal_node *node)
@@ -155,8 +157,9 @@ static size_t find_orphan(const struct removal_cluster *cluster, bool is_only_ca
 
     for (size_t i = 0; i < cluster->slices->n_slices; i++) {
         const Fly__V1__SliceInfo *slice = cluster->slices->slices[i];
-        bool has_name = false;
-        if (!is_orphan(cluster, slice)) {
+        const bool is_known = slice->node != NULL && slice->node[0] != '\0';
+        bool has_name = is_known && same(slice->node, node->name);
+        if (!is_orphan(cluster, slice) || (is_known && !has_name)) {
             continue;
         }
         const size_t machines = count_machines(cluster, slice->slice, node->name, &has_name);
@@ -164,7 +167,8 @@ static size_t find_orphan(const struct removal_cluster *cluster, bool is_only_ca
             (void)fly_copy_string(node->slice, sizeof node->slice, slice->slice);
             return 1;
         }
-        if (machines == 0 || slice->first) { /* the first machine has its host name */
+        /* The first machine has its host name, and those of the file have their rows' names. */
+        if (machines == 0 || slice->first || removal_lists_file_machines(cluster, slice->slice)) {
             unnamed = slice->slice;
             count++;
         }
@@ -184,7 +188,7 @@ static enum fly_status take_missing(const struct removal_cluster *cluster, const
         return fly_error_set(
             error, FLY_FAILED_PRECONDITION,
             "the cluster no longer knows which slice belongs to %s: find it with "
-            "'flyrpc cluster slice list', and run 'flyrpc cluster slice forget SLICE' first",
+            "'flyrpc cluster slice list', and run 'flyrpc machines remove SLICE' first",
             name);
     }
     return FLY_OK;
@@ -212,6 +216,21 @@ static bool take_revoked(const struct removal_cluster *cluster, const char *word
     out->state = REMOVAL_REVOKED;
     (void)find_orphan(cluster,
                       cluster->members->n_missing == 0 && found->revoked_at_ms == latest_ms, out);
+    return true;
+}
+
+static bool take_slice(const struct removal_cluster *cluster, const char *word,
+                       struct removal_node *out)
+{
+    const Fly__V1__SliceInfo *slice = removal_slice(cluster, word);
+
+    if (slice == NULL || !is_orphan(cluster, slice)) {
+        return false;
+    }
+    (void)snprintf(out->name, sizeof out->name, "slice %.6s", word);
+    (void)fly_copy_string(out->slice, sizeof out->slice, word);
+    out->state = REMOVAL_DOWN;
+    out->is_slice = true;
     return true;
 }
 
@@ -246,25 +265,15 @@ enum fly_status removal_find(const struct removal_cluster *cluster, const char *
             return take_missing(cluster, word, out, error);
         }
     }
-    return take_revoked(cluster, word, out)
+    const Fly__V1__SliceInfo *slice = removal_slice(cluster, word);
+    if (slice != NULL && slice->node != NULL && slice->node[0] != '\0' && !slice->left_behind) {
+        return fly_error_set(error, FLY_FAILED_PRECONDITION,
+                             "%s is the slice of %s: give that node's name", word, slice->node);
+    }
+    return take_revoked(cluster, word, out) || take_slice(cluster, word, out)
                ? FLY_OK
                : fly_error_set(error, FLY_NOT_FOUND,
                                "no node is named %.63s: 'flyrpc members' lists the nodes", word);
-}
-
-enum slice_fate removal_slice_fate(const struct removal_cluster *cluster,
-                                   const struct removal_node *node)
-{
-    const Fly__V1__SliceInfo *slice = removal_slice(cluster, node->slice);
-    const Fly__V1__SharedSlice *home = home_of(cluster, node->slice);
-
-    if (slice == NULL || same(slice->state, "forgotten")) {
-        return SLICE_ABSENT;
-    }
-    const bool has_leader = slice->owner[0] != '\0' && !same(slice->owner, node->name) &&
-                            !same(slice->state, "unreachable");
-    return slice->first && (has_leader || (home != NULL && home->together)) ? SLICE_CLEARED
-                                                                            : SLICE_FORGOTTEN;
 }
 
 /* --- what the cluster cannot do without --- */

@@ -13,6 +13,7 @@
 #include "fly/v1/work.pb-c.h"
 
 enum { REMOVAL_ID_SIZE = 33, REMOVAL_SLICE_SIZE = 7, LOSS_NAME_SIZE = 176, LOSS_TEXT_SIZE = 400 };
+enum { REMOVAL_WHY_SIZE = 256 };
 
 /* What the cluster reports about its nodes. */
 struct removal_cluster {
@@ -37,7 +38,10 @@ struct removal_data {
     size_t app_count;
     const Fly__V1__Vm *const *vms; /* only those of the node's slice */
     size_t vm_count;
-    bool vms_unknown; /* that slice did not answer */
+    bool vms_unknown;                      /* that slice did not answer */
+    const Fly__V1__Vm *const *retired_vms; /* of the retired slices that the removal ends */
+    size_t retired_vm_count;
+    const char *silent_retired; /* one of those slices did not answer; may be NULL */
 };
 
 enum removal_state {
@@ -53,9 +57,12 @@ struct removal_node {
     char id[REMOVAL_ID_SIZE];       /* "": gossip no longer lists the node */
     char slice[REMOVAL_SLICE_SIZE]; /* "": it has none, or none is left to remove */
     enum removal_state state;
+    bool is_slice;    /* the user has named a slice whose node nobody knows any more */
+    bool has_drained; /* this command has moved what it can out of slices that others lead */
 };
 
-/* `word` is a node's name or id, or the name of a node's machine. UNAVAILABLE: ask again. */
+/* `word` is a node's name or id, the name of a node's machine, or a slice that was left behind.
+ * UNAVAILABLE: ask again. */
 enum fly_status removal_find(const struct removal_cluster *cluster, const char *word,
                              struct removal_node *out, struct fly_error *error);
 /* NULL: gossip does not list the node. */
@@ -69,15 +76,45 @@ enum fly_status removal_check(const struct removal_cluster *cluster,
 const char *removal_last_key_holder(const struct removal_cluster *cluster,
                                     const struct removal_node *node);
 
+/* NULL: the cluster has no such slice. */
+const Fly__V1__SliceInfo *removal_slice(const struct removal_cluster *cluster, const char *slice);
+/* NULL: gossip does not list the slice's own node. */
+const Fly__V1__SharedSlice *removal_home(const struct removal_cluster *cluster, const char *slice);
+/* Whether a removal has emptied this slice, if it has no home. */
+bool removal_is_cleared(const Fly__V1__SliceInfo *slice);
+
+/* removal_fate.c */
 enum slice_fate {
     SLICE_ABSENT,
     SLICE_FORGOTTEN,
-    SLICE_CLEARED, /* the first slice stays in etcd, and loses its VMs and machines */
+    SLICE_CLEARED, /* the home of text keys stays in etcd, and loses its VMs and machines */
+    SLICE_RETIRED, /* it stays in etcd, and keeps the allocations on the file's machines */
 };
 enum slice_fate removal_slice_fate(const struct removal_cluster *cluster,
                                    const struct removal_node *node);
-/* NULL: the cluster has no such slice. */
-const Fly__V1__SliceInfo *removal_slice(const struct removal_cluster *cluster, const char *slice);
+/* Says why the slice does not retire. False: it does, or the cluster has no machines file. */
+bool removal_explain_fate(const struct removal_cluster *cluster, const struct removal_node *node,
+                          char out[static REMOVAL_WHY_SIZE]);
+/* Whether too few peers remain for the slices that earlier removals have retired. */
+bool removal_ends_retired(const struct removal_cluster *cluster, const struct removal_node *node);
+/* Whether this is such a slice. The home of text keys only loses its VMs and machines. */
+bool removal_ends_slice(const struct removal_cluster *cluster, const struct removal_node *node,
+                        const Fly__V1__SliceInfo *slice);
+/* Whether another peer leads the node's slice. */
+bool removal_has_stand_in(const struct removal_cluster *cluster, const struct removal_node *node);
+/* Whether one will, with allocations that are worth waiting for, once the node does not run. */
+bool removal_expects_stand_in(const struct removal_cluster *cluster,
+                              const struct removal_node *node);
+/* Whether the command has yet to drain the slice of this node, which does not run. */
+bool removal_drains_absent(const struct removal_cluster *cluster, const struct removal_node *node);
+/* Whether the command that stopped or revoked the node may have left VMs that cannot stay: it may
+ * have expected to retire the slice, or may not have found it. */
+bool removal_has_unchecked_vms(const struct removal_cluster *cluster,
+                               const struct removal_node *node);
+/* `slice` NULL: in any slice. */
+bool removal_lists_file_machines(const struct removal_cluster *cluster, const char *slice);
+/* Whether this is an allocation that a retired slice keeps. */
+bool removal_is_on_file_machine(const struct removal_cluster *cluster, const Fly__V1__Vm *vm);
 
 struct loss {
     char name[LOSS_NAME_SIZE]; /* for --accept-loss: "volume:ada/db", "failover" */

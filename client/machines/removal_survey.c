@@ -89,7 +89,14 @@ enum fly_status survey_cluster(struct survey *survey, struct command *command,
     return calls.status;
 }
 
-static void list_vms(struct survey *survey, struct calls *calls, const char *slice)
+static bool is_ending(const struct survey *survey, const struct removal_node *node, const char *tag)
+{
+    const Fly__V1__SliceInfo *slice = removal_slice(&survey->cluster, tag);
+
+    return slice != NULL && removal_ends_slice(&survey->cluster, node, slice);
+}
+
+static void list_vms(struct survey *survey, struct calls *calls, const struct removal_node *node)
 {
     Fly__V1__ListRequest request = FLY__V1__LIST_REQUEST__INIT;
     struct removal_data *data = &survey->data;
@@ -101,18 +108,25 @@ static void list_vms(struct survey *survey, struct calls *calls, const char *sli
             return;
         }
         survey->vms = grow(survey->vms, data->vm_count + page->n_vms);
+        survey->retired_vms = grow(survey->retired_vms, data->retired_vm_count + page->n_vms);
         for (size_t i = 0; i < page->n_vms; i++) {
-            if (strcmp(page->vms[i]->slice, slice) == 0) {
+            if (strcmp(page->vms[i]->slice, node->slice) == 0) {
                 survey->vms[data->vm_count++] = page->vms[i];
+            } else if (is_ending(survey, node, page->vms[i]->slice)) {
+                survey->retired_vms[data->retired_vm_count++] = page->vms[i];
             }
         }
         for (size_t i = 0; i < page->n_unreachable; i++) {
-            data->vms_unknown = data->vms_unknown || strcmp(page->unreachable[i], slice) == 0;
+            data->vms_unknown = data->vms_unknown || strcmp(page->unreachable[i], node->slice) == 0;
+            if (is_ending(survey, node, page->unreachable[i])) {
+                data->silent_retired = page->unreachable[i];
+            }
         }
         request.after = page->next;
         more = page->next != 0;
     }
     data->vms = survey->vms;
+    data->retired_vms = survey->retired_vms;
 }
 
 static void list_apps(struct survey *survey, struct calls *calls)
@@ -176,7 +190,7 @@ enum fly_status survey_data(struct survey *survey, struct command *command,
     survey->data = (struct removal_data){.vm_count = 0};
     trash.with_written = true;
     queues.kind = FLY__V1__WORK_KIND__WORK_KIND_QUEUES;
-    list_vms(survey, &calls, node->slice);
+    list_vms(survey, &calls, node);
     list_apps(survey, &calls);
     /* Files go from a replica to the trash, so in this order one of the two lists has them. */
     if (node->state == REMOVAL_LIVE || node->state == REMOVAL_DRAINED) {
@@ -197,5 +211,6 @@ void survey_fini(struct survey *survey)
     app_list_fini(&survey->apps);
     free((void *)survey->machines);
     free((void *)survey->vms);
+    free((void *)survey->retired_vms);
     free((void *)survey->predictions);
 }

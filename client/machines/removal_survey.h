@@ -19,6 +19,7 @@ struct survey {
     struct survey_replies data_replies;
     const Fly__V1__Machine **machines;
     const Fly__V1__Vm **vms;
+    const Fly__V1__Vm **retired_vms;
     const Fly__V1__TrashReply **predictions;
     struct app_list apps;
 };

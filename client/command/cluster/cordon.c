@@ -71,6 +71,8 @@ int cordon_ask(struct command *command, struct cordon *cordon)
     request.cordon = !cordon->opens;
     request.reason = cordon->reason != NULL ? (char *)(uintptr_t)cordon->reason : request.reason;
     request.finds_absent_peer = true;
+    request.slice = cordon->of_slice;
+    request.spares_cluster_file = cordon->spares_cluster_file;
     for (bool more = request.reason[0] == '\0' || check_edge(command, &code); more;) {
         struct rpc_reply reply = {0};
         more = false;

@@ -7,11 +7,13 @@
 
 #define CORDON_REASON_HELP "Why, which 'flyrpc machines', 'why' and 'history' then show"
 
-/* The caller sets the first three members, and calls cordon_fini. */
+/* The caller sets the first five members, and calls cordon_fini. */
 struct cordon {
     const char *name; /* of a node or a machine */
     bool opens;
     const char *reason; /* may be NULL */
+    uint32_t of_slice;  /* instead of a name, which is then "" */
+    bool spares_cluster_file;
 
     json_t *changed;     /* an array with the names of the machines that were not so before */
     json_t *kept;        /* likewise those that stay cordoned, although their peer opens */

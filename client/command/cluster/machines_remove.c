@@ -71,11 +71,38 @@ static void warn_of_successor(const struct removal *removal)
 {
     const Fly__V1__SliceInfo *slice = removal_slice(&removal->survey.cluster, removal->node.slice);
 
-    if (slice != NULL && slice->records_keys && !slice->first) {
+    if (slice != NULL && slice->records_keys && !slice->first &&
+        removal_slice_fate(&removal->survey.cluster, &removal->node) == SLICE_FORGOTTEN) {
         command_say(removal->command,
                     "%s records invites and text keys: without it, all earlier invites end, and a "
                     "launch that repeats its --key may start a second VM",
                     removal->node.name);
+    }
+}
+
+static void say_fate(const struct removal *removal)
+{
+    const struct removal_cluster *cluster = &removal->survey.cluster;
+    char why[REMOVAL_WHY_SIZE];
+    size_t ending = 0;
+
+    if (removal_slice_fate(cluster, &removal->node) == SLICE_RETIRED) {
+        command_say(removal->command,
+                    "the allocations on the file's machines keep their ids: another peer serves "
+                    "the retired slice %s until they have ended",
+                    removal->node.slice);
+    } else if (removal_explain_fate(cluster, &removal->node, why)) {
+        command_say(removal->command, "the allocations of %s cannot keep their ids, because %s",
+                    removal->node.name, why);
+    }
+    for (size_t i = 0; i < cluster->slices->n_slices; i++) {
+        ending += removal_ends_slice(cluster, &removal->node, cluster->slices->slices[i]);
+    }
+    if (ending > 0) {
+        command_say(removal->command,
+                    "too few peers remain for %zu retired slice%s, whose allocations must move "
+                    "and get new ids",
+                    ending, ending == 1 ? "" : "s");
     }
 }
 
@@ -115,6 +142,7 @@ static int report_failure(const struct removal *removal, const struct fly_error 
     int code = removal->code;
 
     if (removal->has_unaccepted) {
+        say_fate(removal);
         say_losses(removal);
         code = machines_fail(command, error, "", "losses", shape_losses(removal));
         say_option(removal);
@@ -140,7 +168,7 @@ static void report(const struct removal *removal, bool removed)
     if (removed) {
         command_did(command, "%s was removed", name);
     }
-    if (removed && removal->target.ssh.destination[0] == '\0') {
+    if (removed && removal->target.ssh.destination[0] == '\0' && !removal->node.is_slice) {
         command_say(command,
                     "before you reuse the machine, run 'sudo apt purge flylight' there, which "
                     "deletes its keys and data");
@@ -151,8 +179,12 @@ static void report(const struct removal *removal, bool removed)
                              "loss of any one");
     }
     if (command->json) {
-        command_put_json(json_pack("{s:o,s:b,s:b}", "node", shape_text(name), "removed", removed,
-                                   "uninstalled", removal->has_uninstalled));
+        const bool retires =
+            removed ? removal->retires
+                    : removal_slice_fate(&removal->survey.cluster, &removal->node) == SLICE_RETIRED;
+        command_put_json(json_pack("{s:o,s:b,s:b,s:s?}", "node", shape_text(name), "removed",
+                                   removed, "uninstalled", removal->has_uninstalled,
+                                   "retired_slice", retires ? removal->node.slice : NULL));
     } else if (removed) {
         command_put_line("removed", name);
     } else {
@@ -184,7 +216,9 @@ int command_machines_remove(int argc, char **argv)
         .name = "flyrpc machines remove",
         .args_doc = "NAME [USER@HOST]",
         .doc = "Drains a machine, and removes it from the cluster for good.\v"
-               "The machine may be dead. The command refuses if the cluster would lose data or "
+               "The machine may be dead. If three peers remain, allocations on the machines of the "
+               "cluster's file stay as they are. NAME may also be a slice that 'flyrpc doctor' "
+               "calls left behind. The command refuses if the cluster would lose data or "
                "failover, and names each loss. With USER@HOST, it also uninstalls Flylight and "
                "deletes its data there. No user is signed out. You can repeat the command after an "
                "interruption. Needs a token with all scopes.",
@@ -214,6 +248,7 @@ int command_machines_remove(int argc, char **argv)
     if (removal_prepare(removal, &error) != FLY_OK) {
         code = report_failure(removal, &error);
     } else {
+        say_fate(removal);
         say_losses(removal);
         warn_of_successor(removal);
         if (!input.plan && !input.yes && !confirm(removal)) {

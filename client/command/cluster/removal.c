@@ -8,8 +8,7 @@
 #include "client/cli/cluster_version.h"
 #include "client/cli/say.h"
 #include "client/command/auth/key_change.h"
-#include "client/command/cluster/cordon.h"
-#include "client/command/cluster/drain.h"
+#include "client/command/cluster/removal_drain.h"
 #include "client/command/cluster/successor.h"
 #include "client/command/machines_file/file_doubt.h"
 #include "client/lib/config/context_edges.h"
@@ -21,6 +20,7 @@ enum {
     CALL_MS = 20000,
     SETTLE_MS = 60000,
     HOST_MS = 8000,
+    STAND_IN_MS = 20000,
     LINGER_MS = 10000, /* a host destroys a replaced replica, or sets a moved volume aside */
     CLEAR_MS = 180000, /* includes the lease of a replica with failover */
     PAUSE_MS = 500,
@@ -159,6 +159,31 @@ static enum fly_status survey_with_host(struct removal *r, struct fly_error *err
     return FLY_OK;
 }
 
+static enum fly_status check_stand_in(struct removal *r, struct fly_error *error)
+{
+    const struct removal_cluster *cluster = &r->survey.cluster;
+
+    if (survey_cluster(&r->survey, r->command, error) != FLY_OK) {
+        return error->status;
+    }
+    return removal_expects_stand_in(cluster, &r->node) &&
+                   (!removal_has_stand_in(cluster, &r->node) ||
+                    strcmp(removal_slice(cluster, r->node.slice)->state, "serving") != 0)
+               ? fly_error_set(error, FLY_UNAVAILABLE, "no node has taken over the slice %s",
+                               r->node.slice)
+               : FLY_OK;
+}
+
+/* A takeover that is under way must not cost the slice. If none comes, the losses say so. */
+static void await_stand_in(struct removal *r)
+{
+    struct fly_error ignored;
+
+    if (r->node.state != REMOVAL_LIVE && r->node.state != REMOVAL_DRAINED && !r->lacks_stand_in) {
+        r->lacks_stand_in = await(r, STAND_IN_MS, check_stand_in, &ignored) != FLY_OK;
+    }
+}
+
 static enum fly_status find_losses(struct removal *r, struct fly_error *error)
 {
     struct survey *survey = &r->survey;
@@ -183,7 +208,7 @@ static bool may_keep_machines_file(const struct removal *r)
         }
     }
     return r->node.state != REMOVAL_STOPPED && r->node.state != REMOVAL_REVOKED &&
-           (member == NULL || member_has_role(member, "peer"));
+           !r->node.is_slice && (member == NULL || member_has_role(member, "peer"));
 }
 
 /* Without a known file, the doubt is only a warning, because scripts that are older than the file
@@ -208,6 +233,7 @@ static enum fly_status check_losses(struct removal *r, struct fly_error *error)
     size_t count = 0;
 
     r->has_unaccepted = false;
+    await_stand_in(r);
     if (await(r, SETTLE_MS, find_losses, error) != FLY_OK) {
         return error->status;
     }
@@ -234,7 +260,7 @@ static void warn_of_last_key_holder(const struct removal *r)
 {
     const char *holder = removal_last_key_holder(&r->survey.cluster, &r->node);
 
-    if (holder != NULL && r->node.state != REMOVAL_REVOKED) {
+    if (holder != NULL && r->node.state != REMOVAL_REVOKED && !r->node.is_slice) {
         command_say(
             r->command,
             "without %s, only %s holds the cluster's keys, and its loss would end joins, "
@@ -264,18 +290,16 @@ enum fly_status removal_prepare(struct removal *r, struct fly_error *error)
     return check_losses(r, error);
 }
 
-/* --- a live node --- */
+/* --- the drain, and a live node --- */
 
 static enum fly_status drain(struct removal *r, struct fly_error *error)
 {
-    if (r->node.slice[0] == '\0') {
-        return FLY_OK;
-    }
-    command_step(r->command, "drain_node", r->node.name, "draining %s", r->node.name);
-    r->has_changed = r->is_cordoned = true;
-    r->command->session.limits = (struct session_limits){.time_ms = 0};
-    if (from_code(r, drain_node(r->command, r->node.name), error) != FLY_OK) {
+    if (from_code(r, removal_drain(r), error) != FLY_OK) {
         return error->status;
+    }
+    r->node.has_drained = true;
+    if (r->node.state != REMOVAL_LIVE || r->node.slice[0] == '\0') {
+        return FLY_OK;
     }
     r->node.state = REMOVAL_DRAINED;
     const int64_t until_ms = fly_clock_boot_ms() + LINGER_MS;
@@ -334,7 +358,7 @@ static enum fly_status forget_slice(struct removal *r, struct fly_error *error)
     struct rpc_reply reply = {0};
     struct failure failure = {0};
 
-    request.slice = r->node.slice;
+    request.slice = r->ending;
     r->command->session.limits = (struct session_limits){.time_ms = 0};
     const enum fly_status status = command_call_admitting(r->command, &rpc_admin_forget_slice,
                                                           &request.base, &reply, &failure);
@@ -345,46 +369,24 @@ static enum fly_status forget_slice(struct removal *r, struct fly_error *error)
 /* NULL: no live node leads the slice. */
 static const Fly__V1__Member *find_leader(const struct removal *r)
 {
-    const Fly__V1__SliceInfo *slice = removal_slice(&r->survey.cluster, r->node.slice);
+    const Fly__V1__SliceInfo *slice = removal_slice(&r->survey.cluster, r->ending);
     const Fly__V1__Member *leader =
         slice != NULL ? roster_find(r->survey.cluster.members, slice->owner) : NULL;
 
     return leader != NULL && member_lives(leader) ? leader : NULL;
 }
 
-/* A stand-in could place a VM on the machines of an absent peer after the last check for losses. */
-static enum fly_status cordon_absent(struct removal *r, struct fly_error *error)
+static enum fly_status require_leader(const struct removal *r, struct fly_error *error)
 {
-    const struct removal_cluster *cluster = &r->survey.cluster;
-    bool takes_vms = false;
-
-    for (size_t i = 0; i < cluster->machine_count; i++) {
-        const Fly__V1__Machine *m = cluster->machines[i];
-        takes_vms |= strcmp(m->slice, r->node.slice) == 0 && strcmp(m->state, "free") == 0;
-    }
-    /* Without a stand-in, the edge may only be late in calling the machines unreachable. */
-    if (r->node.state != REMOVAL_DOWN || !takes_vms || find_leader(r) == NULL ||
-        removal_member(cluster, &r->node) == NULL) {
-        return FLY_OK;
-    }
-    struct cordon cordon = {.name = r->node.id};
-    r->command->session.limits = (struct session_limits){.time_ms = 0};
-    const int code = cordon_ask(r->command, &cordon);
-    cordon_fini(&cordon);
-    r->has_changed = true;
-    r->is_cordoned = code == EXIT_DONE;
-    return from_code(r, code, error);
+    return find_leader(r) != NULL ? FLY_OK
+                                  : fly_error_set(error, FLY_UNAVAILABLE,
+                                                  "no node has taken over the slice %s", r->ending);
 }
 
 static enum fly_status check_led(struct removal *r, struct fly_error *error)
 {
-    if (survey_cluster(&r->survey, r->command, error) != FLY_OK) {
-        return error->status;
-    }
-    return find_leader(r) != NULL
-               ? FLY_OK
-               : fly_error_set(error, FLY_UNAVAILABLE, "no node has taken over the slice %s",
-                               r->node.slice);
+    return survey_cluster(&r->survey, r->command, error) != FLY_OK ? error->status
+                                                                   : require_leader(r, error);
 }
 
 /* Leadership may move between the survey and the call, so any refusal is tried again. */
@@ -393,21 +395,53 @@ static enum fly_status clear_slice(struct removal *r, struct fly_error *error)
     Fly__V1__ClearSliceRequest request = FLY__V1__CLEAR_SLICE_REQUEST__INIT;
     struct rpc_reply reply = {0};
 
-    request.slice = r->node.slice;
-    enum fly_status status = check_led(r, error);
+    request.slice = r->ending;
+    request.retire = r->retires;
+    request.even_if_retired = r->clears_retired;
+    if (survey_cluster(&r->survey, r->command, error) != FLY_OK) {
+        return error->status;
+    }
+    const Fly__V1__SliceInfo *slice = removal_slice(&r->survey.cluster, r->ending);
+    if (slice != NULL && strcmp(slice->state, "forgotten") == 0) {
+        return FLY_OK; /* it has retired with nothing left */
+    }
+    enum fly_status status = require_leader(r, error);
     if (status == FLY_OK) {
         status = call_node(r, find_leader(r), &rpc_admin_clear_slice, &request.base, &reply, error);
     }
-    if (status == FLY_OK && (((const Fly__V1__ClearSliceReply *)reply.message)->machines > 0 ||
-                             removal_slice(&r->survey.cluster, r->node.slice)->machines > 0)) {
-        status = fly_error_set(error, FLY_UNAVAILABLE, "the cluster still lists the VMs of %s",
-                               r->node.name);
+    if (status == FLY_OK && slice != NULL &&
+        (((const Fly__V1__ClearSliceReply *)reply.message)->machines > 0 ||
+         (r->retires ? !slice->retired || slice->left_behind : slice->machines > 0))) {
+        status = fly_error_set(error, FLY_UNAVAILABLE,
+                               "the cluster still lists the VMs of the slice %s", r->ending);
     }
     rpc_reply_fini(&reply);
     if (status == FLY_FAILED_PRECONDITION) {
         status = error->status = FLY_UNAVAILABLE;
     }
     return status;
+}
+
+/* The home of text keys comes last, because clearing it renews the survey. */
+static enum fly_status end_retired_slices(struct removal *r, struct fly_error *error)
+{
+    const Fly__V1__SlicesReply *all = r->survey.cluster.slices;
+    char home_of_keys[REMOVAL_SLICE_SIZE] = "";
+
+    for (size_t i = 0; i < all->n_slices; i++) {
+        if (!removal_ends_slice(&r->survey.cluster, &r->node, all->slices[i])) {
+            continue;
+        }
+        (void)fly_copy_string(r->ending, sizeof r->ending, all->slices[i]->slice);
+        if (all->slices[i]->records_keys) {
+            memcpy(home_of_keys, r->ending, sizeof home_of_keys);
+        } else if (await(r, SETTLE_MS, forget_slice, error) != FLY_OK) {
+            return error->status;
+        }
+    }
+    memcpy(r->ending, home_of_keys, sizeof r->ending);
+    r->clears_retired = true;
+    return r->ending[0] != '\0' ? await(r, CLEAR_MS, clear_slice, error) : FLY_OK;
 }
 
 /* --- the keys --- */
@@ -453,38 +487,51 @@ static enum fly_status rotate_token_key(struct removal *r, bool *rotated, struct
     return FLY_OK;
 }
 
-/* The slice goes before the revocation, after which gossip no longer says whose it is. */
+/* A slice is forgotten before the revocation, after which gossip no longer says whose it is. It is
+ * cleared or retired afterwards, when its node cannot take it back. */
 static enum fly_status dismiss(struct removal *r, struct fly_error *error)
 {
     const enum slice_fate fate = removal_slice_fate(&r->survey.cluster, &r->node);
+    const bool stays = fate == SLICE_CLEARED || fate == SLICE_RETIRED;
+    const bool was_retired = stays && removal_slice(&r->survey.cluster, r->node.slice)->retired;
 
-    if (fate == SLICE_CLEARED && await(r, SETTLE_MS, check_led, error) != FLY_OK) {
+    r->has_changed = true;
+    if (end_retired_slices(r, error) != FLY_OK) {
         return error->status;
     }
-    r->has_changed = true;
+    memcpy(r->ending, r->node.slice, sizeof r->ending);
+    r->retires = fate == SLICE_RETIRED;
+    r->clears_retired = was_retired;
+    if (stays && await(r, SETTLE_MS, check_led, error) != FLY_OK) {
+        return error->status;
+    }
     r->is_cordoned = false;
     if ((r->installed == UNINSTALL_FOUND && uninstall_mark(&r->target, error) != FLY_OK) ||
         (fate == SLICE_FORGOTTEN && await(r, SETTLE_MS, forget_slice, error) != FLY_OK) ||
-        revoke_node(r, error) != FLY_OK) {
+        (!r->node.is_slice && revoke_node(r, error) != FLY_OK)) {
         return error->status;
     }
     if (fate == SLICE_FORGOTTEN) {
         successor_await(r->command);
     }
-    return fate == SLICE_CLEARED ? await(r, CLEAR_MS, clear_slice, error) : FLY_OK;
+    if (r->retires) {
+        command_step(r->command, "retire_slice", r->ending, "retiring the slice %s", r->ending);
+    }
+    return stays ? await(r, CLEAR_MS, clear_slice, error) : FLY_OK;
 }
 
 enum fly_status removal_run(struct removal *r, struct fly_error *error)
 {
     enum fly_status status = FLY_OK;
     bool rotated = false;
+    const bool runs = r->node.state == REMOVAL_LIVE;
 
-    if (r->node.state == REMOVAL_LIVE && (drain(r, error) != FLY_OK || stop(r, error) != FLY_OK)) {
+    if (drain(r, error) != FLY_OK || (runs && stop(r, error) != FLY_OK)) {
         return error->status;
     }
     /* A queue may have arrived, and a person may have taken long to confirm. */
-    if (cordon_absent(r, error) != FLY_OK || check_losses(r, error) != FLY_OK ||
-        dismiss(r, error) != FLY_OK || rotate_token_key(r, &rotated, error) != FLY_OK) {
+    if (check_losses(r, error) != FLY_OK || dismiss(r, error) != FLY_OK ||
+        rotate_token_key(r, &rotated, error) != FLY_OK) {
         return error->status;
     }
     if (r->installed != UNINSTALL_NOTHING) {

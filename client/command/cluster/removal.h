@@ -2,7 +2,7 @@
  * removal - the steps of `flyrpc machines remove`.
  *
  *   check ─▶ drain ─▶ check ─▶ stop the node ─▶ check ─▶ forget its slice ─▶ revoke
- *         ─▶ rotate the token key ─▶ uninstall
+ *         ─▶ retire or clear its slice, unless forgotten ─▶ rotate the token key ─▶ uninstall
  *
  * The cluster's state says which steps are done, so the command can be repeated.
  */
@@ -26,6 +26,11 @@ struct removal {
     bool has_changed;    /* the cluster */
     bool is_cordoned;    /* by this command, and the node still runs */
     bool has_uninstalled;
+    bool lacks_stand_in; /* the command has waited in vain for a takeover of the slice */
+    char
+        ending[REMOVAL_SLICE_SIZE]; /* the slice that the present step forgets, clears or retires */
+    bool retires;                   /* … the last of these */
+    bool clears_retired;
     int code; /* not 0: a step has already shown its failure */
     enum uninstall_state installed;
     struct survey survey;
