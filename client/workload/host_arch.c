@@ -11,9 +11,9 @@
 
 enum { PAGE_MACHINES = 4000 };
 
-/* Visits the machines that may get programs, until `visit` returns false. False: the cluster has
- * not answered. */
-static bool visit_hosts(struct command *command,
+/* Visits the machines that run programs, until `visit` returns false. False: the cluster has not
+ * answered. */
+static bool visit_hosts(struct command *command, bool with_cordoned,
                         bool (*visit)(const Fly__V1__Machine *m, void *user), void *user)
 {
     Fly__V1__ListMachinesRequest request = FLY__V1__LIST_MACHINES_REQUEST__INIT;
@@ -29,7 +29,7 @@ static bool visit_hosts(struct command *command,
         more = answered;
         for (size_t i = 0; more && i < page->n_machines; i++) {
             const Fly__V1__Machine *m = page->machines[i];
-            more = !m->programs || m->cordoned || visit(m, user);
+            more = !m->programs || (m->cordoned && !with_cordoned) || visit(m, user);
         }
         more = more && page->next[0] != '\0' && fly_copy_string(after, sizeof after, page->next);
         rpc_reply_fini(&reply);
@@ -51,7 +51,7 @@ static json_t *ask_cluster(struct command *command)
 {
     json_t *counts = json_object();
 
-    if (!visit_hosts(command, count_host, counts)) {
+    if (!visit_hosts(command, false, count_host, counts)) {
         command_say(command,
                     "cannot list the hosts, so the image is for %s: use %s to choose another "
                     "architecture",
@@ -116,7 +116,7 @@ static bool survey_host(const Fly__V1__Machine *m, void *user)
 static bool may_run_variant(void *command, const char *arch, const char *variant)
 {
     struct variant_survey s = {.arch = arch, .variant = variant};
-    const bool is_sure = visit_hosts(command, survey_host, &s) && !s.has_unknown;
+    const bool is_sure = visit_hosts(command, false, survey_host, &s) && !s.has_unknown;
 
     if (s.unable[0] != '\0' && is_sure && !s.has_able) {
         return false;
@@ -135,6 +135,35 @@ static bool may_run_variant(void *command, const char *arch, const char *variant
     return true;
 }
 
+struct level_survey {
+    const char *arch;
+    char lowest[FLY_ARCH_SIZE]; /* "": no host was seen, or one has no level */
+};
+
+static bool lower_level(const Fly__V1__Machine *m, void *user)
+{
+    struct level_survey *s = user;
+    const bool has_arch = m->host != NULL && m->host->arch[0] != '\0';
+
+    if (has_arch && strcmp(m->host->arch, s->arch) != 0) {
+        return true;
+    }
+    const char *level = has_arch ? m->host->variant : "";
+    if (s->lowest[0] == '\0' || strverscmp(level, s->lowest) < 0) {
+        (void)fly_copy_string(s->lowest, sizeof s->lowest, level);
+    }
+    return level[0] != '\0';
+}
+
+/* A cordon ends, so a cordoned host may get the image too. */
+static const char *find_level(void *command, const char *arch)
+{
+    static struct level_survey s;
+
+    s = (struct level_survey){.arch = arch};
+    return visit_hosts(command, true, lower_level, &s) && s.lowest[0] != '\0' ? s.lowest : NULL;
+}
+
 static const char *ask_hosts(void *command)
 {
     return host_arch_find(command);
@@ -142,5 +171,5 @@ static const char *ask_hosts(void *command)
 
 void host_arch_guide_images(struct command *command)
 {
-    image_prefer_arch(ask_hosts, may_run_variant, command);
+    image_prefer_arch(ask_hosts, find_level, may_run_variant, command);
 }

@@ -19,6 +19,7 @@ enum { PATH_SIZE = 4096 };
 static bool files_forbidden;
 static const char *allowed_file;
 static image_arch_source *arch_source;
+static image_level_source *level_source;
 static image_variant_check *variant_check;
 static void *arch_user;
 
@@ -33,9 +34,11 @@ void image_allow_file(const char *path)
     allowed_file = path;
 }
 
-void image_prefer_arch(image_arch_source *source, image_variant_check *check, void *user)
+void image_prefer_arch(image_arch_source *source, image_level_source *level,
+                       image_variant_check *check, void *user)
 {
     arch_source = source;
+    level_source = level;
     variant_check = check;
     arch_user = user;
 }
@@ -92,6 +95,7 @@ static struct manifest_wish wish_for(const char *arch)
     return (struct manifest_wish){.arch = arch != NULL ? arch : image_own_arch(),
                                   .arch_given = arch != NULL,
                                   .preferred = arch != NULL ? NULL : arch_source,
+                                  .level = level_source,
                                   .runs = variant_check,
                                   .user = arch_user};
 }

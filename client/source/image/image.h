@@ -83,7 +83,10 @@ enum fly_status image_read_registry(struct image *image, const char *name, const
 typedef const char *image_arch_source(void *user);
 /* A pull asks this before it takes a variant that some processors lack. False: no host runs it. */
 typedef bool image_variant_check(void *user, const char *arch, const char *variant);
-void image_prefer_arch(image_arch_source *source, image_variant_check *check, void *user);
+/* The lowest level that the hosts of an architecture report, such as "v2". NULL: one is unknown. */
+typedef const char *image_level_source(void *user, const char *arch);
+void image_prefer_arch(image_arch_source *source, image_level_source *level,
+                       image_variant_check *check, void *user);
 /* This machine's architecture, as images name it: "amd64". */
 const char *image_own_arch(void);
 /* From now on, image_read refuses images on this machine, and a registry on loopback needs TLS. For

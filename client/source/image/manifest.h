@@ -16,6 +16,7 @@ struct manifest_wish {
     const char *arch;             /* of its programs */
     bool arch_given;              /* by a person: no other will do */
     image_arch_source *preferred; /* overrides `arch` if there is a choice; may be NULL */
+    image_level_source *level;    /* may be NULL */
     image_variant_check *runs;    /* may be NULL */
     void *user;
 };

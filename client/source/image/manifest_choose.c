@@ -60,14 +60,18 @@ static const char *variant_of(const json_t *one)
     return variant[0] != '\0' ? variant : default_variant(one);
 }
 
+static bool is_level(const char *variant)
+{
+    return variant[0] == 'v' && variant[1 + strspn(variant + 1, "0123456789.")] == '\0';
+}
+
 bool manifest_variant_runs(const json_t *one, const struct manifest_wish *wish,
                            struct fly_error *error)
 {
     const char *variant = variant_of(one);
-    const bool is_level =
-        variant[0] == 'v' && variant[1 + strspn(variant + 1, "0123456789.")] == '\0';
 
-    if (wish->runs == NULL || !is_level || strverscmp(variant, default_variant(one)) <= 0 ||
+    if (wish->runs == NULL || !is_level(variant) ||
+        strverscmp(variant, default_variant(one)) <= 0 ||
         wish->runs(wish->user, arch_of(one), variant)) {
         return true;
     }
@@ -78,7 +82,7 @@ bool manifest_variant_runs(const json_t *one, const struct manifest_wish *wish,
     return false;
 }
 
-/* A replica may move to any host, and a CPU that runs one variant runs all lower ones. */
+/* While a level is unknown, the lowest variant is the likeliest to run on every host. */
 static bool is_lower_variant(const json_t *one, const json_t *other)
 {
     return strcmp(arch_of(one), arch_of(other)) == 0 &&
@@ -91,6 +95,12 @@ struct choice {
 };
 
 /* NULL: any. */
+static bool fits(const json_t *one, const char *tag, const char *arch)
+{
+    return !is_note(one) && is_for_linux(one) && (tag == NULL || has_tag(one, tag)) &&
+           (arch == NULL || arch_of(one)[0] == '\0' || strcmp(arch_of(one), arch) == 0);
+}
+
 static struct choice choose(const json_t *index, const char *tag, const char *arch)
 {
     struct choice choice = {0};
@@ -99,8 +109,7 @@ static struct choice choose(const json_t *index, const char *tag, const char *ar
 
     json_array_foreach(json_object_get(index, "manifests"), i, one)
     {
-        if (is_note(one) || !is_for_linux(one) || (tag != NULL && !has_tag(one, tag)) ||
-            (arch != NULL && arch_of(one)[0] != '\0' && strcmp(arch_of(one), arch) != 0)) {
+        if (!fits(one, tag, arch)) {
             continue;
         }
         if (choice.first == NULL) {
@@ -111,6 +120,37 @@ static struct choice choose(const json_t *index, const char *tag, const char *ar
         choice.first = is_lower_variant(one, choice.first) ? one : choice.first;
     }
     return choice;
+}
+
+/* An arm64 host reports v8.9 from v8.5 on, and v9.9 from v9.0 on, which includes only v8.5. */
+static bool surely_runs(const char *variant, const char *level)
+{
+    if (strcmp(level, "v9.9") == 0 && strncmp(variant, "v9", 2) == 0) {
+        return strverscmp(variant, "v9.0") <= 0;
+    }
+    return strverscmp(variant, strverscmp(level, "v8.9") >= 0 ? "v8.5" : level) <= 0;
+}
+
+/* A replica may move to any host. An image without a variant is only the fallback, because it may
+ * need more than the architecture's baseline. */
+static const json_t *choose_variant(const json_t *index, const struct manifest_wish *wish,
+                                    const char *arch, const json_t *fallback)
+{
+    const char *level = wish->level != NULL ? wish->level(wish->user, arch) : NULL;
+    const json_t *best = NULL;
+    const json_t *one = NULL;
+    size_t i = 0;
+
+    json_array_foreach(json_object_get(index, "manifests"), i, one)
+    {
+        const char *variant = fly_json_text(json_object_get(one, "platform"), "variant");
+        if (level != NULL && fits(one, wish->tag, arch) && is_level(variant) &&
+            surely_runs(variant, level) &&
+            (best == NULL || strverscmp(variant, variant_of(best)) > 0)) {
+            best = one;
+        }
+    }
+    return best != NULL ? best : fallback;
 }
 
 /* Whether another one before it is called the same. */
@@ -192,5 +232,5 @@ const json_t *manifest_choose(const json_t *index, const struct manifest_wish *w
                             "has several images: append a colon and one of these names: %s", names);
         return NULL;
     }
-    return fit.first;
+    return fit.more ? choose_variant(index, wish, arch, fit.first) : fit.first;
 }

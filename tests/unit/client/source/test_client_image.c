@@ -146,6 +146,48 @@ static void test_choose(void **state)
     }
 }
 
+static const char *given_level(void *level, const char *arch)
+{
+    (void)arch;
+    return level;
+}
+
+static void test_variant_follows_the_hosts(void **state)
+{
+    static const char amd64[] = VARIANT("v2", "amd64", "v2") "," IMAGE(
+        "plain", "", "amd64") "," VARIANT("v4", "amd64", "v4") "," VARIANT("arm", "arm64", "v3");
+    static const char arm64[] =
+        IMAGE("plain", "", "arm64") "," VARIANT("v8.2", "arm64", "v8.2") "," VARIANT(
+            "v8.7", "arm64", "v8.7") "," VARIANT("v9", "arm64", "v9") "," VARIANT("v9.2", "arm64",
+                                                                                  "v9.2");
+    static const struct {
+        const char *manifests;
+        const char *arch;
+        const char *level;
+        const char *digest;
+    } cases[] = {
+        {amd64, "amd64", NULL, "plain"},  {amd64, "amd64", "v1", "plain"},
+        {amd64, "amd64", "v2", "v2"},     {amd64, "amd64", "v3", "v2"},
+        {amd64, "amd64", "v4", "v4"},     {arm64, "arm64", "v8.0", "plain"},
+        {arm64, "arm64", "v8.4", "v8.2"}, {arm64, "arm64", "v8.9", "v8.2"},
+        {arm64, "arm64", "v9.9", "v9"},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(cases); i++) {
+        const struct manifest_wish wish = {
+            .arch = cases[i].arch, .level = given_level, .user = (void *)(uintptr_t)cases[i].level};
+        struct fly_error error = {0};
+        char text[1024];
+        (void)snprintf(text, sizeof text, "{\"manifests\":[%s]}", cases[i].manifests);
+        json_t *index = json_loads(text, 0, NULL);
+        const json_t *chosen = manifest_choose(index, &wish, &error);
+        assert_non_null(chosen);
+        assert_string_equal(json_string_value(json_object_get(chosen, "digest")), cases[i].digest);
+        json_decref(index);
+    }
+}
+
 /* A refusal lists what fits into it. */
 static void test_many_names(void **state)
 {
@@ -248,9 +290,13 @@ static void test_no_images(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_layouts),      cmocka_unit_test(test_saved),
-        cmocka_unit_test(test_equal_layers), cmocka_unit_test(test_choose),
-        cmocka_unit_test(test_many_names),   cmocka_unit_test(test_bad_configs),
+        cmocka_unit_test(test_layouts),
+        cmocka_unit_test(test_saved),
+        cmocka_unit_test(test_equal_layers),
+        cmocka_unit_test(test_choose),
+        cmocka_unit_test(test_variant_follows_the_hosts),
+        cmocka_unit_test(test_many_names),
+        cmocka_unit_test(test_bad_configs),
         cmocka_unit_test(test_no_images),
     };
 
