@@ -105,6 +105,14 @@ static _Noreturn void leave(pid_t program, int status)
     told_end(status);
 }
 
+/* No shell stands above the program to continue it after Ctrl-Z. Editors catch that key's signal,
+ * restore the terminal, and may then stop themselves with SIGSTOP. */
+static bool is_suspended(int status)
+{
+    return WSTOPSIG(status) == SIGTSTP ||
+           (WSTOPSIG(status) == SIGSTOP && isatty(STDIN_FILENO) == 1);
+}
+
 /* After a stop signal, the shell may exit before the command that it started. */
 static void reap(struct stop *stop)
 {
@@ -112,8 +120,12 @@ static void reap(struct stop *stop)
     int status = 0;
     pid_t pid;
 
-    while ((pid = waitpid(-1, &status, WNOHANG)) > 0) {
-        ended = pid == stop->program ? status : ended;
+    while ((pid = waitpid(-1, &status, WNOHANG | WUNTRACED)) > 0) {
+        if (pid == stop->program && !WIFSTOPPED(status)) {
+            ended = status;
+        } else if (pid == stop->program && is_suspended(status)) {
+            (void)kill(-pid, SIGCONT);
+        }
     }
     if (ended != -1 && !stop_continue(stop)) {
         leave(stop->program, ended);

@@ -129,6 +129,24 @@ wait "$client"
 expect_equal "$?" 5 "its exit code"
 expect_text "$out" heard
 
+step "ctrl-Z stops no program for good, and an interactive shell keeps its job control"
+# suspends COMMAND LINE - runs the command, types ctrl-Z once the program is ready, and then the line
+suspends() {
+    rm -f "$data/ready"
+    {
+        until [ -e "$data/ready" ]; do sleep 0.1; done
+        printf '\032%s\n' "$2"
+    } | timeout "$call_s" script -qec "flyrpc exec $vm -- $1" /dev/null >"$out" 2>"$err"
+}
+suspends "sh -c ': >/data/ready; read n; exit \$n'" 6
+expect_equal "$?" 6 "the exit code after ctrl-Z"
+suspends "sh -c 'trap \"kill -STOP \$\$; exit 7\" TSTP; : >/data/ready; while :; do read n; done'" ''
+expect_equal "$?" 7 "the exit code of a program that stops itself"
+echo "sh -c ': >/data/ready; exec sleep ${mark}6'" >"$data/job"
+suspends "env PROMPT_COMMAND='PROMPT_COMMAND=; . /data/job' bash --norc -i" 'jobs; kill -KILL %1; disown -a; exit 8'
+expect_equal "$?" 8 "the shell's exit code"
+expect_text "$out" Stopped
+
 step "a client that is killed leaves no process in the VM"
 background flyrpc exec "$vm" -- sh -c "trap '' HUP; setsid sleep ${mark}1 & while :; do sleep 1; done"
 wait_for 30 "the program" runs "${mark}1"
