@@ -392,38 +392,59 @@ bool request_read_large(struct request *out, char *head, size_t size, size_t bod
 
 /* --- a body in chunks: RFC 9112, 7.1 --- */
 
-static bool take_chunk_size(struct request *r, const char *line, struct request_fault *fault)
+static bool take_size_byte(struct request *r, char c, struct request_fault *fault)
 {
-    size_t size = 0;
-    size_t max = r->body_max > 0 ? r->body_max : HTTP_BODY_MAX;
-    const char *at = line;
+    const size_t max = r->body_max > 0 ? r->body_max : HTTP_BODY_MAX;
 
-    for (; hex(*at) >= 0; at++) {
-        size = size * 16 + (size_t)hex(*at);
-        if (r->body_size + size > max) {
-            return refuse_long(fault, 413, "the body", max);
-        }
+    if (hex(c) >= 0) {
+        r->chunk_left = r->chunk_left * 16 + (size_t)hex(c);
+        return r->body_size + r->chunk_left <= max || refuse_long(fault, 413, "the body", max);
     }
-    if (at == line || strchr("; \t", *at) == NULL) { /* the NUL too */
-        return refuse_text(fault, "a chunk of the body does not begin with its size");
+    r->chunk = CHUNK_EXTENSION;
+    return (r->line_size > 0 && strchr("; \t\n", c) != NULL) ||
+           refuse_text(fault, "a chunk of the body does not begin with its size");
+}
+
+static bool take_line_byte(struct request *r, char c, struct request_fault *fault)
+{
+    if (c == '\0') {
+        return refuse_text(fault, "unexpected control character between chunks of the body");
     }
-    r->chunk_left = size;
-    r->chunk = size > 0 ? CHUNK_END : CHUNK_TRAILER;
+    if (r->chunk == CHUNK_END) {
+        return refuse_text(fault, "a chunk of the body is longer than its declared size");
+    }
+    if (r->chunk == CHUNK_SIZE && !take_size_byte(r, c, fault)) {
+        return false;
+    }
+    return ++r->line_size <= REQUEST_HEAD_MAX ||
+           refuse_long(fault, 400, "a line between chunks", REQUEST_HEAD_MAX);
+}
+
+static bool end_chunk_line(struct request *r, struct request_fault *fault)
+{
+    if (r->chunk == CHUNK_SIZE && !take_size_byte(r, '\n', fault)) {
+        return false;
+    }
+    if (r->chunk == CHUNK_EXTENSION) {
+        r->chunk = r->chunk_left > 0 ? CHUNK_END : CHUNK_TRAILER;
+    } else if (r->line_size == 0) {
+        r->chunk = r->chunk == CHUNK_END ? CHUNK_SIZE : CHUNK_DONE;
+    }
+    r->line_size = 0;
     return true;
 }
 
-static bool take_chunk_line(struct request *r, const char *line, struct request_fault *fault)
+/* One byte at a time, so that the result cannot depend on where a packet ends. */
+static bool take_framing(struct request *r, char c, struct request_fault *fault)
 {
-    if (r->chunk == CHUNK_SIZE) {
-        return take_chunk_size(r, line, fault);
+    const bool after_return = r->after_return;
+
+    r->after_return = c == '\r';
+    if (c == '\n') {
+        return end_chunk_line(r, fault);
     }
-    if (r->chunk == CHUNK_END && line[0] != '\0') {
-        return refuse_text(fault, "a chunk of the body is longer than its declared size");
-    }
-    if (line[0] == '\0') {
-        r->chunk = r->chunk == CHUNK_END ? CHUNK_SIZE : CHUNK_DONE;
-    }
-    return true;
+    return (!after_return || take_line_byte(r, '\r', fault)) &&
+           (c == '\r' || take_line_byte(r, c, fault));
 }
 
 /* What has come of the chunk at hand, to the others. */
@@ -446,20 +467,10 @@ enum request_body request_take_body(struct request *r, char *body, size_t *size,
     if (r->chunk == CHUNK_NONE) {
         return *size < r->body_size ? REQUEST_BODY_MORE : REQUEST_BODY_WHOLE;
     }
-    while (r->chunk != CHUNK_DONE) {
-        at = take_chunk_data(r, body, at, end);
-        char *line = at;
-        const char *line_end = r->chunk_left > 0 ? NULL : memchr(line, '\n', (size_t)(end - line));
-        /* A long line is refused below, whether or not its end has arrived. */
-        if (line_end == NULL || line_end - line > REQUEST_CHUNK_LINE_MAX) {
-            break;
-        }
-        line = next_line(&at, end);
-        if (line == NULL) {
-            (void)refuse_text(fault, "unexpected control character between chunks of the body");
-            return REQUEST_BODY_REFUSED;
-        }
-        if (!take_chunk_line(r, line, fault)) {
+    while (at < end && r->chunk != CHUNK_DONE) {
+        if (r->chunk == CHUNK_END && r->chunk_left > 0) {
+            at = take_chunk_data(r, body, at, end);
+        } else if (!take_framing(r, *at++, fault)) {
             return REQUEST_BODY_REFUSED;
         }
     }
@@ -467,10 +478,6 @@ enum request_body request_take_body(struct request *r, char *body, size_t *size,
     memmove(body + r->body_size, at, left);
     *size = r->body_size + left;
     memset(body + *size, 0, (size_t)(end - body) - *size); /* a token may have stood there */
-    if (r->chunk != CHUNK_DONE && left > REQUEST_CHUNK_LINE_MAX) {
-        (void)refuse_long(fault, 400, "a line between chunks", REQUEST_CHUNK_LINE_MAX);
-        return REQUEST_BODY_REFUSED;
-    }
     return r->chunk == CHUNK_DONE ? REQUEST_BODY_WHOLE : REQUEST_BODY_MORE;
 }
 

@@ -13,8 +13,7 @@
 
 enum {
     REQUEST_HEAD_MAX = 64 * 1024, /* browsers bring the cookies of all ports of a host */
-    REQUEST_CHUNK_LINE_MAX = 256,
-    REQUEST_CHUNK_ROOM = 2 * REQUEST_CHUNK_LINE_MAX,
+    REQUEST_CHUNK_ROOM = 512,     /* to read the lines behind a body of the greatest size */
     REQUEST_BODY_ROOM = HTTP_BODY_MAX + REQUEST_CHUNK_ROOM,
 };
 
@@ -49,7 +48,14 @@ enum request_field {
 };
 
 /* What comes next of a body in chunks, when all of the last chunk has come. */
-enum request_chunk { CHUNK_NONE, CHUNK_SIZE, CHUNK_END, CHUNK_TRAILER, CHUNK_DONE };
+enum request_chunk {
+    CHUNK_NONE,
+    CHUNK_SIZE,
+    CHUNK_EXTENSION,
+    CHUNK_END,
+    CHUNK_TRAILER,
+    CHUNK_DONE
+};
 
 struct request {
     enum http_method method;
@@ -63,6 +69,8 @@ struct request {
     size_t body_size;                   /* at most that; with chunks, of what has come */
     enum request_chunk chunk;           /* NONE: the body came with its length */
     size_t chunk_left;
+    size_t line_size;  /* of the line between chunks so far, whose bytes are not stored */
+    bool after_return; /* a CR has come, which belongs to that line unless LF follows */
 };
 
 /* Why a request is refused before anybody looks at what it wants. */

@@ -22,9 +22,7 @@ struct http_upload {
     uint64_t offset;
     void *state;
     bool begun;
-    struct request chunks;             /* where a chunked body stands */
-    char line[REQUEST_CHUNK_LINE_MAX]; /* an incomplete line between its chunks */
-    size_t line_size;
+    struct request chunks; /* where a chunked body stands */
 };
 
 /* libwebsockets no longer reads the connection but still polls it, and libuv allows one poll per
@@ -87,8 +85,8 @@ bool http_upload_complete(const struct http_call *call)
 /* How many more bytes of the connection the next part may take. */
 static size_t part_room(const struct http_upload *upload)
 {
-    const uint64_t left = is_chunked(upload) ? HTTP_PART_MAX - upload->line_size
-                                             : http_upload_size(upload->call) - upload->offset;
+    const uint64_t left =
+        is_chunked(upload) ? HTTP_PART_MAX : http_upload_size(upload->call) - upload->offset;
 
     return left < HTTP_PART_MAX ? (size_t)left : HTTP_PART_MAX;
 }
@@ -104,22 +102,18 @@ static bool decode_chunks(struct http_upload *upload, char *part, size_t *size)
 {
     struct request *chunks = &upload->chunks;
     struct request_fault fault;
-    size_t all = upload->line_size + *size;
 
-    memcpy(part, upload->line, upload->line_size);
     chunks->body_size = 0;
-    if (request_take_body(chunks, part, &all, &fault) == REQUEST_BODY_REFUSED) {
+    if (request_take_body(chunks, part, size, &fault) == REQUEST_BODY_REFUSED) {
         stop_waiting(upload);
         http_error(upload->call, fault.status, fault.code, fault.message, fault.hint, false);
         return false;
     }
     *size = chunks->body_size;
-    upload->line_size = chunks->chunk != CHUNK_DONE ? all - *size : 0;
-    memcpy(upload->line, part + *size, upload->line_size);
     return true;
 }
 
-/* The new bytes are at `part` + line_size. If they are only framing, the upload keeps waiting. */
+/* If the new bytes are only framing, the upload keeps waiting. */
 static void deliver(struct http_upload *upload, uint8_t *part, size_t size)
 {
     const uint64_t offset = upload->offset;
@@ -142,7 +136,7 @@ static void on_readable(uv_poll_t *poll, int status, int events)
 
     (void)events;
     FLY_CHECK(part != NULL);
-    const ssize_t size = recv(upload->fd, part + upload->line_size, part_room(upload), 0);
+    const ssize_t size = recv(upload->fd, part, part_room(upload), 0);
     if (size < 0 && status == 0 && (errno == EAGAIN || errno == EINTR)) {
         free(part);
         return;

@@ -150,6 +150,8 @@ static void test_chunks(void **state)
         {"line ends in the data", "4\r\n\r\n\r\n\r\n0\r\n\r\n", "\r\n\r\n"},
         {"an extension", "5;a=\"b\"\r\nhello\r\n000 \r\n\r\n", "hello"},
         {"lines behind the last", "2\r\nhi\r\n0\r\nA: b\r\nC: d\r\n\r\n", "hi"},
+        {"line feeds alone", "2\nhi\n0\n\n", "hi"},
+        {"a return inside a size", "2\r0\r\nhi\r\n0\r\n\r\n", NULL},
         {"no size", "\r\nhello\r\n0\r\n\r\n", NULL},
         {"a size with a sign", "+5\r\nhello\r\n0\r\n\r\n", NULL},
         {"a size like none", "0x5\r\nhello\r\n0\r\n\r\n", NULL},
@@ -165,6 +167,23 @@ static void test_chunks(void **state)
             take_chunks(rows[i].what, rows[i].sent, piece, rows[i].body);
         }
         take_chunks(rows[i].what, rows[i].sent, strlen(rows[i].sent), rows[i].body);
+    }
+}
+
+static void test_long_lines_between_chunks(void **state)
+{
+    static const size_t pieces[] = {1, 7, 300, REQUEST_CHUNK_ROOM, HTTP_BODY_MAX};
+    static char sent[REQUEST_HEAD_MAX + 64];
+
+    (void)state;
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(pieces); i++) {
+        for (int excess = 0; excess <= 1; excess++) {
+            const int size = REQUEST_HEAD_MAX - 2 + excess;
+            (void)snprintf(sent, sizeof sent, "2;%0*d\r\nhi\r\n0\r\n\r\n", size, 0);
+            take_chunks("a long extension", sent, pieces[i], excess == 0 ? "hi" : NULL);
+            (void)snprintf(sent, sizeof sent, "2\r\nhi\r\n0\r\nA:%0*d\r\n\r\n", size, 0);
+            take_chunks("a long trailer", sent, pieces[i], excess == 0 ? "hi" : NULL);
+        }
     }
 }
 
@@ -377,6 +396,7 @@ int main(void)
         cmocka_unit_test(test_heads),
         cmocka_unit_test(test_paths),
         cmocka_unit_test(test_chunks),
+        cmocka_unit_test(test_long_lines_between_chunks),
         cmocka_unit_test_setup_teardown(test_ordinary_clients, setup, teardown),
         cmocka_unit_test_setup_teardown(test_waits_with_its_body, setup, teardown),
         cmocka_unit_test_setup_teardown(test_body_in_chunks, setup, teardown),
