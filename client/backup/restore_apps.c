@@ -206,6 +206,7 @@ static const Fly__V1__ChangeAppReply *submit(struct app_restore *a, bool dry_run
         preset.n_links = values->n_links;
         request.change = FLY__V1__APP_CHANGE__APP_CHANGE_CREATE;
         request.rollout = NULL;
+        request.first_limits = a->app->first_limits;
         request.preset = a->n_workloads > 0 ? &preset : NULL;
     }
     return backup_call(a->r->job, &rpc_apps_change, &request.base);

@@ -44,6 +44,7 @@ step "a backup keeps it, also under a name that another user has taken"
 expect_exit 0 flyrpc deploy "$tmp/app" --name shop --env KEY=released --min-uptime 1s
 fail_deploy twin
 expect_exit 0 flyrpc env set twin KEY=first
+expect_exit 1 flyrpc deploy "$tmp/app" --name hidden --private
 python3 "$root/tests/e2e/lib/quick_repository.py" "$tmp/backups" hush-restic
 RESTIC_PASSWORD=hush-restic admin expect_exit 0 flyrpc backup setup "$tmp/backups"
 is_idle() { admin run flyrpc backup status --json && jq -e '.running_on | not' "$out" >/dev/null; }
@@ -51,7 +52,10 @@ wait_for 120 "the first backup" is_idle
 admin expect_exit 0 flyrpc backup now
 admin expect_exit 0 flyrpc apps destroy shop --owner bob --purge
 expect_exit 0 flyrpc apps destroy shop --purge
+expect_exit 0 flyrpc apps destroy hidden --purge
 admin expect_exit 0 flyrpc backup restore
+expect_exit 0 flyrpc deploy "$tmp/app" --name hidden --plan
+expect_text "$err" "the failed deploy of hidden was private"
 bob app_is shop "$only_failed"
 app_is shop '.state != "pending"'
 

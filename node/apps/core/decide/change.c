@@ -341,7 +341,8 @@ static bool keep_first_limits(const struct change *c)
     Fly__V1__App *app = &c->d->app;
 
     if (c->q->change != FLY__V1__APP_CHANGE__APP_CHANGE_DEPLOY &&
-        c->q->change != FLY__V1__APP_CHANGE__APP_CHANGE_PRESET) {
+        c->q->change != FLY__V1__APP_CHANGE__APP_CHANGE_PRESET &&
+        (c->q->change != FLY__V1__APP_CHANGE__APP_CHANGE_CREATE || c->q->restore == NULL)) {
         return true;
     }
     if (limits != NULL &&
