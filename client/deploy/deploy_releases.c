@@ -112,7 +112,7 @@ int deploy_releases_find(struct deploy_releases *out, struct command *command, c
     out->missing[0] = '\0';
     request.app = (char *)(uintptr_t)app;
     request.subject = subject_of(command, owner);
-    request.software = SOFTWARE_SERVING;
+    request.software = SOFTWARE_FOUND_PORT;
     if (command_call(command, &rpc_edge_releases, &request.base, false, &reply, &code) == FLY_OK) {
         const Fly__V1__ReleasesReply *told = (const Fly__V1__ReleasesReply *)reply.message;
         for (size_t i = 0; i < told->n_releases; i++) {
@@ -286,7 +286,7 @@ int deploy_release_read(struct program *program, struct command *command, const 
     request.number = number;
     request.subject = subject_of(command, owner);
     request.digest = (char *)(uintptr_t)digest;
-    request.software = SOFTWARE_SERVING;
+    request.software = SOFTWARE_FOUND_PORT;
     request.key = (ProtobufCBinaryData){sizeof keys.own, keys.own};
     if (command_call(command, &rpc_edge_releases, &request.base, false, &reply, &code) == FLY_OK) {
         const Fly__V1__ReleasesReply *told = (const Fly__V1__ReleasesReply *)reply.message;

@@ -66,7 +66,7 @@ bool workload_is_demo(const Fly__V1__Workload *w)
            w->disk_bytes == 0 && w->image == NULL && w->n_volumes == 0 && w->n_links == 0 &&
            w->stop_timeout_ms == 0 && w->stop_signal == 0 && w->check == NULL && w->sleep_ms == 0 &&
            w->n_disposable == 0 && w->subnet == 0 && !w->builder && !w->sticky &&
-           !w->signals_main && !w->stop_first && !w->tmp_on_disk &&
+           !w->signals_main && !w->stop_first && !w->tmp_on_disk && !w->finds_port &&
            !workload_has_project_choices(w);
 }
 

@@ -30,6 +30,7 @@ uint32_t workload_software(const Fly__V1__Workload *w)
         {SOFTWARE_PROXY_OPTIONS, w->sticky != 0},
         {SOFTWARE_SERVING, w->tmp_on_disk || (w->release != NULL && w->release->commit[0] != '\0')},
         {SOFTWARE_STOP_ORDER, w->signals_main || w->stop_first},
+        {SOFTWARE_FOUND_PORT, w->finds_port != 0},
         {SOFTWARE_LEFTOVERS, w->release != NULL && w->release->untracked.len > 0},
     };
     uint32_t needed = 0;

@@ -110,7 +110,7 @@ static void fill(struct deploy_plan *plan)
     deploy_size_fill(plan);
     plan->any_count = input->count == 0 && app->count == 0;
     input->count = input->count != 0 ? input->count : app->count != 0 ? app->count : 1;
-    const bool told = workload->port != 0 || app->port != 0;
+    plan->any_port = workload->port == 0 && app->port == 0 && app->kind != APP_SITE;
     const bool image = (app->kind == APP_IMAGE || app->kind == APP_BUILD) && !app->generated;
     if (!app->worker) {
         workload->port = workload->port != 0 ? workload->port
@@ -126,9 +126,9 @@ static void fill(struct deploy_plan *plan)
     }
     if (workload->health[0] == '\0' && !app->worker) {
         /* where nobody said where it listens, that is found */
-        workload->health = app->health[0] == '/'            ? (char *)(uintptr_t)app->health
-                           : !told && app->kind != APP_SITE ? (char *)(uintptr_t) "any"
-                                                            : workload->health;
+        workload->health = app->health[0] == '/' ? (char *)(uintptr_t)app->health
+                           : plan->any_port      ? (char *)(uintptr_t) "any"
+                                                 : workload->health;
     }
 }
 

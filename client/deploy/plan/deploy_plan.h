@@ -27,6 +27,7 @@ struct deploy_plan {
     json_t *processes;  /* array: the other processes, as --plan --json shows them */
     bool named;         /* by --name or by a file, and not after its source */
     bool renamed;       /* --name differs from the name that it would have had */
+    bool any_port;      /* neither an option nor a file names the program's port */
     struct fly_error undetected; /* why the files give no way to start it */
     int64_t worker_after_ms;     /* as in deploy_target.h */
     struct deploy_source source;

@@ -261,6 +261,16 @@ static void choose_stop_rule(struct deploy *d)
     }
 }
 
+/* Like the stop rule, this is no part of `made_of`, so it restarts no app that works without it. */
+static void choose_port_search(struct deploy *d)
+{
+    Fly__V1__Workload *w = &d->target.processes[0].program->workload;
+
+    w->finds_port = d->plan.any_port && w->health[0] == '/' &&
+                    (d->target.previous->workload.finds_port ||
+                     cluster_version_reaches(d->command, SOFTWARE_FOUND_PORT));
+}
+
 static void find_untracked(struct deploy *d)
 {
     const struct deploy_source *source = &d->plan.source;
@@ -295,6 +305,7 @@ static void make_release(struct deploy *d, bool migrates)
     deploy_describe_source(d);
     identify(d);
     choose_stop_rule(d);
+    choose_port_search(d);
     serving_prepare(d);
     deploy_inherit_variables(&d->inherit);
     t->build = deploy_packages_may(plan, d->command) ? build : NULL;

@@ -65,6 +65,14 @@ static const char *timeout_hint(const struct deploy_target *t, const struct log_
                        "with %s; if the command is wrong, give the service `healthcheck: {test: "
                        "'true'}` in the Compose file",
                        longer);
+    } else if (is_program && signs->other_port != 0) {
+        char port[8];
+        (void)snprintf(port, sizeof port, "%u", signs->other_port);
+        (void)snprintf(
+            out, RPC_TEXT_SIZE,
+            "the program listens on port %s, not on %u: deploy it with %s, or allow more "
+            "time with %s",
+            port, main_program->workload.port, ADVISE_SETTING("port", port), longer);
     } else if (is_program && main_program->workload.port != 0) {
         (void)snprintf(out, RPC_TEXT_SIZE,
                        "check the port and the health check, or allow more time with %s; if the "

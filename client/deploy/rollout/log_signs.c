@@ -1,6 +1,7 @@
 #include "client/deploy/rollout/log_signs.h"
 
 #include <ctype.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "client/lib/logs.h"
@@ -55,6 +56,11 @@ void log_signs_add_line(struct log_signs *signs, const char *line)
     signs->wants_pid1 |= asks_for_pid1(line);
     /* node/runtime/keeper/health.c begins each such cause with these words. */
     signs->check_command_failed |= strstr(line, "health check command ") != NULL;
+    static const char instead[] = "the program listens instead on port ";
+    const char *port = strstr(line, instead);
+    if (port != NULL) {
+        signs->other_port = (uint16_t)strtoul(port + strlen(instead), NULL, 10);
+    }
 }
 
 static void take_line(void *user, const char *line, size_t size)

@@ -14,7 +14,8 @@ struct local_server {
 struct log_signs {
     const struct local_server *missing; /* refused a connection on localhost; NULL: none did */
     bool check_command_failed;
-    bool wants_pid1; /* an init system has complained that it is not process 1 */
+    unsigned other_port; /* the program listens there, and not on the VM's port; 0: none */
+    bool wants_pid1;     /* an init system has complained that it is not process 1 */
 };
 
 void log_signs_add_line(struct log_signs *signs, const char *line);

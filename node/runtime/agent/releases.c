@@ -343,6 +343,7 @@ static bool downgrade(Fly__V1__Workload *w, uint32_t software)
         }
         w->signals_main = w->stop_first = false;
     }
+    w->finds_port = w->finds_port && software >= SOFTWARE_FOUND_PORT;
     if (software < SOFTWARE_WRITTEN_FILES) {
         w->n_disposable = 0;
         if (mounts_concern_written_files(w)) { /* such a client would lose the linked files */

@@ -259,6 +259,9 @@ char *vm_file_encode(const struct agent_config *config, const char *dir, const s
     if (w->check != NULL) {
         (void)json_object_set_new(all, "check", encode_check(w->check));
     }
+    if (w->finds_port) {
+        (void)json_object_set_new(all, "finds_port", json_true());
+    }
     if (w->useless != 0) {
         const char *end = strrchr(config->useless, '/');
         (void)json_object_set_new(all, "folder",

@@ -104,15 +104,43 @@ static void answered(struct health *h, const char *wrong)
     }
 }
 
+/* The lowest port above `after` at which the program listens, except the VM's; 0: none, or the
+ * program may still be on its way to the VM's port. */
+static uint16_t next_other_port(const struct health *h, uint16_t after)
+{
+    if (fly_clock_boot_ms() - h->record.started_ms < HEALTH_OTHERS_MS) {
+        return 0;
+    }
+    const uint16_t port = inside_next_port(h->inside, after);
+    return port == h->port ? inside_next_port(h->inside, port) : port;
+}
+
+/* The deploy finds the port in these words (client/deploy/rollout/log_signs.c). */
+static void name_other_port(const struct health *h, const char *what, const char *otherwise,
+                            char out[static HEALTH_WORDS_SIZE])
+{
+    const uint16_t port = h->answers == 0 ? next_other_port(h, 0) : 0;
+
+    if (port != 0) {
+        (void)snprintf(out, HEALTH_WORDS_SIZE, "%s: the program listens instead on port %u", what,
+                       port);
+    } else {
+        (void)snprintf(out, HEALTH_WORDS_SIZE, "%s%s%s", what, otherwise[0] != '\0' ? ": " : "",
+                       otherwise);
+    }
+}
+
 /* Goes on with a program that chose its port itself. False: it listens on no further one. */
 static bool ask_other(struct health *h)
 {
-    if (strcmp(h->how, "any") != 0 ||
-        fly_clock_boot_ms() - h->record.started_ms < HEALTH_OTHERS_MS) {
-        return false;
+    uint16_t port = 0;
+
+    if (h->searches && h->how[0] == '/' && h->answers != 0) {
+        /* Another server of the program, such as one for metrics, must not hide a failure. */
+        port = h->asked == h->port && h->answers != h->port ? h->answers : 0;
+    } else if (h->searches) {
+        port = next_other_port(h, h->asked == h->port ? 0 : h->asked);
     }
-    uint16_t port = inside_next_port(h->inside, h->asked == h->port ? 0 : h->asked);
-    port = port == h->port ? inside_next_port(h->inside, port) : port;
     if (port != 0) {
         loop_unset(&h->timer);
         loop_close(h->loop, &h->answer);
@@ -124,21 +152,25 @@ static bool ask_other(struct health *h)
 /* "HTTP/1.1 200 OK": 2 and 3 are good beginnings. */
 static void judge(struct health *h)
 {
+    const bool is_http = strncmp(h->head, "HTTP/1.", 7) == 0;
     char words[HEALTH_WORDS_SIZE];
 
-    if (h->asked != h->port) { /* whatever speaks HTTP, and has not failed */
-        const bool speaks = strncmp(h->head, "HTTP/1.", 7) == 0 && h->head[9] < '5';
-        if (speaks || !ask_other(h)) {
-            answered(h, speaks ? NULL : "none of the program's ports responds to HTTP");
+    /* The first other port that speaks HTTP is the program's, and a path is judged there. */
+    if (h->asked != h->port && (h->how[0] != '/' || !is_http)) {
+        if (is_http && h->head[9] < '5') {
+            answered(h, NULL);
+        } else if (!ask_other(h)) {
+            name_other_port(h, "none of the program's ports responds to HTTP", "", words);
+            answered(h, words);
         }
         return;
     }
 
-    if (strncmp(h->head, "HTTP/1.", 7) == 0 && (h->head[9] == '2' || h->head[9] == '3')) {
+    if (is_http && (h->head[9] == '2' || h->head[9] == '3')) {
         answered(h, NULL);
         return;
     }
-    (void)snprintf(words, sizeof words, "health check on port %u%.60s returned \"%.*s\"", h->port,
+    (void)snprintf(words, sizeof words, "health check on port %u%.60s returned \"%.*s\"", h->asked,
                    h->how, (int)strcspn(h->head, "\r\n"), h->head);
     answered(h, words);
 }
@@ -217,9 +249,15 @@ static void on_dialled(struct dial *dial, int fd, int error)
     if (error != 0) {
         const bool hidden =
             !busy && h->inside->private_localhost && requests_on_localhost(h->inside, h->port);
-        (void)snprintf(text, sizeof text, "cannot connect to the VM's port %u: %s", h->port,
-                       hidden ? "the service listens only on localhost, not on 0.0.0.0"
-                              : strerror(error));
+        char what[48];
+        (void)snprintf(what, sizeof what, "cannot connect to the VM's port %u", h->port);
+        if (busy || hidden) {
+            (void)snprintf(text, sizeof text, "%s: %s", what,
+                           hidden ? "the service listens only on localhost, not on 0.0.0.0"
+                                  : strerror(error));
+        } else {
+            name_other_port(h, what, strerror(error), text);
+        }
         conclude(h, busy ? HEALTH_BUSY : HEALTH_FAILED, text);
         return;
     }
@@ -269,6 +307,8 @@ void health_init(struct health *health, const struct run *run,
                               .inside = &run->inside,
                               .port = run->vm->port,
                               .how = run->vm->health,
+                              .searches = strcmp(run->vm->health, "any") == 0 ||
+                                          (run->vm->health[0] == '/' && run->vm->finds_port),
                               .check = &run->vm->check,
                               .told = told,
                               .command = {.run = run, .done = on_command_done},

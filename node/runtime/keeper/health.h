@@ -36,6 +36,7 @@ struct health {
     /* "tcp", or a path for HTTP; "any": tcp, and while nothing answers there, another port that
      * speaks HTTP. Borrowed. */
     const char *how;
+    bool searches; /* for such a port: with "any", or with a path if no port was chosen */
     const struct vm_check *check;
     /* `record.healthy` or `words` has changed, or the program must be restarted. */
     void (*told)(struct health *health, bool restart);

@@ -309,7 +309,7 @@ void summary_compare_settings(const struct comparison *c)
     report_links(c, is, was, SUMMARY_ADDED);
     compare_fields(c, &was->base, &is->base,
                    " env env_commitment folder image volumes files publish unpublished links owner "
-                   "release container service subnet signals_main ");
+                   "release container service subnet signals_main finds_port ");
     compare_fields(c, was->container != NULL ? &was->container->base : &no_container.base,
                    is->container != NULL ? &is->container->base : &no_container.base,
                    " host_paths ");

@@ -261,6 +261,7 @@ static enum fly_status unpack(struct vm *vm, struct fly_error *error)
     vm->sleep_ms = within(sleep_ms, 1, UINT32_MAX) ? sleep_ms : 0;
     vm->exclusive = json_is_true(json_object_get(vm->json, "exclusive"));
     vm->asleep = json_is_true(json_object_get(vm->json, "asleep"));
+    vm->finds_port = json_is_true(json_object_get(vm->json, "finds_port"));
     vm->tmp_on_disk = vm->layers == NULL && json_is_true(json_object_get(vm->json, "tmp_on_disk"));
     vm->out = out != 0;
     vm->open = open != 0;

@@ -13,9 +13,9 @@
  * What may be absent: name (the id), processes_max, env, ports (no way in), bind, health, restart,
  * folder, disk_bytes (/data is not limited), turn, runtime, out, env_file, image (the program finds
  * the host's /usr), volumes, links, open, lease_ms, stop_timeout_ms, check, sleep_ms, asleep,
- * container (vm_container.h), app, address, tmp_on_disk, builds_for, directories (which the
- * keeper creates if the image lacks them).
- * Members that are not known here are left to newer keepers.
+ * container (vm_container.h), app, address, tmp_on_disk, finds_port, builds_for, directories (which
+ * the keeper creates if the image lacks them). Members that are not known here are left to newer
+ * keepers.
  */
 #ifndef FLY_NODE_RUNTIME_KEEPER_BASE_VM_H
 #define FLY_NODE_RUNTIME_KEEPER_BASE_VM_H
@@ -64,6 +64,7 @@ struct vm {
     uint16_t host_port;    /* outside; 0: only by `dial` */
     const char *bind;      /* a numeric address */
     const char *health;    /* "none", "tcp" or a path for HTTP */
+    bool finds_port;       /* the path may be asked at another port, as with the check "any" */
     struct vm_check check;
     enum life_policy restart;
     const char *folder;  /* or NULL */
