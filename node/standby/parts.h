@@ -71,7 +71,9 @@ struct group {
     struct store_read proof;
     int64_t proof_ms; /* when that read began; 0: none is in progress */
 
-    uint64_t stream_ended_list;      /* the latest list when END_STREAM was sent */
+    bool stream_is_ending;           /* END_STREAM was sent since the stream was last observed */
+    bool observing;                  /* the agent was asked for the stream alone */
+    int64_t observe_ms;              /* not again before */
     char stream_failure[CAUSE_SIZE]; /* why the last stream did not become live */
 
     struct sending sending;
@@ -94,7 +96,8 @@ struct standby {
     uint64_t lists_begun;
     uint64_t lists_done;
     uint64_t lists_wanted;
-    int64_t list_ms; /* when the next one is due */
+    int64_t asked_ms; /* for the latest page */
+    int64_t list_ms;  /* when the next one is due */
     uint64_t seen_records;
     int64_t due_ms;
     int64_t expiry_ms; /* of the next look at the old copies */

@@ -265,21 +265,21 @@ static void on_stream_ended(void *user, uint64_t context, const Fly__V1__Standby
     (void)error;
 }
 
-/* The order is repeated with each list that still shows the stream. */
+/* The order is repeated with each observation that still shows the stream. */
 static void end_stream(struct group *g, const struct duty_facts *facts)
 {
     Fly__V1__StandbyOrder order = FLY__V1__STANDBY_ORDER__INIT;
     const uint64_t ended_id = g->duty.streams.ended_id;
 
     order.stream = synchrony_stream_to_end(&g->duty, facts);
-    if (order.stream == 0 || g->stream_ended_list == g->standby->lists_done) {
+    if (order.stream == 0 || g->stream_is_ending) {
         return;
     }
     if (order.stream != ended_id) {
         fly_log_info("standby.stream_ended", F_STR("app", g->app),
                      F_STR("cause", facts->copy->stream->cause));
     }
-    g->stream_ended_list = g->standby->lists_done;
+    g->stream_is_ending = true;
     order.verb = STANDBY_VERB(END_STREAM);
     calls_order_for(g, &order, on_stream_ended, 0);
 }

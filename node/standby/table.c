@@ -163,6 +163,7 @@ static void take_list(struct standby *s)
     }
     for (struct fly_list *at = s->groups.next; at != &s->groups; at = at->next) {
         FLY_CONTAINER(at, struct group, link)->copy = NULL;
+        FLY_CONTAINER(at, struct group, link)->stream_is_ending = false;
     }
     for (size_t i = 0; i < s->list->n_copies; i++) {
         const Fly__V1__StandbyCopy *copy = s->list->copies[i];
@@ -248,9 +249,56 @@ static void list_turn(struct standby *s, int64_t now_ms)
         sync_reports_confirm(s, &pool, &order);
     }
     s->listing = true;
+    s->asked_ms = now_ms;
     order.verb = STANDBY_VERB(LIST);
     calls_order(s, &order, on_page, s, 0);
     pool_free(&pool);
+}
+
+/* An agent before 0.19.0 answers with a page of the whole list. */
+static const Fly__V1__StandbyCopy *find_relayed(const Fly__V1__StandbyAnswer *answer, uint64_t id)
+{
+    for (size_t i = 0; answer != NULL && i < answer->n_copies; i++) {
+        if (answer->copies[i]->id == id && answer->copies[i]->relayed) {
+            return answer->copies[i];
+        }
+    }
+    return NULL;
+}
+
+/* A list that has arrived meanwhile may be newer than the answer. */
+static void on_stream(void *user, uint64_t lists_done, const Fly__V1__StandbyAnswer *answer,
+                      const char *error)
+{
+    struct group *g = user;
+    const Fly__V1__StandbyCopy *seen = find_relayed(answer, g->id);
+
+    (void)error;
+    g->observing = false;
+    if (seen != NULL && lists_done == g->standby->lists_done) {
+        Fly__V1__StandbyCopy *listed = (Fly__V1__StandbyCopy *)(uintptr_t)g->copy;
+        message_free(listed->stream);
+        listed->stream = seen->stream != NULL ? message_copy(&seen->stream->base) : NULL;
+        g->stream_is_ending = false;
+        g->standby->due_ms = 0;
+    }
+}
+
+/* A list waits behind the agent's syncs, but the app pauses until its broken stream is noticed. */
+static void observe_stream(struct group *g, int64_t now_ms)
+{
+    Fly__V1__StandbyOrder order = FLY__V1__STANDBY_ORDER__INIT;
+    const struct standby *s = g->standby;
+
+    if (g->copy == NULL || !g->copy->relayed || g->observing || now_ms < g->observe_ms ||
+        !s->listing || now_ms - s->asked_ms < STREAM_LIST_MS) {
+        return;
+    }
+    g->observing = true;
+    g->observe_ms = now_ms + STREAM_LIST_MS;
+    order.verb = STANDBY_VERB(LIST);
+    order.only_stream = true;
+    calls_order_for(g, &order, on_stream, s->lists_done);
 }
 
 /* --- the records --- */
@@ -288,6 +336,8 @@ void groups_turn(struct standby *s, int64_t now_ms)
             s->lists_done >= g->needed_list &&
             !has_place(group_facts(g).entry, s->front->config.tag)) {
             group_free(g);
+        } else {
+            observe_stream(g, now_ms);
         }
     }
     list_turn(s, now_ms);

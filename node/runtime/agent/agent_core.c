@@ -336,7 +336,8 @@ static bool find_action(const struct agent_core *c, const struct slot *slot, int
         return !current;
     }
     if (is_lost(slot)) {
-        out->seen.restarts = folder->seen.restarts + (folder->past ? 0 : 1);
+        const bool has_failed = !folder->past && (folder->lease_ended || !folder->restart_ordered);
+        out->seen.restarts = folder->seen.restarts + (has_failed ? 1 : 0);
     }
     if (vm->want == VM_WANT_STOP || is_over(vm->state)) {
         out->action = AGENT_CLEAN;

@@ -176,6 +176,8 @@ static void look(struct local *l)
                                      .ttl_s = l->file.ttl_s};
     read_state(l, &dir);
     l->found.lease_ended = !l->found.held && faccessat(dir.fd, LEASE_ENDED_FILE, F_OK, 0) == 0;
+    l->found.restart_ordered =
+        !l->found.held && faccessat(dir.fd, RESTART_ORDERED_FILE, F_OK, 0) == 0;
     l->found.awaits_boot =
         !l->found.held && l->file.dependent && l->file.once && host_is_stopping(a);
     if (l->found.awaits_boot) {
@@ -303,6 +305,7 @@ static enum fly_status write_file(struct local *l, const struct folder *dir,
     json_decref(l->file.container);
     l->file.container = NULL;
     (void)unlinkat(dir->fd, LEASE_ENDED_FILE, 0);
+    (void)unlinkat(dir->fd, RESTART_ORDERED_FILE, 0);
     status = folder_write(dir, "vm.json", text, strlen(text), error);
     if (*volumes && workload->release != NULL) {
         last_mount_record(text, workload->release->process, true);

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "node/runtime/agent/agent_parts.h"
+#include "node/runtime/agent/standby_parts.h"
 #include "node/runtime/standby/layout.h"
 #include "proto/base/check.h"
 
@@ -18,6 +19,13 @@ struct group_lease {
     uint64_t group;
     int64_t until_ms;
     bool is_asked; /* a renewal awaits its answer; the node sends one at a time */
+    uint64_t ticket;
+};
+
+struct stream_order {
+    struct fly_list link;
+    uint64_t group;
+    uint64_t ended_id; /* 0: the order only observes */
     uint64_t ticket;
 };
 
@@ -30,6 +38,7 @@ struct renewals {
     pthread_cond_t changed;
     struct group_lease *leases;
     size_t lease_count;
+    struct fly_list stream_orders;
     bool has_work;
     bool stop;
 };
@@ -67,6 +76,21 @@ static struct group_lease *lease_of(struct renewals *r, uint64_t group)
     return &r->leases[r->lease_count++];
 }
 
+static void add_stream_order(struct renewals *r, const Fly__V1__StandbyOrder *order,
+                             uint64_t ticket)
+{
+    struct stream_order *waiting = malloc(sizeof *waiting);
+
+    FLY_CHECK(waiting != NULL);
+    *waiting = (struct stream_order){
+        .group = order->copy->id,
+        .ended_id = order->verb == STANDBY_VERB(END_STREAM) ? order->stream : 0,
+        .ticket = ticket};
+    lock(&r->mutex);
+    fly_list_append(&r->stream_orders, &waiting->link);
+    unlock(&r->mutex);
+}
+
 bool renewals_take_order(struct renewals *r, struct fly_bytes packed, uint64_t ticket)
 {
     Fly__V1__StandbyOrder *order = fly__v1__standby_order__unpack(NULL, packed.size, packed.data);
@@ -85,6 +109,10 @@ bool renewals_take_order(struct renewals *r, struct fly_bytes packed, uint64_t t
             lease->ticket = ticket;
         }
         unlock(&r->mutex);
+    } else if (order->copy != NULL && (order->verb == STANDBY_VERB(END_STREAM) ||
+                                       (order->verb == STANDBY_VERB(LIST) && order->only_stream))) {
+        add_stream_order(r, order, ticket);
+        is_taken = true;
     }
     fly__v1__standby_order__free_unpacked(order, NULL);
     if (is_taken) {
@@ -93,13 +121,20 @@ bool renewals_take_order(struct renewals *r, struct fly_bytes packed, uint64_t t
     return is_taken;
 }
 
-int64_t renewals_tell_tracker(struct renewals *r, uint64_t group)
+/* -1: errno. */
+static int open_group(const struct renewals *r, uint64_t group)
 {
     char name[LAYOUT_NAME_SIZE];
     char path[PATH_MAX + sizeof "/standby/" + LAYOUT_NAME_SIZE];
 
     (void)snprintf(path, sizeof path, "%s/standby/%s", r->agent->dir, layout_name("", group, name));
-    const int dir = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    return open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
+}
+
+int64_t renewals_tell_tracker(struct renewals *r, uint64_t group)
+{
+    const int dir = open_group(r, group);
+
     if (dir < 0) {
         return 0;
     }
@@ -142,6 +177,31 @@ static void renew_volumes(struct renewals *r)
             (void)fly_error_set(&told.error, FLY_UNAVAILABLE, "cannot reach the tracker");
         }
         hooks->told(hooks->user, lease.ticket, &told);
+    }
+}
+
+/* NULL: none waits. The caller frees it. */
+static struct stream_order *take_stream_order(struct renewals *r)
+{
+    struct stream_order *order = NULL;
+
+    lock(&r->mutex);
+    if (!fly_list_empty(&r->stream_orders)) {
+        order = FLY_CONTAINER(r->stream_orders.next, struct stream_order, link);
+        fly_list_drop(&order->link);
+    }
+    unlock(&r->mutex);
+    return order;
+}
+
+static void serve_streams(struct renewals *r)
+{
+    for (struct stream_order *order; (order = take_stream_order(r)) != NULL; free(order)) {
+        const int dir = open_group(r, order->group);
+        standby_streams_answer(r->agent, dir, order->group, order->ended_id, order->ticket);
+        if (dir >= 0) {
+            (void)close(dir);
+        }
     }
 }
 
@@ -203,6 +263,7 @@ static void *run(void *user)
     while (await_work(r)) {
         renew_vms(r->agent);
         renew_volumes(r);
+        serve_streams(r);
     }
     return NULL;
 }
@@ -218,6 +279,7 @@ struct renewals *renewals_create(struct agent *a)
                            .telling = PTHREAD_MUTEX_INITIALIZER,
                            .mutex = PTHREAD_MUTEX_INITIALIZER,
                            .changed = PTHREAD_COND_INITIALIZER};
+    fly_list_init(&r->stream_orders);
     (void)sigfillset(&all); /* signals are for the process's main loop */
     (void)pthread_sigmask(SIG_SETMASK, &all, &before);
     const int error = pthread_create(&r->thread, NULL, run, r);
@@ -240,6 +302,9 @@ void renewals_destroy(struct renewals *r)
     unlock(&r->mutex);
     renewals_wake(r);
     FLY_CHECK(pthread_join(r->thread, NULL) == 0);
+    while (!fly_list_empty(&r->stream_orders)) {
+        free(take_stream_order(r));
+    }
     free(r->leases);
     free(r);
 }

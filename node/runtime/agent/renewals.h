@@ -1,5 +1,6 @@
 /*
- * renewals - passes the leases of VMs to their keepers, and those of volumes to their trackers.
+ * renewals - passes the leases of VMs to their keepers, and those of volumes to their trackers. It
+ * also observes and ends the streams to synchronous standbys, since a broken one pauses its app.
  * Shell.
  *
  * The agent's loop may wait for a disk for longer than any lease lasts, so this module has a thread
@@ -27,7 +28,7 @@ void renewals_destroy(struct renewals *r);
 /* The agent's core may have a new lease for a keeper. */
 void renewals_wake(struct renewals *r);
 /* Must see every packed fly.v1.StandbyOrder, in the node's order. True: the order is only a
- * renewal, which this module answers. */
+ * renewal or about a stream, which this module answers. */
 bool renewals_take_order(struct renewals *r, struct fly_bytes packed, uint64_t ticket);
 
 /* Gives the group's tracker the latest lease that the node has ordered, because an order that has

@@ -260,8 +260,7 @@ static void observe_volume(const struct agent *a, int dir, Fly__V1__StandbyCopy 
     if (copy->role != ROLE_PRIMARY) {
         observe_snapshots(dir, copy, i);
     }
-    /* Closing an export flushes it, and a relay may hold that flush until this thread ends the
-     * stream. */
+    /* Closing an export flushes it, and a relay may hold that flush until the stream has ended. */
     if (copy->tracked && !copy->relayed && !copy->sealed && !copy->permitted && !copy->in_use) {
         (void)snprintf(path, sizeof path, "%s/volumes/%s/%s/disk", a->dir, copy->owner,
                        copy->volumes[i]);
@@ -375,9 +374,6 @@ static bool carry_out(struct agent *a, int dir, const Fly__V1__StandbyOrder *ord
     if (order->verb == STANDBY_VERB(PERMIT)) {
         return permit(a, dir, order, answer);
     }
-    if (order->verb == STANDBY_VERB(END_STREAM)) {
-        return standby_streams_end(dir, order->stream);
-    }
     if (order->verb == STANDBY_VERB(CONFIRM)) {
         answer->unchanged = idle_rounds_confirm(standbys_of(a), dir, order->round);
         return true;
@@ -392,8 +388,7 @@ static void perform(struct agent *a, const Fly__V1__StandbyOrder *order, uint64_
     uint8_t piece[STANDBY_PIECE_BYTES];
     char name[LAYOUT_NAME_SIZE];
     const int dir = open_directory(a, layout_name("", order->copy->id, name));
-    const bool for_tracker =
-        order->verb == STANDBY_VERB(PERMIT) || order->verb == STANDBY_VERB(END_STREAM);
+    const bool for_tracker = order->verb == STANDBY_VERB(PERMIT);
 
     answer.data.data = piece;
     if (dir >= 0 && carry_out(a, dir, order, &answer)) {
@@ -436,7 +431,7 @@ void standbys_answer(struct agent *a, struct fly_bytes question, uint64_t ticket
     } else if (verb == STANDBY_VERB(CHECK)) {
         pieces_forget(standbys_of(a), order->copy->id);
         idle_rounds_check(a, order->copy->id, question, ticket);
-    } else if (transfers || verb == STANDBY_VERB(PERMIT) || verb == STANDBY_VERB(END_STREAM)) {
+    } else if (transfers || verb == STANDBY_VERB(PERMIT)) {
         perform(a, order, ticket);
     } else {
         delegate(a, order, ticket);

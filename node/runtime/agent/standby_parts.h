@@ -50,8 +50,10 @@ void idle_rounds_close(struct standbys *s);
 
 /* Sets `relayed` and `stream`, after `tracked`. */
 void standby_streams_observe(struct standbys *s, int dir, Fly__V1__StandbyCopy *copy);
-/* END_STREAM. False: errno. */
-bool standby_streams_end(int dir, uint64_t stream);
+/* Answers with the primary's stream, or ends the stream `ended_id` unless that is 0. `dir` may be
+ * -1. It waits for no sync, and any thread may call it. */
+void standby_streams_answer(struct agent *a, int dir, uint64_t group, uint64_t ended_id,
+                            uint64_t ticket);
 
 /* --- standby_pieces.c: the bytes of rounds and hashes. Those that return false set errno. --- */
 

@@ -6,6 +6,7 @@
 #include "node/runtime/standby/stream/control.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/model/cause.h"
 
 static Fly__V1__StandbyStream *describe(const struct stream_status *status)
 {
@@ -41,19 +42,42 @@ static void observe_standby(struct standbys *s, int dir, Fly__V1__StandbyCopy *c
     }
 }
 
-void standby_streams_observe(struct standbys *s, int dir, Fly__V1__StandbyCopy *copy)
+static void observe_primary(int dir, Fly__V1__StandbyCopy *copy)
 {
     struct stream_status status;
 
-    if (copy->role == ROLE_STANDBY && copy->round != NULL) {
-        observe_standby(s, dir, copy);
-    } else if (copy->tracked && stream_status_find(dir, copy->id, &status)) {
+    if (stream_status_find(dir, copy->id, &status)) {
         copy->relayed = true;
         copy->stream = status.state != STREAM_STATE(NONE) ? describe(&status) : NULL;
     }
 }
 
-bool standby_streams_end(int dir, uint64_t stream)
+void standby_streams_observe(struct standbys *s, int dir, Fly__V1__StandbyCopy *copy)
 {
-    return relay_tell(dir, &(struct relay_order){.verb = RELAY_END, .id = stream});
+    if (copy->role == ROLE_STANDBY && copy->round != NULL) {
+        observe_standby(s, dir, copy);
+    } else if (copy->tracked) {
+        observe_primary(dir, copy);
+    }
+}
+
+void standby_streams_answer(struct agent *a, int dir, uint64_t group, uint64_t ended_id,
+                            uint64_t ticket)
+{
+    Fly__V1__StandbyAnswer answer = FLY__V1__STANDBY_ANSWER__INIT;
+    Fly__V1__StandbyCopy copy = FLY__V1__STANDBY_COPY__INIT;
+    Fly__V1__StandbyCopy *copies[] = {&copy};
+
+    copy.id = group;
+    if (dir >= 0 && ended_id == 0) {
+        observe_primary(dir, &copy);
+        answer.copies = copies;
+        answer.n_copies = 1;
+    } else if (dir < 0 ||
+               !relay_tell(dir, &(struct relay_order){.verb = RELAY_END, .id = ended_id})) {
+        answer.error_kind = CAUSE(OTHER);
+        answer.error = (char *)(uintptr_t) "cannot reach the tracker";
+    }
+    standbys_tell(a, ticket, &answer);
+    fly__v1__standby_stream__free_unpacked(copy.stream, NULL);
 }

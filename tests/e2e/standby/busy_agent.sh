@@ -4,25 +4,9 @@
 # Labels: slow no-asan cost=70
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/standby/uploads.sh"
-needs strace
-strace -o /dev/null true 2>/dev/null || skip "strace cannot trace here"
+. "$root/tests/e2e/lib/standby/delays.sh"
 
-is_traced() { ! grep -qsE '^TracerPid:\s+0$' "${threads[@]/%//status}"; }
 names_lease() { fly history "$1" >"$out" 2>"$err" </dev/null && grep -qF "lease ended" "$out"; }
-
-# delay_next CALL TIME - in the primary's node. strace slows every call, so it leaves out the event loop and the named
-# threads, which serve the network.
-delay_next() {
-    local pid=${node_pid[h$primary]}
-    mapfile -t threads < <(grep -lsx flynode "/proc/$pid"/task/*/comm | sed "/task.$pid.comm/d; s,/comm,,")
-    strace -qq -o "$tmp/trace" -p "${threads[*]##*/}" -e "trace=$1" -e "inject=$1:delay_exit=$2:when=1" 2>/dev/null &
-    tracer=$!
-    wait_for 20 "strace to attach" is_traced
-}
-end_delay() {
-    kill -KILL "$tracer"
-    wait "$tracer" 2>/dev/null || true
-}
 
 uploads_up
 expect_exit 0 fly protect shop

@@ -8,8 +8,11 @@
 
 #include "node/runtime/keeper/base/loop.h"
 
-/* An empty file in the VM's directory. The agent removes it before it starts the next keeper. */
+/* Empty files in the VM's directory, which say why its keeper has ended. The agent removes them
+ * before it starts the next keeper. */
 #define LEASE_ENDED_FILE "lease-ended"
+#define RESTART_ORDERED_FILE "restart-ordered" /* by flyvolume, to change how volumes are mounted  \
+                                                */
 
 struct lease {
     struct loop *loop;

@@ -15,6 +15,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "node/runtime/keeper/base/lease.h"
 #include "node/runtime/keeper/base/vm.h"
 #include "node/runtime/keeper/fs/sync_note.h"
 #include "node/runtime/standby/tool/containers.h"
@@ -180,6 +181,9 @@ void keepers_end(const struct group *g, bool gracefully)
     struct keeper *all = NULL;
     const size_t count = find_all(g, &all);
 
+    for (size_t i = 0; i < count && !g->lease_ended; i++) {
+        (void)mknodat(all[i].dir, RESTART_ORDERED_FILE, S_IFREG | 0600, 0);
+    }
     end_all(all, count, gracefully);
     free(all);
 }
