@@ -66,14 +66,16 @@ static void broken(struct sse_stream *st)
     w->gap = w->gap || w->watching.places.count == 0;
 }
 
-static bool put_reset(struct watch *w, uint32_t tag, const char *reason, size_t vms)
+static bool put_reset(struct watch *w, uint32_t tag, const char *reason, size_t vms, bool continues)
 {
     char slice[8];
 
     (void)snprintf(slice, sizeof slice, "%06x", tag & 0xffffff);
     return sse_put(&w->st, NULL, "reset",
-                   json_pack("{s:o,s:o,s:I}", "slice", tag != 0 ? json_string(slice) : json_null(),
-                             "reason", shape_text(reason), "vms", (json_int_t)vms));
+                   json_pack("{s:o,s:o,s:I,s:o*}", "slice",
+                             tag != 0 ? json_string(slice) : json_null(), "reason",
+                             shape_text(reason), "vms", (json_int_t)vms, "continues",
+                             continues ? json_true() : NULL));
 }
 
 /* With the id of its place, unless that is what was said last. */
@@ -141,8 +143,8 @@ static bool put_message(struct watch *w, const Fly__V1__WatchReply *message)
     }
     if (w->stage == STAGE_RESET) {
         if ((message->reset || message->n_vms > 0) &&
-            !put_reset(w, watching_reset_slice(&w->watching), message->reset_reason,
-                       message->n_vms)) {
+            !put_reset(w, watching_reset_slice(&w->watching), message->reset_reason, message->n_vms,
+                       message->cursor[0] == '\0')) {
             return false;
         }
         w->stage = STAGE_VMS;
@@ -176,7 +178,7 @@ static bool put(struct sse_stream *st)
 {
     struct watch *w = watch_of(st);
 
-    w->gap = w->gap && !put_reset(w, 0, "connection lost before the first cursor", 0);
+    w->gap = w->gap && !put_reset(w, 0, "connection lost before the first cursor", 0, false);
     return !w->gap && (st->reply.message == NULL ||
                        put_message(w, (const Fly__V1__WatchReply *)st->reply.message));
 }

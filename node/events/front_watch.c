@@ -29,6 +29,8 @@ enum {
     WATCH_RANGE_MS = 1000,        /* LATEST: a range that is older goes on with what is new */
     WATCHERS_OF_USERS_MAX = 1280, /* on an edge; FRONT_WATCHERS_MAX is the limit of one user */
     WATCHERS_WITH_ADMINS_MAX = 1536,
+    WATCH_QUIET_S =
+        10, /* proxies end a silent stream, and clients cannot tell it from a dead one */
     REPLY_CURSOR = 2 << 3 | 2,
 };
 
@@ -275,6 +277,7 @@ static void front_events(struct front *f, const struct front_request *in)
 static bool note_sent(struct watcher *w, enum fly_status status, bool cursor)
 {
     w->blocked = status != FLY_OK;
+    w->has_sent = w->has_sent || status == FLY_OK;
     if (status == FLY_INVALID_ARGUMENT) {
         w->refused = "a watch message exceeds the caller's maximum message size";
     }
@@ -392,6 +395,11 @@ void watch_send_reset(struct watcher *w, struct watch_slice *ws, uint64_t incarn
     char reason[160];
     char slice[SLICE_TEXT_SIZE];
 
+    if (ws->reset_open && (ws->reset_next == 0 || ws->reset_incarnation != incarnation)) {
+        /* The client would add the new parts to the earlier ones. It resumes from its cursor. */
+        w->is_torn = w->blocked = true;
+        return;
+    }
     if (ws->reset_next == 0 || ws->reset_incarnation != incarnation) {
         ws->reset_incarnation = incarnation;
         ws->reset_next = seq + 1; /* what changes while the parts go out is told again as events */
@@ -399,6 +407,7 @@ void watch_send_reset(struct watcher *w, struct watch_slice *ws, uint64_t incarn
     slice_format(ws->tag, slice);
     (void)snprintf(reason, sizeof reason, "slice %s: %s", slice, ws->reason);
     reply.reset = true;
+    reply.reset_continues = !last;
     reply.reset_reason = reason;
     reply.reset_slice = slice;
     reply.n_vms = count;
@@ -416,6 +425,7 @@ void watch_send_reset(struct watcher *w, struct watch_slice *ws, uint64_t incarn
         return;
     }
     ws->reset_after = after;
+    ws->reset_open = w->poll == NULL && !last;
     if (last) {
         ws->incarnation = ws->reset_incarnation;
         ws->next = ws->reset_next;
@@ -722,6 +732,25 @@ static void feed_watcher(struct front *f, struct watcher *w, uint64_t heard, int
     w->begun = true;
 }
 
+/* The times are whole seconds, so that many watchers share a turn. */
+static void show_life(struct front *f, struct watcher *w, int64_t now_ms)
+{
+    Fly__V1__WatchReply reply = FLY__V1__WATCH_REPLY__INIT;
+    char cursor[CURSORS_TEXT_SIZE];
+    const bool is_due = w->sign_ms != 0 && now_ms >= w->sign_ms;
+
+    if (is_due && !w->has_sent && !w->blocked) {
+        (void)cursor_of(w, NULL, 0, 0, cursor);
+        reply.cursor = cursor;
+        (void)send_message(w, &reply);
+    }
+    if (is_due || w->has_sent || w->sign_ms == 0) {
+        w->has_sent = false;
+        w->sign_ms = (now_ms / 1000 + WATCH_QUIET_S) * 1000;
+    }
+    due_at(f, w->sign_ms);
+}
+
 /* Another number whenever a stream has something that it had not. */
 static uint64_t streams_heard(const struct front *f)
 {
@@ -749,11 +778,15 @@ void front_watch_turn(struct front *f, struct owner_now now)
         feed_watcher(f, w, heard, now.boot_ms);
         if (w->refused != NULL) {
             watch_end(f, w, FLY_RESOURCE_EXHAUSTED, w->refused);
-        } else if (w->poll != NULL && watch_poll_ready(w, now.boot_ms)) {
+        } else if (w->is_torn) {
+            watch_end(f, w, FLY_UNAVAILABLE, "a slice was recreated or lost during its reset");
+        } else if (w->poll == NULL) {
+            show_life(f, w, now.boot_ms);
+        } else if (watch_poll_ready(w, now.boot_ms)) {
             rpc_call_set_user(w->call, NULL);
             watch_poll_reply(w);
             watcher_free(f, w);
-        } else if (w->poll != NULL) {
+        } else {
             due_at(f, w->poll->until_ms);
         }
     }

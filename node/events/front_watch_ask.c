@@ -142,7 +142,6 @@ void watch_ask_reset(struct front *f, struct watcher *w, struct watch_slice *ws,
 
     q.slice = ws->tag;
     q.region = w->filter.region;
-    q.state = FLY__V1__VM_STATE__VM_STATE_STARTED;
     q.after = ws->reset_after;
     q.limit = WATCH_BATCH_MAX;
     ask(f, w, ws, &rpc_slice_list, &q.base, listed, now_ms);

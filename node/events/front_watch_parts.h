@@ -43,6 +43,7 @@ struct watch_slice {
     uint64_t reset_after; /* RESET: VMs up to this number were sent */
     uint64_t reset_incarnation;
     uint64_t reset_next; /* where events go on after the reset; 0: its first part was not sent */
+    bool reset_open;     /* a stream has had parts of a reset, but not the last one */
     const char *reason;  /* of the reset: static */
 };
 
@@ -67,6 +68,9 @@ struct watcher {
     uint64_t heard;      /* of all streams, when there was nothing left to be told */
     int64_t began_ms;    /* wall */
     uint32_t turn;       /* the stream that is looked at first */
+    bool has_sent;       /* a message, since the last turn */
+    int64_t sign_ms;     /* when a quiet stream gets a sign of life; 0: not set yet */
+    bool is_torn;        /* a reset had to start again, so the stream ends */
     const char *refused; /* why it ends; NULL: it does not */
     struct fly_list link;
 };

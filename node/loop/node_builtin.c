@@ -35,6 +35,7 @@
 #include "node/loop/node_parts.h"
 #include "node/server/method.h"
 #include "proto/base/check.h"
+#include "proto/grpc/listener.h"
 
 /* Of a service only its name and its description count here: the loop answers its calls. */
 static void describe(struct node_builtin *b, struct rpc_service service)
@@ -130,6 +131,9 @@ void node_builtin_health(struct node *n, bool serving)
 {
     if (n->builtin.board != NULL && serving != n->builtin.serving) {
         set_all(&n->builtin, serving);
+        if (!serving) {
+            grpc_listener_end_watches(n->grpc);
+        }
     }
 }
 

@@ -82,8 +82,8 @@ static bool take_text(const struct front *f, struct rpc_call *call, ProtobufCBin
     }
     if (status != FLY_OK) {
         front_refuse(call, status, FLY__V1__REASON__REASON_KEY_INVALID, false,
-                     "send a UUID; in JSON, any other text must be encoded as base64",
-                     "invalid key: %s", error.text);
+                     "send a UUID, which JSON must encode as base64", "invalid key: %s",
+                     error.text);
     }
     *out = text.key;
     return status == FLY_OK;

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "fly/v1/edge.rpc.h"
 #include "fly/v1/reflection.pb-c.h"
 #include "proto/base/arena.h"
 #include "proto/base/check.h"
@@ -322,6 +323,7 @@ struct grpc_call *grpc_call_create(struct grpc_connection *c, int32_t id)
     call->connection = c;
     call->id = id;
     call->deadline_ms = INT64_MAX;
+    call->watch_round = atomic_load(&c->listener->watch_round);
     call->lease.ready = on_leased;
     fly_list_init(&call->task.node);
     fly_list_append(&c->calls, &call->node);
@@ -414,6 +416,15 @@ int64_t grpc_call_expire(struct grpc_call *call, int64_t now_ms)
     call->deadline_ms = INT64_MAX;
     grpc_post(call->connection, &call->task, GRPC_CHANGED);
     return INT64_MAX;
+}
+
+void grpc_call_end_watch(struct grpc_call *call)
+{
+    if (is_live(call) && call->target.method == &rpc_edge_watch &&
+        call->watch_round != atomic_load(&call->connection->listener->watch_round)) {
+        grpc_fail(call, FLY_UNAVAILABLE, "the edge is not serving: resume the watch on another");
+        grpc_post(call->connection, &call->task, GRPC_CHANGED);
+    }
 }
 
 static void take_events(struct grpc_call *call, unsigned events)

@@ -227,6 +227,11 @@ static void take_events(struct grpc_connection *c, unsigned events)
     if (c->session != NULL && (events & GRPC_DRAIN) != 0) {
         go_away(c);
     }
+    if (c->session != NULL && (events & GRPC_END_WATCHES) != 0) {
+        for (struct fly_list *at = c->calls.next; at != &c->calls; at = at->next) {
+            grpc_call_end_watch(FLY_CONTAINER(at, struct grpc_call, node));
+        }
+    }
     if (c->session != NULL && (events & GRPC_TIMER) != 0) {
         check_timeouts(c);
     }

@@ -306,6 +306,9 @@ void grpc_trailers_format(const struct rpc_reply *reply, struct grpc_trailers *o
     out->not_executed = reply->sent ? "" : "true";
     if (metadata_find_number(reply->trailer, METADATA_PUSHBACK, &pushback_ms)) {
         (void)snprintf(out->pushback_ms, sizeof out->pushback_ms, "%" PRId64, pushback_ms);
+    } else if (refusal != NULL && !refusal->retryable) {
+        /* A retry policy sees only the status, and would try the other edges. */
+        (void)fly_copy_string(out->pushback_ms, sizeof out->pushback_ms, "-1");
     }
     if (refusal != NULL) {
         fly__v1__refusal__free_unpacked(refusal, NULL);

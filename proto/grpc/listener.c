@@ -186,38 +186,56 @@ const char *grpc_listener_url(const struct grpc_listener *listener)
 }
 
 /* With the lock. */
-static struct grpc_connection *next_to_drain(struct grpc_listener *listener)
+static struct grpc_connection *next_unposted(struct grpc_listener *listener)
 {
     for (struct fly_list *at = listener->connections.next; at != &listener->connections;
          at = at->next) {
         struct grpc_connection *c = FLY_CONTAINER(at, struct grpc_connection, node);
-        if (!c->drain_posted) {
+        if (c->unposted != 0) {
             return c;
         }
     }
     return NULL;
 }
 
-void grpc_listener_drain(struct grpc_listener *listener)
+/* A post may run the connection's work, which takes the lock and may change the list. */
+static void post_to_all(struct grpc_listener *listener, unsigned event)
 {
     struct grpc_connection *c = NULL;
 
-    if (listener == NULL) {
-        return;
-    }
-    transport_listener_close(listener->socket);
     (void)pthread_mutex_lock(&listener->lock);
-    listener->draining = true;
-    while ((c = next_to_drain(listener)) != NULL) {
+    listener->draining = listener->draining || event == GRPC_DRAIN;
+    for (struct fly_list *at = listener->connections.next; at != &listener->connections;
+         at = at->next) {
+        FLY_CONTAINER(at, struct grpc_connection, node)->unposted |= event;
+    }
+    while ((c = next_unposted(listener)) != NULL) {
         struct transport *transport = c->transport;
-        c->drain_posted = true;
+        const unsigned events = c->unposted;
+        c->unposted = 0;
         transport_hold(transport);
         (void)pthread_mutex_unlock(&listener->lock);
-        grpc_post(c, &c->task, GRPC_DRAIN);
+        grpc_post(c, &c->task, events);
         transport_drop(transport);
         (void)pthread_mutex_lock(&listener->lock);
     }
     (void)pthread_mutex_unlock(&listener->lock);
+}
+
+void grpc_listener_drain(struct grpc_listener *listener)
+{
+    if (listener != NULL) {
+        transport_listener_close(listener->socket);
+        post_to_all(listener, GRPC_DRAIN);
+    }
+}
+
+void grpc_listener_end_watches(struct grpc_listener *listener)
+{
+    if (listener != NULL) {
+        (void)atomic_fetch_add(&listener->watch_round, 1);
+        post_to_all(listener, GRPC_END_WATCHES);
+    }
 }
 
 bool grpc_listener_idle(struct grpc_listener *listener)

@@ -51,6 +51,9 @@ enum fly_status grpc_listener_create(struct grpc_listener **out,
 const char *grpc_listener_url(const struct grpc_listener *listener);
 /* Stops accepting connections and sends GOAWAY. Calls in progress continue. NULL is fine. */
 void grpc_listener_drain(struct grpc_listener *listener);
+/* Ends the open calls of fly.v1.Edge/Watch with UNAVAILABLE, so that their clients can move to
+ * another edge. Later calls are served. NULL is fine. */
+void grpc_listener_end_watches(struct grpc_listener *listener);
 /* Whether no connection is open. NULL is allowed. */
 bool grpc_listener_idle(struct grpc_listener *listener);
 /* Ends all calls and connections. Call it before destroying the server. Blocks; never on a thread

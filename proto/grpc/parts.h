@@ -33,7 +33,8 @@ struct grpc_listener {
     nghttp2_option *options;
     uint32_t connections_max;
     int64_t patience_ms;
-    atomic_size_t memory; /* of message buffers */
+    atomic_size_t memory;    /* of message buffers */
+    atomic_uint watch_round; /* counts the calls of grpc_listener_end_watches */
 
     pthread_mutex_t lock; /* all below */
     pthread_cond_t changed;
@@ -48,13 +49,14 @@ enum grpc_connection_event {
     GRPC_TIMER = 1 << 1,
     GRPC_DRAIN = 1 << 2,
     GRPC_CLOSED = 1 << 3,
+    GRPC_END_WATCHES = 1 << 4,
 };
 
 struct grpc_connection {
     struct grpc_listener *listener;
     struct transport *transport;
     struct fly_list node;      /* under the listener's lock */
-    bool drain_posted;         /* under the listener's lock */
+    unsigned unposted;         /* events for all connections; under the listener's lock */
     atomic_bool authenticated; /* a call has had a valid token */
     _Atomic int64_t unused_ms; /* since when it has no call; INT64_MAX: it has one */
     struct grpc_strand strand;
@@ -99,8 +101,9 @@ struct grpc_call {
     int32_t id;
     struct grpc_target target;
     struct frame_trace trace;
-    int64_t deadline_ms; /* INT64_MAX: none */
-    int64_t patience_ms; /* when more of the request must have arrived; INT64_MAX: no limit */
+    int64_t deadline_ms;  /* INT64_MAX: none */
+    int64_t patience_ms;  /* when more of the request must have arrived; INT64_MAX: no limit */
+    unsigned watch_round; /* the listener's, when the call began */
     bool anonymous;
     bool verified; /* the server has accepted its token */
 
@@ -178,6 +181,8 @@ void grpc_call_begin(struct grpc_call *call);
 void grpc_call_receive(struct grpc_call *call, const uint8_t *data, size_t size);
 /* Ends the call if it is overdue. Returns when to ask again. */
 int64_t grpc_call_expire(struct grpc_call *call, int64_t now_ms);
+/* Ends the call if it is a watch from before the latest grpc_listener_end_watches. */
+void grpc_call_end_watch(struct grpc_call *call);
 /* Does all that is possible now. May free the call. */
 void grpc_call_advance(struct grpc_call *call, unsigned events);
 

@@ -81,6 +81,16 @@ replies = list(edge_pb2_grpc.EdgeStub(channel).Exec(iter(requests), metadata=aut
 assert b"".join(reply.output for reply in replies) == b"".join(parts)
 assert replies[-1].ended and replies[-1].exit_code == 3' "$vm"
 
+step "the reset of another node's slice includes a stopped VM"
+expect_exit 0 flyrpc stop hello
+PYTHONPATH+=:$clients expect_exit 0 python3 -c 'import sys
+from connect import auth, channel
+from fly.v1 import edge_pb2 as pb, edge_pb2_grpc
+edge = edge_pb2_grpc.EdgeStub(channel)
+ahead = edge.Events(pb.EventsRequest(), metadata=auth).cursor.rsplit(":", 1)[0] + ":99999999"
+reset = next(reply for reply in edge.Watch(pb.WatchRequest(since=ahead), metadata=auth) if reply.reset)
+assert sys.argv[1] in [vm.id for vm in reset.vms] and not reset.reset_continues' "$vm"
+
 step "the default port yields to another setting"
 stop_node b
 FLYNODE_NAMES=127.0.0.1:7408 start b "${on_edge[@]}"

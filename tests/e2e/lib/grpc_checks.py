@@ -1,4 +1,5 @@
 """What gRPC clients rely on, checked with grpcio against a node. api/grpc.sh provides the stubs and the environment."""
+import json
 import os
 import subprocess
 import unittest
@@ -46,6 +47,15 @@ class Checks(unittest.TestCase):
         self.assertEqual((status.code, status.message), (3, error.details()))
         self.assertEqual((refusal.reason, trailers["fly-reason"]), (common_pb2.REASON_REGION_UNKNOWN, "REGION_UNKNOWN"))
         self.assertIn("Singapore", error.details())
+
+    def test_final_refusal_stops_the_retry_policy(self):
+        policy = {"maxAttempts": 5, "initialBackoff": "3600s", "maxBackoff": "3600s", "backoffMultiplier": 1,
+                  "retryableStatusCodes": ["INVALID_ARGUMENT"]}
+        config = json.dumps({"methodConfig": [{"name": [{"service": "fly.v1.Edge"}], "retryPolicy": policy}]})
+        request = edge_pb2.LaunchRequest(region="SNI", cores=1, memory_bytes=10**9)
+        with grpc.insecure_channel(address, [("grpc.service_config", config)]) as patient:
+            error = self.fails(Code.INVALID_ARGUMENT, edge_pb2_grpc.EdgeStub(patient).Launch, request, metadata=auth, timeout=60)
+        self.assertEqual(dict(error.trailing_metadata()).get("grpc-retry-pushback-ms"), "-1")
 
     def test_reflection_describes_every_service(self):
         for pb, stubs in (reflection_v1, reflection_v1_grpc), (reflection_v1alpha, reflection_v1alpha_grpc):
