@@ -366,17 +366,20 @@ static void send_cursor(struct watcher *w)
     }
 }
 
-static bool send_members(struct watcher *w, const Fly__V1__WatchReply *members)
+static bool send_with_cursor(struct watcher *w, const Fly__V1__WatchReply *content)
 {
-    Fly__V1__WatchReply reply = *members;
+    Fly__V1__WatchReply reply = *content;
     char cursor[CURSORS_TEXT_SIZE];
 
-    if (w->poll != NULL) {
-        return watch_poll_add_members(w->poll, members);
-    }
     (void)cursor_of(w, NULL, 0, 0, cursor);
     reply.cursor = cursor;
     return send_message(w, &reply);
+}
+
+static bool send_members(struct watcher *w, const Fly__V1__WatchReply *members)
+{
+    return w->poll != NULL ? watch_poll_add_members(w->poll, members)
+                           : send_with_cursor(w, members);
 }
 
 void watch_start_reset(struct watch_slice *ws, const char *reason)
@@ -735,14 +738,10 @@ static void feed_watcher(struct front *f, struct watcher *w, uint64_t heard, int
 /* The times are whole seconds, so that many watchers share a turn. */
 static void show_life(struct front *f, struct watcher *w, int64_t now_ms)
 {
-    Fly__V1__WatchReply reply = FLY__V1__WATCH_REPLY__INIT;
-    char cursor[CURSORS_TEXT_SIZE];
     const bool is_due = w->sign_ms != 0 && now_ms >= w->sign_ms;
 
     if (is_due && !w->has_sent && !w->blocked) {
-        (void)cursor_of(w, NULL, 0, 0, cursor);
-        reply.cursor = cursor;
-        (void)send_message(w, &reply);
+        (void)send_with_cursor(w, &(Fly__V1__WatchReply)FLY__V1__WATCH_REPLY__INIT);
     }
     if (is_due || w->has_sent || w->sign_ms == 0) {
         w->has_sent = false;
