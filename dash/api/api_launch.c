@@ -7,7 +7,7 @@
 #include "client/lib/output/shape.h"
 #include "dash/api/api_key.h"
 #include "dash/api/conditions.h"
-#include "dash/api/task.h"
+#include "dash/api/launch_order.h"
 #include "proto/base/append.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -18,20 +18,6 @@ enum { CORES_MAX = 1024, COUNT_MAX = 1000, LOCATION_SIZE = 64, NAME_TEXT_SIZE = 
 
 #define MEMORY_MIN INT64_C(1000000)
 #define MEMORY_MAX INT64_C(64000000000000)
-
-struct order {
-    char region[REGION_LIST_SIZE];
-    bool near;
-    bool placed;
-    struct api_place place;
-    struct api_need need;
-    char name[EVENT_NAME_SIZE];
-    enum vm_packing packing;
-    struct launching_candidates candidates;
-    struct launch_choices choices;
-    bool key_given;
-    struct keytext key;
-};
 
 static bool take_text(struct http_call *call, const char *name, const json_t *value, char *out,
                       size_t size)
@@ -255,13 +241,25 @@ static bool check_order(struct http_call *call, const json_t *object, struct ord
     return order->near || check_regions(call, order->region);
 }
 
+bool api_take_order(struct http_call *call, json_t *object, struct order *order)
+{
+    const char *name = NULL;
+    json_t *value = NULL;
+
+    json_object_foreach(object, name, value)
+    {
+        if (!take_field(call, name, value, order)) {
+            return false;
+        }
+    }
+    return check_order(call, object, order);
+}
+
 static bool take_body(struct http_call *call, struct order *order)
 {
     struct fly_bytes body = http_body(call);
     json_error_t error;
     json_t *object = json_loadb((const char *)body.data, body.size, JSON_REJECT_DUPLICATES, &error);
-    const char *name = NULL;
-    json_t *value = NULL;
     bool good = json_is_object(object);
 
     if (object == NULL) {
@@ -272,16 +270,7 @@ static bool take_body(struct http_call *call, struct order *order)
         api_refuse_input(call, "{\"region\": \"SIN\", \"cores\": 4, \"memory\": 6000000000}",
                          "the body must be an object");
     }
-    if (good) {
-        json_object_foreach(object, name, value)
-        {
-            good = take_field(call, name, value, order);
-            if (!good) {
-                break;
-            }
-        }
-    }
-    good = good && check_order(call, object, order);
+    good = good && api_take_order(call, object, order);
     json_decref(object);
     return good;
 }

@@ -14,6 +14,9 @@ static void ask_free(struct ask *ask)
     failure_fini(&ask->failure);
     explicit_bzero(ask->token, sizeof ask->token);
     free(ask->data);
+    if (ask->request != NULL) {
+        protobuf_c_message_free_unpacked(ask->request, NULL);
+    }
     free(ask);
 }
 
@@ -70,9 +73,10 @@ static void run(struct action *action, struct session *session, struct failure *
     if (session != NULL) {
         const struct rpc_call_options options =
             session_options(session, API_TIMEOUT_MS + (int64_t)ask->q.wait_ms);
-        const enum fly_status status =
-            rpc_channel_start(session->channel, reads ? &rpc_work_read : &rpc_work_change,
-                              &ask->q.base, &options, on_reply, ask, NULL);
+        const struct rpc_method *of_queues = reads ? &rpc_work_read : &rpc_work_change;
+        const enum fly_status status = rpc_channel_start(
+            session->channel, ask->method != NULL ? ask->method : of_queues,
+            ask->method != NULL ? ask->request : &ask->q.base, &options, on_reply, ask, NULL);
         if (status == FLY_OK) { /* the answer may be there already */
             return;
         }
@@ -114,6 +118,22 @@ struct ask *ask_create(struct api *api, struct http_call *call, Fly__V1__WorkKin
     ask->q.plan = ask->plan;
     ask->q.times = ask->times;
     fly_list_append(&api->asks, &ask->link);
+    return ask;
+}
+
+struct ask *ask_create_for(struct api *api, struct http_call *call, const struct rpc_method *method,
+                           const ProtobufCMessage *request,
+                           void (*ended)(struct ask *ask, struct http_call *call))
+{
+    struct ask *ask = ask_create(api, call, FLY__V1__WORK_KIND__WORK_KIND_GET, ended);
+    uint8_t *packed = malloc(protobuf_c_message_get_packed_size(request) + 1);
+
+    FLY_CHECK(packed != NULL);
+    ask->method = method;
+    ask->request = protobuf_c_message_unpack(request->descriptor, NULL,
+                                             protobuf_c_message_pack(request, packed), packed);
+    FLY_CHECK(ask->request != NULL);
+    free(packed);
     return ask;
 }
 

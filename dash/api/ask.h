@@ -1,7 +1,7 @@
 /*
- * ask - one call about queues on somebody's behalf, which may wait for long: for a job, or for its
- * end. It leaves on a thread of the pool and is waited for by nobody; the dash's thread hears of
- * its end. So any number of workers may wait, and none keeps a thread.
+ * ask - one call on somebody's behalf, which may wait for long: for a job, for its end, or for a
+ * turn in the line. It leaves on a thread of the pool and is waited for by nobody; the dash's
+ * thread hears of its end. So any number of workers may wait, and none keeps a thread.
  */
 #ifndef FLY_DASH_ASK_H
 #define FLY_DASH_ASK_H
@@ -29,15 +29,21 @@ struct ask {
     char plan[ASK_TEXT_SIZE];
     char times[ASK_TEXT_SIZE];
     char key[HTTP_KEY_SIZE];
-    uint8_t *data; /* owned */
+    uint8_t *data;                   /* owned */
+    const struct rpc_method *method; /* these two: instead of `q`; NULL: it is about queues */
+    ProtobufCMessage *request;
     enum fly_status status;
-    struct rpc_reply reply; /* FLY_OK: of a WorkReply */
+    struct rpc_reply reply; /* FLY_OK: of a WorkReply, or of `method` */
     struct failure failure;
 };
 
 /* Never NULL; `ended` answers the call, if it is still there. */
 struct ask *ask_create(struct api *api, struct http_call *call, Fly__V1__WorkKind kind,
                        void (*ended)(struct ask *ask, struct http_call *call));
+/* The same for any unary method that answers within API_TIMEOUT_MS. The request is copied. */
+struct ask *ask_create_for(struct api *api, struct http_call *call, const struct rpc_method *method,
+                           const ProtobufCMessage *request,
+                           void (*ended)(struct ask *ask, struct http_call *call));
 /* Takes a copy of the body as its data. */
 void ask_take_body(struct ask *ask, struct http_call *call);
 /* Sends it; it frees itself. */

@@ -1,0 +1,24 @@
+/* launch_order - the JSON body of a launch, which a place in the line repeats. */
+#ifndef FLY_DASH_API_LAUNCH_ORDER_H
+#define FLY_DASH_API_LAUNCH_ORDER_H
+
+#include "dash/api/task.h"
+
+struct order {
+    char region[REGION_LIST_SIZE];
+    bool near;
+    bool placed;
+    struct api_place place;
+    struct api_need need;
+    char name[EVENT_NAME_SIZE];
+    enum vm_packing packing;
+    struct launching_candidates candidates;
+    struct launch_choices choices;
+    bool key_given;
+    struct keytext key;
+};
+
+/* Reads a JSON object into a zeroed order. False: answered. */
+bool api_take_order(struct http_call *call, json_t *object, struct order *order);
+
+#endif
