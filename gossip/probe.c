@@ -21,11 +21,22 @@ enum {
     ALONE_AFTER_MS = 1500,
     ALONE_MS = 250,
     ALONE_END_MS = 10 * 60 * 1000, /* who is alone for good need not ask so often */
+    NEAR_MS = 20,                  /* a shorter round trip changes no timeout */
+    DISTANCE_MAX_MS = 1000,
 };
 
-static int64_t patience_ms(const struct gossip *g)
+/* How much longer than a neighbour the member may take to answer. */
+static int64_t distance_ms(const struct gossip *g, uint32_t slot)
 {
-    return g->timing.ack_ms * (1 + (int64_t)g->health);
+    const struct swim_member *m = &g->members[slot];
+    const int64_t rtt_ms = m->late_ms != 0 ? m->late_ms : (int64_t)(m->seen.rtt_us / 1000);
+
+    return rtt_ms < NEAR_MS ? 0 : rtt_ms < DISTANCE_MAX_MS ? rtt_ms : DISTANCE_MAX_MS;
+}
+
+static int64_t patience_ms(const struct gossip *g, uint32_t slot)
+{
+    return g->timing.ack_ms * (1 + (int64_t)g->health) + distance_ms(g, slot);
 }
 
 static int64_t now_us(const struct gossip *g)
@@ -72,7 +83,7 @@ void swim_probe_start(struct gossip *g, uint32_t slot, bool to_dead)
                 .slot = slot,
                 .nonce = fly_rng_next(&g->rng),
                 .sent_us = now_us(g),
-                .deadline_ms = g->now.ms + patience_ms(g),
+                .deadline_ms = g->now.ms + patience_ms(g, slot),
                 .to_dead = to_dead,
             };
             g->counters.probes++;
@@ -243,7 +254,7 @@ static void ask_helpers(struct gossip *g, struct swim_probe *p)
     uint32_t max = g->timing.helpers < 16 ? g->timing.helpers : 16;
 
     p->stage = SWIM_INDIRECT;
-    p->deadline_ms = g->now.ms + patience_ms(g);
+    p->deadline_ms = g->now.ms + patience_ms(g, p->slot);
     p->graced = false;
     p->asked = (uint8_t)swim_member_choose(g, p->slot, SWIM_ALIVE, helpers, max);
     for (unsigned i = 0; i < p->asked; i++) {
@@ -469,16 +480,42 @@ static void take_clock(struct gossip *g, uint32_t slot, int64_t clock_ms)
     }
 }
 
+/* A round trip is news only when it has changed enough to matter for a timeout. */
+static void take_rtt(struct gossip *g, uint32_t slot, uint64_t took_us)
+{
+    struct swim_member *m = &g->members[slot];
+    const bool confirms = m->late_ms != 0 && took_us >= (uint64_t)g->timing.ack_ms * 1000;
+    const uint64_t now = rtt_smooth(confirms ? 0 : m->seen.rtt_us, took_us);
+    const uint64_t moved = now > m->told_rtt_us ? now - m->told_rtt_us : m->told_rtt_us - now;
+
+    m->seen.rtt_us = now;
+    m->late_ms = 0;
+    if (moved > UINT64_C(1000) * NEAR_MS + m->told_rtt_us / 8) {
+        m->told_rtt_us = now;
+        swim_member_changed(g, slot);
+    }
+}
+
+/* The member is distant, or a PING was lost. A further probe, which waits longer, tells which. */
+static void back_off(struct gossip *g, uint32_t slot, int64_t took_us)
+{
+    const bool is_first = g->members[slot].late_ms == 0;
+
+    g->members[slot].late_ms = took_us / 1000;
+    if (is_first) {
+        swim_probe_start(g, slot, true);
+    }
+}
+
 /* Only of a PING that was answered straight and at once: after a second one nobody knows which was
  * answered (Karn and Partridge, SIGCOMM 1987), and a late tick of ours measures us. */
 static void measure(struct gossip *g, const struct swim_probe *p, const struct swim_arrival *a)
 {
-    struct gossip_member *m = &g->members[a->sender].seen;
     int64_t took_us = now_us(g) - p->sent_us;
 
     if (p->stage == SWIM_DIRECT && !p->graced && !(a->header.flags & PACKET_RELAYED) &&
         took_us >= 0) {
-        m->rtt_us = rtt_smooth(m->rtt_us, (uint64_t)took_us);
+        take_rtt(g, a->sender, (uint64_t)took_us);
         if (a->told_clock && a->authentic) {
             take_clock(g, a->sender, a->wall_ms - g->now.ms + took_us / 2000);
         }
@@ -494,8 +531,14 @@ void swim_probe_ack(struct gossip *g, struct swim_arrival *a)
     if (p == NULL || p->nonce != nonce) {
         return; /* late, or not asked for */
     }
+    const int64_t took_us = now_us(g) - p->sent_us;
+    const bool is_late = p->stage == SWIM_INDIRECT && !(a->header.flags & PACKET_RELAYED) &&
+                         took_us >= g->timing.ack_ms * 1000;
     measure(g, p, a);
     p->stage = SWIM_IDLE;
+    if (is_late) {
+        back_off(g, a->sender, took_us);
+    }
     g->members[a->sender].seen.heard_ms = g->now.ms;
     g->heard_ms = g->now.ms;
     look_again(g);
@@ -550,7 +593,7 @@ void swim_probe_ask(struct gossip *g, struct swim_arrival *a)
                     .asker = a->sender,
                     .target = target,
                     .nonce = nonce,
-                    .deadline_ms = g->now.ms + g->timing.ack_ms * 4 / 5,
+                    .deadline_ms = g->now.ms + g->timing.ack_ms * 4 / 5 + distance_ms(g, target),
                 };
                 job->as.forward.size = (uint16_t)size;
                 memcpy(job->as.forward.bytes, inner, size);

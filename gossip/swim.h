@@ -72,6 +72,8 @@ struct swim_member {
     int64_t there_ms;     /* its host's kernel was heard last */
     int64_t gone_ms;      /* … was missed last */
     int64_t answered_ms;  /* its last JOIN */
+    int64_t late_ms;      /* its last answer took so long, too long for a measure; or 0 */
+    uint64_t told_rtt_us; /* what the caller last heard */
     bool pair_ready;
     uint8_t pair[KEYRING_SIZE];
     uint32_t sequence_out;

@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "gossip/rtt.h"
+#include "gossip/swim.h"
 #include "tests/unit/support/gossip_fixture.h"
 
 static void test_smooth(void **state)
@@ -173,6 +174,35 @@ static void test_asked_twice(void **state)
     fixture_destroy(f);
 }
 
+/* After a late answer the next probe waits longer, so it measures a distant member. */
+static void test_distant(void **state)
+{
+    (void)state;
+    struct fixture *f = with_peers(2);
+    struct sent s;
+    int64_t us = f->now_ms * 1000;
+
+    ack_at(f, 1, probe_at(f, 1, us), us + 250, 0);
+    us += 1000;
+    uint64_t nonce = probe_at(f, 1, us);
+    f->now_ms = us / 1000 + 260;
+    gossip_tick(f->g, fixture_now(f));
+    assert_true(next_of(f, PACKET_ASK, &s));
+    us += 400 * 1000;
+    ack_at(f, 1, nonce, us, 0);
+    assert_int_equal(rtt_of(f, 1), 250);
+    const uint32_t slot = swim_member_find(f->g, &f->peers[1].credential.id);
+    for (unsigned i = 0; i < SWIM_PROBES_MAX; i++) {
+        const struct swim_probe *p = &f->g->probes[i];
+        nonce = p->stage != SWIM_IDLE && p->slot == slot ? p->nonce : nonce;
+    }
+    f->now_ms += 390;
+    gossip_tick(f->g, fixture_now(f));
+    ack_at(f, 1, nonce, us + 400 * 1000, 0);
+    assert_int_equal(rtt_of(f, 1), 400 * 1000);
+    fixture_destroy(f);
+}
+
 static void test_moved(void **state)
 {
     (void)state;
@@ -254,6 +284,7 @@ int main(void)
         cmocka_unit_test(test_measure),   cmocka_unit_test(test_asked_twice),
         cmocka_unit_test(test_moved),     cmocka_unit_test(test_clocks),
         cmocka_unit_test(test_forgotten), cmocka_unit_test(test_moved_during_probe),
+        cmocka_unit_test(test_distant),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
