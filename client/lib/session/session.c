@@ -18,18 +18,9 @@
 
 enum {
     PAUSE_FIRST_MS = 50,
-    HELLO_SIZE_MAX = 8192,
-    CONNECT_MAX_MS = 2000, /* to one of several edges */
-    TRY_MIN_MS = 200,      /* a call's share of the time, with several edges */
-    KEEPALIVE_MS = 3000,   /* a stopped edge is left after twice that */
+    TRY_MIN_MS = 200, /* a call's share of the time, with several edges */
 };
 
-/* The name in every node's certificate. */
-#define TLS_SERVER_NAME "flylight"
-
-/* Written by the signal handler; one per process, as signals are. -1: not made yet. */
-static atomic_int interrupt_fd = -1;
-static atomic_bool interrupted;
 static atomic_bool connecting;
 static atomic_bool was_sent; /* some request left this process */
 
@@ -47,40 +38,6 @@ static int make_eventfd(void)
     return fd;
 }
 
-void session_interrupt(void)
-{
-    const uint64_t one = 1;
-    int fd = atomic_load(&interrupt_fd);
-    int saved = errno;
-
-    atomic_store(&interrupted, true);
-    if (fd >= 0) {
-        ssize_t written = write(fd, &one, sizeof one);
-        (void)written; /* full means that it is readable already */
-    }
-    errno = saved;
-}
-
-bool session_resume(void)
-{
-    eventfd_t count = 0;
-
-    (void)eventfd_read(atomic_load(&interrupt_fd), &count);
-    return atomic_exchange(&interrupted, false);
-}
-
-bool session_interrupted(void)
-{
-    return atomic_load(&interrupted);
-}
-
-bool session_stopped(const struct session *session)
-{
-    struct pollfd fd = {.fd = session->stop_fd, .events = POLLIN};
-
-    return session_interrupted() || (fd.fd >= 0 && poll(&fd, 1, 0) == 1);
-}
-
 bool session_idle(void)
 {
     return atomic_load(&connecting) && !atomic_load(&was_sent);
@@ -95,9 +52,7 @@ void session_init(struct session *session, const char *addr, const char *token)
     fly_rng_seed(&session->rng, seed);
     FLY_CHECK(getrandom(&session->trace, sizeof session->trace, 0) ==
               (ssize_t)sizeof session->trace);
-    if (atomic_load(&interrupt_fd) < 0) {
-        atomic_store(&interrupt_fd, make_eventfd());
-    }
+    session_prepare_interrupts();
 }
 
 void session_init_beside(struct session *session, const struct session *other)
@@ -150,68 +105,6 @@ static enum fly_status fail(struct failure *failure, enum fly_status status, con
     return status;
 }
 
-static enum fly_status connect_to(struct session *session, const char *url, int64_t timeout_ms,
-                                  struct failure *failure)
-{
-    Fly__V1__Hello hello = FLY__V1__HELLO__INIT;
-    uint8_t packed[HELLO_SIZE_MAX];
-    struct rpc_reply refusal = {0};
-    enum fly_status status;
-
-    if (address_url_tls(url) && session->ca_pem == NULL) {
-        (void)fail(failure, FLY_INVALID_ARGUMENT, url);
-        (void)fly_copy_string(failure->message + strlen(url), sizeof failure->message - strlen(url),
-                              " uses TLS, but the cluster's CA certificate is not configured");
-        (void)fly_copy_string(
-            failure->hint, sizeof failure->hint,
-            "copy tls-ca.pem from a node's state directory, and pass it with --ca or FLYRPC_CA");
-        return FLY_INVALID_ARGUMENT;
-    }
-    hello.token = (char *)(uintptr_t)session->token;
-    hello.agent = (char *)(uintptr_t) "flyrpc/" FLY_VERSION;
-    if (fly__v1__hello__get_packed_size(&hello) > sizeof packed) {
-        return fail(failure, FLY_INVALID_ARGUMENT, "the token is too long");
-    }
-    if (address_url_nng(url)) {
-        const struct nng_way_config way = {.url = url,
-                                           .ca_pem = session->ca_pem,
-                                           .server_name = TLS_SERVER_NAME,
-                                           .timeout_ms = timeout_ms};
-        struct fly_error error;
-        status = nng_way_open(&session->way, &way, &error);
-        if (status != FLY_OK) {
-            return fail(failure, status, error.text);
-        }
-        url = nng_way_url(session->way);
-    }
-    /* who the node is, HELLO tells; that it belongs to the cluster, its certificate proves */
-    const struct rpc_tls tls = {
-        .ca_pem = session->ca_pem, .server_name = TLS_SERVER_NAME, .verify_peer = true};
-    const struct rpc_channel_config config = {
-        .url = url,
-        .tls = address_url_tls(url) ? &tls : NULL,
-        .hello = {packed, fly__v1__hello__pack(&hello, packed)},
-        .connect_timeout_ms = timeout_ms,
-        .keepalive_ms = KEEPALIVE_MS,
-    };
-    atomic_store(&connecting, true);
-    status = session_open_channel(session, config, &refusal);
-    atomic_store(&connecting, false);
-    explicit_bzero(packed, sizeof packed);
-    if (status != FLY_OK) {
-        session->channel = NULL;
-        disconnect(session);
-        failure_from_reply(failure, &refusal);
-        failure->status = status;
-        failure->sent = false;
-        /* it was there and said no: that is an answer */
-        failure->connected = refusal.detail.size > 0 || status == FLY_UNAUTHENTICATED ||
-                             status == FLY_PERMISSION_DENIED;
-    }
-    rpc_reply_fini(&refusal);
-    return status;
-}
-
 /* All addresses of the list that have one now; those that are there already stay where they are. */
 static enum fly_status resolve(struct session *session, struct failure *failure)
 {
@@ -235,29 +128,6 @@ static enum fly_status resolve(struct session *session, struct failure *failure)
     return session->choices.count > 0 ? FLY_OK : status;
 }
 
-static enum fly_status take_hello(struct session *session, struct failure *failure)
-{
-    struct fly_bytes packed = rpc_channel_hello(session->channel);
-    Fly__V1__HelloReply *hello = fly__v1__hello_reply__unpack(NULL, packed.size, packed.data);
-
-    if (hello == NULL) {
-        disconnect(session);
-        return fail(failure, FLY_INTERNAL, "the edge's HELLO is not a HelloReply");
-    }
-    if (session_refuses_edge(hello, failure)) {
-        disconnect(session);
-        fly__v1__hello_reply__free_unpacked(hello, NULL);
-        return failure->status;
-    }
-    if (session->hello != NULL) {
-        fly__v1__hello_reply__free_unpacked(session->hello, NULL);
-    }
-    session->hello = hello;
-    session->hello_boot_ms = fly_clock_boot_ms();
-    choices_tell(&session->choices, hello->edges, hello->n_edges);
-    return FLY_OK;
-}
-
 enum fly_status session_connect(struct session *session, int64_t timeout_ms,
                                 struct failure *failure)
 {
@@ -278,33 +148,10 @@ enum fly_status session_connect(struct session *session, int64_t timeout_ms,
             return status;
         }
     }
-    session->resolved = true;
-    status = FLY_UNAVAILABLE;
-    for (size_t left_count = session->choices.count; left_count > 0; left_count--) {
-        int64_t left = until - fly_clock_boot_ms();
-        failure_fini(failure);
-        if (session_stopped(session)) {
-            return fail(failure, FLY_CANCELLED, "interrupted");
-        }
-        if (left <= 0) {
-            return fail(failure, FLY_DEADLINE_EXCEEDED, "the edge did not answer in time");
-        }
-        left = session->choices.count > 1 && left > CONNECT_MAX_MS ? CONNECT_MAX_MS : left;
-        if (left_count > 1 && left > 1) {
-            left /= 2;
-        }
-        status = connect_to(session, choices_url(&session->choices), left, failure);
-        const bool refused = status != FLY_OK && session_is_answer(session, failure);
-        status = status == FLY_OK ? take_hello(session, failure) : status;
-        if (status == FLY_OK || refused) { /* an edge that is too old counts as unreachable */
-            break;
-        }
-        if (strcmp(session->early, choices_url(&session->choices)) == 0 &&
-            (status != FLY_DEADLINE_EXCEEDED || left >= CONNECT_MAX_MS / 2)) {
-            session->early[0] = '\0'; /* it is gone: others have the last word */
-        }
-        choices_next(&session->choices);
-    }
+    failure_fini(failure);
+    atomic_store(&connecting, true);
+    status = session_race(session, until, failure);
+    atomic_store(&connecting, false);
     /* names may mean something else by then */
     session->resolved = status == FLY_OK;
     return status;
@@ -348,7 +195,7 @@ static void on_done(void *user, struct rpc_reply *reply)
 static void wait_for(struct session *session, struct waiter *waiter, uint32_t id)
 {
     struct pollfd fds[3] = {{.fd = waiter->fd, .events = POLLIN},
-                            {.fd = atomic_load(&interrupt_fd), .events = POLLIN},
+                            {.fd = session_interrupt_fd(), .events = POLLIN},
                             {.fd = session->stop_fd, .events = POLLIN}}; /* -1 is passed over */
     nfds_t watched = 3;
 
@@ -402,7 +249,9 @@ static enum fly_status call_once(struct session *session, const struct rpc_metho
         return FLY_DEADLINE_EXCEEDED;
     }
     if (session->choices.count > 1) {
-        left = left / 2 > TRY_MIN_MS ? left / 2 : left < TRY_MIN_MS ? left : TRY_MIN_MS;
+        /* Over a long distance, another edge costs a connection too, and is no faster. */
+        const int64_t least_ms = TRY_MIN_MS + 2 * session->connect_ms;
+        left = left / 2 > least_ms ? left / 2 : left < least_ms ? left : least_ms;
     }
     waiter.fd = make_eventfd();
     const struct rpc_call_options options = session_options(session, left);
@@ -499,7 +348,7 @@ enum fly_status session_call_again(struct session *session, const struct rpc_met
 
 bool session_pause(int64_t pause_ms)
 {
-    struct pollfd fd = {.fd = atomic_load(&interrupt_fd), .events = POLLIN};
+    struct pollfd fd = {.fd = session_interrupt_fd(), .events = POLLIN};
     int64_t until = fly_clock_boot_ms() + pause_ms;
 
     for (int64_t left = pause_ms; left > 0 && !session_interrupted();

@@ -49,6 +49,7 @@ struct session {
     struct rpc_channel *channel;  /* NULL: not connected */
     Fly__V1__HelloReply *hello;   /* of the last connection; NULL before the first */
     int64_t hello_boot_ms;        /* when it came */
+    int64_t connect_ms;           /* how long that connection took */
     struct frame_trace trace;     /* of all its calls; random unless session_trace says */
     bool span_given;              /* of `trace`; else each call has a new one */
     struct fly_bytes metadata;    /* goes with every call: encoded entries, borrowed */

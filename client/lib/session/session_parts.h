@@ -4,9 +4,12 @@
 
 #include "client/lib/session/session.h"
 
-/* Like rpc_channel_open_detailed for session->channel, with the session's preferred transport. */
-enum fly_status session_open_channel(struct session *session, struct rpc_channel_config config,
-                                     struct rpc_reply *refusal);
+/* Connects to the first edge that answers before `until_ms`, and makes it the current one. If all
+ * fail, `failure` is that of the last in their order. */
+enum fly_status session_race(struct session *session, int64_t until_ms, struct failure *failure);
+void session_prepare_interrupts(void);
+/* Readable after session_interrupt. */
+int session_interrupt_fd(void);
 /* When a call that may take so long must have ended; boot clock. */
 int64_t session_end_of(const struct session *session, int64_t timeout_ms);
 /* The time of all calls was over in a later one: it is not that one that was slow. */

@@ -1,0 +1,229 @@
+#include "client/lib/session/dial.h"
+
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/eventfd.h>
+
+#include "client/lib/session/nng_way.h"
+#include "proto/base/check.h"
+#include "proto/base/clock.h"
+#include "proto/nng/transport_nng.h"
+
+enum {
+    HELLO_SIZE_MAX = 8192,
+    KEEPALIVE_MS = 3000, /* a stopped edge is left after twice that */
+};
+
+/* The name in every node's certificate. */
+#define TLS_SERVER_NAME "flylight"
+
+struct dial {
+    struct dial_config config;
+    char url[ADDRESS_URL_SIZE];
+    int64_t began_ms;
+    struct nng_way *way;
+    struct rpc_channel *channel;
+    enum session_transport transport;
+    char fallback_reason[RPC_TEXT_SIZE];
+    struct failure failure;   /* of an attempt that never had a channel */
+    struct rpc_reply refusal; /* the library's thread owns it until `ended` is set */
+    atomic_bool ended;
+};
+
+static void fail(struct dial *d, enum fly_status status, const char *message)
+{
+    d->failure.status = status;
+    (void)fly_copy_string(d->failure.message, sizeof d->failure.message, message);
+    atomic_store(&d->ended, true);
+}
+
+static void on_opened(void *user, struct rpc_channel *channel, struct rpc_reply *refusal)
+{
+    struct dial *d = user;
+
+    (void)channel;
+    if (refusal != NULL) {
+        rpc_reply_move(&d->refusal, refusal);
+    }
+    atomic_store(&d->ended, true);
+    (void)eventfd_write(d->config.wake_fd, 1);
+}
+
+static const char *channel_url(const struct dial *d)
+{
+    return d->way != NULL ? nng_way_url(d->way) : d->config.url;
+}
+
+static void open_channel(struct dial *d)
+{
+    const int64_t left_ms = d->config.timeout_ms - dial_age_ms(d);
+    Fly__V1__Hello hello = FLY__V1__HELLO__INIT;
+    uint8_t packed[HELLO_SIZE_MAX];
+    struct fly_error error = {.text = ""};
+
+    hello.token = (char *)(uintptr_t)d->config.session->token;
+    hello.agent = (char *)(uintptr_t) "flyrpc/" FLY_VERSION;
+    if (fly__v1__hello__get_packed_size(&hello) > sizeof packed) {
+        fail(d, FLY_INVALID_ARGUMENT, "the token is too long");
+        return;
+    }
+    /* HELLO tells who the node is, and its certificate proves that it belongs to the cluster. */
+    const struct rpc_tls tls = {
+        .ca_pem = d->config.session->ca_pem, .server_name = TLS_SERVER_NAME, .verify_peer = true};
+    const struct rpc_channel_config config = {
+        .url = channel_url(d),
+        .tls = address_url_tls(channel_url(d)) ? &tls : NULL,
+        .hello = {packed, fly__v1__hello__pack(&hello, packed)},
+        .connect_timeout_ms = left_ms > 0 ? left_ms : 1,
+        .keepalive_ms = KEEPALIVE_MS,
+        .dialer = d->transport == SESSION_NNG_STREAM ? &transport_nng_dialer : NULL,
+    };
+    const enum fly_status status =
+        rpc_channel_start_open(&d->channel, &config, on_opened, d, &error);
+    explicit_bzero(packed, sizeof packed);
+    if (status != FLY_OK) {
+        d->channel = NULL;
+        fail(d, status, error.text);
+    }
+}
+
+static void refuse_without_ca(struct dial *d)
+{
+    char message[RPC_TEXT_SIZE];
+
+    (void)snprintf(message, sizeof message,
+                   "%s uses TLS, but the cluster's CA certificate is not configured",
+                   d->config.url);
+    fail(d, FLY_INVALID_ARGUMENT, message);
+    (void)fly_copy_string(
+        d->failure.hint, sizeof d->failure.hint,
+        "copy tls-ca.pem from a node's state directory, and pass it with --ca or FLYRPC_CA");
+}
+
+static void open_way(struct dial *d)
+{
+    const struct nng_way_config way = {.url = d->config.url,
+                                       .ca_pem = d->config.session->ca_pem,
+                                       .server_name = TLS_SERVER_NAME,
+                                       .timeout_ms = d->config.blocking_ms};
+    struct fly_error error;
+
+    d->transport = SESSION_NNG_GATEWAY;
+    if (nng_way_open(&d->way, &way, &error) == FLY_OK) {
+        open_channel(d);
+    } else {
+        fail(d, error.status, error.text);
+    }
+}
+
+struct dial *dial_begin(const struct dial_config *config)
+{
+    struct dial *d = calloc(1, sizeof *d);
+
+    FLY_CHECK(d != NULL);
+    d->config = *config;
+    (void)fly_copy_string(d->url, sizeof d->url, config->url);
+    d->config.url = d->url;
+    d->began_ms = fly_clock_boot_ms();
+    if (address_url_tls(config->url) && config->session->ca_pem == NULL) {
+        refuse_without_ca(d);
+    } else if (address_url_nng(config->url)) {
+        open_way(d);
+    } else {
+        if (config->session->prefers_nng && transport_nng_threads_available()) {
+            d->transport = SESSION_NNG_STREAM;
+        } else if (config->session->prefers_nng) {
+            (void)fly_copy_string(d->fallback_reason, sizeof d->fallback_reason,
+                                  "this process may not start enough threads for libnng");
+        }
+        open_channel(d);
+    }
+    return d;
+}
+
+static enum fly_status outcome(const struct dial *d)
+{
+    return d->channel != NULL ? d->refusal.status : d->failure.status;
+}
+
+bool dial_has_ended(struct dial *d)
+{
+    if (!atomic_load(&d->ended)) {
+        return false;
+    }
+    if (d->transport != SESSION_NNG_STREAM || outcome(d) != TRANSPORT_NNG_CANNOT_DIAL) {
+        return true;
+    }
+    if (d->channel != NULL) {
+        (void)snprintf(d->fallback_reason, sizeof d->fallback_reason, "%s: %s", d->config.url,
+                       d->refusal.text);
+    } else {
+        (void)fly_copy_string(d->fallback_reason, sizeof d->fallback_reason, d->failure.message);
+    }
+    rpc_channel_close(d->channel);
+    rpc_reply_fini(&d->refusal);
+    d->refusal = (struct rpc_reply){0};
+    d->failure = (struct failure){0};
+    d->channel = NULL;
+    d->transport = SESSION_SOCKET;
+    atomic_store(&d->ended, false);
+    open_channel(d);
+    return atomic_load(&d->ended);
+}
+
+int64_t dial_age_ms(const struct dial *d)
+{
+    return fly_clock_boot_ms() - d->began_ms;
+}
+
+const char *dial_url(const struct dial *d)
+{
+    return d->url;
+}
+
+static void describe_refusal(struct dial *d, struct failure *failure)
+{
+    const enum fly_status status = d->refusal.status;
+    char words[RPC_TEXT_SIZE];
+
+    (void)fly_copy_string(words, sizeof words, d->refusal.text);
+    (void)snprintf(d->refusal.text, sizeof d->refusal.text, "%s: %s", channel_url(d), words);
+    failure_from_reply(failure, &d->refusal);
+    failure->status = status;
+    failure->sent = false;
+    /* An edge that has refused was reached. */
+    failure->connected = d->refusal.detail.size > 0 || status == FLY_UNAUTHENTICATED ||
+                         status == FLY_PERMISSION_DENIED;
+}
+
+enum fly_status dial_take(struct dial *d, struct session *session, struct failure *failure)
+{
+    const enum fly_status status = outcome(d);
+
+    session->transport = d->transport;
+    memcpy(session->fallback_reason, d->fallback_reason, sizeof d->fallback_reason);
+    if (d->channel == NULL) {
+        *failure = d->failure;
+    } else if (status != FLY_OK) {
+        describe_refusal(d, failure);
+    } else {
+        session->channel = d->channel;
+        session->way = d->way;
+        session->connect_ms = dial_age_ms(d);
+        d->channel = NULL;
+        d->way = NULL;
+    }
+    return status;
+}
+
+void dial_destroy(struct dial *d)
+{
+    if (d != NULL) {
+        rpc_channel_close(d->channel);
+        nng_way_close(d->way);
+        rpc_reply_fini(&d->refusal);
+        free(d);
+    }
+}
