@@ -20,6 +20,8 @@
 #include "proto/rpc/methods.h"
 #include "proto/rpc/server.h"
 
+enum { HANDSHAKE_GRACE_MS = 8000 }; /* a long round trip, and a few lost packets */
+
 static void shed(struct rpc_call *call)
 {
     struct refusal r;
@@ -163,6 +165,7 @@ enum fly_status node_listen(struct node *n, struct fly_error *error)
         .on_peer_gone = on_peer_gone,
         .on_ended = on_ended,
         .connections_max = n->shares.rpc,
+        .handshake_grace_ms = HANDSHAKE_GRACE_MS,
     };
     PLATFORM_CALL(n->hooks, configure_server, &config);
     url_of(n, url);

@@ -117,6 +117,10 @@ struct rpc_server_config {
     /* The same for a protocol whose first text only begins with this prefix. */
     const char *divert_prefix;
     void (*on_divert_prefix)(void *user, int fd, const char *rest);
+
+    /* [0] A handshake may take so much longer, for a distant or starved client, while less than a
+     * quarter of handshakes_max are under way. */
+    int64_t handshake_grace_ms;
 };
 
 /* Since the start; `connections` and `calls_active` are now. */

@@ -90,6 +90,16 @@ static int64_t look_at_open(struct server_conn *conn, int64_t now_ms, atomic_uin
     return next_ms < frame_ms ? next_ms : frame_ms;
 }
 
+/* When to look at a late handshake again; 0: it ends now. */
+static int64_t grace_until(struct rpc_server *server, int64_t due_ms, int64_t now_ms)
+{
+    enum { LOOK_MS = 250 };
+    const bool has_room = atomic_load_explicit(&server->handshakes, memory_order_relaxed) <
+                          server->config.handshakes_max / 4;
+
+    return has_room && now_ms < due_ms + server->config.handshake_grace_ms ? now_ms + LOOK_MS : 0;
+}
+
 static void on_timer(void *user)
 {
     struct server_conn *conn = user;
@@ -106,7 +116,9 @@ static void on_timer(void *user)
     if (open && !closed) {
         next_ms = look_at_open(conn, now_ms, &why);
     } else if (!closed) {
-        next_ms = now_ms < patience_ms ? patience_ms : 0;
+        next_ms = now_ms < patience_ms ? patience_ms
+                  : refused            ? 0
+                                       : grace_until(conn->server, patience_ms, now_ms);
         why = refused ? NULL : &conn->server->stats.handshakes_late;
     }
     if (next_ms == 0 && !closed) {

@@ -2,13 +2,17 @@
  * pace - slow disks. etcd's heartbeats wait behind its syncs, so a member waits the longer for a
  * leader the slower its own disk is, or those that an entry needs. A slow one among quick ones then
  * loses elections, and they replace a dead leader as soon as ever. Members restart for that one
- * after the other, the slowest last: each hands the lead on when it stops.
+ * after the other, the slowest last: each hands the lead on when it stops. Distance lengthens the
+ * same timeouts.
  */
 #include "node/cluster/managed_etcd/seating_parts.h"
 
 enum {
     MEASURE_MS = 600000,
     RESTART_MS = 10000, /* before that of a member, and between those of two */
+    FAR_MS = 150,       /* from which distance on the usual election timeout is too short */
+    FAR_ELECTION_MS = 2000,
+    REQUEST_TRIPS = 4, /* to a member, on to the leader, to a majority, and one to spare */
 };
 
 /* A node whose slice rests writes nothing. */
@@ -24,6 +28,21 @@ static void measure(struct seating *s, int64_t now_ms)
     }
 }
 
+/* A member needs only a majority to be near. A change restarts it, so there are just two values. */
+static uint32_t far_election_ms(const struct directory *d)
+{
+    size_t near = 0;
+    size_t far = 0;
+
+    for (uint32_t i = 0; i < d->member_count; i++) {
+        const struct gossip_member *m = &d->members[i];
+        if (m->meta.seat != 0 && seats_lives(m)) {
+            *(directory_distance_ms(m) >= FAR_MS ? &far : &near) += 1;
+        }
+    }
+    return far > 0 && far >= near ? FAR_ELECTION_MS : 0;
+}
+
 void pace_turn(struct seating *s, int64_t now_ms)
 {
     const size_t count = seats_gather(s);
@@ -33,7 +52,8 @@ void pace_turn(struct seating *s, int64_t now_ms)
     size_t running = 0;
 
     measure(s, now_ms);
-    etcd_be_patient(s->etcd, COUNCIL_SYNCS * others_ms);
+    etcd_be_patient(s->etcd, COUNCIL_SYNCS * others_ms +
+                                 REQUEST_TRIPS * s->config.directory->store_distance_ms);
     for (size_t i = 0; i < count; i++) {
         running += s->nodes[i].seat != 0 && s->nodes[i].lives;
         before += s->nodes[i].seat != 0 &&
@@ -41,7 +61,8 @@ void pace_turn(struct seating *s, int64_t now_ms)
                                                  : s->nodes[i].seat < member_seat(s->member));
     }
     const uint32_t sync_ms = own_ms > others_ms ? own_ms : others_ms;
-    if (!member_wait(s->member, COUNCIL_ELECTION_MS + COUNCIL_SYNCS * sync_ms) ||
+    if (!member_wait(s->member, COUNCIL_ELECTION_MS + COUNCIL_SYNCS * sync_ms +
+                                    far_election_ms(s->config.directory)) ||
         running < COUNCIL_LEAST || !s->together) {
         s->amiss_ms = 0;
     } else if (s->amiss_ms == 0) {

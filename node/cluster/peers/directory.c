@@ -158,10 +158,45 @@ void directory_clock_text(const struct directory *d, const struct gossip_member 
     }
 }
 
+int64_t directory_distance_ms(const struct gossip_member *m)
+{
+    enum { NEAR_MS = 20, DISTANCE_MAX_MS = 1000 };
+    const int64_t rtt_ms = (int64_t)(m->rtt_us / 1000);
+
+    if (m->self || (m->state != GOSSIP_ALIVE && m->state != GOSSIP_SUSPECT) || rtt_ms < NEAR_MS) {
+        return 0;
+    }
+    return rtt_ms < DISTANCE_MAX_MS ? rtt_ms : DISTANCE_MAX_MS;
+}
+
+int64_t directory_allowance_ms(const struct directory *d, int64_t distance_ms)
+{
+    /* An entry takes up to three round trips, and may wait for the one before it. */
+    enum { CALL_TRIPS = 4, STORE_TRIPS = 4 };
+
+    return CALL_TRIPS * distance_ms + STORE_TRIPS * d->store_distance_ms;
+}
+
+static void measure_distances(struct directory *d)
+{
+    d->store_distance_ms = d->peer_distance_ms = 0;
+    for (uint32_t i = 0; i < d->member_count; i++) {
+        const struct gossip_member *m = &d->members[i];
+        const int64_t distance_ms = directory_distance_ms(m);
+        if (m->meta.seat != 0 && distance_ms > d->store_distance_ms) {
+            d->store_distance_ms = distance_ms;
+        }
+        if ((m->credential.roles & NODE_ROLE_PEER) != 0 && distance_ms > d->peer_distance_ms) {
+            d->peer_distance_ms = distance_ms;
+        }
+    }
+}
+
 void directory_update(struct directory *d, uint32_t count)
 {
     d->member_count = count < DIRECTORY_MEMBERS_MAX ? count : DIRECTORY_MEMBERS_MAX;
     d->updates++;
+    measure_distances(d);
     compare_clocks(d);
     for (uint32_t i = 0; i < d->member_count; i++) {
         const struct gossip_member *m = &d->members[i];

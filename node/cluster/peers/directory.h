@@ -46,6 +46,8 @@ struct directory {
     /* The cluster uses etcd, and gossip shows this node only a minority of the running peers. The
      * node then performs no shared duty (node/cluster/core/mandate.h). */
     bool in_minority;
+    int64_t store_distance_ms; /* to the farthest live member of the managed etcd */
+    int64_t peer_distance_ms;  /* to the farthest live peer */
 };
 
 void directory_init(struct directory *d);
@@ -62,6 +64,12 @@ void directory_dial_url(const struct directory *d, const struct gossip_member *m
 void directory_update(struct directory *d, uint32_t count);
 /* Time passed: this node's own clock may have been set. Nearly free. */
 void directory_pass_time(struct directory *d, int64_t boot_ms, int64_t wall_ms);
+
+/* The measured round trip to a live member, up to a second. 0 on a LAN, and if it is unknown. */
+int64_t directory_distance_ms(const struct gossip_member *m);
+/* How much longer than on a LAN a call may take to a node at that distance. The node may have to
+ * wait for etcd, whose members are at most as far from it as they are by way of this node. */
+int64_t directory_allowance_ms(const struct directory *d, int64_t distance_ms);
 
 /* It lives and tells its clock, or is this node. */
 bool directory_compares_clock(const struct gossip_member *m);

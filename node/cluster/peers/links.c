@@ -9,6 +9,7 @@
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
+#include "proto/rpc/server.h"
 
 /* One connection, from its opening to its last callback. Pollers read what is const. */
 struct attempt {
@@ -34,6 +35,7 @@ struct link {
     int64_t until_ms;        /* wall: what was shown there is good for so long */
     int64_t retry_ms;        /* DOWN: not before */
     int64_t pause_ms;
+    int64_t allowance_ms;     /* for its distance, on top of every timeout */
     uint64_t presented_count; /* on this connection; the last of them: */
     uint8_t presented[LINK_PRESENTED_MAX][TOKEN_HASH_SIZE];
 };
@@ -146,19 +148,20 @@ static void link_open(struct links *l, struct link *k, int64_t now_ms)
                                 .key_pem = self->tls.key,
                                 .server_name = k->server_name,
                                 .verify_peer = true};
-    const struct rpc_channel_config config = {.url = a->url,
-                                              .tls = k->tls ? &tls : NULL,
-                                              .dialer = l->config.dialer,
-                                              .user = a,
-                                              .hello_make = link_hello_make,
-                                              .hello_check = link_hello_check,
-                                              .closed = closed,
-                                              .calls_max = LINK_CALLS_MAX,
-                                              .bulk_calls_max = LINK_BULK_CALLS_MAX,
-                                              .stream_window = LINK_STREAM_WINDOW,
-                                              .conn_window = 16 * LINK_STREAM_WINDOW,
-                                              .connect_timeout_ms = LINK_CONNECT_MS,
-                                              .unacknowledged_ms = LINK_UNACKNOWLEDGED_MS};
+    const struct rpc_channel_config config = {
+        .url = a->url,
+        .tls = k->tls ? &tls : NULL,
+        .dialer = l->config.dialer,
+        .user = a,
+        .hello_make = link_hello_make,
+        .hello_check = link_hello_check,
+        .closed = closed,
+        .calls_max = LINK_CALLS_MAX,
+        .bulk_calls_max = LINK_BULK_CALLS_MAX,
+        .stream_window = LINK_STREAM_WINDOW,
+        .conn_window = 16 * LINK_STREAM_WINDOW,
+        .connect_timeout_ms = LINK_CONNECT_MS + k->allowance_ms,
+        .unacknowledged_ms = LINK_UNACKNOWLEDGED_MS + k->allowance_ms};
     if (rpc_channel_start_open(&a->channel, &config, opened, a, &error) != FLY_OK) {
         fly_log_warn("link.refused", F_STR("url", k->url), F_STR("error", error.text));
         free(a);
@@ -366,11 +369,28 @@ void links_update(struct links *l, const struct directory *d)
             link_at_once(k);
         }
         k->alive = m->state == GOSSIP_ALIVE;
+        k->allowance_ms = directory_allowance_ms(d, directory_distance_ms(m));
         if (strcmp(url, k->url) != 0 || m->meta.serving) {
             k->retry_ms = k->state == LINK_DOWN && strcmp(url, k->url) != 0 ? 0 : k->retry_ms;
         }
         link_set_target(k, m);
     }
+}
+
+/* The caller of a parent call must still have time to learn that this node was silent. */
+static int64_t timeout_over(const struct link *k, const struct rpc_call_options *options,
+                            int64_t now_ms)
+{
+    if (k->allowance_ms == 0 || options->timeout_ms <= 0) {
+        return options->timeout_ms;
+    }
+    const int64_t deadline_ms = options->parent != NULL ? rpc_call_deadline_ms(options->parent) : 0;
+    const int64_t most_ms = deadline_ms != 0 ? (deadline_ms - now_ms) * 3 / 4 : INT64_MAX;
+    const int64_t wanted_ms = options->timeout_ms + k->allowance_ms;
+
+    return wanted_ms < most_ms             ? wanted_ms
+           : most_ms > options->timeout_ms ? most_ms
+                                           : options->timeout_ms;
 }
 
 enum fly_status links_call(struct links *l, const struct node_id *id,
@@ -399,8 +419,10 @@ enum fly_status links_call(struct links *l, const struct node_id *id,
     c->done = done;
     c->user = user;
     c->context = context;
+    struct rpc_call_options patient = options != NULL ? *options : (struct rpc_call_options){0};
+    patient.timeout_ms = timeout_over(k, &patient, now_ms);
     enum fly_status status =
-        rpc_channel_start(k->attempt->channel, method, request, options, replied, c, NULL);
+        rpc_channel_start(k->attempt->channel, method, request, &patient, replied, c, NULL);
     if (status != FLY_OK) {
         free(c);
         return status;

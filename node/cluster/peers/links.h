@@ -4,6 +4,7 @@
  * Each proves both ends (proto/auth/hello.h) before a call leaves. A call that cannot leave now
  * says so at once and the link opens behind it: whoever wanted it tries again after its pause.
  * Replies come on the loop's thread, through the mailbox, once each; a broken link ends its calls.
+ * Callers give timeouts that suit a LAN, and a link adds an allowance for its measured distance.
  * Shell.
  */
 #ifndef FLY_NODE_CLUSTER_PEERS_LINKS_H
