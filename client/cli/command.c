@@ -17,6 +17,7 @@
 #include "client/lib/config/context.h"
 #include "client/lib/config/context_edges.h"
 #include "client/lib/config/context_renew.h"
+#include "client/lib/output/holding.h"
 #include "client/lib/output/notice.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
@@ -34,6 +35,7 @@ enum {
     /* of all answers to a command: a million VMs need no more */
     ANSWERS_MS = 60000,
     ANSWERS_BYTES = 128 << 20,
+    OPTIONAL_CALL_MS = 3000,
 };
 
 /* Ten digits: a position to a centimetre, and 72.874245 stays what it was. */
@@ -307,6 +309,20 @@ enum fly_status command_try(struct command *command, const struct rpc_method *me
                               failure);
 }
 
+bool command_try_once(struct command *command, const struct rpc_method *method,
+                      const ProtobufCMessage *request, struct rpc_reply *reply)
+{
+    const int64_t share_ms = command->timeout_ms / 4 + 1;
+    struct failure failure = {0};
+
+    command_limit(command);
+    const enum fly_status status =
+        session_call(&command->session, method, request,
+                     share_ms < OPTIONAL_CALL_MS ? share_ms : OPTIONAL_CALL_MS, reply, &failure);
+    failure_fini(&failure);
+    return status == FLY_OK;
+}
+
 bool command_need(struct command *command, unsigned minor, int *code)
 {
     struct failure failure = {0};
@@ -419,10 +435,47 @@ const char *command_place(const struct command *command, const Fly__V1__Vm *vm)
     return here || strstr(url, ".localhost") == NULL ? url : NULL;
 }
 
+/* Who has the VM, on which terms, and for which time. */
+static void put_holding(const Fly__V1__Vm *vm)
+{
+    const bool lives = vm->state != FLY__V1__VM_STATE__VM_STATE_DESTROYED;
+    char time[FLY_TIME_TEXT_SIZE];
+    char words[RPC_TEXT_SIZE];
+
+    if (vm->devices[0] != '\0') {
+        command_put_line("devices", vm->devices);
+    }
+    command_put_line("owner", vm->subject);
+    if (vm->reserved && lives) {
+        (void)snprintf(words, sizeof words, "%s%s",
+                       vm->whole_machine ? "the whole machine" : "a part of the machine",
+                       vm->held ? ", while a command runs" : "");
+        command_put_line("reserves", words);
+    }
+    fly_time_format(vm->created_at_ms, time);
+    command_put_line("created", vm->created_at_ms != 0 ? time : "unknown");
+    if (holding_end_ms(vm) != 0) {
+        command_put_line("ends", holding_end(vm, time));
+    }
+    if (vm->revoked_by[0] != '\0' && lives) {
+        (void)snprintf(words, sizeof words,
+                       "by %s; the machine stays taken until the command has stopped",
+                       vm->revoked_by);
+        command_put_line("revoked", words);
+    }
+    if (vm->destroyed_at_ms != 0) {
+        fly_time_format(vm->destroyed_at_ms, time);
+        command_put_line("destroyed", time);
+    }
+    if (vm->replaced_by[0] != '\0') {
+        (void)snprintf(words, sizeof words, "by %s, in a drain", vm->replaced_by);
+        command_put_line("replaced", words);
+    }
+}
+
 void command_put_vm(const struct command *command, const Fly__V1__Vm *vm)
 {
     char size[COMMAND_SIZE_TEXT];
-    char time[FLY_TIME_TEXT_SIZE];
     char key[FLY_KEY_TEXT_SIZE] = "";
     char state[SHAPE_VM_WORDS_SIZE];
     char url[RUNNING_URL_SIZE];
@@ -453,16 +506,7 @@ void command_put_vm(const struct command *command, const Fly__V1__Vm *vm)
     if (vm->machine_address[0] != '\0' && vm->workload.len == 0) {
         command_put_line("address", vm->machine_address);
     }
-    fly_time_format(vm->created_at_ms, time);
-    command_put_line("created", time);
-    if (vm->ends_at_ms != 0) {
-        fly_time_format(vm->ends_at_ms, time);
-        command_put_line("ends", time);
-    }
-    if (vm->destroyed_at_ms != 0) {
-        fly_time_format(vm->destroyed_at_ms, time);
-        command_put_line("destroyed", time);
-    }
+    put_holding(vm);
     if (vm->key.len == FLY_KEY_SIZE) {
         fly_hex_encode(vm->key.data, FLY_KEY_SIZE, key);
     }
@@ -524,7 +568,8 @@ int command_fail_vm(struct command *command, struct failure *failure, bool doubt
             (void)fly_copy_string(failure->hint, sizeof failure->hint,
                                   "finding a VM by name requires a token with scope read");
         }
-        if (!command->found_vm) {
+        if (!command->found_vm &&
+            (failure->refusal == NULL || failure->refusal->replaced_by[0] == '\0')) {
             command_explain_no_app(command, failure);
         }
     }

@@ -126,6 +126,9 @@ enum fly_status command_call(struct command *command, const struct rpc_method *m
 enum fly_status command_try(struct command *command, const struct rpc_method *method,
                             const ProtobufCMessage *request, struct rpc_reply *reply,
                             struct failure *failure);
+/* For a detail that the command can do without: one short attempt, whose failure is not shown. */
+bool command_try_once(struct command *command, const struct rpc_method *method,
+                      const ProtobufCMessage *request, struct rpc_reply *reply);
 
 /* Whether the edge is of release 0.`minor` or later; else *code is how the command ends. */
 bool command_need(struct command *command, unsigned minor, int *code);

@@ -50,6 +50,18 @@ static const struct familiar commands[] = {
     {"flyrpc", " auth ", "login", "'flyrpc context' lists and removes sign-ins."},
     {"flyrpc", " nodes node ", "members", NULL},
     {"flyrpc", " events ", "watch", NULL},
+    {"flyrpc", " vms vm allocations reservations who squeue ", "list", NULL},
+    {"flyrpc", " peers peer edges ", "members", NULL},
+    {"flyrpc", " hosts inventory sinfo ", "machines", NULL},
+    {"flyrpc", " allocate alloc acquire lock book salloc ", "reserve", NULL},
+    {"flyrpc", " free unreserve unlock deallocate scancel ", "destroy",
+     "It releases a reservation."},
+    {"flyrpc", " renew prolong ", "extend", NULL},
+    {"flyrpc cluster", " status health info show ", NULL,
+     "'flyrpc doctor' checks the cluster, and 'flyrpc members' lists its nodes"},
+    {"flyrpc machines", " show status inspect info ", NULL,
+     "'flyrpc machines --name NAME' shows a machine, and 'flyrpc list --machine NAME' its VMs"},
+    {"flyrpc machines", " reserve allocate lock ", NULL, "'flyrpc reserve' reserves a machine"},
     {"flyrpc apps", " new ", "create", NULL},
     {"flyrpc apps", " rm delete remove ", "destroy", NULL},
     {"flyrpc databases", " rm delete remove destroy ", NULL,
@@ -66,6 +78,9 @@ static const struct familiar commands[] = {
     {"flyrpc volume", " inspect show snapshots ", "list", NULL},
     {"flyrpc secrets", " import create add ", "set", "Without names, it reads NAME=VALUE lines."},
     {"flyrpc env", " import create add ", "set", "Without names, it reads NAME=VALUE lines."},
+    {"flyrpc regions", " show CODE ", NULL,
+     "'flyrpc machines --region CODE' shows a region's machines, and 'flyrpc list --region CODE' "
+     "its VMs"},
     {NULL, " delete destroy ", "remove", NULL},
     {NULL, " rm delete remove ", "unset", NULL},
     {NULL, " rm delete remove ", "revoke", NULL},
@@ -100,6 +115,12 @@ static const struct familiar options[] = {
      "the replica is always temporary, and gets your input and terminal"},
     {"flyrpc run", " -d -p -v --name ", NULL,
      "this command runs a one-off program in an app; 'flyrpc deploy IMAGE' keeps an image running"},
+    {"flyrpc launch", " --machine --host --node ", NULL, "--candidates NAME chooses the machine"},
+    {"flyrpc reserve", " --machine --host --node ", NULL, "--candidates NAME chooses the machine"},
+    {"flyrpc list", " --user --owner ", "--subject", NULL},
+    {"flyrpc list", " --mine ", NULL, "--subject USER lists one user's VMs"},
+    {"flyrpc machines list", " --label ", NULL, "--where selects machines by their labels"},
+    {NULL, " --cpus --cpu ", "--cores", NULL},
     {NULL, " -e ", "--env", NULL},
     {NULL, " -r ", "--region", NULL},
     {NULL, " -y ", "--yes", NULL},
@@ -128,6 +149,10 @@ static const struct familiar *find(const struct familiar *rows, size_t row_count
     if (strchr(word, ' ') != NULL ||
         (size_t)snprintf(spaced, sizeof spaced, " %s ", word) >= sizeof spaced) {
         return NULL;
+    }
+    /* In a row, CODE stands for any word in capitals. */
+    if (word[0] != '\0' && word[strspn(word, "ABCDEFGHIJKLMNOPQRSTUVWXYZ")] == '\0') {
+        (void)snprintf(spaced, sizeof spaced, " CODE ");
     }
     for (size_t i = 0; i < row_count; i++) {
         if (strstr(rows[i].words, spaced) != NULL && applies(&rows[i], command, names, count)) {

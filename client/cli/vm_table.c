@@ -3,8 +3,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "client/cli/print.h"
+#include "client/lib/output/holding.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
 #include "proto/base/check.h"
@@ -24,25 +26,31 @@ static void put_about(const Fly__V1__Vm *vm, char out[static ABOUT_SIZE])
     (void)snprintf(out, ABOUT_SIZE, "%s%s%s", url, url[0] != '\0' && why[0] != '\0' ? "  " : "",
                    why);
     if (running.want == FLY__V1__VM_WANT__VM_WANT_NONE) {
-        (void)fly_copy_string(out, ABOUT_SIZE, "allocation");
+        (void)snprintf(out, ABOUT_SIZE, "allocation%s%s",
+                       vm->replaced_by[0] != '\0' ? ", replaced by " : "", vm->replaced_by);
     }
 }
 
-static void add_row(struct table *table, const Fly__V1__Vm *vm)
+static void add_row(struct table *table, const Fly__V1__Vm *vm, bool has_about)
 {
     const struct running running = running_of_vm(vm);
     char about[ABOUT_SIZE];
     char cores[CORES_TEXT_SIZE];
     char memory[FLY_TIME_TEXT_SIZE];
-    char created[FLY_TIME_TEXT_SIZE];
+    char created[FLY_TIME_TEXT_SIZE] = "";
+    char end[FLY_TIME_TEXT_SIZE];
 
     command_cores_text(vm->cores, RESERVATION_OF(vm), cores);
     fly_size_format(vm->memory_bytes, memory);
-    fly_time_format(vm->created_at_ms, created);
+    if (vm->created_at_ms != 0) {
+        fly_time_format(vm->created_at_ms, created);
+    }
     put_about(vm, about);
-    FLY_CHECK(
-        table_add(table, (const char *const[]){vm->id, vm->name, vm->region, vm->machine, cores,
-                                               memory, shape_vm_word(&running), created, about}));
+    (void)holding_end(vm, end);
+    FLY_CHECK(table_add(table, (const char *const[]){vm->id, vm->name, vm->region, vm->machine,
+                                                     cores, memory, shape_vm_word(&running),
+                                                     created, has_about ? about : vm->subject,
+                                                     has_about ? vm->subject : end, end}));
 }
 
 static int by_age(const void *a, const void *b)
@@ -56,22 +64,41 @@ static int by_age(const void *a, const void *b)
 
 void vm_table_print(const Fly__V1__Vm **vms, size_t count)
 {
-    static const struct table_column columns[] = {
-        {"ID", false},    {"NAME", false},  {"REGION", false},  {"MACHINE", false}, {"CORES", true},
-        {"MEMORY", true}, {"STATE", false}, {"CREATED", false}, {"ABOUT", false}};
-    bool runs = false;
+    bool has_about = isatty(STDOUT_FILENO) != 1; /* so that OWNER has one place in a pipe */
+    bool has_allocations = false;
 
     for (size_t i = 0; i < count; i++) {
-        runs = runs || vms[i]->want != FLY__V1__VM_WANT__VM_WANT_NONE;
+        const bool runs = vms[i]->want != FLY__V1__VM_WANT__VM_WANT_NONE;
+        has_about = has_about || runs || vms[i]->replaced_by[0] != '\0';
+        has_allocations = has_allocations || !runs;
     }
-    qsort(vms, count, sizeof(const Fly__V1__Vm *), by_age);
-    /* the last column says nothing of allocations alone */
-    struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns) - (runs ? 0 : 1));
-    TABLE_RANK(table, "MACHINE", "CREATED", "ABOUT", "REGION", "MEMORY", "CORES");
+    const struct table_column columns[] = {{"ID", false},
+                                           {"NAME", false},
+                                           {"REGION", false},
+                                           {"MACHINE", false},
+                                           {"CORES", true},
+                                           {"MEMORY", true},
+                                           {"STATE", false},
+                                           {"CREATED", false},
+                                           {has_about ? "ABOUT" : "OWNER", false},
+                                           {has_about ? "OWNER" : "ENDS", false},
+                                           {"ENDS", false}};
+    struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns) - !has_about);
+
+    if (has_allocations) {
+        TABLE_RANK(table, "MACHINE", "OWNER", "ENDS", "MEMORY", "CORES", "ABOUT", "REGION",
+                   "CREATED");
+        table_rank_strictly(table);
+    } else {
+        TABLE_RANK(table, "MACHINE", "OWNER", "CREATED", "ABOUT", "REGION", "MEMORY", "CORES",
+                   "ENDS");
+    }
     table_set_content(table, "CREATED", TABLE_TIMES);
+    table_set_content(table, "ENDS", TABLE_TIMES);
     table_set_content(table, "ABOUT", TABLE_SENTENCES);
+    qsort(vms, count, sizeof(const Fly__V1__Vm *), by_age);
     for (size_t i = 0; i < count; i++) {
-        add_row(table, vms[i]);
+        add_row(table, vms[i], has_about);
     }
     table_finish(table, stdout);
 }

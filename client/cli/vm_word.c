@@ -10,21 +10,18 @@
 #include <string.h>
 #include <strings.h>
 
-#include "client/cli/absent_peer.h"
 #include "client/cli/command.h"
+#include "client/cli/vm_search.h"
 #include "client/cli/vm_word.h"
 #include "client/lib/app_groups.h"
 #include "client/lib/input/keytext.h"
 #include "client/lib/input/nametext.h"
 #include "fly/v1/edge.rpc.h"
+#include "proto/auth/token_chain.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 
-enum {
-    SHOWN_MAX = 8,
-    PAGE_SIZE = 1000,
-    PAGES_MAX = 100, /* who has more VMs gives ids */
-};
+enum { SHOWN_MAX = 8 };
 
 struct search {
     const char *name;
@@ -33,12 +30,16 @@ struct search {
     bool only_app;                  /* nothing else does */
     bool name_wins;                 /* over the beginning of an id */
     uint32_t count;                 /* of VMs that fit */
-    bool whole;                     /* every VM was looked at */
     bool names_known;               /* those whose name begins with the word were */
     char found[VMID_TEXT_SIZE];     /* id of the one that is called so */
     char (*copies)[VMID_TEXT_SIZE]; /* of an app, among those; the first one is well if any is */
     size_t copy_count;
-    char absent[ABSENT_PEER_TEXT_SIZE]; /* a peer that did not list its VMs; or empty */
+    const char *caller;         /* "": unknown */
+    bool only_own;              /* the names of other users' VMs do not fit */
+    uint32_t own_count;         /* of the caller's VMs that have the name */
+    char ended[VMID_TEXT_SIZE]; /* the caller's VM of that name that has ended last */
+    int64_t ended_ms;
+    struct vm_search listing;
     struct failure failure;
 };
 
@@ -88,10 +89,12 @@ static void add_copy(struct search *search, const Fly__V1__Vm *vm)
     }
 }
 
-static void look_at(struct search *search, const Fly__V1__Vm *vm)
+static void look_at(void *user, const Fly__V1__Vm *vm)
 {
+    struct search *search = user;
     char *hint = search->failure.hint;
-    const bool exact = strcasecmp(vm->name, search->name) == 0;
+    const bool is_own = strcmp(vm->subject, search->caller) == 0;
+    const bool exact = strcasecmp(vm->name, search->name) == 0 && (is_own || !search->only_own);
     bool begins = search->id[0] != '\0' && strncmp(vm->id, search->id, strlen(search->id)) == 0;
     bool again =
         search->names_known && strncasecmp(vm->name, search->name, strlen(search->name)) == 0;
@@ -107,6 +110,7 @@ static void look_at(struct search *search, const Fly__V1__Vm *vm)
         search->count = 0; /* forgets the VMs that matched by id */
         hint[0] = '\0';
     }
+    search->own_count += exact && is_own;
     const size_t used = strlen(hint);
     if (!begins || (search->name_wins && exact)) {
         (void)snprintf(search->found, sizeof search->found, "%s", vm->id);
@@ -121,53 +125,80 @@ static void look_at(struct search *search, const Fly__V1__Vm *vm)
     search->count++;
 }
 
-/* FLY_OK, or why the edge does not tell. */
-static enum fly_status look_through(struct command *command, struct search *search,
-                                    Fly__V1__ListRequest request, struct failure *failure)
-{
-    enum fly_status status = FLY_OK;
-
-    request.limit = PAGE_SIZE;
-    for (uint32_t page = 0; status == FLY_OK && (page == 0 || request.after != 0); page++) {
-        struct rpc_reply reply = {0};
-        if (page == PAGES_MAX) {
-            search->whole = false;
-            return FLY_OK;
-        }
-        status = command_try(command, &rpc_edge_list, &request.base, &reply, failure);
-        if (status == FLY_OK) {
-            const Fly__V1__ListReply *list = (const Fly__V1__ListReply *)reply.message;
-            for (size_t i = 0; i < list->n_vms; i++) {
-                look_at(search, list->vms[i]);
-            }
-            search->whole = search->whole && list->n_unreachable == 0;
-            if (list->n_unreachable > 0) {
-                (void)absent_peer_text(list->unreachable[0], list->absent, list->n_absent,
-                                       search->absent);
-            }
-            request.after = list->next;
-        }
-        rpc_reply_fini(&reply);
-    }
-    search->whole = search->whole && status == FLY_OK;
-    return status;
-}
-
 /* All VMs, or first those of the name, then those of the id. */
 static enum fly_status look(struct command *command, struct search *search, struct failure *failure)
 {
     Fly__V1__ListRequest request = FLY__V1__LIST_REQUEST__INIT;
 
-    search->whole = true;
+    search->listing = (struct vm_search){.visit = look_at, .user = search};
     request.name_prefix = (char *)(uintptr_t)search->name;
-    enum fly_status status = look_through(command, search, request, failure);
+    enum fly_status status = vm_search_run(command, &search->listing, request, failure);
     if (status == FLY_OK && search->id[0] != '\0') {
         search->names_known = true;
         request.name_prefix = "";
         request.id_prefix = (char *)(uintptr_t)search->id;
-        status = look_through(command, search, request, failure);
+        status = vm_search_run(command, &search->listing, request, failure);
     }
     return status;
+}
+
+static void look_at_ended(void *user, const Fly__V1__Vm *vm)
+{
+    struct search *search = user;
+
+    if (strcasecmp(vm->name, search->name) == 0 && strcmp(vm->subject, search->caller) == 0 &&
+        app_groups_release(vm) == 0 && vm->destroyed_at_ms >= search->ended_ms) {
+        search->ended_ms = vm->destroyed_at_ms;
+        (void)snprintf(search->ended, sizeof search->ended, "%s", vm->id);
+    }
+}
+
+/* Finds the caller's VM of this name that has ended last. */
+static enum fly_status look_for_ended(struct command *command, struct search *search,
+                                      struct failure *failure)
+{
+    Fly__V1__ListRequest request = FLY__V1__LIST_REQUEST__INIT;
+
+    request.name_prefix = (char *)(uintptr_t)search->name;
+    request.subject = (char *)(uintptr_t)search->caller;
+    request.state = FLY__V1__VM_STATE__VM_STATE_DESTROYED;
+    search->listing.visit = look_at_ended;
+    return vm_search_run(command, &search->listing, request, failure);
+}
+
+/* Like look, but the names of other users' VMs count only if the caller has no VM of that name.
+ * For `destroy`, a VM that has ended is enough, or a late clean-up would hit a colleague's VM. */
+static enum fly_status look_for_own_first(struct command *command, struct search *search,
+                                          struct failure *failure)
+{
+    struct search own = *search;
+    enum fly_status status = look(command, search, failure);
+
+    if (status == FLY_OK && !search->name_wins && search->own_count == 0 &&
+        search->caller[0] != '\0' && !search->listing.is_partial) {
+        status = look_for_ended(command, search, failure);
+    }
+    const bool has_ended = search->ended[0] != '\0';
+    const bool is_shared = search->own_count > 0 && search->count > search->own_count &&
+                           !(command->takes_copies && search->copy_count > 0);
+    if (status != FLY_OK || !(has_ended || is_shared)) {
+        return status;
+    }
+    if (has_ended && search->count == 1 && search->found[0] != '\0') {
+        command_say(command,
+                    "your VM %.63s has ended; another user's VM has that name now, and stays: %s",
+                    search->name, search->found);
+    }
+    own.only_own = true;
+    if (has_ended) {
+        own.count = 1;
+        memcpy(own.found, search->ended, sizeof own.found);
+        (void)snprintf(own.failure.hint, sizeof own.failure.hint,
+                       "use one of these ids: %s (%.63s)", own.found, own.name);
+    }
+    free(search->copies);
+    *search = own;
+    return look(command, search, failure);
 }
 
 /* Says why the word means no VM, and ends. */
@@ -182,13 +213,14 @@ static _Noreturn void refuse(struct command *command, struct search *search)
         (void)snprintf(failure->message, sizeof failure->message, "'%.63s' matches %u VMs%s",
                        search->name, search->count,
                        search->copy_count == search->count ? ", which are replicas of an app" : "");
-    } else if (!search->whole) {
+    } else if (search->listing.is_partial) {
         failure->status = FLY_UNAVAILABLE;
         failure->reason = FLY__V1__REASON__REASON_OWNER_UNREACHABLE;
         failure->retryable = true;
         (void)snprintf(failure->message, sizeof failure->message,
                        "cannot resolve the name '%.63s': some VMs%s%s could not be listed",
-                       search->name, search->absent[0] != '\0' ? " of " : "", search->absent);
+                       search->name, search->listing.absent[0] != '\0' ? " of " : "",
+                       search->listing.absent);
         (void)snprintf(failure->hint, sizeof failure->hint, "use the VM's id from 'flyrpc list'");
     } else {
         failure->status = FLY_NOT_FOUND;
@@ -230,14 +262,14 @@ bool command_word_is_id(struct command *command, int index)
 bool command_word_may_be_vm(struct command *command, int index)
 {
     char id[VMID_TEXT_SIZE] = "";
-    struct search search = {.name = command->words[index], .id = id};
+    struct search search = {.name = command->words[index], .id = id, .caller = ""};
     struct failure failure = {0};
 
     (void)keytext_vm(search.name, id);
     (void)look(command, &search, &failure);
     failure_fini(&failure);
     free(search.copies);
-    return search.count > 0 || !search.whole;
+    return search.count > 0 || search.listing.is_partial;
 }
 
 static const char *resolve(struct command *command, int index, bool name_wins,
@@ -246,8 +278,13 @@ static const char *resolve(struct command *command, int index, bool name_wins,
     const int64_t begun_ms = fly_clock_boot_ms();
     const bool no_app = strncmp(command->words[index], "vm/", 3) == 0;
     const char *word = command->words[index] + (no_app ? 3 : 0);
+    struct token_claims claims;
     struct search search = {
-        .id = out, .no_app = no_app, .only_app = command->names_app, .name_wins = name_wins};
+        .id = out,
+        .no_app = no_app,
+        .only_app = command->names_app,
+        .name_wins = name_wins,
+        .caller = token_claims_peek(command->settings.token, &claims) ? claims.subject : ""};
     struct failure failure = {0};
     struct fly_error error = {0};
     struct keytext text;
@@ -266,7 +303,7 @@ static const char *resolve(struct command *command, int index, bool name_wins,
         take_time(command, begun_ms);
         return out;
     }
-    enum fly_status status = look(command, &search, &failure);
+    enum fly_status status = look_for_own_first(command, &search, &failure);
     /* Who cannot list VMs knows no names. Of others the beginning of an id may be a name that was
      * not seen. */
     command->nameless = status == FLY_PERMISSION_DENIED || status == FLY_UNIMPLEMENTED;
@@ -287,7 +324,7 @@ static const char *resolve(struct command *command, int index, bool name_wins,
     }
     free(search.copies);
     const bool may_be_name = search.found[0] != '\0' || !sure;
-    if (search.count > 1 || (!search.whole && may_be_name) ||
+    if (search.count > 1 || (search.listing.is_partial && may_be_name) ||
         (out[0] == '\0' && search.count == 0)) {
         refuse(command, &search);
     }

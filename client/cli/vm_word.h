@@ -7,9 +7,11 @@
 #include "client/cli/command.h"
 
 /* The VM that a word of the command line means, by id, beginning of an id or name, as an edge takes
- * it. Ends the process when it means none, or several. */
+ * it. A name means the caller's own VM first. Ends the process when the word means none, or
+ * several. */
 const char *command_vm_word(struct command *command, int index, char out[static VMID_TEXT_SIZE]);
-/* The same, but a name that also begins another VM's id means several VMs. */
+/* The same, but a name that also begins another VM's id means several VMs, and the caller's
+ * own VM comes first even if it has ended. */
 const char *command_vm_word_strict(struct command *command, int index,
                                    char out[static VMID_TEXT_SIZE]);
 /* Whether that word is, or may be, the name of a VM or the beginning of its id. */

@@ -7,6 +7,10 @@
 #include "client/apps/app_list.h"
 #include "client/cli/admitting.h"
 #include "client/cli/print.h"
+#include "client/cli/vm_search.h"
+#include "client/lib/app_groups.h"
+#include "client/lib/output/holding.h"
+#include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/auth/token_chain.h"
@@ -246,6 +250,53 @@ static json_t *say_remains(struct command *command, const char *user)
     return all;
 }
 
+enum { VMS_SHOWN = 10 };
+
+struct remaining {
+    struct command *command;
+    json_t *ids;
+};
+
+static void say_vm(void *user, const Fly__V1__Vm *vm)
+{
+    struct remaining *remaining = user;
+    char text[HOLDING_TEXT_SIZE];
+
+    if (app_groups_release(vm) == 0) {
+        if (json_array_size(remaining->ids) < VMS_SHOWN) {
+            command_say(remaining->command, "the revocation does not destroy %s",
+                        holding_text(vm, text));
+        }
+        (void)json_array_append_new(remaining->ids, shape_text(vm->id));
+    }
+}
+
+/* Returns the ids of the user's VMs that belong to no app, or NULL if the list is incomplete. */
+static json_t *say_remaining_vms(struct command *command, char *user)
+{
+    Fly__V1__ListRequest filter = FLY__V1__LIST_REQUEST__INIT;
+    struct remaining remaining = {.command = command, .ids = json_array()};
+    struct vm_search search = {.visit = say_vm, .user = &remaining};
+
+    filter.subject = user;
+    (void)vm_search_run(command, &search, filter, NULL);
+    const size_t count = json_array_size(remaining.ids);
+    if (count > 0) {
+        command_say(command,
+                    "%.63s keeps %zu VM%s: see 'flyrpc list --subject %.63s', and use 'flyrpc "
+                    "destroy ID...'",
+                    user, count, count == 1 ? "" : "s", user);
+    }
+    if (search.is_partial) {
+        command_say(command,
+                    "warning: cannot list all of the user's VMs; try 'flyrpc list --subject %.63s'",
+                    user);
+        json_decref(remaining.ids);
+        return NULL;
+    }
+    return remaining.ids;
+}
+
 /* A mistyped name must not look like a removal. An edge that cannot list users decides nothing. */
 static bool is_unknown_user(struct command *command, const char *name)
 {
@@ -294,13 +345,15 @@ static int send_revocation(struct command *command, const Fly__V1__RevokeTokenRe
         FLY_OK) {
         command_did(command, "%s was revoked", request->value);
         json_t *entrances = of_user ? say_remains(command, request->value) : NULL;
+        json_t *vms = of_user ? say_remaining_vms(command, request->value) : NULL;
         if (command->json) {
-            command_put_json(json_pack("{ss,sb,sO*}", "id", request->value, "revoked", 1,
-                                       "entrances", entrances));
+            command_put_json(json_pack("{ss,sb,sO*,sO*}", "id", request->value, "revoked", 1,
+                                       "entrances", entrances, "vms", vms));
         } else {
             command_put_line("revoked", request->value);
         }
         json_decref(entrances);
+        json_decref(vms);
     }
     rpc_reply_fini(&reply);
     return code;
@@ -350,7 +403,7 @@ int token_remove_user(int argc, char **argv)
         .args_doc = "USER",
         .doc =
             "Revokes all tokens and invites of a user, and removes the user's stored credentials.\v"
-            "The user's apps keep running, and a new invite for that name gives them back. Needs a "
+            "The user's apps and VMs stay, and a new invite for that name gives them back. Needs a "
             "token with scope admin.",
         .words_min = 1,
         .words_max = 1,

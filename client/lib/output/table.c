@@ -26,6 +26,7 @@ struct table {
     size_t column_count;
     size_t ranked[TABLE_COLUMNS_MAX]; /* the columns that may be hidden, the most important first */
     size_t ranked_count;
+    bool ranks_strictly;
     /* Each row is a block of texts with a NUL behind each: its cells, then a title, a state and an
      * explanation for each table_explain, and an empty text. A note is one text that begins with
      * \n. */
@@ -128,6 +129,11 @@ void table_rank(struct table *table, const char *const *titles)
             }
         }
     }
+}
+
+void table_rank_strictly(struct table *table)
+{
+    table->ranks_strictly = true;
 }
 
 /* --- layout --- */
@@ -277,7 +283,7 @@ static enum variety variety_of(const struct table *table, size_t column)
             has_value = has_value || !is_empty(cell);
         }
     }
-    return !has_value ? EMPTY : repeats && !differs ? UNIFORM : VARIED;
+    return !has_value ? EMPTY : repeats && !differs && !table->ranks_strictly ? UNIFORM : VARIED;
 }
 
 static bool fits(const struct layout *l, const size_t *widths)

@@ -71,6 +71,8 @@ void table_explain(struct table *table, const char *title, const char *state,
  * always stay, so name neither a row's name nor its state. NULL ends `titles`. */
 void table_rank(struct table *table, const char *const *titles);
 #define TABLE_RANK(table, ...) table_rank(table, (const char *const[]){__VA_ARGS__, NULL})
+/* Gives the ranked columns room in their order, even where all cells of a column are equal. */
+void table_rank_strictly(struct table *table);
 /* Title row, then the rows; two spaces between columns, none at the end of a line. In a terminal,
  * the table is fitted to the width. */
 void table_print(const struct table *table, FILE *out);
