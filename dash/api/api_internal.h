@@ -62,10 +62,11 @@ struct api_refusal {
     const char *message;
     const char *hint; /* NULL: none */
     bool retryable;
-    int64_t retry_after_ms; /* 0: not said */
-    const char *allow;      /* NULL: not said */
-    const char *key;        /* of the launch that it is about; NULL: none */
-    const char *region;     /* that the launch was for; NULL: not said */
+    int64_t retry_after_ms;  /* 0: not said */
+    const char *allow;       /* NULL: not said */
+    const char *key;         /* of the launch that it is about; NULL: none */
+    const char *region;      /* that the launch was for; NULL: not said */
+    const char *replaced_by; /* the VM that a drain has launched instead; may be NULL or empty */
 };
 
 /* The one form of all errors: {"error": {"code", "message", "hint", "retryable"}}, and beside them

@@ -11,6 +11,7 @@
 #include "client/lib/output/shape.h"
 #include "dash/api/api_internal.h"
 #include "dash/api/conditions.h"
+#include "dash/api/machine_holders.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/time.h"
@@ -200,11 +201,13 @@ void api_get_machines(struct api *api, struct http_call *call, const char *rest)
     char part[EVENT_NAME_SIZE] = "";
     char after[24] = "";
     char limit[24] = "";
+    char reservations[8] = "";
     struct scan scan = {.region = PICTURE_NONE, .part = part};
     const struct api_param params[] = {{"region", region, sizeof region},
                                        {"q", part, sizeof part},
                                        {"search", scan.search, sizeof scan.search},
                                        {"where", scan.where, sizeof scan.where},
+                                       {"reservations", reservations, sizeof reservations},
                                        {"after", after, sizeof after},
                                        {"limit", limit, sizeof limit}};
     uint64_t number = API_PAGE_DEFAULT;
@@ -219,6 +222,11 @@ void api_get_machines(struct api *api, struct http_call *call, const char *rest)
         !api_param_number(call, "after", after, 0, PICTURE_MACHINES_MAX - 1, &last) ||
         !api_region(call, region) || !api_check_where(api, call, scan.where) ||
         (region[0] != '\0' && !api_region_find(api, call, region, &scan.region))) {
+        return;
+    }
+    const bool omits_holders = strcmp(reservations, "false") == 0;
+    if (!omits_holders && reservations[0] != '\0' && strcmp(reservations, "true") != 0) {
+        api_refuse_input(call, NULL, "reservations must be true or false");
         return;
     }
     scan.limit = (uint32_t)number;
@@ -236,10 +244,14 @@ void api_get_machines(struct api *api, struct http_call *call, const char *rest)
     free(hosts);
     free(scan.rows);
     (void)snprintf(after, sizeof after, "%u", scan.at - 1);
-    api_reply(call, 200, NULL,
-              json_pack("{s:o,s:o,s:o}", "machines", array, "next",
-                        scan.more ? json_string(after) : json_null(), "unheard",
-                        unheard_of(api->state)));
+    json_t *page =
+        json_pack("{s:o,s:o,s:o}", "machines", array, "next",
+                  scan.more ? json_string(after) : json_null(), "unheard", unheard_of(api->state));
+    if (omits_holders) {
+        api_reply(call, 200, NULL, page);
+    } else {
+        api_reply_with_holders(api, call, page);
+    }
 }
 
 static json_t *roles_of(const char *roles)

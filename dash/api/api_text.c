@@ -98,6 +98,9 @@ void api_refuse(struct http_call *call, const struct api_refusal *refusal)
     if (error != NULL && refusal->region != NULL) {
         (void)json_object_set_new(error, "region", shape_text(refusal->region));
     }
+    if (error != NULL && refusal->replaced_by != NULL && refusal->replaced_by[0] != '\0') {
+        (void)json_object_set_new(error, "replaced_by", shape_text(refusal->replaced_by));
+    }
     if (refusal->retry_after_ms > 0) {
         fly_text_append(headers, sizeof headers, &at, "Retry-After: %lld\r\n",
                         (long long)((refusal->retry_after_ms + 999) / 1000));

@@ -149,6 +149,26 @@ size_t front_find_vms(const struct slice_state *s, const struct vm_query *query,
     return count;
 }
 
+/* As front_find_vms, for the user's VMs with these keys. */
+static size_t find_by_keys(const struct slice_state *s, const char *subject,
+                           ProtobufCBinaryData keys, size_t max, struct found_vm **out)
+{
+    size_t count = 0;
+
+    *out = calloc(max + 1, sizeof **out);
+    FLY_CHECK(*out != NULL);
+    for (size_t at = 0; at + FLY_KEY_SIZE <= keys.len && count < max; at += FLY_KEY_SIZE) {
+        struct fly_key key;
+        memcpy(key.bytes, keys.data + at, FLY_KEY_SIZE);
+        const uint32_t slot = slice_record_find(s, subject, &key);
+        if (slot != SLICE_NONE && slice_record_at(s, slot)->kind == RECORD_VM) {
+            (*out)[count++] =
+                (struct found_vm){.number = slice_record_at(s, slot)->number, .slot = slot};
+        }
+    }
+    return count;
+}
+
 void front_tell_vms(struct rpc_call *call, struct owner *owner, const Fly__V1__SliceListRequest *q)
 {
     const struct slice_state *state = owner_state(owner);
@@ -171,7 +191,9 @@ void front_tell_vms(struct rpc_call *call, struct owner *owner, const Fly__V1__S
         return;
     }
     struct found_vm *found = NULL;
-    size_t count = front_find_vms(state, &query, (size_t)limit + 1, &found);
+    size_t count = q->keys.len > 0 && strlen(q->subject) < FLY_SUBJECT_SIZE
+                       ? find_by_keys(state, q->subject, q->keys, limit, &found)
+                       : front_find_vms(state, &query, (size_t)limit + 1, &found);
     size_t shown = count < limit ? count : limit;
     struct vm_message *vms = calloc(shown + 1, sizeof *vms);
     Fly__V1__Vm **pointers = calloc(shown + 1, sizeof(Fly__V1__Vm *));

@@ -16,6 +16,7 @@
 #include "node/server/forward.h"
 #include "node/server/handler.h"
 #include "node/vms/feature_state.h"
+#include "node/vms/replacement.h"
 #include "node/vms/vm.h"
 #include "proto/base/append.h"
 #include "proto/base/check.h"
@@ -96,7 +97,7 @@ static void reply_list(const struct front *f, struct query *q)
     free(vms);
 }
 
-static void refuse_vm(const struct front *f, const struct query *q)
+static void refuse_vm(struct front *f, const struct query *q)
 {
     char id[VMID_TEXT_SIZE];
     char hint[REFUSAL_TEXT_SIZE];
@@ -122,6 +123,10 @@ static void refuse_vm(const struct front *f, const struct query *q)
     } else {
         refusal_set(&r, FLY_NOT_FOUND, FLY__V1__REASON__REASON_NOT_FOUND, false,
                     "list VMs with `flyrpc list`", "no VM id starts with '%s'", q->text);
+        if (q->what.prefix_digits == VMID_DIGITS) {
+            replacement_refuse(f, q->call, &r, q->what.prefix, NULL);
+            return;
+        }
     }
     refusal_turn_away(q->call, &r);
 }
@@ -411,7 +416,7 @@ static void reply_status(struct front *f, const struct front_request *in, const 
 
     front_vm_fill_place(f, &message, vm, &where);
     reply.vm = &message.pb;
-    rpc_call_reply(in->call, &reply.base);
+    replacement_reply(f, in->call, &reply.base);
 }
 
 static void front_status(struct front *f, const struct front_request *in)

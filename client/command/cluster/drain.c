@@ -1,11 +1,10 @@
 /*
  * flyrpc drain - cordons a node or a machine, and moves away what can move.
  *
- * An allocation is launched anew elsewhere and then destroyed here. The cluster moves the replicas
- * of an app (client/apps/app_move.h). Of other programs only their host knows what runs: they
- * stay, and are listed. Each VM keeps its owner: what is done for one is done with a token of
- * that person, which lives for minutes. A drain that broke off is typed again: the key of each
- * launch is made of the old VM's id, so none is made twice.
+ * A reservation stays. Any other allocation is launched anew elsewhere for its owner, and then
+ * destroyed here. The cluster moves the replicas of an app (client/apps/app_move.h). Of other
+ * programs only their host knows what runs: they stay, and are listed. A drain that broke off is
+ * typed again: the key of each launch is made of the old VM's id, so none is made twice.
  */
 #include "client/command/cluster/drain.h"
 
@@ -22,11 +21,14 @@
 #include "client/command/volume/vacate.h"
 #include "client/lib/app_groups.h"
 #include "client/lib/launching.h"
+#include "client/lib/output/holding.h"
+#include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
 #include "fly/v1/admin.rpc.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/model/drain_key.h"
 
 enum {
     PAGE_SIZE = 1000,
@@ -48,6 +50,7 @@ struct drain {
     json_t *array;
     size_t stay;
     bool copies_stay;
+    struct session admin; /* the caller's, without the command's limit for all calls together */
     /* whom the token in use is of */
     char subject[TOKEN_SUBJECT_SIZE];
     char token[TOKEN_TEXT_MAX + 1];
@@ -170,35 +173,63 @@ static void put(struct drain *d, const Fly__V1__Vm *vm, const Fly__V1__Vm *moved
                         (const char *const[]){vm->id, vm->name, vm->subject, vm->machine, words}));
     table_explain(d->table, "RESULT", "stays", moved == NULL && why != NULL ? why : "");
     json_t *object =
-        json_pack("{ss,ss,ss,ss,ss?,ss?,ss?}", "id", vm->id, "name", vm->name, "subject",
+        json_pack("{ss,ss,ss,ss,ss?,ss?,ss?,sb,so}", "id", vm->id, "name", vm->name, "subject",
                   vm->subject, "machine", vm->machine, "moved_to", moved != NULL ? moved->id : NULL,
-                  "to_machine", moved != NULL ? moved->machine : NULL, "why_not", why);
+                  "to_machine", moved != NULL ? moved->machine : NULL, "why_not", why, "reserved",
+                  vm->reserved, "ends_at", shape_time_or_null(holding_end_ms(vm)));
     FLY_CHECK(object != NULL && json_array_append_new(d->array, object) == 0);
-}
-
-/* Ends one that has a successor. False: it stays, and that was said. */
-static bool destroy(struct drain *d, const Fly__V1__Vm *vm)
-{
-    Fly__V1__DestroyRequest request = FLY__V1__DESTROY_REQUEST__INIT;
-    struct rpc_reply reply = {0};
-    struct failure failure = {0};
-
-    request.vm = vm->id;
-    bool done = session_call_again(&d->session, &rpc_edge_destroy, &request.base, MOVE_MS, &reply,
-                                   &failure) == FLY_OK;
-    if (!done) {
-        put(d, vm, NULL, failure.message);
-    }
-    rpc_reply_fini(&reply);
-    failure_fini(&failure);
-    return done;
 }
 
 /* --- an allocation --- */
 
-static void move_allocation(struct drain *d, const Fly__V1__Vm *vm)
+/* The list may be minutes old, and the owner may have released or extended the VM since. NULL: the
+ * VM has ended, or it stays and that was said. */
+static const Fly__V1__Vm *read_again(struct drain *d, const Fly__V1__Vm *vm,
+                                     struct rpc_reply *reply)
 {
-    char text[sizeof "drain " + VMID_TEXT_SIZE];
+    Fly__V1__StatusRequest request = FLY__V1__STATUS_REQUEST__INIT;
+    struct failure failure = {0};
+    const Fly__V1__Vm *now = NULL;
+
+    request.vm = vm->id;
+    if (session_call_again(&d->admin, &rpc_edge_status, &request.base, MOVE_MS, reply, &failure) ==
+        FLY_OK) {
+        now = ((const Fly__V1__StatusReply *)reply->message)->vm;
+    } else if (failure.status != FLY_NOT_FOUND) {
+        put(d, vm, NULL, failure.message);
+    }
+    failure_fini(&failure);
+    return now != NULL && now->state != FLY__V1__VM_STATE__VM_STATE_DESTROYED ? now : NULL;
+}
+
+/* The replacement of a VM that has ended meanwhile stays, because another drain may have ended it.
+ */
+static void destroy_replaced(struct drain *d, const Fly__V1__Vm *vm, const Fly__V1__Vm *replacement)
+{
+    Fly__V1__DestroyRequest request = FLY__V1__DESTROY_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    struct failure failure = {0};
+    char why[RPC_TEXT_SIZE];
+
+    request.vm = vm->id;
+    if (session_call_again(&d->admin, &rpc_edge_destroy, &request.base, MOVE_MS, &reply,
+                           &failure) != FLY_OK) {
+        (void)snprintf(why, sizeof why, "its replacement is %.16s, but: %.300s", replacement->id,
+                       failure.message);
+        put(d, vm, NULL, why);
+    } else {
+        put(d, vm, replacement, NULL);
+        if (((const Fly__V1__DestroyReply *)reply.message)->already) {
+            command_say(d->command, "warning: %s had just ended: ask %s whether %s is still needed",
+                        vm->id, vm->subject, replacement->id);
+        }
+    }
+    rpc_reply_fini(&reply);
+    failure_fini(&failure);
+}
+
+static void replace_allocation(struct drain *d, const Fly__V1__Vm *vm)
+{
     struct launching_spec spec = {.region = vm->region,
                                   .cores = vm->cores,
                                   .memory_bytes = vm->memory_bytes,
@@ -211,7 +242,12 @@ static void move_allocation(struct drain *d, const Fly__V1__Vm *vm)
                                   .key_given = true,
                                   .timeout_ms = MOVE_MS};
     struct launching_result result;
+    uint64_t id = 0;
 
+    if (!vmid_parse(vm->id, &id)) {
+        put(d, vm, NULL, "the edge has returned an invalid id");
+        return;
+    }
     if (!speak_for(d, vm->subject)) {
         put(d, vm, NULL, no_token);
         return;
@@ -220,18 +256,35 @@ static void move_allocation(struct drain *d, const Fly__V1__Vm *vm)
         int64_t left_ms = vm->ends_at_ms - session_wall_ms(&d->command->session);
         spec.ttl_s = left_ms > 1000 ? (uint32_t)(left_ms / 1000) : 1;
     }
-    (void)snprintf(text, sizeof text, "drain %.*s", VMID_TEXT_SIZE - 1, vm->id);
-    FLY_CHECK(key_from_text(text, &spec.key));
+    spec.key = drain_key(id);
     launching_run(&d->session, &spec, &result);
     if (result.end != OUTCOME_OK || result.launched == NULL || result.launched->vm == NULL) {
         put(d, vm, NULL, result.failure.message);
-        launching_result_fini(&result);
-        return;
-    }
-    if (destroy(d, vm)) {
-        put(d, vm, result.launched->vm, NULL);
+    } else if (result.launched->vm->state == FLY__V1__VM_STATE__VM_STATE_DESTROYED &&
+               result.launched->vm->replaced_by[0] == '\0') {
+        put(d, vm, NULL, "an earlier drain's replacement was destroyed, so its owner must move it");
+    } else {
+        destroy_replaced(d, vm, result.launched->vm);
     }
     launching_result_fini(&result);
+}
+
+/* Nothing can move the work of somebody who has reserved this very machine. */
+static void move_allocation(struct drain *d, const Fly__V1__Vm *listed)
+{
+    char until[HOLDING_TEXT_SIZE];
+    char why[RPC_TEXT_SIZE];
+    struct rpc_reply reply = {0};
+    const Fly__V1__Vm *vm = read_again(d, listed, &reply);
+
+    if (vm != NULL && vm->reserved) {
+        (void)snprintf(why, sizeof why, "reserved by %.63s, %.200s", vm->subject,
+                       holding_until(vm, until));
+        put(d, vm, NULL, why);
+    } else if (vm != NULL) {
+        replace_allocation(d, vm);
+    }
+    rpc_reply_fini(&reply);
 }
 
 /* Returns an exit code, which is an error only if the drain cannot go on. */
@@ -303,6 +356,8 @@ static void drain_init(struct drain *d, struct command *command, const char *nam
                         .table = table_create(columns, FLY_ARRAY_COUNT(columns)),
                         .array = json_array()};
     FLY_CHECK(d->array != NULL);
+    session_init_beside(&d->admin, &command->session);
+    session_limit(&d->admin, 0, 0);
     TABLE_RANK(d->table, "SUBJECT", "MACHINE");
 }
 
@@ -330,6 +385,7 @@ static void drain_fini(struct drain *d)
     if (d->ready) {
         session_fini(&d->session);
     }
+    session_fini(&d->admin);
     explicit_bzero(d->token, sizeof d->token);
     table_destroy(d->table);
     json_decref(d->array);
@@ -389,7 +445,8 @@ COMMAND_MAIN(command_drain)
         .name = "flyrpc machines drain",
         .args_doc = "NAME",
         .doc = "Cordons a node's machines, or one machine, and moves their VMs elsewhere.\v"
-               "A moved allocation gets a new id, and keeps the conditions of its launch. App "
+               "Reservations stay, and the command names their owners and ends. "
+               "Any other allocation gets a new id, and keeps the conditions of its launch. App "
                "replicas are replaced with zero downtime, "
                "unless they stop first. Those with volumes move as in 'flyrpc volume move'. If a "
                "VM or a "

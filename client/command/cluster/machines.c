@@ -10,6 +10,8 @@
 #include "client/cli/machine_list.h"
 #include "client/cli/print.h"
 #include "client/command/cluster/machines_install.h"
+#include "client/lib/holders.h"
+#include "client/lib/output/holding.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
 #include "client/machines/remote.h"
@@ -22,7 +24,14 @@
 command_main command_cordon, command_drain, command_machines_apply, command_machines_export,
     command_uncordon;
 
-enum { KEY_REGION = 1, KEY_NAME, KEY_LIMIT, KEY_WHERE, HOST_TEXT_SIZE = 512 };
+enum {
+    KEY_REGION = 1,
+    KEY_NAME,
+    KEY_LIMIT,
+    KEY_WHERE,
+    HOST_TEXT_SIZE = 512,
+    OWNERS_TEXT_SIZE = 256
+};
 
 static const struct argp_option options[] = {
     {"region", KEY_REGION, "CODE", 0, "Filter by region", 0},
@@ -122,22 +131,72 @@ enum column {
     COLUMN_LABELS,
     COLUMN_HOST,
     COLUMN_CORDON,
+    COLUMN_OWNER,
+    COLUMN_ENDS,
     COLUMNS
 };
 
-static void add_row(struct table *table, const Fly__V1__Machine *m,
+static bool is_in_use(const Fly__V1__Machine *m)
+{
+    return m->memory_free_bytes < m->memory_bytes;
+}
+
+static struct machine_holders holders_on(const struct holders *holders, const Fly__V1__Machine *m)
+{
+    return is_in_use(m) ? holders_of(holders, m->slice, m->name) : (struct machine_holders){0};
+}
+
+/* "ana,ben" */
+static void owners_text(struct machine_holders holders, char out[static OWNERS_TEXT_SIZE])
+{
+    size_t used = 0;
+
+    fly_text_append(out, OWNERS_TEXT_SIZE, &used, "%s", holders.are_unknown ? "unknown" : "");
+    for (size_t i = 0; i < holders.count; i++) {
+        size_t first = 0;
+        while (strcmp(holders.vms[first]->subject, holders.vms[i]->subject) != 0) {
+            first++;
+        }
+        if (first == i) {
+            fly_text_append(out, OWNERS_TEXT_SIZE, &used, "%s%s", i > 0 ? "," : "",
+                            holders.vms[i]->subject);
+        }
+    }
+}
+
+/* The end of the reservation that lasts longest. */
+static void end_text(struct machine_holders holders, char out[static FLY_TIME_TEXT_SIZE])
+{
+    int64_t latest_ms = 0;
+
+    out[0] = '\0';
+    for (size_t i = 0; i < holders.count; i++) {
+        const int64_t end_ms = holding_end_ms(holders.vms[i]);
+        if ((end_ms != 0 ? end_ms : INT64_MAX) > latest_ms) {
+            latest_ms = end_ms != 0 ? end_ms : INT64_MAX;
+            (void)holding_end(holders.vms[i], out);
+        }
+    }
+}
+
+static void add_row(struct table *table, const Fly__V1__Machine *m, struct machine_holders holders,
                     const bool omitted[static COLUMNS])
 {
     const struct machine_room room = machine_room_text(m);
     char host[HOST_TEXT_SIZE] = "-";
     char cordon[MACHINE_CORDON_TEXT_SIZE];
-    const char *cells[COLUMNS] = {m->name,     m->region,  m->slice,  room.cores, room.memory,
-                                  state_of(m), m->address, m->labels, host,       cordon};
+    char owners[OWNERS_TEXT_SIZE];
+    char end[FLY_TIME_TEXT_SIZE];
+    const char *cells[COLUMNS] = {m->name,     m->region,   m->slice,   room.cores,
+                                  room.memory, state_of(m), m->address, m->labels,
+                                  host,        cordon,      owners,     end};
 
     if (m->host != NULL) {
         host_text(m->host, host, sizeof host);
     }
     (void)machine_cordon_text(m, cordon);
+    owners_text(holders, owners);
+    end_text(holders, end);
     for (size_t i = 0, count = 0; i < COLUMNS; i++) {
         cells[count] = cells[i];
         count += !omitted[i];
@@ -145,13 +204,24 @@ static void add_row(struct table *table, const Fly__V1__Machine *m,
     FLY_CHECK(table_add(table, cells));
 }
 
-static void put_table(const struct machine_list *shown)
+static bool has_holders(const struct machine_list *shown, const struct holders *holders)
 {
+    for (size_t i = 0; i < shown->count; i++) {
+        if (holders_on(holders, shown->machines[i]).count > 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void put_table(const struct machine_list *shown, const struct holders *holders)
+{
+    const bool is_reserved = has_holders(shown, holders);
     const bool details = machine_shows_details(shown->where) && has_details(shown);
-    const bool omitted[COLUMNS] = {[COLUMN_ADDRESS] = !details,
-                                   [COLUMN_LABELS] = !details,
-                                   [COLUMN_HOST] = !has_hosts(shown),
-                                   [COLUMN_CORDON] = !machine_list_shows_cordons(shown)};
+    const bool omitted[COLUMNS] = {
+        [COLUMN_ADDRESS] = !details,       [COLUMN_LABELS] = !details,
+        [COLUMN_HOST] = !has_hosts(shown), [COLUMN_CORDON] = !machine_list_shows_cordons(shown),
+        [COLUMN_OWNER] = !is_reserved,     [COLUMN_ENDS] = !is_reserved};
     struct table_column columns[COLUMNS] = {{"NAME", false},
                                             {"REGION", false},
                                             {"SLICE", false},
@@ -161,7 +231,9 @@ static void put_table(const struct machine_list *shown)
                                             {"ADDRESS", false},
                                             {"LABELS", false},
                                             {"HOST", false},
-                                            {"CORDON", false}};
+                                            {"CORDON", false},
+                                            {"OWNER", false},
+                                            {"ENDS", false}};
     size_t count = 0;
 
     for (size_t i = 0; i < COLUMNS; i++) {
@@ -169,24 +241,55 @@ static void put_table(const struct machine_list *shown)
         count += !omitted[i];
     }
     struct table *table = table_create(columns, count);
-    TABLE_RANK(table, "CORDON", "MEMORY FREE/TOTAL", "CORES FREE/TOTAL", "REGION", "LABELS",
-               "ADDRESS", "SLICE");
+    TABLE_RANK(table, "OWNER", "ENDS", "CORDON", "MEMORY FREE/TOTAL", "CORES FREE/TOTAL", "REGION",
+               "LABELS", "ADDRESS", "SLICE");
     table_set_content(table, "LABELS", TABLE_SENTENCES);
     table_set_content(table, "HOST", TABLE_EXPLANATIONS);
     table_set_content(table, "CORDON", TABLE_SENTENCES);
+    table_set_content(table, "OWNER", TABLE_SENTENCES);
+    table_set_content(table, "ENDS", TABLE_TIMES);
+    if (is_reserved) {
+        table_rank_strictly(table);
+    }
     machine_list_sort(shown->machines, shown->count);
     for (size_t i = 0; i < shown->count; i++) {
-        add_row(table, shown->machines[i], omitted);
+        add_row(table, shown->machines[i], holders_on(holders, shown->machines[i]), omitted);
     }
     table_finish(table, stdout);
 }
 
-static void put_json(const struct machine_list *shown)
+static void put_json(const struct machine_list *shown, const struct holders *holders)
 {
     for (size_t i = 0; i < shown->count; i++) {
-        command_put_json_element(shape_machine(shown->machines[i]), i);
+        json_t *object = shape_machine(shown->machines[i]);
+        holders_add_json(object, holders_on(holders, shown->machines[i]));
+        command_put_json_element(object, i);
     }
     command_end_json_elements(shown->count);
+}
+
+/* The state of an unreachable machine already says that its reservations are unknown. */
+static void fetch_holders(struct command *command, const char *region,
+                          const struct machine_list *shown, struct holders *holders)
+{
+    bool any_in_use = false;
+
+    for (size_t i = 0; i < shown->count; i++) {
+        any_in_use = any_in_use || is_in_use(shown->machines[i]);
+    }
+    if (any_in_use) {
+        holders_fetch(holders, &command->session, region,
+                      shown->count == 1 ? shown->machines[0]->name : "", HOLDERS_PAGE_MS);
+    }
+    for (size_t i = 0; i < shown->count; i++) {
+        const Fly__V1__Machine *m = shown->machines[i];
+        if (holders_on(holders, m).are_unknown && strcmp(m->state, "unreachable") != 0) {
+            command_say(command,
+                        "warning: cannot list the reservations of some machines, such as %s",
+                        m->name);
+            break;
+        }
+    }
 }
 
 static int list(int argc, char **argv)
@@ -195,6 +298,7 @@ static int list(int argc, char **argv)
     const struct command_spec spec = {
         .name = "flyrpc machines list",
         .doc = "Lists the machines and their free capacity, as known to the edge.\v"
+               "OWNER and ENDS say who has reserved a machine, and until when. "
                "A cordoned machine accepts no new VMs, and CORDON says who closed it and why. HOST "
                "describes a machine that runs a node; "
                "its free memory also reflects programs outside Flylight.",
@@ -203,19 +307,18 @@ static int list(int argc, char **argv)
         .user = &input,
     };
     struct machine_list shown = {0};
+    struct holders holders = {0};
     struct command command;
 
     command_begin(&command, &spec, argc, argv);
     memcpy(shown.where, input.where, sizeof shown.where);
     int code = machine_list_fetch(&command, input.region, input.prefix, input.limit, &shown);
-    if (code == EXIT_DONE && command.json) {
-        put_json(&shown);
-    } else if (code == EXIT_DONE) {
-        put_table(&shown);
-    }
     if (code == EXIT_DONE) {
+        fetch_holders(&command, input.region, &shown, &holders);
+        (command.json ? put_json : put_table)(&shown, &holders);
         code = machine_list_end(&command, &shown);
     }
+    holders_fini(&holders);
     machine_list_fini(&shown);
     return command_end(&command, code);
 }

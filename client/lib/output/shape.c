@@ -490,7 +490,10 @@ json_t *shape_vm(const Fly__V1__Vm *vm)
     if (vm->machine_address != NULL && vm->machine_address[0] != '\0') {
         put(&object, "machine_address", shape_text(vm->machine_address));
     }
-    put(&object, "created_at", time_of(vm->created_at_ms));
+    put(&object, "created_at", shape_time_or_null(vm->created_at_ms));
+    if (vm->replaced_by != NULL && vm->replaced_by[0] != '\0') {
+        put(&object, "replaced_by", shape_text(vm->replaced_by));
+    }
     if (vm->ends_at_ms != 0) {
         put(&object, "ends_at", time_of(vm->ends_at_ms));
     }

@@ -21,5 +21,8 @@ json_t *shape_error(const struct failure *failure)
                   "action", action_of(failure));
 
     shape_add_cause(error, failure_cause(failure));
+    if (failure->refusal != NULL && failure->refusal->replaced_by[0] != '\0') {
+        (void)json_object_set_new(error, "replaced_by", shape_text(failure->refusal->replaced_by));
+    }
     return json_pack("{s:o}", "error", error);
 }

@@ -1,0 +1,137 @@
+#include "client/lib/holders.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/lib/output/holding.h"
+#include "client/lib/output/shape.h"
+#include "fly/v1/edge.rpc.h"
+#include "proto/base/check.h"
+#include "proto/model/software.h"
+
+enum { PAGE_SIZE = 1000, PAGES_MAX = 250 };
+
+static int compare_place(const Fly__V1__Vm *vm, const char *slice, const char *machine)
+{
+    const int order = strcmp(vm->slice, slice);
+
+    return order != 0 ? order : strcmp(vm->machine, machine);
+}
+
+static int by_place(const void *a, const void *b)
+{
+    const Fly__V1__Vm *x = *(const Fly__V1__Vm *const *)a;
+    const Fly__V1__Vm *y = *(const Fly__V1__Vm *const *)b;
+    const int order = compare_place(x, y->slice, y->machine);
+
+    return order != 0 ? order : strcmp(x->id, y->id);
+}
+
+static void keep_page(struct holders *holders, struct rpc_reply *reply)
+{
+    const Fly__V1__ListReply *page = (const Fly__V1__ListReply *)reply->message;
+
+    holders->pages = reallocarray(holders->pages, holders->page_count + 1, sizeof *holders->pages);
+    holders->vms =
+        reallocarray(holders->vms, holders->count + page->n_vms + 1, sizeof(const Fly__V1__Vm *));
+    FLY_CHECK(holders->pages != NULL && holders->vms != NULL);
+    for (size_t i = 0; i < page->n_vms; i++) {
+        if (page->vms[i]->reserved) {
+            holders->vms[holders->count++] = page->vms[i];
+        }
+    }
+    holders->pages[holders->page_count] = (struct rpc_reply){0};
+    rpc_reply_move(&holders->pages[holders->page_count++], reply);
+}
+
+void holders_fetch(struct holders *holders, struct session *session, const char *region,
+                   const char *machine, int64_t page_ms)
+{
+    Fly__V1__ListRequest request = FLY__V1__LIST_REQUEST__INIT;
+    struct failure failure = {0};
+
+    /* A cluster with an older edge has no reservations, and that edge would list all VMs. */
+    enum fly_status status = session_need(session, SOFTWARE_SHARING >> 8, page_ms, &failure);
+    failure_fini(&failure);
+    *holders = (struct holders){.has_failed = status != FLY_OK && status != FLY_UNIMPLEMENTED};
+    request.reserved = true;
+    request.region = (char *)(uintptr_t)region;
+    request.machine = (char *)(uintptr_t)machine;
+    request.limit = PAGE_SIZE;
+    while (status == FLY_OK && (holders->page_count == 0 || request.after != 0)) {
+        struct rpc_reply reply = {0};
+        status = holders->page_count == PAGES_MAX
+                     ? FLY_RESOURCE_EXHAUSTED
+                     : session_call(session, &rpc_edge_list, &request.base, page_ms, &reply, NULL);
+        holders->has_failed = status != FLY_OK;
+        if (status == FLY_OK) {
+            request.after = ((const Fly__V1__ListReply *)reply.message)->next;
+            keep_page(holders, &reply);
+        }
+        rpc_reply_fini(&reply);
+    }
+    if (holders->count > 0) {
+        qsort(holders->vms, holders->count, sizeof(const Fly__V1__Vm *), by_place);
+    }
+}
+
+static bool is_silent(const struct holders *holders, const char *slice)
+{
+    for (size_t i = 0; i < holders->page_count; i++) {
+        const Fly__V1__ListReply *page = (const Fly__V1__ListReply *)holders->pages[i].message;
+        for (size_t k = 0; k < page->n_unreachable; k++) {
+            if (strcmp(page->unreachable[k], slice) == 0) {
+                return true;
+            }
+        }
+    }
+    return holders->has_failed;
+}
+
+struct machine_holders holders_of(const struct holders *holders, const char *slice,
+                                  const char *machine)
+{
+    size_t first = 0;
+    size_t count = 0;
+
+    for (size_t end = holders->count; first < end;) {
+        const size_t middle = first + (end - first) / 2;
+        if (compare_place(holders->vms[middle], slice, machine) < 0) {
+            first = middle + 1;
+        } else {
+            end = middle;
+        }
+    }
+    while (first + count < holders->count &&
+           compare_place(holders->vms[first + count], slice, machine) == 0) {
+        count++;
+    }
+    return count > 0 ? (struct machine_holders){.vms = holders->vms + first, .count = count}
+                     : (struct machine_holders){.are_unknown = is_silent(holders, slice)};
+}
+
+void holders_add_json(json_t *machine, struct machine_holders holders)
+{
+    if (holders.count == 0 && !holders.are_unknown) {
+        return;
+    }
+    json_t *array = holders.are_unknown ? json_null() : json_array();
+    for (size_t i = 0; i < holders.count; i++) {
+        const Fly__V1__Vm *vm = holders.vms[i];
+        (void)json_array_append_new(
+            array, json_pack("{s:o,s:o,s:o,s:o,s:b,s:b}", "id", shape_text(vm->id), "name",
+                             shape_text(vm->name), "subject", shape_text(vm->subject), "ends_at",
+                             shape_time_or_null(holding_end_ms(vm)), "whole_machine",
+                             vm->whole_machine, "held", vm->held));
+    }
+    (void)json_object_set_new(machine, "reservations", array);
+}
+
+void holders_fini(struct holders *holders)
+{
+    for (size_t i = 0; i < holders->page_count; i++) {
+        rpc_reply_fini(&holders->pages[i]);
+    }
+    free(holders->pages);
+    free(holders->vms);
+}
