@@ -199,8 +199,11 @@ struct guard_report hold_guard_wait(int64_t until_ms)
     if (guard.terminal >= 0) {
         restore_terminal(&report);
     }
+    /* The other signals must not prevent the release. A hangup often comes twice. */
     for (size_t i = 0; i < FLY_ARRAY_COUNT(taken); i++) {
-        (void)sigaction(taken[i], &guard.before[i], NULL);
+        if (taken[i] == SIGINT || taken[i] == SIGTERM || taken[i] == SIGTSTP) {
+            (void)sigaction(taken[i], &guard.before[i], NULL);
+        }
     }
     return report;
 }

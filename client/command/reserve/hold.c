@@ -17,8 +17,10 @@
 #include "client/command/reserve/reserved_text.h"
 #include "client/command/vm/launch.h"
 #include "client/lib/config/context_renew.h"
+#include "proto/auth/token_chain.h"
 #include "proto/base/clock.h"
 #include "proto/base/program.h"
+#include "proto/base/time.h"
 
 enum {
     PATIENCE_MS = 30000, /* of the first renewal and the release; enough for a takeover */
@@ -29,22 +31,30 @@ struct hold {
     struct command *command;
     struct leases leases;
     char last_failure[RPC_TEXT_SIZE]; /* empty: the last renewal succeeded */
+    bool lacks_token;                 /* which was the reason for that failure */
     bool has_warned;
     bool has_explained;
 };
 
 static int fatal_signal; /* of the command; 0: it has exited */
 
-/* Makes the calls that are due until each has succeeded once, and returns whether they have. */
+static bool needs_no_call(const struct leases *leases)
+{
+    const struct hold_grant grant = leases_grant(leases);
+
+    return leases->releases
+               ? leases_due_ms(leases) == INT64_MAX
+               : leases->cause != HOLD_RUNNING || hold_notice_ms(&grant) > fly_clock_boot_ms();
+}
+
+/* Returns whether all VMs are released, or it is certain whether the command may start. */
 static bool call_patiently(struct leases *leases, int64_t until_ms)
 {
     const int64_t most_ms = fly_clock_boot_ms() + PATIENCE_MS;
 
     for (;;) {
         leases_pass(leases);
-        const bool is_done =
-            leases->releases ? leases_due_ms(leases) == INT64_MAX
-                             : leases_grant(leases).until_ms != 0 || leases->cause != HOLD_RUNNING;
+        const bool is_done = needs_no_call(leases);
         const int64_t due_ms = leases_due_ms(leases);
         if (is_done || due_ms >= until_ms || due_ms >= most_ms ||
             leases->failure.status == FLY_PERMISSION_DENIED ||
@@ -62,7 +72,7 @@ static void release(struct hold *hold)
     (void)session_resume();
     hold->command->session.stop_fd = -1;
     leases_begin_release(leases);
-    if (!call_patiently(leases, until_ms)) {
+    if (!call_patiently(leases, until_ms) && leases->failure.status != FLY_NOT_FOUND) {
         command_say(hold->command,
                     "warning: cannot release the reservation, which ends within %u s: %s",
                     leases->lease_s, leases->failure.message);
@@ -84,7 +94,7 @@ static void renew(struct hold *hold)
         if (hold->has_warned && !hold->has_explained) {
             command_say(hold->command, "the reservation is renewed again");
         }
-        hold->has_warned = false;
+        hold->has_warned = hold->lacks_token = false;
         hold->last_failure[0] = '\0';
         context_renew(&hold->command->settings, hold->command->session.ca_pem);
     } else if (leases->failure.status != FLY_CANCELLED) { /* by a report of the guard */
@@ -96,6 +106,7 @@ static void renew(struct hold *hold)
                         (long long)(left_ms + 999) / 1000, leases->failure.message);
             hold->has_warned = true;
         }
+        hold->lacks_token = leases->failure.status == FLY_UNAUTHENTICATED;
         (void)fly_copy_string(hold->last_failure, sizeof hold->last_failure,
                               leases->failure.message);
     }
@@ -121,7 +132,10 @@ static void explain(struct hold *hold, enum hold_cause cause, const char *result
         command_say(command, "%s: the reservation was not renewed in time: %s", result,
                     hold->last_failure[0] != '\0' ? hold->last_failure
                                                   : "flyrpc was suspended, or got no answer");
-        command_say(command, "hint: a longer --lease outlasts a longer interruption");
+        command_say(command, "hint: %s",
+                    hold->lacks_token
+                        ? "use a token that outlasts the command, or renew it in a --token-file"
+                        : "a longer --lease outlasts a longer interruption");
     } else if (cause == HOLD_ABANDONED) {
         command_say(command, "%s: the process that guards it was killed", result);
     } else {
@@ -172,12 +186,29 @@ static int run_program(struct hold *hold)
     return code_of(report.cause, report.status);
 }
 
+static void warn_of_expiry(const struct command *command, const Fly__V1__Vm *vm)
+{
+    const struct settings *settings = &command->settings;
+    const bool may_change = settings->token_file[0] != '\0' || settings->context[0] != '\0' ||
+                            settings->token_source == SETTINGS_FROM_OWN_NODE;
+    struct token_claims claims;
+    char time[FLY_TIME_TEXT_SIZE];
+
+    if (!may_change && token_claims_peek(settings->token, &claims) &&
+        claims.expires_ms < vm->limit_at_ms) {
+        fly_time_format(claims.expires_ms, time);
+        command_say(command, "warning: your token expires at %s, which also ends the reservation",
+                    time);
+    }
+}
+
 /* Standard output belongs to the command, unless the user has asked for JSON. */
 static bool announce(const struct leases *leases, const struct launch_input *input,
                      const struct launching_result *result)
 {
     struct command *command = leases->command;
 
+    warn_of_expiry(command, leases->all[0].vm);
     if (command->json) {
         return launch_put(command, input, result) == EXIT_DONE && fly_program_flush();
     }
@@ -191,6 +222,19 @@ static bool announce(const struct leases *leases, const struct launch_input *inp
     return true;
 }
 
+static int put_unrenewed(const struct command *command, struct failure *failure)
+{
+    command_say(command, "the command has not run");
+    if (session_interrupted() || failure->status == FLY_OK) {
+        failure_fini(failure);
+        (void)failure_set(failure, FLY_UNAVAILABLE,
+                          session_interrupted() ? "interrupted"
+                                                : "renewals take too long for this --lease");
+        failure->sent = true;
+    }
+    return command_fail(command, failure);
+}
+
 static int hold_granted(struct command *command, const struct launch_input *input,
                         const struct launching_result *result)
 {
@@ -199,12 +243,7 @@ static int hold_granted(struct command *command, const struct launch_input *inpu
 
     leases_init(&hold.leases, command, result, input->lease_s);
     if (!call_patiently(&hold.leases, INT64_MAX) || session_interrupted()) {
-        if (session_interrupted()) {
-            failure_fini(&hold.leases.failure);
-            (void)failure_set(&hold.leases.failure, FLY_CANCELLED, "interrupted");
-        }
-        command_say(command, "the command has not run");
-        code = command_fail(command, &hold.leases.failure);
+        code = put_unrenewed(command, &hold.leases.failure);
     } else if (hold.leases.cause != HOLD_RUNNING) {
         explain(&hold, hold.leases.cause, "the command has not run");
         code = code_of(hold.leases.cause, 0);

@@ -14,6 +14,7 @@
 #include "client/cli/absent_peer.h"
 #include "client/cli/cluster_version.h"
 #include "client/cli/dispatch.h"
+#include "client/cli/label_note.h"
 #include "client/cli/print.h"
 #include "client/command/vm/launch_many.h"
 #include "client/command/vm/launch_room.h"
@@ -346,7 +347,7 @@ static const Fly__V1__Vm *find_unconfirmed(const struct launching_spec *spec,
 {
     for (size_t i = 0; launching_vm(result, i) != NULL; i++) {
         const Fly__V1__Vm *vm = launching_vm(result, i);
-        if (vm->state == FLY__V1__VM_STATE__VM_STATE_STARTED && !launching_confirms(spec, vm)) {
+        if (vm->state != FLY__V1__VM_STATE__VM_STATE_DESTROYED && !launching_confirms(spec, vm)) {
             return vm;
         }
     }
@@ -407,6 +408,7 @@ int launch_perform(struct command *command, struct launch_input *input, launch_g
     launch_when_room(input, command, &launch, &result);
     if (result.end == OUTCOME_OK) {
         const Fly__V1__Vm *plain = find_unconfirmed(&launch, &result);
+        label_note_say(command, input->labels, input->where);
         code = plain != NULL ? put_unconfirmed(command, &result, plain)
                              : granted(command, input, &result);
     } else if (result.end == OUTCOME_UNKNOWN) {
