@@ -440,6 +440,9 @@ json_t *shape_slice(const Fly__V1__SliceInfo *slice)
     put(&object, "cores_free", number(slice->cores_free));
     put(&object, "memory_total_bytes", number(slice->memory_total_bytes));
     put(&object, "memory_free_bytes", number(slice->memory_free_bytes));
+    put(&object, "node", shape_text_or_null(slice->node));
+    put(&object, "retired", json_boolean(slice->retired));
+    put(&object, "left_behind", json_boolean(slice->left_behind));
     return object;
 }
 

@@ -1,0 +1,125 @@
+#include "client/command/cluster/doctor_slices.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "fly/v1/admin.rpc.h"
+#include "fly/v1/edge.rpc.h"
+
+enum {
+    LOOK_MS = 5000,
+    PAGE_SIZE = 1000,
+    LONG_MS = 3600000, /* an allocation that ends sooner frees its machine soon enough */
+    MACHINES_MAX = 16, /* that get a finding each, and cost a call each */
+};
+
+static void report_left_behind(struct doctor *d, const Fly__V1__SliceInfo *slice)
+{
+    char fix[DOCTOR_TEXT_SIZE];
+
+    (void)snprintf(fix, sizeof fix, "flyrpc machines remove %s", slice->slice);
+    doctor_put(d, FINDING_SLICE_LEFT_BEHIND, slice->slice,
+               doctor_text(d,
+                           "the slice %s has %u machine%s, but belongs to no known node: a removal "
+                           "or a revocation has left it behind",
+                           slice->slice, slice->machines, slice->machines == 1 ? "" : "s"),
+               fix);
+}
+
+static bool is_retired(const Fly__V1__SlicesReply *all, const char *slice)
+{
+    for (size_t i = 0; i < all->n_slices; i++) {
+        if (all->slices[i]->retired && strcmp(all->slices[i]->slice, slice) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The VM that ends last, if that is not soon. */
+static const Fly__V1__Vm *find_long(const Fly__V1__ListReply *page, int64_t wall_ms)
+{
+    const Fly__V1__Vm *last = NULL;
+
+    for (size_t i = 0; i < page->n_vms; i++) {
+        const Fly__V1__Vm *vm = page->vms[i];
+        if (vm->state != FLY__V1__VM_STATE__VM_STATE_DESTROYED &&
+            (last == NULL || vm->ends_at_ms == 0 ||
+             (last->ends_at_ms != 0 && vm->ends_at_ms > last->ends_at_ms))) {
+            last = vm;
+        }
+    }
+    return last != NULL && (last->ends_at_ms == 0 || last->ends_at_ms > wall_ms + LONG_MS) ? last
+                                                                                           : NULL;
+}
+
+/* Returns whether there was a finding. */
+static bool check_machine(struct doctor *d, const Fly__V1__Machine *m)
+{
+    struct session *session = &d->command->session;
+    Fly__V1__ListRequest request = FLY__V1__LIST_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    const Fly__V1__Vm *vm = NULL;
+
+    request.machine = m->name;
+    request.limit = PAGE_SIZE;
+    if (session_call(session, &rpc_edge_list, &request.base, LOOK_MS, &reply, NULL) == FLY_OK) {
+        vm = find_long((const Fly__V1__ListReply *)reply.message, session_wall_ms(session));
+    }
+    if (vm != NULL) {
+        doctor_put(d, FINDING_MACHINE_IDLE, m->name,
+                   doctor_text(d,
+                               "%u of the %u cores of %s are idle: its peer was removed, so it "
+                               "takes no VMs until it is empty, and the allocation %s of %s %s. "
+                               "Its owner can destroy it and launch it again",
+                               m->cores_free, m->cores, m->name, vm->id, vm->subject,
+                               vm->ends_at_ms == 0 ? "has no end" : "lasts over an hour"),
+                   NULL);
+    }
+    rpc_reply_fini(&reply);
+    return vm != NULL;
+}
+
+static void check_retired(struct doctor *d, const Fly__V1__SlicesReply *all,
+                          const struct machine_list *list)
+{
+    size_t found = 0;
+    size_t further = 0;
+
+    for (size_t i = 0; i < list->count; i++) {
+        const Fly__V1__Machine *m = list->machines[i];
+        if (m->cores_free == 0 || m->memory_free_bytes == 0 ||
+            m->memory_free_bytes == m->memory_bytes || !is_retired(all, m->slice)) {
+            continue;
+        }
+        if (found < MACHINES_MAX) {
+            found += check_machine(d, m);
+        } else {
+            further++;
+        }
+    }
+    if (further > 0) {
+        doctor_put(
+            d, FINDING_MACHINE_IDLE, NULL,
+            doctor_text(d, "further machines of removed peers that are partly idle: %zu", further),
+            "flyrpc cluster slice list");
+    }
+}
+
+void doctor_check_slices(struct doctor *d, const struct machine_list *list)
+{
+    const Fly__V1__SlicesRequest request = FLY__V1__SLICES_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+
+    if (session_call(&d->command->session, &rpc_admin_slices, &request.base, LOOK_MS, &reply,
+                     NULL) == FLY_OK) {
+        const Fly__V1__SlicesReply *all = (const Fly__V1__SlicesReply *)reply.message;
+        for (size_t i = 0; i < all->n_slices; i++) {
+            if (all->slices[i]->left_behind) {
+                report_left_behind(d, all->slices[i]);
+            }
+        }
+        check_retired(d, all, list);
+    }
+    rpc_reply_fini(&reply);
+}
