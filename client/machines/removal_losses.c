@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "client/lib/app_groups.h"
+#include "client/lib/output/holding.h"
 #include "client/lib/output/old_copy.h"
 #include "client/machines/removal_plan.h"
 #include "proto/base/check.h"
@@ -280,7 +281,12 @@ static void audit_releases(const struct audit *a)
 
 static void add_vm(const struct audit *a, const Fly__V1__Vm *vm, bool will_drain)
 {
-    if (!will_drain || vm->workload.len > 0) {
+    char holding[HOLDING_TEXT_SIZE];
+
+    if (vm->reserved) {
+        losses_add(a->losses, "vm", NULL, vm->id, "%.350s, which cannot move",
+                   holding_text(vm, holding));
+    } else if (!will_drain || vm->workload.len > 0) {
         losses_add(a->losses, "vm", NULL, vm->id, "the VM %s of %s, which cannot move",
                    vm->name[0] != '\0' ? vm->name : vm->id, vm->subject);
     }

@@ -351,7 +351,6 @@ static void drain_init(struct drain *d, struct command *command, const char *nam
         {"VM", false}, {"NAME", false}, {"SUBJECT", false}, {"MACHINE", false}, {"RESULT", false}};
 
     *d = (struct drain){.command = command,
-                        .host_leaves = d->host_leaves,
                         .machine = name,
                         .table = table_create(columns, FLY_ARRAY_COUNT(columns)),
                         .array = json_array()};
@@ -389,23 +388,6 @@ static void drain_fini(struct drain *d)
     explicit_bzero(d->token, sizeof d->token);
     table_destroy(d->table);
     json_decref(d->array);
-}
-
-int drain_node(struct command *command, const char *name)
-{
-    static struct drain d;
-
-    d.host_leaves = true;
-    int code = drain_vms(&d, command, name, NULL);
-
-    if (json_array_size(d.array) > 0) {
-        table_print(d.table, stderr);
-    }
-    code = code == EXIT_DONE
-               ? vacate_host(command, name, (uint32_t)strtoul(d.slice, NULL, 16), &d.copies_stay)
-               : code;
-    drain_fini(&d);
-    return code;
 }
 
 int drain_slice(struct command *command, const char *slice, struct drain_limits limits)

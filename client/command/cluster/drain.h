@@ -4,9 +4,6 @@
 
 #include "client/cli/command.h"
 
-/* Moves what can move, and reports on stderr. The exit code is no error if something stays. */
-int drain_node(struct command *command, const char *name);
-
 struct drain_limits {
     const char *host; /* the slice's node, whose standbys move too; NULL: it does not run */
     bool (*stays)(const void *user, const Fly__V1__Vm *vm); /* NULL: every VM should move */

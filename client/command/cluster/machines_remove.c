@@ -182,7 +182,7 @@ static void report(const struct removal *removal, bool removed)
         const bool retires =
             removed ? removal->retires
                     : removal_slice_fate(&removal->survey.cluster, &removal->node) == SLICE_RETIRED;
-        command_put_json(json_pack("{s:o,s:b,s:b,s:s?}", "node", shape_text(name), "removed",
+        command_put_json(json_pack("{s:o,s:b,s:b,s:s*}", "node", shape_text(name), "removed",
                                    removed, "uninstalled", removal->has_uninstalled,
                                    "retired_slice", retires ? removal->node.slice : NULL));
     } else if (removed) {

@@ -26,11 +26,6 @@ enum {
     PAUSE_MS = 500,
 };
 
-bool removal_accepts(const struct removal *r, const struct loss *loss)
-{
-    return json_object_get(r->accepted, loss->name) != NULL;
-}
-
 /* --- calls --- */
 
 static enum fly_status from_failure(enum fly_status status, struct failure *failure,

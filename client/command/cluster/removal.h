@@ -40,7 +40,11 @@ struct removal {
 /* Finds the node and its losses, and changes nothing. */
 enum fly_status removal_prepare(struct removal *removal, struct fly_error *error);
 enum fly_status removal_run(struct removal *removal, struct fly_error *error);
-bool removal_accepts(const struct removal *removal, const struct loss *loss);
 void removal_fini(struct removal *removal);
+
+static inline bool removal_accepts(const struct removal *removal, const struct loss *loss)
+{
+    return json_object_get(removal->accepted, loss->name) != NULL;
+}
 
 #endif
