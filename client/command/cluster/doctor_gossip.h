@@ -1,4 +1,4 @@
-/* doctor_gossip - reports the nodes between which TCP works and UDP does not. */
+/* doctor_gossip - reports the nodes that are too far away, or that only TCP reaches. */
 #ifndef FLY_CLIENT_COMMAND_CLUSTER_DOCTOR_GOSSIP_H
 #define FLY_CLIENT_COMMAND_CLUSTER_DOCTOR_GOSSIP_H
 
