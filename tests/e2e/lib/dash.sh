@@ -18,6 +18,17 @@ call() {
     : >"$out"
     http=$("${dash_at[@]}" curl -sS --max-time "${dash_s:-20}" -X "$method" -o "$out" -D "$tmp/headers" -w '%{http_code}' \
         ${dash_ca:+--cacert "$dash_ca" --connect-to "$dash_to"} "$@" "$dash_url$path" 2>"$err") || http=000
+    [ "$http" = 000 ] || record_response "$method" "$path"
+}
+
+# record_response METHOD PATH - for check_responses.py. It starts no process, because scripts poll.
+record_response() {
+    local line media='' body=''
+    while IFS=$'\r' read -r line; do
+        [[ ${line,,} != content-type:* ]] || media=${line#*: }
+    done <"$tmp/headers"
+    [[ $media != application/json* ]] || IFS= read -rd '' body <"$out" || true
+    printf '%s\0' "$1" "$2" "$http" "$media" "$body" >>"$FLY_RESPONSES"
 }
 
 # dash METHOD PATH [CURL ARGUMENTS] - with the token of `use` or `use_edges`

@@ -43,6 +43,8 @@ export FLYNODE_GRPC=off FLYNODE_NNG=off FLYNODE_NAMES=off
 export FLYNODE_MEMBERS=0
 # Nodes with this file's name in FLYNODE_STORE_TRIGGER move their slices into etcd once it exists, and not after a minute.
 store_trigger=$tmp/store-trigger
+# HTTP helpers record their responses here, and the script fails at its end unless they match docs/openapi.json.
+export FLY_RESPONSES=$tmp/responses
 out=$tmp/out
 err=$tmp/err
 : >"$out"
@@ -68,6 +70,9 @@ cleanup() {
     # shellcheck disable=SC2046
     kill -KILL $(jobs -p) 2>/dev/null
     wait 2>/dev/null
+    if [ "$code" -eq 0 ] && [ -s "$FLY_RESPONSES" ]; then
+        python3 "$root/tests/e2e/lib/check_responses.py" "$root/docs/openapi.json" "$FLY_RESPONSES" || code=1
+    fi
     [ ! -e "$tmp/mounts" ] || xargs umount -l <"$tmp/mounts" 2>/dev/null
     rm -rf "${TMPDIR:-/tmp}/fly-ports-$(id -u)"/*."$$"
     if [ -n "${FLY_KEEP:-}" ] && [ "$code" -ne 0 ]; then
