@@ -204,7 +204,8 @@ static void restore_regions(struct restoring *r)
 
 static bool has_limit(const Fly__V1__Quota *q)
 {
-    return q->max != NULL && (q->max->vms != 0 || q->max->cores != 0 || q->max->memory_bytes != 0);
+    return q->max_ttl_s != 0 || (q->max != NULL && (q->max->vms != 0 || q->max->cores != 0 ||
+                                                    q->max->memory_bytes != 0));
 }
 
 static void restore_quotas(struct restoring *r)

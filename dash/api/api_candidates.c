@@ -12,14 +12,21 @@ enum { CORES_MAX = 1024, COUNT_MAX = 1000, NUMBER_SIZE = 24 };
 #define MEMORY_MAX UINT64_C(64000000000000)
 
 /* False: answered. */
-static bool take_choices(struct http_call *call, const char *program, const char *packing,
-                         Fly__V1__CandidatesRequest *request)
+static bool take_flag(struct http_call *call, const char *name, const char *text,
+                      protobuf_c_boolean *out)
 {
-    request->program = strcmp(program, "true") == 0;
-    if (!request->program && program[0] != '\0' && strcmp(program, "false") != 0) {
-        api_refuse_input(call, "", "program must be true or false");
+    *out = strcmp(text, "true") == 0;
+    if (!*out && text[0] != '\0' && strcmp(text, "false") != 0) {
+        api_refuse_input(call, "", "%s must be true or false", name);
         return false;
     }
+    return true;
+}
+
+/* False: answered. */
+static bool take_packing(struct http_call *call, const char *packing,
+                         Fly__V1__CandidatesRequest *request)
+{
     if (strcmp(packing, "binpack") == 0) {
         request->packing = FLY__V1__PACKING__PACKING_BINPACK;
     } else if (packing[0] != '\0' && strcmp(packing, "spread") != 0) {
@@ -40,11 +47,18 @@ void api_get_candidates(struct api *api, struct http_call *call, const char *res
     char packing[NUMBER_SIZE] = "";
     char arch[FLY_ARCH_SIZE] = "";
     char where[FLY_WHERE_SIZE] = "";
-    const struct api_param params[] = {
-        {"region", region, sizeof region},    {"cores", cores, sizeof cores},
-        {"memory", memory, sizeof memory},    {"count", count, sizeof count},
-        {"program", program, sizeof program}, {"packing", packing, sizeof packing},
-        {"arch", arch, sizeof arch},          {"where", where, sizeof where}};
+    char whole[NUMBER_SIZE] = "";
+    char devices[DEVICE_COUNTS_SIZE] = "";
+    const struct api_param params[] = {{"region", region, sizeof region},
+                                       {"cores", cores, sizeof cores},
+                                       {"memory", memory, sizeof memory},
+                                       {"count", count, sizeof count},
+                                       {"program", program, sizeof program},
+                                       {"packing", packing, sizeof packing},
+                                       {"arch", arch, sizeof arch},
+                                       {"where", where, sizeof where},
+                                       {"whole_machine", whole, sizeof whole},
+                                       {"devices", devices, sizeof devices}};
     uint64_t core_count = 0;
     uint64_t limit = 0;
 
@@ -53,10 +67,16 @@ void api_get_candidates(struct api *api, struct http_call *call, const char *res
         !api_param_number(call, "cores", cores, 1, CORES_MAX, &core_count) ||
         !api_param_number(call, "memory", memory, MEMORY_MIN, MEMORY_MAX, &request.memory_bytes) ||
         !api_param_number(call, "count", count, 1, COUNT_MAX, &limit) ||
-        !take_choices(call, program, packing, &request) || !api_check_where(api, call, where)) {
+        !take_flag(call, "program", program, &request.program) ||
+        !take_flag(call, "whole_machine", whole, &request.whole_machine) ||
+        !take_packing(call, packing, &request) || !api_check_where(api, call, where)) {
         return;
     }
-    if (cores[0] == '\0' || memory[0] == '\0') {
+    if (devices[0] != '\0' && !request.whole_machine) { /* the defaults of a launch */
+        request.memory_bytes = memory[0] != '\0' ? request.memory_bytes : MEMORY_MIN;
+        request.reserved_memory_bytes = cores[0] != '\0' ? 0 : request.memory_bytes;
+        core_count = cores[0] != '\0' ? core_count : 1;
+    } else if (!request.whole_machine && (cores[0] == '\0' || memory[0] == '\0')) {
         api_refuse_input(call, "/v1/candidates?region=SIN&cores=4&memory=6000000000",
                          "%s is missing", cores[0] == '\0' ? "cores" : "memory");
         return;
@@ -64,6 +84,7 @@ void api_get_candidates(struct api *api, struct http_call *call, const char *res
     request.region = region;
     request.arch = arch;
     request.where = where;
+    request.devices = devices;
     request.cores = (uint32_t)core_count;
     request.count = (uint32_t)limit;
     api_forward(api, call, &rpc_edge_candidates, &request.base, shape_candidates);

@@ -8,6 +8,7 @@
 #include "dash/api/api_key.h"
 #include "dash/api/conditions.h"
 #include "dash/api/launch_order.h"
+#include "dash/api/lifetime.h"
 #include "proto/base/append.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -90,29 +91,11 @@ static bool take_candidates(struct http_call *call, const json_t *value,
     return true;
 }
 
-static bool take_ttl(struct http_call *call, const json_t *value, uint32_t *out)
-{
-    int64_t seconds = json_integer_value(value);
-    int64_t ms = 0;
-
-    if (json_is_string(value) && fly_duration_parse(json_string_value(value), &ms) &&
-        ms % 1000 == 0) {
-        seconds = ms / 1000;
-    }
-    if (seconds < 1 || seconds > WORKLOAD_TTL_MAX_S) {
-        api_refuse_input(call, "for example, 600 or \"10m\"",
-                         "ttl must be whole seconds, from 1 second to 366 days");
-        return false;
-    }
-    *out = (uint32_t)seconds;
-    return true;
-}
-
 static bool take_choice(struct http_call *call, const char *name, const json_t *value,
                         struct launch_choices *out)
 {
     if (strcmp(name, "ttl") == 0) {
-        return take_ttl(call, value, &out->ttl_s);
+        return api_take_seconds(call, name, value, WORKLOAD_TTL_MAX_S, &out->ttl_s);
     }
     if (strcmp(name, "count") == 0) {
         uint64_t count = 0;
@@ -121,11 +104,19 @@ static bool take_choice(struct http_call *call, const char *name, const json_t *
         return good;
     }
     if (strcmp(name, "partial") == 0) {
-        out->partial = json_is_true(value);
-        if (!json_is_boolean(value)) {
-            api_refuse_input(call, "", "partial must be true or false");
-        }
-        return json_is_boolean(value);
+        return api_take_flag(call, name, value, &out->partial);
+    }
+    if (strcmp(name, "whole_machine") == 0) {
+        return api_take_flag(call, name, value, &out->whole_machine);
+    }
+    if (strcmp(name, "reserved") == 0) {
+        return api_take_flag(call, name, value, &out->reserved);
+    }
+    if (strcmp(name, "lease") == 0) {
+        return api_take_seconds(call, name, value, FLY_LEASE_MAX_S, &out->lease_s);
+    }
+    if (strcmp(name, "devices") == 0) {
+        return api_take_list(call, name, value, out->devices, sizeof out->devices);
     }
     if (strcmp(name, "labels") == 0) {
         return api_take_labels(call, name, value, out->labels);
@@ -138,7 +129,8 @@ static bool take_choice(struct http_call *call, const char *name, const json_t *
     }
     api_refuse_input(call,
                      "valid fields: region, cores, memory, name, packing, useless, latitude, "
-                     "longitude, candidates, ttl, labels, count, partial, where, not_with",
+                     "longitude, candidates, ttl, labels, count, partial, where, not_with, "
+                     "whole_machine, reserved, lease, devices",
                      "unknown field '%.64s' in the launch request", name);
     return false;
 }
@@ -213,12 +205,18 @@ static bool check_order(struct http_call *call, const json_t *object, struct ord
     static const char *const needed[] = {"region", "cores", "memory"};
     bool latitude = json_object_get(object, "latitude") != NULL;
     bool longitude = json_object_get(object, "longitude") != NULL;
-    const bool anywhere = order->candidates.count > 0 && json_object_get(object, "region") == NULL;
+    const struct launch_choices *choices = &order->choices;
+    const bool needs_no_size = choices->whole_machine || choices->devices[0] != '\0';
+    const bool anywhere = (order->candidates.count > 0 || needs_no_size || choices->reserved) &&
+                          json_object_get(object, "region") == NULL;
 
     if (anywhere) {
         (void)fly_copy_string(order->region, sizeof order->region, "any");
     }
-    for (size_t i = anywhere ? 1 : 0; i < FLY_ARRAY_COUNT(needed); i++) {
+    if (!choices->whole_machine && needs_no_size && order->need.memory_bytes == 0) {
+        order->need.memory_bytes = MEMORY_MIN; /* and without `cores` it shares the CPU */
+    }
+    for (size_t i = anywhere ? 1 : 0; i < (needs_no_size ? 1 : FLY_ARRAY_COUNT(needed)); i++) {
         const bool optional = order->need.runs && strcmp(needed[i], "cores") == 0;
         if (!optional && json_object_get(object, needed[i]) == NULL) {
             api_refuse_input(call, "{\"region\": \"SIN\", \"cores\": 4, \"memory\": 6000000000}",
@@ -228,6 +226,11 @@ static bool check_order(struct http_call *call, const json_t *object, struct ord
     }
     order->near = strcasecmp(order->region, "near") == 0;
     order->placed = latitude;
+    if (order->near && needs_no_size) {
+        api_refuse_input(call, "omit the region, or name one",
+                         "region \"near\" cannot be combined with whole_machine or devices");
+        return false;
+    }
     if (latitude != longitude || (latitude && !order->near)) {
         api_refuse_input(
             call, "set both fields and region \"near\", or omit both fields",

@@ -38,6 +38,10 @@ static void run_launch(struct task *task, struct session *session)
         .labels = task->choices.labels,
         .where = task->choices.conditions.where,
         .not_with = task->choices.conditions.not_with,
+        .whole_machine = task->choices.whole_machine,
+        .reserves = task->choices.reserved,
+        .lease_s = task->choices.lease_s,
+        .devices = task->choices.devices,
         .workload = task->useless ? pack_useless(workload) : (struct fly_bytes){0},
         .key_given = task->key_given,
         .key = task->key,
@@ -45,7 +49,8 @@ static void run_launch(struct task *task, struct session *session)
 
     bool reserved = false;
 
-    if (task->cores == 0) { /* it shares the CPU, and so fits on a host without a free core */
+    if (task->cores == 0 &&
+        !spec.whole_machine) { /* it shares the CPU, and so fits on a host without a free core */
         spec.cores = 1;
         spec.reservation.memory_bytes = task->memory_bytes;
     }

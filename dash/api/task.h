@@ -11,6 +11,7 @@
 #include "client/lib/output/shape_reply.h"
 #include "dash/api/api_internal.h"
 #include "proto/auth/token.h"
+#include "proto/model/devices.h"
 #include "proto/model/region_list.h"
 
 /* The optional fields of a launch. */
@@ -20,6 +21,10 @@ struct launch_choices {
     bool partial;
     char labels[FLY_LABELS_SIZE];
     struct vm_conditions conditions;
+    bool whole_machine;
+    bool reserved;
+    uint32_t lease_s;
+    char devices[DEVICE_COUNTS_SIZE];
 };
 
 struct task {

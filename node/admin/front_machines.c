@@ -156,7 +156,8 @@ static bool read_slice(struct page *page, uint32_t tag, uint64_t *at)
             const struct cordon_note note = note_of(page, tag, &m);
             const size_t noted = strlen(note.author) + strlen(note.reason);
             page->bytes += MACHINE_BYTES_MAX - sizeof m.name + strlen(m.name) + 1 +
-                           (details > 0 ? 2 * 5 + details : 0) + (noted > 0 ? 2 * 5 + noted : 0);
+                           (details > 0 ? 2 * 5 + details : 0) + (noted > 0 ? 2 * 5 + noted : 0) +
+                           (devices_given(&m.devices) ? 2 * (5 + DEVICE_COUNTS_SIZE) : 0);
         }
     }
     return true;
@@ -234,11 +235,13 @@ static void send_page(struct front *f, struct rpc_call *call, const struct page 
     Fly__V1__Machine **pointers = calloc(page->count + 1, sizeof *pointers);
     char(*slices)[SLICE_TEXT_SIZE] = calloc(page->count + 1, sizeof *slices);
     char(*addresses)[FLY_MACHINE_ADDRESS_SIZE] = calloc(page->count + 1, sizeof *addresses);
+    struct device_texts *devices = calloc(page->count + 1, sizeof *devices);
     char cursor[CURSORS_TEXT_SIZE];
     struct slice_texts unheard;
     struct absent_peers absent;
 
-    FLY_CHECK(machines != NULL && pointers != NULL && slices != NULL && addresses != NULL);
+    FLY_CHECK(machines != NULL && pointers != NULL && slices != NULL && addresses != NULL &&
+              devices != NULL);
     for (uint32_t i = 0; i < page->count; i++) {
         struct catalog_machine *m = &page->machines[i];
         slice_format(page->slices[i], slices[i]);
@@ -264,6 +267,10 @@ static void send_page(struct front *f, struct rpc_call *call, const struct page 
         machines[i].cores_free = (uint32_t)(status.millicores_free / MILLICORES);
         machines[i].extra_millicores_free = (uint32_t)(status.millicores_free % MILLICORES);
         machines[i].memory_free_bytes = status.memory_free_bytes;
+        if (status.memory_free_bytes == 0) { /* no VM can get them */
+            devices_set_free(&m->devices, false);
+        }
+        DEVICE_TEXTS_SET(&machines[i], &devices[i], &m->devices);
         pointers[i] = &machines[i];
     }
     struct host_message *hosts = fill_hosts(f, page, machines);
@@ -283,6 +290,7 @@ static void send_page(struct front *f, struct rpc_call *call, const struct page 
     free(hosts);
     free(slices);
     free(addresses);
+    free(devices);
     free(pointers);
     free(machines);
 }

@@ -8,12 +8,14 @@
 #include "node/admin/feature_state.h"
 #include "node/auth/auth.h"
 #include "node/config/config.h"
+#include "node/server/sharing_gate.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/base/log.h"
 #include "proto/model/destroy_policy.h"
 #include "proto/model/ports/audience.h"
 #include "proto/model/software.h"
+#include "proto/model/workload.h"
 #include "proto/wire/validate.h"
 
 enum { ARENA_SIZE = 1024 };
@@ -37,14 +39,26 @@ static const ProtobufCMessage *unpack(const struct token_note *note,
                : NULL;
 }
 
-bool front_quota_of(const struct front *f, const char *subject, struct slice_use *max)
+static const Fly__V1__Use *find_quota(const struct front *f, const char *subject)
 {
     const struct token_book *book = f->config.gate.book;
-    const Fly__V1__Use *use =
-        token_book_settings_version(book) == 0
-            ? NULL
-            : (const Fly__V1__Use *)unpack(token_book_find(book, TOKEN_NOTE_QUOTA, subject),
-                                           &fly__v1__use__descriptor);
+
+    return token_book_settings_version(book) == 0
+               ? NULL
+               : (const Fly__V1__Use *)unpack(token_book_find(book, TOKEN_NOTE_QUOTA, subject),
+                                              &fly__v1__use__descriptor);
+}
+
+uint32_t front_quota_ttl_s(const struct front *f, const char *subject)
+{
+    const Fly__V1__Use *use = find_quota(f, subject);
+
+    return use != NULL ? use->ttl_s : 0;
+}
+
+bool front_quota_of(const struct front *f, const char *subject, struct slice_use *max)
+{
+    const Fly__V1__Use *use = find_quota(f, subject);
 
     if (use != NULL) {
         const uint64_t cores = use->cores < UINT32_MAX ? use->cores : UINT32_MAX;
@@ -251,6 +265,10 @@ static const char *note_quota(const Fly__V1__Quota *q, struct token_note *note)
         max.cores = q->max->cores;
         max.memory_bytes = q->max->memory_bytes;
     }
+    if (q->max_ttl_s > WORKLOAD_TTL_MAX_S) {
+        return "the longest time of a reservation is at most 366 days";
+    }
+    max.ttl_s = q->max_ttl_s;
     note->kind = TOKEN_NOTE_QUOTA;
     pack(note, q->subject, &max.base);
     return NULL;
@@ -317,6 +335,10 @@ static void front_set(struct front *f, const struct front_request *in)
     if (wrong != NULL) {
         front_turn_away(in->call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false,
                         NULL, "%s", wrong);
+        return;
+    }
+    if (q->quota != NULL && q->quota->max_ttl_s != 0 &&
+        !front_members_share(f, in->call, "time limits in quotas")) {
         return;
     }
     const struct token_note *before = token_book_find(f->config.gate.book, note.kind, note.value);

@@ -15,6 +15,8 @@ void front_settings_load(struct front *f);
 void front_settings_turn(struct front *f);
 /* A subject's limits, 0 for any. False: it has none. */
 bool front_quota_of(const struct front *f, const char *subject, struct slice_use *max);
+/* The longest life of an allocation of this user; 0: any. */
+uint32_t front_quota_ttl_s(const struct front *f, const char *subject);
 
 /* Whether only its owner or an admin may destroy an allocation. */
 bool front_only_owners_destroy(const struct front *f);

@@ -143,6 +143,7 @@ static void on_listed(struct uses *u)
         row->quota.subject = l->subjects[i];
         row->quota.max = &row->max;
         row->quota.used = &row->used;
+        row->quota.max_ttl_s = front_quota_ttl_s(u->front, l->subjects[i]);
         pointers[reply.n_quotas++] = &row->quota;
     }
     for (uint32_t i = 0; i < u->silent_count; i++) {

@@ -107,6 +107,7 @@ void node_put_machines(struct node *n, const struct slice_state *s)
                                      .cordoned = m->cordoned,
                                      .labels = slice_machine_details(s, slot)->labels,
                                      .address = slice_machine_details(s, slot)->address};
+        slice_machine_devices(s, slot, &to.devices);
         (void)fly_copy_string(to.name, sizeof to.name, m->name);
         (void)fly_copy_string(to.region, sizeof to.region, m->region);
         if (m->name[0] != '\0' && streams_snapshot_put(n->streams, sum->tag, &to) != FLY_OK) {

@@ -150,6 +150,7 @@ struct node {
     struct node_reload reload;
     struct node_applying applying;
     bool members_read_conditions;
+    bool members_read_sharing;
     bool inventory_applied;
     int64_t host_name_until_ms; /* a new host waits so long for the names of other machines */
     struct descriptor_shares shares;

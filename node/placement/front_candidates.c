@@ -10,6 +10,8 @@
 
 #include "node/admin/row_status.h"
 #include "node/cluster/core/catalog/lookup.h"
+#include "node/placement/front_terms.h"
+#include "node/placement/front_where.h"
 #include "node/placement/launch.h"
 #include "node/placement/older_peers.h"
 #include "node/server/absence.h"
@@ -30,6 +32,7 @@ struct match {
 struct lookup {
     const struct catalog *catalog;
     struct catalog_lookup search;
+    struct vm_terms terms;
     struct match next; /* has the slice and the region that are being searched */
     const char *regions[REGION_LIST_MAX];
     uint32_t region_count;
@@ -79,7 +82,13 @@ static bool read_request(struct front *f, const struct front_request *in, struct
 {
     const Fly__V1__CandidatesRequest *q = in->message;
 
-    if (q->cores == 0 || q->memory_bytes == 0) {
+    if (q->whole_machine && (q->cores != 0 || q->memory_bytes != 0)) {
+        return refuse(in->call, "a whole machine has no size");
+    }
+    if ((q->whole_machine || q->devices[0] != '\0') && (q->program || q->arch[0] != '\0')) {
+        return refuse(in->call, "a program gets neither a whole machine nor devices");
+    }
+    if (!q->whole_machine && (q->cores == 0 || q->memory_bytes == 0)) {
         return refuse(in->call, "cores and memory are required");
     }
     if (!reservation_ok(q->cores, q->memory_bytes, RESERVATION_OF(q))) {
@@ -91,7 +100,12 @@ static bool read_request(struct front *f, const struct front_request *in, struct
     if ((uint32_t)q->packing > FLY__V1__PACKING__PACKING_BINPACK) {
         return refuse(in->call, "unknown placement strategy");
     }
-    lookup->search.spec = (struct placing_spec){.cores = q->cores,
+    if (!front_terms_take(f, in->call, q->whole_machine, q->devices, &lookup->terms)) {
+        return false;
+    }
+    lookup->search.spec = (struct placing_spec){.whole = lookup->terms.whole,
+                                                .devices = lookup->terms.devices,
+                                                .cores = q->cores,
                                                 .memory_bytes = q->memory_bytes,
                                                 .reservation = RESERVATION_OF(q),
                                                 .runs = q->program || q->arch[0] != '\0',
@@ -201,14 +215,20 @@ static void search_slice(const struct front *f, struct lookup *lookup, uint32_t 
     catalog_look_up(catalog, slice, facts != NULL ? &host : NULL, &lookup->search);
 }
 
-static bool has_matching_machine(const struct catalog *catalog, const struct lookup *lookup)
+static bool has_matching_machine(const struct front *f, const struct lookup *lookup)
 {
-    const struct catalog_wish wish = {.where = lookup->search.where};
+    const struct catalog *catalog = f->config.catalog;
+    const struct catalog_wish wish = {.where = lookup->search.where,
+                                      .terms = &lookup->terms,
+                                      .host_of = front_where_host,
+                                      .user = f};
 
     for (uint32_t i = 0; i < catalog_region_count(catalog); i++) {
         const char *code = catalog_region_at(catalog, i)->code;
         if (region_order(catalog, lookup, code) != UINT32_MAX &&
-            catalog_region_match(catalog, code, &wish) != CATALOG_NO_MATCH) {
+            (vm_terms_select(&lookup->terms)
+                 ? catalog_wish_sizes(catalog, code, &wish).machines > 0
+                 : catalog_region_match(catalog, code, &wish) != CATALOG_NO_MATCH)) {
             return true;
         }
     }
@@ -234,7 +254,8 @@ static bool has_absent_room(const struct front *f, const struct lookup *lookup, 
         if ((!reachable || m.withheld) && !m.cordoned &&
             (only == NULL || strcmp(only->machine, m.name) == 0) &&
             (uint64_t)m.cores_free * MILLICORES + m.extra_millicores_free >= needs.millicores &&
-            m.memory_free_bytes >= needs.memory_bytes &&
+            m.memory_free_bytes >= (lookup->terms.whole ? m.memory_bytes : needs.memory_bytes) &&
+            devices_fits(&m.devices, &lookup->terms.devices) > 0 &&
             region_order(catalog, lookup, m.region) != UINT32_MAX &&
             where_matches(lookup->search.where, m.labels)) {
             return true;
@@ -266,8 +287,10 @@ static void reply(const struct front *f, struct rpc_call *call, struct lookup *l
         Fly__V1__Candidate pb;
         char slice[SLICE_TEXT_SIZE];
         char address[FLY_MACHINE_ADDRESS_SIZE];
+        struct device_texts devices;
     } *rows = calloc(lookup->search.limit, sizeof *rows);
     Fly__V1__Candidate *pointers[CANDIDATES_MAX];
+    char devices[DEVICE_COUNTS_SIZE];
     struct slice_texts unheard;
     struct absent_peers absent;
 
@@ -289,6 +312,7 @@ static void reply(const struct front *f, struct rpc_call *call, struct lookup *l
         (void)fly_copy_string(rows[i].address, sizeof rows[i].address, match->machine.address);
         front_complete_address(f, match->slice, match->machine.name, rows[i].address);
         candidate->address = rows[i].address;
+        DEVICE_TEXTS_SET(candidate, &rows[i].devices, &match->machine.devices);
         pointers[i] = candidate;
     }
     front_slices_fill(f, catalog_slice_unheard, true, &unheard);
@@ -302,8 +326,10 @@ static void reply(const struct front *f, struct rpc_call *call, struct lookup *l
     message.absent = absent.pointers;
     message.n_absent = absent.count;
     message.where = lookup->search.where;
-    message.no_match = lookup->search.where[0] != '\0' && lookup->count == 0 &&
-                       unheard.count == 0 && !has_matching_machine(f->config.catalog, lookup);
+    (void)devices_format(&lookup->terms.devices, devices);
+    message.devices = devices;
+    message.no_match = (lookup->search.where[0] != '\0' || vm_terms_select(&lookup->terms)) &&
+                       lookup->count == 0 && unheard.count == 0 && !has_matching_machine(f, lookup);
     rpc_call_reply(call, &message.base);
     free(rows);
 }

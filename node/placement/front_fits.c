@@ -6,8 +6,9 @@
  */
 #include <string.h>
 
+#include "node/cluster/core/catalog/lookup.h"
+#include "node/placement/front_where.h"
 #include "node/placement/launch.h"
-#include "proto/model/machine.h"
 #include "proto/model/machine_labels.h"
 
 static bool avoids_itself(const struct launch_spec *spec)
@@ -48,13 +49,17 @@ static bool is_suitable_host(const struct front *f, const struct launch_spec *sp
            (spec->arch[0] == '\0' || strcmp(spec->arch, host->arch) == 0);
 }
 
-static uint64_t fits_on(const struct catalog_machine *m, struct reservation size)
+static uint64_t fits_on(const struct front *f, const struct launch_spec *spec, uint32_t slice,
+                        const struct catalog_machine *m)
 {
-    const uint64_t by_memory = m->memory_free_bytes / size.memory_bytes;
-    const uint64_t by_cores =
-        size.millicores > 0 ? MILLICORES_FREE(m) / size.millicores : by_memory;
+    const char *host = spec->terms.whole ? front_where_host(f, slice) : NULL;
+    const struct placing_spec wish = {.cores = spec->cores,
+                                      .memory_bytes = spec->memory_bytes,
+                                      .reservation = spec->reservation,
+                                      .whole = spec->terms.whole,
+                                      .devices = spec->terms.devices};
 
-    return by_cores < by_memory ? by_cores : by_memory;
+    return host != NULL && strcmp(host, m->name) == 0 ? 0 : catalog_machine_fits(m, NULL, &wish);
 }
 
 uint64_t front_launch_fits(const struct front *f, const struct launch_spec *spec)
@@ -74,7 +79,7 @@ uint64_t front_launch_fits(const struct front *f, const struct launch_spec *spec
         for (uint64_t at = 0;
              sum < spec->together && catalog_machine_next(c, slices[i], &at, &m);) {
             if (is_wanted(spec, &m) && (!runs || is_suitable_host(f, spec, slices[i], m.name))) {
-                const uint64_t fits = fits_on(&m, RESERVED(spec));
+                const uint64_t fits = fits_on(f, spec, slices[i], &m);
                 sum += one_each && fits > 1 ? 1 : fits;
             }
         }

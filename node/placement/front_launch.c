@@ -12,6 +12,7 @@
 #include "node/placement/front_named.h"
 #include "node/placement/front_quota.h"
 #include "node/placement/front_size.h"
+#include "node/placement/front_terms.h"
 #include "node/placement/front_where.h"
 #include "node/placement/launch.h"
 #include "node/placement/older_peers.h"
@@ -179,7 +180,9 @@ static void begin(struct front *f, struct rpc_call *call, struct launch_spec *sp
     placement_state(f)->running_count++;
     slot->call = call;
     slot->quota = quota;
-    (void)fly_copy_string(spec->subject, sizeof spec->subject, front_user(call)->subject);
+    if (spec->by[0] == '\0') {
+        (void)fly_copy_string(spec->subject, sizeof spec->subject, front_user(call)->subject);
+    }
     spec->root_tag = router_key_home(f->config.router);
     spec->has_successor = spec->root_tag != f->config.root_tag;
     spec->deadline_ms = launch_deadline_of(call, now);
@@ -237,7 +240,7 @@ static bool take_labels(struct rpc_call *call, const char *from, char out[static
 bool front_launch_read(struct front *f, struct rpc_call *call, const Fly__V1__LaunchRequest *q,
                        struct launch_spec *spec)
 {
-    if (!front_launch_size(call, q, spec)) {
+    if (!front_launch_size(call, q, spec) || !front_terms_read(f, call, q, spec)) {
         return false;
     }
     if (q->name[0] != '\0' && !fly_name_ok(q->name)) {
@@ -306,7 +309,7 @@ void front_launch_choose(struct front *f, struct launch_spec *spec)
 {
     uint32_t left = LAUNCH_CANDIDATES_MAX;
 
-    if (spec->where[0] != '\0' && !launch_named(spec)) {
+    if (launch_selects(spec) && !launch_named(spec)) {
         front_where_choose(f, spec);
         return;
     }

@@ -72,7 +72,7 @@ static void add_if_matching(const struct front *f, struct launch_spec *spec,
 
     if (spec->region_count < REGION_LIST_MAX &&
         (!workload_given(&spec->workload) || front_has_host(f, r->code)) &&
-        (spec->where[0] == '\0' ||
+        (!launch_selects(spec) ||
          catalog_region_match(f->config.catalog, r->code, &wish) == wanted)) {
         add(spec, r->code);
     }
@@ -110,7 +110,7 @@ static void add_any(struct front *f, struct launch_spec *spec)
     for (uint32_t i = 0; i < count; i++) {
         add_if_matching(f, spec, near[i], CATALOG_MATCH_FITS);
     }
-    if (spec->where[0] != '\0') {
+    if (launch_selects(spec)) {
         add_all_matching(f, spec, CATALOG_MATCH_FITS);
         add_all_matching(f, spec, CATALOG_MATCH_FULL);
     } else if (spec->region_count == named) {

@@ -129,9 +129,10 @@ static struct obstacle host_obstacle(const struct launch_full *full)
     case HOST_LACKS_NOTHING:
         break;
     }
-    return (struct obstacle){PROSPECT_FULL, full->disk_short ? "has too little free disk"
-                                            : full->apart    ? "is excluded by --not-with"
-                                                             : "is full"};
+    return (struct obstacle){PROSPECT_FULL, full->disk_short      ? "has too little free disk"
+                                            : full->apart         ? "is excluded by --not-with"
+                                            : full->devices_taken ? "has too few free devices"
+                                                                  : "is full"};
 }
 
 static struct obstacle obstacle_of(const struct front *f, const struct launch *l, uint32_t index)
@@ -153,6 +154,12 @@ static struct obstacle obstacle_of(const struct front *f, const struct launch *l
         machine.memory_bytes < launch_memory(spec)) {
         return (struct obstacle){PROSPECT_NEVER, "is too small"};
     }
+    if (!devices_suffice(&machine.devices, &spec->terms.devices)) {
+        return (struct obstacle){PROSPECT_NO_MATCH, "lacks the devices"};
+    }
+    if (spec->terms.whole && host_facts_find(hosts, host_count, slice, entry->machine) != NULL) {
+        return (struct obstacle){PROSPECT_NO_MATCH, "is a host, which is never reserved whole"};
+    }
     if (spec->only != 0 && spec->only != slice) {
         return (struct obstacle){PROSPECT_NEVER, "does not have the volume"};
     }
@@ -165,6 +172,9 @@ static struct obstacle obstacle_of(const struct front *f, const struct launch *l
         (!front_slice_runs(f, slice) ||
          host_facts_find(hosts, host_count, slice, entry->machine) == NULL)) {
         return (struct obstacle){PROSPECT_NEVER, "runs no programs"};
+    }
+    if (spec->terms.whole && !machine.cordoned) {
+        return (struct obstacle){PROSPECT_FULL, "is in use"};
     }
     return machine.cordoned ? (struct obstacle){PROSPECT_CORDONED, "is cordoned"}
                             : host_obstacle(&l->result.full[index]);

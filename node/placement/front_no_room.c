@@ -6,6 +6,7 @@
 
 #include "node/admin/row_status.h"
 #include "node/placement/front_named.h"
+#include "node/placement/front_terms.h"
 #include "node/placement/front_where.h"
 #include "node/placement/launch.h"
 #include "node/server/absence.h"
@@ -311,6 +312,17 @@ void front_no_room_say(const struct front *f, const struct launch *l, struct ref
 {
     if (launch_named(&l->spec) && l->result.room.folder_missing == 0) {
         front_named_explain(f, l, r);
+        return;
+    }
+    if (vm_terms_select(&l->spec.terms)) {
+        front_terms_explain(f, l, r);
+        if (r->status == FLY_UNAVAILABLE && find_silent(f, l) != 0) {
+            absence_refusal(f, find_silent(f, l), r,
+                            "no suitable machine is both free and reachable");
+        }
+        if (!devices_given(&l->spec.terms.devices)) { /* the ledger has no devices */
+            say_waiting(f, &l->spec, r);
+        }
         return;
     }
     if (l->spec.where[0] != '\0' && l->result.room.folder_missing == 0 &&

@@ -26,7 +26,9 @@ struct front_quota {
     struct fly_list waiting;
     uint32_t running;
     enum { STALE, COUNTING, COUNTED } state;
-    bool gave; /* since it was counted: `used` has what may still fail */
+    bool gave;       /* since it was counted: `used` has what may still fail */
+    bool gave_whole; /* … and lacks a whole machine, whose size only its owner knows */
+    uint32_t max_ttl_s;
     struct slice_use max;
     struct slice_use used;
     struct uses uses;
@@ -37,7 +39,8 @@ static void on_counted(struct uses *u)
     struct front_quota *q = FLY_CONTAINER(u, struct front_quota, uses);
 
     q->state = COUNTED;
-    q->gave = false;
+    q->gave = q->gave_whole = false;
+    q->max_ttl_s = front_quota_ttl_s(u->front, q->subject);
     if (!front_quota_of(u->front, q->subject, &q->max)) {
         q->max = (struct slice_use){.vms = 0};
     }
@@ -68,7 +71,8 @@ bool front_quota_holds(struct front *f, struct rpc_call *call, const struct laun
     const char *subject = front_user(call)->subject;
     struct slice_use max;
 
-    if (spec->cancel || spec->cores == PLACEMENT_NO_VM || !front_quota_of(f, subject, &max)) {
+    if (spec->cancel || spec->cores == PLACEMENT_NO_VM || spec->by[0] != '\0' ||
+        !front_quota_of(f, subject, &max)) {
         return false;
     }
     if (placement_state(f)->quota_waiting == FRONT_LAUNCHES_MAX) {
@@ -106,6 +110,20 @@ static void drop(struct front *f, struct waiting *w)
     free(w);
 }
 
+/* A reservation without a time gets the longest one, and its answer says so. Any other launch
+ * without a time means "for good". */
+static bool is_too_long(const struct front_quota *q, const struct launch_spec *spec)
+{
+    return q->max_ttl_s != 0 && !workload_given(&spec->workload) &&
+           (spec->ttl_s != 0 ? spec->ttl_s > q->max_ttl_s : !vm_terms_given(&spec->terms));
+}
+
+/* 1 is less than any machine has, and 0 means that there is no limit. */
+static uint64_t left_of(uint64_t max, uint64_t used)
+{
+    return max == 0 ? 0 : max > used ? max - used : 1;
+}
+
 /* False: it does not fit beside those before it, and waits for what comes of them. */
 static bool allow(struct front_quota *q, struct waiting *w)
 {
@@ -116,17 +134,25 @@ static bool allow(struct front_quota *q, struct waiting *w)
 
     count = fitting(count, amount.millicores, q->used.millicores, q->max.millicores);
     count = fitting(count, amount.memory_bytes, q->used.memory_bytes, q->max.memory_bytes);
-    if (count < wanted && q->gave) {
+    const bool sizes_count = q->max.millicores != 0 || q->max.memory_bytes != 0;
+    if (q->gave && (count < wanted || (sizes_count && (spec->terms.whole || q->gave_whole)))) {
         return false;
+    }
+    spec->too_long = is_too_long(q, spec);
+    spec->max_ttl_s = workload_given(&spec->workload) ? 0 : q->max_ttl_s;
+    if (spec->terms.whole) {
+        spec->largest = (struct size_limit){left_of(q->max.millicores, q->used.millicores),
+                                            left_of(q->max.memory_bytes, q->used.memory_bytes)};
     }
     const bool partial =
         spec->together != 0 && ((const Fly__V1__RunRequest *)rpc_call_request(w->call))->partial;
     spec->bounded = true;
-    spec->allowed = count == wanted || partial ? count : 0;
+    spec->allowed = (count == wanted || partial) && !spec->too_long ? count : 0;
     q->used.vms += spec->allowed;
     q->used.millicores += (uint64_t)spec->allowed * amount.millicores;
     q->used.memory_bytes += spec->allowed * amount.memory_bytes;
     q->gave = q->gave || spec->allowed > 0;
+    q->gave_whole = q->gave_whole || (spec->allowed > 0 && spec->terms.whole);
     return true;
 }
 
@@ -189,16 +215,37 @@ static void use_text(struct slice_use use, struct slice_use max, char out[static
     }
 }
 
-void front_quota_say(const struct front_quota *q, struct refusal *r)
+static void say_too_long(const struct front_quota *q, const struct launch_spec *spec,
+                         struct refusal *r)
 {
+    char limit[FLY_TIME_TEXT_SIZE];
+    char hint[USE_TEXT_SIZE + FLY_TIME_TEXT_SIZE];
+
+    fly_duration_format(spec->max_ttl_s, limit);
+    (void)snprintf(hint, sizeof hint,
+                   "use --ttl with at most %s, or ask an admin to raise the quota", limit);
+    refusal_set(r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_QUOTA, false, hint,
+                "%s's quota limits a reservation to %s", q->subject, limit);
+}
+
+void front_quota_say(const struct front_quota *q, const struct launch_spec *spec, struct refusal *r)
+{
+    struct slice_use in_use = q->used;
     char max[USE_TEXT_SIZE];
     char used[USE_TEXT_SIZE];
 
+    if (spec->too_long) {
+        say_too_long(q, spec, r);
+        return;
+    }
+    in_use.vms -= spec->allowed; /* those of a whole launch that found only larger machines */
     use_text(q->max, q->max, max);
-    use_text(q->used, q->max, used);
+    use_text(in_use, q->max, used);
     refusal_set(r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_QUOTA, false,
                 "destroy a VM, or ask an admin to raise the quota: `flyrpc users quota`",
-                "the launch exceeds %s's quota of %s; in use: %s", q->subject, max, used);
+                "%s exceeds %s's quota of %s; in use: %s",
+                spec->allowed > 0 ? "each suitable whole machine" : "the launch", q->subject, max,
+                used);
 }
 
 /* --- the end --- */

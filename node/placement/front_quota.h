@@ -20,7 +20,8 @@ struct front_quota *front_quota_next(struct front *f, struct rpc_call **call,
 /* One of those has ended. NULL is fine. */
 void front_quota_over(struct front_quota *q);
 /* Why it was allowed no more. */
-void front_quota_say(const struct front_quota *q, struct refusal *r);
+void front_quota_say(const struct front_quota *q, const struct launch_spec *spec,
+                     struct refusal *r);
 /* Turns away all that wait. */
 void front_quota_abandon(struct front *f);
 /* No owner is being asked any more. */

@@ -13,6 +13,11 @@ bool front_launch_size(struct rpc_call *call, const Fly__V1__LaunchRequest *q,
     spec->cores = q->cores;
     spec->memory_bytes = q->memory_bytes;
     spec->reservation = RESERVATION_OF(q);
+    if (q->whole_machine) {
+        return (q->cores == 0 && q->memory_bytes == 0 && q->reserved_millicores == 0 &&
+                q->reserved_memory_bytes == 0) ||
+               refuse(call, "a whole machine has no size", "omit the cores and the memory");
+    }
     if (q->cores < 1) {
         return refuse(call, "cores must be at least 1", "use --cores 1 or more");
     }

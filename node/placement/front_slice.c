@@ -61,7 +61,11 @@ static uint32_t scope_of(const struct owner_call *c, uint32_t run, bool undoes)
     case OWNER_CANCEL:
         return TOKEN_SCOPE_LAUNCH | TOKEN_SCOPE_RUN;
     case OWNER_DESTROY:
-        return TOKEN_SCOPE_DESTROY | (undoes ? TOKEN_SCOPE_LAUNCH | TOKEN_SCOPE_RUN : 0);
+        return TOKEN_SCOPE_DESTROY | (c->releases ? TOKEN_SCOPE_LAUNCH : 0) |
+               (undoes ? TOKEN_SCOPE_LAUNCH | TOKEN_SCOPE_RUN : 0);
+    case OWNER_EXTEND:
+    case OWNER_RENEW:
+        return TOKEN_SCOPE_LAUNCH;
     case OWNER_WANT:
         return TOKEN_SCOPE_RUN;
     case OWNER_CLOSE:
@@ -95,8 +99,11 @@ static bool user_agrees(struct front *f, struct rpc_call *call, struct owner *ow
     if (scope == 0) {
         return true;
     }
-    const struct gate_peer *user = front_presented(f, call, scope, hash, now);
-    if (user == NULL ||
+    const bool for_other = c->by[0] != '\0';
+    const bool is_personal = c->kind == OWNER_EXTEND || c->kind == OWNER_RENEW || c->releases;
+    const struct gate_peer *user =
+        front_presented(f, call, for_other ? TOKEN_SCOPE_ADMIN : scope, hash, now);
+    if (user == NULL || (is_personal && !front_owns_vm(call, owner, user, c->vm)) ||
         (c->kind == OWNER_WANT && !front_may_operate_here(f, call, owner, user, c->vm)) ||
         (c->kind == OWNER_DESTROY && !front_may_destroy(f, call, owner, user, c->vm))) {
         return false;
@@ -108,7 +115,7 @@ static bool user_agrees(struct front *f, struct rpc_call *call, struct owner *ow
     if (c->kind == OWNER_DESTROY && !undoes) { /* it may come without: the token tells */
         memcpy(c->subject, user->subject, sizeof c->subject);
     }
-    if (strcmp(user->subject, c->subject) != 0) {
+    if (strcmp(user->subject, for_other ? c->by : c->subject) != 0) {
         front_turn_away(call, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_TOKEN_INVALID, false,
                         NULL, "the token's subject does not match the call's subject");
         return false;
@@ -153,6 +160,7 @@ static void serve(struct front *f, struct rpc_call *call, const Fly__V1__SliceCa
     }
     if (run != NULL) {
         c.succeeds = false;
+        c.terms = (struct vm_terms){.whole = false};
         c.description = (struct fly_bytes){run->workload.data, run->workload.len};
         c.env = (struct fly_bytes){run->env.data, run->env.len};
         if (!front_workload(call, c.description, &c.workload, &needs) ||
@@ -350,7 +358,8 @@ static void front_machines(struct front *f, const struct front_request *in)
     const struct slice_state *s = owner_state(owner);
     Fly__V1__SliceMachine *machines = calloc(MACHINES_PAGE, sizeof *machines);
     Fly__V1__SliceMachine **pointers = calloc(MACHINES_PAGE, sizeof *pointers);
-    FLY_CHECK(machines != NULL && pointers != NULL);
+    struct device_texts *texts = calloc(MACHINES_PAGE, sizeof *texts);
+    FLY_CHECK(machines != NULL && pointers != NULL && texts != NULL);
     uint32_t slot = q->after;
     for (; slot < slice_machine_slots(s) && reply.n_machines < MACHINES_PAGE; slot++) {
         const struct slice_machine *m = slice_machine_at(s, slot);
@@ -369,6 +378,9 @@ static void front_machines(struct front *f, const struct front_request *in)
         to->cordoned = m->cordoned;
         to->labels = (char *)slice_machine_details(s, slot)->labels;
         to->address = (char *)slice_machine_details(s, slot)->address;
+        struct devices devices;
+        slice_machine_devices(s, slot, &devices);
+        DEVICE_TEXTS_SET(to, &texts[reply.n_machines], &devices);
         pointers[reply.n_machines++] = to;
     }
     reply.incarnation = slice_totals(s)->incarnation;
@@ -377,6 +389,7 @@ static void front_machines(struct front *f, const struct front_request *in)
     reply.machines = pointers;
     reply.next = slot < slice_machine_slots(s) ? slot : 0;
     rpc_call_reply(in->call, &reply.base);
+    free(texts);
     free(pointers);
     free(machines);
 }

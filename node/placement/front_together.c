@@ -136,6 +136,8 @@ static void undo(struct front *f, struct launch_slot *slot, struct owner_now now
     run->undo_left = run->t.made + 1; /* and the end of this function */
     run->undo_sure = true;
     memcpy(destroy.subject, run->spec.subject, sizeof destroy.subject);
+    memcpy(destroy.by, run->spec.by, sizeof destroy.by);
+    destroy.releases = run->spec.terms.lease_s != 0; /* nobody was told of these VMs */
     for (uint32_t i = 0; i < run->t.made; i++) {
         destroy.vm = run->vms[i].id;
         destroy.key = key_next(&run->spec.key, (int32_t)i);
@@ -266,6 +268,10 @@ static void ended(struct front *f, struct launch_slot *slot)
         run->replayed = run->replayed && result->replayed;
         if (run->spec.allowed > 0 && !result->replayed) {
             run->spec.allowed -= 1 + result->more;
+        }
+        for (uint32_t i = 0; i <= result->more && !result->replayed; i++) {
+            const struct vm *vm = &run->vms[run->t.made + i];
+            run->spec.largest = size_limit_after(run->spec.largest, vm->cores, vm->memory_bytes);
         }
         const bool stays = run->spec.spreads && run->spec.packing == PACKING_NONE &&
                            result->slice == launch_region(&slot->launch)->candidates[0];

@@ -5,6 +5,19 @@
 #include "node/slice/core/base/limits.h"
 #include "proto/model/machine_labels.h"
 
+const char *front_where_host(const void *front, uint32_t slice)
+{
+    uint32_t count = 0;
+    const struct host_facts *hosts = hosts_all(((const struct front *)front)->config.hosts, &count);
+
+    for (uint32_t i = 0; i < count; i++) {
+        if (hosts[i].slice == slice) {
+            return hosts[i].machine;
+        }
+    }
+    return NULL;
+}
+
 struct catalog_wish front_where_wish(const struct front *f, const struct launch_spec *spec)
 {
     return (struct catalog_wish){
@@ -12,6 +25,9 @@ struct catalog_wish front_where_wish(const struct front *f, const struct launch_
         .cores = launch_cores(spec),
         .memory_bytes = launch_memory(spec),
         .packing = spec->packing,
+        .terms = &spec->terms,
+        .host_of = front_where_host,
+        .user = f,
         .home = launch_preferred_slice(spec, router_key_home(f->config.router))};
 }
 
@@ -37,37 +53,34 @@ void front_where_choose(struct front *f, struct launch_spec *spec)
     }
 }
 
-/* A refusal describes the most promising machine, which has the highest value. */
-enum prospect { NO_MATCH, TOO_SMALL, CORDONED, FULL, UNREACHABLE };
-
-static enum prospect better(enum prospect a, enum prospect b)
+static enum where_prospect better(enum where_prospect a, enum where_prospect b)
 {
     return a > b ? a : b;
 }
 
-static enum prospect region_prospect(const struct front *f, const struct launch_spec *spec,
-                                     const char *region)
+static enum where_prospect region_prospect(const struct front *f, const struct launch_spec *spec,
+                                           const char *region)
 {
-    const struct catalog_sizes sizes = catalog_matching_sizes(
-        f->config.catalog, region, spec->where,
-        (uint32_t)cores_rounded_up(RESERVED(spec).millicores), launch_memory(spec));
+    struct catalog_wish wish = front_where_wish(f, spec);
 
+    wish.cores = (uint32_t)cores_rounded_up(RESERVED(spec).millicores);
+    const struct catalog_sizes sizes = catalog_wish_sizes(f->config.catalog, region, &wish);
     if (sizes.silent != 0) {
-        return UNREACHABLE;
+        return PROSPECT_OF_UNREACHABLE;
     }
-    return sizes.open           ? FULL
-           : sizes.cordoned     ? CORDONED
-           : sizes.machines > 0 ? TOO_SMALL
-                                : NO_MATCH;
+    return sizes.open           ? PROSPECT_OF_FULL
+           : sizes.cordoned     ? PROSPECT_OF_CORDONED
+           : sizes.machines > 0 ? PROSPECT_OF_TOO_SMALL
+                                : PROSPECT_OF_NO_MATCH;
 }
 
 /* Only hosts run programs, so other matching machines do not count. */
-static enum prospect host_prospect(const struct front *f, const struct launch_spec *spec,
-                                   const char *region)
+static enum where_prospect host_prospect(const struct front *f, const struct launch_spec *spec,
+                                         const char *region)
 {
     uint32_t count = 0;
     const struct host_facts *hosts = hosts_all(f->config.hosts, &count);
-    enum prospect best = NO_MATCH;
+    enum where_prospect best = PROSPECT_OF_NO_MATCH;
 
     for (uint32_t i = 0; i < count; i++) {
         struct catalog_machine m;
@@ -79,17 +92,20 @@ static enum prospect host_prospect(const struct front *f, const struct launch_sp
         const bool small = m.cores < launch_cores(spec) || m.memory_bytes < launch_memory(spec);
         const bool heard =
             !m.withheld && catalog_slice_reachable(f->config.catalog, hosts[i].slice);
-        best = better(best, small ? TOO_SMALL : m.cordoned ? CORDONED : heard ? FULL : UNREACHABLE);
+        best = better(best, small        ? PROSPECT_OF_TOO_SMALL
+                            : m.cordoned ? PROSPECT_OF_CORDONED
+                            : heard      ? PROSPECT_OF_FULL
+                                         : PROSPECT_OF_UNREACHABLE);
     }
     return best;
 }
 
-static enum prospect prospect_of(const struct front *f, const struct launch *l)
+enum where_prospect front_where_prospect(const struct front *f, const struct launch *l)
 {
     const struct launch_spec *spec = &l->spec;
     const struct catalog *c = f->config.catalog;
     const uint32_t count = spec->region_count + (spec->any ? catalog_region_count(c) : 0);
-    enum prospect best = NO_MATCH;
+    enum where_prospect best = PROSPECT_OF_NO_MATCH;
 
     for (uint32_t i = 0; i < count && spec->only == 0; i++) {
         const struct catalog_region *other =
@@ -102,14 +118,14 @@ static enum prospect prospect_of(const struct front *f, const struct launch *l)
     }
     for (uint32_t i = 0; i <= l->result.region; i++) {
         const struct launch_full *told = &l->result.full[i];
-        best = better(best, told->silent != 0    ? UNREACHABLE
-                            : told->fits_empty   ? FULL
-                            : told->machines > 0 ? TOO_SMALL
-                                                 : NO_MATCH);
+        best = better(best, told->silent != 0    ? PROSPECT_OF_UNREACHABLE
+                            : told->fits_empty   ? PROSPECT_OF_FULL
+                            : told->machines > 0 ? PROSPECT_OF_TOO_SMALL
+                                                 : PROSPECT_OF_NO_MATCH);
     }
     const bool possible =
         spec->cores <= SLICE_CORES_MAX && spec->memory_bytes <= SLICE_VM_MEMORY_MAX;
-    return possible || best == NO_MATCH ? best : TOO_SMALL;
+    return possible || best == PROSPECT_OF_NO_MATCH ? best : PROSPECT_OF_TOO_SMALL;
 }
 
 bool front_where_explain(const struct front *f, const struct launch *l, struct refusal *r)
@@ -128,29 +144,29 @@ bool front_where_explain(const struct front *f, const struct launch *l, struct r
         apart = apart || l->result.full[i].apart;
     }
     (void)reservation_format(RESERVED(spec), size);
-    switch (prospect_of(f, l)) {
-    case NO_MATCH:
+    switch (front_where_prospect(f, l)) {
+    case PROSPECT_OF_NO_MATCH:
         refusal_set(r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NO_MATCH, false,
                     "`flyrpc machines` shows each machine's labels", "no %s%s matches %s in %s",
                     noun, spec->only != 0 ? " that this VM is tied to" : "", spec->where, regions);
         break;
-    case TOO_SMALL:
+    case PROSPECT_OF_TOO_SMALL:
         refusal_set(r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_TOO_LARGE, false, look,
                     "the %ss that match %s in %s are too small for %s", noun, spec->where, regions,
                     size);
         break;
-    case CORDONED:
+    case PROSPECT_OF_CORDONED:
         refusal_set(r, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_CORDONED, true, look,
                     "the %ss that match %s in %s and are large enough are cordoned", noun,
                     spec->where, regions);
         break;
-    case FULL:
+    case PROSPECT_OF_FULL:
         refusal_set(r, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_REGION_FULL, true, look,
                     "the %ss that match %s in %s are full%s%s", noun, spec->where, regions,
                     apart ? ", or have a VM labelled " : ": none can take ",
                     apart ? spec->not_with : size);
         break;
-    case UNREACHABLE:
+    case PROSPECT_OF_UNREACHABLE:
         refusal_set(
             r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
             "try again; `flyrpc cluster slice list` shows why",

@@ -29,6 +29,20 @@ static void describe_failure(const struct front *f, const struct launch *l,
     }
 }
 
+/* Whether the owners have only such whole machines as exceed the quota. */
+static bool exceeds_quota(const struct launch *l)
+{
+    bool exceeds = false;
+
+    for (uint32_t i = 0; i <= l->result.region; i++) {
+        if (l->result.full[i].fits_empty || l->result.full[i].silent != 0) {
+            return false;
+        }
+        exceeds = exceeds || l->result.full[i].over_quota;
+    }
+    return exceeds;
+}
+
 void front_launch_say(struct front *f, const struct launch *l, struct refusal *r)
 {
     const struct launch_result *result = &l->result;
@@ -39,8 +53,8 @@ void front_launch_say(struct front *f, const struct launch *l, struct refusal *r
             refusal_set(r, FLY_ALREADY_EXISTS, FLY__V1__REASON__REASON_NAME_TAKEN, false,
                         "launch the VM with another --name", "the name %s belongs to %s",
                         l->spec.name, l->spec.name_of);
-        } else if (l->spec.bounded && l->spec.allowed == 0) {
-            front_quota_say(FLY_CONTAINER(l, struct launch_slot, launch)->quota, r);
+        } else if (l->spec.bounded && (l->spec.allowed == 0 || exceeds_quota(l))) {
+            front_quota_say(FLY_CONTAINER(l, struct launch_slot, launch)->quota, &l->spec, r);
         } else if (!older_peers_explain(f, &l->spec, r)) {
             front_no_room_say(f, l, r);
         }

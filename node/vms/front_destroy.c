@@ -21,8 +21,8 @@ static void refuse_unreached(const struct front *f, struct rpc_call *call, uint3
     refusal_turn_away(call, &r);
 }
 
-static void begin(struct front *f, struct rpc_call *call, struct owner_call *c,
-                  struct owner_now now)
+void front_change_begin(struct front *f, struct rpc_call *call, struct owner_call *c,
+                        struct owner_now now)
 {
     c->ticket = front_slot_take(&f->directs, call);
     if (c->ticket == 0) {
@@ -60,7 +60,7 @@ static void front_destroy_begin(struct front *f, struct rpc_call *call, uint64_t
 
     /* If another node leads the slice, that node checks the ownership. */
     if (owner == NULL || front_may_destroy(f, call, owner, front_user(call), vm)) {
-        begin(f, call, &destroy, now);
+        front_change_begin(f, call, &destroy, now);
     }
 }
 
@@ -91,7 +91,7 @@ static void front_want_begin(struct front *f, const struct front_request *in)
     const Fly__V1__WantRequest *q = in->message;
     struct owner_call want = {.kind = OWNER_WANT, .vm = in->vm, .want = (enum vm_want)q->want};
 
-    begin(f, in->call, &want, in->now);
+    front_change_begin(f, in->call, &want, in->now);
 }
 
 /* The key of a VM that lived away from its home is free there from now on (DESIGN 4.9). Nobody
@@ -118,17 +118,11 @@ static void reply_vm(const struct front *f, struct rpc_call *call, const struct 
     rpc_call_reply(call, rpc_call_method(call) == &rpc_edge_want ? &wanted.base : &destroyed.base);
 }
 
-static void answered(struct front *f, struct rpc_call *call, const struct owner_answer *a,
-                     struct owner_now now)
+void front_change_refuse(const struct front *f, struct rpc_call *call, const struct owner_answer *a)
 {
     bool destroys = rpc_call_method(call) == &rpc_edge_destroy;
     struct refusal r;
 
-    (void)now;
-    if (a->code == OWNER_VM) {
-        reply_vm(f, call, a);
-        return;
-    }
     const struct absence owner = absence_of(f, front_slot_slice(&f->directs, a->ticket));
     if (a->code == OWNER_NOT_FOUND) {
         refusal_set(&r, FLY_NOT_FOUND, FLY__V1__REASON__REASON_NOT_FOUND, false, NULL,
@@ -150,6 +144,17 @@ static void answered(struct front *f, struct rpc_call *call, const struct owner_
                     a->text != NULL ? a->text : "the slice owner rejected the request");
     }
     refusal_send(call, &r);
+}
+
+static void answered(struct front *f, struct rpc_call *call, const struct owner_answer *a,
+                     struct owner_now now)
+{
+    (void)now;
+    if (a->code == OWNER_VM) {
+        reply_vm(f, call, a);
+    } else {
+        front_change_refuse(f, call, a);
+    }
 }
 
 void front_destroy_answer(struct front *f, const struct owner_answer *answer, struct owner_now now)

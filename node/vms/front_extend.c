@@ -1,17 +1,145 @@
-/* front_extend - Extend and Lease at the edge. */
-#include "fly/v1/edge.rpc.h"
-#include "node/server/handler.h"
+/*
+ * front_extend - Extend and Lease at the edge: one call to the VM's slice, whose leader checks the
+ * user again.
+ */
+#include <stdio.h>
 
-static void refuse(struct front *f, const struct front_request *in)
+#include "fly/v1/edge.rpc.h"
+#include "node/admin/front_settings.h"
+#include "node/server/handler.h"
+#include "node/server/sharing_gate.h"
+#include "node/vms/vm.h"
+#include "proto/base/time.h"
+#include "proto/model/vmid.h"
+#include "proto/model/workload.h"
+
+static uint32_t max_ttl_of(const struct front *f, const struct gate_peer *user)
 {
-    (void)f;
-    front_turn_away(in->call, FLY_UNIMPLEMENTED, FLY__V1__REASON__REASON_NONE, false, NULL,
-                    "this node cannot change the end of a VM");
+    return (user->scopes & TOKEN_SCOPE_ADMIN) != 0 ? 0 : front_quota_ttl_s(f, user->subject);
+}
+
+static void begin(struct front *f, struct rpc_call *call, uint64_t vm, struct owner_now now)
+{
+    struct owner *owner = router_owner(f->config.router, vmid_tag(vm));
+    struct owner_call c = {.kind = OWNER_EXTEND, .vm = vm};
+
+    if (rpc_call_method(call) == &rpc_edge_extend) {
+        c.ttl_s = ((const Fly__V1__ExtendRequest *)rpc_call_request(call))->ttl_s;
+        c.max_ttl_s = max_ttl_of(f, front_user(call));
+    } else {
+        const Fly__V1__LeaseRequest *q = (const Fly__V1__LeaseRequest *)rpc_call_request(call);
+        c.kind = q->release ? OWNER_DESTROY : OWNER_RENEW;
+        c.releases = q->release;
+        c.terms.lease_s = q->lease_s;
+    }
+    if (owner == NULL || front_owns_vm(call, owner, front_user(call), vm)) {
+        front_change_begin(f, call, &c, now);
+    }
+}
+
+static void found(struct front *f, const struct front_request *in, const struct vm *vm)
+{
+    if (front_may_use(in, vm)) {
+        begin(f, in->call, vm->id, in->now);
+    }
+}
+
+/* A whole id needs no look-up, unless the token has a region, which no leader checks. */
+static void find(struct front *f, const struct front_request *in, const char *vm)
+{
+    uint64_t id = 0;
+
+    if (vmid_parse(vm, &id) && in->user->region[0] == '\0' &&
+        streams_find(f->config.streams, vmid_tag(id)) != NULL) {
+        begin(f, in->call, id, in->now);
+    } else {
+        front_look_up(f, in->call, found, vm, NULL, in->now);
+    }
+}
+
+static void refuse_invalid(struct rpc_call *call, const char *message)
+{
+    front_turn_away(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false, NULL,
+                    "%s", message);
+}
+
+static void extend(struct front *f, const struct front_request *in)
+{
+    const Fly__V1__ExtendRequest *q = in->message;
+
+    if (q->ttl_s == 0 || q->ttl_s > WORKLOAD_TTL_MAX_S) {
+        refuse_invalid(in->call, "the time must be from 1 second to 366 days");
+    } else if (front_members_share(f, in->call, "extensions")) {
+        find(f, in, q->vm);
+    }
+}
+
+/* This has no gate: an older member that turns up must not end the leases that exist. */
+static void lease(struct front *f, const struct front_request *in)
+{
+    const Fly__V1__LeaseRequest *q = in->message;
+
+    if (q->release ? q->lease_s != 0 : q->lease_s == 0 || q->lease_s > FLY_LEASE_MAX_S) {
+        refuse_invalid(in->call, "ask either for a lease of 1 second to a day, or for a release");
+    } else {
+        find(f, in, q->vm);
+    }
+}
+
+static void refuse_too_long(const struct front *f, struct rpc_call *call, uint64_t left_ms)
+{
+    const struct gate_peer *user = front_user(call);
+    char limit[FLY_TIME_TEXT_SIZE];
+    char left[FLY_TIME_TEXT_SIZE];
+    char hint[REFUSAL_TEXT_SIZE] = "ask an admin to extend it";
+
+    fly_duration_format(max_ttl_of(f, user), limit);
+    fly_duration_format((uint32_t)(left_ms / 1000), left);
+    if (left_ms >= 1000) {
+        (void)snprintf(hint, sizeof hint, "extend it by less than %s, or ask an admin", left);
+    }
+    front_refuse(call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_QUOTA, false, hint,
+                 "%s's quota limits a reservation to %s from its start", user->subject, limit);
+}
+
+static void refuse_ended(struct rpc_call *call, const struct vm *vm)
+{
+    char id[VMID_TEXT_SIZE];
+
+    vmid_format(vm->id, id);
+    front_refuse(call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_VM_ENDED, false,
+                 "reserve a machine again", "VM %s %s%s, so it cannot be extended", id,
+                 vm->revoked_by[0] != '\0' ? "was destroyed by " : "has ended", vm->revoked_by);
+}
+
+static void answered(struct front *f, struct rpc_call *call, const struct owner_answer *a,
+                     struct owner_now now)
+{
+    const bool extends = rpc_call_method(call) == &rpc_edge_extend;
+    Fly__V1__ExtendReply extended = FLY__V1__EXTEND_REPLY__INIT;
+    Fly__V1__LeaseReply leased = FLY__V1__LEASE_REPLY__INIT;
+    struct vm_message vm;
+
+    (void)now;
+    if (a->code == OWNER_REFUSED && a->status == FLY_OUT_OF_RANGE) {
+        refuse_too_long(f, call, a->left_ms);
+    } else if (a->code != OWNER_VM) {
+        front_change_refuse(f, call, a);
+    } else if (extends && (a->vm.state == VM_DESTROYED || a->vm.revoked_by[0] != '\0')) {
+        refuse_ended(call, &a->vm);
+    } else {
+        front_vm_fill(f, &vm, &a->vm);
+        extended.vm = leased.vm = &vm.pb;
+        leased.left_ms = a->left_ms;
+        rpc_call_reply(call, extends ? &extended.base : &leased.base);
+    }
 }
 
 const struct front_method extend_methods[] = {
-    {&rpc_edge_extend, .scope = TOKEN_SCOPE_LAUNCH, .route = ROUTE_EDGE, .handle = refuse},
+    {&rpc_edge_extend, .scope = TOKEN_SCOPE_LAUNCH, .route = ROUTE_EDGE, .answer = answered,
+     .handle = extend},
+    /* A user's other calls must not use up the rate that keeps the leases alive. */
     {&rpc_edge_lease, .scope = TOKEN_SCOPE_LAUNCH, .route = ROUTE_EDGE, .unmetered = true,
-     .handle = refuse},
+     .answer = answered, .handle = lease},
     {.method = NULL},
 };

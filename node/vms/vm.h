@@ -15,6 +15,13 @@ void front_look_up(struct front *f, struct rpc_call *call, front_vm_found *found
 bool front_may_destroy(const struct front *f, struct rpc_call *call, struct owner *owner,
                        const struct gate_peer *user, uint64_t vm);
 
+/* Sends a change of one VM to its slice. The `answer` of the call's row gets the outcome. */
+void front_change_begin(struct front *f, struct rpc_call *call, struct owner_call *c,
+                        struct owner_now now);
+/* Ends such a call, whose answer has no VM. */
+void front_change_refuse(const struct front *f, struct rpc_call *call,
+                         const struct owner_answer *a);
+
 void front_query_abandon(struct front *f);
 
 /* Whether the slice here has destroyed this VM, or never had it. */

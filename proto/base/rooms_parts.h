@@ -23,8 +23,10 @@ struct rooms_summary {
     uint64_t memory_bytes[2]; /* the least and the most */
     uint32_t cores[2];
     uint32_t first; /* the machine that wins a tie */
-    uint32_t count : 31;
-    uint32_t own : 1; /* the branch's top node is one of them */
+    uint32_t count;
+    uint32_t limit_sum;
+    uint8_t limit[2];
+    uint8_t own; /* the limit of the branch's top node */
 };
 
 static inline int rooms_compare(const struct room *a, uint64_t a_turn, const struct room *b,

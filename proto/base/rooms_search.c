@@ -68,9 +68,10 @@ static size_t choose_view(struct rooms_search *s, const char *filter)
     return oldest;
 }
 
-static bool passes(const struct walk *w, uint32_t at)
+static uint8_t limit_of(const struct walk *w, uint32_t at)
 {
-    return w->q->filter[0] == '\0' || w->config->passes(w->config->user, at - 1, w->q->filter);
+    return w->q->filter[0] == '\0' ? ROOMS_UNLIMITED
+                                   : w->config->limit(w->config->user, at - 1, w->q->filter);
 }
 
 static bool is_current(const struct walk *w, uint32_t at)
@@ -96,8 +97,12 @@ static void merge(const struct walk *w, struct rooms_summary *sum, const struct 
             (part->memory_bytes[side] > sum->memory_bytes[side]) == (side == HIGH)) {
             sum->memory_bytes[side] = part->memory_bytes[side];
         }
+        if (sum->count == 0 || (part->limit[side] > sum->limit[side]) == (side == HIGH)) {
+            sum->limit[side] = part->limit[side];
+        }
     }
-    sum->count = ((uint32_t)sum->count + part->count) & INT32_MAX;
+    sum->count += part->count;
+    sum->limit_sum += part->limit_sum;
 }
 
 /* Renews the outdated summaries of a branch, children first. */
@@ -110,13 +115,15 @@ static const struct rooms_summary *summary_of(const struct walk *w, uint32_t top
             at = child;
             continue;
         }
-        const bool own = passes(w, at);
+        const uint8_t own = limit_of(w, at);
         struct rooms_summary *sum = &w->summaries[at];
         *sum = (struct rooms_summary){.made = w->view->used,
                                       .memory_bytes = {n->room.memory_bytes, n->room.memory_bytes},
                                       .cores = {n->room.cores, n->room.cores},
                                       .first = at - 1,
-                                      .count = own,
+                                      .count = own > 0,
+                                      .limit_sum = own,
+                                      .limit = {own, own},
                                       .own = own};
         merge(w, sum, &w->summaries[n->child[LOW]]);
         merge(w, sum, &w->summaries[n->child[HIGH]]);
@@ -152,23 +159,25 @@ static void begin(struct walk *w, struct rooms_search *s, const struct rooms_que
 }
 
 /* Queues the children that reach into the range, so that the side `first` comes next. Returns
- * whether the branch's own machine passes the filter and takes the VM. */
-static bool descend(struct walk *w, struct branch b, unsigned first)
+ * the limit of the branch's own machine, or 0 if that machine does not take the VM. */
+static uint8_t descend(struct walk *w, struct branch b, unsigned first)
 {
     const struct rooms_node *n = &w->nodes[b.at];
 
     if ((b.inside & 1 << LOW) == 0 && rooms_compare(&n->room, 0, &w->q->wanted, 0) < 0) {
         push(w, n->child[HIGH], b.inside);
-        return false;
+        return 0;
     }
     if ((b.inside & 1 << HIGH) == 0 && rooms_compare(&n->room, 0, &w->end, 0) > 0) {
         push(w, n->child[LOW], b.inside);
-        return false;
+        return 0;
     }
     push(w, n->child[!first], b.inside | 1U << first);
     push(w, n->child[first], b.inside | 1U << !first);
-    return n->room.memory_bytes >= w->q->wanted.memory_bytes &&
-           (b.inside == INSIDE ? w->summaries[b.at].own : passes(w, b.at));
+    if (n->room.memory_bytes < w->q->wanted.memory_bytes) {
+        return 0;
+    }
+    return b.inside == INSIDE ? w->summaries[b.at].own : limit_of(w, b.at);
 }
 
 /* --- counting --- */
@@ -181,6 +190,32 @@ static uint64_t fits(const struct room *wanted, uint32_t cores, uint64_t memory_
     return by_cores < by_memory ? by_cores : by_memory;
 }
 
+static uint64_t limited(uint64_t count, uint8_t limit)
+{
+    return limit != ROOMS_UNLIMITED && limit < count ? limit : count;
+}
+
+/* Adds a branch as a whole. False: its bounds leave the sum open. */
+static bool count_branch(const struct room *wanted, const struct rooms_summary *sum,
+                         struct rooms_total *total)
+{
+    const uint64_t least = fits(wanted, sum->cores[LOW], sum->memory_bytes[LOW]);
+    const uint64_t most = fits(wanted, sum->cores[HIGH], sum->memory_bytes[HIGH]);
+    const uint64_t each = limited(least, sum->limit[LOW]);
+
+    if (sum->count == 0 || each == limited(most, sum->limit[HIGH])) {
+        total->machines += each > 0 ? sum->count : 0;
+        total->fits += each * sum->count;
+        return true;
+    }
+    if (sum->limit[HIGH] != ROOMS_UNLIMITED && sum->limit[HIGH] <= least) {
+        total->machines += sum->count;
+        total->fits += sum->limit_sum;
+        return true;
+    }
+    return false;
+}
+
 struct rooms_total rooms_count(struct rooms_search *s, const struct rooms_query *q)
 {
     struct rooms_total total = {0, 0};
@@ -189,20 +224,14 @@ struct rooms_total rooms_count(struct rooms_search *s, const struct rooms_query 
     FLY_CHECK(q->wanted.memory_bytes > 0);
     for (begin(&w, s, q); w.depth > 0;) {
         const struct branch b = w.stack[--w.depth];
-        if (b.inside == INSIDE) {
-            const struct rooms_summary *sum = summary_of(&w, b.at);
-            const uint64_t each = fits(&q->wanted, sum->cores[LOW], sum->memory_bytes[LOW]);
-            if (sum->count == 0 ||
-                each == fits(&q->wanted, sum->cores[HIGH], sum->memory_bytes[HIGH])) {
-                total.machines += each > 0 ? (uint32_t)sum->count : 0;
-                total.fits += each * sum->count;
-                continue;
-            }
+        if (b.inside == INSIDE && count_branch(&q->wanted, summary_of(&w, b.at), &total)) {
+            continue;
         }
-        if (descend(&w, b, LOW)) {
+        const struct room *room = &w.nodes[b.at].room;
+        const uint8_t limit = descend(&w, b, LOW);
+        if (limit > 0) {
             total.machines++;
-            total.fits +=
-                fits(&q->wanted, w.nodes[b.at].room.cores, w.nodes[b.at].room.memory_bytes);
+            total.fits += limited(fits(&q->wanted, room->cores, room->memory_bytes), limit);
         }
     }
     return total;
@@ -281,7 +310,7 @@ uint32_t rooms_rank(struct rooms_search *s, const struct rooms_query *q, uint32_
                 continue;
             }
         }
-        if (descend(&w, b, better_side(&w, b))) {
+        if (descend(&w, b, better_side(&w, b)) > 0) {
             count = insert(&w, b.at - 1, out, count, max);
         }
     }

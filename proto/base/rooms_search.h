@@ -14,7 +14,7 @@
 
 #include "proto/base/rooms.h"
 
-enum { ROOMS_FILTERS = 8, ROOMS_FILTER_SIZE = 256 };
+enum { ROOMS_FILTERS = 8, ROOMS_FILTER_SIZE = 256, ROOMS_UNLIMITED = UINT8_MAX };
 
 struct rooms_search;
 
@@ -22,8 +22,9 @@ struct rooms_search_config {
     struct rooms *rooms; /* its place must not change */
     uint32_t machines_max;
     const void *user;
-    /* The answers for a machine may change only with a rooms_put of it. */
-    bool (*passes)(const void *user, uint32_t machine, const char *filter);
+    /* How many VMs the filter allows on a machine: 0 if it does not pass, or ROOMS_UNLIMITED. The
+     * answers for a machine may change only with a rooms_put of it. */
+    uint8_t (*limit)(const void *user, uint32_t machine, const char *filter);
     bool (*precedes)(const void *user, uint32_t a, uint32_t b); /* among equally free machines */
 };
 

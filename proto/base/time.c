@@ -4,6 +4,8 @@
 #include <string.h>
 #include <strings.h>
 
+#include "proto/base/append.h"
+
 /* Howard Hinnant, "chrono-Compatible Low-Level Date Algorithms": days since the epoch to a date. */
 static void civil_from_days(int64_t days, int *year, unsigned *month, unsigned *day)
 {
@@ -203,5 +205,23 @@ void fly_size_format(uint64_t bytes, char out[static FLY_TIME_TEXT_SIZE])
         (void)snprintf(out, FLY_TIME_TEXT_SIZE, "%u.%u %s", whole, hundredths / 10, units[i]);
     } else {
         (void)snprintf(out, FLY_TIME_TEXT_SIZE, "%u %s", whole, units[i]);
+    }
+}
+
+void fly_duration_format(uint32_t seconds, char out[static FLY_TIME_TEXT_SIZE])
+{
+    static const struct {
+        uint32_t seconds;
+        char letter;
+    } parts[] = {{86400, 'd'}, {3600, 'h'}, {60, 'm'}, {1, 's'}};
+    size_t size = 0;
+
+    (void)snprintf(out, FLY_TIME_TEXT_SIZE, "0s");
+    for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {
+        if (seconds >= parts[i].seconds) {
+            fly_text_append(out, FLY_TIME_TEXT_SIZE, &size, "%u%c", seconds / parts[i].seconds,
+                            parts[i].letter);
+            seconds %= parts[i].seconds;
+        }
     }
 }

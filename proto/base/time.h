@@ -16,6 +16,8 @@ void fly_time_format(int64_t unix_ms, char out[static FLY_TIME_TEXT_SIZE]);
 /* "50ms", "5s", "2 min", "1.5h", "7d", "1h30m": numbers with units, more than 0 together. False on
  * anything else. */
 bool fly_duration_parse(const char *text, int64_t *out_ms);
+/* "90s" becomes "1m30s": exact, and as fly_duration_parse reads it. */
+void fly_duration_format(uint32_t seconds, char out[static FLY_TIME_TEXT_SIZE]);
 /* "6" means 6 GB (10^9); MB GB TB, MiB GiB TiB and Mi Gi Ti are taken in any case, "1.5GB" and
  * "1,5GB" too. False on anything else, such as "1,000MB", on zero, on negatives and on more than
  * 2^62 bytes. A fraction of a byte is rounded down. */

@@ -5,6 +5,7 @@
 #include "proto/base/check.h"
 #include "proto/events/event_parts.h"
 #include "proto/events/mp.h"
+#include "proto/model/devices.h"
 
 enum {
     FIELD_SEQ = 1,
@@ -34,6 +35,11 @@ enum {
     FIELD_EXTRA_MILLICORES_FREE = 25,
     FIELD_MACHINE_LABELS = 26,
     FIELD_MACHINE_ADDRESS = 27,
+    FIELD_ENDS = 28,
+    FIELD_REVOKED = 29,
+    FIELD_DEVICES = 30,
+    FIELD_DEVICES_FREE = 31,
+    FIELD_NOTE = 32,
 };
 
 /* --- writing: msgpack-c into the caller's bytes --- */
@@ -113,6 +119,32 @@ static void pack_numbers(msgpack_packer *packer, const struct number_field *numb
     }
 }
 
+/* The pairs from FIELD_ENDS on, which most events lack. */
+static size_t count_rare(const struct event *event)
+{
+    return (size_t)(event->ends_ms > 0) + event->revoked +
+           2 * (size_t)devices_given(&event->machine_devices) + (event->note[0] != '\0');
+}
+
+__attribute__((noinline)) static void pack_rare(msgpack_packer *packer, const struct event *event)
+{
+    char devices[DEVICE_COUNTS_SIZE];
+    char free[DEVICE_COUNTS_SIZE];
+    const struct number_field numbers[] = {
+        {FIELD_ENDS, event->ends_ms > 0 ? (uint64_t)event->ends_ms : 0},
+        {FIELD_REVOKED, event->revoked},
+    };
+    const struct text_field texts[] = {
+        {FIELD_DEVICES, devices_format(&event->machine_devices, devices), sizeof devices},
+        {FIELD_DEVICES_FREE, devices_format_free(&event->machine_devices, free), sizeof free},
+        {FIELD_NOTE, event->note, sizeof event->note},
+    };
+
+    FLY_CHECK(note_ok(event->note));
+    pack_numbers(packer, numbers, FLY_ARRAY_COUNT(numbers));
+    pack_texts(packer, texts, FLY_ARRAY_COUNT(texts));
+}
+
 /* Flattened: the compiler then sees through the packer's callback. */
 __attribute__((flatten)) size_t event_encode(const struct event *event,
                                              uint8_t out[static EVENT_BODY_BYTES_MAX])
@@ -158,7 +190,7 @@ __attribute__((flatten)) size_t event_encode(const struct event *event,
                         count_numbers(numbers, FLY_ARRAY_COUNT(numbers)) + count_texts(&by, 1) +
                         count_numbers(&process, 1) +
                         count_numbers(reserved, FLY_ARRAY_COUNT(reserved)) +
-                        count_texts(details, FLY_ARRAY_COUNT(details)));
+                        count_texts(details, FLY_ARRAY_COUNT(details)) + count_rare(event));
     event_pack_pair(&packer, FIELD_SEQ, event->seq);
     event_pack_pair(&packer, FIELD_TYPE, event->type);
     if (event->time_ms != 0) {
@@ -174,6 +206,9 @@ __attribute__((flatten)) size_t event_encode(const struct event *event,
     pack_numbers(&packer, &process, 1);
     pack_numbers(&packer, reserved, FLY_ARRAY_COUNT(reserved));
     pack_texts(&packer, details, FLY_ARRAY_COUNT(details));
+    if (count_rare(event) > 0) {
+        pack_rare(&packer, event);
+    }
     FLY_CHECK(!w.failed);
     return w.size;
 }
@@ -212,6 +247,42 @@ static void get_seen(struct fly_reader *r, unsigned key, struct vm_seen *seen)
         break;
     default:
         mp_skip(r);
+    }
+}
+
+static void get_devices(struct fly_reader *r, bool free, struct devices *out)
+{
+    char counts[DEVICE_COUNTS_SIZE];
+    char text[DEVICE_COUNTS_SIZE] = "";
+    struct fly_error error;
+
+    mp_get_text(r, text, sizeof text);
+    if (free) {
+        r->failed = r->failed || !devices_parse_machine(devices_format(out, counts), text, out);
+    } else {
+        r->failed = r->failed || devices_parse(text, out, &error) != FLY_OK;
+    }
+}
+
+static void get_rare(struct fly_reader *r, unsigned key, struct event *event)
+{
+    switch (key) {
+    case FIELD_ENDS:
+        event->ends_ms = (int64_t)mp_get_uint_max(r, INT64_MAX);
+        break;
+    case FIELD_REVOKED:
+        event->revoked = mp_get_uint_max(r, 1) == 1;
+        break;
+    case FIELD_DEVICES:
+    case FIELD_DEVICES_FREE:
+        get_devices(r, key == FIELD_DEVICES_FREE, &event->machine_devices);
+        break;
+    case FIELD_NOTE:
+        mp_get_string(r, event->note, sizeof event->note);
+        r->failed = r->failed || !note_ok(event->note);
+        break;
+    default:
+        get_seen(r, key, &event->seen);
     }
 }
 
@@ -282,7 +353,7 @@ static void get_field(struct fly_reader *r, unsigned key, struct event *event)
         mp_get_text(r, event->details.address, sizeof event->details.address);
         break;
     default:
-        get_seen(r, key, &event->seen);
+        get_rare(r, key, event);
     }
 }
 

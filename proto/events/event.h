@@ -10,7 +10,8 @@
  *               9 memory_bytes, 10 state, 11 machine_cores_free, 12 machine_memory_free_bytes,
  *               13 port, 14 exit_code, 15 signal, 16 reason, 17 restarts, 18 healthy, 19 turn,
  *               20 want, 21 by, 22 process, 23 reserved_millicores, 24 reserved_memory_bytes,
- *               25 machine_extra_millicores_free, 26 machine_labels, 27 machine_address}
+ *               25 machine_extra_millicores_free, 26 machine_labels, 27 machine_address,
+ *               28 ends_ms, 29 revoked, 30 machine_devices, 31 machine_devices_free, 32 note}
  *   EVENTS     {0: 1, 1 slice, 2 incarnation, 3 from, 4 to, 5 [body, ...]}   to - from + 1 bodies
  *   HEARTBEAT  {0: 3, 1 slice, 2 incarnation, 4 to}
  *
@@ -29,11 +30,11 @@
 #include "proto/model/placement.h"
 
 enum {
-    EVENT_NAME_SIZE = 64,       /* with the NUL */
-    EVENT_REGION_SIZE = 16,     /* with the NUL */
-    EVENT_BODY_BYTES_MAX = 736, /* no encoded body is larger */
-    EVENT_HEAD_BYTES_MAX = 48,  /* head of EVENTS, or a whole HEARTBEAT */
-    EVENT_RANGE_MAX = 65536,    /* events in one message */
+    EVENT_NAME_SIZE = 64,        /* with the NUL */
+    EVENT_REGION_SIZE = 16,      /* with the NUL */
+    EVENT_BODY_BYTES_MAX = 1216, /* no encoded body is larger */
+    EVENT_HEAD_BYTES_MAX = 48,   /* head of EVENTS, or a whole HEARTBEAT */
+    EVENT_RANGE_MAX = 65536,     /* events in one message */
     EVENT_MESSAGE_BYTES_MAX = 1 << 20,
 };
 
@@ -47,8 +48,8 @@ enum event_type {
     EVENT_VM_DESTROYED = 5,
     EVENT_MACHINE_CORDONED = 6,   /* takes no new VMs; those it has stay. The type says it all: */
     EVENT_MACHINE_UNCORDONED = 7, /* `state` is 0, cores and memory are the machine's, free too */
-    EVENT_VM_CHANGED = 8,      /* something else is wanted of what runs in it, or was seen of it */
-    EVENT_MACHINE_CHANGED = 9, /* it has other labels, or another address */
+    EVENT_VM_CHANGED = 8,      /* its program's want or state has changed, or an allocation's end */
+    EVENT_MACHINE_CHANGED = 9, /* it has other labels or devices, or another address */
 };
 
 /* One change of a slice. Values are absolute, never differences; what does not apply is 0 or "". */
@@ -75,6 +76,10 @@ struct event {
     uint32_t process;         /* EVENT_VM_STARTED: process_key of the VM's labels */
     uint16_t machine_extra_millicores_free; /* the free part of a core; 0 before 0.17.0 */
     struct machine_details details;         /* EVENT_MACHINE_ADDED and EVENT_MACHINE_CHANGED */
+    int64_t ends_ms; /* wall: when an allocation's time is up; of a held one, its limit */
+    bool revoked;    /* EVENT_VM_CHANGED: a held VM waits for its holder to stop */
+    struct devices machine_devices; /* after the change; decoding keeps only how many are free */
+    char note[FLY_NOTE_SIZE];       /* EVENT_MACHINE_CORDONED: why, in UTF-8 */
 };
 
 /* Encodes the body; returns its size in bytes. Own mistakes are FLY_CHECKed: seq and type 0, text

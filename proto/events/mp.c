@@ -104,7 +104,7 @@ size_t mp_get_array(struct fly_reader *r)
     return 0;
 }
 
-void mp_get_text(struct fly_reader *r, char *out, size_t max)
+static void get_str(struct fly_reader *r, bool printable, char *out, size_t max)
 {
     uint8_t lead = fly_get_u8(r);
     size_t size = lead & 0x1f;
@@ -115,12 +115,23 @@ void mp_get_text(struct fly_reader *r, char *out, size_t max)
         r->failed = true;
     }
     const char *text = (const char *)fly_get_bytes(r, size);
-    if (text == NULL || size >= max || !mp_text_ok(text, size)) {
+    if (text == NULL || size >= max ||
+        (printable ? !mp_text_ok(text, size) : memchr(text, '\0', size) != NULL)) {
         r->failed = true;
         return;
     }
     memcpy(out, text, size);
     out[size] = '\0';
+}
+
+void mp_get_text(struct fly_reader *r, char *out, size_t max)
+{
+    get_str(r, true, out, max);
+}
+
+void mp_get_string(struct fly_reader *r, char *out, size_t max)
+{
+    get_str(r, false, out, max);
 }
 
 static void skip_bytes(struct fly_reader *r, uint64_t size)

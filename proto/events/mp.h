@@ -26,6 +26,8 @@ size_t mp_get_array(struct fly_reader *r);
 /* A str of at most 255 bytes of printable ASCII into out[max], NUL-terminated; fails, with out as
  * it was, when it does not fit. */
 void mp_get_text(struct fly_reader *r, char *out, size_t max);
+/* The same for any bytes but NUL, which the caller must check. */
+void mp_get_string(struct fly_reader *r, char *out, size_t max);
 /* Passes one value of any type, nested at most 7 containers deep. */
 void mp_skip(struct fly_reader *r);
 

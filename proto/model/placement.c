@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "proto/base/text.h"
 #include "proto/model/machine.h"
 
 bool labels_ok(const char *text)
@@ -68,6 +69,38 @@ bool vm_state_follows(enum vm_want want, enum vm_state state)
     return want == VM_WANT_RUN ? state == VM_CREATING || state == VM_STARTED : state == VM_STOPPING;
 }
 
+bool size_limit_allows(struct size_limit limit, uint32_t cores, uint64_t memory_bytes)
+{
+    return (limit.millicores == 0 || (uint64_t)cores * MILLICORES <= limit.millicores) &&
+           (limit.memory_bytes == 0 || memory_bytes <= limit.memory_bytes);
+}
+
+/* A spent limit becomes 1, which no machine meets, because 0 means that there is none. */
+static uint64_t limit_after(uint64_t limit, uint64_t used)
+{
+    return limit == 0 ? 0 : limit > used ? limit - used : 1;
+}
+
+struct size_limit size_limit_after(struct size_limit limit, uint32_t cores, uint64_t memory_bytes)
+{
+    return (struct size_limit){limit_after(limit.millicores, (uint64_t)cores * MILLICORES),
+                               limit_after(limit.memory_bytes, memory_bytes)};
+}
+
+bool note_ok(const char *text)
+{
+    const size_t length = strnlen(text, FLY_NOTE_SIZE);
+    uint32_t c = 0;
+
+    for (size_t at = 0, size; at < length; at += size) {
+        size = fly_text_next(text + at, length - at, &c);
+        if (size == 0 || c < ' ' || (c >= 0x7f && c < 0xa0)) {
+            return false;
+        }
+    }
+    return length < FLY_NOTE_SIZE;
+}
+
 void room_widen(struct owner_room *room, const struct owner_room *seen)
 {
     room->machines += seen->machines;
@@ -75,6 +108,8 @@ void room_widen(struct owner_room *room, const struct owner_room *seen)
     room->fits_empty |= seen->fits_empty;
     room->disk_short |= seen->disk_short;
     room->apart |= seen->apart;
+    room->over_quota |= seen->over_quota;
+    room->devices_taken |= seen->devices_taken;
     room->folder_missing = room->folder_missing != 0 ? room->folder_missing : seen->folder_missing;
     if (seen->lack.kind != HOST_LACKS_NOTHING) {
         bool others = room->lack.kind != HOST_LACKS_NOTHING || seen->lack.others;

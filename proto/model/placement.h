@@ -44,6 +44,46 @@ struct vm_conditions {
     char not_with[FLY_LABELS_SIZE];
 };
 
+enum {
+    FLY_DEVICE_KINDS_MAX = 6,
+    FLY_DEVICE_KIND_SIZE = 16, /* with the NUL */
+    FLY_NOTE_SIZE = 201,       /* likewise */
+    FLY_LEASE_MAX_S = 24 * 3600,
+};
+
+struct device_kind {
+    char name[FLY_DEVICE_KIND_SIZE];
+    uint32_t count;   /* 0: the entry is unused */
+    uint64_t numbers; /* a bit for each */
+};
+
+/* devices.h describes them. */
+struct devices {
+    struct device_kind kinds[FLY_DEVICE_KINDS_MAX];
+};
+
+/* What a launch of an allocation may ask for besides a size. */
+struct vm_terms {
+    bool whole;       /* a listed machine for itself; the launch then has no size */
+    bool reserved;    /* a drain leaves it. The other terms imply this */
+    uint32_t lease_s; /* not 0: it is held, and ends unless its holder renews it */
+    struct devices devices;
+};
+
+/* The largest whole machine that a user's quota allows. 0: any. */
+struct size_limit {
+    uint64_t millicores;
+    uint64_t memory_bytes;
+};
+
+bool size_limit_allows(struct size_limit limit, uint32_t cores, uint64_t memory_bytes);
+/* What is left of the limit after a machine of this size. */
+struct size_limit size_limit_after(struct size_limit limit, uint32_t cores, uint64_t memory_bytes);
+
+/* Whether the text is one line of UTF-8 without control characters, and fits FLY_NOTE_SIZE.
+ * Logs and events are read by this rule, so it must not become stricter. */
+bool note_ok(const char *text);
+
 /* A reservation at one leader: never reused. `slice` 0 means none. */
 struct hold_id {
     uint32_t slice; /* tag */
@@ -112,6 +152,12 @@ struct vm {
     int64_t destroyed_ms;
     struct vm_conditions conditions;
     char machine_address[FLY_MACHINE_ADDRESS_SIZE];
+    bool whole;
+    bool reserved;
+    bool held;                         /* `ends_ms` is then the end of its lease */
+    int64_t limit_ms;                  /* held: wall time beyond which no renewal reaches; or 0 */
+    char revoked_by[FLY_SUBJECT_SIZE]; /* held: who has destroyed it before its holder stopped */
+    struct devices devices;
 };
 
 /* A key at home here whose VM is elsewhere, or may be. */
@@ -151,6 +197,12 @@ enum vm_packing {
     PACKING_BINPACK,  /* one with the least free cores */
 };
 
+/* Whether the machine with the fewest free cores wins. A whole one is no larger than it must be. */
+static inline bool packing_takes_least(enum vm_packing packing, bool whole)
+{
+    return packing == PACKING_BINPACK || (whole && packing == PACKING_NONE);
+}
+
 /* Whether words make labels: of letters, digits and ._=/:-, each once, commas between them. */
 bool labels_ok(const char *text);
 
@@ -163,6 +215,7 @@ enum owner_machine_change {
     OWNER_MACHINE_UNCORDON,
     OWNER_MACHINE_ADD_CORDONED, /* both in one entry of the log, so that no VM comes between */
     OWNER_MACHINE_DESCRIBE,     /* replaces its labels and its address */
+    OWNER_MACHINE_EQUIP,        /* replaces its devices; refused if a held one would go */
 };
 
 enum owner_call_kind {
@@ -181,6 +234,9 @@ enum owner_call_kind {
     /* Of VMs with a workload. The answer tells the VM; `replayed`: this call changed nothing. */
     OWNER_WANT,    /* start, stop, restart */
     OWNER_OBSERVE, /* the agent saw it change */
+    /* Of allocations. The answer tells the VM, also one that is revoked or destroyed. */
+    OWNER_EXTEND, /* it ends `ttl_s` from now */
+    OWNER_RENEW,  /* its lease lasts `terms.lease_s` from now */
 };
 
 /* The `cores` of an OPEN that asks what the key has become, and wants nothing new here: no slice
@@ -233,6 +289,12 @@ struct owner_call {
     struct vm_seen seen; /* OBSERVE */
     char where[FLY_WHERE_SIZE];            /* OPEN HOLD: conditions on the machine's labels */
     const struct machine_details *details; /* MACHINE add and describe; borrowed, may be NULL */
+    struct vm_terms terms;     /* OPEN HOLD RENEW; MACHINE add and equip: the row's devices */
+    struct size_limit largest; /* OPEN HOLD of a whole machine */
+    char by[FLY_SUBJECT_SIZE]; /* the admin who launches for `subject`; "": the subject does */
+    uint32_t max_ttl_s;        /* EXTEND: the longest life that the quota allows; 0: any */
+    bool releases;             /* DESTROY of a held VM: its holder has stopped */
+    const char *note;          /* MACHINE cordon: why; borrowed, may be NULL */
 };
 
 enum owner_code {
@@ -269,6 +331,8 @@ struct owner_room {
     bool apart;            /* a machine has room now, but a VM that it is not to stand beside */
     struct host_lack lack; /* of a host that has room now */
     uint32_t extra_millicores_free; /* in addition to cores_free_max */
+    bool over_quota;                /* a whole machine would be too large for the quota */
+    bool devices_taken;             /* a machine has room now, but too few free devices */
 };
 
 /* The union of two rooms: the larger of each, as one answer tells of several owners. */
@@ -289,6 +353,9 @@ struct owner_answer {
     struct owner_room room;  /* OWNER_ELSEWHERE */
     enum fly_status status;  /* OWNER_REFUSED */
     const char *text;        /* OWNER_REFUSED: static */
+    /* RENEW: for how long the holder may go on. EXTEND, refused as OUT_OF_RANGE: the longest time
+     * that the quota allows from now. */
+    uint64_t left_ms;
 };
 
 #endif

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "proto/base/append.h"
+#include "proto/model/devices.h"
 #include "proto/model/machine.h"
 
 static const struct {
@@ -19,11 +20,38 @@ static const struct {
     [PLACING_NO_PROGRAMS] = {"no_programs", "cannot run programs"},
     [PLACING_ARCH] = {"arch", "different architecture"},
     [PLACING_HOST_MEMORY] = {"host_memory", "memory in use by other programs on the host"},
+    [PLACING_HOST] = {"host", "a host"},
+    [PLACING_IN_USE] = {"in_use", "in use"},
+    [PLACING_DEVICES] = {"devices", "too few devices"},
+    [PLACING_DEVICES_FREE] = {"devices_free", "too few devices free"},
 };
 
 static uint32_t bit(bool lacks, enum placing_lack lack)
 {
     return (uint32_t)lacks << lack;
+}
+
+static struct devices devices_of(const Fly__V1__Machine *m)
+{
+    struct devices devices;
+
+    return devices_parse_machine(m->devices, m->devices_free, &devices) ? devices
+                                                                        : (struct devices){0};
+}
+
+static uint32_t lacks_for_terms(const Fly__V1__Machine *m, const struct placing_spec *spec)
+{
+    const uint32_t lacks =
+        bit(spec->whole && (m->host != NULL || m->programs), PLACING_HOST) |
+        bit(spec->whole && m->memory_free_bytes < m->memory_bytes, PLACING_IN_USE);
+
+    if (!devices_given(&spec->devices)) {
+        return lacks;
+    }
+    const struct devices has = devices_of(m);
+    return lacks | (!devices_suffice(&has, &spec->devices)
+                        ? bit(true, PLACING_DEVICES)
+                        : bit(devices_fits(&has, &spec->devices) == 0, PLACING_DEVICES_FREE));
 }
 
 uint32_t placing_lacks(const Fly__V1__Machine *m, const struct placing_spec *spec)
@@ -44,19 +72,29 @@ uint32_t placing_lacks(const Fly__V1__Machine *m, const struct placing_spec *spe
                PLACING_ARCH) |
            bit(spec->runs && m->programs && host != NULL &&
                    host->memory_free_bytes < needs.memory_bytes,
-               PLACING_HOST_MEMORY);
+               PLACING_HOST_MEMORY) |
+           lacks_for_terms(m, spec);
 }
 
 uint64_t placing_fits(const Fly__V1__Machine *m, const struct placing_spec *spec)
 {
     const struct reservation needs = RESERVED(spec);
 
+    if (spec->whole) {
+        return placing_lacks(m, spec) == 0;
+    }
     if (placing_lacks(m, spec) != 0 || spec->cores == 0 || needs.memory_bytes == 0) {
         return 0;
     }
     uint64_t by_cores = needs.millicores == 0 ? UINT64_MAX : MILLICORES_FREE(m) / needs.millicores;
     uint64_t by_memory = m->memory_free_bytes / needs.memory_bytes;
-    return by_cores < by_memory ? by_cores : by_memory;
+    const uint64_t fits = by_cores < by_memory ? by_cores : by_memory;
+    if (!devices_given(&spec->devices)) {
+        return fits;
+    }
+    const struct devices has = devices_of(m);
+    const uint32_t by_devices = devices_fits(&has, &spec->devices);
+    return by_devices < fits ? by_devices : fits;
 }
 
 const char *placing_code(enum placing_lack lack)
@@ -80,7 +118,7 @@ void placing_words(uint32_t lacks, char out[static PLACING_WORDS_SIZE])
 uint64_t placing_rank(const Fly__V1__Machine *m, const struct placing_spec *spec)
 {
     const uint64_t spare = spec->runs || !m->programs; /* a host is for programs */
-    const bool least = spec->packing == PACKING_BINPACK;
+    const bool least = packing_takes_least(spec->packing, spec->whole);
 
     return placing_lacks(m, spec) != 0
                ? 0

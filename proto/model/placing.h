@@ -20,6 +20,8 @@ struct placing_spec {
     bool runs;        /* a program is to run in it */
     const char *arch; /* of its host; NULL: any */
     enum vm_packing packing;
+    bool whole; /* a listed machine for itself; it then has no size */
+    struct devices devices;
 };
 
 /* A bit for each reason why a machine does not take it. */
@@ -33,6 +35,10 @@ enum placing_lack {
     PLACING_NO_PROGRAMS, /* it runs none */
     PLACING_ARCH,
     PLACING_HOST_MEMORY, /* other programs of the host use it */
+    PLACING_HOST,        /* no VM gets a host whole */
+    PLACING_IN_USE,      /* it has a VM, so it cannot be had whole */
+    PLACING_DEVICES,     /* it never has so many */
+    PLACING_DEVICES_FREE,
     PLACING_LACKS,
 };
 uint32_t placing_lacks(const Fly__V1__Machine *machine, const struct placing_spec *spec);

@@ -1,4 +1,4 @@
-/* flyrpc quota - how many VMs, cores and memory a person may have, and has. */
+/* flyrpc quota - how many VMs, cores and memory a person may have and has, and for how long. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,8 +11,9 @@
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"
+#include "proto/model/workload.h"
 
-enum { KEY_VMS = 1, KEY_CORES, KEY_MEMORY, CELL_SIZE = 80 };
+enum { KEY_VMS = 1, KEY_CORES, KEY_MEMORY, KEY_TTL, CELL_SIZE = 80 };
 
 /* --- list --- */
 
@@ -37,6 +38,7 @@ static json_t *limit(uint64_t max)
 static void add(struct table *table, json_t *array, const Fly__V1__Quota *q)
 {
     char cells[3][CELL_SIZE];
+    char ttl[FLY_TIME_TEXT_SIZE] = "any";
 
     if (q->max == NULL || q->used == NULL) {
         return;
@@ -44,12 +46,16 @@ static void add(struct table *table, json_t *array, const Fly__V1__Quota *q)
     cell(q->used->vms, q->max->vms, false, cells[0]);
     cell(q->used->cores, q->max->cores, false, cells[1]);
     cell(q->used->memory_bytes, q->max->memory_bytes, true, cells[2]);
-    FLY_CHECK(table_add(table, (const char *const[]){q->subject, cells[0], cells[1], cells[2]}));
-    json_t *object =
-        json_pack("{ss,sI,so,sI,so,sI,so}", "subject", q->subject, "vms", (json_int_t)q->used->vms,
-                  "vms_max", limit(q->max->vms), "cores", (json_int_t)q->used->cores, "cores_max",
-                  limit(q->max->cores), "memory_bytes", (json_int_t)q->used->memory_bytes,
-                  "memory_max_bytes", limit(q->max->memory_bytes));
+    if (q->max_ttl_s != 0) {
+        fly_duration_format(q->max_ttl_s, ttl);
+    }
+    FLY_CHECK(
+        table_add(table, (const char *const[]){q->subject, cells[0], cells[1], cells[2], ttl}));
+    json_t *object = json_pack(
+        "{ss,sI,so,sI,so,sI,so,so}", "subject", q->subject, "vms", (json_int_t)q->used->vms,
+        "vms_max", limit(q->max->vms), "cores", (json_int_t)q->used->cores, "cores_max",
+        limit(q->max->cores), "memory_bytes", (json_int_t)q->used->memory_bytes, "memory_max_bytes",
+        limit(q->max->memory_bytes), "ttl_max_s", limit(q->max_ttl_s));
     FLY_CHECK(object != NULL && json_array_append_new(array, object) == 0);
 }
 
@@ -61,10 +67,14 @@ static int by_subject(const void *a, const void *b)
 static int show(const struct command *command, const Fly__V1__QuotasReply *all)
 {
     static const struct table_column columns[] = {
-        {"SUBJECT", false}, {"VMS", true}, {"CORES", true}, {"MEMORY", true}};
-    struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
+        {"SUBJECT", false}, {"VMS", true}, {"CORES", true}, {"MEMORY", true}, {"TTL", true}};
     json_t *array = json_array();
+    bool has_ttl = false;
 
+    for (size_t i = 0; i < all->n_quotas; i++) {
+        has_ttl = has_ttl || all->quotas[i]->max_ttl_s != 0;
+    }
+    struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns) - !has_ttl);
     FLY_CHECK(array != NULL);
     if (all->n_quotas > 0) {
         qsort(all->quotas, all->n_quotas, sizeof(Fly__V1__Quota *), by_subject);
@@ -114,17 +124,33 @@ static const struct argp_option options[] = {
     {"vms", KEY_VMS, "N", 0, "Maximum number of VMs", 0},
     {"cores", KEY_CORES, "N", 0, "Maximum total number of cores", 0},
     {"memory", KEY_MEMORY, "SIZE", 0, "Maximum total memory, such as 64GB (default unit: GB)", 0},
+    {"ttl", KEY_TTL, "TIME", 0, "Longest life of a reservation, with its extensions, such as 8h",
+     0},
     {0},
 };
 
-static bool given[KEY_MEMORY + 1];
+static bool given[KEY_TTL + 1];
+
+static uint32_t take_ttl(const char *value)
+{
+    int64_t ms = 0;
+
+    if (strcmp(value, "any") != 0 &&
+        (!fly_duration_parse(value, &ms) || ms % 1000 != 0 || ms / 1000 > WORKLOAD_TTL_MAX_S)) {
+        command_usage("--ttl: '%.40s' is not a time from 1s to 366d, such as 8h", value);
+    }
+    return (uint32_t)(ms / 1000);
+}
 
 static void take(int key, const char *value, void *user)
 {
-    Fly__V1__Use *max = user;
+    Fly__V1__Quota *quota = user;
+    Fly__V1__Use *max = quota->max;
 
     given[key] = true;
-    if (strcmp(value, "any") == 0) {
+    if (key == KEY_TTL) {
+        quota->max_ttl_s = take_ttl(value);
+    } else if (strcmp(value, "any") == 0) {
         *(key == KEY_VMS ? &max->vms : key == KEY_CORES ? &max->cores : &max->memory_bytes) = 0;
     } else if (key == KEY_MEMORY) {
         if (!fly_size_parse(value, &max->memory_bytes) || max->memory_bytes == 0) {
@@ -138,15 +164,16 @@ static void take(int key, const char *value, void *user)
     }
 }
 
-/* Completes `max` with the user's present limits. Returns an exit code. */
-static int keep_limits(struct command *command, const char *subject, Fly__V1__Use *max)
+/* Completes the quota with the user's present limits. Returns an exit code. */
+static int keep_limits(struct command *command, Fly__V1__Quota *quota)
 {
+    Fly__V1__Use *max = quota->max;
     const Fly__V1__QuotasRequest request = FLY__V1__QUOTAS_REQUEST__INIT;
     struct rpc_reply reply = {0};
     struct failure failure = {0};
     int code = EXIT_DONE;
 
-    if (given[KEY_VMS] && given[KEY_CORES] && given[KEY_MEMORY]) {
+    if (given[KEY_VMS] && given[KEY_CORES] && given[KEY_MEMORY] && given[KEY_TTL]) {
         return code;
     }
     const enum fly_status status =
@@ -154,7 +181,8 @@ static int keep_limits(struct command *command, const char *subject, Fly__V1__Us
     const Fly__V1__QuotasReply *all = (const Fly__V1__QuotasReply *)reply.message;
     for (size_t i = 0; status == FLY_OK && i < all->n_quotas; i++) {
         const Fly__V1__Use *now = all->quotas[i]->max;
-        if (now != NULL && strcmp(all->quotas[i]->subject, subject) == 0) {
+        if (now != NULL && strcmp(all->quotas[i]->subject, quota->subject) == 0) {
+            quota->max_ttl_s = given[KEY_TTL] ? quota->max_ttl_s : all->quotas[i]->max_ttl_s;
             max->vms = given[KEY_VMS] ? max->vms : now->vms;
             max->cores = given[KEY_CORES] ? max->cores : now->cores;
             max->memory_bytes = given[KEY_MEMORY] ? max->memory_bytes : now->memory_bytes;
@@ -182,24 +210,26 @@ static int change(int argc, char **argv, struct command_spec spec)
 
     spec.args_doc = "SUBJECT";
     spec.words_min = spec.words_max = 1;
-    spec.user = &max;
+    quota.max = &max;
+    spec.user = &quota;
     command_begin(&command, &spec, argc, argv);
-    if (sets && !given[KEY_VMS] && !given[KEY_CORES] && !given[KEY_MEMORY]) {
-        command_usage("specify --vms, --cores or --memory");
+    if (sets && !given[KEY_VMS] && !given[KEY_CORES] && !given[KEY_MEMORY] && !given[KEY_TTL]) {
+        command_usage("specify --vms, --cores or --memory, or --ttl");
     }
     quota.subject = (char *)(uintptr_t)command.words[0];
-    quota.max = &max;
+    command.session.sends_sharing = quota.max_ttl_s != 0;
     request.quota = &quota;
     if (sets) {
-        code = keep_limits(&command, quota.subject, &max);
+        code = keep_limits(&command, &quota);
     }
     if (code == EXIT_DONE &&
         command_call(&command, &rpc_edge_set, &request.base, true, &reply, &code) == FLY_OK) {
         command_did(&command, "the quota of %s was %s", quota.subject, sets ? "set" : "removed");
         if (command.json) {
-            command_put_json(json_pack("{ss,so,so,so}", "subject", quota.subject, "vms_max",
+            command_put_json(json_pack("{ss,so,so,so,so}", "subject", quota.subject, "vms_max",
                                        limit(max.vms), "cores_max", limit(max.cores),
-                                       "memory_max_bytes", limit(max.memory_bytes)));
+                                       "memory_max_bytes", limit(max.memory_bytes), "ttl_max_s",
+                                       limit(quota.max_ttl_s)));
         } else {
             command_put_line(sets ? "set" : "removed", quota.subject);
         }
@@ -216,7 +246,8 @@ static int set(int argc, char **argv)
             .name = "flyrpc users quota set",
             .doc = "Limits a user's resources across the cluster.\v"
                    "A limit that you omit stays, and the value 'any' lifts one. Existing VMs "
-                   "are not affected. Needs a token with scope admin.",
+                   "are not affected. With --ttl, 'reserve' without a time gets that time, and "
+                   "'launch' needs one. Needs a token with scope admin.",
             .options = options,
             .take = take});
 }
@@ -233,7 +264,7 @@ COMMAND_MAIN(command_quota)
 {
     static const struct command_entry commands[] = {
         {"list", list, "List quotas and usage", NULL},
-        {"set", set, "Limit a user's VMs, cores and memory", "ada --vms 10 --memory 64GB"},
+        {"set", set, "Limit a user's VMs, cores, memory and time", "ada --vms 10 --memory 64GB"},
         {"remove", take_away, "Remove a user's quota", "ada"},
     };
 

@@ -13,6 +13,7 @@
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"
+#include "proto/model/devices.h"
 
 enum { KEY_COUNT = 900, KEY_PROGRAM, COUNT_MAX = 1000 };
 
@@ -41,35 +42,45 @@ static void take(int key, const char *value, void *user)
 static void put_table(const Fly__V1__CandidatesReply *reply)
 {
     static const struct table_column columns[] = {
-        {"MACHINE", false}, {"REGION", false}, {"CORES FREE", true}, {"MEMORY FREE", true},
-        {"FITS", true},     {"AGE", true},     {"ADDRESS", false},   {"LABELS", false}};
+        {"MACHINE", false},    {"REGION", false}, {"CORES FREE", true},
+        {"MEMORY FREE", true}, {"FITS", true},    {"AGE", true},
+        {"ADDRESS", false},    {"LABELS", false}, {"DEVICES FREE", false}};
     bool details = false;
+    bool devices = false;
 
     for (size_t i = 0; i < reply->n_candidates; i++) {
         details |=
             reply->candidates[i]->address[0] != '\0' || reply->candidates[i]->labels[0] != '\0';
+        devices |= reply->candidates[i]->devices[0] != '\0';
     }
     details = details && machine_shows_details(reply->where);
-    struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns) - (details ? 0 : 2));
+    struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns) - (devices   ? 0
+                                                                            : details ? 1
+                                                                                      : 3));
     table_set_content(table, "LABELS", TABLE_SENTENCES);
-    TABLE_RANK(table, "CORES FREE", "MEMORY FREE", "REGION", "ADDRESS", "LABELS", "AGE");
+    TABLE_RANK(table, "DEVICES FREE", "CORES FREE", "MEMORY FREE", "REGION", "ADDRESS", "LABELS",
+               "AGE");
     for (size_t i = 0; i < reply->n_candidates; i++) {
         const Fly__V1__Candidate *c = reply->candidates[i];
         char cores[CORES_TEXT_SIZE];
         char memory[FLY_TIME_TEXT_SIZE];
         char fits[24];
         char age[32];
+        char free[DEVICE_SHARES_SIZE];
         (void)machine_free_cores_text(c->cores_free, c->extra_millicores_free, cores);
         fly_size_format(c->memory_free_bytes, memory);
         (void)snprintf(fits, sizeof fits, "%llu", (unsigned long long)c->fits);
         (void)snprintf(age, sizeof age, "%llu ms", (unsigned long long)c->age_ms);
-        FLY_CHECK(table_add(table, (const char *const[]){c->machine, c->region, cores, memory, fits,
-                                                         age, c->address, c->labels}));
+        FLY_CHECK(table_add(table, (const char *const[]){
+                                       c->machine, c->region, cores, memory, fits, age, c->address,
+                                       c->labels,
+                                       devices_format_shares(c->devices, c->devices_free, free)}));
     }
     table_finish(table, stdout);
 }
 
-static int put_reply(const struct command *command, const Fly__V1__CandidatesReply *reply)
+static int put_reply(const struct command *command, bool whole,
+                     const Fly__V1__CandidatesReply *reply)
 {
     if (command->json) {
         command_put_json(shape_candidates(&reply->base));
@@ -88,7 +99,14 @@ static int put_reply(const struct command *command, const Fly__V1__CandidatesRep
             absent_peer_text(reply->absent[0]->slice, reply->absent, reply->n_absent, peer));
         return EXIT_TRY_AGAIN;
     }
-    if (reply->no_match) {
+    if (whole || reply->devices[0] != '\0') {
+        command_say(command, "no listed machine%s%s%s%s %s; 'flyrpc machines' shows them all",
+                    reply->devices[0] != '\0' ? " with the devices " : "", reply->devices,
+                    reply->where[0] != '\0' ? " that matches " : "", reply->where,
+                    reply->no_match ? "exists"
+                    : whole         ? "is free"
+                                    : "has enough free devices and capacity");
+    } else if (reply->no_match) {
         command_say(command, "no machine matches %s; 'flyrpc machines' shows the labels",
                     reply->where);
     } else if (reply->where[0] != '\0') {
@@ -104,7 +122,8 @@ static int put_reply(const struct command *command, const Fly__V1__CandidatesRep
 
 COMMAND_MAIN(command_candidates)
 {
-    static const char *const shared[] = {"region", "memory", "cores", "arch", "binpack", "where"};
+    static const char *const shared[] = {"region",  "memory", "cores",         "arch",
+                                         "binpack", "where",  "whole-machine", "device"};
     static struct query query = {.input = {.region = "any"}};
     struct argp_option options[FLY_ARRAY_COUNT(shared) + 3] = {
         {"count", KEY_COUNT, "N", 0, "Number of machines to list (default 8, at most 1000)", 0},
@@ -142,13 +161,17 @@ COMMAND_MAIN(command_candidates)
     request.count = query.count;
     request.where = query.input.where;
     command.session.sends_conditions = request.where[0] != '\0';
+    request.whole_machine = query.input.whole_machine;
+    request.devices = query.input.devices;
+    command.session.sends_sharing = request.whole_machine || request.devices[0] != '\0';
     request.program = query.program;
     if (query.input.arch != NULL) {
         request.arch = (char *)query.input.arch;
     }
     if (command_call(&command, &rpc_edge_candidates, &request.base, false, &reply, &code) ==
         FLY_OK) {
-        code = put_reply(&command, (const Fly__V1__CandidatesReply *)reply.message);
+        code = put_reply(&command, request.whole_machine,
+                         (const Fly__V1__CandidatesReply *)reply.message);
     }
     rpc_reply_fini(&reply);
     return command_end(&command, code);

@@ -68,6 +68,15 @@ void vm_message_fill(struct vm_message *m, const struct vm *vm)
     m->pb.machine_address = m->vm.machine_address;
     m->pb.where = m->vm.conditions.where;
     m->pb.not_with = m->vm.conditions.not_with;
+    if (vm->reserved) {
+        m->pb.whole_machine = vm->whole;
+        m->pb.reserved = true;
+        m->pb.held = vm->held;
+        m->pb.limit_at_ms = vm->limit_ms;
+        m->pb.revoked_by = m->vm.revoked_by;
+        (void)devices_format_numbers(&vm->devices, m->devices);
+        m->pb.devices = m->devices;
+    }
     if (workload_given(&vm->workload)) {
         m->pb.workload =
             (ProtobufCBinaryData){.len = FLY_WORKLOAD_SIZE, .data = m->vm.workload.bytes};
@@ -137,6 +146,12 @@ void event_message_fill(struct event_message_pb *m, const struct event *event)
     m->pb.by = m->event.by;
     m->pb.machine_labels = m->event.details.labels;
     m->pb.machine_address = m->event.details.address;
+    m->pb.ends_at_ms = event->ends_ms;
+    m->pb.revoked = event->revoked;
+    m->pb.cordon_reason = m->event.note;
+    device_texts_fill(&m->devices, &event->machine_devices);
+    m->pb.machine_devices = m->devices.all;
+    m->pb.machine_devices_free = m->devices.free;
 }
 
 static void add_tags(struct region_tags *out, const struct catalog *c,

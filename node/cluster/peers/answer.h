@@ -15,6 +15,7 @@
 #include "node/cluster/peers/directory.h"
 #include "proto/base/log.h"
 #include "proto/events/event.h"
+#include "proto/model/devices.h"
 #include "proto/model/placement.h"
 #include "proto/model/setting_advice.h"
 #include "proto/model/vmid.h"
@@ -28,6 +29,7 @@ struct vm_message {
     char slice[SLICE_TEXT_SIZE];
     char node[FLY_NAME_SIZE];
     char address[ADDRESS_TEXT_SIZE];
+    char devices[DEVICE_NUMBERS_SIZE];
     struct vm vm;
 };
 
@@ -35,6 +37,7 @@ struct event_message_pb {
     Fly__V1__Event pb;
     char id[VMID_TEXT_SIZE];
     char slice[SLICE_TEXT_SIZE];
+    struct device_texts devices;
     struct event event;
 };
 

@@ -278,8 +278,8 @@ void router_members(struct router *r, struct owner_now now)
  * something that was begun must get there all the same. */
 static struct rpc_call_options options_of(enum owner_call_kind kind, const struct rpc_call *parent)
 {
-    bool begins =
-        kind == OWNER_OPEN || kind == OWNER_HOLD || kind == OWNER_DESTROY || kind == OWNER_WANT;
+    bool begins = kind == OWNER_OPEN || kind == OWNER_HOLD || kind == OWNER_DESTROY ||
+                  kind == OWNER_WANT || kind == OWNER_EXTEND || kind == OWNER_RENEW;
     struct rpc_call_options options = {.timeout_ms = ROUTER_CALL_MS};
 
     if (parent != NULL && begins) {
@@ -379,6 +379,8 @@ static enum owner_code code_of_lost(enum owner_call_kind kind)
     case OWNER_DESTROY:
     case OWNER_WANT:
     case OWNER_OBSERVE:
+    case OWNER_EXTEND:
+    case OWNER_RENEW:
         return OWNER_NOT_FOUND;
     case OWNER_HOLD:
         return OWNER_ELSEWHERE;

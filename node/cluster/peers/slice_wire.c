@@ -48,6 +48,22 @@ static bool hold_read(const Fly__V1__HoldId *pb, struct hold_id *out)
     return pb->slice <= FLY_TAG_MAX;
 }
 
+static void terms_fill(struct slice_call_message *m, const struct owner_call *call)
+{
+    m->pb.whole_machine = call->terms.whole;
+    m->pb.reserved = call->terms.reserved;
+    m->pb.lease_s = call->terms.lease_s;
+    if (devices_given(&call->terms.devices)) {
+        (void)devices_format(&call->terms.devices, m->devices);
+        m->pb.devices = m->devices;
+    }
+    m->pb.by = (char *)call->by;
+    m->pb.max_millicores = call->largest.millicores;
+    m->pb.max_memory_bytes = call->largest.memory_bytes;
+    m->pb.max_ttl_s = call->max_ttl_s;
+    m->pb.releases = call->releases;
+}
+
 void slice_call_fill(struct slice_call_message *m, uint32_t slice, const struct owner_call *call,
                      const uint8_t *token_hash)
 {
@@ -83,6 +99,7 @@ void slice_call_fill(struct slice_call_message *m, uint32_t slice, const struct 
     m->pb.where = (char *)call->where;
     m->pb.machine = (char *)call->machine;
     m->pb.want = (Fly__V1__VmWant)call->want;
+    terms_fill(m, call);
     if (token_hash != NULL) {
         m->pb.token_hash =
             (ProtobufCBinaryData){.len = TOKEN_HASH_SIZE, .data = (uint8_t *)token_hash};
@@ -97,7 +114,8 @@ static enum fly_status bad(struct fly_error *error, const char *field)
 /* Which kinds name a key. */
 static bool has_key(enum owner_call_kind kind)
 {
-    return kind != OWNER_DESTROY && kind != OWNER_WANT;
+    return kind != OWNER_DESTROY && kind != OWNER_WANT && kind != OWNER_EXTEND &&
+           kind != OWNER_RENEW;
 }
 
 static bool bytes_read(ProtobufCBinaryData from, void *out, size_t size)
@@ -114,6 +132,22 @@ static bool labels_read(const char *from, char out[static FLY_LABELS_SIZE])
     return (from[0] == '\0' || labels_ok(from)) && fly_copy_string(out, FLY_LABELS_SIZE, from);
 }
 
+static bool terms_read(const Fly__V1__SliceCallRequest *pb, struct owner_call *c)
+{
+    struct fly_error error;
+
+    c->terms.whole = pb->whole_machine;
+    c->terms.reserved = pb->reserved;
+    c->terms.lease_s = pb->lease_s;
+    c->largest = (struct size_limit){pb->max_millicores, pb->max_memory_bytes};
+    c->max_ttl_s = pb->max_ttl_s;
+    c->releases = pb->releases;
+    return pb->lease_s <= FLY_LEASE_MAX_S &&
+           devices_add_text(&c->terms.devices, pb->devices, &error) == FLY_OK &&
+           (pb->by[0] == '\0' || fly_name_ok(pb->by)) &&
+           fly_copy_string(c->by, sizeof c->by, pb->by);
+}
+
 enum fly_status slice_call_read(const Fly__V1__SliceCallRequest *pb, struct owner_call *out,
                                 struct fly_error *error)
 {
@@ -126,7 +160,8 @@ enum fly_status slice_call_read(const Fly__V1__SliceCallRequest *pb, struct owne
                            .count = pb->count,
                            .succeeds = pb->succeeds};
 
-    if ((pb->kind < OWNER_OPEN || pb->kind > OWNER_RELEASE) && pb->kind != OWNER_WANT) {
+    if ((pb->kind < OWNER_OPEN || pb->kind > OWNER_RELEASE) && pb->kind != OWNER_WANT &&
+        pb->kind != OWNER_EXTEND && pb->kind != OWNER_RENEW) {
         return bad(error, "kind");
     }
     if (!reservation_ok(c.cores, c.memory_bytes, c.reservation)) {
@@ -157,6 +192,9 @@ enum fly_status slice_call_read(const Fly__V1__SliceCallRequest *pb, struct owne
     }
     if (where_parse(pb->where, c.where, error) != FLY_OK) {
         return bad(error, "condition");
+    }
+    if (!terms_read(pb, &c)) {
+        return bad(error, "term");
     }
     if (!hold_read(pb->hold, &c.hold) || !hold_read(pb->replaces, &c.replaces)) {
         return bad(error, "hold");
@@ -194,6 +232,7 @@ void slice_answer_fill(struct slice_answer_message *m, const struct owner_answer
     m->pb.replayed = answer->replayed;
     m->pb.vm_id = answer->vm_id;
     m->pb.generation = answer->generation;
+    m->pb.left_ms = answer->left_ms;
     m->pb.status = (uint32_t)answer->status;
     if (answer->text != NULL) {
         m->pb.text = (char *)answer->text;
@@ -219,6 +258,8 @@ void slice_answer_fill(struct slice_answer_message *m, const struct owner_answer
         m->room.folder_missing = answer->room.folder_missing;
         m->room.disk_short = answer->room.disk_short;
         m->room.apart = answer->room.apart;
+        m->room.over_quota = answer->room.over_quota;
+        m->room.devices_taken = answer->room.devices_taken;
         m->pb.room = &m->room;
         lack_fill(m, &answer->room.lack);
     }
@@ -256,6 +297,10 @@ enum fly_status vm_read(const Fly__V1__Vm *pb, struct vm *out, struct fly_error 
                     .seq = pb->seq,
                     .state = (enum vm_state)pb->state,
                     .ends_ms = pb->ends_at_ms,
+                    .whole = pb->whole_machine,
+                    .reserved = pb->reserved,
+                    .held = pb->held,
+                    .limit_ms = pb->limit_at_ms,
                     .created_ms = pb->created_at_ms,
                     .destroyed_ms = pb->destroyed_at_ms};
 
@@ -267,6 +312,8 @@ enum fly_status vm_read(const Fly__V1__Vm *pb, struct vm *out, struct fly_error 
         !fly_copy_string(vm.subject, sizeof vm.subject, pb->subject) ||
         !fly_copy_string(vm.machine_address, sizeof vm.machine_address, pb->machine_address) ||
         !fly_copy_string(vm.conditions.where, sizeof vm.conditions.where, pb->where) ||
+        !fly_copy_string(vm.revoked_by, sizeof vm.revoked_by, pb->revoked_by) ||
+        !devices_parse_numbers(pb->devices, &vm.devices) ||
         !labels_read(pb->not_with, vm.conditions.not_with) || !labels_read(pb->labels, vm.labels)) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT, "the slice owner returned an invalid VM");
     }
@@ -287,7 +334,9 @@ static void room_read(const Fly__V1__SliceRoom *pb, struct owner_room *out)
                                .cordoned = pb->cordoned,
                                .folder_missing = pb->folder_missing,
                                .disk_short = pb->disk_short,
-                               .apart = pb->apart};
+                               .apart = pb->apart,
+                               .over_quota = pb->over_quota,
+                               .devices_taken = pb->devices_taken};
     if (pb->lack != NULL && pb->lack->kind <= HOST_LACKS_ACCESS) { /* else of a newer node */
         out->lack = (struct host_lack){.kind = (enum host_lack_kind)pb->lack->kind,
                                        .memory_bytes = pb->lack->memory_bytes,
@@ -340,6 +389,7 @@ enum fly_status slice_answer_read(const Fly__V1__SliceCallReply *pb, enum owner_
         room_read(pb->room, &a.room);
     }
     a.status = (enum fly_status)pb->status;
+    a.left_ms = pb->left_ms;
     if (pb->text[0] != '\0') {
         a.text = text_intern(pb->text);
     }

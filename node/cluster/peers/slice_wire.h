@@ -18,6 +18,7 @@ struct slice_call_message {
     Fly__V1__SliceCallRequest pb;
     Fly__V1__HoldId hold;
     Fly__V1__HoldId replaces;
+    char devices[DEVICE_COUNTS_SIZE];
 };
 
 struct slice_answer_message {

@@ -9,6 +9,7 @@
 #include "node/cluster/peers/hearsay.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
+#include "proto/model/devices.h"
 
 enum { REPLAY_LIMIT = 1024, REPAIR_MS = 1500 };
 enum { BACK_STALE_MS = 1200 }; /* a heartbeat was missed */
@@ -403,7 +404,8 @@ static void put_machines(struct streams *s, struct stream *st, const Fly__V1__Ma
                                           .cordoned = m->cordoned,
                                           .labels = m->labels,
                                           .address = m->address};
-        if (!fly_copy_string(machine.name, sizeof machine.name, m->name) ||
+        if (!devices_parse_machine(m->devices, m->devices_free, &machine.devices) ||
+            !fly_copy_string(machine.name, sizeof machine.name, m->name) ||
             !fly_copy_string(machine.region, sizeof machine.region, m->region) ||
             streams_snapshot_put(s, st->tag, &machine) != FLY_OK) {
             s->refused++;

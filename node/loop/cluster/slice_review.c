@@ -80,27 +80,36 @@ void node_bound_slice(struct node *n)
     }
 }
 
-static void allow_conditions(struct host *host, bool allowed)
+/* A row with devices would store the new format unasked. That waits until the node serves, so that
+ * a failed upgrade can still be rolled back. */
+static void allow_formats(const struct node *n, struct host *host)
 {
-    if (host_owner(host) != NULL) {
-        owner_allow_conditions(host_owner(host), allowed);
+    struct owner *owner = host_owner(host);
+
+    if (owner != NULL) {
+        const bool is_new = slice_totals(owner_state(owner))->machines == 0;
+        owner_allow_conditions(owner, n->members_read_conditions);
+        owner_allow_sharing(owner, n->members_read_sharing && (n->phase != STARTING || is_new));
     }
 }
 
 /* Gossip does not list a member that has been down since before this node's start, so its release
- * is unknown. Only a cluster that is fully upgraded has a machines file of its own. */
-static bool may_miss_older_member(const struct node *n)
+ * is unknown. */
+static bool misses_member(const struct node *n)
 {
-    if (n->run == NULL || cluster_file_get(n->front).version != 0) {
-        return false;
-    }
-    for (uint32_t i = 0; i < peers_count(n->peers); i++) {
+    for (uint32_t i = 0; n->run != NULL && i < peers_count(n->peers); i++) {
         if (missing_is(&n->forgotten_members, peers_at(n->peers, i), &n->directory,
                        n->keys.store)) {
             return true;
         }
     }
     return false;
+}
+
+/* Only a cluster in which all know conditions has a machines file of its own. */
+static bool may_miss_older_member(const struct node *n)
+{
+    return n->run != NULL && cluster_file_get(n->front).version == 0 && misses_member(n);
 }
 
 /* A new cluster has no other member yet, so its first machines need no second event each. */
@@ -121,11 +130,16 @@ void node_allow_conditions(struct node *n)
     if (n->run == NULL || streams_complete(n->streams) || founds_cluster(n)) {
         n->members_read_conditions = front_older_than(n->front, SOFTWARE_CONDITIONS) == NULL &&
                                      (n->members_read_conditions || !may_miss_older_member(n));
+        n->members_read_sharing = front_older_than(n->front, SOFTWARE_SHARING) == NULL &&
+                                  (n->members_read_sharing || !misses_member(n));
     }
-    allow_conditions(n->host, n->members_read_conditions);
+    allow_formats(n, n->host);
+    if (n->reconcile.inventory != NULL && host_owner(n->host) != NULL) {
+        owner_set_own_machine(host_owner(n->host), n->reconcile.host_name);
+    }
     for (size_t i = 0; i < STANDBYS_MAX; i++) {
         if (n->standbys[i].leads) {
-            allow_conditions(n->standbys[i].host, n->members_read_conditions);
+            allow_formats(n, n->standbys[i].host);
         }
     }
 }

@@ -98,6 +98,7 @@ static void found_elsewhere(struct launch *l, const struct owner_answer *a, int6
     memcpy(vm->subject, l->spec.subject, sizeof vm->subject);
     memcpy(vm->name, l->spec.name, sizeof vm->name);
     memcpy(vm->labels, l->spec.labels, sizeof vm->labels);
+    vm_tell_terms(vm, &l->spec.terms);
     if (!l->spec.describes) {
         finish(l, LAUNCH_OK, OWNER_VM_ELSEWHERE);
         return;
@@ -141,6 +142,8 @@ static void next_region(struct launch *l, int64_t now_ms)
     full->fits_empty = room->fits_empty;
     full->disk_short = room->disk_short;
     full->apart = room->apart;
+    full->over_quota = room->over_quota;
+    full->devices_taken = room->devices_taken;
     full->lack = room->lack.kind;
     if (l->result.region + 1 < l->spec.region_count && room->folder_missing == 0) {
         enter(l, l->result.region + 1, now_ms);
@@ -472,6 +475,24 @@ static void where_add_number(char where[static WHERE_SIZE], const char *mark, ui
     where_add(where, mark, first);
 }
 
+static void digest_more(const struct launch_spec *spec, const char *text, struct fly_digest *digest)
+{
+    char first[2 * FLY_DIGEST_SIZE + 1];
+
+    fly_hex_encode(digest->bytes, FLY_DIGEST_SIZE, first);
+    spec_digest(text, 0, 0, first, &spec->workload, digest);
+}
+
+static void digest_terms(const struct launch_spec *spec, struct fly_digest *digest)
+{
+    char devices[DEVICE_COUNTS_SIZE];
+    char text[DEVICE_COUNTS_SIZE + 40];
+
+    (void)snprintf(text, sizeof text, " %d %u %llx %s", spec->terms.whole, spec->terms.lease_s,
+                   (unsigned long long)spec->holder, devices_format(&spec->terms.devices, devices));
+    digest_more(spec, text, digest);
+}
+
 void launch_digest(const struct launch_spec *spec, struct fly_digest *out)
 {
     char where[WHERE_SIZE];
@@ -485,9 +506,10 @@ void launch_digest(const struct launch_spec *spec, struct fly_digest *out)
     where_add_number(where, "<", (uint32_t)(spec->reservation.memory_bytes / 1000000));
     spec_digest(where, spec->cores, spec->memory_bytes, spec->name, &spec->workload, out);
     if (spec->where[0] != '\0') { /* in a second step, because the text above may be full */
-        char first[2 * FLY_DIGEST_SIZE + 1];
-        fly_hex_encode(out->bytes, FLY_DIGEST_SIZE, first);
-        spec_digest(spec->where, 0, 0, first, &spec->workload, out);
+        digest_more(spec, spec->where, out);
+    }
+    if (vm_terms_given(&spec->terms)) {
+        digest_terms(spec, out);
     }
 }
 

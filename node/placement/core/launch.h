@@ -37,6 +37,7 @@
 #include <stdint.h>
 
 #include "proto/base/rng.h"
+#include "proto/model/devices.h"
 #include "proto/model/placement.h"
 #include "proto/model/region_list.h"
 
@@ -64,6 +65,8 @@ struct launch_full {
     bool fits_empty;   /* … of struct owner_room */
     bool disk_short;
     bool apart;
+    bool over_quota;
+    bool devices_taken;
     enum host_lack_kind lack;
 };
 
@@ -135,6 +138,13 @@ struct launch_spec {
     bool has_successor;  /* that home has replaced a lost one, whose keys it does not know */
     bool cancel;         /* not a launch: settle this key for good (Cancel instead of Open) */
     int64_t deadline_ms; /* boot clock */
+    struct vm_terms terms;
+    uint64_t holder;           /* tells two holders with one key apart */
+    char by[FLY_SUBJECT_SIZE]; /* the admin who launches for `subject`; "": the subject does */
+    /* The quota sets these, so they are not in the digest. */
+    struct size_limit largest;
+    uint32_t max_ttl_s; /* the time of a launch without `ttl_s`; 0: any */
+    bool too_long;      /* `allowed` is 0 because of that limit */
 };
 
 /* What the catalog, which counts whole cores, must show free. Its owner decides on a fraction. */
@@ -147,6 +157,12 @@ static inline uint32_t launch_cores(const struct launch_spec *spec)
 static inline uint64_t launch_memory(const struct launch_spec *spec)
 {
     return RESERVED(spec).memory_bytes;
+}
+
+/* Whether only some of the machines with room may take the VM. */
+static inline bool launch_selects(const struct launch_spec *spec)
+{
+    return spec->where[0] != '\0' || vm_terms_select(&spec->terms);
 }
 
 /* Whether the launch names its machines. */

@@ -40,6 +40,7 @@ static void fill_key(const struct launch *l, struct owner_call *c)
     c->key = l->spec.key;
     c->digest = l->digest;
     memcpy(c->subject, l->spec.subject, sizeof c->subject);
+    memcpy(c->by, l->spec.by, sizeof c->by);
 }
 
 static void fill_spec(const struct launch *l, struct owner_call *c)
@@ -52,7 +53,9 @@ static void fill_spec(const struct launch *l, struct owner_call *c)
     memcpy(c->labels, l->spec.labels, sizeof c->labels);
     memcpy(c->not_with, l->spec.not_with, sizeof c->not_with);
     c->workload = l->spec.workload;
-    c->ttl_s = l->spec.ttl_s;
+    c->ttl_s = l->spec.ttl_s != 0 ? l->spec.ttl_s : l->spec.max_ttl_s;
+    c->terms = l->spec.terms;
+    c->largest = l->spec.largest;
     c->packing = l->spec.packing;
     c->cores = l->spec.cores;
     c->memory_bytes = l->spec.memory_bytes;

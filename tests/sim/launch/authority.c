@@ -135,6 +135,8 @@ void authority_start(struct sim_world *w, struct sim_slice *s)
     s->config.seed = fly_rng_next(&w->rng);
     s->owner = owner_init(calloc(1, owner_size(&s->config)), &s->config);
     owner_set_host(s->owner, s->host);
+    owner_set_own_machine(s->owner, s->host);
+    owner_allow_sharing(s->owner, w->shares);
     uint32_t from = 0;
     if (s->snapshot.data != NULL) {
         struct fly_error error = {0};
@@ -203,6 +205,9 @@ static void append_over(struct sim_world *w, struct sim_slice *s)
     if (owner_apply(s->owner, e->data, e->size, &error) != FLY_OK) {
         sim_fail(w, "s%u: owner_apply: %s", s->index, error.text);
     }
+    if (w->shares) {
+        share_check_holders(w, s);
+    }
     if (owner_ready(s->owner) && !s->standing_on) {
         witness_ready(w, s);
     }
@@ -228,6 +233,7 @@ static void call_in(struct sim_world *w, struct sim_slice *s, const struct sim_m
                               .edge = m->edge,
                               .edge_life = m->edge_life,
                               .edge_ticket = m->ticket,
+                              .came_ms = w->now_ms,
                               .call = m->call};
     p->call.ticket = p->ticket;
     sim_trace(w, "s%u: call kind %d from e%u ticket %llu key %s", s->index, (int)m->call.kind,

@@ -68,7 +68,8 @@ static void check_ok(struct sim_world *w, const struct sim_call *c, const struct
     if (r->has_vm && r->vm.cores != 0 && /* 0: cancelled when little was left of it */
         (r->vm.id != r->vm_id || !key_equal(&r->vm.key, &k->key) ||
          strcmp(r->vm.subject, k->subject) != 0 || strstr(k->asked, r->vm.region) == NULL ||
-         r->vm.memory_bytes != k->memory_bytes ||
+         (r->vm.memory_bytes != k->memory_bytes && !k->terms.whole) ||
+         (!c->cancel && r->vm.whole != k->terms.whole) ||
          memcmp(&r->vm.workload, &k->workload, sizeof k->workload) != 0)) {
         sim_fail(w, "OK tells of another VM than was asked for");
     }
@@ -358,9 +359,12 @@ void check_entry(struct sim_world *w, struct sim_slice *s, const struct oracle_e
         check_key_end(w, c);
         if (c->type == COMMAND_LOSS) {
             restore_accepted(w, s);
-        } else if (c->type == COMMAND_DESTROY) {
+        } else if (c->type == COMMAND_EXTEND || c->type == COMMAND_RENEW) {
+            find_vm(w, c->vm)->ends_ms = r->record.ends_ms;
+        } else if (command_destroys(c->type)) {
             struct sim_vm *vm = find_vm(w, c->vm);
             FLY_CHECK(vm != NULL);
+            share_check_end(w, vm);
             vm->destroyed = true;
             vm->life_until_ms =
                 w->slices[w->keys[vm->key].home].oracle->totals.slice_ms + SLICE_HASHED_KEY_LIFE_MS;
@@ -370,6 +374,9 @@ void check_entry(struct sim_world *w, struct sim_slice *s, const struct oracle_e
                          (unsigned long long)vm->id);
             }
         }
+    }
+    if (w->shares) {
+        share_follow_ends(w, s);
     }
     for (uint32_t i = 0; i < s->config.slice.machines_max; i++) {
         const struct slice_machine *m = &s->oracle->machines[i];

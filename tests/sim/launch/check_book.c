@@ -6,6 +6,7 @@
 
 #include "node/slice/core/leader/owner_parts.h"
 #include "proto/base/check.h"
+#include "proto/model/devices.h"
 #include "tests/sim/launch/sim.h"
 
 static struct sim_hold *find_hold(struct sim_slice *s, const struct hold_id *id)
@@ -42,6 +43,7 @@ static void hold_given(struct sim_world *w, struct sim_slice *s, const struct si
         (struct sim_hold){.id = a->hold,
                           .cores = p->call.cores,
                           .memory_bytes = p->call.memory_bytes,
+                          .whole = p->call.terms.whole,
                           .until_ms = authority_now(w, s).boot_ms + s->config.hold_life_ms,
                           .elsewhere = p->call.kind == OWNER_HOLD};
 }
@@ -153,6 +155,10 @@ static void check_no_room(struct sim_world *w, struct sim_slice *s, const struct
     if (call->cores == PLACEMENT_KEY_ONLY) {
         return;
     }
+    if (vm_terms_select(&call->terms)) {
+        share_check_no_room(w, s, call);
+        return;
+    }
     for (uint32_t i = 0; i < s->config.slice.machines_max; i++) {
         const struct slice_machine *m = &s->oracle->machines[i];
         uint64_t cores;
@@ -168,7 +174,8 @@ static void check_no_room(struct sim_world *w, struct sim_slice *s, const struct
         }
         owner_book(s->owner, i, &cores, &memory_bytes);
         if ((uint64_t)m->cores * MILLICORES - cores >= (uint64_t)call->cores * MILLICORES &&
-            m->memory_bytes - memory_bytes >= call->memory_bytes && !keeps_away(s, call, i)) {
+            m->memory_bytes - memory_bytes >= call->memory_bytes && !keeps_away(s, call, i) &&
+            !share_is_promised_whole(s, i)) {
             sim_fail(w, "s%u: says that there is no room, machine %s has it", s->index, m->name);
         }
         fits_empty |= m->cores >= call->cores && m->memory_bytes >= call->memory_bytes;
@@ -216,6 +223,7 @@ void check_answer(struct sim_world *w, struct sim_slice *s, const struct sim_pen
             s->holds[i].touched |= !s->holds[i].elsewhere;
         }
     }
+    share_check_answer(w, s, p, a);
     if (a->code == OWNER_ELSEWHERE) {
         check_no_room(w, s, &p->call, a);
     }
@@ -249,13 +257,13 @@ void check_slice(struct sim_world *w, struct sim_slice *s)
     uint64_t most_cores = 0;
     uint64_t least_cores = 0;
     uint64_t most_memory = 0;
-    bool inventory = false; /* a shrinking machine reserves what it is about to lose */
+    bool inventory = false; /* a shrinking or a whole machine reserves what no call names */
     for (uint32_t i = 0; i < s->pending_count; i++) {
         const struct owner_call *c = &s->pending[i].call;
         uint64_t vms = c->kind != OWNER_OPEN ? 0 : c->count > 1 ? c->count : 1;
         most_cores += vms * c->cores * MILLICORES;
         most_memory += vms * c->memory_bytes;
-        inventory |= c->kind == OWNER_MACHINE;
+        inventory |= c->kind == OWNER_MACHINE || (vms > 0 && c->terms.whole);
     }
     for (uint32_t i = s->hold_count; i-- > 0;) {
         const struct sim_hold *h = &s->holds[i];
@@ -273,6 +281,7 @@ void check_slice(struct sim_world *w, struct sim_slice *s)
         if (surely && !s->paused && s->mail_count == 0 && s->turn_at_ms == INT64_MAX) {
             sim_fail(w, "I4: s%u: a hold will end and no turn is asked for", s->index);
         }
+        inventory |= h->whole;
         most_cores += (uint64_t)h->cores * MILLICORES;
         most_memory += h->memory_bytes;
         least_cores += surely ? (uint64_t)h->cores * MILLICORES : 0;

@@ -54,7 +54,7 @@ void check_run(struct sim_world *w, struct sim_slice *s, struct sim_vm *vm, cons
         wanted(w, run, c);
     } else if (changed && c->type == COMMAND_OBSERVE) {
         seen(w, run, c);
-    } else if (changed && c->type == COMMAND_DESTROY) {
+    } else if (changed && command_destroys(c->type)) {
         run->state = VM_DESTROYED;
     }
     if (r->want != run->want || r->turn != run->turn || r->state != run->state ||

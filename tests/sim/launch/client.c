@@ -90,6 +90,9 @@ uint32_t client_make_key(struct sim_world *w, struct sim_client *c)
     (void)fly_copy_string(k->regions[1], FLY_REGION_SIZE, near ? "FRA" : "SIN");
     (void)snprintf(k->asked, sizeof k->asked, k->region_count > 1 ? "%s,%s" : "%s", k->regions[0],
                    k->regions[1]);
+    if (w->shares) {
+        share_draw_terms(w, k);
+    }
     const uint32_t made = w->key_count++;
     make_keys_behind(w, made);
     return made;
@@ -138,7 +141,7 @@ static void launch(struct sim_world *w, struct sim_client *c)
     uint32_t cores = k->cores;
 
     if (!w->healing && !c->cancelling && sim_chance(w, w->shared_keys) &&
-        sim_chance(w, w->other_spec)) {
+        sim_chance(w, w->other_spec) && !k->terms.whole) {
         cores++;
     }
     c->try_id++;
@@ -180,7 +183,11 @@ static void destroy_some(struct sim_world *w)
     }
     raw.call.kind = OWNER_DESTROY;
     raw.call.vm = vm->id;
-    vm->destroy_asked |= edge_raw(w, &w->edges[sim_below(w, w->edge_count)], &raw);
+    const bool held =
+        w->keys[vm->key].terms.lease_s != 0; /* then only its holder ends it at once */
+    raw.call.releases = held && sim_chance(w, 500);
+    vm->destroy_asked |=
+        edge_raw(w, &w->edges[sim_below(w, w->edge_count)], &raw) && held == raw.call.releases;
 }
 
 void client_wake(struct sim_world *w, struct sim_client *c)
@@ -196,6 +203,8 @@ void client_wake(struct sim_world *w, struct sim_client *c)
     if (c->key == no_key && w->healing) {
         c->key = key_to_settle(w);
         c->cancelling = sim_chance(w, 500);
+    } else if (c->key == no_key && w->shares && sim_chance(w, 400)) {
+        share_act(w);
     } else if (c->key == no_key && sim_chance(w, w->workloads)) {
         agent_want(w);
     } else if (c->key == no_key && sim_chance(w, 400)) {

@@ -88,6 +88,7 @@
     X(JOB_PLAN_LOOKED, "plan looked at the clock")                                                 \
     X(JOB_FAILED, "job failed for good")                                                           \
     X(JOB_SNAPSHOT, "start from a snapshot with jobs")                                             \
+    X(RENEWED, "renewal acknowledged")                                                             \
     X(STRUCK, "fault at a process or a link")                                                      \
     X(STRUCK_BETWEEN, "... that a launch between Open and its end went through")
 

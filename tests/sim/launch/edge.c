@@ -145,6 +145,7 @@ bool edge_launch(struct sim_world *w, struct sim_edge *e, uint32_t client, uint3
                                .memory_bytes = k->memory_bytes,
                                .ttl_s = k->ttl_s,
                                .together = k->together,
+                               .terms = k->terms,
                                .count = cancel ? 0 : k->count,
                                .workload = k->workload,
                                .packing = (enum vm_packing)sim_below(w, PACKING_BINPACK + 1),
@@ -254,7 +255,7 @@ static void raw_answered(struct sim_world *w, struct sim_edge *e, struct sim_raw
     if (old.kind == SIM_RAW_DESTROY && a->code == OWNER_VM) {
         vm->destroy_acknowledged = vm->destroyed; /* not when its slice has gone back meanwhile */
         cover_hit(COVER_DESTROYED);
-        if (!vm->destroyed && !vm->lost && !vm->revived) {
+        if (!vm->destroyed && !vm->lost && !vm->revived && a->vm.revoked_by[0] == '\0') {
             sim_fail(w, "destroy of VM %llx was answered, the log does not have it",
                      (unsigned long long)vm->id);
         }

@@ -202,6 +202,9 @@ static void inventory(struct sim_world *w)
     raw.call.name[1] = (char)('0' + sim_below(w, s->machines_wanted + 1));
     (void)fly_copy_string(raw.call.region, sizeof raw.call.region,
                           sim_chance(w, 700) ? "SIN" : "FRA");
+    if (w->shares) {
+        share_draw_row(w, &raw.call);
+    }
     (void)edge_raw(w, some_edge(w), &raw);
 }
 
@@ -228,10 +231,12 @@ static void open_apart(struct sim_world *w)
     memcpy(raw.call.labels, k->labels, sizeof raw.call.labels);
     memcpy(raw.call.region, k->regions[0], sizeof raw.call.region);
     raw.call.ttl_s = k->ttl_s;
+    raw.call.terms = k->terms;
     struct launch_spec spec = {.cores = k->cores,
                                .memory_bytes = k->memory_bytes,
                                .ttl_s = k->ttl_s,
                                .together = k->together,
+                               .terms = k->terms,
                                .workload = k->workload};
     memcpy(spec.labels, k->labels, sizeof spec.labels);
     memcpy(spec.not_with, k->not_with, sizeof spec.not_with);

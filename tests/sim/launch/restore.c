@@ -66,6 +66,7 @@ static void lose(struct sim_world *w, struct sim_slice *s)
             continue;
         }
         const struct slice_record *r = oracle_vm(s->oracle, vm->id);
+        vm->leased_until_ms = 0;
         if (r != NULL) {
             check_run_restored(vm, r);
         }

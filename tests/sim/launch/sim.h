@@ -118,6 +118,7 @@ enum sim_kind {
     SIM_JOBBER,   /* somebody who puts jobs or does them has time */
     SIM_JOB_CALL, /* reaches a slice's desk */
     SIM_JOB_TOLD, /* and its answer who asked */
+    SIM_RENEW,    /* a VM's user renews or extends it */
 };
 
 struct sim_event {
@@ -159,10 +160,11 @@ struct sim_vm {
     uint32_t slice;       /* index */
     uint32_t key;
     struct fly_digest digest;
-    int64_t ends_ms;    /* slice time; 0: never by itself */
-    bool told_new;      /* OK without `replayed` was given for it once */
-    bool acknowledged;  /* a client was told OK */
-    bool destroy_asked; /* somebody asked to destroy it */
+    int64_t ends_ms;         /* slice time; 0: never by itself */
+    int64_t leased_until_ms; /* virtual time that its holder was promised */
+    bool told_new;           /* OK without `replayed` was given for it once */
+    bool acknowledged;       /* a client was told OK */
+    bool destroy_asked;      /* somebody asked to destroy it */
     bool destroy_acknowledged;
     bool destroyed;        /* by the log */
     bool lost;             /* its slice came back from an older copy */
@@ -184,6 +186,7 @@ struct sim_key {
     uint32_t together; /* keys that are launched with one call; 0: it is alone */
     uint32_t count;    /* this one and those behind it */
     struct fly_workload workload;
+    struct vm_terms terms;
     uint32_t home; /* slice index */
     uint32_t vms;  /* ever made */
     uint32_t vm;   /* the last one made, index into vms */
@@ -199,8 +202,9 @@ struct sim_hold {
     uint32_t cores;
     uint64_t memory_bytes;
     int64_t until_ms; /* boot clock of the slice */
-    bool touched;     /* a Commit or Close for it arrived */
-    bool elsewhere;   /* by HOLD, not by OPEN */
+    bool whole;
+    bool touched;   /* a Commit or Close for it arrived */
+    bool elsewhere; /* by HOLD, not by OPEN */
 };
 
 /* A call inside an owner. */
@@ -210,7 +214,8 @@ struct sim_pending {
     uint64_t edge_life;
     uint64_t edge_ticket;
     struct owner_call call;
-    bool waited; /* was not answered in the turn in which it came */
+    int64_t came_ms; /* virtual time */
+    bool waited;     /* was not answered in the turn in which it came */
 };
 
 /* ---- jobs ---- */
@@ -413,6 +418,7 @@ struct sim_world {
     uint32_t hashed_keys; /* in a thousand */
     uint32_t workloads;   /* in a thousand: launches that run something */
     uint32_t vm_cores_max;
+    bool shares;      /* launches have terms, and machines have devices */
     bool counts_keys; /* clients count keys down, and destroy the newest VM first */
     struct sim_slice slices[SIM_SLICES_MAX];
     struct sim_edge edges[SIM_NODES_MAX];
@@ -509,6 +515,23 @@ void agent_want(struct sim_world *w);
 void agent_look(struct sim_world *w, struct sim_slice *s);
 /* Every VM that is to run or to stop does, or has failed. */
 bool agent_settled(const struct sim_world *w, const struct sim_slice *s);
+
+/* share.c: whole machines, devices, extensions and leases */
+void share_draw_terms(struct sim_world *w, struct sim_key *k);
+/* Gives a change of the inventory devices, and may make it a change of only those. */
+void share_draw_row(struct sim_world *w, struct owner_call *call);
+void share_act(struct sim_world *w);
+void share_renew(struct sim_world *w, uint32_t vm);
+void share_check_answer(struct sim_world *w, const struct sim_slice *s, const struct sim_pending *p,
+                        const struct owner_answer *a);
+/* The log has just destroyed the VM. */
+void share_check_end(struct sim_world *w, const struct sim_vm *vm);
+/* After an entry, which may have moved the ends of any VMs. */
+void share_follow_ends(struct sim_world *w, const struct sim_slice *s);
+void share_check_holders(struct sim_world *w, const struct sim_slice *s);
+void share_check_no_room(struct sim_world *w, const struct sim_slice *s,
+                         const struct owner_call *call);
+bool share_is_promised_whole(const struct sim_slice *s, uint32_t machine);
 
 /* jobs.c: queues, those who put jobs and those who do them */
 void jobs_begin(struct sim_world *w);

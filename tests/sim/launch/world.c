@@ -68,6 +68,9 @@ void world_add_machines(struct sim_world *w, struct sim_slice *s)
         (void)snprintf(raw.call.name, sizeof raw.call.name, "m%u", i);
         (void)fly_copy_string(raw.call.region, sizeof raw.call.region,
                               sim_chance(w, 800) ? "SIN" : "FRA");
+        if (w->shares) {
+            share_draw_row(w, &raw.call);
+        }
         (void)edge_raw(w, &w->edges[sim_below(w, w->edge_count)], &raw);
     }
 }
@@ -90,6 +93,7 @@ static void make(struct sim_world *w)
     w->vm_cores_max = (uint32_t)sim_between(w, 1, 8);
     w->jobs = sim_chance(w, 400);
     w->counts_keys = w->seed % 16 == 15; /* a draw would change the seeds that mutants name */
+    w->shares = w->seed % 4 == 2;
     if (w->counts_keys) {
         w->slice_count = 1;
         w->shared_keys = w->hashed_keys = w->workloads = 0;
@@ -228,6 +232,9 @@ static void dispatch(struct sim_world *w, struct sim_event *e)
             fault_strike(w);
             sim_at(w, w->now_ms + sim_between(w, 1, 2 * FAULT_EVERY_MS), SIM_FAULT, 0, 0, 0, NULL);
         }
+        return;
+    case SIM_RENEW:
+        share_renew(w, e->who);
         return;
     case SIM_AGENT:
         agent_look(w, &w->slices[e->who]);

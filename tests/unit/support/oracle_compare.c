@@ -40,6 +40,8 @@ const char *oracle_compare_event(const struct event *a, const struct event *b)
         return "seen";
     }
     DIFFER_TEXT(by);
+    DIFFER(ends_ms);
+    DIFFER(revoked);
     return NULL;
 }
 
@@ -97,6 +99,17 @@ const char *oracle_compare_record(const struct slice_record *a, const struct sli
     DIFFER(destroyed_ms);
     DIFFER(ends_ms);
     DIFFER(seq);
+    DIFFER(tenure.whole);
+    DIFFER(tenure.reserved);
+    DIFFER(tenure.held);
+    DIFFER(tenure.extended_s);
+    DIFFER(tenure.announced_ms);
+    DIFFER(tenure.limit_ms);
+    DIFFER_TEXT(tenure.revoked_by);
+    for (int i = 0; i < FLY_DEVICE_KINDS_MAX; i++) {
+        DIFFER_TEXT(tenure.devices.kinds[i].name);
+        DIFFER(tenure.devices.kinds[i].numbers);
+    }
     return NULL;
 }
 
@@ -142,6 +155,7 @@ static const char *compare_machine(const struct slice_machine *a, const struct s
     DIFFER(memory_used_bytes);
     DIFFER(vm_count);
     DIFFER(cordoned);
+    DIFFER(whole);
     return NULL;
 }
 

@@ -21,7 +21,8 @@ struct oracle *oracle_create(const struct slice_config *config)
     o->config = *config;
     o->machines = calloc(config->machines_max, sizeof *o->machines);
     o->records = calloc(records_max(config), sizeof *o->records);
-    FLY_CHECK(o->machines != NULL && o->records != NULL);
+    o->rows = calloc(config->machines_max, sizeof *o->rows);
+    FLY_CHECK(o->machines != NULL && o->rows != NULL && o->records != NULL);
     return o;
 }
 
@@ -29,6 +30,7 @@ void oracle_destroy(struct oracle *o)
 {
     if (o != NULL) {
         free(o->machines);
+        free(o->rows);
         free(o->records);
         free(o);
     }
@@ -42,6 +44,7 @@ struct oracle *oracle_copy(const struct oracle *o)
     copy->dying = o->dying;
     copy->forgotten = o->forgotten;
     memcpy(copy->machines, o->machines, o->config.machines_max * sizeof *o->machines);
+    memcpy(copy->rows, o->rows, o->config.machines_max * sizeof *o->rows);
     copy->count = o->count;
     memcpy(copy->records, o->records, o->count * sizeof *o->records);
     return copy;
@@ -204,7 +207,7 @@ static int by_text(const void *a, const void *b)
 
 static uint64_t memory_used(const struct oracle *o)
 {
-    struct names names = {.at = calloc(4 * (size_t)o->count + 1, sizeof *names.at)};
+    struct names names = {.at = calloc(6 * (size_t)o->count + 1, sizeof *names.at)};
     uint64_t different = 0;
 
     FLY_CHECK(names.at != NULL);
@@ -229,6 +232,12 @@ static uint64_t memory_used(const struct oracle *o)
         if (r->kind == RECORD_VM && r->state == VM_DESTROYED) {
             add_name(&names, r->machine_name, r->region);
         }
+        const struct device_kind *held = r->tenure.devices.kinds; /* two kinds fit one string */
+        (void)snprintf(labelled, sizeof labelled, "%s%llx%s%llx", held[0].name,
+                       (unsigned long long)held[0].numbers, held[1].name,
+                       (unsigned long long)held[1].numbers);
+        add_name(&names, held[0].count != 0 ? labelled : "", "devices");
+        add_name(&names, r->tenure.revoked_by, "");
     }
     qsort(names.at, names.count, sizeof *names.at, by_text);
     for (size_t i = 0; i < names.count; i++) {
@@ -290,12 +299,98 @@ static void vm_event(const struct oracle *o, struct event *e, const struct slice
     e->want = (uint8_t)r->want;
     e->turn = r->turn;
     e->seen = r->seen;
+    const int64_t ends_ms = r->tenure.held ? r->tenure.limit_ms : r->ends_ms;
+    e->ends_ms = ends_ms == 0 ? 0 : ends_ms - o->totals.slice_ms + e->time_ms;
+    e->revoked = r->tenure.revoked_by[0] != '\0' && r->state != VM_DESTROYED;
 }
 
 static bool size_is_sane(const struct command *c)
 {
     return c->cores > 0 && c->cores <= SLICE_MACHINE_CORES_MAX && c->memory_bytes > 0 &&
            c->memory_bytes <= UINT64_C(1) << 62;
+}
+
+/* --- devices: which are free is never kept, but looked up in the VMs --- */
+
+static uint32_t count_in(const struct devices *devices, const char *kind)
+{
+    for (int i = 0; i < FLY_DEVICE_KINDS_MAX; i++) {
+        if (strcmp(devices->kinds[i].name, kind) == 0) {
+            return devices->kinds[i].count;
+        }
+    }
+    return 0;
+}
+
+static bool is_held(const struct oracle *o, uint32_t machine, const char *kind, uint32_t number)
+{
+    for (uint32_t i = 0; i < o->count; i++) {
+        const struct slice_record *r = &o->records[i].r;
+        const bool here =
+            r->kind == RECORD_VM && !r->brief && r->state != VM_DESTROYED && r->machine == machine;
+        for (int k = 0; here && k < FLY_DEVICE_KINDS_MAX; k++) {
+            const struct device_kind *held = &r->tenure.devices.kinds[k];
+            if (r->tenure.whole ||
+                (strcmp(held->name, kind) == 0 && (held->numbers >> number & 1))) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* The lowest free ones. False: there are too few. */
+static bool pick_devices(const struct oracle *o, uint32_t machine, const struct devices *wish,
+                         struct devices *out)
+{
+    *out = *wish;
+    for (struct device_kind *k = out->kinds; k < out->kinds + FLY_DEVICE_KINDS_MAX; k++) {
+        uint32_t left = k->count;
+        k->numbers = 0;
+        for (uint32_t n = 0; left > 0 && n < count_in(&o->rows[machine], k->name); n++) {
+            if (!is_held(o, machine, k->name, n)) {
+                k->numbers |= UINT64_C(1) << n;
+                left--;
+            }
+        }
+        if (left > 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool oracle_has_devices(const struct oracle *o, uint32_t machine, const struct devices *wish)
+{
+    struct devices picked;
+
+    return pick_devices(o, machine, wish, &picked);
+}
+
+static enum slice_code equip(struct oracle *o, uint32_t machine, const struct devices *row)
+{
+    bool same = true;
+
+    for (int i = 0; i < FLY_DEVICE_KINDS_MAX; i++) {
+        const struct device_kind *had = &o->rows[machine].kinds[i];
+        same =
+            same && strcmp(had->name, row->kinds[i].name) == 0 && had->count == row->kinds[i].count;
+        for (uint32_t n = count_in(row, had->name); n < had->count; n++) {
+            if (is_held(o, machine, had->name, n)) {
+                return SLICE_IN_USE;
+            }
+        }
+    }
+    o->rows[machine] = *row;
+    return same ? SLICE_REPLAYED : SLICE_OK;
+}
+
+static void use_all(struct slice_machine *m)
+{
+    m->whole = true;
+    m->cores_used = m->cores;
+    m->millicores_used = m->cores * 1000;
+    m->memory_used_bytes = m->memory_bytes;
 }
 
 static enum slice_code machine_command(struct oracle *o, const struct command *c,
@@ -342,6 +437,13 @@ static enum slice_code machine_command(struct oracle *o, const struct command *c
             m);
         return SLICE_OK;
     }
+    if (c->type == COMMAND_MACHINE_EQUIP) {
+        const enum slice_code code = equip(o, (uint32_t)(m - o->machines), &c->terms.devices);
+        if (code == SLICE_OK) {
+            machine_event(put_event(o, out, result, EVENT_MACHINE_CHANGED), m);
+        }
+        return code;
+    }
     if (c->type == COMMAND_MACHINE_REMOVE) {
         if (m->vm_count > 0) {
             return SLICE_IN_USE;
@@ -350,6 +452,7 @@ static enum slice_code machine_command(struct oracle *o, const struct command *c
         m->memory_bytes = 0;
         machine_event(put_event(o, out, result, EVENT_MACHINE_REMOVED), m);
         memset(m, 0, sizeof *m);
+        memset(&o->rows[m - o->machines], 0, sizeof *o->rows);
         o->totals.machines--;
         return SLICE_OK;
     }
@@ -364,6 +467,9 @@ static enum slice_code machine_command(struct oracle *o, const struct command *c
     }
     m->cores = c->cores;
     m->memory_bytes = c->memory_bytes;
+    if (m->whole) {
+        use_all(m);
+    }
     machine_event(put_event(o, out, result, EVENT_MACHINE_RESIZED), m);
     return SLICE_OK;
 }
@@ -430,6 +536,28 @@ static void last_life(struct oracle *o, struct oracle_record *x)
     x->r.expires_ms = o->totals.slice_ms + (minted ? SLICE_KEY_LIFE_MS : SLICE_HASHED_KEY_LIFE_MS);
 }
 
+static void grant(struct oracle *o, const struct vm_terms *terms, const struct devices *picked,
+                  struct slice_record *r)
+{
+    const int64_t lease_ms = o->totals.slice_ms + terms->lease_s * INT64_C(1000);
+
+    r->tenure.whole = terms->whole;
+    r->tenure.held = terms->lease_s != 0;
+    r->tenure.reserved =
+        terms->reserved || terms->whole || r->tenure.held || picked->kinds[0].count;
+    if (terms->whole) {
+        use_all(&o->machines[r->machine]);
+        r->cores = o->machines[r->machine].cores;
+        r->memory_bytes = o->machines[r->machine].memory_bytes;
+    } else {
+        r->tenure.devices = *picked;
+    }
+    if (r->tenure.held) {
+        r->tenure.limit_ms = r->ends_ms;
+        r->ends_ms = r->ends_ms != 0 && r->ends_ms < lease_ms ? r->ends_ms : lease_ms;
+    }
+}
+
 static enum slice_code launch(struct oracle *o, const struct command *c, struct oracle_effects *out,
                               struct oracle_result *result, struct oracle_record **x)
 {
@@ -443,8 +571,10 @@ static enum slice_code launch(struct oracle *o, const struct command *c, struct 
         return SLICE_NO_ROOM;
     }
     struct slice_machine *m = &o->machines[c->machine];
-    const struct reservation takes = RESERVED(c);
-    if (c->cores > SLICE_MACHINE_CORES_MAX ||
+    const struct reservation takes = c->terms.whole ? (struct reservation){0, 0} : RESERVED(c);
+    struct devices picked;
+    if (c->cores > SLICE_MACHINE_CORES_MAX || (c->terms.whole && m->vm_count > 0) ||
+        !pick_devices(o, c->machine, &c->terms.devices, &picked) ||
         takes.millicores > m->cores * 1000 - m->millicores_used ||
         takes.memory_bytes > m->memory_bytes - m->memory_used_bytes) {
         return SLICE_NO_ROOM;
@@ -486,6 +616,7 @@ static enum slice_code launch(struct oracle *o, const struct command *c, struct 
     if (c->type == COMMAND_LAUNCH_FOR) {
         r->ends_ms = o->totals.slice_ms + c->ttl_s * INT64_C(1000);
     }
+    grant(o, &c->terms, &picked, r);
     vm_event(o, put_event(o, out, result, EVENT_VM_STARTED), r);
     r->seq = o->totals.seq;
     return SLICE_OK;
@@ -577,13 +708,17 @@ static enum slice_code destroy(struct oracle *o, const struct command *c,
         return SLICE_NOT_FOUND;
     }
     struct slice_record *r = &(*x)->r;
-    if (r->state == VM_DESTROYED) {
+    const bool over = r->ends_ms != 0 && r->ends_ms <= o->totals.slice_ms;
+    if (r->state == VM_DESTROYED || (c->type == COMMAND_EXPIRE && !over)) {
         return SLICE_REPLAYED;
     }
     struct slice_machine *m = &o->machines[r->machine];
-    m->millicores_used -= RESERVED(r).millicores;
+    m->millicores_used -= m->whole ? m->millicores_used : RESERVED(r).millicores;
     m->cores_used = (m->millicores_used + 999) / 1000;
-    m->memory_used_bytes -= RESERVED(r).memory_bytes;
+    m->memory_used_bytes -= m->whole ? m->memory_used_bytes : RESERVED(r).memory_bytes;
+    m->whole = false;
+    r->tenure.limit_ms = 0;
+    memset(&r->tenure.devices, 0, sizeof r->tenure.devices);
     m->vm_count--;
     o->totals.vms_started--;
     r->state = VM_DESTROYED;
@@ -652,6 +787,72 @@ static enum slice_code run_command(struct oracle *o, const struct command *c,
     return (c->type == COMMAND_WANT ? want : observe)(o, c, out, result, &(*x)->r);
 }
 
+/* "": nobody is known. */
+static const char *asker_at(const struct oracle_effects *out, const struct command *c)
+{
+    static const uint8_t zeros[FLY_KEY_SIZE];
+
+    while (c->type != COMMAND_RELEASE || memcmp(c->key.bytes, zeros, sizeof zeros) != 0) {
+        if (c-- == out->commands) {
+            return "";
+        }
+    }
+    return c->subject;
+}
+
+static enum slice_code lifetime(struct oracle *o, const struct command *c,
+                                struct oracle_effects *out, struct oracle_result *result,
+                                struct oracle_record **x)
+{
+    const int64_t now_ms = o->totals.slice_ms;
+    int64_t end_ms = now_ms + c->ttl_s * INT64_C(1000);
+
+    *x = find_vm(o, c->vm);
+    if (*x == NULL || (*x)->r.turn != 0) {
+        *x = NULL;
+        return SLICE_NOT_FOUND;
+    }
+    struct slice_record *r = &(*x)->r;
+    struct vm_tenure *t = &r->tenure;
+    if (r->state == VM_DESTROYED || t->revoked_by[0] != '\0' ||
+        (!t->held && c->type != COMMAND_EXTEND)) {
+        return SLICE_REPLAYED;
+    }
+    if (c->type == COMMAND_RENEW) {
+        end_ms = t->limit_ms != 0 && end_ms > t->limit_ms ? t->limit_ms : end_ms;
+        r->ends_ms = end_ms > r->ends_ms ? end_ms : r->ends_ms;
+        return SLICE_OK;
+    }
+    if (c->type == COMMAND_REVOKE) {
+        const char *by = asker_at(out, c);
+        (void)fly_copy_string(t->revoked_by, sizeof t->revoked_by, by[0] != '\0' ? by : "unknown");
+    } else {
+        *(t->held ? &t->limit_ms : &r->ends_ms) = end_ms;
+        if (t->extended_s == c->ttl_s && now_ms < t->announced_ms + 60000) {
+            return SLICE_OK;
+        }
+        t->extended_s = c->ttl_s;
+        t->announced_ms = now_ms;
+    }
+    vm_event(o, put_event(o, out, result, EVENT_VM_CHANGED), r);
+    r->seq = o->totals.seq;
+    return SLICE_OK;
+}
+
+/* The time since the entry before a leader's first one does not count for leases. */
+static void lead_lifetimes(struct oracle *o)
+{
+    for (uint32_t i = 0; i < o->count; i++) {
+        struct slice_record *r = &o->records[i].r;
+        if (!r->brief && r->ends_ms != 0) {
+            r->ends_ms += r->tenure.held ? o->totals.slice_ms - o->before.slice_ms : 0;
+            if (o->totals.wall_ms - o->before.wall_ms > 24 * 3600 * 1000) {
+                r->tenure.extended_s = 0;
+            }
+        }
+    }
+}
+
 static enum slice_code loss(struct oracle *o, const struct command *c, int64_t wall_ms)
 {
     uint64_t seen = o->totals.seq;
@@ -714,6 +915,7 @@ static enum slice_code run(struct oracle *o, const struct command *c, struct ora
         }
         o->totals.term = c->term;
         o->totals.boot = out->head.boot;
+        lead_lifetimes(o);
         return SLICE_OK;
     }
     if (out->head.boot != o->totals.boot) {
@@ -737,6 +939,7 @@ static enum slice_code run(struct oracle *o, const struct command *c, struct ora
     case COMMAND_MACHINE_REMOVE:
     case COMMAND_MACHINE_CORDON:
     case COMMAND_MACHINE_UNCORDON:
+    case COMMAND_MACHINE_EQUIP:
         return machine_command(o, c, out, result);
     case COMMAND_LAUNCH:
     case COMMAND_LAUNCH_FOR:
@@ -752,7 +955,12 @@ static enum slice_code run(struct oracle *o, const struct command *c, struct ora
     case COMMAND_CANCEL:
         return cancel(o, c, wall_ms, x);
     case COMMAND_DESTROY:
+    case COMMAND_EXPIRE:
         return destroy(o, c, out, result, x);
+    case COMMAND_EXTEND:
+    case COMMAND_RENEW:
+    case COMMAND_REVOKE:
+        return lifetime(o, c, out, result, x);
     case COMMAND_RELEASE:
         return release(o, c, x);
     case COMMAND_FOUND:
@@ -762,6 +970,8 @@ static enum slice_code run(struct oracle *o, const struct command *c, struct ora
     case COMMAND_CONDITIONAL: /* test_conditions.c covers these three */
     case COMMAND_MACHINE_DESCRIBE:
     case COMMAND_MACHINE_ADD_DESCRIBED:
+    case COMMAND_TERMED:
+    case COMMAND_MACHINE_CORDON_NOTED: /* see test_sharing.c */
     case COMMAND_CLOCK: /* only a node with a timeline proposes it: see test_slice_clock.c */
     default:
         FLY_UNREACHABLE();
@@ -769,22 +979,22 @@ static enum slice_code run(struct oracle *o, const struct command *c, struct ora
 }
 
 /* A launch is its subject's; else whoever released the key of zeros last, in this batch. */
-static void tell_asker(const struct oracle_effects *out, uint32_t at, struct event *e)
+static void tell_asker(const struct oracle_effects *out, uint32_t at, const struct oracle_record *x,
+                       struct event *e)
 {
-    static const uint8_t zeros[FLY_KEY_SIZE];
     const struct command *c = &out->commands[at];
+    const char *by = "";
 
-    if (c->type == COMMAND_WANT || c->type == COMMAND_DESTROY) {
-        while (c->type != COMMAND_RELEASE || memcmp(c->key.bytes, zeros, sizeof zeros) != 0) {
-            if (c-- == out->commands) {
-                return;
-            }
-        }
-    } else if (c->type != COMMAND_LAUNCH && c->type != COMMAND_RUN &&
-               c->type != COMMAND_LAUNCH_FOR) {
-        return;
+    if (e->type == EVENT_VM_DESTROYED && x->r.tenure.revoked_by[0] != '\0') {
+        by = x->r.tenure.revoked_by;
+    } else if (c->type == COMMAND_WANT || c->type == COMMAND_DESTROY || c->type == COMMAND_EXTEND ||
+               c->type == COMMAND_REVOKE || c->type == COMMAND_MACHINE_CORDON ||
+               c->type == COMMAND_MACHINE_UNCORDON) {
+        by = asker_at(out, c);
+    } else if (e->type == EVENT_VM_STARTED) {
+        by = c->subject;
     }
-    (void)fly_copy_string(e->by, sizeof e->by, c->subject);
+    (void)fly_copy_string(e->by, sizeof e->by, by);
 }
 
 enum fly_status oracle_apply(struct oracle *o, const uint8_t *data, size_t size,
@@ -809,6 +1019,7 @@ enum fly_status oracle_apply(struct oracle *o, const uint8_t *data, size_t size,
     }
     out->count = out->head.count;
     out->event_count = 0;
+    o->before = o->totals;
     o->totals.wall_ms = out->head.wall_ms;
     if (o->totals.slice_ms < out->head.slice_ms) {
         o->totals.slice_ms = out->head.slice_ms;
@@ -823,7 +1034,7 @@ enum fly_status oracle_apply(struct oracle *o, const uint8_t *data, size_t size,
                        result[-1].code != SLICE_REPLAYED;
         result->code = in_vain ? result[-1].code : run(o, &out->commands[i], out, result, &x);
         if (result->event != SLICE_NONE) {
-            tell_asker(out, i, &out->events[result->event]);
+            tell_asker(out, i, x, &out->events[result->event]);
         }
         result->has_record = x != NULL;
         if (x != NULL) {

@@ -18,7 +18,9 @@ struct oracle_record {
 struct oracle {
     struct slice_config config;
     struct slice_totals totals;
+    struct slice_totals before;     /* the entry that is being applied */
     struct slice_machine *machines; /* machines_max slots */
+    struct devices *rows;           /* likewise; only the counts */
     struct oracle_record *records;  /* `count` of them, whole and brief, in no order */
     uint32_t count;
     uint64_t dying;
@@ -51,6 +53,9 @@ enum fly_status oracle_apply(struct oracle *o, const uint8_t *data, size_t size,
 const struct slice_record *oracle_find(const struct oracle *o, const char *subject,
                                        const struct fly_key *key);
 const struct slice_record *oracle_vm(const struct oracle *o, uint64_t vm);
+
+/* Whether no VM of the machine in this slot holds so many devices that these are missing. */
+bool oracle_has_devices(const struct oracle *o, uint32_t machine, const struct devices *wish);
 
 /* NULL: equal; otherwise what differs, static text. */
 const char *oracle_compare(const struct oracle *o, const struct slice_state *s);

@@ -23,16 +23,17 @@ size_t catalog_size(const struct catalog_config *config)
            aligned((config->machines_max + 1) * sizeof(struct label_set)) +
            aligned(index_size(config->machines_max + 1)) +
            aligned((size_t)config->machines_max * FLY_MACHINE_ADDRESS_SIZE) +
+           aligned(config->machines_max * sizeof(struct devices)) +
            aligned(rooms_size(config->machines_max)) +
            aligned(rooms_search_size(config->machines_max)) +
            aligned(index_size(CATALOG_SLICES_MAX)) + index_size(config->machines_max);
 }
 
-static bool passes(const void *user, uint32_t machine, const char *where)
+static uint8_t limit(const void *user, uint32_t machine, const char *filter)
 {
     const struct catalog *c = user;
 
-    return catalog_machine_matches(c, &c->machines[machine], where);
+    return catalog_machine_limit(c, &c->machines[machine], filter);
 }
 
 static bool precedes(const void *user, uint32_t a, uint32_t b)
@@ -65,6 +66,8 @@ struct catalog *catalog_init(void *memory, const struct catalog_config *config)
     p += aligned(index_size(config->machines_max + 1));
     c->addresses = (void *)p;
     p += aligned((size_t)config->machines_max * FLY_MACHINE_ADDRESS_SIZE);
+    c->devices = (void *)p;
+    p += aligned(config->machines_max * sizeof(struct devices));
     c->order = (void *)p;
     p += aligned(sizeof *c->order);
     rooms_init(&c->order->rooms, p, config->hash_seed);
@@ -72,7 +75,7 @@ struct catalog *catalog_init(void *memory, const struct catalog_config *config)
     p += aligned(rooms_size(config->machines_max));
     c->search =
         rooms_search_init(p, &(struct rooms_search_config){&c->order->rooms, config->machines_max,
-                                                           c, passes, precedes});
+                                                           c, limit, precedes});
     p += aligned(rooms_search_size(config->machines_max));
     index_init(&c->by_tag, p, CATALOG_SLICES_MAX);
     p += aligned(index_size(CATALOG_SLICES_MAX));
@@ -285,6 +288,7 @@ static void fold(struct catalog *c, struct machine *m, const struct event *e)
     m->cores_free = e->machine_cores_free;
     m->extra_millicores_free = e->machine_extra_millicores_free;
     m->memory_free_bytes = e->machine_memory_free_bytes;
+    catalog_equip(c, m, &e->machine_devices);
     catalog_count(c, m, true);
 }
 
@@ -353,6 +357,7 @@ enum fly_status catalog_snapshot_put(struct catalog *c, uint32_t slice,
     m->memory_free_bytes = from->memory_free_bytes;
     m->cordoned = from->cordoned;
     catalog_describe(c, m, from->labels, from->address);
+    catalog_equip(c, m, &from->devices);
     catalog_count(c, m, true);
     return FLY_OK;
 }
@@ -400,7 +405,8 @@ void catalog_machine_read(const struct catalog *c, const struct machine *m,
                                     .cordoned = m->cordoned,
                                     .withheld = m->withheld,
                                     .labels = c->label_sets[m->label_set].text,
-                                    .address = c->addresses[m - c->machines]};
+                                    .address = c->addresses[m - c->machines],
+                                    .devices = *catalog_devices(c, m)};
     memcpy(out->name, m->name, sizeof out->name);
     memcpy(out->region, c->regions[c->shards[m->shard].region].code, sizeof out->region);
 }

@@ -92,6 +92,7 @@ struct catalog_machine {
     /* The catalog lends these until it changes. A caller who puts a machine may leave them NULL. */
     const char *labels;
     const char *address;
+    struct devices devices; /* only how many are free is known, not which */
 };
 
 /* What a launch with conditions asks of a machine. */
@@ -100,7 +101,11 @@ struct catalog_wish {
     uint32_t cores;
     uint64_t memory_bytes;
     enum vm_packing packing;
-    uint32_t home; /* the slice that wins among equals; 0: chance decides */
+    uint32_t home;                /* the slice that wins among equals; 0: chance decides */
+    const struct vm_terms *terms; /* may be NULL */
+    /* For a whole machine: the name of the slice's host, or NULL. */
+    const char *(*host_of)(const void *user, uint32_t slice);
+    const void *user;
 };
 
 enum catalog_match { CATALOG_NO_MATCH, CATALOG_MATCH_FULL, CATALOG_MATCH_FITS };
@@ -202,6 +207,9 @@ struct catalog_sizes catalog_region_sizes(const struct catalog *c, const char *r
 struct catalog_sizes catalog_matching_sizes(const struct catalog *c, const char *region,
                                             const char *where, uint32_t cores,
                                             uint64_t memory_bytes);
+/* The same of the machines that could meet the whole wish if they were empty. */
+struct catalog_sizes catalog_wish_sizes(const struct catalog *c, const char *region,
+                                        const struct catalog_wish *wish);
 /* Its status is operational or degraded. */
 bool catalog_region_open(const struct catalog_region *region);
 /* The region nearest to this one that is open and where some machine seems to have room for the

@@ -26,6 +26,7 @@ struct machine {
     uint64_t memory_free_bytes;
     bool cordoned;
     bool withheld;
+    bool has_devices;
     bool unsorted;   /* the tree has its former values, or none */
     bool has_copies; /* another slice has a machine of this name */
     bool uncounted;  /* another copy stands for the machine in the regions' sums */
@@ -89,6 +90,7 @@ struct catalog {
     uint32_t label_set_free;      /* 0: none */
     struct index by_labels;
     char (*addresses)[FLY_MACHINE_ADDRESS_SIZE]; /* by machine; apart, so that scans stay fast */
+    struct devices *devices;                     /* likewise */
     struct catalog_order *order;
     struct rooms_search *search;
     uint64_t version;
@@ -107,6 +109,10 @@ uint32_t catalog_hash_name(const struct catalog *c, const char *name);
 /* Replaces a machine's labels and address. NULL stands for an empty text. */
 void catalog_describe(struct catalog *c, struct machine *m, const char *labels,
                       const char *address);
+void catalog_equip(struct catalog *c, struct machine *m, const struct devices *devices);
+const struct devices *catalog_devices(const struct catalog *c, const struct machine *m);
+/* Its machine_filter_limit. */
+uint8_t catalog_machine_limit(const struct catalog *c, const struct machine *m, const char *filter);
 bool catalog_machine_matches(const struct catalog *c, const struct machine *m, const char *where);
 
 /* table.c */

@@ -6,6 +6,7 @@
 #include "node/cluster/core/catalog/catalog.h"
 #include "node/cluster/core/catalog/catalog_parts.h"
 #include "proto/base/check.h"
+#include "proto/model/machine_filter.h"
 
 /* How far a slice's owner may be relied on. */
 enum trust { NOT_PLACED, DOUBTFUL, LIVE };
@@ -56,17 +57,31 @@ uint32_t catalog_region_unreachable(const struct catalog *c, uint32_t i)
     return machines;
 }
 
-static void add_sizes(const struct catalog *c, const struct shard *shard, const char *where,
-                      uint32_t cores, uint64_t memory_bytes, struct catalog_sizes *out)
+/* The machine that the wish cannot have because it is a host; NULL: none. */
+static const struct machine *barred_host(const struct catalog *c, const struct shard *shard,
+                                         const struct catalog_wish *wish)
+{
+    const uint32_t tag = c->slices[shard->slice].tag;
+    const bool whole = wish->terms != NULL && wish->terms->whole && wish->host_of != NULL;
+    const char *name = whole ? wish->host_of(wish->user, tag) : NULL;
+
+    return name != NULL ? catalog_machine_find(c, tag, name) : NULL;
+}
+
+static void add_sizes(const struct catalog *c, const struct shard *shard,
+                      const struct catalog_wish *wish, struct catalog_sizes *out)
 {
     const struct slice *s = &c->slices[shard->slice];
+    const struct machine *host = barred_host(c, shard, wish);
+    const bool wants_devices = wish->terms != NULL && devices_given(&wish->terms->devices);
 
     for (uint32_t i = shard->machines; i != CATALOG_NONE; i = c->machines[i].next) {
         const struct machine *m = &c->machines[i];
-        if (!catalog_machine_matches(c, m, where)) {
+        if (m == host || !catalog_machine_matches(c, m, wish->where) ||
+            (wants_devices && !devices_suffice(catalog_devices(c, m), &wish->terms->devices))) {
             continue;
         }
-        bool fits = m->cores >= cores && m->memory_bytes >= memory_bytes;
+        bool fits = m->cores >= wish->cores && m->memory_bytes >= wish->memory_bytes;
         out->machines++;
         out->cores_max = m->cores > out->cores_max ? m->cores : out->cores_max;
         out->memory_max_bytes =
@@ -90,12 +105,20 @@ struct catalog_sizes catalog_matching_sizes(const struct catalog *c, const char 
                                             const char *where, uint32_t cores,
                                             uint64_t memory_bytes)
 {
+    const struct catalog_wish wish = {.where = where, .cores = cores, .memory_bytes = memory_bytes};
+
+    return catalog_wish_sizes(c, region, &wish);
+}
+
+struct catalog_sizes catalog_wish_sizes(const struct catalog *c, const char *region,
+                                        const struct catalog_wish *wish)
+{
     uint32_t place = catalog_region_place(c, region);
     struct catalog_sizes out = {.machines = 0};
 
     for (uint32_t i = place < c->region_count ? c->region_shards[place] : CATALOG_NONE;
          i != CATALOG_NONE; i = c->shards[i].region_next) {
-        add_sizes(c, &c->shards[i], where, cores, memory_bytes, &out);
+        add_sizes(c, &c->shards[i], wish, &out);
     }
     for (uint32_t i = 0; i < c->slice_places; i++) {
         const struct slice *s = &c->slices[i];
@@ -375,16 +398,26 @@ uint32_t catalog_add_others(const struct catalog *c, const char *region, uint32_
 
 /* --- launches with conditions --- */
 
+static bool is_other_machine(const void *user, uint32_t machine)
+{
+    return machine != *(const uint32_t *)user;
+}
+
 /* *merit is higher for a shard whose best matching machine suits the packing better. */
 static enum catalog_match shard_match(const struct catalog *c, const struct shard *shard,
                                       const struct catalog_wish *wish, uint16_t *merit)
 {
     const bool placeable = slice_trust(&c->slices[shard->slice]) != NOT_PLACED;
+    const struct machine *host = barred_host(c, shard, wish);
+    const uint32_t barred = host != NULL ? (uint32_t)(host - c->machines) : CATALOG_NONE;
+    char filter[ROOMS_FILTER_SIZE];
     struct rooms_query q = {
         .wanted =
             catalog_room(c, shard, false, (uint64_t)wish->cores * MILLICORES, wish->memory_bytes),
-        .filter = wish->where,
-        .least = wish->packing == PACKING_BINPACK};
+        .filter = machine_filter_format(wish->where, wish->terms, filter),
+        .least = packing_takes_least(wish->packing, wish->terms != NULL && wish->terms->whole),
+        .accepts = host != NULL ? is_other_machine : NULL,
+        .user = &barred};
     uint32_t best = 0;
 
     *merit = 0;
@@ -392,11 +425,12 @@ static enum catalog_match shard_match(const struct catalog *c, const struct shar
     if (placeable && rooms_rank(c->search, &q, &best, 1) > 0) {
         const uint32_t free = c->machines[best].cores_free;
         const uint32_t cores = free < UINT16_MAX ? free : UINT16_MAX;
-        if (wish->packing != PACKING_NONE) {
+        if (wish->packing != PACKING_NONE || q.least) {
             *merit = (uint16_t)(q.least ? UINT16_MAX - cores : cores);
         }
         return CATALOG_MATCH_FITS;
     }
+    q.filter = wish->where;
     for (int closed = 0; closed <= 1; closed++) {
         q.wanted = catalog_room(c, shard, closed, 0, 0);
         if (rooms_rank(c->search, &q, &best, 1) > 0) {

@@ -1,5 +1,5 @@
 /*
- * details - the labels and addresses of a catalog's machines.
+ * details - the labels, addresses and devices of a catalog's machines.
  *
  * A large inventory has few different sets of labels. The catalog therefore stores each set once,
  * and a machine has only its number.
@@ -8,6 +8,7 @@
 
 #include "node/cluster/core/catalog/catalog_parts.h"
 #include "proto/base/bytes.h"
+#include "proto/model/machine_filter.h"
 #include "proto/model/machine_labels.h"
 
 /* FNV-1a over name and seed. Names and labels come from inventories, not from users. */
@@ -62,6 +63,30 @@ void catalog_describe(struct catalog *c, struct machine *m, const char *labels, 
     if (strcmp(stored, address) != 0) { /* a page that nobody writes takes no memory */
         (void)fly_copy_string(stored, FLY_MACHINE_ADDRESS_SIZE, address);
     }
+}
+
+void catalog_equip(struct catalog *c, struct machine *m, const struct devices *devices)
+{
+    m->has_devices = devices_given(devices);
+    if (m->has_devices) {
+        c->devices[m - c->machines] = *devices;
+    }
+}
+
+const struct devices *catalog_devices(const struct catalog *c, const struct machine *m)
+{
+    static const struct devices none;
+
+    return m->has_devices ? &c->devices[m - c->machines] : &none;
+}
+
+/* Every VM reserves some memory, so a machine with all of it free is empty. */
+uint8_t catalog_machine_limit(const struct catalog *c, const struct machine *m, const char *filter)
+{
+    return machine_filter_limit(filter,
+                                &(struct filtered_machine){c->label_sets[m->label_set].text,
+                                                           m->memory_free_bytes == m->memory_bytes,
+                                                           catalog_devices(c, m)});
 }
 
 bool catalog_machine_matches(const struct catalog *c, const struct machine *m, const char *where)

@@ -1,28 +1,64 @@
 #include "node/cluster/core/catalog/lookup.h"
 
 #include "node/cluster/core/catalog/catalog_parts.h"
+#include "proto/model/machine_filter.h"
 
-_Static_assert((int)FLY_WHERE_SIZE <= (int)ROOMS_FILTER_SIZE, "conditions are the tree's filters");
+/* A machine as placing.h wants it. */
+struct judged {
+    Fly__V1__Machine pb;
+    char devices[DEVICE_COUNTS_SIZE];
+    char devices_free[DEVICE_COUNTS_SIZE];
+};
+
+static void describe(const struct catalog_machine *m, const struct catalog_host *host,
+                     const struct placing_spec *spec, struct judged *out)
+{
+    out->pb = (Fly__V1__Machine)FLY__V1__MACHINE__INIT;
+    out->pb.cores = m->cores;
+    out->pb.cores_free = m->cores_free;
+    out->pb.extra_millicores_free = m->extra_millicores_free;
+    out->pb.memory_bytes = m->memory_bytes;
+    out->pb.memory_free_bytes = m->memory_free_bytes;
+    out->pb.cordoned = m->cordoned || m->withheld;
+    out->pb.host = host != NULL ? host->facts : NULL;
+    out->pb.programs = host != NULL && host->runs;
+    if (devices_given(&spec->devices)) {
+        (void)devices_format(&m->devices, out->devices);
+        (void)devices_format_free(&m->devices, out->devices_free);
+        out->pb.devices = out->devices;
+        out->pb.devices_free = out->devices_free;
+    }
+}
+
+uint64_t catalog_machine_fits(const struct catalog_machine *m, const struct catalog_host *host,
+                              const struct placing_spec *spec)
+{
+    struct judged judged;
+
+    describe(m, host, spec, &judged);
+    return spec->whole && host != NULL ? 0 : placing_fits(&judged.pb, spec);
+}
+
+void catalog_machine_vacate(struct catalog_machine *m)
+{
+    m->cores_free = m->cores;
+    m->extra_millicores_free = 0;
+    m->memory_free_bytes = m->memory_bytes;
+    devices_set_free(&m->devices, true);
+}
 
 /* Returns how many VMs fit. `host` is NULL for a listed machine. */
 static uint64_t offer(const struct catalog *c, const struct machine *m,
                       const struct catalog_host *host, const struct catalog_lookup *lookup)
 {
-    Fly__V1__Machine machine = FLY__V1__MACHINE__INIT;
     struct catalog_machine copy;
+    struct judged judged;
 
-    machine.cores = m->cores;
-    machine.cores_free = m->cores_free;
-    machine.extra_millicores_free = m->extra_millicores_free;
-    machine.memory_bytes = m->memory_bytes;
-    machine.memory_free_bytes = m->memory_free_bytes;
-    machine.cordoned = m->cordoned || m->withheld;
-    machine.host = host != NULL ? host->facts : NULL;
-    machine.programs = host != NULL && host->runs;
-    const uint64_t fits = placing_fits(&machine, &lookup->spec);
+    catalog_machine_read(c, m, &copy);
+    describe(&copy, host, &lookup->spec, &judged);
+    const uint64_t fits = placing_fits(&judged.pb, &lookup->spec);
     if (fits > 0) {
-        catalog_machine_read(c, m, &copy);
-        lookup->offer(lookup->user, &copy, placing_rank(&machine, &lookup->spec), fits);
+        lookup->offer(lookup->user, &copy, placing_rank(&judged.pb, &lookup->spec), fits);
     }
     return fits;
 }
@@ -31,21 +67,29 @@ static void search_shard(const struct catalog *c, const struct shard *shard,
                          const struct machine *own, const struct catalog_host *host,
                          struct catalog_lookup *lookup)
 {
-    const struct reservation needs = RESERVED(&lookup->spec);
+    const struct placing_spec *spec = &lookup->spec;
+    const struct vm_terms terms = {.whole = spec->whole, .devices = spec->devices};
+    const struct reservation needs = spec->whole ? (struct reservation){0, 1} : RESERVED(spec);
+    char filter[ROOMS_FILTER_SIZE];
     const struct rooms_query q = {
         .wanted = catalog_room(c, shard, false, needs.millicores, needs.memory_bytes),
-        .filter = lookup->where,
-        .least = lookup->spec.packing == PACKING_BINPACK};
+        .filter = machine_filter_format(lookup->where, &terms, filter),
+        .least = packing_takes_least(spec->packing, spec->whole)};
     const struct rooms_total total = rooms_count(c->search, &q);
+    const bool counts_host = spec->whole && own != NULL && &c->shards[own->shard] == shard &&
+                             !own->cordoned && !own->withheld &&
+                             catalog_machine_limit(c, own, filter) > 0;
     uint32_t best[CANDIDATES_MAX + 1];
     /* The host ranks last for an allocation, so another machine may have to take its place. */
     const uint32_t count = rooms_rank(c->search, &q, best, lookup->limit + (own != NULL));
 
-    lookup->machines += total.machines;
-    lookup->fits += total.fits;
+    lookup->machines += total.machines - counts_host;
+    lookup->fits += total.fits - counts_host;
     for (uint32_t i = 0; i < count; i++) {
         const struct machine *m = &c->machines[best[i]];
-        (void)offer(c, m, m == own ? host : NULL, lookup);
+        if (m != own || !counts_host) {
+            (void)offer(c, m, m == own ? host : NULL, lookup);
+        }
     }
 }
 

@@ -20,7 +20,7 @@ struct catalog_host {
 };
 
 struct catalog_lookup {
-    struct placing_spec spec; /* it must have cores and memory */
+    struct placing_spec spec; /* it must have cores and memory, or be whole */
     char where[FLY_WHERE_SIZE];
     uint32_t limit; /* 1 to CANDIDATES_MAX */
     void *user;
@@ -32,6 +32,12 @@ struct catalog_lookup {
     uint32_t machines;
     uint64_t fits;
 };
+
+/* How many such VMs the machine takes now. `host` is NULL for a listed machine. */
+uint64_t catalog_machine_fits(const struct catalog_machine *m, const struct catalog_host *host,
+                              const struct placing_spec *spec);
+/* Changes the copy as if the machine had no VM. */
+void catalog_machine_vacate(struct catalog_machine *m);
 
 /* `host` is NULL if the slice has none. */
 void catalog_look_up(const struct catalog *c, uint32_t slice, const struct catalog_host *host,

@@ -3,9 +3,12 @@
 #include <string.h>
 
 #include "proto/base/check.h"
+#include "proto/base/id.h"
+#include "proto/model/devices.h"
 #include "proto/model/machine_labels.h"
 
 enum { MAGIC = 0xf1, COMMAND_HEAD_SIZE = 3, COUNT_AT = 2 };
+enum { TERM_WHOLE = 1, TERM_RESERVED = 2 };
 
 void hold_put(struct fly_writer *w, const struct hold_id *hold)
 {
@@ -99,6 +102,10 @@ static void machine_put(struct fly_writer *w, const struct command *c)
     }
     if (has_details(c)) {
         details_put(w, &c->details);
+    } else if (c->type == COMMAND_MACHINE_EQUIP) {
+        devices_put(w, &c->terms.devices);
+    } else if (c->type == COMMAND_MACHINE_CORDON_NOTED) {
+        fly_put_string8(w, c->note);
     }
 }
 
@@ -114,6 +121,11 @@ static void machine_get(struct fly_reader *r, struct command *c)
     }
     if (has_details(c)) {
         details_get(r, &c->details);
+    } else if (c->type == COMMAND_MACHINE_EQUIP) {
+        devices_get(r, &c->terms.devices);
+    } else if (c->type == COMMAND_MACHINE_CORDON_NOTED) {
+        fly_get_string8(r, c->note, sizeof c->note);
+        r->failed = r->failed || !note_ok(c->note);
     }
 }
 
@@ -160,6 +172,18 @@ bool command_launches(enum command_type type)
     return type == COMMAND_LAUNCH || type == COMMAND_LAUNCH_FOR || type == COMMAND_RUN;
 }
 
+bool command_destroys(enum command_type type)
+{
+    return type == COMMAND_DESTROY || type == COMMAND_EXPIRE;
+}
+
+bool command_is_asked(enum command_type type)
+{
+    return type == COMMAND_DESTROY || type == COMMAND_WANT || type == COMMAND_EXTEND ||
+           type == COMMAND_REVOKE || type == COMMAND_MACHINE_CORDON ||
+           type == COMMAND_MACHINE_CORDON_NOTED || type == COMMAND_MACHINE_UNCORDON;
+}
+
 /* What stands before the body of a launch that has labels. */
 static void labelled_get(struct fly_reader *r, struct command *c)
 {
@@ -176,6 +200,70 @@ static void conditional_get(struct fly_reader *r, struct command *c)
     conditions_get(r, &c->conditions);
     r->failed = r->failed || (c->labels[0] != '\0' && !labels_ok(c->labels)) ||
                 !vm_conditions_given(&c->conditions) || !command_launches(c->type);
+}
+
+static bool has_terms(const struct command *c)
+{
+    return (c->type == COMMAND_LAUNCH || c->type == COMMAND_LAUNCH_FOR) &&
+           (vm_terms_given(&c->terms) || c->by[0] != '\0');
+}
+
+static void terms_put(struct fly_writer *w, const struct command *c)
+{
+    fly_put_u8(w, (c->terms.whole ? TERM_WHOLE : 0) | (c->terms.reserved ? TERM_RESERVED : 0));
+    fly_put_u32(w, c->terms.lease_s);
+    devices_put(w, &c->terms.devices);
+    fly_put_string8(w, c->by);
+}
+
+/* The same for a launch with terms, which needs neither labels nor conditions. */
+static void termed_get(struct fly_reader *r, struct command *c)
+{
+    *c = (struct command){.type = (enum command_type)fly_get_u8(r)};
+    fly_get_string8(r, c->labels, sizeof c->labels);
+    conditions_get(r, &c->conditions);
+    const unsigned flags = fly_get_u8(r);
+    c->terms.whole = (flags & TERM_WHOLE) != 0;
+    c->terms.reserved = (flags & TERM_RESERVED) != 0;
+    c->terms.lease_s = fly_get_u32(r);
+    devices_get(r, &c->terms.devices);
+    fly_get_string8(r, c->by, sizeof c->by);
+    r->failed = r->failed || flags > (TERM_WHOLE | TERM_RESERVED) || !has_terms(c) ||
+                (c->labels[0] != '\0' && !labels_ok(c->labels)) ||
+                (c->by[0] != '\0' && !fly_name_ok(c->by));
+}
+
+/* The type under which the command stands in a batch. */
+static enum command_type wire_type(const struct command *c)
+{
+    if (c->follows) {
+        return COMMAND_LAUNCH_NEXT;
+    }
+    if (has_terms(c)) {
+        return COMMAND_TERMED;
+    }
+    if (command_launches(c->type) && vm_conditions_given(&c->conditions)) {
+        return COMMAND_CONDITIONAL;
+    }
+    return c->labels[0] != '\0' ? COMMAND_LABELLED : c->type;
+}
+
+/* Of an allocation's end. */
+static void lifetime_put(struct fly_writer *w, const struct command *c)
+{
+    fly_put_u64(w, c->vm);
+    if (c->type == COMMAND_EXTEND || c->type == COMMAND_RENEW) {
+        fly_put_u32(w, c->ttl_s);
+    }
+}
+
+static void lifetime_get(struct fly_reader *r, struct command *c)
+{
+    c->vm = fly_get_u64(r);
+    if (c->type == COMMAND_EXTEND || c->type == COMMAND_RENEW) {
+        c->ttl_s = fly_get_u32(r);
+        r->failed = r->failed || c->ttl_s == 0;
+    }
 }
 
 /* Of what runs in VMs. */
@@ -217,6 +305,38 @@ static void run_get(struct fly_reader *r, struct command *c)
     vm_seen_get(r, &c->seen);
 }
 
+static void upkeep_put(struct fly_writer *w, const struct command *c)
+{
+    if (c->type == COMMAND_CLOCK) {
+        fly_put_u64(w, (uint64_t)c->skipped.ms);
+        fly_put_u64(w, c->skipped.last_vm);
+        fly_put_u64(w, c->skipped.last_job);
+    } else if (c->type == COMMAND_LOSS) {
+        fly_put_u64(w, c->incarnation);
+        fly_put_u64(w, c->seq);
+        fly_put_u64(w, c->margin);
+    } else {
+        fly_put_u64(w, c->memory_bytes);
+        fly_put_u32(w, c->whole_max);
+    }
+}
+
+static void upkeep_get(struct fly_reader *r, struct command *c)
+{
+    if (c->type == COMMAND_CLOCK) {
+        c->skipped.ms = (int64_t)fly_get_u64(r);
+        c->skipped.last_vm = fly_get_u64(r);
+        c->skipped.last_job = fly_get_u64(r);
+    } else if (c->type == COMMAND_LOSS) {
+        c->incarnation = fly_get_u64(r);
+        c->seq = fly_get_u64(r);
+        c->margin = fly_get_u64(r);
+    } else {
+        c->memory_bytes = fly_get_u64(r);
+        c->whole_max = fly_get_u32(r);
+    }
+}
+
 static void body_put(struct fly_writer *w, const struct command *c)
 {
     switch (c->type) {
@@ -233,23 +353,16 @@ static void body_put(struct fly_writer *w, const struct command *c)
     case COMMAND_MACHINE_UNCORDON:
     case COMMAND_MACHINE_DESCRIBE:
     case COMMAND_MACHINE_ADD_DESCRIBED:
+    case COMMAND_MACHINE_EQUIP:
+    case COMMAND_MACHINE_CORDON_NOTED:
         machine_put(w, c);
         break;
     case COMMAND_SERIES:
         break;
     case COMMAND_CLOCK:
-        fly_put_u64(w, (uint64_t)c->skipped.ms);
-        fly_put_u64(w, c->skipped.last_vm);
-        fly_put_u64(w, c->skipped.last_job);
-        break;
     case COMMAND_LOSS:
-        fly_put_u64(w, c->incarnation);
-        fly_put_u64(w, c->seq);
-        fly_put_u64(w, c->margin);
-        break;
     case COMMAND_MEMORY:
-        fly_put_u64(w, c->memory_bytes);
-        fly_put_u32(w, c->whole_max);
+        upkeep_put(w, c);
         break;
     case COMMAND_LAUNCH:
     case COMMAND_LAUNCH_FOR:
@@ -276,7 +389,11 @@ static void body_put(struct fly_writer *w, const struct command *c)
         hold_put(w, &c->replaces);
         break;
     case COMMAND_DESTROY:
-        fly_put_u64(w, c->vm);
+    case COMMAND_EXTEND:
+    case COMMAND_RENEW:
+    case COMMAND_REVOKE:
+    case COMMAND_EXPIRE:
+        lifetime_put(w, c);
         break;
     case COMMAND_RELEASE:
         key_put(w, c);
@@ -285,6 +402,7 @@ static void body_put(struct fly_writer *w, const struct command *c)
     case COMMAND_LAUNCH_NEXT:
     case COMMAND_LABELLED:
     case COMMAND_CONDITIONAL:
+    case COMMAND_TERMED:
     default:
         FLY_UNREACHABLE();
     }
@@ -307,23 +425,16 @@ static bool body_get(struct fly_reader *r, struct command *c)
     case COMMAND_MACHINE_UNCORDON:
     case COMMAND_MACHINE_DESCRIBE:
     case COMMAND_MACHINE_ADD_DESCRIBED:
+    case COMMAND_MACHINE_EQUIP:
+    case COMMAND_MACHINE_CORDON_NOTED:
         machine_get(r, c);
-        return true;
-    case COMMAND_LOSS:
-        c->incarnation = fly_get_u64(r);
-        c->seq = fly_get_u64(r);
-        c->margin = fly_get_u64(r);
-        return true;
-    case COMMAND_MEMORY:
-        c->memory_bytes = fly_get_u64(r);
-        c->whole_max = fly_get_u32(r);
         return true;
     case COMMAND_SERIES:
         return true;
     case COMMAND_CLOCK:
-        c->skipped.ms = (int64_t)fly_get_u64(r);
-        c->skipped.last_vm = fly_get_u64(r);
-        c->skipped.last_job = fly_get_u64(r);
+    case COMMAND_LOSS:
+    case COMMAND_MEMORY:
+        upkeep_get(r, c);
         return true;
     case COMMAND_LAUNCH:
     case COMMAND_LAUNCH_FOR:
@@ -350,7 +461,11 @@ static bool body_get(struct fly_reader *r, struct command *c)
         hold_get(r, &c->replaces);
         return true;
     case COMMAND_DESTROY:
-        c->vm = fly_get_u64(r);
+    case COMMAND_EXTEND:
+    case COMMAND_RENEW:
+    case COMMAND_REVOKE:
+    case COMMAND_EXPIRE:
+        lifetime_get(r, c);
         return true;
     case COMMAND_RELEASE:
         key_get(r, c);
@@ -359,6 +474,7 @@ static bool body_get(struct fly_reader *r, struct command *c)
     case COMMAND_LAUNCH_NEXT:
     case COMMAND_LABELLED:
     case COMMAND_CONDITIONAL:
+    case COMMAND_TERMED:
     default:
         return false;
     }
@@ -389,19 +505,20 @@ bool entry_put(struct fly_writer *w, const struct command *command)
     uint8_t body[ENTRY_COMMAND_BYTES_MAX];
     struct fly_writer b = fly_writer_over(body, sizeof body);
     unsigned count = batch_count(w);
-    const bool labelled = command->labels[0] != '\0';
-    const bool conditional =
-        command_launches(command->type) && vm_conditions_given(&command->conditions);
+    const enum command_type type = wire_type(command);
 
     if (command->follows) {
         fly_put_u32(&b, command->machine);
     } else {
-        if (labelled || conditional) {
+        if (type != command->type) {
             fly_put_u8(&b, (uint8_t)command->type);
             fly_put_string8(&b, command->labels);
         }
-        if (conditional) {
+        if (type == COMMAND_CONDITIONAL || type == COMMAND_TERMED) {
             conditions_put(&b, &command->conditions);
+        }
+        if (type == COMMAND_TERMED) {
+            terms_put(&b, command);
         }
         body_put(&b, command);
     }
@@ -409,10 +526,7 @@ bool entry_put(struct fly_writer *w, const struct command *command)
     if (count >= SLICE_BATCH_COMMANDS_MAX || w->max - w->size < COMMAND_HEAD_SIZE + b.size) {
         return false;
     }
-    fly_put_u8(w, (uint8_t)(command->follows ? COMMAND_LAUNCH_NEXT
-                            : conditional    ? COMMAND_CONDITIONAL
-                            : labelled       ? COMMAND_LABELLED
-                                             : command->type));
+    fly_put_u8(w, (uint8_t)type);
     fly_put_u16(w, (uint16_t)b.size);
     fly_put_bytes(w, body, b.size);
     set_count(w, count + 1);
@@ -440,9 +554,7 @@ bool entry_asker(const struct command *c)
 bool entry_put_asked(struct fly_writer *w, char asker[static FLY_SUBJECT_SIZE],
                      const struct command *command)
 {
-    bool asked = command->type == COMMAND_DESTROY || command->type == COMMAND_WANT;
-
-    if (!asked || strcmp(asker, command->subject) == 0) {
+    if (!command_is_asked(command->type) || strcmp(asker, command->subject) == 0) {
         const bool fits = entry_put(w, command);
         if (fits && entry_asker(command)) { /* a user's own key may be that of zeros */
             memcpy(asker, command->subject, FLY_SUBJECT_SIZE);
@@ -511,6 +623,8 @@ static enum fly_status command_get(struct fly_reader *r, struct command *out,
         labelled_get(&b, out);
     } else if (type == COMMAND_CONDITIONAL) {
         conditional_get(&b, out);
+    } else if (type == COMMAND_TERMED) {
+        termed_get(&b, out);
     } else {
         *out = (struct command){.type = (enum command_type)type};
     }

@@ -28,7 +28,7 @@ enum {
     ENTRY_VERSION_RESERVATIONS = 3, /* of a batch in which a launch has a partial reservation */
     ENTRY_VERSION_FIRST = 1,
     ENTRY_HEAD_SIZE = 36,
-    ENTRY_COMMAND_BYTES_MAX = 576
+    ENTRY_COMMAND_BYTES_MAX = 768
 };
 
 enum command_type {
@@ -58,7 +58,15 @@ enum command_type {
     COMMAND_MACHINE_DESCRIBE = 24,      /* replaces a machine's labels and address */
     COMMAND_MACHINE_ADD_DESCRIBED = 25, /* MACHINE_ADD with labels and an address */
     COMMAND_CONDITIONAL = 26,           /* a launch of any type with conditions: only on the wire */
-    COMMAND_LAST = COMMAND_CONDITIONAL
+    COMMAND_TERMED =
+        27, /* a launch of an allocation with terms, or by an admin: only on the wire */
+    COMMAND_EXTEND = 28, /* an allocation ends `ttl_s` from now; of a held one, the limit does */
+    COMMAND_RENEW = 29,  /* a held VM's lease lasts at least `ttl_s` from now, within its limit */
+    COMMAND_REVOKE = 30, /* a held VM gets no more renewals */
+    COMMAND_EXPIRE = 31, /* DESTROY, but only if the VM's time is up */
+    COMMAND_MACHINE_EQUIP = 32,        /* replaces a machine's devices */
+    COMMAND_MACHINE_CORDON_NOTED = 33, /* MACHINE_CORDON with a reason, which its event carries */
+    COMMAND_LAST = COMMAND_MACHINE_CORDON_NOTED
 };
 
 /* Time that slice time has omitted. It counts for the VMs and jobs up to these numbers. */
@@ -70,13 +78,17 @@ struct skipped_time {
 
 /* It makes a VM: LAUNCH, LAUNCH_FOR, RUN. */
 bool command_launches(enum command_type type);
+/* It ends a VM: DESTROY, EXPIRE. */
+bool command_destroys(enum command_type type);
+/* Who asks for it stands before it (entry_asker), and its event names that user. */
+bool command_is_asked(enum command_type type);
 
 /* One command; which fields count is told by the type. */
 struct command {
     enum command_type type;
     /* LAUNCH RUN BIND DONE CANCEL RELEASE; what counts for LAUNCH does for RUN and LAUNCH_FOR */
     struct fly_key key;
-    char subject[FLY_SUBJECT_SIZE]; /* DESTROY WANT: who asks; "" where nobody is known */
+    char subject[FLY_SUBJECT_SIZE]; /* command_is_asked: who asks; "" where nobody is known */
     struct fly_digest digest;       /* LAUNCH BIND */
     struct hold_id hold; /* LAUNCH: the hold it fulfils; BIND: the hold elsewhere; DONE: likewise */
     struct hold_id replaces; /* LAUNCH BIND CANCEL: the bound hold, proven dead by Close; or none */
@@ -101,7 +113,7 @@ struct command {
     uint64_t seq;    /* the last event that somebody saw; OBSERVE: the VM's, as the agent knew it */
     uint64_t margin; /* to jump over beyond it */
     struct fly_workload workload; /* RUN */
-    uint32_t ttl_s;               /* LAUNCH_FOR: 1.. */
+    uint32_t ttl_s;               /* LAUNCH_FOR EXTEND RENEW: 1.. */
     char labels[FLY_LABELS_SIZE]; /* LAUNCH LAUNCH_FOR RUN */
     bool follows;      /* LAUNCH LAUNCH_FOR: what the command before it is, under the next key, and
                         * refused if that was */
@@ -111,8 +123,13 @@ struct command {
     struct vm_seen seen;         /* OBSERVE */
     struct skipped_time skipped; /* CLOCK */
     union {
-        struct machine_details details;  /* MACHINE_DESCRIBE MACHINE_ADD_DESCRIBED */
-        struct vm_conditions conditions; /* LAUNCH LAUNCH_FOR RUN */
+        struct machine_details details; /* MACHINE_DESCRIBE MACHINE_ADD_DESCRIBED */
+        char note[FLY_NOTE_SIZE];       /* MACHINE_CORDON_NOTED */
+        struct {
+            struct vm_conditions conditions; /* LAUNCH LAUNCH_FOR RUN */
+            struct vm_terms terms;           /* LAUNCH LAUNCH_FOR; MACHINE_EQUIP: the devices */
+            char by[FLY_SUBJECT_SIZE];       /* LAUNCH LAUNCH_FOR: the admin who asks; or "" */
+        };
     };
 };
 
@@ -131,7 +148,7 @@ void entry_begin(struct fly_writer *w, void *out, size_t max, const struct batch
 /* False when the command does not fit (nothing is written then) or the batch is full. One that
  * follows another must stand right behind that. */
 bool entry_put(struct fly_writer *w, const struct command *command);
-/* The same; and before a DESTROY or WANT stands who asks, in a command of its own (entry_asker),
+/* The same; and before a command_is_asked stands who asks, in a command of its own (entry_asker),
  * unless it is `asker`, who asked for the one before. That is "" when the batch begins. */
 bool entry_put_asked(struct fly_writer *w, char asker[static FLY_SUBJECT_SIZE],
                      const struct command *command);
@@ -159,7 +176,7 @@ enum fly_status entry_command_check(struct fly_reader *r, struct command *out,
                                     struct fly_error *error);
 void entry_command_read(struct fly_reader *r, struct command *out);
 
-/* Whether `c` tells who asks for each DESTROY and WANT behind it, until the next of its kind. It is
+/* Whether `c` tells who asks for each command_is_asked behind it, until the next of its kind. It is
  * a RELEASE of the key of zeros, so every node can read it. A user may have that key too, but a VM
  * of this slice matches no record that RELEASE looks for. */
 bool entry_asker(const struct command *c);

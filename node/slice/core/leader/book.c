@@ -4,7 +4,7 @@
 
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
-#include "proto/model/machine_labels.h"
+#include "proto/model/machine_filter.h"
 
 enum { SLOT_BITS = 16 };
 
@@ -18,17 +18,52 @@ size_t book_size(uint32_t flights_max, uint32_t machines_max)
     return aligned(flights_max * sizeof(struct flight)) + aligned(index_size(flights_max)) +
            aligned(machines_max * sizeof(uint64_t)) + aligned(machines_max * sizeof(uint32_t)) +
            aligned(rooms_size(machines_max)) + aligned(rooms_search_size(machines_max)) +
-           aligned(machines_max * sizeof(bool)) + aligned(labels_size());
+           2 * aligned(machines_max * sizeof(bool)) +
+           aligned(machines_max * sizeof(struct devices)) + aligned(labels_size());
 }
 
-static bool passes(const void *state, uint32_t machine, const char *where)
+bool book_is_empty(const struct book *b, uint32_t machine)
 {
-    return where_matches(where, slice_machine_details(state, machine)->labels);
+    return slice_machine_at(b->state, machine)->vm_count == 0 && b->memory_held[machine] == 0 &&
+           b->millicores_held[machine] == 0;
 }
 
-static bool precedes(const void *state, uint32_t a, uint32_t b)
+/* Only how many are free counts here, because apply chooses the numbers. */
+static void devices_free(const struct book *b, uint32_t machine, struct devices *out)
 {
-    (void)state;
+    slice_machine_devices(b->state, machine, out);
+    for (size_t i = 0; i < FLY_DEVICE_KINDS_MAX && out->kinds[i].count != 0; i++) {
+        const struct device_kind *held =
+            devices_find(&b->devices_held[machine], out->kinds[i].name);
+        for (uint32_t k = 0; held != NULL && k < held->count; k++) {
+            out->kinds[i].numbers &= out->kinds[i].numbers - 1;
+        }
+    }
+}
+
+bool book_has_devices(const struct book *b, uint32_t machine, const struct devices *wish)
+{
+    struct devices tally = b->devices_held[machine]; /* it may have kinds that the row has lost */
+    struct devices devices;
+
+    devices_free(b, machine, &devices);
+    return devices_fits(&devices, wish) > 0 && devices_tally_add(&tally, wish);
+}
+
+static uint8_t limit(const void *book, uint32_t machine, const char *filter)
+{
+    const struct book *b = book;
+    struct devices devices;
+
+    devices_free(b, machine, &devices);
+    return machine_filter_limit(
+        filter, &(struct filtered_machine){slice_machine_details(b->state, machine)->labels,
+                                           book_is_empty(b, machine), &devices});
+}
+
+static bool precedes(const void *book, uint32_t a, uint32_t b)
+{
+    (void)book;
     return a < b;
 }
 
@@ -50,10 +85,14 @@ void book_init(struct book *b, void *memory, const struct slice_state *state, co
     p += aligned(machines_max * sizeof(uint32_t));
     b->offered = (bool *)p;
     p += aligned(machines_max * sizeof(bool));
+    b->whole_held = (bool *)p;
+    p += aligned(machines_max * sizeof(bool));
+    b->devices_held = (struct devices *)(void *)p;
+    p += aligned(machines_max * sizeof(struct devices));
     rooms_init(&b->rooms, p, hash_seed);
     p += aligned(rooms_size(machines_max));
     b->search = rooms_search_init(
-        p, &(struct rooms_search_config){&b->rooms, machines_max, state, passes, precedes});
+        p, &(struct rooms_search_config){&b->rooms, machines_max, b, limit, precedes});
     p += aligned(rooms_search_size(machines_max));
     labels_init(&b->labels, p, hash_seed);
     for (unsigned i = 0; i < FLY_ARRAY_COUNT(b->lists); i++) {
@@ -105,6 +144,13 @@ struct flight *book_add(struct book *b, const struct command *command, enum flig
         f->reserve = *reserve;
         b->millicores_held[reserve->machine] += reserve->millicores;
         b->memory_held[reserve->machine] += reserve->memory_bytes;
+        if (reserve->whole) {
+            b->whole_held[reserve->machine] = true;
+        }
+        if (reserve->devices) {
+            FLY_CHECK(
+                devices_tally_add(&b->devices_held[reserve->machine], &command->terms.devices));
+        }
         book_look(b, reserve->machine);
         labels_add(&b->labels, command->subject, command->labels, reserve->machine);
     }
@@ -131,6 +177,12 @@ void book_drop(struct book *b, struct flight *f)
     FLY_CHECK(b->memory_held[r->machine] >= r->memory_bytes);
     b->millicores_held[r->machine] -= r->millicores;
     b->memory_held[r->machine] -= r->memory_bytes;
+    if (r->whole) {
+        b->whole_held[r->machine] = false;
+    }
+    if (r->devices) {
+        devices_tally_drop(&b->devices_held[r->machine], &f->command.terms.devices);
+    }
     labels_drop(&b->labels, f->command.subject, f->command.labels, r->machine);
     if (r->millicores != 0 || r->memory_bytes != 0) {
         book_look(b, r->machine);
@@ -183,14 +235,15 @@ static uint32_t millicores_free(const struct book *b, const struct slice_machine
 {
     uint32_t taken = m->millicores_used + b->millicores_held[machine];
 
-    return taken < m->cores * MILLICORES ? m->cores * MILLICORES - taken : 0;
+    return taken < m->cores * MILLICORES && !b->whole_held[machine] ? m->cores * MILLICORES - taken
+                                                                    : 0;
 }
 
 static uint64_t memory_free(const struct book *b, const struct slice_machine *m, uint32_t machine)
 {
     uint64_t taken = m->memory_used_bytes + b->memory_held[machine];
 
-    return taken < m->memory_bytes ? m->memory_bytes - taken : 0;
+    return taken < m->memory_bytes && !b->whole_held[machine] ? m->memory_bytes - taken : 0;
 }
 
 uint32_t book_millicores_free(const struct book *b, const struct slice_state *s, uint32_t machine)

@@ -28,6 +28,8 @@ struct reserve {
     uint32_t machine;
     uint32_t millicores;
     uint64_t memory_bytes;
+    bool whole;   /* nothing else is promised there, even if the machine grows */
+    bool devices; /* it takes those of its command's terms */
 };
 
 /* Who is answered when the flight lands. */
@@ -62,6 +64,8 @@ struct book {
     struct index by_key;
     uint64_t *memory_held; /* per machine slot */
     uint32_t *millicores_held;
+    bool *whole_held;
+    struct devices *devices_held; /* tallies */
     bool *offered; /* per machine slot; with `only_offered`, no other machine takes VMs */
     bool only_offered;
     struct rooms rooms; /* of the machines that take VMs, but the one apart */
@@ -108,13 +112,17 @@ static inline bool book_withholds(const struct book *b, uint32_t machine)
  * False for SLICE_NONE. */
 bool book_fits(const struct book *b, const struct slice_state *s, uint32_t machine,
                const char *region, struct reservation amount);
+/* Whether the machine has no VM, and none was promised. */
+bool book_is_empty(const struct book *b, uint32_t machine);
+/* Whether these devices are free on the machine by the book. */
+bool book_has_devices(const struct book *b, uint32_t machine, const struct devices *wish);
 /* Of the machines that can take the spec, but the one apart, that with the most free cores, or with
  * the least; SLICE_NONE when none can. O(log machines). */
 uint32_t book_choose(const struct book *b, const char *region, struct reservation amount,
                      bool least);
 
-/* Like book_choose, among the machines that pass the query's filter and that it accepts. Of equally
- * free machines, it takes the lowest slot. */
+/* Like book_choose, among the machines that pass the query's machine_filter and that it accepts. Of
+ * equally free machines, it takes the lowest slot. */
 uint32_t book_choose_matching(const struct book *b, const char *region, struct reservation amount,
                               struct rooms_query query);
 

@@ -81,6 +81,12 @@ bool owner_stores_conditions(const struct owner *o);
  * then refuses a launch with `where`. */
 void owner_await_labels(struct owner *o, bool awaits);
 
+/* The same pair for tenures, devices and the reasons of cordons. */
+void owner_allow_sharing(struct owner *o, bool allowed);
+bool owner_stores_sharing(const struct owner *o);
+/* While rows have devices that the log lacks, the owner refuses a launch that wants some. */
+void owner_await_devices(struct owner *o, bool awaits);
+
 /* Whether a VM's lifetime or a job depends on slice time. */
 bool owner_has_deadlines(const struct owner *o);
 /* Logs the present time, if the slice has deadlines and the last entry is old or predates a jump.
@@ -94,6 +100,9 @@ bool owner_skip_time(struct owner *o, struct skipped_time skipped);
 /* The machine that runs workloads, which need not be in the slice yet; "": none, as at first. Not
  * in the log: the shell says it at each start. */
 void owner_set_host(struct owner *o, const char *machine);
+/* The machine that the slice's node stands on, even while it runs no workloads; "": none. No VM
+ * gets that machine whole, or any other one before this call. A standby needs no such call. */
+void owner_set_own_machine(struct owner *o, const char *machine);
 /* Replaces `root_tag` after the loss of that slice. 0: its successor is not known yet. */
 void owner_set_key_home(struct owner *o, uint32_t tag);
 /* Lets a standby place allocations on the machine in this slot, or ends that. */

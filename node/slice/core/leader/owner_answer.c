@@ -5,6 +5,7 @@
 
 #include "node/slice/core/leader/owner_parts.h"
 #include "proto/base/check.h"
+#include "proto/model/devices.h"
 #include "proto/model/vmid.h"
 
 struct command owner_command_of(const struct owner_call *c, enum command_type type)
@@ -32,6 +33,11 @@ struct command owner_command_of(const struct owner_call *c, enum command_type ty
     memcpy(out.region, c->region, sizeof out.region);
     if (command_launches(type)) { /* whose labels are counted, and no others */
         memcpy(out.labels, c->labels, sizeof out.labels);
+    }
+    if ((type == COMMAND_LAUNCH || type == COMMAND_LAUNCH_FOR) &&
+        (vm_terms_given(&c->terms) || c->by[0] != '\0')) {
+        out.terms = c->terms;
+        memcpy(out.by, c->by, sizeof out.by);
     }
     return out;
 }
@@ -69,6 +75,33 @@ void owner_answer_refused(struct owner *o, uint64_t ticket, enum owner_call_kind
     o->counters.refused++;
 }
 
+uint64_t owner_lease_left_ms(const struct slice_record *r, int64_t slice_ms)
+{
+    const int64_t limit_ms = r->tenure.limit_ms;
+    const int64_t end_ms = limit_ms != 0 && limit_ms < r->ends_ms ? limit_ms : r->ends_ms;
+
+    return r->state == VM_DESTROYED || r->tenure.revoked_by[0] != '\0' || end_ms < slice_ms
+               ? 0
+               : (uint64_t)(end_ms - slice_ms);
+}
+
+static void tell_tenure(const struct slice_state *s, const struct slice_record *r, struct vm *out)
+{
+    const struct slice_totals *sum = slice_totals(s);
+    const struct vm_tenure *tenure = &r->tenure;
+
+    out->whole = tenure->whole;
+    out->reserved = tenure->reserved;
+    out->held = tenure->held;
+    out->limit_ms = tenure->limit_ms == 0 ? 0 : tenure->limit_ms - sum->slice_ms + sum->wall_ms;
+    memcpy(out->revoked_by, tenure->revoked_by, sizeof out->revoked_by);
+    out->devices = tenure->devices;
+    if (tenure->whole && r->state != VM_DESTROYED) {
+        slice_machine_devices(s, r->machine, &out->devices);
+        devices_set_free(&out->devices, true);
+    }
+}
+
 static void vm_from_record(const struct slice_state *s, const struct slice_record *r,
                            struct vm *out)
 {
@@ -100,6 +133,9 @@ static void vm_from_record(const struct slice_state *s, const struct slice_recor
         out->conditions = r->conditions;
         memcpy(out->machine_address, slice_machine_details(s, r->machine)->address,
                sizeof out->machine_address);
+    }
+    if (r->tenure.reserved) {
+        tell_tenure(s, r, out);
     }
 }
 
@@ -141,6 +177,9 @@ struct owner_answer *owner_answer_record(struct owner *o, uint64_t ticket,
     case RECORD_VM:
         a->replayed = replayed;
         vm_from_record(o->state, r, &a->vm);
+        if (kind == OWNER_RENEW) {
+            a->left_ms = owner_lease_left_ms(r, slice_totals(o->state)->slice_ms);
+        }
         return a;
     case RECORD_BOUND:
         a->code = OWNER_BOUND;
@@ -168,6 +207,9 @@ static void tell_like(const struct vm *like, struct vm *out)
     out->cores = like->cores;
     out->memory_bytes = like->memory_bytes;
     out->reservation = like->reservation;
+    out->whole = like->whole;
+    out->reserved = like->reserved;
+    out->held = like->held;
     memcpy(out->region, like->region, sizeof out->region);
     memcpy(out->labels, like->labels, sizeof out->labels);
     vmid_name(like->id, made);

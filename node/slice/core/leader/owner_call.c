@@ -11,6 +11,7 @@
 #include "node/slice/core/state/timeless_key.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
+#include "proto/model/devices.h"
 #include "proto/model/vmid.h"
 
 static void answer(struct owner *o, const struct owner_call *c, enum owner_code code)
@@ -57,6 +58,7 @@ static void tell_spec(const struct owner_call *c, struct vm *out)
     out->memory_bytes = c->memory_bytes;
     out->reservation = c->reservation;
     out->workload = c->workload;
+    vm_tell_terms(out, &c->terms);
     memcpy(out->region, c->region, sizeof out->region);
     memcpy(out->labels, c->labels, sizeof out->labels);
     memcpy(out->name, c->name, sizeof out->name);
@@ -124,7 +126,8 @@ static uint32_t choose(struct owner *o, const struct owner_call *c)
     uint32_t host = slice_machine_find(o->state, o->host);
     uint32_t other = SLICE_NONE;
 
-    if (c->not_with[0] != '\0' || c->where[0] != '\0' || c->machine[0] != '\0') {
+    if (c->not_with[0] != '\0' || c->where[0] != '\0' || c->machine[0] != '\0' ||
+        vm_terms_select(&c->terms)) {
         return owner_choose_apart(o, c);
     }
     if (!workload_given(&c->workload)) {
@@ -134,6 +137,37 @@ static uint32_t choose(struct owner *o, const struct owner_call *c)
         return host;
     }
     return other;
+}
+
+/* Why this owner cannot judge or store the launch now; NULL: it can. */
+static const char *obstacle_of(const struct owner *o, const struct owner_call *c)
+{
+    if (c->where[0] != '\0' && (!owner_stores_conditions(o) || o->awaits_labels)) {
+        return "the slice's owner has not stored its machines' labels yet: a member may be missing "
+               "or older";
+    }
+    if ((vm_terms_given(&c->terms) || c->by[0] != '\0') && !owner_stores_sharing(o)) {
+        return OWNER_CANNOT_SHARE;
+    }
+    return (c->terms.whole && !o->knows_own_machine && !o->config.standby) ||
+                   (devices_given(&c->terms.devices) && o->awaits_devices)
+               ? "the slice's owner has not read its machines yet"
+               : NULL;
+}
+
+/* Puts the launch on the machine, and returns what it takes there. */
+static struct reserve assign(const struct owner *o, uint32_t machine, struct command *launch)
+{
+    launch->machine = machine;
+    if (launch->terms.whole) {
+        launch->cores = slice_machine_at(o->state, machine)->cores;
+        launch->memory_bytes = slice_machine_at(o->state, machine)->memory_bytes;
+    }
+    return (struct reserve){.machine = machine,
+                            .millicores = RESERVED(launch).millicores,
+                            .memory_bytes = RESERVED(launch).memory_bytes,
+                            .whole = launch->terms.whole,
+                            .devices = devices_given(&launch->terms.devices)};
 }
 
 /* A LAUNCH or RUN on the best machine, held or waiting. NULL: answered. */
@@ -147,17 +181,15 @@ static struct flight *place(struct owner *o, const struct owner_call *c, enum fl
         refuse(o, c, FLY_UNAVAILABLE, "the host cannot store data at the moment");
         return NULL;
     }
-    if (c->where[0] != '\0' && !too_large && (!owner_stores_conditions(o) || o->awaits_labels)) {
-        refuse(o, c, FLY_UNAVAILABLE,
-               "the slice's owner has not stored its machines' labels yet: a member may be missing "
-               "or older");
+    if (!too_large && obstacle_of(o, c) != NULL) {
+        refuse(o, c, FLY_UNAVAILABLE, obstacle_of(o, c));
         return NULL;
     }
     if (machine == SLICE_NONE || c->folder_missing || c->disk_short ||
         c->lack.kind != HOST_LACKS_NOTHING) {
         struct owner_answer *a = owner_answer_new(o, c->ticket, c->kind, OWNER_ELSEWHERE);
         if (c->cores != PLACEMENT_KEY_ONLY && !keeps) { /* it looks at every machine */
-            owner_room(o, c->region, RESERVED(c), &c->workload, c->where, &a->room);
+            owner_room_for(o, c, &a->room);
         }
         a->room.fits_empty &= !too_large;
         if (machine == SLICE_NONE && !too_large && c->not_with[0] != '\0') {
@@ -179,10 +211,7 @@ static struct flight *place(struct owner *o, const struct owner_call *c, enum fl
     struct command launch = owner_command_of(c, workload_given(&c->workload) ? COMMAND_RUN
                                                 : c->ttl_s != 0              ? COMMAND_LAUNCH_FOR
                                                                              : COMMAND_LAUNCH);
-    const struct reserve reserve = {.machine = machine,
-                                    .millicores = RESERVED(c).millicores,
-                                    .memory_bytes = RESERVED(c).memory_bytes};
-    launch.machine = machine;
+    const struct reserve reserve = assign(o, machine, &launch);
     if (owner_stores_conditions(o)) {
         memcpy(launch.conditions.where, c->where, sizeof c->where);
         memcpy(launch.conditions.not_with, c->not_with, sizeof c->not_with);
@@ -207,7 +236,7 @@ static struct flight *place(struct owner *o, const struct owner_call *c, enum fl
 static void launch_behind(struct owner *o, const struct owner_call *c, struct flight *first)
 {
     struct command next = first->command;
-    struct reserve reserve = first->reserve;
+    struct owner_call rest = *c;
     struct flight *last = first;
     uint32_t max = c->count < SLICE_BATCH_COMMANDS_MAX ? c->count : SLICE_BATCH_COMMANDS_MAX;
 
@@ -215,12 +244,13 @@ static void launch_behind(struct owner *o, const struct owner_call *c, struct fl
     next.hold = next.replaces = (struct hold_id){.slice = 0};
     for (first->behind = 0; first->behind + 1 < max; first->behind++) {
         next.key = key_next(&next.key, 1);
+        rest.largest = size_limit_after(rest.largest, next.cores, next.memory_bytes);
         if (slice_record_find(o->state, c->subject, &next.key) != SLICE_NONE ||
             book_find(&o->book, c->subject, &next.key) != NULL ||
-            (next.machine = choose(o, c)) == SLICE_NONE) {
+            (next.machine = choose(o, &rest)) == SLICE_NONE) {
             break;
         }
-        reserve.machine = next.machine;
+        const struct reserve reserve = assign(o, next.machine, &next);
         struct flight *f = book_add(&o->book, &next, FLIGHT_WAITING, &reserve);
         if (f == NULL) {
             break;
@@ -460,7 +490,8 @@ static void call_loss(struct owner *o, const struct owner_call *c)
 void owner_call(struct owner *o, const struct owner_call *c, struct owner_now now)
 {
     bool keyed = c->kind != OWNER_DESTROY && c->kind != OWNER_MACHINE && c->kind != OWNER_LOSS &&
-                 c->kind != OWNER_WANT && c->kind != OWNER_OBSERVE;
+                 c->kind != OWNER_WANT && c->kind != OWNER_OBSERVE && c->kind != OWNER_EXTEND &&
+                 c->kind != OWNER_RENEW;
 
     o->counters.calls++;
     slice_record_prefetch(o->state, &c->key);
@@ -517,6 +548,10 @@ void owner_call(struct owner *o, const struct owner_call *c, struct owner_now no
     case OWNER_WANT:
     case OWNER_OBSERVE:
         owner_call_run(o, c);
+        break;
+    case OWNER_EXTEND:
+    case OWNER_RENEW:
+        owner_call_lifetime(o, c, now);
         break;
     default:
         refuse(o, c, FLY_UNIMPLEMENTED, "unknown call");

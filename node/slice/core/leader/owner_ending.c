@@ -3,7 +3,7 @@
  *
  * The wheel is not in the log. It is made when the owner begins to lead, and follows what is
  * applied. A VM that was proposed for its end stands in it again a little later, in case the log
- * refuses the entry.
+ * refuses the entry. A renewal may be on its way into the log, so apply checks the time again.
  */
 #include "node/slice/core/leader/owner_parts.h"
 
@@ -35,7 +35,6 @@ static void follow_all(struct owner *o)
         ending_drop(&o->ending, slot);
         put(o, slot);
     }
-    desk_follow_all(&o->desk);
 }
 
 void owner_ending_applied(struct owner *o)
@@ -46,11 +45,18 @@ void owner_ending_applied(struct owner *o)
         if (e->results[i].code != SLICE_OK) {
             continue;
         }
-        if (e->types[i] == COMMAND_LAUNCH_FOR) {
-            put(o, e->results[i].record);
-        } else if (e->types[i] == COMMAND_DESTROY) {
+        const enum command_type type = e->types[i];
+        const bool sharing = slice_totals(o->state)->sharing;
+        if (type == COMMAND_LAUNCH_FOR || (type == COMMAND_LAUNCH && sharing) ||
+            type == COMMAND_EXTEND || type == COMMAND_RENEW) {
             ending_drop(&o->ending, e->results[i].record);
-        } else if (e->types[i] == COMMAND_CLOCK) {
+            put(o, e->results[i].record);
+        } else if (command_destroys(type)) {
+            ending_drop(&o->ending, e->results[i].record);
+        } else if (type == COMMAND_CLOCK) {
+            follow_all(o);
+            desk_follow_all(&o->desk);
+        } else if (type == COMMAND_LEAD && sharing) {
             follow_all(o);
         }
     }
@@ -59,6 +65,7 @@ void owner_ending_applied(struct owner *o)
 /* Those of the present step. False: no more can be under way now. */
 static bool end_step(struct owner *o, int64_t slice_ms, uint32_t flights_max)
 {
+    const bool may_be_renewed = o->has_extended || slice_totals(o->state)->sharing;
     uint32_t next = SLICE_NONE;
 
     for (uint32_t slot = ending_first(&o->ending); slot != SLICE_NONE; slot = next) {
@@ -69,7 +76,8 @@ static bool end_step(struct owner *o, int64_t slice_ms, uint32_t flights_max)
         if (o->book.flight_count >= flights_max) {
             return false;
         }
-        const struct command destroy = {.type = COMMAND_DESTROY, .vm = slice_vm_id(o->state, slot)};
+        const struct command destroy = {.type = may_be_renewed ? COMMAND_EXPIRE : COMMAND_DESTROY,
+                                        .vm = slice_vm_id(o->state, slot)};
         (void)book_add(&o->book, &destroy, FLIGHT_WAITING, NULL);
         ending_drop(&o->ending, slot);
         ending_put(&o->ending, slot, slice_ms + AGAIN_MS);

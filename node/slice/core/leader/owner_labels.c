@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "node/slice/core/leader/owner_parts.h"
+#include "proto/model/machine_filter.h"
 #include "proto/model/machine_labels.h"
 
 void owner_allow_conditions(struct owner *o, bool allowed)
@@ -49,7 +50,7 @@ void owner_labels_applied(struct owner *o)
         const struct slice_result *r = &e->results[i];
         const enum command_type type = e->types[i];
         const bool came = command_launches(type);
-        if (r->code != SLICE_OK || (!came && type != COMMAND_DESTROY)) {
+        if (r->code != SLICE_OK || (!came && !command_destroys(type))) {
             continue;
         }
         slice_vm_labels(o->state, r->record, labels);
@@ -65,6 +66,26 @@ struct choice {
     const struct owner_call *call;
 };
 
+bool owner_machine_suits(const struct owner *o, uint32_t slot, const struct vm_terms *terms)
+{
+    const char *name = slice_machine_at(o->state, slot)->name;
+    struct devices devices;
+
+    slice_machine_devices(o->state, slot, &devices);
+    return devices_suffice(&devices, &terms->devices) &&
+           !(terms->whole && (strcmp(name, o->own_machine) == 0 || strcmp(name, o->host) == 0));
+}
+
+static bool meets_terms(const struct owner *o, const struct owner_call *c, uint32_t slot)
+{
+    const struct slice_machine *m = slice_machine_at(o->state, slot);
+
+    return owner_machine_suits(o, slot, &c->terms) &&
+           book_has_devices(&o->book, slot, &c->terms.devices) &&
+           (!c->terms.whole || (book_is_empty(&o->book, slot) &&
+                                size_limit_allows(c->largest, m->cores, m->memory_bytes)));
+}
+
 static bool takes(const void *user, uint32_t slot)
 {
     const struct owner *o = ((const struct choice *)user)->owner;
@@ -72,16 +93,18 @@ static bool takes(const void *user, uint32_t slot)
 
     return slot != SLICE_NONE && book_fits(&o->book, o->state, slot, c->region, RESERVED(c)) &&
            where_matches(c->where, slice_machine_details(o->state, slot)->labels) &&
+           (!vm_terms_select(&c->terms) || meets_terms(o, c, slot)) &&
            (c->not_with[0] == '\0' || !labels_on(&o->book.labels, c->subject, c->not_with, slot));
 }
 
 /* An allocation leaves the host free for programs where it can. A call that names a machine gets
- * that machine or none. */
+ * that machine or none. A whole machine is the smallest that will do, unless the call spreads. */
 uint32_t owner_choose_apart(const struct owner *o, const struct owner_call *c)
 {
     const struct choice choice = {o, c};
-    const struct rooms_query query = {.filter = c->where,
-                                      .least = c->packing == PACKING_BINPACK,
+    char filter[ROOMS_FILTER_SIZE];
+    const struct rooms_query query = {.filter = machine_filter_format(c->where, &c->terms, filter),
+                                      .least = packing_takes_least(c->packing, c->terms.whole),
                                       .accepts = takes,
                                       .user = &choice};
     const uint32_t host = slice_machine_find(o->state, o->host);

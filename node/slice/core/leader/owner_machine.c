@@ -7,6 +7,7 @@
 #include "node/slice/core/leader/owner_parts.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
+#include "proto/model/devices.h"
 #include "proto/model/machine_labels.h"
 
 /* What a machine is about to lose is reserved, so that nothing is promised of it meanwhile.
@@ -62,37 +63,53 @@ static struct command machine_command(const struct owner *o, const struct owner_
                machine_details_given(c->details) && owner_stores_conditions(o)) {
         command.type = COMMAND_MACHINE_ADD_DESCRIBED;
         command.details = *c->details;
+    } else if (type == COMMAND_MACHINE_EQUIP) {
+        FLY_CHECK(owner_stores_sharing(o));
+        command.terms.devices = c->terms.devices;
+    } else if (type == COMMAND_MACHINE_CORDON && c->note != NULL && c->note[0] != '\0' &&
+               owner_stores_sharing(o)) {
+        command.type = COMMAND_MACHINE_CORDON_NOTED;
+        (void)fly_copy_string(command.note, sizeof command.note, c->note);
     }
     return command;
 }
 
-static void add_cordoned(struct owner *o, const struct owner_call *c)
+/* The machine, its devices and its cordon go into one entry, so that no VM comes between. */
+static void add_machine(struct owner *o, const struct owner_call *c)
 {
-    enum { CORDON_ROOM = 32 }; /* `behind` counts commands of a few bytes */
+    enum { CORDON_ROOM = 32, EQUIP_ROOM = 80 }; /* `behind` counts commands of a few bytes */
+    const bool equips = devices_given(&c->terms.devices) && owner_stores_sharing(o);
+    const bool cordons = c->machine_change == OWNER_MACHINE_ADD_CORDONED;
     const struct command add = machine_command(o, c, COMMAND_MACHINE_ADD);
     const struct command cordon = owner_command_of(c, COMMAND_MACHINE_CORDON);
-    struct flight *first = owner_propose(o, c, &add, NULL);
 
-    if (first == NULL) {
+    if (o->book.flights_max - o->book.flight_count < 1U + equips + cordons) {
+        owner_answer_refused(o, c->ticket, c->kind,
+                             o->book.flight_count == o->book.flights_max ? FLY_RESOURCE_EXHAUSTED
+                                                                         : FLY_UNAVAILABLE,
+                             "too many calls are in progress on this slice owner");
         return;
     }
-    first->behind = CORDON_ROOM;
-    if (book_add(&o->book, &cordon, FLIGHT_WAITING, NULL) == NULL) {
-        book_drop(&o->book, first);
-        owner_answer_refused(o, c->ticket, c->kind, FLY_UNAVAILABLE,
-                             "too many calls are in progress on this slice owner");
+    struct flight *first = owner_propose(o, c, &add, NULL);
+    first->behind = (equips ? EQUIP_ROOM : 0U) + (cordons ? CORDON_ROOM : 0U);
+    if (equips) {
+        const struct command equip = machine_command(o, c, COMMAND_MACHINE_EQUIP);
+        (void)book_add(&o->book, &equip, FLIGHT_WAITING, NULL);
+    }
+    if (cordons) {
+        (void)book_add(&o->book, &cordon, FLIGHT_WAITING, NULL);
     }
 }
 
 void owner_call_machine(struct owner *o, const struct owner_call *c)
 {
     static const enum command_type types[] = {
-        [OWNER_MACHINE_ADD] = COMMAND_MACHINE_ADD,
         [OWNER_MACHINE_RESIZE] = COMMAND_MACHINE_RESIZE,
         [OWNER_MACHINE_REMOVE] = COMMAND_MACHINE_REMOVE,
         [OWNER_MACHINE_CORDON] = COMMAND_MACHINE_CORDON,
         [OWNER_MACHINE_UNCORDON] = COMMAND_MACHINE_UNCORDON,
         [OWNER_MACHINE_DESCRIBE] = COMMAND_MACHINE_DESCRIBE,
+        [OWNER_MACHINE_EQUIP] = COMMAND_MACHINE_EQUIP,
     };
     uint32_t slot = slice_machine_find(o->state, c->name);
     struct reserve reserve = {.machine = 0};
@@ -102,12 +119,16 @@ void owner_call_machine(struct owner *o, const struct owner_call *c)
                              "the machine's labels or address are not printable");
         return;
     }
-    if (c->machine_change == OWNER_MACHINE_ADD_CORDONED) {
-        add_cordoned(o, c);
+    if (c->note != NULL && !note_ok(c->note)) {
+        owner_answer_refused(o, c->ticket, c->kind, FLY_INVALID_ARGUMENT,
+                             "the reason is not one line of text");
         return;
     }
-    FLY_CHECK(c->machine_change >= OWNER_MACHINE_ADD &&
-              c->machine_change <= OWNER_MACHINE_DESCRIBE);
+    if (c->machine_change == OWNER_MACHINE_ADD || c->machine_change == OWNER_MACHINE_ADD_CORDONED) {
+        add_machine(o, c);
+        return;
+    }
+    FLY_CHECK(c->machine_change >= OWNER_MACHINE_ADD && c->machine_change <= OWNER_MACHINE_EQUIP);
     const struct command change = machine_command(o, c, types[c->machine_change]);
     if (c->machine_change != OWNER_MACHINE_RESIZE && c->machine_change != OWNER_MACHINE_REMOVE) {
         (void)owner_propose(o, c, &change, NULL);
@@ -172,6 +193,17 @@ void owner_set_host(struct owner *o, const char *machine)
     }
 }
 
+void owner_set_own_machine(struct owner *o, const char *machine)
+{
+    FLY_CHECK(fly_copy_string(o->own_machine, sizeof o->own_machine, machine));
+    o->knows_own_machine = true;
+}
+
+void owner_await_devices(struct owner *o, bool awaits)
+{
+    o->awaits_devices = awaits;
+}
+
 void owner_offer(struct owner *o, uint32_t slot, bool offered)
 {
     if (o->book.offered[slot] != offered) {
@@ -180,17 +212,32 @@ void owner_offer(struct owner *o, uint32_t slot, bool offered)
     }
 }
 
-void owner_room(const struct owner *o, const char *region, struct reservation amount,
-                const struct fly_workload *workload, const char *where, struct owner_room *out)
+/* Adds to one machine's room why its terms keep the VM from it. */
+static void add_obstacles(const struct owner *o, const struct owner_call *c, uint32_t slot,
+                          struct owner_room *out)
 {
-    bool runs = workload_given(workload);
+    const struct slice_machine *m = slice_machine_at(o->state, slot);
 
+    if (c->terms.whole) {
+        out->over_quota = !size_limit_allows(c->largest, m->cores, m->memory_bytes);
+        out->fits_empty = !out->over_quota;
+    } else {
+        out->devices_taken = book_fits(&o->book, o->state, slot, c->region, RESERVED(c)) &&
+                             !book_has_devices(&o->book, slot, &c->terms.devices);
+    }
+}
+
+/* `termed`: a launch whose terms select machines; or NULL. */
+static void survey(const struct owner *o, const char *region, struct reservation amount, bool runs,
+                   const char *where, const struct owner_call *termed, struct owner_room *out)
+{
     *out = (struct owner_room){.machines = 0};
     for (uint32_t slot = 0; slot < slice_machine_slots(o->state); slot++) {
         const struct slice_machine *m = slice_machine_at(o->state, slot);
         if (m->name[0] == '\0' || strcmp(m->region, region) != 0 ||
             book_withholds(&o->book, slot) || (runs && strcmp(m->name, o->host) != 0) ||
-            !where_matches(where, slice_machine_details(o->state, slot)->labels)) {
+            !where_matches(where, slice_machine_details(o->state, slot)->labels) ||
+            (termed != NULL && !owner_machine_suits(o, slot, &termed->terms))) {
             continue;
         }
         out->machines++;
@@ -199,7 +246,7 @@ void owner_room(const struct owner *o, const char *region, struct reservation am
             continue;
         }
         const uint32_t millicores = book_millicores_free(&o->book, o->state, slot);
-        const struct owner_room one = {
+        struct owner_room one = {
             .cores_max = m->cores,
             .memory_max_bytes = m->memory_bytes,
             .cores_free_max = millicores / MILLICORES,
@@ -208,6 +255,21 @@ void owner_room(const struct owner *o, const char *region, struct reservation am
             .fits_empty = m->cores * MILLICORES >= amount.millicores &&
                           m->memory_bytes >= amount.memory_bytes,
         };
+        if (termed != NULL) {
+            add_obstacles(o, termed, slot, &one);
+        }
         room_widen(out, &one);
     }
+}
+
+void owner_room(const struct owner *o, const char *region, struct reservation amount,
+                const struct fly_workload *workload, const char *where, struct owner_room *out)
+{
+    survey(o, region, amount, workload_given(workload), where, NULL, out);
+}
+
+void owner_room_for(const struct owner *o, const struct owner_call *c, struct owner_room *out)
+{
+    survey(o, c->region, RESERVED(c), workload_given(&c->workload), c->where,
+           vm_terms_select(&c->terms) ? c : NULL, out);
 }

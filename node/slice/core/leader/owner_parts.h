@@ -33,6 +33,11 @@ struct owner {
     char host[FLY_NAME_SIZE]; /* machine that runs workloads; "": none */
     bool conditions_allowed;
     bool awaits_labels;
+    bool sharing_allowed;
+    bool awaits_devices;
+    bool has_extended; /* it has proposed an EXTEND, which an expiry must not undo */
+    bool knows_own_machine;
+    char own_machine[FLY_NAME_SIZE];
     struct retirement retirement;
     uint64_t term;
     int64_t lead_boot_ms; /* slice time = lead_slice_ms + boot clock since lead_boot_ms */
@@ -46,6 +51,10 @@ struct owner {
     struct owner_counters counters;
     struct slice_effects effects; /* of the entry being applied */
 };
+
+#define OWNER_CANNOT_SHARE                                                                         \
+    "the slice's owner cannot store this yet: a member may be missing or older"
+#define OWNER_NOT_HELD "this VM is not held, so it has no lease"
 
 /* It leads, and is not quarantined. */
 static inline bool owner_may_speak(const struct owner *o)
@@ -61,10 +70,20 @@ void owner_ending_lead(struct owner *o);
 void owner_ending_applied(struct owner *o);
 void owner_ending_tick(struct owner *o, int64_t boot_ms, int64_t slice_ms);
 
+/* owner_lifetime.c. EXTEND and RENEW. */
+void owner_call_lifetime(struct owner *o, const struct owner_call *c, struct owner_now now);
+/* owner_answer.c. For how long the holder of this VM may go on. */
+uint64_t owner_lease_left_ms(const struct slice_record *r, int64_t slice_ms);
+
+/* owner_labels.c. Whether the machine could meet the terms if it were empty. */
+bool owner_machine_suits(const struct owner *o, uint32_t slot, const struct vm_terms *terms);
+/* owner_machine.c. owner_room of a launch, among the machines that suit its terms. */
+void owner_room_for(const struct owner *o, const struct owner_call *c, struct owner_room *out);
+
 /* owner_labels.c. Begins to lead; an entry was applied. */
 void owner_labels_lead(struct owner *o);
 void owner_labels_applied(struct owner *o);
-/* A machine for a call that has conditions or names its machine; SLICE_NONE: none. */
+/* A machine for a call that has conditions or terms, or names its machine; SLICE_NONE: none. */
 uint32_t owner_choose_apart(const struct owner *o, const struct owner_call *c);
 
 /* Room for one answer; both marks go back to 0 when all were taken. */

@@ -7,13 +7,18 @@
 void owner_call_destroy(struct owner *o, const struct owner_call *c)
 {
     uint32_t slot = slice_vm_find(o->state, c->vm);
+    const struct slice_record *r = slice_record_at(o->state, slot);
+    const bool revokes = r->tenure.held && !c->releases; /* its holder may still use the machine */
 
     if (slot == SLICE_NONE) {
         (void)owner_answer_new(o, c->ticket, c->kind, OWNER_NOT_FOUND);
-    } else if (slice_record_at(o->state, slot)->state == VM_DESTROYED) {
+    } else if (r->state == VM_DESTROYED || (revokes && r->tenure.revoked_by[0] != '\0')) {
         (void)owner_answer_record(o, c->ticket, c->kind, slot, true);
+    } else if (c->releases && !r->tenure.held) {
+        owner_answer_refused(o, c->ticket, c->kind, FLY_FAILED_PRECONDITION, OWNER_NOT_HELD);
     } else {
-        const struct command destroy = owner_command_of(c, COMMAND_DESTROY);
+        const struct command destroy =
+            owner_command_of(c, revokes ? COMMAND_REVOKE : COMMAND_DESTROY);
         (void)owner_propose(o, c, &destroy, NULL);
     }
 }

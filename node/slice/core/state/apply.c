@@ -1,5 +1,5 @@
 /*
- * apply - folds one log entry into the state: here, in apply_machine.c and in apply_run.c a slice
+ * apply - folds one log entry into the state: here and in the other apply_*.c a slice
  * changes, and nowhere else.
  *
  * Every decision here is a function of the state and the entry's bytes; nothing else may enter, or
@@ -13,6 +13,7 @@
 #include "node/slice/core/state/record.h"
 #include "node/slice/core/state/timeless_key.h"
 #include "proto/base/check.h"
+#include "proto/model/devices.h"
 #include "proto/model/machine_labels.h"
 #include "proto/model/vmid.h"
 
@@ -140,21 +141,62 @@ static enum slice_code judge_conditions(const struct slice_state *s, const struc
                : SLICE_TABLE_FULL;
 }
 
+/* Likewise its VMs and its devices. */
+static enum slice_code judge_terms(const struct slice_state *s, const struct command *c)
+{
+    struct devices devices;
+
+    slice_machine_devices(s, c->machine, &devices);
+    if (c->terms.whole &&
+        (slice_machine_at(s, c->machine)->vm_count > 0 || reservation_is_partial(c->reservation))) {
+        return SLICE_NO_ROOM;
+    }
+    if (devices_fits(&devices, &c->terms.devices) == 0) {
+        return SLICE_NO_ROOM;
+    }
+    return state_has_room_for_tenure(s) ? SLICE_OK : SLICE_TABLE_FULL;
+}
+
+static enum slice_code judge_machine(const struct slice_state *s, const struct command *c)
+{
+    const struct slice_machine *m = slice_machine_at(s, c->machine);
+
+    if (strlen(c->name) + strlen(c->labels) > FLY_NAMED_MAX || m->name[0] == '\0' || c->cores < 1 ||
+        c->memory_bytes < 1 || c->cores > SLICE_MACHINE_CORES_MAX ||
+        (!c->terms.whole && !machine_has_room(m, RESERVED(c)))) {
+        return SLICE_NO_ROOM;
+    }
+    const enum slice_code code =
+        vm_conditions_given(&c->conditions) ? judge_conditions(s, c) : SLICE_OK;
+    return code == SLICE_OK && vm_terms_given(&c->terms) ? judge_terms(s, c) : code;
+}
+
+/* The record has its size and its time to live, and the machine was charged for that size. */
+static void grant_terms(struct step *t, const struct vm_terms *terms, struct slice_record *r)
+{
+    r->tenure = (struct vm_tenure){.whole = terms->whole, .reserved = true};
+    if (terms->whole) {
+        struct slice_machine *m = state_machine_write(t->s, r->machine);
+        machine_fill(m);
+        r->cores = m->cores;
+        r->memory_bytes = m->memory_bytes;
+    } else if (devices_given(&terms->devices)) {
+        devices_take(state_devices_write(t->s, r->machine), &terms->devices, &r->tenure.devices);
+    }
+    if (terms->lease_s != 0) {
+        r->tenure.held = true;
+        r->tenure.limit_ms = r->ends_ms;
+        r->ends_ms = 0;
+        r->ends_ms = slice_renewed_end(r, totals(t)->slice_ms, terms->lease_s);
+    }
+}
+
 static enum slice_code apply_launch(struct step *t, const struct command *c)
 {
     uint32_t slot = SLICE_NONE;
     enum slice_code code = judge_key(t, c, &slot);
 
-    if (code != SLICE_OK) {
-        return code;
-    }
-    const struct slice_machine *m = slice_machine_at(t->s, c->machine);
-    if (strlen(c->name) + strlen(c->labels) > FLY_NAMED_MAX || m->name[0] == '\0' || c->cores < 1 ||
-        c->memory_bytes < 1 || c->cores > SLICE_MACHINE_CORES_MAX ||
-        !machine_has_room(m, RESERVED(c))) {
-        return SLICE_NO_ROOM;
-    }
-    if (vm_conditions_given(&c->conditions) && (code = judge_conditions(t->s, c)) != SLICE_OK) {
+    if (code != SLICE_OK || (code = judge_machine(t->s, c)) != SLICE_OK) {
         return code;
     }
     if (totals(t)->vms_created == VMID_NUMBER_MAX ||
@@ -188,6 +230,9 @@ static enum slice_code apply_launch(struct step *t, const struct command *c)
     r->state = VM_STARTED;
     if (c->type == COMMAND_LAUNCH_FOR) {
         r->ends_ms = totals(t)->slice_ms + (int64_t)c->ttl_s * 1000;
+    }
+    if (vm_terms_given(&c->terms)) {
+        grant_terms(t, &c->terms, r);
     }
     if (c->type == COMMAND_RUN) {
         r->workload = c->workload;
@@ -280,12 +325,24 @@ static enum slice_code apply_destroy(struct step *t, const struct command *c)
     if (slice_record_at(t->s, slot)->state == VM_DESTROYED) {
         return SLICE_REPLAYED;
     }
+    const int64_t ends_ms = slice_vm_ends(t->s, slot);
+    if (c->type == COMMAND_EXPIRE && (ends_ms == 0 || ends_ms > totals(t)->slice_ms)) {
+        return SLICE_REPLAYED; /* a renewal came first */
+    }
     struct slice_record *r = state_record_write(t->s, slot);
     struct slice_machine *m = state_machine_write(t->s, r->machine);
     t->result->machine = r->machine;
     machine_refund(m, RESERVED(r));
+    if (devices_given(&r->tenure.devices)) {
+        devices_give_back(state_devices_write(t->s, r->machine), &r->tenure.devices);
+        memset(&r->tenure.devices, 0, sizeof r->tenure.devices);
+    }
+    if (r->tenure.revoked_by[0] != '\0') {
+        t->by = r->tenure.revoked_by;
+    }
     r->state = VM_DESTROYED;
     r->ends_ms = 0;
+    r->tenure.limit_ms = 0;
     r->destroyed_ms = t->head->wall_ms;
     totals(t)->vms_started--;
     r->seq = step_emit_vm(t, EVENT_VM_DESTROYED, r);
@@ -341,6 +398,7 @@ static enum slice_code apply_lead(struct step *t, const struct command *c)
     }
     totals(t)->term = c->term;
     totals(t)->boot = t->head->boot;
+    apply_lead_lifetimes(t);
     return SLICE_OK;
 }
 
@@ -402,6 +460,8 @@ static enum slice_code apply_command(struct step *t, const struct command *c)
     case COMMAND_MACHINE_UNCORDON:
     case COMMAND_MACHINE_DESCRIBE:
     case COMMAND_MACHINE_ADD_DESCRIBED:
+    case COMMAND_MACHINE_EQUIP:
+    case COMMAND_MACHINE_CORDON_NOTED:
         return apply_machine(t, c);
     case COMMAND_LOSS:
         return apply_loss(t, c);
@@ -426,7 +486,12 @@ static enum slice_code apply_command(struct step *t, const struct command *c)
     case COMMAND_CANCEL:
         return apply_cancel(t, c);
     case COMMAND_DESTROY:
+    case COMMAND_EXPIRE:
         return apply_destroy(t, c);
+    case COMMAND_EXTEND:
+    case COMMAND_RENEW:
+    case COMMAND_REVOKE:
+        return apply_lifetime(t, c);
     case COMMAND_RELEASE:
         return apply_release(t, c);
     case COMMAND_FOUND:
@@ -434,6 +499,7 @@ static enum slice_code apply_command(struct step *t, const struct command *c)
     case COMMAND_LAUNCH_NEXT:
     case COMMAND_LABELLED:
     case COMMAND_CONDITIONAL:
+    case COMMAND_TERMED:
     default:
         FLY_UNREACHABLE();
     }
@@ -472,9 +538,9 @@ static const char *asker_of(const struct command *c, char asker[static FLY_SUBJE
         memcpy(asker, c->subject, FLY_SUBJECT_SIZE);
     }
     if (c->type == COMMAND_LAUNCH || c->type == COMMAND_LAUNCH_FOR || c->type == COMMAND_RUN) {
-        return c->subject;
+        return c->by[0] != '\0' ? c->by : c->subject;
     }
-    return c->type == COMMAND_DESTROY || c->type == COMMAND_WANT ? asker : "";
+    return command_is_asked(c->type) ? asker : "";
 }
 
 /* Of VMs that are launched together each is there only if the one before it is. */
@@ -494,6 +560,11 @@ enum fly_status slice_apply(struct slice_state *s, const uint8_t *data, size_t s
     if (status != FLY_OK) {
         return status;
     }
+    const struct step first = {.s = s,
+                               .head = &out->head,
+                               .out = out,
+                               .before_slice_ms = s->core.totals.slice_ms,
+                               .before_wall_ms = s->core.totals.wall_ms};
     apply_time(s, &out->head);
     state_shorten(s); /* before the commands: what they tell of a record's slot holds until later */
     purge(s);
@@ -503,7 +574,8 @@ enum fly_status slice_apply(struct slice_state *s, const uint8_t *data, size_t s
     char asker[FLY_SUBJECT_SIZE] = "";
     struct command c = {.type = 0};
     for (unsigned i = 0; i < out->head.count; i++) {
-        struct step t = {.s = s, .head = &out->head, .out = out, .result = &out->results[i]};
+        struct step t = first;
+        t.result = &out->results[i];
         entry_command_read(&r, &c);
         t.by = asker_of(&c, asker);
         *t.result =

@@ -16,15 +16,21 @@ bool slice_is_ahead(const struct slice_state *s, int64_t wall_ms)
            (purges_are_ahead(s, wall_ms) || work_plans_are_ahead(&s->work, wall_ms));
 }
 
+/* Leases are spared, and so are ends that were set after the downtime. */
 static void shorten_lifetimes(struct slice_state *s, const struct skipped_time *skipped)
 {
     for (uint32_t slot = 0; slot < slice_record_slots(s); slot++) {
-        const int64_t ends_ms = slice_vm_ends(s, slot);
-        if (ends_ms != 0 && slice_record_at(s, slot)->number <= skipped->last_vm) {
-            state_record_write(s, slot)->ends_ms =
-                ends_ms > skipped->ms ? ends_ms - skipped->ms : 1;
-            state_settle(s);
+        const struct slice_record *r =
+            slice_vm_ends(s, slot) != 0 ? slice_record_at(s, slot) : NULL;
+        if (r == NULL || r->number > skipped->last_vm || r->tenure.extended_s != 0) {
+            continue;
         }
+        struct slice_record *w = state_record_write(s, slot);
+        int64_t *end_ms = w->tenure.held ? &w->tenure.limit_ms : &w->ends_ms;
+        if (*end_ms != 0) {
+            *end_ms = *end_ms > skipped->ms ? *end_ms - skipped->ms : 1;
+        }
+        state_settle(s);
     }
 }
 

@@ -45,5 +45,13 @@ uint64_t step_emit_vm(struct step *t, enum event_type type, const struct slice_r
     e->seen = r->seen;
     e->process = type == EVENT_VM_STARTED ? process_key(r->labels) : 0;
     (void)fly_copy_string(e->by, sizeof e->by, t->by);
+    const int64_t ends_ms = r->tenure.held ? r->tenure.limit_ms : r->ends_ms;
+    if (ends_ms != 0) {
+        e->ends_ms = ends_ms - t->s->core.totals.slice_ms + t->head->wall_ms;
+    }
+    e->revoked = type == EVENT_VM_CHANGED && r->tenure.revoked_by[0] != '\0';
+    if (m->has_devices) {
+        slice_machine_devices(t->s, r->machine, &e->machine_devices);
+    }
     return e->seq;
 }

@@ -1,5 +1,6 @@
 /*
- * apply_machine - the inventory's commands: add, resize, describe, remove and cordon a machine.
+ * apply_machine - the inventory's commands: add, resize, describe, equip, remove and cordon a
+ * machine.
  *
  * A cordon is about placement only, and the leader's: apply() still takes a LAUNCH for a cordoned
  * machine, because its room was promised before the cordon was logged.
@@ -9,9 +10,11 @@
 #include "node/slice/core/state/apply_parts.h"
 #include "node/slice/core/state/machine_room.h"
 #include "proto/base/check.h"
+#include "proto/model/devices.h"
 #include "proto/model/machine_labels.h"
 
-static void emit_machine(struct step *t, enum event_type type, const struct slice_machine *m)
+static struct event *emit_machine(struct step *t, enum event_type type,
+                                  const struct slice_machine *m)
 {
     struct event *e = step_emit(t, type);
 
@@ -25,6 +28,9 @@ static void emit_machine(struct step *t, enum event_type type, const struct slic
     if (type == EVENT_MACHINE_ADDED || type == EVENT_MACHINE_CHANGED) {
         e->details = *slice_machine_details(t->s, t->result->machine);
     }
+    slice_machine_devices(t->s, t->result->machine, &e->machine_devices);
+    (void)fly_copy_string(e->by, sizeof e->by, t->by);
+    return e;
 }
 
 static bool machine_size_ok(uint32_t cores, uint64_t memory_bytes)
@@ -87,6 +93,9 @@ static enum slice_code resize(struct step *t, const struct command *c)
     t->result->machine = slot;
     w->cores = c->cores;
     w->memory_bytes = c->memory_bytes;
+    if (w->whole) {
+        machine_fill(w);
+    }
     emit_machine(t, EVENT_MACHINE_RESIZED, w);
     return SLICE_OK;
 }
@@ -102,6 +111,30 @@ static enum slice_code describe(struct step *t, const struct command *c)
         return SLICE_REPLAYED;
     }
     state_machine_describe(t->s, slot, &c->details);
+    t->result->machine = slot;
+    emit_machine(t, EVENT_MACHINE_CHANGED, slice_machine_at(t->s, slot));
+    return SLICE_OK;
+}
+
+static enum slice_code equip(struct step *t, const struct command *c)
+{
+    const uint32_t slot = slice_machine_find(t->s, c->name);
+    struct devices devices;
+
+    if (slot == SLICE_NONE) {
+        return SLICE_NOT_FOUND;
+    }
+    slice_machine_devices(t->s, slot, &devices);
+    if (devices_same_counts(&devices, &c->terms.devices)) {
+        return SLICE_REPLAYED;
+    }
+    if (!devices_resize(&devices, &c->terms.devices)) {
+        return SLICE_IN_USE;
+    }
+    if (slice_machine_at(t->s, slot)->whole) { /* its VM holds them through `whole` */
+        devices_set_free(&devices, true);
+    }
+    state_machine_equip(t->s, slot, &devices);
     t->result->machine = slot;
     emit_machine(t, EVENT_MACHINE_CHANGED, slice_machine_at(t->s, slot));
     return SLICE_OK;
@@ -133,13 +166,18 @@ static enum slice_code cordon(struct step *t, const struct command *c, bool cord
     if (slot == SLICE_NONE) {
         return SLICE_NOT_FOUND;
     }
-    if (slice_machine_at(t->s, slot)->cordoned == cordoned) {
+    const bool noted = c->type == COMMAND_MACHINE_CORDON_NOTED;
+    if (slice_machine_at(t->s, slot)->cordoned == cordoned && !noted) {
         return SLICE_REPLAYED;
     }
     struct slice_machine *w = state_machine_write(t->s, slot);
     w->cordoned = cordoned;
     t->result->machine = slot;
-    emit_machine(t, cordoned ? EVENT_MACHINE_CORDONED : EVENT_MACHINE_UNCORDONED, w);
+    struct event *e =
+        emit_machine(t, cordoned ? EVENT_MACHINE_CORDONED : EVENT_MACHINE_UNCORDONED, w);
+    if (noted) {
+        memcpy(e->note, c->note, sizeof e->note);
+    }
     return SLICE_OK;
 }
 
@@ -157,7 +195,10 @@ enum slice_code apply_machine(struct step *t, const struct command *c)
         return take_away(t, c);
     case COMMAND_MACHINE_CORDON:
     case COMMAND_MACHINE_UNCORDON:
-        return cordon(t, c, c->type == COMMAND_MACHINE_CORDON);
+    case COMMAND_MACHINE_CORDON_NOTED:
+        return cordon(t, c, c->type != COMMAND_MACHINE_UNCORDON);
+    case COMMAND_MACHINE_EQUIP:
+        return equip(t, c);
     case COMMAND_FOUND:
     case COMMAND_LEAD:
     case COMMAND_LAUNCH:
@@ -177,6 +218,11 @@ enum slice_code apply_machine(struct step *t, const struct command *c)
     case COMMAND_MEMORY:
     case COMMAND_SERIES:
     case COMMAND_CLOCK:
+    case COMMAND_TERMED:
+    case COMMAND_EXTEND:
+    case COMMAND_RENEW:
+    case COMMAND_REVOKE:
+    case COMMAND_EXPIRE:
     default:
         FLY_UNREACHABLE();
     }

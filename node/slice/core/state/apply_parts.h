@@ -1,6 +1,7 @@
 /*
  * apply_parts - one command's application under way, for apply.c (keys and VMs), apply_machine.c
- * (the inventory), apply_run.c (what runs in VMs), apply_work.c (queues) and apply_emit.c (events).
+ * (the inventory), apply_run.c (what runs in VMs), apply_lifetime.c (when they end), apply_work.c
+ * (queues) and apply_emit.c (events).
  */
 #ifndef FLY_NODE_SLICE_CORE_STATE_APPLY_PARTS_H
 #define FLY_NODE_SLICE_CORE_STATE_APPLY_PARTS_H
@@ -13,7 +14,9 @@ struct step {
     const struct batch_head *head;
     struct slice_effects *out;
     struct slice_result *result;
-    const char *by; /* who asked for it; "": not known */
+    const char *by;          /* who asked for it; "": not known */
+    int64_t before_slice_ms; /* these two: of the entry before this one */
+    int64_t before_wall_ms;
 };
 
 /* The next event of the slice, numbered and dated; its caller fills in what changed. */
@@ -28,6 +31,10 @@ enum fly_status apply_work(struct slice_state *s, const uint8_t *data, size_t si
 /* An entry of this time is applied. */
 void apply_time(struct slice_state *s, const struct batch_head *head);
 enum slice_code apply_clock(struct step *t, const struct command *c);
+/* EXTEND, RENEW, REVOKE. */
+enum slice_code apply_lifetime(struct step *t, const struct command *c);
+/* A new leader's first entry is applied. O(records), once the log has used tenures. */
+void apply_lead_lifetimes(struct step *t);
 /* WANT, OBSERVE. */
 enum slice_code apply_run(struct step *t, const struct command *c);
 

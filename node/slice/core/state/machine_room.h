@@ -21,8 +21,21 @@ static inline void machine_charge(struct slice_machine *m, struct reservation am
     m->vm_count++;
 }
 
+/* Counts all of the machine as used, whatever the size of its one VM. */
+static inline void machine_fill(struct slice_machine *m)
+{
+    m->whole = true;
+    m->cores_used = m->cores;
+    m->millicores_used = m->cores * MILLICORES;
+    m->memory_used_bytes = m->memory_bytes;
+}
+
 static inline void machine_refund(struct slice_machine *m, struct reservation amount)
 {
+    if (m->whole) {
+        amount = (struct reservation){m->millicores_used, m->memory_used_bytes};
+        m->whole = false;
+    }
     FLY_CHECK(m->millicores_used >= amount.millicores &&
               m->memory_used_bytes >= amount.memory_bytes);
     m->millicores_used -= amount.millicores;

@@ -5,6 +5,7 @@
 #include "node/slice/core/state/state_parts.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
+#include "proto/model/devices.h"
 #include "proto/model/machine_labels.h"
 #include "proto/model/vmid.h"
 
@@ -169,6 +170,62 @@ static void open_conditions(const struct slice_state *s, const struct packed_run
     copy_string(s, run->conditions[2], pictured, out->not_with);
 }
 
+/* --- its tenure --- */
+
+_Static_assert(DEVICES_BYTES_MAX <= 2 * SHARED_BYTES, "two strings hold the devices");
+
+static void take_tenure(struct slice_state *s, const struct slice_record *r, struct packed_run *run)
+{
+    const struct vm_tenure *tenure = &r->tenure;
+    uint8_t devices[DEVICES_BYTES_MAX] = {0};
+    struct fly_writer w = fly_writer_over(devices, sizeof devices);
+
+    if (devices_given(&tenure->devices)) {
+        devices_put(&w, &tenure->devices);
+    }
+    const size_t head = w.size < SHARED_BYTES ? w.size : SHARED_BYTES;
+    run->whole = tenure->whole;
+    run->reserved = tenure->reserved;
+    run->held = tenure->held;
+    run->tenure = (struct packed_tenure){.announced_ms = tenure->announced_ms,
+                                         .limit_ms = tenure->limit_ms,
+                                         .extended_s = tenure->extended_s};
+    run->tenure.strings[0] = shared_take(&s->strings, devices, head);
+    run->tenure.strings[1] = shared_take(&s->strings, devices + head, w.size - head);
+    run->tenure.strings[2] =
+        shared_take(&s->strings, tenure->revoked_by, strlen(tenure->revoked_by));
+    s->core.totals.sharing = true;
+}
+
+static void open_tenure(const struct slice_state *s, const struct packed_run *run, bool pictured,
+                        struct vm_tenure *out)
+{
+    out->whole = run->whole;
+    out->reserved = run->reserved;
+    out->held = run->held;
+    out->announced_ms = run->tenure.announced_ms;
+    out->limit_ms = run->tenure.limit_ms;
+    out->extended_s = run->tenure.extended_s;
+    copy_string(s, run->tenure.strings[2], pictured, out->revoked_by);
+    if (run->tenure.strings[0] != 0) {
+        const struct shared_string *head = shared_at(&s->strings, run->tenure.strings[0], pictured);
+        const struct shared_string *rest = shared_at(&s->strings, run->tenure.strings[1], pictured);
+        uint8_t devices[2 * SHARED_BYTES];
+        struct fly_reader r = fly_reader_over(devices, (size_t)head->size + rest->size);
+        memcpy(devices, head->bytes, head->size);
+        memcpy(devices + head->size, rest->bytes, rest->size);
+        devices_get(&r, &out->devices);
+    }
+}
+
+static void release_tenure(struct slice_state *s, struct packed_run *run)
+{
+    for (size_t i = 0; run->want == 0 && i < TENURE_STRINGS; i++) {
+        shared_give_back(&s->strings, run->tenure.strings[i]);
+        run->tenure.strings[i] = 0;
+    }
+}
+
 /* --- what its user has in all --- */
 
 /* `by`: 1, or UINT64_MAX for one less. */
@@ -226,6 +283,8 @@ static void open_vm(const struct slice_state *s, uint32_t slot, const struct pac
         out->want = (enum vm_want)run->want;
         out->turn = run->turn;
         out->seen = run->seen;
+    } else if (run != NULL) {
+        open_tenure(s, run, pictured, &out->tenure);
     }
 }
 
@@ -259,11 +318,12 @@ static void pack_run(struct slice_state *s, uint32_t slot, const struct slice_re
     const bool conditional = r->state != VM_DESTROYED && vm_conditions_given(&r->conditions);
 
     if (r->want != 0 || conditional || reservation_is_partial(r->reservation) ||
-        chunks_at(&s->runs, slot) != NULL) {
+        vm_tenure_given(&r->tenure) || chunks_at(&s->runs, slot) != NULL) {
         struct packed_run *run = chunks_write(&s->runs, slot);
         for (size_t i = 0; i < CONDITION_STRINGS; i++) {
             shared_give_back(&s->strings, run->conditions[i]);
         }
+        release_tenure(s, run);
         *run = (struct packed_run){.workload = r->workload,
                                    .reservation = r->reservation,
                                    .seen = r->seen,
@@ -271,6 +331,9 @@ static void pack_run(struct slice_state *s, uint32_t slot, const struct slice_re
                                    .want = (uint8_t)r->want};
         if (conditional) {
             take_conditions(s, &r->conditions, run->conditions);
+        }
+        if (vm_tenure_given(&r->tenure)) {
+            take_tenure(s, r, run);
         }
     }
 }
@@ -341,6 +404,9 @@ void record_release(struct slice_state *s, uint32_t slot)
     count_labels(s, p, UINT32_MAX);
     count_use(s, slot, p, UINT64_MAX);
     give_back(s, &held);
+    if (s->core.totals.sharing && chunks_at(&s->runs, slot) != NULL) {
+        release_tenure(s, chunks_write(&s->runs, slot));
+    }
     shared_give_back(&s->strings, p->subject);
 }
 

@@ -13,6 +13,7 @@ enum {
     CONDITION_STRINGS = 3, /* two parts of `where`, and `not_with` */
     /* A record has a user, a name and a leader, and either conditions or a former machine. */
     RECORD_STRINGS_MAX = 3 + CONDITION_STRINGS,
+    TENURE_STRINGS = 3, /* further ones: two parts of the devices, and who has revoked it */
 };
 
 /* Times are of 48 bits: they last for 8,900 years. Numbers of strings are shared.h's. */
@@ -38,14 +39,28 @@ struct packed_record {
     uint32_t hold_leader : 24; /* slice, term and boot of the hold */
 } __attribute__((packed));
 
-/* What runs in a VM, its partial reservation and its conditions; by the slots of the records. */
+struct packed_tenure {
+    int64_t announced_ms;
+    int64_t limit_ms;
+    uint32_t extended_s;
+    uint32_t strings[TENURE_STRINGS];
+};
+
+/* What runs in a VM, its partial reservation, its conditions and its tenure; by the slots of the
+ * records. */
 struct packed_run {
-    struct fly_workload workload;
+    union {
+        struct fly_workload workload; /* with `want` */
+        struct packed_tenure tenure;  /* without */
+    };
     struct reservation reservation;
     struct vm_seen seen;
     uint32_t turn;
     uint32_t conditions[CONDITION_STRINGS];
     uint8_t want;
+    bool whole : 1;
+    bool reserved : 1;
+    bool held : 1;
 };
 
 /* `pictured`: as it was when the view was taken; also from another thread. */

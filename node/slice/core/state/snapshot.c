@@ -8,6 +8,7 @@
 #include "node/slice/core/state/snapshot_record.h"
 #include "node/slice/core/state/state_parts.h"
 #include "proto/base/check.h"
+#include "proto/model/devices.h"
 #include "proto/model/vmid.h"
 
 #define MAGIC UINT32_C(0x53594c46) /* "FLYS" */
@@ -16,11 +17,12 @@
 #define TTL_MAX_MS (INT64_C(1000) * UINT32_MAX)
 
 enum {
-    VERSION = SNAPSHOT_CONDITIONS,
+    VERSION = SNAPSHOT_SHARING,
     VERSION_FIRST = 1,
     HEAD_BYTES = 192,
-    MACHINE_BYTES_MAX = 128 + sizeof(struct machine_details),
+    MACHINE_BYTES_MAX = 128 + sizeof(struct machine_details) + DEVICES_BYTES_MAX,
     RECORD_BYTES_MAX = 576,
+    TENURE_BYTES_MAX = 21 + FLY_SUBJECT_SIZE + DEVICES_BYTES_MAX,
     FINISHED_BYTES_MIN = 1 + FLY_KEY_RANDOM_SIZE,
     FINISHED_BYTES_MAX = 32 + FLY_SUBJECT_SIZE,
 };
@@ -32,8 +34,10 @@ static const struct slice_machine *machine_in(const struct slice_view *view, uin
 
 size_t snapshot_size_max(const struct slice_view *view)
 {
+    const size_t record = RECORD_BYTES_MAX + (view->core.totals.sharing ? TENURE_BYTES_MAX : 0);
+
     return HEAD_BYTES + (size_t)view->core.machines_used * MACHINE_BYTES_MAX +
-           (size_t)view->core.totals.records * RECORD_BYTES_MAX +
+           (size_t)view->core.totals.records * record +
            (size_t)view->core.totals.finished * FINISHED_BYTES_MAX +
            work_snapshot_size_max(&view->state->work);
 }
@@ -48,6 +52,9 @@ static unsigned version_of(const struct slice_view *view)
     struct slice_record r;
     bool runs = false;
 
+    if (view->core.totals.sharing) {
+        return SNAPSHOT_SHARING;
+    }
     if (view->core.totals.conditions) {
         return SNAPSHOT_CONDITIONS;
     }
@@ -107,6 +114,18 @@ static void put_head(struct fly_writer *w, unsigned version, const struct slice_
     }
 }
 
+/* Which of them are free follows from the VMs. */
+static void put_devices(struct fly_writer *w, const struct slice_view *view, uint32_t slot)
+{
+    struct devices devices = {0};
+
+    if (machine_in(view, slot)->has_devices) {
+        devices = *(const struct devices *)chunks_picture_at(&view->state->devices, slot);
+        devices_set_free(&devices, true);
+    }
+    devices_put(w, &devices);
+}
+
 static void put_machines(struct fly_writer *w, unsigned version, const struct slice_view *view)
 {
     static const struct machine_details none;
@@ -124,6 +143,9 @@ static void put_machines(struct fly_writer *w, unsigned version, const struct sl
                 const struct machine_details *details =
                     chunks_picture_at(&view->state->details, slot);
                 details_put(w, details != NULL ? details : &none);
+            }
+            if (version >= SNAPSHOT_SHARING) {
+                put_devices(w, view, slot);
             }
         }
     }
@@ -246,6 +268,7 @@ static enum fly_status get_head(struct fly_reader *r, unsigned *version, struct 
         sum->finished = fly_get_u32(r);
     }
     sum->conditions = *version >= SNAPSHOT_CONDITIONS;
+    sum->sharing = *version >= SNAPSHOT_SHARING;
     const unsigned series = sum->conditions ? fly_get_u8(r) : *version >= SNAPSHOT_SERIES;
     sum->series = series == 1;
     if (r->failed || series > 1 || sum->tag > FLY_TAG_MAX || sum->vms_created > VMID_NUMBER_MAX ||
@@ -276,6 +299,11 @@ static enum fly_status get_machines(struct slice_state *s, struct fly_reader *r,
         if (version >= SNAPSHOT_CONDITIONS) {
             details_get(r, &details);
         }
+        struct devices devices = {0};
+        if (version >= SNAPSHOT_SHARING) {
+            devices_get(r, &devices);
+            devices_set_free(&devices, true);
+        }
         if (r->failed || cordoned > 1 || slot >= s->core.totals.machines_max || m.name[0] == '\0' ||
             (i > 0 && slot < s->core.machines_used) ||
             slice_machine_find(s, m.name) != SLICE_NONE) {
@@ -283,6 +311,7 @@ static enum fly_status get_machines(struct slice_state *s, struct fly_reader *r,
         }
         state_machine_put(s, slot, &m);
         state_machine_describe(s, slot, &details);
+        state_machine_equip(s, slot, &devices);
     }
     return FLY_OK;
 }
@@ -294,6 +323,19 @@ static bool state_possible(const struct slice_record *r)
     }
     return (r->want == VM_WANT_RUN || r->want == VM_WANT_STOP) && r->turn >= 1 &&
            (r->state == VM_DESTROYED || vm_state_follows(r->want, r->state));
+}
+
+static bool tenure_possible(const struct slice_record *r)
+{
+    const struct vm_tenure *t = &r->tenure;
+    const bool lives = r->state != VM_DESTROYED;
+    const bool has_devices = devices_given(&t->devices);
+
+    return slice_time_possible(t->announced_ms) && t->limit_ms >= 0 &&
+           t->limit_ms <= SLICE_TIME_END + TTL_MAX_MS &&
+           (t->reserved || !(t->whole || t->held || has_devices)) &&
+           (t->held ? !lives || r->ends_ms != 0 : t->limit_ms == 0 && t->revoked_by[0] == '\0') &&
+           (!has_devices || (lives && !t->whole));
 }
 
 /* The two bytes that a minted key ends in take longer than all else here: they count where the key
@@ -323,8 +365,8 @@ static bool record_possible(const struct slice_state *s, const struct slice_reco
     case RECORD_CANCELLED:
         return last_life;
     case RECORD_VM:
-        return state_possible(r) && last_life == (r->state == VM_DESTROYED) && r->number >= 1 &&
-               r->number <= s->core.totals.vms_created && r->seq >= 1 &&
+        return state_possible(r) && tenure_possible(r) && last_life == (r->state == VM_DESTROYED) &&
+               r->number >= 1 && r->number <= s->core.totals.vms_created && r->seq >= 1 &&
                r->seq <= s->core.totals.seq && r->cores >= 1 &&
                r->cores <= SLICE_MACHINE_CORES_MAX && r->memory_bytes >= 1 &&
                r->vm == vmid_make(s->core.totals.tag, r->number);
@@ -343,10 +385,16 @@ static bool charge_machine(struct slice_state *s, const struct slice_record *r, 
         (named && (strcmp(m->name, r->machine_name) != 0 || strcmp(m->region, r->region) != 0))) {
         return false;
     }
-    if (!machine_has_room(m, RESERVED(r))) {
+    if (!machine_has_room(m, RESERVED(r)) || (r->tenure.whole && m->vm_count > 0) ||
+        (devices_given(&r->tenure.devices) &&
+         !(m->has_devices &&
+           devices_claim(state_devices_write(s, r->machine), &r->tenure.devices)))) {
         return false;
     }
     machine_charge(state_machine_write(s, r->machine), RESERVED(r));
+    if (r->tenure.whole) {
+        machine_fill(state_machine_write(s, r->machine));
+    }
     s->core.totals.vms_started++;
     return true;
 }
@@ -360,7 +408,7 @@ static bool queue_in_order(const struct slice_state *s, const struct slice_recor
 /* The tables have room for what any log makes; only a damaged snapshot has more. */
 static bool strings_fit(const struct slice_state *s)
 {
-    return s->strings.count + RECORD_STRINGS_MAX <= s->strings.max;
+    return s->strings.count + RECORD_STRINGS_MAX + TENURE_STRINGS <= s->strings.max;
 }
 
 /* Looking for each key and VM would take half of the time. Snapshots of many are read that way only

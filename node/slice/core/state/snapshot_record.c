@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "proto/model/devices.h"
 #include "proto/model/vmid.h"
 
 /* --- versions 1 to 3: every field, every time --- */
@@ -143,6 +144,42 @@ static void get_subject(struct fly_reader *r, bool same, struct snapshot_before 
     memcpy(out, before->subject, sizeof before->subject);
 }
 
+enum { TENURE_GIVEN = 1, TENURE_WHOLE = 2, TENURE_RESERVED = 4, TENURE_HELD = 8, TENURE_END = 16 };
+
+static void put_tenure(struct fly_writer *w, const struct vm_tenure *tenure)
+{
+    if (!vm_tenure_given(tenure)) {
+        fly_put_u8(w, 0);
+        return;
+    }
+    fly_put_u8(w, TENURE_GIVEN | (tenure->whole ? TENURE_WHOLE : 0) |
+                      (tenure->reserved ? TENURE_RESERVED : 0) | (tenure->held ? TENURE_HELD : 0));
+    fly_put_u32(w, tenure->extended_s);
+    fly_put_u64(w, (uint64_t)tenure->announced_ms);
+    fly_put_u64(w, (uint64_t)tenure->limit_ms);
+    fly_put_string8(w, tenure->revoked_by);
+    devices_put(w, &tenure->devices);
+}
+
+static void get_tenure(struct fly_reader *r, struct vm_tenure *out)
+{
+    const unsigned flags = fly_get_u8(r);
+
+    if (flags == 0) {
+        return;
+    }
+    out->whole = (flags & TENURE_WHOLE) != 0;
+    out->reserved = (flags & TENURE_RESERVED) != 0;
+    out->held = (flags & TENURE_HELD) != 0;
+    out->extended_s = fly_get_u32(r);
+    out->announced_ms = (int64_t)fly_get_u64(r);
+    out->limit_ms = (int64_t)fly_get_u64(r);
+    fly_get_string8(r, out->revoked_by, sizeof out->revoked_by);
+    devices_get(r, &out->devices);
+    r->failed =
+        r->failed || flags >= TENURE_END || (flags & TENURE_GIVEN) == 0 || !vm_tenure_given(out);
+}
+
 static void put_vm(struct fly_writer *w, unsigned version, const struct slice_record *r)
 {
     reservation_put_size(w, r->cores, r->memory_bytes, r->reservation);
@@ -167,6 +204,8 @@ static void put_vm(struct fly_writer *w, unsigned version, const struct slice_re
     }
     if (workload_given(&r->workload)) {
         put_run(w, r);
+    } else if (version >= SNAPSHOT_SHARING) {
+        put_tenure(w, &r->tenure);
     }
 }
 
@@ -197,6 +236,8 @@ static void get_vm(struct fly_reader *r, unsigned version, bool runs, struct sli
     }
     if (runs) {
         get_run(r, out);
+    } else if (version >= SNAPSHOT_SHARING) {
+        get_tenure(r, &out->tenure);
     }
 }
 

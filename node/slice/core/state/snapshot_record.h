@@ -19,6 +19,7 @@ enum {
         7, /* with shorter brief records, and a byte that says whether there are queues */
     SNAPSHOT_RESERVATIONS = 8, /* like 7, but a VM has a partial reservation */
     SNAPSHOT_CONDITIONS = 9,   /* with the details of machines and the conditions of VMs */
+    SNAPSHOT_SHARING = 10,     /* with the devices of machines and the tenures of VMs */
 };
 
 /* What the next record may have in common with the last one; zeroed at first. */

@@ -7,6 +7,7 @@
 #include "node/slice/core/state/state_parts.h"
 #include "node/slice/core/state/timeless_key.h"
 #include "proto/base/check.h"
+#include "proto/model/devices.h"
 #include "proto/model/machine_labels.h"
 #include "proto/model/vmid.h"
 
@@ -14,6 +15,7 @@ enum { KEY_LOAD = 1, NUMBER_LOAD = 4 };
 
 static const struct slice_machine no_machine;
 static const struct machine_details no_details;
+static const struct devices no_devices;
 static const struct slice_record no_record;
 
 static size_t aligned(size_t size)
@@ -33,7 +35,7 @@ static struct table_sizes sizes_of(const struct slice_config *config)
 {
     uint64_t by_memory = config->memory_max / SLICE_RECORD_BYTES;
     uint32_t records = by_memory > config->records_max ? (uint32_t)by_memory : config->records_max;
-    uint64_t strings = RECORD_STRINGS_MAX * (uint64_t)config->records_max +
+    uint64_t strings = (RECORD_STRINGS_MAX + TENURE_STRINGS) * (uint64_t)config->records_max +
                        2 * (uint64_t)config->machines_max + config->memory_max / SLICE_STRING_BYTES;
 
     return (struct table_sizes){
@@ -51,6 +53,7 @@ size_t slice_state_size(const struct slice_config *config)
     return aligned(sizeof(struct slice_state)) + aligned(sizeof(struct open_records)) +
            aligned(chunks_size(sizeof(struct slice_machine), config->machines_max)) +
            aligned(chunks_size(sizeof(struct machine_details), config->machines_max)) +
+           aligned(chunks_size(sizeof(struct devices), config->machines_max)) +
            aligned(chunks_size(sizeof(struct packed_record), max.records)) +
            aligned(chunks_size(sizeof(struct packed_run), max.records)) +
            aligned(finished_size(max.finished)) + aligned(shared_size(max.strings)) +
@@ -89,6 +92,7 @@ struct slice_state *slice_state_init(void *memory, const struct slice_config *co
     s->open = carve(&at, sizeof *s->open);
     init_chunks(&s->machines, &at, sizeof(struct slice_machine), config->machines_max);
     init_chunks(&s->details, &at, sizeof(struct machine_details), config->machines_max);
+    init_chunks(&s->devices, &at, sizeof(struct devices), config->machines_max);
     init_chunks(&s->records, &at, sizeof(struct packed_record), max.records);
     init_chunks(&s->runs, &at, sizeof(struct packed_run), max.records);
     finished_init(&s->finished, carve(&at, finished_size(max.finished)), max.finished, max.records);
@@ -171,6 +175,16 @@ const struct machine_details *slice_machine_details(const struct slice_state *s,
     const void *details = slot < s->core.machines_used ? chunks_at(&s->details, slot) : NULL;
 
     return details != NULL ? details : &no_details;
+}
+
+void slice_machine_devices(const struct slice_state *s, uint32_t slot, struct devices *out)
+{
+    const struct slice_machine *m = slice_machine_at(s, slot);
+
+    *out = m->has_devices ? *(const struct devices *)chunks_at(&s->devices, slot) : no_devices;
+    if (m->whole) {
+        devices_set_free(out, false);
+    }
 }
 
 const struct slice_record *slice_record_at(const struct slice_state *s, uint32_t slot)
@@ -302,6 +316,7 @@ struct slice_view *slice_view_take(struct slice_state *s)
     }
     chunks_picture_take(&s->machines);
     chunks_picture_take(&s->details);
+    chunks_picture_take(&s->devices);
     chunks_picture_take(&s->records);
     chunks_picture_take(&s->runs);
     chunks_picture_take(&s->finished.items);
@@ -317,6 +332,7 @@ void slice_view_drop(struct slice_state *s, struct slice_view *view)
     FLY_CHECK(s->viewed && view == &s->view);
     chunks_picture_drop(&s->machines);
     chunks_picture_drop(&s->details);
+    chunks_picture_drop(&s->devices);
     chunks_picture_drop(&s->records);
     chunks_picture_drop(&s->runs);
     chunks_picture_drop(&s->finished.items);
@@ -411,6 +427,12 @@ bool state_has_room(const struct slice_state *s)
            s->strings.count + sum->machines_max + 4 <= s->strings.max;
 }
 
+bool state_has_room_for_tenure(const struct slice_state *s)
+{
+    return s->strings.count + s->core.totals.machines_max + RECORD_STRINGS_MAX + TENURE_STRINGS <=
+           SHARED_MAX;
+}
+
 void state_expect(struct slice_state *s, uint32_t records, bool unseen)
 {
     if (records <= s->finished.first_slot) { /* else it is damaged */
@@ -489,6 +511,21 @@ void state_machine_describe(struct slice_state *s, uint32_t slot,
         *(struct machine_details *)chunks_write(&s->details, slot) = *details;
         s->core.totals.conditions = true;
     }
+}
+
+void state_machine_equip(struct slice_state *s, uint32_t slot, const struct devices *devices)
+{
+    state_machine_write(s, slot)->has_devices = devices_given(devices);
+    if (devices_given(devices)) {
+        *state_devices_write(s, slot) = *devices;
+        s->core.totals.sharing = true;
+    }
+}
+
+struct devices *state_devices_write(struct slice_state *s, uint32_t slot)
+{
+    FLY_CHECK(slice_machine_at(s, slot)->has_devices);
+    return chunks_write(&s->devices, slot);
 }
 
 void state_machine_drop(struct slice_state *s, uint32_t slot)

@@ -64,7 +64,26 @@ struct slice_machine {
     uint64_t memory_used_bytes;
     uint32_t vm_count;
     bool cordoned; /* gets no new VM; what it has stays */
+    bool whole;    /* its one VM has all of it: everything counts as used, also after a resize */
+    bool has_devices;
 };
+
+/* How an allocation has its place, beyond its size. All zero for an ordinary one. */
+struct vm_tenure {
+    bool whole;
+    bool reserved;
+    bool held;                         /* the record's `ends_ms` is the end of its lease */
+    uint32_t extended_s;               /* the time of its last extension; 0: it has had none */
+    int64_t announced_ms;              /* slice time of the last extension that had an event */
+    int64_t limit_ms;                  /* held: slice time beyond which no renewal reaches; or 0 */
+    char revoked_by[FLY_SUBJECT_SIZE]; /* held: who has destroyed it; "": nobody */
+    struct devices devices;            /* until it is destroyed; none for a whole machine */
+};
+
+static inline bool vm_tenure_given(const struct vm_tenure *tenure)
+{
+    return tenure->reserved || tenure->announced_ms != 0;
+}
 
 enum record_kind { RECORD_FREE = 0, RECORD_VM, RECORD_BOUND, RECORD_DONE, RECORD_CANCELLED };
 
@@ -102,6 +121,7 @@ struct slice_record {
     int64_t created_ms; /* wall; BOUND, DONE: slice time of the bind */
     int64_t destroyed_ms;
     uint64_t seq; /* event of its last change */
+    struct vm_tenure tenure;
     /* last life */
     int64_t expires_ms; /* slice time; 0: lives */
 };
@@ -154,6 +174,7 @@ struct slice_totals {
     uint32_t whole_max;   /* likewise: keys in their last life that stay whole */
     bool series;          /* the log said SERIES */
     bool conditions;      /* the log has stored a machine's details or a VM's conditions */
+    bool sharing;         /* likewise a machine's devices or a VM's tenure */
     uint32_t machines;
     uint32_t records;     /* whole ones */
     uint32_t finished;    /* brief ones; a series is one */
@@ -207,6 +228,8 @@ uint32_t slice_record_slots(const struct slice_state *s);
 const struct slice_machine *slice_machine_at(const struct slice_state *s, uint32_t slot);
 /* Borrowed likewise, and never NULL. */
 const struct machine_details *slice_machine_details(const struct slice_state *s, uint32_t slot);
+/* With the free numbers: none while a VM has the whole machine. */
+void slice_machine_devices(const struct slice_state *s, uint32_t slot, struct devices *out);
 /* Borrowed until the next apply, or until SLICE_OPEN_MAX others were asked for. FREE in free slots.
  */
 const struct slice_record *slice_record_at(const struct slice_state *s, uint32_t slot);
@@ -238,6 +261,9 @@ enum slice_code slice_key_age(const struct slice_state *s, const struct fly_key 
 /* Whether a WANT or OBSERVE of this VM changes it. False: it is so already, the VM is destroyed, or
  * the sender did not know of its last turn (OBSERVE: last change). */
 bool slice_vm_moves(const struct slice_record *r, const struct command *c);
+
+/* The end of a held VM's lease after a renewal at this time. */
+int64_t slice_renewed_end(const struct slice_record *r, int64_t slice_ms, uint32_t lease_s);
 
 /* A BOUND record of before a LOSS: a later bind of its key may be what was lost. That its hold is
  * dead proves nothing then; it can become DONE or CANCELLED, never anything new. */

@@ -54,6 +54,7 @@ struct slice_state {
     uint32_t free_last;
     struct chunks machines;
     struct chunks details;         /* machine_details of the same slots */
+    struct chunks devices;         /* likewise, for those that have any */
     struct chunks records;         /* packed_record */
     struct chunks runs;            /* packed_run of the same slots */
     struct finished_ring finished; /* its slots are behind those of the records */
@@ -78,6 +79,8 @@ enum fly_status state_fits_memory(struct slice_state *s, uint64_t memory_max,
                                   struct fly_error *error);
 /* By the log's bound, for one record more. */
 bool state_has_room(const struct slice_state *s);
+/* Whether every replica has room for the strings of one more tenure. */
+bool state_has_room_for_tenure(const struct slice_state *s);
 struct slice_machine *state_machine_write(struct slice_state *s, uint32_t slot);
 /* Opened for a change, which counts from the next state_settle on. */
 struct slice_record *state_record_write(struct slice_state *s, uint32_t slot);
@@ -97,6 +100,10 @@ void state_machine_put(struct slice_state *s, uint32_t slot, const struct slice_
 void state_machine_drop(struct slice_state *s, uint32_t slot);
 void state_machine_describe(struct slice_state *s, uint32_t slot,
                             const struct machine_details *details);
+/* Replaces them, with their free numbers. */
+void state_machine_equip(struct slice_state *s, uint32_t slot, const struct devices *devices);
+/* To take or give back devices of a machine that has some. */
+struct devices *state_devices_write(struct slice_state *s, uint32_t slot);
 /* Appends to the record's expiry queue; its expires_ms must be set. */
 void state_queue_append(struct slice_state *s, unsigned queue, uint32_t slot);
 /* Takes the head off; FLY_CHECKs that there is one. */

@@ -65,6 +65,30 @@ static struct command some_command(enum command_type type)
     case COMMAND_CLOCK:
         c.skipped = (struct skipped_time){.ms = 864000000, .last_vm = 7, .last_job = 9};
         return c;
+    case COMMAND_EXTEND:
+    case COMMAND_RENEW:
+        c.vm = 1234567;
+        c.ttl_s = 60;
+        return c;
+    case COMMAND_TERMED:
+        c = some_command(COMMAND_CONDITIONAL);
+        c.terms = (struct vm_terms){
+            .reserved = true, .lease_s = 60, .devices.kinds = {{"fpga", 1, 1}, {"gpu", 2, 3}}};
+        memcpy(c.by, "root", 5);
+        return c;
+    case COMMAND_MACHINE_EQUIP:
+        memcpy(c.name, "sin-01", 7);
+        c.terms.devices.kinds[0] = (struct device_kind){"gpu", 4, 15};
+        return c;
+    case COMMAND_MACHINE_CORDON_NOTED:
+        memcpy(c.name, "sin-01", 7);
+        memcpy(c.note,
+               "L\xc3\xbc"
+               "fter",
+               8);
+        return c;
+    case COMMAND_REVOKE:
+    case COMMAND_EXPIRE:
     case COMMAND_DESTROY:
         c.vm = 1234567;
         return c;

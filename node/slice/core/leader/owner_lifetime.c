@@ -1,0 +1,90 @@
+/*
+ * owner_lifetime - Extend and Renew, and whether the log may have the formats for sharing machines.
+ */
+#include "node/slice/core/leader/owner_parts.h"
+#include "proto/model/workload.h"
+
+/* A renewal that gains less is answered from the lease that the log already has. */
+enum { RENEWAL_GAIN_MIN_MS = 100 };
+
+void owner_allow_sharing(struct owner *o, bool allowed)
+{
+    o->sharing_allowed = allowed;
+}
+
+bool owner_stores_sharing(const struct owner *o)
+{
+    return o->sharing_allowed || slice_totals(o->state)->sharing;
+}
+
+/* An end that comes no later than the present one is always allowed. False: answered. */
+static bool quota_allows(struct owner *o, const struct owner_call *c, const struct slice_record *r,
+                         struct owner_now now)
+{
+    const int64_t wanted_ms = (int64_t)c->ttl_s * 1000;
+    const int64_t age_ms = now.wall_ms > r->created_ms ? now.wall_ms - r->created_ms : 0;
+    const int64_t left_ms = (int64_t)c->max_ttl_s * 1000 - age_ms;
+    const int64_t end_ms = r->tenure.held ? r->tenure.limit_ms : r->ends_ms;
+
+    if (c->max_ttl_s == 0 || wanted_ms <= left_ms || end_ms == 0 ||
+        owner_slice_ms(o, now) + wanted_ms <= end_ms) {
+        return true;
+    }
+    struct owner_answer *a = owner_answer_new(o, c->ticket, c->kind, OWNER_REFUSED);
+    a->status = FLY_OUT_OF_RANGE;
+    a->text = "the time exceeds the quota";
+    a->left_ms = left_ms > 0 ? (uint64_t)left_ms : 0;
+    return false;
+}
+
+static void extend(struct owner *o, const struct owner_call *c, const struct slice_record *r,
+                   struct owner_now now)
+{
+    if (!owner_stores_sharing(o)) {
+        owner_answer_refused(o, c->ticket, c->kind, FLY_UNAVAILABLE, OWNER_CANNOT_SHARE);
+    } else if (quota_allows(o, c, r, now)) {
+        const struct command command = owner_command_of(c, COMMAND_EXTEND);
+        o->has_extended |= owner_propose(o, c, &command, NULL) != NULL;
+    }
+}
+
+static void renew(struct owner *o, const struct owner_call *c, uint32_t slot, struct owner_now now)
+{
+    const struct slice_record *r = slice_record_at(o->state, slot);
+    const int64_t slice_ms = owner_slice_ms(o, now);
+    struct command command = owner_command_of(c, COMMAND_RENEW);
+
+    if (slice_renewed_end(r, slice_ms, c->terms.lease_s) < r->ends_ms + RENEWAL_GAIN_MIN_MS) {
+        const uint64_t left_ms = owner_lease_left_ms(r, slice_ms);
+        owner_answer_record(o, c->ticket, c->kind, slot, true)->left_ms = left_ms;
+    } else {
+        command.ttl_s = c->terms.lease_s;
+        (void)owner_propose(o, c, &command, NULL);
+    }
+}
+
+void owner_call_lifetime(struct owner *o, const struct owner_call *c, struct owner_now now)
+{
+    const uint32_t slot = slice_vm_find(o->state, c->vm);
+    const struct slice_record *r = slice_record_at(o->state, slot);
+    const bool renews = c->kind == OWNER_RENEW;
+    const uint32_t time_s = renews ? c->terms.lease_s : c->ttl_s;
+
+    if (slot == SLICE_NONE) {
+        (void)owner_answer_new(o, c->ticket, c->kind, OWNER_NOT_FOUND);
+    } else if (time_s == 0 || time_s > (renews ? FLY_LEASE_MAX_S : WORKLOAD_TTL_MAX_S)) {
+        owner_answer_refused(o, c->ticket, c->kind, FLY_INVALID_ARGUMENT,
+                             "the time is out of bounds");
+    } else if (workload_given(&r->workload)) {
+        owner_answer_refused(o, c->ticket, c->kind, FLY_FAILED_PRECONDITION,
+                             "this VM runs a program, whose time to live is fixed at its launch");
+    } else if (r->state == VM_DESTROYED || r->tenure.revoked_by[0] != '\0') {
+        (void)owner_answer_record(o, c->ticket, c->kind, slot, true);
+    } else if (!renews) {
+        extend(o, c, r, now);
+    } else if (!r->tenure.held) {
+        owner_answer_refused(o, c->ticket, c->kind, FLY_FAILED_PRECONDITION, OWNER_NOT_HELD);
+    } else {
+        renew(o, c, slot, now);
+    }
+}
