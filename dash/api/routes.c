@@ -1,4 +1,6 @@
 /* routes - the table of HTTP routes, and the handlers that only forward one request to an edge. */
+#include "dash/api/lifetime.h"
+#include "dash/api/quotas.h"
 #include "dash/api/task.h"
 #include "dash/api/terminal.h"
 #include "fly/v1/edge.rpc.h"
@@ -97,6 +99,9 @@ const struct api_route api_routes[] = {
     {HTTP_POST, "/v1/vms", TOKEN_SCOPE_LAUNCH, "launchVm", api_launch_vm},
     {HTTP_GET, "/v1/vms/{id}", TOKEN_SCOPE_READ, "getVm", get_vm},
     {HTTP_DELETE, "/v1/vms/{id}", TOKEN_SCOPE_DESTROY, "destroyVm", destroy_vm},
+    {HTTP_POST, "/v1/vms/{id}/extend", TOKEN_SCOPE_LAUNCH, "extendVm", api_extend_vm},
+    {HTTP_PUT, "/v1/vms/{id}/lease", TOKEN_SCOPE_LAUNCH, "renewLease", api_renew_lease},
+    {HTTP_DELETE, "/v1/vms/{id}/lease", TOKEN_SCOPE_LAUNCH, "releaseLease", api_release_lease},
     {HTTP_POST, "/v1/vms/{id}/start", TOKEN_SCOPE_RUN, "startVm", start_vm},
     {HTTP_POST, "/v1/vms/{id}/stop", TOKEN_SCOPE_RUN, "stopVm", stop_vm},
     {HTTP_POST, "/v1/vms/{id}/restart", TOKEN_SCOPE_RUN, "restartVm", restart_vm},
@@ -104,6 +109,8 @@ const struct api_route api_routes[] = {
     {HTTP_DELETE, "/v1/vms/{id}/logs", TOKEN_SCOPE_RUN, "deleteLog", delete_log},
     {HTTP_GET, "/v1/vms/{id}/stats", TOKEN_SCOPE_READ, "getStats", api_get_stats},
     {HTTP_GET, TERMINAL_PATH, TOKEN_SCOPE_EXEC, "openTerminal", api_open_terminal},
+    {HTTP_GET, "/v1/quotas", TOKEN_SCOPE_READ, "listQuotas", api_list_quotas},
+    {HTTP_PUT, "/v1/quotas/{name}", TOKEN_SCOPE_ADMIN, "setQuota", api_set_quota},
     {HTTP_GET, "/v1/apps", TOKEN_SCOPE_READ, "listApps", api_list_apps},
     {HTTP_POST, "/v1/apps", DEPLOYS_APPS, "deployApp", api_deploy_app},
     {HTTP_POST, "/v1/apps/plan", DEPLOYS_APPS, "planApp", api_plan_app},

@@ -19,6 +19,7 @@
 #include "proto/base/append.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"
+#include "proto/model/devices.h"
 #include "proto/model/machine.h"
 
 command_main command_cordon, command_drain, command_machines_apply, command_machines_export,
@@ -133,6 +134,7 @@ enum column {
     COLUMN_CORDON,
     COLUMN_OWNER,
     COLUMN_ENDS,
+    COLUMN_DEVICES,
     COLUMNS
 };
 
@@ -187,9 +189,10 @@ static void add_row(struct table *table, const Fly__V1__Machine *m, struct machi
     char cordon[MACHINE_CORDON_TEXT_SIZE];
     char owners[OWNERS_TEXT_SIZE];
     char end[FLY_TIME_TEXT_SIZE];
-    const char *cells[COLUMNS] = {m->name,     m->region,   m->slice,   room.cores,
-                                  room.memory, state_of(m), m->address, m->labels,
-                                  host,        cordon,      owners,     end};
+    char devices[DEVICE_SHARES_SIZE];
+    const char *cells[COLUMNS] = {m->name,     m->region,  m->slice,  room.cores, room.memory,
+                                  state_of(m), m->address, m->labels, host,       cordon,
+                                  owners,      end,        devices};
 
     if (m->host != NULL) {
         host_text(m->host, host, sizeof host);
@@ -197,6 +200,7 @@ static void add_row(struct table *table, const Fly__V1__Machine *m, struct machi
     (void)machine_cordon_text(m, cordon);
     owners_text(holders, owners);
     end_text(holders, end);
+    (void)devices_format_shares(m->devices, m->devices_free, devices);
     for (size_t i = 0, count = 0; i < COLUMNS; i++) {
         cells[count] = cells[i];
         count += !omitted[i];
@@ -214,14 +218,25 @@ static bool has_holders(const struct machine_list *shown, const struct holders *
     return false;
 }
 
+static bool has_devices(const struct machine_list *shown)
+{
+    for (size_t i = 0; i < shown->count; i++) {
+        if (shown->machines[i]->devices[0] != '\0') {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void put_table(const struct machine_list *shown, const struct holders *holders)
 {
     const bool is_reserved = has_holders(shown, holders);
     const bool details = machine_shows_details(shown->where) && has_details(shown);
     const bool omitted[COLUMNS] = {
-        [COLUMN_ADDRESS] = !details,       [COLUMN_LABELS] = !details,
-        [COLUMN_HOST] = !has_hosts(shown), [COLUMN_CORDON] = !machine_list_shows_cordons(shown),
-        [COLUMN_OWNER] = !is_reserved,     [COLUMN_ENDS] = !is_reserved};
+        [COLUMN_ADDRESS] = !details,           [COLUMN_LABELS] = !details,
+        [COLUMN_HOST] = !has_hosts(shown),     [COLUMN_CORDON] = !machine_list_shows_cordons(shown),
+        [COLUMN_OWNER] = !is_reserved,         [COLUMN_ENDS] = !is_reserved,
+        [COLUMN_DEVICES] = !has_devices(shown)};
     struct table_column columns[COLUMNS] = {{"NAME", false},
                                             {"REGION", false},
                                             {"SLICE", false},
@@ -233,7 +248,8 @@ static void put_table(const struct machine_list *shown, const struct holders *ho
                                             {"HOST", false},
                                             {"CORDON", false},
                                             {"OWNER", false},
-                                            {"ENDS", false}};
+                                            {"ENDS", false},
+                                            {"DEVICES FREE/TOTAL", false}};
     size_t count = 0;
 
     for (size_t i = 0; i < COLUMNS; i++) {
@@ -241,8 +257,8 @@ static void put_table(const struct machine_list *shown, const struct holders *ho
         count += !omitted[i];
     }
     struct table *table = table_create(columns, count);
-    TABLE_RANK(table, "OWNER", "ENDS", "CORDON", "MEMORY FREE/TOTAL", "CORES FREE/TOTAL", "REGION",
-               "LABELS", "ADDRESS", "SLICE");
+    TABLE_RANK(table, "OWNER", "ENDS", "CORDON", "DEVICES FREE/TOTAL", "MEMORY FREE/TOTAL",
+               "CORES FREE/TOTAL", "REGION", "LABELS", "ADDRESS", "SLICE");
     table_set_content(table, "LABELS", TABLE_SENTENCES);
     table_set_content(table, "HOST", TABLE_EXPLANATIONS);
     table_set_content(table, "CORDON", TABLE_SENTENCES);

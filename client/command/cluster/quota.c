@@ -7,6 +7,7 @@
 #include "client/cli/command.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
+#include "client/lib/output/shape_quota.h"
 #include "client/lib/output/text.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
@@ -30,11 +31,6 @@ static void cell(uint64_t used, uint64_t max, bool bytes, char out[static CELL_S
     (void)snprintf(out, CELL_SIZE, "%s/%s", texts[0], max != 0 ? texts[1] : "any");
 }
 
-static json_t *limit(uint64_t max)
-{
-    return max != 0 ? json_integer((json_int_t)max) : json_null();
-}
-
 static void add(struct table *table, json_t *array, const Fly__V1__Quota *q)
 {
     char cells[3][CELL_SIZE];
@@ -51,11 +47,7 @@ static void add(struct table *table, json_t *array, const Fly__V1__Quota *q)
     }
     FLY_CHECK(
         table_add(table, (const char *const[]){q->subject, cells[0], cells[1], cells[2], ttl}));
-    json_t *object = json_pack(
-        "{ss,sI,so,sI,so,sI,so,so}", "subject", q->subject, "vms", (json_int_t)q->used->vms,
-        "vms_max", limit(q->max->vms), "cores", (json_int_t)q->used->cores, "cores_max",
-        limit(q->max->cores), "memory_bytes", (json_int_t)q->used->memory_bytes, "memory_max_bytes",
-        limit(q->max->memory_bytes), "ttl_max_s", limit(q->max_ttl_s));
+    json_t *object = shape_quota(q);
     FLY_CHECK(object != NULL && json_array_append_new(array, object) == 0);
 }
 
@@ -226,10 +218,7 @@ static int change(int argc, char **argv, struct command_spec spec)
         command_call(&command, &rpc_edge_set, &request.base, true, &reply, &code) == FLY_OK) {
         command_did(&command, "the quota of %s was %s", quota.subject, sets ? "set" : "removed");
         if (command.json) {
-            command_put_json(json_pack("{ss,so,so,so,so}", "subject", quota.subject, "vms_max",
-                                       limit(max.vms), "cores_max", limit(max.cores),
-                                       "memory_max_bytes", limit(max.memory_bytes), "ttl_max_s",
-                                       limit(quota.max_ttl_s)));
+            command_put_json(shape_quota(&quota));
         } else {
             command_put_line(sets ? "set" : "removed", quota.subject);
         }

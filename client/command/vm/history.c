@@ -177,6 +177,21 @@ static void describe_replica(const Fly__V1__Event *event, char *out, size_t max)
                                                                             : words);
 }
 
+/* What has changed in an allocation. */
+static void add_tenure_note(struct history *h, const Fly__V1__Event *event)
+{
+    char end[FLY_TIME_TEXT_SIZE];
+    char note[sizeof "  extended: it ends at " + FLY_TIME_TEXT_SIZE];
+
+    if (event->revoked) {
+        FLY_CHECK(table_add_note(h->table, "  destroyed: it ends when its holder has stopped"));
+    } else if (event->type == FLY__V1__EVENT_TYPE__EVENT_VM_CHANGED && event->ends_at_ms != 0) {
+        fly_time_format(event->ends_at_ms, end);
+        (void)snprintf(note, sizeof note, "  extended: it ends at %s", end);
+        FLY_CHECK(table_add_note(h->table, note));
+    }
+}
+
 static void add_event(struct history *h, const Fly__V1__Event *event)
 {
     char time[FLY_TIME_TEXT_SIZE];
@@ -197,6 +212,7 @@ static void add_event(struct history *h, const Fly__V1__Event *event)
     }
     FLY_CHECK(table_add(h->table, (const char *const[]){time, by, what, event->vm, event->name,
                                                         event->machine, size}));
+    add_tenure_note(h, event);
     if (event->cordon_reason[0] != '\0') {
         char reason[sizeof "  reason: " + CORDON_REASON_SIZE];
         (void)snprintf(reason, sizeof reason, "  reason: %s", event->cordon_reason);

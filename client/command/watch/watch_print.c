@@ -15,7 +15,7 @@
 #include "proto/base/time.h"
 #include "proto/model/machine.h"
 
-enum { STATE_SIZE = SHAPE_VM_WORDS_SIZE + 16 };
+enum { STATE_SIZE = SHAPE_VM_WORDS_SIZE + 16, TENURE_SIZE = FLY_TIME_TEXT_SIZE + 8 };
 
 static const char *or_none(const char *text)
 {
@@ -47,6 +47,22 @@ static const char *state_text(const struct running *r, char out[static STATE_SIZ
     return out;
 }
 
+/* What has changed in an allocation. The lines of other events stay as scripts know them. */
+static const char *tenure_text(const Fly__V1__Event *event, char out[static TENURE_SIZE])
+{
+    char end[FLY_TIME_TEXT_SIZE];
+
+    if (event->revoked) {
+        return "  revoked=true";
+    }
+    if (event->type != FLY__V1__EVENT_TYPE__EVENT_VM_CHANGED || event->ends_at_ms == 0) {
+        return "";
+    }
+    fly_time_format(event->ends_at_ms, end);
+    (void)snprintf(out, TENURE_SIZE, "  ends=%s", end);
+    return out;
+}
+
 void watch_put_event(const struct command *command, const struct watching *watching,
                      const Fly__V1__Event *event)
 {
@@ -56,6 +72,7 @@ void watch_put_event(const struct command *command, const struct watching *watch
     char size[COMMAND_SIZE_TEXT];
     char left[COMMAND_SIZE_TEXT];
     char state[STATE_SIZE];
+    char tenure[TENURE_SIZE];
     const struct running running = running_of_event(event);
     bool runs = running.want != FLY__V1__VM_WANT__VM_WANT_NONE;
 
@@ -75,11 +92,11 @@ void watch_put_event(const struct command *command, const struct watching *watch
     command_size_text(event->machine_cores_free, event->machine_memory_free_bytes,
                       shows_fraction ? fraction : (struct reservation){0, 0}, left);
     bool asked = event->by != NULL && event->by[0] != '\0';
-    put_text_line("%s  %s  %-12s  vm=%s  machine=%s  region=%s  size=\"%s\"  free=\"%s\"%s%s%s%s",
+    put_text_line("%s  %s  %-12s  vm=%s  machine=%s  region=%s  size=\"%s\"  free=\"%s\"%s%s%s%s%s",
                   time, place, shape_event_type((uint32_t)event->type), or_none(event->vm),
                   or_none(event->machine), or_none(event->region), size, left, runs ? "  " : "",
                   runs ? state_text(&running, state) : "", asked ? "  by=" : "",
-                  asked ? event->by : "");
+                  asked ? event->by : "", tenure_text(event, tenure));
 }
 
 void watch_put_reset(const struct command *command, const struct watching *watching)

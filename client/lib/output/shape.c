@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "client/lib/output/exits.h"
+#include "client/lib/output/shape_devices.h"
 #include "client/lib/output/shape_size.h"
 #include "client/lib/output/text.h"
 #include "proto/base/check.h"
@@ -327,6 +328,14 @@ static void put_labels_if_any(json_t **object, const char *key, const char *list
     }
 }
 
+/* `value` may be NULL. */
+static void put_if_any(json_t **object, const char *key, json_t *value)
+{
+    if (value != NULL) {
+        put(object, key, value);
+    }
+}
+
 json_t *shape_machine(const Fly__V1__Machine *machine)
 {
     json_t *object = json_object();
@@ -347,6 +356,7 @@ json_t *shape_machine(const Fly__V1__Machine *machine)
     put(&object, "state", shape_text_or_null(machine->state));
     put(&object, "labels", shape_labels(machine->labels));
     put(&object, "address", shape_text_or_null(machine->address));
+    put_if_any(&object, "devices", shape_device_shares(machine->devices, machine->devices_free));
     if (machine->host != NULL) {
         put(&object, "host", shape_host(machine->host));
         put(&object, "programs", json_boolean(machine->programs));
@@ -471,6 +481,16 @@ json_t *shape_words(const char *list)
     return array;
 }
 
+static void put_tenure(json_t **object, const Fly__V1__Vm *vm)
+{
+    put(object, "reserved", json_true());
+    put(object, "whole_machine", json_boolean(vm->whole_machine));
+    put(object, "held", json_boolean(vm->held));
+    put_if_any(object, "limit_at", vm->limit_at_ms != 0 ? time_of(vm->limit_at_ms) : NULL);
+    put_if_any(object, "revoked_by", vm->revoked_by[0] != '\0' ? shape_text(vm->revoked_by) : NULL);
+    put_if_any(object, "devices", shape_device_numbers(vm->devices));
+}
+
 json_t *shape_vm(const Fly__V1__Vm *vm)
 {
     json_t *object = json_object();
@@ -499,6 +519,9 @@ json_t *shape_vm(const Fly__V1__Vm *vm)
     }
     if (vm->ends_at_ms != 0) {
         put(&object, "ends_at", time_of(vm->ends_at_ms));
+    }
+    if (vm->reserved) {
+        put_tenure(&object, vm);
     }
     check(&object, running_put_vm_json(vm, object));
     return object;
@@ -530,6 +553,10 @@ json_t *shape_event(const Fly__V1__Event *event, const char *cursor)
     if (event->machine_address != NULL && event->machine_address[0] != '\0') {
         put(&object, "machine_address", shape_text(event->machine_address));
     }
+    put_if_any(&object, "machine_devices",
+               shape_device_shares(event->machine_devices, event->machine_devices_free));
+    put_if_any(&object, "ends_at", event->ends_at_ms != 0 ? time_of(event->ends_at_ms) : NULL);
+    put_if_any(&object, "revoked", event->revoked ? json_true() : NULL);
     check(&object, running_put_json(&running, object));
     if (event->by != NULL && event->by[0] != '\0') {
         put(&object, "by", shape_text(event->by));

@@ -1,6 +1,7 @@
 #include "client/lib/output/shape_reply.h"
 
 #include "client/lib/output/shape.h"
+#include "client/lib/output/shape_devices.h"
 #include "fly/v1/council.pb-c.h"
 #include "fly/v1/deploys.pb-c.h"
 #include "proto/base/time.h"
@@ -45,13 +46,14 @@ json_t *shape_candidates(const ProtobufCMessage *message)
     for (size_t i = 0; i < reply->n_candidates; i++) {
         const Fly__V1__Candidate *c = reply->candidates[i];
         append(&candidates,
-               json_pack("{s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o}", "machine",
+               json_pack("{s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o*}", "machine",
                          shape_text(c->machine), "region", shape_text(c->region), "slice",
                          shape_text(c->slice), "cores_free", number(c->cores_free),
                          "millicores_free", number(MILLICORES_FREE(c)), "memory_free_bytes",
                          number(c->memory_free_bytes), "fits", number(c->fits), "age_ms",
                          number(c->age_ms), "labels", shape_labels(c->labels), "address",
-                         shape_text_or_null(c->address)));
+                         shape_text_or_null(c->address), "devices",
+                         shape_device_shares(c->devices, c->devices_free)));
     }
     for (size_t i = 0; i < reply->n_unheard; i++) {
         append(&unheard, shape_text(reply->unheard[i]));
@@ -59,7 +61,8 @@ json_t *shape_candidates(const ProtobufCMessage *message)
     return json_pack("{s:o,s:o,s:o,s:o,s:o,s:o*}", "candidates", candidates, "machines",
                      number(reply->machines), "fits", number(reply->fits), "unheard", unheard,
                      "absent", shape_absent_peers(reply->absent, reply->n_absent), "no_match",
-                     reply->where[0] != '\0' ? json_boolean(reply->no_match) : NULL);
+                     reply->where[0] != '\0' || reply->no_match ? json_boolean(reply->no_match)
+                                                                : NULL);
 }
 
 json_t *shape_deleted_log(const ProtobufCMessage *message)
