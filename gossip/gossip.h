@@ -62,6 +62,14 @@ struct gossip_keys {
     uint8_t held;     /* KEYS_HELD_* */
 };
 
+enum {
+    GOSSIP_STORE_HANDOVER_CHOSEN = 1 << 0, /* by `flynode init`, or by an admin */
+    GOSSIP_STORE_HAS_FILE = 1 << 1,        /* this peer has the cluster's machines file */
+    GOSSIP_STORE_HANDS_OVER = 1 << 2,      /* its stop will be an announced crash */
+    GOSSIP_STORE_IN_TRANSIT = 1 << 3,      /* such a peer is stopping or starting */
+    GOSSIP_STORE_NEEDS_RESCUE = 1 << 4,    /* it finds no working store, and may not create one */
+};
+
 /* What a member says of itself beside its credential. Changes rarely: no loads, no counters. */
 struct gossip_meta {
     struct gossip_address address; /* where it is reached; all its ports are on this ip */
@@ -109,6 +117,7 @@ struct gossip_meta {
     uint8_t runtime_obstacle; /* of a peer: enum runtime_obstacle */
     uint8_t note_kind; /* fly.v1.NoteKind of `note`; 0: there is no note, or the node is older */
     uint8_t database_guard; /* of a host: fly.v1.DatabaseGuard */
+    uint8_t store_flags;    /* GOSSIP_STORE_* */
 };
 
 enum gossip_state {

@@ -60,14 +60,41 @@ static bool has_seat(const struct gossip_meta *m)
     return m->may_sit || m->logs_together || m->seat != 0;
 }
 
+/* The tail is what follows the keys. */
+static bool has_tail(const struct gossip_meta *m)
+{
+    return m->store_choice != 0 || m->runtime_obstacle != 0 || m->note_kind != 0 ||
+           m->database_guard != 0 || m->store_flags != 0;
+}
+
+static void put_tail(struct fly_writer *w, const struct gossip_meta *m)
+{
+    const bool has_guard = m->database_guard != 0 || m->store_flags != 0;
+    const bool has_kind = m->note_kind != 0 || has_guard;
+    const bool has_obstacle = m->runtime_obstacle != 0 || has_kind;
+
+    if (has_tail(m)) {
+        fly_put_u16(w, m->store_choice);
+    }
+    if (has_obstacle) {
+        fly_put_u8(w, m->runtime_obstacle);
+    }
+    if (has_kind) {
+        fly_put_u8(w, m->note_kind);
+    }
+    if (has_guard) {
+        fly_put_u8(w, m->database_guard);
+    }
+    if (m->store_flags != 0) {
+        fly_put_u8(w, m->store_flags);
+    }
+}
+
 /* Behind the note stands what came with newer versions: each reader leaves alone what is behind all
  * that it knows, so whatever is told has all before it. */
 void packet_meta_put(struct fly_writer *w, const struct gossip_meta *m)
 {
-    const bool has_kind = m->note_kind != 0 || m->database_guard != 0;
-    const bool has_obstacle = m->runtime_obstacle != 0 || has_kind;
-    const bool has_choice = m->store_choice != 0 || has_obstacle;
-    const bool has_keys = m->keys.trust != 0 || has_choice;
+    const bool has_keys = m->keys.trust != 0 || has_tail(m);
     const bool is_long = has_seat(m) || has_keys || m->serves_routes;
 
     fly_put_bytes(w, m->address.ip, sizeof m->address.ip);
@@ -121,18 +148,7 @@ void packet_meta_put(struct fly_writer *w, const struct gossip_meta *m)
         fly_put_u32(w, m->keys.secrets);
         fly_put_u8(w, m->keys.held);
     }
-    if (has_choice) {
-        fly_put_u16(w, m->store_choice);
-    }
-    if (has_obstacle) {
-        fly_put_u8(w, m->runtime_obstacle);
-    }
-    if (has_kind) {
-        fly_put_u8(w, m->note_kind);
-    }
-    if (m->database_guard != 0) {
-        fly_put_u8(w, m->database_guard);
-    }
+    put_tail(w, m);
 }
 
 bool packet_meta_same(const struct gossip_meta *a, const struct gossip_meta *b)
@@ -212,6 +228,7 @@ bool packet_meta_get(struct fly_reader *r, struct gossip_meta *m)
         m->runtime_obstacle = fly_reader_left(r) >= 1 ? fly_get_u8(r) : 0;
         m->note_kind = fly_reader_left(r) >= 1 ? fly_get_u8(r) : 0;
         m->database_guard = fly_reader_left(r) >= 1 ? fly_get_u8(r) : 0;
+        m->store_flags = fly_reader_left(r) >= 1 ? fly_get_u8(r) : 0;
     }
     return packet_meta_ok(m);
 }

@@ -37,6 +37,7 @@ struct etcd {
     struct h2 *h2;
     struct fly_list requests;
     uint64_t numbers;
+    uint64_t term_floor;
     uint64_t received;        /* when somebody doubted last, */
     int64_t heard_ms;         /* and since when it was so much */
     int64_t slow_ms;          /* what its disks may take */
@@ -341,6 +342,16 @@ static void on_again(uv_timer_t *timer)
         }
     }
     send_all(e);
+}
+
+void etcd_set_term_floor(struct etcd *e, uint64_t term)
+{
+    e->term_floor = term;
+}
+
+uint64_t etcd_term_floor(const struct etcd *e)
+{
+    return e->term_floor;
 }
 
 void etcd_be_patient(struct etcd *e, int64_t ms)

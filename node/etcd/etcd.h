@@ -53,6 +53,9 @@ void etcd_drop(struct etcd *e, const void *user);
 void etcd_move_on(struct etcd *e);
 /* This answer is late: it is asked for once more, and if the server is silent, of the next one. */
 void etcd_doubt(struct etcd *e, const void *user, uint64_t id);
+/* Leaders of slices take terms above this one; 0 at first. */
+void etcd_set_term_floor(struct etcd *e, uint64_t term);
+uint64_t etcd_term_floor(const struct etcd *e);
 /* Its disks are slow: it may be silent for so much longer. */
 void etcd_be_patient(struct etcd *e, int64_t ms);
 

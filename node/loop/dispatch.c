@@ -7,6 +7,7 @@
 #include "node/cluster/peers/log_page.h"
 #include "node/cluster/peers/refusal_cause.h"
 #include "node/loop/front.h"
+#include "node/loop/node_handover.h"
 #include "node/server/forward.h"
 #include "node/server/handler.h"
 #include "node/server/open_calls.h"
@@ -26,6 +27,7 @@ static bool too_often(struct front *f, const struct front_method *row, struct rp
     const uint32_t per_s = reads ? f->config.reads_per_s : f->config.changes_per_s;
 
     if (per_s == 0 || peer == NULL || peer->kind != PEER_USER || row->unmetered ||
+        node_handover_repeats(call) ||
         rates_take(reads ? &f->reads : &f->changes, peer_tenant(peer), per_s, 2 * per_s,
                    now.boot_ms)) {
         return false;

@@ -24,6 +24,11 @@ static bool may_need_slice(const struct node *n, const struct rpc_call *call)
     return peer->kind == PEER_USER || (slice != NULL && *slice == n->tag);
 }
 
+static bool must_wait(const struct node *n, const struct rpc_call *call, int64_t now_ms)
+{
+    return (log_is_moving(n) && may_need_slice(n, call)) || node_handover_delays(n, call, now_ms);
+}
+
 /* The lane of cancels is taken before those of calls: a call that was given up while it waited has
  * had its letter, and nobody would end it later. */
 static void deliver_call(struct node *n, struct rpc_call *call, struct owner_now now)
@@ -34,29 +39,29 @@ static void deliver_call(struct node *n, struct rpc_call *call, struct owner_now
     } else if (n->phase >= CLOSING) { /* no timer or turn would ever answer it */
         rpc_call_turn_away(call, FLY_UNAVAILABLE, "the node is stopping",
                            (struct fly_bytes){.size = 0});
-    } else if (log_is_moving(n) && n->deferred_count < DEFERRED_MAX && may_need_slice(n, call)) {
-        n->deferred[n->deferred_count++] = call;
-    } else {
+    } else if (!must_wait(n, call, now.boot_ms) || !deferred_add(&n->deferred, call, 0)) {
         rpc_call_hold(call); /* the request stays readable after a handler has refused it */
         front_call(n->front, call, now);
         rpc_call_drop(call);
     }
 }
 
-/* A call that must wait longer returns to the list, at or before its former place. */
+/* A call that must wait longer returns to the list. */
 static void deliver_deferred(struct node *n, struct owner_now now)
 {
-    const size_t count = n->deferred_count;
-
-    n->deferred_count = 0;
-    for (size_t i = 0; i < count; i++) {
-        deliver_call(n, n->deferred[i], now);
+    for (size_t left = n->deferred.count; left > 0; left--) {
+        int64_t due_ms = 0;
+        struct rpc_call *call = deferred_take(&n->deferred, &due_ms);
+        if (now.boot_ms >= due_ms || n->phase != SERVING ||
+            !deferred_add(&n->deferred, call, due_ms)) {
+            deliver_call(n, call, now);
+        }
     }
 }
 
 int64_t node_mail_deadline(const struct node *n, int64_t now_ms)
 {
-    return n->deferred_count > 0 ? now_ms + DEFERRED_POLL_MS : INT64_MAX;
+    return n->deferred.count > 0 ? now_ms + DEFERRED_POLL_MS : INT64_MAX;
 }
 
 static void deliver(struct node *n, const struct mail *letter, struct owner_now now)

@@ -188,6 +188,7 @@ void node_make_front(struct node *n, front_lead *lead)
                                   .peers = n->peers,
                                   .hooks = n->hooks,
                                   .misses_members = misses_members,
+                                  .defer = node_handover_retries,
                                   .etcd = &n->etcd,
                                   .lead = lead,
                                   .agent_user = n,

@@ -28,7 +28,9 @@
 #include "node/loop/address_watch.h"
 #include "node/loop/front.h"
 #include "node/loop/node_dash.h"
+#include "node/loop/node_deferred.h"
 #include "node/loop/node_forget.h"
+#include "node/loop/node_handover.h"
 #include "node/loop/node_inventory.h"
 #include "node/loop/node_keys.h"
 #include "node/loop/node_missing.h"
@@ -111,8 +113,6 @@ struct standby {
     struct stand_in_rows *rows; /* while it leads */
 };
 
-enum { DEFERRED_MAX = 256 };
-
 struct node {
     const struct node_config *config;
     const struct config_run *run; /* NULL: dev, a cluster of one */
@@ -125,8 +125,8 @@ struct node {
     uv_timer_t timer;
     uv_signal_t signals[4];
     struct mailbox mailbox;
-    struct rpc_call *deferred[DEFERRED_MAX]; /* calls that wait while the slice's log moves */
-    size_t deferred_count;
+    struct deferred_calls deferred;
+    struct node_handover handover;
     struct identity identity;
     struct node_keyring keys; /* node_keys.c */
     uint32_t roles;

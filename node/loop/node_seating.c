@@ -3,9 +3,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/admin/retired.h"
 #include "node/cluster/managed_etcd/council.h"
 #include "node/loop/node_parts.h"
 #include "node/server/handler.h"
+#include "node/successor/key_home.h"
 
 static bool leads_root(void *user)
 {
@@ -63,6 +65,27 @@ static bool all_know(void *user, uint32_t software)
     return front_older_than(n->front, software) == NULL;
 }
 
+static bool knows_members(void *user)
+{
+    const struct node *n = user;
+
+    return n->await_until_ms != 0;
+}
+
+static bool has_retired(void *user)
+{
+    const struct node *n = user;
+
+    return front_ledger_has_retired(n->front);
+}
+
+static const struct successor *successor(void *user)
+{
+    const struct node *n = user;
+
+    return key_home_successor(n->front);
+}
+
 static void on_ring(void *user)
 {
     struct node *n = user;
@@ -91,6 +114,9 @@ enum fly_status node_make_seating(struct node *n, struct fly_error *error)
                                           .is_revoked = is_revoked,
                                           .read_again = read_again,
                                           .all_know = all_know,
+                                          .knows_members = knows_members,
+                                          .has_retired = has_retired,
+                                          .successor = successor,
                                           .ring = on_ring,
                                           .user = n};
 

@@ -280,6 +280,7 @@ static void step(struct etcd_log *l)
     if (l->leaves && !l->keeping && replica_free(&l->replica)) {
         replica_leave(&l->replica);
     }
+    replica_outrank(&l->replica, etcd_term_floor(l->config.etcd));
     replica_want(&l->replica, l->wanted && (l->config.founds || l->replica.last > 0));
     while (replica_next(&l->replica, now_ms, &ask)) {
         if (ask.tries == 1) {

@@ -2,10 +2,12 @@
 #include <stdlib.h>
 #include <sys/mman.h>
 
+#include "node/etcd/etcd.h"
 #include "node/slice/core/state/snapshot.h"
 #include "node/slice/events_tell.h"
 #include "node/slice/host_parts.h"
 #include "node/slice/owner_memory.h"
+#include "node/slice/ticket.h"
 #include "node/slice/unproved.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -137,11 +139,36 @@ void host_stats(const struct host *h, struct host_stats *out)
 
 /* --- answers --- */
 
+/* The store that was lost may have given further numbers to VMs and events, and may have used keys.
+ * A user who still has such an id must not reach somebody else's VM with it. */
+static void skip_lost_numbers(struct host *h)
+{
+    const struct slice_totals *sum = slice_totals(host_state(h));
+    const struct owner_call loss = {.kind = OWNER_LOSS,
+                                    .ticket = ticket_encode((struct ticket){.kind = TICKET_QUIET}),
+                                    .incarnation = sum->incarnation,
+                                    .seq = sum->seq + 1};
+
+    owner_call(h->owner, &loss, host_now());
+}
+
+static bool is_skip(const struct owner_answer *answer)
+{
+    return answer->kind == OWNER_LOSS && ticket_decode(answer->ticket).kind == TICKET_QUIET;
+}
+
 void host_hand_out(struct host *h)
 {
     struct owner_answer answer;
 
     while (h->owner != NULL && owner_next_answer(h->owner, &answer)) {
+        if (is_skip(&answer)) {
+            if (answer.code == OWNER_DONE_OK) {
+                h->is_rescued = false;
+                h->config.hooks.restored(h->config.user, host_state(h));
+            }
+            continue;
+        }
         if (h->log.etcd != NULL && unproved_is(&answer)) {
             unproved_hold(&h->unproved, &answer, etcd_log_mark(h->log.etcd));
             continue;
@@ -200,6 +227,9 @@ static void on_apply(void *user, uint64_t index, uint64_t term, const uint8_t *d
     }
     if (owner_ready(h->owner) && h->reopen_ms != 0) {
         h->reopen_ms = 0;
+        if (h->is_rescued) {
+            skip_lost_numbers(h);
+        }
         if (h->reopening) {
             h->reopening = false;
             h->recoveries++;
@@ -214,6 +244,8 @@ void host_was_read(struct host *h)
 {
     h->reading = false;
     if (slice_totals(owner_state(h->owner))->tag != 0) {
+        h->is_rescued |= h->log.etcd != NULL &&
+                         slice_totals(host_state(h))->term < etcd_term_floor(h->config.etcd);
         h->told = events_tell(h->owner, h->told, &h->config);
         h->config.hooks.restored(h->config.user, owner_state(h->owner));
     }

@@ -48,6 +48,7 @@ struct host {
     struct fly_error write_error;
     int64_t home_ms; /* not tried before */
     struct host_adoption adoption;
+    bool is_rescued; /* the log was last led in an earlier store, which may have had more of it */
     struct fly_list unproved;
     struct gather gather;
     uint64_t told; /* seq of the last event handed out */

@@ -6,6 +6,7 @@
 #include "client/command/cluster/doctor_clock.h"
 #include "client/command/cluster/doctor_gossip.h"
 #include "client/command/cluster/doctor_inventory.h"
+#include "client/command/doctor/doctor_store.h"
 #include "client/lib/session/address.h"
 #include "client/machines/roster.h"
 #include "proto/base/clock.h"
@@ -78,7 +79,7 @@ static void look_at_quorum(struct doctor *d, const Fly__V1__MembersReply *all)
             d, FINDING_QUORUM_LOST, NULL, doctor_text(d, "etcd has no quorum. %s", all->copies),
             "start the unreachable nodes; running programs continue, unless they have a failover "
             "time; if those nodes are permanently lost: flyrpc cluster store rescue --addr "
-            "ADDRESS, with the address of a member that flyrpc cluster store lists");
+            "ADDRESS, with the address of a running peer");
     } else if (store.outdated_nodes[0] != '\0') {
         doctor_put(
             d, FINDING_STORE_MEMBER_REFUSED, NULL,
@@ -482,6 +483,7 @@ void doctor_check_versions(struct doctor *d, const Fly__V1__MembersReply *all)
 void doctor_check_nodes(struct doctor *d, const Fly__V1__MembersReply *all, int64_t now_ms)
 {
     look_at_quorum(d, all);
+    doctor_check_store(d);
     look_at_life(d, all);
     if (all->successor_obstacle[0] != '\0') {
         doctor_put(d, FINDING_SUCCESSOR_WAITS, NULL, all->successor_obstacle, all->successor_hint);

@@ -12,8 +12,10 @@
 #include "client/lib/output/text.h"
 #include "fly/v1/council.rpc.h"
 #include "proto/base/check.h"
+#include "proto/base/time.h"
+#include "proto/model/software.h"
 
-enum { KEY_YES = 1 };
+enum { KEY_YES = 1, RESCUE_MS = 60000 };
 
 static void put_table(const Fly__V1__ReplicasReply *reply)
 {
@@ -38,6 +40,11 @@ static void put_table(const Fly__V1__ReplicasReply *reply)
         }
     }
     (void)puts(reply->summary);
+    if (reply->obstacle[0] != '\0') {
+        (void)snprintf(line, sizeof line, "Warning: %s.\nTo fix: %s", reply->obstacle,
+                       reply->obstacle_hint);
+        (void)puts(line);
+    }
     if (reply->n_suspended_apps > 0) {
         suspension_names(reply->suspended_apps, reply->n_suspended_apps, line);
         (void)printf("The failover of %s is suspended until three nodes replicate their slices.\n",
@@ -119,6 +126,65 @@ static int settle(int argc, char **argv, bool home)
     return command_end(&command, code);
 }
 
+static int handover(int argc, char **argv)
+{
+    const struct command_spec spec = {
+        .name = "flyrpc cluster store handover",
+        .doc = "Makes a peer that shuts down hand its machines to another peer.\v"
+               "All machines of the cluster's file then take launches while one of three peers is "
+               "off. In return, a peer that stopped earlier may have to wait for the others when "
+               "it starts; `flyrpc cluster store local` avoids that. A cluster that 0.19.0 or "
+               "later has created needs no such command. Needs a token with scope admin.",
+    };
+    Fly__V1__HandoverRequest request = FLY__V1__HANDOVER_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    struct command command;
+    int code = EXIT_DONE;
+
+    command_begin(&command, &spec, argc, argv);
+    if (command_need(&command, SOFTWARE_ANNOUNCED_STOPS >> 8, &code) &&
+        command_call(&command, &rpc_council_handover, &request.base, true, &reply, &code) ==
+            FLY_OK) {
+        const char *awaits = ((const Fly__V1__HandoverReply *)reply.message)->awaits;
+        command_did(&command, "the handover was turned on");
+        if (command.json) {
+            command_put_json(json_pack("{s:b,s:o}", "handover", awaits[0] == '\0', "awaits",
+                                       awaits[0] != '\0' ? shape_text(awaits) : json_null()));
+        } else {
+            (void)printf("a peer that shuts down hands its machines to another peer%s%s\n",
+                         awaits[0] != '\0' ? ", once " : "", awaits);
+        }
+    }
+    rpc_reply_fini(&reply);
+    return command_end(&command, code);
+}
+
+static void put_rescued(const struct command *command, const Fly__V1__RescueReply *reply,
+                        const char *lost)
+{
+    char time[FLY_TIME_TEXT_SIZE];
+
+    if (command->json) {
+        command_put_json(json_pack("{s:o,s:o,s:o}", "lost", shape_text(reply->lost), "node",
+                                   reply->node[0] != '\0' ? shape_text(reply->node) : json_null(),
+                                   "copy_time", shape_time_or_null(reply->written_at_ms)));
+    } else {
+        (void)printf("one etcd member remains; the members on %s were permanently removed\n", lost);
+    }
+    if (reply->written_at_ms != 0) {
+        fly_time_format(reply->written_at_ms, time);
+        command_say(command,
+                    "the store continues from the copy on %s, which last changed at %s; any later "
+                    "launch, destroy or other change is lost",
+                    reply->node, time);
+    } else if (reply->node[0] != '\0') {
+        command_say(command, "all slices are on their own nodes, so nothing of them is lost");
+    }
+    if (reply->lost[0] != '\0') {
+        command_say(command, "if a node is permanently lost: flyrpc machines remove NAME");
+    }
+}
+
 /* A person types the word. */
 static bool confirmed(struct command *command)
 {
@@ -126,8 +192,8 @@ static bool confirmed(struct command *command)
 
     command_say(command, "this permanently removes the etcd members that are unreachable now");
     (void)fputs("Changes that only those members have are lost: their last writes, or all\n"
-                "since this node stopped, if it stopped before them. Apps with failover then\n"
-                "continue from the copies on the remaining hosts, which may be as old.\n"
+                "since the remaining peers stopped, if those stopped first. Apps with failover\n"
+                "then continue from the copies on the remaining hosts, which may be as old.\n"
                 "If one of those members may come back, wait for it instead.\n"
                 "Type rescue to continue: ",
                 stderr);
@@ -150,7 +216,9 @@ static int rescue(int argc, char **argv)
     const struct command_spec spec = {
         .name = "flyrpc cluster store rescue",
         .doc = "Restarts the store from one etcd member when the quorum is permanently lost.\v"
-               "Select the surviving node with --addr. Needs a token with scope admin.",
+               "Start all peers that are left, and select any of them with --addr. The store "
+               "continues from their newest copy, and later changes are lost. Needs a token with "
+               "scope admin.",
         .options = options,
         .take = command_take_flag,
         .user = &yes,
@@ -169,16 +237,14 @@ static int rescue(int argc, char **argv)
         command_say(&command, "nothing was changed");
         return command_end(&command, session_interrupted() ? EXIT_INTERRUPTED : EXIT_ERROR);
     }
+    if (command.timeout_given_ms == 0) { /* the node first asks the store and every peer */
+        command.timeout_ms = RESCUE_MS;
+    }
     if (command_call(&command, &rpc_council_rescue, &request.base, true, &reply, &code) == FLY_OK) {
         const Fly__V1__RescueReply *message = (const Fly__V1__RescueReply *)reply.message;
         const char *lost = message->lost[0] != '\0' ? message->lost : "other nodes";
         command_did(&command, "one etcd member remains; the members on %s were removed", lost);
-        if (command.json) {
-            command_put_json(json_pack("{s:o}", "lost", shape_text(message->lost)));
-        } else {
-            (void)printf("one etcd member remains; the members on %s were permanently removed\n",
-                         lost);
-        }
+        put_rescued(&command, message, lost);
     }
     rpc_reply_fini(&reply);
     return command_end(&command, code);
@@ -200,6 +266,7 @@ COMMAND_MAIN(command_replicas)
         {"list", list, "Show the etcd members, and which nodes may fail", NULL},
         {"local", local, "Move each slice back to its own node", NULL},
         {"together", together, "Replicate the slices in etcd again", NULL},
+        {"handover", handover, "Keep a peer's machines in service while it is shut down", NULL},
         {"rescue", rescue, "Continue from one member when the quorum is lost", NULL},
     };
 

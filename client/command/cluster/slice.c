@@ -163,8 +163,9 @@ static int move(int argc, char **argv)
         .name = "flyrpc cluster slice move",
         .args_doc = "SLICE NODE",
         .doc = "Transfers leadership of a slice to another peer, or back to the slice's node.\v"
-               "Launches continue during the move. While another peer leads, the slice's machines "
-               "accept no new VMs. The transfer lasts until either node stops. Needs a token with "
+               "Launches continue during the move. While another peer leads, only machines of the "
+               "cluster's file accept new VMs. The transfer lasts until either node stops. Needs a "
+               "token with "
                "scopes admin and read.",
         .words_min = 2,
         .words_max = 2,

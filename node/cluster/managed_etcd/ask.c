@@ -66,6 +66,7 @@ static void on_listed(void *user, enum fly_status status, const char *text, stru
             s->strange_ms = host_now().boot_ms;
         }
         s->listed_ms = host_now().boot_ms;
+        s->list_is_fresh = true;
     } else {
         etcd_move_on(s->etcd); /* a learner lists nobody, and is promoted only by who has a list */
     }

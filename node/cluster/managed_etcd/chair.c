@@ -68,7 +68,7 @@ static enum council_founding founding(void)
     return access(trigger, F_OK) == 0 ? COUNCIL_FOUNDS_NOW : COUNCIL_FOUNDS_LATER;
 }
 
-static struct council_view look(struct seating *s, int64_t now_ms)
+struct council_view chair_look(struct seating *s, int64_t now_ms)
 {
     struct council_view v = {.nodes = s->nodes,
                              .node_count = seats_gather(s),
@@ -81,6 +81,7 @@ static struct council_view look(struct seating *s, int64_t now_ms)
                              .began_ms = s->began_ms,
                              .strange_ms = s->strange_ms,
                              .leases = seats_leases(s),
+                             .announces = s->announces && s->together,
                              .founding = founding(),
                              .root_is_orphan = root_is_orphan(s)};
 
@@ -89,24 +90,33 @@ static struct council_view look(struct seating *s, int64_t now_ms)
     }
     if (s->leaves_for_good) { /* it keeps no seat for a return */
         v.leases = COUNCIL_NO_LEASES;
+        v.announces = false;
     }
     return v;
+}
+
+enum fly_status chair_found(struct seating *s, uint32_t seat, struct fly_error *error)
+{
+    const struct council_member self = {.node = s->config.node, .seat = seat};
+    char text[ROSTER_TEXT_SIZE];
+
+    roster_text(&self, 1, text);
+    s->member_count = 0;
+    s->listed_ms = INT64_MIN;
+    return member_sit(s->member, seat, text, true, error);
 }
 
 /* Only once, and by the root slice's own node: nobody else does so at the same time. */
 static void found(struct seating *s)
 {
-    const struct council_member self = {.node = s->config.node,
-                                        .seat = FIRST_ERA << COUNCIL_ERA_SHIFT | 1};
-    char text[ROSTER_TEXT_SIZE];
+    const uint32_t era = s->era > FIRST_ERA ? s->era + 1 : FIRST_ERA;
     struct fly_error error;
 
     if (s->config.tag != s->config.root_tag || host_shares(*s->config.host) || !s->may_sit ||
         member_founded(s->member)) {
         return;
     }
-    roster_text(&self, 1, text);
-    if (member_sit(s->member, self.seat, text, true, &error) != FLY_OK) {
+    if (chair_found(s, era << COUNCIL_ERA_SHIFT | 1, &error) != FLY_OK) {
         fly_log_warn("council.refused", F_STR("error", error.text));
     }
 }
@@ -149,7 +159,7 @@ static void act(struct seating *s, struct council_step step, int64_t now_ms)
 
 static void decide(struct seating *s, int64_t now_ms)
 {
-    const struct council_view v = look(s, now_ms);
+    const struct council_view v = chair_look(s, now_ms);
     const struct council_step next = council_next(&v);
     const bool together = council_together(&v, s->together);
 
@@ -158,6 +168,11 @@ static void decide(struct seating *s, int64_t now_ms)
     }
     s->together = together;
     s->suspends = council_suspends(&v);
+    if (next.act == COUNCIL_UNSEATS && !s->list_is_fresh) { /* that node would lose its data */
+        s->listed_ms = INT64_MIN;
+        return;
+    }
+    s->list_is_fresh = false;
     act(s, next, now_ms);
 }
 
@@ -165,7 +180,7 @@ void chair_inherit(struct seating *s, int64_t now_ms)
 {
     if (!s->together && !s->leaves &&
         (s->config.tag == s->config.root_tag || (seats_lack_root(s) && seats_is_chair(s)))) {
-        const struct council_view v = look(s, now_ms);
+        const struct council_view v = chair_look(s, now_ms);
         s->together = council_inherits(&v);
     }
 }
@@ -211,8 +226,25 @@ bool chair_settles(struct seating *s, int64_t now_ms)
     return true;
 }
 
+/* Slices that stay local cause no other symptom. */
+static void watch_store(struct seating *s, int64_t now_ms)
+{
+    const struct council_view v = chair_look(s, now_ms);
+    const bool works = s->listed_ms >= now_ms - 2 * (int64_t)LIST_MS && council_has_majority(&v);
+    const bool awaits_founder =
+        seats_lack_root(s) ? !seats_remain(s->config.directory, s->config.seen)
+                           : seats_era(s->config.directory) == 0 && !member_founded(s->member);
+
+    if (works || awaits_founder || s->together || !council_may_found(&v)) {
+        s->stalled_ms = 0;
+    } else if (s->stalled_ms == 0) {
+        s->stalled_ms = now_ms;
+    }
+}
+
 void chair_decide(struct seating *s, int64_t now_ms)
 {
+    watch_store(s, now_ms);
     if (s->asks != SEATING_IDLE || now_ms < s->next_ms) {
         return;
     }
@@ -242,7 +274,7 @@ static void warn_of_last_member(const struct seating *s)
 /* Whether its member is still one, or was the last: that waits for this node's return. */
 static bool gives_up(struct seating *s, int64_t now_ms)
 {
-    const struct council_view v = look(s, now_ms);
+    const struct council_view v = chair_look(s, now_ms);
     const struct council_step next = council_leave(&v, &s->config.node);
     struct fly_error error;
 
@@ -252,7 +284,7 @@ static bool gives_up(struct seating *s, int64_t now_ms)
     }
     for (size_t i = 0; i < s->member_count; i++) {
         if (council_is_node(&s->members[i].node, &s->config.node)) {
-            s->keeps_seat = v.leases != COUNCIL_NO_LEASES;
+            s->keeps_seat = council_keeps_quorum(&v);
             return s->keeps_seat && member_stop(s->member);
         }
     }
@@ -261,7 +293,17 @@ static bool gives_up(struct seating *s, int64_t now_ms)
         return true;
     }
     warn_of_last_member(s);
-    (void)member_sit(s->member, 0, "", false, &error);
+    (void)member_retire(s->member, &error);
+    return false;
+}
+
+static bool has_heir(const struct council_view *v, const struct node_id *self)
+{
+    for (size_t i = 0; i < v->node_count; i++) {
+        if (v->nodes[i].lives && !node_id_equal(&v->nodes[i].id, self)) {
+            return true;
+        }
+    }
     return false;
 }
 
@@ -288,7 +330,7 @@ bool seating_leaving(struct seating *s, bool for_good, int64_t now_ms)
     if (s->keeps_seat) {
         return member_stop(s->member);
     }
-    const struct council_view v = look(s, now_ms);
+    const struct council_view v = chair_look(s, now_ms);
     s->hands_over =
         council_hands_over(&v, &s->config.node) || (for_good && s->together && host_shares(host));
     host_want(host, !s->hands_over);
@@ -296,7 +338,7 @@ bool seating_leaving(struct seating *s, bool for_good, int64_t now_ms)
         host_share(host, false);
         return true;
     }
-    if (s->hands_over && host_shares(host) &&
+    if (s->hands_over && host_shares(host) && has_heir(&v, &s->config.node) &&
         now_ms < s->leave_until_ms - LEAVE_MS + HAND_OVER_MS &&
         !directory_led_by_another(s->config.directory, s->config.tag)) {
         return true;

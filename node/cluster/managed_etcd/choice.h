@@ -13,6 +13,9 @@
 
 #include "node/statedir/folder.h"
 
+/* In STATE itself, on any node: exists once peers are to hand their slices over when they stop. */
+#define HANDOVER_FILE "handover"
+
 /* 0: no admin has chosen. */
 uint16_t choice_read(const struct folder *etcd);
 enum fly_status choice_write(const struct folder *etcd, uint16_t choice, struct fly_error *error);

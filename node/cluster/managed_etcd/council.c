@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { HALF = NODE_ID_SIZE / 2 };
+enum { HALF = NODE_ID_SIZE / 2, ERA_MAX = 255, TERMS_OF_ERA = 1000000 };
 
 /* --- names --- */
 
@@ -104,8 +104,7 @@ static size_t voters(const struct council_view *v, bool running)
     return count;
 }
 
-/* The members that run decide alone. */
-static bool has_majority(const struct council_view *v)
+bool council_has_majority(const struct council_view *v)
 {
     return voters(v, true) > voters(v, false) / 2;
 }
@@ -113,7 +112,7 @@ static bool has_majority(const struct council_view *v)
 /* Two votes of three survive no more failures than two of two, but the third is back sooner. */
 static bool keeps_seats(const struct council_view *v)
 {
-    return v->leases != COUNCIL_NO_LEASES && voters(v, false) == COUNCIL_LEAST;
+    return council_keeps_quorum(v) && voters(v, false) == COUNCIL_LEAST;
 }
 
 /* The quickest disk is given a seat first, then who lives longest. */
@@ -140,14 +139,15 @@ static const struct council_node *candidate(const struct council_view *v)
     return best;
 }
 
-/* Nodes that are there, or will be again. With leases, only an admin can say that one will not. */
+/* Nodes that are there, or will be again. With leases or announced stops, only an admin can say
+ * that one will not. */
 static size_t nodes(const struct council_view *v)
 {
     size_t count = 0;
 
     for (size_t i = 0; i < v->node_count; i++) {
         const struct council_node *n = &v->nodes[i];
-        const bool awaited = !n->left || v->leases != COUNCIL_NO_LEASES ||
+        const bool awaited = !n->left || v->leases != COUNCIL_NO_LEASES || v->announces ||
                              !for_long(v, n->since_ms, COUNCIL_HOME_MS);
         count += n->lives || (awaited && !n->forgotten);
     }
@@ -165,7 +165,7 @@ static size_t settled(const struct council_view *v, int64_t for_ms)
     return count;
 }
 
-static bool may_found(const struct council_view *v)
+bool council_may_found(const struct council_view *v)
 {
     const int64_t for_ms = v->founding == COUNCIL_FOUNDS_NOW ? 0 : COUNCIL_SETTLED_MS;
 
@@ -224,20 +224,57 @@ static const struct council_member *slowest(const struct council_view *v)
     return found;
 }
 
+/* Only lost nodes have members, and no slice is with them. Such a store must not spread to the
+ * remaining nodes, because the successor may be founding another one. */
+static bool is_abandoned(const struct council_view *v)
+{
+    for (size_t i = 0; i < v->node_count; i++) {
+        const struct council_node *n = &v->nodes[i];
+        if (!n->forgotten && (n->together || (n->seat != 0 && member_of(v, n) != NULL))) {
+            return false;
+        }
+    }
+    for (size_t i = 0; i < v->node_count; i++) {
+        if (v->nodes[i].forgotten && member_of(v, &v->nodes[i]) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A rescued member keeps its former name in the list for a moment. It is no stranger. */
+static bool is_outdated(const struct council_view *v)
+{
+    uint32_t era = 0;
+
+    for (size_t i = 0; i < v->member_count; i++) {
+        era = council_era(v->members[i].seat) > era ? council_era(v->members[i].seat) : era;
+    }
+    for (size_t i = 0; i < v->node_count; i++) {
+        if (council_era(v->nodes[i].seat) > era) {
+            return true;
+        }
+    }
+    return false;
+}
+
 struct council_step council_next(const struct council_view *v)
 {
     const struct council_node *next = candidate(v);
     const struct council_member *lost = NULL;
 
     if (v->member_count == 0) {
-        return step(may_found(v) ? COUNCIL_FOUNDS : COUNCIL_WAITS, NULL, NULL);
+        return step(council_may_found(v) ? COUNCIL_FOUNDS : COUNCIL_WAITS, NULL, NULL);
+    }
+    if (is_abandoned(v) || is_outdated(v)) {
+        return step(COUNCIL_WAITS, NULL, NULL);
     }
     for (size_t i = 0; i < v->member_count; i++) {
         const struct council_member *m = &v->members[i];
         if (m->learns) {
             return teach(v, m);
         }
-        if (v->revoked[i] && has_majority(v)) {
+        if (v->revoked[i] && council_has_majority(v)) {
             return step(COUNCIL_REMOVES, NULL, m);
         }
         lost = is_lost(v, m) ? m : lost;
@@ -245,7 +282,7 @@ struct council_step council_next(const struct council_view *v)
     /* a node that may return with its member is waited for, unless another can follow it */
     const struct council_node *loser = lost != NULL ? node_of(v, lost) : NULL;
     const bool final = loser != NULL && (loser->lives || (loser->left && !keeps_seats(v)));
-    if (lost != NULL && has_majority(v) && (next != NULL || final)) {
+    if (lost != NULL && council_has_majority(v) && (next != NULL || final)) {
         return step(COUNCIL_REMOVES, loser, lost);
     }
     if (next != NULL && voters(v, false) < v->wanted &&
@@ -265,7 +302,7 @@ struct council_step council_next(const struct council_view *v)
 
 struct council_step council_leave(const struct council_view *v, const struct node_id *leaver)
 {
-    const bool leased = v->leases != COUNCIL_NO_LEASES;
+    const bool needed = council_keeps_quorum(v);
     const struct council_member *own = NULL;
     const struct council_member *silent = NULL;
     size_t votes = 0; /* that stay */
@@ -274,7 +311,7 @@ struct council_step council_leave(const struct council_view *v, const struct nod
         const struct council_member *m = &v->members[i];
         if (council_is_node(&m->node, leaver)) {
             own = m;
-        } else if (!runs(v, m) || (leased && node_of(v, m)->stops)) {
+        } else if (!runs(v, m) || (needed && node_of(v, m)->stops)) {
             silent = m;
         } else {
             votes += !m->learns;
@@ -283,8 +320,8 @@ struct council_step council_leave(const struct council_view *v, const struct nod
     if (own == NULL || (!own->learns && voters(v, false) == 1)) { /* the last vote */
         return step(COUNCIL_WAITS, NULL, NULL);
     }
-    if (leased && !own->learns &&
-        (votes == 0 || !has_majority(v) || (keeps_seats(v) && votes > COUNCIL_LEAST / 2))) {
+    if (needed && !own->learns &&
+        (votes == 0 || !council_has_majority(v) || (keeps_seats(v) && votes > COUNCIL_LEAST / 2))) {
         return step(COUNCIL_WAITS, NULL, NULL);
     }
     /* without this node's vote the others must still be more than half */
@@ -299,7 +336,7 @@ bool council_hands_over(const struct council_view *v, const struct node_id *leav
     for (size_t i = 0; i < v->node_count; i++) {
         staying += !v->nodes[i].left && !council_is_node(&v->nodes[i].id, leaver);
     }
-    return staying >= COUNCIL_LEAST || v->leases != COUNCIL_NO_LEASES || v->root_is_orphan;
+    return staying >= COUNCIL_LEAST || council_keeps_quorum(v) || v->root_is_orphan;
 }
 
 /* --- where logs belong --- */
@@ -320,6 +357,11 @@ static bool are_few(const struct council_view *v, size_t count)
 static bool wants_home(const struct council_view *v)
 {
     return v->wanted == 0 || (are_few(v, nodes(v) + v->absent) && !v->root_is_orphan);
+}
+
+bool council_keeps_quorum(const struct council_view *v)
+{
+    return v->leases != COUNCIL_NO_LEASES || (v->announces && !wants_home(v));
 }
 
 bool council_suspends(const struct council_view *v)
@@ -348,6 +390,84 @@ bool council_together(const struct council_view *v, bool was)
 bool council_follows(bool was, enum council_leases leases, bool together, bool suspends)
 {
     return together || (was && leases != COUNCIL_NO_LEASES && !suspends);
+}
+
+/* --- a new era --- */
+
+/* A peer that follows this successor knows that all earlier founders are lost, and takes no seat
+ * from them. Its answer therefore stays true. */
+enum council_finding council_seek_store(const struct council_copy *copies, size_t count,
+                                        uint32_t successor)
+{
+    enum council_finding finding = COUNCIL_NO_STORE;
+
+    for (size_t i = 0; i < count; i++) {
+        if (copies[i].seat != 0 || copies[i].shares) {
+            return COUNCIL_STORE_MAY_EXIST;
+        }
+        if (!copies[i].answered || copies[i].key_home != successor) {
+            finding = COUNCIL_CANNOT_TELL;
+        }
+    }
+    return finding;
+}
+
+uint32_t council_first_seat(const struct council_copy *copies, size_t count, uint32_t founders)
+{
+    uint32_t era = founders;
+
+    for (size_t i = 0; i < count; i++) {
+        era = copies[i].era > era ? copies[i].era : era;
+        era = council_era(copies[i].seat) > era ? council_era(copies[i].seat) : era;
+    }
+    return era < ERA_MAX ? (era + 1) << COUNCIL_ERA_SHIFT | 1 : 0;
+}
+
+static bool is_newer(const struct council_copy *a, const struct council_copy *b)
+{
+    if (a->doubtful != b->doubtful) {
+        return b->doubtful;
+    }
+    return council_era(a->seat) != council_era(b->seat)
+               ? council_era(a->seat) > council_era(b->seat)
+               : a->commit > b->commit;
+}
+
+size_t council_newest_copy(const struct council_copy *copies, size_t count)
+{
+    size_t best = count;
+
+    for (size_t i = 0; i < count; i++) {
+        if (copies[i].commit != 0 && (best == count || is_newer(&copies[i], &copies[best]))) {
+            best = i;
+        }
+    }
+    return best;
+}
+
+bool council_all_local(const struct council_copy *copies, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (!copies[i].answered || copies[i].shares) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool council_obeys(uint32_t era, uint32_t seat, bool chair_is_lost)
+{
+    return !chair_is_lost && (seat == 0 || council_era(seat) >= era);
+}
+
+bool council_may_use(uint32_t era, uint32_t seat, bool knows_members)
+{
+    return knows_members && council_era(seat) == era;
+}
+
+uint64_t council_term_floor(uint32_t era)
+{
+    return era > 1 ? (uint64_t)(era - 1) * TERMS_OF_ERA : 0;
 }
 
 /* --- an admin's choice --- */

@@ -11,7 +11,8 @@
  *   2 nodes are left, the others stopped in order ─▶ logs go home
  *
  * While an app has failover, its hosts need etcd to keep running it. A node that stops then leaves
- * its slice in etcd and keeps its member, and logs go home only after failover is suspended.
+ * its slice in etcd and keeps its member, and logs go home only after failover is suspended. Nodes
+ * stop in the same way if they announce their stops, so that others serve the listed machines.
  *
  * An admin can choose to keep logs at home. Any peer takes that choice, and gossip spreads it. If
  * the root slice's own node is away then, that slice stays in etcd, and the other peers lead it
@@ -19,6 +20,7 @@
  *
  * A seat is a node's right to have a member. Its number is never given twice, and begins with an
  * era: a cluster that had to begin anew has a higher one, and nobody asks members of older eras.
+ * A rescue begins an era, and so does the root slice's successor if no store can exist.
  * Pure.
  */
 #ifndef FLY_NODE_CLUSTER_MANAGED_ETCD_COUNCIL_H
@@ -95,6 +97,7 @@ struct council_view {
     int64_t began_ms;   /* who decides has run since then */
     int64_t strange_ms; /* the members are as they are since then */
     enum council_leases leases;
+    bool announces; /* a stop is an announced crash */
     enum council_founding founding;
     /* The root slice is in etcd, and its own node is dead or gone. Only a node whose slice is there
      * too can lead it, and without that leader nobody decides. */
@@ -122,6 +125,8 @@ struct council_step council_next(const struct council_view *v);
 /* What must be done before `leaver` can stop without those who stay losing their majority. WAITS:
  * nothing more. */
 struct council_step council_leave(const struct council_view *v, const struct node_id *leaver);
+/* Whether a node that stops keeps its seat, as long as the others have a majority without it. */
+bool council_keeps_quorum(const struct council_view *v);
 /* Whether `leaver` leaves its slice in etcd for another node to lead. Otherwise it goes home. */
 bool council_hands_over(const struct council_view *v, const struct node_id *leaver);
 /* Whether failover is to be suspended: an admin wants logs at home, or too few nodes are left. */
@@ -134,6 +139,43 @@ bool council_inherits(const struct council_view *v);
 /* The same for a node that hears what the root slice's leader has decided. A leader before 0.14.0
  * knows nothing of leases, and never says `suspends`. */
 bool council_follows(bool was, enum council_leases leases, bool together, bool suspends);
+
+/* Whether enough nodes have been there for long enough to have a store. */
+bool council_may_found(const struct council_view *v);
+/* Whether the members that run can decide alone. */
+bool council_has_majority(const struct council_view *v);
+
+/* What the peer of a slice that is not lost has answered about the store. */
+struct council_copy {
+    bool answered;
+    uint32_t seat;   /* that it has, or under which it wrote its copy; 0: neither */
+    uint64_t commit; /* the copy's last committed Raft index; 0: it has no readable copy */
+    bool doubtful;   /* its member keeps failing, or its rescue has not finished */
+    bool shares;     /* its slice is in the store, or about to move there */
+    uint32_t era;    /* the highest that it has heard of */
+    uint32_t key_home;
+};
+
+enum council_finding { COUNCIL_CANNOT_TELL, COUNCIL_STORE_MAY_EXIST, COUNCIL_NO_STORE };
+
+/* Whether the slice `successor` may found a store. `copies` has all remaining slices. */
+enum council_finding council_seek_store(const struct council_copy *copies, size_t count,
+                                        uint32_t successor);
+/* The first seat of a new era. `founders`: so many nodes may have begun an era unnoticed. 0: the
+ * eras are used up. */
+uint32_t council_first_seat(const struct council_copy *copies, size_t count, uint32_t founders);
+/* The copy that loses least, or the first of equal ones; `count`: there is none. */
+size_t council_newest_copy(const struct council_copy *copies, size_t count);
+/* Whether every remaining slice is on its own node, so that an empty store loses nothing. */
+bool council_all_local(const struct council_copy *copies, size_t count);
+/* Whether a node that knows `era` obeys a chair that gives it `seat`, or takes its own with 0. */
+bool council_obeys(uint32_t era, uint32_t seat, bool chair_is_lost);
+/* Whether a node that knows `era` may use the member of `seat`. A node that was lost during a
+ * rescue still has a working store, so it must first hear from gossip whether there is a later one.
+ */
+bool council_may_use(uint32_t era, uint32_t seat, bool knows_members);
+/* Terms of slices begin above this in an era, so that its leaders outrank all earlier ones. */
+uint64_t council_term_floor(uint32_t era);
 
 /* A choice is a serial number, odd for `flyrpc store local`. 0: no admin has chosen. */
 uint16_t council_choose(uint16_t previous, bool local);

@@ -1,5 +1,6 @@
 #include "node/cluster/managed_etcd/member.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -18,6 +19,7 @@
 #include "node/cluster/managed_etcd/roster.h"
 #include "node/cluster/managed_etcd/seat_file.h"
 #include "node/cluster/managed_etcd/sync_probe.h"
+#include "node/cluster/managed_etcd/wal.h"
 #include "node/statedir/folder.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
@@ -380,7 +382,39 @@ enum fly_status member_sit(struct member *m, uint32_t seat, const char *members,
     return status;
 }
 
-/* Its data is called like the seat. */
+enum fly_status member_retire(struct member *m, struct fly_error *error)
+{
+    const enum fly_status status = write_seat(m, 0, "", JOINS, error);
+
+    if (status == FLY_OK) {
+        fly_log_info("member.seat", F_U64("seat", 0), F_STR("members", ""));
+        if (!member_stop(m)) {
+            (void)uv_timer_stop(&m->again); /* a start without a seat deletes the data */
+        }
+    }
+    return status;
+}
+
+uint32_t member_last_seat(const struct member *m)
+{
+    DIR *dir = m->seat == 0 ? opendir(m->dir) : NULL;
+    uint32_t last = m->seat;
+
+    for (const struct dirent *e = NULL; dir != NULL && (e = readdir(dir)) != NULL;) {
+        struct node_id node;
+        uint32_t seat = 0;
+        if (council_name_read(e->d_name, &node, &seat) && council_is_node(&node, &m->config.node) &&
+            seat > last) {
+            last = seat;
+        }
+    }
+    if (dir != NULL) {
+        (void)closedir(dir);
+    }
+    return last;
+}
+
+/* Its data is called like the seat. etcd never runs a removed member again under the same id. */
 enum fly_status member_rescue(struct member *m, uint32_t seat, struct fly_error *error)
 {
     const struct council_member self = {.node = m->config.node, .seat = seat};
@@ -388,10 +422,14 @@ enum fly_status member_rescue(struct member *m, uint32_t seat, struct fly_error 
     char after[COUNCIL_NAME_SIZE];
     char text[ROSTER_TEXT_SIZE];
 
-    council_name(&m->config.node, m->seat, before);
+    council_name(&m->config.node, member_last_seat(m), before);
     council_name(&m->config.node, seat, after);
     roster_text(&self, 1, text);
-    if (m->seat == 0 || renameat(m->folder.fd, before, m->folder.fd, after) != 0) {
+    if ((m->seat == 0 || member_fails(m)) &&
+        wal_change_member_id(m->folder.fd, before, error) != FLY_OK) {
+        return error->status;
+    }
+    if (renameat(m->folder.fd, before, m->folder.fd, after) != 0) {
         return fly_error_set(error, FLY_FAILED_PRECONDITION, "this node is not an etcd member");
     }
     enum fly_status status = write_seat(m, seat, text, RESCUED, error);

@@ -163,8 +163,8 @@ static void name_last_member(struct replicas_message *m)
     const size_t room = sizeof m->summary - used;
 
     if (m->together == 0 && m->has_guest) {
-        (void)snprintf(end, room, " The first node is gone, so its slice stays in etcd.");
-    } else if (m->together > 0 && m->led == 0 && m->silent[0] == '\0' && m->off[0] != '\0') {
+        (void)snprintf(end, room, " The slice of a peer that is gone stays in etcd.");
+    } else if (m->together > 0 && m->led == 0 && m->off[0] != '\0') {
         (void)snprintf(end, room, " Start %s: the node that stopped last has the current slices.",
                        m->off);
     } else if (m->together > 0 && m->pb.n_replicas == 1 && m->up == 1 && m->led > 1) {
@@ -225,13 +225,34 @@ size_t replicas_name_apps(const struct seating_cluster *cluster,
     return name_apps(cluster, true, LEASE_ACTIVE | LEASE_SUSPENDED, out);
 }
 
+/* Whether a running peer says so. */
+static bool any_peer_has(const struct directory *d, unsigned store_flag)
+{
+    for (uint32_t i = 0; i < d->member_count; i++) {
+        const struct gossip_member *m = &d->members[i];
+        if (seats_count(m) && seats_lives(m) && (m->meta.store_flags & store_flag) != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void replicas_show(const struct seating_cluster *cluster, struct rpc_call *call)
 {
     struct replicas_message *m = gather(cluster->directory, cluster->missing);
     char *active[APPS_MAX];
     char *suspended[APPS_MAX];
     Fly__V1__StoreHealth store = store_health_message(&m->health);
+    struct refusal obstacle;
 
+    if (m->together == 0 && founder_explain(cluster, &obstacle)) {
+        m->pb.obstacle = obstacle.message;
+        m->pb.obstacle_hint = obstacle.hint;
+    }
+    m->pb.handover = any_peer_has(cluster->directory, GOSSIP_STORE_HANDS_OVER);
+    m->pb.handover_advised = m->together > 0 && m->pb.n_replicas > 0 && cluster->older == NULL &&
+                             any_peer_has(cluster->directory, GOSSIP_STORE_HAS_FILE) &&
+                             !any_peer_has(cluster->directory, GOSSIP_STORE_HANDOVER_CHOSEN);
     m->pb.store = &store;
     m->pb.failover_apps = active;
     m->pb.n_failover_apps = name_apps(cluster, m->together > 0, LEASE_ACTIVE, active);
@@ -264,47 +285,4 @@ const char *seating_note(const struct gossip_member *m)
     return m->meta.seat == 0                         ? "slice is replicated on other nodes"
            : seats_lives(m) && !m->meta.member_fails ? "runs an etcd member"
                                                      : "etcd member is down";
-}
-
-/* Those that are not heard count no more, also when they come back. A node that has started
- * since they fell silent knows of none of them: it sees only that its slice waits. */
-void replicas_rescue(struct seating *s, struct rpc_call *call)
-{
-    const struct directory *d = s != NULL ? s->config.directory : NULL;
-    const uint32_t era = d != NULL ? seats_era(d) : 0;
-    Fly__V1__RescueReply reply = FLY__V1__RESCUE_REPLY__INIT;
-    char lost[NAMES_SIZE] = "";
-    size_t up = 0;
-    size_t silent = 0;
-    struct fly_error error;
-    struct refusal r;
-
-    for (uint32_t i = 0; d != NULL && i < d->member_count; i++) {
-        const struct gossip_member *m = &d->members[i];
-        if (m->meta.seat != 0 && council_era(m->meta.seat) == era && m->state != GOSSIP_LEFT) {
-            const bool there = seats_lives(m) && !m->meta.member_fails;
-            up += there;
-            silent += !there;
-            if (!there) {
-                replicas_add_name(lost, m->credential.name);
-            }
-        }
-    }
-    if (s == NULL || s->member == NULL || member_seat(s->member) == 0 || member_fails(s->member)) {
-        refusal_set(
-            &r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false,
-            "`flyrpc cluster store` lists the etcd members: pass the address of one with --addr",
-            "this node is not an etcd member");
-    } else if (up > silent && (up >= COUNCIL_LEAST || host_owner(*s->config.host) != NULL)) {
-        refusal_set(&r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false, NULL,
-                    "%zu of %zu etcd members are up: no rescue is needed", up, up + silent);
-    } else if (member_rescue(s->member, (era + 1) << COUNCIL_ERA_SHIFT | 1, &error) == FLY_OK) {
-        s->listed_ms = INT64_MIN;
-        reply.lost = lost;
-        rpc_call_reply(call, &reply.base);
-        return;
-    } else {
-        refusal_set(&r, error.status, FLY__V1__REASON__REASON_NONE, false, NULL, "%s", error.text);
-    }
-    refusal_turn_away(call, &r);
 }

@@ -8,9 +8,11 @@
 
 #include "fly/v1/council.rpc.h"
 #include "node/cluster/managed_etcd/choice.h"
+#include "node/cluster/managed_etcd/era_file.h"
 #include "node/cluster/managed_etcd/seating_parts.h"
 #include "node/cluster/managed_etcd/upkeep.h"
 #include "node/cluster/peers/answer.h"
+#include "node/cluster/peers/peer.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
 #include "proto/model/software.h"
@@ -18,6 +20,7 @@
 enum {
     TELL_MS = 2000,      /* until all have heard what a node says of itself */
     INSTALLED_MS = 5000, /* between two looks for an etcd that was missing */
+    STALLED_MS = 15000,  /* without a working store, before the chair asks for a rescue */
 };
 
 static bool etcd_is_installed(void)
@@ -55,7 +58,8 @@ static int dial(void *user, unsigned at)
     const struct gossip_member *m = seats_at(s->config.directory, at);
     int ends[2] = {-1, -1};
 
-    if (m == NULL) {
+    if (m == NULL ||
+        !council_may_use(s->era, m->meta.seat, s->config.knows_members(s->config.user))) {
         return -1;
     }
     if (m->self) {
@@ -125,6 +129,8 @@ enum fly_status seating_create(struct seating **out, const struct seating_config
                                                       .dial = dial,
                                                       .user = s});
     FLY_CHECK(etcd_create(&s->etcd, &client, error) == FLY_OK);
+    s->era = era_file_read(member_folder(s->member));
+    etcd_set_term_floor(s->etcd, council_term_floor(s->era));
     *etcd = s->etcd;
     *out = s;
     return FLY_OK;
@@ -134,6 +140,7 @@ void seating_close(struct seating *s, void (*closed)(void *user), void *user)
 {
     struct member *member = s->member;
 
+    rescue_abandon(s);
     s->member = NULL;
     s->etcd = NULL;
     upkeep_stop(s->upkeep);
@@ -192,7 +199,8 @@ static void follow_choice(struct seating *s)
         choice_write(member_folder(s->member), s->choice, &error) != FLY_OK) {
         fly_log_warn("council.refused", F_STR("error", error.text));
     }
-    s->stands_in = council_stands_in(s->choice, is_away, seats_era(d) != 0) &&
+    s->stands_in = council_stands_in(s->choice, is_away || s->config.has_retired(s->config.user),
+                                     seats_era(d) != 0) &&
                    s->config.all_know(s->config.user, SOFTWARE_PROTECTION);
 }
 
@@ -237,6 +245,27 @@ static void know_members(struct seating *s)
     }
 }
 
+static void follow_era(struct seating *s)
+{
+    const uint32_t era = seats_era(s->config.directory);
+    struct fly_error error;
+
+    if (era <= s->era) {
+        return;
+    }
+    if (era_file_write(member_folder(s->member), era, &error) != FLY_OK) {
+        fly_log_warn("council.refused", F_STR("error", error.text));
+    }
+    etcd_set_term_floor(s->etcd, council_term_floor(era));
+    if (s->era != 0) {
+        s->listed_ms = INT64_MIN;
+        s->member_count = 0;
+        etcd_move_on(s->etcd);
+        s->config.read_again(s->config.user);
+    }
+    s->era = era;
+}
+
 void seating_turn(struct seating *s, bool serving, int64_t now_ms)
 {
     struct host *host = *s->config.host;
@@ -255,24 +284,19 @@ void seating_turn(struct seating *s, bool serving, int64_t now_ms)
         upkeep_turn(s->upkeep);
     }
     ask_give_up(s, now_ms);
-    if (seats_era(s->config.directory) > s->era) {
-        if (s->era != 0) {
-            s->listed_ms = INT64_MIN;
-            s->config.read_again(s->config.user);
-        }
-        s->era = seats_era(s->config.directory);
-    }
+    rescue_turn(s, now_ms);
+    follow_era(s);
     chair_inherit(s, now_ms);
-    if (!serving || chair_settles(s, now_ms)) {
+    if (s->leaves || chair_settles(s, now_ms) || !serving) {
         return;
     }
+    founder_turn(s, now_ms);
     if (seats_is_chair(s)) {
         chair_decide(s, now_ms);
     } else {
+        s->stalled_ms = 0;
         hear(s);
-        if (!s->leaves) {
-            await_vote(s, now_ms);
-        }
+        await_vote(s, now_ms);
     }
     /* all know that others may lead the slice here before any can: this node may die at once */
     s->together_ms = !s->together ? 0 : s->together_ms == 0 ? now_ms : s->together_ms;
@@ -285,6 +309,17 @@ void seating_turn(struct seating *s, bool serving, int64_t now_ms)
 bool seating_sits(const struct seating *s)
 {
     return s != NULL && s->member != NULL && member_seat(s->member) != 0;
+}
+
+void seating_announce_stops(struct seating *s, bool announces)
+{
+    s->announces = announces;
+}
+
+static bool needs_rescue(const struct seating *s)
+{
+    return s->found_traces ||
+           (s->stalled_ms != 0 && host_now().boot_ms - s->stalled_ms >= STALLED_MS);
 }
 
 void seating_tell(const struct seating *s, struct gossip_meta *meta)
@@ -303,6 +338,7 @@ void seating_tell(const struct seating *s, struct gossip_meta *meta)
         meta->suspends = s->suspends;
         meta->shares = meta->shares || s->together || s->stands_in;
         meta->store_choice = s->choice;
+        meta->store_flags |= needs_rescue(s) ? GOSSIP_STORE_NEEDS_RESCUE : 0;
         meta->log_at_home = (s->together || s->stands_in) && host != NULL && !host_shares(host);
     }
 }
@@ -322,10 +358,22 @@ static void sit(struct seating *s, struct rpc_call *call)
 {
     const Fly__V1__SitRequest *q = (const Fly__V1__SitRequest *)rpc_call_request(call);
     const Fly__V1__SitReply reply = FLY__V1__SIT_REPLY__INIT;
+    const struct peer *chair = rpc_call_peer(call);
     struct fly_error error;
 
     if (q->seat != 0 && !s->may_sit) {
         refuse(call, FLY_FAILED_PRECONDITION, "etcd is not installed or is disabled on this node");
+    } else if (!council_obeys(s->era, q->seat, seats_is_lost(s, chair->node.slice_tag))) {
+        refuse(call, FLY_FAILED_PRECONDITION, "the caller manages a store that was given up");
+    } else if (q->rescue != FLY__V1__RESCUE_FROM__RESCUE_FROM_NONE) {
+        if (rescue_here(s, q->seat, q->rescue == FLY__V1__RESCUE_FROM__RESCUE_FROM_NOTHING,
+                        &error) == FLY_OK) {
+            rpc_call_reply(call, &reply.base);
+        } else {
+            refuse(call, error.status, error.text);
+        }
+    } else if (member_rescued(s->member) && council_era(member_seat(s->member)) >= s->era) {
+        refuse(call, FLY_UNAVAILABLE, "this node has the only copy of a rescued store");
     } else if (q->seat == member_seat(s->member) ||
                member_sit(s->member, q->seat, q->members, false, &error) == FLY_OK) {
         rpc_call_reply(call, &reply.base);
@@ -344,13 +392,16 @@ bool seating_call(struct seating *s, const struct seating_cluster *cluster, stru
     } else if (method == &rpc_council_settle) {
         settle_choose(s, cluster, call);
     } else if (method == &rpc_council_rescue) {
-        replicas_rescue(s, call);
-    } else if (method != &rpc_council_carry && method != &rpc_council_sit) {
+        rescue_begin(s, cluster, call);
+    } else if (method != &rpc_council_carry && method != &rpc_council_sit &&
+               method != &rpc_council_copy) {
         return false;
     } else if (s == NULL || s->member == NULL) {
         refuse(call, FLY_UNAVAILABLE, "this node does not use the managed etcd");
     } else if (method == &rpc_council_carry) {
         wires_serve(s->wires, call);
+    } else if (method == &rpc_council_copy) {
+        canvass_serve(s, call);
     } else {
         sit(s, call);
     }

@@ -9,6 +9,7 @@
 #define FLY_NODE_CLUSTER_MANAGED_ETCD_SEATING_H
 
 #include "node/cluster/core/catalog/seen.h"
+#include "node/cluster/core/catalog/successor.h"
 #include "node/cluster/peers/directory.h"
 #include "node/cluster/peers/links.h"
 #include "node/etcd/etcd.h"
@@ -56,6 +57,11 @@ struct seating_config {
     void (*read_again)(void *user);
     /* All nodes run at least this version. */
     bool (*all_know)(void *user, uint32_t software);
+    /* Gossip has told this node of the others, or has found none. */
+    bool (*knows_members)(void *user);
+    /* A removed peer's slice is still served, and only etcd can hold it. */
+    bool (*has_retired)(void *user);
+    const struct successor *(*successor)(void *user);
     /* Any thread: has seating_rung called soon, on the loop's. */
     void (*ring)(void *user);
     void *user;
@@ -76,10 +82,14 @@ struct seating_cluster {
     const struct lease_source *leases; /* as in seating_config */
     void *user;
     const char *missing; /* the names of former members that gossip no longer lists */
+    const struct successor *successor;
+    const struct gossip_member *older; /* than SOFTWARE_SECOND_FOUNDER; NULL: no member is */
 };
 
 /* NULL: this node has no part in it. False: not one of its methods. */
 bool seating_call(struct seating *s, const struct seating_cluster *cluster, struct rpc_call *call);
+/* Whether this node's stops are announced crashes, as long as its slice is in the store. */
+void seating_announce_stops(struct seating *s, bool announces);
 /* What it says of itself. */
 void seating_tell(const struct seating *s, struct gossip_meta *meta);
 /* For people: what may die, and what is in the way; empty with only one peer. */

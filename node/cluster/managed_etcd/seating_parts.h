@@ -1,7 +1,8 @@
 /*
  * seating_parts - the insides of a seating: seating.c (this node's part), chair.c (who decides
  * about all), ask.c (etcd and other nodes are asked), seats.c (what nodes say of theirs),
- * pace.c (slow disks), replicas.c and settle.c (what people ask).
+ * pace.c (slow disks), canvass.c (what the peers have of the store), founder.c and rescue.c (new
+ * eras), replicas.c and settle.c (what people ask).
  */
 #ifndef FLY_NODE_CLUSTER_MANAGED_ETCD_SEATING_PARTS_H
 #define FLY_NODE_CLUSTER_MANAGED_ETCD_SEATING_PARTS_H
@@ -9,11 +10,37 @@
 #include "node/cluster/managed_etcd/council.h"
 #include "node/cluster/managed_etcd/member.h"
 #include "node/cluster/managed_etcd/seating.h"
+#include "node/cluster/peers/answer.h"
 
 enum { SEATING_NODES_MAX = 256, SEATING_STEP_MS = 1000, SEATING_UNFIT_MS = 10000 };
+enum { REPLICAS_NAMES_SIZE = 200, REPLICAS_APPS_MAX = 64 };
 
 /* What is under way; one thing at a time. */
 enum seating_asks { SEATING_IDLE, SEATING_LISTS, SEATING_CHANGES, SEATING_TELLS };
+
+/* One question to the peers of all remaining slices. This node's own entry is the first. */
+struct canvass {
+    struct council_copy copies[SEATING_NODES_MAX];
+    struct canvass_peer {
+        uint32_t slice;
+        struct node_id node;
+        bool is_silent; /* it seems to run, and has not answered */
+        int64_t written_ms;
+    } peers[SEATING_NODES_MAX];
+    size_t count;
+    size_t pending;
+};
+
+/* An admin's call that waits for the peers, for the store, or for the node with the newest copy. */
+struct rescue {
+    struct rpc_call *call; /* NULL: none is under way */
+    struct canvass canvass;
+    int64_t probe_until_ms;
+    bool store_answers;
+    size_t chosen; /* in the canvass, once that peer has been told; else SIZE_MAX */
+    bool is_empty;
+    char lost[REPLICAS_NAMES_SIZE];
+};
 
 struct seating {
     struct seating_config config;
@@ -30,15 +57,22 @@ struct seating {
     bool suspends;       /* failover is to be suspended: decided here, or heard */
     uint16_t choice;     /* the latest that this node knows */
     bool stands_in;      /* as council_stands_in says */
-    /* seats.c */
+    bool announces;      /* its stops */
+    /* founder.c */
+    struct canvass search;
+    bool searches;
+    int64_t search_ms; /* of the next search */
+    bool found_traces; /* of a store, in the last search */
+    struct rescue rescue;
     /* ask.c */
     enum seating_asks asks;
     int64_t asks_until_ms;
     int64_t next_ms;
     struct council_member members[COUNCIL_SEATS_MAX + 1];
     size_t member_count;
-    uint32_t era;      /* of the members; 0: there were none */
-    int64_t listed_ms; /* when they were told; INT64_MIN: never */
+    uint32_t era;       /* the highest that this node has heard of; 0: none */
+    int64_t listed_ms;  /* when they were told; INT64_MIN: never */
+    bool list_is_fresh; /* the chair has not decided on it yet */
     int64_t strange_ms;
     /* pace.c */
     int64_t measure_ms;    /* the disk is measured again from then on, … */
@@ -46,6 +80,7 @@ struct seating {
     int64_t amiss_ms;      /* its member has the wrong timeout since then; 0: it has not */
     /* chair.c */
     struct council_node nodes[SEATING_NODES_MAX];
+    int64_t stalled_ms; /* the chair has found no working store since then; 0: it needs none */
     bool leaves;
     bool leaves_for_good;
     bool hands_over; /* its slices, to others */
@@ -65,6 +100,9 @@ const struct gossip_member *seats_at(const struct directory *d, unsigned at);
 
 /* An admin has declared the root slice lost. */
 bool seats_lack_root(const struct seating *s);
+bool seats_is_lost(const struct seating *s, uint32_t slice);
+/* Whether a running node whose slice is not lost has a seat. */
+bool seats_remain(const struct directory *d, const struct seen *seen);
 /* The node that decides for all, as gossip tells. May be dead, or NULL. */
 const struct gossip_member *seats_chair(const struct seating *s);
 /* Whether this node decides. */
@@ -86,7 +124,29 @@ void ask_sit(struct seating *s, const struct council_node *node, uint32_t seat, 
 /* What had no answer for long is asked again. */
 void ask_give_up(struct seating *s, int64_t now_ms);
 
-/* chair.c: a member that went on alone learns its new name; true while that is under way. */
+/* canvass.c. The answers are complete when nothing is pending. */
+void canvass_begin(struct seating *s, struct canvass *c, int64_t now_ms);
+void canvass_serve(struct seating *s, struct rpc_call *call);
+
+/* founder.c. Often, while the node serves. */
+void founder_turn(struct seating *s, int64_t now_ms);
+/* Why the peers have no store, and what to do. False: nothing is in the way. */
+bool founder_explain(const struct seating_cluster *cluster, struct refusal *r);
+
+/* rescue.c */
+void rescue_begin(struct seating *s, const struct seating_cluster *cluster, struct rpc_call *call);
+void rescue_turn(struct seating *s, int64_t now_ms);
+/* Begins the era of `seat` on this node, from its copy or empty. */
+enum fly_status rescue_here(struct seating *s, uint32_t seat, bool is_empty,
+                            struct fly_error *error);
+/* The node is closing. */
+void rescue_abandon(struct seating *s);
+
+/* chair.c: the cluster as this node sees it. The view lasts until the next one. */
+struct council_view chair_look(struct seating *s, int64_t now_ms);
+/* Begins a store whose only member is this node's. */
+enum fly_status chair_found(struct seating *s, uint32_t seat, struct fly_error *error);
+/* A member that went on alone learns its new name; true while that is under way. */
 bool chair_settles(struct seating *s, int64_t now_ms);
 /* The root slice's own node learns from the others that logs belong together. */
 void chair_inherit(struct seating *s, int64_t now_ms);
@@ -94,13 +154,11 @@ void chair_inherit(struct seating *s, int64_t now_ms);
 void chair_decide(struct seating *s, int64_t now_ms);
 
 /* replicas.c and settle.c: what people ask. */
-enum { REPLICAS_NAMES_SIZE = 200, REPLICAS_APPS_MAX = 64 };
 void replicas_add_name(char list[static REPLICAS_NAMES_SIZE], const char *name);
 /* Names the apps that have failover, whether or not it is suspended. */
 size_t replicas_name_apps(const struct seating_cluster *cluster,
                           char *out[static REPLICAS_APPS_MAX]);
 void replicas_show(const struct seating_cluster *cluster, struct rpc_call *call);
-void replicas_rescue(struct seating *s, struct rpc_call *call);
 void settle_choose(struct seating *s, const struct seating_cluster *cluster, struct rpc_call *call);
 
 #endif

@@ -40,12 +40,33 @@ const struct gossip_member *seats_at(const struct directory *d, unsigned at)
     return NULL;
 }
 
-bool seats_lack_root(const struct seating *s)
+static bool is_lost(const struct seen *seen, uint32_t slice)
 {
     bool forgotten = false;
 
-    (void)seen_find(s->config.seen, s->config.root_tag, NULL, NULL, &forgotten);
+    (void)seen_find(seen, slice, NULL, NULL, &forgotten);
     return forgotten;
+}
+
+bool seats_is_lost(const struct seating *s, uint32_t slice)
+{
+    return is_lost(s->config.seen, slice);
+}
+
+bool seats_lack_root(const struct seating *s)
+{
+    return seats_is_lost(s, s->config.root_tag);
+}
+
+bool seats_remain(const struct directory *d, const struct seen *seen)
+{
+    for (uint32_t i = 0; i < d->member_count; i++) {
+        const struct gossip_member *m = &d->members[i];
+        if (m->meta.seat != 0 && seats_lives(m) && !is_lost(seen, m->credential.slice_tag)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 const struct gossip_member *seats_chair(const struct seating *s)

@@ -134,11 +134,12 @@ void settle_choose(struct seating *s, const struct seating_cluster *cluster, str
                     "no node of this cluster runs an etcd member");
     } else if (!is_peer && (leader != NULL || peer != NULL)) {
         refer_to(leader != NULL ? leader : peer, &r);
-    } else if (is_peer && !q->home && seats_lack_root(s) && seats_era(cluster->directory) == 0) {
+    } else if (is_peer && !q->home && seats_lack_root(s) && seats_era(cluster->directory) == 0 &&
+               cluster->older != NULL) {
         refusal_set(&r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false,
-                    "start a node that has an etcd member, or else run `flyrpc backup now` and "
-                    "restore that backup in a new cluster",
-                    "no node has an etcd member, and only the first node could create one");
+                    "start a node that has an etcd member, or upgrade all nodes",
+                    "no node has an etcd member, and before 0.19.0 only the first node could "
+                    "create one");
     } else if (verdict == COUNCIL_CANNOT_SUSPEND) {
         refusal_set(&r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, false,
                     "upgrade all nodes, or run `flyrpc volume standby NAME --no-failover`",

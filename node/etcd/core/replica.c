@@ -53,6 +53,11 @@ void replica_found(struct replica *r, uint64_t term, struct fly_bytes data)
     r->term_before = term;
 }
 
+void replica_outrank(struct replica *r, uint64_t term)
+{
+    r->term_floor = term;
+}
+
 bool replica_free(const struct replica *r)
 {
     return r->state == REPLICA_LEADS && r->entry_size == 0 && r->founding.data == NULL &&
@@ -270,7 +275,8 @@ static struct replica_ask *read_on(struct replica *r)
 
 static void take(struct replica *r)
 {
-    const uint64_t before = r->lead.term > r->term_before ? r->lead.term : r->term_before;
+    const uint64_t known = r->lead.term > r->term_before ? r->lead.term : r->term_before;
+    const uint64_t before = known > r->term_floor ? known : r->term_floor;
 
     r->state = REPLICA_TAKES;
     replica_ask(r, &r->log, REPLICA_TAKE)->next =

@@ -148,6 +148,7 @@ struct replica {
     bool wanted;                    /* to lead */
     struct fly_bytes founding;      /* NULL: nothing, or it was done */
     uint64_t term_before;           /* of the log that is founded */
+    uint64_t term_floor;            /* earlier stores may have had terms up to this one */
     bool near;                      /* the last read had all there was */
     bool leaves;                    /* the log */
     uint64_t last;                  /* entry applied */
@@ -182,6 +183,8 @@ void replica_look(struct replica *r);
 /* The state of a log that ended elsewhere in `term`: to be there before this leads. Once, before
  * anything else; data is borrowed until lead() or over(). */
 void replica_found(struct replica *r, uint64_t term, struct fly_bytes data);
+/* The store was rescued or founded anew, and an earlier one may have had terms up to `term`. */
+void replica_outrank(struct replica *r, uint64_t term);
 /* It leads, and takes an entry now. */
 bool replica_free(const struct replica *r);
 /* Only when it is free. The data is copied; it ends in apply() or over(). */

@@ -110,6 +110,7 @@ void node_tell(struct node *n)
     if (n->seating != NULL) {
         seating_tell(n->seating, &meta);
     }
+    node_handover_tell(n, &meta);
     meta.slice_count = 0;
     say_leads(&meta, n->tag, owner);
     for (size_t i = 0; i < STANDBYS_MAX; i++) {

@@ -99,7 +99,7 @@ http("POST /v1/session", PUBLIC, body={"token": lambda w: w.tokens["eve"]})
 
 # --- between nodes ---
 rpc("""AppLogs/HostRetained AppMetrics/NodeRead AppNodes/Exchange AppNodes/Sync AppNodes/Commit BackupNodes/Exchange
-    Council/Carry Council/Sit DomainNodes/Store DomainNodes/Sync DomainNodes/Report DomainNodes/Commit
+    Council/Carry Council/Copy Council/Sit DomainNodes/Store DomainNodes/Sync DomainNodes/Report DomainNodes/Commit
     Notifications/Exchange StandbyNodes/Exchange StandbyNodes/Copies TrashNodes/Ask Work/At Work/Keep Work/Cron
     Work/Plans Slice/Present Slice/Call Slice/Run Slice/Upload Slice/Layer Slice/Images Slice/Volumes Slice/Releases
     Slice/Stage Slice/CopyRelease Slice/Folder Slice/Logs Slice/DeleteLog Slice/Stats Slice/Exec Slice/Dial
@@ -143,6 +143,7 @@ rpc("Edge/Set", ADMIN, {"quota": {"subject": "somebody", "max": {"vms": 1}}})
 rpc("""Admin/ForgetSlice Admin/ForgetMember Admin/RevokeJoinToken BackupNodes/ReadFile BackupNodes/RestoreDomain
     Backups/Start Backups/Job Council/Rescue Edge/MoveSlice Keys/Change Notifications/Test""", ADMIN, unmet="")
 rpc("Admin/Leave Admin/ClearSlice", ADMIN, unmet="")
+rpc("Council/Handover", ADMIN)
 rpc("Council/Settle", ADMIN, {"home": True})
 http("GET /v1/webhook", ADMIN)
 http("PUT /v1/audience", ADMIN, body={"automatic_ports": "everyone"})

@@ -60,6 +60,7 @@ static struct world {
     uint32_t seats; /* given */
     bool together;
     enum council_leases leases;
+    bool announces;
     size_t most;
 } w;
 
@@ -72,7 +73,8 @@ static struct council_view view(void)
                                  .wanted = 3,
                                  .now_ms = w.now_ms,
                                  .strange_ms = w.strange_ms,
-                                 .leases = w.leases};
+                                 .leases = w.leases,
+                                 .announces = w.announces};
 }
 
 static struct council_node *node_at(const struct council_member *m)
@@ -298,6 +300,114 @@ static void test_revoked(void **state)
     assert_int_equal(council_next(&v).act, COUNCIL_WAITS);
 }
 
+/* The first node to stop keeps its seat. The second leaves the store to the last one. */
+static void test_announced_stops(void **state)
+{
+    (void)state;
+    three_nodes();
+    seconds(80);
+    w.announces = true;
+    const struct council_view before = view();
+    assert_true(council_hands_over(&before, &w.nodes[1].id));
+    assert_int_equal(council_leave(&before, &w.nodes[1].id).act, COUNCIL_WAITS);
+    struct council_view local = before;
+    local.wanted = 0;
+    assert_false(council_keeps_quorum(&local));
+
+    change(&w.nodes[1], false, true);
+    for (unsigned i = 3; i < NODES; i++) {
+        w.nodes[i].forgotten = true;
+    }
+    seconds(500);
+    assert_int_equal(w.member_count, 3);
+    const struct council_view off = view();
+    assert_true(council_together(&off, true));
+
+    switch_off(&w.nodes[2]);
+    assert_int_equal(w.member_count, 1);
+    assert_true(has_majority());
+
+    w.nodes[1].forgotten = true;
+    const struct council_view two = view();
+    assert_false(council_together(&two, true));
+    assert_false(council_keeps_quorum(&two));
+}
+
+static void test_a_store_of_lost_nodes_does_not_grow(void **state)
+{
+    (void)state;
+    three_nodes();
+    add(&w.nodes[0], false);
+    w.nodes[0].seat = w.seats;
+    w.nodes[0].forgotten = true;
+    seconds(80);
+    assert_int_equal(w.member_count, 1);
+    w.nodes[1].together = true; /* its slice is there */
+    seconds(80);
+    assert_int_equal(w.member_count, 3);
+}
+
+#define SEAT(era) ((uint32_t)(era) << COUNCIL_ERA_SHIFT | 7)
+
+static void test_a_rescued_member_is_no_stranger(void **state)
+{
+    (void)state;
+    three_nodes();
+    add(&w.nodes[1], false);
+    w.nodes[1].seat = SEAT(2);
+    seconds(80);
+    assert_int_equal(w.nodes[1].seat, SEAT(2));
+    assert_int_equal(w.member_count, 1);
+}
+
+static void test_who_may_found_again(void **state)
+{
+    static const struct {
+        const char *what;
+        struct council_copy other;
+        enum council_finding finding;
+    } rows[] = {
+        {"nothing", {.answered = true, .key_home = 5}, COUNCIL_NO_STORE},
+        {"only hearsay", {.answered = true, .key_home = 5, .era = 1}, COUNCIL_NO_STORE},
+        {"no answer", {.key_home = 5}, COUNCIL_CANNOT_TELL},
+        {"follows the first node", {.answered = true, .key_home = 1}, COUNCIL_CANNOT_TELL},
+        {"a seat", {.answered = true, .key_home = 5, .seat = SEAT(1)}, COUNCIL_STORE_MAY_EXIST},
+        {"a slice", {.answered = true, .key_home = 5, .shares = true}, COUNCIL_STORE_MAY_EXIST},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        const struct council_copy copies[] = {{.answered = true, .key_home = 5}, rows[i].other};
+        if (council_seek_store(copies, 2, 5) != rows[i].finding) {
+            fail_msg("%s", rows[i].what);
+        }
+    }
+    assert_false(council_obeys(0, SEAT(1), true));
+    assert_false(council_obeys(2, SEAT(1), false));
+    assert_true(council_obeys(2, SEAT(2), false) && council_obeys(2, 0, false));
+}
+
+static void test_the_copy_and_era_of_a_rescue(void **state)
+{
+    struct council_copy copies[] = {{.answered = true, .seat = SEAT(1), .commit = 90},
+                                    {.answered = true, .seat = SEAT(1), .commit = 91},
+                                    {.answered = true, .seat = SEAT(2), .era = 3}};
+
+    (void)state;
+    assert_int_equal(council_newest_copy(copies, 3), 1);
+    assert_int_equal(council_newest_copy(copies + 2, 1), 1);
+    copies[2].commit = 5;
+    assert_int_equal(council_newest_copy(copies, 3), 2);
+    copies[2].doubtful = true;
+    assert_int_equal(council_newest_copy(copies, 3), 1);
+    assert_int_equal(council_era(council_first_seat(copies, 3, 1)), 4);
+    assert_int_equal(council_era(council_first_seat(copies, 2, 2)), 3);
+    assert_int_equal(council_first_seat(copies, 3, 255), 0);
+    assert_true(council_all_local(copies, 3));
+    copies[2].answered = false;
+    assert_false(council_all_local(copies, 3));
+}
+
 /* With leases, a node that is off keeps its member and still counts, until an admin gives it up. */
 static void test_switched_off_with_leases(void **state)
 {
@@ -498,6 +608,11 @@ int main(void)
                                        cmocka_unit_test(test_switched_off),
                                        cmocka_unit_test(test_revoked),
                                        cmocka_unit_test(test_switched_off_with_leases),
+                                       cmocka_unit_test(test_announced_stops),
+                                       cmocka_unit_test(test_a_store_of_lost_nodes_does_not_grow),
+                                       cmocka_unit_test(test_a_rescued_member_is_no_stranger),
+                                       cmocka_unit_test(test_who_may_found_again),
+                                       cmocka_unit_test(test_the_copy_and_era_of_a_rescue),
                                        cmocka_unit_test(test_who_follows_home),
                                        cmocka_unit_test(test_the_later_choice_wins),
                                        cmocka_unit_test(test_who_takes_a_choice),

@@ -1,0 +1,26 @@
+#include "client/command/doctor/doctor_store.h"
+
+#include "fly/v1/council.rpc.h"
+
+enum { LOOK_MS = 4000 };
+
+void doctor_check_store(struct doctor *d)
+{
+    Fly__V1__ReplicasRequest request = FLY__V1__REPLICAS_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+
+    if (session_call(&d->command->session, &rpc_council_replicas, &request.base, LOOK_MS, &reply,
+                     NULL) == FLY_OK) {
+        const Fly__V1__ReplicasReply *store = (const Fly__V1__ReplicasReply *)reply.message;
+        if (store->obstacle[0] != '\0') {
+            doctor_put(d, FINDING_SLICES_UNREPLICATED, NULL, store->obstacle, store->obstacle_hint);
+        }
+        if (store->handover_advised) {
+            doctor_put(d, FINDING_HANDOVER_OFF, NULL,
+                       "while one of three peers is shut down, its machines take no launches, and "
+                       "text keys may not work",
+                       "flyrpc cluster store handover");
+        }
+    }
+    rpc_reply_fini(&reply);
+}

@@ -1,0 +1,107 @@
+/* canvass - asks the peers of all remaining slices what they have of the store. */
+#include "fly/v1/council.rpc.h"
+#include "node/cluster/managed_etcd/seating_parts.h"
+#include "node/cluster/managed_etcd/wal.h"
+#include "proto/model/software.h"
+
+enum { ANSWER_MS = 5000 };
+
+static Fly__V1__CopyReply describe_copy(struct seating *s)
+{
+    Fly__V1__CopyReply reply = FLY__V1__COPY_REPLY__INIT;
+    const struct host *host = *s->config.host;
+    char data[COUNCIL_NAME_SIZE];
+
+    reply.seat = member_last_seat(s->member);
+    council_name(&s->config.node, reply.seat, data);
+    const struct wal_end end = wal_read_end(member_dir(s->member), data);
+    reply.commit = s->may_sit ? end.commit : 0;
+    reply.written_at_ms = end.written_ms;
+    reply.doubtful =
+        member_seat(s->member) != 0 && (member_fails(s->member) || member_rescued(s->member));
+    reply.shares = s->together || host == NULL || host_shares(host);
+    reply.era = s->era;
+    reply.key_home = successor_home(s->config.successor(s->config.user));
+    return reply;
+}
+
+void canvass_serve(struct seating *s, struct rpc_call *call)
+{
+    const Fly__V1__CopyReply reply = describe_copy(s);
+
+    rpc_call_reply(call, &reply.base);
+}
+
+static void take_answer(struct canvass *c, size_t place, const Fly__V1__CopyReply *reply)
+{
+    c->copies[place] = (struct council_copy){.answered = true,
+                                             .seat = reply->seat,
+                                             .commit = reply->commit,
+                                             .doubtful = reply->doubtful,
+                                             .shares = reply->shares,
+                                             .era = reply->era,
+                                             .key_home = reply->key_home};
+    c->peers[place].written_ms = reply->written_at_ms;
+    c->peers[place].is_silent = false;
+}
+
+static void on_answer(void *user, uint64_t place, struct rpc_reply *reply)
+{
+    struct canvass *c = user;
+
+    c->pending--;
+    if (reply->status == FLY_OK) {
+        take_answer(c, (size_t)place, (const Fly__V1__CopyReply *)reply->message);
+    }
+    rpc_reply_fini(reply);
+}
+
+/* The last place stands for all slices that do not fit, and never has an answer. */
+static void add_slice(struct seating *s, struct canvass *c, uint32_t slice, int64_t now_ms)
+{
+    const struct gossip_member *m = directory_host(s->config.directory, slice);
+    const Fly__V1__CopyRequest request = FLY__V1__COPY_REQUEST__INIT;
+
+    for (size_t i = 0; i < c->count; i++) {
+        if (c->peers[i].slice == slice) {
+            return;
+        }
+    }
+    if (slice == 0 || seats_is_lost(s, slice) || c->count == SEATING_NODES_MAX) {
+        return;
+    }
+    const size_t place = c->count++;
+    c->copies[place] = (struct council_copy){.answered = false};
+    c->peers[place] = (struct canvass_peer){.slice = slice};
+    if (c->count == SEATING_NODES_MAX || m == NULL || m->state != GOSSIP_ALIVE || !seats_count(m) ||
+        m->meta.software < SOFTWARE_SECOND_FOUNDER) {
+        return;
+    }
+    c->peers[place].node = m->credential.id;
+    c->peers[place].is_silent = true;
+    c->pending += links_call(s->config.links, &m->credential.id, &rpc_council_copy, &request.base,
+                             &(struct rpc_call_options){.timeout_ms = ANSWER_MS}, now_ms, on_answer,
+                             c, place) == FLY_OK;
+}
+
+void canvass_begin(struct seating *s, struct canvass *c, int64_t now_ms)
+{
+    const struct successor_record *agreed = &s->config.successor(s->config.user)->known;
+    const struct directory *d = s->config.directory;
+    const Fly__V1__CopyReply own = describe_copy(s);
+
+    c->count = 1;
+    c->peers[0] = (struct canvass_peer){.slice = s->config.tag, .node = s->config.node};
+    take_answer(c, 0, &own);
+    for (uint32_t i = 0; i < d->member_count; i++) {
+        if (seats_count(&d->members[i])) {
+            add_slice(s, c, d->members[i].credential.slice_tag, now_ms);
+        }
+    }
+    for (uint32_t i = 0; i < seen_count(s->config.seen); i++) {
+        add_slice(s, c, seen_at(s->config.seen, i)->tag, now_ms);
+    }
+    for (uint32_t i = 0; i < agreed->count; i++) {
+        add_slice(s, c, agreed->slices[i].tag, now_ms);
+    }
+}

@@ -1,0 +1,17 @@
+/*
+ * era_file - STATE/etcd/era, the highest era that this node has heard of. It keeps the node away
+ * from a store that was given up, even if no member of the later store runs. The first era needs no
+ * file. Shell.
+ */
+#ifndef FLY_NODE_CLUSTER_MANAGED_ETCD_ERA_FILE_H
+#define FLY_NODE_CLUSTER_MANAGED_ETCD_ERA_FILE_H
+
+#include <stdint.h>
+
+#include "node/statedir/folder.h"
+
+/* 0: there is no file, or it is unreadable. */
+uint32_t era_file_read(const struct folder *etcd);
+enum fly_status era_file_write(const struct folder *etcd, uint32_t era, struct fly_error *error);
+
+#endif

@@ -1,0 +1,262 @@
+#include "node/loop/node_handover.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "fly/v1/council.pb-c.h"
+#include "node/admin/ledger_sync.h"
+#include "node/cluster/managed_etcd/choice.h"
+#include "node/cluster_file/cluster_file.h"
+#include "node/loop/node_parts.h"
+#include "node/server/handler.h"
+#include "proto/base/log.h"
+#include "proto/model/software.h"
+
+enum {
+    HANDOVER_MS = 15000, /* calls wait at most so long for one stop or start */
+    GOSSIP_MS = 2000,    /* until an edge has heard of a stop */
+    ANSWER_MS = 1000,    /* of a call's time remain, for an answer that names the absent peer */
+    RETRY_MS = 100,
+    WAITING_MS = 5000, /* without a store, before a peer logs that it waits */
+};
+
+static char repeat_mark;
+
+static bool has_flag(const struct gossip_member *m, unsigned flag)
+{
+    return (m->meta.store_flags & flag) != 0;
+}
+
+static bool has_file(const struct node *n)
+{
+    return cluster_file_get(n->front).count > 0;
+}
+
+/* --- the choice --- */
+
+static void follow_choice(struct node *n)
+{
+    struct node_handover *h = &n->handover;
+    struct fly_error error;
+
+    if (!h->is_read) {
+        h->is_read = true;
+        h->is_chosen = folder_has(&n->identity.folder, HANDOVER_FILE);
+    }
+    for (uint32_t i = 0; i < n->directory.member_count && !h->is_chosen; i++) {
+        h->is_chosen = has_flag(&n->directory.members[i], GOSSIP_STORE_HANDOVER_CHOSEN);
+        if (h->is_chosen &&
+            folder_write(&n->identity.folder, HANDOVER_FILE, "", 0, &error) != FLY_OK) {
+            fly_log_warn("council.refused", F_STR("error", error.text));
+        }
+    }
+    h->announces = h->is_chosen && n->seating != NULL && has_file(n) &&
+                   front_older_than(n->front, SOFTWARE_ANNOUNCED_STOPS) == NULL;
+    if (n->seating != NULL) {
+        seating_announce_stops(n->seating, h->announces);
+    }
+}
+
+void node_handover_tell(const struct node *n, struct gossip_meta *meta)
+{
+    const bool hands_over = n->handover.announces && meta->logs_together;
+
+    meta->store_flags |= (n->handover.is_chosen ? GOSSIP_STORE_HANDOVER_CHOSEN : 0) |
+                         (has_file(n) ? GOSSIP_STORE_HAS_FILE : 0) |
+                         (hands_over ? GOSSIP_STORE_HANDS_OVER : 0) |
+                         (hands_over && n->phase != SERVING ? GOSSIP_STORE_IN_TRANSIT : 0);
+}
+
+static void name_condition(const struct node *n, char out[static REFUSAL_TEXT_SIZE])
+{
+    const struct gossip_member *older = front_older_than(n->front, SOFTWARE_ANNOUNCED_STOPS);
+    bool file = false;
+    bool store = false;
+
+    for (uint32_t i = 0; i < n->directory.member_count; i++) {
+        file |= has_flag(&n->directory.members[i], GOSSIP_STORE_HAS_FILE);
+        store |= n->directory.members[i].meta.logs_together;
+    }
+    if (older != NULL) {
+        (void)snprintf(out, REFUSAL_TEXT_SIZE, "%s is upgraded", older->credential.name);
+    } else {
+        (void)fly_copy_string(out, REFUSAL_TEXT_SIZE,
+                              !file    ? "the cluster has a machines file"
+                              : !store ? "the peers replicate their slices in their own etcd"
+                                       : "");
+    }
+}
+
+void node_handover_choose(struct front *f, const struct front_request *in)
+{
+    struct node *n = f->config.agent_user;
+    Fly__V1__HandoverReply reply = FLY__V1__HANDOVER_REPLY__INIT;
+    char awaits[REFUSAL_TEXT_SIZE];
+    struct fly_error error;
+
+    if (folder_write(&n->identity.folder, HANDOVER_FILE, "", 0, &error) != FLY_OK) {
+        front_turn_away(in->call, error.status, FLY__V1__REASON__REASON_NONE, true,
+                        "send the command to another node with --addr", "%s", error.text);
+        return;
+    }
+    n->handover.is_read = n->handover.is_chosen = true;
+    n->look_ms = 0;
+    name_condition(n, awaits);
+    reply.awaits = awaits;
+    rpc_call_reply(in->call, &reply.base);
+}
+
+/* --- a peer that waits --- */
+
+static void warn_of_wait(struct node *n, int64_t now_ms)
+{
+    struct node_handover *h = &n->handover;
+    char missing[MISSING_TEXT_SIZE] = "";
+    char summary[SEATING_SUMMARY_SIZE];
+
+    if (n->seating == NULL || n->phase != STARTING || n->gossip == NULL || h->has_warned ||
+        !host_shares(n->host) || now_ms - n->began_ms < WAITING_MS) {
+        return;
+    }
+    missing_text(&n->forgotten_members, n->peers, &n->directory, n->keys.store, missing);
+    if (seating_summary(&n->directory, missing, summary).state == STORE_STATE(UNAVAILABLE)) {
+        h->has_warned = true;
+        fly_log_warn("store.waiting", F_STR("reason", summary),
+                     F_STR("hint", "this peer waits for the other peers; if they are permanently "
+                                   "lost, run `flyrpc cluster store rescue`"));
+    }
+}
+
+/* --- calls that wait --- */
+
+static void watch_transits(struct node *n, int64_t now_ms)
+{
+    struct node_handover *h = &n->handover;
+    uint64_t transits = 0;
+
+    for (uint32_t i = 0; i < n->directory.member_count; i++) {
+        const struct gossip_member *m = &n->directory.members[i];
+        if (m->state == GOSSIP_ALIVE && has_flag(m, GOSSIP_STORE_IN_TRANSIT)) {
+            transits += fly_load_u64(m->credential.id.bytes) + m->generation + n->directory.moves;
+        }
+    }
+    if (transits != h->transits && transits != 0) {
+        h->until_ms = now_ms + HANDOVER_MS;
+    }
+    h->transits = transits;
+}
+
+void node_handover_look(struct node *n, int64_t now_ms)
+{
+    follow_choice(n);
+    watch_transits(n, now_ms);
+    warn_of_wait(n, now_ms);
+}
+
+static bool has_listed_machine(const struct node *n, uint32_t slice)
+{
+    struct catalog_machine m;
+
+    for (uint64_t at = 0; catalog_machine_next(n->catalog, slice, &at, &m);) {
+        if ((ledger_flags(front_ledger(n->front), slice, m.name) & LEDGER_OF_CLUSTER) != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Whether a peer that announces its stops should be leading the slice, or is handing it over. */
+static bool is_expected(const struct node *n, uint32_t slice)
+{
+    const struct gossip_member *owner = directory_owner(&n->directory, slice);
+
+    return owner != NULL && has_flag(owner, GOSSIP_STORE_HANDS_OVER) &&
+           (owner->state == GOSSIP_ALIVE || owner->state == GOSSIP_LEFT);
+}
+
+static bool is_in_flux(const struct node *n, const struct stream *st, bool has_majority)
+{
+    const struct gossip_member *leader = directory_leader(&n->directory, st->tag);
+    struct catalog_slice_state state = {.placeable = false};
+
+    if (st->forgotten || !is_expected(n, st->tag)) {
+        return false;
+    }
+    (void)catalog_slice_read(n->catalog, st->tag, &state);
+    if (leader == NULL || !leader->meta.serving || state.changing) {
+        return true;
+    }
+    /* A stand-in offers only the file's machines, and only once most peers have confirmed it. */
+    return !catalog_slice_reachable(n->catalog, st->tag) &&
+           (leader->credential.slice_tag == st->tag ||
+            (has_majority && has_listed_machine(n, st->tag)));
+}
+
+/* The peers that announce their stops, and those of them that serve. */
+static uint32_t count_peers(const struct directory *d, uint32_t *serving)
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < d->member_count; i++) {
+        if (has_flag(&d->members[i], GOSSIP_STORE_HANDS_OVER)) {
+            count++;
+            *serving += directory_serves(&d->members[i]);
+        }
+    }
+    return count;
+}
+
+/* Only the users' calls about machines and VMs wait, and never for all of their time. */
+static bool may_wait(const struct node *n, const struct rpc_call *call, int64_t now_ms)
+{
+    static const char service[] = "fly.v1.Edge/";
+    const struct rpc_method *method = rpc_call_method(call);
+    const struct peer *peer = rpc_call_peer(call);
+    const int64_t deadline_ms = rpc_call_deadline_ms(call);
+
+    return n->phase == SERVING && peer != NULL && peer->kind == PEER_USER &&
+           (method->flags & (RPC_STREAM | RPC_CLIENT_STREAM)) == 0 &&
+           strncmp(method->name, service, sizeof service - 1) == 0 &&
+           (deadline_ms == 0 || now_ms < deadline_ms - ANSWER_MS);
+}
+
+bool node_handover_delays(const struct node *n, const struct rpc_call *call, int64_t now_ms)
+{
+    uint32_t serving = 0;
+
+    if (now_ms >= n->handover.until_ms || !may_wait(n, call, now_ms)) {
+        return false;
+    }
+    const uint32_t peers = count_peers(&n->directory, &serving);
+    for (uint32_t i = 0; serving > 0 && i < streams_count(n->streams); i++) {
+        if (is_in_flux(n, streams_at(n->streams, i), serving > 1 && 2 * serving > peers)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool node_handover_retries(void *user, struct rpc_call *call, uint32_t slice)
+{
+    struct node *n = user;
+    struct node_handover *h = &n->handover;
+    const int64_t now_ms = host_now().boot_ms;
+
+    if (!may_wait(n, call, now_ms) || !is_expected(n, slice)) {
+        return false;
+    }
+    /* A peer refuses calls before gossip has told of its stop. */
+    if (now_ms >= h->until_ms && now_ms >= h->doubt_until_ms + HANDOVER_MS) {
+        h->doubt_until_ms = now_ms + GOSSIP_MS;
+    }
+    if (now_ms >= h->until_ms && now_ms >= h->doubt_until_ms) {
+        return false;
+    }
+    rpc_call_set_user(call, &repeat_mark);
+    return deferred_add(&n->deferred, call, now_ms + RETRY_MS);
+}
+
+bool node_handover_repeats(const struct rpc_call *call)
+{
+    return rpc_call_user(call) == &repeat_mark;
+}
