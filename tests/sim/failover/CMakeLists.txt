@@ -12,8 +12,10 @@ else()
     set_tests_properties(sim.failover PROPERTIES LABELS sim)
     fly_test(NAME sim.failover_sweep COMMAND sim_failover --seed 81 --seeds 520)
     fly_test(NAME sim.failover_sync COMMAND sim_failover --sync --seeds 350)
+    fly_test(NAME sim.failover_stops COMMAND sim_failover --stops --seeds 400)
     fly_test(NAME sim.failover_mutants # the runner builds by itself
         COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/mutants/run ${CMAKE_CURRENT_BINARY_DIR}/mutants NEEDS sim_failover)
     set_tests_properties(sim.failover_mutants PROPERTIES ENVIRONMENT FLY_BUILD=${CMAKE_BINARY_DIR})
-    set_tests_properties(sim.failover_sweep sim.failover_sync sim.failover_mutants PROPERTIES LABELS "sim;slow")
+    set_tests_properties(sim.failover_sweep sim.failover_sync sim.failover_stops sim.failover_mutants
+        PROPERTIES LABELS "sim;slow")
 endif()

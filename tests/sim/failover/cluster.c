@@ -26,7 +26,9 @@ void check(const struct world *w, bool ok, const char *format, ...)
     (void)vfprintf(stderr, format, arguments);
     va_end(arguments);
     (void)fprintf(stderr, "\nsim_failover --seed %" PRIu64 "%s\n", w->seed,
-                  w->wants_sync ? " --sync" : "");
+                  w->wants_sync                              ? " --sync"
+                  : ((const struct cluster *)w)->plays_stops ? " --stops"
+                                                             : "");
     _Exit(EXIT_FAILURE);
 }
 
@@ -130,7 +132,7 @@ bool quorate(const struct cluster *c, int node)
         voters += !m->learns;
         reached += !m->learns && member_runs(c, m) && connected(c, node, m->node.bytes[0]);
     }
-    return 2 * reached > voters && c->w.now_ms >= c->election_ms &&
+    return 2 * reached > voters && !is_behind(c, node) && c->w.now_ms >= c->election_ms &&
            c->w.now_ms >= c->peers[node].redial_ms;
 }
 

@@ -59,6 +59,9 @@ struct memory {
     int64_t evacuating_ms; /* 0: its host is not shutting down */
     int64_t records_ms;    /* when one of its records last changed */
     struct app_timers timers[APPS];
+    /* The successor's search for a store, with an entry for each node but the first: */
+    int64_t search_ms; /* when it ends; 0: none is under way */
+    struct council_copy copies[HOSTS_MAX - 1];
 };
 
 struct sim_vm {
@@ -94,13 +97,20 @@ struct peer {
     int64_t silence_ms;   /* after which the others declare it dead */
     uint16_t choice;
     uint32_t seat;
-    int64_t seated_ms; /* when its etcd member started */
+    int64_t seated_ms;  /* when its etcd member started */
+    uint32_t last_seat; /* whose data it has */
+    uint64_t commit;    /* of that data */
+    uint32_t era;       /* the highest that it has heard of */
+    bool founded;
+    int64_t told_ms; /* it knows of no forgotten slice before this time */
     const Fly__V1__App *records[APPS];
     struct memory m;
     /* its slice: */
     bool shares;
     bool forgotten;
     int leader;
+    uint64_t term;
+    uint64_t former_term; /* in the former store */
     int64_t led_ms;
     int64_t proved_ms;
     struct sim_vm vms[VMS_MAX];
@@ -110,7 +120,16 @@ struct peer {
 struct tally {
     uint64_t episodes, kept, shrunk, inherited, homes, suspensions, successions, stand_ins,
         roots_lost, replacements, waits, sick_failovers, survivals, refusals, firewalls, late_boots,
-        unsteady_primaries, unfit_standbys, failbacks, dead_links, withdrawals;
+        unsteady_primaries, unfit_standbys, failbacks, dead_links, withdrawals, handovers,
+        lone_peers, rescues, former_members, returns, second_foundings, stores_found;
+};
+
+/* What a rescue or a second founder has left behind. Nodes that know no later era still use it. */
+struct former_store {
+    struct council_member members[COUNCIL_SEATS_MAX + 1];
+    size_t member_count;
+    uint32_t era;
+    bool was_rescued;
 };
 
 /* By sender and receiver. A rule for TCP stops the connections that the sender opens. */
@@ -135,6 +154,11 @@ struct cluster {
     int64_t members_ms;  /* when they last changed */
     int64_t election_ms; /* etcd has no leader before */
     uint32_t serial;
+    uint32_t era;
+    uint64_t commit;
+    struct former_store former;
+    bool plays_stops;
+    bool announces; /* stops are announced crashes */
     bool has[APPS];
     const Fly__V1__App *stored[APPS];           /* in etcd */
     const Fly__V1__App *versions[VERSIONS_MAX]; /* of the shop, by the id of a struct record */
@@ -181,6 +205,19 @@ void gossip_turn(struct cluster *c, int node);
  * forgotten; NULL: none. */
 const struct rumor *gossip_root(const struct cluster *c, int node);
 
+/* --- eras.c --- */
+
+bool knows_losses(const struct cluster *c, int node);
+/* Whether the node has not heard of the current store. */
+bool is_behind(const struct cluster *c, int node);
+/* Exchanges the current and the former store. */
+void swap_stores(struct cluster *c);
+/* The node follows the era. If `may_found`, it takes the successor's next step. */
+void eras_turn(struct cluster *c, int node, bool may_found);
+/* `flyrpc cluster store rescue`. */
+void rescue_store(struct cluster *c, int node);
+void check_stores(struct cluster *c);
+
 /* --- seats.c --- */
 
 void seats_turn(struct cluster *c, int node);
@@ -225,6 +262,8 @@ bool is_protected(const struct cluster *c);
 void start_node(struct cluster *c, int node);
 void tick(struct cluster *c);
 void stop_node(struct cluster *c, int node, bool halts);
+/* An orderly shutdown, which has ended when this returns. */
+void shut_down(struct cluster *c, int node);
 void wait_ms(struct cluster *c, int64_t ms);
 /* One to four events, which may overlap, and then the recovery from them. */
 void play_episode(struct cluster *c);
@@ -248,6 +287,15 @@ void play_network_fault(struct cluster *c);
 /* A standby that cannot run the shop, a dead link between two hosts, or a link that is down for
  * less than the takeover time. */
 void play_doubtful_takeover(struct cluster *c);
+
+/* --- stops.c --- */
+
+/* Each node is off for a while, one after the other. */
+void play_rolling_stops(struct cluster *c);
+/* All nodes stop. If `loses_last`, the others start without the last one, which returns later. */
+void play_full_stop(struct cluster *c, bool loses_last);
+/* The first node is lost at about the time when it founds the store. Begins with a new cluster. */
+void play_lost_founder(struct cluster *c);
 
 /* --- timing.c --- */
 

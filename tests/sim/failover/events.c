@@ -134,6 +134,7 @@ void tick(struct cluster *c)
         replicas_run(c, i);
     }
     check_apps(c);
+    check_stores(c);
     c->w.now_ms += TICK_MS;
 }
 
@@ -239,6 +240,14 @@ static void happen(struct cluster *c, enum event event, int node)
     }
     if (event == REMOVE && c->w.count < HOSTS_MAX) {
         remove_host(c, node);
+    }
+}
+
+void shut_down(struct cluster *c, int node)
+{
+    happen(c, SHUT_DOWN, node);
+    while (c->peers[node].m.phase != OFF) {
+        tick(c);
     }
 }
 

@@ -103,7 +103,7 @@ void gossip_turn(struct cluster *c, int node)
         } else if (i == node || chance(c, 500) || c->w.now_ms > r->heard_ms + 300) {
             hear(c, r, i);
         }
-        r->node.forgotten = c->peers[i].forgotten;
+        r->node.forgotten = c->peers[i].forgotten && knows_losses(c, node);
         r->served_ms = r->serving ? c->w.now_ms : r->served_ms;
         if (r->known && !r->node.left) {
             mandate_count(&census, &(struct mandate_peer){.slice = (uint32_t)i + 1,

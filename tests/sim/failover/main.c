@@ -1,8 +1,8 @@
 /*
- * sim_failover [--seed FIRST] [--seeds COUNT] [--sync] [--verbose] - etcd's membership, leases and
- * the app reconciler together, through overlapping restarts, upgrades, shutdowns, removals, crashes
- * and partitions, firewalls for UDP or TCP, blackouts, failed, full and slow disks, dead links, and
- * slow, cordoned and full hosts.
+ * sim_failover [--seed FIRST] [--seeds COUNT] [--sync] [--stops] [--verbose] - etcd's membership,
+ * leases and the app reconciler together, through overlapping restarts, upgrades, shutdowns,
+ * removals, crashes and partitions, firewalls for UDP or TCP, blackouts, failed, full and slow
+ * disks, dead links, and slow, cordoned and full hosts.
  *
  * Safety: a volume has one writer, a replica with a lease runs once, orderly events lose no write,
  * and a failover loses at most the bound and the lease, and says so. Availability: no healthy host
@@ -12,6 +12,10 @@
  * One dead link never takes the role from a primary that keeps its quorum.
  *
  * With --sync, the shop's standby is synchronous, and no failover loses a synced write.
+ *
+ * With --stops, a stop is an announced crash, the last node to stop is lost, and so is the first
+ * node before it has a store. The remaining nodes never have two stores, and no slice has two
+ * leaders.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -114,6 +118,19 @@ static void protect(struct cluster *c)
     check(&c->w, entry_of(c->stored[SHOP]) != NULL, "the shop has no standby");
 }
 
+/* Without apps, because a rescue may lose their records. */
+static void play_stops(struct cluster *c)
+{
+    play_rolling_stops(c);
+    play_episode(c);
+    play_full_stop(c, false);
+    if (c->era == 1) { /* the model has one former store */
+        c->announces = c->w.seed % 3 != 0;
+        play_full_stop(c, true);
+        play_episode(c);
+    }
+}
+
 static void run(struct cluster *c)
 {
     fly_rng_seed(&c->w.rng, c->w.seed);
@@ -123,6 +140,7 @@ static void run(struct cluster *c)
     c->max_loss_ms = c->w.seed % 7 == 1 ? 6 * SECOND : c->w.seed % 7 == 2 ? 90 * SECOND : 0;
     c->w.has_old_nodes = c->w.seed % 14 == 3 && c->is_whole && !c->w.wants_sync;
     c->w.takeover_s = c->w.wants_sync && c->w.seed % 5 == 4 ? FAILOVER_S / 2 : 0;
+    c->era = 1;
     c->rotation = (unsigned)between(c, 0, HOSTS_MAX - 1);
     c->w.stored = record_of(c, NULL);
     for (int i = 0; i < HOSTS_MAX; i++) {
@@ -133,7 +151,14 @@ static void run(struct cluster *c)
     for (int i = 0; i < (int)c->w.count; i++) {
         start_node(c, i);
     }
+    if (c->announces && c->w.seed % 2 == 1) {
+        play_lost_founder(c);
+    }
     await_protection(c);
+    if (c->announces && c->w.seed % 8 != 6) {
+        play_stops(c);
+        return;
+    }
     if (c->w.seed % 5 != 0 || c->w.wants_sync) {
         deploy(c, SHOP);
         protect(c);
@@ -189,6 +214,18 @@ static bool report(uint64_t seeds, const struct counts *n, const struct tally *t
            t->replacements > 0 && t->roots_lost > 0;
 }
 
+static bool report_stops(uint64_t seeds, const struct tally *t)
+{
+    (void)printf("%" PRIu64 " seeds: %" PRIu64 " handovers, %" PRIu64
+                 " last peers that served, %" PRIu64 " rescues, %" PRIu64
+                 " of them from a former member, %" PRIu64 " returns with a store, %" PRIu64
+                 " second foundings, %" PRIu64 " searches that found a store\n",
+                 seeds, t->handovers, t->lone_peers, t->rescues, t->former_members, t->returns,
+                 t->second_foundings, t->stores_found);
+    return t->handovers > 0 && t->lone_peers > 0 && t->former_members > 0 && t->returns > 0 &&
+           t->second_foundings > 0 && t->stores_found > 0;
+}
+
 int main(int argc, char **argv)
 {
     static struct cluster cluster;
@@ -196,6 +233,7 @@ int main(int argc, char **argv)
     uint64_t seeds = 1;
     bool verbose = false;
     bool sync = false;
+    bool stops = false;
     struct counts counts = {0};
     struct tally tally = {0};
 
@@ -205,10 +243,13 @@ int main(int argc, char **argv)
             verbose = true;
         } else if (strcmp(argv[i], "--sync") == 0) {
             sync = true;
+        } else if (strcmp(argv[i], "--stops") == 0) {
+            stops = true;
         } else if (i + 1 < argc && (is_seed || strcmp(argv[i], "--seeds") == 0)) {
             *(is_seed ? &first : &seeds) = strtoull(argv[++i], NULL, 10);
         } else {
-            (void)fputs("usage: sim_failover [--seed FIRST] [--seeds COUNT] [--sync] [--verbose]\n",
+            (void)fputs("usage: sim_failover [--seed FIRST] [--seeds COUNT] [--sync] [--stops] "
+                        "[--verbose]\n",
                         stderr);
             return 64;
         }
@@ -220,11 +261,13 @@ int main(int argc, char **argv)
         cluster.w.seed = first + i;
         cluster.w.counts = &counts;
         cluster.w.wants_sync = sync;
+        cluster.plays_stops = cluster.announces = stops;
         cluster.verbose = verbose;
         cluster.arena = fly_arena_over(memory, ARENA_BYTES);
         cluster.tally = &tally;
         run(&cluster);
     }
     free(memory);
-    return report(seeds, &counts, &tally) || seeds < COVERING_SEEDS ? 0 : 1;
+    const bool covers = stops ? report_stops(seeds, &tally) : report(seeds, &counts, &tally);
+    return covers || seeds < COVERING_SEEDS ? 0 : 1;
 }

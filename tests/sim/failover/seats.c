@@ -48,7 +48,8 @@ static struct council_view look(const struct cluster *c, int node)
                              .began_ms = m->began_ms,
                              .strange_ms =
                                  c->members_ms > m->began_ms ? c->members_ms : m->began_ms,
-                             .leases = leases_of(c, node)};
+                             .leases = leases_of(c, node),
+                             .announces = c->announces && m->together && !m->is_old};
 
     v.root_is_orphan =
         c->peers[0].shares && !m->is_old && node != 0 &&
@@ -70,13 +71,20 @@ static void sit(struct cluster *c, int node, uint32_t seat)
 {
     c->peers[node].seat = seat;
     c->peers[node].seated_ms = c->w.now_ms;
+    if (seat != 0) {
+        c->peers[node].last_seat = seat;
+        c->peers[node].commit = 0;
+    }
 }
 
 static void add_member(struct cluster *c, int node, bool learns)
 {
     c->serial++;
-    c->members[c->member_count++] = (struct council_member){
-        .id = c->serial, .node = id_of(node), .seat = c->serial, .learns = learns};
+    c->members[c->member_count++] =
+        (struct council_member){.id = c->serial,
+                                .node = id_of(node),
+                                .seat = c->era << COUNCIL_ERA_SHIFT | c->serial,
+                                .learns = learns};
 }
 
 /* etcd refuses to remove a running voter unless a majority of the others has been healthy. */
@@ -110,15 +118,19 @@ static void act(struct cluster *c, int node, struct council_step step)
                                           : node;
 
     if (step.act == COUNCIL_SEATS || step.act == COUNCIL_UNSEATS) {
-        if (connected(c, node, other)) {
-            sit(c, other, step.act == COUNCIL_SEATS && step.member != NULL ? step.member->seat : 0);
+        const uint32_t seat =
+            step.act == COUNCIL_SEATS && step.member != NULL ? step.member->seat : 0;
+        const bool is_lost = c->peers[node].forgotten && knows_losses(c, other);
+        if (connected(c, node, other) && council_obeys(c->peers[other].era, seat, is_lost)) {
+            sit(c, other, seat);
             trace(c, "n%d %s n%d", node, names[step.act], other);
         }
         return;
     }
-    if (step.act == COUNCIL_FOUNDS) {
+    if (step.act == COUNCIL_FOUNDS && node == 0 && !c->peers[node].founded) {
         add_member(c, node, false);
-        sit(c, node, c->serial);
+        sit(c, node, c->members[0].seat);
+        c->peers[node].founded = true;
     } else if (step.act == COUNCIL_ADDS && quorate(c, node)) {
         add_member(c, other, true);
     } else if (step.act == COUNCIL_PROMOTES && quorate(c, node) && member_runs(c, step.member)) {
@@ -150,6 +162,19 @@ static void decide(struct cluster *c, int node)
     m->suspends = council_suspends(&v);
     m->step_ms = c->w.now_ms + SECOND;
     act(c, node, next);
+}
+
+static void decide_in_own_era(struct cluster *c, int node)
+{
+    const bool swaps = is_behind(c, node);
+
+    if (swaps) {
+        swap_stores(c);
+    }
+    decide(c, node);
+    if (swaps) {
+        swap_stores(c);
+    }
 }
 
 static void share(struct cluster *c, int node, bool together)
@@ -204,7 +229,10 @@ void seats_turn(struct cluster *c, int node)
     const struct rumor *root = gossip_root(c, node);
 
     follow_choice(c, node);
-    const bool acts = c->peers[0].forgotten && root == &m->rumors[node];
+    const struct council_view view = look(c, node);
+    eras_turn(c, node, council_may_found(&view));
+    const bool acts = c->peers[0].forgotten && root == &m->rumors[node] && knows_losses(c, node);
+    const bool is_unaware = node == 0 && c->peers[0].forgotten && !knows_losses(c, node);
     if ((node == 0 || acts) && !m->together && m->phase != LEAVING) {
         const struct council_view v = look(c, node);
         m->together = council_inherits(&v);
@@ -213,9 +241,9 @@ void seats_turn(struct cluster *c, int node)
     if (m->phase != SERVING) {
         return;
     }
-    if ((c->peers[0].leader == node || acts) && !m->in_minority) {
+    if ((c->peers[0].leader == node || acts || is_unaware) && !m->in_minority) {
         if (c->w.now_ms >= m->step_ms) {
-            decide(c, node);
+            decide_in_own_era(c, node);
         }
     } else if (root != NULL) {
         m->suspends = root->suspends;
@@ -299,6 +327,7 @@ void slice_turn(struct cluster *c, int host)
         return;
     }
     p->leader = node;
+    p->term = (p->term > council_term_floor(c->era) ? p->term : council_term_floor(c->era)) + 1;
     p->led_ms = c->w.now_ms;
     for (int app = 0; app < APPS; app++) {
         merge_record(c, node, app, p->shares ? c->stored[app] : NULL);

@@ -1,0 +1,137 @@
+/* stops - orderly stops, and the loss of the last node to stop or of the first one to start. */
+#include "tests/sim/failover/cluster.h"
+
+enum { HANDED_OVER_MS = 8000, STEADY_MS = 12000, FOUNDING_MS = 60000, PATIENCE_MS = 150000 };
+
+static bool is_led(const struct cluster *c, int slice)
+{
+    return c->peers[slice].leader != NOBODY && quorate(c, c->peers[slice].leader);
+}
+
+void play_rolling_stops(struct cluster *c)
+{
+    const int first = between(c, 0, (int)c->w.count - 1);
+
+    for (int i = 0; i < (int)c->w.count; i++) {
+        const int node = (first + i) % (int)c->w.count;
+        if (!c->peers[node].member) {
+            continue;
+        }
+        shut_down(c, node);
+        wait_ms(c, HANDED_OVER_MS);
+        for (const int64_t until_ms = c->w.now_ms + between(c, 1, 100) * (int64_t)SECOND;
+             c->w.now_ms < until_ms; tick(c)) {
+            check(&c->w, is_led(c, node), "n%d is off, and nobody serves its slice", node);
+        }
+        c->tally->handovers++;
+        await_protection(c);
+    }
+}
+
+/* Returns the last node. It must serve if the others have given etcd time between their stops. */
+static int stop_all(struct cluster *c)
+{
+    const bool is_hasty = chance(c, 300);
+    int order[HOSTS_MAX] = {0};
+    int count = 0;
+
+    for (int i = 0; i < (int)c->w.count; i++) {
+        if (c->peers[i].member) {
+            const int place = between(c, 0, count);
+            order[count++] = order[place];
+            order[place] = i;
+        }
+    }
+    const int last = order[count - 1];
+    for (int i = 0; i < count - 1; i++) {
+        shut_down(c, order[i]);
+        wait_ms(c, is_hasty ? between(c, 0, 2 * SECOND) : between(c, STEADY_MS, 50 * SECOND));
+    }
+    if (!is_hasty) {
+        check(&c->w, c->peers[last].leader == last, "n%d is the last, and does not serve", last);
+        c->tally->lone_peers++;
+    }
+    shut_down(c, last);
+    return last;
+}
+
+static bool any_is_quorate(const struct cluster *c)
+{
+    for (int i = 0; i < (int)c->w.count; i++) {
+        if (quorate(c, i)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void play_full_stop(struct cluster *c, bool loses_last)
+{
+    const int last = stop_all(c);
+    int survivor = NOBODY;
+
+    for (int i = 0; i < (int)c->w.count && loses_last; i++) {
+        if (i != last && c->peers[i].member) {
+            start_node(c, i);
+            survivor = survivor == NOBODY || chance(c, 500) ? i : survivor;
+        }
+    }
+    if (loses_last) {
+        wait_ms(c, 20 * SECOND);
+        if (!any_is_quorate(c)) {
+            rescue_store(c, survivor);
+        }
+        wait_ms(c, 30 * SECOND);
+        for (int i = 0; i < (int)c->w.count; i++) {
+            check(&c->w, i == last || !c->peers[i].member || c->peers[i].leader == i,
+                  "n%d does not serve after the rescue", i);
+        }
+        start_node(c, last);
+        c->peers[last].isolated = chance(c, 500);
+        wait_ms(c, between(c, 2, 20) * (int64_t)SECOND);
+    }
+    await_protection(c);
+}
+
+static void join_spare(struct cluster *c)
+{
+    start_node(c, (int)c->w.count++);
+}
+
+/* The first node may only be cut off, and go on as if nothing had happened. */
+void play_lost_founder(struct cluster *c)
+{
+    struct peer *first = &c->peers[0];
+
+    wait_ms(c, FOUNDING_MS + between(c, -2 * SECOND, 5 * SECOND));
+    if (first->m.together) {
+        return;
+    }
+    trace(c, "== n0 is cut off, and its slice is forgotten");
+    first->isolated = true;
+    wait_ms(c, 10 * SECOND);
+    first->forgotten = true;
+    first->told_ms = INT64_MAX;
+    join_spare(c);
+    for (int i = 1; i < HOSTS_MAX; i++) {
+        c->peers[i].told_ms = c->w.now_ms + (chance(c, 200) ? between(c, 0, 80 * SECOND) : 0);
+    }
+    if (chance(c, 700)) { /* at about the time when the successor searches */
+        wait_ms(c, FOUNDING_MS + between(c, -8 * SECOND, 6 * SECOND));
+        trace(c, "== n0 is back");
+        first->isolated = false;
+        first->told_ms = c->w.now_ms + between(c, 0, 20 * SECOND);
+    }
+    wait_ms(c, PATIENCE_MS);
+    stop_node(c, 0, true);
+    first->member = false;
+    wait_ms(c, PATIENCE_MS);
+    if (!any_is_quorate(c)) {
+        bool has_copy = false;
+        for (int i = 1; i < HOSTS_MAX; i++) {
+            has_copy = has_copy || c->peers[i].last_seat != 0;
+        }
+        check(&c->w, has_copy && c->era == 1, "no store can exist, and the successor founds none");
+        rescue_store(c, between(c, 1, HOSTS_MAX - 1));
+    }
+}
