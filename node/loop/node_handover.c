@@ -166,20 +166,22 @@ static bool has_listed_machine(const struct node *n, uint32_t slice)
 }
 
 /* Whether a peer that announces its stops should be leading the slice, or is handing it over. */
-static bool is_expected(const struct node *n, uint32_t slice)
+static bool is_expected(const struct node *n, uint32_t slice, int64_t now_ms)
 {
     const struct gossip_member *owner = directory_owner(&n->directory, slice);
 
     return owner != NULL && has_flag(owner, GOSSIP_STORE_HANDS_OVER) &&
-           (owner->state == GOSSIP_ALIVE || owner->state == GOSSIP_LEFT);
+           (owner->state == GOSSIP_ALIVE ||
+            (owner->state == GOSSIP_LEFT && now_ms - owner->since_ms < HANDOVER_MS));
 }
 
-static bool is_in_flux(const struct node *n, const struct stream *st, bool has_majority)
+static bool is_in_flux(const struct node *n, const struct stream *st, bool has_majority,
+                       int64_t now_ms)
 {
     const struct gossip_member *leader = directory_leader(&n->directory, st->tag);
     struct catalog_slice_state state = {.placeable = false};
 
-    if (st->forgotten || !is_expected(n, st->tag)) {
+    if (st->forgotten || !is_expected(n, st->tag, now_ms)) {
         return false;
     }
     (void)catalog_slice_read(n->catalog, st->tag, &state);
@@ -229,7 +231,7 @@ bool node_handover_delays(const struct node *n, const struct rpc_call *call, int
     }
     const uint32_t peers = count_peers(&n->directory, &serving);
     for (uint32_t i = 0; serving > 0 && i < streams_count(n->streams); i++) {
-        if (is_in_flux(n, streams_at(n->streams, i), serving > 1 && 2 * serving > peers)) {
+        if (is_in_flux(n, streams_at(n->streams, i), serving > 1 && 2 * serving > peers, now_ms)) {
             return true;
         }
     }
@@ -242,7 +244,7 @@ bool node_handover_retries(void *user, struct rpc_call *call, uint32_t slice)
     struct node_handover *h = &n->handover;
     const int64_t now_ms = host_now().boot_ms;
 
-    if (!may_wait(n, call, now_ms) || !is_expected(n, slice)) {
+    if (!may_wait(n, call, now_ms) || !is_expected(n, slice, now_ms)) {
         return false;
     }
     /* A peer refuses calls before gossip has told of its stop. */
