@@ -47,7 +47,7 @@ void label_note_say(struct command *command, const char *labels, const char *whe
     char label[WORD_LIST_WORD_SIZE];
     char condition[FLY_WHERE_SIZE];
     struct fly_error error;
-    bool goes_on = true;
+    bool goes_on = labels[0] != '\0'; /* an empty list has one empty word */
 
     for (const char *at = labels; goes_on && word_list_next(&at, label);) {
         if (!has_condition_on(where, label) && where_parse(label, condition, &error) == FLY_OK) {
