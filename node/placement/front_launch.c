@@ -22,6 +22,7 @@
 #include "node/slice/core/base/limits.h"
 #include "node/slice/failpoint.h"
 #include "node/successor/key_home.h"
+#include "node/vms/replacement.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/base/time.h"
@@ -45,7 +46,7 @@ static uint32_t count_of(const struct rpc_call *call)
                : 0;
 }
 
-static void reply_vm(const struct front *f, struct launch_slot *slot)
+static void reply_vm(struct front *f, struct launch_slot *slot)
 {
     const struct launch_result *result = &slot->launch.result;
     struct vm_place place;
@@ -57,7 +58,11 @@ static void reply_vm(const struct front *f, struct launch_slot *slot)
     reply.vm = &vm.pb;
     reply.replayed = result->replayed;
     reply.tries = result->tries;
-    rpc_call_reply(slot->call, &reply.base);
+    if (result->replayed) {
+        replacement_reply(f, slot->call, &reply.base);
+    } else {
+        rpc_call_reply(slot->call, &reply.base);
+    }
 }
 
 void front_launch_refuse(struct front *f, struct launch_slot *slot, struct refusal *r)

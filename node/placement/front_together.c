@@ -13,6 +13,7 @@
 #include "node/placement/launch.h"
 #include "node/server/handler.h"
 #include "node/server/steps.h"
+#include "node/vms/replacement.h"
 #include "proto/base/check.h"
 
 struct together_run {
@@ -149,7 +150,7 @@ static void undo(struct front *f, struct launch_slot *slot, struct owner_now now
     front_together_undone(f, destroy.ticket, true);
 }
 
-static void reply(const struct front *f, struct launch_slot *slot)
+static void reply(struct front *f, struct launch_slot *slot)
 {
     const struct together_run *run = slot->together;
     const size_t count = run->t.made > 0 ? run->t.made : 1;
@@ -178,7 +179,11 @@ static void reply(const struct front *f, struct launch_slot *slot)
         cancelled.others = pointers + 1;
         cancelled.n_others = run->t.made - 1;
     }
-    rpc_call_reply(slot->call, run->t.cancel ? &cancelled.base : &launched.base);
+    if (run->t.cancel || run->replayed) {
+        replacement_reply(f, slot->call, run->t.cancel ? &cancelled.base : &launched.base);
+    } else {
+        rpc_call_reply(slot->call, &launched.base);
+    }
     free(vms);
     free(places);
     free(pointers);

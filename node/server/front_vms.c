@@ -54,7 +54,7 @@ static bool vm_matches(const struct vm_query *q, const struct slice_record *r)
 {
     return r->kind == RECORD_VM && r->number > q->after &&
            (q->any_state || (q->state != 0 ? r->state == q->state : r->state != VM_DESTROYED)) &&
-           (!q->running || workload_given(&r->workload)) &&
+           (!q->reserved || r->tenure.reserved) && (!q->running || workload_given(&r->workload)) &&
            id_starts_with(r->vm, q->prefix_digits, q->prefix) &&
            front_vm_named(q, r->region, r->machine_name, r->name, r->subject, r->labels);
 }
@@ -177,6 +177,7 @@ void front_tell_vms(struct rpc_call *call, struct owner *owner, const Fly__V1__S
                                    .state = (enum vm_state)q->state,
                                    .any_state = q->any_state,
                                    .running = q->running,
+                                   .reserved = q->reserved,
                                    .prefix_digits = q->prefix_digits,
                                    .prefix = q->prefix,
                                    .after = q->after,

@@ -89,6 +89,7 @@ struct vm_query {
     enum vm_state state; /* 0: all that are not destroyed */
     bool any_state;      /* destroyed ones too */
     bool running;        /* only those with a workload */
+    bool reserved;       /* only reservations */
     const char *machine; /* NULL, empty: any; likewise the next three */
     const char *name_prefix;
     const char *subject;

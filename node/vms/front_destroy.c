@@ -5,8 +5,10 @@
 #include "fly/v1/edge.rpc.h"
 #include "node/admin/front_settings.h"
 #include "node/server/absence.h"
+#include "node/server/forward.h"
 #include "node/server/handler.h"
 #include "node/server/steps.h"
+#include "node/vms/replacement.h"
 #include "node/vms/vm.h"
 #include "proto/base/bytes.h"
 #include "proto/model/vmid.h"
@@ -106,7 +108,7 @@ void front_destroy_release(struct front *f, const struct owner_answer *a, struct
     }
 }
 
-static void reply_vm(const struct front *f, struct rpc_call *call, const struct owner_answer *a)
+static void reply_vm(struct front *f, struct rpc_call *call, const struct owner_answer *a)
 {
     Fly__V1__DestroyReply destroyed = FLY__V1__DESTROY_REPLY__INIT;
     Fly__V1__StatusReply wanted = FLY__V1__STATUS_REPLY__INIT;
@@ -115,18 +117,37 @@ static void reply_vm(const struct front *f, struct rpc_call *call, const struct 
     front_vm_fill(f, &vm, &a->vm);
     destroyed.vm = wanted.vm = &vm.pb;
     destroyed.already = a->replayed;
-    rpc_call_reply(call, rpc_call_method(call) == &rpc_edge_want ? &wanted.base : &destroyed.base);
+    if (rpc_call_method(call) == &rpc_edge_want) {
+        rpc_call_reply(call, &wanted.base);
+    } else if (a->replayed || replacement_may_be_underway(f, &vm.pb)) {
+        replacement_reply(f, call, &destroyed.base);
+    } else {
+        rpc_call_reply(call, &destroyed.base);
+    }
 }
 
-void front_change_refuse(const struct front *f, struct rpc_call *call, const struct owner_answer *a)
+/* False: the request has no whole id. */
+static bool find_id(const struct rpc_call *call, uint64_t *vm)
+{
+    char *const *text = message_field(rpc_call_request(call), "vm", PROTOBUF_C_TYPE_STRING);
+
+    return text != NULL && vmid_parse(*text, vm);
+}
+
+void front_change_refuse(struct front *f, struct rpc_call *call, const struct owner_answer *a)
 {
     bool destroys = rpc_call_method(call) == &rpc_edge_destroy;
     struct refusal r;
+    uint64_t vm = 0;
 
     const struct absence owner = absence_of(f, front_slot_slice(&f->directs, a->ticket));
     if (a->code == OWNER_NOT_FOUND) {
         refusal_set(&r, FLY_NOT_FOUND, FLY__V1__REASON__REASON_NOT_FOUND, false, NULL,
                     "no such VM");
+        if (find_id(call, &vm)) {
+            replacement_refuse(f, call, &r, vm, NULL);
+            return;
+        }
     } else if (a->code == OWNER_UNKNOWN) {
         refusal_set(&r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OUTCOME_UNKNOWN, true,
                     destroys ? "destroying the VM again is safe" : "repeat the request",

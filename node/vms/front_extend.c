@@ -8,6 +8,7 @@
 #include "node/admin/front_settings.h"
 #include "node/server/handler.h"
 #include "node/server/sharing_gate.h"
+#include "node/vms/replacement.h"
 #include "node/vms/vm.h"
 #include "proto/base/time.h"
 #include "proto/model/vmid.h"
@@ -102,14 +103,16 @@ static void refuse_too_long(const struct front *f, struct rpc_call *call, uint64
                  "%s's quota limits a reservation to %s from its start", user->subject, limit);
 }
 
-static void refuse_ended(struct rpc_call *call, const struct vm *vm)
+static void refuse_ended(struct front *f, struct rpc_call *call, const struct vm *vm)
 {
     char id[VMID_TEXT_SIZE];
+    struct refusal r;
 
     vmid_format(vm->id, id);
-    front_refuse(call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_VM_ENDED, false,
-                 "reserve a machine again", "VM %s %s%s, so it cannot be extended", id,
-                 vm->revoked_by[0] != '\0' ? "was destroyed by " : "has ended", vm->revoked_by);
+    refusal_set(&r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_VM_ENDED, false,
+                "reserve a machine again", "VM %s %s%s, so it cannot be extended", id,
+                vm->revoked_by[0] != '\0' ? "was destroyed by " : "has ended", vm->revoked_by);
+    replacement_refuse(f, call, &r, vm->id, vm->subject);
 }
 
 static void answered(struct front *f, struct rpc_call *call, const struct owner_answer *a,
@@ -126,7 +129,7 @@ static void answered(struct front *f, struct rpc_call *call, const struct owner_
     } else if (a->code != OWNER_VM) {
         front_change_refuse(f, call, a);
     } else if (extends && (a->vm.state == VM_DESTROYED || a->vm.revoked_by[0] != '\0')) {
-        refuse_ended(call, &a->vm);
+        refuse_ended(f, call, &a->vm);
     } else {
         front_vm_fill(f, &vm, &a->vm);
         extended.vm = leased.vm = &vm.pb;

@@ -44,6 +44,7 @@ static void answer(struct search *s, struct rpc_call *call)
 
     if (s->reply == NULL) {
         if (last[0] != '\0') {
+            memcpy(s->refusal.replaced_by, last, VMID_TEXT_SIZE);
             (void)snprintf(s->refusal.hint, sizeof s->refusal.hint,
                            "a drain has replaced this VM with %s: use that id", last);
         }

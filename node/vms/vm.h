@@ -19,8 +19,7 @@ bool front_may_destroy(const struct front *f, struct rpc_call *call, struct owne
 void front_change_begin(struct front *f, struct rpc_call *call, struct owner_call *c,
                         struct owner_now now);
 /* Ends such a call, whose answer has no VM. */
-void front_change_refuse(const struct front *f, struct rpc_call *call,
-                         const struct owner_answer *a);
+void front_change_refuse(struct front *f, struct rpc_call *call, const struct owner_answer *a);
 
 void front_query_abandon(struct front *f);
 

@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "client/apps/app_move.h"
+#include "client/cli/cluster_version.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
 #include "client/command/auth/token_edge.h"
@@ -29,6 +30,7 @@
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/model/drain_key.h"
+#include "proto/model/software.h"
 
 enum {
     PAGE_SIZE = 1000,
@@ -50,7 +52,9 @@ struct drain {
     json_t *array;
     size_t stay;
     bool copies_stay;
-    struct session admin; /* the caller's, without the command's limit for all calls together */
+    struct session admin;     /* the caller's, without the command's limit for all calls together */
+    bool launches_for_owners; /* else a node is too old for that, and a launch needs the owner's
+                                 token */
     /* whom the token in use is of */
     char subject[TOKEN_SUBJECT_SIZE];
     char token[TOKEN_TEXT_MAX + 1];
@@ -248,7 +252,8 @@ static void replace_allocation(struct drain *d, const Fly__V1__Vm *vm)
         put(d, vm, NULL, "the edge has returned an invalid id");
         return;
     }
-    if (!speak_for(d, vm->subject)) {
+    spec.owner = d->launches_for_owners ? vm->subject : NULL;
+    if (!d->launches_for_owners && !speak_for(d, vm->subject)) {
         put(d, vm, NULL, no_token);
         return;
     }
@@ -257,7 +262,7 @@ static void replace_allocation(struct drain *d, const Fly__V1__Vm *vm)
         spec.ttl_s = left_ms > 1000 ? (uint32_t)(left_ms / 1000) : 1;
     }
     spec.key = drain_key(id);
-    launching_run(&d->session, &spec, &result);
+    launching_run(d->launches_for_owners ? &d->admin : &d->session, &spec, &result);
     if (result.end != OUTCOME_OK || result.launched == NULL || result.launched->vm == NULL) {
         put(d, vm, NULL, result.failure.message);
     } else if (result.launched->vm->state == FLY__V1__VM_STATE__VM_STATE_DESTROYED &&
@@ -319,6 +324,7 @@ static int move_all(struct drain *d)
     size_t count = 0;
     int code = EXIT_DONE;
 
+    d->launches_for_owners = cluster_version_reaches(d->command, SOFTWARE_SHARING);
     request.machine = (char *)(uintptr_t)(d->slice[0] == '\0' ? d->machine : "");
     request.limit = PAGE_SIZE;
     do {

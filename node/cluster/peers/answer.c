@@ -205,6 +205,7 @@ void refusal_set(struct refusal *r, enum fly_status status, Fly__V1__Reason reas
     r->advice = (struct setting_advice){0};
     r->tags = NULL;
     r->leader[0] = '\0';
+    r->replaced_by[0] = '\0';
     r->slice = 0;
     r->settled = false;
     r->cause = CAUSE(UNSTATED);
@@ -226,6 +227,7 @@ size_t refusal_pack(const struct refusal *r, uint8_t *out, size_t max)
     pb.slice = r->slice;
     pb.settled = r->settled;
     pb.cause = r->cause;
+    pb.replaced_by = (char *)r->replaced_by;
     if (r->advice.setting != NULL) {
         advice.setting = (char *)r->advice.setting;
         advice.value = (char *)r->advice.value;

@@ -62,6 +62,7 @@ struct refusal {
     uint32_t slice;                 /* FOLDER_MISSING */
     bool settled;                   /* of a launch: nothing will ever come of its key */
     Fly__V1__Cause cause;
+    char replaced_by[VMID_TEXT_SIZE]; /* the VM that a drain has launched instead; or empty */
 };
 
 /* Writes a line about a call (NULL: about none) into the log, with the trace that it belongs to, if
