@@ -273,6 +273,7 @@ static bool ask_away(struct front *f, struct query *q, uint32_t tag, struct owne
     request.after = q->what.after;
     request.limit = q->limit - q->count;
     request.any_state = q->what.any_state;
+    request.reserved = q->what.reserved;
     request.machine = q->machine;
     request.name_prefix = q->name_prefix;
     request.subject = q->subject;
@@ -363,6 +364,7 @@ static void front_list(struct front *f, const struct front_request *in)
                     fly_copy_string(q->subject, sizeof q->subject, request->subject) &&
                     fly_copy_string(q->label, sizeof q->label, request->label);
     q->what.state = (enum vm_state)request->state;
+    q->what.reserved = request->reserved;
     q->what.prefix_digits = digits;
     q->what.prefix = prefix;
     uint32_t from = (uint32_t)(request->after >> PLACE_BITS);
