@@ -162,6 +162,7 @@ static void open_etcd(struct host *h)
 
     host_ask_store(h, false);
     h->adoption.knows = true;
+    h->adoption.is_due = false;
     h->adoption.founds = h->state.data != NULL;
     h->reading = h->state.data == NULL;
     h->state = (struct fly_bytes){.size = 0};
@@ -367,7 +368,8 @@ bool host_closes(const struct host *h)
     return !host_log_stuck(&h->log);
 }
 
-void host_reopen(struct host *h)
+/* Closes the log in order to open it in its other place. */
+static void reopen_elsewhere(struct host *h)
 {
     h->switches = true;
     h->move_began_ms = fly_clock_boot_ms();
@@ -389,7 +391,7 @@ void host_share(struct host *h, bool together)
         h->moving_term != 0) {
         return; /* whoever opens it next sees it */
     }
-    host_reopen(h);
+    reopen_elsewhere(h);
 }
 
 void host_read_again(struct host *h)
@@ -480,6 +482,13 @@ static void watch_disk(struct host *h, struct owner_now now)
 void host_turn(struct host *h, struct owner_now now)
 {
     if (h->owner == NULL || !host_log_open(&h->log)) {
+        return;
+    }
+    /* A log that is being opened or moved has no end to compare. */
+    if (h->adoption.is_due && !h->log_closing && !h->dead && h->moving_term == 0 &&
+        owner_ready(h->owner)) {
+        host_adopt_begin(h);
+        reopen_elsewhere(h);
         return;
     }
     downtime_turn(h->downtime, h->owner, now);

@@ -39,13 +39,8 @@ static void on_answer(void *user, uint64_t id, struct fly_bytes reply)
 
     txn_answer_fini(&answer);
     h->adoption.asked_ms = 0;
-    h->adoption.knows = !found;
-    /* A log that is being opened or moved has no end to compare, so the node asks again later. */
-    if (found && h->log.journal != NULL && !h->log_closing && !h->dead && h->moving_term == 0 &&
-        owner_ready(h->owner)) {
-        host_adopt_begin(h);
-        host_reopen(h);
-    }
+    h->adoption.knows = true;
+    h->adoption.is_due = found;
 }
 
 void host_ask_store(struct host *h, bool exists)
@@ -66,7 +61,7 @@ void host_ask_store(struct host *h, bool exists)
 
 bool host_awaits_store(const struct host *h, int64_t patience_ms, int64_t now_ms)
 {
-    return h->adoption.compares ||
+    return h->adoption.is_due || h->adoption.compares ||
            (h->adoption.asked_ms != 0 && now_ms - h->adoption.asked_ms < patience_ms);
 }
 

@@ -18,6 +18,7 @@
 struct host_adoption {
     int64_t asked_ms;           /* when the open question went to etcd; 0: none is open */
     bool knows;                 /* whether etcd has a log of the slice */
+    bool is_due;                /* etcd has one, and the comparison has not begun */
     bool founds;                /* the open log in etcd is to begin with the folder's state */
     bool compares;              /* the log in etcd is open only for the comparison */
     bool is_news;               /* for host_take_adoption */
@@ -101,8 +102,6 @@ void host_adopt_begin(struct host *h);
 bool host_adopts(struct host *h);
 /* In the thread pool: writes the state that etcd had beside the folder. */
 enum fly_status host_keep_stored(const struct host *h, struct fly_error *error);
-/* Closes the log in order to open it in its other place. */
-void host_reopen(struct host *h);
 /* All that was in the log is known, and is told. */
 void host_was_read(struct host *h);
 void host_hand_out(struct host *h);
