@@ -2,7 +2,6 @@
  * owner_lifetime - Extend and Renew, and whether the log may have the formats for sharing machines.
  */
 #include "node/slice/core/leader/owner_parts.h"
-#include "proto/model/workload.h"
 
 /* A renewal that gains less is answered from the lease that the log already has. */
 enum { RENEWAL_GAIN_MIN_MS = 100 };
@@ -72,7 +71,7 @@ void owner_call_lifetime(struct owner *o, const struct owner_call *c, struct own
 
     if (slot == SLICE_NONE) {
         (void)owner_answer_new(o, c->ticket, c->kind, OWNER_NOT_FOUND);
-    } else if (time_s == 0 || time_s > (renews ? FLY_LEASE_MAX_S : WORKLOAD_TTL_MAX_S)) {
+    } else if (time_s == 0 || (renews && time_s > FLY_LEASE_MAX_S)) {
         owner_answer_refused(o, c->ticket, c->kind, FLY_INVALID_ARGUMENT,
                              "the time is out of bounds");
     } else if (workload_given(&r->workload)) {
