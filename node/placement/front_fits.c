@@ -11,13 +11,13 @@
 #include "node/placement/launch.h"
 #include "proto/model/machine_labels.h"
 
-static bool avoids_itself(const struct launch_spec *spec)
+bool front_launch_avoids_itself(const char *labels, const char *not_with)
 {
     char label[WORD_LIST_WORD_SIZE];
     char avoided[WORD_LIST_WORD_SIZE];
 
-    for (const char *own = spec->labels; word_list_next(&own, label);) {
-        for (const char *at = spec->not_with; word_list_next(&at, avoided);) {
+    for (const char *own = labels; word_list_next(&own, label);) {
+        for (const char *at = not_with; word_list_next(&at, avoided);) {
             if (label[0] != '\0' && strcmp(label, avoided) == 0) {
                 return true;
             }
@@ -66,7 +66,7 @@ uint64_t front_launch_fits(const struct front *f, const struct launch_spec *spec
 {
     const struct catalog *c = f->config.catalog;
     const bool runs = workload_given(&spec->workload);
-    const bool one_each = avoids_itself(spec);
+    const bool one_each = front_launch_avoids_itself(spec->labels, spec->not_with);
     uint32_t slices[STREAMS_MAX];
     const uint32_t count = front_slices_from(f, 0, slices);
     struct catalog_machine m;

@@ -79,6 +79,7 @@ static void begin(struct front *f, struct launch_slot *slot, struct launch_spec 
     run->in_one = spec->packing != PACKING_SPREAD && !workload_given(&spec->workload);
     spec->count = run->in_one ? spec->together : 0;
     run->spec = *spec;
+    run->spec.only_existing = false; /* a launch that has its first VM is completed */
     run->replayed = true;
     if (!spec->cancel) {
         check_fit(f, (const Fly__V1__RunRequest *)rpc_call_request(slot->call), run, spec);

@@ -81,6 +81,8 @@ void front_launch_lost(struct front *f, uint64_t ticket, struct owner_now now);
 bool front_launch_regions(struct front *f, struct rpc_call *call, const char *list,
                           struct launch_spec *spec);
 
+/* Whether a machine takes only one VM of such a launch. */
+bool front_launch_avoids_itself(const char *labels, const char *not_with);
 /* How many VMs of this launch fit, as far as the catalog knows. */
 uint64_t front_launch_fits(const struct front *f, const struct launch_spec *spec);
 

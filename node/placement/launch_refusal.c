@@ -55,6 +55,9 @@ void front_launch_say(struct front *f, const struct launch *l, struct refusal *r
                         l->spec.name, l->spec.name_of);
         } else if (l->spec.bounded && (l->spec.allowed == 0 || exceeds_quota(l))) {
             front_quota_say(FLY_CONTAINER(l, struct launch_slot, launch)->quota, &l->spec, r);
+        } else if (l->spec.only_existing) {
+            refusal_set(r, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_REGION_FULL, true,
+                        "launch without only_existing", "this key has no VM");
         } else if (!older_peers_explain(f, &l->spec, r)) {
             front_no_room_say(f, l, r);
         }

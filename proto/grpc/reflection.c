@@ -9,7 +9,7 @@
 #include "proto/base/check.h"
 #include "proto/rpc/builtin.h"
 
-enum { SERVICES_MAX = 32, FILES_MAX = 64, EXTENSIONS_MAX = 32 };
+enum { SERVICES_MAX = 48, FILES_MAX = 64, EXTENSIONS_MAX = 32 };
 
 struct file {
     Google__Protobuf__FileDescriptorProto *parsed;

@@ -138,6 +138,7 @@ struct launch_spec {
     bool has_successor;  /* that home has replaced a lost one, whose keys it does not know */
     bool cancel;         /* not a launch: settle this key for good (Cancel instead of Open) */
     int64_t deadline_ms; /* boot clock */
+    bool only_existing;  /* home is asked about the key alone. It is not in the digest */
     struct vm_terms terms;
     uint64_t holder;           /* tells two holders with one key apart */
     char by[FLY_SUBJECT_SIZE]; /* the admin who launches for `subject`; "": the subject does */
