@@ -84,6 +84,7 @@ run_line() {
         expect_exit 0 bash -ec "$2"
         add_event vm_destroyed
         ;;
+    "flyrpc reserve "*) expect_exit 0 bash -ec "$2 2>&1" ;;
     'kill $!') expect_exit 0 kill %% ;; # this script's process substitutions have changed $!
     *) expect_exit 0 bash -ec "$2" ;;
     esac
