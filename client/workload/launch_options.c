@@ -136,13 +136,17 @@ static void take_candidates(struct launch_input *input, const char *value)
 
 static void take_device(struct launch_input *input, const char *value)
 {
-    const size_t size = strlen(input->devices);
-    const size_t room = sizeof input->devices - size;
+    struct devices wish;
+    struct fly_error error = {0};
 
-    if (command_plain(value)[0] == '\0' ||
-        (size_t)snprintf(input->devices + size, room, "%s%s", size > 0 ? "," : "", value) >= room) {
+    FLY_CHECK(devices_parse(input->devices, &wish, &error) == FLY_OK);
+    if (devices_add_text(&wish, command_plain(value), &error) != FLY_OK) {
+        command_usage("--device: %s", error.text);
+    }
+    if (!devices_given(&wish)) {
         command_usage("--device: expected a kind and a count, such as gpu=2; got '%.40s'", value);
     }
+    (void)devices_format(&wish, input->devices);
 }
 
 void launch_options_take(const char *const *names, size_t count, struct argp_option *out)

@@ -11,8 +11,7 @@
 #include "client/lib/launching.h"
 #include "client/workload/program.h"
 #include "client/workload/vm_size.h"
-
-enum { LAUNCH_DEVICES_SIZE = 256 };
+#include "proto/model/devices.h"
 
 struct launch_input {
     char region[COMMAND_REGIONS_SIZE];
@@ -37,7 +36,7 @@ struct launch_input {
     bool wait;
     int64_t wait_for_room_ms;
     bool whole_machine;
-    char devices[LAUNCH_DEVICES_SIZE]; /* "gpu=2,fpga=1" */
+    char devices[DEVICE_COUNTS_SIZE]; /* "gpu=2,fpga=1" */
     bool reserves;                     /* the command is `flyrpc reserve` */
     uint32_t lease_s;                  /* not 0: it holds the VMs for a local command */
     uint64_t holder;

@@ -40,7 +40,7 @@ static bool next_kind(const char **at, char name[static NAME_SIZE], struct fly_b
     }
     (void)snprintf(name, NAME_SIZE, DEVICES_PREFIX "%.*s", (int)kind_size, word);
     for (char *c = name; *c != '\0'; c++) {
-        *c = isalnum((unsigned char)*c) ? (char)toupper((unsigned char)*c) : '_';
+        *c = (char)toupper((unsigned char)*c);
     }
     const char *value = word + kind_size + 1;
     *numbers = (struct fly_bytes){(const uint8_t *)value, strcspn(value, " ")};
