@@ -17,6 +17,7 @@ struct request {
     struct fly_list node; /* of etcd.requests: first */
     uint64_t number;      /* of this client */
     bool sent;            /* on the connection that stands */
+    int64_t sent_ms;
     struct fly_bytes packed;
     bool copy; /* of one that is late */
     uint64_t id;
@@ -41,6 +42,9 @@ struct etcd {
     uint64_t received;        /* when somebody doubted last, */
     int64_t heard_ms;         /* and since when it was so much */
     int64_t slow_ms;          /* what its disks may take */
+    int64_t distance_ms;      /* the fastest answer of an external server; 0 on a LAN */
+    bool has_answered;        /* on this connection */
+    unsigned silences;        /* external servers in a row that were given up */
     uint64_t answers;         /* since the server was asked whether it leads */
     unsigned misses;          /* servers in a row that did not */
     bool seeking;             /* the connection is closed for the sake of another server */
@@ -80,6 +84,7 @@ static void send_all(struct etcd *e)
         struct request *r = (struct request *)at;
         if (!r->sent && e->h2 != NULL && h2_takes(e->h2)) {
             r->sent = true;
+            r->sent_ms = (int64_t)uv_now(e->loop);
             h2_call(e->h2, r->path, r->packed, r->number);
             padding_send(e->h2, e->dialer.dial != NULL ? r->packed.size : 0); /* own etcd only */
         }
@@ -221,6 +226,21 @@ static void seek_leader(struct etcd *e)
     }
 }
 
+/* Gossip measures the managed members. For other servers, the fastest answer shows the distance. */
+static void measure(struct etcd *e, const struct request *r)
+{
+    enum { NEAR_MS = 50, DISTANCE_MAX_MS = 1000 };
+    const int64_t took_ms = (int64_t)uv_now(e->loop) - r->sent_ms;
+
+    if (e->dialer.dial == NULL && (!e->has_answered || took_ms < e->distance_ms)) {
+        e->distance_ms = took_ms < NEAR_MS           ? 0
+                         : took_ms < DISTANCE_MAX_MS ? took_ms
+                                                     : DISTANCE_MAX_MS;
+    }
+    e->has_answered = true;
+    e->silences = 0;
+}
+
 static void on_answered(void *user, uint64_t number, enum fly_status status, const char *text,
                         struct fly_bytes reply)
 {
@@ -248,6 +268,7 @@ static void on_answered(void *user, uint64_t number, enum fly_status status, con
             fly_log_info("etcd.answers", F_STR("host", e->servers[e->at].address.host));
             e->logged_causes = 0;
         }
+        measure(e, r);
         const struct request copy = *r;
         r->answered = NULL;
         if (copy.answered != NULL) {
@@ -333,6 +354,7 @@ static void on_again(uv_timer_t *timer)
     if (e->h2 == NULL && !e->closing && !idle) {
         e->heard_ms = (int64_t)uv_now(e->loop);
         e->received = 0;
+        e->has_answered = false;
         if (e->dialer.dial == NULL) {
             e->h2 = h2_open(e->loop, &s->address, s->tls ? e->tls : NULL, &hooks, e);
         } else if ((fd = e->dialer.dial(e->dialer.user, e->at)) >= 0) {
@@ -357,6 +379,22 @@ uint64_t etcd_term_floor(const struct etcd *e)
 void etcd_be_patient(struct etcd *e, int64_t ms)
 {
     e->slow_ms = ms;
+}
+
+int64_t etcd_patience_ms(const struct etcd *e)
+{
+    enum { REQUEST_TRIPS = 4 };
+
+    return e->slow_ms + REQUEST_TRIPS * e->distance_ms;
+}
+
+/* If all servers seem silent, they may only be distant, so each round waits twice as long. */
+static int64_t silent_ms(const struct etcd *e)
+{
+    enum { DOUBLINGS_MAX = 3 };
+    const unsigned rounds = e->silences / count(e);
+
+    return (int64_t)ETCD_SILENT_MS << (rounds < DOUBLINGS_MAX ? rounds : DOUBLINGS_MAX);
 }
 
 /* A member passes a request on to a leader that is dead, and says so only after seconds. */
@@ -386,7 +424,7 @@ void etcd_doubt(struct etcd *e, const void *user, uint64_t id)
 {
     const int64_t now_ms = (int64_t)uv_now(e->loop);
     /* what a member was asked while it had no leader it never answers */
-    const int64_t patience_ms = count(e) > 1             ? ETCD_SILENT_MS
+    const int64_t patience_ms = count(e) > 1             ? silent_ms(e)
                                 : e->dialer.dial != NULL ? ETCD_OWN_MS
                                                          : ETCD_ALONE_MS;
 
@@ -396,11 +434,12 @@ void etcd_doubt(struct etcd *e, const void *user, uint64_t id)
     if (h2_received(e->h2) != e->received) {
         e->received = h2_received(e->h2);
         e->heard_ms = now_ms;
-    } else if (now_ms >= e->heard_ms + patience_ms + e->slow_ms) {
+    } else if (now_ms >= e->heard_ms + patience_ms + etcd_patience_ms(e)) {
+        e->silences += e->dialer.dial == NULL;
         h2_close(e->h2, "the server is not responding");
         return;
     }
-    if (e->slow_ms == 0) {
+    if (etcd_patience_ms(e) == 0) {
         send_copy(e, user, id);
     }
 }

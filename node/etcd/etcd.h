@@ -56,7 +56,9 @@ void etcd_doubt(struct etcd *e, const void *user, uint64_t id);
 /* Leaders of slices take terms above this one; 0 at first. */
 void etcd_set_term_floor(struct etcd *e, uint64_t term);
 uint64_t etcd_term_floor(const struct etcd *e);
-/* Its disks are slow: it may be silent for so much longer. */
+/* Its disks are slow, or its members are distant: it may be silent for so much longer. */
 void etcd_be_patient(struct etcd *e, int64_t ms);
+/* How much longer than on a LAN with fast disks an answer may take. */
+int64_t etcd_patience_ms(const struct etcd *e);
 
 #endif

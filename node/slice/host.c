@@ -456,7 +456,8 @@ static void watch_disk(struct host *h, struct owner_now now)
     struct journal_stats stats;
 
     host_log_stats(&h->log, &stats);
-    bool silent = stats.unanswered_ms >= SILENT_MS;
+    const int64_t patience_ms = h->log.etcd != NULL ? etcd_patience_ms(h->config.etcd) : 0;
+    bool silent = stats.unanswered_ms >= SILENT_MS + patience_ms;
     if (silent != h->silent) {
         h->silent = silent;
         fly_log_warn(silent ? "journal.silent" : "journal.answers", F_STR("dir", h->config.dir),
