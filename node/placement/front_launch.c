@@ -226,6 +226,7 @@ void front_launch_again(struct front *f, struct launch_slot *slot, struct launch
     const struct ticket first = {.kind = TICKET_LAUNCH,
                                  .generation = slot->generation,
                                  .place = (uint32_t)(slot - placement_state(f)->launches)};
+    spec->allowance_ms = directory_peer_allowance_ms(f->config.directory);
     launch_init(&slot->launch, spec, ticket_encode(first), fly_rng_next(&f->rng), now.boot_ms);
     launch_run(f, slot, now);
 }

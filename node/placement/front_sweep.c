@@ -61,6 +61,7 @@ void front_sweep_turn(struct front *f, struct owner_now now)
     const uint64_t rounds = sweep->counters.rounds;
     if (speaks) {
         const struct sweep_source source = {.user = owner, .at = away_at};
+        sweep->allowance_ms = directory_peer_allowance_ms(f->config.directory);
         sweep_tick(sweep, &source, now.boot_ms, owner_slice_ms(owner, now));
         move_calls(f, now);
     }

@@ -124,7 +124,8 @@ static void launch(struct front *f, struct succession *s, struct launch_spec spe
 {
     s->generation = ++app_host_state(f)->succession_generation;
     s->again_ms = INT64_MAX;
-    spec.deadline_ms = now.boot_ms + LAUNCH_MS;
+    spec.allowance_ms = directory_peer_allowance_ms(f->config.directory);
+    spec.deadline_ms = now.boot_ms + LAUNCH_MS + spec.allowance_ms;
     choose_hosts(f, &spec.regions[0]);
     launch_init(
         &s->launch, &spec,

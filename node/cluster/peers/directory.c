@@ -177,6 +177,11 @@ int64_t directory_allowance_ms(const struct directory *d, int64_t distance_ms)
     return CALL_TRIPS * distance_ms + STORE_TRIPS * d->store_distance_ms;
 }
 
+int64_t directory_peer_allowance_ms(const struct directory *d)
+{
+    return directory_allowance_ms(d, d->peer_distance_ms);
+}
+
 static void measure_distances(struct directory *d)
 {
     d->store_distance_ms = d->peer_distance_ms = 0;

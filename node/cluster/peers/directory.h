@@ -70,6 +70,8 @@ int64_t directory_distance_ms(const struct gossip_member *m);
 /* How much longer than on a LAN a call may take to a node at that distance. The node may have to
  * wait for etcd, whose members are at most as far from it as they are by way of this node. */
 int64_t directory_allowance_ms(const struct directory *d, int64_t distance_ms);
+/* The same for the farthest peer. */
+int64_t directory_peer_allowance_ms(const struct directory *d);
 
 /* It lives and tells its clock, or is this node. */
 bool directory_compares_clock(const struct gossip_member *m);

@@ -107,6 +107,7 @@ struct launch_region {
 
 struct launch_spec {
     struct fly_key key;
+    int64_t allowance_ms; /* for distant owners, on top of LAUNCH_CALL_MS */
     bool spreads;   /* nobody chose the key's home for this launch, so the home is not preferred */
     bool keyless;   /* the caller sent no key, and the edge generates one */
     bool describes; /* a VM that the key already has in another slice is looked up there */

@@ -19,11 +19,16 @@ bool launch_passes_home(const struct launch *l)
            !l->home_late && region->candidate_count > 0 && region->candidates[0] != l->home;
 }
 
+static int64_t call_ms(const struct launch *l)
+{
+    return LAUNCH_CALL_MS + l->spec.allowance_ms;
+}
+
 int64_t launch_optional_until(const struct launch *l, int64_t now_ms)
 {
     const int64_t half_ms = (l->spec.deadline_ms - now_ms) / 2;
 
-    return now_ms + (half_ms < LAUNCH_CALL_MS ? half_ms : LAUNCH_CALL_MS);
+    return now_ms + (half_ms < call_ms(l) ? half_ms : call_ms(l));
 }
 
 bool launch_kept(const struct launch *l)
@@ -107,7 +112,7 @@ void launch_make_call(struct launch *l, int64_t now_ms)
     l->result.asked = to;
     l->waiting = true;
     l->due_ms = l->at == LAUNCH_AT_HOLD && launch_passes_home(l) ? launch_optional_until(l, now_ms)
-                                                                 : now_ms + LAUNCH_CALL_MS;
+                                                                 : now_ms + call_ms(l);
 }
 
 void launch_give_up_hold(struct launch *l)

@@ -52,7 +52,7 @@ static void make_call(struct sweep *s, uint32_t to, enum owner_call_kind kind, i
     };
     memcpy(s->call.call.subject, s->away.subject, sizeof s->call.call.subject);
     s->call_ready = true;
-    s->due_ms = now_ms + LAUNCH_CALL_MS;
+    s->due_ms = now_ms + LAUNCH_CALL_MS + s->allowance_ms;
 }
 
 static void begin(struct sweep *s, const struct key_away *away, int64_t now_ms)
@@ -65,6 +65,7 @@ static void begin(struct sweep *s, const struct key_away *away, int64_t now_ms)
         return;
     }
     struct launch_spec spec = {.key = away->key,
+                               .allowance_ms = s->allowance_ms,
                                .root_tag = s->root_tag,
                                .cancel = true,
                                .deadline_ms = now_ms + SWEEP_LAUNCH_MS};

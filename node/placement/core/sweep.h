@@ -61,7 +61,8 @@ struct sweep {
     struct fly_rng rng;
     enum sweep_step step;
     uint32_t slot;
-    int64_t due_ms; /* WALK: not before; CLOSE, RELEASE: counts as lost */
+    int64_t due_ms;       /* WALK: not before; CLOSE, RELEASE: counts as lost */
+    int64_t allowance_ms; /* as in launch_spec; the caller sets it */
     struct key_away away;
     struct launch launch; /* BOUND */
     struct launch_call call;
