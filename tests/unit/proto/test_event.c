@@ -12,6 +12,7 @@
 #include "proto/base/check.h"
 #include "proto/base/rng.h"
 #include "proto/events/event.h"
+#include "proto/model/devices.h"
 
 static struct event sample_event(uint64_t seq)
 {
@@ -55,6 +56,10 @@ static void assert_same(const struct event *a, const struct event *b)
     assert_int_equal(a->turn, b->turn);
     assert_true(vm_seen_equal(&a->seen, &b->seen));
     assert_string_equal(a->by, b->by);
+    assert_int_equal(a->ends_ms, b->ends_ms);
+    assert_int_equal(a->revoked, b->revoked);
+    assert_true(devices_same_counts(&a->machine_devices, &b->machine_devices));
+    assert_string_equal(a->note, b->note);
 }
 
 /* A number whose width is chosen evenly: the edges between msgpack's forms are met often. */
@@ -132,6 +137,15 @@ static void test_largest_body_fits(void **state)
     memset(event.machine, 'm', sizeof event.machine - 1);
     memset(event.region, 'r', sizeof event.region - 1);
     memset(event.by, 'b', sizeof event.by - 1);
+    memset(event.note, 'n', sizeof event.note - 1);
+    memset(event.details.labels, 'l', sizeof event.details.labels - 1);
+    memset(event.details.address, 'a', sizeof event.details.address - 1);
+    assert_int_equal(devices_parse("aaaaaaaaaaaaaaa=14 bbbbbbbbbbbbbbb=10 ccccccccccccccc=10 "
+                                   "ddddddddddddddd=10 eeeeeeeeeeeeeee=10 fffffffffffffff=10",
+                                   &event.machine_devices, NULL),
+                     FLY_OK);
+    event.ends_ms = INT64_MAX;
+    event.revoked = true;
     event.type = event.state = UINT8_MAX;
     event.time_ms = INT64_MIN;
     event.vm = event.memory_bytes = event.machine_memory_free_bytes = UINT64_MAX;
@@ -250,8 +264,8 @@ static void test_bodies(void **state)
         ROW("number in a wider form", "\x82\x01\xcf\0\0\0\0\0\0\0\1\x02\x04", FLY_OK),
         ROW("map16", "\xde\0\2\x01\x01\x02\x04", FLY_OK),
         ROW("type of a newer node", "\x82\x01\x01\x02\x7f", FLY_OK),
-        ROW("unknown key", "\x83\x01\x01\x02\x04\x20\xc0", FLY_OK),
-        ROW("unknown nested value", "\x83\x01\x01\x02\x04\x20\x92\x81\x01\xc4\x01z\xd6\x01zzzz",
+        ROW("unknown key", "\x83\x01\x01\x02\x04\x60\xc0", FLY_OK),
+        ROW("unknown nested value", "\x83\x01\x01\x02\x04\x60\x92\x81\x01\xc4\x01z\xd6\x01zzzz",
             FLY_OK),
         ROW("negative time", "\x83\x01\x01\x02\x04\x03\xd1\xff\x00", FLY_OK),
         ROW("empty", "", FLY_INVALID_ARGUMENT),
@@ -273,15 +287,15 @@ static void test_bodies(void **state)
         ROW("UTF-8 in a name", "\x83\x01\x01\x02\x04\x05\xa2\xc3\xa9", FLY_INVALID_ARGUMENT),
         ROW("region of 16", "\x83\x01\x01\x02\x04\x07\xb0rrrrrrrrrrrrrrrr", FLY_INVALID_ARGUMENT),
         ROW("name goes past the end", "\x83\x01\x01\x02\x04\x05\xd9\xffn", FLY_INVALID_ARGUMENT),
-        ROW("never used byte", "\x83\x01\x01\x02\x04\x20\xc1", FLY_INVALID_ARGUMENT),
-        ROW("bin32 past the end", "\x83\x01\x01\x02\x04\x20\xc6\xff\xff\xff\xff\0",
+        ROW("never used byte", "\x83\x01\x01\x02\x04\x60\xc1", FLY_INVALID_ARGUMENT),
+        ROW("bin32 past the end", "\x83\x01\x01\x02\x04\x60\xc6\xff\xff\xff\xff\0",
             FLY_INVALID_ARGUMENT),
-        ROW("array32 past the end", "\x83\x01\x01\x02\x04\x20\xdd\xff\xff\xff\xff\0",
+        ROW("array32 past the end", "\x83\x01\x01\x02\x04\x60\xdd\xff\xff\xff\xff\0",
             FLY_INVALID_ARGUMENT),
         ROW("cores of 33 bits", "\x83\x01\x01\x02\x04\x08\xcf\0\0\0\1\0\0\0\0",
             FLY_INVALID_ARGUMENT),
-        ROW("nested 7 deep", "\x83\x01\x01\x02\x04\x20\x91\x91\x91\x91\x91\x91\x91\x00", FLY_OK),
-        ROW("nested 8 deep", "\x83\x01\x01\x02\x04\x20\x91\x91\x91\x91\x91\x91\x91\x91\x00",
+        ROW("nested 7 deep", "\x83\x01\x01\x02\x04\x60\x91\x91\x91\x91\x91\x91\x91\x00", FLY_OK),
+        ROW("nested 8 deep", "\x83\x01\x01\x02\x04\x60\x91\x91\x91\x91\x91\x91\x91\x91\x00",
             FLY_INVALID_ARGUMENT),
     };
 

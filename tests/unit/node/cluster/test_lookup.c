@@ -11,6 +11,7 @@
 
 #include "node/cluster/core/catalog/lookup.h"
 #include "proto/base/check.h"
+#include "proto/model/devices.h"
 #include "proto/model/machine_labels.h"
 
 enum { MACHINES = 300, SLICES = 2, STEPS = 4000 };
@@ -76,6 +77,17 @@ static void change(struct catalog *c, uint64_t seq)
         e.machine_extra_millicores_free = below(4) == 0 ? 500 : 0;
         e.machine_memory_free_bytes = below(10) == 0 ? 0 : below(1000);
     }
+    if (below(4) == 0) { /* it is empty */
+        e.machine_cores_free = e.cores;
+        e.machine_extra_millicores_free = 0;
+        e.machine_memory_free_bytes = e.memory_bytes;
+    }
+    if (number % 3 != 0) {
+        assert_int_equal(
+            devices_parse(number % 3 == 1 ? "gpu=4" : "gpu=4 tpu", &e.machine_devices, NULL),
+            FLY_OK);
+        e.machine_devices.kinds[0].numbers >>= below(5);
+    }
     (void)snprintf(e.machine, sizeof e.machine, "m%u", number);
     (void)snprintf(e.region, sizeof e.region, "%s", below(5) == 0 ? "AMS" : "SIN");
     (void)snprintf(e.details.labels, sizeof e.details.labels, "%srack=%u",
@@ -92,6 +104,8 @@ static uint64_t scan(const struct catalog *c, uint32_t slice, const struct catal
 
     for (uint64_t at = 0; catalog_machine_next(c, slice, &at, &m);) {
         Fly__V1__Machine machine = FLY__V1__MACHINE__INIT;
+        struct device_texts texts;
+        DEVICE_TEXTS_SET(&machine, &texts, &m.devices);
         machine.cores = m.cores;
         machine.cores_free = m.cores_free;
         machine.extra_millicores_free = m.extra_millicores_free;
@@ -118,6 +132,7 @@ static bool compare(const struct catalog *c)
     static const char *const conditions[] = {
         "",       "",       "",       "gpu",     "gpu",     "ssd",        "rack=0",
         "rack=1", "rack=2", "rack=3", "rack!=0", "rack!=1", "gpu,rack=4", "gpu,rack!=5"};
+    static const char *const devices[] = {"gpu", "gpu=2", "gpu=3 tpu", "fpga"};
     static struct answer got, want;
     Fly__V1__Host facts = FLY__V1__HOST__INIT;
     char name[16];
@@ -137,6 +152,14 @@ static bool compare(const struct catalog *c)
     if (below(3) == 0) {
         lookup.spec.reservation = (struct reservation){.millicores = 250 * below(4),
                                                        .memory_bytes = lookup.spec.memory_bytes};
+    }
+    if (!lookup.spec.runs && below(6) == 0) {
+        lookup.spec = (struct placing_spec){.whole = true};
+    }
+    if (!lookup.spec.runs && below(4) == 0) {
+        assert_int_equal(
+            devices_parse(devices[below(FLY_ARRAY_COUNT(devices))], &lookup.spec.devices, NULL),
+            FLY_OK);
     }
     got.region = want.region = regions[below(FLY_ARRAY_COUNT(regions))];
     got.count = want.count = 0;

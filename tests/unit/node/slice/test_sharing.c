@@ -1,0 +1,278 @@
+/* Sharing in a slice: the cases that the simulation of launches does not play. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "node/slice/core/leader/owner.h"
+#include "node/slice/core/state/snapshot.h"
+#include "proto/base/check.h"
+#include "proto/model/devices.h"
+
+enum { TAG = 7, HOUR_S = 3600 };
+
+static struct owner_now now;
+static struct owner *owner;
+static uint64_t term;
+
+static void commit(void)
+{
+    static uint8_t batch[SLICE_BATCH_BYTES_MAX];
+
+    for (size_t size; (size = owner_next_batch(owner, now, batch, sizeof batch)) > 0;) {
+        assert_int_equal(owner_apply(owner, batch, size, NULL), FLY_OK);
+    }
+}
+
+static void pass(int64_t seconds)
+{
+    now.boot_ms += seconds * 1000;
+    now.wall_ms += seconds * 1000;
+    owner_tick(owner, now);
+    commit();
+}
+
+/* Another leader continues from a snapshot, whose version this returns. */
+static unsigned take_over(void)
+{
+    const struct owner_config config = {.slice = {.machines_max = 4, .records_max = 64},
+                                        .tag = TAG,
+                                        .root_tag = TAG,
+                                        .flights_max = 16,
+                                        .hold_life_ms = SLICE_HOLD_LIFE_MS,
+                                        .events_max = 64,
+                                        .events_bytes_max = 16384,
+                                        .boot = ++term};
+    struct owner *next = owner_init(calloc(1, owner_size(&config)), &config);
+    unsigned version = 0;
+
+    if (owner != NULL) {
+        const struct slice_view *view = slice_view_take(owner_state(owner));
+        uint8_t *bytes = malloc(snapshot_size_max(view));
+        const size_t size = snapshot_encode(view, bytes, snapshot_size_max(view));
+        assert_int_equal(snapshot_decode(owner_state(next), bytes, size, NULL), FLY_OK);
+        assert_int_equal(slice_memory_used(owner_state(next)),
+                         slice_memory_used(owner_state(owner)));
+        version = bytes[4];
+        free(bytes);
+        free(owner);
+    }
+    owner = next;
+    owner_set_own_machine(owner, "");
+    owner_lead(owner, term, 42, now);
+    commit();
+    return version;
+}
+
+static struct owner_answer ask(struct owner_call call)
+{
+    struct owner_answer answer;
+
+    owner_call(owner, &call, now);
+    commit();
+    assert_true(owner_next_answer(owner, &answer));
+    return answer;
+}
+
+static struct owner_call machine_call(enum owner_machine_change what, const char *devices)
+{
+    struct owner_call call = {.kind = OWNER_MACHINE,
+                              .machine_change = what,
+                              .name = "rig",
+                              .region = "SIN",
+                              .cores = 8,
+                              .memory_bytes = UINT64_C(1) << 40};
+
+    assert_int_equal(devices_parse(devices, &call.terms.devices, NULL), FLY_OK);
+    return call;
+}
+
+static struct owner_call launch_of(const char *key, const char *devices)
+{
+    struct owner_call call = {.kind = OWNER_OPEN,
+                              .subject = "ada",
+                              .region = "SIN",
+                              .cores = 1,
+                              .memory_bytes = 1000000,
+                              .commit = true};
+
+    assert_true(key_from_text(key, &call.key));
+    assert_int_equal(devices_parse(devices, &call.terms.devices, NULL), FLY_OK);
+    return call;
+}
+
+static struct owner_answer extend(uint64_t vm, uint32_t ttl_s, uint32_t max_ttl_s)
+{
+    return ask((struct owner_call){
+        .kind = OWNER_EXTEND, .subject = "ada", .vm = vm, .ttl_s = ttl_s, .max_ttl_s = max_ttl_s});
+}
+
+static struct event last_event(void)
+{
+    struct event event;
+
+    assert_true(owner_event(owner, slice_totals(owner_state(owner))->seq, &event));
+    return event;
+}
+
+static struct vm stored(uint64_t id)
+{
+    struct vm vm;
+
+    assert_true(owner_vm_at(owner, slice_vm_find(owner_state(owner), id), &vm));
+    return vm;
+}
+
+static int setup(void **state)
+{
+    (void)state;
+    now = (struct owner_now){.boot_ms = 1000, .wall_ms = INT64_C(1800000000000)};
+    (void)take_over();
+    assert_int_equal(ask(machine_call(OWNER_MACHINE_ADD, "")).code, OWNER_DONE_OK);
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    (void)state;
+    free(owner);
+    owner = NULL;
+    return 0;
+}
+
+static void test_older_members(void **state)
+{
+    struct owner_call reserves = launch_of("reserves", "");
+    struct owner_call cordon = machine_call(OWNER_MACHINE_CORDON, "");
+    const uint64_t plain = ask(launch_of("plain", "")).vm.id;
+
+    (void)state;
+    reserves.terms.reserved = true;
+    cordon.note = "new fans";
+    assert_int_equal(ask(reserves).status, FLY_UNAVAILABLE);
+    assert_int_equal(extend(plain, 60, 0).status, FLY_UNAVAILABLE);
+    assert_int_equal(ask(cordon).code, OWNER_DONE_OK);
+    assert_int_equal(ask(machine_call(OWNER_MACHINE_UNCORDON, "")).code, OWNER_DONE_OK);
+    assert_int_equal(take_over(), 2);
+
+    owner_allow_sharing(owner, true);
+    assert_int_equal(ask(launch_of("another", "")).code, OWNER_VM);
+    assert_int_equal(take_over(), 2);
+    owner_allow_sharing(owner, true);
+    assert_true(ask(reserves).vm.reserved);
+    assert_int_equal(take_over(), 10);
+    assert_int_equal(extend(plain, 60, 0).code, OWNER_VM); /* the log has the format already */
+}
+
+static void test_a_cordon_names_its_author(void **state)
+{
+    struct owner_call cordon = machine_call(OWNER_MACHINE_CORDON, "");
+
+    (void)state;
+    owner_allow_sharing(owner, true);
+    (void)fly_copy_string(cordon.subject, sizeof cordon.subject, "root");
+    cordon.note = "two\nlines";
+    assert_int_equal(ask(cordon).status, FLY_INVALID_ARGUMENT);
+    cordon.note = "L\u00fcfter";
+    assert_int_equal(ask(cordon).code, OWNER_DONE_OK);
+    const struct event event = last_event();
+    assert_int_equal(event.type, EVENT_MACHINE_CORDONED);
+    assert_string_equal(event.by, "root");
+    assert_string_equal(event.note, cordon.note);
+}
+
+static void test_the_quota_counts_from_the_launch(void **state)
+{
+    struct owner_call launch = launch_of("first", "");
+
+    (void)state;
+    owner_allow_sharing(owner, true);
+    launch.ttl_s = 2 * HOUR_S;
+    const uint64_t vm = ask(launch).vm.id;
+    pass(HOUR_S);
+    const struct owner_answer refused = extend(vm, 3 * HOUR_S, 3 * HOUR_S);
+    assert_int_equal(refused.status, FLY_OUT_OF_RANGE);
+    assert_int_equal(refused.left_ms, 2 * HOUR_S * 1000);
+    assert_int_equal(extend(vm, 2 * HOUR_S, 3 * HOUR_S).code, OWNER_VM);
+    assert_int_equal(extend(vm, HOUR_S, 60).code, OWNER_VM); /* it may always end sooner */
+}
+
+static void test_a_heartbeat_of_extensions_makes_few_events(void **state)
+{
+    (void)state;
+    owner_allow_sharing(owner, true);
+    const uint64_t vm = ask(launch_of("first", "")).vm.id;
+    const uint64_t before = last_event().seq;
+    for (int beat = 0; beat < 30; beat++) {
+        assert_int_equal(extend(vm, 30, 0).vm.ends_ms, now.wall_ms + 30000);
+        pass(10);
+    }
+    assert_int_equal(last_event().seq - before, 5);
+    pass(21);
+    assert_int_equal(extend(vm, 30, 0).vm.state, VM_DESTROYED);
+}
+
+static void test_downtime_spares_leases_and_later_extensions(void **state)
+{
+    struct owner_call launch = launch_of("plain", "");
+
+    (void)state;
+    owner_allow_sharing(owner, true);
+    launch.ttl_s = HOUR_S;
+    const uint64_t plain = ask(launch).vm.id;
+    assert_true(key_from_text("extended", &launch.key));
+    const uint64_t extended = ask(launch).vm.id;
+    launch = launch_of("held", "");
+    launch.terms.lease_s = 60;
+    const struct vm held = ask(launch).vm;
+    (void)extend(extended, HOUR_S, 0);
+    assert_true(owner_skip_time(
+        owner, (struct skipped_time){.ms = INT64_C(2000) * HOUR_S, .last_vm = held.number}));
+    commit();
+    pass(2);
+    assert_int_equal(stored(plain).state, VM_DESTROYED);
+    assert_int_equal(stored(extended).state, VM_STARTED);
+    assert_int_equal(stored(held.id).state, VM_STARTED);
+}
+
+/* These need more than one string of a record. */
+static void test_the_most_devices_survive_a_takeover(void **state)
+{
+    static const char all[] = "aaaaaaaaaaaaaaa=14 bbbbbbbbbbbbbbb=10 ccccccccccccccc=10 "
+                              "ddddddddddddddd=10 eeeeeeeeeeeeeee=10 fffffffffffffff=10";
+    char granted[DEVICE_NUMBERS_SIZE];
+    char kept[DEVICE_NUMBERS_SIZE];
+
+    (void)state;
+    owner_allow_sharing(owner, true);
+    assert_int_equal(ask(machine_call(OWNER_MACHINE_EQUIP, all)).code, OWNER_DONE_OK);
+    struct vm vm = ask(launch_of("all", all)).vm;
+    assert_non_null(strstr(devices_format_numbers(&vm.devices, granted), "f=0,1,2,3,4,5,6,7,8,9"));
+    assert_int_equal(take_over(), 10);
+    vm = stored(vm.id);
+    assert_string_equal(devices_format_numbers(&vm.devices, kept), granted);
+    assert_true(ask(launch_of("one", "fffffffffffffff")).room.devices_taken);
+    assert_int_equal(ask(machine_call(OWNER_MACHINE_EQUIP, "")).code, OWNER_REFUSED);
+    assert_int_equal(ask((struct owner_call){.kind = OWNER_DESTROY, .vm = vm.id}).code, OWNER_VM);
+    assert_int_equal(ask(launch_of("one", "fffffffffffffff")).code, OWNER_VM);
+}
+
+int main(void)
+{
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+    const struct CMUnitTest tests[] = {
+        TEST(test_older_members),
+        TEST(test_a_cordon_names_its_author),
+        TEST(test_the_quota_counts_from_the_launch),
+        TEST(test_a_heartbeat_of_extensions_makes_few_events),
+        TEST(test_downtime_spares_leases_and_later_extensions),
+        TEST(test_the_most_devices_survive_a_takeover),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
