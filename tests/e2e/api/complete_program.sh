@@ -13,6 +13,7 @@ ip link set lo up
 cd "$tmp" || exit
 
 start_program() {
+    rm -f reserved
     GRPC_EDGES=127.0.0.1:9001,127.0.0.1:9002 python3 "$root/client/examples/complete/reserve.py" cache.json --where gpu \
         >reserved 2>said </dev/null &
     program=$!
