@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "fly/v1/council.pb-c.h"
+#include "fly/v1/edge.rpc.h"
 #include "node/admin/ledger_sync.h"
 #include "node/cluster/managed_etcd/choice.h"
 #include "node/cluster_file/cluster_file.h"
@@ -226,7 +227,9 @@ bool node_handover_delays(const struct node *n, const struct rpc_call *call, int
 {
     uint32_t serving = 0;
 
-    if (now_ms >= n->handover.until_ms || !may_wait(n, call, now_ms)) {
+    /* A lease must not run out because of another slice. */
+    if (now_ms >= n->handover.until_ms || !may_wait(n, call, now_ms) ||
+        rpc_call_method(call) == &rpc_edge_lease) {
         return false;
     }
     const uint32_t peers = count_peers(&n->directory, &serving);
@@ -244,7 +247,8 @@ bool node_handover_retries(void *user, struct rpc_call *call, uint32_t slice)
     struct node_handover *h = &n->handover;
     const int64_t now_ms = host_now().boot_ms;
 
-    if (!may_wait(n, call, now_ms) || !is_expected(n, slice, now_ms)) {
+    if (slice == 0 ? !node_handover_delays(n, call, now_ms)
+                   : !may_wait(n, call, now_ms) || !is_expected(n, slice, now_ms)) {
         return false;
     }
     /* A peer refuses calls before gossip has told of its stop. */

@@ -65,10 +65,26 @@ static void reply_vm(struct front *f, struct launch_slot *slot)
     }
 }
 
+/* The slice that failed the launch; 0: only the catalog says that one is unavailable. */
+static uint32_t find_failed_slice(const struct launch_result *result)
+{
+    for (uint32_t i = 0; i <= result->region; i++) {
+        if (result->full[i].silent != 0) {
+            return result->full[i].silent;
+        }
+    }
+    return result->code == OWNER_ELSEWHERE ? 0 : result->blamed;
+}
+
 void front_launch_refuse(struct front *f, struct launch_slot *slot, struct refusal *r)
 {
     struct region_tags tags = {.count = 0};
 
+    if (r->status == FLY_UNAVAILABLE && !r->settled &&
+        f->config.defer(f->config.agent_user, slot->call,
+                        find_failed_slice(&slot->launch.result))) {
+        return;
+    }
     for (uint32_t i = 0; i < slot->launch.spec.region_count; i++) {
         region_tags_add(&tags, f->config.catalog, slot->launch.spec.regions[i].code);
     }

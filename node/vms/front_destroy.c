@@ -17,10 +17,14 @@ static void refuse_unreached(const struct front *f, struct rpc_call *call, uint3
 {
     struct refusal r;
 
+    if (f->config.defer(f->config.agent_user, call, slice)) {
+        return;
+    }
     absence_refusal(f, slice, &r, "cannot %s",
                     rpc_call_method(call) == &rpc_edge_login ? "record the use of the invite"
                                                              : "change the VM");
-    refusal_turn_away(call, &r);
+    /* The first attempt of a repeated call may have arrived. */
+    (rpc_call_user(call) != NULL ? refusal_send : refusal_turn_away)(call, &r);
 }
 
 void front_change_begin(struct front *f, struct rpc_call *call, struct owner_call *c,
@@ -140,7 +144,15 @@ void front_change_refuse(struct front *f, struct rpc_call *call, const struct ow
     struct refusal r;
     uint64_t vm = 0;
 
-    const struct absence owner = absence_of(f, front_slot_slice(&f->directs, a->ticket));
+    const uint32_t slice = front_slot_slice(&f->directs, a->ticket);
+    const bool may_repeat = a->code == OWNER_UNKNOWN
+                                ? destroys
+                                : a->code == OWNER_REFUSED && a->status == FLY_UNAVAILABLE;
+
+    if (may_repeat && f->config.defer(f->config.agent_user, call, slice)) {
+        return;
+    }
+    const struct absence owner = absence_of(f, slice);
     if (a->code == OWNER_NOT_FOUND) {
         refusal_set(&r, FLY_NOT_FOUND, FLY__V1__REASON__REASON_NOT_FOUND, false, NULL,
                     "no such VM");

@@ -163,7 +163,7 @@ static void name_last_member(struct replicas_message *m)
     const size_t room = sizeof m->summary - used;
 
     if (m->together == 0 && m->has_guest) {
-        (void)snprintf(end, room, " The slice of a peer that is gone stays in etcd.");
+        (void)snprintf(end, room, " A peer is gone, so its slice stays in etcd.");
     } else if (m->together > 0 && m->led == 0 && m->off[0] != '\0') {
         (void)snprintf(end, room, " Start %s: the node that stopped last has the current slices.",
                        m->off);

@@ -8,12 +8,17 @@
 declare -A region_of=([alpha]=SIN [beta]=NRT [gamma]=DEN) listeners=()
 rounds=9 # each has its own VMs to destroy and to drain
 round=0
+listed= # the machines are in the cluster's file, and not in those of the peers
 failed=()
 protocols=(grpc nng http)
 export PYTHONPATH=$tmp/stubs PYTHONDONTWRITEBYTECODE=1
 
 # shellcheck disable=SC2086
-launch_peer() { launch_member "$1" --machines "$tmp/$1.csv" ${listeners[$1]:-}; }
+launch_peer() {
+    local own=(--machines "$tmp/$1.csv")
+    [ -z "$listed" ] || own=()
+    launch_member "$1" "${own[@]}" ${listeners[$1]:-}
+}
 await_peer() { wait_for "$ready_s" "$1 to serve" member_serves "$1"; }
 holds() { flyrpc "${@:2}" --json >"$out" 2>"$err" </dev/null && jq -e "$1" "$out" >/dev/null; }
 is_whole() { holds "map(select(.state != \"unreachable\")) | length == ${#peers[@]} * ($rounds + 2)" machines; }
@@ -68,11 +73,18 @@ absence_cluster() {
     done
     touch "$store_trigger"
     use_edges regions,launch,run,exec,read,destroy,watch,admin "$witness" "$victim"
+    if [ -n "$listed" ]; then
+        awk 'NR == 1 || FNR > 1' "$tmp"/{alpha,beta,gamma}.csv >"$tmp/all.csv"
+        expect_exit 0 flyrpc machines apply "$tmp/all.csv"
+    fi
     await_whole
     cells --prepare "$victim,$witness" --round "$rounds" || fail "the VMs were not launched"
 }
 
 expect_truth() { [ "${#failed[@]}" -eq 0 ] || fail "answers are false or name no absent peer: ${failed[*]@Q}"; }
+
+# Another peer serves the victim's part of the cluster's file, so no answer may then call the victim unavailable.
+excused() { [ -n "$listed" ] || echo "$victim"; }
 
 restart_witness() {
     "$1" "$witness"
@@ -85,7 +97,7 @@ restart_witness() {
 # All peers run.
 shut_down() {
     stop_node "$victim"
-    judge "$victim is shut down" "$victim"
+    judge "$victim is shut down" "$(excused)"
 }
 
 # The victim is down. Gossip then tells the witness nothing about it.
@@ -98,7 +110,7 @@ unlisted() {
 # The victim is down. Clients try it first, and meet whichever step of its start it has reached.
 starting() {
     launch_peer "$victim"
-    FLYRPC_ADDR=${FLYRPC_ADDR#*,},${FLYRPC_ADDR%,*} judge "$victim is starting" "$victim"
+    FLYRPC_ADDR=${FLYRPC_ADDR#*,},${FLYRPC_ADDR%,*} judge "$victim is starting" "$(excused)"
     await_peer "$victim"
     await_whole
 }
@@ -112,7 +124,7 @@ without_power() {
     wait_for 60 "$victim to be dead" members_are dead "$victim"
     if [ "${#peers[@]}" -eq 3 ]; then
         wait_for 60 "a takeover" holds 'length > 0' list
-        judge "the slice of $victim is taken over" "$victim"
+        judge "the slice of $victim is taken over" "$(excused)"
     else
         judge "$victim is known to be dead" "$victim"
     fi

@@ -140,7 +140,7 @@ static void a_lost_first_node_leaves_its_slice_in_etcd(void **state)
     }
     members[1].meta.slice_count = 2;
     expect_summary("Slices are not replicated: if a node dies, its VMs cannot be managed until it "
-                   "is back. The slice of a peer that is gone stays in etcd.");
+                   "is back. A peer is gone, so its slice stays in etcd.");
 }
 
 static void what_a_node_lacks_for_a_copy_is_named(void **state)
