@@ -112,6 +112,9 @@ static bool take_choice(struct http_call *call, const char *name, const json_t *
     if (strcmp(name, "reserved") == 0) {
         return api_take_flag(call, name, value, &out->reserved);
     }
+    if (strcmp(name, "only_existing") == 0) {
+        return api_take_flag(call, name, value, &out->only_existing);
+    }
     if (strcmp(name, "lease") == 0) {
         return api_take_seconds(call, name, value, FLY_LEASE_MAX_S, &out->lease_s);
     }
@@ -130,7 +133,7 @@ static bool take_choice(struct http_call *call, const char *name, const json_t *
     api_refuse_input(call,
                      "valid fields: region, cores, memory, name, packing, useless, latitude, "
                      "longitude, candidates, ttl, labels, count, partial, where, not_with, "
-                     "whole_machine, reserved, lease, devices",
+                     "whole_machine, reserved, lease, devices, only_existing",
                      "unknown field '%.64s' in the launch request", name);
     return false;
 }

@@ -40,6 +40,7 @@ static void run_launch(struct task *task, struct session *session)
         .not_with = task->choices.conditions.not_with,
         .whole_machine = task->choices.whole_machine,
         .reserves = task->choices.reserved,
+        .only_existing = task->choices.only_existing,
         .lease_s = task->choices.lease_s,
         .devices = task->choices.devices,
         .workload = task->useless ? pack_useless(workload) : (struct fly_bytes){0},

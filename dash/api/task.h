@@ -23,6 +23,7 @@ struct launch_choices {
     struct vm_conditions conditions;
     bool whole_machine;
     bool reserved;
+    bool only_existing;
     uint32_t lease_s;
     char devices[DEVICE_COUNTS_SIZE];
 };

@@ -233,10 +233,12 @@ void front_launch_again(struct front *f, struct launch_slot *slot, struct launch
     if (spec->bounded && spec->count > spec->allowed) {
         spec->count = spec->allowed;
     }
-    if (spec->bounded && spec->allowed == 0) { /* home alone knows whether this key has a VM */
+    /* Home alone knows whether this key has a VM. */
+    if (spec->only_existing || (spec->bounded && spec->allowed == 0)) {
         spec->only = LAUNCH_NOWHERE;
         spec->region_count = 1;
         spec->regions[0].candidate_count = 0;
+        spec->regions[0].unlikely_count = 0;
     }
     slot->generation++;
     const struct ticket first = {.kind = TICKET_LAUNCH,
@@ -299,6 +301,7 @@ bool front_launch_read(struct front *f, struct rpc_call *call, const Fly__V1__La
         return false;
     }
     spec->ttl_s = q->ttl_s;
+    spec->only_existing = q->only_existing;
     spec->packing = (enum vm_packing)q->packing;
     spec->together = count_of(call);
     if (spec->together != 0 && spec->packing == PACKING_NONE && workload_given(&spec->workload)) {
