@@ -7,6 +7,7 @@ fly_library(fly_reach GLOB cluster/core/*.c LINK fly_base)
 set(council_core cluster/managed_etcd/council.c cluster/managed_etcd/upkeep_plan.c)
 fly_library(fly_council GLOB ${council_core} LINK fly_wire)
 fly_library(fly_edge GLOB auth/core/*.c events/core/*.c placement/core/*.c LINK fly_wire)
+fly_library(fly_line GLOB line/core/*.c LINK fly_catalog)
 fly_library(fly_standby GLOB standby/core/*.c LINK fly_wire)
 fly_library(fly_apps GLOB apps/core/*.c apps/core/*/*.c LINK fly_standby)
 fly_library(fly_domains GLOB domains/core/*.c LINK fly_wire)
@@ -52,7 +53,7 @@ set(platform_subjects apps backup domains images jobs monitoring net platform pl
 list(JOIN platform_subjects | any_platform_subject)
 fly_library(fly_cluster GLOB *.c */*.c */*/*.c EXCEPT ${elsewhere} "/node/(${any_platform_subject})/"
     LINK fly_trust fly_slice fly_catalog fly_council fly_edge fly_folder fly_etcd fly_journal fly_rpc fly_feed fly_nng
-        fly_door fly_reach fly_grpc fly_gossip_io fly_dash fly_agreement
+        fly_door fly_reach fly_grpc fly_gossip_io fly_dash fly_agreement fly_line
         PkgConfig::UV PkgConfig::JANSSON PkgConfig::SSL ${CSV_LIBRARY})
 list(TRANSFORM platform_subjects REPLACE ".+" "\\0/*.c;\\0/*/*.c" OUTPUT_VARIABLE platform_sources)
 fly_library(fly_platform GLOB ${platform_sources} EXCEPT ${elsewhere}

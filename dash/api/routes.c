@@ -1,5 +1,6 @@
 /* routes - the table of HTTP routes, and the handlers that only forward one request to an edge. */
 #include "dash/api/lifetime.h"
+#include "dash/api/line.h"
 #include "dash/api/quotas.h"
 #include "dash/api/task.h"
 #include "dash/api/terminal.h"
@@ -95,6 +96,9 @@ const struct api_route api_routes[] = {
     {HTTP_PUT, "/v1/machines/file", TOKEN_SCOPE_ADMIN, "applyMachinesFile",
      api_apply_machines_file},
     {HTTP_GET, "/v1/candidates", TOKEN_SCOPE_READ, "listCandidates", api_get_candidates},
+    {HTTP_GET, "/v1/line", TOKEN_SCOPE_READ, "listWaiters", api_list_waiters},
+    {HTTP_POST, "/v1/line", TOKEN_SCOPE_LAUNCH, "waitInLine", api_wait_in_line},
+    {HTTP_DELETE, "/v1/line/{ticket}", TOKEN_SCOPE_LAUNCH, "leaveLine", api_leave_line},
     {HTTP_GET, "/v1/vms", TOKEN_SCOPE_READ, "listVms", api_list_vms},
     {HTTP_POST, "/v1/vms", TOKEN_SCOPE_LAUNCH, "launchVm", api_launch_vm},
     {HTTP_GET, "/v1/vms/{id}", TOKEN_SCOPE_READ, "getVm", get_vm},

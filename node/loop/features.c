@@ -16,6 +16,7 @@
     ROW(admin_feature)                                                                             \
     ROW(vms_feature)                                                                               \
     ROW(placement_feature)                                                                         \
+    ROW(line_feature)                                                                              \
     ROW(events_feature)                                                                            \
     ROW(monitoring_feature)
 

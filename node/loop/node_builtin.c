@@ -20,6 +20,8 @@
 #include "fly/v1/health.rpc.h"
 #include "fly/v1/join.rpc.h"
 #include "fly/v1/keys.rpc.h"
+#include "fly/v1/line.rpc.h"
+#include "fly/v1/line_nodes.rpc.h"
 #include "fly/v1/machines_file.rpc.h"
 #include "fly/v1/machines_file_nodes.rpc.h"
 #include "fly/v1/metrics.rpc.h"
@@ -74,6 +76,8 @@ enum fly_status node_builtin_make(struct node *n, struct fly_error *error)
     describe(b, rpc_keys_serve(NULL, NULL));
     describe(b, rpc_machines_file_serve(NULL, NULL));
     describe(b, rpc_machines_file_nodes_serve(NULL, NULL));
+    describe(b, rpc_line_serve(NULL, NULL));
+    describe(b, rpc_line_nodes_serve(NULL, NULL));
     describe(b, rpc_work_serve(NULL, NULL));
     describe(b, rpc_apps_serve(NULL, NULL));
     describe(b, rpc_app_nodes_serve(NULL, NULL));

@@ -78,7 +78,7 @@ enum {
 /* CLOSING: the host closes. CLOSED: connections let go. GONE: handles close, the loop ends. */
 enum phase { STARTING, SERVING, DRAINING, CLOSING, CLOSED, GONE };
 
-enum { NODE_SERVICES = 3, NODE_DESCRIBED_MAX = 32 };
+enum { NODE_SERVICES = 3, NODE_DESCRIBED_MAX = 40 };
 
 /* What the RPC layer answers by itself, on threads of its own (node_builtin.c). */
 struct node_builtin {

@@ -20,6 +20,8 @@
 #include "fly/v1/health.rpc.h"
 #include "fly/v1/join.rpc.h"
 #include "fly/v1/keys.rpc.h"
+#include "fly/v1/line.rpc.h"
+#include "fly/v1/line_nodes.rpc.h"
 #include "fly/v1/machines_file.rpc.h"
 #include "fly/v1/machines_file_nodes.rpc.h"
 #include "fly/v1/metrics.rpc.h"
@@ -51,6 +53,7 @@ const struct rpc_method *const rpc_methods[] = {
     RPC_TRASH_METHODS,         RPC_TRASH_NODES_METHODS,
     RPC_CREDENTIALS_METHODS,   RPC_CREDENTIAL_NODES_METHODS,
     RPC_MACHINES_FILE_METHODS, RPC_MACHINES_FILE_NODES_METHODS,
+    RPC_LINE_METHODS,          RPC_LINE_NODES_METHODS,
 };
 const size_t rpc_method_count = FLY_ARRAY_COUNT(rpc_methods);
 
@@ -86,6 +89,8 @@ static const struct rpc_method *const known[] = {
     RPC_CREDENTIAL_NODES_METHODS,
     RPC_MACHINES_FILE_METHODS,
     RPC_MACHINES_FILE_NODES_METHODS,
+    RPC_LINE_METHODS,
+    RPC_LINE_NODES_METHODS,
 };
 
 const struct rpc_method *const *rpc_methods_known(size_t *count)

@@ -94,6 +94,7 @@ declare -A scope_of=([Edge/Regions]=regions [Edge/Launch]=launch [Edge/Cancel]="
     [VolumeTransfers/Export]=run [VolumeTransfers/Import]=run
     [Deploys/Start]=run [Deploys/Upload]=run [Deploys/Get]="read run" [Deploys/Cancel]=run [Deploys/GetHook]=run
     [Edge/Tokens]=admin [Edge/Users]=admin [Edge/RevokeToken]=admin [Edge/Cordon]=admin [Edge/Trace]=read
+    [Line/Wait]="launch run" [Line/Leave]="launch run" [Line/List]="launch run read"
     [MachinesFile/Apply]=admin [MachinesFile/Export]=admin
     [Edge/MoveSlice]=admin [Edge/Quotas]=read [Edge/Set]=admin)
 declare -A roles_of=([Council/Carry]=peer [Council/Sit]=peer [Council/Copy]=peer
@@ -108,6 +109,7 @@ declare -A roles_of=([Council/Carry]=peer [Council/Sit]=peer [Council/Copy]=peer
     [Deploys/WakeFollower]="edge peer"
     [StandbyNodes/Exchange]=peer [StandbyNodes/Copies]=edge
     [MachinesFileNodes/Poll]=peer [MachinesFileNodes/Fetch]=peer
+    [LineNodes/Wait]=edge [LineNodes/Leave]=edge [LineNodes/List]=edge [LineNodes/Wake]=edge
     [MachinesFileNodes/Apply]=edge [MachinesFileNodes/Export]=edge
     [DomainNodes/Store]=peer [DomainNodes/Sync]="edge peer" [DomainNodes/Report]=edge [DomainNodes/Commit]=edge
     [Slice/Exec]=edge [Slice/Stats]=edge [Slice/DeleteLog]=edge [Slice/Upload]=edge [Slice/Replay]="edge peer dash"

@@ -205,6 +205,15 @@ rpc("Edge/Cancel", USERS, {"key": "{key}"})
 rpc("Edge/Upload", USERS, {"slice": "{slice}", "digest": text(bytes(32)), "size": 100})
 http("POST /v1/vms", USERS, body={"region": "SIN", "cores": 1, "memory": 10**7})
 
+# --- the line ---
+rpc("LineNodes/Wait LineNodes/Leave LineNodes/List LineNodes/Wake", NODES)
+rpc("Line/List", USERS)
+rpc("Line/Wait", USERS, {"demand": {"launch": launch()}, "look": True})
+rpc("Line/Leave", USERS, {"ticket": "00"}, unmet="has not given this ticket")
+http("GET /v1/line", USERS)
+http("POST /v1/line", USERS, body={"launch": {"region": "SIN", "cores": 1, "memory": 10**7}, "look": True})
+http("DELETE /v1/line/{ticket}", USERS, "/v1/line/00", unmet="has not given this ticket")
+
 # --- the replicas of an app ---
 rpc("Edge/Logs", SHARED, {"vm": "{logged_vm}"}, holds={"follow": True})
 rpc("Edge/Exec", SHARED, {"start": {"vm": "{vm}", "command": ["sh"]}}, holds={})

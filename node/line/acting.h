@@ -1,0 +1,43 @@
+/*
+ * acting - the line on the node that keeps it.
+ *
+ * This node answers every question at once, and wakes a waiter's edge when its turn comes. Each
+ * handler gets the user's own request as `in->message`, whether or not an edge has forwarded it.
+ */
+#ifndef FLY_NODE_LINE_ACTING_H
+#define FLY_NODE_LINE_ACTING_H
+
+#include "fly/v1/line_nodes.pb-c.h"
+#include "node/line/core/line.h"
+#include "node/server/handler.h"
+
+enum { LINE_MACHINES_SHOWN = 8 };
+
+struct acting;
+
+/* The names of machines are borrowed until the next call of this module. */
+struct acting_answer {
+    Fly__V1__NodeWaitReply pb;
+    Fly__V1__WaitReply reply;
+    char ticket[LINE_TICKET_TEXT_SIZE];
+    char *candidates[REGION_LIST_MAX];
+    char *machines[LINE_MACHINES_SHOWN];
+};
+
+struct acting *acting_create(struct front *f, int64_t now_ms);
+/* NULL is fine. */
+void acting_destroy(struct acting *a);
+
+/* `edge` holds the user's call. False: `in->call` has been refused. */
+bool acting_wait(struct acting *a, const struct front_request *in, const struct node_id *edge,
+                 struct acting_answer *out);
+/* These two answer the call. */
+void acting_leave(struct acting *a, const struct front_request *in);
+void acting_list(struct acting *a, const struct front_request *in);
+
+/* `wake_here` gets the places whose calls this node holds itself. */
+void acting_turn(struct acting *a, struct owner_now now,
+                 void (*wake_here)(struct front *f, uint64_t place));
+int64_t acting_deadline(const struct acting *a);
+
+#endif

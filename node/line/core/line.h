@@ -1,0 +1,139 @@
+/*
+ * line - the order of the launches that wait for room, and whose turn it is.
+ *
+ * A place wants every machine that could take one of its VMs if the machine were empty. It claims
+ * those machines against all later places, and has its turn once its VMs fit on machines that no
+ * earlier place claims. A large demand therefore cannot starve, and places that share no machine
+ * never meet. A place claims less where its claim would help nobody:
+ *
+ *   - If its VMs cannot fit without a cordoned or unreachable machine, it claims only those.
+ *   - If its launches keep failing where there seems to be room, or it leaves its turn unused, it
+ *     claims only the machines without room. The line does not know every rule of a launch.
+ *
+ * line.c keeps the places, and turns.c decides. Pure: the caller allocates all memory.
+ */
+#ifndef FLY_NODE_LINE_CORE_LINE_H
+#define FLY_NODE_LINE_CORE_LINE_H
+
+#include "node/line/core/demand.h"
+#include "node/line/core/ticket.h"
+#include "proto/base/list.h"
+
+enum {
+    LINE_PLACES_MAX = 4096,
+    LINE_PLACES_OF_USER_MAX = 256,
+    LINE_LEASE_MS = 6000,    /* a place lasts so long after its waiter's last call */
+    LINE_OPENING_MS = 1000,  /* a new line gives no turn yet, because waiters may be returning */
+    LINE_RETURN_MS = 30000,  /* a waiter whose place has lapsed may return for so long */
+    LINE_OUTAGE_MS = 600000, /* a new line honours tickets of this age */
+    LINE_TURN_MS = 30000,    /* later places pass a turn that stays unused for so long */
+    LINE_RETRY_MS = 200,     /* between a refused launch and the next turn */
+    LINE_DOUBT_MS = 1000,    /* the catalog may lag by this much */
+    LINE_REFUSALS_MAX = 1 + LINE_DOUBT_MS / LINE_RETRY_MS, /* that a lag can explain */
+    LINE_REST_MS = 15000, /* between the turns of a place whose launches keep failing */
+    LINE_LEFT_MAX = 4096, /* ended places that the line remembers */
+};
+
+#define LINE_NEVER INT64_MAX
+
+struct line_now {
+    int64_t boot_ms;
+    int64_t wall_ms; /* the cluster's */
+};
+
+/* The number of words in a set of machines, which has a bit for each. */
+static inline size_t line_set_words(size_t machines)
+{
+    return machines / 64 + 1;
+}
+
+/* The cluster's machines. The caller keeps the view up to date. */
+struct line_view {
+    const struct line_machine *machines;
+    size_t count;
+    /* Never 0. It changes whenever anything but the free capacity of the machines does. */
+    uint64_t layout;
+    uint64_t *claimed; /* a set, for the line's own use */
+};
+
+struct line_place {
+    /* The caller sets these, and zeroes the others. */
+    struct line_ticket ticket;
+    char subject[FLY_SUBJECT_SIZE];
+    struct line_demand demand;
+    uint64_t *wanted; /* a set for the view's machines, which the line fills */
+
+    /* The last decision. */
+    bool turn;
+    uint32_t candidate_count; /* 0: the launch may choose freely */
+    uint32_t candidates[REGION_LIST_MAX];
+    uint32_t wanted_count;
+    uint64_t capacity; /* for its VMs, of all wanted machines when they are empty */
+
+    /* Private. Times are on the boot clock, and LINE_NEVER if they do not apply. */
+    struct fly_list link;
+    uint64_t layout; /* for which `wanted` was filled */
+    uint64_t open_capacity;
+    size_t first_word, end_word; /* `wanted` is empty outside this range */
+    int64_t expires_ms;
+    int64_t offered_ms; /* the start of its present turn */
+    /* These two count from when its VMs last seemed not to fit. */
+    int64_t unused_ms; /* of its earlier turns since the last refusal */
+    uint32_t refusals;
+    int64_t refused_ms;    /* the last time */
+    uint64_t refused_room; /* a hash of the room at that time; 0: not taken yet */
+    bool yields;
+};
+
+struct line {
+    struct fly_list places; /* by arrival */
+    uint32_t count;
+    uint32_t term;
+    int64_t opened_ms;
+    int64_t quiet_until_ms;
+    int64_t due_ms;    /* when to decide again, even if nothing changes */
+    int64_t expiry_ms; /* no place expires earlier */
+    uint64_t last_arrival_us;
+    uint64_t left_count;
+    uint64_t left[LINE_LEFT_MAX];
+};
+
+enum line_admission { LINE_ADMITTED, LINE_TICKET_ENDED, LINE_USER_FULL, LINE_FULL };
+
+/* `term` is a random number, by which this line tells its tickets from those of another one. */
+void line_open(struct line *l, uint32_t term, int64_t now_ms);
+/* The ticket of a newcomer, who arrives after all known waiters even if the clock has gone back. */
+struct line_ticket line_arrive(struct line *l, uint64_t place, uint64_t demand,
+                               struct line_now now);
+/* NULL: the place is not in the line. */
+struct line_place *line_find(const struct line *l, uint64_t place);
+/* The first place if `after` is NULL, and NULL after the last. */
+struct line_place *line_next(const struct line *l, const struct line_place *after);
+/* Puts a place into the line, at the position of its ticket. */
+enum line_admission line_enter(struct line *l, struct line_place *p, struct line_now now);
+/* The waiter has called again. This renews the place and its ticket. */
+void line_renew(struct line *l, struct line_place *p, struct line_now now);
+/* The launch of its turn has found no room. */
+void line_note_refusal(struct line *l, struct line_place *p, int64_t now_ms);
+/* Takes a place out. Its waiter may return with the ticket. */
+void line_remove(struct line *l, struct line_place *p);
+/* Ends a ticket for good. Returns its place, which is removed, or NULL. */
+struct line_place *line_leave(struct line *l, uint64_t place);
+/* Removes and returns a place whose lease has ended; NULL: there is none. */
+struct line_place *line_expire(struct line *l, int64_t now_ms);
+
+/* Call it when `due_ms` has come, and after a change of the view. */
+void line_decide(struct line *l, const struct line_view *view, int64_t now_ms);
+
+/* The next three need a current decision. */
+
+/* 1 + the earlier places that want one of its machines. */
+uint32_t line_position(const struct line *l, const struct line_place *p);
+/* Judges a newcomer who takes no place: it has its turn if a launch would overtake nobody. Returns
+ * whether a refusal is about to be reconsidered, because an earlier place is launching. */
+bool line_look(const struct line *l, const struct line_view *view, struct line_place *p,
+               int64_t now_ms);
+/* The index of the place's first wanted machine from `from` on; SIZE_MAX: there is none. */
+size_t line_next_wanted(const struct line_place *p, size_t from);
+
+#endif

@@ -1,0 +1,166 @@
+#include "node/line/demand_wire.h"
+
+#include <string.h>
+
+#include "node/admin/row_status.h"
+#include "node/line/core/ticket.h"
+#include "node/placement/core/together.h"
+#include "node/placement/front_size.h"
+#include "node/placement/front_terms.h"
+#include "node/placement/launch.h"
+#include "node/server/machine_details.h"
+#include "proto/base/id.h"
+
+static bool refuse(struct rpc_call *call, const char *message)
+{
+    front_refuse(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false, NULL,
+                 "%s", message);
+    return false;
+}
+
+static bool read_regions(struct front *f, const struct front_request *in, const char *list,
+                         struct line_demand *d)
+{
+    char word[REGION_WORD_SIZE];
+
+    for (const char *at = list[0] != '\0' ? list : "any"; word_list_next(&at, word);) {
+        if (d->region_count == REGION_LIST_MAX || d->any_region) {
+            return refuse(in->call, "list at most 8 regions, and `any` only as the last one");
+        }
+        if (region_is_any(word) && catalog_region_find(f->config.catalog, word) == NULL) {
+            d->any_region = true;
+            continue;
+        }
+        const struct catalog_region *region = row_status_region(f, in->call, word);
+        if (region == NULL || !front_may_be_in(in->call, in->user, region->code)) {
+            return false;
+        }
+        (void)fly_copy_string(d->regions[d->region_count++], FLY_REGION_SIZE, region->code);
+    }
+    if (d->any_region && in->user->region[0] != '\0') {
+        (void)fly_copy_string(d->regions[d->region_count++], FLY_REGION_SIZE, in->user->region);
+        d->any_region = false;
+    }
+    return true;
+}
+
+static bool read_candidates(struct rpc_call *call, const Fly__V1__LaunchRequest *q,
+                            struct line_demand *d)
+{
+    if (q->n_candidates > REGION_LIST_MAX) {
+        return refuse(call, "a launch can name at most 8 candidates");
+    }
+    for (size_t i = 0; i < q->n_candidates; i++) {
+        if (q->candidates[i][0] == '\0' || !fly_copy_string(d->candidates[d->candidate_count++],
+                                                            FLY_NAME_SIZE, q->candidates[i])) {
+            return refuse(call, "a candidate must be a machine name of 1 to 63 characters");
+        }
+    }
+    return true;
+}
+
+static bool check_texts(struct rpc_call *call, const Fly__V1__LaunchRequest *q)
+{
+    if (q->name[0] != '\0' && !fly_name_ok(q->name)) {
+        return refuse(call, "a name must be 1 to 63 of a-z, 0-9 and -");
+    }
+    if (q->arch[0] != '\0' && (strlen(q->arch) >= FLY_ARCH_SIZE || !labels_ok(q->arch))) {
+        return refuse(call, "an architecture is a name such as arm64");
+    }
+    return ((q->labels[0] == '\0' || labels_ok(q->labels)) &&
+            (q->not_with[0] == '\0' || labels_ok(q->not_with))) ||
+           refuse(call, "labels must be unique, comma-separated, made of letters, digits and "
+                        "._=/:-, and at most 63 characters in total");
+}
+
+static bool read_vms(const struct front *f, struct rpc_call *call, const Fly__V1__Demand *message,
+                     struct line_demand *d)
+{
+    const Fly__V1__LaunchRequest *q = message->launch;
+    struct launch_spec size = {.cancel = false};
+
+    if (message->count > TOGETHER_MAX) {
+        return refuse(call, "count is limited to 1000");
+    }
+    if ((uint32_t)q->packing > FLY__V1__PACKING__PACKING_BINPACK) {
+        return refuse(call, "unknown placement strategy");
+    }
+    if (!front_launch_size(call, q, &size) ||
+        !front_terms_take(f, call, q->whole_machine, q->devices, &size.terms)) {
+        return false;
+    }
+    if (message->program && vm_terms_select(&size.terms)) {
+        return refuse(call, "only an allocation can have devices or a whole machine");
+    }
+    d->spec.whole = size.terms.whole;
+    d->spec.devices = size.terms.devices;
+    d->spec.cores = size.cores;
+    d->spec.memory_bytes = size.memory_bytes;
+    d->spec.reservation.millicores = size.reservation.millicores;
+    d->spec.reservation.memory_bytes = size.reservation.memory_bytes;
+    d->spec.runs = message->program;
+    d->spec.packing = (enum vm_packing)q->packing;
+    (void)fly_copy_string(d->arch, sizeof d->arch, q->arch);
+    d->count = message->count > 0 ? message->count : 1;
+    d->partial = message->partial;
+    d->one_each = front_launch_avoids_itself(q->labels, q->not_with);
+    return true;
+}
+
+/* The key and the lifetime stay out, because other users may see the result. */
+static bool pack(const struct front *f, struct rpc_call *call, const Fly__V1__Demand *message,
+                 struct read_demand *out)
+{
+    const Fly__V1__LaunchRequest *q = message->launch;
+    Fly__V1__LaunchRequest launch = FLY__V1__LAUNCH_REQUEST__INIT;
+    Fly__V1__Demand demand = FLY__V1__DEMAND__INIT;
+
+    launch.region = q->region;
+    launch.cores = q->cores;
+    launch.memory_bytes = q->memory_bytes;
+    RESERVATION_SET(&launch, RESERVATION_OF(q));
+    launch.whole_machine = q->whole_machine;
+    launch.devices = q->devices;
+    launch.arch = q->arch;
+    launch.packing = q->packing;
+    launch.not_with = q->not_with;
+    launch.candidates = q->candidates;
+    launch.n_candidates = q->n_candidates;
+    launch.where = out->demand.where;
+    demand.launch = &launch;
+    demand.count = out->demand.count;
+    demand.partial = message->partial;
+    demand.program = message->program;
+    if (fly__v1__demand__get_packed_size(&demand) + 2 * (size_t)(FLY_NAME_SIZE + FLY_LABELS_SIZE) >
+        sizeof out->packed) {
+        return refuse(call, "the demand is too long");
+    }
+    out->digest = line_ticket_digest(
+        f->config.keys->env_key,
+        (struct fly_bytes){out->packed, fly__v1__demand__pack(&demand, out->packed)});
+    launch.name = q->name;
+    launch.labels = q->labels;
+    out->packed_size = fly__v1__demand__pack(&demand, out->packed);
+    return true;
+}
+
+bool demand_read(struct front *f, const struct front_request *in, const Fly__V1__Demand *message,
+                 struct read_demand *out)
+{
+    struct line_demand *d = &out->demand;
+    char where[FLY_WHERE_SIZE];
+
+    memset(d, 0, sizeof *d);
+    if (message == NULL || message->launch == NULL) {
+        return refuse(in->call, "the field `demand.launch` is missing");
+    }
+    if (!front_scope(f, in->call, in->user,
+                     TOKEN_SCOPE_LAUNCH | (message->program ? TOKEN_SCOPE_RUN : 0), in->now) ||
+        !check_texts(in->call, message->launch) || !read_vms(f, in->call, message, d) ||
+        !front_take_where(f, in->call, message->launch->where, where)) {
+        return false;
+    }
+    (void)fly_copy_string(d->where, sizeof d->where, where);
+    return read_candidates(in->call, message->launch, d) &&
+           read_regions(f, in, message->launch->region, d) && pack(f, in->call, message, out);
+}

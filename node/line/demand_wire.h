@@ -1,0 +1,23 @@
+/* demand_wire - reads a waiter's demand by the rules of a launch. */
+#ifndef FLY_NODE_LINE_DEMAND_WIRE_H
+#define FLY_NODE_LINE_DEMAND_WIRE_H
+
+#include "fly/v1/line.pb-c.h"
+#include "node/line/core/demand.h"
+#include "node/server/handler.h"
+
+enum { DEMAND_PACKED_MAX = 1536 };
+
+struct read_demand {
+    struct line_demand demand;
+    uint64_t digest; /* for its ticket */
+    /* A fly.v1.Demand with only the fields that the list of waiters shows. */
+    uint8_t packed[DEMAND_PACKED_MAX];
+    size_t packed_size;
+};
+
+/* `message` may be NULL. False: the call has been refused. */
+bool demand_read(struct front *f, const struct front_request *in, const Fly__V1__Demand *message,
+                 struct read_demand *out);
+
+#endif

@@ -1,0 +1,230 @@
+/* feature - the line of launches that wait for room, which the edge with the lowest id keeps. */
+#include "fly/v1/line.rpc.h"
+#include "fly/v1/line_nodes.rpc.h"
+#include "node/line/acting.h"
+#include "node/line/feature_state.h"
+#include "node/line/waits.h"
+#include "node/server/forward.h"
+#include "proto/model/software.h"
+
+enum {
+    FORWARD_MS = 3000,
+    WAITER_SCOPES = TOKEN_SCOPE_LAUNCH | TOKEN_SCOPE_RUN,
+    LIST_SCOPES = WAITER_SCOPES | TOKEN_SCOPE_READ,
+};
+
+static bool may_keep_line(const struct gossip_member *m, const void *unused)
+{
+    (void)unused;
+    return (m->meta.roles & m->credential.roles & NODE_ROLE_EDGE) != 0 &&
+           m->meta.software >= SOFTWARE_TURNS && directory_serves(m) && !m->meta.hands_over;
+}
+
+static void follow_directory(struct front *f, int64_t now_ms)
+{
+    const struct directory *d = f->config.directory;
+    struct line_state *s = line_state(f);
+
+    if (!f->open || f->stopping ||
+        (s->location != LINE_NOWHERE && s->directory_updates == d->updates &&
+         s->was_in_minority == d->in_minority)) {
+        return;
+    }
+    const struct gossip_member *m = directory_acting(d, may_keep_line, NULL);
+    const bool is_here = f->config.links == NULL || (m != NULL && m->self);
+
+    s->directory_updates = d->updates;
+    s->was_in_minority = d->in_minority;
+    if (is_here ? s->location == LINE_HERE
+        : m != NULL
+            ? s->location == LINE_ELSEWHERE && node_id_equal(&m->credential.id, &s->acting_id)
+            : s->location == LINE_NOWHERE) {
+        return;
+    }
+    acting_destroy(s->acting);
+    s->acting = is_here ? acting_create(f, now_ms) : NULL;
+    s->location = is_here ? LINE_HERE : m != NULL ? LINE_ELSEWHERE : LINE_NOWHERE;
+    if (s->location == LINE_ELSEWHERE) {
+        s->acting_id = m->credential.id;
+    }
+    waits_ask_all(f);
+}
+
+/* --- calls of users --- */
+
+static void serve_wait(struct front *f, const struct front_request *in)
+{
+    follow_directory(f, in->now.boot_ms);
+    waits_begin(f, in);
+}
+
+static void relay(struct front *f, struct rpc_call *call, const struct rpc_reply *reply)
+{
+    if (reply->status != FLY_OK && reply->detail.size == 0) {
+        line_refuse_unreachable(call);
+    } else {
+        front_relay(f, call, reply);
+    }
+}
+
+/* True: this node keeps the line, and the caller must answer. */
+static bool is_served_here(struct front *f, const struct front_request *in,
+                           const struct rpc_method *method)
+{
+    follow_directory(f, in->now.boot_ms);
+    const struct remote_call remote = {.to = line_remote_node(f),
+                                       .method = method,
+                                       .request = in->message,
+                                       .timeout_ms = FORWARD_MS};
+
+    if (line_state(f)->location == LINE_HERE) {
+        return true;
+    }
+    if (!front_forward(f, in->call, remote, relay)) {
+        line_refuse_unreachable(in->call);
+    }
+    return false;
+}
+
+static void serve_leave(struct front *f, const struct front_request *in)
+{
+    if (is_served_here(f, in, &rpc_line_nodes_leave)) {
+        acting_leave(line_state(f)->acting, in);
+    }
+}
+
+static void serve_list(struct front *f, const struct front_request *in)
+{
+    if (is_served_here(f, in, &rpc_line_nodes_list)) {
+        acting_list(line_state(f)->acting, in);
+    }
+}
+
+/* --- calls of edges --- */
+
+/* Makes `in` the user's own request. False: the call has been refused. */
+static bool unwrap(struct front *f, struct front_request *in, const void *request,
+                   ProtobufCBinaryData token_hash, uint32_t scopes)
+{
+    if (request == NULL) {
+        front_turn_away(in->call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_NONE, false, NULL,
+                        "the field `request` is missing");
+        return false;
+    }
+    in->message = request;
+    in->user = front_presented(f, in->call, scopes, token_hash, in->now);
+    follow_directory(f, in->now.boot_ms);
+    if (in->user != NULL && line_state(f)->location != LINE_HERE) {
+        line_refuse_unreachable(in->call);
+        return false;
+    }
+    return in->user != NULL;
+}
+
+static void serve_forwarded_wait(struct front *f, const struct front_request *forwarded)
+{
+    const Fly__V1__NodeWaitRequest *q = forwarded->message;
+    const struct peer *edge = rpc_call_peer(forwarded->call);
+    struct front_request in = *forwarded;
+    struct acting_answer answer;
+
+    if (unwrap(f, &in, q->request, q->token_hash, WAITER_SCOPES) &&
+        acting_wait(line_state(f)->acting, &in, &edge->node.id, &answer)) {
+        links_want(f->config.links, &edge->node.id, in.now.boot_ms); /* to wake it */
+        rpc_call_reply(in.call, &answer.pb.base);
+    }
+}
+
+static void serve_forwarded_leave(struct front *f, const struct front_request *forwarded)
+{
+    const Fly__V1__NodeLeaveLineRequest *q = forwarded->message;
+    struct front_request in = *forwarded;
+
+    if (unwrap(f, &in, q->request, q->token_hash, WAITER_SCOPES)) {
+        acting_leave(line_state(f)->acting, &in);
+    }
+}
+
+static void serve_forwarded_list(struct front *f, const struct front_request *forwarded)
+{
+    const Fly__V1__NodeListWaitersRequest *q = forwarded->message;
+    struct front_request in = *forwarded;
+
+    if (unwrap(f, &in, q->request, q->token_hash, LIST_SCOPES)) {
+        acting_list(line_state(f)->acting, &in);
+    }
+}
+
+static void serve_wake(struct front *f, const struct front_request *in)
+{
+    const Fly__V1__WakeRequest *q = in->message;
+    const Fly__V1__WakeReply reply = FLY__V1__WAKE_REPLY__INIT;
+
+    for (size_t i = 0; i < q->n_places && i < LINE_PLACES_MAX; i++) {
+        waits_wake(f, q->places[i]);
+    }
+    rpc_call_reply(in->call, &reply.base);
+}
+
+static const struct front_method line_methods[] = {
+    {&rpc_line_wait, .scope = WAITER_SCOPES, .route = ROUTE_EDGE, .handle = serve_wait},
+    {&rpc_line_leave, .scope = WAITER_SCOPES, .route = ROUTE_EDGE, .handle = serve_leave,
+     .unmetered = true},
+    {&rpc_line_list, .scope = LIST_SCOPES, .route = ROUTE_EDGE, .handle = serve_list},
+    {&rpc_line_nodes_wait, .roles = NODE_ROLE_EDGE, .handle = serve_forwarded_wait},
+    {&rpc_line_nodes_leave, .roles = NODE_ROLE_EDGE, .handle = serve_forwarded_leave},
+    {&rpc_line_nodes_list, .roles = NODE_ROLE_EDGE, .handle = serve_forwarded_list},
+    {&rpc_line_nodes_wake, .roles = NODE_ROLE_EDGE, .handle = serve_wake},
+    {.method = NULL},
+};
+
+/* --- hooks --- */
+
+static void create(struct front *f)
+{
+    fly_list_init(&line_state(f)->waits);
+    line_state(f)->waits_due_ms = INT64_MAX;
+}
+
+static void turn(struct front *f, struct owner_now now)
+{
+    follow_directory(f, now.boot_ms);
+    if (line_state(f)->acting != NULL) {
+        acting_turn(line_state(f)->acting, now, waits_wake);
+    }
+    waits_turn(f, now);
+}
+
+static int64_t deadline(const struct front *f)
+{
+    const struct line_state *s = line_state(f);
+
+    return earlier_ms(s->waits_due_ms, s->acting != NULL ? acting_deadline(s->acting) : INT64_MAX);
+}
+
+static void stop(struct front *f)
+{
+    struct line_state *s = line_state(f);
+
+    waits_stop(f);
+    acting_destroy(s->acting);
+    s->acting = NULL;
+    s->location = LINE_NOWHERE;
+}
+
+static void abandon(struct front *f, struct owner_now now)
+{
+    (void)now;
+    stop(f);
+}
+
+const struct feature line_feature = {
+    .methods = FEATURE_METHODS(line_methods),
+    .state_size = sizeof(struct line_state),
+    .create = create,
+    .turn = turn,
+    .deadline = deadline,
+    .stop = stop,
+    .abandon = abandon,
+    .destroy = stop,
+};

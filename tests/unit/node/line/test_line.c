@@ -1,0 +1,305 @@
+/* line: tickets, limits, and the rules of turns that the simulation does not reach. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "node/line/core/line.h"
+
+enum { MACHINES = 12, PLACES = LINE_PLACES_MAX + 1, GB = 1000000000, START_MS = 100000 };
+
+static const uint8_t key[LINE_KEY_SIZE] = {1, 2, 3};
+static struct line line;
+static struct line_machine machines[MACHINES];
+static uint64_t claimed[1];
+static struct line_view view;
+static struct line_place places[PLACES];
+static uint64_t wanted[PLACES];
+static size_t place_count;
+static struct line_now now;
+
+static void pass(int64_t ms)
+{
+    now.boot_ms += ms;
+    now.wall_ms += ms;
+}
+
+static void set_free(size_t m, uint32_t cores)
+{
+    machines[m].machine.cores_free = cores;
+    machines[m].machine.memory_free_bytes = (uint64_t)cores * GB;
+}
+
+/* Full machines of 8 cores. The first two have a GPU, and the last one is in another region. */
+static int set_up(void **state)
+{
+    (void)state;
+    for (size_t m = 0; m < MACHINES; m++) {
+        machines[m] = (struct line_machine){.machine = {.region = "SIN",
+                                                        .cores = 8,
+                                                        .memory_bytes = UINT64_C(8) * GB,
+                                                        .labels = m < 2 ? "gpu" : ""},
+                                            .region_open = true};
+        (void)snprintf(machines[m].machine.name, sizeof machines[m].machine.name, "m%zu", m);
+    }
+    memcpy(machines[MACHINES - 1].machine.region, "AMS", 4);
+    view = (struct line_view){machines, MACHINES, 1, claimed};
+    place_count = 0;
+    now = (struct line_now){START_MS, INT64_C(1700000000000)};
+    line_open(&line, 1, 0);
+    return 0;
+}
+
+static struct line_place *newcomer(const char *where, uint32_t cores, uint32_t count)
+{
+    struct line_place *p = &places[place_count];
+
+    *p = (struct line_place){.wanted = &wanted[place_count], .subject = "ada"};
+    place_count++;
+    p->ticket = line_arrive(&line, place_count, place_count, now);
+    p->demand.spec.cores = cores;
+    p->demand.spec.memory_bytes = (uint64_t)cores * GB;
+    p->demand.count = count;
+    p->demand.any_region = true;
+    (void)snprintf(p->demand.where, sizeof p->demand.where, "%s", where);
+    return p;
+}
+
+static struct line_place *enter(struct line_place *p)
+{
+    assert_int_equal(line_enter(&line, p, now), LINE_ADMITTED);
+    return p;
+}
+
+static void decide(void)
+{
+    line_decide(&line, &view, now.boot_ms);
+}
+
+static void a_ticket_proves_its_user_and_every_bit(void **state)
+{
+    const struct line_ticket ticket = {7, UINT64_C(1) << 50, 123456, 9, UINT64_MAX};
+    const uint8_t other_key[LINE_KEY_SIZE] = {4};
+    char text[LINE_TICKET_TEXT_SIZE];
+    struct line_ticket read;
+
+    (void)state;
+    line_ticket_format(&ticket, key, "ada", text);
+    assert_true(line_ticket_parse(text, key, "ada", &read));
+    assert_true(read.place == 7 && read.arrived_us == ticket.arrived_us && read.term == 9 &&
+                read.renewed_ms == 123456 && read.demand == UINT64_MAX);
+    assert_int_equal(line_ticket_place(text), 7);
+    assert_false(line_ticket_parse(text, key, "bob", &read));
+    assert_false(line_ticket_parse(text, other_key, "ada", &read));
+    for (size_t at = 0; at + 1 < sizeof text; at++) {
+        const char digit = text[at];
+        for (int c = 0; c < 256; c++) {
+            text[at] = (char)c;
+            const bool same = c == digit || (digit >= 'a' && c == digit - 'a' + 'A');
+            assert_true(same || !line_ticket_parse(text, key, "ada", &read));
+        }
+        text[at] = digit;
+    }
+    assert_int_equal(line_ticket_place(""), 0);
+}
+
+static void a_ticket_ends_when_it_is_used_or_put_aside(void **state)
+{
+    struct line_place *used = enter(newcomer("", 1, 1));
+    struct line_place *aside = newcomer("", 1, 1);
+
+    (void)state;
+    assert_ptr_equal(line_leave(&line, used->ticket.place), used);
+    assert_int_equal(line_enter(&line, used, now), LINE_TICKET_ENDED);
+    pass(LINE_RETURN_MS + 1);
+    assert_int_equal(line_enter(&line, aside, now), LINE_TICKET_ENDED);
+
+    line_open(&line, 2, now.boot_ms); /* after an outage */
+    struct line_place *late = newcomer("", 1, 1);
+    enter(late);
+    enter(aside);
+    assert_ptr_equal(line_next(&line, NULL), aside);
+    pass(LINE_RETURN_MS + 1);
+    assert_int_equal(line_enter(&line, used, now), LINE_TICKET_ENDED);
+}
+
+static void a_clock_that_goes_back_gives_no_earlier_place(void **state)
+{
+    struct line_place *first = newcomer("", 1, 1);
+
+    (void)state;
+    now.wall_ms -= 3600000;
+    line_open(&line, 2, now.boot_ms);
+    enter(first);
+    enter(newcomer("", 1, 1));
+    assert_ptr_equal(line_next(&line, NULL), first);
+}
+
+static void places_are_bounded(void **state)
+{
+    (void)state;
+    for (int i = 0; i < LINE_PLACES_MAX; i++) {
+        struct line_place *p = newcomer("", 1, 1);
+        if (i == LINE_PLACES_OF_USER_MAX) {
+            (void)snprintf(p->subject, sizeof p->subject, "user0");
+            assert_int_equal(line_enter(&line, p, now), LINE_USER_FULL);
+        }
+        (void)snprintf(p->subject, sizeof p->subject, "user%d", i / LINE_PLACES_OF_USER_MAX);
+        enter(p);
+    }
+    assert_int_equal(line_enter(&line, newcomer("", 1, 1), now), LINE_FULL);
+}
+
+static void a_position_counts_only_competitors(void **state)
+{
+    struct line_place *gpu = enter(newcomer("gpu", 8, 1));
+    struct line_place *elsewhere = newcomer("", 1, 1);
+
+    (void)state;
+    elsewhere->demand.any_region = false;
+    memcpy(elsewhere->demand.regions[elsewhere->demand.region_count++], "AMS", 4);
+    enter(elsewhere);
+    struct line_place *any = enter(newcomer("", 1, 1));
+    decide();
+    assert_int_equal(line_position(&line, gpu), 1);
+    assert_int_equal(line_position(&line, elsewhere), 1);
+    assert_int_equal(line_position(&line, any), 3);
+    assert_true(gpu->wanted_count == 2 && gpu->capacity == 2 && elsewhere->wanted_count == 1);
+}
+
+static void a_confined_turn_follows_the_regions_and_the_packing(void **state)
+{
+    struct line_place *newer = newcomer("", 1, 1);
+
+    (void)state;
+    enter(newcomer("gpu", 8, 1));
+    for (size_t m = 0; m < MACHINES; m++) {
+        set_free(m, m == 5 ? 1 : m == 9 ? 7 : 4);
+    }
+    decide();
+    memcpy(newer->demand.regions[newer->demand.region_count++], "AMS", 4);
+    assert_false(line_look(&line, &view, newer, now.boot_ms));
+    assert_true(newer->turn && newer->candidate_count == REGION_LIST_MAX);
+    assert_true(newer->candidates[0] == MACHINES - 1 && newer->candidates[1] == 9);
+    newer->demand.spec.packing = PACKING_BINPACK;
+    (void)line_look(&line, &view, newer, now.boot_ms);
+    assert_int_equal(newer->candidates[1], 5);
+}
+
+static void a_launch_that_cannot_be_confined_waits_while_it_could_overtake(void **state)
+{
+    enter(newcomer("gpu", 8, 1));
+    struct line_place *many = enter(newcomer("", 4, 10));
+
+    (void)state;
+    for (size_t m = 0; m < MACHINES; m++) {
+        set_free(m, 4);
+    }
+    decide();
+    assert_false(many->turn);
+    set_free(0, 3);
+    set_free(1, 3);
+    decide();
+    assert_true(many->turn && many->candidate_count == 0);
+}
+
+static void a_look_waits_for_a_launching_place(void **state)
+{
+    struct line_place *first = enter(newcomer("gpu", 1, 1));
+    struct line_place *look = newcomer("gpu", 1, 1);
+
+    (void)state;
+    decide();
+    assert_false(line_look(&line, &view, look, now.boot_ms) || look->turn);
+    set_free(0, 8);
+    decide();
+    assert_true(line_look(&line, &view, look, now.boot_ms) && !look->turn);
+    (void)line_leave(&line, first->ticket.place);
+    set_free(0, 0);
+    decide();
+    assert_false(line_look(&line, &view, look, now.boot_ms));
+    assert_true(look->turn); /* without room, but it overtakes nobody */
+}
+
+static void others_pass_an_unused_turn(void **state)
+{
+    struct line_place *idle = enter(newcomer("gpu", 1, 1));
+    struct line_place *next = enter(newcomer("gpu", 1, 1));
+
+    (void)state;
+    set_free(0, 8);
+    decide();
+    assert_true(idle->turn && !next->turn);
+    assert_int_equal(line.due_ms, now.boot_ms + LINE_TURN_MS);
+    pass(LINE_TURN_MS);
+    decide();
+    assert_true(idle->turn && next->turn);
+}
+
+static void refusals_cost_the_turn_only_if_they_last(void **state)
+{
+    struct line_place *refused = enter(newcomer("gpu", 1, 1));
+    struct line_place *next = enter(newcomer("gpu", 1, 1));
+
+    (void)state;
+    set_free(0, 8);
+    for (int64_t ms = 0; ms < LINE_DOUBT_MS; ms += LINE_RETRY_MS) {
+        decide();
+        assert_true(refused->turn);
+        line_note_refusal(&line, refused, now.boot_ms);
+        decide();
+        assert_false(refused->turn || next->turn);
+        pass(LINE_RETRY_MS);
+    }
+    line_note_refusal(&line, refused, now.boot_ms);
+    decide();
+    pass(LINE_DOUBT_MS);
+    decide();
+    assert_true(!refused->turn && next->turn);
+    set_free(1, 8); /* new room is worth a new try */
+    decide();
+    assert_true(refused->turn && !next->turn);
+}
+
+static void a_program_wants_only_hosts(void **state)
+{
+    Fly__V1__Host facts = FLY__V1__HOST__INIT;
+    const struct catalog_host host = {"m3", &facts, true};
+    struct line_place *program = newcomer("", 1, 1);
+
+    (void)state;
+    machines[3].host = &host;
+    set_free(3, 8);
+    program->demand.spec.runs = true;
+    enter(program);
+    decide();
+    assert_true(program->wanted_count == 1 && !program->turn); /* other programs use the memory */
+    facts.memory_free_bytes = GB;
+    decide();
+    assert_true(program->turn);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup(a_ticket_proves_its_user_and_every_bit, set_up),
+        cmocka_unit_test_setup(a_ticket_ends_when_it_is_used_or_put_aside, set_up),
+        cmocka_unit_test_setup(a_clock_that_goes_back_gives_no_earlier_place, set_up),
+        cmocka_unit_test_setup(places_are_bounded, set_up),
+        cmocka_unit_test_setup(a_position_counts_only_competitors, set_up),
+        cmocka_unit_test_setup(a_confined_turn_follows_the_regions_and_the_packing, set_up),
+        cmocka_unit_test_setup(a_launch_that_cannot_be_confined_waits_while_it_could_overtake,
+                               set_up),
+        cmocka_unit_test_setup(a_look_waits_for_a_launching_place, set_up),
+        cmocka_unit_test_setup(others_pass_an_unused_turn, set_up),
+        cmocka_unit_test_setup(refusals_cost_the_turn_only_if_they_last, set_up),
+        cmocka_unit_test_setup(a_program_wants_only_hosts, set_up),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
