@@ -1,8 +1,11 @@
 #include "client/command/vm/launch_room.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "client/cli/print.h"
+#include "client/command/vm/line_place.h"
+#include "client/lib/output/holding.h"
 #include "client/lib/watching.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -12,7 +15,11 @@ enum {
     POLL_MS = 1000,
     QUIET_MS = 15000, /* no event tells that a peer is back, or that a reservation has expired */
     REPORT_MS = 10000,
+    HOLDERS_MS = 60000, /* between two looks at the holders, while the position stays */
+    HOLDERS_SHOWN = 4,
     CONNECT_MS = 2000,
+    FAILOVER_MS = 10000, /* for which a waiter believes that a silent line will be back */
+    LOOK_MS = 2000,      /* for which a launch that does not wait lets earlier launches finish */
 };
 
 static const Fly__V1__EventType hopeful_events[] = {
@@ -22,12 +29,33 @@ static const Fly__V1__EventType hopeful_events[] = {
 };
 
 struct room_wait {
+    struct launch_input *input;
+    struct command *command;
+    struct launching_spec *spec;
+    int64_t until_ms;
+
+    struct line_place place;
+    int64_t trust_ms; /* until when a silent line keeps the waiter from launching */
+    bool said_no_place;
+
+    /* Without the line. */
     struct session session; /* of the watch, because a launch may replace its own connection */
     struct watching watching;
+    bool watches;
     bool polls;
-    int64_t until_ms;
+    int64_t least_ms; /* between the last try and the next one */
+
     int64_t report_ms;
+    int64_t holders_ms;
     char reported[RPC_TEXT_SIZE];
+    uint32_t reported_position;
+    char reported_holders[HOLDERS_SHOWN][HOLDING_TEXT_SIZE];
+};
+
+enum try_kind {
+    TRY_FREELY,
+    TRY_IN_TURN,  /* on the machines that the line has named */
+    TRY_EXISTING, /* others are ahead, so it only returns what its key already has */
 };
 
 /* The launch got some of its VMs, and the edge has destroyed them again. */
@@ -56,8 +84,130 @@ static bool may_find_room(const struct launching_spec *spec, const struct launch
             exit_code(failure->status, failure->reason) == EXIT_TRY_AGAIN);
 }
 
-static void begin_watch(struct room_wait *wait, const struct command *command, const char *regions)
+/* --- tries --- */
+
+static bool lacks_room(const struct launching_result *result)
 {
+    return result->end == OUTCOME_NOT_DONE &&
+           (result->failure.reason == FLY__V1__REASON__REASON_REGION_FULL ||
+            result->failure.reason == FLY__V1__REASON__REASON_CORDONED);
+}
+
+/* The line may name a machine that lacks a volume or has just gone, while others are suitable. */
+static bool rejects_candidates(const struct launching_result *result)
+{
+    return result->end == OUTCOME_NOT_DONE &&
+           (result->failure.reason == FLY__V1__REASON__REASON_TOO_LARGE ||
+            result->failure.reason == FLY__V1__REASON__REASON_NO_MATCH ||
+            result->failure.reason == FLY__V1__REASON__REASON_NOT_FOUND);
+}
+
+static void blame_line(const struct room_wait *wait, struct failure *failure)
+{
+    const char *where = wait->input->where;
+    const uint32_t ahead = wait->place.position > 1 ? wait->place.position - 1 : 0;
+    char who[48] = "earlier launches may wait";
+
+    if (ahead > 0) {
+        (void)snprintf(who, sizeof who, "%u earlier launch%s", ahead,
+                       ahead == 1 ? " waits" : "es wait");
+    }
+    failure->status = FLY_RESOURCE_EXHAUSTED;
+    failure->reason = FLY__V1__REASON__REASON_REGION_FULL;
+    failure->retryable = true;
+    (void)snprintf(failure->message, sizeof failure->message, "%s for the %s%s", who,
+                   where[0] != '\0' ? "machines that match " : "same machines", where);
+    (void)snprintf(failure->hint, sizeof failure->hint, "%s`flyrpc list --waiting` shows the line",
+                   wait->input->wait_for_room_ms > 0 ? "" : "take a place with --wait-for-room; ");
+}
+
+static void try_launch(struct room_wait *wait, enum try_kind kind, struct launching_result *result)
+{
+    struct launching_spec spec = *wait->spec;
+    const bool is_confined = kind == TRY_IN_TURN && wait->place.candidates.count > 0;
+
+    spec.only_existing = kind == TRY_EXISTING;
+    if (is_confined) {
+        spec.candidates = &wait->place.candidates;
+        spec.packing = PACKING_NONE;
+    }
+    line_place_begin_launch(&wait->place);
+    program_launch(&wait->input->program, wait->command, &spec, result);
+    line_place_end_launch(&wait->place);
+    if ((spec.only_existing && lacks_room(result) && !was_undone(result)) ||
+        (is_confined && (lacks_room(result) || rejects_candidates(result)))) {
+        blame_line(wait, &result->failure);
+    }
+    wait->place.refused = kind == TRY_IN_TURN && wait->place.is_taken && lacks_room(result);
+}
+
+static void try_first(struct room_wait *wait, struct launching_result *result)
+{
+    const bool waits = wait->input->wait_for_room_ms > 0;
+    const int64_t timeout_ms = wait->spec->timeout_ms;
+    const int64_t start_ms = fly_clock_boot_ms();
+    const enum line_advice advice =
+        line_place_look(&wait->place, waits ? 0 : LOOK_MS, timeout_ms / 2);
+    const bool is_behind = advice == ADVICE_WAIT && (waits || wait->place.position > 1);
+
+    wait->trust_ms = wait->place.answer != NULL ? fly_clock_boot_ms() + FAILOVER_MS : 0;
+    wait->spec->timeout_ms -= fly_clock_boot_ms() - start_ms;
+    try_launch(wait, is_behind ? TRY_EXISTING : TRY_IN_TURN, result);
+    wait->spec->timeout_ms = timeout_ms;
+}
+
+/* --- reports --- */
+
+static void report_refusal(struct room_wait *wait, const char *message)
+{
+    if (strcmp(message, wait->reported) != 0 && fly_clock_boot_ms() >= wait->report_ms) {
+        command_say(wait->command, "waiting for room: %s", message);
+        (void)fly_copy_string(wait->reported, sizeof wait->reported, message);
+        wait->report_ms = fly_clock_boot_ms() + REPORT_MS;
+    }
+}
+
+static bool is_report_due(const struct room_wait *wait)
+{
+    const int64_t now_ms = fly_clock_boot_ms();
+
+    return wait->reported_position == 0 || now_ms >= wait->holders_ms + HOLDERS_MS ||
+           (wait->place.position != wait->reported_position &&
+            now_ms >= wait->holders_ms + REPORT_MS);
+}
+
+static void report_position(struct room_wait *wait)
+{
+    const Fly__V1__WaitReply *answer = wait->place.answer;
+    char holders[HOLDERS_SHOWN][HOLDING_TEXT_SIZE] = {""};
+    size_t count = 0;
+
+    for (; count < answer->n_holders && count < HOLDERS_SHOWN; count++) {
+        (void)holding_text(answer->holders[count], holders[count]);
+    }
+    if (answer->position != wait->reported_position) {
+        command_say(wait->command, "position %u in the line", answer->position);
+    }
+    if (memcmp(holders, wait->reported_holders, sizeof holders) != 0 && count > 0) {
+        for (size_t i = 0; i < count; i++) {
+            command_say(wait->command, "in use: %s", holders[i]);
+        }
+        if (count < answer->n_holders || answer->holders_incomplete ||
+            answer->n_machines < answer->machine_count) {
+            command_say(wait->command, "`flyrpc list` shows all VMs");
+        }
+    }
+    memcpy(wait->reported_holders, holders, sizeof holders);
+    wait->reported_position = answer->position;
+    wait->holders_ms = fly_clock_boot_ms();
+}
+
+/* --- waiting --- */
+
+static void begin_watch(struct room_wait *wait)
+{
+    const struct command *command = wait->command;
+    const char *regions = wait->spec->region;
     const bool one_region = strchr(regions, ',') == NULL && !region_is_any(regions);
     struct fly_error error;
 
@@ -67,22 +217,34 @@ static void begin_watch(struct room_wait *wait, const struct command *command, c
                             CONNECT_MS, &error) == FLY_OK);
     wait->watching.types = hopeful_events;
     wait->watching.type_count = FLY_ARRAY_COUNT(hopeful_events);
+    wait->watches = true;
 }
 
-/* Returns after `most_ms`, or after `least_ms` if something may have made room. */
-static void await_change(struct room_wait *wait, int64_t least_ms, int64_t most_ms)
+static void pause_within(const struct room_wait *wait, int64_t pause_ms)
 {
-    const int64_t start_ms = fly_clock_boot_ms();
+    const int64_t left_ms = wait->until_ms - fly_clock_boot_ms();
+
+    if (left_ms > 0 && pause_ms > 0) {
+        (void)session_pause(pause_ms < left_ms ? pause_ms : left_ms);
+    }
+}
+
+/* Waits for POLL_MS, or returns true as soon as something may have made room. */
+static bool await_change(struct room_wait *wait)
+{
+    const int64_t due_ms = fly_clock_boot_ms() + POLL_MS;
     struct watching *watching = &wait->watching;
+    const bool is_first = !wait->watches; /* the watch misses what happened before it began */
     bool changed = false;
 
-    while (!session_interrupted()) {
-        const int64_t quiet_ms = wait->polls || watching->lost ? POLL_MS : most_ms;
-        const int64_t due_ms = start_ms + (changed || least_ms > quiet_ms ? least_ms : quiet_ms);
+    if (is_first) {
+        begin_watch(wait);
+    }
+    while (!changed && !session_interrupted()) {
         const int64_t left_ms =
             (due_ms < wait->until_ms ? due_ms : wait->until_ms) - fly_clock_boot_ms();
         if (left_ms <= 0) {
-            return;
+            return is_first || wait->polls || watching->lost;
         }
         if (wait->polls) {
             (void)session_pause(left_ms);
@@ -91,20 +253,129 @@ static void await_change(struct room_wait *wait, int64_t least_ms, int64_t most_
         watching->patience_ms = left_ms;
         const enum watching_step step = watching_next(watching);
         if (step == WATCHING_MESSAGE) {
-            changed = changed || watching->message->n_events > 0 || watching->message->reset;
+            changed = watching->message->n_events > 0 || watching->message->reset;
             watching_taken(watching);
         }
         changed = changed || step == WATCHING_BACK;
         wait->polls = step == WATCHING_END;
     }
+    return changed;
 }
 
-static void report(struct room_wait *wait, const struct command *command, const char *message)
+/* A waiter without a place stays behind all others, and keeps asking for one. */
+static enum line_advice wait_behind_line(struct room_wait *wait)
 {
-    if (strcmp(message, wait->reported) != 0 && fly_clock_boot_ms() >= wait->report_ms) {
-        command_say(command, "waiting for room: %s", message);
-        (void)fly_copy_string(wait->reported, sizeof wait->reported, message);
-        wait->report_ms = fly_clock_boot_ms() + REPORT_MS;
+    if (!wait->said_no_place) {
+        command_say(wait->command, "waiting behind the line: %s", wait->place.failure.message);
+        wait->said_no_place = true;
+    }
+    pause_within(wait, POLL_MS);
+    return line_place_look(&wait->place, 0, wait->spec->timeout_ms);
+}
+
+static enum line_advice ask_line(struct room_wait *wait, const char *refusal)
+{
+    const bool reports = is_report_due(wait);
+    const bool was_taken = wait->place.is_taken;
+    const int64_t left_ms = wait->until_ms - fly_clock_boot_ms();
+    const enum line_advice advice =
+        line_place_wait(&wait->place, left_ms > 0 ? left_ms : 0, reports);
+
+    if (advice != ADVICE_UNREACHABLE && advice != ADVICE_NONE) {
+        wait->trust_ms = fly_clock_boot_ms() + FAILOVER_MS;
+    }
+    if (advice != ADVICE_LAUNCH && advice != ADVICE_NEVER_FITS && !session_interrupted()) {
+        report_refusal(wait, refusal);
+    }
+    if (advice == ADVICE_WAIT && reports) {
+        report_position(wait);
+    } else if (advice == ADVICE_PLACE_LOST && was_taken) {
+        command_say(wait->command, "this launch was away for too long, and takes a new place");
+        wait->reported_position = 0;
+    }
+    return advice == ADVICE_NO_PLACE ? wait_behind_line(wait) : advice;
+}
+
+/* Returns when it is time for the next try, with the advice that has led to it. */
+static enum line_advice await_turn(struct room_wait *wait, const char *refusal)
+{
+    const int64_t start_ms = fly_clock_boot_ms();
+    int64_t first_since_ms = start_ms;
+    bool changed = false;
+
+    for (;;) {
+        const enum line_advice advice = ask_line(wait, refusal);
+        const int64_t now_ms = fly_clock_boot_ms();
+        const bool is_silent = advice == ADVICE_UNREACHABLE || advice == ADVICE_NONE;
+        if (advice == ADVICE_LAUNCH || advice == ADVICE_NEVER_FITS || session_interrupted() ||
+            now_ms >= wait->until_ms) {
+            return advice;
+        }
+        first_since_ms =
+            advice == ADVICE_WAIT && wait->place.position == 1 ? first_since_ms : now_ms;
+        if (now_ms >= first_since_ms + QUIET_MS) {
+            return advice; /* only the owners know for certain, and nobody is ahead */
+        }
+        if (advice == ADVICE_UNREACHABLE && now_ms < wait->trust_ms) {
+            pause_within(wait, SPACING_MS);
+        } else if (is_silent && (changed || now_ms >= start_ms + QUIET_MS)) {
+            pause_within(wait, start_ms + wait->least_ms - now_ms);
+            return advice;
+        } else if (is_silent) {
+            changed = await_change(wait);
+        }
+    }
+}
+
+static enum try_kind choose_try(const struct room_wait *wait, enum line_advice advice, bool is_last)
+{
+    const bool trusts = advice == ADVICE_WAIT ||
+                        (advice == ADVICE_UNREACHABLE && fly_clock_boot_ms() < wait->trust_ms);
+
+    if (is_last && !wait->input->reserves) {
+        return TRY_FREELY;
+    }
+    return advice == ADVICE_LAUNCH              ? TRY_IN_TURN
+           : trusts && wait->place.position > 1 ? TRY_EXISTING
+                                                : TRY_FREELY;
+}
+
+static void report_never_fits(const struct room_wait *wait, struct failure *failure)
+{
+    const struct failure *verdict = &wait->place.failure;
+
+    failure->status = verdict->status;
+    failure->reason = verdict->reason;
+    failure->retryable = false;
+    memcpy(failure->message, verdict->message, sizeof failure->message);
+    memcpy(failure->hint, verdict->hint, sizeof failure->hint);
+}
+
+static void wait_for_room(struct room_wait *wait, struct launching_result *result)
+{
+    bool is_last = false;
+
+    while (!is_last) {
+        /* An undone launch causes events itself, so its tries become rarer. */
+        wait->least_ms = !was_undone(result)             ? SPACING_MS
+                         : 4 * wait->least_ms < QUIET_MS ? 4 * wait->least_ms
+                                                         : QUIET_MS;
+        session_limit(&wait->command->session, 0, 0);
+        if (!lacks_room(result) && wait->place.is_taken) {
+            pause_within(wait, SPACING_MS); /* the turn lasts, so the line would not pause */
+        }
+        const enum line_advice advice = await_turn(wait, result->failure.message);
+        launching_result_fini(result);
+        if (session_interrupted()) {
+            (void)failure_set(&result->failure, FLY_CANCELLED, "interrupted: nothing was launched");
+            return;
+        }
+        is_last = fly_clock_boot_ms() >= wait->until_ms || advice == ADVICE_NEVER_FITS;
+        try_launch(wait, choose_try(wait, advice, is_last), result);
+        if (advice == ADVICE_NEVER_FITS && lacks_room(result)) {
+            report_never_fits(wait, &result->failure);
+        }
+        is_last = is_last || !may_find_room(wait->spec, result, true);
     }
 }
 
@@ -113,33 +384,25 @@ void launch_when_room(struct launch_input *input, struct command *command,
 {
     static struct room_wait wait;
     const int64_t start_ms = fly_clock_boot_ms();
-    int64_t least_ms = SPACING_MS;
-    int64_t most_ms = POLL_MS; /* the first pause covers what happened before the watch began */
 
-    program_launch(&input->program, command, spec, result);
+    if (input->wait_for_room_ms == 0 && !input->reserves) {
+        program_launch(&input->program, command, spec, result);
+        return;
+    }
+    wait = (struct room_wait){.input = input,
+                              .command = command,
+                              .spec = spec,
+                              .until_ms = input->wait_for_room_ms < INT64_MAX - start_ms
+                                              ? start_ms + input->wait_for_room_ms
+                                              : INT64_MAX,
+                              .least_ms = SPACING_MS};
+    line_place_init(&wait.place, &command->session, spec);
+    try_first(&wait, result);
     if (input->wait_for_room_ms > 0 && may_find_room(spec, result, false)) {
-        wait.until_ms = input->wait_for_room_ms < INT64_MAX - start_ms
-                            ? start_ms + input->wait_for_room_ms
-                            : INT64_MAX;
-        begin_watch(&wait, command, spec->region);
-        do {
-            report(&wait, command, result->failure.message);
-            /* An undone launch causes events itself, so its tries become rarer. */
-            least_ms = !was_undone(result)       ? SPACING_MS
-                       : 4 * least_ms < QUIET_MS ? 4 * least_ms
-                                                 : QUIET_MS;
-            await_change(&wait, least_ms, most_ms);
-            most_ms = QUIET_MS;
-            launching_result_fini(result);
-            if (session_interrupted()) {
-                (void)failure_set(&result->failure, FLY_CANCELLED,
-                                  "interrupted: nothing was launched");
-                break;
-            }
-            session_limit(&command->session, 0, 0);
-            spec->key_kept = false;
-            program_launch(&input->program, command, spec, result);
-        } while (may_find_room(spec, result, true) && fly_clock_boot_ms() < wait.until_ms);
+        wait_for_room(&wait, result);
+    }
+    line_place_fini(&wait.place);
+    if (wait.watches) {
         watching_fini(&wait.watching);
         session_fini(&wait.session);
     }

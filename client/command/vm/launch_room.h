@@ -1,9 +1,9 @@
 /*
- * launch_room - `launch --wait-for-room`, which repeats a launch when capacity may have appeared.
+ * launch_room - a launch that respects the line, and `--wait-for-room`, which takes a place in it.
  *
- * The cluster has no queue. The client repeats only a launch that has certainly done nothing, so an
- * interrupt between two tries leaves nothing behind. Events say when to try again. A user without
- * the scope `watch` polls instead.
+ * The client repeats only a launch that has certainly done nothing, so an interrupt between two
+ * tries leaves nothing behind. The line says when to try again. Without the line, events do, and a
+ * user without the scope `watch` polls.
  */
 #ifndef FLY_CLIENT_COMMAND_VM_LAUNCH_ROOM_H
 #define FLY_CLIENT_COMMAND_VM_LAUNCH_ROOM_H

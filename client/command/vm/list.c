@@ -9,6 +9,7 @@
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
 #include "client/cli/vm_table.h"
+#include "client/command/vm/list_waiting.h"
 #include "client/lib/output/shape.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
@@ -20,6 +21,7 @@ enum {
     KEY_NAME,
     KEY_SUBJECT,
     KEY_LABEL,
+    KEY_WAITING,
     PAGE_SIZE = 1000,
     PAGES_MAX = 1000,
 };
@@ -32,6 +34,8 @@ static const struct argp_option options[] = {
     {"label", KEY_LABEL, "WORD", 0, "Filter by label", 0},
     {"state", KEY_STATE, "STATE", 0,
      "Filter by state: creating, started, stopping, stopped, destroyed, failed", 0},
+    {"waiting", KEY_WAITING, NULL, 0,
+     "List the launches that wait for room instead, in their order", 0},
     {0},
 };
 
@@ -42,6 +46,7 @@ struct input {
     const char *subject;
     const char *label;
     uint32_t state;
+    bool waiting;
 };
 
 static void take(int key, const char *value, void *user)
@@ -53,6 +58,10 @@ static void take(int key, const char *value, void *user)
           : key == KEY_NAME  ? &input->name
           : key == KEY_LABEL ? &input->label
                              : &input->subject) = command_plain(value);
+        return;
+    }
+    if (key == KEY_WAITING) {
+        input->waiting = true;
         return;
     }
     if (key == KEY_STATE) {
@@ -172,6 +181,13 @@ COMMAND_MAIN(command_list)
     struct command command;
 
     command_begin(&command, &spec, argc, argv);
+    if (input.waiting && (input.machine[0] != '\0' || input.state != 0)) {
+        command_usage("--waiting takes neither --machine nor --state: a waiter has no VM yet");
+    }
+    if (input.waiting) {
+        const struct waiting_filter filter = {input.region, input.name, input.subject, input.label};
+        return command_end(&command, list_waiting(&command, &filter));
+    }
     int code = fetch(&command, &input, &shown);
     if (code == EXIT_DONE) {
         command.json ? put_json(&shown) : put_table(&shown);
