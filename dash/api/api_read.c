@@ -9,12 +9,14 @@
 #include <strings.h>
 
 #include "client/lib/output/shape.h"
+#include "client/lib/output/shape_devices.h"
 #include "dash/api/api_internal.h"
 #include "dash/api/conditions.h"
 #include "dash/api/machine_holders.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/time.h"
+#include "proto/model/devices.h"
 #include "proto/model/machine.h"
 
 enum {
@@ -71,6 +73,7 @@ struct row {
     uint32_t index;
     struct picture_machine machine;
     struct machine_details details;
+    struct devices devices;
     struct dash_cordon cordon; /* if the machine is cordoned */
     char region[EVENT_REGION_SIZE];
 };
@@ -117,6 +120,7 @@ static void scan_run(struct scan *scan, struct dash_state *state)
             if (wanted(scan, p, scan->at, &row->machine)) {
                 row->index = scan->at;
                 row->details = *picture_details(p, scan->at);
+                row->devices = *picture_devices(p, scan->at);
                 if (row->machine.cordoned) {
                     row->cordon =
                         dash_cordons_find(&state->cordons, row->machine.slice, row->machine.name);
@@ -153,13 +157,15 @@ static json_t *machine_of(const struct row *row, const struct host_facts *facts)
     const struct picture_machine *m = &row->machine;
     const struct machine_status status = MACHINE_STATUS(m, !m->unreachable);
     struct host_message host;
+    struct device_texts devices;
     char slice[8];
 
+    device_texts_fill(&devices, &row->devices);
     (void)snprintf(slice, sizeof slice, "%06x", m->slice & 0xffffff);
     if (facts != NULL) {
         host_facts_fill(&host, facts);
     }
-    return json_pack("{s:I,s:o,s:o,s:s,s:o,s:o,s:o,s:o,s:o,s:b,s:s,s:o,s:o,s:o*,s:o*,s:o*}",
+    return json_pack("{s:I,s:o,s:o,s:s,s:o,s:o,s:o,s:o,s:o,s:b,s:s,s:o,s:o,s:o*,s:o*,s:o*,s:o*}",
                      "index", (json_int_t)row->index, "name", shape_text(m->name), "region",
                      shape_text(row->region), "slice", slice, "cores", api_number(m->cores),
                      "cores_free", api_number(m->cores_free), "millicores_free",
@@ -170,7 +176,8 @@ static json_t *machine_of(const struct row *row, const struct host_facts *facts)
                      shape_text_or_null(facts != NULL ? facts->address : row->details.address),
                      "host", facts != NULL ? shape_host(&host.pb) : NULL, "cordoned_by",
                      m->cordoned ? shape_text_or_null(row->cordon.author) : NULL, "cordon_reason",
-                     m->cordoned ? shape_text_or_null(row->cordon.reason) : NULL);
+                     m->cordoned ? shape_text_or_null(row->cordon.reason) : NULL, "devices",
+                     shape_device_shares(devices.all, devices.free));
 }
 
 /* Of what these slices have the picture holds nothing. */

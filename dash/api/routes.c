@@ -1,4 +1,5 @@
 /* routes - the table of HTTP routes, and the handlers that only forward one request to an edge. */
+#include "dash/api/cordon.h"
 #include "dash/api/lifetime.h"
 #include "dash/api/line.h"
 #include "dash/api/quotas.h"
@@ -95,6 +96,10 @@ const struct api_route api_routes[] = {
      api_export_machines_file},
     {HTTP_PUT, "/v1/machines/file", TOKEN_SCOPE_ADMIN, "applyMachinesFile",
      api_apply_machines_file},
+    {HTTP_POST, "/v1/machines/{name}/cordon", TOKEN_SCOPE_ADMIN, "cordonMachine",
+     api_cordon_machine},
+    {HTTP_POST, "/v1/machines/{name}/uncordon", TOKEN_SCOPE_ADMIN, "uncordonMachine",
+     api_uncordon_machine},
     {HTTP_GET, "/v1/candidates", TOKEN_SCOPE_READ, "listCandidates", api_get_candidates},
     {HTTP_GET, "/v1/line", TOKEN_SCOPE_READ, "listWaiters", api_list_waiters},
     {HTTP_POST, "/v1/line", TOKEN_SCOPE_LAUNCH, "waitInLine", api_wait_in_line},

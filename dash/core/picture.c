@@ -7,6 +7,7 @@
 
 #include "dash/core/picture_parts.h"
 #include "proto/base/check.h"
+#include "proto/model/devices.h"
 #include "proto/model/machine_labels.h"
 
 /* Takes `size` bytes of the block, whole lines of memory, behind what was taken before; with no
@@ -31,6 +32,7 @@ static size_t lay_out(struct picture *p, uint8_t *memory, uint32_t machines_max)
     }
     p->rows = take(memory, &offset, machines_max * sizeof *p->rows);
     p->details = take(memory, &offset, machines_max * sizeof *p->details);
+    p->devices = take(memory, &offset, machines_max * sizeof *p->devices);
     p->cells = take(memory, &offset, machines_max);
     p->region_of = take(memory, &offset, machines_max * sizeof *p->region_of);
     p->queue = take(memory, &offset, machines_max * sizeof *p->queue);
@@ -91,6 +93,23 @@ const struct machine_details *picture_details(const struct picture *p, uint32_t 
     return &p->details[index];
 }
 
+/* Writes nothing for a machine without devices, so that its page of memory stays unused. */
+static void equip(struct picture *p, uint32_t i, const struct devices *devices)
+{
+    static const struct devices none;
+
+    devices = devices != NULL ? devices : &none;
+    if (devices_given(devices) || devices_given(&p->devices[i])) {
+        p->devices[i] = *devices;
+    }
+}
+
+const struct devices *picture_devices(const struct picture *p, uint32_t index)
+{
+    FLY_CHECK(index < p->count);
+    return &p->devices[index];
+}
+
 /* An event of a machine that is there and stays. */
 static void fold(struct picture *p, uint32_t i, const struct event *e)
 {
@@ -108,6 +127,7 @@ static void fold(struct picture *p, uint32_t i, const struct event *e)
     if (e->type == EVENT_MACHINE_CHANGED) {
         describe(p, i, &e->details);
     }
+    equip(p, i, &e->machine_devices);
     n.cores_free = e->machine_cores_free;
     n.extra_millicores_free = e->machine_extra_millicores_free;
     n.memory_free_bytes = e->machine_memory_free_bytes;
@@ -186,6 +206,7 @@ enum fly_status picture_snapshot_put(struct picture *p, uint32_t slice,
     }
     p->rows[i].generation = s->generation;
     describe(p, i, m->details);
+    equip(p, i, m->devices);
     const struct picture_numbers n = {.memory_bytes = m->memory_bytes,
                                       .memory_free_bytes = m->memory_free_bytes,
                                       .cores = m->cores,

@@ -59,6 +59,7 @@ struct picture_machine {
     bool cordoned;
     bool unreachable; /* told by picture_machine, by picture_hear of its slice */
     const struct machine_details *details; /* only for picture_snapshot_put; may be NULL */
+    const struct devices *devices;         /* likewise */
 };
 
 struct picture_region {
@@ -117,6 +118,8 @@ uint16_t picture_machine_region(const struct picture *p, uint32_t index); /* or 
 bool picture_machine(const struct picture *p, uint32_t index, struct picture_machine *out);
 /* Borrowed until the next change. */
 const struct machine_details *picture_details(const struct picture *p, uint32_t index);
+/* Likewise. Only how many are free is known, not which. */
+const struct devices *picture_devices(const struct picture *p, uint32_t index);
 uint32_t picture_find(const struct picture *p, uint32_t slice, const char *name); /* PICTURE_NONE */
 /* Columns of picture_count machines: cells, and region indices. Borrowed until the next change. */
 const uint8_t *picture_cells(const struct picture *p);

@@ -57,6 +57,7 @@ struct picture {
     uint16_t *region_of;
     struct picture_row *rows;
     struct machine_details *details;
+    struct devices *devices;
     uint32_t count;
     uint32_t machines;
     uint32_t hole; /* first; PICTURE_NONE */

@@ -276,12 +276,13 @@ const char *dash_event_type(uint8_t type)
 static void put_event(struct fly_writer *w, const struct event *e)
 {
     msgpack_packer to = packer_over(w);
+    const bool changes_allocation = e->type == EVENT_VM_CHANGED && e->want == 0;
     char vm[VMID_TEXT_SIZE] = "";
 
     if (e->vm != 0) {
         vmid_format(e->vm, vm);
     }
-    (void)msgpack_pack_array(&to, 12);
+    (void)msgpack_pack_array(&to, changes_allocation ? 13 : 12);
     put_slice(&to, e->slice);
     put_uint(&to, e->seq);
     put_text(&to, dash_event_type(e->type));
@@ -294,6 +295,9 @@ static void put_event(struct fly_writer *w, const struct event *e)
     put_uint(&to, e->memory_bytes);
     put_uint(&to, e->state);
     put_text(&to, e->by);
+    if (changes_allocation) {
+        (void)(e->revoked ? msgpack_pack_true(&to) : msgpack_pack_false(&to));
+    }
 }
 
 void dash_tail_put_events(struct dash_tail *t, const struct event *ring, size_t ring_max,

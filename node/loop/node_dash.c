@@ -274,6 +274,7 @@ static void on_snapshot_put(void *user, uint32_t tag, const struct catalog_machi
         (void)fly_copy_string(details.labels, sizeof details.labels, m->labels);
         (void)fly_copy_string(details.address, sizeof details.address, m->address);
         to.details = &details;
+        to.devices = &m->devices;
         dash_snapshot_put(n->dash->dash, tag, &to, m->region);
     }
 }

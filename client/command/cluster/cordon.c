@@ -7,9 +7,7 @@
 #include "client/command/cluster/cordon.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/append.h"
-#include "proto/base/check.h"
 #include "proto/model/cordon_note.h"
-#include "proto/model/software.h"
 
 enum { KEY_REASON = 1, KEPT_SHOWN_MAX = 10 };
 
@@ -21,75 +19,23 @@ const char *cordon_take_reason(const char *value)
     return value;
 }
 
-/* An older edge would drop the reason without a word. False: *code is how the command ends. */
-static bool check_edge(struct command *command, int *code)
-{
-    struct failure failure = {0};
-    const enum fly_status status = session_need(&command->session, SOFTWARE_CORDON_REASONS >> 8,
-                                                command->timeout_ms, &failure);
-
-    if (status == FLY_UNIMPLEMENTED && command->session.hello != NULL) {
-        failure.status = FLY_UNAVAILABLE;
-        failure.reason = FLY__V1__REASON__REASON_OLDER_NODE;
-        failure.connected = true;
-        (void)fly_copy_string(failure.hint, sizeof failure.hint, CORDON_OLDER_HINT);
-        (void)snprintf(failure.message, sizeof failure.message, CORDON_OLDER_FORMAT,
-                       command->session.hello->node);
-    }
-    *code = status != FLY_OK ? command_fail(command, &failure) : EXIT_DONE;
-    failure_fini(&failure);
-    return status == FLY_OK;
-}
-
-static void append_names(json_t *array, char *const *names, size_t count)
-{
-    for (size_t i = 0; i < count; i++) {
-        FLY_CHECK(json_array_append_new(array, json_string(names[i])) == 0);
-    }
-}
-
-static void take_reply(struct cordon *cordon, const Fly__V1__CordonReply *reply)
-{
-    cordon->slice = reply->slice;
-    (void)fly_copy_string(cordon->machine, sizeof cordon->machine, reply->machine);
-    append_names(cordon->changed, reply->machines, reply->n_machines);
-    if (!reply->more) { /* each call starts over at the peer's first machine */
-        append_names(cordon->kept, reply->still_cordoned, reply->n_still_cordoned);
-        cordon->kept_count = reply->still_cordoned_count;
-    }
-}
-
 int cordon_ask(struct command *command, struct cordon *cordon)
 {
-    Fly__V1__CordonRequest request = FLY__V1__CORDON_REQUEST__INIT;
-    int code = EXIT_DONE;
+    const Fly__V1__CordonRequest request = cordon_begin(cordon);
+    struct failure failure = {0};
+    bool more =
+        cordon_check_edge(cordon, &command->session, command->timeout_ms, &failure) == FLY_OK;
+    int code = more ? EXIT_DONE : command_fail(command, &failure);
 
-    cordon->changed = json_array();
-    cordon->kept = json_array();
-    FLY_CHECK(cordon->changed != NULL && cordon->kept != NULL);
-    request.name = (char *)(uintptr_t)cordon->name;
-    request.cordon = !cordon->opens;
-    request.reason = cordon->reason != NULL ? (char *)(uintptr_t)cordon->reason : request.reason;
-    request.finds_absent_peer = true;
-    request.slice = cordon->of_slice;
-    request.spares_cluster_file = cordon->spares_cluster_file;
-    for (bool more = request.reason[0] == '\0' || check_edge(command, &code); more;) {
+    failure_fini(&failure);
+    while (more) {
         struct rpc_reply reply = {0};
-        more = false;
-        if (command_call(command, &rpc_edge_cordon, &request.base, true, &reply, &code) == FLY_OK) {
-            const Fly__V1__CordonReply *m = (const Fly__V1__CordonReply *)reply.message;
-            take_reply(cordon, m);
-            more = m->more && m->n_machines > 0;
-        }
+        more =
+            command_call(command, &rpc_edge_cordon, &request.base, true, &reply, &code) == FLY_OK &&
+            cordon_take_reply(cordon, (const Fly__V1__CordonReply *)reply.message);
         rpc_reply_fini(&reply);
     }
     return code;
-}
-
-void cordon_fini(struct cordon *cordon)
-{
-    json_decref(cordon->changed);
-    json_decref(cordon->kept);
 }
 
 static void tell_kept(const struct command *command, const struct cordon *cordon)
@@ -116,9 +62,7 @@ static void put_result(const struct command *command, const struct cordon *cordo
     const char *state = cordon->opens ? "open" : "cordoned";
 
     if (command->json) {
-        command_put_json(json_pack("{ss,sb,sO,sO*}", "name", cordon->name, "cordoned",
-                                   !cordon->opens, "machines", cordon->changed, "still_cordoned",
-                                   cordon->kept_count > 0 ? cordon->kept : NULL));
+        command_put_json(shape_cordon(cordon));
         return;
     }
     for (size_t i = 0; i < json_array_size(cordon->changed); i++) {

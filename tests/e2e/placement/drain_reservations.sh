@@ -52,7 +52,13 @@ job=(launch --region FRA --cores 2 --memory 2 --key job-1 --ttl 1h --json)
 as_ana 0 "${job[@]}" --candidates lab-1
 old=$(json_get .id)
 expect_exit 0 flyrpc users quota set ana --vms 3
-expect_exit 0 flyrpc machines cordon lab-3
+dash POST /v1/machines/lab-3/cordon --json '{"reason": "two\nlines"}'
+http_error 400 INVALID_ARGUMENT
+FLYRPC_TOKEN=$ana dash POST /v1/machines/lab-3/cordon
+http_is 403
+dash POST /v1/machines/lab-3/cordon --json '{"reason": "bad disk"}'
+expect_json '. == {name: "lab-3", cordoned: true, machines: ["lab-3"]}'
+wait_for 30 "the reason" machine_is lab-3 '.cordoned_by == "admin" and .cordon_reason == "bad disk"'
 expect_exit 2 flyrpc machines drain lab-1 --json
 expect_json 'map([.id, .reserved, .to_machine]) == [[$part, true, null], [$old, false, "lab-4"]]' --arg part "$part" --arg old "$old"
 new=$(json_get '.[1].moved_to')
@@ -82,7 +88,8 @@ names .vm "$new"
 lives "$new"
 
 step "after a second drain, they name the latest one"
-expect_exit 0 flyrpc machines uncordon lab-3
+dash POST /v1/machines/lab-3/uncordon
+expect_json '.machines == ["lab-3"]'
 expect_exit 0 flyrpc machines drain lab-4 --json
 on_a=$new
 latest=$(json_get '.[0].moved_to')

@@ -331,6 +331,25 @@ static void test_events(void **state)
     free(out);
 }
 
+static void test_changed_allocation(void **state)
+{
+    const struct event ring[] = {{.slice = 1, .seq = 1, .type = EVENT_VM_CHANGED},
+                                 {.slice = 1, .seq = 2, .type = EVENT_VM_CHANGED, .revoked = true},
+                                 {.slice = 1, .seq = 3, .type = EVENT_VM_CHANGED, .want = 1}};
+    uint8_t out[2000];
+    struct dash_tail t;
+    struct map m;
+
+    (void)state;
+    dash_tail_begin(&t, out, sizeof out);
+    dash_tail_put_events(&t, ring, 3, 0, 3);
+    map_read(&m, dash_tail_end(&t));
+    assert_false(row_of(list_of(&m, "e"), 0, 13)->ptr[12].via.boolean);
+    assert_true(row_of(list_of(&m, "e"), 1, 13)->ptr[12].via.boolean);
+    (void)row_of(list_of(&m, "e"), 2, 12);
+    map_free(&m);
+}
+
 static void test_one_event(void **state)
 {
     const struct event ring[2] = {event_of(1), {.slice = 1, .seq = 2, .type = 77, .machine = "m"}};
@@ -565,10 +584,11 @@ static void test_detail(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_regions),   cmocka_unit_test(test_regions_in_turns),
-        cmocka_unit_test(test_one_event), cmocka_unit_test(test_events),
-        cmocka_unit_test(test_members),   cmocka_unit_test(test_the_largest_tail),
-        cmocka_unit_test(test_hello),     cmocka_unit_test(test_detail),
+        cmocka_unit_test(test_regions),          cmocka_unit_test(test_regions_in_turns),
+        cmocka_unit_test(test_one_event),        cmocka_unit_test(test_changed_allocation),
+        cmocka_unit_test(test_events),           cmocka_unit_test(test_members),
+        cmocka_unit_test(test_the_largest_tail), cmocka_unit_test(test_hello),
+        cmocka_unit_test(test_detail),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
