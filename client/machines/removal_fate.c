@@ -17,17 +17,6 @@ static bool is_forgotten(const Fly__V1__SliceInfo *slice)
     return slice != NULL && same(slice->state, "forgotten");
 }
 
-bool removal_lists_file_machines(const struct removal_cluster *cluster, const char *slice)
-{
-    for (size_t i = 0; i < cluster->machine_count; i++) {
-        const Fly__V1__Machine *machine = cluster->machines[i];
-        if (machine->of_cluster_file && (slice == NULL || same(machine->slice, slice))) {
-            return true;
-        }
-    }
-    return false;
-}
-
 bool removal_has_stand_in(const struct removal_cluster *cluster, const struct removal_node *node)
 {
     const Fly__V1__SliceInfo *slice = removal_slice(cluster, node->slice);

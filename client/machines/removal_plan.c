@@ -45,6 +45,17 @@ const Fly__V1__SharedSlice *removal_home(const struct removal_cluster *cluster, 
     return NULL;
 }
 
+bool removal_lists_file_machines(const struct removal_cluster *cluster, const char *slice)
+{
+    for (size_t i = 0; i < cluster->machine_count; i++) {
+        const Fly__V1__Machine *machine = cluster->machines[i];
+        if (machine->of_cluster_file && (slice == NULL || same(machine->slice, slice))) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* --- the node --- */
 
 static const char *node_of_machine(const struct removal_cluster *cluster, const char *name)

@@ -82,6 +82,8 @@ const Fly__V1__SliceInfo *removal_slice(const struct removal_cluster *cluster, c
 const Fly__V1__SharedSlice *removal_home(const struct removal_cluster *cluster, const char *slice);
 /* Whether a removal has emptied this slice, if it has no home. */
 bool removal_is_cleared(const Fly__V1__SliceInfo *slice);
+/* `slice` NULL: in any slice. */
+bool removal_lists_file_machines(const struct removal_cluster *cluster, const char *slice);
 
 /* removal_fate.c */
 enum slice_fate {
@@ -111,8 +113,6 @@ bool removal_drains_absent(const struct removal_cluster *cluster, const struct r
  * have expected to retire the slice, or may not have found it. */
 bool removal_has_unchecked_vms(const struct removal_cluster *cluster,
                                const struct removal_node *node);
-/* `slice` NULL: in any slice. */
-bool removal_lists_file_machines(const struct removal_cluster *cluster, const char *slice);
 /* Whether this is an allocation that a retired slice keeps. */
 bool removal_is_on_file_machine(const struct removal_cluster *cluster, const Fly__V1__Vm *vm);
 
