@@ -1,4 +1,4 @@
-#include "client/command/cluster/doctor_slices.h"
+#include "client/command/doctor/doctor_slices.h"
 
 #include <stdio.h>
 #include <string.h>
