@@ -86,7 +86,7 @@ static bool add_slices(const struct page *p, struct history *h, struct slice_tex
             silent->pointers[silent->count] = silent->texts[silent->count];
             silent->count++;
         } else if (ring->count > 0 && st->incarnation == part->incarnation) {
-            fits = history_add(h, part->tag, part->incarnation, ring, part->first, true);
+            fits = history_add(h, part->tag, part->incarnation, ring, part->first, !st->retired);
         }
     }
     return fits;
@@ -231,7 +231,8 @@ static void front_history(struct front *f, const struct front_request *in)
         }
         struct part *part = &p->parts[p->count++];
         *part = (struct part){.tag = st->tag, .incarnation = st->incarnation, .first = first};
-        part->asked = first < retain_first(&st->retain);
+        /* The files of a retired slice have gone with its node. */
+        part->asked = first < retain_first(&st->retain) && !st->retired;
         part->silent = part->asked && !ask(p, p->count - 1);
     }
     fanout_release(&p->fan);

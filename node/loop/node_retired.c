@@ -46,16 +46,17 @@ static void review(struct node *n, const struct standby *s, struct owner_now now
     }
 }
 
-static void follow_ledger(struct node *n, uint32_t tag)
+static void follow_ledger(struct node *n, struct stream *st)
 {
+    const uint32_t tag = st->tag;
     const struct ledger_entry *e = front_ledger_retirement(n->front, tag);
 
+    st->retired = front_ledger_is_retired(n->front, tag);
     if (e == NULL) {
         return;
     }
     key_home_note_retired(n->front, tag);
-    if ((e->flags & LEDGER_SPENT) != 0 && front_ledger_is_retired(n->front, tag) &&
-        !may_record_texts(n, tag)) {
+    if ((e->flags & LEDGER_SPENT) != 0 && st->retired && !may_record_texts(n, tag)) {
         node_forget_spent(n, tag);
     }
 }
@@ -76,7 +77,7 @@ static void turn(struct front *f, struct owner_now now)
         }
     }
     for (uint32_t i = 0; i < streams_count(n->streams); i++) {
-        follow_ledger(n, streams_at(n->streams, i)->tag);
+        follow_ledger(n, streams_at(n->streams, i));
     }
 }
 

@@ -104,7 +104,7 @@ static void find_unasked(const struct front *f, struct absent_peers *out)
     out->count = 0;
     for (uint32_t i = 0; i < count; i++) {
         const struct gossip_member *m = directory_host(f->config.directory, slices[i]);
-        if (slices[i] != f->config.tag &&
+        if (slices[i] != f->config.tag && !streams_find(f->config.streams, slices[i])->retired &&
             (m == NULL || (m->meta.runs ? m->state == GOSSIP_LEFT
                                         : m->state == GOSSIP_ALIVE && !m->meta.serving))) {
             absent_peers_add(out, f, slices[i]);

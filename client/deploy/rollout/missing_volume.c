@@ -36,8 +36,9 @@ bool missing_volume_host_is_forgotten(struct command *command, uint32_t slice, b
         const Fly__V1__SlicesReply *list = (const Fly__V1__SlicesReply *)reply.message;
         forgotten = false;
         for (size_t i = 0; i < list->n_slices && !forgotten; i++) {
-            forgotten = strtoul(list->slices[i]->slice, NULL, 16) == slice &&
-                        strcmp(list->slices[i]->state, "forgotten") == 0;
+            forgotten =
+                strtoul(list->slices[i]->slice, NULL, 16) == slice &&
+                (list->slices[i]->retired || strcmp(list->slices[i]->state, "forgotten") == 0);
         }
     }
     rpc_reply_fini(&reply);

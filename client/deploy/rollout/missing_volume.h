@@ -13,8 +13,8 @@ int missing_volume_check(const struct deploy_target *t, const struct deploy_proc
 /* For a volume that exists: warns if the process leaves another version's volume for it. */
 void missing_volume_warn_of_upgrade(const struct deploy_target *t, const struct deploy_process *p,
                                     const Fly__V1__Volume *wanted);
-/* The cluster places a volume anew only if the slice of its host was forgotten. `otherwise` is the
- * answer if the edge does not tell. */
+/* The cluster places a volume anew only if the slice of its host was forgotten or retired.
+ * `otherwise` is the answer if the edge does not tell. */
 bool missing_volume_host_is_forgotten(struct command *command, uint32_t slice, bool otherwise);
 /* The length of a volume's name without UPGRADED_VOLUME_INFIX and the version. */
 size_t missing_volume_stem(const char *name);
