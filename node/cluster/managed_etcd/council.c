@@ -501,9 +501,9 @@ enum council_verdict council_judge(const struct council_request *q)
 }
 
 /* After `store together` too: the root slice's leader brings the logs together again. */
-bool council_stands_in(uint16_t choice, bool root_is_away, bool has_members)
+bool council_stands_in(uint16_t choice, bool root_is_away, bool has_retired, bool has_members)
 {
-    return choice != 0 && root_is_away && has_members;
+    return ((choice != 0 && root_is_away) || has_retired) && has_members;
 }
 
 /* --- disks --- */

@@ -200,8 +200,9 @@ enum council_verdict {
 /* Whether this node takes an admin's choice. */
 enum council_verdict council_judge(const struct council_request *q);
 /* Whether a node offers to lead the root slice even while its own log is at home. `root_is_away`:
- * that slice's own node is down, and is not known to have its log at home. */
-bool council_stands_in(uint16_t choice, bool root_is_away, bool has_members);
+ * that slice's own node is down, and is not known to have its log at home. It also offers to lead
+ * a retired slice, which has no home. */
+bool council_stands_in(uint16_t choice, bool root_is_away, bool has_retired, bool has_members);
 
 /* How slow the disks are that an entry waits for: the slowest of the quickest majority of seats. */
 uint32_t council_sync_ms(const struct council_node *nodes, size_t count);

@@ -199,7 +199,7 @@ static void follow_choice(struct seating *s)
         choice_write(member_folder(s->member), s->choice, &error) != FLY_OK) {
         fly_log_warn("council.refused", F_STR("error", error.text));
     }
-    s->stands_in = council_stands_in(s->choice, is_away || s->config.has_retired(s->config.user),
+    s->stands_in = council_stands_in(s->choice, is_away, s->config.has_retired(s->config.user),
                                      seats_era(d) != 0) &&
                    s->config.all_know(s->config.user, SOFTWARE_PROTECTION);
 }

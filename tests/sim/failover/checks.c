@@ -214,9 +214,24 @@ bool has_current_standby(const struct cluster *c)
            d->copy.epoch == e->epoch && copy_is_complete(&d->copy);
 }
 
+bool is_led(const struct cluster *c, int slice)
+{
+    return c->peers[slice].leader != NOBODY && quorate(c, c->peers[slice].leader);
+}
+
+bool serves_retired(const struct cluster *c)
+{
+    for (int i = 0; i < HOSTS_MAX; i++) {
+        if (c->peers[i].retired && !is_led(c, i)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 bool is_protected(const struct cluster *c)
 {
-    bool protected = store_is_whole(c);
+    bool protected = store_is_whole(c) && serves_retired(c);
 
     for (int app = 0; app < APPS; app++) {
         const bool serves = app_serves(c, app);

@@ -108,6 +108,7 @@ struct peer {
     /* its slice: */
     bool shares;
     bool forgotten;
+    bool retired; /* its node is revoked, and the others go on serving it */
     int leader;
     uint64_t term;
     uint64_t former_term; /* in the former store */
@@ -121,7 +122,7 @@ struct tally {
     uint64_t episodes, kept, shrunk, inherited, homes, suspensions, successions, stand_ins,
         roots_lost, replacements, waits, sick_failovers, survivals, refusals, firewalls, late_boots,
         unsteady_primaries, unfit_standbys, failbacks, dead_links, withdrawals, handovers,
-        lone_peers, rescues, former_members, returns, second_foundings, stores_found;
+        lone_peers, rescues, former_members, returns, second_foundings, stores_found, retirements;
 };
 
 /* What a rescue or a second founder has left behind. Nodes that know no later era still use it. */
@@ -254,6 +255,9 @@ void check_apps(struct cluster *c);
 void check_failover(struct cluster *c, const Fly__V1__App *before, const Fly__V1__App *after);
 bool app_serves(const struct cluster *c, int app);
 bool has_current_standby(const struct cluster *c);
+bool is_led(const struct cluster *c, int slice);
+/* True also if no slice is retired. */
+bool serves_retired(const struct cluster *c);
 /* Whether any one host may fail. */
 bool is_protected(const struct cluster *c);
 
@@ -290,12 +294,18 @@ void play_doubtful_takeover(struct cluster *c);
 
 /* --- stops.c --- */
 
+void join_spare(struct cluster *c);
 /* Each node is off for a while, one after the other. */
 void play_rolling_stops(struct cluster *c);
 /* All nodes stop. If `loses_last`, the others start without the last one, which returns later. */
 void play_full_stop(struct cluster *c, bool loses_last);
 /* The first node is lost at about the time when it founds the store. Begins with a new cluster. */
 void play_lost_founder(struct cluster *c);
+
+/* --- retired.c --- */
+
+/* One of four peers is removed, and its slice remains. A spare joins first if there are three. */
+void play_retirement(struct cluster *c);
 
 /* --- timing.c --- */
 

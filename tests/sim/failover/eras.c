@@ -124,6 +124,9 @@ void rescue_store(struct cluster *c, int node)
     }
     const size_t newest = council_newest_copy(copies, count);
     const bool is_empty = council_all_local(copies, count);
+    for (int i = 0; i < HOSTS_MAX; i++) {
+        check(&c->w, !is_empty || !c->peers[i].retired, "the rescue drops the retired slice");
+    }
     check(&c->w, is_empty || newest < count, "no running node has a copy of the store");
     const int heir = is_empty ? node : nodes[newest];
     check(&c->w, is_empty || c->peers[heir].commit == commit, "the rescue loses more than it must");

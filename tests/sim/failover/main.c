@@ -15,7 +15,7 @@
  *
  * With --stops, a stop is an announced crash, the last node to stop is lost, and so is the first
  * node before it has a store. The remaining nodes never have two stores, and no slice has two
- * leaders.
+ * leaders. The slice of a removed peer is served through all of this, and through `store local`.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -121,6 +121,9 @@ static void protect(struct cluster *c)
 /* Without apps, because a rescue may lose their records. */
 static void play_stops(struct cluster *c)
 {
+    if (c->w.seed % 16 == 0 || c->w.seed % 16 == 2) {
+        play_retirement(c);
+    }
     play_rolling_stops(c);
     play_episode(c);
     play_full_stop(c, false);
@@ -219,11 +222,12 @@ static bool report_stops(uint64_t seeds, const struct tally *t)
     (void)printf("%" PRIu64 " seeds: %" PRIu64 " handovers, %" PRIu64
                  " last peers that served, %" PRIu64 " rescues, %" PRIu64
                  " of them from a former member, %" PRIu64 " returns with a store, %" PRIu64
-                 " second foundings, %" PRIu64 " searches that found a store\n",
+                 " second foundings, %" PRIu64 " searches that found a store, %" PRIu64
+                 " retirements\n",
                  seeds, t->handovers, t->lone_peers, t->rescues, t->former_members, t->returns,
-                 t->second_foundings, t->stores_found);
+                 t->second_foundings, t->stores_found, t->retirements);
     return t->handovers > 0 && t->lone_peers > 0 && t->former_members > 0 && t->returns > 0 &&
-           t->second_foundings > 0 && t->stores_found > 0;
+           t->second_foundings > 0 && t->stores_found > 0 && t->retirements > 0;
 }
 
 int main(int argc, char **argv)

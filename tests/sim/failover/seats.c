@@ -196,16 +196,17 @@ static void follow_choice(struct cluster *c, int node)
     struct peer *p = &c->peers[node];
     const struct rumor *first = &p->m.rumors[0];
     bool has_members = false;
+    bool has_retired = false;
 
     for (int i = 0; i < HOSTS_MAX; i++) {
         const struct rumor *r = &p->m.rumors[i];
         p->choice = council_later_choice(p->choice, r->known ? r->choice : 0);
         has_members = has_members || (r->known && r->node.seat != 0);
+        has_retired = has_retired || c->peers[i].retired;
     }
-    p->m.stands_in = council_stands_in(p->choice,
-                                       node != 0 && !c->peers[0].forgotten &&
-                                           (!first->known || (!first->node.lives && first->shares)),
-                                       has_members);
+    const bool is_away = node != 0 && !c->peers[0].forgotten &&
+                         (!first->known || (!first->node.lives && first->shares));
+    p->m.stands_in = council_stands_in(p->choice, is_away, has_retired, has_members);
 }
 
 bool seats_choose(struct cluster *c, int node, bool local)
@@ -292,9 +293,11 @@ bool seats_leaving(struct cluster *c, int node)
 
 /* --- who leads a slice --- */
 
-static bool may_stand_in(const struct peer *p, int host)
+static bool may_stand_in(const struct cluster *c, int node, int host)
 {
-    return p->shares || (host == 0 && p->m.stands_in);
+    const struct peer *p = &c->peers[node];
+
+    return p->shares || ((host == 0 || c->peers[host].retired) && p->m.stands_in);
 }
 
 static bool wants_lead(const struct cluster *c, int node, int host)
@@ -305,7 +308,7 @@ static bool wants_lead(const struct cluster *c, int node, int host)
     if (node == host) {
         return p->m.phase != OFF && (!p->shares || (!p->m.hands_over && quorate(c, node)));
     }
-    return c->peers[host].shares && may_stand_in(p, host) && !p->m.in_minority &&
+    return c->peers[host].shares && may_stand_in(c, node, host) && !p->m.in_minority &&
            p->m.phase == SERVING && quorate(c, node) &&
            (!r->known || !r->node.lives || r->node.stops);
 }
@@ -317,7 +320,7 @@ void slice_turn(struct cluster *c, int host)
     const int node = chance(c, 500) ? host : between(c, 0, HOSTS_MAX - 1);
 
     if (p->leader != NOBODY && (p->forgotten || c->peers[p->leader].m.phase == OFF ||
-                                (p->leader != host && !may_stand_in(&c->peers[p->leader], host)) ||
+                                (p->leader != host && !may_stand_in(c, p->leader, host)) ||
                                 (p->shares && !quorate(c, p->leader)))) {
         p->leader = NOBODY;
     }

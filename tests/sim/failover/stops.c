@@ -3,11 +3,6 @@
 
 enum { HANDED_OVER_MS = 8000, STEADY_MS = 12000, FOUNDING_MS = 60000, PATIENCE_MS = 150000 };
 
-static bool is_led(const struct cluster *c, int slice)
-{
-    return c->peers[slice].leader != NOBODY && quorate(c, c->peers[slice].leader);
-}
-
 void play_rolling_stops(struct cluster *c)
 {
     const int first = between(c, 0, (int)c->w.count - 1);
@@ -22,6 +17,8 @@ void play_rolling_stops(struct cluster *c)
         for (const int64_t until_ms = c->w.now_ms + between(c, 1, 100) * (int64_t)SECOND;
              c->w.now_ms < until_ms; tick(c)) {
             check(&c->w, is_led(c, node), "n%d is off, and nobody serves its slice", node);
+            check(&c->w, serves_retired(c), "n%d is off, and nobody serves the retired slice",
+                  node);
         }
         c->tally->handovers++;
         await_protection(c);
@@ -49,6 +46,7 @@ static int stop_all(struct cluster *c)
     }
     if (!is_hasty) {
         check(&c->w, c->peers[last].leader == last, "n%d is the last, and does not serve", last);
+        check(&c->w, serves_retired(c), "n%d is the last, and leaves the retired slice", last);
         c->tally->lone_peers++;
     }
     shut_down(c, last);
@@ -86,6 +84,7 @@ void play_full_stop(struct cluster *c, bool loses_last)
             check(&c->w, i == last || !c->peers[i].member || c->peers[i].leader == i,
                   "n%d does not serve after the rescue", i);
         }
+        check(&c->w, serves_retired(c), "nobody serves the retired slice after the rescue");
         start_node(c, last);
         c->peers[last].isolated = chance(c, 500);
         wait_ms(c, between(c, 2, 20) * (int64_t)SECOND);
@@ -93,7 +92,7 @@ void play_full_stop(struct cluster *c, bool loses_last)
     await_protection(c);
 }
 
-static void join_spare(struct cluster *c)
+void join_spare(struct cluster *c)
 {
     start_node(c, (int)c->w.count++);
 }
