@@ -127,6 +127,10 @@ step "the rows of the removed first peer go to the others, with a machine's cord
 held=$(names_in "$one" | sed -n 1p)
 expect_exit 0 flyrpc machines cordon "$held"
 wait_for 120 "the removal" remove_peer p1
+expect_exit 0 flyrpc list --json
+for kept in $(jq -r --arg slice "$one" '.[] | select(.slice == $slice) | .id' "$out"); do
+    expect_exit 0 flyrpc destroy "$kept" # which keeps the slice retired
+done
 settles 107 "${names[2]}" "${names[4]}" "$held"
 expect_json "all(.[]; .slice != \"$one\")"
 for name in e p4 p3 p2; do stop_node "$name"; done
