@@ -13,6 +13,10 @@ fly_library(fly_apps GLOB apps/core/*.c apps/core/*/*.c LINK fly_standby)
 fly_library(fly_domains GLOB domains/core/*.c LINK fly_wire)
 fly_library(fly_schedules GLOB backup/core/*.c monitoring/core/*.c LINK fly_wire)
 fly_library(fly_agreement GLOB cluster_file/core/*.c LINK fly_wire)
+set(rows_core inventory/assign.c inventory/cordons.c inventory/inventory_parts.c
+    inventory/inventory_match.c inventory/ledger.c inventory/ledger_exchange.c inventory/row_identity.c
+    inventory/row_wait.c slice/claims.c slice/publish.c slice/reconcile.c slice/rounds.c slice/ticket.c)
+fly_library(fly_rows GLOB ${rows_core} LINK fly_slice fly_catalog fly_log)
 fly_library(fly_trust GLOB cluster/core/trust/*.c LINK fly_wire)
 fly_library(fly_images GLOB images/core/*.c LINK fly_wire)
 set(agent_core runtime/agent/agent_core.c runtime/agent/agent_core_cache.c)
@@ -46,14 +50,14 @@ fly_library(fly_agent GLOB runtime/agent/*.c runtime/agent/*/*.c ${standby_files
     EXCEPT ${agent_core} LINK fly_agent_core fly_folder fly_keeper fly_stream fly_trash Threads::Threads)
 # Every other source of a subject belongs to the RPC cluster, or to the app platform above it.
 set(elsewhere node/flynode.c node/flyagent.c ${council_core} ${proxy_core} ${private_core} ${lan_core} ${floating}
-    statedir/folder.c)
+    ${rows_core} statedir/folder.c)
 list(TRANSFORM elsewhere APPEND $)
 list(APPEND elsewhere "/node/[a-z_]+/core/" /node/runtime/ /node/etcd/ /node/slice/journal/)
 set(platform_subjects apps backup domains images jobs monitoring net platform platform_base programs standby storage)
 list(JOIN platform_subjects | any_platform_subject)
 fly_library(fly_cluster GLOB *.c */*.c */*/*.c EXCEPT ${elsewhere} "/node/(${any_platform_subject})/"
     LINK fly_trust fly_slice fly_catalog fly_council fly_edge fly_folder fly_etcd fly_journal fly_rpc fly_feed fly_nng
-        fly_door fly_reach fly_grpc fly_gossip_io fly_dash fly_agreement fly_line
+        fly_door fly_reach fly_grpc fly_gossip_io fly_dash fly_agreement fly_line fly_rows
         PkgConfig::UV PkgConfig::JANSSON PkgConfig::SSL ${CSV_LIBRARY})
 list(TRANSFORM platform_subjects REPLACE ".+" "\\0/*.c;\\0/*/*.c" OUTPUT_VARIABLE platform_sources)
 fly_library(fly_platform GLOB ${platform_sources} EXCEPT ${elsewhere}

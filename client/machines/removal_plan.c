@@ -58,18 +58,41 @@ bool removal_lists_file_machines(const struct removal_cluster *cluster, const ch
 
 /* --- the node --- */
 
-static const char *node_of_machine(const struct removal_cluster *cluster, const char *name)
+/* NULL: there is none. */
+static const Fly__V1__Machine *machine_named(const struct removal_cluster *cluster,
+                                             const char *name)
 {
     for (size_t i = 0; i < cluster->machine_count; i++) {
-        const Fly__V1__Machine *machine = cluster->machines[i];
-        if (same(machine->name, name)) {
-            const Fly__V1__SharedSlice *home = removal_home(cluster, machine->slice);
-            const Fly__V1__SliceInfo *slice = removal_slice(cluster, machine->slice);
-            const bool is_host = machine->host != NULL || (slice != NULL && slice->machines == 1);
-            return home != NULL && is_host ? home->node : NULL;
+        if (same(cluster->machines[i]->name, name)) {
+            return cluster->machines[i];
         }
     }
     return NULL;
+}
+
+/* A row of the cluster's file stands for no node, because a hash has chosen its peer. */
+static const char *node_of_machine(const struct removal_cluster *cluster,
+                                   const Fly__V1__Machine *machine)
+{
+    if (machine == NULL || machine->of_cluster_file) {
+        return NULL;
+    }
+    const Fly__V1__SharedSlice *home = removal_home(cluster, machine->slice);
+    const Fly__V1__SliceInfo *slice = removal_slice(cluster, machine->slice);
+    const bool is_host = machine->host != NULL || (slice != NULL && slice->machines == 1);
+    return home != NULL && is_host ? home->node : NULL;
+}
+
+static enum fly_status refuse_unknown(const char *word, const Fly__V1__Machine *machine,
+                                      struct fly_error *error)
+{
+    return fly_error_set(error, FLY_NOT_FOUND, "no node is named %.63s: %s", word,
+                         machine == NULL ? "'flyrpc members' lists the nodes"
+                         : machine->of_cluster_file
+                             ? "to remove that listed machine, delete its row from 'flyrpc "
+                               "machines export', and run 'flyrpc machines apply'"
+                             : "to remove that listed machine, delete its row from its peer's "
+                               "machines file, and reload that peer");
 }
 
 static size_t find_members(const Fly__V1__MembersReply *all, const char *word,
@@ -249,7 +272,8 @@ enum fly_status removal_find(const struct removal_cluster *cluster, const char *
                              struct removal_node *out, struct fly_error *error)
 {
     const Fly__V1__MembersReply *all = cluster->members;
-    const char *owner = node_of_machine(cluster, word);
+    const Fly__V1__Machine *machine = machine_named(cluster, word);
+    const char *owner = node_of_machine(cluster, machine);
     const Fly__V1__Member *member = NULL;
     size_t count = find_members(all, word, &member);
 
@@ -283,8 +307,7 @@ enum fly_status removal_find(const struct removal_cluster *cluster, const char *
     }
     return take_revoked(cluster, word, out) || take_slice(cluster, word, out)
                ? FLY_OK
-               : fly_error_set(error, FLY_NOT_FOUND,
-                               "no node is named %.63s: 'flyrpc members' lists the nodes", word);
+               : refuse_unknown(word, machine, error);
 }
 
 /* --- what the cluster cannot do without --- */

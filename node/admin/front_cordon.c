@@ -58,9 +58,11 @@ struct front_cordons {
     bool needs_majority; /* another leader could open one of the machines */
     struct name closed;  /* the named machine, if its row keeps it cordoned */
     bool is_retired;     /* … or the retirement of its slice does */
+    bool logs_all;       /* also machines that are cordoned already, since there is a reason */
     bool proposed;       /* the log decides; else the disks are awaited */
     int64_t began_ms;
     struct name changed[AT_ONCE_MAX];
+    bool was_so[AT_ONCE_MAX]; /* only the history gets the new reason */
     uint32_t changed_count;
     uint32_t sent_count; /* of these, to the log */
     bool more;
@@ -110,10 +112,11 @@ static void finish(struct front_cordons *c)
         return;
     }
     for (uint32_t i = 0; i < c->changed_count; i++) {
-        machines[i] = c->changed[i].text;
+        if (!c->was_so[i]) {
+            machines[reply.n_machines++] = c->changed[i].text;
+        }
     }
     reply.machines = machines;
-    reply.n_machines = c->changed_count;
     for (; reply.n_still_cordoned < c->kept_count && reply.n_still_cordoned < AT_ONCE_MAX;
          reply.n_still_cordoned++) {
         kept[reply.n_still_cordoned] = c->kept[reply.n_still_cordoned].text;
@@ -163,6 +166,7 @@ static struct cordon_note note_of(const struct front *f)
 
 static void note_change(struct front_cordons *c, const struct slice_machine *m)
 {
+    c->was_so[c->changed_count] = m->cordoned == c->cordon;
     (void)fly_copy_string(c->changed[c->changed_count++].text, FLY_NAME_SIZE, m->name);
 }
 
@@ -172,13 +176,17 @@ static bool close_machine(const struct front *f, const struct slice_machine *m, 
     struct front_cordons *c = admin_state(f)->cordons;
     struct ledger *l = front_ledger(f);
 
-    if (!m->cordoned) {
+    if (!m->cordoned || c->logs_all) {
         note_change(c, m);
     }
     c->needs_majority |=
         (ledger_flags(l, c->slice, m->name) & LEDGER_OF_CLUSTER) != 0 && host_shares(f->host);
-    return c->machine.text[0] == '\0' ? cordons_begin_with_peer(l, c->slice, m->name, wall_ms)
-                                      : cordons_begin(l, c->slice, m->name, note_of(f), wall_ms);
+    if (c->machine.text[0] == '\0') {
+        return cordons_begin_with_peer(l, c->slice, m->name, wall_ms);
+    }
+    const struct slice_state *s = owner_state(router_owner(f->config.router, c->slice));
+    return cordons_begin(l, c->slice, assign_locate(l, s, slice_machine_find(s, m->name)),
+                         note_of(f), wall_ms);
 }
 
 static void open_machine(const struct front *f, const struct slice_machine *m, const char *peer,
@@ -238,6 +246,9 @@ static bool choose(const struct front *f, const struct slice_state *s, int64_t w
     const struct absence peer = absence_of(f, c->slice);
     bool good = true;
 
+    /* Further calls could not tell which machines have got the reason. */
+    c->logs_all = c->reason[0] != '\0' &&
+                  (c->machine.text[0] != '\0' || slice_totals(s)->machines <= AT_ONCE_MAX);
     if (c->machine.text[0] != '\0') {
         return choose_machine(f, slice_machine_at(s, slice_machine_find(s, c->machine.text)),
                               peer.node, wall_ms);
@@ -334,6 +345,7 @@ static void propose(struct front *f, struct owner_now now)
 {
     struct front_cordons *c = admin_state(f)->cordons;
     const uint64_t quiet = ticket_encode((struct ticket){.kind = TICKET_QUIET});
+    const struct cordon_note note = note_of(f);
     const uint64_t last = front_slot_take(&f->directs, c->call);
 
     if (last == 0) {
@@ -349,6 +361,8 @@ static void propose(struct front *f, struct owner_now now)
                                       c->cordon ? OWNER_MACHINE_CORDON : OWNER_MACHINE_UNCORDON,
                                   .ticket = i + 1 < c->sent_count ? quiet : last};
         memcpy(call.name, c->changed[i].text, sizeof call.name);
+        (void)fly_copy_string(call.subject, sizeof call.subject, note.author);
+        call.note = note.reason;
         router_call_here(f->config.router, c->slice, &call, now);
     }
 }
@@ -490,8 +504,8 @@ static bool look_up(const struct front *f, struct rpc_call *call, const Fly__V1_
     if (*slice != 0) {
         return true;
     }
-    *machine = name;
-    if (fly_name_ok(name) && catalog_machine_slices(f->config.catalog, name, slice, 1) > 0) {
+    *machine = row_status_machine_name(f, name);
+    if (fly_name_ok(name) && catalog_machine_slices(f->config.catalog, *machine, slice, 1) > 0) {
         return true;
     }
     struct refusal waits;

@@ -10,48 +10,12 @@
 #include "proto/base/check.h"
 #include "proto/model/software.h"
 
-enum {
-    PAGE_ENTRIES = 1024,
-    LEADS_MAX = 32,
-    CALL_MS = 5000,
-    PAUSE_MS = 5,
-    PAUSE_MAX_MS = 500,
-    LOOK_MS = 20, /* a busy node looks for new members at most so often */
-};
-
-/* What this node has exchanged with another one. */
-struct partner {
-    struct node_id id;
-    uint32_t generation;
-    uint64_t epoch; /* the partner's, in which `read` counts */
-    uint64_t read;
-    bool is_due;
-    bool is_ready;
-    uint32_t refresh; /* the last one that the partner has answered in full */
-    uint64_t stored;  /* this node's version whose cordons the partner has on disk */
-
-    bool asking;
-    uint64_t asked_epoch;
-    uint32_t asked_refresh;
-    int64_t again_ms;
-    int64_t pause_ms;
-};
+enum { PAGE_ENTRIES = 1024, CALL_MS = 5000 };
 
 struct sync {
     struct ledger_store store;
-    struct partner *partners;
-    size_t partner_count;
-    uint32_t leads[LEADS_MAX];
-    size_t lead_count;
-    uint64_t epoch;    /* changes whenever the partners must read from the start */
-    uint64_t examined; /* the version up to which `news` is right */
-    uint64_t news;     /* the last change that this node passes on */
-    uint64_t awaited;  /* 0: no cordon waits for copies */
-    uint32_t refresh;
-    bool is_ready;
+    struct ledger_exchange exchange;
     bool closed;
-    int64_t due_ms;
-    int64_t look_ms;
 };
 
 extern const struct feature ledger_feature;
@@ -66,219 +30,123 @@ struct ledger *front_ledger(const struct front *f)
     return sync_of(f)->store.ledger;
 }
 
-/* --- partners --- */
+struct ledger_exchange *front_ledger_exchange(const struct front *f)
+{
+    return &sync_of(f)->exchange;
+}
+
+/* --- the exchange's hooks --- */
 
 static bool takes_part(const struct gossip_member *m)
 {
     return !m->self && m->meta.software >= SOFTWARE_CLUSTER_FILE;
 }
 
-static bool is_peer(const struct gossip_member *m)
+static uint32_t member_count(void *front)
 {
-    return (m->meta.roles & NODE_ROLE_PEER) != 0;
+    return ((const struct front *)front)->config.directory->member_count;
 }
 
-static struct partner *find_partner(const struct sync *s, const struct node_id *id)
+static bool member_at(void *front, uint32_t index, struct ledger_member *out)
 {
-    for (size_t i = 0; i < s->partner_count; i++) {
-        if (node_id_equal(&s->partners[i].id, id)) {
-            return &s->partners[i];
-        }
-    }
-    return NULL;
+    const struct gossip_member *m =
+        &((const struct front *)front)->config.directory->members[index];
+
+    *out = (struct ledger_member){.id = m->credential.id,
+                                  .generation = m->generation,
+                                  .is_peer = (m->meta.roles & NODE_ROLE_PEER) != 0,
+                                  .state = m->state == GOSSIP_ALIVE  ? LEDGER_MEMBER_ALIVE
+                                           : m->state >= GOSSIP_DEAD ? LEDGER_MEMBER_DOWN
+                                                                     : LEDGER_MEMBER_SUSPECT};
+    return takes_part(m);
 }
 
-static struct partner *partner_of(struct sync *s, const struct node_id *id)
+static void take_reply(struct ledger_exchange *x, size_t partner, const Fly__V1__LedgerReply *pb)
 {
-    struct partner *p = find_partner(s, id);
+    const struct ledger_page page = {.entries = calloc(pb->n_entries + 1, sizeof *page.entries),
+                                     .count = pb->n_entries,
+                                     .epoch = pb->epoch,
+                                     .next = pb->next,
+                                     .more = pb->more,
+                                     .ready = pb->ready,
+                                     .stored = pb->stored};
 
-    if (p == NULL) {
-        struct partner *all = realloc(s->partners, (s->partner_count + 1) * sizeof *all);
-        FLY_CHECK(all != NULL);
-        s->partners = all;
-        p = &all[s->partner_count++];
-        *p = (struct partner){.id = *id, .is_due = true};
+    FLY_CHECK(page.entries != NULL);
+    for (size_t i = 0; i < page.count; i++) {
+        page.entries[i] = ledger_entry_read(pb->entries[i]);
     }
-    return p;
+    ledger_exchange_take(x, partner, &page, host_now().boot_ms);
+    free(page.entries);
 }
 
-static void call_all(struct sync *s)
+static void on_reply(void *front, uint64_t partner, struct rpc_reply *reply)
 {
-    for (size_t i = 0; i < s->partner_count; i++) {
-        s->partners[i].is_due = true;
-    }
-    s->due_ms = 0;
-}
+    struct ledger_exchange *x = front_ledger_exchange(front);
 
-static bool has_slice(const uint32_t *slices, size_t count, uint32_t slice)
-{
-    for (size_t i = 0; i < count && i < LEADS_MAX; i++) {
-        if (slices[i] == slice) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static bool passes_on(const struct sync *s, const struct ledger_entry *e)
-{
-    return e->kind >= LEDGER_CORDON || has_slice(s->leads, s->lead_count, e->slice);
-}
-
-static void find_news(struct sync *s)
-{
-    const struct ledger *l = s->store.ledger;
-    const uint64_t before = s->news;
-
-    for (const struct ledger_entry *e = ledger_after(l, s->examined); e != NULL;
-         e = ledger_next(l, e)) {
-        s->news = passes_on(s, e) ? ledger_entry_version(e) : s->news;
-    }
-    s->examined = ledger_version(l);
-    if (s->news != before && s->lead_count > 0) {
-        call_all(s);
-    }
-}
-
-/* --- asking --- */
-
-static void try_later(struct partner *p, int64_t now_ms)
-{
-    p->is_due = true;
-    p->pause_ms = earlier_ms(p->pause_ms * 3 / 2 + PAUSE_MS, PAUSE_MAX_MS);
-    p->again_ms = now_ms + p->pause_ms;
-}
-
-static void take_page(struct sync *s, struct partner *p, const Fly__V1__LedgerReply *page)
-{
-    for (size_t i = 0; i < page->n_entries; i++) {
-        const struct ledger_entry e = ledger_entry_read(page->entries[i]);
-        (void)ledger_merge(s->store.ledger, &e);
-    }
-    p->epoch = page->epoch;
-    p->read = page->next;
-    p->stored = page->stored > p->stored ? page->stored : p->stored;
-    p->is_due |= page->more;
-    if (!page->more) {
-        p->refresh = p->asked_refresh;
-        p->is_ready = page->ready;
-    }
-    if (!page->more && p->stored < s->awaited) {
-        try_later(p, host_now().boot_ms);
+    if (reply->status == FLY_OK) {
+        take_reply(x, partner, (const Fly__V1__LedgerReply *)reply->message);
     } else {
-        p->pause_ms = 0;
-    }
-}
-
-static void on_reply(void *user, uint64_t context, struct rpc_reply *reply)
-{
-    const struct front *f = user;
-    struct sync *s = sync_of(f);
-    struct partner *p = &s->partners[context];
-    const struct gossip_member *m = directory_member(f->config.directory, &p->id);
-
-    p->asking = false;
-    s->due_ms = 0;
-    if (reply->status != FLY_OK || m == NULL) {
-        try_later(p, host_now().boot_ms);
-    } else if (p->asked_epoch == s->epoch && is_peer(m)) {
-        take_page(s, p, (const Fly__V1__LedgerReply *)reply->message);
+        ledger_exchange_take(x, partner, NULL, host_now().boot_ms);
     }
     rpc_reply_fini(reply);
 }
 
-static void ask(struct front *f, struct partner *p, const struct gossip_member *m, int64_t now_ms)
+static bool send_request(void *front, uint32_t index, size_t partner,
+                         const struct ledger_request *request)
 {
-    struct sync *s = sync_of(f);
+    struct front *f = front;
     Fly__V1__LedgerRequest q = FLY__V1__LEDGER_REQUEST__INIT;
-    const struct remote_call remote = {
-        .to = m, .method = &rpc_slice_ledger, .request = &q.base, .timeout_ms = CALL_MS};
+    const struct remote_call remote = {.to = &f->config.directory->members[index],
+                                       .method = &rpc_slice_ledger,
+                                       .request = &q.base,
+                                       .timeout_ms = CALL_MS};
 
-    q.epoch = p->epoch;
-    q.after = p->read;
-    q.slices = s->leads;
-    q.n_slices = s->lead_count;
-    q.own_epoch = p->asked_epoch = s->epoch;
-    q.own_news = s->news;
-    q.own_ready = s->is_ready;
-    p->asked_refresh = s->refresh;
-    p->is_due = false;
-    p->asking = front_send(f, &remote, on_reply, f, (uint64_t)(p - s->partners));
-    if (!p->asking) {
-        try_later(p, now_ms);
-    }
+    q.epoch = request->epoch;
+    q.after = request->after;
+    q.slices = (uint32_t *)request->slices;
+    q.n_slices = request->slice_count;
+    q.own_epoch = request->own_epoch;
+    q.own_news = request->own_news;
+    q.own_ready = request->own_ready;
+    return !sync_of(f)->closed && front_send(f, &remote, on_reply, f, partner);
 }
 
-static void turn(struct front *f, struct owner_now now)
+static bool has_stored(void *front)
 {
-    const struct directory *d = f->config.directory;
-    struct sync *s = sync_of(f);
-
-    ledger_store_turn(&s->store, now.boot_ms);
-    find_news(s);
-    if (now.boot_ms < earlier_ms(s->due_ms, s->look_ms)) {
-        return;
-    }
-    s->due_ms = INT64_MAX;
-    s->look_ms = now.boot_ms + LOOK_MS;
-    for (uint32_t i = 0; i < d->member_count && !s->closed; i++) {
-        const struct gossip_member *m = &d->members[i];
-        if (!takes_part(m) || m->state >= GOSSIP_DEAD || (!is_peer(m) && s->lead_count == 0)) {
-            continue;
-        }
-        struct partner *p = partner_of(s, &m->credential.id);
-        p->is_due |= p->generation != m->generation;
-        p->generation = m->generation;
-        if (p->is_due && !p->asking && now.boot_ms >= p->again_ms) {
-            ask(f, p, m, now.boot_ms);
-        }
-        s->due_ms = p->is_due && !p->asking ? earlier_ms(s->due_ms, p->again_ms) : s->due_ms;
-    }
+    return ledger_store_has_cordons(&sync_of(front)->store);
 }
-
-static int64_t deadline(const struct front *f)
-{
-    const struct sync *s = sync_of(f);
-
-    return s->examined != ledger_version(s->store.ledger)
-               ? 0
-               : earlier_ms(s->due_ms, ledger_store_deadline(&s->store));
-}
-
-/* --- answering --- */
 
 static void serve(struct front *f, const struct front_request *in)
 {
-    static Fly__V1__LedgerEntry entries[PAGE_ENTRIES];
+    static struct ledger_entry entries[PAGE_ENTRIES];
+    static Fly__V1__LedgerEntry messages[PAGE_ENTRIES];
     static Fly__V1__LedgerEntry *pointers[PAGE_ENTRIES];
     const Fly__V1__LedgerRequest *q = in->message;
     const struct peer *caller = rpc_call_peer(in->call);
-    struct sync *s = sync_of(f);
-    const struct ledger *l = s->store.ledger;
-    struct partner *p = partner_of(s, &caller->node.id);
-    Fly__V1__LedgerReply page = FLY__V1__LEDGER_REPLY__INIT;
-    const struct ledger_entry *e =
-        s->lead_count > 0 ? ledger_after(l, q->epoch == s->epoch ? q->after : 0) : NULL;
+    const struct ledger_request request = {.epoch = q->epoch,
+                                           .after = q->after,
+                                           .slices = q->slices,
+                                           .slice_count = q->n_slices,
+                                           .own_epoch = q->own_epoch,
+                                           .own_news = q->own_news,
+                                           .own_ready = q->own_ready};
+    struct ledger_page page = {.entries = entries};
+    Fly__V1__LedgerReply reply = FLY__V1__LEDGER_REPLY__INIT;
 
-    if (q->n_slices > 0 &&
-        (q->own_epoch != p->epoch || q->own_news > p->read || (q->own_ready && !p->is_ready))) {
-        p->is_due = true;
-        p->again_ms = s->due_ms = 0;
+    ledger_exchange_serve(front_ledger_exchange(f), &caller->node.id, &request, PAGE_ENTRIES,
+                          &page);
+    for (size_t i = 0; i < page.count; i++) {
+        messages[i] = ledger_entry_write(&entries[i]);
+        pointers[i] = &messages[i];
     }
-    for (; e != NULL && page.n_entries < PAGE_ENTRIES; e = ledger_next(l, e)) {
-        if (passes_on(s, e) || has_slice(q->slices, q->n_slices, e->slice)) {
-            entries[page.n_entries] = ledger_entry_write(e);
-            pointers[page.n_entries] = &entries[page.n_entries];
-            page.n_entries++;
-        }
-    }
-    page.entries = pointers;
-    page.epoch = s->epoch;
-    page.more = e != NULL;
-    page.next = e != NULL ? ledger_entry_version(e) - 1 : ledger_version(l);
-    page.ready = s->is_ready;
-    page.stored = q->own_epoch == p->epoch && ledger_store_has_cordons(&s->store) ? p->read : 0;
-    rpc_call_reply(in->call, &page.base);
+    reply.entries = pointers;
+    reply.n_entries = page.count;
+    reply.epoch = page.epoch;
+    reply.next = page.next;
+    reply.more = page.more;
+    reply.ready = page.ready;
+    reply.stored = page.stored;
+    rpc_call_reply(in->call, &reply.base);
 }
 
 /* --- for the rest of the node --- */
@@ -320,129 +188,74 @@ bool front_ledger_stands_in(const struct front *f, uint32_t slice)
            !leader->self && leader->credential.slice_tag != slice;
 }
 
-void front_ledger_set_ready(struct front *f)
-{
-    if (!sync_of(f)->is_ready) {
-        sync_of(f)->is_ready = true;
-        call_all(sync_of(f));
-    }
-}
-
 void front_ledger_set_leads(struct front *f, uint32_t slice, bool leads)
 {
-    struct sync *s = sync_of(f);
-    size_t kept = 0;
-
-    for (size_t i = 0; i < s->lead_count; i++) {
-        if (s->leads[i] != slice) {
-            s->leads[kept++] = s->leads[i];
-        }
-    }
-    s->lead_count = kept;
-    if (!leads) {
-        return;
-    }
-    FLY_CHECK(s->lead_count < LEADS_MAX);
-    s->leads[s->lead_count++] = slice;
-    /* The pages so far have omitted this slice, in both directions. */
-    s->epoch++;
-    for (size_t i = 0; i < s->partner_count; i++) {
-        s->partners[i].read = 0;
-    }
-    call_all(s);
-}
-
-void front_ledger_refresh(struct front *f)
-{
-    sync_of(f)->refresh++;
-    call_all(sync_of(f));
+    ledger_exchange_set_leads(front_ledger_exchange(f), slice, leads);
 }
 
 bool front_ledger_has_read_peers(const struct front *f)
 {
-    const struct sync *s = sync_of(f);
-
-    for (uint32_t i = 0; i < f->config.directory->member_count; i++) {
-        const struct gossip_member *m = &f->config.directory->members[i];
-        const struct partner *p = find_partner(s, &m->credential.id);
-        if (takes_part(m) && is_peer(m) && m->state == GOSSIP_ALIVE &&
-            (p == NULL || p->refresh != s->refresh)) {
-            return false;
-        }
-    }
-    return true;
+    return ledger_exchange_has_read_peers(front_ledger_exchange(f));
 }
 
 bool front_ledger_has_read_slice(const struct front *f, uint32_t slice)
 {
     const struct gossip_member *m = directory_owner(f->config.directory, slice);
-    const struct partner *p = m != NULL ? find_partner(sync_of(f), &m->credential.id) : NULL;
 
-    return m != NULL &&
-           (!takes_part(m) || (p != NULL && p->is_ready && p->refresh == sync_of(f)->refresh));
+    return m != NULL && (!takes_part(m) ||
+                         ledger_exchange_has_read(front_ledger_exchange(f), &m->credential.id));
 }
 
 void front_ledger_await_copies(struct front *f, bool awaits)
 {
-    struct sync *s = sync_of(f);
-
-    find_news(s);
-    s->awaited = awaits ? s->news : 0;
-    if (awaits) {
-        call_all(s);
-    }
+    ledger_exchange_await_copies(front_ledger_exchange(f), awaits);
 }
 
-static struct ledger_copies count_copies(const struct front *f, uint64_t version)
+static uint32_t peer_count(const struct front *f)
 {
-    const struct sync *s = sync_of(f);
-    struct ledger_copies copies = {.here = ledger_store_has_cordons(&s->store),
-                                   .living_peers = true};
     struct assign_peers peers;
-    uint32_t count = 1;
 
-    for (uint32_t i = 0; i < f->config.directory->member_count; i++) {
-        const struct gossip_member *m = &f->config.directory->members[i];
-        const struct partner *p = find_partner(s, &m->credential.id);
-        const bool has_copy = p != NULL && p->stored >= version;
-        if (takes_part(m) && is_peer(m)) {
-            count += has_copy;
-            copies.living_peers &= has_copy || m->state != GOSSIP_ALIVE;
-        }
-    }
     front_ledger_peers(f, &peers);
-    copies.majority = 2 * count > peers.count;
-    return copies;
+    return peers.count;
 }
 
 struct ledger_copies front_ledger_copies(const struct front *f)
 {
-    return count_copies(f, sync_of(f)->awaited);
+    return ledger_exchange_copies(front_ledger_exchange(f), peer_count(f));
 }
 
 bool front_ledger_reaches_majority(struct front *f, const struct ledger_entry *e)
 {
-    const struct ledger_copies copies = count_copies(f, ledger_entry_version(e));
-
-    if (!copies.majority) {
-        call_all(sync_of(f));
-    }
-    return copies.here && copies.majority;
+    return ledger_exchange_reaches_majority(front_ledger_exchange(f), e, peer_count(f));
 }
 
 /* --- the feature --- */
 
 static void create(struct front *f)
 {
+    static const struct ledger_exchange_hooks hooks = {member_count, member_at, send_request,
+                                                       has_stored};
     const struct identity *identity = f->config.identity;
     struct sync *s = sync_of(f);
 
     ledger_store_open(&s->store,
                       identity != NULL && identity->folder.fd > 0 ? &identity->folder : NULL,
                       f->config.tag, host_now().wall_ms);
-    s->epoch = fly_rng_next(&f->rng) >> 1;
-    s->refresh = 1;
+    s->exchange = (struct ledger_exchange){
+        .ledger = s->store.ledger, .hooks = &hooks, .user = f, .epoch = fly_rng_next(&f->rng) >> 1};
     front_ledger_set_leads(f, f->config.tag, f->config.tag != 0);
+}
+
+static void turn(struct front *f, struct owner_now now)
+{
+    ledger_store_turn(&sync_of(f)->store, now.boot_ms);
+    ledger_exchange_turn(front_ledger_exchange(f), now.boot_ms);
+}
+
+static int64_t deadline(const struct front *f)
+{
+    return earlier_ms(ledger_exchange_deadline(front_ledger_exchange(f)),
+                      ledger_store_deadline(&sync_of(f)->store));
 }
 
 static void close_sync(struct front *f)
@@ -453,7 +266,7 @@ static void close_sync(struct front *f)
 static void destroy(struct front *f)
 {
     ledger_store_close(&sync_of(f)->store);
-    free(sync_of(f)->partners);
+    ledger_exchange_fini(&sync_of(f)->exchange);
 }
 
 static const struct front_method methods[] = {

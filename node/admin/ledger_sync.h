@@ -1,40 +1,29 @@
 /*
- * ledger_sync - the feature that keeps the nodes' copies of node/inventory/ledger.h alike.
- *
- * Every node reads each peer's changes in pages, from where it last stopped. A peer's request also
- * announces that peer's own changes, so nobody polls. All peers pass on cordons and the facts about
- * peers. The many entries about machines and rows travel only to and from their slice's leader.
+ * ledger_sync - the feature that runs node/inventory/ledger_exchange.h over RPC, and stores the
+ * ledger.
  */
 #ifndef FLY_NODE_ADMIN_LEDGER_SYNC_H
 #define FLY_NODE_ADMIN_LEDGER_SYNC_H
 
 #include "node/inventory/assign.h"
+#include "node/inventory/ledger_exchange.h"
 #include "node/server/front.h"
 
 struct ledger *front_ledger(const struct front *f);
+struct ledger_exchange *front_ledger_exchange(const struct front *f);
 void front_ledger_peers(const struct front *f, struct assign_peers *out);
 bool front_ledger_is_peer(const struct front *f, uint32_t slice);
 /* Whether another node than the slice's peer leads it, and places VMs on the cluster's machines. */
 bool front_ledger_stands_in(const struct front *f, uint32_t slice);
 
-/* This node has stated the machines of its own slice. */
-void front_ledger_set_ready(struct front *f);
 /* This node has begun or ceased to lead another node's slice. */
 void front_ledger_set_leads(struct front *f, uint32_t slice, bool leads);
 
-/* Reads all peers anew. */
-void front_ledger_refresh(struct front *f);
 /* Whether all living peers have answered since the last refresh. */
 bool front_ledger_has_read_peers(const struct front *f);
-/* Whether the slice's leader has answered since then, and has stated its machines. */
+/* Whether the slice's leader has answered since the last refresh, and has stated its machines. */
 bool front_ledger_has_read_slice(const struct front *f, uint32_t slice);
 
-/* Who has this node's cordons on disk. */
-struct ledger_copies {
-    bool here;
-    bool living_peers;
-    bool majority;
-};
 /* Begins to ask for confirmations of the cordons as they are now, or ceases to. */
 void front_ledger_await_copies(struct front *f, bool awaits);
 struct ledger_copies front_ledger_copies(const struct front *f);

@@ -1,94 +1,80 @@
 #include "node/admin/row_status.h"
 
+#include <jansson.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
 #include "node/admin/ledger_sync.h"
 #include "node/cluster_file/cluster_file.h"
+#include "node/inventory/row_identity.h"
+#include "node/inventory/row_wait.h"
+#include "node/server/absence.h"
 #include "node/server/handler.h"
+#include "proto/base/check.h"
 #include "proto/model/machine_labels.h"
 
-enum { COPIES_MAX = 4 };
+_Static_assert((int)ROW_WAITS_FOR_PEER == (int)FLY__V1__ROW_WAIT__ROW_WAIT_PEER,
+               "the kinds of waits are sent as they are");
 
-struct copy_search {
-    const struct catalog *catalog;
-    uint32_t except; /* a slice */
-    bool found;
-};
-
-static void find_copy(void *user, const struct ledger_entry *e, bool by_address)
+/* While all peers are cordoned, the file's new rows do not wait: they are unowned. */
+static struct row_sources sources_of(const struct front *f)
 {
-    struct copy_search *search = user;
-    uint32_t slices[COPIES_MAX];
+    const struct cluster_file file = cluster_file_get(f);
+    struct assign_peers peers;
 
-    if (by_address && !e->ended && e->slice != search->except) {
-        for (uint32_t i =
-                 catalog_machine_slices(search->catalog, e->machine.name, slices, COPIES_MAX);
-             i-- > 0;) {
-            search->found |= slices[i] == e->slice;
-        }
-    }
+    front_ledger_peers(f, &peers);
+    return (struct row_sources){front_ledger(f), f->config.catalog, file.rows,
+                                assign_slice(&peers, "") != 0 ? file.count : 0};
 }
 
-static bool exists_outside(const struct front *f, uint32_t except, struct ledger_machine m)
+const char *row_status_machine_name(const struct front *f, const char *name)
 {
-    struct copy_search search = {.catalog = f->config.catalog, .except = except};
-    uint32_t slices[2];
-    const uint32_t count = catalog_machine_slices(f->config.catalog, m.name, slices, 2);
+    const struct cluster_file file = cluster_file_get(f);
+    const struct row_sources sources = {front_ledger(f), f->config.catalog, file.rows, file.count};
 
-    if (count > 1 || (count == 1 && slices[0] != except)) {
-        return true;
-    }
-    ledger_search(front_ledger(f), LEDGER_MACHINE, m, find_copy, &search);
-    return search.found;
+    return row_wait_machine_name(&sources, name);
 }
 
 bool row_status_has_rival(const struct front *f, uint32_t slice, const char *machine)
 {
-    return exists_outside(f, slice, ledger_locate(front_ledger(f), slice, machine));
+    const struct row_sources sources = {.ledger = front_ledger(f), .catalog = f->config.catalog};
+    const struct ledger_entry own =
+        row_entry(sources.ledger, slice, ledger_locate(sources.ledger, slice, machine));
+
+    return row_wait_has_rival(&sources, &own);
 }
 
 /* --- rows that wait --- */
 
-static bool matches(const struct front *f, struct row_query q, const struct ledger_entry *e)
+struct wait_search {
+    struct row_query query;
+    struct row_wait found;
+};
+
+static bool matches(void *user, const struct ledger_entry *e)
 {
+    const struct row_query q = ((const struct wait_search *)user)->query;
+
     return (q.machine != NULL ? strcmp(q.machine, e->machine.name) == 0
                               : (e->flags & LEDGER_CLOSED) == 0) &&
-           (e->flags & (LEDGER_UNLISTED | LEDGER_HOST)) == 0 && e->cores >= q.cores &&
-           e->memory_bytes >= q.memory_bytes &&
+           e->cores >= q.cores && e->memory_bytes >= q.memory_bytes &&
            (q.region == NULL || strcasecmp(q.region, e->machine.region) == 0) &&
-           (q.where == NULL || where_matches(q.where, e->labels)) &&
-           !exists_outside(f, 0, e->machine);
+           (q.where == NULL || where_matches(q.where, e->labels));
 }
 
-/* A peer that is down cannot state the rows that the cluster's file gives it. */
-static bool find_waiting(const struct front *f, struct row_query q, bool in_file,
-                         struct ledger_machine *out)
+/* A renamed row has its machine. A twin's row gets none until an admin corrects a file, which
+ * matters only to a caller who has named it. */
+static bool take_wait(void *user, const struct row_wait *wait)
 {
-    const struct ledger *l = front_ledger(f);
-    const struct cluster_file file = cluster_file_get(f);
+    struct wait_search *s = user;
 
-    for (const struct ledger_entry *e = ledger_after(l, 0); e != NULL; e = ledger_next(l, e)) {
-        if (e->kind == LEDGER_MACHINE && !e->ended && matches(f, q, e) &&
-            front_ledger_is_peer(f, e->slice) &&
-            !catalog_slice_unheard(f->config.catalog, e->slice)) {
-            *out = e->machine;
-            return true;
-        }
+    if (wait->kind == ROW_WAITS_RENAMED ||
+        (wait->kind == ROW_WAITS_FOR_ADDRESS && s->query.machine == NULL)) {
+        return true;
     }
-    for (size_t i = 0; in_file && i < file.count; i++) {
-        const struct ledger_entry e = {.machine = assign_identity(&file.rows[i]),
-                                       .labels = file.rows[i].labels,
-                                       .flags = file.rows[i].cordoned ? LEDGER_CLOSED : 0,
-                                       .cores = file.rows[i].cores,
-                                       .memory_bytes = file.rows[i].memory_bytes};
-        if (matches(f, q, &e)) {
-            *out = e.machine;
-            return true;
-        }
-    }
-    return false;
+    s->found = *wait;
+    return wait->kind != ROW_WAITS_FOR_PEER;
 }
 
 /* A slice that keeps all peers from adding rows; 0: there is none. */
@@ -110,13 +96,24 @@ bool row_status_explain_waiting(const struct front *f, struct row_query query, s
 {
     const uint32_t silent = silent_slice(f);
     const struct gossip_member *peer = directory_host(f->config.directory, silent);
-    struct ledger_machine row;
+    struct wait_search search = {.query = query};
     char hint[REFUSAL_TEXT_SIZE];
     char who[NODE_NAME_SIZE + sizeof "the peer of slice "];
 
-    /* A full region of a healthy cluster is common, and must not cost a search. */
-    if ((silent == 0 && query.machine == NULL) || !find_waiting(f, query, silent != 0, &row)) {
+    if (silent != 0 || !query.is_temporary) {
+        const struct row_sources sources = sources_of(f);
+        row_wait_search(&sources, matches, take_wait, &search);
+    }
+    const struct ledger_machine row = search.found.row.machine;
+    if (search.found.kind == ROW_SETTLED) {
         return false;
+    }
+    if (search.found.kind != ROW_WAITS_FOR_PEER) {
+        refusal_set(out, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_BUSY, true,
+                    "`flyrpc doctor` says what to do",
+                    "row %s waits, because machine %s has its %s", row.name, search.found.machine,
+                    search.found.kind == ROW_WAITS_FOR_NAME ? "name" : "address");
+        return true;
     }
     if (silent == 0) {
         refusal_set(out, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_BUSY, true, "try again",
@@ -170,11 +167,69 @@ static void add_name(struct row_problem *p, const char *name, uint64_t count)
     p->pb.count = count > p->pb.count ? count : p->pb.count;
 }
 
+struct wait_list {
+    const struct front *f;
+    uint32_t silent;
+    json_t *seen; /* by the rows' names */
+    bool has_renamed;
+    struct row_problems *memory;
+    Fly__V1__SlicesReply *reply;
+};
+
+/* A row that waits only for running peers has its machine in a moment. */
+static bool add_wait(void *user, const struct row_wait *wait)
+{
+    struct wait_list *list = user;
+    const uint32_t slice = wait->kind == ROW_WAITS_FOR_PEER ? list->silent : wait->slice;
+    const size_t at = list->reply->n_waiting_rows;
+
+    if (slice == 0 || json_object_get(list->seen, wait->row.machine.name) != NULL) {
+        return true;
+    }
+    FLY_CHECK(json_object_set_new(list->seen, wait->row.machine.name, json_true()) == 0);
+    list->reply->waiting_row_count++;
+    if (at < ROW_WAITS_MAX) {
+        Fly__V1__WaitingRow *row = list->memory->wait_pointers[at] = &list->memory->waits[at];
+        (void)fly_copy_string(list->memory->peers[at], FLY_NAME_SIZE,
+                              absence_of(list->f, slice).who);
+        *row = (Fly__V1__WaitingRow)FLY__V1__WAITING_ROW__INIT;
+        row->row = (char *)wait->row.machine.name;
+        row->address = (char *)wait->row.machine.address;
+        row->wait = (Fly__V1__RowWait)wait->kind;
+        row->machine = (char *)wait->machine;
+        row->peer = list->memory->peers[at];
+        list->reply->n_waiting_rows++;
+    }
+    return true;
+}
+
+/* A renamed row has a machine, so it must not displace one that has none. */
+static bool add_lack(void *user, const struct row_wait *wait)
+{
+    ((struct wait_list *)user)->has_renamed |= wait->kind == ROW_WAITS_RENAMED;
+    return wait->kind == ROW_WAITS_RENAMED || add_wait(user, wait);
+}
+
+static void list_waits(const struct front *f, struct row_problems *memory,
+                       Fly__V1__SlicesReply *reply)
+{
+    const struct row_sources sources = sources_of(f);
+    struct wait_list list = {f, silent_slice(f), json_object(), false, memory, reply};
+
+    reply->waiting_rows = memory->wait_pointers;
+    row_wait_search(&sources, NULL, add_lack, &list);
+    if (list.has_renamed) {
+        row_wait_search(&sources, NULL, add_wait, &list);
+    }
+    json_decref(list.seen);
+}
+
 void row_status_list_problems(const struct front *f, struct row_problems *memory,
                               Fly__V1__SlicesReply *reply)
 {
     const struct ledger *l = front_ledger(f);
 
+    list_waits(f, memory, reply);
     reply->unowned = problem_init(&memory->unowned);
     reply->deleted = problem_init(&memory->deleted);
     reply->unlisted = problem_init(&memory->unlisted);

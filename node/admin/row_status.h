@@ -18,6 +18,9 @@ struct row_query {
     const char *where;
     uint32_t cores;
     uint64_t memory_bytes;
+    /* The caller has a temporary refusal already. A full region of a healthy cluster is common, and
+     * then costs no search. */
+    bool is_temporary;
 };
 
 /* True: such a row waits to be added, and `out` is a temporary refusal that says for what. */
@@ -25,10 +28,13 @@ bool row_status_explain_waiting(const struct front *f, struct row_query query, s
 /* Like front_region, but a region whose rows wait is not called unknown. */
 const struct catalog_region *row_status_region(struct front *f, struct rpc_call *call,
                                                const char *code);
+/* A busy machine also answers to the new name of its row. Returns the machine's name, which is
+ * borrowed for this turn, or else `name`. */
+const char *row_status_machine_name(const struct front *f, const char *name);
 /* Whether another slice has this machine too, under any name. */
 bool row_status_has_rival(const struct front *f, uint32_t slice, const char *machine);
 
-enum { ROW_PROBLEM_NAMES_MAX = 8 };
+enum { ROW_PROBLEM_NAMES_MAX = 8, ROW_WAITS_MAX = 32 };
 
 struct row_problem {
     Fly__V1__RowProblem pb;
@@ -37,9 +43,12 @@ struct row_problem {
 
 struct row_problems {
     struct row_problem unowned, deleted, unlisted, exceeded;
+    Fly__V1__WaitingRow waits[ROW_WAITS_MAX];
+    Fly__V1__WaitingRow *wait_pointers[ROW_WAITS_MAX];
+    char peers[ROW_WAITS_MAX][FLY_NAME_SIZE];
 };
 
-/* Completes the reply, which then borrows from `memory` and from the ledger. */
+/* Completes the reply, which then borrows from `memory` and from the ledger and the file. */
 void row_status_list_problems(const struct front *f, struct row_problems *memory,
                               Fly__V1__SlicesReply *reply);
 

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "node/inventory/inventory_parts.h"
+#include "node/inventory/row_identity.h"
 #include "proto/base/check.h"
 
 enum { ADDRESS_KEY_SIZE = 160, RESERVED = INVENTORY_MACHINES_MAX };
@@ -126,7 +127,7 @@ static void take_own(struct selection *s, const struct inventory *own)
     memcpy(rows->node, own->node, sizeof rows->node);
     memcpy(rows->state, own->state, sizeof rows->state);
     for (size_t i = 0; i < own->machine_count; i++) {
-        set_add(&s->listed, assign_identity(&own->machines[i]),
+        set_add(&s->listed, row_for_other_peers(assign_identity(&own->machines[i])),
                 add_row(s, &own->machines[i], INVENTORY_OWN, false));
     }
 }
@@ -151,17 +152,18 @@ static void take_peer_row(struct selection *s, const struct ledger_entry *e)
                                     .memory_bytes = e->memory_bytes,
                                     .cordoned = (e->flags & LEDGER_UNAVAILABLE) != 0,
                                     .unsized = e->cores == 0};
+    const struct ledger_machine identity = row_for_other_peers(e->machine);
     uint32_t place = RESERVED;
 
-    if (!set_find(&s->listed, e->machine, &place) && !keeps_all && e->slice != s->slice &&
-        (e->flags & LEDGER_HOST) == 0 && slot_of(s, e->machine) != SLICE_NONE) {
+    if (!set_find(&s->listed, identity, &place) && !keeps_all && e->slice != s->slice &&
+        (e->flags & LEDGER_HOST) == 0 && slot_of(s, identity) != SLICE_NONE) {
         (void)fly_copy_string(row.name, sizeof row.name, e->machine.name);
         (void)fly_copy_string(row.region, sizeof row.region, e->machine.region);
         (void)fly_copy_string(row.address, sizeof row.address, e->machine.address);
         (void)fly_copy_string(row.labels, sizeof row.labels, e->labels);
         place = add_row(s, &row, INVENTORY_OTHER_PEER, true);
     }
-    set_add(&s->listed, e->machine, place);
+    set_add(&s->listed, identity, place);
 }
 
 static void take_peer_rows(struct selection *s)
@@ -259,6 +261,16 @@ void assignment_fini(struct assignment *assignment)
     *assignment = (struct assignment){.unowned_count = 0};
 }
 
+struct ledger_machine assign_locate(const struct ledger *ledger, const struct slice_state *state,
+                                    uint32_t slot)
+{
+    const struct slice_machine *m = slice_machine_at(state, slot);
+    const char *logged = slice_machine_details(state, slot)->address;
+
+    return logged[0] != '\0' ? (struct ledger_machine){m->name, m->region, logged}
+                             : ledger_locate(ledger, slice_totals(state)->tag, m->name);
+}
+
 void assign_complete_known(struct inventory_known *known, const struct ledger *ledger,
                            const struct slice_state *state)
 {
@@ -272,11 +284,10 @@ void assign_complete_known(struct inventory_known *known, const struct ledger *l
     }
     known->count = kept;
     for (uint32_t slot = 0; slot < slice_machine_slots(state); slot++) {
-        const struct ledger_entry *e =
-            ledger_find(ledger, LEDGER_MACHINE, slice, slice_machine_at(state, slot)->name);
-        if (e != NULL && (e->flags & LEDGER_OF_CLUSTER) != 0 && e->machine.address[0] != '\0') {
-            FLY_CHECK(
-                inventory_known_add(known, e->machine.name, e->machine.region, e->machine.address));
+        const struct ledger_machine m = assign_locate(ledger, state, slot);
+        if ((ledger_flags(ledger, slice, m.name) & LEDGER_OF_CLUSTER) != 0 &&
+            m.address[0] != '\0') {
+            FLY_CHECK(inventory_known_add(known, m.name, m.region, m.address));
         }
     }
 }

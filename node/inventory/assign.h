@@ -3,7 +3,7 @@
  *
  * A slice needs the rows that it should add, and the rows of the machines that it already has,
  * because a busy machine stays although its row now belongs to another peer. Where sources list one
- * machine, by its name or its address, the first of these counts:
+ * machine (row_identity.h), the first of these counts:
  *
  *   1. a row that this peer's own options give it
  *   2. a row that another peer's own options give that peer
@@ -56,9 +56,26 @@ void assignment_fini(struct assignment *assignment);
 void assign_complete_known(struct inventory_known *known, const struct ledger *ledger,
                            const struct slice_state *state);
 
+/* The machine in this slot. The log's address counts first, because a power cut can take the last
+ * second of the ledger. */
+struct ledger_machine assign_locate(const struct ledger *ledger, const struct slice_state *state,
+                                    uint32_t slot);
+
 static inline struct ledger_machine assign_identity(const struct inventory_machine *row)
 {
     return (struct ledger_machine){row->name, row->region, row->address};
+}
+
+/* The row as an entry of the ledger, without flags. It borrows the row's texts. */
+static inline struct ledger_entry assign_entry(enum ledger_kind kind, uint32_t slice,
+                                               const struct inventory_machine *row)
+{
+    return (struct ledger_entry){.kind = kind,
+                                 .slice = slice,
+                                 .machine = assign_identity(row),
+                                 .labels = row->labels,
+                                 .cores = row->cores,
+                                 .memory_bytes = row->memory_bytes};
 }
 
 #endif

@@ -2,9 +2,14 @@
 
 #include <stddef.h>
 
+#include "node/inventory/row_identity.h"
+
 struct decisions {
+    const struct ledger *ledger;
+    struct ledger_entry machine;
     uint32_t only_slice; /* 0: the decisions of all slices count */
     const struct ledger_entry *latest;
+    const struct ledger_entry *latest_of_name;
     const struct ledger_entry *latest_of_address;
     const struct ledger_entry *unended_of_address;
 };
@@ -14,38 +19,57 @@ static const struct ledger_entry *later(const struct ledger_entry *a, const stru
     return a == NULL || b->stamp > a->stamp || (b->stamp == a->stamp && !b->ended) ? b : a;
 }
 
+/* An established machine has never been in another slice under another name. A cordon that ended
+ * there was therefore its twin's, even if that twin has gone since. */
+static bool concerns(const struct decisions *d, const struct ledger_entry *decision)
+{
+    const struct ledger_entry theirs = row_entry(d->ledger, decision->slice, decision->machine);
+    const enum row_relation relation = row_identify(&d->machine, &theirs);
+
+    return relation != ROW_UNRELATED &&
+           !(relation == ROW_RENAMED && decision->ended && decision->slice != d->machine.slice &&
+             (d->machine.flags & LEDGER_ESTABLISHED) != 0);
+}
+
 static void collect(void *user, const struct ledger_entry *e, bool by_address)
 {
     struct decisions *d = user;
 
-    if (d->only_slice != 0 && e->slice != d->only_slice) {
+    if ((d->only_slice != 0 && e->slice != d->only_slice) || !concerns(d, e)) {
         return;
     }
     d->latest = later(d->latest, e);
     if (by_address) {
         d->latest_of_address = later(d->latest_of_address, e);
         d->unended_of_address = e->ended ? d->unended_of_address : e;
+    } else {
+        d->latest_of_name = later(d->latest_of_name, e);
     }
 }
 
 static struct decisions decisions_about(const struct ledger *l, enum ledger_kind kind,
                                         uint32_t slice, struct ledger_machine m)
 {
-    struct decisions d = {.only_slice = 0};
+    struct decisions d = {.ledger = l, .machine = row_entry(l, slice, m)};
 
-    if (kind == LEDGER_PEER_CORDON || (ledger_flags(l, slice, m.name) & LEDGER_HOST) != 0) {
+    if (kind == LEDGER_PEER_CORDON || (d.machine.flags & LEDGER_HOST) != 0) {
         d.only_slice = slice;
     }
     ledger_search(l, kind, m, collect, &d);
     return d;
 }
 
+static const struct ledger_entry *unless_ended(const struct ledger_entry *e)
+{
+    return e != NULL && !e->ended ? e : NULL;
+}
+
 static const struct ledger_entry *in_force(struct decisions d)
 {
-    if (d.latest != NULL && !d.latest->ended) {
-        return d.latest;
-    }
-    return d.latest_of_address != NULL && !d.latest_of_address->ended ? d.latest_of_address : NULL;
+    const struct ledger_entry *of_name = unless_ended(d.latest_of_name);
+    const struct ledger_entry *of_address = unless_ended(d.latest_of_address);
+
+    return of_address != NULL ? later(of_name, of_address) : of_name;
 }
 
 bool cordons_hold(const struct ledger *l, uint32_t slice, struct ledger_machine machine)
@@ -84,11 +108,10 @@ static struct cordon_note renew_note(const struct ledger_entry *cordon, struct c
                                                                                  : note;
 }
 
-bool cordons_begin(struct ledger *l, uint32_t slice, const char *name, struct cordon_note note,
-                   int64_t wall_ms)
+bool cordons_begin(struct ledger *l, uint32_t slice, struct ledger_machine machine,
+                   struct cordon_note note, int64_t wall_ms)
 {
-    struct ledger_entry e = {
-        .kind = LEDGER_CORDON, .slice = slice, .machine = ledger_locate(l, slice, name)};
+    struct ledger_entry e = {.kind = LEDGER_CORDON, .slice = slice, .machine = machine};
 
     e.note = renew_note(in_force(decisions_about(l, e.kind, slice, e.machine)), note);
     return decide(l, e, wall_ms);
@@ -193,7 +216,7 @@ void cordons_follow(struct ledger *l, uint32_t slice, const char *name)
     for (e.kind = LEDGER_CORDON; e.kind <= LEDGER_PEER_CORDON; e.kind++) {
         const struct ledger_entry *cordon = in_force(decisions_about(l, e.kind, slice, e.machine));
         if (cordon != NULL && (cordon->flags & CORDON_INHERITED) != 0) {
-            if (cordons_begin(l, slice, name, cordon->note, cordon->stamp)) {
+            if (cordons_begin(l, slice, e.machine, cordon->note, cordon->stamp)) {
                 end_entry(l, *cordon, 0);
             }
         } else if (cordon != NULL) {

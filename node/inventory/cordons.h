@@ -2,9 +2,10 @@
  * cordons - what the ledger says about an admin's cordon of a machine.
  *
  * A cordon names a machine and its address, so it survives a new name, a new address and a move to
- * another slice. The latest decision about either counts, but a decision about a name never opens
- * a cordoned address, because names can be swapped. A host heeds only the cordons of its own slice,
- * since its replacement may have the same name. This module does no I/O.
+ * another slice (row_identity.h). A machine is closed if the latest decision about its name, or
+ * that about its address, is a cordon: after an exchange, nobody can tell which of the two has
+ * stayed with the hardware. A host heeds only the cordons of its own slice, since its replacement
+ * may have the same name. This module does no I/O.
  */
 #ifndef FLY_NODE_INVENTORY_CORDONS_H
 #define FLY_NODE_INVENTORY_CORDONS_H
@@ -19,8 +20,8 @@ bool cordons_hold(const struct ledger *l, uint32_t slice, struct ledger_machine 
 struct cordon_note cordons_note(const struct ledger *l, uint32_t slice, const char *name);
 /* In these two, a cordon that exists keeps its note unless `note` has a reason. The first returns
  * false if the ledger is full. */
-bool cordons_begin(struct ledger *l, uint32_t slice, const char *name, struct cordon_note note,
-                   int64_t wall_ms);
+bool cordons_begin(struct ledger *l, uint32_t slice, struct ledger_machine machine,
+                   struct cordon_note note, int64_t wall_ms);
 void cordons_begin_peer(struct ledger *l, uint32_t slice, struct cordon_note note, int64_t wall_ms);
 /* Cordons one machine as a part of its peer. False: the ledger is full. */
 bool cordons_begin_with_peer(struct ledger *l, uint32_t slice, const char *name, int64_t wall_ms);

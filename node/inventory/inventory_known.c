@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "node/inventory/inventory.h"
-#include "node/inventory/inventory_parts.h"
 #include "node/statedir/folder.h"
 #include "proto/auth/cluster.h"
 #include "proto/base/append.h"
@@ -19,27 +18,6 @@ enum {
     LINE_SIZE_MAX = 256,
     LINES_MAX = 2 * INVENTORY_MACHINES_MAX, /* of the inventory, and what the slice has besides */
 };
-
-void inventory_known_fini(struct inventory_known *known)
-{
-    free(known->machines);
-    *known = (struct inventory_known){0};
-}
-
-bool inventory_known_add(struct inventory_known *known, const char *name, const char *region,
-                         const char *address)
-{
-    struct inventory_known_machine m = {.name = ""};
-
-    if (!inventory_reserve((void **)&known->machines, &known->room, known->count, sizeof m)) {
-        return false;
-    }
-    (void)fly_copy_string(m.name, sizeof m.name, name);
-    (void)fly_copy_string(m.region, sizeof m.region, region);
-    (void)fly_copy_string(m.address, sizeof m.address, address);
-    known->machines[known->count++] = m;
-    return true;
-}
 
 /* One line without its end. False: none of ours, or no memory. */
 static bool take_line(char *line, struct inventory_known *out)

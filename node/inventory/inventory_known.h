@@ -6,9 +6,9 @@
  *                                              since it had that hostname
  *                  at NAME REGION ADDRESS      as the inventory had it
  *
- * The log knows a machine by its name alone; with this a machine is known again when its name in
- * the inventory, or the host's, has changed. A hint: a machine that the slice does not have counts
- * for nothing, and without the file the slice still opens. Part of inventory. Shell.
+ * This file recognizes a machine after its row or its host has got another name. The log cannot:
+ * it stores addresses only once every member reads them, and never a hostname. A line counts only
+ * if the slice has that machine, and the slice opens without the file. Part of inventory. Shell.
  */
 #ifndef FLY_NODE_INVENTORY_KNOWN_H
 #define FLY_NODE_INVENTORY_KNOWN_H

@@ -98,24 +98,6 @@ static enum fly_status no_memory(struct csv_table *table)
     return fly_error_set(table->error, FLY_RESOURCE_EXHAUSTED, "%s: out of memory", table->file);
 }
 
-/* "den-consul-node-01-dc-1-internal-8500"; past 63 characters the end becomes a hash of the whole.
- */
-void inventory_name_address(const char *region, const char *address, char out[static 64])
-{
-    char whole[sizeof((struct inventory_machine *)0)->region +
-               sizeof((struct inventory_machine *)0)->address];
-
-    (void)snprintf(whole, sizeof whole, "%s-%s", region, address);
-    uint32_t hash = inventory_hash(whole);
-    for (char *c = whole; *c != '\0'; c++) {
-        *c = *c >= 'A' && *c <= 'Z' ? (char)(*c - 'A' + 'a') : *c;
-        *c = (*c >= 'a' && *c <= 'z') || (*c >= '0' && *c <= '9') ? *c : '-';
-    }
-    if (!fly_copy_string(out, 64, whole)) {
-        (void)snprintf(out, 64, "%.54s-%08x", whole, hash);
-    }
-}
-
 static enum fly_status take_address(struct csv_table *table, bool needed,
                                     struct inventory_machine *machine)
 {

@@ -4,7 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/inventory/assign.h"
 #include "node/inventory/inventory_parts.h"
+#include "node/inventory/row_identity.h"
 #include "proto/base/bytes.h"
 
 enum { NAME_SIZE = 64, PLACE_SIZE = 160 };
@@ -151,12 +153,29 @@ static bool names_make(const struct inventory_match *x, struct names *out)
     return good;
 }
 
+static enum row_relation relation_to(const struct inventory_match *x, size_t place,
+                                     const struct inventory_known_machine *k)
+{
+    return row_identify_within(assign_identity(&x->inventory->machines[place]),
+                               (struct ledger_machine){k->name, k->region, k->address});
+}
+
+/* The row that is this machine by its address. False: there is none. */
+static bool find_by_address(const struct inventory_match *x, const struct names *names,
+                            const struct inventory_known_machine *k, uint32_t *place)
+{
+    char text[PLACE_SIZE];
+
+    place_text(k->region, k->address, text);
+    return inventory_set_find(&names->places, text, place) &&
+           relation_to(x, *place, k) >= ROW_RENAMED;
+}
+
 /* The place of the inventory that a machine with a name of its own is; SIZE_MAX: none. */
 static size_t place_of(const struct inventory_match *x, const struct names *names,
                        const struct slice_machine *m)
 {
     const struct inventory_known_machine *kept = NULL;
-    char text[PLACE_SIZE];
     uint32_t number = 0;
 
     if (inventory_set_find(&names->known, m->name, &number)) {
@@ -165,11 +184,8 @@ static size_t place_of(const struct inventory_match *x, const struct names *name
     if (kept != NULL && is_host_line(kept)) {
         return x->host;
     }
-    if (kept != NULL) {
-        place_text(kept->region, kept->address, text);
-        if (inventory_set_find(&names->places, text, &number)) {
-            return number;
-        }
+    if (kept != NULL && find_by_address(x, names, kept, &number)) {
+        return number;
     }
     if (inventory_set_find(&names->places, m->name, &number)) {
         return number;
@@ -224,7 +240,6 @@ static bool is_swap(const struct inventory_match *x, const struct names *names, 
 static bool release_reused_names(struct inventory_match *x)
 {
     struct names names = {.places = {0}};
-    char text[PLACE_SIZE];
     bool good = true;
 
     for (size_t i = 0; good && i < x->known->count; i++) {
@@ -233,13 +248,11 @@ static bool release_reused_names(struct inventory_match *x)
         uint32_t place = 0;
         if (slot == SLICE_NONE || x->kind[slot] != IS ||
             slice_machine_at(x->s, slot)->vm_count == 0 ||
-            strcmp(x->inventory->machines[x->place[slot]].address, k->address) == 0) {
+            relation_to(x, x->place[slot], k) == ROW_SAME) {
             continue;
         }
         good = names.known.used > 0 || names_make(x, &names);
-        place_text(k->region, k->address, text);
-        if (good && inventory_set_find(&names.places, text, &place) &&
-            !is_swap(x, &names, slot, place)) {
+        if (good && find_by_address(x, &names, k, &place) && !is_swap(x, &names, slot, place)) {
             x->parts[x->place[slot]].slot = 0;
             x->kind[slot] = GONE;
         }

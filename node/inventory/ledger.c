@@ -29,7 +29,7 @@ struct ledger {
     struct index by_name;
     struct index by_address;
     uint64_t version;
-    uint64_t kind_versions[LEDGER_STAND_IN + 1];
+    uint64_t kind_versions[LEDGER_KIND_LAST + 1];
 };
 
 struct ledger *ledger_create(void)
@@ -178,10 +178,11 @@ static struct item *store(struct ledger *l, uint32_t place, const struct ledger_
 static bool is_valid(const struct ledger_entry *e)
 {
     const struct inventory_machine *row = NULL;
+    const bool is_about_slice = e->kind >= LEDGER_PEER && e->kind <= LEDGER_STAND_IN;
 
-    return e->kind >= LEDGER_MACHINE && e->kind <= LEDGER_STAND_IN && e->slice != 0 &&
+    return e->kind >= LEDGER_MACHINE && e->kind <= LEDGER_KIND_LAST && e->slice != 0 &&
            e->stamp >= 0 && e->stamp < STAMP_MAX &&
-           (e->kind >= LEDGER_PEER ? e->machine.name[0] == '\0' : fly_name_ok(e->machine.name)) &&
+           (is_about_slice ? e->machine.name[0] == '\0' : fly_name_ok(e->machine.name)) &&
            strlen(e->machine.region) < sizeof row->region &&
            strlen(e->machine.address) < sizeof row->address &&
            strlen(e->labels) < sizeof row->labels && strlen(e->note.author) < CORDON_AUTHOR_SIZE &&

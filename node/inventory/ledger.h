@@ -28,18 +28,29 @@ enum ledger_kind {
     LEDGER_PEER_CLOSED, /* an admin has cordoned the whole peer */
     LEDGER_PEER_GONE,   /* the peer was removed, but its slice lives on */
     LEDGER_STAND_IN,    /* the leader of term `number` serves the cluster's machines */
+    LEDGER_WAITING_ROW, /* the slice has this row's machine under another name, or has given the
+                           row's name to another machine; releases before 0.19.0 drop this kind */
+    LEDGER_KIND_LAST = LEDGER_WAITING_ROW,
 };
+
+/* Whether every peer passes such entries on. Only a slice's leader keeps the others right. */
+static inline bool ledger_kind_is_shared(uint32_t kind)
+{
+    return kind >= LEDGER_CORDON && kind <= LEDGER_STAND_IN;
+}
 
 enum {
     LEDGER_OF_CLUSTER = 1 << 0, /* the cluster's file governs the machine */
     LEDGER_HOST = 1 << 1,
-    LEDGER_UNAVAILABLE = 1 << 2, /* by the row's status */
-    LEDGER_UNLISTED = 1 << 3,    /* the machine has no row any more */
-    LEDGER_EXCEEDED = 1 << 4,    /* its VMs need more than its row offers */
-    LEDGER_CLOSED = 1 << 5,      /* its row, or the lack of one, keeps it cordoned */
-    LEDGER_CLAIMED = 1 << 6,     /* it came with a cordon, and its claim is not settled yet */
-    LEDGER_RETIRED = 1 << 8,     /* of LEDGER_PEER_GONE: the slice keeps its allocations */
-    LEDGER_SPENT = 1 << 9,       /* and has nothing left, so a key holder may forget it */
+    LEDGER_UNAVAILABLE = 1 << 2,  /* by the row's status */
+    LEDGER_UNLISTED = 1 << 3,     /* the machine has no row any more */
+    LEDGER_EXCEEDED = 1 << 4,     /* its VMs need more than its row offers */
+    LEDGER_CLOSED = 1 << 5,       /* its row, or the lack of one, keeps it cordoned */
+    LEDGER_CLAIMED = 1 << 6,      /* it came with a cordon, and its claim is not settled yet */
+    LEDGER_RETIRED = 1 << 8,      /* of LEDGER_PEER_GONE: the slice keeps its allocations */
+    LEDGER_SPENT = 1 << 9,        /* and has nothing left, so a key holder may forget it */
+    LEDGER_NEW_ADDRESS = 1 << 10, /* it got its address in 0.19.0 or later */
+    LEDGER_ESTABLISHED = 1 << 11, /* it has not, and no other file governs it (row_identity.h) */
 };
 
 /* A machine is known by its name, and by its region with its address. NULL counts as "". */

@@ -12,8 +12,8 @@
 
 #include "gossip/gossip.h"
 #include "node/config/config.h"
-#include "node/inventory/assign.h"
-#include "node/slice/claims.h"
+#include "node/slice/host.h"
+#include "node/slice/rounds.h"
 
 struct node;
 struct standby;
@@ -33,41 +33,9 @@ struct node_reload {
     char problem_row[INVENTORY_ROW_SIZE]; /* as inventory.refused_row */
 };
 
-/* If one of these changes, a slice may have other rows. */
-struct row_versions {
-    uint64_t file;
-    uint64_t peer_rows;
-    uint64_t peers; /* a digest */
-    uint64_t current;
-};
-
-/* The work on one slice that this node leads. */
-struct node_applying {
-    uint32_t tag;
-    struct host *host;
-    struct reconcile *reconcile;
-    struct assignment assignment;
-    struct row_versions sources; /* of `assignment` */
-    bool has_read_peers;         /* since this node began to lead */
-    bool repeats;                /* the files have not changed since the last round */
-    uint64_t published; /* the ledger's version when the pass began; 0: it follows a round */
-    int64_t look_ms;    /* when `sources` are compared again */
-
-    enum { APPLY_DUE, APPLY_ROUND, APPLY_PAUSE, APPLY_PASS } state;
-    bool runs;         /* the slice could be changed in the last turn */
-    int64_t due_ms;    /* of the next round or pass */
-    int64_t report_ms; /* the round's result is logged by then; 0: it has been */
-    struct claims_pass pass;
-    uint64_t version; /* of the catalog when the pass began */
-    uint32_t changes; /* reconcile's count at that time */
-    uint32_t silent;  /* a slice that had not answered by then */
-    bool claiming;    /* for catalog_slice_state */
-    char waiting[GOSSIP_NOTE_SIZE];
-};
-
-/* The same for the slice of a peer that is away. */
+/* The work on the slice of a peer that is away. */
 struct stand_in_rows {
-    struct node_applying applying;
+    struct rounds applying;
     struct reconcile reconcile;
 };
 
@@ -93,15 +61,12 @@ unsigned node_inventory_note(const struct node *n, char out[static GOSSIP_NOTE_S
 /* Tells the owners on this node whether every member reads labels and conditions. */
 void node_allow_conditions(struct node *n);
 void node_inventory_fini(struct node *n);
-/* Another node may have led the slice, so its rows and cordons count only once peers confirm them.
- */
-void node_inventory_confirm(struct node *n, struct node_applying *a);
+/* Sets what the rounds need of this node, and of a slice that it leads. */
+void node_rounds_attach(struct node *n, struct rounds *a, uint32_t tag, struct host *host);
 
 /* stand_in.c. This node has begun or ceased to lead the standby's slice. */
 void node_stand_in_begin(struct node *n, struct standby *s);
 void node_stand_in_end(struct node *n, struct standby *s);
-/* After each pass over such a slice. */
-void node_stand_in_offer(struct node *n, const struct node_applying *a, int64_t wall_ms);
 /* Completes the judgement of any slice, before the catalog gets it. */
 void node_stand_in_judge(struct node *n, uint32_t tag, struct catalog_slice_state *state);
 

@@ -148,7 +148,8 @@ struct node {
     struct hosts *hosts;      /* the facts of all hosts */
     struct reconcile reconcile;
     struct node_reload reload;
-    struct node_applying applying;
+    struct rounds_node rounds_node;
+    struct rounds applying;
     bool members_read_conditions;
     bool members_read_sharing;
     bool inventory_applied;

@@ -84,7 +84,7 @@ static bool has_applied_retirement(const struct node *n, uint32_t tag)
         const struct stand_in_rows *rows = n->standbys[i].rows;
         if (rows != NULL && n->standbys[i].tag == tag) {
             return rows->reconcile.terms.retired && rows->reconcile.terms.current &&
-                   (rows->applying.state == APPLY_PASS || rows->applying.state == APPLY_PAUSE);
+                   (rows->applying.state == ROUNDS_PASS || rows->applying.state == ROUNDS_PAUSE);
         }
     }
     return false;

@@ -235,6 +235,21 @@ static bool has_matching_machine(const struct front *f, const struct lookup *loo
     return false;
 }
 
+/* A machine that is changing its peer is in no slice for a moment. */
+static bool has_waiting_row(const struct front *f, const struct lookup *lookup)
+{
+    struct row_query query = {.where = lookup->search.where};
+    struct refusal waits;
+
+    for (uint32_t i = 0; i < (lookup->any ? 1 : lookup->region_count); i++) {
+        query.region = lookup->any ? NULL : lookup->regions[i];
+        if (row_status_explain_waiting(f, query, &waits)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Whether a machine had room for the VM when its peer was last heard, and now waits for that peer.
  */
 static bool has_absent_room(const struct front *f, const struct lookup *lookup, uint32_t slice)
@@ -329,7 +344,8 @@ static void reply(const struct front *f, struct rpc_call *call, struct lookup *l
     (void)devices_format(&lookup->terms.devices, devices);
     message.devices = devices;
     message.no_match = (lookup->search.where[0] != '\0' || vm_terms_select(&lookup->terms)) &&
-                       lookup->count == 0 && unheard.count == 0 && !has_matching_machine(f, lookup);
+                       lookup->count == 0 && unheard.count == 0 &&
+                       !has_matching_machine(f, lookup) && !has_waiting_row(f, lookup);
     rpc_call_reply(call, &message.base);
     free(rows);
 }

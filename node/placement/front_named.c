@@ -63,8 +63,8 @@ static bool take_candidates(const struct front *f, struct rpc_call *call,
 
     for (size_t i = 0; i < q->n_candidates; i++) {
         struct catalog_machine machine;
-        const uint32_t slice =
-            catalog_machine_lookup(f->config.catalog, q->candidates[i], &machine);
+        const uint32_t slice = catalog_machine_lookup(
+            f->config.catalog, row_status_machine_name(f, q->candidates[i]), &machine);
         if (slice == 0) { /* The launch only asks whether the key already has a VM. */
             named[0] = (struct launch_region){.candidate_count = 0};
             memcpy(named[0].code, spec->regions[0].code, sizeof named[0].code);

@@ -298,8 +298,10 @@ static void say_regions(const struct front *f, const struct launch *l, struct re
 /* Replaces the refusal if a row that waits for a peer could take the VM. */
 static void say_waiting(const struct front *f, const struct launch_spec *spec, struct refusal *r)
 {
-    struct row_query query = {
-        .where = spec->where, .cores = launch_cores(spec), .memory_bytes = launch_memory(spec)};
+    struct row_query query = {.where = spec->where,
+                              .cores = launch_cores(spec),
+                              .memory_bytes = launch_memory(spec),
+                              .is_temporary = r->retryable};
     bool done = r->status == FLY_UNAVAILABLE || workload_given(&spec->workload);
 
     for (uint32_t i = 0; !done && i < (spec->any ? 1 : spec->region_count); i++) {

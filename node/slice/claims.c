@@ -4,23 +4,22 @@
 
 #include "node/inventory/assign.h"
 #include "node/inventory/cordons.h"
+#include "node/inventory/row_identity.h"
 #include "proto/base/bytes.h"
 #include "proto/base/log.h"
 
 enum { LOOKS_MAX = 4096 }; /* in one turn of the event loop */
 
 struct aliases {
-    const char *name;
     struct duplicate_alias all[DUPLICATE_ALIASES_MAX];
     uint32_t count;
 };
 
-static void add_alias(void *user, const struct ledger_entry *e, bool by_address)
+static void add_alias(void *user, const struct ledger_entry *e, enum row_relation relation)
 {
     struct aliases *a = user;
 
-    if (by_address && !e->ended && strcmp(e->machine.name, a->name) != 0 &&
-        a->count < DUPLICATE_ALIASES_MAX) {
+    if (relation == ROW_RENAMED && a->count < DUPLICATE_ALIASES_MAX) {
         a->all[a->count++] = (struct duplicate_alias){e->slice, e->machine.name};
     }
 }
@@ -29,9 +28,13 @@ static enum duplicate_action decide(struct claims_pass *pass, const struct recon
                                     struct ledger_machine identity, struct duplicate_machine m,
                                     bool may_stay_away)
 {
-    struct aliases aliases = {.name = m.name};
+    struct aliases aliases = {.count = 0};
+    struct ledger_entry own = row_entry(r->terms.ledger, r->slice, identity);
 
-    ledger_search(r->terms.ledger, LEDGER_MACHINE, identity, add_alias, &aliases);
+    if (!m.present) {
+        own.flags &= ~(uint32_t)LEDGER_ESTABLISHED;
+    }
+    row_search(r->terms.ledger, &own, add_alias, &aliases);
     m.aliases = aliases.all;
     m.alias_count = aliases.count;
     const struct duplicate_verdict verdict = duplicate_decide(&pass->view, &m);
@@ -62,7 +65,7 @@ static bool leaves(const struct claims_pass *pass, const struct inventory_machin
  */
 static void review_delays(struct claims_pass *pass, const struct reconcile *r, uint32_t slot)
 {
-    const struct slice_machine *there = slice_machine_at(host_state(r->host), slot);
+    const struct slice_machine *there = slice_machine_at(reconcile_state(r), slot);
     const struct inventory_machine *row = reconcile_row(r, slot);
 
     if (row == NULL || r->places[slot] == r->inventory->host) {
@@ -79,7 +82,7 @@ static void review_delays(struct claims_pass *pass, const struct reconcile *r, u
 static void review_slot(struct claims_pass *pass, struct reconcile *r, uint32_t slot,
                         struct owner_now now)
 {
-    const struct slice_machine *there = slice_machine_at(host_state(r->host), slot);
+    const struct slice_machine *there = slice_machine_at(reconcile_state(r), slot);
 
     if (there->name[0] == '\0') {
         return;
@@ -143,7 +146,7 @@ static void review_row(struct claims_pass *pass, struct reconcile *r, size_t pla
 bool claims_step(struct claims_pass *pass, struct reconcile *r, struct owner_now now)
 {
     for (uint32_t i = 0; i < LOOKS_MAX && r->waiting < RECONCILE_WAITING_MAX; i++) {
-        if (pass->next_row == 0 && pass->next_slot < slice_machine_slots(host_state(r->host))) {
+        if (pass->next_row == 0 && pass->next_slot < slice_machine_slots(reconcile_state(r))) {
             review_slot(pass, r, pass->next_slot++, now);
         } else if (pass->next_row < r->inventory->machine_count) {
             review_row(pass, r, pass->next_row++, now);

@@ -3,7 +3,7 @@
  *
  * A pass asks node/cluster/core/catalog/duplicate.h about every machine of the slice, and then
  * about every row that the slice lacks. Because of that order, a pass never opens its own claims.
- * Passes run between the rounds of reconcile.h, and make their changes through it. Shell.
+ * Passes run between the rounds of reconcile.h, and make their changes through it. Pure, but logs.
  */
 #ifndef FLY_NODE_SLICE_CLAIMS_H
 #define FLY_NODE_SLICE_CLAIMS_H

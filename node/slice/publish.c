@@ -21,7 +21,7 @@ static uint32_t status_flag(const struct inventory_machine *row)
 static struct ledger_entry describe_slot(const struct ledger *l, const struct reconcile *r,
                                          uint32_t slot, bool settled)
 {
-    const struct slice_machine *m = slice_machine_at(host_state(r->host), slot);
+    const struct slice_machine *m = slice_machine_at(reconcile_state(r), slot);
     const struct inventory_machine *row = reconcile_row(r, slot);
     const enum reconcile_mark mark = r->marks[slot];
     struct ledger_entry e = {
@@ -31,7 +31,7 @@ static struct ledger_entry describe_slot(const struct ledger *l, const struct re
         .flags = ledger_flags(l, r->slice, m->name),
         .cores = m->cores,
         .memory_bytes = m->memory_bytes};
-    const uint32_t claimed = settled ? 0 : e.flags & LEDGER_CLAIMED;
+    uint32_t kept = e.flags & (LEDGER_NEW_ADDRESS | (settled ? 0 : LEDGER_CLAIMED));
 
     if (mark == RECONCILE_UNMARKED) {
         return e;
@@ -39,6 +39,10 @@ static struct ledger_entry describe_slot(const struct ledger *l, const struct re
     if (strcmp(m->name, r->host_name) == 0) {
         e.flags = LEDGER_HOST;
     } else if (row != NULL) {
+        if (ledger_find(l, LEDGER_MACHINE, r->slice, m->name) != NULL &&
+            strcmp(e.machine.address, row->address) != 0) {
+            kept |= LEDGER_NEW_ADDRESS;
+        }
         e.machine.address = row->address;
         e.labels = row->labels;
         e.flags = source_flag(row);
@@ -49,7 +53,11 @@ static struct ledger_entry describe_slot(const struct ledger *l, const struct re
     e.flags |= mark == RECONCILE_EXCEEDED ? LEDGER_EXCEEDED : 0;
     e.flags |= reconcile_closes(mark) ? LEDGER_CLOSED : 0;
     e.flags |= mark == RECONCILE_UNAVAILABLE ? status_flag(row) : 0;
-    e.flags |= claimed;
+    e.flags |= kept;
+    const bool is_own = row != NULL ? row->source == INVENTORY_OWN : mark == RECONCILE_KEPT;
+    if (is_own && (e.flags & (LEDGER_NEW_ADDRESS | LEDGER_HOST)) == 0) {
+        e.flags |= LEDGER_ESTABLISHED;
+    }
     return e;
 }
 
@@ -58,7 +66,7 @@ static void adopt_known(struct ledger *l, const struct reconcile *r, int64_t wal
 {
     for (size_t i = 0; i < r->known.count; i++) {
         const struct inventory_known_machine *k = &r->known.machines[i];
-        const uint32_t slot = slice_machine_find(host_state(r->host), k->name);
+        const uint32_t slot = slice_machine_find(reconcile_state(r), k->name);
         const struct ledger_entry e = {
             .kind = LEDGER_MACHINE, .slice = r->slice, .machine = {k->name, k->region, k->address}};
         if (slot != SLICE_NONE && k->region[0] != '\0' && r->marks[slot] != RECONCILE_UNMARKED &&
@@ -68,9 +76,37 @@ static void adopt_known(struct ledger *l, const struct reconcile *r, int64_t wal
     }
 }
 
-void publish_machines(struct ledger *l, const struct reconcile *r, bool settled, int64_t wall_ms)
+/* States a row that has no machine of its name in this slice. One that has left for another peer
+ * stays until that peer has it, or an edge would call the machine missing meanwhile. */
+static void publish_row(struct ledger *l, const struct reconcile *r, size_t place,
+                        const struct catalog *catalog, int64_t wall_ms)
 {
-    const struct slice_state *s = host_state(r->host);
+    const struct inventory_machine *row = &r->inventory->machines[place];
+    const uint32_t namesake = slice_machine_find(reconcile_state(r), row->name);
+    struct ledger_entry e = assign_entry(LEDGER_MACHINE, r->slice, row);
+    uint32_t holder = 0;
+
+    e.flags = source_flag(row) | (row->cordoned ? LEDGER_CLOSED : 0);
+    if (reconcile_lacks(r, place)) {
+        e.flags |= status_flag(row) | (row->source == INVENTORY_OWN ? LEDGER_NEW_ADDRESS : 0);
+        e.flags |= cordons_hold(l, r->slice, e.machine) ? LEDGER_CLAIMED : 0;
+        ledger_put(l, e, wall_ms);
+    } else if (place + 1 == r->inventory->host || row->unsized ||
+               (namesake != SLICE_NONE && reconcile_row(r, namesake) == row)) {
+        return;
+    } else if (namesake != SLICE_NONE || r->barred[place]) {
+        e.kind = LEDGER_WAITING_ROW;
+        ledger_put(l, e, wall_ms);
+    } else if (row->elsewhere && row->source == INVENTORY_CLUSTER &&
+               catalog_machine_slices(catalog, row->name, &holder, 1) == 0) {
+        ledger_put(l, e, wall_ms);
+    }
+}
+
+void publish_machines(struct ledger *l, const struct reconcile *r, const struct catalog *catalog,
+                      bool settled, int64_t wall_ms)
+{
+    const struct slice_state *s = reconcile_state(r);
 
     adopt_known(l, r, wall_ms);
     for (uint32_t slot = 0; slot < slice_machine_slots(s); slot++) {
@@ -83,20 +119,10 @@ void publish_machines(struct ledger *l, const struct reconcile *r, bool settled,
         }
     }
     for (size_t place = 0; place < r->inventory->machine_count; place++) {
-        const struct inventory_machine *row = &r->inventory->machines[place];
-        struct ledger_entry e = {.kind = LEDGER_MACHINE,
-                                 .slice = r->slice,
-                                 .machine = assign_identity(row),
-                                 .labels = row->labels,
-                                 .flags = source_flag(row) | (row->cordoned ? LEDGER_CLOSED : 0),
-                                 .cores = row->cores,
-                                 .memory_bytes = row->memory_bytes};
-        if (reconcile_lacks(r, place)) {
-            e.flags |= status_flag(row);
-            e.flags |= cordons_hold(l, r->slice, e.machine) ? LEDGER_CLAIMED : 0;
-            ledger_put(l, e, wall_ms);
-        }
+        publish_row(l, r, place, catalog, wall_ms);
     }
+    ledger_sweep(l, LEDGER_WAITING_ROW, r->slice, r->terms.current ? 0 : LEDGER_OF_CLUSTER,
+                 wall_ms);
     ledger_sweep(l, LEDGER_MACHINE, r->slice, r->terms.current ? 0 : LEDGER_OF_CLUSTER, wall_ms);
 }
 
@@ -111,7 +137,8 @@ bool publish_never_hosted(const struct ledger *l, uint32_t slice)
  * of an earlier release, which states the entry without flags. */
 static uint32_t peer_flags(const struct ledger *l, const struct reconcile *r)
 {
-    const bool is_new = ledger_find(l, LEDGER_PEER, r->slice, "") == NULL && host_founded(r->host);
+    const bool is_new =
+        ledger_find(l, LEDGER_PEER, r->slice, "") == NULL && r->access.is_new(r->access.user);
 
     return r->inventory->host == 0 && (is_new || publish_never_hosted(l, r->slice))
                ? PEER_NEVER_HOSTED
@@ -126,13 +153,8 @@ void publish_peer(struct ledger *l, const struct reconcile *r, int64_t wall_ms)
     ledger_put(l, peer, wall_ms);
     for (size_t place = 0; place < r->inventory->machine_count; place++) {
         const struct inventory_machine *row = &r->inventory->machines[place];
-        struct ledger_entry e = {.kind = LEDGER_ROW,
-                                 .slice = r->slice,
-                                 .machine = assign_identity(row),
-                                 .labels = row->labels,
-                                 .flags = row->cordoned ? LEDGER_UNAVAILABLE : 0,
-                                 .cores = row->cores,
-                                 .memory_bytes = row->memory_bytes};
+        struct ledger_entry e = assign_entry(LEDGER_ROW, r->slice, row);
+        e.flags = row->cordoned ? LEDGER_UNAVAILABLE : 0;
         if (place + 1 == r->inventory->host) {
             e.machine.name = r->host_name;
             e.flags = LEDGER_HOST;

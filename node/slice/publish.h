@@ -13,7 +13,8 @@
 
 /* The round must be over, and the slice must have an owner. `settled`: all other slices were read
  * after the last claim. */
-void publish_machines(struct ledger *l, const struct reconcile *r, bool settled, int64_t wall_ms);
+void publish_machines(struct ledger *l, const struct reconcile *r, const struct catalog *catalog,
+                      bool settled, int64_t wall_ms);
 /* States the peer itself, and the rows that its options give it. */
 void publish_peer(struct ledger *l, const struct reconcile *r, int64_t wall_ms);
 /* States the first few unowned rows. The catalog has the machines of peers that keep no ledger. */

@@ -25,21 +25,14 @@ void reconcile_end(struct reconcile *r)
 /* Written before any change: a name that the slice does not have yet does no harm. */
 static void keep_known(const struct reconcile *r)
 {
-    struct inventory_known before = {0};
     struct inventory_known now = {0};
-    struct fly_error error;
 
     if (r->inventory->state[0] == '\0' ||
         (r->inventory->untold && r->inventory->machine_count == 0)) {
         return;
     }
     FLY_CHECK(inventory_match_keep(r->match, &r->known, &now));
-    (void)inventory_known_read(r->inventory->state, &before, &error);
-    if (inventory_known_write(r->inventory->state, &before, &now, &error) != FLY_OK) {
-        fly_log_warn("inventory.not_kept", F_STR("error", error.text),
-                     F_STR("effect", "a renamed machine will be treated as a new machine"));
-    }
-    inventory_known_fini(&before);
+    r->access.keep_known(r->access.user, r->inventory->state, &now);
     inventory_known_fini(&now);
 }
 
@@ -107,12 +100,14 @@ static void mark_unlisted(struct reconcile *r, const struct slice_state *s)
 }
 
 void reconcile_begin(struct reconcile *r, const struct inventory *inventory,
-                     struct inventory_known known, struct host *host, struct reconcile_terms terms)
+                     struct inventory_known known, struct slice_access access,
+                     struct reconcile_terms terms)
 {
-    const struct slice_state *s = host_state(host);
+    const struct slice_state *s = access.state(access.user);
 
     reconcile_end(r);
-    *r = (struct reconcile){.inventory = inventory, .host = host, .known = known, .terms = terms};
+    *r = (struct reconcile){
+        .inventory = inventory, .access = access, .known = known, .terms = terms};
     r->slice = slice_totals(s)->tag;
     r->slots = slice_machine_slots(s);
     r->match = inventory_match_create(inventory, s, &r->known);
@@ -132,9 +127,14 @@ void reconcile_begin(struct reconcile *r, const struct inventory *inventory,
     }
 }
 
+static struct owner *owner_of(const struct reconcile *r)
+{
+    return r->access.user != NULL ? r->access.owner(r->access.user) : NULL;
+}
+
 static const struct slice_state *state_of(const struct reconcile *r)
 {
-    return r->host != NULL && host_owner(r->host) != NULL ? host_state(r->host) : NULL;
+    return owner_of(r) != NULL ? reconcile_state(r) : NULL;
 }
 
 static void mark_listed(struct reconcile *r, size_t place, const struct inventory_machine *m,
@@ -162,7 +162,7 @@ bool reconcile_lacks(const struct reconcile *r, size_t place)
 
     return place + 1 != r->inventory->host && !r->barred[place] && !row->elsewhere &&
            !row->unsized && !is_outdated(r, row) &&
-           slice_machine_find(host_state(r->host), row->name) == SLICE_NONE;
+           slice_machine_find(reconcile_state(r), row->name) == SLICE_NONE;
 }
 
 static void refuse(struct reconcile *r, const struct inventory_machine *m, const char *reason)
@@ -190,7 +190,7 @@ static struct machine_details details_of(const struct reconcile *r,
 static bool review_details(struct reconcile *r, const struct inventory_machine *m, uint32_t slot)
 {
     const struct machine_details details = details_of(r, m);
-    struct owner *owner = host_owner(r->host);
+    struct owner *owner = owner_of(r);
 
     if (machine_details_equal(&details, slice_machine_details(owner_state(owner), slot))) {
         return false;
@@ -204,7 +204,7 @@ static bool review_details(struct reconcile *r, const struct inventory_machine *
 
 bool reconcile_details_due(const struct reconcile *r)
 {
-    return r->details_due && state_of(r) != NULL && owner_stores_conditions(host_owner(r->host));
+    return r->details_due && state_of(r) != NULL && owner_stores_conditions(owner_of(r));
 }
 
 /* `kind` says whether `place` is one of the inventory or a slot of the slice. */
@@ -223,7 +223,7 @@ static void change(struct reconcile *r, struct owner_now now, enum owner_machine
     (void)fly_copy_string(call.name, sizeof call.name, m->name);
     (void)fly_copy_string(call.region, sizeof call.region, m->region);
     r->waiting++;
-    host_call(r->host, &call, now);
+    r->access.call(r->access.user, &call, now);
 }
 
 /* A row whose machine has VMs under another name: it is not brought a second time. */
@@ -282,9 +282,24 @@ static bool has_applied_status(const struct reconcile *r, const struct inventory
            (ledger_flags(r->terms.ledger, r->slice, m->name) & LEDGER_UNAVAILABLE) != 0;
 }
 
+/* At a new address, the machine may be one that an admin has cordoned, or that another slice has.
+ * Peers get the cluster's file at different times, so its machines claim each new address. */
+static bool must_claim_address(const struct reconcile *r, const struct inventory_machine *m,
+                               uint32_t slot)
+{
+    const struct ledger_entry *e = ledger_find(r->terms.ledger, LEDGER_MACHINE, r->slice, m->name);
+    const char *logged = slice_machine_details(reconcile_state(r), slot)->address;
+    const bool is_new = (logged[0] != '\0' && strcmp(logged, m->address) != 0) ||
+                        (e != NULL && strcmp(e->machine.address, m->address) != 0);
+
+    return is_new && m->address[0] != '\0' && strcmp(m->name, r->host_name) != 0 &&
+           ((m->source == INVENTORY_CLUSTER && !r->terms.alone) ||
+            cordons_hold(r->terms.ledger, r->slice, assign_identity(m)));
+}
+
 static void compare_machine(struct reconcile *r, struct owner_now now, size_t place)
 {
-    const struct slice_state *s = host_state(r->host);
+    const struct slice_state *s = reconcile_state(r);
     const struct inventory_machine *listed = inventory_match_listed(r->match);
     uint32_t slot = inventory_match_slot(r->match, place);
     struct inventory_machine m;
@@ -313,6 +328,10 @@ static void compare_machine(struct reconcile *r, struct owner_now now, size_t pl
         tell_other_name(r, place, m.name);
     }
     mark_listed(r, place, &m, false);
+    if (must_claim_address(r, &m, slot)) {
+        r->has_claimed = true;
+        change(r, now, OWNER_MACHINE_CORDON, TICKET_LISTED, place, &m);
+    }
     if (review_details(r, &m, slot)) {
         change(r, now, OWNER_MACHINE_DESCRIBE, TICKET_LISTED, place, &m);
     }
@@ -333,7 +352,7 @@ static void compare_machine(struct reconcile *r, struct owner_now now, size_t pl
 /* A machine of the slice that the inventory does not have, or has under another name as well. */
 static void compare_slot(struct reconcile *r, struct owner_now now, uint32_t slot)
 {
-    const struct slice_machine *there = slice_machine_at(host_state(r->host), slot);
+    const struct slice_machine *there = slice_machine_at(reconcile_state(r), slot);
     uint32_t place = inventory_match_doubled(r->match, slot);
     struct inventory_machine m = {.cores = there->cores_used,
                                   .memory_bytes = there->memory_used_bytes};
@@ -348,10 +367,10 @@ static void compare_slot(struct reconcile *r, struct owner_now now, uint32_t slo
         return;
     }
     struct inventory_machine same;
+    r->places[slot] = place + 1; /* so that a pass asks for a round once the machine is empty */
     inventory_match_wanted(r->match, place, &same);
-    fly_log_warn(
-        "machine.doubled", F_STR("machine", m.name), F_STR("same_as", same.name),
-        F_STR("effect", "cordoned; the machine is removed at the next reload once it has no VMs"));
+    fly_log_warn("machine.doubled", F_STR("machine", m.name), F_STR("same_as", same.name),
+                 F_STR("effect", "cordoned; the machine is removed once it has no VMs"));
     if (!there->cordoned) {
         change(r, now, OWNER_MACHINE_CORDON, TICKET_MACHINE, slot, &m);
     }
@@ -380,7 +399,7 @@ static void tell_hostname(const struct reconcile *r)
 /* What goes is taken out first: no machine counts twice meanwhile. */
 bool reconcile_step(struct reconcile *r, struct owner_now now)
 {
-    if (host_owner(r->host) == NULL) {
+    if (owner_of(r) == NULL) {
         return false;
     }
     for (; r->next_slot < r->slots && r->waiting < RECONCILE_WAITING_MAX; r->next_slot++) {
@@ -398,7 +417,7 @@ bool reconcile_step(struct reconcile *r, struct owner_now now)
     if (r->waiting > 0 || r->next_machine < r->inventory->machine_count) {
         return false;
     }
-    owner_await_labels(host_owner(r->host), r->details_due);
+    owner_await_labels(owner_of(r), r->details_due);
     tell_hostname(r);
     inventory_match_destroy(r->match);
     r->match = NULL;
@@ -418,7 +437,7 @@ void reconcile_change(struct reconcile *r, uint32_t slot, enum owner_machine_cha
 {
     struct inventory_machine m = {.cores = 0};
 
-    (void)fly_copy_string(m.name, sizeof m.name, slice_machine_at(host_state(r->host), slot)->name);
+    (void)fly_copy_string(m.name, sizeof m.name, slice_machine_at(reconcile_state(r), slot)->name);
     change(r, now, what, TICKET_MACHINE, slot, &m);
 }
 

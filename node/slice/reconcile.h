@@ -7,7 +7,8 @@
  * slice is meant inventory_match.h tells: not always the one of that name.
  *
  * A round makes the changes that concern only this slice. Whether a row may be added or a machine
- * uncordoned depends on the other slices, so node/slice/claims.h does that after the round. Shell.
+ * uncordoned depends on the other slices, so node/slice/claims.h does that after the round. Pure,
+ * but uses the heap and logs.
  */
 #ifndef FLY_NODE_SLICE_RECONCILE_H
 #define FLY_NODE_SLICE_RECONCILE_H
@@ -19,7 +20,7 @@
 #include "node/inventory/inventory_match.h"
 #include "node/inventory/ledger.h"
 #include "node/slice/core/base/limits.h"
-#include "node/slice/host.h"
+#include "node/slice/core/leader/owner.h"
 
 enum { RECONCILE_WAITING_MAX = 1024 };
 
@@ -39,6 +40,18 @@ static inline bool reconcile_closes(enum reconcile_mark mark)
 {
     return mark >= RECONCILE_DELETED;
 }
+
+/* A slice on the node that leads it. The first five functions are those of node/slice/host.h. */
+struct slice_access {
+    void *user;
+    struct owner *(*owner)(void *user);
+    struct owner *(*ready_owner)(void *user);
+    const struct slice_state *(*state)(void *user);
+    bool (*is_new)(void *user);
+    void (*call)(void *user, const struct owner_call *call, struct owner_now now);
+    /* Writes node/inventory/inventory_known.h into `dir`, and waits for the disk. */
+    void (*keep_known)(void *user, const char *dir, const struct inventory_known *known);
+};
 
 /* What a round may rely on. */
 struct reconcile_terms {
@@ -62,7 +75,7 @@ struct reconcile {
     const struct inventory *inventory;
     struct reconcile_terms terms;
     uint32_t slice;
-    struct host *host;
+    struct slice_access access;
     struct inventory_known known;
     struct inventory_match *match;       /* while a round is under way */
     char host_name[FLY_NAME_SIZE];       /* that the node's own machine has here; "": none */
@@ -78,16 +91,23 @@ struct reconcile {
     uint32_t refused;
     char refusal[FLY_NAME_SIZE * 2]; /* why the first refused row was refused */
     uint32_t refused_line;
+    bool has_claimed; /* a machine has got a new address, and opens like a claimed one */
     bool undecided;   /* a machine waits for the current rows */
     bool details_due; /* the log could not take the labels or the address of a row yet */
     bool interrupted; /* the slice is not as the round has assumed: begin another one */
 };
 
-/* Starts over; the host must be ready, and no call may be waiting. The round takes `known`. What
- * DIR/machines keeps is written first: it waits for the disk, and only when an inventory has
+static inline const struct slice_state *reconcile_state(const struct reconcile *r)
+{
+    return r->access.state(r->access.user);
+}
+
+/* Starts over; the slice must have an owner, and no call may be waiting. The round takes `known`.
+ * What DIR/machines keeps is written first: it waits for the disk, and only when an inventory has
  * changed. */
 void reconcile_begin(struct reconcile *r, const struct inventory *inventory,
-                     struct inventory_known known, struct host *host, struct reconcile_terms terms);
+                     struct inventory_known known, struct slice_access access,
+                     struct reconcile_terms terms);
 /* Makes as many calls as may wait at once. True: all differences were made and answered. */
 bool reconcile_step(struct reconcile *r, struct owner_now now);
 /* Whether another round would now store labels and addresses that the last one left out. */

@@ -6,14 +6,8 @@
 
 bool cordon_reason_ok(const char *text)
 {
-    const size_t length = strlen(text);
-    uint32_t c = 0;
+    char shown[CORDON_REASON_SIZE];
 
-    for (size_t at = 0, size; at < length; at += size) {
-        size = fly_text_next(text + at, length - at, &c);
-        if (size == 0 || c < ' ' || fly_text_unsafe(c)) {
-            return false;
-        }
-    }
-    return length < CORDON_REASON_SIZE;
+    fly_text_copy(text, shown, sizeof shown, FLY_TEXT_LINE);
+    return note_ok(text) && strcmp(shown, text) == 0;
 }

@@ -4,7 +4,9 @@
 
 #include <stdbool.h>
 
-enum { CORDON_AUTHOR_SIZE = 64, CORDON_REASON_SIZE = 201 }; /* with the NUL */
+#include "proto/model/placement.h"
+
+enum { CORDON_AUTHOR_SIZE = 64, CORDON_REASON_SIZE = FLY_NOTE_SIZE }; /* with the NUL */
 
 #define CORDON_REASON_RULE "a reason is one line of text, of at most 200 bytes"
 #define CORDON_OLDER_FORMAT "node %.63s runs a release that cannot store the reason of a cordon"
@@ -16,7 +18,7 @@ struct cordon_note {
     const char *reason;
 };
 
-/* Whether the text fits, is UTF-8, and is safe on a terminal. */
+/* Whether the log takes the text, and it is safe on a terminal. */
 bool cordon_reason_ok(const char *text);
 
 #endif

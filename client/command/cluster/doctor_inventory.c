@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/command/machines_file/waiting_rows.h"
 #include "fly/v1/admin.rpc.h"
 #include "proto/base/append.h"
 #include "proto/model/compat/sentences.h"
@@ -111,6 +112,25 @@ static void report_rows(struct doctor *d, enum finding_code code,
     doctor_put(d, code, NULL, doctor_text(d, "%s: %s. %s", what, names, remedy), NULL);
 }
 
+static void report_waits(struct doctor *d, const Fly__V1__SlicesReply *told)
+{
+    char text[WAITING_ROW_TEXT_SIZE];
+
+    for (size_t i = 0; i < told->n_waiting_rows && i < WAITING_ROWS_SHOWN_MAX; i++) {
+        const Fly__V1__WaitingRow *row = told->waiting_rows[i];
+        const bool has_more = i + 1 == WAITING_ROWS_SHOWN_MAX && told->waiting_row_count > i + 1;
+        (void)waiting_row_text(row, text);
+        doctor_put(d,
+                   row->wait == FLY__V1__ROW_WAIT__ROW_WAIT_RENAMED ? FINDING_ROW_RENAMED
+                                                                    : FINDING_ROW_WAITING,
+                   NULL,
+                   has_more ? doctor_text(d, "%s. %llu more rows wait or were renamed", text,
+                                          (unsigned long long)(told->waiting_row_count - i - 1))
+                            : text,
+                   NULL);
+    }
+}
+
 void doctor_check_rows(struct doctor *d)
 {
     const Fly__V1__SlicesRequest request = FLY__V1__SLICES_REQUEST__INIT;
@@ -123,6 +143,7 @@ void doctor_check_rows(struct doctor *d)
             d, FINDING_ROWS_UNOWNED, told->unowned, "no peer owns these rows",
             "Give the file to the cluster with flyrpc machines apply, or correct the peers' "
             "--share and --regions. A cordoned peer takes no rows of the cluster's file");
+        report_waits(d, told);
         report_rows(d, FINDING_ROWS_EXCEEDED, told->exceeded,
                     "the VMs of these machines exceed their rows",
                     "They take no new VMs until you correct the rows, or destroy or move some VMs");

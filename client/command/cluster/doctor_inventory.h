@@ -10,7 +10,7 @@
 bool doctor_report_inventory_note(struct doctor *d, const Fly__V1__Member *m);
 /* Sorts the list by name. */
 void doctor_check_copies(struct doctor *d, struct machine_list *list);
-/* Reports rows without a peer, and machines that lack or exceed their rows. */
+/* Reports rows without a peer or a machine, and machines that lack or exceed their rows. */
 void doctor_check_rows(struct doctor *d);
 
 #endif

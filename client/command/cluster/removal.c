@@ -271,6 +271,11 @@ enum fly_status removal_prepare(struct removal *r, struct fly_error *error)
         await(r, SETTLE_MS, find_node, error) != FLY_OK) {
         return error->status;
     }
+    if (!r->node.is_slice && strcmp(r->word, r->node.name) != 0 &&
+        strcmp(r->word, r->node.id) != 0) {
+        command_say(r->command, "%s is the machine of the peer %s: this removes that peer", r->word,
+                    r->node.name);
+    }
     warn_of_last_key_holder(r);
     const Fly__V1__Member *member = removal_member(&r->survey.cluster, &r->node);
     if (member != NULL && member->self &&

@@ -14,9 +14,11 @@
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
 #include "client/command/machines_file/division.h"
+#include "client/command/machines_file/waiting_rows.h"
 #include "client/lib/machines_file.h"
 #include "client/lib/output/shape_machines_file.h"
 #include "client/lib/output/text.h"
+#include "fly/v1/admin.rpc.h"
 #include "proto/base/append.h"
 #include "proto/base/check.h"
 #include "proto/base/file.h"
@@ -197,6 +199,38 @@ static void put_plan(const struct command *command, const Fly__V1__ApplyMachines
     (void)printf(" (the stored version is %" PRIu64 ")\n", plan->version);
 }
 
+/* An older edge names no rows. */
+static void say_waiting(const struct command *command, const Fly__V1__SlicesReply *told,
+                        size_t waiting)
+{
+    char text[WAITING_ROW_TEXT_SIZE];
+
+    if (waiting > 0) {
+        command_say(
+            command,
+            "the file is stored, but %zu of its rows %s no machine yet: see `flyrpc doctor`",
+            waiting, waiting == 1 ? "has" : "have");
+    }
+    for (size_t i = 0; told != NULL && i < told->n_waiting_rows && i < WAITING_ROWS_SHOWN_MAX;
+         i++) {
+        command_say(command, "%s", waiting_row_text(told->waiting_rows[i], text));
+    }
+    if (told != NULL && told->waiting_row_count > WAITING_ROWS_SHOWN_MAX) {
+        command_say(command, "%" PRIu64 " more rows wait or were renamed",
+                    told->waiting_row_count - WAITING_ROWS_SHOWN_MAX);
+    }
+}
+
+static json_t *shape_waiting(const Fly__V1__SlicesReply *told)
+{
+    json_t *rows = told != NULL ? json_array() : json_null();
+
+    for (size_t i = 0; told != NULL && i < told->n_waiting_rows; i++) {
+        (void)json_array_append_new(rows, waiting_row_json(told->waiting_rows[i]));
+    }
+    return rows;
+}
+
 static void put_result(struct command *command, const Fly__V1__ApplyMachinesReply *applied,
                        bool detach)
 {
@@ -204,12 +238,19 @@ static void put_result(struct command *command, const Fly__V1__ApplyMachinesRepl
     json_t *peers = detach ? NULL : machines_division_await(command, applied, &waiting);
     const char *separator = ": ";
     char name[FLY_NAME_SIZE];
+    const Fly__V1__SlicesRequest ask = FLY__V1__SLICES_REQUEST__INIT;
+    struct rpc_reply slices = {0};
+    const Fly__V1__SlicesReply *told =
+        peers != NULL && command_try(command, &rpc_admin_slices, &ask.base, &slices, NULL) == FLY_OK
+            ? (const Fly__V1__SlicesReply *)slices.message
+            : NULL;
 
     if (command->json) {
         json_t *result = shape_machines_applied(applied, false);
         (void)json_object_set(result, "peers", peers != NULL ? peers : json_null());
         (void)json_object_set_new(result, "waiting",
                                   peers != NULL ? json_integer((json_int_t)waiting) : json_null());
+        (void)json_object_set_new(result, "waiting_rows", shape_waiting(told));
         command_put_json(result);
     } else {
         put_counts(applied, "");
@@ -222,12 +263,8 @@ static void put_result(struct command *command, const Fly__V1__ApplyMachinesRepl
         }
         (void)putchar('\n');
     }
-    if (peers != NULL && waiting > 0) {
-        command_say(
-            command,
-            "the file is stored, but %zu of its rows %s no machine yet: see `flyrpc doctor`",
-            waiting, waiting == 1 ? "has" : "have");
-    }
+    say_waiting(command, told, peers != NULL ? waiting : 0);
+    rpc_reply_fini(&slices);
     json_decref(peers);
 }
 

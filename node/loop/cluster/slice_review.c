@@ -80,16 +80,16 @@ void node_bound_slice(struct node *n)
     }
 }
 
-/* A row with devices would store the new format unasked. That waits until the node serves, so that
- * a failed upgrade can still be rolled back. */
+/* A row's address, labels or devices would store a new format unasked. That waits until the node
+ * serves, so that a failed upgrade can still be rolled back. */
 static void allow_formats(const struct node *n, struct host *host)
 {
     struct owner *owner = host_owner(host);
 
     if (owner != NULL) {
-        const bool is_new = slice_totals(owner_state(owner))->machines == 0;
-        owner_allow_conditions(owner, n->members_read_conditions);
-        owner_allow_sharing(owner, n->members_read_sharing && (n->phase != STARTING || is_new));
+        const bool may_store = n->phase != STARTING || host_founded(host);
+        owner_allow_conditions(owner, n->members_read_conditions && may_store);
+        owner_allow_sharing(owner, n->members_read_sharing && may_store);
     }
 }
 

@@ -210,9 +210,7 @@ static void accept_files(struct node *n)
     log_warnings(&n->inventory);
     node_describe_regions(n);
     front_put_custom_regions(n->front);
-    n->applying.state = APPLY_DUE;
-    n->applying.due_ms = 0;
-    n->applying.repeats = false;
+    rounds_reload(&n->applying);
     fly_log_info("inventory.reloaded", F_U64("machines", n->inventory.machine_count),
                  F_U64("regions", n->inventory.region_count));
 }

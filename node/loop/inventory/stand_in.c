@@ -1,15 +1,12 @@
 /*
  * stand_in - lets the machines of the cluster's file take launches while their peer is away.
  *
- * The peer that has taken over a slice reconciles it like its own. Once it has applied the current
- * rows and cordons, it offers those machines to the slice's owner, and says so in the ledger. Every
- * node then counts the slice as reachable, except for its host and its peer's own machines. The
- * same holds for a retired slice, although its machines are cordoned.
+ * The peer that has taken over a slice reconciles it like its own (node/slice/rounds.h), and says
+ * in the ledger when it offers the machines. Every node's catalog follows that entry.
  */
 #include <stdlib.h>
 
 #include "node/admin/ledger_sync.h"
-#include "node/admin/retired.h"
 #include "node/loop/node_parts.h"
 
 void node_stand_in_begin(struct node *n, struct standby *s)
@@ -18,43 +15,19 @@ void node_stand_in_begin(struct node *n, struct standby *s)
     s->rows = calloc(1, sizeof *s->rows);
     FLY_CHECK(s->rows != NULL);
     s->rows->applying.reconcile = &s->rows->reconcile;
-    s->rows->applying.tag = s->tag;
-    s->rows->applying.host = s->host;
+    node_rounds_attach(n, &s->rows->applying, s->tag, s->host);
     front_ledger_set_leads(n->front, s->tag, true);
-    node_inventory_confirm(n, &s->rows->applying);
+    rounds_confirm(&s->rows->applying);
 }
 
 void node_stand_in_end(struct node *n, struct standby *s)
 {
     if (s->rows != NULL) {
         front_ledger_set_leads(n->front, s->tag, false);
-        reconcile_end(&s->rows->reconcile);
-        assignment_fini(&s->rows->applying.assignment);
+        rounds_fini(&s->rows->applying);
         free(s->rows);
         s->rows = NULL;
     }
-}
-
-void node_stand_in_offer(struct node *n, const struct node_applying *a, int64_t wall_ms)
-{
-    struct ledger *l = front_ledger(n->front);
-    struct owner *owner = host_ready_owner(a->host);
-    const bool is_retired = front_ledger_is_retired(n->front, a->tag);
-    const bool serves = is_retired || front_ledger_is_peer(n->front, a->tag);
-    struct ledger_entry e = {.kind = LEDGER_STAND_IN, .slice = a->tag, .ended = !is_retired};
-
-    if (owner == NULL || (serves && !a->reconcile->terms.current)) {
-        return;
-    }
-    const struct slice_state *s = owner_state(owner);
-    for (uint32_t slot = 0; slot < slice_machine_slots(s); slot++) {
-        const bool offered = serves && (ledger_flags(l, a->tag, slice_machine_at(s, slot)->name) &
-                                        LEDGER_OF_CLUSTER) != 0;
-        owner_offer(owner, slot, offered);
-        e.ended &= !offered;
-    }
-    e.number = slice_totals(s)->term;
-    ledger_put(l, e, wall_ms);
 }
 
 void node_stand_in_judge(struct node *n, uint32_t tag, struct catalog_slice_state *state)

@@ -1,7 +1,6 @@
 #include "node/loop/inventory/survey.h"
 
 #include "node/admin/ledger_sync.h"
-#include "node/cluster_file/cluster_file.h"
 #include "node/loop/node_parts.h"
 
 static void add_other(const struct node *n, uint32_t own, uint32_t tag, int64_t now_ms,
@@ -46,19 +45,4 @@ struct other_slices survey_slices(const struct node *n, uint32_t own, int64_t no
     }
     others.complete = others.count == 0 || streams_complete(n->streams);
     return others;
-}
-
-void survey_refresh(struct node *n)
-{
-    streams_refresh(n->streams);
-    front_ledger_refresh(n->front);
-}
-
-void node_inventory_confirm(struct node *n, struct node_applying *a)
-{
-    cluster_file_confirm(n->front);
-    survey_refresh(n);
-    a->has_read_peers = false;
-    a->state = APPLY_DUE;
-    a->due_ms = 0;
 }

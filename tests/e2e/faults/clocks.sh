@@ -15,7 +15,7 @@ declare -A region_of=([a]=SIN [b]=SIN [c]=NRT [d]=IAD)
 
 peer() { # peer SECONDS NAME [ARGUMENTS]
     printf '%s\n' name,region,address,cores,memory_bytes,status \
-        "m-$2,${region_of[$2]},$2.internal:1,64,256000000000,available" >"$tmp/$2.csv"
+        "m-$2,${region_of[$2]},127.0.0.1:1,64,256000000000,available" >"$tmp/$2.csv"
     at "$1" launch_member "$2" --machines "$tmp/$2.csv" "${@:3}"
 }
 

@@ -164,6 +164,10 @@ static void test_names(void **state)
     expect_refusal("delta", FLY_NOT_FOUND, "delta");
     w.slice[BETA].machines = 2; /* a row of an inventory does not stand for its node */
     expect_refusal("beta-00000b", FLY_NOT_FOUND, "no node");
+    expect_refusal("beta-00000b", FLY_NOT_FOUND, "its peer's machines file");
+    w.slice[BETA].machines = 1;
+    w.machine[BETA].of_cluster_file = true;
+    expect_refusal("beta-00000b", FLY_NOT_FOUND, "flyrpc machines apply");
     w.machine[ALPHA].name = "beta";
     expect_refusal("beta", FLY_FAILED_PRECONDITION, "also the machine of the node alpha");
     w.member[GAMMA].state = FLY__V1__MEMBER_STATE__MEMBER_SUSPECT;

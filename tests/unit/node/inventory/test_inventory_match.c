@@ -10,6 +10,7 @@
 
 #include <cmocka.h>
 
+#include "node/inventory/inventory_known.h"
 #include "node/inventory/inventory_match.h"
 #include "node/slice/core/state/state_parts.h"
 #include "proto/base/check.h"

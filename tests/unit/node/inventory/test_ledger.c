@@ -11,6 +11,7 @@
 
 #include "node/inventory/assign.h"
 #include "node/inventory/cordons.h"
+#include "node/inventory/row_identity.h"
 #include "proto/base/rng.h"
 
 enum { COPIES = 3, MACHINES = 4, SEEDS = 100, STEPS = 200 };
@@ -38,6 +39,12 @@ static void hold(struct ledger *l, uint32_t slice, const char *name, const char 
     cordons_follow(l, slice, name);
 }
 
+static bool cordon(struct ledger *l, uint32_t slice, const char *name, struct cordon_note note,
+                   int64_t wall_ms)
+{
+    return cordons_begin(l, slice, ledger_locate(l, slice, name), note, wall_ms);
+}
+
 static bool is_cordoned(const struct ledger *l, uint32_t slice, const char *name)
 {
     return cordons_hold(l, slice, ledger_locate(l, slice, name));
@@ -59,7 +66,7 @@ static void change(struct ledger **copies, struct machine *m, struct fly_rng *rn
     switch (fly_rng_below(rng, 6)) {
     case 0:
         m->cordoned = true;
-        assert_true(cordons_begin(copies[m->peer], m->peer + 1, m->name, by_ada, wall_ms));
+        assert_true(cordon(copies[m->peer], m->peer + 1, m->name, by_ada, wall_ms));
         break;
     case 1:
         m->cordoned = false;
@@ -119,7 +126,7 @@ static void test_cordons_that_stay_behind(void **state)
         hold(l, slice, "host", "", LEDGER_HOST);
     }
     assert_true(cordons_begin_with_peer(l, 1, "row", 5));
-    assert_true(cordons_begin(l, 1, "host", by_ada, 5));
+    assert_true(cordon(l, 1, "host", by_ada, 5));
     assert_true(is_cordoned(l, 1, "row") && is_cordoned(l, 1, "host"));
     assert_false(is_cordoned(l, 2, "row") || is_cordoned(l, 2, "host"));
     cordons_end_peer(l, 1, 0);
@@ -134,11 +141,89 @@ static void test_swapped_name_opens_nothing(void **state)
     (void)state;
     hold(l, 1, "one", "a", 0);
     hold(l, 1, "two", "b", 0);
-    assert_true(cordons_begin(l, 1, "one", by_ada, 10));
-    assert_true(cordons_begin(l, 1, "two", by_ada, 20));
+    assert_true(cordon(l, 1, "one", by_ada, 10));
+    assert_true(cordon(l, 1, "two", by_ada, 20));
     cordons_end(l, 1, "two", 30);
     hold(l, 1, "two", "a", 0);
     assert_true(is_cordoned(l, 1, "two"));
+    ledger_destroy(l);
+}
+
+static void test_open_address_opens_no_name(void **state)
+{
+    struct ledger *l = ledger_create();
+
+    (void)state;
+    hold(l, 1, "one", "a", 0);
+    hold(l, 1, "two", "b", 0);
+    assert_true(cordon(l, 1, "one", by_ada, 10));
+    assert_true(cordon(l, 1, "two", by_ada, 20));
+    cordons_end(l, 1, "two", 30);
+    hold(l, 1, "one", "b", 0);
+    assert_true(is_cordoned(l, 1, "one"));
+    ledger_destroy(l);
+}
+
+static void test_identity(void **state)
+{
+    enum { FILED = LEDGER_OF_CLUSTER, NEW = LEDGER_NEW_ADDRESS, OLD = LEDGER_ESTABLISHED };
+    static const struct {
+        const char *address;
+        uint32_t flags, other_flags, other_slice;
+        bool is_one;
+    } cases[] = {
+        {"10.0.0.1", FILED, FILED, 2, true},
+        {"10.0.0.1", OLD, OLD, 2, false},
+        {"10.0.0.1", OLD, OLD, 1, true},
+        {"10.0.0.1", NEW, OLD, 2, true},
+        {"10.0.0.1", LEDGER_UNLISTED, OLD, 2, true},
+        {"", FILED, FILED, 2, false},
+        {"localhost", FILED, FILED, 2, true},
+        {"localhost", NEW, FILED, 2, false},
+        {"localhost", NEW, NEW, 1, true},
+        {"LocalHost:22", NEW, NEW, 2, false},
+        {"lab.localhost", NEW, NEW, 2, false},
+        {"127.3.0.1:22", NEW, NEW, 2, false},
+        {"::1", NEW, NEW, 2, false},
+        {"[::1]:22", NEW, NEW, 2, false},
+        {"::10", NEW, NEW, 2, true},
+        {"127.example.com", NEW, NEW, 2, true},
+        {"localhost.example.com", NEW, NEW, 2, true},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        const struct ledger_entry a = {
+            .slice = 1, .machine = {"a", "SIN", cases[i].address}, .flags = cases[i].flags};
+        struct ledger_entry b = {.slice = cases[i].other_slice,
+                                 .machine = {"b", "SIN", cases[i].address},
+                                 .flags = cases[i].other_flags};
+        const enum row_relation expected = cases[i].is_one ? ROW_RENAMED : ROW_UNRELATED;
+        if (row_identify(&a, &b) != expected || row_identify(&b, &a) != expected) {
+            fail_msg("case %zu", i);
+        }
+        b.machine.name = "a";
+        assert_int_equal(row_identify(&a, &b), ROW_SAME);
+        b.machine.region = "NRT";
+        assert_int_equal(row_identify(&a, &b), ROW_NAMESAKE);
+    }
+}
+
+static void test_twins_have_their_own_cordons(void **state)
+{
+    struct ledger *l = ledger_create();
+
+    (void)state;
+    hold(l, 1, "one", "a", LEDGER_ESTABLISHED);
+    hold(l, 2, "two", "a", LEDGER_ESTABLISHED);
+    assert_true(cordon(l, 1, "one", by_ada, 10));
+    assert_false(is_cordoned(l, 2, "two"));
+    assert_true(cordon(l, 2, "two", by_ada, 20));
+    cordons_end(l, 2, "two", 30);
+    assert_true(is_cordoned(l, 1, "one"));
+    hold(l, 2, "two", "a", LEDGER_UNLISTED);
+    hold(l, 1, "renamed", "a", LEDGER_ESTABLISHED);
+    assert_true(is_cordoned(l, 1, "renamed"));
     ledger_destroy(l);
 }
 
@@ -149,19 +234,19 @@ static void test_notes(void **state)
     (void)state;
     hold(l, 1, "broken", "a", 0);
     hold(l, 1, "sound", "b", 0);
-    assert_true(cordons_begin(l, 1, "broken", by_ada, 10));
+    assert_true(cordon(l, 1, "broken", by_ada, 10));
     struct ledger_entry stripped = *ledger_after(l, ledger_version(l) - 1);
     stripped.note = (struct cordon_note){NULL, NULL};
     assert_false(ledger_merge(l, &stripped));
-    assert_true(cordons_begin(l, 1, "broken", (struct cordon_note){"bob", ""}, 20));
+    assert_true(cordon(l, 1, "broken", (struct cordon_note){"bob", ""}, 20));
     cordons_begin_peer(l, 1, (struct cordon_note){"bob", "reboot"}, 30);
     assert_string_equal(cordons_note(l, 1, "broken").author, "ada");
     assert_string_equal(cordons_note(l, 1, "sound").reason, "reboot");
-    assert_true(cordons_begin(l, 1, "broken", (struct cordon_note){"bob", "fan"}, 40));
+    assert_true(cordon(l, 1, "broken", (struct cordon_note){"bob", "fan"}, 40));
     assert_string_equal(cordons_note(l, 1, "broken").author, "bob");
     cordons_end_peer(l, 1, 50);
     assert_string_equal(cordons_note(l, 1, "sound").author, "");
-    assert_false(cordons_begin(l, 1, "sound", (struct cordon_note){"bob", "a\033[2J"}, 60));
+    assert_false(cordon(l, 1, "sound", (struct cordon_note){"bob", "a\033[2J"}, 60));
     ledger_destroy(l);
 }
 
@@ -176,7 +261,7 @@ static void test_open_peer_ends_only_its_cordon(void **state)
     cordons_inherit(l, 1, "old-and-named", 5);
     for (size_t i = 0; i < 4; i++) {
         hold(l, 1, names[i], names[i], 0);
-        assert_true(i % 2 != 0 || cordons_begin(l, 1, names[i], none, 10));
+        assert_true(i % 2 != 0 || cordon(l, 1, names[i], none, 10));
         assert_true(cordons_begin_with_peer(l, 1, names[i], 20));
     }
     for (size_t i = 0; i < 4; i++) {
@@ -189,7 +274,7 @@ static void test_open_peer_ends_only_its_cordon(void **state)
 static void test_changes_in_order(void **state)
 {
     struct ledger *l = ledger_create();
-    const struct ledger_entry bad = {.kind = LEDGER_STAND_IN + 1, .slice = 1};
+    const struct ledger_entry bad = {.kind = LEDGER_KIND_LAST + 1, .slice = 1};
 
     (void)state;
     hold(l, 1, "kept", "a", 0);
@@ -234,6 +319,9 @@ int main(void)
         cmocka_unit_test(test_cordon_follows_its_machine),
         cmocka_unit_test(test_cordons_that_stay_behind),
         cmocka_unit_test(test_swapped_name_opens_nothing),
+        cmocka_unit_test(test_open_address_opens_no_name),
+        cmocka_unit_test(test_identity),
+        cmocka_unit_test(test_twins_have_their_own_cordons),
         cmocka_unit_test(test_notes),
         cmocka_unit_test(test_open_peer_ends_only_its_cordon),
         cmocka_unit_test(test_changes_in_order),

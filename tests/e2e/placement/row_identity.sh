@@ -1,0 +1,62 @@
+#!/bin/bash
+# Each row has its machine, or `doctor` and `apply` say what it waits for, also at an edge that is no peer.
+# Labels: slow
+. "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
+. "$root/tests/e2e/lib/rows.sh"
+
+# rows FILE NAME=ADDRESS...
+rows() {
+    local row
+    echo name,region,cores,memory_gb,address,labels >"$1"
+    for row in "${@:2}"; do echo "${row%=*},SIN,8,32,${row#*=},is=${row%=*}"; done >>"$1"
+}
+
+step "two peers list localhost, and one real address"
+rows "$tmp/a.csv" box1=localhost spare1=10.8.0.1
+rows "$tmp/b.csv" box2=localhost spare2=10.8.0.1
+cluster_init a
+start_member a --machines "$tmp/a.csv"
+cluster_join b --roles peer
+start_member b --machines "$tmp/b.csv"
+cluster_join e --roles edge
+start_member e
+use_edges regions,launch,run,exec,read,destroy,watch,admin e
+settles 3
+wait_for 30 "the twin" finds row_waiting "row spare2 (10.8.0.1) has the address of machine spare1 of a"
+expect_exit 0 flyrpc machines cordon box1
+rows "$tmp/b.csv" box2=localhost spare2=10.8.0.2
+expect_exit 0 flynode reload --state "$tmp/b/state"
+settles 4 box1
+expect_exit 0 flyrpc machines uncordon box1
+wait_for 30 "a content doctor" finds_no_row
+
+step "a busy machine answers to the new name of its row"
+rows "$file" left=10.9.0.1 right=10.9.0.2
+expect_exit 0 flyrpc machines apply "$file"
+expect_exit 0 launch_on left 1
+vms=("$(json_get .id)")
+rows "$file" new=10.9.0.1 right=10.9.0.2
+expect_exit 0 flyrpc machines apply "$file" --yes
+expect_text "$err" "row new (10.9.0.1) is still listed as machine left"
+wait_for 30 "the rename" finds row_renamed "machine left"
+expect_exit 0 launch_on new 1
+expect_json '.machine == "left"'
+vms+=("$(json_get .id)")
+expect_exit 0 flyrpc machines cordon new --json
+expect_json '.machines == ["left"]'
+expect_exit 0 flyrpc machines uncordon new
+expect_exit 1 flyrpc machines remove right --plan
+expect_text "$err" "flyrpc machines apply"
+
+step "a busy and an empty machine exchange their addresses"
+rows "$file" left=10.9.0.2 right=10.9.0.1
+expect_exit 0 flyrpc machines apply "$file" --yes --json
+expect_json '.waiting == 1 and (.waiting_rows | map([.row, .waits_for, .machine])) == [["left", "name", "left"], ["right", "rename", "left"]]'
+finds row_waiting "row left (10.9.0.2) has no machine" || fail "doctor does not name the row"
+expect_exit 75 flyrpc launch --region SIN --cores 1 --memory 1 --where is=left --timeout 2s
+expect_text "$err" "machine left has its name"
+expect_exit 2 flyrpc launch --region SIN --cores 1 --memory 1 --where is=nobody
+expect_exit 0 flyrpc machines drain right --json
+expect_json 'length == 2'
+expect_exit 0 flyrpc machines uncordon "$(flyrpc machines --json | jq -r '.[] | select(.address == "10.9.0.1").name')"
+for name in e b a; do stop_node "$name"; done
