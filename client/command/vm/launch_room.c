@@ -146,12 +146,15 @@ static void try_first(struct room_wait *wait, struct launching_result *result)
     const bool waits = wait->input->wait_for_room_ms > 0;
     const int64_t timeout_ms = wait->spec->timeout_ms;
     const int64_t start_ms = fly_clock_boot_ms();
-    const enum line_advice advice =
-        line_place_look(&wait->place, waits ? 0 : LOOK_MS, timeout_ms / 2);
+    const enum line_advice advice = line_place_look(&wait->place, waits ? 0 : LOOK_MS, timeout_ms);
     const bool is_behind = advice == ADVICE_WAIT && (waits || wait->place.position > 1);
 
     wait->trust_ms = wait->place.answer != NULL ? fly_clock_boot_ms() + FAILOVER_MS : 0;
-    wait->spec->timeout_ms -= fly_clock_boot_ms() - start_ms;
+    /* An edge that accepts no connection must not cost the time twice. */
+    if (wait->place.answer == NULL && !wait->place.failure.connected) {
+        const int64_t left_ms = start_ms + timeout_ms - fly_clock_boot_ms();
+        wait->spec->timeout_ms = left_ms > timeout_ms / 10 ? left_ms : timeout_ms / 10 + 1;
+    }
     try_launch(wait, is_behind ? TRY_EXISTING : TRY_IN_TURN, result);
     wait->spec->timeout_ms = timeout_ms;
 }
