@@ -162,6 +162,9 @@ class Http:
         data = b"" if endless else response.read()
         connection.close()
         value = json.loads(data) if data and "json" in response.getheader("Content-Type", "") else None
+        with open(os.environ["FLY_RESPONSES"], "a") as record:  # for check_responses.py
+            fields = entry.split()[0], request["url"], response.status, response.getheader("Content-Type", ""), json.dumps(value)
+            record.write("".join(f"{field}\0" for field in fields))
         outcome = OK if response.status < 300 else self.OUTCOMES.get(response.status, f"HTTP {response.status}")
         return Answer(UNMET if b'"FAILED_PRECONDITION"' in data and outcome != OK else outcome, data, value)
 
