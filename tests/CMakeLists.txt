@@ -49,7 +49,7 @@ endforeach()
 set_tests_properties(unit.slice.test_journal unit.slice.test_journal_disk unit.slice.test_segment
     PROPERTIES COST 50)
 set_tests_properties(unit.slice.test_segment PROPERTIES LABELS "unit;slow") # flips every bit of a log
-foreach(name admin cli hostile image_run program rpc vm_word)
+foreach(name admin cli hostile image_run program rpc reserve vm_word)
     add_dependencies(test_client_${name} flyrpc)
 endforeach()
 add_dependencies(test_agent flykeeper flyinit flyuseless)

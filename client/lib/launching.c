@@ -362,8 +362,8 @@ static enum fly_status check_reply(const struct run *run, enum fly_status status
     return no_vm(result);
 }
 
-void launching_run(struct session *session, const struct launching_spec *spec,
-                   struct launching_result *result)
+static void run_tries(struct session *session, const struct launching_spec *spec,
+                      struct launching_result *result)
 {
     int64_t start_ms = fly_clock_boot_ms();
     struct run run = {.session = session,
@@ -408,6 +408,55 @@ void launching_run(struct session *session, const struct launching_spec *spec,
                                               : 0;
     result->tries += tries > 1 ? tries - 1 : 0;
     result->elapsed_ms = fly_clock_boot_ms() - start_ms;
+}
+
+/* Returns whether the key's home has answered. */
+static bool cancel_key(struct session *session, const struct launching_spec *spec,
+                       struct fly_key key, bool *launched)
+{
+    Fly__V1__CancelRequest request = FLY__V1__CANCEL_REQUEST__INIT;
+    enum fly_status status;
+
+    request.key = (ProtobufCBinaryData){sizeof key.bytes, key.bytes};
+    do {
+        struct rpc_reply reply = {0};
+        status =
+            session_call(session, &rpc_edge_cancel, &request.base, spec->timeout_ms, &reply, NULL);
+        *launched = status == FLY_OK && ((const Fly__V1__CancelReply *)reply.message)->launched;
+        rpc_reply_fini(&reply);
+    } while ((status == FLY_UNAVAILABLE || status == FLY_DEADLINE_EXCEEDED) &&
+             fly_clock_boot_ms() < spec->settle_until_ms && session_pause(OUTCOME_PAUSE_MAX_MS));
+    return status == FLY_OK;
+}
+
+void launching_run(struct session *session, const struct launching_spec *spec,
+                   struct launching_result *result)
+{
+    bool launched = false;
+
+    run_tries(session, spec, result);
+    if (result->end != OUTCOME_UNKNOWN || spec->key_given ||
+        fly_clock_boot_ms() >= spec->settle_until_ms ||
+        !cancel_key(session, spec, result->key, &launched)) {
+        return;
+    }
+    struct launching_spec again = *spec;
+    again.key = result->key;
+    again.key_given = true;
+    launching_result_fini(result);
+    if (launched) {
+        run_tries(session, &again, result);
+        const Fly__V1__Refusal *refusal = result->failure.refusal;
+        if (result->end == OUTCOME_NOT_DONE && (refusal == NULL || !refusal->settled)) {
+            result->end = OUTCOME_UNKNOWN; /* the key has a VM, whatever this try was told */
+        }
+        return;
+    }
+    *result = (struct launching_result){.end = OUTCOME_NOT_DONE, .tries = result->tries};
+    (void)failure_set(&result->failure, FLY_UNAVAILABLE,
+                      "a node did not answer for a while, and nothing was launched");
+    result->failure.reason = FLY__V1__REASON__REASON_OWNER_UNREACHABLE;
+    result->failure.retryable = true;
 }
 
 const Fly__V1__Vm *launching_vm(const struct launching_result *result, size_t index)

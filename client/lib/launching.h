@@ -51,6 +51,9 @@ struct launching_spec {
     bool key_kept;  /* … unless an earlier try left it without a VM: this one begins with it */
     struct fly_key key;
     int64_t timeout_ms;
+    /* Until this time of the boot clock, a generated key whose outcome is unknown is cancelled, so
+     * that a waiter outlasts a takeover. 0: it never is. */
+    int64_t settle_until_ms;
 };
 
 struct launching_result {

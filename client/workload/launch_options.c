@@ -8,6 +8,7 @@
 #include "client/cli/setting_option.h"
 #include "client/workload/program_settings.h"
 #include "proto/base/check.h"
+#include "proto/base/clock.h"
 #include "proto/base/time.h"
 #include "proto/model/failover.h"
 
@@ -283,6 +284,8 @@ void launch_check(struct launch_input *input)
 struct launching_spec launch_spec(const struct launch_input *input, const struct command *command,
                                   struct fly_bytes workload)
 {
+    const int64_t now_ms = fly_clock_boot_ms();
+
     return (struct launching_spec){
         .region = input->region,
         .cores = input->cores,
@@ -307,5 +310,8 @@ struct launching_spec launch_spec(const struct launch_input *input, const struct
         .holder = input->holder,
         .key_given = input->key_given,
         .timeout_ms = command->timeout_ms,
+        .settle_until_ms = input->wait_for_room_ms < INT64_MAX - now_ms
+                               ? now_ms + input->wait_for_room_ms
+                               : INT64_MAX,
     };
 }

@@ -14,6 +14,8 @@ static struct {
     const enum answer *answers; /* to two renewals; the second repeats */
     unsigned renewals;
     unsigned releases;
+    unsigned cancels;
+    bool has_vm; /* the cancelled key */
 } script;
 
 static void answer_lease(struct rpc_call *call, Fly__V1__Vm *vm, bool releases)
@@ -119,10 +121,73 @@ static void test_first_renewal(void **state)
     }
 }
 
+/* No launch is answered until its key is cancelled. The first Cancel meets the takeover too. */
+static bool takes_until_cancelled(struct edge *edge, struct rpc_call *call)
+{
+    const bool is_cancel = rpc_call_method(call) == &rpc_edge_cancel;
+
+    (void)pthread_mutex_lock(&edge->lock);
+    const bool refuses = is_cancel ? script.cancels++ == 0 : script.cancels < 2;
+    if (is_cancel && script.has_vm) {
+        memcpy(edge->launched.bytes,
+               ((const Fly__V1__CancelRequest *)rpc_call_request(call))->key.data, FLY_KEY_SIZE);
+    }
+    (void)pthread_mutex_unlock(&edge->lock);
+    if (refuses) {
+        refuse(call, &(struct act){.status = FLY_UNAVAILABLE, .reason = R(OUTCOME_UNKNOWN)});
+    }
+    return refuses;
+}
+
+static void test_waiter_settles_an_unknown_outcome(void **state)
+{
+    static const struct {
+        const char *what;
+        bool waits;
+        bool key_given;
+        bool has_vm;
+        enum outcome_step end;
+    } rows[] = {
+        {"nothing was launched", true, false, false, OUTCOME_NOT_DONE},
+        {"the VM exists", true, false, true, OUTCOME_OK},
+        {"a user's key is not cancelled", true, true, false, OUTCOME_UNKNOWN},
+        {"no waiter", false, false, false, OUTCOME_UNKNOWN},
+    };
+    struct edge edge;
+
+    (void)state;
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(rows); i++) {
+        const struct launching_spec spec = {.region = "SIN",
+                                            .name = "",
+                                            .timeout_ms = A_WHILE,
+                                            .key_given = rows[i].key_given,
+                                            .settle_until_ms = rows[i].waits ? INT64_MAX : 0};
+        struct launching_result result;
+        struct session session;
+        edge_start(&edge, &ok, 1);
+        (void)pthread_mutex_lock(&edge.lock);
+        script.cancels = 0;
+        script.has_vm = rows[i].has_vm;
+        edge.takes = takes_until_cancelled;
+        (void)pthread_mutex_unlock(&edge.lock);
+        session_init(&session, edge.url, "");
+        launching_run(&session, &spec, &result);
+        session_fini(&session);
+        edge_stop(&edge);
+        if (result.end != rows[i].end ||
+            (result.end == OUTCOME_NOT_DONE && !result.failure.retryable) ||
+            memcmp(&edge.keys[0], &edge.launched, sizeof edge.launched) != 0) {
+            fail_msg("%s: end %d: %s", rows[i].what, (int)result.end, result.failure.message);
+        }
+        launching_result_fini(&result);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_older_edges),
-                                       cmocka_unit_test(test_first_renewal)};
+                                       cmocka_unit_test(test_first_renewal),
+                                       cmocka_unit_test(test_waiter_settles_an_unknown_outcome)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
