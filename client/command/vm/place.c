@@ -207,10 +207,6 @@ static void take_spec(struct ask *ask)
     if (input.candidates.count > 0) {
         command_usage("--candidates cannot be previewed: 'flyrpc candidates' lists the machines");
     }
-    if (input.whole_machine || input.devices[0] != '\0') {
-        command_usage("--whole-machine and --device cannot be previewed: 'flyrpc candidates' lists "
-                      "the machines");
-    }
     memcpy(ask->list.where, input.where, sizeof ask->list.where);
     ask->spec = (struct placing_spec){
         .cores = input.cores,
@@ -219,7 +215,10 @@ static void take_spec(struct ask *ask)
         .runs = input.program.given || ask->command.program_count > 0 || input.arch != NULL,
         .arch = input.arch,
         .packing = input.packing,
+        .whole = input.whole_machine,
     };
+    FLY_CHECK(devices_parse(input.devices, &ask->spec.devices, &(struct fly_error){0}) == FLY_OK);
+    ask->command.session.sends_sharing = input.whole_machine || input.devices[0] != '\0';
 }
 
 COMMAND_MAIN(command_place_vm)
