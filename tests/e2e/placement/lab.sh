@@ -23,10 +23,16 @@ declare -A token=() client=()
 
 # start_job NAME USER OPTION... - it runs until `finish_job NAME`
 start_job() {
+    : >"$tmp/$1.said"
     FLYRPC_TOKEN=${token[$2]} flyrpc reserve "${@:3}" -- "$tmp/job" "$1" 2>"$tmp/$1.said" </dev/null &
     client[$1]=$!
 }
-await_job() { wait_for 120 "the job $1 to start" test -s "$tmp/$1.vm"; }
+job_has_started() {
+    cp "$tmp/$1.said" "$err"
+    ! has_ended "${client[$1]}" || fail "the client of the job $1 has ended"
+    [ -s "$tmp/$1.vm" ]
+}
+await_job() { wait_for 120 "the job $1 to start" job_has_started "$1"; }
 finish_job() {
     touch "$tmp/$1"
     cp "$tmp/$1.said" "$err"
@@ -107,10 +113,11 @@ step "a job is killed, a client is suspended, and $victim loses power"
 kill -KILL "${client[killed]}"
 kill -STOP "${client[suspended]}"
 # Unlike a kill, a power cut closes no connection.
-session_members "${node_pid[$victim]}" | xargs kill -STOP
+etcd=$(pgrep -x -P "${node_pid[$victim]}" etcd) || fail "$victim runs no etcd"
+kill -STOP "${node_pid[$victim]}" "$etcd"
 await_renewals long elsewhere
 await_ci
-session_members "${node_pid[$victim]}" | xargs kill -KILL
+kill -KILL "$etcd" "${node_pid[$victim]}"
 node_ended "$victim"
 start_member "$victim" --roles peer,edge
 
