@@ -1,5 +1,5 @@
 #!/bin/bash
-# Eight waiters get one machine in order, although the node that keeps the line is killed, returns, and hangs.
+# Eight waiters get one machine in order, although the node that keeps the line is killed, returns and hangs.
 # Labels: slow
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/rows.sh"
@@ -56,3 +56,19 @@ serve 6 7
 thaw "$acting"
 serve 8
 wait_for 30 "an empty line" line_is
+
+step "nobody can reach it, although it gossips: launches go on without the line"
+stop_node "$acting"
+start_member "$acting" --roles edge --rpc "127.0.0.2:${node_port[$acting]}" --advertise 127.0.0.1
+has_no_line() { run flyrpc list --waiting --timeout 2s && [ "$code" = 75 ]; }
+wait_for 60 "the line to be unreachable" has_no_line
+for scopes in launch,watch launch; do
+    FLYRPC_TOKEN=$(user_token ana "$scopes") flyrpc reserve --wait-for-room 10m --json >"$tmp/w9.out" 2>"$tmp/w9.err" &
+    waiter_pid[w9]=$!
+    wait_for 30 "the launch to wait" grep -q "waiting for room" "$tmp/w9.err"
+    serve 9
+    refuse_text "$tmp/w9.err" position
+    : >"$tmp/w9.err"
+done
+expect_exit 0 flyrpc destroy "$vm" --yes
+expect_exit 0 flyrpc reserve
