@@ -57,7 +57,7 @@ static const struct argp_option own_options[] = {
      "Avoid machines where one of your VMs has this label (repeatable)", 0},
     {"where", KEY_WHERE, "CONDITION", 0, MACHINE_WHERE_HELP, 0},
     {"wait-for-room", KEY_WAIT_FOR_ROOM, "TIME", 0,
-     "If the machines are full, wait up to this time for capacity, such as 10m", 0},
+     "If the machines are full, wait in line for up to this time, such as 10m", 0},
     {"image", PROGRAM_IMAGE, "IMAGE", 0,
      "Image: a 'docker save' file, an OCI layout, or a name such as nginx:1.27", 1},
     {"dir", PROGRAM_DIR, "DIR", 0,

@@ -39,11 +39,13 @@ static const Fly__V1__WaitRequest *request_of(const struct wait *w)
     return (const Fly__V1__WaitRequest *)rpc_call_request(w->call);
 }
 
+/* NOLINTBEGIN(bugprone-macro-parentheses): the argument is declared */
 #define EACH_WAIT(w, s)                                                                            \
     for (struct wait *w = FLY_CONTAINER((s)->waits.next, struct wait, link), *after = NULL;        \
          &(w)->link != &(s)->waits &&                                                              \
          (after = FLY_CONTAINER((w)->link.next, struct wait, link), true);                         \
          (w) = after)
+/* NOLINTEND(bugprone-macro-parentheses) */
 
 /* Its call has been answered. */
 static void wait_destroy(struct front *f, struct wait *w)

@@ -106,7 +106,7 @@ static void blame_line(const struct room_wait *wait, struct failure *failure)
 {
     const char *where = wait->input->where;
     const uint32_t ahead = wait->place.position > 1 ? wait->place.position - 1 : 0;
-    char who[48] = "earlier launches may wait";
+    char who[48] = "the line is opening, and others may wait";
 
     if (ahead > 0) {
         (void)snprintf(who, sizeof who, "%u earlier launch%s", ahead,

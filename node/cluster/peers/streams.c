@@ -217,7 +217,7 @@ void streams_ask_others(struct streams *s, int64_t now_ms)
 
 bool streams_complete(const struct streams *s)
 {
-    return hearsay_done(s->hearsay);
+    return s->hearsay == NULL || hearsay_done(s->hearsay);
 }
 
 /* --- who publishes what --- */

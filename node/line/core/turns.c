@@ -64,7 +64,8 @@ static bool copy_wanted(const struct line *l, const struct line_view *view, stru
 {
     for (const struct line_place *q = line_next(l, NULL); q != NULL; q = line_next(l, q)) {
         if (q->layout == view->layout && q->ticket.demand == p->ticket.demand &&
-            memcmp(&q->demand, &p->demand, sizeof p->demand) == 0) {
+            memcmp((const uint8_t *)&q->demand, (const uint8_t *)&p->demand, sizeof p->demand) ==
+                0) {
             memcpy(p->wanted, q->wanted, line_set_words(view->count) * sizeof *p->wanted);
             p->wanted_count = q->wanted_count;
             p->capacity = q->capacity;

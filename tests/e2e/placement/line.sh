@@ -122,3 +122,9 @@ run flyrpc reserve --where board --count 3 --wait-for-room 3s --timeout 3s
 [ "$code" != 0 ] || fail "three VMs were reserved on two machines"
 expect_text "$err" "position 1 in the line"
 refuse_text "$err" "never fit"
+
+step "flynode dev has a line too"
+FLY_MACHINES=$file start_node dev
+use dev launch,read
+expect_exit 2 flyrpc reserve --where board --count 3 --wait-for-room 1h
+expect_text "$err" "never fit"

@@ -96,7 +96,9 @@ static struct line_now now(void)
     return (struct line_now){w.now_ms, w.now_ms + INT64_C(1700000000000)};
 }
 
+/* NOLINTBEGIN(bugprone-macro-parentheses): the argument is declared */
 #define EACH_WAITER(x) for (struct waiter *x = w.waiters; (x) < w.waiters + WAITERS; (x)++)
+/* NOLINTEND(bugprone-macro-parentheses) */
 
 /* --- the model --- */
 
