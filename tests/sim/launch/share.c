@@ -88,6 +88,22 @@ static void renew(struct sim_world *w, struct sim_vm *vm)
     }
 }
 
+/* The row of a machine that the VM has whole gains a core and memory. */
+static void grow_machine(struct sim_world *w, const struct sim_vm *vm)
+{
+    const struct slice_record *r = oracle_vm(w->slices[vm->slice].oracle, vm->id);
+    struct sim_raw raw = {.kind = SIM_RAW_OTHER,
+                          .slice = vm->slice,
+                          .call = {.kind = OWNER_MACHINE, .machine_change = OWNER_MACHINE_RESIZE}};
+
+    if (r != NULL && r->tenure.whole) {
+        memcpy(raw.call.name, r->machine_name, sizeof raw.call.name);
+        raw.call.cores = r->cores + 1;
+        raw.call.memory_bytes = r->memory_bytes + UINT64_C(2000000000);
+        (void)edge_raw(w, &w->edges[sim_below(w, w->edge_count)], &raw);
+    }
+}
+
 /* A renewal goes out so that it arrives about when the VM's time is up. */
 void share_act(struct sim_world *w)
 {
@@ -100,6 +116,9 @@ void share_act(struct sim_world *w)
         s->owner != NULL ? vm->ends_ms - owner_slice_ms(s->owner, authority_now(w, s)) : 0;
     const bool races = left_ms > 0 && left_ms < 5000 && sim_chance(w, 500);
 
+    if (!vm->destroyed && sim_chance(w, 200)) {
+        grow_machine(w, vm);
+    }
     sim_at(w, w->now_ms + (races ? left_ms + sim_between(w, 0, ENDING_STEP_MS) : 0), SIM_RENEW,
            (uint32_t)(vm - w->vms), 0, 0, NULL);
 }
