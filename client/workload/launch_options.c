@@ -235,9 +235,6 @@ static void check_whole_machine(const struct launch_input *input)
         command_usage("--whole-machine takes all cores and all memory: omit --cores and --memory, "
                       "and choose the machine with --where");
     }
-    if (input->devices[0] != '\0') {
-        command_usage("--whole-machine includes all devices: omit --device");
-    }
     if (input->region[0] == '\0') {
         command_usage("--region is missing");
     }

@@ -16,6 +16,7 @@ Fly__V1__MachineRow *file_row_message(const struct inventory_machine *row, struc
     m->region = (char *)(uintptr_t)row->region;
     m->address = (char *)(uintptr_t)row->address;
     m->labels = (char *)(uintptr_t)row->labels;
+    m->devices = (char *)(uintptr_t)row->devices;
     m->cores = row->cores + row->cores_reserved;
     m->cores_allocated = row->cores_reserved;
     m->memory_bytes = row->memory_bytes + row->memory_reserved_bytes;
@@ -35,7 +36,8 @@ static bool read_row(const Fly__V1__MachineRow *m, struct inventory_machine *row
            fly_name_ok(m->name) && fly_copy_string(row->name, sizeof row->name, m->name) &&
            fly_copy_string(row->region, sizeof row->region, m->region) &&
            fly_copy_string(row->address, sizeof row->address, m->address) &&
-           fly_copy_string(row->labels, sizeof row->labels, m->labels);
+           fly_copy_string(row->labels, sizeof row->labels, m->labels) &&
+           fly_copy_string(row->devices, sizeof row->devices, m->devices);
 }
 
 static struct file_content *allocate(size_t packed_size)

@@ -89,8 +89,9 @@ static bool take_size(struct inventory_machine *row, row_pointer old, const stru
 static bool differs(row_pointer a, row_pointer b)
 {
     return strcmp(a->region, b->region) != 0 || strcmp(a->address, b->address) != 0 ||
-           strcmp(a->labels, b->labels) != 0 || a->cores != b->cores ||
-           a->cores_reserved != b->cores_reserved || a->memory_bytes != b->memory_bytes ||
+           strcmp(a->labels, b->labels) != 0 || strcmp(a->devices, b->devices) != 0 ||
+           a->cores != b->cores || a->cores_reserved != b->cores_reserved ||
+           a->memory_bytes != b->memory_bytes ||
            a->memory_reserved_bytes != b->memory_reserved_bytes || a->cordoned != b->cordoned;
 }
 
@@ -150,23 +151,32 @@ static void check_erasures(const struct pairing *p, const struct inventory *next
 {
     bool had_address = false;
     bool had_labels = false;
+    bool had_devices = false;
     bool has_address = false;
     bool has_labels = false;
+    bool has_devices = false;
 
     for (size_t i = 0; i < next->machine_count; i++) {
         had_address |= p->before[i] != NULL && p->before[i]->address[0] != '\0';
         had_labels |= p->before[i] != NULL && p->before[i]->labels[0] != '\0';
+        had_devices |= p->before[i] != NULL && p->before[i]->devices[0] != '\0';
         has_address |= next->machines[i].address[0] != '\0';
         has_labels |= next->machines[i].labels[0] != '\0';
+        has_devices |= next->machines[i].devices[0] != '\0';
     }
     reply->erases_addresses = had_address && !has_address;
     reply->erases_labels = had_labels && !has_labels;
+    reply->erases_devices = had_devices && !has_devices;
     if (reply->erases_addresses) {
         warn(reply, "the file erases all addresses: no row has a value in a column 'address'",
              pool);
     }
     if (reply->erases_labels) {
         warn(reply, "the file erases all labels: no row has a label in a column 'labels'", pool);
+    }
+    if (reply->erases_devices) {
+        warn(reply, "the file erases all devices: no row has any in a column 'devices' or 'gpus'",
+             pool);
     }
 }
 

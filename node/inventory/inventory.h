@@ -16,6 +16,7 @@
 
 #include "proto/base/bytes.h"
 #include "proto/base/status.h"
+#include "proto/model/devices.h"
 #include "proto/model/placement.h"
 
 enum {
@@ -57,6 +58,7 @@ struct inventory_machine {
     char region[16];
     char address[128];                    /* may be empty in our own form */
     char labels[FLY_MACHINE_LABELS_SIZE]; /* as machine_labels_parse writes them */
+    char devices[DEVICE_COUNTS_SIZE];     /* as devices_format writes them */
     uint32_t cores;
     uint32_t cores_reserved;
     uint64_t memory_bytes;

@@ -2,8 +2,9 @@
  * inventory_machines - rows of a machines file.
  *
  * Ours: name,region,cores,memory_bytes, and optional address, cores_allocated, memory_allocated,
- * status, labels. A hostname is a name where there is none. The ancestor's has neither: the name is
- * made from region and address, so that it stays the same when rows are moved, added or taken out.
+ * status, labels, devices, gpus. A hostname is a name where there is none. The ancestor's has
+ * neither: the name is made from region and address, so that it stays the same when rows are moved,
+ * added or taken out.
  */
 #include <ctype.h>
 #include <stdio.h>
@@ -12,6 +13,7 @@
 #include <strings.h>
 
 #include "node/inventory/inventory_csv.h"
+#include "node/inventory/inventory_devices.h"
 #include "node/inventory/inventory_parts.h"
 #include "node/inventory/inventory_sheet.h"
 #include "node/inventory/inventory_sizes.h"
@@ -66,6 +68,8 @@ static const struct csv_column columns[] = {
     {"memory_allocated", MEMORY_ALLOCATED | CSV_OTHER | CSV_UNIT},
     {"status", STATUS},
     {"labels", LABELS | CSV_SPARE | CSV_LENIENT | CSV_LIST},
+    {"devices", DEVICES | CSV_SPARE | CSV_LENIENT | CSV_LIST},
+    {"gpus", GPUS | CSV_SPARE | CSV_LENIENT},
     /* the ancestor's, of no use here */
     {"scheme", CSV_DROPPED},
     {"datacenter", CSV_DROPPED},
@@ -441,6 +445,7 @@ static enum fly_status keep_spare(struct inventory *inventory, struct csv_table 
         return no_memory(table);
     }
     take_status(table, machine);
+    inventory_take_devices(table, machine);
     inventory_unwarn(inventory, warnings);
     inventory->warnings_lost = lost;
     inventory->spare[inventory->spare_count++] = *machine;
@@ -501,6 +506,7 @@ static enum fly_status take_row(void *user, struct csv_table *table)
     }
     take_status(table, &machine);
     take_labels(table, &machine);
+    inventory_take_devices(table, &machine);
     if (!inventory_reserve((void **)&rows->machines, &rows->room, rows->count, sizeof machine)) {
         return no_memory(table);
     }

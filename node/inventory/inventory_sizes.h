@@ -22,6 +22,8 @@ enum {
     MEMORY_ALLOCATED,
     STATUS,
     LABELS,
+    DEVICES,
+    GPUS,
 };
 
 /* MEMORY_WITH_UNIT if the file has none. */

@@ -76,7 +76,8 @@ static void review_delays(struct claims_pass *pass, const struct reconcile *r, u
     pass->pending |= renamed || exceeded || row->elsewhere;
     pass->needs_round |= renamed && there->vm_count == 0 && pass->view.heard;
     pass->needs_round |= exceeded && there->cores_used <= row->cores &&
-                         there->memory_used_bytes <= row->memory_bytes;
+                         there->memory_used_bytes <= row->memory_bytes &&
+                         reconcile_devices_fit(r, slot);
 }
 
 static void review_slot(struct claims_pass *pass, struct reconcile *r, uint32_t slot,

@@ -202,9 +202,50 @@ static bool review_details(struct reconcile *r, const struct inventory_machine *
     return owner_stores_conditions(owner);
 }
 
+/* The machine's devices, and those that its row wants. The ledger has no devices, so the row of
+ * another peer wants no change. */
+static void read_devices(const struct reconcile *r, const struct inventory_machine *m,
+                         uint32_t slot, struct devices *has, struct devices *wanted)
+{
+    struct fly_error error;
+
+    slice_machine_devices(reconcile_state(r), slot, has);
+    if (m->source == INVENTORY_OTHER_PEER || devices_parse(m->devices, wanted, &error) != FLY_OK) {
+        *wanted = *has;
+    }
+}
+
+/* Whether the log lacks the row's devices, and can take them now. */
+static bool review_devices(struct reconcile *r, const struct inventory_machine *m, uint32_t slot)
+{
+    struct owner *owner = owner_of(r);
+    struct devices has;
+    struct devices wanted;
+
+    read_devices(r, m, slot, &has, &wanted);
+    if (devices_same_counts(&has, &wanted)) {
+        return false;
+    }
+    if (!owner_stores_sharing(owner)) {
+        r->devices_due = true;
+        owner_await_devices(owner, true);
+    }
+    return owner_stores_sharing(owner);
+}
+
+bool reconcile_devices_fit(const struct reconcile *r, uint32_t slot)
+{
+    struct devices has;
+    struct devices wanted;
+
+    read_devices(r, reconcile_row(r, slot), slot, &has, &wanted);
+    return devices_resize(&has, &wanted);
+}
+
 bool reconcile_details_due(const struct reconcile *r)
 {
-    return r->details_due && state_of(r) != NULL && owner_stores_conditions(owner_of(r));
+    return state_of(r) != NULL && ((r->details_due && owner_stores_conditions(owner_of(r))) ||
+                                   (r->devices_due && owner_stores_sharing(owner_of(r))));
 }
 
 /* `kind` says whether `place` is one of the inventory or a slot of the slice. */
@@ -219,7 +260,9 @@ static void change(struct reconcile *r, struct owner_now now, enum owner_machine
                               .machine_change = what,
                               .cores = m->cores,
                               .memory_bytes = m->memory_bytes};
+    struct fly_error error;
 
+    (void)devices_parse(m->devices, &call.terms.devices, &error);
     (void)fly_copy_string(call.name, sizeof call.name, m->name);
     (void)fly_copy_string(call.region, sizeof call.region, m->region);
     r->waiting++;
@@ -311,6 +354,7 @@ static void compare_machine(struct reconcile *r, struct owner_now now, size_t pl
     inventory_match_wanted(r->match, place, &m);
     if (slot == SLICE_NONE) {
         (void)review_details(r, &m, slot);
+        (void)review_devices(r, &m, slot);
         add_unclaimed(r, now, place, &m);
         return;
     }
@@ -334,6 +378,9 @@ static void compare_machine(struct reconcile *r, struct owner_now now, size_t pl
     }
     if (review_details(r, &m, slot)) {
         change(r, now, OWNER_MACHINE_DESCRIBE, TICKET_LISTED, place, &m);
+    }
+    if (review_devices(r, &m, slot)) {
+        change(r, now, OWNER_MACHINE_EQUIP, TICKET_LISTED, place, &m);
     }
     if (m.cordoned && !there->cordoned && !has_applied_status(r, &m)) {
         change(r, now, OWNER_MACHINE_CORDON, TICKET_LISTED, place, &m);
@@ -418,6 +465,7 @@ bool reconcile_step(struct reconcile *r, struct owner_now now)
         return false;
     }
     owner_await_labels(owner_of(r), r->details_due);
+    owner_await_devices(owner_of(r), r->devices_due);
     tell_hostname(r);
     inventory_match_destroy(r->match);
     r->match = NULL;
@@ -428,6 +476,7 @@ void reconcile_claim(struct reconcile *r, size_t place, struct owner_now now)
 {
     /* An older member may have joined since the round. */
     (void)review_details(r, &r->inventory->machines[place], SLICE_NONE);
+    (void)review_devices(r, &r->inventory->machines[place], SLICE_NONE);
     change(r, now, OWNER_MACHINE_ADD_CORDONED, TICKET_LISTED, place,
            &r->inventory->machines[place]);
 }
@@ -461,7 +510,7 @@ void reconcile_answer(struct reconcile *r, const struct owner_answer *answer)
         [OWNER_MACHINE_ADD] = "add",           [OWNER_MACHINE_RESIZE] = "resize",
         [OWNER_MACHINE_REMOVE] = "remove",     [OWNER_MACHINE_CORDON] = "cordon",
         [OWNER_MACHINE_UNCORDON] = "uncordon", [OWNER_MACHINE_ADD_CORDONED] = "add",
-        [OWNER_MACHINE_DESCRIBE] = "label"};
+        [OWNER_MACHINE_DESCRIBE] = "label",    [OWNER_MACHINE_EQUIP] = "devices"};
     const struct ticket ticket = ticket_decode(answer->ticket);
     const enum owner_machine_change what = (enum owner_machine_change)ticket.step;
     const bool adds = what == OWNER_MACHINE_ADD || what == OWNER_MACHINE_ADD_CORDONED;
@@ -492,8 +541,8 @@ void reconcile_answer(struct reconcile *r, const struct owner_answer *answer)
         const char *reason = answer->text != NULL ? answer->text : "no such machine";
         if (adds) {
             r->barred[ticket.place] = true;
-        } else if (what == OWNER_MACHINE_RESIZE && ticket.kind == TICKET_LISTED &&
-                   ticket.place + 1 != r->inventory->host) {
+        } else if ((what == OWNER_MACHINE_RESIZE || what == OWNER_MACHINE_EQUIP) &&
+                   ticket.kind == TICKET_LISTED && ticket.place + 1 != r->inventory->host) {
             mark_listed(r, ticket.place, &m, true);
         }
         refuse(r, &m, reason);

@@ -94,6 +94,7 @@ struct reconcile {
     bool has_claimed; /* a machine has got a new address, and opens like a claimed one */
     bool undecided;   /* a machine waits for the current rows */
     bool details_due; /* the log could not take the labels or the address of a row yet */
+    bool devices_due; /* likewise its devices */
     bool interrupted; /* the slice is not as the round has assumed: begin another one */
 };
 
@@ -110,12 +111,14 @@ void reconcile_begin(struct reconcile *r, const struct inventory *inventory,
                      struct reconcile_terms terms);
 /* Makes as many calls as may wait at once. True: all differences were made and answered. */
 bool reconcile_step(struct reconcile *r, struct owner_now now);
-/* Whether another round would now store labels and addresses that the last one left out. */
+/* Whether another round would now store labels, addresses or devices that the last one left out. */
 bool reconcile_details_due(const struct reconcile *r);
 /* Frees what a round holds. */
 void reconcile_end(struct reconcile *r);
 /* The row that the machine in this slot obeys; NULL: there is none. */
 const struct inventory_machine *reconcile_row(const struct reconcile *r, uint32_t slot);
+/* Whether that row, which must exist, has all the devices that the machine's VMs hold. */
+bool reconcile_devices_fit(const struct reconcile *r, uint32_t slot);
 /* Whether the slice should add the row at this place, and has not yet. */
 bool reconcile_lacks(const struct reconcile *r, size_t place);
 /* These two are for the time after a round, and need an owner. The first adds a row cordoned. */

@@ -30,6 +30,7 @@ static const struct row {
     char *where; /* NULL: another condition in each call */
     Fly__V1__Packing packing;
     bool beside_lookups;
+    char *devices;
 } rows[] = {
     {"lookup", LOOKUP, "SIN", .where = ""},
     {"empty", .kind = ECHO},
@@ -37,10 +38,12 @@ static const struct row {
     {"lookup_small_region", LOOKUP, "AMS", .where = ""},
     {"lookup_where", LOOKUP, "SIN", .where = "gpu"},
     {"lookup_new_where", LOOKUP, "SIN", .where = NULL},
+    {"lookup_device", LOOKUP, "SIN", "", .devices = "gpu=2"},
     {"launch", LAUNCH, "SIN", .where = ""},
     {"launch_spread", LAUNCH, "SIN", "", .packing = FLY__V1__PACKING__PACKING_SPREAD},
     {"launch_binpack", LAUNCH, "SIN", "", .packing = FLY__V1__PACKING__PACKING_BINPACK},
     {"launch_where", LAUNCH, "SIN", .where = "gpu"},
+    {"launch_device", LAUNCH, "SIN", "", .devices = "gpu=2"},
     {"launch_beside_lookups", LAUNCH, "SIN", "", .beside_lookups = true},
 };
 
@@ -84,6 +87,7 @@ static Fly__V1__NngReply *ask(nng_socket socket, const struct row *row)
         (void)snprintf(text, sizeof text, "rack=%u", number % 15);
         lookup.region = row->region;
         lookup.where = row->where != NULL ? row->where : text;
+        lookup.devices = row->devices;
         lookup.cores = 1;
         lookup.memory_bytes = 8 * GB + number;
         return call(socket, "fly.v1.Edge/Candidates", &lookup.base);
@@ -94,6 +98,7 @@ static Fly__V1__NngReply *ask(nng_socket socket, const struct row *row)
         launch.region = row->region;
         launch.where = row->where;
         launch.packing = row->packing;
+        launch.devices = row->devices;
         launch.cores = 1;
         launch.memory_bytes = GB;
         return call(socket, "fly.v1.Edge/Launch", &launch.base);

@@ -31,7 +31,7 @@ static const struct argp_option options[] = {
     {"plan", KEY_PLAN, NULL, 0, "Show what would change, and change nothing", 0},
     {"region", KEY_REGION, "CODE", 0, "Region of the rows that have none", 0},
     {"replaces", KEY_REPLACES, "VERSION", 0, "Replace only this version (0: there is no file)", 0},
-    {"yes", KEY_YES, NULL, 0, "Let the file remove machines, or all addresses or labels", 0},
+    {"yes", KEY_YES, NULL, 0, "Let the file remove machines, or erase a whole column", 0},
     {"detach", KEY_DETACH, NULL, 0, "Do not wait for the peers to divide the rows", 0},
     {0},
 };
@@ -138,7 +138,7 @@ static void put_counts(const Fly__V1__ApplyMachinesReply *plan, const char *tens
     }
 }
 
-enum { CELLS = 7 };
+enum { CELLS = 8 };
 
 struct cells {
     char cores[16];
@@ -151,7 +151,8 @@ static void fill_cells(const Fly__V1__MachineRow *row, struct cells *out)
     *out = (struct cells){.text = {row->name, row->region, out->cores, out->memory,
                                    row->unavailable ? "unavailable" : "available",
                                    row->address[0] != '\0' ? row->address : "-",
-                                   row->labels[0] != '\0' ? row->labels : "-"}};
+                                   row->labels[0] != '\0' ? row->labels : "-",
+                                   row->devices[0] != '\0' ? row->devices : "-"}};
     (void)snprintf(out->cores, sizeof out->cores, "%u", row->cores - row->cores_allocated);
     fly_size_format(row->memory_bytes - row->memory_allocated_bytes, out->memory);
 }
@@ -178,15 +179,22 @@ static void add_change(struct table *table, const Fly__V1__MachineRowChange *c)
 static void put_plan(const struct command *command, const Fly__V1__ApplyMachinesReply *plan)
 {
     static const struct table_column columns[1 + CELLS] = {
-        {"ACTION", false}, {"NAME", false},   {"REGION", false},  {"CORES", true},
-        {"MEMORY", true},  {"STATUS", false}, {"ADDRESS", false}, {"LABELS", false}};
+        {"ACTION", false},  {"NAME", false},   {"REGION", false},
+        {"CORES", true},    {"MEMORY", true},  {"STATUS", false},
+        {"ADDRESS", false}, {"LABELS", false}, {"DEVICES", false}};
+    bool has_devices = false;
 
     if (command->json) {
         command_put_json(shape_machines_applied(plan, true));
         return;
     }
+    for (size_t i = 0; i < plan->n_changes; i++) {
+        const Fly__V1__MachineRowChange *c = plan->changes[i];
+        has_devices = has_devices || (c->before != NULL && c->before->devices[0] != '\0') ||
+                      (c->after != NULL && c->after->devices[0] != '\0');
+    }
     if (plan->n_changes > 0) {
-        struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
+        struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns) - !has_devices);
         for (size_t i = 0; i < plan->n_changes; i++) {
             add_change(table, plan->changes[i]);
         }
@@ -309,9 +317,16 @@ static int confirm(struct command *command, const Fly__V1__ApplyMachinesReply *p
  */
 static int confirm_erasure(struct command *command, const Fly__V1__ApplyMachinesReply *plan)
 {
-    const char *what = !plan->erases_labels     ? "addresses"
-                       : plan->erases_addresses ? "addresses and labels"
-                                                : "labels";
+    static const char *const columns[] = {"",
+                                          "addresses",
+                                          "labels",
+                                          "addresses and labels",
+                                          "devices",
+                                          "addresses and devices",
+                                          "labels and devices",
+                                          "addresses, labels and devices"};
+    const char *what = columns[(plan->erases_addresses ? 1 : 0) + (plan->erases_labels ? 2 : 0) +
+                               (plan->erases_devices ? 4 : 0)];
 
     if (command_confirm(command, "Apply the file, and erase all %s?", what)) {
         return EXIT_DONE;
@@ -330,7 +345,8 @@ static int store(struct command *command, struct input *input, Fly__V1__ApplyMac
     if (!request->confirmed && (plan->removed > 0 || plan->damaged)) {
         code = confirm(command, plan);
         request->confirmed = true;
-    } else if (!request->confirmed && (plan->erases_addresses || plan->erases_labels)) {
+    } else if (!request->confirmed &&
+               (plan->erases_addresses || plan->erases_labels || plan->erases_devices)) {
         code = confirm_erasure(command, plan);
     }
     if (code == EXIT_DONE && (count_changes(plan) > 0 || plan->damaged)) {

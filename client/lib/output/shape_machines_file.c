@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "client/lib/output/shape.h"
+#include "client/lib/output/shape_devices.h"
 #include "proto/base/check.h"
 
 static const char *status_of(const Fly__V1__MachineRow *row)
@@ -17,13 +18,13 @@ json_t *shape_machine_row(const Fly__V1__MachineRow *row)
     if (row == NULL) {
         return json_null();
     }
-    return json_pack("{s:o,s:o,s:o,s:I,s:I,s:I,s:I,s:s,s:o}", "name", shape_text(row->name),
+    return json_pack("{s:o,s:o,s:o,s:I,s:I,s:I,s:I,s:s,s:o,s:o*}", "name", shape_text(row->name),
                      "region", shape_text(row->region), "address",
                      row->address[0] != '\0' ? shape_text(row->address) : json_null(), "cores",
                      (json_int_t)row->cores, "memory_bytes", (json_int_t)row->memory_bytes,
                      "cores_allocated", (json_int_t)row->cores_allocated, "memory_allocated_bytes",
                      (json_int_t)row->memory_allocated_bytes, "status", status_of(row), "labels",
-                     shape_labels(row->labels));
+                     shape_labels(row->labels), "devices", shape_device_counts(row->devices));
 }
 
 json_t *shape_machines_file(const Fly__V1__ExportMachinesReply *file)
@@ -59,13 +60,14 @@ json_t *shape_machines_applied(const Fly__V1__ApplyMachinesReply *reply, bool pl
     for (size_t i = 0; i < reply->n_warnings; i++) {
         (void)json_array_append_new(warnings, shape_text(reply->warnings[i]));
     }
-    return json_pack("{s:b,s:I,s:I,s:I,s:I,s:I,s:I,s:b,s:o,s:o,s:I,s:b,s:b}", "plan", plan,
+    return json_pack("{s:b,s:I,s:I,s:I,s:I,s:I,s:I,s:b,s:o,s:o,s:I,s:b,s:b,s:b}", "plan", plan,
                      "version", (json_int_t)reply->version, "machines", (json_int_t)reply->machines,
                      "added", (json_int_t)reply->added, "changed", (json_int_t)reply->changed,
                      "renamed", (json_int_t)reply->renamed, "removed", (json_int_t)reply->removed,
                      "replaces_damaged", reply->damaged, "changes", changes, "warnings", warnings,
                      "numeric_addresses", (json_int_t)reply->numeric_addresses, "erases_addresses",
-                     reply->erases_addresses, "erases_labels", reply->erases_labels);
+                     reply->erases_addresses, "erases_labels", reply->erases_labels,
+                     "erases_devices", reply->erases_devices);
 }
 
 /* A leading apostrophe makes a cell text, for the reader as for a spreadsheet. */
@@ -87,12 +89,17 @@ char *shape_machines_csv(const Fly__V1__ExportMachinesReply *file)
 {
     char *text = NULL;
     size_t size = 0;
+    bool has_devices = false;
     FILE *out = open_memstream(&text, &size);
 
     FLY_CHECK(out != NULL);
     (void)fputs("name,region,address,cores,memory_bytes,status,cores_allocated,memory_allocated,"
-                "labels\n",
+                "labels",
                 out);
+    for (size_t i = 0; i < file->n_rows; i++) {
+        has_devices = has_devices || file->rows[i]->devices[0] != '\0';
+    }
+    (void)fputs(has_devices ? ",devices\n" : "\n", out);
     for (size_t i = 0; i < file->n_rows; i++) {
         const Fly__V1__MachineRow *row = file->rows[i];
         const char *const cells[] = {row->name, row->region, row->address};
@@ -103,6 +110,10 @@ char *shape_machines_csv(const Fly__V1__ExportMachinesReply *file)
         (void)fprintf(out, "%u,%" PRIu64 ",%s,%u,%" PRIu64 ",", row->cores, row->memory_bytes,
                       status_of(row), row->cores_allocated, row->memory_allocated_bytes);
         put_cell(out, row->labels, ' ');
+        if (has_devices) {
+            (void)fputc(',', out);
+            put_cell(out, row->devices, ' ');
+        }
         (void)fputc('\n', out);
     }
     FLY_CHECK(fclose(out) == 0);

@@ -22,7 +22,6 @@ step "bad input"
 expect_exit 64 flyrpc reserve --cores 2
 expect_text "$err" "--memory is missing"
 expect_exit 64 flyrpc reserve --whole-machine --cores 2 --memory 1
-expect_exit 64 flyrpc reserve --whole-machine --device gpu=1
 expect_exit 64 flyrpc reserve --device gpu=none
 expect_exit 64 flyrpc reserve --image nginx
 expect_exit 64 flyrpc launch --region SIN

@@ -1,0 +1,73 @@
+#include "node/inventory/inventory_devices.h"
+
+#include <ctype.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "node/inventory/inventory_sheet.h"
+#include "node/inventory/inventory_sizes.h"
+
+/* A spreadsheet may have capitals, a dash for nothing, and counts of 0. */
+static void tidy(char *text)
+{
+    if (strcmp(text, "-") == 0) {
+        text[0] = '\0';
+    }
+    for (char *item = text; *item != '\0'; item += strspn(item, " ,;")) {
+        const size_t size = strcspn(item, " ,;");
+        const bool is_none = size > 2 && memcmp(item + size - 2, "=0", 2) == 0;
+        for (size_t i = 0; i < size; i++, item++) {
+            *item = (char)(is_none ? ' ' : tolower((unsigned char)*item));
+        }
+    }
+}
+
+static void take_list(struct csv_table *table, const char *machine, struct devices *out)
+{
+    struct csv_field *field = &table->fields[DEVICES];
+    struct fly_error error;
+
+    tidy(field->text);
+    if (field->fault != NULL) {
+        csv_warn(table, "machine %s gets no devices: the value %s", machine, field->fault);
+    } else if (devices_parse(field->text, out, &error) != FLY_OK) {
+        csv_warn(table, "machine %s gets no devices: %s", machine,
+                 table->secretive ? "write them as in gpu=4 fpga=1" : error.text);
+    }
+}
+
+static void take_gpus(struct csv_table *table, const char *machine, struct devices *out)
+{
+    const struct csv_field *field = &table->fields[GPUS];
+    const struct device_kind *listed = devices_find(out, "gpu");
+    struct fly_error error;
+    uint64_t count = 0;
+    bool rounded = false;
+    char text[32];
+
+    if (field->fault == NULL && (field->text[0] == '\0' || strcmp(field->text, "-") == 0)) {
+        return;
+    }
+    if (field->fault != NULL ||
+        !inventory_sheet_number(field->text, table->separator, &count, &rounded) || rounded) {
+        csv_warn(table, "machine %s gets no GPUs from the column 'gpus': the value is not a count",
+                 machine);
+    } else if (listed != NULL && listed->count != count) {
+        csv_warn(table, "machine %s has gpu=%u from the column 'devices': 'gpus' is ignored",
+                 machine, listed->count);
+    } else if (listed == NULL && count > 0) {
+        (void)snprintf(text, sizeof text, "gpu=%llu", (unsigned long long)count);
+        if (devices_add_text(out, text, &error) != FLY_OK) {
+            csv_warn(table, "machine %s gets no GPUs: %s", machine, error.text);
+        }
+    }
+}
+
+void inventory_take_devices(struct csv_table *table, struct inventory_machine *machine)
+{
+    struct devices devices = {0};
+
+    take_list(table, machine->name, &devices);
+    take_gpus(table, machine->name, &devices);
+    (void)devices_format(&devices, machine->devices);
+}

@@ -1,0 +1,10 @@
+/* inventory_devices - the columns `devices` and `gpus` of a machines file. */
+#ifndef FLY_NODE_INVENTORY_INVENTORY_DEVICES_H
+#define FLY_NODE_INVENTORY_INVENTORY_DEVICES_H
+
+#include "node/inventory/inventory_csv.h"
+
+/* Older releases ignored both columns, so a bad cell gets a warning, and the row still loads. */
+void inventory_take_devices(struct csv_table *table, struct inventory_machine *machine);
+
+#endif

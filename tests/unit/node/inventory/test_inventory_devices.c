@@ -1,0 +1,65 @@
+/* The columns `devices` and `gpus`. Releases without devices loaded all of these files. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "node/inventory/inventory.h"
+#include "proto/base/check.h"
+
+#define FILE_WITH(titles, cells) titles ",name,region,cores,memory\n" cells ",a,SIN,1,8GB\n"
+
+static void test_columns(void **state)
+{
+    static const struct {
+        const char *text;
+        const char *devices;
+        size_t warnings;
+    } files[] = {
+        {FILE_WITH("devices", "gpu=4 fpga=1"), "fpga=1,gpu=4", 0},
+        {FILE_WITH("Devices", "\"GPU=4,\r\nfpga\""), "fpga=1,gpu=4", 0},
+        {FILE_WITH("devices", ""), "", 0},
+        {FILE_WITH("devices", "-"), "", 0},
+        {FILE_WITH("devices", "gpu=0 fpga=1"), "fpga=1", 0},
+        {FILE_WITH("devices", "/dev/sda"), "", 1},
+        {FILE_WITH("devices", "gpu=65"), "", 1},
+        {FILE_WITH("devices", "caf\351"), "", 1},
+        {FILE_WITH("devices,devices", "gpu,fpga"), "gpu=1", 1},
+        {FILE_WITH("GPUs", "8"), "gpu=8", 0},
+        {FILE_WITH("gpus", "8.0"), "gpu=8", 0},
+        {FILE_WITH("gpus", "0"), "", 0},
+        {FILE_WITH("gpus", "-"), "", 0},
+        {FILE_WITH("gpus", "4x A100"), "", 1},
+        {FILE_WITH("gpus", "1.5"), "", 1},
+        {FILE_WITH("gpus", "99999999999999999999"), "", 1},
+        {FILE_WITH("gpus,devices", "2,fpga"), "fpga=1,gpu=2", 0},
+        {FILE_WITH("gpus,devices", "2,gpu=2"), "gpu=2", 0},
+        {FILE_WITH("gpus,devices", "2,gpu=4"), "gpu=4", 1},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(files); i++) {
+        const struct fly_bytes bytes = {(const uint8_t *)files[i].text, strlen(files[i].text)};
+        struct inventory inventory = {0};
+        struct fly_error error;
+        assert_int_equal(inventory_load_regions(&inventory, "", &error), FLY_OK);
+        assert_int_equal(inventory_parse_machines(&inventory, "m.csv", bytes, &error), FLY_OK);
+        assert_int_equal(inventory.machine_count, 1);
+        if (strcmp(inventory.machines[0].devices, files[i].devices) != 0 ||
+            inventory.warning_count != files[i].warnings) {
+            fail_msg("%s gives '%s' and %zu warnings", files[i].text, inventory.machines[0].devices,
+                     inventory.warning_count);
+        }
+        inventory_fini(&inventory);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_columns)};
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
