@@ -91,7 +91,7 @@ if(sim_sources)
     target_link_libraries(sim_run PRIVATE fly_oracles fly_everything)
 endif()
 foreach(folder unit/plugin unit/example unit/interop sim/launch sim/homes sim/retirement sim/apps sim/services sim/domains sim/gossip
-    sim/etcd_log sim/standby sim/failover sim/keys sim/cluster_file sim/line bench e2e model lint)
+    sim/etcd_log sim/standby sim/failover sim/keys sim/cluster_file sim/rows sim/line bench e2e model lint)
     if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt)
         add_subdirectory(${folder})
     endif()

@@ -55,9 +55,11 @@ struct wait_search {
 static bool matches(void *user, const struct ledger_entry *e)
 {
     const struct row_query q = ((const struct wait_search *)user)->query;
+    /* Conditions that only a cordoned machine meets are no reason for a final refusal either. */
+    const bool may_be_closed = !q.is_temporary && q.where != NULL && q.where[0] != '\0';
 
     return (q.machine != NULL ? strcmp(q.machine, e->machine.name) == 0
-                              : (e->flags & LEDGER_CLOSED) == 0) &&
+                              : may_be_closed || (e->flags & LEDGER_CLOSED) == 0) &&
            e->cores >= q.cores && e->memory_bytes >= q.memory_bytes &&
            (q.region == NULL || strcasecmp(q.region, e->machine.region) == 0) &&
            (q.where == NULL || where_matches(q.where, e->labels));

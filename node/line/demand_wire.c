@@ -44,8 +44,20 @@ static bool read_regions(struct front *f, const struct front_request *in, const 
     return true;
 }
 
-static bool read_candidates(struct rpc_call *call, const Fly__V1__LaunchRequest *q,
-                            struct line_demand *d)
+/* A renamed row's machine may take the VM under either name, depending on when it empties. */
+static void add_former_names(const struct front *f, struct line_demand *d)
+{
+    for (size_t i = 0, named = d->candidate_count; i < named; i++) {
+        const char *machine = row_status_machine_name(f, d->candidates[i]);
+        if (machine != d->candidates[i]) {
+            const size_t at = d->candidate_count < REGION_LIST_MAX ? d->candidate_count++ : i;
+            (void)fly_copy_string(d->candidates[at], FLY_NAME_SIZE, machine);
+        }
+    }
+}
+
+static bool read_candidates(const struct front *f, struct rpc_call *call,
+                            const Fly__V1__LaunchRequest *q, struct line_demand *d)
 {
     if (q->n_candidates > REGION_LIST_MAX) {
         return refuse(call, "a launch can name at most 8 candidates");
@@ -56,6 +68,7 @@ static bool read_candidates(struct rpc_call *call, const Fly__V1__LaunchRequest 
             return refuse(call, "a candidate must be a machine name of 1 to 63 characters");
         }
     }
+    add_former_names(f, d);
     return true;
 }
 
@@ -161,6 +174,6 @@ bool demand_read(struct front *f, const struct front_request *in, const Fly__V1_
         return false;
     }
     (void)fly_copy_string(d->where, sizeof d->where, where);
-    return read_candidates(in->call, message->launch, d) &&
+    return read_candidates(f, in->call, message->launch, d) &&
            read_regions(f, in, message->launch->region, d) && pack(f, in->call, message, out);
 }

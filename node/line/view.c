@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/cluster_file/cluster_file.h"
+#include "node/admin/row_status.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/model/machine_labels.h"
@@ -188,14 +188,8 @@ static bool are_all_peers_heard(const struct front *f)
 
 bool view_is_complete(const struct front *f, const struct line_demand *d)
 {
-    const struct cluster_file file = cluster_file_get(f);
-    struct catalog_machine m;
+    struct refusal waits;
 
-    for (size_t i = 0; i < file.count; i++) {
-        if (where_matches(d->where, file.rows[i].labels) &&
-            catalog_machine_lookup(f->config.catalog, file.rows[i].name, &m) == 0) {
-            return false;
-        }
-    }
-    return are_all_peers_heard(f);
+    return !row_status_explain_waiting(f, (struct row_query){.where = d->where}, &waits) &&
+           are_all_peers_heard(f);
 }

@@ -322,7 +322,8 @@ void front_no_room_say(const struct front *f, const struct launch *l, struct ref
             absence_refusal(f, find_silent(f, l), r,
                             "no suitable machine is both free and reachable");
         }
-        if (!devices_given(&l->spec.terms.devices)) { /* the ledger has no devices */
+        /* The ledger has no devices, so any row that waits may have them. */
+        if (!devices_given(&l->spec.terms.devices) || !r->retryable) {
             say_waiting(f, &l->spec, r);
         }
         return;

@@ -11,6 +11,7 @@
 
 #include "fly/v1/edge.rpc.h"
 #include "fly/v1/slice.rpc.h"
+#include "node/admin/row_status.h"
 #include "node/cluster/peers/slice_wire.h"
 #include "node/server/absence.h"
 #include "node/server/forward.h"
@@ -359,10 +360,13 @@ static void front_list(struct front *f, const struct front_request *in)
     if (region != NULL) {
         (void)fly_copy_string(q->region, sizeof q->region, region->code);
     }
-    bool possible = fly_copy_string(q->machine, sizeof q->machine, request->machine) &&
-                    fly_copy_string(q->name_prefix, sizeof q->name_prefix, request->name_prefix) &&
-                    fly_copy_string(q->subject, sizeof q->subject, request->subject) &&
-                    fly_copy_string(q->label, sizeof q->label, request->label);
+    bool possible =
+        fly_copy_string(q->machine, sizeof q->machine,
+                        request->machine[0] != '\0' ? row_status_machine_name(f, request->machine)
+                                                    : "") &&
+        fly_copy_string(q->name_prefix, sizeof q->name_prefix, request->name_prefix) &&
+        fly_copy_string(q->subject, sizeof q->subject, request->subject) &&
+        fly_copy_string(q->label, sizeof q->label, request->label);
     q->what.state = (enum vm_state)request->state;
     q->what.reserved = request->reserved;
     q->what.prefix_digits = digits;

@@ -309,25 +309,46 @@ static void why_words(uint32_t lacks, uint64_t fits, char out[static PLACING_WOR
 
 static void put_machines(struct ask *ask, const Fly__V1__Vm *vm)
 {
-    static const struct table_column columns[] = {{"MACHINE", false},
-                                                  {"REGION", false},
-                                                  {"CORES FREE/TOTAL", true},
-                                                  {"MEMORY FREE/TOTAL", true},
-                                                  {"WHY NOT", false}};
-    struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
+    static const struct table_column columns[] = {
+        {"MACHINE", false},          {"REGION", false},  {"CORES FREE/TOTAL", true},
+        {"MEMORY FREE/TOTAL", true}, {"WHY NOT", false}, {"CORDON", false}};
+    struct table *table =
+        table_create(columns, FLY_ARRAY_COUNT(columns) - !machine_list_shows_cordons(&ask->list));
 
-    TABLE_RANK(table, "CORES FREE/TOTAL", "MEMORY FREE/TOTAL", "REGION");
+    TABLE_RANK(table, "CORDON", "CORES FREE/TOTAL", "MEMORY FREE/TOTAL", "REGION");
+    table_set_content(table, "CORDON", TABLE_SENTENCES);
     machine_list_sort(ask->list.machines, ask->list.count);
     for (size_t i = 0; i < ask->list.count; i++) {
         const Fly__V1__Machine *m = ask->list.machines[i];
         const struct machine_room room = machine_room_text(m);
         char why[PLACING_WORDS_SIZE];
+        char cordon[MACHINE_CORDON_TEXT_SIZE];
         why_words(placing_lacks(m, &ask->spec), placing_fits(m, &ask->spec), why);
         FLY_CHECK(
             table_add(table, (const char *const[]){m->name, m->region, room.cores, room.memory,
-                                                   has_vm(m, vm) ? "the VM is here" : why}));
+                                                   has_vm(m, vm) ? "the VM is here" : why,
+                                                   machine_cordon_text(m, cordon)}));
     }
     table_finish(table, stdout);
+}
+
+/* Below the groups, each different note once, with the first machine that has it. */
+static void add_cordons(struct table *table, const struct machine_list *list)
+{
+    json_t *seen = json_object();
+    char cordon[MACHINE_CORDON_TEXT_SIZE];
+    char line[MACHINE_CORDON_TEXT_SIZE + 2 * FLY_NAME_SIZE];
+
+    for (size_t i = 0; i < list->count && json_object_size(seen) < ROWS_MAX; i++) {
+        const Fly__V1__Machine *m = list->machines[i];
+        if (m->cordoned_by[0] != '\0' &&
+            json_object_get(seen, machine_cordon_text(m, cordon)) == NULL) {
+            (void)json_object_set_new(seen, cordon, json_true());
+            (void)snprintf(line, sizeof line, "%.63s is cordoned by %s", m->name, cordon);
+            FLY_CHECK(table_add_note(table, line));
+        }
+    }
+    json_decref(seen);
 }
 
 static void put_groups(const struct ask *ask)
@@ -348,6 +369,9 @@ static void put_groups(const struct ask *ask)
         (void)snprintf(machines, sizeof machines, "%llu", (unsigned long long)g->machines);
         why_words(g->lacks, g->fits, why);
         FLY_CHECK(table_add(table, (const char *const[]){g->region, machines, why}));
+    }
+    if (machine_list_shows_cordons(&ask->list)) {
+        add_cordons(table, &ask->list);
     }
     table_finish(table, stdout);
     free(groups.all);

@@ -35,6 +35,8 @@ m1='["m1", "ada", "Lüfter <defekt>"]'
 wait_for 30 "the note" notes_are "[$m1]"
 expect_exit 0 flyrpc machines
 expect_text "$out" "ada: Lüfter <defekt>"
+expect_exit 0 flyrpc why --region SIN --cores 1 --memory 1
+expect_text "$out" "ada: Lüfter <defekt>"
 
 step "a peer's cordon, and a restart"
 expect_exit 0 flyrpc machines drain a --reason first
@@ -53,5 +55,11 @@ expect_text "$err" "still cordoned: m1"
 wait_for 30 "one note" notes_are "[$m1]"
 expect_exit 0 flyrpc machines uncordon m1
 wait_for 30 "no note" notes_are '[]'
+
+step "the history"
+expect_exit 0 flyrpc history --type machine_cordoned --json
+expect_json "map([.machine, .by, .cordon_reason]) | index([$m1]) and index([[\"m2\", \"bob\", \"reboot\"]])"
+expect_exit 0 flyrpc history --subject ada
+expect_text "$out" "reason: Lüfter <defekt>"
 stop_node e
 stop_node a

@@ -30,18 +30,33 @@ settles 4 box1
 expect_exit 0 flyrpc machines uncordon box1
 wait_for 30 "a content doctor" finds_no_row
 
+step "machines that had one address before the peers kept a ledger stay distinct"
+for name in a b; do stop_node "$name"; done
+rm "$tmp"/[ab]/state/machine-ledger
+sed -i s/10.8.0.2/10.8.0.1/ "$tmp/b/state/machines"
+rows "$tmp/b.csv" box2=localhost spare2=10.8.0.1
+for name in a b; do launch_member "$name" --machines "$tmp/$name.csv"; done
+wait_for 60 "the shared address" machines_are 'map(select(.address == "10.8.0.1" and .state == "free")) | length == 2'
+expect_exit 0 flyrpc machines cordon spare1
+expect_exit 0 launch_on spare2 1
+settles 4 spare1
+expect_exit 0 flyrpc machines uncordon spare1
+expect_exit 0 launch_on spare1 1
+settles 4
+
 step "a busy machine answers to the new name of its row"
 rows "$file" left=10.9.0.1 right=10.9.0.2
 expect_exit 0 flyrpc machines apply "$file"
 expect_exit 0 launch_on left 1
-vms=("$(json_get .id)")
 rows "$file" new=10.9.0.1 right=10.9.0.2
 expect_exit 0 flyrpc machines apply "$file" --yes
 expect_text "$err" "row new (10.9.0.1) is still listed as machine left"
 wait_for 30 "the rename" finds row_renamed "machine left"
 expect_exit 0 launch_on new 1
 expect_json '.machine == "left"'
-vms+=("$(json_get .id)")
+expect_exit 0 launch_on new 1 --wait-for-room 30s
+expect_exit 0 flyrpc list --machine new --json
+expect_json 'length == 3'
 expect_exit 0 flyrpc machines cordon new --json
 expect_json '.machines == ["left"]'
 expect_exit 0 flyrpc machines uncordon new
@@ -57,6 +72,24 @@ expect_exit 75 flyrpc launch --region SIN --cores 1 --memory 1 --where is=left -
 expect_text "$err" "machine left has its name"
 expect_exit 2 flyrpc launch --region SIN --cores 1 --memory 1 --where is=nobody
 expect_exit 0 flyrpc machines drain right --json
-expect_json 'length == 2'
-expect_exit 0 flyrpc machines uncordon "$(flyrpc machines --json | jq -r '.[] | select(.address == "10.9.0.1").name')"
+expect_json 'length == 3'
+wait_for 60 "both machines" machines_are 'map(select(.address | startswith("10.9")) | [.name, .address]) | sort == [["left", "10.9.0.2"], ["right", "10.9.0.1"]]'
 for name in e b a; do stop_node "$name"; done
+
+step "a node that never serves stores no addresses, so the previous release could still read its log"
+rows "$file" solo=10.9.0.1
+cut -d, -f1-4 "$file" >"$tmp/bare.csv"
+FLY_MACHINES=$tmp/bare.csv start_node dev
+stop_node dev
+start_member a --machines "$tmp/a.csv"
+expect_exit 1 flynode dev --state "$tmp/dev/state" --machines "$file" --rpc "tcp://127.0.0.1:${node_port[a]}" --http off
+expect_text "$err" inventory.applied
+stop_node a
+FLY_MACHINES=$tmp/bare.csv start_node dev
+use dev read,watch
+expect_exit 0 flyrpc history --json
+expect_json 'map(.type) == ["machine_added"]'
+stop_node dev
+FLY_MACHINES=$file start_node dev
+wait_for 30 "the address" machines_are '.[0].address == "10.9.0.1"'
+stop_node dev
