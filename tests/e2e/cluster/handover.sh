@@ -34,7 +34,8 @@ python3 "$root/tests/e2e/lib/single_calls.py" "$grpc" "$tmp/enough" >"$tmp/calls
 caller=$!
 for n in 1 2 3; do
     stop_node "p$n"
-    shared 3 && has_seat "p$n" || fail "p$n has taken its slice home, or given up its seat"
+    shared 3 || fail "p$n has taken its slice home"
+    has_seat "p$n" || fail "p$n has given up its seat"
     expect_exit 0 flyrpc machines --json
     expect_json "length == $rows and all(.state != \"unreachable\")"
     expect_exit 0 launch --key "while-p$n-is-off"
