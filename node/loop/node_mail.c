@@ -1,4 +1,5 @@
 /* node_mail - what other threads post to the loop, given to the part that it is for. */
+#include "fly/v1/council.rpc.h"
 #include "node/auth/auth.h"
 #include "node/loop/node_parts.h"
 #include "node/server/forward.h"
@@ -24,9 +25,17 @@ static bool may_need_slice(const struct node *n, const struct rpc_call *call)
     return peer->kind == PEER_USER || (slice != NULL && *slice == n->tag);
 }
 
+/* A rescue decides by the peers that run, so gossip must first have told of them. */
+static bool is_early_rescue(const struct node *n, const struct rpc_call *call)
+{
+    return n->seating != NULL && n->await_until_ms == 0 && n->phase < DRAINING &&
+           rpc_call_method(call) == &rpc_council_rescue;
+}
+
 static bool must_wait(const struct node *n, const struct rpc_call *call, int64_t now_ms)
 {
-    return (log_is_moving(n) && may_need_slice(n, call)) || node_handover_delays(n, call, now_ms);
+    return (log_is_moving(n) && may_need_slice(n, call)) || is_early_rescue(n, call) ||
+           node_handover_delays(n, call, now_ms);
 }
 
 /* The lane of cancels is taken before those of calls: a call that was given up while it waited has
