@@ -22,12 +22,12 @@ json_t *shape_waiter(const Fly__V1__Waiter *waiter)
         "{s:o,s:o,s:I,s:b,s:o,s:o,s:o,s:o,s:o,s:b,s:o,s:o,s:o,s:I,s:b,s:b}", "subject",
         shape_text(waiter->subject), "arrived_at", shape_time_or_null(waiter->arrived_at_ms),
         "position", (json_int_t)waiter->position, "turn", waiter->turn, "name",
-        shape_text_or_null(launch->name), "labels", shape_words(launch->labels), "region",
+        shape_text_or_null(launch->name), "labels", shape_labels(launch->labels), "region",
         shape_text(launch->region[0] != '\0' ? launch->region : "any"), "where",
-        shape_words(launch->where), "candidates",
+        shape_labels(launch->where), "candidates",
         shape_machine_names(launch->candidates, launch->n_candidates), "whole_machine",
         launch->whole_machine, "cores", sized ? json_integer(launch->cores) : json_null(),
         "memory_bytes", sized ? json_integer((json_int_t)launch->memory_bytes) : json_null(),
-        "devices", shape_words(launch->devices), "count", (json_int_t)demand->count, "partial",
+        "devices", shape_labels(launch->devices), "count", (json_int_t)demand->count, "partial",
         demand->partial, "program", demand->program);
 }
