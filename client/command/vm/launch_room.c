@@ -17,6 +17,7 @@ enum {
     REPORT_MS = 10000,
     HOLDERS_MS = 60000, /* between two looks at the holders, while the position stays */
     HOLDERS_SHOWN = 4,
+    DOUBT_MS = 5000, /* between two looks for a VM that an unanswered try may have launched */
     CONNECT_MS = 2000,
     FAILOVER_MS = 10000, /* for which a waiter believes that a silent line will be back */
     LOOK_MS = 2000,      /* for which a launch that does not wait lets earlier launches finish */
@@ -37,6 +38,7 @@ struct room_wait {
     struct line_place place;
     int64_t trust_ms; /* until when a silent line keeps the waiter from launching */
     bool said_no_place;
+    bool doubts; /* a try with the user's key may have launched a VM, or may still do so */
 
     /* Without the line. */
     struct session session; /* of the watch, because a launch may replace its own connection */
@@ -64,11 +66,35 @@ static bool was_undone(const struct launching_result *result)
     return result->failure.refusal != NULL && result->failure.refusal->settled;
 }
 
+/* launching_run cancels a generated key in this case. The user's key must stay usable, and any
+ * later try with it returns the VM that this one may have launched. */
+static bool may_learn_outcome(const struct launching_spec *spec,
+                              const struct launching_result *result)
+{
+    return result->end == OUTCOME_UNKNOWN && spec->key_given &&
+           (result->failure.status == FLY_UNAVAILABLE ||
+            result->failure.status == FLY_DEADLINE_EXCEEDED || result->failure.retryable);
+}
+
+/* Other refusals speak only of their own try. */
+static bool settles_key(const struct launching_result *result)
+{
+    const uint32_t reason = result->failure.reason;
+
+    return result->end == OUTCOME_OK || was_undone(result) ||
+           reason == FLY__V1__REASON__REASON_KEY_REUSED ||
+           reason == FLY__V1__REASON__REASON_KEY_EXPIRED ||
+           reason == FLY__V1__REASON__REASON_KEY_CANCELLED;
+}
+
 static bool may_find_room(const struct launching_spec *spec, const struct launching_result *result,
                           bool has_waited)
 {
     const struct failure *failure = &result->failure;
 
+    if (may_learn_outcome(spec, result)) {
+        return !session_interrupted();
+    }
     if (result->end != OUTCOME_NOT_DONE || session_interrupted() ||
         (spec->key_given && was_undone(result))) {
         return false;
@@ -134,6 +160,7 @@ static void try_launch(struct room_wait *wait, enum try_kind kind, struct launch
     line_place_begin_launch(&wait->place);
     program_launch(&wait->input->program, wait->command, &spec, result);
     line_place_end_launch(&wait->place);
+    wait->doubts = (wait->doubts || may_learn_outcome(&spec, result)) && !settles_key(result);
     if ((spec.only_existing && lacks_room(result) && !was_undone(result)) ||
         (is_confined && (lacks_room(result) || rejects_candidates(result)))) {
         blame_line(wait, &result->failure);
@@ -319,6 +346,9 @@ static enum line_advice await_turn(struct room_wait *wait, const char *refusal)
         if (now_ms >= first_since_ms + QUIET_MS) {
             return advice; /* only the owners know for certain, and nobody is ahead */
         }
+        if (advice == ADVICE_WAIT && wait->doubts && now_ms >= start_ms + DOUBT_MS) {
+            return advice; /* the waiter's own VM may be what it waits for */
+        }
         if (advice == ADVICE_UNREACHABLE && now_ms < wait->trust_ms) {
             pause_within(wait, SPACING_MS);
         } else if (is_silent && (changed || now_ms >= start_ms + QUIET_MS)) {
@@ -370,7 +400,9 @@ static void wait_for_room(struct room_wait *wait, struct launching_result *resul
         const enum line_advice advice = await_turn(wait, result->failure.message);
         launching_result_fini(result);
         if (session_interrupted()) {
-            (void)failure_set(&result->failure, FLY_CANCELLED, "interrupted: nothing was launched");
+            (void)failure_set(&result->failure, FLY_CANCELLED,
+                              wait->doubts ? "an earlier try got no answer"
+                                           : "interrupted: nothing was launched");
             return;
         }
         is_last = fly_clock_boot_ms() >= wait->until_ms || advice == ADVICE_NEVER_FITS;
@@ -399,10 +431,16 @@ void launch_when_room(struct launch_input *input, struct command *command,
                                               ? start_ms + input->wait_for_room_ms
                                               : INT64_MAX,
                               .least_ms = SPACING_MS};
+    if (input->wait_for_room_ms > 0) {
+        session_limit(&command->session, 0, 0);
+    }
     line_place_init(&wait.place, &command->session, spec);
     try_first(&wait, result);
     if (input->wait_for_room_ms > 0 && may_find_room(spec, result, false)) {
         wait_for_room(&wait, result);
+    }
+    if (wait.doubts) {
+        result->end = OUTCOME_UNKNOWN;
     }
     line_place_fini(&wait.place);
     if (wait.watches) {
