@@ -75,6 +75,15 @@ static void extend(struct front *f, const struct front_request *in)
     }
 }
 
+/* NOT_FOUND makes a holder kill its command, so an edge that has just started must not say it. */
+static bool may_miss_slice(const struct front *f, const char *vm)
+{
+    uint64_t id = 0;
+
+    return vmid_parse(vm, &id) && streams_find(f->config.streams, vmid_tag(id)) == NULL &&
+           (!streams_complete(f->config.streams) || f->config.misses_members(f->config.agent_user));
+}
+
 /* This has no gate: an older member that turns up must not end the leases that exist. */
 static void lease(struct front *f, const struct front_request *in)
 {
@@ -82,6 +91,9 @@ static void lease(struct front *f, const struct front_request *in)
 
     if (q->release ? q->lease_s != 0 : q->lease_s == 0 || q->lease_s > FLY_LEASE_MAX_S) {
         refuse_invalid(in->call, "ask either for a lease of 1 second to a day, or for a release");
+    } else if (may_miss_slice(f, q->vm)) {
+        front_turn_away(in->call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
+                        "try again", "this node has not heard of the VM's slice yet");
     } else {
         find(f, in, q->vm);
     }

@@ -72,7 +72,7 @@ static void release(struct hold *hold)
     (void)session_resume();
     hold->command->session.stop_fd = -1;
     leases_begin_release(leases);
-    if (!call_patiently(leases, until_ms) && leases->failure.status != FLY_NOT_FOUND) {
+    if (!call_patiently(leases, until_ms)) {
         command_say(hold->command,
                     "warning: cannot release the reservation, which ends within %u s: %s",
                     leases->lease_s, leases->failure.message);

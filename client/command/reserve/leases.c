@@ -95,6 +95,20 @@ static void take_answer(struct leases *leases, struct lease *lease, struct rpc_r
     }
 }
 
+/* The cluster has forgotten the VM or given up its slice, so the machine may have its next holder.
+ */
+static void take_failure(struct leases *leases, struct lease *lease)
+{
+    if (leases->failure.status == FLY_NOT_FOUND &&
+        leases->failure.reason == FLY__V1__REASON__REASON_NOT_FOUND) {
+        failure_fini(&leases->failure);
+        leases->failure = (struct failure){.status = FLY_OK};
+        lease->due_ms = INT64_MAX;
+        lease->has_ended = true;
+        leases->cause = leases->releases ? leases->cause : HOLD_ENDED;
+    }
+}
+
 static void on_answer(void *user, struct rpc_reply *reply)
 {
     struct call *call = user;
@@ -131,6 +145,7 @@ static size_t call_batch(struct leases *leases, size_t first, int64_t pass_ms, i
             take_answer(leases, calls[i].lease, &calls[i].reply, pass_ms);
         } else if (leases->failure.status == FLY_OK) {
             failure_from_reply(&leases->failure, &calls[i].reply);
+            take_failure(leases, calls[i].lease);
         }
         rpc_reply_fini(&calls[i].reply);
     }
@@ -173,8 +188,11 @@ void leases_pass(struct leases *leases)
     failure_fini(&leases->failure);
     if (session_call(&command->session, &rpc_edge_lease, &request.base, timeout_ms, &reply,
                      &leases->failure) == FLY_OK) {
-        take_answer(leases, &leases->all[next++], &reply, pass_ms);
+        take_answer(leases, &leases->all[next], &reply, pass_ms);
+    } else {
+        take_failure(leases, &leases->all[next]);
     }
+    next++;
     rpc_reply_fini(&reply);
     while (leases->failure.status == FLY_OK && next < leases->count) {
         next = call_batch(leases, next, pass_ms, timeout_ms);

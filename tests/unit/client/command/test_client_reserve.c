@@ -8,7 +8,7 @@
 
 static const struct act ok = {.kind = ACT_OK};
 
-enum answer { RENEWED, LATE, REVOKED, ENDED, TIME_UP, UNAVAILABLE };
+enum answer { RENEWED, LATE, REVOKED, ENDED, TIME_UP, UNAVAILABLE, LOST };
 
 static struct {
     const enum answer *answers; /* to two renewals; the second repeats */
@@ -16,6 +16,7 @@ static struct {
     unsigned releases;
     unsigned cancels;
     bool has_vm; /* the cancelled key */
+    bool has_waited;
 } script;
 
 static void answer_lease(struct rpc_call *call, Fly__V1__Vm *vm, bool releases)
@@ -27,6 +28,10 @@ static void answer_lease(struct rpc_call *call, Fly__V1__Vm *vm, bool releases)
     script.releases += releases;
     if (answer == UNAVAILABLE) {
         refuse(call, &(struct act){.status = FLY_UNAVAILABLE, .reason = R(OWNER_UNREACHABLE)});
+        return;
+    }
+    if (answer == LOST) {
+        refuse(call, &(struct act){.status = FLY_NOT_FOUND, .reason = R(NOT_FOUND)});
         return;
     }
     if (answer == LATE) { /* counted from the answer, the time would suffice */
@@ -97,6 +102,7 @@ static void test_first_renewal(void **state)
         {"the time counts from the sending", {LATE, ENDED}, 75, "has not run", 0},
         {"destroyed meanwhile", {REVOKED, REVOKED}, 75, "has not run: ben has destroyed", 1},
         {"ended meanwhile", {ENDED, ENDED}, 75, "has not run", 0},
+        {"its slice was given up", {LOST, RENEWED}, 75, "has not run", 0},
         {"no time is left", {TIME_UP, TIME_UP}, 124, "has not run", 1},
     };
     char output[OUTPUT_SIZE];
@@ -183,11 +189,64 @@ static void test_waiter_settles_an_unknown_outcome(void **state)
     }
 }
 
+/* Launches have an unknown outcome until the client has given up a try and asked about room. */
+static bool takes_during_takeover(struct edge *edge, struct rpc_call *call)
+{
+    (void)pthread_mutex_lock(&edge->lock);
+    script.has_waited = script.has_waited || rpc_call_method(call) == &rpc_edge_watch;
+    const bool refuses = !script.has_waited && rpc_call_method(call) == &rpc_edge_launch;
+    (void)pthread_mutex_unlock(&edge->lock);
+    if (refuses) {
+        refuse(call, &(struct act){.status = FLY_UNAVAILABLE, .reason = R(OUTCOME_UNKNOWN)});
+    }
+    return refuses;
+}
+
+static void test_waiter_with_a_key_outlasts_a_takeover(void **state)
+{
+    static const struct {
+        const char *wait;
+        struct act then;
+        int code;
+        const char *says;
+    } rows[] = {
+        {"1m", {.kind = ACT_OK}, 0, "0123456789ab"},
+        {"4s",
+         {ACT_REFUSE, FLY_RESOURCE_EXHAUSTED, R(REGION_FULL), .retryable = true},
+         75,
+         "a VM may have been launched"},
+        {"1m", {ACT_REFUSE, FLY_FAILED_PRECONDITION, R(KEY_CANCELLED), .retryable = false}, 1, ""},
+    };
+    char output[OUTPUT_SIZE];
+    char line[160];
+    struct edge edge;
+
+    (void)state;
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(rows); i++) {
+        edge_start(&edge, &rows[i].then, 1);
+        (void)pthread_mutex_lock(&edge.lock);
+        script.has_waited = false;
+        edge.takes = takes_during_takeover;
+        (void)pthread_mutex_unlock(&edge.lock);
+        (void)snprintf(line, sizeof line,
+                       "flyrpc launch --region SIN --cores 1 --memory 1 --key order-17 "
+                       "--timeout 1s --wait-for-room %s",
+                       rows[i].wait);
+        const int code = flyrpc(edge.url, line, output);
+        edge_stop(&edge);
+        if (code != rows[i].code || !script.has_waited || edge.cancels != 0 ||
+            strstr(output, rows[i].says) == NULL) {
+            fail_msg("row %zu: exit code %d: %s", i, code, output);
+        }
+    }
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_older_edges),
-                                       cmocka_unit_test(test_first_renewal),
-                                       cmocka_unit_test(test_waiter_settles_an_unknown_outcome)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_older_edges), cmocka_unit_test(test_first_renewal),
+        cmocka_unit_test(test_waiter_settles_an_unknown_outcome),
+        cmocka_unit_test(test_waiter_with_a_key_outlasts_a_takeover)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
