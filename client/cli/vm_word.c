@@ -178,7 +178,9 @@ static enum fly_status look_for_own_first(struct command *command, struct search
         search->caller[0] != '\0' && !search->listing.is_partial) {
         status = look_for_ended(command, search, failure);
     }
-    const bool has_ended = search->ended[0] != '\0';
+    /* Scripts rely on the error of `destroy NAME` if no VM or several VMs have that name. */
+    const bool has_ended =
+        search->ended[0] != '\0' && (search->count == 1 || command->word_count > 1);
     const bool is_shared = search->own_count > 0 && search->count > search->own_count &&
                            !(command->takes_copies && search->copy_count > 0);
     if (status != FLY_OK || !(has_ended || is_shared)) {
@@ -228,6 +230,10 @@ static _Noreturn void refuse(struct command *command, struct search *search)
                        search->name);
         (void)snprintf(failure->hint, sizeof failure->hint, "run 'flyrpc list' to see the VMs");
         command_explain_no_app(command, failure);
+        if (search->ended[0] != '\0') {
+            (void)snprintf(failure->hint, sizeof failure->hint,
+                           "your VM of that name, %s, has already ended", search->ended);
+        }
     }
     exit(command_end(command, command_fail(command, failure)));
 }

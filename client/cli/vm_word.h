@@ -11,7 +11,8 @@
  * several. */
 const char *command_vm_word(struct command *command, int index, char out[static VMID_TEXT_SIZE]);
 /* The same, but a name that also begins another VM's id means several VMs, and the caller's
- * own VM comes first even if it has ended. */
+ * own VM comes first even if it has ended. As a command's only word, the name of
+ * an ended VM counts only if it would otherwise mean another VM. */
 const char *command_vm_word_strict(struct command *command, int index,
                                    char out[static VMID_TEXT_SIZE]);
 /* Whether that word is, or may be, the name of a VM or the beginning of its id. */

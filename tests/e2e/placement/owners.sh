@@ -65,6 +65,12 @@ FLYRPC_TOKEN=$ana expect_exit 0 flyrpc destroy board
 has_ended "$id"
 lives "$bens"
 
+step "the name of an ended VM is an error, unless a colleague's VM has it"
+launch "$ana" --name unique
+FLYRPC_TOKEN=$ana expect_exit 0 flyrpc destroy unique
+FLYRPC_TOKEN=$ana expect_exit 1 flyrpc destroy unique --json
+expect_json '.error.code == "NOT_FOUND" and (.error.hint | contains($id))' --arg id "$id"
+
 step "several VMs: a wrong name destroys nothing, and a lost id spares no other"
 launch "$ana" --name one
 one=$id
