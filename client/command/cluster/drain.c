@@ -232,6 +232,29 @@ static void destroy_replaced(struct drain *d, const Fly__V1__Vm *vm, const Fly__
     failure_fini(&failure);
 }
 
+/* The edge also counts an older member that was shut down. False: nothing was launched, for lack
+ * of the owner's token. */
+static bool launch_for(struct drain *d, const char *owner, struct launching_spec *spec,
+                       struct launching_result *result)
+{
+    if (d->launches_for_owners) {
+        spec->owner = owner;
+        launching_run(&d->admin, spec, result);
+        if (result->end != OUTCOME_NOT_DONE ||
+            result->failure.reason != FLY__V1__REASON__REASON_OLDER_NODE) {
+            return true;
+        }
+        launching_result_fini(result);
+        d->launches_for_owners = false;
+    }
+    if (!speak_for(d, owner)) {
+        return false;
+    }
+    spec->owner = NULL;
+    launching_run(&d->session, spec, result);
+    return true;
+}
+
 static void replace_allocation(struct drain *d, const Fly__V1__Vm *vm)
 {
     struct launching_spec spec = {.region = vm->region,
@@ -252,17 +275,15 @@ static void replace_allocation(struct drain *d, const Fly__V1__Vm *vm)
         put(d, vm, NULL, "the edge has returned an invalid id");
         return;
     }
-    spec.owner = d->launches_for_owners ? vm->subject : NULL;
-    if (!d->launches_for_owners && !speak_for(d, vm->subject)) {
-        put(d, vm, NULL, no_token);
-        return;
-    }
     if (vm->ends_at_ms != 0) {
         int64_t left_ms = vm->ends_at_ms - session_wall_ms(&d->command->session);
         spec.ttl_s = left_ms > 1000 ? (uint32_t)(left_ms / 1000) : 1;
     }
     spec.key = drain_key(id);
-    launching_run(d->launches_for_owners ? &d->admin : &d->session, &spec, &result);
+    if (!launch_for(d, vm->subject, &spec, &result)) {
+        put(d, vm, NULL, no_token);
+        return;
+    }
     if (result.end != OUTCOME_OK || result.launched == NULL || result.launched->vm == NULL) {
         put(d, vm, NULL, result.failure.message);
     } else if (result.launched->vm->state == FLY__V1__VM_STATE__VM_STATE_DESTROYED &&

@@ -1,4 +1,5 @@
 /* slice_review - judges the known slices. */
+#include "node/cluster/peers/slice_wire.h"
 #include "node/cluster_file/cluster_file.h"
 #include "node/loop/cluster/parts.h"
 #include "node/server/handler.h"
@@ -80,6 +81,33 @@ void node_bound_slice(struct node *n)
     }
 }
 
+/* Gossip does not list a member that has been down since before this node's start, so its release
+ * is unknown. Returns the name of one, or NULL. */
+static const char *find_missing_member(const struct node *n)
+{
+    for (uint32_t i = 0; n->run != NULL && i < peers_count(n->peers); i++) {
+        const struct peers_member *peer = peers_at(n->peers, i);
+        if (missing_is(&n->forgotten_members, peer, &n->directory, n->keys.store)) {
+            return peer->name;
+        }
+    }
+    return NULL;
+}
+
+static const char *describe_missing_member(const struct node *n)
+{
+    const char *name = n->members_read_sharing ? NULL : find_missing_member(n);
+    char text[160];
+
+    if (name == NULL || !streams_complete(n->streams)) {
+        return NULL;
+    }
+    (void)snprintf(text, sizeof text,
+                   "node %.63s is missing, and may not know reservations: start or remove it",
+                   name);
+    return text_intern(text);
+}
+
 /* A row's address, labels or devices would store a new format unasked. That waits until the node
  * serves, so that a failed upgrade can still be rolled back. */
 static void allow_formats(const struct node *n, struct host *host)
@@ -90,26 +118,15 @@ static void allow_formats(const struct node *n, struct host *host)
         const bool may_store = n->phase != STARTING || host_founded(host);
         owner_allow_conditions(owner, n->members_read_conditions && may_store);
         owner_allow_sharing(owner, n->members_read_sharing && may_store);
+        owner_explain_sharing(owner, describe_missing_member(n));
     }
-}
-
-/* Gossip does not list a member that has been down since before this node's start, so its release
- * is unknown. */
-static bool misses_member(const struct node *n)
-{
-    for (uint32_t i = 0; n->run != NULL && i < peers_count(n->peers); i++) {
-        if (missing_is(&n->forgotten_members, peers_at(n->peers, i), &n->directory,
-                       n->keys.store)) {
-            return true;
-        }
-    }
-    return false;
 }
 
 /* Only a cluster in which all know conditions has a machines file of its own. */
 static bool may_miss_older_member(const struct node *n)
 {
-    return n->run != NULL && cluster_file_get(n->front).version == 0 && misses_member(n);
+    return n->run != NULL && cluster_file_get(n->front).version == 0 &&
+           find_missing_member(n) != NULL;
 }
 
 /* A new cluster has no other member yet, so its first machines need no second event each. */
@@ -131,7 +148,7 @@ void node_allow_conditions(struct node *n)
         n->members_read_conditions = front_older_than(n->front, SOFTWARE_CONDITIONS) == NULL &&
                                      (n->members_read_conditions || !may_miss_older_member(n));
         n->members_read_sharing = front_older_than(n->front, SOFTWARE_SHARING) == NULL &&
-                                  (n->members_read_sharing || !misses_member(n));
+                                  (n->members_read_sharing || find_missing_member(n) == NULL);
     }
     allow_formats(n, n->host);
     if (n->reconcile.inventory != NULL && host_owner(n->host) != NULL) {

@@ -84,6 +84,8 @@ void owner_await_labels(struct owner *o, bool awaits);
 /* The same pair for tenures, devices and the reasons of cordons. */
 void owner_allow_sharing(struct owner *o, bool allowed);
 bool owner_stores_sharing(const struct owner *o);
+/* A text for the refusals while they are not allowed, which must never be freed; or NULL. */
+void owner_explain_sharing(struct owner *o, const char *obstacle);
 /* While rows have devices that the log lacks, the owner refuses a launch that wants some. */
 void owner_await_devices(struct owner *o, bool awaits);
 

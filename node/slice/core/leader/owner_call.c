@@ -146,8 +146,8 @@ static const char *obstacle_of(const struct owner *o, const struct owner_call *c
         return "the slice's owner has not stored its machines' labels yet: a member may be missing "
                "or older";
     }
-    if ((vm_terms_given(&c->terms) || c->by[0] != '\0') && !owner_stores_sharing(o)) {
-        return OWNER_CANNOT_SHARE;
+    if (vm_terms_given(&c->terms) && !owner_stores_sharing(o)) {
+        return owner_sharing_obstacle(o);
     }
     return (c->terms.whole && !o->knows_own_machine && !o->config.standby) ||
                    (devices_given(&c->terms.devices) && o->awaits_devices)
@@ -212,6 +212,9 @@ static struct flight *place(struct owner *o, const struct owner_call *c, enum fl
                                                 : c->ttl_s != 0              ? COMMAND_LAUNCH_FOR
                                                                              : COMMAND_LAUNCH);
     const struct reserve reserve = assign(o, machine, &launch);
+    if (!owner_stores_sharing(o)) { /* a drain must work while a member is missing */
+        launch.by[0] = '\0';
+    }
     if (owner_stores_conditions(o)) {
         memcpy(launch.conditions.where, c->where, sizeof c->where);
         memcpy(launch.conditions.not_with, c->not_with, sizeof c->not_with);

@@ -33,6 +33,7 @@ struct owner {
     char host[FLY_NAME_SIZE]; /* machine that runs workloads; "": none */
     bool conditions_allowed;
     bool awaits_labels;
+    const char *sharing_obstacle;
     bool sharing_allowed;
     bool awaits_devices;
     bool has_extended; /* it has proposed an EXTEND, which an expiry must not undo */
@@ -52,8 +53,6 @@ struct owner {
     struct slice_effects effects; /* of the entry being applied */
 };
 
-#define OWNER_CANNOT_SHARE                                                                         \
-    "the slice's owner cannot store this yet: a member may be missing or older"
 #define OWNER_NOT_HELD "this VM is not held, so it has no lease"
 
 /* It leads, and is not quarantined. */
@@ -72,6 +71,8 @@ void owner_ending_tick(struct owner *o, int64_t boot_ms, int64_t slice_ms);
 
 /* owner_lifetime.c. EXTEND and RENEW. */
 void owner_call_lifetime(struct owner *o, const struct owner_call *c, struct owner_now now);
+/* Why it does not store the formats for sharing. */
+const char *owner_sharing_obstacle(const struct owner *o);
 /* owner_answer.c. For how long the holder of this VM may go on. */
 uint64_t owner_lease_left_ms(const struct slice_record *r, int64_t slice_ms);
 
