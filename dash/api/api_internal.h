@@ -120,6 +120,8 @@ void api_get_candidates(struct api *api, struct http_call *call, const char *res
 void api_get_members(struct api *api, struct http_call *call, const char *rest);
 void api_list_users(struct api *api, struct http_call *call, const char *rest);
 void api_revoke_user(struct api *api, struct http_call *call, const char *name);
+void api_cordon_machine(struct api *api, struct http_call *call, const char *name);
+void api_uncordon_machine(struct api *api, struct http_call *call, const char *name);
 void api_get_limits(struct api *api, struct http_call *call, const char *rest);
 void api_get_release(struct api *api, struct http_call *call, const char *rest);
 void api_get_release_file(struct api *api, struct http_call *call, const char *name);

@@ -1,5 +1,4 @@
 /* routes - the table of HTTP routes, and the handlers that only forward one request to an edge. */
-#include "dash/api/cordon.h"
 #include "dash/api/lifetime.h"
 #include "dash/api/line.h"
 #include "dash/api/quotas.h"

@@ -1,5 +1,4 @@
-#include "dash/api/cordon.h"
-
+/* cordon - the routes that cordon a machine, or all machines of a node, and open them again. */
 #include <string.h>
 
 #include "client/lib/cordoning.h"
