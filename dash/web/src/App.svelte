@@ -14,7 +14,7 @@
   import { count } from './lib/format'
   import { listen } from './lib/keys'
   import { fleet, live } from './lib/live.svelte'
-  import { INSIDE, PAGES, PLACES, route, type View } from './lib/route.svelte'
+  import { INSIDE, NUMBERED, PAGES, PLACES, route, type View } from './lib/route.svelte'
   import { keepSignedIn, link } from './lib/session.svelte'
   import { theme } from './lib/theme.svelte'
   import { worst } from './lib/trouble'
@@ -152,13 +152,13 @@
         <a class="how tag small" href="/"><Shape tone={trouble.tone} /><span class="cut">{trouble.verdict}</span></a>
       {/if}
       <nav aria-label="Views">
-        {#each PLACES as place, i (place.view)}
+        {#each PLACES as place (place.view)}
           {#if place.view === INSIDE}<p class="group">Inside the cluster</p>{/if}
           <a
             class="go"
             href={place.path}
             aria-current={here === place.view ? 'page' : undefined}
-            title={i < 9 ? `${place.title} (${i + 1})` : undefined}>{@render entry(place.view, place.title, false)}</a
+            title={NUMBERED.includes(place) ? `${place.title} (${NUMBERED.indexOf(place) + 1})` : undefined}>{@render entry(place.view, place.title, false)}</a
           >
         {/each}
       </nav>

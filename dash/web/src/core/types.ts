@@ -61,6 +61,8 @@ export interface Change {
   readonly state: string
   /** Who asked for it; "": nobody did, or it is not known. */
   readonly by: string
+  /** What a "vm_changed" has done to an allocation. */
+  readonly deed?: 'extended' | 'revoked'
 }
 
 export interface MemberSlice {
@@ -112,6 +114,28 @@ export interface Vm {
   readonly program: Program | null
   /** Its machine is unreachable, so `state` is only the last known one. */
   readonly unobserved?: boolean
+  /** Absent while only an event has told of the VM. */
+  readonly terms?: Terms
+}
+
+/** What a VM has been given, and for how long. */
+export interface Terms {
+  /** 0: it has no end. Of a held VM, this is the end of its lease. */
+  readonly endsMs: number
+  /** Of its machine. */
+  readonly address: string
+  readonly labels: readonly string[]
+  readonly where: readonly string[]
+  readonly notWith: readonly string[]
+  /** "fpga=0 gpu=2,3" */
+  readonly devices: string
+  readonly whole: boolean
+  readonly reserved: boolean
+  /** A running command renews it, at most until `limitMs` if that is not 0. */
+  readonly held: boolean
+  readonly limitMs: number
+  readonly revokedBy: string
+  readonly replacedBy: string
 }
 
 export interface Program {

@@ -286,6 +286,9 @@ class Row {
     const v = this.values[this.at++]
     return typeof v === 'boolean' ? v : this.wrong('flag')
   }
+  hasFlag(): boolean {
+    return typeof this.values[this.at] === 'boolean'
+  }
   /** Passes a value that only earlier clients read. */
   skip(): this {
     this.at++
@@ -368,6 +371,7 @@ function changeOfRow(row: Row): Change {
     memory: row.number(),
     state: VM_STATES[row.number()] ?? '',
     by: row.text(),
+    ...(row.hasFlag() ? { deed: row.flag() ? 'revoked' : 'extended' } : {}),
   }
 }
 

@@ -3,7 +3,7 @@
  * the session's cookie; every failure becomes one ApiError with the server's own words.
  */
 import { takeAnswer } from '../core/early'
-import type { Change, Program, Vm, Who } from '../core/types'
+import type { Change, Program, Terms, Vm, Who } from '../core/types'
 import type { Page } from './history'
 import { plain, type Notice } from './progress'
 import { reachable } from './reach'
@@ -15,6 +15,8 @@ export class ApiError extends Error {
   readonly retryable: boolean
   /** Seconds that the server asks us to wait; 0: it said nothing. */
   readonly retryAfterS: number
+  /** The VM that a drain has launched in place of the one that was asked for. */
+  replacedBy = ''
 
   constructor(status: number, code: string, message: string, hint: string, retryable: boolean, retryAfterS: number) {
     super(message)
@@ -35,6 +37,10 @@ export function isObject(value: unknown): value is Json {
 export function text(from: Json, name: string): string {
   const value = from[name]
   return typeof value === 'string' ? value : ''
+}
+export function texts(from: Json, name: string): string[] {
+  const value = from[name]
+  return Array.isArray(value) ? value.map(String) : []
 }
 export function number(from: Json, name: string): number {
   const value = from[name]
@@ -101,7 +107,7 @@ async function answerOf(response: Response): Promise<Json> {
   }
   const error = isObject(json) && isObject(json['error']) ? json['error'] : {}
   const after = Number(response.headers.get('Retry-After') ?? '0')
-  throw new ApiError(
+  const refusal = new ApiError(
     response.status,
     text(error, 'code') || `HTTP_${response.status}`,
     text(error, 'message') || `The dashboard answered ${response.status} ${response.statusText}.`,
@@ -109,6 +115,24 @@ async function answerOf(response: Response): Promise<Json> {
     error['retryable'] === true,
     Number.isFinite(after) ? after : 0,
   )
+  refusal.replacedBy = text(error, 'replaced_by')
+  throw refusal
+}
+
+/** Sends a file as the body of a PUT. */
+export async function sendFile<T>(path: string, file: Blob): Promise<T> {
+  return (await upload(path, file, () => undefined)) as T
+}
+
+/** For a route that answers with a text. */
+export async function fetchText(path: string): Promise<string> {
+  const response = await fetch(path, { cache: 'no-store' }).catch(() => {
+    throw noAnswer()
+  })
+  if (!response.ok) {
+    await answerOf(response)
+  }
+  return response.text()
 }
 
 /** For routes whose JSON the caller describes with a type. */
@@ -170,6 +194,30 @@ function releaseOf(from: Json): number {
   return labels.reduce<number>((found, one) => Number(/^release=(\d+)-/.exec(String(one))?.[1] ?? found), 0)
 }
 
+/** A machine's devices: "gpu 2/4 free". */
+export function devicesText(machine: Json): string {
+  const kinds = Object.entries(isObject(machine['devices']) ? machine['devices'] : {})
+  return kinds.flatMap(([kind, share]) => (isObject(share) ? `${kind} ${number(share, 'free')}/${number(share, 'total')} free` : [])).join(', ')
+}
+
+function termsOf(from: Json): Terms {
+  const devices = isObject(from['devices']) ? from['devices'] : {}
+  return {
+    endsMs: time(from, 'ends_at'),
+    address: text(from, 'machine_address'),
+    labels: texts(from, 'labels'),
+    where: texts(from, 'where'),
+    notWith: texts(from, 'not_with'),
+    devices: Object.keys(devices).map((kind) => `${kind}=${texts(devices, kind).join(',')}`).join(' '),
+    whole: from['whole_machine'] === true,
+    reserved: from['reserved'] === true,
+    held: from['held'] === true,
+    limitMs: time(from, 'limit_at'),
+    revokedBy: text(from, 'revoked_by'),
+    replacedBy: text(from, 'replaced_by'),
+  }
+}
+
 export function vmOf(from: Json): Vm {
   const millicores = numberOrNull(from, 'reserved_millicores')
   return {
@@ -188,6 +236,7 @@ export function vmOf(from: Json): Vm {
     release: releaseOf(from),
     program: from['want'] === undefined ? null : programOf(from),
     unobserved: from['reason'] === 'host',
+    terms: termsOf(from),
   }
 }
 
@@ -197,13 +246,13 @@ export interface VmPage {
   readonly more: boolean
 }
 
-/** All VMs that are not destroyed, up to `max`. */
-export async function listVms(max: number): Promise<VmPage> {
+/** All VMs that are not destroyed, up to `max`; with `subject`, only that user's. */
+export async function listVms(max: number, subject = ''): Promise<VmPage> {
   const vms: Vm[] = []
   const unreachable = new Set<string>()
   let after = ''
   for (;;) {
-    const answer = await ask('GET', `/v1/vms?limit=500${after === '' ? '' : `&after=${encodeURIComponent(after)}`}`)
+    const answer = await ask('GET', `/v1/vms?limit=500${subject && `&subject=${encodeURIComponent(subject)}`}${after === '' ? '' : `&after=${encodeURIComponent(after)}`}`)
     const page = Array.isArray(answer['vms']) ? answer['vms'] : []
     for (const one of page) {
       if (isObject(one)) {
@@ -242,6 +291,7 @@ function changeOf(from: Json): Change {
     memory: number(from, 'memory_bytes'),
     state: text(from, 'state'),
     by: text(from, 'by'),
+    ...(from['type'] === 'vm_changed' && from['want'] === undefined ? { deed: from['revoked'] === true ? 'revoked' : 'extended' } : {}),
   }
 }
 
@@ -329,23 +379,26 @@ export interface MachineFacts {
   readonly host: Host | null
   readonly labels: readonly string[]
   readonly address: string
+  readonly devices: string
+  readonly cordonedBy: string
+  readonly cordonReason: string
 }
 
 /** Null: the machine is gone. */
 export async function factsOf(index: number): Promise<MachineFacts | null> {
-  const answer = await ask('GET', `/v1/machines?limit=1${index > 0 ? `&after=${index - 1}` : ''}`)
+  const answer = await ask('GET', `/v1/machines?reservations=false&limit=1${index > 0 ? `&after=${index - 1}` : ''}`)
   const machine: unknown = Array.isArray(answer['machines']) ? answer['machines'][0] : null
   if (!isObject(machine) || machine['index'] !== index) {
     return null
   }
-  const labels = Array.isArray(machine['labels']) ? machine['labels'].map(String) : []
-  return { host: hostFrom(machine['host']), labels, address: text(machine, 'address') }
-}
-
-/** The indices of the machines whose name or labels contain the text. */
-export async function searchMachines(search: string, region: string, limit: number): Promise<number[]> {
-  const answer = await ask('GET', `/v1/machines?${new URLSearchParams({ search, limit: String(limit), ...(region === '' ? {} : { region }) })}`)
-  return Array.isArray(answer['machines']) ? answer['machines'].filter(isObject).map((one) => number(one, 'index')) : []
+  return {
+    host: hostFrom(machine['host']),
+    labels: texts(machine, 'labels'),
+    address: text(machine, 'address'),
+    devices: devicesText(machine),
+    cordonedBy: text(machine, 'cordoned_by'),
+    cordonReason: text(machine, 'cordon_reason'),
+  }
 }
 
 function hostFrom(from: unknown): Host | null {
@@ -379,9 +432,19 @@ export interface Spec {
   readonly region: string
   /** Without cores, a useless machine shares the CPU. */
   readonly cores?: number
-  /** Bytes. */
-  readonly memory: number
+  /** Bytes. A whole machine has neither this nor cores. */
+  readonly memory?: number
   readonly useless?: boolean
+  readonly whole_machine?: boolean
+  readonly reserved?: boolean
+  readonly candidates?: readonly string[]
+  readonly count?: number
+  /** These as on the command line. */
+  readonly name?: string
+  readonly where?: string
+  readonly devices?: string
+  readonly labels?: string
+  readonly ttl?: string
 }
 
 /** The same key again never makes a second VM. */
@@ -399,6 +462,12 @@ export async function launchVm(spec: Spec, key: string): Promise<Launched> {
 export async function destroyVm(id: string): Promise<Vm> {
   const answer = await ask('DELETE', `/v1/vms/${encodeURIComponent(id)}`)
   return vmOf(isObject(answer['vm']) ? answer['vm'] : {})
+}
+
+/** `ttl` is the time from now, such as "4h". */
+export async function extendVm(id: string, ttl: string): Promise<Vm> {
+  const answer = await ask('POST', `/v1/vms/${encodeURIComponent(id)}/extend`, { ttl })
+  return vmOf(isObject(answer['vm']) ? answer['vm'] : answer)
 }
 
 export interface Limits {
@@ -432,7 +501,7 @@ export function mintKey(): string {
 export async function findMachine(name: string): Promise<number | null> {
   let after = ''
   for (;;) {
-    const answer = await ask('GET', `/v1/machines?limit=500&q=${encodeURIComponent(name)}${after}`)
+    const answer = await ask('GET', `/v1/machines?reservations=false&limit=500&q=${encodeURIComponent(name)}${after}`)
     const page = Array.isArray(answer['machines']) ? answer['machines'] : []
     for (const one of page) {
       if (isObject(one) && one['name'] === name) {

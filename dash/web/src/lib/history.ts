@@ -68,6 +68,9 @@ export function deedOf(change: Change): Deed {
   if (change.type === 'vm_destroyed') {
     return { tone: 'idle', did: 'destroyed' }
   }
+  if (change.deed !== undefined) {
+    return { tone: change.deed === 'revoked' ? 'idle' : 'ok', did: change.deed }
+  }
   const state = STATES[change.state]
   return state === undefined
     ? (MACHINES[change.type] ?? { tone: 'idle', did: change.type.replaceAll('_', ' ') })

@@ -2,7 +2,7 @@
  * keys - the keyboard of the whole page. Nothing of it acts while somebody types into a field or a
  * dialog is open; keys with Ctrl, Alt or Meta belong to the browser.
  */
-import { PLACES, route } from './route.svelte'
+import { NUMBERED, route } from './route.svelte'
 import { theme } from './theme.svelte'
 
 export interface Shortcut {
@@ -14,8 +14,8 @@ export const SHORTCUTS: readonly { readonly part: string; readonly all: readonly
   {
     part: 'Everywhere',
     all: [
-      { keys: '1 to 9', does: PLACES.slice(0, 9).map((place) => place.title).join(', ') },
-      { keys: 'g then o a d m p s v e h q u', does: 'Go to overview, apps, data, machines, users (p), settings, VMs, members (e), history, queues, useless' },
+      { keys: '1 to 9', does: NUMBERED.map((place) => place.title).join(', ') },
+      { keys: 'g then o a d m r p s v e h q u', does: 'Go to overview, apps, data, machines, reservations, users (p), settings, VMs, members (e), history, queues, useless' },
       { keys: '/', does: 'Search this view' },
       { keys: 'Esc', does: 'Leave the field or close the dialog' },
       { keys: 't', does: 'Switch the theme: automatic, light or dark' },
@@ -39,6 +39,7 @@ const GO: Readonly<Record<string, string>> = {
   p: '/users',
   v: '/vms',
   m: '/machines',
+  r: '/reservations',
   e: '/members',
   h: '/history',
   u: '/useless',
@@ -78,7 +79,7 @@ export function listen(actions: KeyActions): () => void {
     }
     const going = event.timeStamp < goUntil
     goUntil = 0
-    const place = going ? GO[event.key] : PLACES[Number(event.key) - 1]?.path
+    const place = going ? GO[event.key] : NUMBERED[Number(event.key) - 1]?.path
     if (place !== undefined) {
       event.preventDefault()
       route.go(place)

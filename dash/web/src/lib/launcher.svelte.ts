@@ -79,7 +79,7 @@ class Launcher {
     }
   }
 
-  async launch(region: string, useless = false): Promise<void> {
+  async launch(region: string, useless = false, terms: Partial<Spec> = {}): Promise<void> {
     if (this.state === 'loading' || (useless && this.left > 0)) {
       return
     }
@@ -96,7 +96,7 @@ class Launcher {
       ? `Launching a useless machine in ${region}…`
       : `Launching a VM in ${region} with ${this.cores} ${this.cores === 1 ? 'core' : 'cores'} and ${this.memoryGb} GB…`
     try {
-      const launched = await this.#persist({ region, ...size, ...(useless ? { useless } : {}) }, key)
+      const launched = await this.#persist({ region, ...size, ...(useless ? { useless } : {}), ...terms }, key)
       vms.started(launched.vm)
       const url = useless ? await this.#answers(launched) : ''
       this.#ended('launched', launched)

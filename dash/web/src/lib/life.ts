@@ -55,8 +55,8 @@ function stepOf({ timeMs, text }: Said, before: string): Step | null {
 const ASKED: Readonly<Record<string, string>> = { creating: 'restarted the VM', stopping: 'stopped the VM' }
 
 /** What somebody asked for after the launch; null: it happened by itself. */
-function askedOf({ timeMs, state, by }: Change): Step | null {
-  const did = ASKED[state]
+function askedOf({ timeMs, state, by, deed }: Change): Step | null {
+  const did = deed === undefined ? ASKED[state] : `${deed} the VM`
   return by === '' || did === undefined ? null : { timeMs, tone: 'idle', words: `${by} ${did}` }
 }
 
@@ -67,7 +67,7 @@ export function lifeOf(vm: Vm, said: readonly Said[], changes: readonly Change[]
   ]
   const own = changes.filter((change) => change.vm === vm.id)
   const changed = own.filter((change) => change.type === 'vm_changed')
-  const heard = changed.map(({ timeMs, state }) => ({ timeMs, text: state }))
+  const heard = changed.filter((change) => change.deed === undefined).map(({ timeMs, state }) => ({ timeMs, text: state }))
   steps.push(...changed.flatMap((change) => askedOf(change) ?? []))
   const once = new Map((said.length > 0 ? said : heard).map((one) => [`${one.timeMs} ${one.text}`, one]))
   let before = ''

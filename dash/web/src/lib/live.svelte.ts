@@ -35,6 +35,8 @@ class Live {
   readonly absent = $derived(this.members.filter((one) => ['dead', 'left'].includes(one.state)).map((one) => one.name).join())
   /** Newest first. */
   changes = $state.raw<readonly Change[]>([])
+  /** Identifies the latest change of a machine's row or cordon. */
+  machineChange = $state('')
   machines = $state(0)
   /** Counts changes of which machines there are and of what region. */
   layout = $state(0)
@@ -130,9 +132,12 @@ class Live {
       case 'members':
         this.members = fleet.members.slice()
         break
-      case 'changes':
+      case 'changes': {
+        const latest = fleet.changes.find((change) => change.vm === '')
+        this.machineChange = latest === undefined ? this.machineChange : `${latest.slice}:${latest.seq}`
         this.changes = fleet.changes.slice()
         break
+      }
       case 'layout':
         this.machines = fleet.machines
         this.layout++

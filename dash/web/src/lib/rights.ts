@@ -4,6 +4,7 @@
 import type { Who } from '../core/types'
 
 export const SCOPES = {
+  launch: ['launch'],
   run: ['run', 'read'],
   change: ['launch', 'run', 'read', 'destroy'],
   deploy: ['launch', 'run', 'read', 'destroy', 'exec'],
@@ -14,6 +15,11 @@ export const SCOPES = {
 } as const
 
 export type Right = keyof typeof SCOPES
+
+/** Empty: the user may extend an allocation of this owner. */
+export function extendDenial(who: Who | null, owner: string): string {
+  return who !== null && who.subject !== owner && !who.scopes.includes('admin') ? `Only its owner, ${owner}, and admins can extend it.` : denial(who, 'launch')
+}
 
 /** Empty: the user may. */
 export function denial(who: Who | null, right: Right, app?: { readonly owner: string; readonly collaborators: readonly string[] }): string {

@@ -10,6 +10,7 @@ export type View =
   | 'app'
   | 'vms'
   | 'machines'
+  | 'reservations'
   | 'members'
   | 'history'
   | 'useless'
@@ -28,12 +29,13 @@ export interface Place {
   readonly title: string
 }
 
-/** The menu, in the order of the keys 1 to 9: first the user's work, and from `INSIDE` on what carries it. */
+/** The menu: first the user's work, and from `INSIDE` on what carries it. */
 export const PLACES: readonly Place[] = [
   { view: 'overview', path: '/', title: 'Overview' },
   { view: 'apps', path: '/apps', title: 'Apps' },
   { view: 'backups', path: '/backups', title: 'Data and backups' },
   { view: 'machines', path: '/machines', title: 'Machines' },
+  { view: 'reservations', path: '/reservations', title: 'Reservations' },
   { view: 'users', path: '/users', title: 'Users' },
   { view: 'settings', path: '/settings', title: 'Settings' },
   { view: 'vms', path: '/vms', title: 'VMs' },
@@ -43,6 +45,8 @@ export const PLACES: readonly Place[] = [
   { view: 'useless', path: '/useless', title: 'Useless machine' },
 ]
 export const INSIDE: View = 'vms'
+/** The places of the keys 1 to 9. A newer place has none, so that every key keeps its meaning. */
+export const NUMBERED: readonly Place[] = PLACES.filter((place) => place.view !== 'reservations').slice(0, 9)
 
 /** Also those that have no entry in the menu. */
 export const PAGES: readonly Place[] = [

@@ -41,7 +41,7 @@ type HostUse = Pick<Host, 'cores' | 'load'> | null | undefined
 /** For each core. */
 const HIGH_LOAD = 2
 
-/** The node decides the state, as for the command line (proto/model/machine.h). */
+/** The node decides the state, as for the command line (proto/model/machine.h). `host` null: no node runs on it. */
 export function machineLook(machine: Detail, unreachable: boolean, host?: HostUse): Look {
   if (unreachable) {
     return { tone: 'warn', word: 'unreachable' }
@@ -51,6 +51,9 @@ export function machineLook(machine: Detail, unreachable: boolean, host?: HostUs
   }
   if (machine.state === 'full') {
     return { tone: 'ok', word: 'full' }
+  }
+  if (host === null) {
+    return { tone: 'idle', word: 'listed' } // nothing checks such a machine
   }
   return host && host.load > HIGH_LOAD * host.cores ? { tone: 'warn', word: 'high load' } : { tone: 'ok', word: 'up' }
 }

@@ -11,6 +11,7 @@ export const later: Readonly<Partial<Record<View, () => Promise<{ default: Compo
   deploy: () => import('../views/Deploy.svelte'),
   vms: () => import('../views/Vms.svelte'),
   machines: () => import('../views/Machines.svelte'),
+  reservations: () => import('../views/Reservations.svelte'),
   members: () => import('../views/Members.svelte'),
   history: () => import('../views/Events.svelte'),
   useless: () => import('../views/Useless.svelte'),

@@ -6,9 +6,9 @@
 import type { Change, Vm } from '../core/types'
 import { ApiError, listVms, oneVm } from './api'
 
-const LIST_MAX = 5000
+const LIST_MAX = 8000
 /** With what starts meanwhile; the oldest go. */
-const KEPT_MAX = 2 * LIST_MAX
+const KEPT_MAX = 10_000
 const AGAIN_MS = 1000
 /** After a gap: on a cluster so busy that changes are left out, this often. */
 const GAP_MS = 4000
@@ -39,7 +39,14 @@ class Vms {
   /** Whether a view shows the list; the page begins as if one did. Without one nothing is gathered: the next
    * view asks anyway. */
   watched = true
+  /** Whether a view shows the ends of allocations, which the stream does not tell. */
+  #showsTerms = false
+  /** The user, whose own VMs the list has even if it is cut off. */
+  subject = ''
 
+  /** Allocations that have started or changed since their terms were read. */
+  #outdated = new Set<string>()
+  #outdatedTimer = 0
   #byId = new Map<string, Vm>()
   /** The page's last launch: its VM's page comes when the list has been forgotten. */
   #launched: Vm | null = null
@@ -120,12 +127,16 @@ class Vms {
         slice: change.slice,
         createdMs: known?.createdMs || change.timeMs,
         destroyedMs: 0,
-        subject: known?.subject ?? '',
+        subject: known?.subject ?? change.by,
         release: known?.release ?? 0,
         program: known?.program ?? null,
+        ...(known?.terms === undefined ? {} : { terms: known.terms }),
       })
       if (known === undefined && change.state === 'creating') {
         void this.#learn(change.vm)
+      } else if (change.state === 'started' && !known?.program) {
+        this.#outdated.add(change.vm)
+        this.#learnSoon()
       }
       return true
     }
@@ -134,6 +145,29 @@ class Vms {
       return this.#byId.delete(change.vm)
     }
     return false
+  }
+
+  /** Reads a few allocations one by one, and many as a new list, so that a storm of launches causes few requests. */
+  #learnSoon(): void {
+    if (this.#outdated.size > LEARNING_MAX + 1) {
+      this.#outdated.delete(this.#outdated.values().next().value ?? '')
+    }
+    if (this.#showsTerms && this.#outdated.size > 0 && this.#outdatedTimer === 0) {
+      this.#outdatedTimer = window.setTimeout(() => {
+        this.#outdatedTimer = 0
+        if (this.#outdated.size > LEARNING_MAX) {
+          this.refresh(AGAIN_MS)
+        } else {
+          [...this.#outdated].filter((id) => this.#byId.has(id)).forEach((id) => void this.#learn(id))
+        }
+        this.#outdated.clear()
+      }, PUBLISH_MS)
+    }
+  }
+
+  showTerms(wanted: boolean): void {
+    this.#showsTerms = wanted
+    this.#learnSoon()
   }
 
   /** A program is started in it: the stream does not tell of whom, or of which app. */
@@ -165,6 +199,14 @@ class Vms {
   started(vm: Vm): void {
     this.#launched = vm
     if (!this.#gone.has(vm.id)) {
+      this.put(vm)
+      this.#publish()
+    }
+  }
+
+  /** Of the answer to a change. */
+  changed(vm: Vm): void {
+    if (this.#byId.has(vm.id)) {
       this.put(vm)
       this.#publish()
     }
@@ -248,6 +290,9 @@ class Vms {
     const before = new Set(this.#byId.keys())
     try {
       const page = await listVms(LIST_MAX)
+      if (page.more && this.subject !== '') {
+        page.vms.push(...(await listVms(KEPT_MAX - LIST_MAX, this.subject)).vms)
+      }
       if (!this.watched) {
         return
       }

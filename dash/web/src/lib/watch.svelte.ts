@@ -14,18 +14,23 @@ const CALM_MS = 2000
 /** VMs that one question answers: a longer list is asked for only when the stream had a gap. */
 const PAGE = 500
 
-const SHOWN: readonly View[] = ['overview', 'vms', 'vm', 'machine']
+const SHOWN: readonly View[] = ['overview', 'vms', 'vm', 'machine', 'reservations']
+const WITH_TERMS: readonly View[] = ['overview', 'vms', 'machine', 'machines', 'reservations']
 
 /** Call while the shell is made. */
 export function watchVms(): void {
   const wanted = $derived(
-    live.link !== 'connecting' && live.has('read') && (live.machines <= NAMED_MAX || SHOWN.includes(route.view)),
+    live.link !== 'connecting' && live.has('read') && (live.machines <= NAMED_MAX || SHOWN.includes(route.view) || (route.view === 'machines' && route.get('region') !== '')),
   )
   const happened = $derived(live.changes.find((change) => change.vm !== '')?.timeMs ?? 0)
   $effect(() => {
     if (live.link !== 'connecting') {
       vms.watch(wanted)
     }
+  })
+  $effect(() => {
+    vms.subject = live.who?.subject ?? ''
+    vms.showTerms(WITH_TERMS.includes(route.view) && (route.view !== 'overview' || live.machines <= NAMED_MAX))
   })
   // slices that did not answer may do so now
   const unheard = $derived(live.regions.reduce((sum, region) => sum + region.unreachable, 0))

@@ -120,6 +120,10 @@
       <p class="note bad" role="alert">{tokenError}</p>
     {/if}
   </section>
+  <section data-way="file">
+    <h3>As a row of the machines file</h3>
+    <p>A machine that users only reserve needs no Flylight. List it in a CSV file, and upload that with the button <b>Machines file</b>.</p>
+  </section>
   <div class="acts"><button class="button" onclick={() => dialog.close()}>Close</button></div>
 </dialog>
 

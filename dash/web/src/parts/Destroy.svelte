@@ -2,6 +2,8 @@
 <script lang="ts">
   import type { Vm } from '../core/types'
   import { ApiError, destroyVm } from '../lib/api'
+  import { untilText } from '../lib/holding'
+  import { live } from '../lib/live.svelte'
   import { vms } from '../lib/vms.svelte'
 
   interface Props {
@@ -9,14 +11,20 @@
   }
   let { ondestroyed }: Props = $props()
 
+  const titleId = $props.id()
   let dialog: HTMLDialogElement
   let vm = $state.raw<Vm | null>(null)
   let busy = $state(false)
   let error = $state.raw<ApiError | null>(null)
 
+  /** The VM that a drain has launched in place of the destroyed one. */
+  let replacedBy = $state('')
+  const verb = $derived(vm?.terms?.reserved === true ? 'Release' : 'Destroy')
+
   export function ask(of: Vm): void {
     vm = of
     error = null
+    replacedBy = ''
     dialog.showModal()
   }
 
@@ -28,10 +36,18 @@
     busy = true
     error = null
     try {
-      await destroyVm(id)
-      vms.destroyed(id)
+      const now = await destroyVm(id)
+      replacedBy = now.terms?.replacedBy ?? ''
+      if (replacedBy !== '') {
+        return
+      }
       dialog.close()
-      ondestroyed?.(id)
+      if (now.state !== 'destroyed' && now.terms?.revokedBy) {
+        vms.changed(now)
+      } else {
+        vms.destroyed(id)
+        ondestroyed?.(id)
+      }
     } catch (thrown) {
       error = thrown instanceof ApiError ? thrown : new ApiError(0, 'ERROR', String(thrown), '', false, 0)
     } finally {
@@ -40,26 +56,33 @@
   }
 </script>
 
-<dialog bind:this={dialog} aria-labelledby="destroy-title">
+<dialog bind:this={dialog} aria-labelledby={titleId}>
   {#if vm !== null}
-    <h2 id="destroy-title">Destroy <span class="mono">{vm.id}</span>?</h2>
+    <h2 id={titleId}>{verb} <span class="mono">{vm.id}</span>?</h2>
     <p>
-      {vm.name === '' ? 'This VM' : vm.name} runs on {vm.machine} in {vm.region}. Destroying the VM frees its cores and memory and
-      cannot be undone.
+      {vm.name === '' ? 'This VM' : vm.name} belongs to <strong>{vm.subject === live.who?.subject ? 'you' : vm.subject || 'an unknown user'}</strong>, and
+      {vm.program === null ? 'is' : 'runs'} on {vm.machine} in {vm.region}{vm.program === null && vm.terms ? `, ${untilText(vm, live.now)}` : ''}.
+      {vm.terms?.held ? 'The machine becomes free when that command has stopped. This' : 'This frees its cores and memory, and'} cannot be undone.
     </p>
     <div aria-live="assertive">
+      {#if replacedBy !== ''}
+        <p class="note warn">This VM is destroyed, but a drain has replaced it with <a href="/vm/{replacedBy}" onclick={() => dialog.close()}>{replacedBy}</a>.</p>
+      {/if}
       {#if error !== null}
         <p class="note bad">{error.message}{#if error.hint !== ''}<br /><span class="muted">{error.hint}</span>{/if}</p>
       {/if}
     </div>
     <div class="buttons">
       <button class="button" onclick={() => dialog.close()}>Cancel</button>
-      <button class="button danger solid" disabled={busy} onclick={() => void yes()}>{busy ? 'Destroying…' : 'Destroy'}</button>
+      <button class="button danger solid" disabled={busy} onclick={() => void yes()}>{busy ? (verb === 'Release' ? 'Releasing…' : 'Destroying…') : verb}</button>
     </div>
   {/if}
 </dialog>
 
 <style>
+  dialog {
+    overflow-wrap: anywhere;
+  }
   p {
     margin-top: 0.7rem;
   }

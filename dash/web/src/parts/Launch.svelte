@@ -8,6 +8,7 @@
   import { live } from '../lib/live.svelte'
   import { near } from '../lib/near.svelte'
   import { fullWord } from '../lib/status'
+  import TermsFields, { filled, type Typed } from './TermsFields.svelte'
 
   let dialog: HTMLDialogElement
   /** What is in the dialog follows every region, so it is there only while somebody looks. */
@@ -15,6 +16,7 @@
   let place = $state('')
   let cores = $state<number | null>(launcher.cores)
   let memory = $state<number | null>(launcher.memoryGb)
+  let typed = $state<Typed>({ name: '', where: '', devices: '', labels: '', ttl: '' })
 
   const mayLaunch = $derived(live.has('launch') || live.who === null)
   const sound = $derived(
@@ -33,7 +35,9 @@
     event.preventDefault()
     if (target !== undefined && sound) {
       launcher.setSize(cores ?? 1, memory ?? 1)
-      void launcher.launch(target)
+      // The nearest region with capacity may lack a machine that meets the conditions.
+      const anywhere = place === '' && (typed.where.trim() !== '' || typed.devices.trim() !== '')
+      void launcher.launch(target, false, { ...filled(typed), ...(anywhere ? { region: `${target},any` } : {}) })
     }
   }
 </script>
@@ -62,6 +66,10 @@
         </label>
         <label>Cores<input class="field numbers" type="number" min="1" max="1024" step="1" required bind:value={cores} /></label>
         <label>Memory (GB)<input class="field numbers" type="number" min="1" max="64000" step="1" required bind:value={memory} /></label>
+        <details class="all fold">
+          <summary>End, conditions, devices, name and labels</summary>
+          <TermsFields bind:typed />
+        </details>
         <div class="all" aria-live="polite">
           {#if !sound}
             <p class="bad">Enter whole numbers: 1 to 1,024 cores and 1 to 64,000 GB.</p>

@@ -1,7 +1,9 @@
 <!-- Shelf - a machine as a card: its name, address and labels, its real use, how much of it is allocated, and what runs on it. -->
 <script lang="ts">
+  import type { Snippet } from 'svelte'
   import type { Detail, Vm } from '../core/types'
   import { bytes, count, plural } from '../lib/format'
+  import { byEnd, cordonText, isAllocation, shareText, untilText } from '../lib/holding'
   import { watchHost } from '../lib/host.svelte'
   import { live } from '../lib/live.svelte'
   import { takenOf } from '../lib/look.svelte'
@@ -20,23 +22,27 @@
     alone?: boolean
     /** Identifies its latest launch since the page was opened. */
     launch?: string | undefined
+    /** Its buttons. */
+    acts?: Snippet<[machine: Detail, listed: boolean, vms: readonly Vm[]]> | undefined
   }
-  let { machine, unreachable, vms, large = false, alone = false, launch }: Props = $props()
+  let { machine, unreachable, vms, large = false, alone = false, launch, acts }: Props = $props()
 
   const SHOWN = 24
+  const HOLDERS_SHOWN = 4
   /** A machine with VMs is never drawn as empty. */
   const LEAST = 0.02
   const HIGH = 0.9
-  const watched = watchHost(() => machine.index)
+  const watched = watchHost(() => machine.index, () => machine.name)
   const host = $derived(unreachable ? null : watched.value)
-  const look = $derived(machineLook(machine, unreachable, host))
   const taken = $derived(takenOf([machine]) / 100)
   /** A host has the name of its node, with its slice if that name was taken. */
   const nodeAddress = $derived(live.members.find((one) => one.runs && [one.name, `${one.name}-${machine.slice}`].includes(machine.name))?.address.replace(/^\w+:\/\/|:\d+$/g, ''))
   /** Nothing measures a machine that is only a row of a file. */
   const listed = $derived(nodeAddress === undefined && !watched.value)
+  const look = $derived(machineLook(machine, unreachable, listed ? watched.facts?.host : (host ?? undefined)))
   const address = $derived(nodeAddress ?? watched.facts?.address)
   const labels = $derived(watched.facts?.labels ?? [])
+  const holders = $derived(listed ? vms.filter(isAllocation).sort(byEnd) : [])
   /** After a takeover, the former leader still claims the slice with a lower epoch. */
   const peer = $derived(
     live.members
@@ -61,9 +67,18 @@
       <span class="tag small" class:is-full={look.word === 'full'}>{#if look.word !== 'full'}<Shape tone={look.tone} />{/if}{look.word}</span>
     </header>
   {/if}
-  <p class="muted small place" title={host?.model}>{[address, live.regions[machine.region]?.code, listed ? peer && `peer ${peer}` : host?.arch].filter((one) => one).join(' · ')}</p>
+  <p class="muted small place" title={host?.model}>{[address, live.regions[machine.region]?.code, listed ? peer && (peer.startsWith('peer') ? peer : `peer ${peer}`) : host?.arch].filter((one) => one).join(' · ')}</p>
   {#if labels.length > 0}
     <p class="labels small" data-labels>{#each labels as label (label)}<code>{label}</code>{/each}</p>
+  {/if}
+  {#if machine.cordoned && watched.facts}<p class="says small" data-cordon-note>{cordonText(watched.facts)}</p>{/if}
+  {#if holders.length > 0}
+    <div class="says" data-holders>
+      {#each holders.slice(0, HOLDERS_SHOWN) as vm (vm.id)}
+        <p><strong>{vm.subject}</strong> {untilText(vm, live.now)} <span class="muted small">{shareText(vm.terms)}</span></p>
+      {/each}
+      {#if holders.length > HOLDERS_SHOWN}<p class="muted small">and {count(holders.length - HOLDERS_SHOWN)} more</p>{/if}
+    </div>
   {/if}
   <dl class="small" class:listed>
     {#if listed}
@@ -78,7 +93,7 @@
   {#if !listed}
     <div class="board allocated" aria-hidden="true"><i style:--part={vms.length > 0 ? Math.max(taken, LEAST) : taken}></i></div>
   {/if}
-  <p class="numbers muted small" data-free={machine.coresFree}>{unreachable ? 'Unallocated when last heard' : 'Unallocated'}: {machine.coresFree} of {plural(machine.cores, 'core')}, {bytes(machine.memoryFree)}</p>
+  <p class="numbers muted small" data-free={machine.coresFree}>{unreachable ? 'Unallocated when last heard' : 'Unallocated'}: {machine.coresFree} of {plural(machine.cores, 'core')}, {bytes(machine.memoryFree)}{watched.facts?.devices ? `; ${watched.facts.devices}` : ''}</p>
   {#if !alone}
     <ul aria-label="VMs on {machine.name}">
       {#each vms.slice(0, SHOWN) as vm (vm.id)}
@@ -89,6 +104,7 @@
       {#if vms.length > SHOWN}<li class="muted small">and {count(vms.length - SHOWN)} more</li>{/if}
     </ul>
   {/if}
+  {#if watched.facts !== undefined}{@render acts?.(machine, listed, vms)}{/if}
 </article>
 
 <style>
@@ -107,6 +123,13 @@
   .place,
   .labels {
     overflow-wrap: anywhere;
+  }
+  .says {
+    margin-top: var(--s2);
+    overflow-wrap: anywhere;
+  }
+  strong {
+    font-weight: 600;
   }
   .labels {
     display: flex;

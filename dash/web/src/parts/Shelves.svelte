@@ -3,7 +3,7 @@
   their machine does, by region.
 -->
 <script lang="ts">
-  import { untrack } from 'svelte'
+  import { untrack, type Snippet } from 'svelte'
   import type { Change, Detail, Region, Vm } from '../core/types'
   import { isUnreachable } from '../core/words'
   import { fleet, live } from '../lib/live.svelte'
@@ -18,8 +18,9 @@
     machines: readonly Detail[]
     /** On a page of their own: with names in the cells. */
     large?: boolean
+    acts?: Snippet<[machine: Detail, listed: boolean, vms: readonly Vm[]]>
   }
-  let { machines, large = false }: Props = $props()
+  let { machines, large = false, acts }: Props = $props()
 
   const on = $derived.by(() => {
     const found = new Map<string, Vm[]>()
@@ -106,7 +107,7 @@
 {#if machines.length <= SHELVES_MAX}
   <div class="shelves">
     {#each machines as machine (machine.index)}
-      <Shelf {machine} {large} unreachable={unreachable(machine, live.regions)} vms={on.get(machine.name) ?? []} launch={launches.get(machine.name)} />
+      <Shelf {machine} {large} {acts} unreachable={unreachable(machine, live.regions)} vms={on.get(machine.name) ?? []} launch={launches.get(machine.name)} />
     {/each}
   </div>
   <p class="key"><span><i class="taken"></i>allocated</span><span><i class="full"></i>no free core or memory</span><span><i></i>free</span></p>

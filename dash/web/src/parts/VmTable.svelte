@@ -2,6 +2,7 @@
 <script lang="ts">
   import type { Vm } from '../core/types'
   import { age, bytes } from '../lib/format'
+  import { clock, endOf } from '../lib/holding'
   import { live } from '../lib/live.svelte'
   import { cpuText, vmLook, vmReason, whyText } from '../lib/status'
   import { vmTrouble } from '../lib/trouble'
@@ -21,15 +22,18 @@
   let { vms, none, together = false, full = false, ondestroy }: Props = $props()
 
   const mayDestroy = $derived(live.has('destroy'))
-  const columns = $derived(4 + (together ? 0 : 1) + (ondestroy === undefined ? 0 : 1))
+  const columns = $derived(5 + (full || together ? 1 : 0) + (together ? 0 : 1) + (ondestroy === undefined ? 0 : 1))
 </script>
 
+<div class="frame">
 <table class="rows">
   <thead>
     <tr>
       <th scope="col">Name</th><th scope="col" class="wide state">State</th>
       {#if !together}<th scope="col" class="wide on">Machine</th>{/if}
-      <th scope="col" class="wide right size">Size</th><th scope="col" class="wide right age">Age</th>
+      <th scope="col" class="wide owner">Owner</th>
+      {#if full || together}<th scope="col" class="wide ends">Ends</th>{/if}
+      <th scope="col" class="wide roomy right size">Size</th><th scope="col" class="wide roomy right age">Age</th>
       {#if ondestroy !== undefined}<th scope="col" class="wide end"><span class="hidden-text">Destroy</span></th>{/if}
     </tr>
   </thead>
@@ -39,6 +43,8 @@
       {@const tone = unwell?.tone ?? vmLook(vm.state, vmReason(vm)).tone}
       {@const word = unwell?.word ?? vmLook(vm.state, vmReason(vm)).word}
       {@const why = full && unwell !== null ? whyText(vm) : ''}
+      {@const endMs = endOf(vm) ?? Infinity}
+      {@const end = endMs !== Infinity ? clock(endMs, live.now) : vm.terms?.held ? 'held' : ''}
       <tr data-vm={vm.id}>
         <td>
           <span class="who">
@@ -48,12 +54,15 @@
             <span class="tag" class:loud={unwell !== null}><Shape {tone} />{word}</span>
             {#if !together}<span class="cut">{vm.machine}</span>{/if}<span class="numbers">{bytes(vm.memory)}, {age(live.now - vm.createdMs)}</span>
           </span>
+          <span class="below muted small"><span class="cut">{vm.subject}{endMs === Infinity ? '' : `, until ${end}`}</span></span>
           {#if why !== ''}<span class="muted small cut" title={why}>{why}</span>{/if}
         </td>
         <td class="wide"><span class="tag" class:loud={unwell !== null}><Shape {tone} />{word}</span></td>
         {#if !together}<td class="wide"><a class="plain cut" href="/machine/{vm.machine}" title={vm.machine}>{vm.machine}</a></td>{/if}
-        <td class="wide right numbers muted">{cpuText(vm)}, {bytes(vm.memory)}</td>
-        <td class="wide right numbers muted">{age(live.now - vm.createdMs)}</td>
+        <td class="wide"><span class="cut" title={vm.subject}>{vm.subject}</span></td>
+        {#if full || together}<td class="wide numbers muted">{end}</td>{/if}
+        <td class="wide roomy right numbers muted">{cpuText(vm)}, {bytes(vm.memory)}</td>
+        <td class="wide roomy right numbers muted">{age(live.now - vm.createdMs)}</td>
         {#if ondestroy !== undefined}
           <td class="wide right">
             <button
@@ -71,6 +80,7 @@
     {/each}
   </tbody>
 </table>
+</div>
 
 <style>
   table {
@@ -81,6 +91,23 @@
   }
   .on {
     width: 130px;
+  }
+  .owner,
+  .ends {
+    width: 104px;
+  }
+  .frame {
+    container-type: inline-size;
+  }
+  @container (max-width: 640px) {
+    .roomy {
+      display: none;
+    }
+  }
+  @container (max-width: 960px) {
+    table:has(.end) .roomy {
+      display: none;
+    }
   }
   .size {
     width: 164px;

@@ -20,8 +20,10 @@
     region?: string
     /** Within another view: it does not take the wheel, and has no tools. */
     plain?: boolean
+    /** Not empty: the table is open, and has the machines that match. */
+    search?: string
   }
-  const { region = '', plain = false }: Props = $props()
+  const { region = '', plain = false, search = '' }: Props = $props()
 
   const SUMMARY_MS = 500
   const SPEAK_MS = 1000
@@ -40,7 +42,7 @@
   let shownCell = $state(0)
   let focused = $state(false)
   let zoomed = $state(false)
-  let table = $state(false)
+  let table = $derived(search !== '')
   let levels = $state.raw<readonly string[]>([])
   let cordonedColour = $state('')
   let spoken = $state('')
@@ -433,7 +435,7 @@
     {/if}
   </div>
   {#if table}
-    <div class="side">{#await import('./Table.svelte') then { default: Table }}<Table {fleet} {only} {selected} onselect={(index) => {
+    <div class="side">{#await import('./Table.svelte') then { default: Table }}<Table {fleet} {only} query={search} {selected} onselect={(index) => {
       selected = index
       if (index !== null) {
         cursor = index
@@ -558,7 +560,7 @@
   }
   .side {
     display: flex;
-    flex: 0 1 33rem;
+    flex: 0 1 max(35rem, 64%);
     min-width: 0;
   }
   .foot {

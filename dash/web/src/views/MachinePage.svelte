@@ -11,6 +11,8 @@
   import { machineLook } from '../lib/status'
   import { vms } from '../lib/vms.svelte'
   import Host from '../parts/Host.svelte'
+  import MachineActs from '../parts/MachineActs.svelte'
+  import Reserve from '../parts/Reserve.svelte'
   import Shape from '../parts/Shape.svelte'
   import Shelf from '../parts/Shelf.svelte'
   import VmTable from '../parts/VmTable.svelte'
@@ -18,6 +20,7 @@
   // the shell makes the page anew for another name
   const name = untrack(() => route.id)
 
+  let reserve: Reserve
   let index = $state<number | null>(null)
   let error = $state('')
   const looked = lookAt('machine', () => (index === null ? [] : [index]))
@@ -50,21 +53,23 @@
   {#if region !== undefined}<a href="/machines?region={region.code}">{region.city || region.code}</a> /{/if}
 </nav>
 <div class="head">
-  <h1>{name}</h1>
+  <h1 tabindex="-1">{name}</h1>
   {#if machine !== undefined}
-    {@const look = machineLook(machine, late, host.value)}
+    {@const look = machineLook(machine, late, host.facts?.host)}
     <span class="tag"><Shape tone={look.tone} />{look.word}</span>
   {/if}
 </div>
 
 {#if machine !== undefined}
   <div class="split">
-    <Shelf {machine} unreachable={late} vms={on} large alone />
+    <Shelf {machine} unreachable={late} vms={on} large alone>
+      {#snippet acts(shown, listed, there)}<MachineActs machine={shown} {listed} vms={there} onreserve={() => reserve.open(name)} />{/snippet}
+    </Shelf>
     <dl class="facts">
       <div><dt>Cores</dt><dd class="numbers">{count(machine.coresFree)} of {count(machine.cores)} free</dd></div>
       <div><dt>Memory</dt><dd class="numbers">{bytes(machine.memoryFree)} of {bytes(machine.memory)} free</dd></div>
       <div>
-        <dt>Owner</dt>
+        <dt>Served by</dt>
         <dd>{#if owner !== undefined}<a href="/members?q={owner.name}">{owner.name}</a>{:else}slice <span class="mono">{machine.slice}</span>{/if}</dd>
       </div>
     </dl>
@@ -83,6 +88,7 @@
 <p class="same">
   Command line: <code>flyrpc machines{region === undefined ? '' : ` --region ${region.code}`}</code>
 </p>
+<Reserve bind:this={reserve} />
 
 <style>
   .split {

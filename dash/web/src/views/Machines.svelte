@@ -5,19 +5,26 @@
 <script lang="ts">
   import { untrack } from 'svelte'
   import { exceptText } from '../core/words'
-  import { searchMachines } from '../lib/api'
-  import { bytes, count, word } from '../lib/format'
+  import { reasonOf } from '../lib/api'
+  import { bytes, count, plural, word } from '../lib/format'
   import { live } from '../lib/live.svelte'
   import { lookAtRegion, NAMED_MAX } from '../lib/look.svelte'
+  import { searchMachines } from '../lib/machines'
   import { poll } from '../lib/poll'
   import { route } from '../lib/route.svelte'
   import { trouble } from '../lib/unwell.svelte'
   import AddMachine from '../parts/AddMachine.svelte'
+  import MachineActs from '../parts/MachineActs.svelte'
+  import MachinesFile from '../parts/MachinesFile.svelte'
   import Needs from '../parts/Needs.svelte'
+  import OwnReservations from '../parts/OwnReservations.svelte'
+  import Reserve from '../parts/Reserve.svelte'
   import Shelves from '../parts/Shelves.svelte'
   import Fleet from './Fleet.svelte'
 
   const SEARCH_EVERY_MS = 10_000
+
+  let reserve: Reserve
 
   const code = $derived(route.get('region').toUpperCase())
   const region = $derived(live.region(code))
@@ -39,37 +46,39 @@
   })
 
   const machines = lookAtRegion('machines', () => (code === '' ? undefined : region?.index))
-  const q = $derived(route.get('q').trim().toLowerCase())
-  /** Only the server knows the labels. `indices` is null if it did not answer. */
-  let found = $state.raw<{ q: string; indices: readonly number[] | null }>({ q: '', indices: [] })
+  /** Too many for names. */
+  const dots = $derived(sums.machines > NAMED_MAX)
+  const q = $derived(route.get('q').trim())
+  /** Only the server knows the labels. */
+  let found = $state.raw<{ q: string; indices: readonly number[]; error: string }>({ q: '', indices: [], error: '' })
   $effect(() => {
     const [text, within] = [q, code]
     const search = async (): Promise<number> => {
-      const indices = await searchMachines(text, within, NAMED_MAX).catch(() => null)
+      const answer = await searchMachines(text, within, NAMED_MAX).then(
+        ({ rows }) => ({ indices: rows.map((row) => row.index), error: '' }),
+        (thrown: unknown) => ({ indices: [], error: reasonOf(thrown) }),
+      )
       if (text === q && within === code) {
-        found = { q: text, indices }
+        found = { q: text, ...answer }
       }
       return SEARCH_EVERY_MS
     }
-    return text === '' ? undefined : untrack(() => poll(search))
+    return text === '' || dots ? undefined : untrack(() => poll(search))
   })
-  const shown = $derived(machines.all.filter((one) => (one.name.includes(q) || found.indices?.includes(one.index)) && (code === '' || one.region === region?.index)))
-  /** Too many for names. */
-  const dots = $derived(sums.machines > NAMED_MAX)
+  const shown = $derived(machines.all.filter((one) => (one.name.includes(q.toLowerCase()) || found.indices.includes(one.index)) && (code === '' || one.region === region?.index)))
   const ready = $derived(live.link !== 'connecting' && (dots || machines.all.length > 0 || sums.machines === 0))
   const unwell = $derived(trouble.all.filter((one) => one.view === 'machines' || one.view === 'members'))
 </script>
 
 <div class="head">
-  <h1>Machines</h1>
+  <h1 tabindex="-1">Machines</h1>
   <p class="muted numbers">
     {#if sums.machines > 0}
-      {count(sums.machines - sums.unreachable)}{sums.unreachable > 0 ? ` of ${count(sums.machines)}` : ''}
-      {sums.machines === 1 ? 'is' : 'are'} up{exceptText(sums)}
+      {plural(sums.machines, 'machine')}{exceptText(sums)}
     {/if}
   </p>
   <div class="tools">
-    {#if live.link !== 'connecting' && !dots}
+    {#if live.link !== 'connecting'}
       <input
         class="field"
         type="search"
@@ -92,27 +101,31 @@
         {#each places as one (one.index)}<option value={one.code}>{one.city || one.code} ({one.code})</option>{/each}
       </select>
     {/if}
+    <MachinesFile />
     <AddMachine />
   </div>
 </div>
 <Needs all={unwell} />
+<OwnReservations />
 
 <div class="room">
   {#if code !== '' && region === undefined && live.regions.length > 0}
     <p>There is no region {code}. <a href="/machines">All machines</a></p>
   {:else if dots}
-    <Fleet region={code} />
+    <Fleet region={code} search={q} />
   {:else if shown.length > 0}
-    <Shelves machines={shown} large />
+    <Shelves machines={shown} large>
+      {#snippet acts(machine, listed, vms)}<MachineActs {machine} {listed} {vms} onreserve={(name) => reserve.open(name)} />{/snippet}
+    </Shelves>
   {:else if sums.machines === 0 && live.link !== 'connecting'}
     <p class="muted">
-      No machines yet{region === undefined ? '' : ` in ${region.city || code}`}. Add a machine, or make an existing node a host with <code>"host": true</code>
+      No machines yet{region === undefined ? '' : ` in ${region.city || code}`}. Upload a machines file, add a machine, or make an existing node a host with <code>"host": true</code>
       in <code>/etc/flylight/flynode.json</code>.
     </p>
-  {:else if q !== '' && found.indices === null}
-    <p class="muted">No name matches “{route.get('q')}”, and the search of labels has failed.</p>
+  {:else if q !== '' && found.error !== ''}
+    <p class="muted">The search for “{route.get('q')}” has failed: {found.error}</p>
   {:else if q !== '' && found.q === q}
-    <p class="muted">No machine matches “{route.get('q')}”. The search matches any part of a name or a label.</p>
+    <p class="muted">No machine matches “{route.get('q')}”. {q.includes('=') ? 'A search with “=” has conditions, as --where has.' : 'The search matches any part of a name or a label.'}</p>
   {/if}
 </div>
 {#if ready}
@@ -123,6 +136,7 @@
   {/if}
   <p class="same">Command line: <code>flyrpc machines{region === undefined ? '' : ` --region ${word(region.code)}`}</code></p>
 {/if}
+<Reserve bind:this={reserve} />
 
 <style>
   .room {
@@ -135,6 +149,9 @@
     width: 13rem; /* whatever the names: nothing moves when they come */
   }
   @media (max-width: 760px) {
+    .head .tools input[type='search'] {
+      flex-basis: 100%;
+    }
     select {
       order: 1;
       flex-basis: 100%;

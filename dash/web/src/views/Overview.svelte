@@ -104,7 +104,7 @@
       {/if}
       {#if live.machines > 0}
         <b>{sums.unreachable > 0 ? `${count(live.machines - sums.unreachable)} of ` : ''}{plural(live.machines, 'machine')}</b>
-        {live.machines === 1 ? 'is' : 'are'} up, {sums.left}.
+        {live.machines === 1 ? 'is' : 'are'} {sums.unreachable > 0 ? 'served' : 'in the cluster'}, {sums.left}.
       {/if}
     </p>
   </div>

@@ -17,16 +17,23 @@
   } from '../core/pick'
   import { CELL_LEVEL, type Detail, type Fleet } from '../core/types'
   import { bytesText, isCordoned, isUnreachable, takenPercent } from '../core/words'
+  import { reasonOf } from '../lib/api'
+  import { LabelCache } from '../lib/label-cache'
+  import { live } from '../lib/live.svelte'
+  import { takenOf } from '../lib/look.svelte'
+  import { searchMachines } from '../lib/machines'
   import Bar from '../parts/Bar.svelte'
 
   interface Props {
     fleet: Fleet
     /** Index of the region that is shown alone; null: all. */
     only: number | null
+    /** A part of a name or a label, or conditions. Empty: all machines. */
+    query: string
     selected: number | null
     onselect: (index: number | null) => void
   }
-  const { fleet, only, selected, onselect }: Props = $props()
+  const { fleet, only, query, selected, onselect }: Props = $props()
 
   const ROW_PX = 30
   const OVERSCAN = 4
@@ -34,7 +41,7 @@
   const NUMBERS_MS = 100
   const MEMBERSHIP_MS = 1000
   const SEARCH_MS = 200
-  const SEARCH_MAX = 500
+  const SEARCH_MAX = 10_000
   const HIGH_LEVEL = 26 // about 85 % taken
 
   interface Row {
@@ -44,13 +51,14 @@
     readonly detail: Detail | null
     /** What it is instead of how much is taken: "stale", "unreachable", "cordoned"; "": neither. */
     readonly word: string
+    /** Null: they are not loaded yet. */
+    readonly labels: string | null
   }
 
   let sort = $state<SortKey>('index')
   let down = $state(false)
   let taken = $state<'any' | 'free' | 'high' | 'full'>('any')
   let cordoned = $state(false)
-  let query = $state('')
   let among = $state.raw<readonly number[] | null>(null)
   let searchNote = $state('')
   let picked = $state.raw<Uint32Array>(new Uint32Array(0))
@@ -116,6 +124,14 @@
     return isUnreachable(fleet, index) ? 'unreachable' : isCordoned(cell) ? 'cordoned' : ''
   }
 
+  let closed = false
+  const labelCache = new LabelCache(() => closed || refresh())
+  $effect(() => {
+    void live.machineChange
+    labelCache.expire()
+    untrack(refresh)
+  })
+
   let looked = ''
   function refresh(): void {
     const next: (Row | null)[] = []
@@ -132,13 +148,15 @@
       const region = fleet.regionOf[index] ?? 255
       const detail = fleet.details.get(index) ?? null
       const word = wordOf(index, cell)
+      const labels = labelCache.get(index)
       const same =
         before?.index === index &&
         before.cell === cell &&
         before.region === region &&
         before.detail === detail &&
-        before.word === word
-      next.push(same ? before : { index, cell, region, detail, word })
+        before.word === word &&
+        before.labels === labels
+      next.push(same ? before : { index, cell, region, detail, word, labels })
     }
     rows = next
     const key = look.join()
@@ -168,9 +186,9 @@
     const sized = new ResizeObserver(() => (windowPx = Math.max(ROW_PX, scroller.clientHeight - ROW_PX)))
     sized.observe(scroller)
     return () => {
+      closed = true
       clearTimeout(due)
       clearTimeout(membership)
-      clearTimeout(searching)
       sized.disconnect()
       for (const stop of stops) {
         stop()
@@ -181,63 +199,26 @@
 
   /* --- search: the dash knows the names and labels --- */
 
-  let searching: ReturnType<typeof setTimeout> | undefined
   let searches = 0
-  function onquery(): void {
-    clearTimeout(searching)
-    const q = query.trim()
+  $effect(() => {
+    const [text, code] = [query, only === null ? '' : (fleet.regions[only]?.code ?? '')]
     const life = ++searches
-    if (q === '') {
+    if (text === '') {
       among = null
       searchNote = ''
-      return
+      return undefined
     }
-    searching = setTimeout(() => void search(q, life), SEARCH_MS)
-  }
-
-  async function search(q: string, life: number): Promise<void> {
-    const parameters = new URLSearchParams({ search: q, limit: String(SEARCH_MAX) })
-    const code = only === null ? undefined : fleet.regions[only]?.code
-    if (code !== undefined) {
-      parameters.set('region', code)
-    }
-    try {
-      const answer = await fetch(`/v1/machines?${parameters}`, { cache: 'no-store' })
-      const body: unknown = await answer.json()
-      if (life !== searches) {
-        return
-      }
-      if (!answer.ok) {
-        searchNote = 'The search request failed.'
-        return
-      }
-      const found = indicesOf(body)
-      among = found.indices
-      searchNote = found.more ? `the first ${found.indices.length} matches` : ''
-    } catch {
-      if (life === searches) {
-        searchNote = 'The search request failed.'
-      }
-    }
-  }
-
-  function indicesOf(body: unknown): { indices: number[]; more: boolean } {
-    const bag = (body ?? {}) as { machines?: unknown; next?: unknown }
-    const machines: readonly unknown[] = Array.isArray(bag.machines) ? bag.machines : []
-    const indices = machines
-      .map((m) => (m as { index?: unknown } | null)?.index)
-      .filter((i): i is number => typeof i === 'number')
-    return { indices, more: typeof bag.next === 'string' && bag.next !== '' }
-  }
-
-  // A search within one region is asked for again when the region is another.
-  let searchedIn: number | null = untrack(() => only)
-  $effect(() => {
-    if (only !== searchedIn) {
-      searchedIn = only
-      untrack(onquery)
-    }
+    const timer = setTimeout(() => void search(text, code, life), SEARCH_MS)
+    return () => clearTimeout(timer)
   })
+
+  async function search(text: string, code: string, life: number): Promise<void> {
+    const found = await searchMachines(text, code, SEARCH_MAX).catch(reasonOf)
+    if (life === searches) {
+      among = typeof found === 'string' ? [] : found.rows.map((row) => row.index)
+      searchNote = typeof found === 'string' ? `(the search has failed: ${found})` : found.more ? `(the first ${numbers(SEARCH_MAX)} matches)` : ''
+    }
+  }
 
   /* --- rows and keys --- */
 
@@ -307,16 +288,6 @@
 
 <section class="table" aria-label="Machines as a table">
   <div class="tools">
-    <input
-      type="search"
-      data-filter
-      placeholder="Filter by name or label"
-      aria-label="Filter by name or label"
-      bind:value={query}
-      oninput={onquery}
-      autocomplete="off"
-      spellcheck="false"
-    />
     <select bind:value={taken} aria-label="Filter by allocation">
       <option value="any">any allocation</option>
       <option value="free">unused</option>
@@ -332,7 +303,7 @@
     role="grid"
     aria-label="Machines"
     aria-rowcount={total + 1}
-    aria-colcount="5"
+    aria-colcount="6"
     aria-activedescendant={slotOfCursor === null ? undefined : `${id}-${slotOfCursor}`}
     tabindex="0"
     bind:this={scroller}
@@ -354,6 +325,7 @@
           >Allocated{sort === 'level' ? (down ? ' ↓' : ' ↑') : ''}</button
         >
       </span>
+      <span role="columnheader">Labels</span>
       <span role="columnheader">Cores free</span>
       <span role="columnheader">Memory free</span>
     </div>
@@ -379,16 +351,18 @@
             }}
           >
             {#if row !== null && row !== undefined}
+              {@const percent = row.detail === null ? takenPercent(row.cell) : takenOf([row.detail])}
               <span role="gridcell" class="name">{row.detail?.name ?? `machine ${row.index}`}</span>
               <span role="gridcell">{fleet.regions[row.region]?.code ?? ''}</span>
               <span role="gridcell" class="use">
                 {#if row.word === ''}
-                  <span class="bar"><Bar total={100} free={100 - takenPercent(row.cell)} /></span>
-                  <span class="n part">{padded(takenPercent(row.cell), 3)} %</span>
+                  <span class="bar"><Bar total={100} free={100 - percent} /></span>
+                  <span class="n part">{padded(percent, 3)} %</span>
                 {:else}
                   <span class:late={row.word !== 'cordoned'}>{row.word}</span>
                 {/if}
               </span>
+              <span role="gridcell" class="labels" title={row.labels}>{row.labels ?? '…'}</span>
               <span role="gridcell" class="n"
                 >{row.detail === null
                   ? '…'
@@ -424,11 +398,6 @@
     margin-bottom: 0.5rem;
     font-size: 0.9rem;
   }
-  .tools input[type='search'] {
-    flex: 1 1 9rem;
-    min-width: 8rem;
-  }
-  .tools input[type='search'],
   .tools select,
   .tools button {
     min-height: 2.2rem;
@@ -462,7 +431,7 @@
   }
   .row {
     display: grid;
-    grid-template-columns: minmax(6rem, 1.5fr) 3.6rem minmax(7rem, 1.2fr) minmax(4.8rem, 0.9fr) minmax(7rem, 1.2fr);
+    grid-template-columns: minmax(5rem, 1.5fr) 3.4rem minmax(5.5rem, 0.8fr) minmax(4.5rem, 1.8fr) 5.2rem 6.8rem;
     gap: 0.6rem;
     align-items: center;
     height: 30px;
@@ -523,7 +492,8 @@
   .late {
     color: var(--warn);
   }
-  .name {
+  .name,
+  .labels {
     overflow: hidden;
     text-overflow: ellipsis;
   }
@@ -550,9 +520,10 @@
   }
   @media (max-width: 520px) {
     .row {
-      grid-template-columns: minmax(5rem, 1.3fr) 3.2rem minmax(6rem, 1fr);
+      grid-template-columns: minmax(5rem, 1fr) minmax(5.5rem, 0.8fr) minmax(5rem, 1.2fr);
     }
-    .row > :nth-child(n + 4) {
+    .row > :nth-child(2),
+    .row > :nth-child(n + 5) {
       display: none;
     }
   }

@@ -10,17 +10,21 @@
   import { launcher } from '../lib/launcher.svelte'
   import { lifeOf, saidOf, type Said } from '../lib/life'
   import { live } from '../lib/live.svelte'
+  import { extendDenial } from '../lib/rights'
   import { route } from '../lib/route.svelte'
   import { cpuText, vmLook, vmReason, whyText } from '../lib/status'
   import { vmTrouble } from '../lib/trouble'
   import { vms } from '../lib/vms.svelte'
+  import Act from '../parts/Act.svelte'
   import Controls from '../parts/Controls.svelte'
   import Destroy from '../parts/Destroy.svelte'
+  import Extend from '../parts/Extend.svelte'
   import Life from '../parts/Life.svelte'
   import Log from '../parts/Log.svelte'
   import Question from '../parts/Question.svelte'
   import Shape from '../parts/Shape.svelte'
   import Usage from '../parts/Usage.svelte'
+  import VmFacts from '../parts/VmFacts.svelte'
 
   const SAID_MAX = 1000
 
@@ -28,6 +32,7 @@
   const id = untrack(() => route.id)
 
   let destroy: Destroy
+  let extend: Extend
   let heading: HTMLElement
   let vm = $state.raw<Vm | null>(untrack(() => vms.get(id) ?? null))
   let error = $state.raw<ApiError | null>(null)
@@ -135,17 +140,20 @@
         {cpuText(vm)} and {bytes(vm.memory)} on <a href="/machine/{vm.machine}">{vm.machine}</a>, {live.region(vm.region)?.city || vm.region}
       </span>
       <span class="muted numbers" title={stamp(vm.createdMs)}>
-        {launchedHere ? `launched in ${Math.round(launcher.tookMs)} ms` : `launched ${age(live.now - vm.createdMs)} ago`}
+        {launchedHere ? `launched in ${Math.round(launcher.tookMs)} ms` : vm.createdMs === 0 ? '' : `launched ${age(live.now - vm.createdMs)} ago`}
       </span>
     </p>
     <div class="tools">
       {#if near}<Controls {vm} onchanged={(now) => (vm = now)} onrefused={(why) => (refused = why)} />{/if}
+      {#if gone === 0 && vm.program === null}
+        <Act denied={extendDenial(live.who, vm.subject)} onpress={() => vm !== null && extend.ask(vm)} data-extend>Extend…</Act>
+      {/if}
       {#if gone === 0}
         <button
           class="button danger"
           disabled={!live.has('destroy')}
           title={live.has('destroy') ? undefined : 'This token lacks the scope "destroy".'}
-          onclick={() => vm !== null && destroy.ask(vm)}>Destroy…</button
+          onclick={() => vm !== null && destroy.ask(vm)}>{vm.terms?.reserved ? 'Release…' : 'Destroy…'}</button
         >
       {/if}
     </div>
@@ -158,7 +166,8 @@
 {#if error !== null && (gone === 0 || error.status !== 404)}
   <p class="note bad" role="alert">
     {error.message}
-    {#if error.hint !== ''}<span class="muted">{error.hint}</span>{/if}
+    {#if error.replacedBy !== ''}A drain has replaced it with <a href="/vm/{error.replacedBy}">{error.replacedBy}</a>.
+    {:else if error.hint !== ''}<span class="muted">{error.hint}</span>{/if}
     <button class="button slim" onclick={() => void read()}>Retry</button>
   </p>
 {/if}
@@ -169,6 +178,7 @@
   {:else if gone === 0 && barred !== ''}
     <p class="muted gap" data-why>{barred}</p>
   {/if}
+  <VmFacts {vm} {gone} />
 
   {#if near}
     <section class="sect" aria-label="Resource usage">
@@ -196,6 +206,7 @@
     <code>flyrpc logs {vm?.id} -f</code>{/if}
 </p>
 <Destroy bind:this={destroy} ondestroyed={onDestroyed} />
+<Extend bind:this={extend} onextended={(now) => (vm = now)} />
 
 <Question bind:this={deleting} title="Delete the log?" verb="Delete the log" danger submit={emptyLog}>
   <p>This permanently deletes the VM's log. The program keeps running.</p>

@@ -1,18 +1,24 @@
-<!-- Vms - all VMs, the unwell ones first; the list changes by itself. -->
+<!-- Vms - all VMs, the unwell ones first, then the user's own reservations; the list changes by itself. -->
 <script lang="ts">
+  import type { Vm } from '../core/types'
   import { count, plural } from '../lib/format'
+  import { isAllocation } from '../lib/holding'
   import { live } from '../lib/live.svelte'
+  import { denial } from '../lib/rights'
   import { route } from '../lib/route.svelte'
   import { vmTrouble } from '../lib/trouble'
   import { trouble } from '../lib/unwell.svelte'
   import { vms } from '../lib/vms.svelte'
+  import Act from '../parts/Act.svelte'
   import Destroy from '../parts/Destroy.svelte'
   import Launch from '../parts/Launch.svelte'
+  import Reserve from '../parts/Reserve.svelte'
   import VmTable from '../parts/VmTable.svelte'
 
   const ROWS = 100 // in the page at once; more on request
 
   let destroy: Destroy
+  let reserve: Reserve
   let heading: HTMLElement
   let rows = $state(ROWS)
 
@@ -24,11 +30,8 @@
           [vm.id, vm.name, vm.region, vm.machine, vm.state, vm.subject].some((word) => word.toLowerCase().includes(q)),
         ),
   )
-  const sorted = $derived(
-    trouble.vms.length === 0
-      ? matching
-      : [...matching.filter((vm) => vmTrouble(vm) !== null), ...matching.filter((vm) => vmTrouble(vm) === null)],
-  )
+  const rank = (vm: Vm): number => (vmTrouble(vm) !== null ? 0 : isAllocation(vm) && vm.terms?.reserved && vm.subject === live.who?.subject ? 1 : 2)
+  const sorted = $derived([0, 1, 2].flatMap((one) => matching.filter((vm) => rank(vm) === one)))
   const shown = $derived(sorted.slice(0, rows))
 </script>
 
@@ -50,6 +53,7 @@
       value={route.get('q')}
       oninput={(event) => route.set('q', event.currentTarget.value)}
     />
+    <Act denied={denial(live.who, 'launch')} onpress={() => reserve.open()}>Reserve a machine…</Act>
     <Launch />
   </div>
 </div>
@@ -75,7 +79,7 @@
         ? 'The cluster has no machines. Add one on the Machines page.'
         : q === ''
           ? 'No VMs yet. Launch one here or from the command line.'
-          : `No VM matches “${route.get('q')}”. The search covers names, IDs, machines and states.`}
+          : `No VM matches “${route.get('q')}”. The search covers names, IDs, machines, owners and states.`}
   />
   {#if matching.length > shown.length}
     <p class="more">
@@ -85,6 +89,7 @@
   {/if}
 {/if}
 <p class="same">Command line: <code>flyrpc list</code>, <code>flyrpc launch</code></p>
+<Reserve bind:this={reserve} />
 <Destroy bind:this={destroy} ondestroyed={() => heading.focus()} />
 
 <style>
@@ -96,5 +101,10 @@
     align-items: center;
     gap: var(--s3);
     margin-top: var(--s3);
+  }
+  @media (max-width: 760px) {
+    .head .tools input[type='search'] {
+      flex-basis: 100%;
+    }
   }
 </style>

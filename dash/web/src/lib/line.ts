@@ -1,0 +1,71 @@
+/*
+ * line - the routes of the line of launches that wait for room.
+ */
+import { ask, isObject, number, text, texts, time, type Json, type Spec } from './api'
+import { bytes, plural } from './format'
+
+export interface Standing {
+  readonly ticket: string
+  readonly turn: boolean
+  /** With a turn: the launch may take only these machines. None: any. */
+  readonly candidates: readonly string[]
+  readonly position: number
+}
+
+export interface Waiter {
+  readonly subject: string
+  readonly position: number
+  readonly turn: boolean
+  readonly arrivedMs: number
+  readonly wants: string
+}
+
+/** "a whole machine with gpu=a100 in FRA" */
+export function demandText(spec: Spec): string {
+  const size = spec.whole_machine === true ? 'a whole machine' : `${plural(spec.cores ?? 0, 'core')} and ${bytes(spec.memory ?? 0)}`
+  return [
+    (spec.count ?? 1) > 1 ? `${spec.count} × ${size}` : size,
+    spec.devices && `and the devices ${spec.devices}`,
+    spec.where && `with ${spec.where}`,
+    spec.candidates?.length && `(${spec.candidates.join(', ')})`,
+    spec.region && spec.region.toLowerCase() !== 'any' && `in ${spec.region}`,
+  ]
+    .filter((part) => part)
+    .join(' ')
+}
+
+/** Takes a place, or keeps the ticket's place. With `look`, it only asks whether a launch now would overtake anybody. */
+export async function stand(spec: Spec, options: { ticket?: string; refused?: boolean; look?: boolean }): Promise<Standing> {
+  const answer = await ask('POST', '/v1/line', { launch: spec, ...options })
+  return { ticket: text(answer, 'ticket'), turn: answer['turn'] === true, candidates: texts(answer, 'candidates'), position: number(answer, 'position') }
+}
+
+/** A failure does no harm, because a place ends by itself within seconds. */
+export async function leave(ticket: string): Promise<void> {
+  await ask('DELETE', `/v1/line/${encodeURIComponent(ticket)}`).catch(() => null)
+}
+
+export function waiterOf(from: Json): Waiter {
+  return {
+    subject: text(from, 'subject'),
+    position: number(from, 'position'),
+    turn: from['turn'] === true,
+    arrivedMs: time(from, 'arrived_at'),
+    wants: demandText({
+      region: text(from, 'region'),
+      whole_machine: from['whole_machine'] === true,
+      cores: number(from, 'cores'),
+      memory: number(from, 'memory_bytes'),
+      count: number(from, 'count'),
+      where: texts(from, 'where').join(','),
+      devices: texts(from, 'devices').join(','),
+      candidates: texts(from, 'candidates'),
+    }),
+  }
+}
+
+/** The first page. */
+export async function listWaiters(): Promise<{ waiters: Waiter[]; more: boolean }> {
+  const answer = await ask('GET', '/v1/line')
+  return { waiters: Array.isArray(answer['waiters']) ? answer['waiters'].filter(isObject).map(waiterOf) : [], more: Boolean(answer['next']) }
+}

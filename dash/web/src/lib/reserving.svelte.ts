@@ -1,0 +1,147 @@
+/*
+ * reserving - this page's requests for a reservation. A request respects the line, as `flyrpc reserve` does. One that
+ * waits keeps its place in every view, until the page is closed.
+ */
+import type { Vm } from '../core/types'
+import { ApiError, launchVm, mintKey, reasonOf, type Spec } from './api'
+import { leave, stand, type Standing } from './line'
+import { vms } from './vms.svelte'
+
+const TRIES = 4
+const PAUSE_MS = 1000
+/** Between launches without a turn, which count against the address's launches per minute. */
+const BLIND_MS = 10_000
+const NO_ROOM = new Set(['REGION_FULL', 'CORDONED'])
+
+export class Request {
+  /** 0: the line has not answered. */
+  position = $state(0)
+  /** Why it has ended without a VM. Empty: it still waits. */
+  error = $state('')
+  cancelled = false
+  ticket = ''
+
+  constructor(readonly spec: Spec) {}
+}
+
+function sleep(ms: number): Promise<void> {
+  return new Promise((resolve) => window.setTimeout(resolve, ms))
+}
+
+function isOutage(thrown: unknown): boolean {
+  return thrown instanceof ApiError && (thrown.status === 0 || thrown.status === 429 || thrown.status >= 500)
+}
+
+/** Repeats a launch whose answer was lost with the same key, so that it makes at most one VM. */
+async function launch(spec: Spec, standing: Standing | null): Promise<Vm> {
+  const key = mintKey()
+  const narrowed = standing !== null && standing.candidates.length > 0 ? { ...spec, candidates: standing.candidates } : spec
+  for (let n = 1, doubt = false; ; n++) {
+    try {
+      const { vm } = await launchVm(narrowed, key)
+      vms.started(vm)
+      return vm
+    } catch (thrown) {
+      doubt ||= thrown instanceof ApiError && (thrown.status === 0 || thrown.code === 'OUTCOME_UNKNOWN')
+      if (!doubt || !isOutage(thrown)) {
+        throw thrown
+      }
+      if (n === TRIES) {
+        throw new Error('The cluster did not answer, so the reservation may exist. Check your reservations before you try again.', { cause: thrown })
+      }
+      await sleep(PAUSE_MS * n)
+    }
+  }
+}
+
+/** Null: the line cannot be reached, so a launch needs no turn. */
+async function ask(spec: Spec, options: Parameters<typeof stand>[1]): Promise<Standing | null> {
+  return stand(spec, options).catch((thrown: unknown) => {
+    if (isOutage(thrown)) {
+      return null
+    }
+    throw thrown
+  })
+}
+
+class Reserving {
+  requests = $state.raw<readonly Request[]>([])
+
+  /** Returns the VM, or null if the request now waits. Throws if it is refused. */
+  async reserve(spec: Spec, waits: boolean): Promise<Vm | null> {
+    const standing = await ask(spec, { look: true })
+    const isBehind = standing?.turn === false && (waits || standing.position > 1) // a new line gives no turn yet
+    if (isBehind && !waits) {
+      throw new Error('Others already wait for these machines. You can wait in line.')
+    }
+    if (!isBehind) {
+      try {
+        return await launch(spec, standing)
+      } catch (thrown) {
+        if (!waits || !(thrown instanceof ApiError) || !NO_ROOM.has(thrown.code)) {
+          throw thrown
+        }
+      }
+    }
+    const request = new Request(spec)
+    const first = await ask(spec, {})
+    this.requests = [...this.requests, request]
+    void this.#wait(request, first)
+    return null
+  }
+
+  dismiss(request: Request): void {
+    request.cancelled = true
+    this.requests = this.requests.filter((one) => one !== request)
+  }
+
+  /** The line's long poll paces this loop, because a browser slows the timers of a hidden tab. */
+  async #wait(request: Request, first: Standing | null): Promise<void> {
+    let launchedAt = performance.now()
+    try {
+      for (let standing = first; !request.cancelled; ) {
+        request.ticket = standing?.ticket ?? request.ticket
+        request.position = standing?.position ?? 0
+        const tries = standing?.turn ?? performance.now() - launchedAt >= BLIND_MS
+        if (tries) {
+          launchedAt = performance.now()
+          await this.#try(request, standing)
+        } else if (standing === null) {
+          await sleep(PAUSE_MS)
+        }
+        standing = request.cancelled ? null : await this.#stay(request, tries)
+      }
+    } catch (thrown) {
+      request.error = reasonOf(thrown)
+    }
+    if (request.ticket !== '') {
+      await leave(request.ticket)
+    }
+  }
+
+  async #try(request: Request, standing: Standing | null): Promise<void> {
+    try {
+      await launch(request.spec, standing)
+      this.dismiss(request)
+    } catch (thrown) {
+      if (!(thrown instanceof ApiError && (NO_ROOM.has(thrown.code) || isOutage(thrown)))) {
+        throw thrown
+      }
+      await sleep(PAUSE_MS)
+    }
+  }
+
+  async #stay(request: Request, refused: boolean): Promise<Standing | null> {
+    try {
+      return await ask(request.spec, request.ticket === '' ? {} : { ticket: request.ticket, refused })
+    } catch (thrown) {
+      if (!(thrown instanceof ApiError && thrown.code === 'KEY_EXPIRED')) {
+        throw thrown
+      }
+      request.ticket = '' // the place has ended, as while a laptop sleeps
+      return ask(request.spec, {})
+    }
+  }
+}
+
+export const reserving = new Reserving()

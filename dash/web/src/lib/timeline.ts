@@ -1,0 +1,56 @@
+/*
+ * timeline - the holders of each machine, when it becomes free, and the scale of the time axis. Pure.
+ */
+import type { Vm } from '../core/types'
+import { byEnd, endOf, isAllocation } from './holding'
+
+const HOUR_MS = 3_600_000
+
+/** The allocations of each machine, the earliest end first. */
+export function holdersByMachine(vms: readonly Vm[]): Map<string, Vm[]> {
+  const found = new Map<string, Vm[]>()
+  for (const vm of vms.filter(isAllocation).sort(byEnd)) {
+    const there = found.get(vm.machine)
+    if (there === undefined) {
+      found.set(vm.machine, [vm])
+    } else {
+      there.push(vm)
+    }
+  }
+  return found
+}
+
+/** When the last of these allocations ends. Null: the end of one is not known. */
+export function freeAt(holders: readonly Vm[]): number | null {
+  return holders.reduce<number | null>((latest, vm) => {
+    const end = endOf(vm)
+    return latest === null || end === null ? null : Math.max(latest, end)
+  }, 0)
+}
+
+export const SPANS: readonly { readonly ms: number; readonly stepMs: number; readonly title: string }[] = [
+  { ms: 4 * HOUR_MS, stepMs: HOUR_MS, title: '4 hours' },
+  { ms: 12 * HOUR_MS, stepMs: 3 * HOUR_MS, title: '12 hours' },
+  { ms: 48 * HOUR_MS, stepMs: 12 * HOUR_MS, title: '2 days' },
+  { ms: 7 * 24 * HOUR_MS, stepMs: 48 * HOUR_MS, title: '7 days' },
+]
+
+/** The shortest span that shows three quarters of the ends, so that one long reservation does not squeeze the others. */
+export function spanFor(ends: readonly number[], now: number): number {
+  const sorted = ends.filter(Number.isFinite).sort((a, b) => a - b)
+  const needed = (sorted[Math.ceil(sorted.length * 0.75) - 1] ?? now) - now
+  const index = SPANS.findIndex((span) => span.ms >= needed)
+  return index < 0 ? SPANS.length - 1 : index
+}
+
+/** The round times of this browser's zone within the span. */
+export function ticks(now: number, spanMs: number, stepMs: number): number[] {
+  const found: number[] = []
+  const at = new Date(now)
+  for (at.setHours(0, 0, 0, 0); at.getTime() < now + spanMs; at.setHours(at.getHours() + stepMs / HOUR_MS)) {
+    if (at.getTime() > now) {
+      found.push(at.getTime())
+    }
+  }
+  return found
+}

@@ -1,0 +1,219 @@
+<!-- Timeline - a row for each machine, with a bar from now to the end of each of its allocations. -->
+<script lang="ts" module>
+  import type { Vm } from '../core/types'
+  import type { MachineRow } from '../lib/machines'
+
+  export interface Lane {
+    readonly machine: MachineRow
+    /** The earliest end first. */
+    readonly holders: readonly Vm[]
+    /** It may have allocations that the page does not know. */
+    readonly unsure: boolean
+  }
+</script>
+
+<script lang="ts">
+  import { count } from '../lib/format'
+  import { clock, cordonText, endOf, shareText, untilText } from '../lib/holding'
+  import { live } from '../lib/live.svelte'
+  import { denial } from '../lib/rights'
+  import { freeAt, ticks } from '../lib/timeline'
+  import Act from './Act.svelte'
+  import Shape from './Shape.svelte'
+
+  interface Props {
+    lanes: readonly Lane[]
+    spanMs: number
+    stepMs: number
+    onreserve: (machine: string) => void
+  }
+  let { lanes, spanMs, stepMs, onreserve }: Props = $props()
+
+  const BARS = 4
+  const MINUTE_MS = 60_000
+  const DAY_MS = 86_400_000
+  /** The bars move too slowly for a redraw each second. */
+  const now = $derived(Math.floor(live.now / MINUTE_MS) * MINUTE_MS)
+  const part = (ms: number): number => Math.max(0.005, Math.min(1, (ms - now) / spanMs))
+  /** Without those that would run into "now" or over the edge. */
+  const marks = $derived(ticks(now, spanMs, stepMs).filter((ms) => part(ms) > 0.12 && part(ms) < 0.92))
+  const markText = (ms: number): string => (stepMs >= DAY_MS ? clock(ms, 0).slice(0, -6) : clock(ms, ms))
+
+  function freeText({ machine, holders, unsure }: Lane): string {
+    const at = freeAt(holders)
+    if (machine.state === 'unreachable' || machine.state === 'cordoned') {
+      return machine.state
+    }
+    if (unsure || at === null) {
+      return 'unknown'
+    }
+    return at === 0 ? 'now' : at === Infinity ? 'when released' : clock(at, now)
+  }
+</script>
+
+<table class="rows" data-timeline>
+  <thead>
+    <tr>
+      <th scope="col" class="machine">Machine</th>
+      <th scope="col" class="track">
+        <span class="hidden-text">Holders</span>
+        <div class="axis numbers" aria-hidden="true">
+          now
+          {#each marks as ms (ms)}<span style:--at={part(ms)}>{markText(ms)}</span>{/each}
+        </div>
+      </th>
+      <th scope="col" class="free">Free</th>
+      <th scope="col" class="act"><span class="hidden-text">Reserve</span></th>
+    </tr>
+  </thead>
+  <tbody>
+    {#each lanes as lane (lane.machine.index)}
+      {@const { machine, holders } = lane}
+      {@const free = freeText(lane)}
+      <tr data-machine={machine.name}>
+        <td class="machine">
+          <a class="name cut" href="/machine/{machine.name}" title={machine.name}>{machine.name}</a>
+          <span class="muted small cut" title={machine.labels.join(' ')}>{[...machine.labels, machine.devices].join(' ')}</span>
+        </td>
+        <td class="track">
+          <div class="bars">
+            {#each marks as ms (ms)}<i style:--at={part(ms)}></i>{/each}
+            {#if machine.state === 'cordoned'}<p class="shut small"><Shape tone="shut" size={12} /><span class="cut" title={cordonText(machine)}>{cordonText(machine)}</span></p>{/if}
+            {#each holders.slice(0, BARS) as vm (vm.id)}
+              {@const end = endOf(vm) ?? now}
+              <a class="small" class:own={vm.subject === live.who?.subject} class:open={end > now + spanMs} style:--part={part(end)} href="/vm/{vm.id}">
+                <span class="cut"><b>{vm.subject}</b> {[untilText(vm, now), vm.name, shareText(vm.terms)].filter((one) => one).join(' · ')}</span>
+              </a>
+            {/each}
+            {#if holders.length > BARS}<p class="muted small">and {count(holders.length - BARS)} more</p>{/if}
+          </div>
+        </td>
+        <td class="free numbers" data-free>{#if free !== machine.state}<span class="phone muted">Free:</span>{/if} {free}</td>
+        <td class="act right">
+          {#if !machine.isHost}<Act class="slim" denied={denial(live.who, 'launch')} onpress={() => onreserve(machine.name)} aria-label="Reserve {machine.name}">Reserve…</Act>{/if}
+        </td>
+      </tr>
+    {/each}
+  </tbody>
+</table>
+
+<style>
+  table {
+    table-layout: fixed;
+  }
+  th.machine {
+    width: 22%;
+  }
+  th.free {
+    width: 8rem;
+  }
+  th.act {
+    width: 6.25rem;
+  }
+  .rows td.machine {
+    padding-block: 6px;
+  }
+  .axis,
+  .bars {
+    position: relative;
+  }
+  .axis span,
+  i {
+    position: absolute;
+    left: calc(100% * var(--at));
+  }
+  .axis span {
+    transform: translateX(-50%);
+  }
+  .bars {
+    display: grid;
+    grid-template-columns: minmax(0, 1fr);
+    align-content: center;
+    gap: 3px;
+    min-height: var(--row);
+    padding-block: 6px;
+    border-left: 1px solid var(--edge);
+  }
+  i {
+    top: 0;
+    bottom: 0;
+    border-left: 1px solid var(--line-soft);
+  }
+  .bars a,
+  .bars p {
+    position: relative;
+    display: flex;
+    align-items: center;
+    gap: 6px;
+    min-height: 26px;
+    padding-inline: var(--s2);
+  }
+  .bars a {
+    --bar: var(--taken);
+    color: var(--text);
+    text-decoration: none;
+  }
+  .bars a.own {
+    --bar: var(--allocated);
+  }
+  .bars a::before {
+    content: '';
+    position: absolute;
+    inset: 0 auto 0 0;
+    width: calc(100% * var(--part));
+    border-bottom: 3px solid var(--bar);
+    border-radius: 0 var(--r-small) 0 0;
+    background: color-mix(in srgb, var(--bar) 24%, transparent);
+  }
+  .bars a.open::before {
+    mask: linear-gradient(90deg, #000 85%, transparent);
+  }
+  .bars a span {
+    position: relative;
+  }
+  .bars a:hover {
+    text-decoration: underline;
+  }
+  b {
+    font-weight: 600;
+  }
+  .phone {
+    display: none;
+  }
+  @media (max-width: 760px) {
+    table,
+    thead,
+    tbody {
+      display: block;
+    }
+    tr {
+      display: grid;
+      grid-template-columns: minmax(0, 1fr) auto auto;
+      align-items: center;
+      border-bottom: 1px solid var(--line-soft);
+    }
+    .rows tr td,
+    .rows tr th {
+      height: auto;
+      border: 0;
+    }
+    th:not(.track) {
+      display: none;
+    }
+    .rows tr .track {
+      order: 1;
+      grid-column: 1 / -1;
+      padding-right: 0;
+    }
+    .bars {
+      min-height: 0;
+      padding-top: 0;
+    }
+    .bars:not(:has(a, p)) {
+      display: none;
+    }
+    .phone {
+      display: inline;
+    }
+  }
+</style>

@@ -1,0 +1,60 @@
+<!-- VmFacts - who has a VM, until when, where to connect, and what its launch asked for. -->
+<script lang="ts">
+  import type { Vm } from '../core/types'
+  import { dayClock, stamp } from '../lib/format'
+  import { endOf, left } from '../lib/holding'
+  import { live } from '../lib/live.svelte'
+  import Command from './Command.svelte'
+
+  interface Props {
+    vm: Vm
+    /** When it was destroyed; 0: it lives. */
+    gone: number
+  }
+  let { vm, gone }: Props = $props()
+
+  const terms = $derived(vm.terms)
+  const lives = $derived(gone === 0 && vm.state !== 'destroyed')
+  const end = $derived(lives && vm.program === null ? endOf(vm) : null)
+  const lists = $derived([
+    { title: 'Labels', words: terms?.labels ?? [] },
+    { title: 'Conditions', words: terms?.where ?? [] },
+    { title: 'Not with', words: terms?.notWith ?? [] },
+    { title: 'Devices', words: terms?.devices ? terms.devices.split(' ') : [] },
+  ])
+</script>
+
+<dl class="facts" data-facts>
+  <div><dt>Owner</dt><dd>{vm.subject || 'unknown'}</dd></div>
+  {#if lives && terms?.reserved}<div><dt>Reserves</dt><dd>{terms.whole ? 'the whole machine' : 'a part of the machine'}{terms.held ? ', while a command runs' : ''}</dd></div>{/if}
+  {#if end === Infinity}
+    <div><dt>Ends</dt><dd>{terms?.held ? 'with that command' : 'when it is released'}</dd></div>
+  {:else if end !== null}
+    <div><dt>Ends</dt><dd class="numbers" title={stamp(end)}>{terms?.held ? 'by ' : ''}{dayClock(end)}, in {left(end - live.now)}</dd></div>
+  {/if}
+  {#if lives && terms?.revokedBy}<div><dt>Revoked</dt><dd>by {terms.revokedBy}. The machine stays taken until the command has stopped.</dd></div>{/if}
+  {#if gone > 0}<div><dt>Destroyed</dt><dd class="numbers" title={stamp(gone)}>{dayClock(gone)}</dd></div>{/if}
+  {#if terms?.replacedBy}<div><dt>Replaced</dt><dd>by <a href="/vm/{terms.replacedBy}">{terms.replacedBy}</a>, in a drain</dd></div>{/if}
+  {#if lives && vm.program === null && terms?.address}<div><dt>Address</dt><dd class="address"><Command text={terms.address} /></dd></div>{/if}
+  {#each lists.filter((list) => list.words.length > 0) as { title, words } (title)}
+    <div><dt>{title}</dt><dd class="words">{#each words as word (word)}<code>{word}</code>{/each}</dd></div>
+  {/each}
+</dl>
+
+<style>
+  dl {
+    max-width: 36rem;
+    margin-top: var(--s4);
+  }
+  dl.facts > div {
+    align-items: center;
+  }
+  .address {
+    max-width: 18rem;
+  }
+  .words {
+    display: flex;
+    flex-wrap: wrap;
+    gap: 2px var(--s3);
+  }
+</style>

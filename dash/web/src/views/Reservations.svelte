@@ -1,0 +1,181 @@
+<!-- Reservations - the user's own reservations, the line of waiters, and the timeline of all machines. -->
+<script lang="ts">
+  import { onMount, untrack } from 'svelte'
+  import { reasonOf } from '../lib/api'
+  import { count, plural } from '../lib/format'
+  import { endOf } from '../lib/holding'
+  import { live } from '../lib/live.svelte'
+  import { searchMachines, searchQuery, type MachineRow } from '../lib/machines'
+  import { poll } from '../lib/poll'
+  import { denial } from '../lib/rights'
+  import { route } from '../lib/route.svelte'
+  import { holdersByMachine, spanFor, SPANS } from '../lib/timeline'
+  import { vms } from '../lib/vms.svelte'
+  import Act from '../parts/Act.svelte'
+  import OwnReservations from '../parts/OwnReservations.svelte'
+  import Reserve from '../parts/Reserve.svelte'
+  import Timeline, { type Lane } from '../parts/Timeline.svelte'
+  import Waiters from '../parts/Waiters.svelte'
+
+  const ROWS = 100
+  const MACHINES_MAX = 20_000
+  const CALM_MS = 250
+  const AGAIN_MS = 15_000
+
+  let reserve: Reserve
+  let rows = $state(ROWS)
+  let found = $state.raw<{ rows: readonly MachineRow[]; more: boolean } | null>(null)
+  let error = $state('')
+
+  const q = $derived(route.get('q').trim())
+  const show = $derived(route.get('show'))
+  const unreachable = $derived(live.regions.reduce((sum, region) => sum + region.unreachable, 0))
+  const equipped = $derived(new Set(found?.rows.filter((row) => row.devices !== '').map((row) => row.name)))
+  const deviceChange = $derived(live.changes.find((change) => equipped.has(change.machine))?.timeMs)
+  const mayRead = $derived(live.has('read'))
+
+  // One request at a time, so that a stream of changes neither piles requests up nor starves the list.
+  let timer = 0
+  let busy = false
+  let stale = false
+  let closed = false
+  function readSoon(afterMs: number): void {
+    stale = true
+    if (!busy && !closed) {
+      window.clearTimeout(timer)
+      busy = afterMs <= CALM_MS
+      timer = window.setTimeout(() => void read(), afterMs)
+    }
+  }
+  async function read(): Promise<void> {
+    busy = true
+    stale = false
+    try {
+      const { rows: all, more } = await searchMachines(q, '', MACHINES_MAX)
+      const order = new Intl.Collator('en', { numeric: true })
+      found = { rows: all.sort((a, b) => order.compare(a.name, b.name)), more }
+      error = ''
+    } catch (thrown) {
+      found = null
+      error = reasonOf(thrown)
+    }
+    busy = false
+    readSoon(stale ? CALM_MS : AGAIN_MS)
+  }
+  $effect(() => {
+    void [q, live.layout, live.machineChange, unreachable, deviceChange]
+    if (mayRead) {
+      untrack(() => readSoon(found === null ? 0 : CALM_MS))
+    }
+  })
+  $effect(() => () => {
+    closed = true
+    window.clearTimeout(timer)
+  })
+
+  // A repeated extension by the same time has no event of its own.
+  onMount(() =>
+    poll(() => {
+      if (vms.loaded) {
+        vms.refresh(CALM_MS)
+      }
+      return Promise.resolve(2 * AGAIN_MS)
+    }),
+  )
+
+  const holders = $derived(holdersByMachine(vms.all))
+  const lanes = $derived(
+    (found?.rows ?? []).flatMap((machine): Lane[] => {
+      const there = holders.get(machine.name) ?? []
+      const unsure = machine.inUse && (!vms.loaded || vms.more || vms.unreachable.includes(machine.slice))
+      return machine.isHost && there.length === 0 ? [] : [{ machine, holders: there, unsure }]
+    }),
+  )
+  const isFree = ({ machine, holders: there, unsure }: Lane): boolean => there.length === 0 && !unsure && ['free', 'full'].includes(machine.state)
+  const free = $derived(lanes.filter(isFree))
+  const taken = $derived(lanes.filter((lane) => !isFree(lane)))
+  const matching = $derived(show === 'free' ? free : show === 'taken' ? taken : [...taken, ...free])
+  const shown = $derived(matching.slice(0, rows))
+  const fitting = $derived(spanFor(shown.flatMap((lane) => lane.holders.map((vm) => endOf(vm) ?? Infinity)), untrack(() => live.now)))
+  const span = $derived(SPANS.find((one) => one.title === route.get('span')) ?? SPANS[fitting])
+</script>
+
+<div class="head">
+  <h1 tabindex="-1">Reservations</h1>
+  <p class="muted numbers" data-sums>{#if found !== null && lanes.length > 0}{count(free.length)} of {plural(lanes.length, 'machine')} {free.length === 1 ? 'is' : 'are'} free{/if}</p>
+  <div class="tools">
+    <Act class="main" denied={denial(live.who, 'launch')} onpress={() => reserve.open('', searchQuery(q)['where'])} data-reserve-any>Reserve a machine…</Act>
+  </div>
+</div>
+
+{#if live.who !== null && !mayRead}
+  <p class="note warn">This token lacks the scope "read": reservations cannot be listed.</p>
+{:else}
+  <OwnReservations none="You have none. A reservation keeps a machine, or a part of one, for you until it ends." />
+  {#if mayRead}<Waiters />{/if}
+  <section class="sect" aria-labelledby="timeline-title">
+    <div class="bar">
+      <h2 id="timeline-title">Timeline</h2>
+      <div class="filters end">
+        <input class="field" type="search" placeholder="Name, label or gpu=a100  /" aria-label="Find a machine" autocomplete="off" data-filter value={route.get('q')} oninput={(event) => route.set('q', event.currentTarget.value)} />
+        <select class="field" aria-label="Which machines" value={show} onchange={(event) => route.set('show', event.currentTarget.value)}>
+          <option value="">All machines</option><option value="free">Free</option><option value="taken">Not free</option>
+        </select>
+        <select class="field" aria-label="Time span" value={span?.title} onchange={(event) => route.set('span', event.currentTarget.value)}>
+          {#each SPANS as one (one.ms)}<option>{one.title}</option>{/each}
+        </select>
+      </div>
+    </div>
+    {#if error !== ''}<p class="note bad" role="alert">The machines could not be listed: {error}</p>{/if}
+    {#if vms.error !== null}<p class="note bad">The reservations could not be listed: {vms.error.message}</p>{/if}
+    {#if vms.more || found?.more}<p class="note warn">The cluster has more {found?.more ? 'machines' : 'VMs'} than this page loads, so the timeline is incomplete.</p>{/if}
+    {#if shown.length > 0 && span !== undefined}
+      <Timeline lanes={shown} spanMs={span.ms} stepMs={span.stepMs} onreserve={(machine) => reserve.open(machine)} />
+    {:else if found === null}
+      {#if error === ''}<p class="muted" role="status">Loading the machines…</p>{/if}
+    {:else if q !== '' || show !== ''}
+      <p class="muted">No machine matches.</p>
+    {:else}
+      <p class="muted">The cluster has no listed machines. An admin uploads the machines file on the page <a href="/machines">Machines</a>.</p>
+    {/if}
+    {#if matching.length > shown.length}
+      <p class="more">
+        <button class="button slim" onclick={() => (rows += ROWS)}>Show more</button>
+        <span class="muted numbers">{count(shown.length)} of {count(matching.length)}</span>
+      </p>
+    {/if}
+  </section>
+{/if}
+<p class="same">Command line: <code>flyrpc reserve</code>, <code>flyrpc extend</code>, <code>flyrpc list</code>, <code>flyrpc list --waiting</code></p>
+<Reserve bind:this={reserve} />
+
+<style>
+  .sect,
+  :global([data-own]) + :global([data-line]) {
+    margin-top: var(--s6);
+  }
+  .filters {
+    display: flex;
+    flex-wrap: wrap;
+    gap: var(--s2);
+    margin-bottom: var(--s2);
+  }
+  .filters input {
+    width: 15rem;
+  }
+  .more {
+    display: flex;
+    align-items: center;
+    gap: var(--s3);
+    margin-top: var(--s3);
+  }
+  @media (max-width: 760px) {
+    .filters,
+    .filters input {
+      width: 100%;
+    }
+    .filters select {
+      flex: 1;
+    }
+  }
+</style>
