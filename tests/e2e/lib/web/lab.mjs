@@ -13,6 +13,9 @@ const LAB = [
   'rpi-03,FRA,10.0.3.3,4,8,board=rpi5,',
 ]
 
+/** Markup must stay text, but would look odd in the guide. */
+const REASON = process.env.PICTURES ? 'new SD card on Monday' : 'new <b>SD card</b> on Monday'
+
 const shows = (one, selector, hasText) => one.locator(selector, { hasText }).first().waitFor()
 const press = (one, name) => one.getByRole('button', { name, exact: true }).click()
 const dialogOf = (one) => one.locator('dialog[open]')
@@ -81,10 +84,10 @@ try {
   await ana.goto(`${url}/machines`)
   await ben.goto(`${url}/reservations`)
   await press(admin, 'Cordon rpi-02')
-  await fill(admin, { Reason: 'new <b>SD card</b> on Monday' })
+  await fill(admin, { Reason: REASON })
   await submit(admin)
-  await shows(ana, '[data-machine="rpi-02"]', 'Cordoned by admin: new <b>SD card</b> on Monday')
-  await shows(ben, lane('rpi-02'), 'new <b>SD card</b> on Monday')
+  await shows(ana, '[data-machine="rpi-02"]', `Cordoned by admin: ${REASON}`)
+  await shows(ben, lane('rpi-02'), REASON)
   check((await ana.locator('[data-cordon]').count()) === 0, 'a user is offered a cordon')
 
   now = 'a reservation from a card'
