@@ -24,7 +24,12 @@ enum {
     EXIT_HUNG_UP = 129,
     TICK_NS = 100000000,
     PATIENCE_TICKS = 20, /* for a program that was hung up */
+    LOOK_FIRST_MS = 25,
+    LOOK_LAST_MS = 12800,
 };
+
+/* The pause until the next look for suspended processes; -1: none follows. */
+static int look_ms = -1;
 
 /* flyinit leads the terminal's session: the program is its foreground. */
 void session_detach(void)
@@ -113,6 +118,26 @@ static bool is_suspended(int status)
            (WSTOPSIG(status) == SIGSTOP && isatty(STDIN_FILENO) == 1);
 }
 
+/* A child that restores the terminal first may stop after the program has been continued. Only its
+ * parent hears of that, so we look for a while. A process that runs gets no signal, because an
+ * editor would redraw its screen each time. */
+static void continue_latecomers(pid_t program)
+{
+    DIR *all = opendir("/proc");
+    const struct dirent *entry = NULL;
+
+    while (all != NULL && (entry = readdir(all)) != NULL) {
+        const pid_t pid = (pid_t)strtol(entry->d_name, NULL, 10);
+        if (pid > 0 && getpgid(pid) == program && stop_is_suspended(pid)) {
+            (void)kill(pid, SIGCONT);
+        }
+    }
+    if (all != NULL) {
+        (void)closedir(all);
+    }
+    look_ms = look_ms < LOOK_LAST_MS ? 2 * look_ms : -1;
+}
+
 /* After a stop signal, the shell may exit before the command that it started. */
 static void reap(struct stop *stop)
 {
@@ -125,6 +150,7 @@ static void reap(struct stop *stop)
             ended = status;
         } else if (pid == stop->program && is_suspended(status)) {
             (void)kill(-pid, SIGCONT);
+            look_ms = LOOK_FIRST_MS;
         }
     }
     if (ended != -1 && !stop_continue(stop)) {
@@ -170,7 +196,10 @@ void session_run(char **argv, const struct user *user)
     }
     struct stop stop = {.program = program, .rule = STOP_PARENTS_FIRST};
     for (;;) {
-        (void)poll(heard, 2, stop_signal_orphans(&stop));
+        const int limit_ms = stop_signal_orphans(&stop);
+        if (poll(heard, 2, limit_ms >= 0 ? limit_ms : look_ms) == 0 && look_ms >= 0) {
+            continue_latecomers(program);
+        }
         if (heard[0].revents != 0 && !obey(&stop)) {
             hang_up(program);
         }

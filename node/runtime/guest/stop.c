@@ -33,6 +33,15 @@ pid_t stop_parent_of(pid_t pid)
                : 0;
 }
 
+bool stop_is_suspended(pid_t pid)
+{
+    char text[TEXT_SIZE];
+
+    read_process_file(pid, "stat", text);
+    const char *name_end = strrchr(text, ')');
+    return name_end != NULL && strncmp(name_end, ") T ", strlen(") T ")) == 0;
+}
+
 static bool is_shell(pid_t pid)
 {
     char text[TEXT_SIZE];

@@ -39,5 +39,7 @@ int stop_signal_orphans(struct stop *stop);
 bool stop_continue(struct stop *stop);
 /* 0: the process does not exist. */
 pid_t stop_parent_of(pid_t pid);
+/* Whether the process waits for SIGCONT. */
+bool stop_is_suspended(pid_t pid);
 
 #endif

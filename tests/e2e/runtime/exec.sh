@@ -142,6 +142,10 @@ suspends "sh -c ': >/data/ready; read n; exit \$n'" 6
 expect_equal "$?" 6 "the exit code after ctrl-Z"
 suspends "sh -c 'trap \"kill -STOP \$\$; exit 7\" TSTP; : >/data/ready; while :; do read n; done'" ''
 expect_equal "$?" 7 "the exit code of a program that stops itself"
+# Like readline, this child restores the terminal first, and so stops after its parent has been continued.
+echo ': >/data/ready; read n; kill -TSTP $PPID; sleep 0.3; kill -TSTP $$; exit 9' >"$data/late"
+suspends "sh -c 'sh /data/late; exit \$?'" ''
+expect_equal "$?" 9 "the exit code of a child that stops late"
 echo "sh -c ': >/data/ready; exec sleep ${mark}6'" >"$data/job"
 suspends "env PROMPT_COMMAND='PROMPT_COMMAND=; . /data/job' bash --norc -i" 'jobs; kill -KILL %1; disown -a; exit 8'
 expect_equal "$?" 8 "the shell's exit code"
