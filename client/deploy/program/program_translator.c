@@ -261,14 +261,18 @@ static void choose_stop_rule(struct deploy *d)
     }
 }
 
-/* Like the stop rule, this is no part of `made_of`, so it restarts no app that works without it. */
+/* Like the stop rule, this is no part of `made_of`. A live app whose path has passed at this port
+ * gets no search, which could take another of its servers for the app while it starts. */
 static void choose_port_search(struct deploy *d)
 {
     Fly__V1__Workload *w = &d->target.processes[0].program->workload;
+    const Fly__V1__Workload *before = &d->target.previous->workload;
+    const bool is_proven =
+        d->target.live != NULL && before->health[0] == '/' && before->port == w->port;
 
     w->finds_port = d->plan.any_port && w->health[0] == '/' &&
-                    (d->target.previous->workload.finds_port ||
-                     cluster_version_reaches(d->command, SOFTWARE_FOUND_PORT));
+                    (before->finds_port ||
+                     (!is_proven && cluster_version_reaches(d->command, SOFTWARE_FOUND_PORT)));
 }
 
 static void find_untracked(struct deploy *d)

@@ -39,15 +39,18 @@ static void conclude(struct health *h, enum health_result result, const char *wh
     const bool was_healthy = h->record.healthy;
     const bool restart = health_policy_apply(&h->check->policy, &h->record, result, now_ms);
     const char *words = h->record.healthy ? "" : why;
+    /* A slow program may reach the VM's port after its server for metrics has passed the check. */
+    const bool has_moved = h->how[0] == '/' && h->record.healthy && h->answers != h->told_port;
 
     h->timer.due = ask;
     loop_unset(&h->timer);
     if (!h->record.healthy || health_is_enabled(h)) {
         loop_set(h->loop, &h->timer, next_pause(h, age_ms));
     }
-    if (restart || h->record.healthy != was_healthy ||
+    if (restart || h->record.healthy != was_healthy || has_moved ||
         (strcmp(words, h->words) != 0 && age_ms >= HEALTH_START_MS)) {
         (void)fly_copy_string(h->words, sizeof h->words, words);
+        h->told_port = h->answers;
         h->told(h, restart);
     }
 }

@@ -38,13 +38,14 @@ struct health {
     const char *how;
     bool searches; /* for such a port: with "any", or with a path if no port was chosen */
     const struct vm_check *check;
-    /* `record.healthy` or `words` has changed, or the program must be restarted. */
+    /* `record.healthy`, `words` or a path's port has changed, or the program must be restarted. */
     void (*told)(struct health *health, bool restart);
 
     struct health_record record;
     struct health_command command;
     uint16_t answers;              /* the port that did last; 0: none has */
     uint16_t answered_before;      /* the same before the program slept */
+    uint16_t told_port;            /* the same at the last call of `told` */
     uint16_t asked;                /* now */
     int64_t part;                  /* of the time since the start */
     char words[HEALTH_WORDS_SIZE]; /* told last */
