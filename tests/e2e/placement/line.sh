@@ -32,6 +32,7 @@ FLYRPC_TOKEN=$blind waits little reserve --where gpu "${small[@]}" --json
 expect_text "$tmp/little.err" "position 2 in the line"
 expect_exit 0 flyrpc list --waiting --json
 expect_json 'map([.subject, .position, .whole_machine, .cores]) == [["ben", 1, true, null], ["cleo", 2, false, 1]]'
+expect_json 'all(.[]; .where == ["gpu"] and .labels == [] and .devices == [])'
 expect_exit 0 flyrpc list --waiting --subject ben
 expect_text "$out" "whole machine"
 refuse_text "$out" cleo
@@ -63,6 +64,15 @@ refuse_text "$tmp/little.err" ana
 expect_exit 0 flyrpc reserve --where gpu "${small[@]}" --count 2 --key unspent --label passing
 release "$vm"
 release --label passing
+
+step "devices are handed out in order too"
+expect_exit 0 flyrpc reserve --device gpu=2 --name two
+waits three reserve --device gpu=3 --json
+waits one reserve --device gpu=1 --json
+release two
+is_served three
+is_served one
+release three one
 
 step "an interrupted waiter leaves at once, and a killed one soon"
 expect_exit 0 flyrpc reserve --where gpu --name holder
