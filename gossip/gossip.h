@@ -118,6 +118,7 @@ struct gossip_meta {
     uint8_t note_kind; /* fly.v1.NoteKind of `note`; 0: there is no note, or the node is older */
     uint8_t database_guard; /* of a host: fly.v1.DatabaseGuard */
     uint8_t store_flags;    /* GOSSIP_STORE_* */
+    uint8_t store_era;      /* the highest that this peer has heard of, from the second on */
 };
 
 enum gossip_state {

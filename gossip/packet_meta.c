@@ -64,12 +64,13 @@ static bool has_seat(const struct gossip_meta *m)
 static bool has_tail(const struct gossip_meta *m)
 {
     return m->store_choice != 0 || m->runtime_obstacle != 0 || m->note_kind != 0 ||
-           m->database_guard != 0 || m->store_flags != 0;
+           m->database_guard != 0 || m->store_flags != 0 || m->store_era != 0;
 }
 
 static void put_tail(struct fly_writer *w, const struct gossip_meta *m)
 {
-    const bool has_guard = m->database_guard != 0 || m->store_flags != 0;
+    const bool has_flags = m->store_flags != 0 || m->store_era != 0;
+    const bool has_guard = m->database_guard != 0 || has_flags;
     const bool has_kind = m->note_kind != 0 || has_guard;
     const bool has_obstacle = m->runtime_obstacle != 0 || has_kind;
 
@@ -85,8 +86,11 @@ static void put_tail(struct fly_writer *w, const struct gossip_meta *m)
     if (has_guard) {
         fly_put_u8(w, m->database_guard);
     }
-    if (m->store_flags != 0) {
+    if (has_flags) {
         fly_put_u8(w, m->store_flags);
+    }
+    if (m->store_era != 0) {
+        fly_put_u8(w, m->store_era);
     }
 }
 
@@ -229,6 +233,7 @@ bool packet_meta_get(struct fly_reader *r, struct gossip_meta *m)
         m->note_kind = fly_reader_left(r) >= 1 ? fly_get_u8(r) : 0;
         m->database_guard = fly_reader_left(r) >= 1 ? fly_get_u8(r) : 0;
         m->store_flags = fly_reader_left(r) >= 1 ? fly_get_u8(r) : 0;
+        m->store_era = fly_reader_left(r) >= 1 ? fly_get_u8(r) : 0;
     }
     return packet_meta_ok(m);
 }

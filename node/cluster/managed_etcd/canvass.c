@@ -34,7 +34,9 @@ void canvass_serve(struct seating *s, struct rpc_call *call)
 
 static void take_answer(struct canvass *c, size_t place, const Fly__V1__CopyReply *reply)
 {
-    c->copies[place] = (struct council_copy){.answered = true,
+    c->copies[place] = (struct council_copy){.slice = c->peers[place].slice,
+                                             .answered = true,
+                                             .may_sit = c->peers[place].may_sit,
                                              .seat = reply->seat,
                                              .commit = reply->commit,
                                              .doubtful = reply->doubtful,
@@ -78,6 +80,7 @@ static void add_slice(struct seating *s, struct canvass *c, uint32_t slice, int6
         return;
     }
     c->peers[place].node = m->credential.id;
+    c->peers[place].may_sit = m->meta.may_sit;
     c->peers[place].is_silent = true;
     c->pending += links_call(s->config.links, &m->credential.id, &rpc_council_copy, &request.base,
                              &(struct rpc_call_options){.timeout_ms = ANSWER_MS}, now_ms, on_answer,
@@ -91,7 +94,8 @@ void canvass_begin(struct seating *s, struct canvass *c, int64_t now_ms)
     const Fly__V1__CopyReply own = describe_copy(s);
 
     c->count = 1;
-    c->peers[0] = (struct canvass_peer){.slice = s->config.tag, .node = s->config.node};
+    c->peers[0] = (struct canvass_peer){
+        .slice = s->config.tag, .node = s->config.node, .may_sit = s->may_sit};
     take_answer(c, 0, &own);
     for (uint32_t i = 0; i < d->member_count; i++) {
         if (seats_count(&d->members[i])) {

@@ -428,9 +428,10 @@ static bool is_newer(const struct council_copy *a, const struct council_copy *b)
     if (a->doubtful != b->doubtful) {
         return b->doubtful;
     }
-    return council_era(a->seat) != council_era(b->seat)
-               ? council_era(a->seat) > council_era(b->seat)
-               : a->commit > b->commit;
+    if (council_era(a->seat) != council_era(b->seat)) {
+        return council_era(a->seat) > council_era(b->seat);
+    }
+    return a->commit != b->commit ? a->commit > b->commit : a->slice < b->slice;
 }
 
 size_t council_newest_copy(const struct council_copy *copies, size_t count)
@@ -443,6 +444,18 @@ size_t council_newest_copy(const struct council_copy *copies, size_t count)
         }
     }
     return best;
+}
+
+size_t council_empty_heir(const struct council_copy *copies, size_t count)
+{
+    size_t heir = count;
+
+    for (size_t i = 0; i < count; i++) {
+        if (copies[i].may_sit && (heir == count || copies[i].slice < copies[heir].slice)) {
+            heir = i;
+        }
+    }
+    return heir;
 }
 
 bool council_all_local(const struct council_copy *copies, size_t count)

@@ -147,7 +147,9 @@ bool council_has_majority(const struct council_view *v);
 
 /* What the peer of a slice that is not lost has answered about the store. */
 struct council_copy {
+    uint32_t slice;
     bool answered;
+    bool may_sit;
     uint32_t seat;   /* that it has, or under which it wrote its copy; 0: neither */
     uint64_t commit; /* the copy's last committed Raft index; 0: it has no readable copy */
     bool doubtful;   /* its member keeps failing, or its rescue has not finished */
@@ -164,8 +166,11 @@ enum council_finding council_seek_store(const struct council_copy *copies, size_
 /* The first seat of a new era. `founders`: so many nodes may have begun an era unnoticed. 0: the
  * eras are used up. */
 uint32_t council_first_seat(const struct council_copy *copies, size_t count, uint32_t founders);
-/* The copy that loses least, or the first of equal ones; `count`: there is none. */
+/* The copy that loses least; `count`: there is none. Of equal ones it is that of the lowest slice,
+ * so that two rescues at once meet at one peer, which refuses the second. */
 size_t council_newest_copy(const struct council_copy *copies, size_t count);
+/* Likewise the peer on which an empty store begins. */
+size_t council_empty_heir(const struct council_copy *copies, size_t count);
 /* Whether every remaining slice is on its own node, so that an empty store loses nothing. */
 bool council_all_local(const struct council_copy *copies, size_t count);
 /* Whether a node that knows `era` obeys a chair that gives it `seat`, or takes its own with 0. */

@@ -395,10 +395,11 @@ enum fly_status member_retire(struct member *m, struct fly_error *error)
     return status;
 }
 
-uint32_t member_last_seat(const struct member *m)
+/* The highest seat whose data is on the disk; 0: there is none. */
+static uint32_t find_stored_seat(const struct member *m)
 {
-    DIR *dir = m->seat == 0 ? opendir(m->dir) : NULL;
-    uint32_t last = m->seat;
+    DIR *dir = opendir(m->dir);
+    uint32_t last = 0;
 
     for (const struct dirent *e = NULL; dir != NULL && (e = readdir(dir)) != NULL;) {
         struct node_id node;
@@ -412,6 +413,11 @@ uint32_t member_last_seat(const struct member *m)
         (void)closedir(dir);
     }
     return last;
+}
+
+uint32_t member_last_seat(const struct member *m)
+{
+    return m->seat != 0 ? m->seat : find_stored_seat(m);
 }
 
 /* Its data is called like the seat. etcd never runs a removed member again under the same id. */
@@ -454,6 +460,19 @@ enum fly_status member_settled(struct member *m, struct fly_error *error)
     return m->way == JOINS ? FLY_OK : write_seat(m, m->seat, members, JOINS, error);
 }
 
+/* The node may have died between a rescue's renaming of the data and its writing of the seat. A
+ * start would then delete that data, which may be the only copy. */
+static void undo_interrupted_rescue(const struct member *m, const char *data)
+{
+    const uint32_t stored = find_stored_seat(m);
+    char renamed[COUNCIL_NAME_SIZE];
+
+    if (council_era(stored) > council_era(m->seat) && !folder_has(&m->folder, data)) {
+        council_name(&m->config.node, stored, renamed);
+        (void)renameat(m->folder.fd, renamed, m->folder.fd, data);
+    }
+}
+
 enum fly_status member_create(struct member **out, const struct member_config *config,
                               struct fly_error *error)
 {
@@ -485,8 +504,9 @@ enum fly_status member_create(struct member **out, const struct member_config *c
     if (m->seat != 0) {
         char data[COUNCIL_NAME_SIZE];
 
-        /* without its data it is no copy, unless it turns out to run */
         council_name(&config->node, m->seat, data);
+        undo_interrupted_rescue(m, data);
+        /* without its data it is no copy, unless it turns out to run */
         m->ends = folder_has(&m->folder, data) ? 0 : FAILS;
         start(m);
     }

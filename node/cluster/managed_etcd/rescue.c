@@ -158,6 +158,7 @@ static void decide(struct seating *s, int64_t now_ms)
     const struct canvass *c = &r->canvass;
     const struct census census = count_members(s->config.directory, NULL);
     const size_t newest = council_newest_copy(c->copies, c->count);
+    const size_t heir = council_empty_heir(c->copies, c->count);
 
     if (r->store_answers) {
         refuse_needless(take_call(s), &census);
@@ -170,10 +171,10 @@ static void decide(struct seating *s, int64_t now_ms)
             return;
         }
     }
-    r->is_empty = s->may_sit && council_all_local(c->copies, c->count) &&
+    r->is_empty = heir < c->count && council_all_local(c->copies, c->count) &&
                   (newest < c->count || census.is_stalled);
     if (r->is_empty || newest < c->count) {
-        begin_era(s, r->is_empty ? 0 : newest, now_ms);
+        begin_era(s, r->is_empty ? heir : newest, now_ms);
     } else {
         REFUSE(take_call(s), "start a peer that has had an etcd member",
                "this node is not an etcd member, and no running peer has a copy of the store");

@@ -338,6 +338,7 @@ void seating_tell(const struct seating *s, struct gossip_meta *meta)
         meta->suspends = s->suspends;
         meta->shares = meta->shares || s->together || s->stands_in;
         meta->store_choice = s->choice;
+        meta->store_era = (uint8_t)(s->era > 1 ? s->era : 0);
         meta->store_flags |= needs_rescue(s) ? GOSSIP_STORE_NEEDS_RESCUE : 0;
         meta->log_at_home = (s->together || s->stands_in) && host != NULL && !host_shares(host);
     }

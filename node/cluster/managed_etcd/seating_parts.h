@@ -24,6 +24,7 @@ struct canvass {
     struct canvass_peer {
         uint32_t slice;
         struct node_id node;
+        bool may_sit;
         bool is_silent; /* it seems to run, and has not answered */
         int64_t written_ms;
     } peers[SEATING_NODES_MAX];
@@ -92,7 +93,7 @@ struct seating {
 /* seats.c. It has a slice of its own. */
 bool seats_count(const struct gossip_member *m);
 bool seats_lives(const struct gossip_member *m);
-/* The newest of all that are told; 0: there is none. */
+/* The newest that any peer has a seat in, or has heard of; 0: there is none. */
 uint32_t seats_era(const struct directory *d);
 /* The one at `at` of those that answer: quick disks first, and of those this node's own. NULL:
  * there are not so many. */

@@ -17,8 +17,10 @@ uint32_t seats_era(const struct directory *d)
     uint32_t era = 0;
 
     for (uint32_t i = 0; i < d->member_count; i++) {
-        const uint32_t theirs = council_era(d->members[i].meta.seat);
-        era = theirs > era ? theirs : era;
+        const struct gossip_member *m = &d->members[i];
+        const uint32_t seated = council_era(m->meta.seat);
+        era = seated > era ? seated : era;
+        era = seats_count(m) && m->meta.store_era > era ? m->meta.store_era : era;
     }
     return era;
 }

@@ -64,8 +64,14 @@ wait_for 20 "all to be members" members_are alive p2 p3 p4 p5
 expect_exit 0 at_peer 2 cluster store together
 wait_for 60 "doctor to advise a rescue" advises "flyrpc cluster store rescue"
 expect_equal "$(eras)" "" "the eras"
-expect_exit 0 at_peer 3 cluster store rescue --yes
-expect_text "$err" "nothing of them is lost"
+rescues=()
+for n in 3 4; do
+    at_peer "$n" cluster store rescue --yes >"$tmp/rescue-$n" 2>&1 </dev/null &
+    rescues+=($!)
+done
+wait "${rescues[@]}" || true
+expect_equal "$(cat "$tmp"/p[2-5]/log | grep -c ' council\.rescue ')" 1 "the stores after two rescues at once"
+expect_equal "$(cat "$tmp"/rescue-[34] | grep -c "nothing of them is lost")" 1 "the confirmed rescues"
 wait_for 120 "four slices in the store" shared 4
 expect_equal "$(eras)" 3 "the eras"
 wait_for 30 "the VM" holds ".replayed and .id == \"$vm\"" launch --region SIN --memory 1 --cores 1 --key order-2

@@ -41,7 +41,9 @@ static struct council_copy copy_of(const struct cluster *c, int node)
     const struct peer *p = &c->peers[node];
     const bool has_successor = c->peers[0].forgotten && knows_losses(c, node);
 
-    return (struct council_copy){.answered = true,
+    return (struct council_copy){.slice = (uint32_t)node + 1,
+                                 .answered = true,
+                                 .may_sit = true,
                                  .seat = p->last_seat,
                                  .commit = p->commit,
                                  .shares = p->shares || p->m.together,
@@ -128,7 +130,7 @@ void rescue_store(struct cluster *c, int node)
         check(&c->w, !is_empty || !c->peers[i].retired, "the rescue drops the retired slice");
     }
     check(&c->w, is_empty || newest < count, "no running node has a copy of the store");
-    const int heir = is_empty ? node : nodes[newest];
+    const int heir = nodes[is_empty ? council_empty_heir(copies, count) : newest];
     check(&c->w, is_empty || c->peers[heir].commit == commit, "the rescue loses more than it must");
     trace(c, "== the store is rescued on n%d", heir);
     c->tally->rescues++;

@@ -243,6 +243,14 @@ static void test_seat(void **state)
         assert_true(packet_claim_decode((struct fly_bytes){bytes, size}, &back));
         assert_int_equal(back.meta.store_flags, GOSSIP_STORE_IN_TRANSIT);
         assert_int_equal(back.meta.database_guard, 2 * full);
+        assert_int_equal(back.meta.store_era, 0);
+        claim.meta.store_flags = 0;
+        claim.meta.store_era = 7;
+        size = packet_claim_encode(&claim, &f.peers[1].keys, CLUSTER, bytes);
+        assert_true(packet_claim_decode((struct fly_bytes){bytes, size}, &back));
+        assert_int_equal(back.meta.store_flags, 0);
+        assert_int_equal(back.meta.store_era, 7);
+        claim.meta.store_era = 0;
     }
 }
 

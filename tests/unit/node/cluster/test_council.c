@@ -387,6 +387,23 @@ static void test_who_may_found_again(void **state)
     assert_true(council_obeys(2, SEAT(2), false) && council_obeys(2, 0, false));
 }
 
+/* Each peer lists itself first. */
+static void test_two_rescues_choose_one_peer(void **state)
+{
+    const struct council_copy low = {.slice = 5, .may_sit = true, .seat = SEAT(1), .commit = 90};
+    const struct council_copy high = {.slice = 9, .may_sit = true, .seat = SEAT(1), .commit = 90};
+    const struct council_copy without_etcd = {.slice = 1};
+    const struct council_copy at_low[] = {low, high, without_etcd};
+    const struct council_copy at_high[] = {high, without_etcd, low};
+
+    (void)state;
+    assert_int_equal(council_newest_copy(at_low, 3), 0);
+    assert_int_equal(council_newest_copy(at_high, 3), 2);
+    assert_int_equal(council_empty_heir(at_low, 3), 0);
+    assert_int_equal(council_empty_heir(at_high, 3), 2);
+    assert_int_equal(council_empty_heir(&without_etcd, 1), 1);
+}
+
 static void test_the_copy_and_era_of_a_rescue(void **state)
 {
     struct council_copy copies[] = {{.answered = true, .seat = SEAT(1), .commit = 90},
@@ -613,6 +630,7 @@ int main(void)
                                        cmocka_unit_test(test_a_rescued_member_is_no_stranger),
                                        cmocka_unit_test(test_who_may_found_again),
                                        cmocka_unit_test(test_the_copy_and_era_of_a_rescue),
+                                       cmocka_unit_test(test_two_rescues_choose_one_peer),
                                        cmocka_unit_test(test_who_follows_home),
                                        cmocka_unit_test(test_the_later_choice_wins),
                                        cmocka_unit_test(test_who_takes_a_choice),

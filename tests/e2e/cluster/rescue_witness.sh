@@ -1,0 +1,43 @@
+#!/bin/bash
+# A rescue that a crash has interrupted keeps its copy. After the rescue, the lost peer returns and meets only a peer
+# that has no seat. It learns from that peer that its store was given up, and acknowledges nothing.
+# Labels: slow cost=70 no-asan
+. "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
+. "$root/tests/e2e/lib/listed_peers.sh"
+. "$root/tests/e2e/lib/last_is_lost.sh"
+
+step "three peers stop in turn"
+listed_peers 3
+keep_some early
+for n in 1 2 3; do stop_node "p$n"; done
+
+step "the first peer died after a rescue had renamed its data"
+data=$(echo "$tmp"/p1/state/etcd/*-1000001)
+touch "$data/kept"
+mv "$data" "${data%-*}-2000001"
+start_peers 1 2
+wait_for 60 "both to be members" members_are stalled p1 p2
+wait_for 60 "the peers to wait" is_waiting
+[ -e "$data/kept" ] || fail "the copy was deleted"
+
+step "the rescued peers stop in turn"
+expect_exit 0 at_peer 1 cluster store rescue --yes
+wait_for 60 "all VMs" all_listed
+for n in 1 2; do wait_for 60 "p$n to have a seat of the new era" is_in_era "$n" 2; done
+wait_for 60 "two members" holds '.replicas | map(select(.up)) | length == 2' cluster store
+keep_some rescued
+for name in p1 p2 e; do stop_node "$name"; done
+grep -q '^seat 0 ' "$tmp/p1/state/etcd/seat" || fail "p1 has kept its seat"
+
+step "the lost peer meets the peer without a seat"
+start_peers 1
+launch_member e --roles edge
+wait_for 60 "p1 to wait" is_waiting
+start_peers 3
+wait_for 20 "p3 to hear of the rescue" grep -qsx 2 "$tmp/p3/state/etcd/era"
+expect_exit 75 launch --key split --timeout 5s
+
+step "the store returns"
+start_peers 2
+wait_for 90 "all VMs" all_listed
+wait_for 90 "p3 to have a seat of the new era" is_in_era 3 2
