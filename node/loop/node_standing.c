@@ -22,6 +22,7 @@ enum {
     SEEN_CALL_MS = 1000,
     ORPHANS_MAX = 10000,
     STORE_PATIENCE_MS = 10000, /* a local log must also start beside a store without a quorum */
+    UNUSED_STORE_PATIENCE_MS = 1000, /* local slices are chosen so as not to wait for etcd */
     STORE_LOOK_MS = 50,
 };
 
@@ -260,22 +261,30 @@ void node_standing_loss(struct node *n, const struct owner_answer *answer, struc
     standing_accept(&n->standing, &n->loss, now.boot_ms);
 }
 
-static bool others_replicate(const struct node *n)
+/* How long a start waits for the store's answer; 0: no other node knows of a store. While the
+ * others' slices are local, their members may still have this one. */
+static int64_t store_patience_ms(const struct node *n)
 {
+    int64_t patience_ms = 0;
+
     for (uint32_t i = 0; i < n->directory.member_count; i++) {
         const struct gossip_member *m = &n->directory.members[i];
-        if (!m->self && presence_of(m) == STANDING_ALIVE && m->meta.logs_together) {
-            return true;
+        if (m->self || presence_of(m) != STANDING_ALIVE) {
+            continue;
         }
+        if (m->meta.logs_together) {
+            return STORE_PATIENCE_MS;
+        }
+        patience_ms = m->meta.seat != 0 ? UNUSED_STORE_PATIENCE_MS : patience_ms;
     }
-    return false;
+    return patience_ms;
 }
 
 /* Events do not show every entry of a log, so only etcd can tell that it has a later one. */
 static bool awaits_store(const struct node *n, int64_t now_ms)
 {
     return standing_state(&n->standing) != STANDING_SERVE &&
-           host_awaits_store(n->host, STORE_PATIENCE_MS, now_ms);
+           host_awaits_store(n->host, store_patience_ms(n), now_ms);
 }
 
 /* True while the slice may decide. */
@@ -287,7 +296,7 @@ bool node_standing_turn(struct node *n, struct owner_now now)
         return false;
     }
     host_ask_store(n->host, n->phase < DRAINING && !standing_forgotten(&n->standing) &&
-                                !host_shares(n->host) && others_replicate(n));
+                                !host_shares(n->host) && store_patience_ms(n) > 0);
     if (awaits_store(n, now.boot_ms)) {
         return false;
     }

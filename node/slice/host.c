@@ -262,6 +262,7 @@ static void on_log_closed(void *user)
 
     if (h->log.journal != NULL) {
         h->adoption.folder = *slice_totals(owner_state(h->owner));
+        h->adoption.folder_jobs = work_totals(slice_work(owner_state(h->owner)))->numbers;
     }
     h->log = (struct host_log){.journal = NULL};
     h->log_closing = false;
@@ -398,6 +399,9 @@ void host_read_again(struct host *h)
 {
     struct fly_error error;
 
+    if (h->log.journal != NULL) { /* a rescued store may have missed the slice's departure */
+        h->adoption.knows = false;
+    }
     if (h->log.etcd != NULL && !h->log_closing && !h->dead && !h->closing) {
         (void)fly_error_set(&error, FLY_UNAVAILABLE, "the etcd cluster was recreated");
         on_failed(h, &error);

@@ -45,7 +45,8 @@ static void on_answer(void *user, uint64_t id, struct fly_bytes reply)
 
 void host_ask_store(struct host *h, bool exists)
 {
-    const struct replica_ask read = {.kind = REPLICA_READ, .id = QUESTION_ID, .index = 1};
+    const struct replica_ask read = {
+        .kind = REPLICA_READ, .id = QUESTION_ID, .index = 1, .fresh = true};
     char prefix[TXN_PREFIX_SIZE];
 
     if (!exists && h->adoption.asked_ms != 0) {
@@ -70,13 +71,32 @@ bool host_awaits_store(const struct host *h, int64_t patience_ms, int64_t now_ms
 void host_adopt_begin(struct host *h)
 {
     h->adoption.compares = true;
+    h->adoption.was_together = h->together;
     h->together = true;
 }
 
-static bool folder_is_later(const struct slice_totals *folder, const struct slice_totals *stored)
+/* Jobs make no events. Each start raises the term of a restored folder too, so the terms count only
+ * against a log that a rescue has brought back. */
+static bool folder_has_more(const struct host *h, const struct slice_totals *stored)
 {
+    const struct host_adoption *a = &h->adoption;
+    const uint64_t stored_jobs = work_totals(slice_work(owner_state(h->owner)))->numbers;
+
+    if (a->folder.seq != stored->seq) {
+        return a->folder.seq > stored->seq;
+    }
+    if (a->folder_jobs != stored_jobs) {
+        return a->folder_jobs > stored_jobs;
+    }
+    return a->folder.term > stored->term && stored->term < etcd_term_floor(h->config.etcd);
+}
+
+static bool folder_is_later(const struct host *h, const struct slice_totals *stored)
+{
+    const struct slice_totals *folder = &h->adoption.folder;
+
     if (folder->incarnation == stored->incarnation) {
-        return folder->seq != stored->seq ? folder->seq > stored->seq : folder->term > stored->term;
+        return folder_has_more(h, stored);
     }
     for (size_t i = 0; i < SLICE_LOST_MAX; i++) {
         if (folder->lost[i] == stored->incarnation) {
@@ -140,7 +160,7 @@ bool host_adopts(struct host *h)
 {
     const struct slice_totals *stored = slice_totals(owner_state(h->owner));
 
-    if (folder_is_later(&h->adoption.folder, stored)) {
+    if (folder_is_later(h, stored)) {
         h->adoption.stored_seq = stored->seq;
         return false;
     }

@@ -101,6 +101,7 @@ bool host_came_home(struct host *h)
         return false;
     }
     h->moved = (struct moved){.tag = 0};
+    h->together = h->adoption.compares ? h->adoption.was_together : h->together;
     h->adoption.compares = false;
     return true;
 }

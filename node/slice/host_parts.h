@@ -22,7 +22,9 @@ struct host_adoption {
     bool founds;                /* the open log in etcd is to begin with the folder's state */
     bool compares;              /* the log in etcd is open only for the comparison */
     bool is_news;               /* for host_take_adoption */
+    bool was_together;          /* before the comparison */
     struct slice_totals folder; /* when the folder's log was last closed */
+    uint64_t folder_jobs;       /* the numbers that it had given to jobs */
     uint64_t stored_seq;
 };
 

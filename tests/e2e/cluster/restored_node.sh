@@ -39,6 +39,16 @@ for round in 1 2; do
     shared 3 || fail "the slice has left etcd"
 done
 launch_on "$machine" last
+
+step "it also does while the slices of the others are local"
+kill9_node p3
+wait_for 60 "the takeover" is_taken_over
+restore_state p3
+expect_exit 0 flyrpc cluster store local --addr "tcp://127.0.0.1:${node_port[p1]}"
+wait_for 60 "the other slices to be local" shared 0
+peer start_member 3
+wait_for 60 "the slice's VMs" has_vms "copied last later1 later2"
+wait_for 60 "the slice to be local too" shared 0
 refuse_text "$tmp/p3/log" slice.loss_accepted
 for name in e p3 p2 p1; do
     stop_node "$name"
@@ -52,11 +62,21 @@ etcd_make 1
 etcd_start 0
 cluster_init a --region SIN
 single
-use_edges launch,read a
+use_edges launch,run,read,admin a
 launch_on sin-0 copied
 stop_node a
 copy_state a
 single --etcd "$etcd_urls"
+expect_exit 0 flyrpc work put mail --data stored
+stop_node a
+restore_state a
+for _ in 1 2 3; do # the copy's term overtakes that in etcd, and a job has made no event
+    single
+    stop_node a
+done
+single --etcd "$etcd_urls"
+expect_exit 0 flyrpc work list mail --json
+expect_json 'length == 1'
 launch_on sin-0 stored
 stop_node a
 restore_state a
