@@ -520,17 +520,36 @@ static enum fly_status dismiss(struct removal *r, struct fly_error *error)
     return stays ? await(r, CLEAR_MS, clear_slice, error) : FLY_OK;
 }
 
+static bool will_retire(const struct removal *r)
+{
+    return removal_slice_fate(&r->survey.cluster, &r->node) == SLICE_RETIRED;
+}
+
+/* Another removal or a failure may have taken the room for the slice since the drain, which has
+ * left the file's machines open. They would take launches until the slice is forgotten. */
+static enum fly_status drain_if_fate_changed(struct removal *r, bool was_to_retire,
+                                             struct fly_error *error)
+{
+    if (!was_to_retire || will_retire(r)) {
+        return FLY_OK;
+    }
+    r->node.has_drained = false;
+    return drain(r, error) != FLY_OK ? error->status : check_losses(r, error);
+}
+
 enum fly_status removal_run(struct removal *r, struct fly_error *error)
 {
     enum fly_status status = FLY_OK;
     bool rotated = false;
     const bool runs = r->node.state == REMOVAL_LIVE;
+    const bool was_to_retire = will_retire(r);
 
     if (drain(r, error) != FLY_OK || (runs && stop(r, error) != FLY_OK)) {
         return error->status;
     }
     /* A queue may have arrived, and a person may have taken long to confirm. */
-    if (check_losses(r, error) != FLY_OK || dismiss(r, error) != FLY_OK ||
+    if (check_losses(r, error) != FLY_OK ||
+        drain_if_fate_changed(r, was_to_retire, error) != FLY_OK || dismiss(r, error) != FLY_OK ||
         rotate_token_key(r, &rotated, error) != FLY_OK) {
         return error->status;
     }

@@ -161,6 +161,18 @@ static void test_room(void **state)
     assert_true(removal_ends_retired(&w.cluster, &w.node));
 }
 
+/* A removal stops its node before it decides, so the later of two decisions counts both slices. */
+static void test_two_removals(void **state)
+{
+    (void)state;
+    make_cluster(5, 4);
+    expect_fate("p2", SLICE_RETIRED, "");
+    expect_fate("p3", SLICE_RETIRED, "");
+    w.member[2].state = FLY__V1__MEMBER_STATE__MEMBER_LEFT;
+    w.slice[2].owner = "p1";
+    expect_fate("p2", SLICE_FORGOTTEN, "without a leader");
+}
+
 static void test_conditions(void **state)
 {
     (void)state;
@@ -257,9 +269,9 @@ static void test_missing_peer(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_room), cmocka_unit_test(test_conditions),
-        cmocka_unit_test(test_losses), cmocka_unit_test(test_two_peers),
-        cmocka_unit_test(test_missing_peer)};
+        cmocka_unit_test(test_room),       cmocka_unit_test(test_two_removals),
+        cmocka_unit_test(test_conditions), cmocka_unit_test(test_losses),
+        cmocka_unit_test(test_two_peers),  cmocka_unit_test(test_missing_peer)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
