@@ -340,6 +340,16 @@ static void begin(struct front *f, const struct front_request *in, struct order 
     }
 }
 
+/* Whether a pass over the machines has logged this new cordon meanwhile, with its note. */
+static bool is_logged(const struct front *f, uint32_t index)
+{
+    const struct front_cordons *c = admin_state(f)->cordons;
+    const struct slice_state *s = owner_state(router_owner(f->config.router, c->slice));
+    const uint32_t slot = slice_machine_find(s, c->changed[index].text);
+
+    return !c->was_so[index] && slice_machine_at(s, slot)->cordoned;
+}
+
 /* A batch goes into the log together; the last one's answer is that of all. */
 static void propose(struct front *f, struct owner_now now)
 {
@@ -362,7 +372,7 @@ static void propose(struct front *f, struct owner_now now)
                                   .ticket = i + 1 < c->sent_count ? quiet : last};
         memcpy(call.name, c->changed[i].text, sizeof call.name);
         (void)fly_copy_string(call.subject, sizeof call.subject, note.author);
-        call.note = note.reason;
+        call.note = is_logged(f, i) ? "" : note.reason;
         router_call_here(f->config.router, c->slice, &call, now);
     }
 }

@@ -249,6 +249,18 @@ bool reconcile_details_due(const struct reconcile *r)
 }
 
 /* `kind` says whether `place` is one of the inventory or a slot of the slice. */
+/* A pass may find an admin's cordon in the ledger before that admin's call has logged it. */
+static void credit_admin(const struct reconcile *r, struct owner_call *call)
+{
+    const struct ledger *l = r->terms.ledger;
+
+    if (cordons_hold(l, r->slice, ledger_locate(l, r->slice, call->name))) {
+        const struct cordon_note note = cordons_note(l, r->slice, call->name);
+        (void)fly_copy_string(call->subject, sizeof call->subject, note.author);
+        call->note = note.reason;
+    }
+}
+
 static void change(struct reconcile *r, struct owner_now now, enum owner_machine_change what,
                    enum ticket_kind kind, size_t place, const struct inventory_machine *m)
 {
@@ -265,6 +277,9 @@ static void change(struct reconcile *r, struct owner_now now, enum owner_machine
     (void)devices_parse(m->devices, &call.terms.devices, &error);
     (void)fly_copy_string(call.name, sizeof call.name, m->name);
     (void)fly_copy_string(call.region, sizeof call.region, m->region);
+    if (what == OWNER_MACHINE_CORDON) {
+        credit_admin(r, &call);
+    }
     r->waiting++;
     r->access.call(r->access.user, &call, now);
 }

@@ -56,8 +56,14 @@ wait_for 30 "one note" notes_are "[$m1]"
 expect_exit 0 flyrpc machines uncordon m1
 wait_for 30 "no note" notes_are '[]'
 
-step "the history"
+step "the history, also of cordons that a pass over the machines finds first"
+for _ in 1 2 3 4; do
+    sleep 0.6 # a pass follows a change at once only after its pause
+    FLYRPC_TOKEN=$ada expect_exit 0 flyrpc machines cordon m2
+    expect_exit 0 flyrpc machines uncordon m2
+done
 expect_exit 0 flyrpc history --type machine_cordoned --json
+expect_json 'all(.[]; .by != null)'
 expect_json "map([.machine, .by, .cordon_reason]) | index([$m1]) and index([[\"m2\", \"bob\", \"reboot\"]])"
 expect_exit 0 flyrpc history --subject ada
 expect_text "$out" "reason: Lüfter <defekt>"
