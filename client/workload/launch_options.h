@@ -37,8 +37,8 @@ struct launch_input {
     int64_t wait_for_room_ms;
     bool whole_machine;
     char devices[DEVICE_COUNTS_SIZE]; /* "gpu=2,fpga=1" */
-    bool reserves;                     /* the command is `flyrpc reserve` */
-    uint32_t lease_s;                  /* not 0: it holds the VMs for a local command */
+    bool reserves;                    /* the command is `flyrpc reserve` */
+    uint32_t lease_s;                 /* not 0: it holds the VMs for a local command */
     uint64_t holder;
 };
 

@@ -12,8 +12,8 @@
 
 #include "dash/core/member.h"
 #include "dash/core/picture.h"
-#include "dash/live/cordon_notes.h"
 #include "dash/core/shared.h"
+#include "dash/live/cordon_notes.h"
 #include "proto/events/event.h"
 #include "proto/model/host_facts.h"
 

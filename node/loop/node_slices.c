@@ -7,8 +7,8 @@
 #include "node/admin/row_status.h"
 #include "node/cluster/peers/answer.h"
 #include "node/loop/node_parts.h"
-#include "node/server/handler.h"
 #include "node/server/absence.h"
+#include "node/server/handler.h"
 #include "node/slice/publish.h"
 #include "proto/base/check.h"
 

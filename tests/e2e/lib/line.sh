@@ -1,5 +1,5 @@
 # line.sh - starts waiters, and watches the line; after lib.sh and held.sh.
-# shellcheck shell=bash disable=SC2154
+# shellcheck shell=bash disable=SC2034,SC2154
 
 declare -A waiter_pid
 

@@ -11,8 +11,7 @@
 /* Empty files in the VM's directory, which say why its keeper has ended. The agent removes them
  * before it starts the next keeper. */
 #define LEASE_ENDED_FILE "lease-ended"
-#define RESTART_ORDERED_FILE "restart-ordered" /* by flyvolume, to change how volumes are mounted  \
-                                                */
+#define RESTART_ORDERED_FILE "restart-ordered" /* by flyvolume, for other mounts */
 
 struct lease {
     struct loop *loop;
