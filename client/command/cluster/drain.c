@@ -41,7 +41,17 @@ enum {
 
 static const char no_token[] = "cannot create a token for the VM's owner";
 
+enum { REQUEST_TEXT_SIZE = 512, STUCK_MAX = 16 };
+
+/* A launch that has waited all of its time for an absent peer. An equal one would wait as long. */
+struct stuck_launch {
+    char request[REQUEST_TEXT_SIZE];
+    char why[RPC_TEXT_SIZE];
+};
+
 struct drain {
+    struct stuck_launch stuck[STUCK_MAX];
+    size_t stuck_count;
     bool host_leaves; /* the cluster, with its trash */
     struct drain_limits limits;
     struct command *command;
@@ -255,6 +265,36 @@ static bool launch_for(struct drain *d, const char *owner, struct launching_spec
     return true;
 }
 
+static void describe_request(const Fly__V1__Vm *vm, char out[static REQUEST_TEXT_SIZE])
+{
+    (void)snprintf(out, REQUEST_TEXT_SIZE, "%s %u %llu %s|%s", vm->region, vm->cores,
+                   (unsigned long long)vm->memory_bytes, vm->where, vm->not_with);
+}
+
+/* NULL: no equal launch was stuck. */
+static const char *why_stuck(const struct drain *d, const Fly__V1__Vm *vm)
+{
+    char request[REQUEST_TEXT_SIZE];
+
+    describe_request(vm, request);
+    for (size_t i = 0; i < d->stuck_count; i++) {
+        if (strcmp(d->stuck[i].request, request) == 0) {
+            return d->stuck[i].why;
+        }
+    }
+    return NULL;
+}
+
+static void note_failure(struct drain *d, const Fly__V1__Vm *vm, const struct failure *failure)
+{
+    if (failure->reason == FLY__V1__REASON__REASON_OWNER_UNREACHABLE &&
+        d->stuck_count < STUCK_MAX) {
+        struct stuck_launch *stuck = &d->stuck[d->stuck_count++];
+        describe_request(vm, stuck->request);
+        (void)fly_copy_string(stuck->why, sizeof stuck->why, failure->message);
+    }
+}
+
 static void replace_allocation(struct drain *d, const Fly__V1__Vm *vm)
 {
     struct launching_spec spec = {.region = vm->region,
@@ -285,6 +325,7 @@ static void replace_allocation(struct drain *d, const Fly__V1__Vm *vm)
         return;
     }
     if (result.end != OUTCOME_OK || result.launched == NULL || result.launched->vm == NULL) {
+        note_failure(d, vm, &result.failure);
         put(d, vm, NULL, result.failure.message);
     } else if (result.launched->vm->state == FLY__V1__VM_STATE__VM_STATE_DESTROYED &&
                result.launched->vm->replaced_by[0] == '\0') {
@@ -307,6 +348,8 @@ static void move_allocation(struct drain *d, const Fly__V1__Vm *listed)
         (void)snprintf(why, sizeof why, "reserved by %.63s, %.200s", vm->subject,
                        holding_until(vm, until));
         put(d, vm, NULL, why);
+    } else if (vm != NULL && why_stuck(d, vm) != NULL) {
+        put(d, vm, NULL, why_stuck(d, vm));
     } else if (vm != NULL) {
         replace_allocation(d, vm);
     }
