@@ -1,6 +1,6 @@
 #include "client/lib/session/dial.h"
 
-#include <stdatomic.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -29,14 +29,32 @@ struct dial {
     char fallback_reason[RPC_TEXT_SIZE];
     struct failure failure;   /* of an attempt that never had a channel */
     struct rpc_reply refusal; /* the library's thread owns it until `ended` is set */
-    atomic_bool ended;
+    pthread_mutex_t lock;     /* of `ended` */
+    bool ended;
 };
+
+/* The session may free the attempt and close `wake_fd` as soon as it sees the end. */
+static void end(struct dial *d)
+{
+    (void)pthread_mutex_lock(&d->lock);
+    d->ended = true;
+    (void)eventfd_write(d->config.wake_fd, 1);
+    (void)pthread_mutex_unlock(&d->lock);
+}
+
+static bool is_ended(struct dial *d)
+{
+    (void)pthread_mutex_lock(&d->lock);
+    const bool ended = d->ended;
+    (void)pthread_mutex_unlock(&d->lock);
+    return ended;
+}
 
 static void fail(struct dial *d, enum fly_status status, const char *message)
 {
     d->failure.status = status;
     (void)fly_copy_string(d->failure.message, sizeof d->failure.message, message);
-    atomic_store(&d->ended, true);
+    end(d);
 }
 
 static void on_opened(void *user, struct rpc_channel *channel, struct rpc_reply *refusal)
@@ -47,8 +65,7 @@ static void on_opened(void *user, struct rpc_channel *channel, struct rpc_reply 
     if (refusal != NULL) {
         rpc_reply_move(&d->refusal, refusal);
     }
-    atomic_store(&d->ended, true);
-    (void)eventfd_write(d->config.wake_fd, 1);
+    end(d);
 }
 
 static const char *channel_url(const struct dial *d)
@@ -122,7 +139,7 @@ struct dial *dial_begin(const struct dial_config *config)
 {
     struct dial *d = calloc(1, sizeof *d);
 
-    FLY_CHECK(d != NULL);
+    FLY_CHECK(d != NULL && pthread_mutex_init(&d->lock, NULL) == 0);
     d->config = *config;
     (void)fly_copy_string(d->url, sizeof d->url, config->url);
     d->config.url = d->url;
@@ -150,7 +167,7 @@ static enum fly_status outcome(const struct dial *d)
 
 bool dial_has_ended(struct dial *d)
 {
-    if (!atomic_load(&d->ended)) {
+    if (!is_ended(d)) {
         return false;
     }
     if (d->transport != SESSION_NNG_STREAM || outcome(d) != TRANSPORT_NNG_CANNOT_DIAL) {
@@ -168,9 +185,9 @@ bool dial_has_ended(struct dial *d)
     d->failure = (struct failure){0};
     d->channel = NULL;
     d->transport = SESSION_SOCKET;
-    atomic_store(&d->ended, false);
+    d->ended = false; /* no channel is open */
     open_channel(d);
-    return atomic_load(&d->ended);
+    return is_ended(d);
 }
 
 int64_t dial_age_ms(const struct dial *d)
@@ -224,6 +241,7 @@ void dial_destroy(struct dial *d)
         rpc_channel_close(d->channel);
         nng_way_close(d->way);
         rpc_reply_fini(&d->refusal);
+        (void)pthread_mutex_destroy(&d->lock);
         free(d);
     }
 }
