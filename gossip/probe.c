@@ -22,6 +22,7 @@ enum {
     ALONE_MS = 250,
     ALONE_END_MS = 10 * 60 * 1000, /* who is alone for good need not ask so often */
     NEAR_MS = 20,                  /* a shorter round trip changes no timeout */
+    BUSY_MS = 2 * NEAR_MS,         /* more than jitter makes of such a round trip */
     DISTANCE_MAX_MS = 1000,
 };
 
@@ -485,7 +486,9 @@ static void take_rtt(struct gossip *g, uint32_t slot, uint64_t took_us)
 {
     struct swim_member *m = &g->members[slot];
     const bool confirms = m->late_ms != 0 && took_us >= (uint64_t)g->timing.ack_ms * 1000;
-    const uint64_t now = rtt_smooth(confirms ? 0 : m->seen.rtt_us, took_us);
+    /* One quick answer proves that the member is near, and was only busy before. */
+    const bool refutes = took_us / 1000 < NEAR_MS && m->seen.rtt_us / 1000 >= BUSY_MS;
+    const uint64_t now = rtt_smooth(confirms || refutes ? 0 : m->seen.rtt_us, took_us);
     const uint64_t moved = now > m->told_rtt_us ? now - m->told_rtt_us : m->told_rtt_us - now;
 
     m->seen.rtt_us = now;

@@ -11,6 +11,7 @@ enum {
     MEASURE_MS = 600000,
     RESTART_MS = 10000, /* before that of a member, and between those of two */
     FAR_MS = 150,       /* from which distance on the usual election timeout is too short */
+    STILL_FAR_MS = 100, /* down to which a member keeps the longer one */
     FAR_ELECTION_MS = 2000,
     REQUEST_TRIPS = 4, /* to a member, on to the leader, to a majority, and one to spare */
 };
@@ -29,7 +30,7 @@ static void measure(struct seating *s, int64_t now_ms)
 }
 
 /* A member needs only a majority to be near. A change restarts it, so there are just two values. */
-static uint32_t far_election_ms(const struct directory *d)
+static uint32_t far_election_ms(const struct directory *d, int64_t far_ms)
 {
     size_t near = 0;
     size_t far = 0;
@@ -37,10 +38,19 @@ static uint32_t far_election_ms(const struct directory *d)
     for (uint32_t i = 0; i < d->member_count; i++) {
         const struct gossip_member *m = &d->members[i];
         if (m->meta.seat != 0 && seats_lives(m)) {
-            *(directory_distance_ms(m) >= FAR_MS ? &far : &near) += 1;
+            *(directory_distance_ms(m) >= far_ms ? &far : &near) += 1;
         }
     }
     return far > 0 && far >= near ? FAR_ELECTION_MS : 0;
+}
+
+/* A round trip that wavers around FAR_MS must not restart the member again and again. */
+static bool has_wrong_timeout(struct seating *s, uint32_t near_ms)
+{
+    const struct directory *d = s->config.directory;
+
+    return member_wait(s->member, near_ms + far_election_ms(d, FAR_MS)) &&
+           member_wait(s->member, near_ms + far_election_ms(d, STILL_FAR_MS));
 }
 
 void pace_turn(struct seating *s, int64_t now_ms)
@@ -61,8 +71,7 @@ void pace_turn(struct seating *s, int64_t now_ms)
                                                  : s->nodes[i].seat < member_seat(s->member));
     }
     const uint32_t sync_ms = own_ms > others_ms ? own_ms : others_ms;
-    if (!member_wait(s->member, COUNCIL_ELECTION_MS + COUNCIL_SYNCS * sync_ms +
-                                    far_election_ms(s->config.directory)) ||
+    if (!has_wrong_timeout(s, COUNCIL_ELECTION_MS + COUNCIL_SYNCS * sync_ms) ||
         running < COUNCIL_LEAST || !s->together) {
         s->amiss_ms = 0;
     } else if (s->amiss_ms == 0) {

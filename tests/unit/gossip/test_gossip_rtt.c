@@ -203,6 +203,24 @@ static void test_distant(void **state)
     fixture_destroy(f);
 }
 
+/* Timeouts, etcd's elections and doctor follow the round trip, so it must not outlast the load. */
+static void test_busy_neighbour(void **state)
+{
+    (void)state;
+    struct fixture *f = with_peers(2);
+    int64_t us = f->now_ms * 1000;
+
+    ack_at(f, 1, probe_at(f, 1, us), us + 200 * 1000, 0);
+    assert_int_equal(rtt_of(f, 1), 200 * 1000);
+    us += 210 * 1000;
+    ack_at(f, 1, probe_at(f, 1, us), us + 120 * 1000, 0);
+    assert_int_equal(rtt_of(f, 1), 190 * 1000);
+    us += 130 * 1000;
+    ack_at(f, 1, probe_at(f, 1, us), us + 300, 0);
+    assert_int_equal(rtt_of(f, 1), 300);
+    fixture_destroy(f);
+}
+
 static void test_moved(void **state)
 {
     (void)state;
@@ -284,7 +302,7 @@ int main(void)
         cmocka_unit_test(test_measure),   cmocka_unit_test(test_asked_twice),
         cmocka_unit_test(test_moved),     cmocka_unit_test(test_clocks),
         cmocka_unit_test(test_forgotten), cmocka_unit_test(test_moved_during_probe),
-        cmocka_unit_test(test_distant),
+        cmocka_unit_test(test_distant),   cmocka_unit_test(test_busy_neighbour),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
