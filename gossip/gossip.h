@@ -68,6 +68,7 @@ enum {
     GOSSIP_STORE_HANDS_OVER = 1 << 2,      /* its stop will be an announced crash */
     GOSSIP_STORE_IN_TRANSIT = 1 << 3,      /* such a peer is stopping or starting */
     GOSSIP_STORE_NEEDS_RESCUE = 1 << 4,    /* it finds no working store, and may not create one */
+    GOSSIP_STORE_ONE_VOTER = 1 << 5,       /* the chair: etcd has a single voter, which runs */
 };
 
 /* What a member says of itself beside its credential. Changes rarely: no loads, no counters. */

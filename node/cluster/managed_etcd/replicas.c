@@ -30,6 +30,7 @@ struct replicas_message {
     char unready[NAMES_SIZE]; /* living nodes whose members have no vote yet */
     char off[NAMES_SIZE];     /* nodes that are shut down or missing */
     bool has_guest;           /* a node whose own slice is local leads another one */
+    bool has_one_voter;       /* the silent members have no vote */
     char summary[SEATING_SUMMARY_SIZE];
     struct store_health health;
 };
@@ -48,6 +49,7 @@ static void add_member(struct replicas_message *m, const struct gossip_member *f
     if (seats_count(from) && up && !from->meta.may_sit) {
         replicas_add_name(m->without, from->credential.name);
     }
+    m->has_one_voter |= seats_lives(from) && (from->meta.store_flags & GOSSIP_STORE_ONE_VOTER) != 0;
     if (seats_lives(from) && from->meta.etcd_too_old) {
         replicas_add_name(m->refused, from->credential.name);
     }
@@ -127,7 +129,7 @@ static void sum_up(struct replicas_message *m)
             m->summary, sizeof m->summary,
             "Slices are unavailable: more etcd members must come back, because only %zu %s up.",
             m->up, m->up == 1 ? "is" : "are");
-    } else if (m->up <= all / 2) {
+    } else if (m->up <= all / 2 && (m->up == 0 || !m->has_one_voter)) {
         m->health.state = STORE_STATE(UNAVAILABLE);
         (void)snprintf(m->summary, sizeof m->summary,
                        "Slices are unavailable: %s must come back, because only %zu of %zu etcd "

@@ -322,6 +322,31 @@ static bool needs_rescue(const struct seating *s)
            (s->stalled_ms != 0 && host_now().boot_ms - s->stalled_ms >= STALLED_MS);
 }
 
+/* A member that etcd has removed in its absence still announces its seat. */
+static bool has_one_voter(const struct seating *s)
+{
+    const struct directory *d = s->config.directory;
+    const struct council_member *voter = NULL;
+    size_t count = 0;
+
+    for (size_t i = 0; i < s->member_count; i++) {
+        if (!s->members[i].learns) {
+            voter = &s->members[i];
+            count++;
+        }
+    }
+    if (count != 1 || s->listed_ms == INT64_MIN || !seats_is_chair(s)) {
+        return false;
+    }
+    for (uint32_t i = 0; i < d->member_count; i++) {
+        const struct gossip_member *m = &d->members[i];
+        if (council_is_node(&voter->node, &m->credential.id)) {
+            return m->meta.seat == voter->seat && seats_lives(m) && !m->meta.member_fails;
+        }
+    }
+    return false;
+}
+
 void seating_tell(const struct seating *s, struct gossip_meta *meta)
 {
     if (s->member != NULL) {
@@ -340,6 +365,7 @@ void seating_tell(const struct seating *s, struct gossip_meta *meta)
         meta->store_choice = s->choice;
         meta->store_era = (uint8_t)(s->era > 1 ? s->era : 0);
         meta->store_flags |= needs_rescue(s) ? GOSSIP_STORE_NEEDS_RESCUE : 0;
+        meta->store_flags |= s->together && has_one_voter(s) ? GOSSIP_STORE_ONE_VOTER : 0;
         meta->log_at_home = (s->together || s->stands_in) && host != NULL && !host_shares(host);
     }
 }

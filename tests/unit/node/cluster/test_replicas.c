@@ -86,6 +86,22 @@ static void a_member_that_fails_is_no_copy(void **state)
         "If one more etcd member dies, slices are unavailable until one is back; unreachable: n2.");
 }
 
+static void a_removed_member_costs_no_quorum(void **state)
+{
+    (void)state;
+    members[1].state = GOSSIP_DEAD;
+    members[2].meta.member_fails = true;
+    expect_summary("Slices are unavailable: n2, n3 must come back, because only 1 of 3 etcd "
+                   "members are up.");
+    members[0].meta.store_flags = GOSSIP_STORE_ONE_VOTER;
+    expect_summary("If one more etcd member dies, slices are unavailable until one is back; "
+                   "unreachable: n2, n3.");
+    members[0].state = GOSSIP_DEAD;
+    members[2].meta.member_fails = false;
+    expect_summary("Slices are unavailable: n1, n2 must come back, because only 1 of 3 etcd "
+                   "members are up.");
+}
+
 static void an_etcd_that_cannot_join_is_named(void **state)
 {
     (void)state;
@@ -163,6 +179,7 @@ int main(void)
         cmocka_unit_test_setup(only_five_that_are_there_survive_two, three_copies),
         cmocka_unit_test_setup(a_learner_is_no_copy, three_copies),
         cmocka_unit_test_setup(a_member_that_fails_is_no_copy, three_copies),
+        cmocka_unit_test_setup(a_removed_member_costs_no_quorum, three_copies),
         cmocka_unit_test_setup(an_etcd_that_cannot_join_is_named, three_copies),
         cmocka_unit_test_setup(a_log_at_home_has_no_copy, three_copies),
         cmocka_unit_test_setup(the_last_member_is_named, three_copies),
