@@ -60,22 +60,32 @@ int64_t view_deadline(const struct view *v, const struct front *f)
 }
 
 /* NULL: no host has reported for the slice. */
-static const struct catalog_host *copy_host(const struct front *f, uint32_t slice,
-                                            struct view_host *out)
+static const struct host_facts *find_host(const struct front *f, uint32_t slice)
 {
     uint32_t count = 0;
     const struct host_facts *all = hosts_all(f->config.hosts, &count);
 
     for (uint32_t i = 0; i < count; i++) {
         if (all[i].slice == slice) {
-            out->facts = all[i];
-            host_facts_fill(&out->message, &out->facts);
-            out->host = (struct catalog_host){out->facts.machine, &out->message.pb,
-                                              front_slice_runs(f, slice)};
-            return &out->host;
+            return &all[i];
         }
     }
     return NULL;
+}
+
+static const struct catalog_host *copy_host(const struct front *f, uint32_t slice,
+                                            struct view_host *out)
+{
+    const struct host_facts *facts = find_host(f, slice);
+
+    if (facts == NULL) {
+        return NULL;
+    }
+    out->facts = *facts;
+    host_facts_fill(&out->message, &out->facts);
+    out->host =
+        (struct catalog_host){out->facts.machine, &out->message.pb, front_slice_runs(f, slice)};
+    return &out->host;
 }
 
 static void add_machine(struct view *v, const struct line_machine *m)
@@ -186,10 +196,23 @@ static bool are_all_peers_heard(const struct front *f)
     return streams_complete(f->config.streams) && !f->config.misses_members(f->config.agent_user);
 }
 
+/* A host that has just started reports some seconds after its slice. */
+static bool have_all_hosts_reported(const struct front *f)
+{
+    uint32_t slices[STREAMS_MAX];
+
+    for (uint32_t i = front_slices_from(f, 0, slices); i-- > 0;) {
+        if (front_slice_runs(f, slices[i]) && find_host(f, slices[i]) == NULL) {
+            return false;
+        }
+    }
+    return true;
+}
+
 bool view_is_complete(const struct front *f, const struct line_demand *d)
 {
     struct refusal waits;
 
     return !row_status_explain_waiting(f, (struct row_query){.where = d->where}, &waits) &&
-           are_all_peers_heard(f);
+           are_all_peers_heard(f) && (!d->spec.runs || have_all_hosts_reported(f));
 }

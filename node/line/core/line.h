@@ -68,7 +68,7 @@ struct line_place {
     uint32_t candidate_count; /* 0: the launch may choose freely */
     uint32_t candidates[REGION_LIST_MAX];
     uint32_t wanted_count;
-    uint64_t capacity; /* for its VMs, of all wanted machines when they are empty */
+    uint64_t capacity; /* for its VMs, if all machines were empty and all regions open */
 
     /* Private. Times are on the boot clock, and LINE_NEVER if they do not apply. */
     struct fly_list link;

@@ -78,6 +78,12 @@ static bool copy_wanted(const struct line *l, const struct line_view *view, stru
     return false;
 }
 
+static uint64_t capacity_in_open_region(const struct line_demand *d, struct line_machine m)
+{
+    m.region_open = true;
+    return demand_capacity(d, &m);
+}
+
 static void find_wanted(const struct line_view *view, struct line_place *p)
 {
     memset(p->wanted, 0, line_set_words(view->count) * sizeof *p->wanted);
@@ -92,6 +98,8 @@ static void find_wanted(const struct line_view *view, struct line_place *p)
             p->end_word = i / 64 + 1;
             p->capacity += capacity;
             p->open_capacity += view->machines[i].closed ? 0 : capacity;
+        } else if (!view->machines[i].region_open) {
+            p->capacity += capacity_in_open_region(&p->demand, view->machines[i]);
         }
     }
 }

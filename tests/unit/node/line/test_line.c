@@ -172,6 +172,17 @@ static void a_position_counts_only_competitors(void **state)
     assert_true(gpu->wanted_count == 2 && gpu->capacity == 2 && elsewhere->wanted_count == 1);
 }
 
+static void a_closed_region_is_worth_waiting_for(void **state)
+{
+    struct line_place *all = enter(newcomer("", 8, MACHINES));
+
+    (void)state;
+    machines[MACHINES - 1].region_open = false;
+    decide();
+    assert_int_equal(all->wanted_count, MACHINES - 1);
+    assert_int_equal(all->capacity, MACHINES);
+}
+
 static void a_confined_turn_follows_the_regions_and_the_packing(void **state)
 {
     struct line_place *newer = newcomer("", 1, 1);
@@ -292,6 +303,7 @@ int main(void)
         cmocka_unit_test_setup(a_clock_that_goes_back_gives_no_earlier_place, set_up),
         cmocka_unit_test_setup(places_are_bounded, set_up),
         cmocka_unit_test_setup(a_position_counts_only_competitors, set_up),
+        cmocka_unit_test_setup(a_closed_region_is_worth_waiting_for, set_up),
         cmocka_unit_test_setup(a_confined_turn_follows_the_regions_and_the_packing, set_up),
         cmocka_unit_test_setup(a_launch_that_cannot_be_confined_waits_while_it_could_overtake,
                                set_up),
