@@ -34,18 +34,19 @@ struct room_wait {
     struct command *command;
     struct launching_spec *spec;
     int64_t until_ms;
+    int64_t least_ms; /* between the last try and the next one */
 
     struct line_place place;
     int64_t trust_ms; /* until when a silent line keeps the waiter from launching */
     bool said_no_place;
-    bool doubts; /* a try with the user's key may have launched a VM, or may still do so */
+    bool awaits_machines; /* the present ones are too few, so the line gives it no place */
+    bool doubts;          /* a try with the user's key may have launched a VM, or may still do so */
 
     /* Without the line. */
     struct session session; /* of the watch, because a launch may replace its own connection */
     struct watching watching;
     bool watches;
     bool polls;
-    int64_t least_ms; /* between the last try and the next one */
 
     int64_t report_ms;
     int64_t holders_ms;
@@ -308,8 +309,10 @@ static enum line_advice ask_line(struct room_wait *wait, const char *refusal)
     const bool reports = is_report_due(wait);
     const bool was_taken = wait->place.is_taken;
     const int64_t left_ms = wait->until_ms - fly_clock_boot_ms();
-    const enum line_advice advice =
+    const enum line_advice given =
         line_place_wait(&wait->place, left_ms > 0 ? left_ms : 0, reports);
+    const enum line_advice advice =
+        given == ADVICE_NEVER_FITS && wait->awaits_machines ? ADVICE_NONE : given;
 
     if (advice != ADVICE_UNREACHABLE && advice != ADVICE_NONE) {
         wait->trust_ms = fly_clock_boot_ms() + FAILOVER_MS;
@@ -330,20 +333,28 @@ static enum line_advice ask_line(struct room_wait *wait, const char *refusal)
 static enum line_advice await_turn(struct room_wait *wait, const char *refusal)
 {
     const int64_t start_ms = fly_clock_boot_ms();
+    const int64_t rested_ms = wait->least_ms > SPACING_MS ? start_ms + wait->least_ms : start_ms;
     int64_t first_since_ms = start_ms;
+    bool has_declined = false;
     bool changed = false;
 
     for (;;) {
         const enum line_advice advice = ask_line(wait, refusal);
         const int64_t now_ms = fly_clock_boot_ms();
         const bool is_silent = advice == ADVICE_UNREACHABLE || advice == ADVICE_NONE;
-        if (advice == ADVICE_LAUNCH || advice == ADVICE_NEVER_FITS || session_interrupted() ||
-            now_ms >= wait->until_ms) {
+        const bool is_first = advice == ADVICE_WAIT && wait->place.position == 1;
+        if ((advice == ADVICE_LAUNCH && now_ms >= rested_ms) || advice == ADVICE_NEVER_FITS ||
+            session_interrupted() || now_ms >= wait->until_ms) {
             return advice;
         }
-        first_since_ms =
-            advice == ADVICE_WAIT && wait->place.position == 1 ? first_since_ms : now_ms;
-        if (now_ms >= first_since_ms + QUIET_MS) {
+        /* The line takes the VMs of an undone launch for a competitor's, and would give this place
+         * turn after turn. Only refusals without a launch make it let others pass. */
+        if (advice == ADVICE_LAUNCH) {
+            wait->place.refused = has_declined = true;
+        }
+        first_since_ms = is_first ? first_since_ms : now_ms;
+        if (now_ms >= first_since_ms + QUIET_MS ||
+            (is_first && has_declined && now_ms >= rested_ms)) {
             return advice; /* only the owners know for certain, and nobody is ahead */
         }
         if (advice == ADVICE_WAIT && wait->doubts && now_ms >= start_ms + DOUBT_MS) {
@@ -384,6 +395,13 @@ static void report_never_fits(const struct room_wait *wait, struct failure *fail
     memcpy(failure->hint, verdict->hint, sizeof failure->hint);
 }
 
+/* Scripts rely on a plain launch to wait for machines that somebody is going to add. */
+static bool needs_present_machines(const struct room_wait *wait)
+{
+    return wait->input->reserves || wait->place.launch.whole_machine ||
+           wait->place.launch.devices[0] != '\0';
+}
+
 static void wait_for_room(struct room_wait *wait, struct launching_result *result)
 {
     bool is_last = false;
@@ -405,11 +423,16 @@ static void wait_for_room(struct room_wait *wait, struct launching_result *resul
                                            : "interrupted: nothing was launched");
             return;
         }
-        is_last = fly_clock_boot_ms() >= wait->until_ms || advice == ADVICE_NEVER_FITS;
+        const bool gives_up = advice == ADVICE_NEVER_FITS && needs_present_machines(wait);
+        is_last = fly_clock_boot_ms() >= wait->until_ms || gives_up;
         try_launch(wait, choose_try(wait, advice, is_last), result);
-        if (advice == ADVICE_NEVER_FITS && lacks_room(result)) {
+        if (gives_up && lacks_room(result)) {
             report_never_fits(wait, &result->failure);
+        } else if (advice == ADVICE_NEVER_FITS && lacks_room(result) && !is_last) {
+            command_say(wait->command, "waiting for more machines: the present ones would not "
+                                       "take this launch even if they were empty");
         }
+        wait->awaits_machines = wait->awaits_machines || advice == ADVICE_NEVER_FITS;
         is_last = is_last || !may_find_room(wait->spec, result, true);
     }
 }

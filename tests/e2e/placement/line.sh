@@ -110,10 +110,32 @@ release --label db
 is_served apart
 release apart after
 
+step "a waiter whose launches are undone tries rarely, and delays nobody for long"
+expect_exit 0 flyrpc launch --candidates b1 --cores 1 --memory 1 --label db
+waits undone launch --region SIN --where board --cores 3 --memory 1 --count 2 --not-with db --label undone
+expect_exit 0 flyrpc reserve --candidates b1 --cores 1 --memory 1 --wait-for-room 1m -- true
+release --label db
+is_served undone
+release --label undone
+
+step "a plain launch waits for more machines, and delays nobody meanwhile"
+three=(launch --region SIN --where board --cores 3 --memory 1 --count 3 --label three)
+flyrpc "${three[@]}" --wait-for-room 10m >"$tmp/short.out" 2>"$tmp/short.err" </dev/null &
+waiter_pid[short]=$!
+wait_for 30 "its note" grep -q "waiting for more machines" "$tmp/short.err"
+expect_exit 2 flyrpc "${three[@]}" --wait-for-room 2s --json
+expect_json '.error.reason == "REGION_FULL"'
+expect_exit 0 flyrpc reserve --where board -- true
+sed -i '/^b1,/s/,4,8,/,6,8,/' "$file"
+expect_exit 0 flyrpc machines apply "$file"
+is_served short
+release --label three
+
 step "what can never fit fails at once, but a cordoned machine is worth waiting for"
 expect_exit 2 flyrpc reserve --where board --count 3 --wait-for-room 1h --json
 expect_json '.error.reason == "TOO_LARGE" and (.error.message | test("never fit"))'
-expect_exit 2 flyrpc launch --region SIN --where board --cores 3 --memory 1 --count 3 --wait-for-room 1h
+expect_exit 2 flyrpc launch --region SIN --device gpu=3 --count 2 --wait-for-room 1h
+expect_text "$err" "never fit"
 expect_exit 0 flyrpc machines cordon b2
 waits pair reserve --where board --count 2 --json
 expect_exit 0 flyrpc reserve --where board -- true # it claims nothing that it cannot use yet
