@@ -155,7 +155,7 @@ static bool take_body(struct http_call *call, json_t *body, Fly__V1__WaitRequest
 static void send_wait(struct api *api, struct http_call *call, Fly__V1__WaitRequest request,
                       const struct order *order)
 {
-    const bool shares_cpu = order->need.runs && order->need.cores == 0;
+    const bool shares_cpu = order->need.cores == 0 && !order->choices.whole_machine;
     const struct launching_spec spec = {
         .region = order->region,
         .cores = shares_cpu ? 1 : order->need.cores,

@@ -77,6 +77,8 @@ dash POST /v1/line --json '[]'
 http_error 400 INVALID_ARGUMENT
 dash POST /v1/line --json '{"launch": {"region": "any", "whole_machine": true, "count": 2}}'
 http_error 409 TOO_LARGE
+dash POST /v1/line --json '{"launch": {"devices": "gpu=1"}}' # needs no size, as in a launch
+http_error 409 NO_MATCH
 
 step "a user's places are bounded, and flyrpc then waits behind the line"
 expect_exit 0 flyrpc reserve --json
