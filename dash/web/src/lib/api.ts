@@ -459,6 +459,11 @@ export async function launchVm(spec: Spec, key: string): Promise<Launched> {
   }
 }
 
+/** The request may have succeeded: its answer is missing, cut off, or a proxy's error page. */
+export function isLost(thrown: unknown): boolean {
+  return thrown instanceof ApiError && /^(NO_ANSWER|NO_JSON|OUTCOME_UNKNOWN|HTTP_5\d\d)$/.test(thrown.code)
+}
+
 export async function destroyVm(id: string): Promise<Vm> {
   const answer = await ask('DELETE', `/v1/vms/${encodeURIComponent(id)}`)
   return vmOf(isObject(answer['vm']) ? answer['vm'] : {})

@@ -3,7 +3,7 @@
  * one click makes at most one VM. Every try of a click carries the same key; an answer that was
  * lost is asked for again with it.
  */
-import { ApiError, launchVm, limits, mintKey, oneVm, type Launched, type Limits, type Spec } from './api'
+import { ApiError, isLost, launchVm, limits, mintKey, oneVm, type Launched, type Limits, type Spec } from './api'
 import { kept, keep } from './kept'
 import { route } from './route.svelte'
 import { vms } from './vms.svelte'
@@ -110,7 +110,7 @@ class Launcher {
       const error = thrown instanceof ApiError ? thrown : new ApiError(0, 'ERROR', String(thrown), '', false, 0)
       this.message = error.message
       this.hint = error.hint
-      if (error.code === 'OUTCOME_UNKNOWN' || error.status === 0) {
+      if (isLost(error)) {
         this.hint = `The launch may have succeeded. Run flyrpc cancel ${key} to find the VM or cancel the launch. ${error.hint}`
       }
       this.#ended('failed', null, error.retryAfterS * 1000)
@@ -146,8 +146,7 @@ class Launcher {
       try {
         return await launchVm(spec, key)
       } catch (thrown) {
-        const lost = thrown instanceof ApiError && (thrown.status === 0 || thrown.code === 'OUTCOME_UNKNOWN')
-        if (!lost || n >= TRIES) {
+        if (!isLost(thrown) || n >= TRIES) {
           throw thrown
         }
         this.message = 'No response. Retrying the same launch…'

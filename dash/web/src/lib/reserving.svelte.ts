@@ -3,13 +3,13 @@
  * waits keeps its place in every view, until the page is closed.
  */
 import type { Vm } from '../core/types'
-import { ApiError, launchVm, mintKey, reasonOf, type Spec } from './api'
+import { ApiError, isLost, launchVm, mintKey, reasonOf, type Spec } from './api'
 import { leave, stand, type Standing } from './line'
 import { vms } from './vms.svelte'
 
 const TRIES = 4
 const PAUSE_MS = 1000
-/** Between launches without a turn, which count against the address's launches per minute. */
+/** How long a waiter gives the line to return before each launch without a turn. */
 const BLIND_MS = 10_000
 const NO_ROOM = new Set(['REGION_FULL', 'CORDONED'])
 
@@ -28,12 +28,13 @@ function sleep(ms: number): Promise<void> {
   return new Promise((resolve) => window.setTimeout(resolve, ms))
 }
 
+/** A quota also has the status 429, but it is an answer. */
 function isOutage(thrown: unknown): boolean {
-  return thrown instanceof ApiError && (thrown.status === 0 || thrown.status === 429 || thrown.status >= 500)
+  return isLost(thrown) || (thrown instanceof ApiError && thrown.code !== 'QUOTA' && (thrown.status === 429 || thrown.status >= 500))
 }
 
-/** Repeats a launch whose answer was lost with the same key, so that it makes at most one VM. */
-async function launch(spec: Spec, standing: Standing | null): Promise<Vm> {
+/** Repeats a launch whose answer was lost with the same key, so that it makes at most one VM. A waiter does not give up. */
+async function launch(spec: Spec, standing: Standing | null, waiter?: Request): Promise<Vm> {
   const key = mintKey()
   const narrowed = standing !== null && standing.candidates.length > 0 ? { ...spec, candidates: standing.candidates } : spec
   for (let n = 1, doubt = false; ; n++) {
@@ -42,14 +43,14 @@ async function launch(spec: Spec, standing: Standing | null): Promise<Vm> {
       vms.started(vm)
       return vm
     } catch (thrown) {
-      doubt ||= thrown instanceof ApiError && (thrown.status === 0 || thrown.code === 'OUTCOME_UNKNOWN')
+      doubt ||= isLost(thrown)
       if (!doubt || !isOutage(thrown)) {
         throw thrown
       }
-      if (n === TRIES) {
+      if (waiter?.cancelled ?? n === TRIES) {
         throw new Error('The cluster did not answer, so the reservation may exist. Check your reservations before you try again.', { cause: thrown })
       }
-      await sleep(PAUSE_MS * n)
+      await sleep(PAUSE_MS * Math.min(n, TRIES))
     }
   }
 }
@@ -97,14 +98,16 @@ class Reserving {
 
   /** The line's long poll paces this loop, because a browser slows the timers of a hidden tab. */
   async #wait(request: Request, first: Standing | null): Promise<void> {
-    let launchedAt = performance.now()
+    let quietSince = performance.now()
     try {
       for (let standing = first; !request.cancelled; ) {
         request.ticket = standing?.ticket ?? request.ticket
         request.position = standing?.position ?? 0
-        const tries = standing?.turn ?? performance.now() - launchedAt >= BLIND_MS
+        const tries = standing?.turn ?? performance.now() - quietSince >= BLIND_MS
+        if (tries || standing !== null) {
+          quietSince = performance.now()
+        }
         if (tries) {
-          launchedAt = performance.now()
           await this.#try(request, standing)
         } else if (standing === null) {
           await sleep(PAUSE_MS)
@@ -121,7 +124,7 @@ class Reserving {
 
   async #try(request: Request, standing: Standing | null): Promise<void> {
     try {
-      await launch(request.spec, standing)
+      await launch(request.spec, standing, request)
       this.dismiss(request)
     } catch (thrown) {
       if (!(thrown instanceof ApiError && (NO_ROOM.has(thrown.code) || isOutage(thrown)))) {

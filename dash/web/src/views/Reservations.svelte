@@ -18,7 +18,7 @@
   import Waiters from '../parts/Waiters.svelte'
 
   const ROWS = 100
-  const MACHINES_MAX = 20_000
+  const MACHINES_MAX = 20000
   const CALM_MS = 250
   const AGAIN_MS = 15_000
 

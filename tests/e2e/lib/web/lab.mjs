@@ -1,6 +1,6 @@
 /* lab - an admin and two users share machines, without flyrpc. With PICTURES, it writes the timeline's picture there. */
 import { readFileSync, writeFileSync } from 'node:fs'
-import { browser, check, failed, lookAt, page, signIn, token, until, url } from './lib.mjs'
+import { browser, check, failed, lookAt, page, signIn, token, until, url, whileStill } from './lib.mjs'
 
 const HEADER = 'name,region,address,cores,memory_gb,labels,devices'
 const LAB = [
@@ -124,7 +124,14 @@ try {
   await shows(ben, lane('gpu-02'), /ana .*gpu=2,3.*ben .*gpu=0,1/s)
   await press(admin, 'Reserve build-01')
   await fill(admin, { 'Ends after': '', Name: 'nightly' })
+  const loseAnswer = async (route) => {
+    await route.fetch()
+    await route.fulfill({ status: 504, contentType: 'text/html', body: 'Gateway Timeout' })
+  }
+  await admin.route(`${url}/v1/vms`, loseAnswer, { times: 1 })
   await submit(admin)
+  check((await api('/v1/vms')).vms.filter((vm) => vm.name === 'nightly').length === 1, "a proxy's timeout has not led to one reservation")
+  check((await admin.locator('[data-request]').count()) === 0, 'a request waits for the machine that it already has')
   await shows(ben, `${lane('build-01')} [data-free]`, 'when released')
 
   now = 'the line'
@@ -144,7 +151,7 @@ try {
   await lookAtBoth(ben, 'reservations')
   if (process.env.PICTURES) {
     await ana.setViewportSize({ width: 1440, height: await ana.evaluate(() => document.documentElement.scrollHeight) })
-    const { data } = await (await ana.context().newCDPSession(ana)).send('Page.captureScreenshot', { format: 'webp', quality: 85 })
+    const { data } = await whileStill(ana, 'light', async () => (await ana.context().newCDPSession(ana)).send('Page.captureScreenshot', { format: 'webp', quality: 85 }))
     writeFileSync(`${process.env.PICTURES}/timeline-light.webp`, Buffer.from(data, 'base64'))
   }
 
@@ -206,7 +213,7 @@ try {
   await admin.goto(url)
   await shows(admin, '[data-verdict]', '6,000 machines are in the cluster')
 
-  const wrong = [admin, ana, ben].flatMap((one) => one.wrong).filter((words) => !/status of 400 .*\/v1\/(line|machines\/file)/.test(words))
+  const wrong = [admin, ana, ben].flatMap((one) => one.wrong).filter((words) => !/status of (400 .*\/v1\/(line|machines\/file)|504 .*\/v1\/vms$)/.test(words))
   check(wrong.length === 0, `the pages have complained: ${wrong}`)
 } catch (error) {
   await failed(chrome, now, error)
