@@ -21,17 +21,21 @@ _Static_assert((int)ROW_WAITS_FOR_PEER == (int)FLY__V1__ROW_WAIT__ROW_WAIT_PEER,
 static struct row_sources sources_of(const struct front *f)
 {
     const struct cluster_file file = cluster_file_get(f);
-    struct assign_peers peers;
+    struct row_sources sources = {
+        .ledger = front_ledger(f), .catalog = f->config.catalog, .file = file.rows};
 
-    front_ledger_peers(f, &peers);
-    return (struct row_sources){front_ledger(f), f->config.catalog, file.rows,
-                                assign_slice(&peers, "") != 0 ? file.count : 0};
+    front_ledger_peers(f, &sources.peers);
+    sources.file_count = assign_slice(&sources.peers, "") != 0 ? file.count : 0;
+    return sources;
 }
 
 const char *row_status_machine_name(const struct front *f, const char *name)
 {
     const struct cluster_file file = cluster_file_get(f);
-    const struct row_sources sources = {front_ledger(f), f->config.catalog, file.rows, file.count};
+    const struct row_sources sources = {.ledger = front_ledger(f),
+                                        .catalog = f->config.catalog,
+                                        .file = file.rows,
+                                        .file_count = file.count};
 
     return row_wait_machine_name(&sources, name);
 }

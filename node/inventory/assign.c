@@ -127,7 +127,7 @@ static void take_own(struct selection *s, const struct inventory *own)
     memcpy(rows->node, own->node, sizeof rows->node);
     memcpy(rows->state, own->state, sizeof rows->state);
     for (size_t i = 0; i < own->machine_count; i++) {
-        set_add(&s->listed, row_for_other_peers(assign_identity(&own->machines[i])),
+        set_add(&s->listed, assign_identity(&own->machines[i]),
                 add_row(s, &own->machines[i], INVENTORY_OWN, false));
     }
 }
@@ -152,7 +152,8 @@ static void take_peer_row(struct selection *s, const struct ledger_entry *e)
                                     .memory_bytes = e->memory_bytes,
                                     .cordoned = (e->flags & LEDGER_UNAVAILABLE) != 0,
                                     .unsized = e->cores == 0};
-    const struct ledger_machine identity = row_for_other_peers(e->machine);
+    const struct ledger_machine identity =
+        e->slice == s->slice ? e->machine : row_for_other_peers(e->machine);
     uint32_t place = RESERVED;
 
     if (!set_find(&s->listed, identity, &place) && !keeps_all && e->slice != s->slice &&

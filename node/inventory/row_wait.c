@@ -2,7 +2,6 @@
 
 #include <string.h>
 
-#include "node/inventory/assign.h"
 #include "node/inventory/row_identity.h"
 
 enum { COPIES_MAX = 16 };
@@ -154,6 +153,10 @@ void row_wait_search(const struct row_sources *from, row_wait_filter *wanted, ro
         struct ledger_entry e = assign_entry(LEDGER_WAITING_ROW, 0, row);
         e.flags = LEDGER_OF_CLUSTER | (row->cordoned ? LEDGER_CLOSED : 0);
         if (!row->unsized && (wanted == NULL || wanted(user, &e))) {
+            /* Only there does a loopback address of a peer's own row stand in its way. */
+            if (row_for_other_peers(e.machine).address[0] != row->address[0]) {
+                e.slice = assign_slice(&from->peers, row->name);
+            }
             const struct row_wait wait = judge_absent(from, e);
             if (wait.kind != ROW_SETTLED && !visit(user, &wait)) {
                 return;

@@ -8,6 +8,7 @@
 #define FLY_NODE_INVENTORY_ROW_WAIT_H
 
 #include "node/cluster/core/catalog/catalog.h"
+#include "node/inventory/assign.h"
 #include "node/inventory/inventory.h"
 #include "node/inventory/ledger.h"
 
@@ -33,6 +34,7 @@ struct row_sources {
     const struct catalog *catalog;
     const struct inventory_machine *file; /* the cluster's, if this node has it */
     size_t file_count;
+    struct assign_peers peers; /* that divide the file */
 };
 
 typedef bool row_wait_filter(void *user, const struct ledger_entry *row);

@@ -76,6 +76,17 @@ expect_json 'length == 3'
 wait_for 60 "both machines" machines_are 'map(select(.address | startswith("10.9")) | [.name, .address]) | sort == [["left", "10.9.0.2"], ["right", "10.9.0.1"]]'
 for name in e b a; do stop_node "$name"; done
 
+step "within one peer, a loopback address is one machine"
+rows "$tmp/s.csv" own=localhost
+cluster_init s
+start_member s --machines "$tmp/s.csv"
+use_edges regions,launch,read,watch,admin s
+rows "$file" again=localhost other=10.9.0.1
+expect_exit 0 flyrpc machines apply "$file"
+settles 2
+finds row_waiting "row again (localhost) has the address of machine own" || fail "doctor does not name the row"
+stop_node s
+
 step "a node that never serves stores no addresses, so the previous release could still read its log"
 rows "$file" solo=10.9.0.1
 cut -d, -f1-4 "$file" >"$tmp/bare.csv"
