@@ -39,8 +39,8 @@ static struct ledger_entry describe_slot(const struct ledger *l, const struct re
     if (strcmp(m->name, r->host_name) == 0) {
         e.flags = LEDGER_HOST;
     } else if (row != NULL) {
-        if (ledger_find(l, LEDGER_MACHINE, r->slice, m->name) != NULL &&
-            strcmp(e.machine.address, row->address) != 0) {
+        /* This includes a new machine: adopt_known has stated those of earlier releases. */
+        if (strcmp(e.machine.address, row->address) != 0) {
             kept |= LEDGER_NEW_ADDRESS;
         }
         e.machine.address = row->address;
