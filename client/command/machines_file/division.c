@@ -14,6 +14,7 @@ enum {
     PAUSE_MS = 50,
     ROWS_PER_PAUSE_MS = 100, /* a long list is read less often */
     QUIET_MS = 4000,
+    REPORT_MS = 2000,
     LOOK_BYTES = 256 << 20,
     KEY_SIZE = 160,
 };
@@ -21,6 +22,7 @@ enum {
 struct sighting {
     char slice[8]; /* empty: the row has no machine */
     bool obeys;
+    bool is_renamed; /* the machine is busy, and has another name */
 };
 
 struct watch {
@@ -79,6 +81,7 @@ static void note_machine(struct watch *w, const Fly__V1__Machine *m)
     struct sighting *s = &w->sightings[json_integer_value(index)];
     if (!s->obeys) {
         (void)fly_copy_string(s->slice, sizeof s->slice, m->slice);
+        s->is_renamed = busy && strcmp(m->name, row->name) != 0;
         s->obeys = !(w->all_changed || json_is_true(json_object_get(w->changes, row->name))) ||
                    (m->cordoned == row->unavailable && (busy || strcmp(m->name, row->name) == 0) &&
                     (row->address[0] == '\0' || strcmp(m->address, row->address) == 0) &&
@@ -137,6 +140,29 @@ static bool await_machines(struct watch *w, size_t *waiting)
     return false;
 }
 
+/* The list does not change when a busy machine's row gets a new name, and an edge that is no peer
+ * learns of that name a moment later. An older edge never does. */
+static void await_reports(const struct watch *w)
+{
+    const Fly__V1__SlicesRequest ask = FLY__V1__SLICES_REQUEST__INIT;
+    const int64_t until_ms = fly_clock_boot_ms() + REPORT_MS;
+    size_t renamed = 0;
+    bool is_behind = false;
+
+    for (size_t i = 0; i < w->export.file.n_rows; i++) {
+        const json_t *change = json_object_get(w->changes, w->export.file.rows[i]->name);
+        renamed += w->sightings[i].is_renamed;
+        is_behind |= w->sightings[i].is_renamed && (w->all_changed || json_is_true(change));
+    }
+    while (is_behind) {
+        struct rpc_reply reply = {0};
+        is_behind = command_try(w->command, &rpc_admin_slices, &ask.base, &reply, NULL) == FLY_OK &&
+                    ((const Fly__V1__SlicesReply *)reply.message)->waiting_row_count < renamed &&
+                    fly_clock_boot_ms() < until_ms && session_pause(PAUSE_MS);
+        rpc_reply_fini(&reply);
+    }
+}
+
 static int compare_owners(const void *a, const void *b)
 {
     return strverscmp((*(Fly__V1__SliceInfo *const *)a)->owner,
@@ -183,6 +209,7 @@ json_t *machines_division_await(struct command *command, const Fly__V1__ApplyMac
         FLY_CHECK(w.sightings != NULL);
         index_rows(&w, applied);
         if (await_machines(&w, waiting)) {
+            await_reports(&w);
             peers = count_by_peer(&w, (const Fly__V1__SlicesReply *)slices.message);
         }
     }
