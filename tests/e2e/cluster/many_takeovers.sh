@@ -13,6 +13,7 @@ answer() {
     done
     [ "$count" -eq "$1" ]
 }
+all_serve() { flyrpc slice list --json 2>"$err" </dev/null | jq -e 'all(.state == "serving")' >/dev/null; }
 taken_by() { awk '/ slice\.stands_in / { n++ } / slice\.given_back / { n-- } END { print n + 0 }' "$tmp/$1/log"; }
 lead_three() { for name; do [ "$(taken_by "$name")" -eq 3 ] || return 1; done; }
 
@@ -31,6 +32,7 @@ for i in {2..12}; do
 done
 use_edges regions,launch,read,admin p1
 wait_for 60 "all machines" adds_up "$tmp/machines.csv"
+wait_for 60 "gossip to say that the last peer serves" all_serve
 expect_exit 0 flyrpc launch --region SIN --cores 8 --memory 1 --count 12 --json
 mapfile -t vms < <(json_get '.vms[].id')
 
