@@ -75,12 +75,16 @@ await_group '.last_round.changed_bytes > 0' # a round may fall between two inser
 expect_json '.last_round.changed_bytes < 10000000'
 
 step "the standby's node restarts, and the database keeps running"
+# A restart for a standby is not counted in `restarts`, but it replaces the keeper.
+keeper() { pgrep -of "flykeeper .*/vms/$(vm_id | jq -r '.[0][0]')" || fail "the database has no keeper"; }
 before=$(vm_id)
+keeper_before=$(keeper)
 kill -KILL "${node_pid[h$standby]}"
 more_rows
 start_host "$standby"
 next_round
 expect_equal "$(vm_id)" "$before" "the database's VM"
+expect_equal "$(keeper)" "$keeper_before" "the database's keeper"
 
 step "a move"
 from=$primary

@@ -67,7 +67,13 @@ await_protection() {
     for i in "${hosts[@]}"; do [ "$i" = "$primary" ] || [ "$i" = "$standby" ] || idle=$i; done
 }
 
-replicas() { fly ps shop --json 2>"$err" </dev/null | jq -c 'map([.machine, .id, .restarts]) | sort'; }
+# A restart for a standby is not counted in `restarts`, but it replaces the keeper.
+replicas() {
+    local listed id
+    listed=$(fly ps shop --json 2>"$err" </dev/null | jq -c 'map([.machine, .id, .restarts]) | sort')
+    echo "$listed"
+    for id in $(jq -r '.[][1]' <<<"$listed"); do pgrep -of "flykeeper .*/vms/$id" || true; done
+}
 
 # --- the customers ---
 
