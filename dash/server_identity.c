@@ -202,7 +202,8 @@ static void reply_who(struct http_call *call, const struct dash_who *who, const 
         json_pack("{s:s,s:o,s:s}", "subject", who->subject, "scopes", scopes, "expires", expires);
     FLY_CHECK(root != NULL);
     if (login != NULL) {
-        const int64_t due_s = seconds_until(who->expires_ms - renewal_ms(login) / 2);
+        /* Rounded down, so that the renewal is never later than half time. */
+        const int64_t due_s = seconds_until(who->expires_ms - renewal_ms(login) / 2 - 999);
         FLY_CHECK(json_object_set_new(root, "renew_in_s", json_integer(due_s)) == 0);
     }
     char *text = json_dumps(root, JSON_COMPACT);
