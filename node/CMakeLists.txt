@@ -1,4 +1,5 @@
-# node/: flynode, and the programs in runtime/. The libraries above fly_floating are pure; tests/lint/purity checks them.
+# node/: flynode, and the programs in platform/runtime/.
+# The libraries above fly_floating are pure; tests/lint/purity checks them.
 
 fly_library(fly_slice GLOB slice/core/*/*.c slice/journal/segment/*.c LINK fly_wire)
 fly_library(fly_replica GLOB etcd/core/*.c LINK fly_base PkgConfig::SODIUM)
@@ -8,28 +9,29 @@ set(council_core cluster/managed_etcd/council.c cluster/managed_etcd/upkeep_plan
 fly_library(fly_council GLOB ${council_core} LINK fly_wire)
 fly_library(fly_edge GLOB auth/core/*.c events/core/*.c placement/core/*.c LINK fly_wire)
 fly_library(fly_line GLOB line/core/*.c LINK fly_catalog)
-fly_library(fly_standby GLOB standby/core/*.c LINK fly_wire)
-fly_library(fly_apps GLOB apps/core/*.c apps/core/*/*.c LINK fly_standby)
-fly_library(fly_domains GLOB domains/core/*.c LINK fly_wire)
-fly_library(fly_schedules GLOB backup/core/*.c monitoring/core/*.c LINK fly_wire)
+fly_library(fly_standby GLOB platform/standby/core/*.c LINK fly_wire)
+fly_library(fly_apps GLOB platform/apps/core/*.c platform/apps/core/*/*.c LINK fly_standby)
+fly_library(fly_domains GLOB platform/domains/core/*.c LINK fly_wire)
+fly_library(fly_schedules GLOB platform/backup/core/*.c platform/monitoring/core/*.c LINK fly_wire)
 fly_library(fly_agreement GLOB cluster_file/core/*.c LINK fly_wire)
 set(rows_core inventory/assign.c inventory/cordons.c inventory/inventory_parts.c
     inventory/inventory_match.c inventory/ledger.c inventory/ledger_exchange.c inventory/row_identity.c
     inventory/row_wait.c slice/claims.c slice/publish.c slice/reconcile.c slice/rounds.c slice/ticket.c)
 fly_library(fly_rows GLOB ${rows_core} LINK fly_slice fly_catalog fly_log)
 fly_library(fly_trust GLOB cluster/core/trust/*.c LINK fly_wire)
-fly_library(fly_images GLOB images/core/*.c LINK fly_wire)
-set(agent_core runtime/agent/agent_core.c runtime/agent/agent_core_cache.c)
+fly_library(fly_images GLOB platform/images/core/*.c LINK fly_wire)
+set(agent_core platform/runtime/agent/agent_core.c platform/runtime/agent/agent_core_cache.c)
 fly_library(fly_agent_core GLOB ${agent_core} LINK fly_wire)
-set(proxy_core net/proxy/names.c net/proxy/plan.c)
+set(proxy_core platform/net/proxy/names.c platform/net/proxy/plan.c)
 fly_library(fly_names GLOB ${proxy_core} LINK fly_wire)
-set(private_core net/tunnel/choose.c net/tunnel/replicas.c net/tunnel/scope.c net/tunnel/view.c net/private/flows.c
-    net/private/packet.c)
+set(private_core platform/net/tunnel/choose.c platform/net/tunnel/replicas.c platform/net/tunnel/scope.c
+    platform/net/tunnel/view.c platform/net/private/flows.c platform/net/private/packet.c)
 fly_library(fly_private_core GLOB ${private_core} LINK fly_apps fly_names)
-set(lan_core net/lan/mdns.c net/lan/mdns_packet.c net/lan/mdns_receive.c net/lan/mdns_send.c net/lan/floating.c)
+set(lan_core platform/net/lan/mdns.c platform/net/lan/mdns_packet.c platform/net/lan/mdns_receive.c
+    platform/net/lan/mdns_send.c platform/net/lan/floating.c)
 fly_library(fly_lan_core GLOB ${lan_core} LINK fly_base)
 
-set(floating net/lan/floating_link.c net/lan/floating_service.c net/lan/interface.c)
+set(floating platform/net/lan/floating_link.c platform/net/lan/floating_service.c platform/net/lan/interface.c)
 fly_library(fly_floating GLOB ${floating} LINK fly_lan_core fly_log Threads::Threads)
 fly_library(fly_journal GLOB slice/journal/*.c LINK fly_slice fly_log PkgConfig::RAFT PkgConfig::UV)
 # A slice's log in etcd.
@@ -40,27 +42,24 @@ target_include_directories(fly_etcd_proto SYSTEM PUBLIC ${CMAKE_CURRENT_BINARY_D
 target_link_libraries(fly_etcd_proto PUBLIC PkgConfig::PROTOBUF_C PRIVATE fly_sanitize)
 fly_library(fly_etcd GLOB etcd/*.c LINK fly_replica fly_log fly_etcd_proto PkgConfig::NGHTTP2 PkgConfig::SSL
     PkgConfig::UV)
-fly_library(fly_trash GLOB runtime/trash/*.c LINK fly_log)
-fly_library(fly_psk GLOB runtime/psk/*.c LINK fly_base PkgConfig::SSL)
-fly_library(fly_stream GLOB runtime/standby/stream/*.c LINK fly_psk fly_standby fly_keeper Threads::Threads)
-set(standby_files runtime/standby/ballast.c runtime/standby/layout.c)
+fly_library(fly_trash GLOB platform/runtime/trash/*.c LINK fly_log)
+fly_library(fly_psk GLOB platform/runtime/psk/*.c LINK fly_base PkgConfig::SSL)
+fly_library(fly_stream GLOB platform/runtime/standby/stream/*.c LINK fly_psk fly_standby fly_keeper Threads::Threads)
+set(standby_files platform/runtime/standby/ballast.c platform/runtime/standby/layout.c)
 fly_library(fly_folder GLOB statedir/folder.c LINK fly_wire fly_log)
 # What flynode with root and flyagent have both.
-fly_library(fly_agent GLOB runtime/agent/*.c runtime/agent/*/*.c ${standby_files}
+fly_library(fly_agent GLOB platform/runtime/agent/*.c platform/runtime/agent/*/*.c ${standby_files}
     EXCEPT ${agent_core} LINK fly_agent_core fly_folder fly_keeper fly_stream fly_trash Threads::Threads)
 # Every other source of a subject belongs to the RPC cluster, or to the app platform above it.
 set(elsewhere node/flynode.c node/flyagent.c ${council_core} ${proxy_core} ${private_core} ${lan_core} ${floating}
     ${rows_core} statedir/folder.c)
 list(TRANSFORM elsewhere APPEND $)
-list(APPEND elsewhere "/node/[a-z_]+/core/" /node/runtime/ /node/etcd/ /node/slice/journal/)
-set(platform_subjects apps backup domains images jobs monitoring net platform platform_base programs standby storage)
-list(JOIN platform_subjects | any_platform_subject)
-fly_library(fly_cluster GLOB *.c */*.c */*/*.c EXCEPT ${elsewhere} "/node/(${any_platform_subject})/"
+list(APPEND elsewhere "/node/(platform/)?[a-z_]+/core/" /node/platform/runtime/ /node/etcd/ /node/slice/journal/)
+fly_library(fly_cluster GLOB *.c */*.c */*/*.c EXCEPT ${elsewhere} /node/platform/
     LINK fly_trust fly_slice fly_catalog fly_council fly_edge fly_folder fly_etcd fly_journal fly_rpc fly_feed fly_nng
         fly_door fly_reach fly_grpc fly_gossip_io fly_dash fly_agreement fly_line fly_rows
         PkgConfig::UV PkgConfig::JANSSON PkgConfig::SSL ${CSV_LIBRARY})
-list(TRANSFORM platform_subjects REPLACE ".+" "\\0/*.c;\\0/*/*.c" OUTPUT_VARIABLE platform_sources)
-fly_library(fly_platform GLOB ${platform_sources} EXCEPT ${elsewhere}
+fly_library(fly_platform GLOB platform/*.c platform/*/*.c platform/*/*/*.c EXCEPT ${elsewhere}
     LINK fly_cluster fly_floating fly_apps fly_domains fly_schedules fly_images fly_names fly_private_core fly_agent
         fly_exec)
 
@@ -71,51 +70,52 @@ add_executable(flyagent flyagent.c)
 target_link_libraries(flyagent PRIVATE fly_agent fly_floating fly_options fly_sanitize)
 
 # One process for each VM, and the VM's process 1.
-fly_library(fly_keeper GLOB runtime/keeper/*.c runtime/keeper/*/*.c runtime/guest/user.c
-    EXCEPT runtime/keeper/main.c LINK fly_log PkgConfig::JANSSON PkgConfig::SODIUM)
-add_executable(flykeeper runtime/keeper/main.c)
+fly_library(fly_keeper GLOB platform/runtime/keeper/*.c platform/runtime/keeper/*/*.c platform/runtime/guest/user.c
+    EXCEPT platform/runtime/keeper/main.c LINK fly_log PkgConfig::JANSSON PkgConfig::SODIUM)
+add_executable(flykeeper platform/runtime/keeper/main.c)
 target_link_libraries(flykeeper PRIVATE fly_keeper fly_options fly_sanitize)
-add_executable(flyinit runtime/guest/init.c runtime/guest/env.c runtime/guest/guard.c runtime/guest/stop.c
-    runtime/guest/options.c runtime/guest/session.c runtime/guest/told.c runtime/guest/user.c
-    runtime/guest/helper.c runtime/guest/terminal.c ../proto/exec/copy.c ../proto/exec/copy_receive.c
-    ../proto/exec/copy_send.c)
+add_executable(flyinit platform/runtime/guest/init.c platform/runtime/guest/env.c platform/runtime/guest/guard.c
+    platform/runtime/guest/stop.c platform/runtime/guest/options.c platform/runtime/guest/session.c
+    platform/runtime/guest/told.c platform/runtime/guest/user.c platform/runtime/guest/helper.c
+    platform/runtime/guest/terminal.c ../proto/exec/copy.c ../proto/exec/copy_receive.c ../proto/exec/copy_send.c)
 target_link_libraries(flyinit PRIVATE fly_options)
 target_link_options(flyinit PRIVATE -static-pie)
 
 # Unpacks the layers of images: no other program reads archives of strangers.
 pkg_check_modules(ARCHIVE REQUIRED IMPORTED_TARGET libarchive)
 pkg_check_modules(CRYPTO REQUIRED IMPORTED_TARGET libcrypto)
-fly_library(fly_volume_tool GLOB runtime/layer/volume/*.c runtime/layer/confine/confine.c
-    runtime/keeper/fs/image_blocks.c runtime/keeper/fs/volume_image.c
+fly_library(fly_volume_tool GLOB platform/runtime/layer/volume/*.c platform/runtime/layer/confine/confine.c
+    platform/runtime/keeper/fs/image_blocks.c platform/runtime/keeper/fs/volume_image.c
     LINK fly_wire fly_log fly_trash PkgConfig::ARCHIVE Threads::Threads)
-add_executable(flylayer runtime/layer/layer.c)
+add_executable(flylayer platform/runtime/layer/layer.c)
 target_link_libraries(flylayer PRIVATE fly_volume_tool fly_base fly_options fly_sanitize PkgConfig::ARCHIVE
     PkgConfig::CRYPTO)
 
 # Tracks, copies and switches the volumes that have a standby.
 pkg_check_modules(NBD REQUIRED IMPORTED_TARGET libnbd)
 pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET libzstd)
-fly_library(fly_round_file GLOB runtime/standby/round_file.c LINK fly_base PkgConfig::SODIUM PkgConfig::ZSTD)
-fly_library(fly_standby_tool GLOB runtime/standby/tool/*.c ${standby_files}
-    EXCEPT runtime/standby/tool/main.c LINK fly_stream fly_round_file fly_keeper fly_trash PkgConfig::NBD)
-add_executable(flyvolume runtime/standby/tool/main.c)
+fly_library(fly_round_file GLOB platform/runtime/standby/round_file.c LINK fly_base PkgConfig::SODIUM PkgConfig::ZSTD)
+fly_library(fly_standby_tool GLOB platform/runtime/standby/tool/*.c ${standby_files}
+    EXCEPT platform/runtime/standby/tool/main.c LINK fly_stream fly_round_file fly_keeper fly_trash PkgConfig::NBD)
+add_executable(flyvolume platform/runtime/standby/tool/main.c)
 target_link_libraries(flyvolume PRIVATE fly_standby_tool fly_options fly_sanitize)
 
 # The program of useless machines.
 pkg_check_modules(MICROHTTPD REQUIRED IMPORTED_TARGET libmicrohttpd)
-set(page ${CMAKE_CURRENT_SOURCE_DIR}/runtime/guest/useless.html)
-add_executable(flyuseless runtime/guest/useless.c)
+set(page ${CMAKE_CURRENT_SOURCE_DIR}/platform/runtime/guest/useless.html)
+add_executable(flyuseless platform/runtime/guest/useless.c)
 target_link_libraries(flyuseless PRIVATE fly_options PkgConfig::MICROHTTPD)
-set_source_files_properties(runtime/guest/useless.c PROPERTIES
+set_source_files_properties(platform/runtime/guest/useless.c PROPERTIES
     COMPILE_DEFINITIONS FLY_USELESS_PAGE="${page}" OBJECT_DEPENDS ${page})
 
 # What serves a folder that has no program.
-add_executable(flysite runtime/guest/site.c runtime/guest/site_cache.c runtime/guest/site_tags.c)
+add_executable(flysite platform/runtime/guest/site.c platform/runtime/guest/site_cache.c
+    platform/runtime/guest/site_tags.c)
 target_link_libraries(flysite PRIVATE fly_options PkgConfig::MICROHTTPD)
 
-set(script ${CMAKE_CURRENT_SOURCE_DIR}/runtime/agent/volume/volumes.sh)
-set(upgrades ${CMAKE_CURRENT_SOURCE_DIR}/runtime/agent/volume/upgrades.sh)
-set_source_files_properties(runtime/agent/volume/script.c PROPERTIES
+set(script ${CMAKE_CURRENT_SOURCE_DIR}/platform/runtime/agent/volume/volumes.sh)
+set(upgrades ${CMAKE_CURRENT_SOURCE_DIR}/platform/runtime/agent/volume/upgrades.sh)
+set_source_files_properties(platform/runtime/agent/volume/script.c PROPERTIES
     COMPILE_DEFINITIONS "FLY_VOLUMES_SCRIPT=\"${script}\";FLY_UPGRADES_SCRIPT=\"${upgrades}\""
     OBJECT_DEPENDS "${script};${upgrades}")
 
@@ -129,6 +129,6 @@ install(TARGETS flyagent flykeeper flyinit flylayer flyuseless flysite flyvolume
 install(FILES ${data}/regions.csv ${data}/machines.csv
     DESTINATION ${CMAKE_INSTALL_DATADIR}/flylight COMPONENT programs)
 
-file(GLOB volume_scripts runtime/agent/volume/*.sh)
-embeds(runtime/agent/volume/script.c ${volume_scripts})
+file(GLOB volume_scripts platform/runtime/agent/volume/*.sh)
+embeds(platform/runtime/agent/volume/script.c ${volume_scripts})
 embeds(inventory/inventory_shipped.c ${data}/regions.csv ${data}/machines.csv)

@@ -12,9 +12,9 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "node/net/lan/floating_service.h"
-#include "node/runtime/agent/agent.h"
-#include "node/runtime/agent/serve.h"
+#include "node/platform/net/lan/floating_service.h"
+#include "node/platform/runtime/agent/agent.h"
+#include "node/platform/runtime/agent/serve.h"
 #include "node/statedir/folder.h"
 #include "proto/base/log.h"
 #include "proto/base/log_priority.h"

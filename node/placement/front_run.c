@@ -1,6 +1,6 @@
 /*
  * front_run - checks the request of a launch with a program, for the edge and for the slice's
- * owner. node/programs/front_place.c then chooses the host.
+ * owner. node/platform/programs/front_place.c then chooses the host.
  */
 #include "node/placement/launch.h"
 #include "node/server/handler.h"

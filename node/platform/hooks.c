@@ -9,14 +9,14 @@
 #include <string.h>
 #include <sysexits.h>
 
-#include "node/apps/coordinator/direct.h"
-#include "node/apps/records/apps.h"
-#include "node/backup/backups.h"
-#include "node/monitoring/app_metrics.h"
-#include "node/monitoring/usage/usage.h"
+#include "node/platform/apps/coordinator/direct.h"
+#include "node/platform/apps/records/apps.h"
+#include "node/platform/backup/backups.h"
 #include "node/platform/host_probe.h"
+#include "node/platform/monitoring/app_metrics.h"
+#include "node/platform/monitoring/usage/usage.h"
 #include "node/platform/parts.h"
-#include "node/programs/programs.h"
+#include "node/platform/programs/programs.h"
 #include "proto/model/compat/sentences.h"
 
 /* A feature's `create` may use the cluster's features, and those above it. */

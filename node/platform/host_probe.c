@@ -1,6 +1,6 @@
 #include "node/platform/host_probe.h"
 
-#include "node/runtime/agent/agent.h"
+#include "node/platform/runtime/agent/agent.h"
 #include "proto/base/check.h"
 
 enum runtime_obstacle node_runtime_obstacle(const struct node_config *config)

@@ -1,7 +1,7 @@
 /*
- * node_agent - the node's loop and the agent of its machine (node/runtime/agent): it is made, asked
- * for things, and what it saw comes back as calls to the owner. node_programs.c tells it of the
- * log.
+ * node_agent - the node's loop and the agent of its machine (node/platform/runtime/agent): it is
+ * made, asked for things, and what it saw comes back as calls to the owner. node_programs.c tells
+ * it of the log.
  *
  * There is an agent when the node brings the machine that it runs on, and programs can run there.
  */
@@ -10,13 +10,13 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "node/apps/host/host.h"
-#include "node/apps/records/apps.h"
-#include "node/domains/domains.h"
+#include "node/platform/apps/host/host.h"
+#include "node/platform/apps/records/apps.h"
+#include "node/platform/domains/domains.h"
 #include "node/platform/host_probe.h"
 #include "node/platform/parts.h"
+#include "node/platform/storage/storage.h"
 #include "node/slice/ticket.h"
-#include "node/storage/storage.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
 #include "proto/model/vmid.h"

@@ -1,12 +1,12 @@
 /*
  * node_cache - keeps the host's VM records in the file `vm-cache`, and gives them to the agent and
- * the table of names while etcd has no quorum. node/runtime/agent/agent_core_cache.h has the rules.
- * Shell.
+ * the table of names while etcd has no quorum. node/platform/runtime/agent/agent_core_cache.h has
+ * the rules. Shell.
  */
 #ifndef FLY_NODE_PLATFORM_NODE_CACHE_H
 #define FLY_NODE_PLATFORM_NODE_CACHE_H
 
-#include "node/runtime/agent/agent_core_cache.h"
+#include "node/platform/runtime/agent/agent_core_cache.h"
 
 struct node;
 

@@ -3,10 +3,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "node/apps/host/host.h"
+#include "node/platform/apps/host/host.h"
 #include "node/platform/parts.h"
-#include "node/runtime/agent/disk/monitor.h"
-#include "node/runtime/keeper/fs/host_space.h"
+#include "node/platform/runtime/agent/disk/monitor.h"
+#include "node/platform/runtime/keeper/fs/host_space.h"
 #include "proto/base/log.h"
 
 enum { ASK_MS = 2000 };

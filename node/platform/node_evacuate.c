@@ -5,7 +5,7 @@
  * creates or removes `evacuate` in the state directory and sends SIGUSR1. The node creates
  * `evacuated` when the programs may be stopped.
  */
-#include "node/apps/host/host.h"
+#include "node/platform/apps/host/host.h"
 #include "node/platform/parts.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"

@@ -6,9 +6,9 @@
 #include <string.h>
 
 #include "fly/v1/slice.pb-c.h"
-#include "node/apps/core/record.h"
-#include "node/apps/host/release_fetch.h"
-#include "node/apps/records/apps.h"
+#include "node/platform/apps/core/record.h"
+#include "node/platform/apps/host/release_fetch.h"
+#include "node/platform/apps/records/apps.h"
 #include "node/platform/parts.h"
 #include "node/slice/ticket.h"
 #include "proto/base/check.h"

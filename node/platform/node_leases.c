@@ -2,9 +2,9 @@
  * node_leases - tells the cluster which apps depend on leases. The cluster must keep etcd for those
  * apps, and must not clear a leased replica away before its failover.
  */
-#include "node/apps/core/leases.h"
-#include "node/apps/host/front_failover.h"
-#include "node/apps/records/apps.h"
+#include "node/platform/apps/core/leases.h"
+#include "node/platform/apps/host/front_failover.h"
+#include "node/platform/apps/records/apps.h"
 #include "node/platform/parts.h"
 #include "proto/model/failover.h"
 

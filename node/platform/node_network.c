@@ -2,11 +2,11 @@
 #include <unistd.h>
 
 #include "fly/v1/slice.rpc.h"
-#include "node/apps/host/host.h"
-#include "node/apps/records/apps.h"
-#include "node/net/private/control.h"
+#include "node/platform/apps/host/host.h"
+#include "node/platform/apps/records/apps.h"
+#include "node/platform/net/private/control.h"
 #include "node/platform/parts.h"
-#include "node/runtime/standby/stream/handover.h"
+#include "node/platform/runtime/standby/stream/handover.h"
 
 static uint64_t records_version(void *user)
 {

@@ -1,6 +1,6 @@
 /* node_ports - sets up the listeners for the ports of apps. */
 #include "node/admin/front_settings.h"
-#include "node/apps/records/apps.h"
+#include "node/platform/apps/records/apps.h"
 #include "node/platform/parts.h"
 
 struct app_source node_app_source(const struct node *n)

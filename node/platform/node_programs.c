@@ -2,9 +2,9 @@
  * node_programs - what the agent is told of the slice's log: the VMs in which something runs, and
  * the leases of those that another host would start (proto/model/failover.h).
  */
-#include "node/apps/host/front_failover.h"
-#include "node/apps/host/host.h"
 #include "node/cluster/peers/log_page.h"
+#include "node/platform/apps/host/front_failover.h"
+#include "node/platform/apps/host/host.h"
 #include "node/platform/parts.h"
 #include "node/slice/ticket.h"
 #include "proto/base/clock_watch.h"

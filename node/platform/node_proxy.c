@@ -1,8 +1,8 @@
 /* node_proxy - configures the node's HTTP proxy, and starts it once the node knows the apps. */
 #include <string.h>
 
-#include "node/apps/records/apps.h"
-#include "node/domains/domains.h"
+#include "node/platform/apps/records/apps.h"
+#include "node/platform/domains/domains.h"
 #include "node/platform/parts.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"

@@ -5,20 +5,20 @@
 #ifndef FLY_NODE_PLATFORM_PARTS_H
 #define FLY_NODE_PLATFORM_PARTS_H
 
-#include "node/apps/trash/gauge.h"
-#include "node/images/fetch.h"
-#include "node/jobs/cron_runs.h"
 #include "node/loop/node_parts.h"
-#include "node/net/lan/lan.h"
-#include "node/net/ports/ports.h"
-#include "node/net/private/private_network.h"
-#include "node/net/proxy/ingress.h"
-#include "node/net/tunnel/tunnel.h"
+#include "node/platform/apps/trash/gauge.h"
+#include "node/platform/images/fetch.h"
+#include "node/platform/jobs/cron_runs.h"
+#include "node/platform/net/lan/lan.h"
+#include "node/platform/net/ports/ports.h"
+#include "node/platform/net/private/private_network.h"
+#include "node/platform/net/proxy/ingress.h"
+#include "node/platform/net/tunnel/tunnel.h"
 #include "node/platform/node_cache.h"
 #include "node/platform/node_disk.h"
-#include "node/platform_base/handler.h"
-#include "node/programs/exec/exec.h"
-#include "node/runtime/agent/agent.h"
+#include "node/platform/platform_base/handler.h"
+#include "node/platform/programs/exec/exec.h"
+#include "node/platform/runtime/agent/agent.h"
 #include "node/slice/facts.h"
 
 enum platform_mail {

@@ -4,7 +4,7 @@
  */
 #include <string.h>
 
-#include "node/net/private/packet.h"
+#include "node/platform/net/private/packet.h"
 #include "proto/base/check.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -3,9 +3,9 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "node/domains/core/lego_output.h"
-#include "node/domains/core/provider.h"
-#include "node/net/proxy/certificate.h"
+#include "node/platform/domains/core/lego_output.h"
+#include "node/platform/domains/core/provider.h"
+#include "node/platform/net/proxy/certificate.h"
 #include "proto/base/check.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -5,8 +5,8 @@
  */
 #include <stdlib.h>
 
-#include "node/net/lan/floating.h"
-#include "node/net/lan/mdns.h"
+#include "node/platform/net/lan/floating.h"
+#include "node/platform/net/lan/mdns.h"
 #include "proto/base/check.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

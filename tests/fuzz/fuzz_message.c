@@ -6,7 +6,7 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "node/runtime/agent/message.h"
+#include "node/platform/runtime/agent/message.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 

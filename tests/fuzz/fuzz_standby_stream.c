@@ -2,7 +2,7 @@
  * Bytes as a stream to a synchronous standby that arrives in pieces. Each frame encodes to the next
  * part of the stream, and a change that fits lies within its volume.
  */
-#include "node/runtime/standby/stream/frame.h"
+#include "node/platform/runtime/standby/stream/frame.h"
 #include "proto/base/check.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -1,7 +1,7 @@
 /* Any input is refused whole, or is encoded back to the same bytes. */
 #include <string.h>
 
-#include "node/runtime/agent/agent_core_cache.h"
+#include "node/platform/runtime/agent/agent_core_cache.h"
 #include "proto/base/check.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

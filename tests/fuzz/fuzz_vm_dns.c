@@ -4,8 +4,8 @@
  */
 #include <string.h>
 
-#include "node/runtime/keeper/private_net/host_resolver.h"
-#include "node/runtime/keeper/private_net/link_names.h"
+#include "node/platform/runtime/keeper/private_net/host_resolver.h"
+#include "node/platform/runtime/keeper/private_net/link_names.h"
 #include "proto/base/check.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

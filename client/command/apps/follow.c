@@ -1,8 +1,8 @@
 /*
  * flyrpc follow - the git branch that the cluster deploys for an app.
  *
- * `status`, `webhook` and `stop` are for users. Nodes order the other steps (node/apps/deploys/),
- * for which a node of 0.13 uses unlisted subcommands.
+ * `status`, `webhook` and `stop` are for users. Nodes order the other steps
+ * (node/platform/apps/deploys/), for which a node of 0.13 uses unlisted subcommands.
  */
 #include <string.h>
 

@@ -1,9 +1,9 @@
 /*
  * orders - the commands as a node orders them for the HTTP API and for followed branches.
  *
- * The node has checked which fields each action has (node/apps/deploys/request.c). Each function
- * prints its result as JSON, borrows from the order until the process ends, and returns the exit
- * code.
+ * The node has checked which fields each action has (node/platform/apps/deploys/request.c). Each
+ * function prints its result as JSON, borrows from the order until the process ends, and returns
+ * the exit code.
  */
 #ifndef FLY_CLIENT_COMMAND_APPS_ORDERS_H
 #define FLY_CLIENT_COMMAND_APPS_ORDERS_H

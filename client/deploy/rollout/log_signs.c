@@ -54,7 +54,7 @@ void log_signs_add_line(struct log_signs *signs, const char *line)
         }
     }
     signs->wants_pid1 |= asks_for_pid1(line);
-    /* node/runtime/keeper/health.c begins each such cause with these words. */
+    /* node/platform/runtime/keeper/health.c begins each such cause with these words. */
     signs->check_command_failed |= strstr(line, "health check command ") != NULL;
     static const char instead[] = "the program listens instead on port ";
     const char *port = strstr(line, instead);

@@ -59,7 +59,8 @@ static bool may_have_backups(struct command *command)
     return may;
 }
 
-/* Nodes refuse to replace a lost volume (node/apps/core/volume_guard.h), but not before 0.14.0. */
+/* Nodes refuse to replace a lost volume (node/platform/apps/core/volume_guard.h), but not before
+ * 0.14.0. */
 static int check_lost(const struct deploy_target *t, const Fly__V1__AppProcess *user,
                       const char *volume)
 {

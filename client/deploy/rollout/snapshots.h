@@ -2,7 +2,7 @@
  * snapshots - decides which volumes get a snapshot before their image changes.
  *
  * The decision depends on the size of the data while the old replicas still run, so a plan can show
- * it. The cluster finds out which images change (node/apps/core/snapshots.h).
+ * it. The cluster finds out which images change (node/platform/apps/core/snapshots.h).
  */
 #ifndef FLY_CLIENT_DEPLOY_ROLLOUT_SNAPSHOTS_H
 #define FLY_CLIENT_DEPLOY_ROLLOUT_SNAPSHOTS_H

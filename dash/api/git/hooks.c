@@ -1,6 +1,6 @@
 /*
  * hooks - the webhooks of followed branches. The dashboard only passes a delivery on; a key holder
- * verifies it (node/apps/deploys/hooks.h).
+ * verifies it (node/platform/apps/deploys/hooks.h).
  */
 #include <sodium.h>
 #include <string.h>

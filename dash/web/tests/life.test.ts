@@ -1,4 +1,4 @@
-/* What a VM went through: the lines are those that node/runtime/keeper writes. */
+/* What a VM went through: the lines are those that node/platform/runtime/keeper writes. */
 import { expect, test } from 'vitest'
 import type { Change } from '../src/core/types'
 import { vmOf } from '../src/lib/api'

@@ -1,6 +1,6 @@
 /*
  * log_page - a page of what a VM here printed, or what it takes, from its keeper's socket
- * (node/runtime/keeper/ctl.h).
+ * (node/platform/runtime/keeper/ctl.h).
  *
  * Each page is a connection of its own, which somebody else opens and hands over: a reader has
  * nothing here between two pages, and goes on by the number of the next byte. Shell; the loop's

@@ -13,7 +13,7 @@
 #define ENV_SOURCE_RECORD "FLYLIGHT_SOURCE"   /* client/lib/app_source.h */
 
 /* These hold the secret parts of a service's command and files. Since SOFTWARE_ACCESS_ENDS. The
- * keeper and flyinit have their own copies of the names, in node/runtime/guest/env.h. */
+ * keeper and flyinit have their own copies of the names, in node/platform/runtime/guest/env.h. */
 #define ENV_SEALED_PREFIX "FLYLIGHT_SEALED_"
 /* Followed by a place. An argument that is exactly "${NAME}" stands for the variable's value. */
 #define ENV_SEALED_WORD ENV_SEALED_PREFIX "WORD_"

@@ -7,7 +7,7 @@
  *   capabilities=NET_ADMIN   privileged   host_network
  *
  * Paths are compared as text, which is enough for placement. The agent also follows symbolic links
- * (node/runtime/agent/access/grant.h).
+ * (node/platform/runtime/agent/access/grant.h).
  */
 #ifndef FLY_PROTO_MODEL_CONTAINER_HOST_ACCESS_H
 #define FLY_PROTO_MODEL_CONTAINER_HOST_ACCESS_H

@@ -2,8 +2,8 @@
  * subnet - the address of a replica in the private network. Pure.
  *
  * A replica's address follows from its VM's id, so every node knows it without asking. Two VMs
- * rarely get the same address; node/net/private/owners.h says which one keeps it. The formula is
- * part of the wire format.
+ * rarely get the same address; node/platform/net/private/owners.h says which one keeps it. The
+ * formula is part of the wire format.
  */
 #ifndef FLY_PROTO_MODEL_PORTS_SUBNET_H
 #define FLY_PROTO_MODEL_PORTS_SUBNET_H

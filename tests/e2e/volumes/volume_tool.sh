@@ -114,11 +114,11 @@ volume=$tmp/volumes/ann/db
 mkdir -p "$volume" "$tmp/bin"
 truncate -s 10000000 "$volume/disk"
 expect_exit 0 mke2fs -qF -t ext4 -m0 -O ^resize_inode -i 4096 -d "$tmp/old" "$volume/disk"
-volumes() { sh -c "$(cat "$root/node/runtime/agent/volume/volumes.sh")" flylayer "$@"; }
+volumes() { sh -c "$(cat "$root/node/platform/runtime/agent/volume/volumes.sh")" flylayer "$@"; }
 # shellcheck disable=SC2016
 printf '#!/bin/sh\n[ ! -f "$1" ] || echo damage >"$1"\nkill -KILL 0\n' >"$tmp/bin/resize2fs"
 chmod +x "$tmp/bin/resize2fs"
-! PATH=$tmp/bin:$PATH setsid -w sh -c "$(cat "$root/node/runtime/agent/volume/volumes.sh")" flylayer grow "$volume" 40000000 \
+! PATH=$tmp/bin:$PATH setsid -w sh -c "$(cat "$root/node/platform/runtime/agent/volume/volumes.sh")" flylayer grow "$volume" 40000000 \
     2>/dev/null || fail "the growth was not killed"
 echo "krvnwd50h8q9 0 0 db -" >"$volume/vm"
 expect_exit 0 volumes ready krvnwd50h8q9 "$tmp/volumes" flock "$volume/lock" true

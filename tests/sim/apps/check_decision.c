@@ -1,7 +1,7 @@
 /* check_decision - compares each new version of a record with what the users asked for. */
 #include <string.h>
 
-#include "node/apps/core/adopt.h"
+#include "node/platform/apps/core/adopt.h"
 #include "tests/sim/apps/parts.h"
 
 #define CHANGE(name) FLY__V1__APP_CHANGE__APP_CHANGE_##name

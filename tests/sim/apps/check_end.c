@@ -1,8 +1,8 @@
 /* check_end - what the cluster must reach once nothing new goes wrong. */
 #include <string.h>
 
-#include "node/apps/core/decide/plan.h"
-#include "node/apps/core/decide/status.h"
+#include "node/platform/apps/core/decide/plan.h"
+#include "node/platform/apps/core/decide/status.h"
 #include "tests/sim/apps/parts.h"
 
 enum { QUIET_MS = 20000 };

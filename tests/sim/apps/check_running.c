@@ -1,7 +1,7 @@
 /* check_running - what must hold at every moment, judged by the programs that really run. */
 #include <string.h>
 
-#include "node/apps/core/decide/status.h"
+#include "node/platform/apps/core/decide/status.h"
 #include "tests/sim/apps/parts.h"
 
 /* Without etcd, two sides of a partition may each place a replica or a new volume. */

@@ -1,6 +1,6 @@
 /* coordinator - the shell around app_change and app_plan: gather, decide, commit and push. */
-#include "node/apps/core/decide/plan.h"
-#include "node/apps/core/decide/status.h"
+#include "node/platform/apps/core/decide/plan.h"
+#include "node/platform/apps/core/decide/status.h"
 #include "tests/sim/apps/parts.h"
 
 enum { PLAN_EVERY_MS = 200, PLAN_SLOWLY_MS = 1000 };

@@ -1,5 +1,5 @@
 /*
- * sim_apps - the app reconciler (node/apps/core) in a simulated cluster.
+ * sim_apps - the app reconciler (node/platform/apps/core) in a simulated cluster.
  *
  *   sim_apps [--seed S] [--seeds N] [--cover] [--verbose]
  *

@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "node/apps/core/merge.h"
+#include "node/platform/apps/core/merge.h"
 #include "tests/sim/apps/parts.h"
 
 enum {

@@ -1,5 +1,5 @@
 /* reports - a node's answer to AppNodes.Exchange, and the view that the answers add up to. */
-#include "node/apps/core/adopt.h"
+#include "node/platform/apps/core/adopt.h"
 #include "tests/sim/apps/parts.h"
 
 /* Appends the slice's replicas. `vms` gets the VM of each one, and may be NULL. */

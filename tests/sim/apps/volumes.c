@@ -1,7 +1,7 @@
 /* volumes - what volumes hold, a model of upgrades.sh, and what must hold for the data. */
 #include <string.h>
 
-#include "node/apps/core/snapshots.h"
+#include "node/platform/apps/core/snapshots.h"
 #include "tests/sim/apps/parts.h"
 
 /* With these faults alone, every record reaches its hosts in order, and the checks are strict. */

@@ -1,15 +1,15 @@
 /*
  * world - the state of one simulated cluster. The parts of the simulator advance it tick by tick.
  *
- * The decisions come from node/apps/core. Everything else is a model of a node's shell, of a host's
- * agent, of etcd or of the network. docs/internals/TESTING.md describes the model.
+ * The decisions come from node/platform/apps/core. Everything else is a model of a node's shell, of
+ * a host's agent, of etcd or of the network. docs/internals/TESTING.md describes the model.
  */
 #ifndef FLY_TESTS_SIM_APPS_WORLD_H
 #define FLY_TESTS_SIM_APPS_WORLD_H
 
-#include "node/apps/core/decide/change.h"
-#include "node/apps/core/decide/host.h"
-#include "node/apps/core/timers.h"
+#include "node/platform/apps/core/decide/change.h"
+#include "node/platform/apps/core/decide/host.h"
+#include "node/platform/apps/core/timers.h"
 #include "proto/base/arena.h"
 #include "proto/base/check.h"
 #include "proto/base/rng.h"

@@ -1,5 +1,5 @@
 /*
- * cluster - what node/domains does on each node: push, sync, changes and orders.
+ * cluster - what node/platform/domains does on each node: push, sync, changes and orders.
  */
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 /*
  * world - peers, an edge, users and a certificate authority in virtual time, around
- * node/domains/core.
+ * node/platform/domains/core.
  *
  * A run has three phases. Users change domains while nodes crash and the network splits. Then only
  * single peers crash, for several lifetimes of a certificate. Finally everything runs.
@@ -8,8 +8,8 @@
 #ifndef FLY_TESTS_SIM_DOMAINS_WORLD_H
 #define FLY_TESTS_SIM_DOMAINS_WORLD_H
 
-#include "node/domains/core/change.h"
-#include "node/domains/core/order.h"
+#include "node/platform/domains/core/change.h"
+#include "node/platform/domains/core/order.h"
 #include "proto/base/rng.h"
 
 enum { NODES = 6, APPS = 3, NAMES = 6, KEYS = APPS * NAMES, JOBS = 32, RECENT = 32 };

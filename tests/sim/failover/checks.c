@@ -2,7 +2,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "node/standby/core/lead.h"
+#include "node/platform/standby/core/lead.h"
 #include "proto/model/failover.h"
 #include "tests/sim/failover/cluster.h"
 

@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/apps/core/leases.h"
-#include "node/apps/core/merge.h"
+#include "node/platform/apps/core/leases.h"
+#include "node/platform/apps/core/merge.h"
 #include "proto/base/check.h"
 
 enum { MEMBER_START_MS = 1000, BURST_MS = 300 };

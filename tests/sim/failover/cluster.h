@@ -3,18 +3,19 @@
  * "shop" has a volume with a standby, and "worker" has a replica with a lease. In some runs the
  * shop is protected as a whole, and has a second volume and a service without one.
  *
- * node/cluster/managed_etcd, node/standby/core and node/apps/core decide. Gossip, etcd, the slices'
- * logs and the shells around those cores are models. The volume, its tracker and the node's duty
- * are sim_standby's. Host 0 is the first node. Each part calls only those declared before it.
+ * node/cluster/managed_etcd, node/platform/standby/core and node/platform/apps/core decide. Gossip,
+ * etcd, the slices' logs and the shells around those cores are models. The volume, its tracker and
+ * the node's duty are sim_standby's. Host 0 is the first node. Each part calls only those declared
+ * before it.
  */
 #ifndef FLY_TESTS_SIM_FAILOVER_CLUSTER_H
 #define FLY_TESTS_SIM_FAILOVER_CLUSTER_H
 
-#include "node/apps/core/decide/change.h"
-#include "node/apps/core/timers.h"
 #include "node/cluster/core/fallback.h"
 #include "node/cluster/core/mandate.h"
 #include "node/cluster/managed_etcd/council.h"
+#include "node/platform/apps/core/decide/change.h"
+#include "node/platform/apps/core/timers.h"
 #include "proto/base/arena.h"
 #include "tests/sim/standby/world.h"
 

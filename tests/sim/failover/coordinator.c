@@ -1,9 +1,9 @@
-/* coordinator - gathers reports, and drives app_plan and app_change as node/apps does.
+/* coordinator - gathers reports, and drives app_plan and app_change as node/platform/apps does.
  */
-#include "node/apps/core/decide/plan.h"
-#include "node/apps/core/standby/standbys.h"
-#include "node/apps/core/survival/survival.h"
-#include "node/standby/core/synchrony.h"
+#include "node/platform/apps/core/decide/plan.h"
+#include "node/platform/apps/core/standby/standbys.h"
+#include "node/platform/apps/core/survival/survival.h"
+#include "node/platform/standby/core/synchrony.h"
 #include "tests/sim/failover/cluster.h"
 
 struct gathering {

@@ -1,7 +1,7 @@
 /* events - the life of each node, and what admins and failures do to the hosts. */
-#include "node/apps/core/standby/groups.h"
-#include "node/apps/core/standby/standbys.h"
-#include "node/apps/host/host.h"
+#include "node/platform/apps/core/standby/groups.h"
+#include "node/platform/apps/core/standby/standbys.h"
+#include "node/platform/apps/host/host.h"
 #include "proto/base/check.h"
 #include "proto/model/failover.h"
 #include "tests/sim/failover/cluster.h"

@@ -1,5 +1,5 @@
 /* network - episodes in which the network or the power fails, and no host is broken. */
-#include "node/apps/core/standby/standbys.h"
+#include "node/platform/apps/core/standby/standbys.h"
 #include "tests/sim/failover/cluster.h"
 
 enum { INBOUND = 1, OUTBOUND = 2, ALL_HOSTS = (1 << HOSTS_MAX) - 1 };

@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "node/apps/core/decide/host.h"
+#include "node/platform/apps/core/decide/host.h"
 #include "proto/model/failover.h"
 #include "tests/sim/failover/cluster.h"
 

@@ -2,7 +2,7 @@
  * and moves the slices. */
 #include <string.h>
 
-#include "node/apps/core/leases.h"
+#include "node/platform/apps/core/leases.h"
 #include "tests/sim/failover/cluster.h"
 
 enum {

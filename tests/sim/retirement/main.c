@@ -226,7 +226,8 @@ static void launch(struct promise *p)
     }
 }
 
-/* As node/jobs/front_work_probe.c admits it. Nobody needs a queue without settings or jobs. */
+/* As node/platform/jobs/front_work_probe.c admits it. Nobody needs a queue without settings or
+ * jobs. */
 static void set_queue(bool exists)
 {
     struct owner *o = world.leader->owner;

@@ -1,7 +1,7 @@
 /* coordinator - changes and plans the record, and advances the world. */
 #include <string.h>
 
-#include "node/apps/core/decide/plan.h"
+#include "node/platform/apps/core/decide/plan.h"
 #include "tests/sim/services/world.h"
 
 enum { QUIET_MS = 4000, LIMIT_MS = 900000 };

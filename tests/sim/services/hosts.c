@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "node/apps/core/decide/host.h"
+#include "node/platform/apps/core/decide/host.h"
 #include "tests/sim/services/world.h"
 
 #define STATE(name) FLY__V1__VM_STATE__VM_STATE_##name

@@ -1,6 +1,6 @@
 /*
- * sim_services - the services of a Compose project (node/apps/core/services) in a simulated
- * cluster.
+ * sim_services - the services of a Compose project (node/platform/apps/core/services) in a
+ * simulated cluster.
  *
  *   sim_services FIRST-SEED COUNT [--verbose]
  *

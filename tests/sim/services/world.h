@@ -1,15 +1,16 @@
 /*
  * world - one Compose project on up to three simulated hosts.
  *
- * The decisions come from node/apps/core. There is one true record, of which each host has a late
- * copy; sim_apps covers how records are replicated. Each part calls only those declared before it.
+ * The decisions come from node/platform/apps/core. There is one true record, of which each host has
+ * a late copy; sim_apps covers how records are replicated. Each part calls only those declared
+ * before it.
  */
 #ifndef FLY_TESTS_SIM_SERVICES_WORLD_H
 #define FLY_TESTS_SIM_SERVICES_WORLD_H
 
-#include "node/apps/core/decide/change.h"
-#include "node/apps/core/decide/status.h"
-#include "node/apps/core/timers.h"
+#include "node/platform/apps/core/decide/change.h"
+#include "node/platform/apps/core/decide/status.h"
+#include "node/platform/apps/core/timers.h"
 #include "proto/base/arena.h"
 #include "proto/base/check.h"
 #include "proto/base/rng.h"

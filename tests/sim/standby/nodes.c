@@ -1,4 +1,4 @@
-/* nodes - drives each host's duty as node/standby does, with delays and lost messages. */
+/* nodes - drives each host's duty as node/platform/standby does, with delays and lost messages. */
 #include "tests/sim/standby/world.h"
 
 enum { DELAY_MS = 400, SLOW_MS = 12000 };

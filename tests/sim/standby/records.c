@@ -113,7 +113,7 @@ void records_turn(struct world *w)
     }
 }
 
-/* --- the user, with the rules of node/apps/core/decide/change_standby.c --- */
+/* --- the user, with the rules of node/platform/apps/core/decide/change_standby.c --- */
 
 static bool promote(struct world *w, struct gathering *g, const struct host *to)
 {

@@ -1,6 +1,7 @@
 /*
  * world - one group of volumes on two hosts without a quorum, or on three with one.
- * node/standby/core decides; the record's store, the agent, flyvolume and the network are models.
+ * node/platform/standby/core decides; the record's store, the agent, flyvolume and the network are
+ * models.
  *
  * A VM tries to start on every host at every tick, whatever the record says, as one from a stale
  * cache would. Each of its writes puts a new number into a block, and it syncs some of them.
@@ -8,8 +9,8 @@
 #ifndef FLY_TESTS_SIM_STANDBY_WORLD_H
 #define FLY_TESTS_SIM_STANDBY_WORLD_H
 
-#include "node/standby/core/synchrony.h"
-#include "node/standby/core/withdrawal.h"
+#include "node/platform/standby/core/synchrony.h"
+#include "node/platform/standby/core/withdrawal.h"
 #include "proto/base/rng.h"
 #include "proto/model/takeover.h"
 

@@ -2,7 +2,7 @@
  * writes - the way of a write: through the page cache to the image, and through the stream to a
  * synchronous standby. A frame takes a tick to arrive, and its confirmation takes another.
  */
-#include "node/standby/core/ending.h"
+#include "node/platform/standby/core/ending.h"
 #include "tests/sim/standby/world.h"
 
 enum { WRITES_PER_SYNC = 4, SLOW_FRAME_PER_MILLE = 100 };

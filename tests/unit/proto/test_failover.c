@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "fly/v1/common.pb-c.h"
-#include "node/runtime/agent/agent_core.h"
+#include "node/platform/runtime/agent/agent_core.h"
 #include "proto/base/check.h"
 #include "proto/model/failover.h"
 #include "proto/model/vmid.h"

@@ -9,8 +9,8 @@
 
 #include "client/lib/app_settings.h"
 #include "client/lib/release/effective.h"
-#include "node/runtime/keeper/base/vm.h"
-#include "node/runtime/keeper/health.h"
+#include "node/platform/runtime/keeper/base/vm.h"
+#include "node/platform/runtime/keeper/health.h"
 #include "proto/base/check.h"
 
 /* The row of a process with two replicas and a stop timeout of 90 s; NULL: there is none. */

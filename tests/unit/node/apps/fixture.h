@@ -1,5 +1,5 @@
 /*
- * fixture - a cluster of three hosts and one app, for the tests of node/apps/core.
+ * fixture - a cluster of three hosts and one app, for the tests of node/platform/apps/core.
  *
  * The hosts have the slices 1 to 3 and 4 cores each. Hosts 1 and 2 are in SIN, and host 3 is in
  * FRA.
@@ -16,9 +16,9 @@
 
 #include <cmocka.h>
 
-#include "node/apps/core/decide/change.h"
-#include "node/apps/core/decide/plan.h"
-#include "node/apps/core/decide/rollout.h"
+#include "node/platform/apps/core/decide/change.h"
+#include "node/platform/apps/core/decide/plan.h"
+#include "node/platform/apps/core/decide/rollout.h"
 #include "proto/base/check.h"
 
 #define TEXT(literal) ((char *)(uintptr_t)(literal))

@@ -2,7 +2,7 @@
 #ifndef FLY_TESTS_UNIT_NODE_APPS_HEALTH_FIXTURE_H
 #define FLY_TESTS_UNIT_NODE_APPS_HEALTH_FIXTURE_H
 
-#include "node/apps/core/decide/status.h"
+#include "node/platform/apps/core/decide/status.h"
 #include "tests/unit/node/apps/fixture.h"
 
 #define STATE(name) FLY__V1__VM_STATE__VM_STATE_##name

@@ -1,6 +1,6 @@
 /* apps: the addresses of the names of processes, and replicas that lack their own address. */
-#include "node/apps/core/addresses.h"
-#include "node/apps/core/decide/host.h"
+#include "node/platform/apps/core/addresses.h"
+#include "node/platform/apps/core/decide/host.h"
 #include "tests/unit/node/apps/fixture.h"
 
 static struct address_holders holders;

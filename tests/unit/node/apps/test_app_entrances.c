@@ -1,6 +1,6 @@
 /* Who may add an entrance, to whom a link leads, and which entries of the trash keep a name. */
-#include "node/apps/core/access/ledger.h"
-#include "node/apps/core/access/name_hold.h"
+#include "node/platform/apps/core/access/ledger.h"
+#include "node/platform/apps/core/access/name_hold.h"
 #include "tests/unit/node/apps/fixture.h"
 
 static struct name_use db; /* what the name of every link means */

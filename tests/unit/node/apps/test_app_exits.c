@@ -1,5 +1,5 @@
 /* Which services are one-offs, and which make their app unhealthy when they exit or stop. */
-#include "node/apps/core/health/observe.h"
+#include "node/platform/apps/core/health/observe.h"
 #include "tests/unit/node/apps/health_fixture.h"
 
 static void test_a_worker_that_exits_with_0(void **state)

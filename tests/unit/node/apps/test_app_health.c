@@ -1,6 +1,6 @@
 /* The health of an app: time limits, what edges and hosts observe, and restart loops. */
-#include "node/apps/core/health/flaps.h"
-#include "node/apps/core/health/requests.h"
+#include "node/platform/apps/core/health/flaps.h"
+#include "node/platform/apps/core/health/requests.h"
 #include "tests/unit/node/apps/health_fixture.h"
 
 static void set_wait(size_t replica, const char *process, uint32_t waited_ms)

@@ -1,6 +1,6 @@
 /* Processes that a machine or a shared network ties to one host. */
-#include "node/apps/core/standby/promotion.h"
-#include "node/apps/core/survival/survival.h"
+#include "node/platform/apps/core/standby/promotion.h"
+#include "node/platform/apps/core/survival/survival.h"
 #include "tests/unit/node/apps/health_fixture.h"
 
 #define ACTION(name) FLY__V1__STANDBY_ACTION__STANDBY_ACTION_##name

@@ -1,7 +1,7 @@
 /* app_merge: which version prevails, what is reported as superseded, and that nodes converge. */
-#include "node/apps/core/decide/host.h"
-#include "node/apps/core/merge.h"
-#include "node/apps/core/tombstone.h"
+#include "node/platform/apps/core/decide/host.h"
+#include "node/platform/apps/core/merge.h"
+#include "node/platform/apps/core/tombstone.h"
 #include "tests/unit/node/apps/fixture.h"
 
 enum { BASE, STOPPED, SCALED_TWICE, STARTED, DESTROYED, SHARED, VERSIONS };

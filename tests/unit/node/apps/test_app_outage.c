@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "node/apps/core/outage.h"
+#include "node/platform/apps/core/outage.h"
 
 static void test_the_wait_after_an_outage(void **state)
 {

@@ -1,4 +1,4 @@
-#include "node/apps/core/ports_claim.h"
+#include "node/platform/apps/core/ports_claim.h"
 #include "proto/model/ports/process_key.h"
 #include "tests/unit/node/apps/fixture.h"
 

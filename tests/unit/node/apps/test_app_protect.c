@@ -1,7 +1,7 @@
 /* Protected apps: which standbys the coordinator keeps, and what the status says about them. */
-#include "node/apps/core/standby/protection.h"
-#include "node/apps/core/standby/standbys.h"
-#include "node/apps/core/survival/survival.h"
+#include "node/platform/apps/core/standby/protection.h"
+#include "node/platform/apps/core/standby/standbys.h"
+#include "node/platform/apps/core/survival/survival.h"
 #include "tests/unit/node/apps/fixture.h"
 
 #define ACTION(name) FLY__V1__STANDBY_ACTION__STANDBY_ACTION_##name

@@ -1,5 +1,5 @@
 /* apps: a host retries the replicas of the current release that it could not start. */
-#include "node/apps/core/decide/host.h"
+#include "node/platform/apps/core/decide/host.h"
 #include "tests/unit/node/apps/fixture.h"
 
 static enum app_stock stored(void *user, const Fly__V1__AppProcess *p)

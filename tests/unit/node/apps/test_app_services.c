@@ -1,6 +1,6 @@
 /* Services: what is refused, and what sim_services does not reach. */
-#include "node/apps/core/decide/status.h"
-#include "node/apps/core/services/verdict_services.h"
+#include "node/platform/apps/core/decide/status.h"
+#include "node/platform/apps/core/services/verdict_services.h"
 #include "tests/unit/node/apps/fixture.h"
 
 static Fly__V1__Service services[2];

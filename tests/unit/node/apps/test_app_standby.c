@@ -7,8 +7,8 @@
 
 #include <cmocka.h>
 
-#include "node/apps/core/decide/plan.h"
-#include "node/apps/core/standby/promotion.h"
+#include "node/platform/apps/core/decide/plan.h"
+#include "node/platform/apps/core/standby/promotion.h"
 #include "tests/unit/node/apps/fixture.h"
 
 #define ACTION(name) FLY__V1__STANDBY_ACTION__STANDBY_ACTION_##name

@@ -1,8 +1,8 @@
 /* Survival as a dry run: quorum, capacity, runtimes, the release and links. */
-#include "node/apps/core/place.h"
-#include "node/apps/core/standby/hosts.h"
-#include "node/apps/core/standby/links.h"
-#include "node/apps/core/survival/survival.h"
+#include "node/platform/apps/core/place.h"
+#include "node/platform/apps/core/standby/hosts.h"
+#include "node/platform/apps/core/standby/links.h"
+#include "node/platform/apps/core/survival/survival.h"
 #include "tests/unit/node/apps/fixture.h"
 
 static struct survival_round cluster;

@@ -1,6 +1,6 @@
 /* The snapshots of a rollout: which volumes get one, and what a failure does with them. */
-#include "node/apps/core/decide/writers.h"
-#include "node/apps/core/snapshots.h"
+#include "node/platform/apps/core/decide/writers.h"
+#include "node/platform/apps/core/snapshots.h"
 #include "tests/unit/node/apps/fixture.h"
 
 static char *both_volumes[] = {TEXT("data"), TEXT("wal")};

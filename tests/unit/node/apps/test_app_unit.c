@@ -1,7 +1,7 @@
 /* An app and its own database: their relation, their placement, and the group that they share. */
-#include "node/apps/core/standby/groups.h"
-#include "node/apps/core/unit.h"
-#include "node/apps/core/unit_records.h"
+#include "node/platform/apps/core/standby/groups.h"
+#include "node/platform/apps/core/unit.h"
+#include "node/platform/apps/core/unit_records.h"
 #include "tests/unit/node/apps/fixture.h"
 
 #define DATABASE "shop-postgres"

@@ -1,4 +1,4 @@
-#include "node/apps/core/volume_guard.h"
+#include "node/platform/apps/core/volume_guard.h"
 #include "tests/unit/node/apps/fixture.h"
 
 /* How a release has the volume "data". */

@@ -1,5 +1,5 @@
 /* Starts that write to volumes: the limits, and the warnings of a failed rollout. */
-#include "node/apps/core/decide/writers.h"
+#include "node/platform/apps/core/decide/writers.h"
 #include "tests/unit/node/apps/fixture.h"
 
 #define FAILURE(name) FLY__V1__APP_FAILURE__APP_FAILURE_##name

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "node/apps/host/schedules.h"
+#include "node/platform/apps/host/schedules.h"
 #include "node/slice/core/queue/work.h"
 #include "proto/base/check.h"
 

@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 #include "client/backup/retention.h"
-#include "node/backup/core/schedule.h"
+#include "node/platform/backup/core/schedule.h"
 #include "proto/base/check.h"
 #include "proto/base/rng.h"
 #include "proto/model/backup_repository.h"

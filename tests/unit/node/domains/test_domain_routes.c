@@ -8,10 +8,10 @@
 
 #include <cmocka.h>
 
-#include "node/domains/core/change.h"
-#include "node/domains/core/order.h"
-#include "node/domains/core/target.h"
-#include "node/domains/table.h"
+#include "node/platform/domains/core/change.h"
+#include "node/platform/domains/core/order.h"
+#include "node/platform/domains/core/target.h"
+#include "node/platform/domains/table.h"
 #include "proto/base/check.h"
 
 #define CHANGE(name) FLY__V1__DOMAIN_CHANGE__DOMAIN_CHANGE_##name

@@ -7,11 +7,11 @@
 
 #include <cmocka.h>
 
-#include "node/domains/core/allowance.h"
-#include "node/domains/core/change.h"
-#include "node/domains/core/lego_output.h"
-#include "node/domains/core/order.h"
-#include "node/domains/core/provider.h"
+#include "node/platform/domains/core/allowance.h"
+#include "node/platform/domains/core/change.h"
+#include "node/platform/domains/core/lego_output.h"
+#include "node/platform/domains/core/order.h"
+#include "node/platform/domains/core/provider.h"
 #include "proto/base/check.h"
 
 #define MINUTE_MS INT64_C(60000)

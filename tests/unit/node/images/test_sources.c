@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-#include "node/images/core/sources.h"
+#include "node/platform/images/core/sources.h"
 #include "proto/base/rng.h"
 
 enum {

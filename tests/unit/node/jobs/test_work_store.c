@@ -10,7 +10,7 @@
 
 #include <cmocka.h>
 
-#include "node/jobs/work_store.h"
+#include "node/platform/jobs/work_store.h"
 #include "proto/base/check.h"
 
 enum { SLICE = 0x1234, OTHER = 0x1235, SIZE = 20000 };

@@ -1,5 +1,5 @@
 /* alerts: the rules by example, and a seeded simulation of three nodes with a failing webhook. */
-#include "node/monitoring/core/alerts.h"
+#include "node/platform/monitoring/core/alerts.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -9,8 +9,8 @@
 #include <cmocka.h>
 #include <jansson.h>
 
-#include "node/monitoring/alerts/webhook_body.h"
-#include "node/monitoring/core/webhook.h"
+#include "node/platform/monitoring/alerts/webhook_body.h"
+#include "node/platform/monitoring/core/webhook.h"
 
 enum { NODES = 3, KEYS = 3, SEEDS = 200, STEPS = 300, CALM_STEPS = 20 };
 

@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-#include "node/monitoring/usage/series.h"
+#include "node/platform/monitoring/usage/series.h"
 #include "proto/base/rng.h"
 
 enum {

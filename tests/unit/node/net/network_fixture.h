@@ -12,7 +12,7 @@
 
 #include <cmocka.h>
 
-#include "node/net/private/owners.h"
+#include "node/platform/net/private/owners.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/model/ports/process_key.h"

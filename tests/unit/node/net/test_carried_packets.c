@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "node/net/private/flows.h"
+#include "node/platform/net/private/flows.h"
 #include "proto/base/check.h"
 
 #define NEAR UINT32_C(0xac172001)

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "node/net/proxy/domain_proxy_parts.h"
+#include "node/platform/net/proxy/domain_proxy_parts.h"
 
 static void expect_map(const struct domain_proxy *d, const struct plan *plan, const char *expected)
 {

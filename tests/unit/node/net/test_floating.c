@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "node/net/lan/floating.h"
+#include "node/platform/net/lan/floating.h"
 #include "proto/base/rng.h"
 
 enum { HOSTS = 4, STEP_MS = 50, EXPIRY_SLACK_MS = 300, SEEDS = 2000, NOBODY = HOSTS };

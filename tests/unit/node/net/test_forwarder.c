@@ -10,8 +10,8 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "node/net/private/forwarder.h"
-#include "node/net/private/packet.h"
+#include "node/platform/net/private/forwarder.h"
+#include "node/platform/net/private/packet.h"
 #include "proto/base/check.h"
 
 #define OF_A UINT32_C(0xac172001)

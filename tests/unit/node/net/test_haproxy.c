@@ -14,8 +14,8 @@
 #include <unistd.h>
 
 #include "client/lib/scratch.h"
-#include "node/net/proxy/haproxy.h"
-#include "node/net/proxy/plan.h"
+#include "node/platform/net/proxy/haproxy.h"
+#include "node/platform/net/proxy/plan.h"
 #include "node/statedir/x509.h"
 #include "proto/base/clock.h"
 #include "tests/unit/support/skip.h"

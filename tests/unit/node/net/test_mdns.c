@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "node/net/lan/mdns.h"
+#include "node/platform/net/lan/mdns.h"
 #include "proto/base/rng.h"
 
 enum { EDGES = 4, STEP_MS = 10, CLIENT = 200, SEEDS = 100 };

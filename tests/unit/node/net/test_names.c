@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-#include "node/net/proxy/names.h"
+#include "node/platform/net/proxy/names.h"
 #include "proto/base/bytes.h"
 #include "proto/base/rng.h"
 #include "proto/model/vmid.h"

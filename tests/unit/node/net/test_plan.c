@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-#include "node/net/proxy/plan.h"
+#include "node/platform/net/proxy/plan.h"
 #include "proto/base/bytes.h"
 #include "proto/base/rng.h"
 

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "node/net/ports/proxy_header.h"
+#include "node/platform/net/ports/proxy_header.h"
 
 #define SIGNATURE "\r\n\r\n\0\r\nQUIT\n\x21"
 

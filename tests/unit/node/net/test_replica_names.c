@@ -1,6 +1,6 @@
 /* tunnel: the names of single replicas, the addresses of names, and the names of addresses. */
-#include "node/net/tunnel/choose.h"
-#include "node/net/tunnel/replicas.h"
+#include "node/platform/net/tunnel/choose.h"
+#include "node/platform/net/tunnel/replicas.h"
 #include "tests/unit/node/net/network_fixture.h"
 
 enum { NONE = -1, WEB_1, WEB_2, DB, CDN, API, WIKI, VMS };

@@ -1,8 +1,8 @@
 /* router_plan: the router allows exactly what the relays allow. */
-#include "node/apps/core/record.h"
-#include "node/net/private/router_plan.h"
-#include "node/net/tunnel/choose.h"
-#include "node/runtime/agent/network/rules.h"
+#include "node/platform/apps/core/record.h"
+#include "node/platform/net/private/router_plan.h"
+#include "node/platform/net/tunnel/choose.h"
+#include "node/platform/runtime/agent/network/rules.h"
 #include "tests/unit/node/net/network_fixture.h"
 
 enum { HERE = 1, WORLDS = 120, REPLICAS_MAX = APPS * PROCESSES };

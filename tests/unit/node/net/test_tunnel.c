@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-#include "node/net/tunnel/choose.h"
+#include "node/platform/net/tunnel/choose.h"
 #include "proto/base/bytes.h"
 #include "proto/model/vmid.h"
 

@@ -9,8 +9,8 @@
 
 #include <cmocka.h>
 
-#include "node/net/tunnel/choose.h"
-#include "node/net/tunnel/scope.h"
+#include "node/platform/net/tunnel/choose.h"
+#include "node/platform/net/tunnel/scope.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/model/ports/process_key.h"

@@ -12,8 +12,8 @@
 
 #include <cmocka.h>
 
-#include "node/programs/exec/exec.h"
-#include "node/programs/exec/exec_pipes.h"
+#include "node/platform/programs/exec/exec.h"
+#include "node/platform/programs/exec/exec_pipes.h"
 
 enum { ENDS = 3 };
 

@@ -23,7 +23,7 @@
 #include <sodium.h>
 
 #include "fly/v1/common.pb-c.h"
-#include "node/runtime/agent/agent.h"
+#include "node/platform/runtime/agent/agent.h"
 #include "proto/base/check.h"
 #include "proto/model/env.h"
 #include "proto/model/vmid.h"

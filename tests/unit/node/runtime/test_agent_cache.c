@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "node/runtime/agent/agent_core_cache.h"
+#include "node/platform/runtime/agent/agent_core_cache.h"
 
 enum { WALL_MS = 100000 };
 

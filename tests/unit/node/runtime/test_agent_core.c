@@ -13,7 +13,7 @@
 #include <cmocka.h>
 
 #include "fly/v1/common.pb-c.h"
-#include "node/runtime/agent/agent_core.h"
+#include "node/platform/runtime/agent/agent_core.h"
 #include "proto/base/check.h"
 #include "proto/base/rng.h"
 

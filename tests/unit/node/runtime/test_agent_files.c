@@ -13,8 +13,8 @@
 #include <cmocka.h>
 #include <sodium.h>
 
-#include "node/runtime/agent/agent_parts.h"
-#include "node/runtime/keeper/base/state.h"
+#include "node/platform/runtime/agent/agent_parts.h"
+#include "node/platform/runtime/keeper/base/state.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/model/workload.h"

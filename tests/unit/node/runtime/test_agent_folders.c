@@ -15,7 +15,7 @@
 
 #include <cmocka.h>
 
-#include "node/runtime/agent/agent_parts.h"
+#include "node/platform/runtime/agent/agent_parts.h"
 #include "proto/base/id.h"
 #include "proto/model/archive.h"
 #include "proto/model/workload.h"

@@ -20,8 +20,8 @@
 #include <cmocka.h>
 
 #include "fly/v1/edge.pb-c.h"
-#include "node/runtime/agent/agent_parts.h"
-#include "node/runtime/agent/probe.h"
+#include "node/platform/runtime/agent/agent_parts.h"
+#include "node/platform/runtime/agent/probe.h"
 #include "proto/base/id.h"
 #include "proto/model/workload.h"
 #include "tests/unit/support/skip.h"

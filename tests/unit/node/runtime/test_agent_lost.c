@@ -10,7 +10,7 @@
 #include <cmocka.h>
 
 #include "fly/v1/common.pb-c.h"
-#include "node/runtime/agent/agent_core.h"
+#include "node/platform/runtime/agent/agent_core.h"
 
 static const struct agent_vm healthy = {
     .id = 1, .want = VM_WANT_RUN, .turn = 1, .seq = 1, .state = VM_STARTED, .seen.healthy = true};

@@ -14,8 +14,8 @@
 
 #include <cmocka.h>
 
-#include "node/runtime/agent/message.h"
-#include "node/runtime/keeper/base/packet.h"
+#include "node/platform/runtime/agent/message.h"
+#include "node/platform/runtime/keeper/base/packet.h"
 #include "proto/base/check.h"
 #include "proto/model/workload.h"
 

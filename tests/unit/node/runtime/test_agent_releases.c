@@ -18,7 +18,7 @@
 #include <cmocka.h>
 
 #include "fly/v1/slice.pb-c.h"
-#include "node/runtime/agent/agent_parts.h"
+#include "node/platform/runtime/agent/agent_parts.h"
 #include "proto/base/id.h"
 #include "proto/model/ports/subnet.h"
 #include "proto/model/software.h"

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "node/runtime/agent/agent_core.h"
+#include "node/platform/runtime/agent/agent_core.h"
 
 static struct agent_core *make(void)
 {

@@ -7,8 +7,8 @@
 
 #include <cmocka.h>
 
-#include "node/runtime/agent/disk/verdict.h"
-#include "node/runtime/keeper/fs/host_space.h"
+#include "node/platform/runtime/agent/disk/verdict.h"
+#include "node/platform/runtime/keeper/fs/host_space.h"
 #include "proto/base/check.h"
 
 #define MIB (UINT64_C(1) << 20)

@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "node/runtime/guest/user.h"
+#include "node/platform/runtime/guest/user.h"
 
 static const char *const passwd = "root:x:0:0:root:/root:/bin/sh\n"
                                   "not a line\n"

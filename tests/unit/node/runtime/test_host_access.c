@@ -14,8 +14,8 @@
 
 #include <cmocka.h>
 
-#include "node/runtime/agent/access/policy.h"
-#include "node/runtime/agent/access/real_path.h"
+#include "node/platform/runtime/agent/access/policy.h"
+#include "node/platform/runtime/agent/access/real_path.h"
 #include "proto/base/check.h"
 #include "proto/model/container/capability.h"
 #include "proto/model/container/container.h"

@@ -9,12 +9,12 @@
 
 #include <cmocka.h>
 
-#include "node/runtime/guest/user.h"
-#include "node/runtime/keeper/base/state.h"
-#include "node/runtime/keeper/fs/root.h"
-#include "node/runtime/keeper/oci/bundle.h"
-#include "node/runtime/keeper/oci/exec_process.h"
-#include "node/runtime/keeper/private_net/link_names.h"
+#include "node/platform/runtime/guest/user.h"
+#include "node/platform/runtime/keeper/base/state.h"
+#include "node/platform/runtime/keeper/fs/root.h"
+#include "node/platform/runtime/keeper/oci/bundle.h"
+#include "node/platform/runtime/keeper/oci/exec_process.h"
+#include "node/platform/runtime/keeper/private_net/link_names.h"
 
 static const char *const least = "{\"id\":\"a1\",\"cores\":2,\"memory_bytes\":64000000,"
                                  "\"command\":[\"true\"],\"ids\":1879048192%s}";

@@ -6,8 +6,8 @@
 
 #include <cmocka.h>
 
-#include "node/runtime/keeper/base/health_policy.h"
-#include "node/runtime/keeper/base/life.h"
+#include "node/platform/runtime/keeper/base/health_policy.h"
+#include "node/platform/runtime/keeper/base/life.h"
 #include "proto/base/check.h"
 
 enum { NEVER = -1 };

@@ -7,8 +7,8 @@
 
 #include <cmocka.h>
 
-#include "node/runtime/keeper/base/life.h"
-#include "node/runtime/keeper/net/requests.h"
+#include "node/platform/runtime/keeper/base/life.h"
+#include "node/platform/runtime/keeper/net/requests.h"
 
 static struct life begun(enum life_policy restart, bool asked)
 {

@@ -11,9 +11,9 @@
 
 #include <cmocka.h>
 
-#include "node/runtime/keeper/net/datagram.h"
-#include "node/runtime/keeper/net/subnet.h"
-#include "node/runtime/keeper/private_net/host_resolver.h"
+#include "node/platform/runtime/keeper/net/datagram.h"
+#include "node/platform/runtime/keeper/net/subnet.h"
+#include "node/platform/runtime/keeper/private_net/host_resolver.h"
 #include "proto/base/check.h"
 
 static void test_subnet(void **state)

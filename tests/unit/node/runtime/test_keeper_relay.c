@@ -14,7 +14,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "node/runtime/keeper/net/relay.h"
+#include "node/platform/runtime/keeper/net/relay.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 

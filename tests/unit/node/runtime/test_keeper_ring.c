@@ -10,7 +10,7 @@
 
 #include <cmocka.h>
 
-#include "node/runtime/keeper/log/ring.h"
+#include "node/platform/runtime/keeper/log/ring.h"
 
 enum { TIME_AND_KIND = 29 }; /* "2026-11-21T09:30:00.123Z out " */
 

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "node/runtime/keeper/base/sleep.h"
+#include "node/platform/runtime/keeper/base/sleep.h"
 #include "proto/base/rng.h"
 #include "proto/base/sleep_time.h"
 

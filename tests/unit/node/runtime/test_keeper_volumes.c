@@ -10,8 +10,8 @@
 
 #include <cmocka.h>
 
-#include "node/runtime/keeper/fs/volume.h"
-#include "node/runtime/keeper/fs/volume_mounts.h"
+#include "node/platform/runtime/keeper/fs/volume.h"
+#include "node/platform/runtime/keeper/fs/volume_mounts.h"
 
 static enum fly_status attach(struct fly_error *error)
 {

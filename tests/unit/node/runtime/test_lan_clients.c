@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "node/runtime/keeper/net/lan_clients.h"
+#include "node/platform/runtime/keeper/net/lan_clients.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 

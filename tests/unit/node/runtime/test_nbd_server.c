@@ -13,9 +13,9 @@
 
 #include <cmocka.h>
 
-#include "node/runtime/standby/stream/disks.h"
-#include "node/runtime/standby/stream/nbd_server.h"
-#include "node/runtime/standby/stream/outlet.h"
+#include "node/platform/runtime/standby/stream/disks.h"
+#include "node/platform/runtime/standby/stream/nbd_server.h"
+#include "node/platform/runtime/standby/stream/outlet.h"
 
 enum { IMAGE_SIZE = 3 << 20, OFFSET = 512, ZEROS = (2 << 20) + 1024 };
 

@@ -8,8 +8,8 @@
 #include <sys/stat.h>
 #include <time.h>
 
-#include "node/runtime/agent/agent_parts.h"
-#include "node/runtime/keeper/log/ring.h"
+#include "node/platform/runtime/agent/agent_parts.h"
+#include "node/platform/runtime/keeper/log/ring.h"
 #include "tests/unit/support/settled_clock.h"
 #include "tests/unit/support/state_folder.h"
 

@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-#include "node/runtime/standby/round_file.h"
+#include "node/platform/runtime/standby/round_file.h"
 #include "proto/base/rng.h"
 
 enum { VOLUMES = 2, SIZE = 300000, SEEDS = 60, DAMAGES = 20 };

@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "node/runtime/agent/network/rules.h"
+#include "node/platform/runtime/agent/network/rules.h"
 #include "proto/base/check.h"
 #include "proto/base/private_subnet.h"
 

@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "node/runtime/keeper/private_net/syn.h"
+#include "node/platform/runtime/keeper/private_net/syn.h"
 #include "proto/base/rng.h"
 
 static void assert_checksum(const uint8_t *packet, size_t size)

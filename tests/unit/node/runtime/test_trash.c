@@ -12,8 +12,8 @@
 
 #include <cmocka.h>
 
-#include "node/runtime/trash/policy.h"
-#include "node/runtime/trash/store.h"
+#include "node/platform/runtime/trash/policy.h"
+#include "node/platform/runtime/trash/store.h"
 #include "proto/base/check.h"
 #include "proto/base/disk_space.h"
 

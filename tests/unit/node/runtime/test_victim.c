@@ -6,8 +6,8 @@
 
 #include <cmocka.h>
 
-#include "node/runtime/agent/pressure/victim.h"
-#include "node/runtime/keeper/oci/cgroup_memory.h"
+#include "node/platform/runtime/agent/pressure/victim.h"
+#include "node/platform/runtime/keeper/oci/cgroup_memory.h"
 #include "proto/base/check.h"
 
 #define MB INT64_C(1000000)

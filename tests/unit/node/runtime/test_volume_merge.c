@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "node/runtime/layer/volume/merge.h"
+#include "node/platform/runtime/layer/volume/merge.h"
 #include "proto/base/check.h"
 #include "proto/base/rng.h"
 #include "proto/model/image_stream.h"

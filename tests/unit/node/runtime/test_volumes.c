@@ -17,7 +17,7 @@
 #include <cmocka.h>
 
 #include "node/placement/core/place.h"
-#include "node/runtime/agent/agent_parts.h"
+#include "node/platform/runtime/agent/agent_parts.h"
 #include "proto/base/check.h"
 #include "proto/model/mounts.h"
 #include "tests/unit/support/state_folder.h"

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "node/runtime/layer/volume/written_rules.h"
+#include "node/platform/runtime/layer/volume/written_rules.h"
 #include "proto/base/check.h"
 
 static void test_classes(void **state)

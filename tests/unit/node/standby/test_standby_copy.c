@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "node/standby/core/copy.h"
+#include "node/platform/standby/core/copy.h"
 #include "proto/base/check.h"
 
 /* Each letter is a volume. */

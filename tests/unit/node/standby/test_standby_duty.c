@@ -6,10 +6,10 @@
 
 #include <cmocka.h>
 
-#include "node/standby/core/duty.h"
-#include "node/standby/core/loss.h"
-#include "node/standby/core/synchrony.h"
-#include "node/standby/core/withdrawal.h"
+#include "node/platform/standby/core/duty.h"
+#include "node/platform/standby/core/loss.h"
+#include "node/platform/standby/core/synchrony.h"
+#include "node/platform/standby/core/withdrawal.h"
 
 enum { PRIMARY = 1, STANDBY = 2, FENCE = 7, BOUND_MS = 30000, LEASE_MS = 11250, STEP_MS = 100 };
 

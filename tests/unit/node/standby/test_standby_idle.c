@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "node/standby/core/idle.h"
+#include "node/platform/standby/core/idle.h"
 
 enum difference { NONE, EPOCH, PRIMARY, ORIGIN, PAIRING, ROSTER, LAST, INCOMPLETE, DIFFERENCES };
 

@@ -5,7 +5,7 @@
 
 #include <cmocka.h>
 
-#include "node/standby/core/lapse.h"
+#include "node/platform/standby/core/lapse.h"
 
 enum { LEASE_MS = 10000, LONG_MS = 10 * LAPSE_MEMORY_MS };
 

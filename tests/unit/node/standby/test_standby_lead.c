@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "node/standby/core/lead.h"
+#include "node/platform/standby/core/lead.h"
 
 enum { FORMER = 1, COPY_TIME_MS = 1000000, BOUND_MS = 30000 };
 

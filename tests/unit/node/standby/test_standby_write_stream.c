@@ -5,7 +5,7 @@
 
 #include <cmocka.h>
 
-#include "node/standby/core/write_stream.h"
+#include "node/platform/standby/core/write_stream.h"
 #include "proto/base/check.h"
 
 enum { ID = 7 };

@@ -12,10 +12,10 @@
 
 #include <cmocka.h>
 
-#include "node/apps/records/app_table.h"
-#include "node/backup/parts.h"
-#include "node/domains/table.h"
-#include "node/monitoring/alerts/parts.h"
+#include "node/platform/apps/records/app_table.h"
+#include "node/platform/backup/parts.h"
+#include "node/platform/domains/table.h"
+#include "node/platform/monitoring/alerts/parts.h"
 #include "node/statedir/record_file.h"
 #include "proto/base/check.h"
 

@@ -1,0 +1,488 @@
+#include "node/platform/apps/coordinator/changes.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "fly/v1/app_nodes.rpc.h"
+#include "fly/v1/apps.rpc.h"
+#include "fly/v1/trash.rpc.h"
+#include "node/platform/apps/coordinator/feature_state.h"
+#include "node/platform/apps/coordinator/operation.h"
+#include "node/platform/apps/core/decide/change.h"
+#include "node/platform/apps/core/volume_guard.h"
+#include "node/platform/apps/records/apps.h"
+#include "node/platform/apps/records/members.h"
+#include "node/platform/apps/records/shared_state.h"
+#include "node/platform/storage/storage.h"
+#include "node/server/forward.h"
+#include "proto/base/check.h"
+#include "proto/base/clock.h"
+#include "proto/model/app_life.h"
+#include "proto/model/region_list.h"
+#include "proto/model/service.h"
+#include "proto/model/software.h"
+#include "proto/model/workload.h"
+
+enum { RETRY_MS = 20, CONNECT_MS = 2000, COMMIT_MS = 30000 };
+
+/* --- checks, at the edge and again at the coordinator --- */
+
+static bool has_scopes(struct front *f, const struct front_request *in,
+                       const Fly__V1__ChangeAppRequest *q)
+{
+    static const uint32_t of_follower[] = {TOKEN_SCOPE_LAUNCH, TOKEN_SCOPE_READ,
+                                           TOKEN_SCOPE_DESTROY, TOKEN_SCOPE_EXEC};
+    const bool follows = q->change == FLY__V1__APP_CHANGE__APP_CHANGE_FOLLOW && q->follow != NULL &&
+                         q->follow->since_ms == 0;
+    const bool deletes = q->change == FLY__V1__APP_CHANGE__APP_CHANGE_DESTROY ||
+                         q->change == FLY__V1__APP_CHANGE__APP_CHANGE_FREE_NAME;
+
+    for (size_t i = 0; follows && i < FLY_ARRAY_COUNT(of_follower); i++) {
+        if (!front_scope(f, in->call, in->user, of_follower[i], in->now)) {
+            return false;
+        }
+    }
+    return q->change == FLY__V1__APP_CHANGE__APP_CHANGE_UNMANAGE ||
+           front_scope(f, in->call, in->user, deletes ? TOKEN_SCOPE_DESTROY : TOKEN_SCOPE_RUN,
+                       in->now);
+}
+
+/* The request has passed app_change_check. */
+static bool deploys_routed(const Fly__V1__ChangeAppRequest *q)
+{
+    if (q->change != FLY__V1__APP_CHANGE__APP_CHANGE_DEPLOY) {
+        return false;
+    }
+    bool routed = q->rollout->command != NULL && q->rollout->command->subnet != 0;
+    for (size_t i = 0; i < q->rollout->release->n_processes; i++) {
+        routed = routed || q->rollout->release->processes[i]->subnet != 0;
+    }
+    return routed;
+}
+
+/* An older node would ignore a machine, and could not read a plan with a time zone. */
+static bool deploys_project_choices(const Fly__V1__ChangeAppRequest *q)
+{
+    if (q->change != FLY__V1__APP_CHANGE__APP_CHANGE_DEPLOY) {
+        return false;
+    }
+    bool found = q->rollout->release->time_zone[0] != '\0';
+    for (size_t i = 0; i < q->rollout->release->n_processes; i++) {
+        const Fly__V1__AppProcess *p = q->rollout->release->processes[i];
+        found = found || p->machine[0] != '\0' || service_has_shared_network(p->service);
+    }
+    return found;
+}
+
+/* An older host would fill a held slot. */
+static bool deploys_stop_first(const Fly__V1__ChangeAppRequest *q)
+{
+    bool found = false;
+
+    for (size_t i = 0; q->change == FLY__V1__APP_CHANGE__APP_CHANGE_DEPLOY &&
+                       i < q->rollout->release->n_processes;
+         i++) {
+        found = found || q->rollout->release->processes[i]->stop_first;
+    }
+    return found;
+}
+
+/* An older edge would send a visitor to any replica. */
+static bool deploys_sticky(const Fly__V1__ChangeAppRequest *q)
+{
+    if (q->change != FLY__V1__APP_CHANGE__APP_CHANGE_DEPLOY) {
+        return false;
+    }
+    bool found = false;
+    for (size_t i = 0; i < q->rollout->release->n_processes; i++) {
+        found = found || q->rollout->release->processes[i]->sticky;
+    }
+    return found;
+}
+
+/* An older coordinator would ignore these settings. */
+static bool bounds_loss(const Fly__V1__ChangeAppRequest *q)
+{
+    return (q->standby != NULL && (q->standby->max_loss_ms != 0 || q->standby->force)) ||
+           (q->change == FLY__V1__APP_CHANGE__APP_CHANGE_PROTECT && q->protection != NULL &&
+            q->protection->max_loss_ms != 0);
+}
+
+/* An older coordinator would ignore the time, and does not know the report. */
+static bool needs_project_choices(const Fly__V1__ChangeAppRequest *q)
+{
+    return (q->rollout != NULL && q->rollout->min_uptime_ms != 0) ||
+           q->change == FLY__V1__APP_CHANGE__APP_CHANGE_REPORT_FAILURE;
+}
+
+/* An older node would neither hold the name of such an app, nor admit its collaborators. */
+static bool needs_pending_apps(const struct front *f, const struct gate_peer *user,
+                               const Fly__V1__ChangeAppRequest *q)
+{
+    return q->change == FLY__V1__APP_CHANGE__APP_CHANGE_CREATE ||
+           (q->change == FLY__V1__APP_CHANGE__APP_CHANGE_COLLABORATORS &&
+            app_is_pending(apps_resolve(f, user, q->owner, q->name)));
+}
+
+static bool is_allowed(struct front *f, const struct front_request *in,
+                       const Fly__V1__ChangeAppRequest *q)
+{
+    struct app_refusal why;
+
+    if (!app_change_check(q, &why)) {
+        front_turn_away(in->call, why.status, why.reason, false, why.hint, "%s", why.text);
+        return false;
+    }
+    return has_scopes(f, in, q) &&
+           (!deploys_routed(q) || front_hosts_agree(f, in->call, SOFTWARE_ADDRESSES)) &&
+           (q->public_ports != FLY__V1__APP_PUBLIC__APP_PUBLIC_ON ||
+            front_hosts_agree(f, in->call, SOFTWARE_ACCESS_ENDS)) &&
+           (q->change != FLY__V1__APP_CHANGE__APP_CHANGE_PROTECT ||
+            front_hosts_agree(f, in->call, SOFTWARE_PROTECTION)) &&
+           (q->change != FLY__V1__APP_CHANGE__APP_CHANGE_FREE_NAME ||
+            front_hosts_agree(f, in->call, SOFTWARE_ENTRANCES)) &&
+           (!needs_project_choices(q) ||
+            front_hosts_agree(f, in->call, SOFTWARE_PROJECT_CHOICES)) &&
+           (!deploys_project_choices(q) ||
+            front_hosts_agree(f, in->call, SOFTWARE_PROJECT_CHOICES)) &&
+           ((q->change != FLY__V1__APP_CHANGE__APP_CHANGE_PRESET && !q->stays_stopped) ||
+            front_hosts_agree(f, in->call, SOFTWARE_PRESETS)) &&
+           (!deploys_stop_first(q) || front_hosts_agree(f, in->call, SOFTWARE_STOP_ORDER)) &&
+           (!needs_pending_apps(f, in->user, q) ||
+            front_hosts_agree(f, in->call, SOFTWARE_CREATED_APPS)) &&
+           (!deploys_sticky(q) || front_hosts_agree(f, in->call, SOFTWARE_PROXY_OPTIONS)) &&
+           (q->protection == NULL || (!q->protection->sync && !q->protection->no_sync) ||
+            front_hosts_agree(f, in->call, SOFTWARE_SYNC_STANDBY)) &&
+           (q->protection == NULL || q->protection->takeover_s == 0 ||
+            front_hosts_agree(f, in->call, SOFTWARE_TAKEOVER_RULES)) &&
+           (!bounds_loss(q) || front_hosts_agree(f, in->call, SOFTWARE_LOSS_BOUND)) &&
+           (q->change == FLY__V1__APP_CHANGE__APP_CHANGE_UNMANAGE ||
+            front_hosts_agree(f, in->call, SOFTWARE_OLDEST_MEMBER));
+}
+
+/* Writes the regions with their canonical codes. False: refused here. */
+static bool resolve_regions(struct front *f, struct rpc_call *call, const char *list,
+                            char out[static REGION_LIST_SIZE])
+{
+    char word[WORD_LIST_WORD_SIZE];
+
+    out[0] = '\0';
+    for (size_t count = 0; word_list_next(&list, word); count++) {
+        const struct catalog_region *region =
+            region_is_any(word) ? NULL : front_region(f, call, word);
+        if (region == NULL && !region_is_any(word)) {
+            return false;
+        }
+        if (count == REGION_LIST_MAX) {
+            front_turn_away(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false,
+                            NULL, "an app is limited to %d regions", REGION_LIST_MAX);
+            return false;
+        }
+        const size_t size = strlen(out);
+        (void)snprintf(out + size, REGION_LIST_SIZE - size, "%s%s", count > 0 ? "," : "",
+                       region != NULL ? region->code : "any");
+    }
+    return true;
+}
+
+/* --- the answer --- */
+
+static bool is_change(const struct rpc_call *call)
+{
+    return rpc_call_method(call) == &rpc_apps_change ||
+           rpc_call_method(call) == &rpc_app_nodes_commit;
+}
+
+/* A user must be able to free disk space without a quorum. The name then stays kept until the entry
+ * would have expired. Returns whether the call goes on without its change. */
+static bool continues_without_change(struct front *f, struct rpc_call *call)
+{
+    const bool empties = rpc_call_method(call) == &rpc_trash_empty;
+
+    if (empties) {
+        app_coordinator_state(f)->empty_trash(f, call);
+    }
+    return empties;
+}
+
+/* Some changes need no right to read logs. An edge gets the whole record, which it may store. */
+static void send_reply(struct rpc_call *call, Fly__V1__ChangeAppReply reply)
+{
+    Fly__V1__App shown;
+
+    if (reply.app != NULL && rpc_call_method(call) == &rpc_apps_change) {
+        shown = *reply.app;
+        shown.build_log.len = 0;
+        reply.app = &shown;
+    }
+    rpc_call_reply(call, &reply.base);
+}
+
+static void answer(struct front *f, struct rpc_call *call, const Fly__V1__ChangeAppReply *reply,
+                   const struct refusal *refusal)
+{
+    if (reply == NULL) {
+        if (!continues_without_change(f, call)) {
+            refusal_send(call, refusal);
+        }
+    } else if (is_change(call)) {
+        send_reply(call, *reply);
+    } else {
+        f->config.dispatch(f, call, host_now());
+    }
+}
+
+static void on_committed(struct front *f, struct rpc_call *call, const struct rpc_reply *reply)
+{
+    const Fly__V1__ChangeAppReply *told = (const Fly__V1__ChangeAppReply *)reply->message;
+
+    if (reply->status != FLY_OK && continues_without_change(f, call)) {
+        return;
+    }
+    if (reply->status != FLY_OK) {
+        front_relay(f, call, reply);
+        return;
+    }
+    if (!is_change(call) && told->app != NULL) { /* the push may have left this node out */
+        uint8_t *packed = malloc(fly__v1__app__get_packed_size(told->app) + 1);
+        FLY_CHECK(packed != NULL);
+        (void)table_merge(&reconciler_of(f)->table,
+                          (struct fly_bytes){packed, fly__v1__app__pack(told->app, packed)});
+        free(packed);
+    }
+    answer(f, call, told, NULL);
+}
+
+/* --- the way to the coordinator --- */
+
+struct submission {
+    struct front_timer timer;
+    uint64_t ticket;
+    int64_t until_ms;
+    Fly__V1__ChangeAppRequest *request;
+};
+
+static void try_submit(struct front *f, struct front_timer *timer)
+{
+    struct submission *s = FLY_CONTAINER(timer, struct submission, timer);
+    struct reconciler *r = reconciler_of(f);
+    struct rpc_call *call = front_slot_give(&f->served, s->ticket);
+    const struct remote_call remote = {.to = members_coordinator(r),
+                                       .method = &rpc_app_nodes_commit,
+                                       .request = &s->request->base,
+                                       .timeout_ms = COMMIT_MS};
+
+    if (call != NULL && members_coordinates(r)) {
+        operation_change(r, call, s->request, front_user(call), answer);
+    } else if (call != NULL && (f->stopping || !front_forward(f, call, remote, on_committed))) {
+        s->ticket = !f->stopping && fly_clock_boot_ms() < s->until_ms
+                        ? front_slot_take(&f->served, call)
+                        : 0;
+        if (s->ticket != 0) {
+            front_timer_set(f, timer, RETRY_MS, try_submit);
+            return;
+        }
+        if (!continues_without_change(f, call)) {
+            front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
+                            "try again; `flyrpc doctor` shows why",
+                            "no peer can change apps, perhaps because etcd lacks a quorum: nothing "
+                            "was changed");
+        }
+    }
+    message_free(s->request);
+    free(s);
+}
+
+static void submit(struct front *f, struct rpc_call *call, const Fly__V1__ChangeAppRequest *q)
+{
+    const uint64_t ticket = front_slot_take(&f->served, call);
+
+    if (ticket == 0) {
+        front_refuse_overloaded(call, "calls");
+        return;
+    }
+    struct submission *s = calloc(1, sizeof *s);
+    FLY_CHECK(s != NULL);
+    s->ticket = ticket;
+    s->until_ms = fly_clock_boot_ms() + CONNECT_MS;
+    s->request = message_copy(&q->base);
+    front_timer_set(f, &s->timer, 0, try_submit);
+}
+
+static bool is_listed(const Fly__V1__VolumesReply *told, const char *name)
+{
+    for (size_t i = 0; i < told->n_volumes; i++) {
+        if (strcmp(told->volumes[i]->name, name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void note_found(Fly__V1__ChangeAppRequest *q, const Fly__V1__AppRelease *release,
+                       const Fly__V1__VolumesReply *told, struct pool *pool)
+{
+    q->found_volumes =
+        (char **)pool_take(pool, release->n_processes * WORKLOAD_VOLUMES_MAX, sizeof(char *));
+    q->n_found_volumes = 0;
+    for (size_t i = 0; told != NULL && i < release->n_processes; i++) {
+        const Fly__V1__AppProcess *p = release->processes[i];
+        for (size_t k = 0; k < p->n_volumes; k++) {
+            if (is_listed(told, p->volumes[k])) {
+                q->found_volumes[q->n_found_volumes++] = p->volumes[k];
+            }
+        }
+    }
+}
+
+/* `volumes` lists the owner's volumes; NULL: the hosts were not asked. */
+static void submit_deploy(struct front *f, struct rpc_call *call, const ProtobufCMessage *volumes,
+                          void *user)
+{
+    (void)user;
+    if (call == NULL) {
+        return;
+    }
+    Fly__V1__ChangeAppRequest q = *(const Fly__V1__ChangeAppRequest *)rpc_call_request(call);
+    Fly__V1__AppRollout rollout = *q.rollout;
+    Fly__V1__AppRelease release = *rollout.release;
+    char regions[REGION_LIST_SIZE];
+    struct pool pool = {0};
+
+    if (resolve_regions(f, call, release.region, regions)) {
+        release.region = regions;
+        rollout.release = &release;
+        q.rollout = &rollout;
+        note_found(&q, &release, (const Fly__V1__VolumesReply *)volumes, &pool);
+        submit(f, call, &q);
+    }
+    pool_free(&pool);
+}
+
+static void submit_protect(struct front *f, struct rpc_call *call, const ProtobufCMessage *volumes,
+                           void *user)
+{
+    (void)user;
+    if (call == NULL) {
+        return;
+    }
+    Fly__V1__ChangeAppRequest q = *(const Fly__V1__ChangeAppRequest *)rpc_call_request(call);
+    const Fly__V1__App *app = apps_resolve(f, front_user(call), q.owner, q.name);
+    struct pool pool = {0};
+
+    q.n_found_volumes = 0;
+    if (app != NULL && app->current != NULL) {
+        note_found(&q, app->current, (const Fly__V1__VolumesReply *)volumes, &pool);
+    }
+    submit(f, call, &q);
+    pool_free(&pool);
+}
+
+static void protect(struct front *f, const struct front_request *in)
+{
+    const Fly__V1__ChangeAppRequest *q = in->message;
+    const Fly__V1__App *app = apps_resolve(f, in->user, q->owner, q->name);
+
+    if (q->protection != NULL && app_has_release(app) && apps_may_change(app, in->user)) {
+        front_volumes_of(f, in->call, app->owner, submit_protect, NULL);
+    } else {
+        submit_protect(f, in->call, NULL, NULL);
+    }
+}
+
+static void change(struct front *f, const struct front_request *in)
+{
+    const Fly__V1__ChangeAppRequest *q = in->message;
+
+    if (!is_allowed(f, in, q)) {
+        return;
+    }
+    if (q->change == FLY__V1__APP_CHANGE__APP_CHANGE_PROTECT) {
+        protect(f, in);
+        return;
+    }
+    if (q->change != FLY__V1__APP_CHANGE__APP_CHANGE_DEPLOY) {
+        submit(f, in->call, q);
+        return;
+    }
+    const Fly__V1__App *app = apps_resolve(f, in->user, q->owner, q->name);
+    if (q->restore == NULL && volume_guard_relocates(app, q->rollout->release) &&
+        apps_may_change(app, in->user)) {
+        front_volumes_of(f, in->call, app->owner, submit_deploy, NULL);
+    } else {
+        submit_deploy(f, in->call, NULL, NULL);
+    }
+}
+
+static void commit(struct front *f, const struct front_request *given)
+{
+    const Fly__V1__AppCommitRequest *q = given->message;
+    struct front_request in = *given;
+
+    if (q->request == NULL) {
+        front_turn_away(in.call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_NONE, false, NULL,
+                        "the field `request` is missing");
+        return;
+    }
+    in.user =
+        front_presented(f, in.call, TOKEN_SCOPE_RUN | TOKEN_SCOPE_DESTROY, q->token_hash, in.now);
+    if (in.user == NULL || !is_allowed(f, &in, q->request)) {
+        return;
+    }
+    if (members_coordinates(reconciler_of(f))) {
+        operation_change(reconciler_of(f), in.call, q->request, in.user, answer);
+    } else {
+        front_turn_away(in.call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_NOT_LEADER, true,
+                        "try again", "node %s does not coordinate apps: nothing was changed",
+                        f->config.node_name);
+    }
+}
+
+bool changes_yield(struct front *f, const struct front_request *in, const char *name,
+                   const char *owner)
+{
+    const Fly__V1__App *app = apps_find(f, owner, name);
+    Fly__V1__ChangeAppRequest q = FLY__V1__CHANGE_APP_REQUEST__INIT;
+
+    if (app == NULL || app->unmanaged ||
+        (strcmp(owner, in->user->subject) != 0 && (in->user->scopes & TOKEN_SCOPE_ADMIN) == 0)) {
+        return false;
+    }
+    /* Such a client would take the other processes for old replicas, and remove them. */
+    if (app_has_release(app) && app_target(app)->n_processes > 1) {
+        front_turn_away(in->call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false,
+                        "upgrade flyrpc to 0.13.0",
+                        "%s has several processes, which this client cannot manage", name);
+        return true;
+    }
+    q.name = app->name;
+    q.owner = app->owner;
+    q.change = FLY__V1__APP_CHANGE__APP_CHANGE_UNMANAGE;
+    q.id = fly_rng_next(&f->rng) | 1;
+    q.any_revision = true;
+    submit(f, in->call, &q);
+    return true;
+}
+
+void changes_free_name(struct front *f, struct rpc_call *call, const Fly__V1__App *app,
+                       int64_t trashed_ms, void (*empty)(struct front *f, struct rpc_call *call))
+{
+    Fly__V1__ChangeAppRequest q = FLY__V1__CHANGE_APP_REQUEST__INIT;
+
+    q.name = app->name;
+    q.owner = app->owner;
+    q.change = FLY__V1__APP_CHANGE__APP_CHANGE_FREE_NAME;
+    q.id = fly_rng_next(&f->rng) | 1;
+    q.any_revision = true;
+    q.trashed_ms = trashed_ms;
+    app_coordinator_state(f)->empty_trash = empty;
+    submit(f, call, &q);
+}
+
+const struct front_method app_change_methods[] = {
+    {&rpc_apps_change, .scope = TOKEN_SCOPE_RUN | TOKEN_SCOPE_DESTROY, .route = ROUTE_EDGE,
+     .handle = change},
+    {&rpc_app_nodes_commit, .roles = NODE_ROLE_EDGE, .handle = commit},
+    {.method = NULL},
+};

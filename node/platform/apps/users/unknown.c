@@ -1,0 +1,52 @@
+#include "node/platform/apps/users/unknown.h"
+
+#include <string.h>
+
+#include "node/auth/auth.h"
+#include "node/platform/apps/core/record.h"
+#include "node/platform/apps/records/apps.h"
+#include "proto/model/app_life.h"
+
+static bool has_token(const struct token_book *book, const char *user)
+{
+    for (size_t i = 0; i < token_book_count(book); i++) {
+        const struct token_note *note = token_book_at(book, i);
+        if (note->kind == TOKEN_NOTE_ID && strcmp(note->subject, user) == 0 &&
+            token_book_revoked(book, note->value, "", "", INT64_MAX) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool owns_an_app(const struct front *f, const char *user)
+{
+    for (size_t i = 0; i < apps_count(f); i++) {
+        if (app_holds_name(apps_at(f, i)) && strcmp(apps_at(f, i)->owner, user) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_known(const struct front *f, const char *user)
+{
+    const struct token_book *book = front_tokens_book(f);
+    const bool was_removed = token_book_find(book, TOKEN_NOTE_SUBJECT, user) != NULL;
+
+    return has_token(book, user) || (!was_removed && owns_an_app(f, user));
+}
+
+void unknown_users_find(const struct front *f, const char *caller, Fly__V1__AppStatus *status,
+                        struct pool *pool)
+{
+    const Fly__V1__App *app = status->app;
+
+    status->unknown_collaborators = (char **)pool_take(pool, app->n_collaborators, sizeof(char *));
+    for (size_t i = 0; i < app->n_collaborators; i++) {
+        char *user = app->collaborators[i];
+        if (strcmp(user, caller) != 0 && !is_known(f, user)) {
+            status->unknown_collaborators[status->n_unknown_collaborators++] = user;
+        }
+    }
+}
