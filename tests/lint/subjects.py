@@ -18,6 +18,15 @@ PLATFORM_PROGRAMS = {"node/flynode.c", "node/flyagent.c"}
 SHARED_PRIVATE = {("node/platform", "node/loop/node_parts.h")}
 
 
+def in_platform(path: str) -> bool:
+    return path in PLATFORM_PROGRAMS or path.startswith("node/platform/")
+
+
+def depth_of(path: str) -> int:
+    """How many directories name the subject. The platform's own files are one subject, above its directories."""
+    return 3 if in_platform(path) and path.count("/") > 2 else 2
+
+
 def subject_of(path):
     """None for a file outside the subjects. A program's top-level files belong to the subject that runs it."""
     if path in PLATFORM_PROGRAMS:
@@ -25,17 +34,19 @@ def subject_of(path):
     parts = path.split("/")
     if parts[0] not in ("node", "client"):
         return None
-    return "/".join(parts[:2]) if len(parts) > 2 else {"node": "node/loop", "client": "client/command"}[parts[0]]
+    if len(parts) == 2:
+        return {"node": "node/loop", "client": "client/command"}[parts[0]]
+    return "/".join(parts[:depth_of(path)])
 
 
 def role_of(order: list[str], path: str) -> str | None:
     """Returns the file's directory if the table lists that below its subject, and otherwise the subject."""
-    role = "/".join(path.split("/")[:3])
+    role = "/".join(path.split("/")[:depth_of(path) + 1])
     return role if role in order else subject_of(path)
 
 
 def is_core(path):
-    return path.split("/")[2:3] == ["core"]
+    return path.split("/")[depth_of(path):][:1] == ["core"]
 
 
 def read_includes():
@@ -70,7 +81,7 @@ def direction_fault(order, user, used):
     above, below = subject_of(user), subject_of(used)
     if above not in order or below not in order:
         return None
-    if above.startswith("node/") and order.index(below) < order.index("node/loop") <= order.index(above):
+    if above.startswith("node/") and in_platform(used) and not in_platform(user):
         return "the RPC cluster must not use the app platform"
     if is_core(used):
         return None
