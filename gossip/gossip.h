@@ -69,6 +69,7 @@ enum {
     GOSSIP_STORE_IN_TRANSIT = 1 << 3,      /* such a peer is stopping or starting */
     GOSSIP_STORE_NEEDS_RESCUE = 1 << 4,    /* it finds no working store, and may not create one */
     GOSSIP_STORE_ONE_VOTER = 1 << 5,       /* the chair: etcd has a single voter, which runs */
+    GOSSIP_STORE_SUPERSEDED = 1 << 6,      /* this peer keeps data of a store that was given up */
 };
 
 /* What a member says of itself beside its credential. Changes rarely: no loads, no counters. */
@@ -120,6 +121,7 @@ struct gossip_meta {
     uint8_t database_guard; /* of a host: fly.v1.DatabaseGuard */
     uint8_t store_flags;    /* GOSSIP_STORE_* */
     uint8_t store_era;      /* the highest that this peer has heard of, from the second on */
+    uint16_t store_mark;    /* tells stores of that era apart; 0: unknown */
 };
 
 enum gossip_state {

@@ -91,6 +91,7 @@ static void put_tail(struct fly_writer *w, const struct gossip_meta *m)
     }
     if (m->store_era != 0) {
         fly_put_u8(w, m->store_era);
+        fly_put_u16(w, m->store_mark);
     }
 }
 
@@ -234,6 +235,7 @@ bool packet_meta_get(struct fly_reader *r, struct gossip_meta *m)
         m->database_guard = fly_reader_left(r) >= 1 ? fly_get_u8(r) : 0;
         m->store_flags = fly_reader_left(r) >= 1 ? fly_get_u8(r) : 0;
         m->store_era = fly_reader_left(r) >= 1 ? fly_get_u8(r) : 0;
+        m->store_mark = fly_reader_left(r) >= 2 ? fly_get_u16(r) : 0;
     }
     return packet_meta_ok(m);
 }

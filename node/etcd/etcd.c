@@ -39,6 +39,7 @@ struct etcd {
     struct fly_list requests;
     uint64_t numbers;
     uint64_t term_floor;
+    uint32_t skip;
     uint64_t received;        /* when somebody doubted last, */
     int64_t heard_ms;         /* and since when it was so much */
     int64_t slow_ms;          /* what its disks may take */
@@ -374,6 +375,16 @@ void etcd_set_term_floor(struct etcd *e, uint64_t term)
 uint64_t etcd_term_floor(const struct etcd *e)
 {
     return e->term_floor;
+}
+
+void etcd_set_skip(struct etcd *e, uint32_t numbers)
+{
+    e->skip = numbers;
+}
+
+uint32_t etcd_skip(const struct etcd *e)
+{
+    return e->skip;
 }
 
 void etcd_be_patient(struct etcd *e, int64_t ms)

@@ -56,6 +56,9 @@ void etcd_doubt(struct etcd *e, const void *user, uint64_t id);
 /* Leaders of slices take terms above this one; 0 at first. */
 void etcd_set_term_floor(struct etcd *e, uint64_t term);
 uint64_t etcd_term_floor(const struct etcd *e);
+/* The first leader above that floor skips so many numbers; 0 at first, for a random count. */
+void etcd_set_skip(struct etcd *e, uint32_t numbers);
+uint32_t etcd_skip(const struct etcd *e);
 /* Its disks are slow, or its members are distant: it may be silent for so much longer. */
 void etcd_be_patient(struct etcd *e, int64_t ms);
 /* How much longer than on a LAN with fast disks an answer may take. */

@@ -295,6 +295,7 @@ struct owner_call {
     uint32_t max_ttl_s;        /* EXTEND: the longest life that the quota allows; 0: any */
     bool releases;             /* DESTROY of a held VM: its holder has stopped */
     const char *note;          /* MACHINE cordon: why; borrowed, may be NULL */
+    uint32_t skip; /* LOSS: numbers to skip beyond the least margin; 0: a random count */
 };
 
 enum owner_code {

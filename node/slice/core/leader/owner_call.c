@@ -486,7 +486,8 @@ static void call_loss(struct owner *o, const struct owner_call *c)
     struct command loss = owner_command_of(c, COMMAND_LOSS);
 
     loss.incarnation = c->incarnation;
-    loss.margin = SLICE_LOSS_MARGIN + fly_rng_below(&o->rng, SLICE_LOSS_CHANCE);
+    loss.margin =
+        SLICE_LOSS_MARGIN + (c->skip != 0 ? c->skip : fly_rng_below(&o->rng, SLICE_LOSS_CHANCE));
     (void)owner_propose(o, c, &loss, NULL);
 }
 
