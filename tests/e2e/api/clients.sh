@@ -6,7 +6,7 @@ needs python3:grpc python3:google.protobuf grpc_python_plugin nngcat
 
 step "the guide shows the examples as they are"
 for file in "$clients"/* "$root/client/examples/http/launch.sh" "$root/client/examples/nng/tour.sh"; do
-    [[ "$(<"$root/docs/reference/APIS.md")" == *"$(<"$file")"* ]] || fail "not ${file##*/}"
+    [[ "$(cat "$root"/docs/reference/{APIS,APP-APIS}.md)" == *"$(<"$file")"* ]] || fail "not ${file##*/}"
 done
 
 make_stubs
