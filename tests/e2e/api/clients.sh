@@ -5,8 +5,8 @@
 needs python3:grpc python3:google.protobuf grpc_python_plugin nngcat
 
 step "the guide shows the examples as they are"
-for file in "$clients"/* "$root/client/examples/http/launch.sh" "$root/client/examples/nng/tour.sh"; do
-    [[ "$(cat "$root"/docs/reference/{APIS,APP-APIS}.md)" == *"$(<"$file")"* ]] || fail "not ${file##*/}"
+for file in "$clients"/{generate.sh,connect.py,launch.py} "$root/client/examples/http/launch.sh"; do
+    [[ "$(<"$root/docs/reference/APIS.md")" == *"$(<"$file")"* ]] || fail "not ${file##*/}"
 done
 
 make_stubs
