@@ -15,11 +15,12 @@ set(python ${CMAKE_CURRENT_SOURCE_DIR}/source/detect/python)
 set_property(SOURCE source/detect/python_serving.c APPEND PROPERTY COMPILE_DEFINITIONS FLY_PYTHON_DIR="${python}")
 embeds(source/detect/python_serving.c ${python}/server_hooks.py ${python}/collect_static.py)
 
-fly_library(fly_client GLOB lib/*.c lib/*/*.c source/compose/*.c source/detect/*.c source/toml/*.c
-    LINK fly_rpc fly_nng fly_feed PkgConfig::JANSSON PkgConfig::UTF8PROC PkgConfig::YAML m)
+fly_library(fly_client GLOB lib/*.c lib/*/*.c LINK fly_rpc fly_nng fly_feed PkgConfig::JANSSON PkgConfig::UTF8PROC m)
+# These read projects. A node links fly_client, and needs none of them.
+fly_library(fly_project GLOB source/compose/*.c source/detect/*.c source/toml/*.c LINK fly_client PkgConfig::YAML)
 fly_library(fly_commands GLOB */*.c */*/*.c EXCEPT /client/lib/ /client/examples/
     "/client/source/(compose|detect|toml)/"
-    LINK fly_client fly_exec PkgConfig::JANSSON PkgConfig::NCURSES PkgConfig::SSL m)
+    LINK fly_project fly_exec PkgConfig::JANSSON PkgConfig::NCURSES PkgConfig::SSL m)
 add_executable(flyrpc flyrpc.c)
 target_link_libraries(flyrpc PRIVATE fly_commands fly_options fly_sanitize)
 # The loader searches the libraries in this order for each of OpenSSL's thousands of symbols.

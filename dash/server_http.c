@@ -312,7 +312,7 @@ static bool admit_upgrade(struct http_call *call)
 {
     const bool live = strcmp(http_path(call), "/v1/live") == 0;
 
-    if (!live && !api_is_websocket(http_path(call))) {
+    if (!live && !api_is_websocket(call->server->config, http_path(call))) {
         http_error(call, 404, "NOT_FOUND", "no such WebSocket endpoint", "", false);
         return false;
     }

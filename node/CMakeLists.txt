@@ -61,7 +61,7 @@ fly_library(fly_cluster GLOB *.c */*.c */*/*.c EXCEPT ${elsewhere} /node/platfor
         PkgConfig::UV PkgConfig::JANSSON PkgConfig::SSL ${CSV_LIBRARY})
 fly_library(fly_platform GLOB platform/*.c platform/*/*.c platform/*/*/*.c EXCEPT ${elsewhere}
     LINK fly_cluster fly_floating fly_apps fly_domains fly_schedules fly_images fly_names fly_private_core fly_agent
-        fly_exec)
+        fly_exec fly_dash_platform)
 
 add_executable(flynode flynode.c)
 target_link_libraries(flynode PRIVATE fly_platform fly_options fly_sanitize)

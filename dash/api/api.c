@@ -8,10 +8,12 @@
 #include "dash/api/api_internal.h"
 #include "dash/api/ask.h"
 #include "dash/api/autospawn_run.h"
+#include "dash/api/platform_hooks.h"
 #include "dash/api/sse.h"
-#include "dash/api/terminal.h"
 #include "proto/base/append.h"
 #include "proto/base/check.h"
+
+enum { ALLOW_SIZE = 64 };
 
 /* `rest` is what stands for {id}, "" where the pattern has none. False: another path. */
 static bool match(const char *pattern, const char *path, char rest[static HTTP_PATH_MAX + 1])
@@ -46,33 +48,49 @@ static const char *method_name(enum http_method method)
     return "this";
 }
 
-/* 404, or 405 when the path is there for other methods. */
-static void refuse_route(struct http_call *call)
+/* Appends the methods that `routes` has for the path. */
+static void list_methods(const struct api_route *routes, const char *path,
+                         char allow[static ALLOW_SIZE])
 {
-    char allow[64] = "";
-    char words[HTTP_PATH_MAX + 64];
     char rest[HTTP_PATH_MAX + 1];
-    size_t at = 0;
+    size_t at = strlen(allow);
 
-    if (strncmp(http_path(call), "/api/", 5) == 0) {
-        api_old_refuse(call);
-        return;
-    }
-    for (const struct api_route *route = api_routes; route->path != NULL; route++) {
-        if (match(route->path, http_path(call), rest)) {
-            fly_text_append(allow, sizeof allow, &at, "%s%s", at > 0 ? ", " : "",
+    for (const struct api_route *route = routes; route->path != NULL; route++) {
+        if (match(route->path, path, rest)) {
+            fly_text_append(allow, ALLOW_SIZE, &at, "%s%s", at > 0 ? ", " : "",
                             method_name(route->method));
         }
     }
-    (void)snprintf(words, sizeof words,
-                   at > 0 ? "method not allowed for %.*s" : "no such route: %.*s", HTTP_PATH_MAX,
-                   http_path(call));
-    api_refuse(call, &(struct api_refusal){
-                         .status = at > 0 ? 405 : 404,
-                         .code = at > 0 ? "UNIMPLEMENTED" : "NOT_FOUND",
-                         .message = words,
-                         .hint = at > 0 ? allow : "see docs/openapi.json for the API reference",
-                         .allow = at > 0 ? allow : NULL});
+}
+
+/* 404, or 405 when the path is there for other methods. */
+static void refuse_route(const struct api_platform *platform, struct http_call *call)
+{
+    char allow[ALLOW_SIZE] = "";
+    char words[HTTP_PATH_MAX + 64];
+    struct api_refusal refusal = {.status = 404, .code = "NOT_FOUND", .message = words};
+    const char *problem = "no such route:";
+
+    if (platform != NULL && platform->refuse_route(call)) {
+        return;
+    }
+    list_methods(api_routes, http_path(call), allow);
+    if (platform != NULL) {
+        list_methods(platform->routes, http_path(call), allow);
+    }
+    if (allow[0] != '\0') {
+        problem = "method not allowed for";
+        refusal.status = 405;
+        refusal.code = "UNIMPLEMENTED";
+        refusal.hint = refusal.allow = allow;
+    } else if (platform != NULL) {
+        refusal.hint = "see docs/openapi.json for the API reference";
+    } else {
+        problem = "this node runs without the app platform, and has no route";
+        refusal.hint = "apps, volumes, backups, domains and jobs need a dashboard of flynode";
+    }
+    (void)snprintf(words, sizeof words, "%s %.*s", problem, HTTP_PATH_MAX, http_path(call));
+    api_refuse(call, &refusal);
 }
 
 static bool may(struct http_call *call, const struct api_route *route)
@@ -105,27 +123,46 @@ static bool may(struct http_call *call, const struct api_route *route)
     return false;
 }
 
-bool api_is_websocket(const char *path)
+bool api_is_websocket(const struct dash_config *config, const char *path)
 {
     char rest[HTTP_PATH_MAX + 1];
 
-    return match(TERMINAL_PATH, path, rest);
+    return config->platform != NULL && match(config->platform->websocket_path, path, rest);
 }
 
-void api_call(struct api *api, struct http_call *call)
+void api_deliver_hook(struct api *api, struct http_call *call, const char *name)
+{
+    if (api->config->platform != NULL) {
+        api->config->platform->deliver_hook(api, call, name);
+    } else {
+        refuse_route(NULL, call);
+    }
+}
+
+/* False: none of the routes matches. */
+static bool call_route(struct api *api, struct http_call *call, const struct api_route *routes)
 {
     char rest[HTTP_PATH_MAX + 1];
 
-    for (size_t i = 0; api_routes[i].path != NULL; i++) {
-        const struct api_route *route = &api_routes[i];
+    for (const struct api_route *route = routes; route->path != NULL; route++) {
         if (route->method == http_method(call) && match(route->path, http_path(call), rest)) {
             if (may(call, route)) {
                 route->handle(api, call, rest);
             }
-            return;
+            return true;
         }
     }
-    refuse_route(call);
+    return false;
+}
+
+void api_call(struct api *api, struct http_call *call)
+{
+    const struct api_platform *platform = api->config->platform;
+
+    if (!call_route(api, call, api_routes) &&
+        (platform == NULL || !call_route(api, call, platform->routes))) {
+        refuse_route(platform, call);
+    }
 }
 
 static void on_tick(void *user)
@@ -133,9 +170,9 @@ static void on_tick(void *user)
     struct api *api = user;
 
     sse_tick(api->sse);
-    terminals_tick(api);
-    changes_tick(api->changes);
-    pushes_tick(api);
+    if (api->config->platform != NULL) {
+        api->config->platform->tick(api);
+    }
     if (api->spawner != NULL) {
         api_spawner_tick(api->spawner);
     }
@@ -166,11 +203,10 @@ struct api *api_create(const struct dash_config *config, struct dash_state *stat
         .user = api,
     });
     api->sse = sse_create(api);
-    api->changes = changes_create(api);
     fly_list_init(&api->asks);
-    fly_list_init(&api->terminals);
-    fly_list_init(&api->pushes);
-    api->hook_limits = limits_create(API_HOOKS_PER_MINUTE, seed);
+    if (config->platform != NULL) {
+        config->platform->create(api, seed);
+    }
     api->spawner = config->autospawn != NULL ? api_spawner_create(api, seed) : NULL;
     actions_start(api->actions);
     return api;
@@ -181,12 +217,15 @@ void api_destroy(struct api *api)
     if (api == NULL) {
         return;
     }
+    const struct api_platform *platform = api->config->platform;
     sse_stop(api->sse);
-    terminals_stop(api);
+    if (platform != NULL) {
+        platform->stop(api);
+    }
     actions_destroy(api->actions);
-    changes_destroy(api->changes);
-    pushes_destroy(api);
-    limits_destroy(api->hook_limits);
+    if (platform != NULL) {
+        platform->destroy(api);
+    }
     asks_free(api);
     sse_destroy(api->sse);
     api_spawner_destroy(api->spawner);

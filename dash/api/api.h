@@ -2,8 +2,8 @@
  * api - what HTTP requests mean: /v1/…, as docs/openapi.json describes it.
  *
  * Reads are answered from the dash's picture, or by an edge; actions go to an edge on threads of
- * the api's own (libflyrpc waits), with the token of who asks. The table of routes is one array:
- * the test holds docs/openapi.json against it.
+ * the api's own (libflyrpc waits), with the token of who asks. The cluster's routes are one array,
+ * and the platform's another (platform_hooks.h): the test holds docs/openapi.json against them.
  */
 #ifndef FLY_DASH_API_H
 #define FLY_DASH_API_H
@@ -36,7 +36,7 @@ void api_login(struct api *api, struct http_call *call);
 typedef void api_renewed(struct http_call *call, const char *token);
 void api_renew(struct api *api, struct http_call *call, api_renewed *renewed);
 /* Whether the route of this path accepts a WebSocket or refuses at once (dash/http/websocket.h). */
-bool api_is_websocket(const char *path);
+bool api_is_websocket(const struct dash_config *config, const char *path);
 /* POST /v1/hooks/{name}, whose caller has no token. */
 void api_deliver_hook(struct api *api, struct http_call *call, const char *name);
 /* Answers what begins with /v1/ and is not the server's own (/v1/session, /v1/login, /v1/fleet,

@@ -25,11 +25,10 @@ enum {
     API_SCAN_PIECE = 512,            /* machines looked at under one holding of the lock */
     API_COOLDOWN_SUCCESS_MS = 20000, /* of the page's button */
     API_COOLDOWN_FAILURE_MS = 5000,
-    API_HOOKS_PER_MINUTE = 120, /* webhook requests from one address */
 };
 
+struct api_platform_state;
 struct api_spawner;
-struct changes;
 struct sse;
 
 struct api {
@@ -40,15 +39,10 @@ struct api {
     struct limits *limits;
     struct limits_near *near;
     struct sse *sse;
-    struct changes *changes;
-    struct fly_list terminals;
-    uint32_t terminal_count;
-    struct fly_list asks;        /* calls about queues, under way */
-    struct fly_list pushes;      /* of git, in progress */
-    struct limits *hook_limits;  /* for webhook deliveries */
-    unsigned hooks;              /* deliveries that wait for a key holder */
-    unsigned logins;             /* invites that become tokens now */
-    struct api_spawner *spawner; /* NULL: none */
+    struct api_platform_state *platform; /* NULL without config->platform */
+    struct fly_list asks;                /* calls about queues, under way */
+    unsigned logins;                     /* invites that become tokens now */
+    struct api_spawner *spawner;         /* NULL: none */
 
     /* How many VMs live; asked for on action threads too. NULL: no limit. */
     pthread_mutex_t vms_lock;
@@ -118,7 +112,6 @@ void api_apply_machines_file(struct api *api, struct http_call *call, const char
 void api_export_machines_file(struct api *api, struct http_call *call, const char *rest);
 void api_get_candidates(struct api *api, struct http_call *call, const char *rest);
 void api_get_members(struct api *api, struct http_call *call, const char *rest);
-void api_list_users(struct api *api, struct http_call *call, const char *rest);
 void api_revoke_user(struct api *api, struct http_call *call, const char *name);
 void api_cordon_machine(struct api *api, struct http_call *call, const char *name);
 void api_uncordon_machine(struct api *api, struct http_call *call, const char *name);
@@ -129,131 +122,16 @@ void api_get_release_archive(struct api *api, struct http_call *call, const char
 void api_create_join_token(struct api *api, struct http_call *call, const char *rest);
 void api_list_vms(struct api *api, struct http_call *call, const char *rest);
 void api_launch_vm(struct api *api, struct http_call *call, const char *rest);
-void api_get_logs(struct api *api, struct http_call *call, const char *rest);
-void api_get_stats(struct api *api, struct http_call *call, const char *rest);
 void api_watch(struct api *api, struct http_call *call, const char *rest);
-void api_list_apps(struct api *api, struct http_call *call, const char *rest);
-void api_list_releases(struct api *api, struct http_call *call, const char *rest);
-void api_deploy_app(struct api *api, struct http_call *call, const char *rest);
-void api_check_images(struct api *api, struct http_call *call, const char *rest);
-void api_plan_app(struct api *api, struct http_call *call, const char *rest);
-void api_rollback_app(struct api *api, struct http_call *call, const char *rest);
-void api_scale_app(struct api *api, struct http_call *call, const char *rest);
-void api_restart_app(struct api *api, struct http_call *call, const char *rest);
-void api_destroy_app(struct api *api, struct http_call *call, const char *rest);
-void api_get_app(struct api *api, struct http_call *call, const char *rest);
-void api_create_app(struct api *api, struct http_call *call, const char *rest);
-void api_stop_app(struct api *api, struct http_call *call, const char *rest);
-void api_start_app(struct api *api, struct http_call *call, const char *rest);
-void api_cancel_rollout(struct api *api, struct http_call *call, const char *rest);
-void api_protect_app(struct api *api, struct http_call *call, const char *rest);
-void api_share_app(struct api *api, struct http_call *call, const char *rest);
-void api_set_env(struct api *api, struct http_call *call, const char *rest);
-void api_set_secrets(struct api *api, struct http_call *call, const char *rest);
-void api_search_logs(struct api *api, struct http_call *call, const char *rest);
-void api_get_config(struct api *api, struct http_call *call, const char *rest);
-void api_get_source(struct api *api, struct http_call *call, const char *rest);
-void api_add_database(struct api *api, struct http_call *call, const char *rest);
-void api_get_diff(struct api *api, struct http_call *call, const char *rest);
-void api_set_ports(struct api *api, struct http_call *call, const char *rest);
-void api_set_schedules(struct api *api, struct http_call *call, const char *rest);
-void api_describe_settings(struct api *api, struct http_call *call, const char *rest);
-void api_get_audience(struct api *api, struct http_call *call, const char *rest);
-void api_set_audience(struct api *api, struct http_call *call, const char *rest);
-void api_set_settings(struct api *api, struct http_call *call, const char *rest);
-void api_set_mounts(struct api *api, struct http_call *call, const char *rest);
-void api_list_volumes(struct api *api, struct http_call *call, const char *rest);
-void api_change_volume(struct api *api, struct http_call *call, const char *rest);
-void api_list_all_volumes(struct api *api, struct http_call *call, const char *rest);
-void api_delete_volume(struct api *api, struct http_call *call, const char *rest);
-void api_change_standby(struct api *api, struct http_call *call, const char *rest);
-void api_list_build_caches(struct api *api, struct http_call *call, const char *rest);
-void api_delete_build_caches(struct api *api, struct http_call *call, const char *rest);
-void api_list_written(struct api *api, struct http_call *call, const char *rest);
-void api_list_trash(struct api *api, struct http_call *call, const char *rest);
-void api_empty_trash(struct api *api, struct http_call *call, const char *rest);
-void api_delete_trash_entry(struct api *api, struct http_call *call, const char *rest);
-void api_restore_trash_entry(struct api *api, struct http_call *call, const char *rest);
-void api_get_checks(struct api *api, struct http_call *call, const char *rest);
-void api_list_credentials(struct api *api, struct http_call *call, const char *rest);
-void api_set_credential(struct api *api, struct http_call *call, const char *rest);
-void api_remove_credential(struct api *api, struct http_call *call, const char *rest);
-void api_get_webhook(struct api *api, struct http_call *call, const char *rest);
-void api_set_webhook(struct api *api, struct http_call *call, const char *rest);
-void api_delete_webhook(struct api *api, struct http_call *call, const char *rest);
-void api_test_webhook(struct api *api, struct http_call *call, const char *rest);
-void api_set_heartbeat(struct api *api, struct http_call *call, const char *rest);
-void api_delete_heartbeat(struct api *api, struct http_call *call, const char *rest);
-void api_deploy_archive(struct api *api, struct http_call *call, const char *rest);
-void api_upload_archive(struct api *api, struct http_call *call, const char *rest);
-void api_get_change(struct api *api, struct http_call *call, const char *rest);
-void api_cancel_change(struct api *api, struct http_call *call, const char *rest);
-void api_get_metrics(struct api *api, struct http_call *call, const char *rest);
-void api_get_app_metrics(struct api *api, struct http_call *call, const char *rest);
 void api_get_history(struct api *api, struct http_call *call, const char *rest);
-
-void api_git_advertise(struct api *api, struct http_call *call, const char *repository);
-void api_git_receive(struct api *api, struct http_call *call, const char *repository);
-void api_git_refuse_lfs(struct api *api, struct http_call *call, const char *repository);
-void api_create_deploy_token(struct api *api, struct http_call *call, const char *rest);
-void api_get_ca(struct api *api, struct http_call *call, const char *rest);
-void api_get_hook(struct api *api, struct http_call *call, const char *app);
-void api_rotate_hook(struct api *api, struct http_call *call, const char *app);
-
-void api_list_domains(struct api *api, struct http_call *call, const char *app);
-void api_add_domain(struct api *api, struct http_call *call, const char *app);
-void api_add_dashboard_domain(struct api *api, struct http_call *call, const char *unused);
-void api_get_domain(struct api *api, struct http_call *call, const char *name);
-void api_renew_domain(struct api *api, struct http_call *call, const char *name);
-void api_remove_domain(struct api *api, struct http_call *call, const char *name);
-
-void api_get_backups(struct api *api, struct http_call *call, const char *rest);
-void api_set_up_backups(struct api *api, struct http_call *call, const char *rest);
-void api_turn_off_backups(struct api *api, struct http_call *call, const char *rest);
-void api_start_backup(struct api *api, struct http_call *call, const char *rest);
-void api_list_backups(struct api *api, struct http_call *call, const char *rest);
-void api_check_backups(struct api *api, struct http_call *call, const char *rest);
-void api_restore_backup(struct api *api, struct http_call *call, const char *rest);
-void api_get_backup_job(struct api *api, struct http_call *call, const char *id);
-void api_cancel_backup_job(struct api *api, struct http_call *call, const char *id);
 void api_create_sign_in_code(struct api *api, struct http_call *call, const char *rest);
 void api_create_invite(struct api *api, struct http_call *call, const char *rest);
-
-void api_put_job(struct api *api, struct http_call *call, const char *rest);
-void api_get_job(struct api *api, struct http_call *call, const char *rest);
-void api_get_result(struct api *api, struct http_call *call, const char *rest);
-void api_retry_job(struct api *api, struct http_call *call, const char *rest);
-void api_cancel_job(struct api *api, struct http_call *call, const char *rest);
-void api_lease_job(struct api *api, struct http_call *call, const char *rest);
-void api_extend_lease(struct api *api, struct http_call *call, const char *rest);
-void api_put_result(struct api *api, struct http_call *call, const char *rest);
-void api_list_queues(struct api *api, struct http_call *call, const char *rest);
-void api_list_workers(struct api *api, struct http_call *call, const char *rest);
-void api_list_jobs(struct api *api, struct http_call *call, const char *rest);
-void api_old_put(struct api *api, struct http_call *call, const char *rest);
-void api_old_get(struct api *api, struct http_call *call, const char *rest);
-/* Any other method on its paths. */
-void api_old_refuse(struct http_call *call);
 
 /* This address may bring one more VM or app now. False: answered. */
 bool api_take_turn(struct api *api, struct http_call *call);
 
 /* shape_vm, with the older field names of the HTTP API added. */
 json_t *api_vm(const Fly__V1__Vm *vm);
-
-/* --- app changes that are in progress or have ended recently (apps/changes.c) --- */
-
-struct changes *changes_create(struct api *api);
-void changes_tick(struct changes *changes);
-/* After actions_destroy. Responds to the requests that still wait. */
-void changes_destroy(struct changes *changes);
-
-/* --- git pushes that are in progress (git/push.c) --- */
-
-/* Polls the deploys, and cancels those whose git has disconnected. */
-void pushes_tick(struct api *api);
-/* After actions_destroy. Running deploys continue. */
-void pushes_destroy(struct api *api);
 
 /* --- the cap on VMs (api_cap.c) --- */
 

@@ -3,7 +3,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "fly/v1/work.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 
@@ -68,15 +67,13 @@ static void on_reply(void *user, struct rpc_reply *reply)
 static void run(struct action *action, struct session *session, struct failure *failure)
 {
     struct ask *ask = FLY_CONTAINER(action, struct ask, action);
-    const bool reads = ask->q.kind >= FLY__V1__WORK_KIND__WORK_KIND_GET;
 
     if (session != NULL) {
         const struct rpc_call_options options =
             session_options(session, API_TIMEOUT_MS + (int64_t)ask->q.wait_ms);
-        const struct rpc_method *of_queues = reads ? &rpc_work_read : &rpc_work_change;
         const enum fly_status status = rpc_channel_start(
-            session->channel, ask->method != NULL ? ask->method : of_queues,
-            ask->method != NULL ? ask->request : &ask->q.base, &options, on_reply, ask, NULL);
+            session->channel, ask->method, ask->request != NULL ? ask->request : &ask->q.base,
+            &options, on_reply, ask, NULL);
         if (status == FLY_OK) { /* the answer may be there already */
             return;
         }
@@ -92,13 +89,15 @@ static void run(struct action *action, struct session *session, struct failure *
     actions_note_post(ask->api->actions, &ask->note);
 }
 
-struct ask *ask_create(struct api *api, struct http_call *call, Fly__V1__WorkKind kind,
+struct ask *ask_create(struct api *api, struct http_call *call, const struct rpc_method *method,
+                       Fly__V1__WorkKind kind,
                        void (*ended)(struct ask *ask, struct http_call *call))
 {
     struct ask *ask = calloc(1, sizeof *ask);
 
     FLY_CHECK(ask != NULL);
     ask->api = api;
+    ask->method = method;
     ask->ended = ended;
     ask->parts = 2;
     ask->note.run = on_note;
@@ -125,28 +124,15 @@ struct ask *ask_create_for(struct api *api, struct http_call *call, const struct
                            const ProtobufCMessage *request,
                            void (*ended)(struct ask *ask, struct http_call *call))
 {
-    struct ask *ask = ask_create(api, call, FLY__V1__WORK_KIND__WORK_KIND_GET, ended);
+    struct ask *ask = ask_create(api, call, method, FLY__V1__WORK_KIND__WORK_KIND_GET, ended);
     uint8_t *packed = malloc(protobuf_c_message_get_packed_size(request) + 1);
 
     FLY_CHECK(packed != NULL);
-    ask->method = method;
     ask->request = protobuf_c_message_unpack(request->descriptor, NULL,
                                              protobuf_c_message_pack(request, packed), packed);
     FLY_CHECK(ask->request != NULL);
     free(packed);
     return ask;
-}
-
-void ask_take_body(struct ask *ask, struct http_call *call)
-{
-    const struct fly_bytes body = http_body(call);
-
-    ask->data = malloc(body.size + 1);
-    FLY_CHECK(ask->data != NULL);
-    if (body.size > 0) {
-        memcpy(ask->data, body.data, body.size);
-    }
-    ask->q.data = (ProtobufCBinaryData){body.size, ask->data};
 }
 
 void ask_send(struct ask *ask, struct http_call *call)
@@ -161,13 +147,6 @@ void ask_send(struct ask *ask, struct http_call *call)
                                                .retry_after_ms = 1000});
         ask_free(ask);
     }
-}
-
-const Fly__V1__WorkJob *ask_job(const struct ask *ask)
-{
-    const Fly__V1__WorkReply *told = (const Fly__V1__WorkReply *)ask->reply.message;
-
-    return told->n_jobs > 0 ? told->jobs[0] : NULL;
 }
 
 void asks_free(struct api *api)

@@ -29,27 +29,24 @@ struct ask {
     char plan[ASK_TEXT_SIZE];
     char times[ASK_TEXT_SIZE];
     char key[HTTP_KEY_SIZE];
-    uint8_t *data;                   /* owned */
-    const struct rpc_method *method; /* these two: instead of `q`; NULL: it is about queues */
-    ProtobufCMessage *request;
+    uint8_t *data; /* owned */
+    const struct rpc_method *method;
+    ProtobufCMessage *request; /* instead of `q`; NULL: it is about queues */
     enum fly_status status;
     struct rpc_reply reply; /* FLY_OK: of a WorkReply, or of `method` */
     struct failure failure;
 };
 
 /* Never NULL; `ended` answers the call, if it is still there. */
-struct ask *ask_create(struct api *api, struct http_call *call, Fly__V1__WorkKind kind,
+struct ask *ask_create(struct api *api, struct http_call *call, const struct rpc_method *method,
+                       Fly__V1__WorkKind kind,
                        void (*ended)(struct ask *ask, struct http_call *call));
 /* The same for any unary method that answers within API_TIMEOUT_MS. The request is copied. */
 struct ask *ask_create_for(struct api *api, struct http_call *call, const struct rpc_method *method,
                            const ProtobufCMessage *request,
                            void (*ended)(struct ask *ask, struct http_call *call));
-/* Takes a copy of the body as its data. */
-void ask_take_body(struct ask *ask, struct http_call *call);
 /* Sends it; it frees itself. */
 void ask_send(struct ask *ask, struct http_call *call);
-/* The first job of the answer; NULL: there is none. */
-const Fly__V1__WorkJob *ask_job(const struct ask *ask);
 /* Those that nobody answers any more, after actions_destroy. */
 void asks_free(struct api *api);
 

@@ -37,19 +37,10 @@ struct sse_query {
     bool members;
 };
 
-struct sse_log {
-    const char *vm;
-    uint64_t since;      /* the byte to begin at */
-    uint32_t last_lines; /* only so many of what is there, if `since` is 0; 0: all */
-    const char *from;    /* only lines that came from there: "out", "err", "fly"; "": all */
-    bool follow;         /* lines as events, and those to come; else what is there, as plain text */
-};
-
 /* Never NULL. */
 struct sse *sse_create(struct api *api);
-/* Both answer the call, sooner or later, and copy. */
+/* Answers the call, sooner or later, and copies. */
 void sse_watch(struct sse *sse, struct http_call *call, const struct sse_query *query);
-void sse_logs(struct sse *sse, struct http_call *call, const struct sse_log *log);
 void sse_tick(struct sse *sse);
 /* Ends all streams; before the actions end. */
 void sse_stop(struct sse *sse);

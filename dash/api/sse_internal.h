@@ -1,6 +1,6 @@
 /*
  * sse_internal - one stream to a reader, which dash/api/sse.c keeps alive, and what it tells:
- * events (dash/api/sse_watch.c) or a log (dash/api/sse_logs.c).
+ * events (dash/api/sse_watch.c) or a log (dash/platform/sse_logs.c).
  */
 #ifndef FLY_DASH_SSE_INTERNAL_H
 #define FLY_DASH_SSE_INTERNAL_H

@@ -38,7 +38,9 @@ struct dash_sessions {
     void *user;
 };
 
-/* All copied before dash_create returns, but for what is called, and `user`. */
+struct api_platform;
+
+/* All copied before dash_create returns, but for what is called, `platform` and `user`. */
 struct dash_config {
     const char *host;     /* numeric, to bind */
     uint16_t port;        /* 0: any */
@@ -60,6 +62,7 @@ struct dash_config {
     const char *autospawn_token; /* with scopes launch, read, destroy; as it stands in its file */
     const char *autospawn_file;  /* which one, for the words of a refusal; NULL: not said */
     struct dash_sessions sessions;
+    const struct api_platform *platform; /* NULL: only the cluster's routes */
     /* Who a token speaks for now. On the dash's thread, one at a time; about 100 µs when it is new.
      * UNAUTHENTICATED with the words for a person; RESOURCE_EXHAUSTED: later. */
     enum fly_status (*verify)(void *user, const char *token, size_t size, int64_t wall_ms,

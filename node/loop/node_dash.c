@@ -142,6 +142,7 @@ static enum fly_status listen_with(struct node *n, struct node_dash *d, const st
         .autospawn_token = text_or(files->token, NULL),
         .autospawn_file = n->config->autospawn_token_file,
         .sessions = files->sessions,
+        .platform = n->hooks->dashboard,
         .verify = verify,
         .user = d,
     };

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sysexits.h>
 
+#include "dash/platform/hooks.h"
 #include "node/platform/apps/coordinator/direct.h"
 #include "node/platform/apps/records/apps.h"
 #include "node/platform/backup/backups.h"
@@ -278,6 +279,7 @@ const struct feature platform_feature = {
 
 const struct platform_hooks app_platform = {
     .features = features,
+    .dashboard = &api_app_platform,
     .control_letters_max = NODE_AGENT_JOBS_MAX,
     .runtime_obstacle = node_runtime_obstacle,
     .open = open_platform,

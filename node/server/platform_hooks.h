@@ -16,6 +16,7 @@
 #include "proto/model/runtime_obstacle.h"
 #include "proto/rpc/server.h"
 
+struct api_platform;
 struct feature;
 struct front;
 struct front_config;
@@ -37,6 +38,7 @@ struct vm_place {
 
 struct platform_hooks {
     const struct feature *const *features; /* these follow the cluster's, and end with NULL */
+    const struct api_platform *dashboard;  /* the routes that follow the cluster's */
     uint32_t control_letters_max;          /* that the platform can have in the mailbox */
 
     /* Startup, in this order. Only `runtime_obstacle` is called before `open`. */

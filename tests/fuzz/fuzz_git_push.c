@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "dash/api/git/wire.h"
+#include "dash/platform/git/wire.h"
 #include "proto/base/check.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

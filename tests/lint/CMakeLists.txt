@@ -3,12 +3,13 @@
 if(NOT FLY_SANITIZE AND NOT FLY_FUZZ)
     set(calls_needs ${product})
     set(cli_needs ${product})
+    set(core_node_needs fly_core_node)
     set(settings_needs fly_settings)
     set(subjects_needs ${product})
     set(purity_needs ${product})
     set(tidy_needs ${product} test_plugin test_rpc_interop) # for their generated headers
-    foreach(lint arrows banned calls cli dist dist_rebuild docs eslint folders format limits mutants older purity
-            recursion scripts sentences settings shell size python subjects tidy types)
+    foreach(lint arrows banned calls cli core_node dist dist_rebuild docs eslint folders format limits mutants older
+            purity recursion scripts sentences settings shell size python subjects tidy types)
         fly_test(NAME lint.${lint}
             COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${lint} ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR} NEEDS ${${lint}_needs})
         set_tests_properties(lint.${lint} PROPERTIES LABELS lint)

@@ -8,7 +8,7 @@
  * The command line and the HTTP API must follow the same rules and give the same warnings, but a
  * command blocks, and the dashboard's thread must not. This machine therefore makes no call and
  * reads no clock. It tells its driver what to do next, and each driver maps the outcome to its own
- * exit codes and JSON. The drivers are client/apps/change_driver.c and dash/api/apps/edit.c.
+ * exit codes and JSON. The drivers are client/apps/change_driver.c and dash/platform/apps/edit.c.
  */
 #ifndef FLY_CLIENT_LIB_CHANGE_APP_CHANGE_H
 #define FLY_CLIENT_LIB_CHANGE_APP_CHANGE_H

@@ -27,6 +27,7 @@
 
 #include "dash/dash.h"
 #include "dash/live/state.h"
+#include "dash/platform/hooks.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -205,6 +206,7 @@ static pid_t publisher_fork(struct cluster *c, const struct options *o, uint16_t
 static struct dash *dash_start(struct cluster *c, const struct options *o)
 {
     const struct dash_config config = {.host = "127.0.0.1",
+                                       .platform = &api_app_platform,
                                        .port = o->port,
                                        .node = "bench-0",
                                        .region = cluster_region(c, 0),

@@ -1,6 +1,8 @@
 #!/bin/bash
-# Three nodes without the app platform form a cluster, look up candidates, launch VMs and report their events.
+# Three nodes without the app platform form a cluster, look up candidates, launch VMs, report their events and
+# serve the HTTP API.
 . "$(dirname "$0")/../lib/lib.sh"
+. "$root/tests/e2e/lib/dash.sh"
 
 ln -s "$FLY_BIN/fly_core_node" "$tmp/tools/flynode"
 machines=$tmp/machines.csv
@@ -8,7 +10,9 @@ printf '%s\n' name,region,address,cores,memory_bytes m{1,2,3},SIN,,2,8000000000 
 
 step "the nodes find each other"
 cluster_init p1
-start_member p1 --machines "$machines" --share 1/3
+free_port
+dash_url=http://127.0.0.1:$port
+start_member p1 --machines "$machines" --share 1/3 --roles peer,edge,dash --http "${dash_url#http://}"
 for i in 2 3; do
     cluster_join "p$i"
     start_member "p$i" --machines "$machines" --share "$i/3"
@@ -25,6 +29,18 @@ wait_for 20 "the watch to begin" test -s "$tmp/events"
 for i in 1 2 3; do
     expect_exit 0 flyrpc launch --candidates "m$i" --cores 2 --memory 1 --json
     wait_for 20 "the event of the VM on m$i" grep -q "$(json_get .id)" "$tmp/events"
+done
+
+step "the dashboard has the cluster's routes, and says why it lacks the platform's"
+expect_exit 0 curl -fsS "$dash_url/"
+expect_text "$out" "<!doctype html>"
+dash GET /v1/vms
+expect_json '.vms | length == 3'
+dash POST /v1/vms --json '{"region": "SIN", "cores": 1, "memory": 1000000}'
+http_error 409 REGION_FULL
+for path in apps backups domains; do # without `dash`, because openapi.json describes flynode
+    expect_exit 0 curl -sS -H "Authorization: Bearer $FLYRPC_TOKEN" "$dash_url/v1/$path"
+    expect_json '.error | .code == "NOT_FOUND" and (.message | contains("without the app platform"))'
 done
 
 step "the nodes refuse the platform's calls, and stop cleanly"

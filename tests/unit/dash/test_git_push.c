@@ -1,8 +1,8 @@
 /* git_push: which commands deploy, and the decoding of a body that arrives in parts. */
 #include <stdlib.h>
 
-#include "dash/api/git/body.h"
-#include "dash/api/git/wire.h"
+#include "dash/platform/git/body.h"
+#include "dash/platform/git/wire.h"
 #include "tests/unit/support/dash_fixture.h"
 
 #define NONE "0000000000000000000000000000000000000000 "

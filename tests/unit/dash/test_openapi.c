@@ -7,7 +7,7 @@
 #include "client/lib/output/shape_domain.h"
 #include "dash/api/api.h"
 #include "dash/api/api_internal.h"
-#include "dash/api/apps/progress.h"
+#include "dash/platform/apps/progress.h"
 #include "tests/unit/support/api_fixture.h"
 
 /* The server's own; it answers them before the api is asked. */
@@ -96,7 +96,8 @@ static size_t check_routes(const json_t *doc, const struct api_route *routes)
 static void test_routes(void **state)
 {
     json_t *doc = load();
-    size_t known = check_routes(doc, api_routes) + check_routes(doc, server_routes);
+    size_t known = check_routes(doc, api_routes) + check_routes(doc, api_app_platform.routes) +
+                   check_routes(doc, server_routes);
     size_t told = 0;
     const char *path = NULL;
     json_t *item = NULL;

@@ -26,6 +26,7 @@
 
 #include "client/lib/session/session.h"
 #include "dash/dash.h"
+#include "dash/platform/hooks.h"
 #include "fly/v1/apps.rpc.h"
 #include "fly/v1/deploys.rpc.h"
 #include "fly/v1/edge.rpc.h"
@@ -590,6 +591,7 @@ static UNUSED_OK struct dash *api_dash(const struct api_edge *edge,
     config.cluster = "00112233445566778899aabbccddeeff";
     config.edges = edge != NULL ? edge->url : "";
     config.machines_max = 1024;
+    config.platform = &api_app_platform;
     config.verify = api_verify;
     if (dash_create(&dash, &config, &error) != FLY_OK) {
         fail_msg("%s", error.text);

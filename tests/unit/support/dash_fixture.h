@@ -26,6 +26,7 @@
 #include <unistd.h>
 
 #include "dash/dash.h"
+#include "dash/platform/hooks.h"
 #include "proto/auth/token.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
@@ -72,6 +73,7 @@ static inline struct dash_config fixture_config(void)
         .cluster = "00112233445566778899aabbccddeeff",
         .edges = "127.0.0.1:1",
         .machines_max = 4096,
+        .platform = &api_app_platform,
         .verify = fixture_verify,
     };
 }

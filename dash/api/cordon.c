@@ -1,0 +1,65 @@
+/* cordon - the routes that cordon a machine, or all machines of a node, and open them again. */
+#include <string.h>
+
+#include "client/lib/cordoning.h"
+#include "dash/api/input.h"
+#include "dash/api/reading.h"
+#include "fly/v1/edge.rpc.h"
+#include "proto/base/clock.h"
+#include "proto/model/cordon_note.h"
+
+static void run(struct task *task, struct session *session, bool opens)
+{
+    struct reading *reading = task->user;
+    struct cordon cordon = {
+        .name = reading->name, .opens = opens, .reason = input_text(reading->body, "reason")};
+    const Fly__V1__CordonRequest request = cordon_begin(&cordon);
+
+    task->status =
+        cordon_check_edge(&cordon, session, task->until_ms - fly_clock_boot_ms(), &task->failure);
+    for (bool more = task->status == FLY_OK; more;) {
+        more = reading_call(task, session, &rpc_edge_cordon, &request.base) &&
+               cordon_take_reply(&cordon, (const Fly__V1__CordonReply *)task->reply.message);
+    }
+    reading->result = task->status == FLY_OK ? shape_cordon(&cordon) : NULL;
+    cordon_fini(&cordon);
+}
+
+static void run_cordon(struct task *task, struct session *session)
+{
+    run(task, session, false);
+}
+
+static void run_uncordon(struct task *task, struct session *session)
+{
+    run(task, session, true);
+}
+
+static void begin(struct api *api, struct http_call *call, const char *name, bool opens)
+{
+    static const struct input_field reason = {"reason", .type = INPUT_ANY_TEXT};
+    json_t *body = api_params(call, NULL, 0) ? input_body(call, &reason, opens ? 0 : 1) : NULL;
+
+    if (body == NULL) {
+        return;
+    }
+    if (strlen(name) >= FLY_NAME_SIZE) {
+        api_refuse_input(call, NULL, "a name has at most %d characters", FLY_NAME_SIZE - 1);
+    } else if (!cordon_reason_ok(input_text(body, "reason"))) {
+        api_refuse_input(call, NULL, CORDON_REASON_RULE);
+    } else {
+        reading_start(api, call, name, &(struct reading){.body = json_incref(body)},
+                      opens ? run_uncordon : run_cordon);
+    }
+    json_decref(body);
+}
+
+void api_cordon_machine(struct api *api, struct http_call *call, const char *name)
+{
+    begin(api, call, name, false);
+}
+
+void api_uncordon_machine(struct api *api, struct http_call *call, const char *name)
+{
+    begin(api, call, name, true);
+}
