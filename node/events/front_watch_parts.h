@@ -1,7 +1,7 @@
 /*
- * front_watch_parts - the insides of watching: front_watch.c (life, places, turns),
- * front_watch_ask.c (what owners are asked), front_watch_batch.c (what many watchers are told
- * alike).
+ * front_watch_parts - the insides of watching: front_watch.c (life and turns), front_watch_feed.c
+ * (places), front_watch_send.c (messages), front_watch_ask.c (what owners are asked),
+ * front_watch_batch.c (what many watchers are told alike).
  */
 #ifndef FLY_NODE_EVENTS_FRONT_WATCH_PARTS_H
 #define FLY_NODE_EVENTS_FRONT_WATCH_PARTS_H
@@ -75,13 +75,25 @@ struct watcher {
     struct fly_list link;
 };
 
-/* --- front_watch.c: places --- */
+/* --- front_watch_feed.c --- */
+
+/* Adds the slice if the watcher lacks it. NULL: its cursor is full. */
+struct watch_slice *watch_slice_of(struct watcher *w, uint32_t tag);
+uint64_t watch_streams_heard(const struct front *f);
+void watch_feed(struct front *f, struct watcher *w, uint64_t heard, int64_t now_ms);
+/* The watchers need a turn at that time. */
+void watch_due_at(struct front *f, int64_t ms);
 
 /* Where the watcher stands against this node's ring: sets the mode, and where it begins in a slice
  * that its cursor does not name. */
 void watch_place(struct watcher *w, struct watch_slice *ws, const struct stream *st);
 
-/* --- front_watch.c: messages --- */
+/* --- front_watch_send.c --- */
+
+void watch_send_cursor(struct watcher *w);
+/* Both return false if the message was not taken. */
+bool watch_send_with_cursor(struct watcher *w, const Fly__V1__WatchReply *content);
+bool watch_send_members(struct watcher *w, const Fly__V1__WatchReply *members);
 
 /* A part of what lives now. `last`: no more follows. */
 void watch_send_reset(struct watcher *w, struct watch_slice *ws, uint64_t incarnation, uint64_t seq,
