@@ -16,7 +16,7 @@
 #include "node/server/handler.h"
 #include "node/server/pool.h"
 
-enum { HOLDERS_MAX = 64 };
+enum { HOLDERS_MAX = DIRECTORY_SLICES_MAX };
 
 /* Another node that may hold the keys. A node that restarts gets a new entry. */
 struct holder {

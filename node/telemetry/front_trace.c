@@ -18,7 +18,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
 
-enum { NODE_MS = 1500, ALL_MAX = 1024, SILENT_MAX = 64 };
+enum { NODE_MS = 1500, ALL_MAX = 1024, SILENT_MAX = DIRECTORY_MEMBERS_MAX };
 
 struct found_step {
     Fly__V1__TraceStep pb;

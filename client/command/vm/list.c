@@ -75,7 +75,7 @@ static void take(int key, const char *value, void *user)
     command_region(value, input->region, sizeof input->region);
 }
 
-enum { MISSING_MAX = 64 };
+enum { MISSING_MAX = 256 };
 
 /* What came. */
 struct shown {

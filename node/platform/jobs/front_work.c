@@ -253,7 +253,7 @@ static void take(struct front_work *w, const struct front_request *in, bool chan
 {
     struct rpc_call *call = in->call;
     const Fly__V1__WorkRequest *q = in->message;
-    uint32_t slices[WORK_SLICES_MAX];
+    uint32_t slices[HOME_SLICES_MAX];
     uint64_t id = 0;
 
     if (q->kind == FLY__V1__WORK_KIND__WORK_KIND_NONE ||

@@ -446,7 +446,7 @@ static void answer(struct front_work *w, struct work_desk *d, struct owner *owne
 
 static void look_for_crons(struct front_work *w, struct owner_now now)
 {
-    uint32_t slices[WORK_SLICES_MAX];
+    uint32_t slices[HOME_SLICES_MAX];
 
     w->cron_ms = now.boot_ms + CRON_LOOK_MS;
     for (uint32_t i = work_slices(w, slices); i-- > 0;) {

@@ -142,8 +142,7 @@ struct store_task *work_store_task(enum store_what what, uint32_t slice);
 void work_store_turn(struct front_work *w);
 
 /* front_work_where.c. All slices that there are, but those that were declared lost. */
-enum { WORK_SLICES_MAX = 64 };
-uint32_t work_slices(const struct front_work *w, uint32_t out[static WORK_SLICES_MAX]);
+uint32_t work_slices(const struct front_work *w, uint32_t out[static HOME_SLICES_MAX]);
 /* The same plus the slices that only gossip has announced so far. */
 uint32_t work_known_slices(const struct front_work *w, uint32_t out[static HOME_SLICES_MAX]);
 bool work_slice_forgotten(const struct front_work *w, uint32_t slice);

@@ -272,7 +272,7 @@ static void look_at_members(struct work_sweep *s, const struct directory *d, int
 void work_sweep_turn(struct front_work *w, struct owner_now now)
 {
     struct work_sweep *s = &w->sweep;
-    uint32_t slices[WORK_SLICES_MAX];
+    uint32_t slices[HOME_SLICES_MAX];
 
     look_at_members(s, w->front->config.directory, now.boot_ms);
     if (now.boot_ms < s->due_ms || !w->front->open || w->front->stopping || s->lack_count > 0) {

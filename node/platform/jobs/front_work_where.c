@@ -3,14 +3,14 @@
  */
 #include "node/platform/jobs/front_work_parts.h"
 
-uint32_t work_slices(const struct front_work *w, uint32_t out[static WORK_SLICES_MAX])
+uint32_t work_slices(const struct front_work *w, uint32_t out[static HOME_SLICES_MAX])
 {
     uint32_t count = 0;
 
     if (w->front->config.tag != 0) {
         out[count++] = w->front->config.tag;
     }
-    for (uint32_t i = 0; i < seen_count(w->front->config.seen) && count < WORK_SLICES_MAX; i++) {
+    for (uint32_t i = 0; i < seen_count(w->front->config.seen) && count < HOME_SLICES_MAX; i++) {
         const struct seen_slice *s = seen_at(w->front->config.seen, i);
         if (s->tag != w->front->config.tag && !s->forgotten && s->logs[0].incarnation != 0) {
             out[count++] = s->tag;

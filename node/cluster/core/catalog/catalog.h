@@ -26,10 +26,10 @@ struct catalog;
 
 enum {
     CATALOG_SLICES_MAX = 1024,
-    CATALOG_CANDIDATES_MAX = 64, /* catalog_slices tells at most so many */
-    CATALOG_CHOICES_MAX = 16,    /* catalog_choose */
-    CATALOG_STALE_MS = 5000,     /* older: placed on only when no slice of fresher state fits */
-    CATALOG_SILENT_MS = 3000,    /* not heard for so long: its owner cannot be asked */
+    CATALOG_CANDIDATES_MAX = 256, /* catalog_slices tells at most so many */
+    CATALOG_CHOICES_MAX = 16,     /* catalog_choose */
+    CATALOG_STALE_MS = 5000,      /* older: placed on only when no slice of fresher state fits */
+    CATALOG_SILENT_MS = 3000,     /* not heard for so long: its owner cannot be asked */
 };
 
 struct catalog_config {
