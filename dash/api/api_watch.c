@@ -42,7 +42,7 @@ static bool take_types(struct http_call *call, const char *text, struct sse_quer
 
 void api_watch(struct api *api, struct http_call *call, const char *rest)
 {
-    char since[HTTP_QUERY_MAX + 1] = "";
+    char since[CURSORS_TEXT_SIZE] = "";
     char region[API_CODE_SIZE] = "";
     char types[TYPES_SIZE] = "";
     char members[8] = "";
@@ -73,7 +73,7 @@ void api_watch(struct api *api, struct http_call *call, const char *rest)
 
 void api_get_history(struct api *api, struct http_call *call, const char *rest)
 {
-    char before[HTTP_QUERY_MAX + 1] = "";
+    char before[CURSORS_TEXT_SIZE] = "";
     char vm[API_VM_SIZE] = "";
     char region[API_CODE_SIZE] = "";
     char types[TYPES_SIZE] = "";

@@ -19,7 +19,7 @@ static const struct {
     [REQUEST_IF_NONE_MATCH] = {"if-none-match", 512, true},
     [REQUEST_ACCEPT_ENCODING] = {"accept-encoding", 256, true},
     [REQUEST_IDEMPOTENCY_KEY] = {"idempotency-key", HTTP_QUERY_MAX},
-    [REQUEST_LAST_EVENT_ID] = {"last-event-id", HTTP_QUERY_MAX},
+    [REQUEST_LAST_EVENT_ID] = {"last-event-id", REQUEST_CURSOR_MAX},
     [REQUEST_UPGRADE] = {"upgrade", 256, true},
     [REQUEST_SOCKET_KEY] = {"sec-websocket-key", 64},
     [REQUEST_SOCKET_VERSION] = {"sec-websocket-version", 16},
@@ -176,6 +176,12 @@ static bool take_path(struct request *out, char *path, struct request_fault *fau
     return true;
 }
 
+static bool is_cursor(const char *piece)
+{
+    return strncmp(piece, "since=", strlen("since=")) == 0 ||
+           strncmp(piece, "before=", strlen("before=")) == 0;
+}
+
 static bool take_query(struct request *out, char *query, struct request_fault *fault)
 {
     size_t size = 0;
@@ -186,7 +192,11 @@ static bool take_query(struct request *out, char *query, struct request_fault *f
         if (!decode(piece, true, &size)) {
             return refuse_text(fault, "a % in the query is not followed by two hex digits");
         }
-        all += size + 1;
+        const bool has_cursor = is_cursor(piece);
+        if (has_cursor && strlen(strchr(piece, '=') + 1) > REQUEST_CURSOR_MAX) {
+            return refuse_long(fault, 414, "the cursor", REQUEST_CURSOR_MAX);
+        }
+        all += has_cursor ? 0 : size + 1;
         if (all > HTTP_QUERY_MAX + 1) {
             return refuse_long(fault, 414, "the query", HTTP_QUERY_MAX);
         }

@@ -12,8 +12,9 @@
 #include "dash/http/target.h"
 
 enum {
-    REQUEST_HEAD_MAX = 64 * 1024, /* browsers bring the cookies of all ports of a host */
-    REQUEST_CHUNK_ROOM = 512,     /* to read the lines behind a body of the greatest size */
+    REQUEST_HEAD_MAX = 64 * 1024,   /* browsers bring the cookies of all ports of a host */
+    REQUEST_CURSOR_MAX = 16 * 1024, /* Last-Event-ID, and `since` or `before` beside the query */
+    REQUEST_CHUNK_ROOM = 512,       /* to read the lines behind a body of the greatest size */
     REQUEST_BODY_ROOM = HTTP_BODY_MAX + REQUEST_CHUNK_ROOM,
 };
 

@@ -18,13 +18,13 @@
 #include "node/admin/feature_state.h"
 #include "node/admin/ledger_sync.h"
 #include "node/admin/row_status.h"
+#include "node/events/cursor_limit.h"
 #include "node/inventory/cordons.h"
 #include "node/server/absence.h"
 #include "node/server/handler.h"
 #include "node/server/machine_details.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
-#include "proto/events/cursors.h"
 #include "proto/model/machine.h"
 #include "proto/model/vmid.h"
 
@@ -184,7 +184,8 @@ static bool read_page(struct front *f, struct page *page, struct place *from)
 }
 
 /* Where a watch that begins now would stand; "" when it cannot be said. */
-static void cursor_now(struct front *f, char out[static CURSORS_TEXT_SIZE])
+static void cursor_now(struct front *f, const struct rpc_call *call,
+                       char out[static CURSORS_TEXT_SIZE])
 {
     struct cursors now = {.count = 0};
 
@@ -197,7 +198,8 @@ static void cursor_now(struct front *f, char out[static CURSORS_TEXT_SIZE])
             continue; /* no page has its machines: a watch is told of it from its start */
         }
         stream_range(st, &first, &last);
-        if (!cursors_put(
+        if (now.count == cursor_limit(call) ||
+            !cursors_put(
                 &now,
                 (struct cursor){.slice = st->tag, .incarnation = st->incarnation, .seq = last})) {
             return;
@@ -274,7 +276,7 @@ static void send_page(struct front *f, struct rpc_call *call, const struct page 
         pointers[i] = &machines[i];
     }
     struct host_message *hosts = fill_hosts(f, page, machines);
-    cursor_now(f, cursor);
+    cursor_now(f, call, cursor);
     reply.n_machines = page->count;
     reply.machines = pointers;
     reply.next = (char *)next;

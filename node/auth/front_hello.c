@@ -246,12 +246,12 @@ static void accept_hello(struct front *f, struct rpc_hello *hello, struct peer *
     rpc_hello_accept(hello, (struct fly_bytes){.data = packed, .size = size}, peer);
 }
 
-static bool predates_apps(const char *agent)
+static bool predates(const char *agent, unsigned software)
 {
     static const char prefix[] = "flyrpc/0.";
 
     return strncmp(agent, prefix, sizeof prefix - 1) == 0 &&
-           strtoul(agent + sizeof prefix - 1, NULL, 10) < SOFTWARE_APPS >> 8;
+           strtoul(agent + sizeof prefix - 1, NULL, 10) < software >> 8;
 }
 
 void front_hello(struct front *f, struct rpc_hello *hello, struct owner_now now)
@@ -271,7 +271,8 @@ void front_hello(struct front *f, struct rpc_hello *hello, struct owner_now now)
     } else if (user) {
         peer = admit_user(f, hello, request, now);
         if (peer != NULL) {
-            peer->predates_apps = predates_apps(request->agent);
+            peer->predates_apps = predates(request->agent, SOFTWARE_APPS);
+            peer->has_short_cursors = predates(request->agent, SOFTWARE_LONG_CURSORS);
             peer->over_grpc = is_relayed(hello) && strcmp(request->agent, "grpc") == 0;
         }
     }

@@ -16,6 +16,7 @@
 #include <string.h>
 
 #include "fly/v1/edge.rpc.h"
+#include "node/events/cursor_limit.h"
 #include "node/events/feature_state.h"
 #include "node/events/front_watch_parts.h"
 #include "node/events/watch.h"
@@ -119,6 +120,17 @@ static void refuse_cursor(struct rpc_call *call, const char *text)
                  cursors_fault(text));
 }
 
+/* False: refused here. */
+static bool fits_cursor(struct rpc_call *call, const struct cursors *since)
+{
+    if (since->count > cursor_limit(call)) {
+        front_refuse(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_CURSOR_INVALID, false,
+                     NULL, "%s", cursor_limit_text(call));
+        return false;
+    }
+    return true;
+}
+
 static struct watcher *watcher_create(struct front *f, const struct front_request *in,
                                       const struct watch_filter *filter,
                                       const struct cursors *since)
@@ -132,8 +144,7 @@ static struct watcher *watcher_create(struct front *f, const struct front_reques
     w->pace_ms = WATCH_PACE_MS;
     w->began_ms = in->now.wall_ms;
     w->behind = true;
-    w->slices = calloc(CURSORS_MAX, sizeof *w->slices);
-    FLY_CHECK(w->slices != NULL);
+    watch_reserve(w, since->count + 1);
     for (uint32_t i = 0; i < since->count; i++) {
         struct watch_slice *ws = watch_slice_of(w, since->at[i].slice);
         ws->incarnation = since->at[i].incarnation;
@@ -208,6 +219,9 @@ static void front_watch(struct front *f, const struct front_request *in)
         refuse_cursor(in->call, q->since);
         return;
     }
+    if (!fits_cursor(in->call, &since)) {
+        return;
+    }
     struct watcher *w = watcher_create(f, in, &filter, &since);
     w->members = members;
     if (filter.latest && q->pace_ms > WATCH_PACE_MS) {
@@ -234,6 +248,9 @@ static void front_events(struct front *f, const struct front_request *in)
     }
     if (!poll_cursor_parse(q->since, &since)) {
         refuse_cursor(in->call, q->since);
+        return;
+    }
+    if (!fits_cursor(in->call, &since.places)) {
         return;
     }
     struct watcher *w = watcher_create(f, in, &filter, &since.places);

@@ -17,7 +17,7 @@ enum {
 };
 
 /* The question of a watcher to an owner: which watcher, which of its slices. */
-enum { QUESTION_BITS = 8 };
+enum { QUESTION_BITS = 16 };
 
 _Static_assert(CURSORS_MAX <= 1 << QUESTION_BITS, "a slice's place fits a question");
 

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "node/cluster/peers/slice_wire.h"
+#include "node/events/cursor_limit.h"
 #include "node/events/feature_state.h"
 #include "node/events/front_watch_parts.h"
 #include "node/events/watch_poll.h"
@@ -14,14 +15,28 @@ enum {
     WATCH_RANGE_MS = 1000,   /* LATEST: a range that is older goes on with what is new */
 };
 
+void watch_reserve(struct watcher *w, uint32_t count)
+{
+    const uint32_t limit = cursor_limit(w->call);
+    const uint32_t room = count < limit ? count : limit;
+
+    if (room > w->slice_room) {
+        w->slices = realloc(w->slices, room * sizeof *w->slices);
+        FLY_CHECK(w->slices != NULL);
+        w->slice_room = room;
+    }
+}
+
+/* A turn mostly asks for the slices in their order, so the search begins at the last result. */
 struct watch_slice *watch_slice_of(struct watcher *w, uint32_t tag)
 {
     for (uint32_t i = 0; i < w->slice_count; i++) {
-        if (w->slices[i].tag == tag) {
-            return &w->slices[i];
+        if (w->slices[w->found].tag == tag) {
+            return &w->slices[w->found];
         }
+        w->found = w->found + 1 < w->slice_count ? w->found + 1 : 0;
     }
-    if (w->slice_count == CURSORS_MAX) {
+    if (w->slice_count == w->slice_room) {
         return NULL;
     }
     struct watch_slice *ws = &w->slices[w->slice_count++];
@@ -288,7 +303,7 @@ static void feed_slices(struct front *f, struct watcher *w, bool gated, int64_t 
         }
         struct watch_slice *ws = watch_slice_of(w, st->tag);
         if (ws == NULL) {
-            w->refused = "too many slices to fit in a cursor";
+            w->refused = cursor_limit_text(w->call);
             return;
         }
         if (only == NULL || only == ws) {
@@ -317,6 +332,7 @@ void watch_feed(struct front *f, struct watcher *w, uint64_t heard, int64_t now_
     }
     w->behind = false;
     w->heard = heard;
+    watch_reserve(w, w->slice_count + streams_count(f->config.streams));
     reset_lost_slices(f, w);
     if (!w->blocked) {
         feed_slices(f, w, gated, now_ms);

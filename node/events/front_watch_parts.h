@@ -55,8 +55,10 @@ struct watcher {
     struct watch_filter filter;
     struct members_place members;
     uint32_t pace_ms;           /* a slice's events go out once in this time */
-    struct watch_slice *slices; /* CURSORS_MAX */
+    struct watch_slice *slices; /* only watch_reserve moves them */
     uint32_t slice_count;
+    uint32_t slice_room;
+    uint32_t found;      /* the place of the slice that was looked up last */
     bool from_now;       /* began without a cursor */
     bool begun;          /* has had its first turn */
     bool blocked;        /* until on_writable */
@@ -77,7 +79,9 @@ struct watcher {
 
 /* --- front_watch_feed.c --- */
 
-/* Adds the slice if the watcher lacks it. NULL: its cursor is full. */
+/* Makes room for so many slices, as far as the caller's cursor can name them. */
+void watch_reserve(struct watcher *w, uint32_t count);
+/* Adds the slice if the watcher lacks it. NULL: there is no room. */
 struct watch_slice *watch_slice_of(struct watcher *w, uint32_t tag);
 uint64_t watch_streams_heard(const struct front *f);
 void watch_feed(struct front *f, struct watcher *w, uint64_t heard, int64_t now_ms);

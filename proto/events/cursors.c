@@ -79,7 +79,7 @@ bool cursors_parse(const char *text, struct cursors *out)
     }
 }
 
-_Static_assert(CURSORS_MAX == 64, "as the words say");
+_Static_assert(CURSORS_MAX == 320, "as the words say");
 
 const char *cursors_fault(const char *text)
 {
@@ -89,7 +89,7 @@ const char *cursors_fault(const char *text)
         slices += *text == ',';
     }
     return slices > CURSORS_MAX
-               ? "names more than 64 slices, the limit for a watch"
+               ? "names more than 320 slices, the limit for a watch"
                : "is not a cursor (expected comma-separated slice:incarnation:seq)";
 }
 

@@ -65,6 +65,7 @@ enum {
     SOFTWARE_DEVICES = 19 << 8,           /* numbered devices of listed machines */
     SOFTWARE_TURNS = 19 << 8,             /* the line of launches that wait for room */
     SOFTWARE_CORDON_REASONS = 19 << 8,    /* a cordon has an author and a reason */
+    SOFTWARE_LONG_CURSORS = 19 << 8,      /* flyrpc reads cursors of more than 64 slices */
     SOFTWARE_FOUND_PORT = 19 << 8,        /* a health path at the port that the keeper finds */
 };
 

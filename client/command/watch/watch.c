@@ -11,6 +11,8 @@
 
 #include "client/cli/arguments.h"
 #include "client/cli/dispatch.h"
+#include "client/cli/redact.h"
+#include "client/lib/output/notice.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
 #include "proto/base/check.h"
@@ -155,6 +157,17 @@ static void put_message(struct watch *w, int64_t now_ms)
     w->screen.told_ms = message->cursor[0] != '\0' ? now_ms : w->screen.told_ms;
 }
 
+/* command_say would cut the cursor of a large cluster. */
+static void say_cursor(const struct watch *w, const char *words, const char *cursor)
+{
+    char clean[2 * RPC_TEXT_SIZE];
+
+    text_clean(words, clean, sizeof clean);
+    redact(clean, sizeof clean);
+    notice_end_step();
+    (void)fprintf(stderr, "%s: %s%s\n", w->command.name, clean, cursor);
+}
+
 static void say_lost(struct watch *w)
 {
     static char said[RPC_TEXT_SIZE]; /* while it stays lost, each reason once in a row */
@@ -174,8 +187,10 @@ static void say_lost(struct watch *w)
         return;
     }
     (void)fly_copy_string(said, sizeof said, why);
-    command_say(&w->command, "connection lost (%s); resuming %s%s", why,
-                cursor[0] != '\0' ? "after " : "from now: events may be missed", cursor);
+    char words[2 * RPC_TEXT_SIZE];
+    (void)snprintf(words, sizeof words, "connection lost (%s); resuming %s", why,
+                   cursor[0] != '\0' ? "after " : "from now: events may be missed");
+    say_cursor(w, words, cursor);
     if (cursor[0] == '\0' && w->command.json && watching->losses == 1) {
         watch_put_gap();
     }
@@ -333,7 +348,7 @@ static void say_end(struct watch *w)
                     (unsigned long long)w->watching.twice, (unsigned long long)w->watching.skipped);
     }
     if (watching_cursor(&w->watching, cursor)[0] != '\0') {
-        command_say(&w->command, "to resume: --since %s", cursor);
+        say_cursor(w, "to resume: --since ", cursor);
     }
 }
 

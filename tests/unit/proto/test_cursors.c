@@ -12,6 +12,7 @@
 #include "proto/base/check.h"
 #include "proto/base/rng.h"
 #include "proto/events/cursors.h"
+#include "proto/events/poll_cursor.h"
 
 #define ONE "757c22:084e8fd64fe52562:103"
 
@@ -84,12 +85,45 @@ static void test_bound(void **state)
     assert_int_equal(back.count, CURSORS_MAX);
     (void)snprintf(more, sizeof more, "%s,000001:0000000000000001:1", text);
     assert_false(cursors_parse(more, &back));
-    assert_non_null(strstr(cursors_fault(more), "more than 64 slices"));
+    assert_non_null(strstr(cursors_fault(more), "more than 320 slices"));
     assert_non_null(strstr(cursors_fault("1:2:3"), "slice:incarnation:seq"));
     assert_false(cursors_put(&c, (struct cursor){1, 1, 1}));
     assert_true(cursors_put(&c, (struct cursor){0xffffff, 1, 1})); /* there already */
     cursors_drop(&c, 0xfffff0);
     assert_true(cursors_put(&c, (struct cursor){1, 1, 1}));
+}
+
+/* The text is written here as 0.18.0 wrote it, which stopped at 64 slices. */
+static void test_many_slices(void **state)
+{
+    static const uint32_t counts[] = {64, 65, 256};
+    static char released[CURSORS_TEXT_SIZE];
+    static char text[POLL_CURSOR_TEXT_SIZE];
+    static char polled[POLL_CURSOR_TEXT_SIZE];
+    static struct poll_cursor poll;
+    struct cursors c;
+
+    (void)state;
+    for (size_t row = 0; row < sizeof counts / sizeof counts[0]; row++) {
+        size_t size = 0;
+        for (uint32_t i = 1; i <= counts[row]; i++) {
+            size += (size_t)snprintf(released + size, sizeof released - size,
+                                     "%s%06x:084e8fd64fe52562:%u", i > 1 ? "," : "", i * 4099, i);
+        }
+        assert_true(cursors_parse(released, &c));
+        assert_int_equal(c.count, counts[row]);
+        for (uint32_t i = 1; i <= counts[row]; i++) {
+            assert_int_equal(cursors_find(&c, i * 4099)->seq, i);
+        }
+        assert_int_equal(cursors_format(&c, text), size);
+        assert_string_equal(text, released);
+
+        (void)snprintf(polled, sizeof polled, "%s~001003:084e8fd64fe52562:9~77", released);
+        assert_true(poll_cursor_parse(polled, &poll));
+        assert_int_equal(poll.places.count, counts[row]);
+        poll_cursor_format(&poll, text);
+        assert_string_equal(text, polled);
+    }
 }
 
 /* Against an array indexed by slice. */
@@ -162,9 +196,8 @@ static void test_one_as_people_copy_it(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_texts),
-        cmocka_unit_test(test_one_as_people_copy_it),
-        cmocka_unit_test(test_bound),
+        cmocka_unit_test(test_texts), cmocka_unit_test(test_one_as_people_copy_it),
+        cmocka_unit_test(test_bound), cmocka_unit_test(test_many_slices),
         cmocka_unit_test(test_table),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

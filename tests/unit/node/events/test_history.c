@@ -86,6 +86,50 @@ static void test_pages(void **state)
     }
 }
 
+/* Between two pages, the place travels as text. */
+static void page_through(uint32_t slices)
+{
+    enum { EACH = 3, PAGE = 50, SMALL_BYTES = 1 << 13 };
+    static struct history h;
+    static char text[CURSORS_TEXT_SIZE];
+    struct retain *rings = calloc(slices, sizeof *rings);
+    struct cursors place = {.count = 0};
+    int64_t time_ms = 0;
+    struct event e;
+
+    for (uint32_t i = 0; i < slices; i++) {
+        retain_init(&rings[i], calloc(1, retain_size(RING, SMALL_BYTES)), RING, SMALL_BYTES);
+    }
+    for (uint32_t i = 0; i < EACH * slices; i++) {
+        add(&rings[i % slices], i % slices + 1, ++time_ms);
+    }
+    for (bool first = true; first || cursors_parse(text, &place); first = false) {
+        history_begin(&h);
+        for (uint32_t i = 0; i < slices; i++) {
+            const uint64_t from = history_first(i + 1, i + 1, EACH, first ? NULL : &place);
+            assert_true(history_add(&h, i + 1, i + 1, &rings[i], from, false));
+        }
+        for (uint32_t count = 0; count < PAGE && history_next(&h, &e); count++) {
+            assert_int_equal(e.time_ms, time_ms--);
+        }
+        history_place(&h, &place);
+        (void)cursors_format(&place, text);
+    }
+    assert_int_equal(time_ms, 0);
+    for (uint32_t i = 0; i < slices; i++) {
+        free(rings[i].entries);
+    }
+    free(rings);
+}
+
+static void test_many_slices(void **state)
+{
+    (void)state;
+    page_through(64);
+    page_through(65);
+    page_through(256);
+}
+
 /* What a ring has lost since the last page, and a log that began anew, end there. */
 static void test_gone(void **state)
 {
@@ -116,6 +160,8 @@ static void test_gone(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_pages), cmocka_unit_test(test_gone)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_pages),
+                                       cmocka_unit_test(test_many_slices),
+                                       cmocka_unit_test(test_gone)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
