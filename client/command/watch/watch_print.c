@@ -137,7 +137,7 @@ void watch_put_reset(const struct command *command, const struct watching *watch
         json_pack("{s:s,s:o,s:o,s:o,s:o}", "type", "reset", "slice",
                   tag != 0 ? json_string(slice) : json_null(), "reason",
                   shape_text(message->reset_reason), "vms", vms, "cursor",
-                  message->cursor[0] != '\0' ? shape_text(message->cursor) : json_null()));
+                  message->cursor[0] != '\0' ? shape_cursor(message->cursor) : json_null()));
 }
 
 void watch_put_members(const struct command *command, const Fly__V1__WatchReply *message,

@@ -158,6 +158,18 @@ json_t *shape_text(const char *text)
     return json_string(clean);
 }
 
+json_t *shape_cursor(const char *text)
+{
+    const size_t size = strlen(text) + 1;
+    char *clean = malloc(size);
+
+    FLY_CHECK(clean != NULL);
+    fly_text_copy(text, clean, size, FLY_TEXT_ALL);
+    json_t *value = json_string(clean);
+    free(clean);
+    return value;
+}
+
 /* One character of JSON. Of what is unsafe only line ends stand in it as they are, between values.
  */
 static size_t take_character(const char *at, uint32_t *c, bool *unsafe)
@@ -565,7 +577,7 @@ json_t *shape_event(const Fly__V1__Event *event, const char *cursor)
         put(&object, "cordon_reason", shape_text(event->cordon_reason));
     }
     if (cursor != NULL) {
-        put(&object, "cursor", shape_text(cursor));
+        put(&object, "cursor", shape_cursor(cursor));
     }
     return object;
 }

@@ -18,6 +18,8 @@
 
 /* Bytes that are no UTF-8 become '?'; NULL is "". */
 json_t *shape_text(const char *text);
+/* The same without a limit on its length, for a cursor of many slices. */
+json_t *shape_cursor(const char *text);
 /* Null for NULL and for "". */
 json_t *shape_text_or_null(const char *text);
 /* RFC 3339, or null for 0. */

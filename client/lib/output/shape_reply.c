@@ -79,7 +79,7 @@ json_t *shape_history(const ProtobufCMessage *message)
         append(&changes, shape_event(page->events[i], NULL));
     }
     return json_pack("{s:o,s:o}", "changes", changes, "next",
-                     page->next[0] != '\0' ? shape_text(page->next) : json_null());
+                     page->next[0] != '\0' ? shape_cursor(page->next) : json_null());
 }
 
 json_t *shape_stats(const ProtobufCMessage *message)
