@@ -1,4 +1,4 @@
-# Labels: unit, sim, fuzz (corpus replay), e2e, lint; slow: only for `tests/run --ci`.
+# Labels: unit, sim, fuzz (corpus replay), e2e, lint; heavy and slow: only for `tests/run --ci`.
 
 # fly_test(NAME name COMMAND words... [NEEDS targets...]): add_test, in namespaces of its own. `tests/run` builds only
 # the targets that the command names and those in NEEDS. Exit code 77 skips the test, and its last line says why.

@@ -17,6 +17,7 @@ if(NOT FLY_SANITIZE AND NOT FLY_FUZZ)
     fly_test(NAME lint.selftest COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/selftest ${CMAKE_BINARY_DIR}
         NEEDS ${product})
     set_tests_properties(lint.dist_rebuild PROPERTIES LABELS "lint;slow" COST 300)
+    set_tests_properties(lint.calls lint.cli lint.purity PROPERTIES LABELS "lint;heavy")
     set_tests_properties(lint.format PROPERTIES LABELS "lint;slow")
     set_tests_properties(lint.eslint lint.selftest lint.shell lint.tidy lint.types PROPERTIES LABELS "lint;slow"
         COST 40 PROCESSORS 2)

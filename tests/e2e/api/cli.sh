@@ -1,6 +1,6 @@
 #!/bin/bash
 # The programs without a node: help, versions, usage errors, tokens, nobody to talk to.
-# Labels: cost=20
+# Labels: heavy cost=20
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 
 step "help is on stdout, and everywhere"

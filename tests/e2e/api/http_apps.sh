@@ -1,6 +1,6 @@
 #!/bin/bash
 # Deploys and manages an app with curl alone, over HTTPS: archives, settings, counts, collaborators and bad input.
-# Labels: cost=20
+# Labels: heavy cost=20
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/run.sh"
 . "$root/tests/e2e/lib/dash.sh"

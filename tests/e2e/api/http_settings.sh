@@ -1,6 +1,6 @@
 #!/bin/bash
 # An app's settings, differences, volumes and log search over HTTP, and the sign-in code of `flyrpc dash --open`.
-# Labels: cost=20
+# Labels: heavy cost=20
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/run.sh"
 . "$root/tests/e2e/lib/dash.sh"

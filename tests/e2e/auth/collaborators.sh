@@ -1,6 +1,7 @@
 #!/bin/bash
 # A collaborator deploys and operates a shared app, and gets nothing else of its owner. The users call an edge that is
 # not the host, so both nodes check each call.
+# Labels: heavy
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/run.sh"
 

@@ -2,7 +2,7 @@
 # Who may call what, over the wire: every method as nobody, as a user with each scope, as a node of each
 # role; and those who are not let in at all: no key to a credential, a foreign cluster's, an expired one,
 # one that was meant for another node. Join tokens that are no good, one refusal each.
-# Labels: no-asan
+# Labels: heavy no-asan
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 has_grpc=yes
 (needs python3:grpc) >/dev/null || { has_grpc= && skip_part "the calls over gRPC need the Python module grpc"; }

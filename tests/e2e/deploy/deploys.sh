@@ -1,7 +1,7 @@
 #!/bin/bash
 # Deploys through an edge: archives, images and git URLs, redeploys, databases, bad input and limits.
 # The script has its own network, with a git server and a registry.
-# Labels: slow
+# Labels: cost=40
 if [ -z "${FLY_OWN_NET:-}" ] && unshare --net --mount true 2>/dev/null; then
     FLY_OWN_NET=1 exec unshare --net --mount bash "$0" "$@"
 fi

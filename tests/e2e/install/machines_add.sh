@@ -1,7 +1,7 @@
 #!/bin/bash
 # `flyrpc machines add` checks a machine before it changes anything, founds or joins a cluster over ssh, and can be
 # repeated. `flyrpc machines upgrade` restarts one node at a time, and stops at the first problem.
-# Labels: slow cost=150
+# Labels: cost=150
 # shellcheck disable=SC2016
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/ssh_hosts.sh"

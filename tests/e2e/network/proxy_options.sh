@@ -1,6 +1,6 @@
 #!/bin/bash
 # Stripped prefixes, exempt paths, TLS passthrough and sticky sessions, on one loopback node.
-# Labels: no-asan cost=20
+# Labels: heavy no-asan cost=20
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/run.sh"
 . "$root/tests/e2e/lib/names.sh"

@@ -1,6 +1,7 @@
 #!/bin/bash
 # Containers behave as under Docker: process 1, users, capabilities, the seccomp filter, mounts and limits.
 # RUNTIME names the OCI runtime.
+# Labels: heavy
 # shellcheck disable=SC2016
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/keeper.sh"

@@ -1,7 +1,7 @@
 #!/bin/bash
 # `flyrpc exec`, and `stats`, through an edge, in a VM of another node: what goes in and comes out is exact, and
 # whatever breaks off, nothing stays behind.
-# Labels: cost=20
+# Labels: heavy cost=20
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/run.sh"
 

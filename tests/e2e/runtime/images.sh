@@ -1,6 +1,7 @@
 #!/bin/bash
 # Layers of images come to three hosts: a user sends each byte once, and the hosts give them to each other,
 # however many are asked at the same time and whoever dies in between. What nobody uses is removed.
+# Labels: heavy
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/run.sh"
 

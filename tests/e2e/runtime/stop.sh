@@ -1,7 +1,7 @@
 #!/bin/bash
 # Every way to stop a program keeps this order: leave the load balancer, finish requests, send the stop signal, wait,
 # kill.
-# Labels: cost=20
+# Labels: heavy cost=20
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/run.sh"
 . "$root/tests/e2e/lib/names.sh"

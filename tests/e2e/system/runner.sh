@@ -13,6 +13,15 @@ expect_exit 100 logged "$tmp/apt.log" sh -c 'seq -f "line %g." 500; exit 100'
 expect_text "$err" "line 500."
 refuse_text "$err" "line 1."
 
+step "an installation runs during the build, and only the build's failure counts"
+installs() { touch "$tmp/installing" && wait_for 20 "the build" test -e "$tmp/built" && say installed && false; }
+builds() { wait_for 20 "the installation" test -e "$tmp/installing" && touch "$tmp/built" && return "$1"; }
+for status in 0 3; do
+    rm -f "$tmp/installing" "$tmp/built"
+    expect_exit "$status" side_by_side installs builds "$status"
+    expect_text "$err" installed
+done
+
 step "the cores are those that the process may use"
 unset FLY_JOBS
 core=$(grep -oP '^Cpus_allowed_list:\s*\K\d+' /proc/self/status)
@@ -33,9 +42,9 @@ git -C "$tmp/clone" -c user.name=test -c user.email=test@localhost -c commit.gpg
 FAILING=none expect_exit 0 "$tmp/clone/.ci/run"
 part=$(sed -n 's,.*To repeat that part: FLY_CI=1 ./tests/run --part ,,p' "$out")
 share=$(grep -oE 'long([1-9]|1[0-4])$' "$out")
-expect_equal "$(cat "$err")" "1:default 1:lint 1:package 1:asan 1:$part 1:$share " "the stages"
+expect_equal "$(cat "$err")" "1:default 1:heavy 1:lint 1:package 1:asan 1:$part 1:$share " "the stages"
 FAILING=lint expect_exit 1 "$tmp/clone/.ci/run"
-expect_equal "$(cat "$err")" "1:default 1:lint " "the stages"
+expect_equal "$(cat "$err")" "1:default 1:heavy 1:lint " "the stages"
 
 step "each test is in exactly one part"
 [ -e "$FLY_BIN/../CTestTestfile.cmake" ] || skip "$FLY_BIN is no build"

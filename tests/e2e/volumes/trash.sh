@@ -1,6 +1,6 @@
 #!/bin/bash
 # Removed volumes and destroyed apps can be restored by their owner, until they expire or the host needs the space.
-# Labels: cost=20
+# Labels: heavy cost=20
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/run.sh"
 . "$root/tests/e2e/lib/dash.sh"

@@ -1,6 +1,7 @@
 #!/bin/bash
 # Volumes outlive their VMs: the next one finds its files on the same host, as they were or as they were at a
 # snapshot, whoever is killed in between.
+# Labels: heavy
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/run.sh"
 
