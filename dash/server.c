@@ -82,6 +82,9 @@ static void on_accept(uv_poll_t *poll, int status, int events)
             }
             return;
         }
+        if (is_full(server)) {
+            intake_evict(server);
+        }
         if (is_full(server) || !descriptors_spare(fd) || server->closing) {
             atomic_fetch_add(&server->refused, 1);
             close(fd);
@@ -106,6 +109,7 @@ static void stop_begin(struct server *server)
 {
     server->closing = true;
     uv_poll_stop(&server->listen);
+    intake_close_idle(server);
     /* Its threads end here, while calls that wait can still be answered. */
     api_destroy(server->api);
     server_drain(server);
@@ -255,6 +259,8 @@ enum fly_status server_create(struct server **out, const struct dash_config *con
     fly_list_init(&server->calls);
     fly_list_init(&server->websockets);
     fly_list_init(&server->arrivals);
+    fly_list_init(&server->idle);
+    server->serve = server_serve;
     FLY_CHECK(pthread_mutex_init(&server->jobs_lock, NULL) == 0);
     enum fly_status status =
         server_socket_listen(config->host, config->port, &server->listen_fd, &server->port, error);
@@ -311,6 +317,7 @@ void server_destroy(struct server *server)
     }
     server->closing = true;
     intake_close(server);
+    server_http_close(server);
     uv_close((uv_handle_t *)&server->second, NULL);
     uv_close((uv_handle_t *)&server->flush, NULL);
     uv_close((uv_handle_t *)&server->stop, NULL);

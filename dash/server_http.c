@@ -1,20 +1,24 @@
 /*
- * server_http - libwebsockets' callbacks: requests are read, handed on, and their answers written.
+ * server_http - requests are handed on, and their answers written; libwebsockets' callbacks.
  */
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
 
 #include "dash/api/api.h"
+#include "dash/http/intake.h"
 #include "dash/http/server_internal.h"
 #include "dash/http/upload.h"
 #include "dash/http/websocket.h"
+#include "dash/http/writer.h"
 #include "dash/live/live.h"
 #include "proto/auth/token_claims.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 
-enum { ANSWER_MS = 30000, GOODBYE_S = 2 };
+enum { GOODBYE_S = 2 };
 
 static struct server *server_of(struct lws *wsi)
 {
@@ -112,26 +116,6 @@ static bool may_read(struct http_call *call)
     return false;
 }
 
-/* Behind a request that was read whole libwebsockets 4.1 still waits for the connection to be
- * readable, but does not read it, or takes its end for a reason to drop the answer: with a client
- * that closed its half the loop would turn for ever, or say nothing. So it is told to stop; see
- * go_deaf. That works from within the callback for writing alone, which this brings about. */
-static void stop_reading(struct http_call *call)
-{
-    struct lws_pollfd writable = {
-        .fd = lws_get_socket_fd(call->wsi), .events = LWS_POLLOUT, .revents = LWS_POLLOUT};
-    (void)lws_service_fd(lws_get_context(call->wsi), &writable);
-}
-
-/* Stopped alone, it would not write either. So reading is allowed again at once, which counts when
- * the callback returns 0: from here on it never does. */
-static void go_deaf(struct http_call *call)
-{
-    (void)lws_rx_flow_control(call->wsi, LWS_RXFLOW_REASON_FLAG_PROCESS_NOW);
-    (void)lws_rx_flow_control(call->wsi, 1);
-    call->deaf = true;
-}
-
 /* What stands beside the api's own paths. False: nothing of it. */
 static bool serve_own(struct http_call *call)
 {
@@ -179,8 +163,6 @@ static void dispatch(struct http_call *call)
 {
     struct server *server = call->server;
     const char *path = http_path(call);
-    lws_set_timeout(call->wsi, NO_PENDING_TIMEOUT, 0);
-    stop_reading(call);
     if (!is_api(path)) {
         serve_page(call);
     } else if (strcmp(path, "/v1/session") == 0) {
@@ -200,54 +182,71 @@ static void dispatch(struct http_call *call)
     }
 }
 
-static int on_request(struct lws *wsi, struct server_peer *peer)
+/* Frees everything of the request, and returns its socket. */
+static int end_call(struct http_call *call)
 {
-    struct server *server = server_of(wsi);
-    FLY_CHECK(peer->call == NULL);
-    peer->call = http_call_make(server, wsi);
-    if (peer->call == NULL) { /* another one behind the first: its answer ends the connection */
-        return -1;
-    }
-    atomic_fetch_add(&server->requests, 1);
-    dispatch(peer->call);
-    return 0;
-}
+    const int fd = writer_release(call);
 
-static int on_writable(struct lws *wsi, struct server_peer *peer)
-{
-    struct http_call *call = peer->call;
-    if (call == NULL) {
-        return 0;
-    }
-    if (!call->deaf) {
-        go_deaf(call);
-    }
-    int done = call->sent ? 1 : server_reply_write(call);
-    call->sent = done > 0;
-    if (call->answered && (!call->stream || call->download)) {
-        call->deadline_ms = server_now_ms(call->server) + ANSWER_MS;
-    }
-    if (done == 0) {
-        return 1;
-    }
-    if (done > 0 && lws_partial_buffered(wsi)) {
-        lws_callback_on_writable(wsi);
-        return 1;
-    }
-    peer->call = NULL;
-    upload_discard_rest(call);
     upload_free(call);
     http_call_free(call);
-    return -1;
+    return fd;
 }
 
-static void on_gone(struct server_peer *peer)
+static bool has_unread_input(const struct http_call *call)
 {
-    if (peer != NULL && peer->call != NULL) {
-        struct http_call *call = peer->call;
-        peer->call = NULL;
-        upload_free(call);
-        http_call_free(call);
+    char byte = 0;
+
+    return (call->arrival.request.upload && !http_upload_complete(call)) ||
+           recv(call->fd, &byte, 1, MSG_PEEK) > 0;
+}
+
+/* The kernel has all of the response. Only the client's address passes to the next request. */
+static void finish(struct http_call *call)
+{
+    struct server *server = call->server;
+    const bool keep_alive = call->keep_alive;
+    const bool local = call->arrival.local;
+    const bool unread = !keep_alive && has_unread_input(call);
+    char remote[HTTP_REMOTE_SIZE];
+
+    memcpy(remote, call->arrival.remote, sizeof remote);
+    const int fd = end_call(call);
+    if (keep_alive && !server->closing) {
+        intake_resume(server, fd, remote, local);
+    } else if (unread && !server->closing) {
+        intake_discard(server, fd);
+    } else {
+        (void)close(fd);
+    }
+}
+
+static void on_writable(struct http_call *call)
+{
+    const int done = server_reply_write(call);
+
+    if (done > 0) {
+        finish(call);
+    } else if (done < 0) {
+        (void)close(end_call(call));
+    } else if (!call->stream || call->download) {
+        call->deadline_ms = server_now_ms(call->server) + SERVER_ANSWER_MS;
+    }
+}
+
+void server_serve(struct server *server, int fd)
+{
+    struct http_call *call = http_call_make(server, fd);
+
+    FLY_CHECK(call != NULL);
+    writer_open(call, on_writable);
+    atomic_fetch_add(&server->requests, 1);
+    dispatch(call);
+}
+
+void server_http_close(struct server *server)
+{
+    while (!fly_list_empty(&server->calls)) {
+        (void)close(end_call(FLY_CONTAINER(server->calls.next, struct http_call, link)));
     }
 }
 
@@ -257,8 +256,8 @@ static void on_gone(struct server_peer *peer)
 static bool has_left(struct http_call *call)
 {
     static const uint8_t comment[] = ": still here\n\n";
-    struct pollfd end = {.fd = lws_get_socket_fd(call->wsi), .events = POLLRDHUP};
-    if (!call->deaf || poll(&end, 1, 0) != 1) {
+    struct pollfd end = {.fd = call->fd, .events = POLLRDHUP};
+    if (poll(&end, 1, 0) != 1) {
         return false;
     }
     if (call->comments && !call->stream_ended && call->pieces_bytes == 0) {
@@ -298,9 +297,8 @@ void server_http_tick(struct server *server, int64_t now_ms)
         bool late = call->deadline_ms != 0 && call->deadline_ms <= now_ms;
         bool barred = call->identity != NULL && call->identity->ended_s >= GOODBYE_S;
         if (late || barred || has_left(call)) {
-            /* At once: a timeout in time to come is put off by every byte that arrives. What ends
-             * with one call may end another: from the beginning again. */
-            lws_set_timeout(call->wsi, PENDING_TIMEOUT_HTTP_CONTENT, LWS_TO_KILL_SYNC);
+            /* What ends with one call may end another: from the beginning again. */
+            (void)close(end_call(call));
             at = server->calls.next;
         }
     }
@@ -350,13 +348,14 @@ static void forget_upgrade(struct lws *wsi)
 static int on_upgrade(struct lws *wsi)
 {
     struct server *server = server_of(wsi);
-    struct http_call *call = http_call_make(server, wsi);
+    struct http_call *call = http_call_make(server, lws_get_socket_fd(wsi));
     if (call == NULL) {
         return -1;
     }
+    call->wsi = wsi;
     atomic_fetch_add(&server->requests, 1);
     if (!admit_upgrade(call)) {
-        server_reply_now(call);
+        (void)server_reply_write(call); /* a refusal is small, and leaves in one write */
         http_call_free(call);
         return -1;
     }
@@ -374,7 +373,6 @@ static int on_established(struct lws *wsi, struct server_peer *peer)
     if ((identity == NULL && accepted == NULL) || peer == NULL) {
         return -1;
     }
-    peer->call = NULL;
     peer->websocket = accepted;
     if (accepted != NULL) {
         websocket_established(accepted);
@@ -445,14 +443,8 @@ int server_callback(struct lws *wsi, enum lws_callback_reasons reason, void *use
     case LWS_CALLBACK_WSI_DESTROY:
         on_destroy(wsi);
         return 0;
-    case LWS_CALLBACK_HTTP:
-        return on_request(wsi, peer);
-    case LWS_CALLBACK_HTTP_WRITEABLE:
-        return on_writable(wsi, peer);
-    case LWS_CALLBACK_CLOSED_HTTP:
-    case LWS_CALLBACK_HTTP_DROP_PROTOCOL:
-        on_gone(peer);
-        return 0;
+    case LWS_CALLBACK_HTTP: /* libwebsockets is given only requests for a WebSocket */
+        return -1;
     case LWS_CALLBACK_HTTP_CONFIRM_UPGRADE:
         return on_upgrade(wsi);
     case LWS_CALLBACK_ESTABLISHED:

@@ -8,12 +8,14 @@
 #include <unistd.h>
 
 #include "dash/http/server_internal.h"
+#include "dash/http/tls.h"
 #include "proto/base/check.h"
 
 enum {
     LARGE_MAX = 64, /* bodies of a megabyte at once */
     FIRST_BYTES = 4096,
     WORDS_SIZE = 640,
+    EVICTION_TRIES = 16,
     LINGER_MS = 3000, /* for who is refused to read why: a connection that is cut tells nothing */
 };
 
@@ -23,6 +25,7 @@ struct arrival {
     uv_poll_t poll;
     int fd;
     int64_t deadline_ms;
+    bool idle;        /* in server->idle: no byte of the next request has arrived */
     bool refused;     /* what still comes is not looked at */
     size_t room;      /* of whole.bytes */
     size_t head_size; /* 0: the head is not all there */
@@ -68,7 +71,7 @@ static void refuse(struct arrival *a, const struct request_fault *fault)
     char *answer = server_refusal(fault, &size);
 
     atomic_fetch_add(&a->server->refused, 1);
-    (void)send(a->fd, answer, size, MSG_NOSIGNAL); /* small: the first of a connection fits */
+    (void)send(a->fd, answer, size, MSG_NOSIGNAL); /* fits, unless earlier ones are unread */
     free(answer);
     linger(a);
 }
@@ -76,13 +79,7 @@ static void refuse(struct arrival *a, const struct request_fault *fault)
 /* What libwebsockets must know: who wants a WebSocket, and the key to answer. */
 static size_t put_words(const struct request *r, char out[static WORDS_SIZE])
 {
-    static const char plain[] = "GET / HTTP/1.1\r\n\r\n";
     const char *protocol = r->fields[REQUEST_SOCKET_PROTOCOL];
-
-    if (r->method != HTTP_GET || !request_lists(r, REQUEST_UPGRADE, "websocket")) {
-        memcpy(out, plain, sizeof plain);
-        return sizeof plain - 1;
-    }
     int size = snprintf(out, WORDS_SIZE,
                         "GET / HTTP/1.1\r\nHost: dash\r\nUpgrade: websocket\r\n"
                         "Connection: Upgrade\r\nSec-WebSocket-Key: %s\r\n"
@@ -99,13 +96,20 @@ static void hand_on(struct arrival *a)
     struct server *server = a->server;
     struct server_arrival whole = a->whole;
     char words[WORDS_SIZE];
-    size_t size = put_words(&whole.request, words);
 
+    /* Pipelined requests are not served: the response tells the client to send them again. */
+    whole.request.last = whole.request.last || whole.size > a->head_size + whole.request.body_size;
     whole.body = (const uint8_t *)whole.bytes + a->head_size;
     a->whole.bytes = NULL;
     leave(a);
     server->whole = &whole;
-    (void)lws_adopt_socket_vhost_readbuf(server->vhost, a->fd, words, size);
+    if (whole.request.method == HTTP_GET &&
+        request_lists(&whole.request, REQUEST_UPGRADE, "websocket")) {
+        const size_t size = put_words(&whole.request, words);
+        (void)lws_adopt_socket_vhost_readbuf(server->vhost, a->fd, words, size);
+    } else {
+        server->serve(server, a->fd);
+    }
     if (server->whole != NULL) { /* the connection had ended */
         server->whole = NULL;
         server->large -= whole.large;
@@ -177,8 +181,18 @@ static void take_body(struct arrival *a)
         hand_on(a);
     } else if (request_lists(&whole->request, REQUEST_EXPECT, "100-continue")) {
         whole->request.fields[REQUEST_EXPECT] = "";
-        (void)send(a->fd, go_on, sizeof go_on - 1, MSG_NOSIGNAL);
+        if (send(a->fd, go_on, sizeof go_on - 1, MSG_NOSIGNAL) != sizeof go_on - 1) {
+            hang_up(a); /* the client has not read its earlier responses */
+        }
     }
+}
+
+static void set_idle(struct arrival *a, bool idle)
+{
+    a->idle = idle;
+    a->deadline_ms = server_now_ms(a->server) + (idle ? SERVER_IDLE_MS : SERVER_REQUEST_MS);
+    fly_list_drop(&a->link);
+    fly_list_append(idle ? &a->server->idle : &a->server->arrivals, &a->link);
 }
 
 static void on_readable(uv_poll_t *poll, int status, int events)
@@ -200,6 +214,9 @@ static void on_readable(uv_poll_t *poll, int status, int events)
     }
     if (got < 0 || a->refused) {
         return;
+    }
+    if (a->idle) {
+        set_idle(a, false);
     }
     whole->size += (size_t)got;
     if (a->head_size > 0 || take_head(a, (size_t)got)) {
@@ -230,22 +247,58 @@ void intake_open(struct server *server, int fd, const char *remote, bool local)
     arrive(server, fd, remote)->whole.local = local;
 }
 
+void intake_resume(struct server *server, int fd, const char *remote, bool local)
+{
+    struct arrival *a = arrive(server, fd, remote);
+
+    a->whole.local = local;
+    set_idle(a, true);
+}
+
+/* A request may have arrived that the loop has not seen yet, and TLS may still hold a part of the
+ * last response. Such a connection stays. */
+void intake_evict(struct server *server)
+{
+    for (int i = 0; i < EVICTION_TRIES && !fly_list_empty(&server->idle); i++) {
+        struct arrival *a = FLY_CONTAINER(server->idle.next, struct arrival, link);
+        char byte = 0;
+        if (recv(a->fd, &byte, 1, MSG_PEEK) <= 0 &&
+            (server->tls == NULL || tls_close_if_quiet(server->tls, a->fd))) {
+            hang_up(a);
+            return;
+        }
+        fly_list_drop(&a->link);
+        fly_list_append(&server->idle, &a->link);
+    }
+}
+
 void intake_discard(struct server *server, int fd)
 {
     linger(arrive(server, fd, ""));
 }
 
-void intake_tick(struct server *server, int64_t now_ms)
+static void hang_up_late(struct fly_list *arrivals, int64_t now_ms)
 {
     struct fly_list *next = NULL;
 
-    for (struct fly_list *at = server->arrivals.next; at != &server->arrivals; at = next) {
+    for (struct fly_list *at = arrivals->next; at != arrivals; at = next) {
         struct arrival *a = FLY_CONTAINER(at, struct arrival, link);
         next = at->next;
         if (a->deadline_ms <= now_ms) {
             hang_up(a);
         }
     }
+}
+
+void intake_tick(struct server *server, int64_t now_ms)
+{
+    hang_up_late(&server->arrivals, now_ms);
+    hang_up_late(&server->idle, now_ms);
+}
+
+void intake_close_idle(struct server *server)
+{
+    hang_up_late(&server->idle, INT64_MAX);
 }
 
 void intake_close(struct server *server)

@@ -62,6 +62,19 @@ static bool refuse_long(struct request_fault *fault, unsigned status, const char
                   max);
 }
 
+static bool lists(const char *at, const char *word)
+{
+    while (*at != '\0') {
+        at += strspn(at, ", \t");
+        size_t size = strcspn(at, ", \t");
+        if (size == strlen(word) && strncasecmp(at, word, size) == 0) {
+            return true;
+        }
+        at += size;
+    }
+    return false;
+}
+
 /* --- the first line --- */
 
 static bool take_method(struct request *out, const char *method, struct request_fault *fault)
@@ -219,6 +232,7 @@ static bool take_first(struct request *out, char *line, struct request_fault *fa
         return refuse_text(fault,
                            "the path or query contains a space, or is not followed by HTTP/1.1");
     }
+    out->last = out->last || version[8] != '1';
     *target++ = '\0';
     *version = '\0';
     if (strncasecmp(target, "http://", 7) == 0 || strncasecmp(target, "https://", 8) == 0) {
@@ -247,6 +261,10 @@ static bool take_value(struct request *out, enum request_field field, const char
         !(out->git && strncasecmp(value, "Basic ", 6) == 0)) {
         return true;
     }
+    if ((field == REQUEST_CONTENT_LENGTH || field == REQUEST_TRANSFER_ENCODING) &&
+        (again || value[0] == '\0')) {
+        out->last = true;
+    }
     if (strlen(value) > fields[field].max) {
         return refuse_long(fault, 431, name, fields[field].max);
     }
@@ -274,6 +292,9 @@ static bool take_line(struct request *out, char *line, struct request_fault *fau
     size_t size = strlen(value);
     while (size > 0 && (value[size - 1] == ' ' || value[size - 1] == '\t')) {
         value[--size] = '\0';
+    }
+    if (strncasecmp(line, "connection:", name + 1) == 0 && lists(value, "close")) {
+        out->last = true;
     }
     for (size_t i = 0; i < REQUEST_FIELDS; i++) {
         if (strlen(fields[i].name) == name && strncasecmp(line, fields[i].name, name) == 0) {
@@ -326,6 +347,17 @@ static char *next_line(char **at, const char *end)
     return strlen(line) == (size_t)(feed - line) ? line : NULL;
 }
 
+/* Parsers disagree on whether a CR or an LF alone ends a line (RFC 9112, 11.2). */
+static bool has_bare_line_end(const char *head, size_t size)
+{
+    for (size_t i = 0; i < size; i++) {
+        if ((i > 0 && head[i - 1] == '\r') != (head[i] == '\n')) {
+            return true;
+        }
+    }
+    return false;
+}
+
 size_t request_head_size(const char *bytes, size_t size)
 {
     const char *end = bytes + size;
@@ -375,10 +407,11 @@ bool request_read_large(struct request *out, char *head, size_t size, size_t bod
                         struct request_fault *fault)
 {
     const char *end = head + size;
+    const bool ambiguous = has_bare_line_end(head, size);
 
     head += size > 2 && memcmp(head, "\r\n", 2) == 0 ? 2 : 0; /* left over: RFC 9112, 2.2 */
     char *line = next_line(&head, end);
-    *out = (struct request){.method = HTTP_OTHER, .body_max = body_max};
+    *out = (struct request){.method = HTTP_OTHER, .last = ambiguous, .body_max = body_max};
     for (size_t i = 0; i < REQUEST_FIELDS; i++) {
         out->fields[i] = "";
     }
@@ -390,6 +423,7 @@ bool request_read_large(struct request *out, char *head, size_t size, size_t bod
     }
     out->git = strncmp(out->path, HTTP_GIT_PATH, strlen(HTTP_GIT_PATH)) == 0;
     out->upload = is_upload(out);
+    out->last = out->last || out->upload;
     out->body_max = out->upload ? HTTP_UPLOAD_MAX : body_max;
     while (head < end && (line = next_line(&head, end)) != NULL && line[0] != '\0') {
         if (!take_line(out, line, fault)) {
@@ -450,6 +484,7 @@ static bool take_framing(struct request *r, char c, struct request_fault *fault)
     const bool after_return = r->after_return;
 
     r->after_return = c == '\r';
+    r->last = r->last || after_return != (c == '\n');
     if (c == '\n') {
         return end_chunk_line(r, fault);
     }
@@ -498,15 +533,5 @@ const char *request_field_name(enum request_field field)
 
 bool request_lists(const struct request *request, enum request_field field, const char *word)
 {
-    const char *at = request->fields[field];
-
-    while (*at != '\0') {
-        at += strspn(at, ", \t");
-        size_t size = strcspn(at, ", \t");
-        if (size == strlen(word) && strncasecmp(at, word, size) == 0) {
-            return true;
-        }
-        at += size;
-    }
-    return false;
+    return lists(request->fields[field], word);
 }

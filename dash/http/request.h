@@ -60,9 +60,12 @@ enum request_chunk {
 
 struct request {
     enum http_method method;
-    bool head;        /* HEAD: as GET, without the body */
-    bool upload;      /* an archive or a push: its handler reads the body (upload.h) */
-    bool git;         /* the path is below HTTP_GIT_PATH */
+    bool head;   /* HEAD: as GET, without the body */
+    bool upload; /* an archive or a push: its handler reads the body (upload.h) */
+    bool git;    /* the path is below HTTP_GIT_PATH */
+    /* The connection must close after the response: the client wishes it, the body may stay unread,
+     * or a proxy may have seen the request end elsewhere. */
+    bool last;
     const char *path; /* decoded, without empty parts, "." and ".." */
     struct target_query query;
     const char *fields[REQUEST_FIELDS]; /* "" when it did not come */

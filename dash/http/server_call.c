@@ -9,7 +9,7 @@
 #include "dash/http/server_internal.h"
 #include "proto/base/check.h"
 
-struct http_call *http_call_make(struct server *server, struct lws *wsi)
+struct http_call *http_call_make(struct server *server, int fd)
 {
     if (server->whole == NULL) {
         return NULL;
@@ -20,7 +20,7 @@ struct http_call *http_call_make(struct server *server, struct lws *wsi)
     fly_list_append(&server->calls, &call->link);
     call->id = ++server->call_last;
     call->server = server;
-    call->wsi = wsi;
+    call->fd = fd;
     call->arrival = *server->whole;
     server->whole = NULL;
     return call;

@@ -22,11 +22,15 @@ struct live_browser;
 struct signouts;
 struct tls;
 struct websocket;
+struct writer;
 
 enum {
     SERVER_CHUNK_BYTES = 16 * 1024, /* of one write */
     SERVER_HEAD_BYTES_MAX = 4096,   /* of an answer */
     SERVER_REQUEST_MS = 10000,
+    SERVER_ANSWER_MS = 30000, /* for the client to take more of a response */
+    /* Between requests. Proxies keep a connection for up to a minute, and should close it first. */
+    SERVER_IDLE_MS = 75000,
     HTTP_COOKIE_NAME_SIZE = sizeof REQUEST_COOKIE_NAME + 6,
 };
 
@@ -61,8 +65,10 @@ struct server {
     struct lws_context *context;
     struct lws_vhost *vhost;
     struct fly_list arrivals;     /* requests that are not whole: dash/http/intake.c */
+    struct fly_list idle;         /* connections between two requests, the oldest first */
     uint32_t large;               /* requests with room for a large body */
-    struct server_arrival *whole; /* the one that libwebsockets is being given */
+    struct server_arrival *whole; /* the one that is being handed on */
+    void (*serve)(struct server *server, int fd); /* takes over `whole` and its connection */
 
     pthread_mutex_t jobs_lock;
     struct fly_list jobs;
@@ -112,7 +118,7 @@ struct server_piece {
     struct fly_list link;
     size_t size;
     size_t sent;
-    uint8_t data[]; /* LWS_PRE bytes, then `size` */
+    uint8_t data[];
 };
 
 /* A request that is whole. */
@@ -130,20 +136,22 @@ struct http_call {
     struct fly_list link;
     uint64_t id;
     struct server *server;
-    struct lws *wsi;
+    int fd;
+    struct writer *writer; /* NULL: the request is for a WebSocket, and */
+    struct lws *wsi;       /* libwebsockets has the connection */
     struct server_arrival arrival;
-    bool handshake;      /* of a WebSocket: the call cannot be deferred */
-    bool deaf;           /* nothing more is read of the connection */
-    bool answered;       /* http_reply or http_stream_begin was called */
-    bool sent;           /* all of the answer: the connection ends when the kernel has it */
-    int64_t deadline_ms; /* for the answer to be read; 0: there is none yet */
+    bool handshake;                   /* of a WebSocket: the call cannot be deferred */
+    bool answered;                    /* http_reply or http_stream_begin was called */
+    bool keep_alive;                  /* the response says that another request may follow */
+    int64_t deadline_ms;              /* for the answer to be read; 0: there is none yet */
     struct server_identity *identity; /* NULL: nobody */
     uint64_t signout;                 /* its number, while that is being stored; 0: none */
     struct http_upload *upload;       /* NULL: no handler has begun to read one */
 
     /* the answer */
-    uint8_t *out_head; /* LWS_PRE bytes, then out_head_size; NULL once sent */
+    uint8_t *out_head; /* NULL once sent */
     size_t out_head_size;
+    size_t out_head_sent;
     struct server_bytes *out;  /* shared, or */
     const uint8_t *out_static; /* embedded */
     size_t out_size;
@@ -161,9 +169,8 @@ struct http_call {
     void *user;
 };
 
-/* Of each connection, libwebsockets' memory. */
+/* Of each WebSocket, libwebsockets' memory. */
 struct server_peer {
-    struct http_call *call;
     struct live_browser *browser;
     struct websocket *websocket;
     bool counted;
@@ -178,12 +185,15 @@ void server_gone(struct server *server); /* a browser or a request has */
 /* --- server_http.c --- */
 int server_callback(struct lws *wsi, enum lws_callback_reasons reason, void *user, void *in,
                     size_t size);
+void server_serve(struct server *server, int fd); /* see server->serve */
+/* Ends all calls, and closes their connections. */
+void server_http_close(struct server *server);
 /* Every second: ends the calls that nobody reads, and those whose token is no longer valid. */
 void server_http_tick(struct server *server, int64_t now_ms);
 
 /* --- server_call.c --- */
 /* Of the request that is whole, which it takes over; NULL: there is none. */
-struct http_call *http_call_make(struct server *server, struct lws *wsi);
+struct http_call *http_call_make(struct server *server, int fd);
 void http_call_free(struct http_call *call);
 const char *http_call_field(const struct http_call *call, enum request_field field);
 /* The request's own Origin, or none at all. */
@@ -220,19 +230,15 @@ void server_reply_shared(struct http_call *call, unsigned status, const char *ty
                          const char *headers, struct server_bytes *bytes);
 void server_reply_static(struct http_call *call, unsigned status, const char *type,
                          const char *headers, struct fly_bytes bytes);
-/* Writes what can be written; for WRITEABLE. Below 0: the connection ends; above: the call is over
+/* Writes what can be written. Below 0: the connection ends; above: the call is over
  * and was sent whole. */
 int server_reply_write(struct http_call *call);
 /* 405; `allowed` is a list with commas between. */
 void server_refuse_method(struct http_call *call, const char *allowed);
 /* The whole answer to who has no call yet; the caller frees it. */
 char *server_refusal(const struct request_fault *fault, size_t *size);
-/* Sends all of a small answer at once: where nothing else is on its way (an upgrade refused). */
-int server_reply_now(struct http_call *call);
 
 /* --- upload.c --- */
-/* Once the response has been sent: discards the part of an upload that nobody read. */
-void upload_discard_rest(struct http_call *call);
 void upload_free(struct http_call *call);
 
 /* --- server_fleet.c --- */

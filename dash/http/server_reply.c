@@ -1,13 +1,16 @@
 /*
  * server_reply - answers: their heads, bodies, errors, and streams that go on.
  */
+#include <errno.h>
 #include <jansson.h>
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <time.h>
 
 #include "dash/http/server_internal.h"
+#include "dash/http/writer.h"
 #include "proto/base/append.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -100,9 +103,9 @@ static void head_make(struct http_call *call, unsigned status, const char *type,
     if (status >= 400) {
         atomic_fetch_add(&call->server->refused, 1);
     }
-    call->out_head = malloc(LWS_PRE + SERVER_HEAD_BYTES_MAX);
+    call->out_head = malloc(SERVER_HEAD_BYTES_MAX);
     FLY_CHECK(call->out_head != NULL);
-    char *out = (char *)call->out_head + LWS_PRE;
+    char *out = (char *)call->out_head;
     size_t size = 0;
     put_first(out, &size, status);
     if (type != NULL) {
@@ -114,11 +117,21 @@ static void head_make(struct http_call *call, unsigned status, const char *type,
     if (sized && status != 304 && status != 204) {
         put(out, &size, "Content-Length: %zu\r\n", body_size);
     }
-    /* One request a connection: of a second one that did not wait libwebsockets 4.1 takes the head
-     * for the body, goes round for ever, and uses what it has freed. */
-    put(out, &size, "Connection: close\r\n%s\r\n", headers == NULL ? "" : headers);
+    /* A stream ends with its connection, and so does a download that fails. */
+    call->keep_alive =
+        sized && call->writer != NULL && !call->arrival.request.last && !call->server->closing;
+    if (call->keep_alive) {
+        put(out, &size, "Connection: keep-alive\r\nKeep-Alive: timeout=%d\r\n",
+            SERVER_IDLE_MS / 1000);
+    } else {
+        put(out, &size, "Connection: close\r\n");
+    }
+    put(out, &size, "%s\r\n", headers == NULL ? "" : headers);
+    if (sized) { /* an unread response to an earlier request may have filled the socket */
+        call->deadline_ms = server_now_ms(call->server) + SERVER_ANSWER_MS;
+    }
     call->out_head_size = size;
-    lws_callback_on_writable(call->wsi);
+    writer_wake(call);
 }
 
 struct server_bytes *server_bytes_new(size_t size)
@@ -304,48 +317,50 @@ bool http_stream_write(struct http_call *call, struct fly_bytes bytes)
     if (bytes.size == 0) {
         return true;
     }
-    struct server_piece *piece = malloc(sizeof *piece + LWS_PRE + bytes.size);
+    struct server_piece *piece = malloc(sizeof *piece + bytes.size);
     FLY_CHECK(piece != NULL);
     piece->size = bytes.size;
     piece->sent = 0;
-    memcpy(piece->data + LWS_PRE, bytes.data, bytes.size);
+    memcpy(piece->data, bytes.data, bytes.size);
     fly_list_append(&call->pieces, &piece->link);
     call->pieces_bytes += bytes.size;
-    lws_callback_on_writable(call->wsi);
+    writer_wake(call);
     return true;
 }
 
 void http_stream_end(struct http_call *call)
 {
     call->stream_ended = true;
-    lws_callback_on_writable(call->wsi);
+    writer_wake(call);
 }
 
 /* --- writing --- */
 
-static bool write_some(struct http_call *call, const uint8_t *data, size_t size,
-                       enum lws_write_protocol kind)
+/* Sends some of the bytes from *sent to `size`, and advances *sent. False: the connection broke. */
+static bool write_some(struct http_call *call, const uint8_t *data, size_t size, size_t *sent)
 {
-    /* HTTP/1.1 is written as it is: what stands before the bytes is not touched. */
-    return lws_write(call->wsi, (unsigned char *)(uintptr_t)data, size, kind) >= (int)size;
+    const size_t left = size - *sent;
+    const ssize_t count = send(call->fd, data + *sent,
+                               left < SERVER_CHUNK_BYTES ? left : SERVER_CHUNK_BYTES, MSG_NOSIGNAL);
+
+    *sent += count > 0 ? (size_t)count : 0;
+    return count >= 0 || errno == EAGAIN || errno == EINTR;
 }
 
 static int write_piece(struct http_call *call)
 {
     if (!fly_list_empty(&call->pieces)) {
         struct server_piece *piece = FLY_CONTAINER(call->pieces.next, struct server_piece, link);
-        size_t left = piece->size - piece->sent;
-        size_t part = left < SERVER_CHUNK_BYTES ? left : SERVER_CHUNK_BYTES;
-        if (!write_some(call, piece->data + LWS_PRE + piece->sent, part, LWS_WRITE_HTTP)) {
+        const size_t before = piece->sent;
+        if (!write_some(call, piece->data, piece->size, &piece->sent)) {
             return -1;
         }
-        piece->sent += part;
-        call->pieces_bytes -= part;
+        call->pieces_bytes -= piece->sent - before;
         if (piece->sent == piece->size) {
             fly_list_drop(&piece->link);
             free(piece);
         }
-        lws_callback_on_writable(call->wsi);
+        writer_wake(call);
         return 0;
     }
     if (call->stream_ended) {
@@ -369,9 +384,9 @@ static void join_small(struct http_call *call)
     if (call->stream || call->out_size == 0 || size > SERVER_CHUNK_BYTES) {
         return;
     }
-    uint8_t *joined = realloc(call->out_head, LWS_PRE + size);
+    uint8_t *joined = realloc(call->out_head, size);
     FLY_CHECK(joined != NULL);
-    memcpy(joined + LWS_PRE + call->out_head_size, body_of(call), call->out_size);
+    memcpy(joined + call->out_head_size, body_of(call), call->out_size);
     call->out_head = joined;
     call->out_head_size = size;
     call->out_size = 0;
@@ -384,41 +399,21 @@ int server_reply_write(struct http_call *call)
     }
     if (call->out_head != NULL) {
         join_small(call);
-        bool ok =
-            write_some(call, call->out_head + LWS_PRE, call->out_head_size, LWS_WRITE_HTTP_HEADERS);
-        free(call->out_head);
-        call->out_head = NULL;
-        if (!ok) {
+        if (!write_some(call, call->out_head, call->out_head_size, &call->out_head_sent)) {
             return -1;
         }
-        if (!call->stream && call->out_size == 0) {
-            return 1;
+        if (call->out_head_sent == call->out_head_size) {
+            free(call->out_head);
+            call->out_head = NULL;
         }
-        lws_callback_on_writable(call->wsi);
-        return 0;
-    }
-    if (call->stream) {
+    } else if (call->stream) {
         return write_piece(call);
-    }
-    size_t left = call->out_size - call->out_sent;
-    size_t part = left < SERVER_CHUNK_BYTES ? left : SERVER_CHUNK_BYTES;
-    if (!write_some(call, body_of(call) + call->out_sent, part,
-                    part == left ? LWS_WRITE_HTTP_FINAL : LWS_WRITE_HTTP)) {
+    } else if (!write_some(call, body_of(call), call->out_size, &call->out_sent)) {
         return -1;
     }
-    call->out_sent += part;
-    if (part == left) {
+    if (call->out_head == NULL && !call->stream && call->out_sent == call->out_size) {
         return 1;
     }
-    lws_callback_on_writable(call->wsi);
+    writer_wake(call);
     return 0;
-}
-
-int server_reply_now(struct http_call *call)
-{
-    int done = 0;
-    while (done == 0) {
-        done = server_reply_write(call);
-    }
-    return done;
 }

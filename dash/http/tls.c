@@ -49,6 +49,7 @@ struct tunnel {
     SSL *ssl;
     struct end outside;
     struct end inside;
+    int server_fd; /* the other end of `inside`; the server may have closed it */
     struct way in;
     struct way out;
     unsigned closing_s;
@@ -239,10 +240,36 @@ int tls_open(struct tls *tls, int fd)
     end_init(t, &t->outside, tls->loop, fd);
     end_init(t, &t->inside, tls->loop, pair[0]);
     t->tls = tls;
+    t->server_fd = pair[1];
     tls->count++;
     fly_list_append(&tls->tunnels, &t->link);
     turn(t);
     return pair[1];
+}
+
+static bool is_quiet(const struct way *way, const struct end *source)
+{
+    char byte = 0;
+
+    return way->begin == way->end && recv(source->fd, &byte, 1, MSG_PEEK) <= 0;
+}
+
+/* An older tunnel may remember the same descriptor, so the search begins with the newest. */
+bool tls_close_if_quiet(struct tls *tls, int fd)
+{
+    for (struct fly_list *at = tls->tunnels.prev; at != &tls->tunnels; at = at->prev) {
+        struct tunnel *t = FLY_CONTAINER(at, struct tunnel, link);
+        if (t->server_fd != fd) {
+            continue;
+        }
+        if (!is_quiet(&t->in, &t->outside) || !is_quiet(&t->out, &t->inside)) {
+            return false;
+        }
+        (void)SSL_shutdown(t->ssl);
+        tunnel_close(t);
+        break;
+    }
+    return true;
 }
 
 uint32_t tls_count(const struct tls *tls)

@@ -8,6 +8,7 @@
 #ifndef FLY_DASH_TLS_H
 #define FLY_DASH_TLS_H
 
+#include <stdbool.h>
 #include <stdint.h>
 #include <uv.h>
 
@@ -21,6 +22,9 @@ enum fly_status tls_create(struct tls **out, uv_loop_t *loop, const char *cert_p
                            const char *key_pem, struct fly_error *error);
 /* Takes the socket over. -1: it was closed, there are no descriptors. */
 int tls_open(struct tls *tls, int fd);
+/* Ends the connection for which tls_open has returned `fd`, without waiting for the client. The
+ * caller still closes `fd`. False: bytes are on their way, and the connection stays. */
+bool tls_close_if_quiet(struct tls *tls, int fd);
 /* Connections, with those that the server has ended and the client has not. */
 uint32_t tls_count(const struct tls *tls);
 /* Once a second: who has had all and does not hang up is left. */

@@ -7,7 +7,6 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "dash/http/intake.h"
 #include "dash/http/server_internal.h"
 #include "proto/base/check.h"
 #include "proto/base/descriptors.h"
@@ -25,11 +24,11 @@ struct http_upload {
     struct request chunks; /* where a chunked body stands */
 };
 
-/* libwebsockets no longer reads the connection but still polls it, and libuv allows one poll per
- * descriptor. -1: no descriptor is left. */
+/* The call's writer polls the connection too, and libuv allows one poll per descriptor. -1: no
+ * descriptor is left. */
 static int duplicate_socket(const struct http_call *call)
 {
-    const int fd = fcntl(lws_get_socket_fd(call->wsi), F_DUPFD_CLOEXEC, 0);
+    const int fd = fcntl(call->fd, F_DUPFD_CLOEXEC, 0);
 
     if (fd >= 0 && !descriptors_spare(fd)) {
         (void)close(fd);
@@ -176,16 +175,6 @@ void http_upload_read(struct http_call *call, http_part_handler *handler)
                 early < part_room(upload) ? early : part_room(upload));
     } else if (first && request_lists(&arrival->request, REQUEST_EXPECT, "100-continue")) {
         (void)send(upload->fd, proceed, sizeof proceed - 1, MSG_NOSIGNAL);
-    }
-}
-
-void upload_discard_rest(struct http_call *call)
-{
-    if (call->arrival.request.upload && !http_upload_complete(call) && !call->server->closing) {
-        const int fd = duplicate_socket(call);
-        if (fd >= 0) {
-            intake_discard(call->server, fd);
-        }
     }
 }
 

@@ -46,6 +46,7 @@ static void check_body(struct request whole, const uint8_t *data, size_t size)
     FLY_CHECK(whole.body_size <= HTTP_BODY_MAX);
     if (size > 0 && body == REQUEST_BODY_WHOLE) {
         FLY_CHECK(then == body && whole.body_size == pieces.body_size);
+        FLY_CHECK(whole.last == pieces.last);
         FLY_CHECK(memcmp(room, again, whole.chunk == CHUNK_DONE ? whole.body_size : 0) == 0);
     }
 }

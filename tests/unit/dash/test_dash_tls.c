@@ -167,7 +167,8 @@ static void test_old_protocols(void **state)
 /* Who has had their answer and stays takes a place until they are left. */
 static void test_who_stays_counts(void **state)
 {
-    static const char request[] = "GET /v1/session HTTP/1.1\r\nHost: a\r\n\r\n";
+    static const char request[] =
+        "GET /v1/session HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n";
     struct browser stay[CONNECTIONS_MAX];
     SSL *ssl[CONNECTIONS_MAX];
     char out[8192];
@@ -190,6 +191,43 @@ static void test_who_stays_counts(void **state)
     }
 }
 
+/* Sends HEAD, and returns whether a response arrives. */
+static bool is_served(SSL *ssl)
+{
+    static const char request[] = "HEAD /v1/session HTTP/1.1\r\nHost: a\r\n\r\n";
+    char out[8192];
+
+    return SSL_write(ssl, request, sizeof request - 1) > 0 && SSL_read(ssl, out, sizeof out) > 13 &&
+           memcmp(out, "HTTP/1.1 401 ", 13) == 0;
+}
+
+/* The clients neither read nor close while they are idle, as in a pool of connections. */
+static void test_idle_connections_make_room(void **state)
+{
+    enum { COUNT = 3 * CONNECTIONS_MAX };
+    struct browser all[COUNT];
+    SSL *ssl[COUNT];
+    char byte = 0;
+    (void)state;
+    for (size_t i = 0; i < COUNT; i++) {
+        all[i] = browser_dial(dash, 0);
+        ssl[i] = SSL_new(client);
+        SSL_set_fd(ssl[i], all[i].fd);
+        assert_int_equal(SSL_connect(ssl[i]), 1);
+        assert_true(is_served(ssl[i]));
+    }
+    for (size_t i = 0; i < COUNT; i++) {
+        if (i < COUNT - CONNECTIONS_MAX) {
+            assert_int_equal(SSL_get_error(ssl[i], SSL_read(ssl[i], &byte, 1)),
+                             SSL_ERROR_ZERO_RETURN);
+        } else {
+            assert_true(is_served(ssl[i]));
+        }
+        SSL_free(ssl[i]);
+        browser_hang_up(&all[i]);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -198,6 +236,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_curves, setup, teardown),
         cmocka_unit_test_setup_teardown(test_old_protocols, setup, teardown),
         cmocka_unit_test_setup_teardown(test_who_stays_counts, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_idle_connections_make_room, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

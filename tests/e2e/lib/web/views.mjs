@@ -22,6 +22,15 @@ try {
     }
   }
 
+  const network = await one.context().newCDPSession(one)
+  const responses = { reused: 0, fresh: 0 }
+  await network.send('Network.enable')
+  network.on('Network.responseReceived', ({ response }) => {
+    if (response.url.startsWith(`${url}/v1/`)) {
+      responses[response.connectionReused ? 'reused' : 'fresh']++
+    }
+  })
+
   step('a pasted token says who one is, and what is no token says nothing')
   await one.goto(`${url}/members?q=a`)
   await one.locator('#token').fill('v4.public.nonsense')
@@ -82,6 +91,8 @@ try {
   await one.keyboard.press('Enter')
   await one.locator('#token-error', { hasText: 'already used' }).waitFor()
   check(one.wrong.length === 0, `the page complained: ${one.wrong.join('; ')}`)
+  step(`the browser keeps its connections: ${JSON.stringify(responses)}`)
+  check(responses.reused > responses.fresh, 'most requests needed a new connection')
 } catch (error) {
   await failed(chrome, now, error)
 } finally {
