@@ -11,6 +11,7 @@
 #include "client/cli/usage.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
+#include "proto/base/clock.h"
 #include "proto/base/help.h"
 #include "proto/base/text.h"
 #include "proto/base/time.h"
@@ -275,6 +276,9 @@ static void prepare_session(struct command *command, bool over_nng)
         command_usage("%s", error.text);
     }
     session_init(&command->session, command->settings.addr, command->settings.token);
+    if (command->timeout_given_ms != 0) {
+        command->session.user_until_ms = fly_clock_boot_ms() + command->timeout_ms;
+    }
     command->session.ca_pem = command->ca_pem[0] != '\0' ? command->ca_pem : NULL;
     command->session.prefers_nng =
         over_nng && command->settings.transport != SETTINGS_TRANSPORT_SOCKET;

@@ -144,11 +144,10 @@ static void mint(struct run *run, uint32_t tag)
     result->has_key = true;
 }
 
+/* Negative while only the allowance for distance is left, which the session adds. */
 static int64_t left_ms(const struct run *run)
 {
-    int64_t left = run->deadline_ms - fly_clock_boot_ms();
-
-    return left > 0 ? left : 0;
+    return run->deadline_ms - fly_clock_boot_ms();
 }
 
 /* The first key: from HELLO's tags, else from those that the list of regions brings. */
@@ -305,7 +304,8 @@ static bool has_time(const struct run *run)
 {
     const int64_t tenth_ms = run->spec->timeout_ms / 10;
 
-    return left_ms(run) > (tenth_ms < LAST_TRY_MS ? tenth_ms : LAST_TRY_MS);
+    return session_timeout(run->session, left_ms(run)) >
+           (tenth_ms < LAST_TRY_MS ? tenth_ms : LAST_TRY_MS);
 }
 
 static struct outcome_try describe(const struct run *run, enum fly_status status)
@@ -378,6 +378,7 @@ static void run_tries(struct session *session, const struct launching_spec *spec
         int64_t pause_ms = 0;
         enum fly_status status = check_reply(&run, try_once(&run));
         struct outcome_try ended = describe(&run, status);
+        run.outcome.deadline_ms = session_deadline(session, run.deadline_ms);
         result->end =
             outcome_next(&run.outcome, &ended, fly_clock_boot_ms(), &session->rng, &pause_ms);
         if (result->end != OUTCOME_AGAIN_SAME && result->end != OUTCOME_AGAIN_FRESH) {

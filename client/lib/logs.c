@@ -51,6 +51,12 @@ static void take(struct reading *r, const Fly__V1__LogsReply *message)
     r->came = r->begun = true;
 }
 
+/* The time of a follower is no timeout, but says how long it listens. */
+static int64_t allowed_until(const struct logs *logs, int64_t until_ms)
+{
+    return logs->follow ? until_ms : session_deadline(logs->session, until_ms);
+}
+
 static enum fly_status open_stream(struct reading *r, struct rpc_stream **out,
                                    struct failure *failure)
 {
@@ -96,7 +102,7 @@ static enum fly_status read_stream(struct reading *r, struct failure *failure)
             status = reply.status;
         } else if (session_stopped(r->logs->session)) {
             status = FLY_CANCELLED;
-        } else if (fly_clock_boot_ms() >= r->until_ms) {
+        } else if (fly_clock_boot_ms() >= allowed_until(r->logs, r->until_ms)) {
             status = FLY_DEADLINE_EXCEEDED;
             (void)fly_copy_string(failure->message, sizeof failure->message,
                                   "timed out before the whole log was received");
@@ -122,7 +128,9 @@ enum fly_status logs_read(struct logs *logs, struct failure *failure)
     for (;;) {
         *failure = (struct failure){.status = FLY_OK};
         enum fly_status status = read_stream(&r, failure);
-        int64_t until_ms = r.begun || logs->first_ms == 0 ? r.until_ms : begin_ms + logs->first_ms;
+        int64_t until_ms = r.begun || logs->first_ms == 0
+                               ? allowed_until(logs, r.until_ms)
+                               : session_deadline(logs->session, begin_ms + logs->first_ms);
         bool over = fly_clock_boot_ms() >= until_ms;
         bool gone = r.begun && status == FLY_NOT_FOUND; /* destroyed while it was followed */
         /* the time was over while the host was listened to, not while nobody could ask it */

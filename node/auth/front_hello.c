@@ -234,6 +234,7 @@ static void accept_hello(struct front *f, struct rpc_hello *hello, struct peer *
         region_tags_fill(&tags, f->config.catalog);
         reply.n_edges = living_edges(f, urls, edges);
         reply.edges = edges;
+        reply.distance_ms = (uint32_t)f->config.directory->peer_distance_ms;
     } else if (peer != NULL) {
         prove(f, hello, peer, credential, proof, &reply);
     }

@@ -101,6 +101,8 @@ struct rpc_channel_config {
     uint32_t conn_window;    /* the same, of all streams together; 0: 1 MiB */
     uint32_t bulk_calls_max; /* in flight besides calls_max; at most the server's bulk_calls_max */
     const struct transport_dialer *dialer; /* what carries the bytes; NULL: a socket of ours */
+    /* connect_timeout_ms suits a LAN, and grows if TCP's handshake shows a longer round trip. */
+    bool connect_follows_distance;
 };
 
 struct rpc_call_options {

@@ -198,6 +198,19 @@ bool channel_on_hello(struct rpc_channel *channel, const struct frame *frame)
 
 /* ---- the opening ---- */
 
+/* TLS and HELLO take up to three more round trips, and each may lose a packet. */
+static void allow_for_distance(struct rpc_channel *channel)
+{
+    enum { NEAR_MS = 20, DISTANCE_MAX_MS = 1000, TRIPS = 8 };
+    const int64_t began_ms = channel->open_deadline_ms - channel->config.connect_timeout_ms;
+    const int64_t trip_ms = fly_clock_boot_ms() - began_ms;
+
+    if (channel->config.connect_follows_distance && trip_ms >= NEAR_MS) {
+        channel->open_deadline_ms +=
+            TRIPS * (trip_ms < DISTANCE_MAX_MS ? trip_ms : DISTANCE_MAX_MS);
+    }
+}
+
 static void on_dialled(void *user, struct transport *transport, const struct fly_error *why)
 {
     struct rpc_channel *channel = user;
@@ -206,6 +219,7 @@ static void on_dialled(void *user, struct transport *transport, const struct fly
     if (transport == NULL) {
         (void)channel_refuse_text(channel, why->status, why->text);
     } else if (atomic_load(&channel->phase) == CHANNEL_OPENING) {
+        allow_for_distance(channel);
         channel_greet(channel, transport);
     } else {
         transport_drop(transport);

@@ -15,7 +15,8 @@ static void on_polled(void *user, struct rpc_reply *reply)
 
 void poll_begin(struct session *session, struct poll_call *poll, int64_t now)
 {
-    const struct rpc_call_options options = session_options(session, POLL_TIMEOUT_MS);
+    const struct rpc_call_options options =
+        session_options(session, session_timeout(session, POLL_TIMEOUT_MS));
 
     if (poll->under_way || now < poll->next_ms || session->channel == NULL) {
         return;

@@ -131,7 +131,7 @@ static enum fly_status resolve(struct session *session, struct failure *failure)
 enum fly_status session_connect(struct session *session, int64_t timeout_ms,
                                 struct failure *failure)
 {
-    int64_t until = fly_clock_boot_ms() + timeout_ms;
+    int64_t until = session_deadline(session, fly_clock_boot_ms() + timeout_ms);
     enum fly_status status;
 
     *failure = (struct failure){0};
@@ -223,7 +223,6 @@ static enum fly_status call_once(struct session *session, const struct rpc_metho
                                  struct rpc_reply *reply, struct failure *failure)
 {
     int64_t until = session_end_of(session, timeout_ms);
-    bool last = until == session->limits.until_ms;
     struct waiter waiter = {.fd = -1};
     uint32_t id = 0;
     enum fly_status status;
@@ -239,6 +238,8 @@ static enum fly_status call_once(struct session *session, const struct rpc_metho
     if (session_edge_ignores_conditions(session, failure)) {
         return failure->status;
     }
+    until = session_deadline(session, until);
+    const bool last = until == session->limits.until_ms;
     int64_t left = until - fly_clock_boot_ms();
     if (left <= 0) {
         (void)fail(failure, FLY_DEADLINE_EXCEEDED, "the deadline passed before the call was sent");
@@ -294,7 +295,7 @@ enum fly_status session_call(struct session *session, const struct rpc_method *m
     enum fly_status status = call_once(session, method, request, timeout_ms, reply, failure);
     /* who is no edge did nothing: the next one is asked as if it had been the first */
     while (status == FLY_UNIMPLEMENTED && failure->moved && others-- > 0 &&
-           fly_clock_boot_ms() < until) {
+           fly_clock_boot_ms() < session_deadline(session, until)) {
         rpc_reply_fini(reply);
         failure_fini(failure);
         status = call_once(session, method, request, until - fly_clock_boot_ms(), reply, failure);
@@ -333,7 +334,8 @@ enum fly_status session_call_again(struct session *session, const struct rpc_met
         was_connected = was_connected || failure->connected;
         attempts_count(&attempts, method, failure);
         if (!session_worth_again(session, failure, was_connected) ||
-            fly_clock_boot_ms() + pause_ms >= until || !session_pause(pause_ms)) {
+            fly_clock_boot_ms() + pause_ms >= session_deadline(session, until) ||
+            !session_pause(pause_ms)) {
             status = attempts_report(&attempts, failure);
             break;
         }

@@ -50,6 +50,8 @@ struct session {
     Fly__V1__HelloReply *hello;   /* of the last connection; NULL before the first */
     int64_t hello_boot_ms;        /* when it came */
     int64_t connect_ms;           /* how long that connection took */
+    int64_t allowance_ms;         /* for the distance that it showed; 0 on a LAN */
+    int64_t user_until_ms;        /* boot: the allowance ends at the user's deadline; 0: none */
     struct frame_trace trace;     /* of all its calls; random unless session_trace says */
     bool span_given;              /* of `trace`; else each call has a new one */
     struct fly_bytes metadata;    /* goes with every call: encoded entries, borrowed */
@@ -94,6 +96,12 @@ void session_fini(struct session *session);
  * most. A call past it fails with DEADLINE_EXCEEDED or FAILED_PRECONDITION, and says which limit it
  * was. Streams are not counted. */
 void session_limit(struct session *session, int64_t time_ms, uint64_t bytes);
+/* Timeouts suit a LAN. This moves the end of one back by the allowance for distance, but not beyond
+ * the user's deadline or the session's limit. session_connect and the calls below do so themselves.
+ */
+int64_t session_deadline(const struct session *session, int64_t until_ms);
+/* The same for a timeout that begins now. */
+int64_t session_timeout(const struct session *session, int64_t timeout_ms);
 /* All calls belong to this trace, as children of its span. */
 void session_trace(struct session *session, const struct frame_trace *trace);
 /* What every call goes with; timeout_ms 0: none. */

@@ -11,6 +11,7 @@
 
 #include "client/lib/session/dial.h"
 #include "client/lib/session/nng_way.h"
+#include "client/lib/session/session_distance.h"
 #include "client/lib/session/session_parts.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -68,10 +69,11 @@ static void begin_next(struct race *r, int64_t now_ms)
         .blocking_ms = r->count > 1 ? least(share_ms, BLOCKING_MAX_MS) : left_ms,
         .wake_fd = r->wake_fd};
 
-    r->next_ms = now_ms + least(share_ms, HEAD_START_MS);
     if (r->dials[edge] == NULL) {
         r->dials[edge] = dial_begin(&config);
     }
+    /* An attempt that has blocked still needs its head start, for HELLO. */
+    r->next_ms = fly_clock_boot_ms() + least(share_ms, HEAD_START_MS);
 }
 
 /* An edge that has just started has the last word only while it is there. */
@@ -96,6 +98,7 @@ static enum fly_status take_hello(struct session *session, struct failure *failu
         fly__v1__hello_reply__free_unpacked(session->hello, NULL);
         session->hello = hello;
         session->hello_boot_ms = fly_clock_boot_ms();
+        session->allowance_ms = session_allowance_ms(session->connect_ms, hello->distance_ms);
         choices_tell(&session->choices, hello->edges, hello->n_edges);
         return FLY_OK;
     }
@@ -149,16 +152,17 @@ static void fail(struct race *r, enum fly_status status, const char *message)
     r->status = status;
 }
 
-/* Each attempt ends by the deadline, so the wait needs no limit after that. */
-static void wait_for_news(const struct race *r, int64_t now_ms)
+/* Each attempt ends by itself, so the wait needs no limit after the deadline. */
+static void wait_for_news(const struct race *r, bool is_open)
 {
+    const int64_t now_ms = fly_clock_boot_ms();
     struct pollfd fds[] = {{.fd = r->wake_fd, .events = POLLIN},
                            {.fd = session_interrupt_fd(), .events = POLLIN},
                            {.fd = r->session->stop_fd, .events = POLLIN}};
     const int64_t wait_ms = r->next_ms > now_ms ? r->next_ms - now_ms : 0;
     eventfd_t count = 0;
 
-    (void)poll(fds, FLY_ARRAY_COUNT(fds), now_ms < r->until_ms ? (int)wait_ms : -1);
+    (void)poll(fds, FLY_ARRAY_COUNT(fds), now_ms < r->until_ms || !is_open ? (int)wait_ms : -1);
     (void)eventfd_read(r->wake_fd, &count);
 }
 
@@ -184,11 +188,11 @@ static bool step(struct race *r)
     if (r->failed == r->count) {
         return false;
     }
-    if (!is_open && now_ms >= r->until_ms) {
+    if (!is_open && fly_clock_boot_ms() >= r->until_ms) {
         fail(r, FLY_DEADLINE_EXCEEDED, "the edge did not answer in time");
         return false;
     }
-    wait_for_news(r, now_ms);
+    wait_for_news(r, is_open);
     return true;
 }
 

@@ -8,8 +8,8 @@
 
 laptop() { at 4 flyrpc "$@"; }
 says() { laptop "${@:2}" --json 2>"$err" </dev/null | tee "$out" | jq -e "$1" >/dev/null; }
-# A text key can take three entries in two slices, which is more than the default timeout allows at this distance.
-launch() { expect_exit 0 laptop launch --region SIN --cores 1 --memory 1 --key "$1" --timeout 30s --json; }
+# A text key can take three entries in two slices, so the default timeout must follow the distance.
+launch() { FLYRPC_TIMEOUT=5s expect_exit 0 laptop launch --region SIN --cores 1 --memory 1 --key "$1" --json; }
 
 step "three distant peers form a replicated cluster"
 with_etcd
@@ -47,6 +47,8 @@ done
 expect_exit 0 laptop list --json
 expect_equal "$(json_get '.[].id' | sort)" "$(sort "$tmp/ids")" "the VMs"
 wait_for 30 "a lookup within the default timeout" says 'tostring | contains("sin-")' candidates --region SIN --cores 1 --memory 1
+gateways=nng+tls+tcp://10.74.0.1:7405,nng+tls+tcp://10.74.0.2:7405,nng+tls+tcp://10.74.0.3:7405
+FLYRPC_TIMEOUT=5s expect_exit 0 laptop regions --addr "$gateways"
 cat "$tmp"/h[123]/log >"$tmp/logs"
 refuse_text "$tmp/logs" state=dead
 
