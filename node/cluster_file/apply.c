@@ -247,7 +247,8 @@ static void await_reader(struct front *f, struct front_timer *timer)
     /* The peers of a large file are busy for longer, and a refusal costs another upload. */
     x->until_ms =
         file_call_limit(x->call, fly_clock_boot_ms(),
-                        FILE_CONFIRM_MS + (int64_t)(x->inventory.machine_count / ROWS_PER_MS));
+                        FILE_CONFIRM_MS + directory_peer_allowance_ms(f->config.directory) +
+                            (int64_t)(x->inventory.machine_count / ROWS_PER_MS));
     front_timer_set(f, timer, FILE_CALL_LOOK_MS, await_confirmation);
 }
 

@@ -93,11 +93,13 @@ void file_serve_export(struct file_replica *r, const struct front_request *in)
     }
     struct exporting *x = malloc(sizeof *x);
     FLY_CHECK(x != NULL);
-    *x =
-        (struct exporting){.replica = r,
-                           .call = in->call,
-                           .request = q,
-                           .confirmation = file_replica_confirm(r),
-                           .until_ms = file_call_limit(in->call, in->now.boot_ms, FILE_CONFIRM_MS)};
+    *x = (struct exporting){
+        .replica = r,
+        .call = in->call,
+        .request = q,
+        .confirmation = file_replica_confirm(r),
+        .until_ms =
+            file_call_limit(in->call, in->now.boot_ms,
+                            FILE_CONFIRM_MS + directory_peer_allowance_ms(r->f->config.directory))};
     front_timer_set(r->f, &x->timer, 0, await_confirmation);
 }

@@ -232,7 +232,9 @@ void waits_begin(struct front *f, const struct front_request *in)
     w->ask_ms = in->now.boot_ms;
     w->until_ms =
         earlier_ms(in->now.boot_ms + (waits ? earlier_ms(q->wait_ms, WAIT_MAX_MS) : 0), latest_ms);
-    w->give_up_ms = earlier_ms(in->now.boot_ms + PATIENCE_MS, latest_ms);
+    w->give_up_ms =
+        earlier_ms(in->now.boot_ms + PATIENCE_MS + directory_peer_allowance_ms(f->config.directory),
+                   latest_ms);
     w->give_up_ms = w->until_ms > w->give_up_ms && !q->look ? w->until_ms : w->give_up_ms;
     fly_list_append(&s->waits, &w->link);
     s->wait_count++;

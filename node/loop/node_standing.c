@@ -275,7 +275,9 @@ static int64_t store_patience_ms(const struct node *n)
         if (m->meta.logs_together) {
             return STORE_PATIENCE_MS;
         }
-        patience_ms = m->meta.seat != 0 ? UNUSED_STORE_PATIENCE_MS : patience_ms;
+        patience_ms = m->meta.seat != 0
+                          ? UNUSED_STORE_PATIENCE_MS + directory_peer_allowance_ms(&n->directory)
+                          : patience_ms;
     }
     return patience_ms;
 }
@@ -300,6 +302,7 @@ bool node_standing_turn(struct node *n, struct owner_now now)
     if (awaits_store(n, now.boot_ms)) {
         return false;
     }
+    standing_allow(&n->standing, directory_peer_allowance_ms(&n->directory));
     standing_tick(&n->standing, now.boot_ms);
     while (n->links != NULL && standing_next(&n->standing, &handle, now.boot_ms)) {
         ask(n, handle, now.boot_ms);

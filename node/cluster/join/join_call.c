@@ -111,8 +111,10 @@ static enum fly_status ask(struct join_client *client, struct join_reach *reach,
 {
     /* not looked at: the exchange is sealed and proven by itself (join.h) */
     const struct rpc_tls tls = {.verify_peer = false};
-    const struct rpc_channel_config config = {
-        .url = client->server_url, .tls = &tls, .connect_timeout_ms = timeout_ms};
+    const struct rpc_channel_config config = {.url = client->server_url,
+                                              .tls = &tls,
+                                              .connect_timeout_ms = timeout_ms,
+                                              .connect_follows_distance = true};
     struct session s = {.client = client, .timeout_ms = timeout_ms};
     enum fly_status status = rpc_channel_open(&s.channel, &config, error);
 

@@ -85,15 +85,20 @@ static enum fly_status send_request(const char *url, const struct envelope *requ
                                     struct fly_error *error)
 {
     const struct rpc_tls tls = {.verify_peer = false};
-    const struct rpc_channel_config config = {
-        .url = url, .tls = &tls, .connect_timeout_ms = timeout_ms};
-    const struct rpc_call_options options = {.timeout_ms = timeout_ms};
+    const struct rpc_channel_config config = {.url = url,
+                                              .tls = &tls,
+                                              .connect_timeout_ms = timeout_ms,
+                                              .connect_follows_distance = true};
+    const int64_t began_ms = fly_clock_boot_ms();
     struct rpc_channel *channel = NULL;
     enum fly_status status = rpc_channel_open(&channel, &config, error);
 
     if (status != FLY_OK) {
         return status;
     }
+    /* The time that the connection took shows the distance. */
+    const struct rpc_call_options options = {.timeout_ms =
+                                                 timeout_ms + (fly_clock_boot_ms() - began_ms)};
     status = rpc_channel_call(channel, &rpc_keys_sync, &request->message.base, &options, reply);
     rpc_channel_close(channel);
     return status == FLY_OK ? FLY_OK : fly_error_set(error, status, "%s", reply->text);

@@ -115,7 +115,8 @@ void hearsay_tick(struct hearsay *h, int64_t now_ms)
     if (h->until_ms == 0 || now_ms < h->due_ms) {
         return;
     }
-    h->due_ms = h->done ? INT64_MAX : h->until_ms;
+    const int64_t until_ms = h->until_ms + directory_peer_allowance_ms(d);
+    h->due_ms = h->done ? INT64_MAX : until_ms;
     for (uint32_t i = 0; i < d->member_count; i++) {
         const struct gossip_member *m = &d->members[i];
         struct asked *a = !m->self && m->state == GOSSIP_ALIVE ? asked_of(h, m) : NULL;
@@ -130,7 +131,7 @@ void hearsay_tick(struct hearsay *h, int64_t now_ms)
             h->due_ms = a->again_ms;
         }
     }
-    h->done = h->done || all || now_ms >= h->until_ms;
+    h->done = h->done || all || now_ms >= until_ms;
 }
 
 int64_t hearsay_deadline(const struct hearsay *h)

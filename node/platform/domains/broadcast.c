@@ -100,7 +100,8 @@ void broadcast_start(struct front *f, struct broadcast *b)
 
     b->f = f;
     b->fan = fanout_begin(f, on_reply, on_all_settled);
-    b->until_ms = fly_clock_boot_ms() + PATIENCE_MS;
+    b->until_ms =
+        fly_clock_boot_ms() + PATIENCE_MS + directory_peer_allowance_ms(f->config.directory);
     b->targets = calloc((size_t)d->member_count + 1, sizeof b->targets[0]);
     FLY_CHECK(b->targets != NULL);
     for (uint32_t i = 0; i < d->member_count; i++) {

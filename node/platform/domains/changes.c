@@ -400,7 +400,8 @@ static void submit(struct front *f, struct rpc_call *call, const struct gate_pee
     struct submission *s = malloc(sizeof *s);
     FLY_CHECK(s != NULL);
     *s = (struct submission){.ticket = ticket,
-                             .until_ms = fly_clock_boot_ms() + WAIT_MS,
+                             .until_ms = fly_clock_boot_ms() + WAIT_MS +
+                                         directory_peer_allowance_ms(f->config.directory),
                              .forwards = forwards,
                              .user = *user,
                              .request = message_copy(&q->base)};

@@ -77,7 +77,8 @@ static void ask_all(struct work_copy *c)
 
 void work_copy_begin(struct work_copy *c)
 {
-    c->until_ms = host_now().boot_ms + LINK_MS;
+    c->until_ms = host_now().boot_ms + LINK_MS +
+                  directory_peer_allowance_ms(c->work->front->config.directory);
     ask_all(c);
 }
 

@@ -209,7 +209,8 @@ void work_search(struct front_work *w, struct rpc_call *call, work_located *done
         s->work = w;
         s->ticket = ticket;
         s->done = done;
-        s->retry_until_ms = host_now().boot_ms + RETRY_MS;
+        s->retry_until_ms =
+            host_now().boot_ms + RETRY_MS + directory_peer_allowance_ms(w->front->config.directory);
         start(s, call);
     }
 }

@@ -110,6 +110,7 @@ void host_search(struct front *f, const struct host_query *query)
                                            protobuf_c_message_pack(query->request, packed), packed);
     FLY_CHECK(s->request != NULL);
     free(packed);
-    s->retry_until_ms = fly_clock_boot_ms() + RETRY_MS;
+    s->retry_until_ms =
+        fly_clock_boot_ms() + RETRY_MS + directory_peer_allowance_ms(f->config.directory);
     front_timer_set(f, &s->timer, 0, ask_all);
 }

@@ -305,7 +305,8 @@ static void submit(struct front *f, struct rpc_call *call, const Fly__V1__Change
     struct submission *s = calloc(1, sizeof *s);
     FLY_CHECK(s != NULL);
     s->ticket = ticket;
-    s->until_ms = fly_clock_boot_ms() + CONNECT_MS;
+    s->until_ms =
+        fly_clock_boot_ms() + CONNECT_MS + directory_peer_allowance_ms(f->config.directory);
     s->request = message_copy(&q->base);
     front_timer_set(f, &s->timer, 0, try_submit);
 }

@@ -53,12 +53,17 @@ static bool awaits_proof(const Fly__V1__App *app, uint32_t slice)
            app->current->failover == FLY__V1__APP_FAILOVER__APP_FAILOVER_LEASE;
 }
 
+static int64_t decision_ms(const struct front *f)
+{
+    return DECISION_MS + directory_peer_allowance_ms(f->config.directory);
+}
+
 /* A coordinator before 0.15.0 does not record a shutdown. */
 static bool awaits_record(const struct front *f)
 {
     const struct reconciler *r = reconciler_of(f);
     const int64_t limit_ms =
-        front_older_than(f, SOFTWARE_LOSS_BOUND) == NULL ? RECORD_MS : DECISION_MS;
+        front_older_than(f, SOFTWARE_LOSS_BOUND) == NULL ? RECORD_MS : decision_ms(f);
 
     for (size_t i = 0; i < r->table.count; i++) {
         if (groups_miss_shutdown(r->table.entries[i]->app, f->config.tag)) {
@@ -94,10 +99,10 @@ bool apps_evacuated(const struct front *f)
         if (!app_is_unmanaged(app) &&
             (app_slots(app, NULL, slice, SLOTS_LEAVING) > 0 || awaits_proof(app, slice) ||
              groups_delay_shutdown(app, slice,
-                                   fly_clock_boot_ms() - quiet_since_ms < DECISION_MS) ||
+                                   fly_clock_boot_ms() - quiet_since_ms < decision_ms(f)) ||
              count > app_slots(app, NULL, slice, SLOTS_RUNNING) ||
              (has_movable_slot(app, slice) &&
-              fly_clock_boot_ms() - quiet_since_ms < DECISION_MS))) {
+              fly_clock_boot_ms() - quiet_since_ms < decision_ms(f)))) {
             return false;
         }
     }

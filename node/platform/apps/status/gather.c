@@ -159,8 +159,10 @@ static void call_others(struct reconciler *r, struct gather *g, int64_t waited_m
                                            .method = &rpc_app_nodes_exchange,
                                            .request = &q.base,
                                            .timeout_ms = ANSWER_MS};
-        target->ended = target->ended || m == NULL || m->state != GOSSIP_ALIVE ||
-                        waited_ms >= ANSWER_MS || r->closed;
+        target->ended =
+            target->ended || m == NULL || m->state != GOSSIP_ALIVE ||
+            waited_ms >= ANSWER_MS + directory_peer_allowance_ms(r->f->config.directory) ||
+            r->closed;
         /* A record that only an edge kept through a crash would hide the peers' record there. */
         const bool early =
             !target->peer && g->pushed != NULL && !table_is_durable(&r->table, g->pushed);

@@ -107,6 +107,8 @@ void owner_set_host(struct owner *o, const char *machine);
 void owner_set_own_machine(struct owner *o, const char *machine);
 /* Replaces `root_tag` after the loss of that slice. 0: its successor is not known yet. */
 void owner_set_key_home(struct owner *o, uint32_t tag);
+/* Applies to new holds. A hold must outlast the entry that binds its key in another slice. */
+void owner_set_hold_life(struct owner *o, int64_t life_ms);
 /* Lets a standby place allocations on the machine in this slot, or ends that. */
 void owner_offer(struct owner *o, uint32_t slot, bool offered);
 

@@ -264,6 +264,11 @@ static void launch_behind(struct owner *o, const struct owner_call *c, struct fl
     last->waiters[0].before = first->behind;
 }
 
+void owner_set_hold_life(struct owner *o, int64_t life_ms)
+{
+    o->config.hold_life_ms = life_ms;
+}
+
 static void hold(struct owner *o, const struct owner_call *c, struct owner_now now)
 {
     struct flight *f = place(o, c, FLIGHT_HELD);

@@ -104,7 +104,7 @@ static void judge(struct standing *s, int64_t now_ms)
         missing += m->presence == STANDING_EXPECTED || (alive && m->ask == STANDING_FAILED);
     }
     if (s->log.fresh || s->member_count == 0 || (answered > 0 && open + missing == 0) ||
-        (answered > 0 && open == 0 && s->waited_ms >= STANDING_WAIT_MS)) {
+        (answered > 0 && open == 0 && s->waited_ms >= STANDING_WAIT_MS + s->allowance_ms)) {
         serve(s);
     } else if (s->waited_ms >= STANDING_ALONE_MS) {
         serve(s);
@@ -222,6 +222,13 @@ void standing_failed(struct standing *s, uint64_t id, int64_t now_ms)
     judge(s, now_ms);
 }
 
+void standing_allow(struct standing *s, int64_t allowance_ms)
+{
+    const int64_t most_ms = STANDING_ALONE_MS - STANDING_WAIT_MS;
+
+    s->allowance_ms = allowance_ms < most_ms ? allowance_ms : most_ms;
+}
+
 void standing_tick(struct standing *s, int64_t now_ms)
 {
     judge(s, now_ms);
@@ -232,7 +239,9 @@ int64_t standing_deadline(const struct standing *s)
     int64_t at_ms = INT64_MAX;
 
     if (s->state == STANDING_WAIT) {
-        int64_t until_ms = s->waited_ms < STANDING_WAIT_MS ? STANDING_WAIT_MS : STANDING_ALONE_MS;
+        int64_t until_ms = s->waited_ms < STANDING_WAIT_MS + s->allowance_ms
+                               ? STANDING_WAIT_MS + s->allowance_ms
+                               : STANDING_ALONE_MS;
         int64_t left_ms = until_ms - s->waited_ms;
         at_ms = s->told_ms + (left_ms < STANDING_STEP_MS ? left_ms : STANDING_STEP_MS);
     }
@@ -276,7 +285,7 @@ bool standing_awaits_answer(const struct standing *s)
         }
         alive |= s->members[i].presence == STANDING_ALIVE;
     }
-    return alive && s->waited_ms < STANDING_WAIT_MS;
+    return alive && s->waited_ms < STANDING_WAIT_MS + s->allowance_ms;
 }
 
 bool standing_forgotten(const struct standing *s)

@@ -89,6 +89,7 @@ struct standing {
     struct standing_log log;
     int64_t told_ms;   /* the last time it was told */
     int64_t waited_ms; /* since WAIT began */
+    int64_t allowance_ms;
     bool warned;
     bool forgotten;
     struct standing_member members[STANDING_MEMBERS_MAX];
@@ -118,6 +119,8 @@ void standing_failed(struct standing *s, uint64_t id, int64_t now_ms);
 void standing_evidence(struct standing *s, const char *who, const struct standing_seen *seen,
                        uint64_t own_seq);
 void standing_tick(struct standing *s, int64_t now_ms);
+/* Distant members get so much longer than STANDING_WAIT_MS, up to STANDING_ALONE_MS. */
+void standing_allow(struct standing *s, int64_t allowance_ms);
 /* When to call tick and next again; INT64_MAX: when something happens. */
 int64_t standing_deadline(const struct standing *s);
 

@@ -26,6 +26,7 @@ enum op {
     FAIL,   /* `id` cannot be reached */
     HEAR,   /* evidence by another way */
     WAIT,   /* `ms` pass, with turns */
+    FAR,    /* the members are distant, and get `ms` more */
     SLEEP,  /* `ms` pass without: the process was stopped */
     GROW,   /* the own log has `seq` now */
     ACCEPT, /* the next loss is {incarnation, seq}, and is accepted */
@@ -99,6 +100,16 @@ static const struct scenario scenarios[] = {
      .steps = {COMES(1), COMES(2), ASKS(1), ASKS(2), SAYS(1, OWN, SEQ, WAIT), FAILS(2, WAIT),
                ASKS(0), PASSES(STANDING_AGAIN_MS, WAIT), ASKS(2), FAILS(2, WAIT),
                PASSES(STANDING_WAIT_MS, SERVE)}},
+    {"a distant member has longer to open its link",
+     .steps = {{.op = FAR, .ms = 3200},
+               COMES(1),
+               COMES(2),
+               ASKS(1),
+               ASKS(2),
+               SAYS(1, OWN, SEQ, WAIT),
+               FAILS(2, WAIT),
+               PASSES(STANDING_WAIT_MS + 3199, WAIT),
+               PASSES(1, SERVE)}},
     {"an answer under way is waited for beyond that",
      .steps = {COMES(1), COMES(2), ASKS(1), ASKS(2), SAYS(1, OWN, SEQ, WAIT),
                PASSES(STANDING_WAIT_MS + 1000, WAIT), SAYS(2, OWN, SEQ + 1, QUARANTINED)}},
@@ -301,6 +312,9 @@ static void play(struct stage *s, const struct step *p)
             left_ms -= ms;
             standing_tick(x, s->now_ms);
         }
+        break;
+    case FAR:
+        standing_allow(x, p->ms);
         break;
     case SLEEP:
         s->now_ms += p->ms;
