@@ -13,7 +13,8 @@ static void begin(struct seating *s, enum seating_asks what, int64_t now_ms)
 {
     s->asks = what;
     /* what a member was asked while it had no leader it never answers */
-    s->asks_until_ms = now_ms + (s->leaves ? LEAVE_ASK_MS : ASK_MS);
+    s->asks_until_ms = now_ms + (s->leaves ? LEAVE_ASK_MS : ASK_MS) +
+                       directory_peer_allowance_ms(s->config.directory);
 }
 
 static void done(struct seating *s, int64_t pause_ms)

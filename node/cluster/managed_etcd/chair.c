@@ -299,7 +299,7 @@ static bool gives_up(struct seating *s, int64_t now_ms)
         }
     }
     s->left_ms = s->left_ms == 0 ? now_ms : s->left_ms;
-    if (now_ms < s->left_ms + HEARD_MS) {
+    if (now_ms < s->left_ms + HEARD_MS + s->config.directory->store_distance_ms) {
         return true;
     }
     warn_of_last_member(s);
@@ -349,7 +349,8 @@ bool seating_leaving(struct seating *s, bool for_good, int64_t now_ms)
         return true;
     }
     if (s->hands_over && host_shares(host) && has_heir(&v, &s->config.node) &&
-        now_ms < s->leave_until_ms - LEAVE_MS + HAND_OVER_MS &&
+        now_ms < s->leave_until_ms - LEAVE_MS + HAND_OVER_MS +
+                     directory_peer_allowance_ms(s->config.directory) &&
         !directory_led_by_another(s->config.directory, s->config.tag)) {
         return true;
     }

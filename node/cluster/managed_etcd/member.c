@@ -294,9 +294,15 @@ bool member_wait(struct member *m, uint32_t election_ms)
     return m->runs && m->seat != 0 && (m->running_election_ms != election_ms || m->founds_slowly);
 }
 
-void member_restart(struct member *m)
+uint32_t member_running_election_ms(const struct member *m)
 {
-    fly_log_info("member.slow_disk", F_U64("election_ms", m->election_ms));
+    return m->running_election_ms;
+}
+
+void member_restart(struct member *m, enum member_cause cause)
+{
+    fly_log_info(cause == MEMBER_FOR_DISTANCE ? "member.distance" : "member.slow_disk",
+                 F_U64("election_ms", m->election_ms));
     m->running_election_ms = m->election_ms;
     m->founds_slowly = false;
     end(m);

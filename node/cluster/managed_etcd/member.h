@@ -21,6 +21,9 @@
 
 struct member;
 
+/* Why a member needs another election timeout. */
+enum member_cause { MEMBER_FOR_DISKS, MEMBER_FOR_DISTANCE };
+
 struct member_config {
     uv_loop_t *loop;
     const char *state;
@@ -70,7 +73,8 @@ uint32_t member_sync_ms(const struct member *m);
  * otherwise, or leads only since it was the first, and is to member_restart. */
 bool member_wait(struct member *m, uint32_t election_ms);
 /* If it leads, it hands that over first. */
-void member_restart(struct member *m);
+void member_restart(struct member *m, enum member_cause cause);
+uint32_t member_running_election_ms(const struct member *m);
 /* Ends its process until the node starts again, and keeps its data. True: it still runs. */
 bool member_stop(struct member *m);
 /* Whoever has a seat is reached through this node. */

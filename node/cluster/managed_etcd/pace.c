@@ -53,6 +53,18 @@ static bool has_wrong_timeout(struct seating *s, uint32_t near_ms)
            member_wait(s->member, near_ms + far_election_ms(d, STILL_FAR_MS));
 }
 
+static enum member_cause cause_of_restart(const struct seating *s, uint32_t sync_ms)
+{
+    const uint32_t near_ms = COUNCIL_ELECTION_MS + COUNCIL_SYNCS * sync_ms;
+    const uint32_t running_ms = member_running_election_ms(s->member);
+    const bool is_far = far_election_ms(s->config.directory, STILL_FAR_MS) != 0;
+
+    /* Distance explains the restart if the disks alone would leave the timeout as it is. */
+    return running_ms == near_ms + (is_far ? 0 : FAR_ELECTION_MS) || (is_far && sync_ms == 0)
+               ? MEMBER_FOR_DISTANCE
+               : MEMBER_FOR_DISKS;
+}
+
 void pace_turn(struct seating *s, int64_t now_ms)
 {
     const size_t count = seats_gather(s);
@@ -77,6 +89,6 @@ void pace_turn(struct seating *s, int64_t now_ms)
     } else if (s->amiss_ms == 0) {
         s->amiss_ms = now_ms;
     } else if (now_ms >= s->amiss_ms + (before + 1) * RESTART_MS && !s->leaves) {
-        member_restart(s->member);
+        member_restart(s->member, cause_of_restart(s, sync_ms));
     }
 }
