@@ -335,7 +335,8 @@ uint64_t etcd_log_mark(struct etcd_log *l)
 bool etcd_log_leads(const struct etcd_log *l)
 {
     return l->replica.state == REPLICA_LEADS &&
-           (int64_t)uv_now(l->config.loop) - l->replica.proved_ms <= FRESH_MS;
+           (int64_t)uv_now(l->config.loop) - l->replica.proved_ms <=
+               FRESH_MS + etcd_patience_ms(l->config.etcd);
 }
 
 void etcd_log_stats(const struct etcd_log *l, struct journal_stats *out)
