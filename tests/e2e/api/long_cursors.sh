@@ -60,5 +60,4 @@ step "a cursor beyond the limit is refused"
 cursor=$(unknown_slices 320)$(cat "$tmp/own")
 run flyrpc watch --since "$cursor" --timeout 5s
 expect_text "$err" "more than 320 slices"
-call GET "/v1/events?since=$cursor$cursor"
-http_is 414
+expect_equal "$(curl -s -o /dev/null -w '%{http_code}' "$dash_url/v1/events?since=$cursor$cursor")" 414 "the status"

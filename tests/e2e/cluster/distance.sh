@@ -17,6 +17,7 @@ hosts_up 4
 for i in 1 2 3 4; do
     delay "$i" 95+5 0.5
 done
+unset FLYNODE_NNG
 export FLYNODE_MEMBERS=3 FLYNODE_STORE_TRIGGER=$store_trigger
 expect_exit 0 at 1 flynode init --advertise 10.74.0.1 --json
 join_token=$(grep -om1 'fly-join-1[^" ]*' "$out")

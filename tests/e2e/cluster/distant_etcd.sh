@@ -37,7 +37,7 @@ wait_for 30 "the machine" says 'length == 1' machines
 step "launches succeed, and the peer keeps its server"
 troubles=$(grep -c etcd.trouble "$tmp/h1/log")
 for i in {1..8}; do launch "key-$i"; done
-last=$(json_get .id)
+vm=$(json_get .id)
 expect_equal "$(grep -c etcd.trouble "$tmp/h1/log")" "$troubles" "the warnings about etcd"
 
 step "it goes on at another server"
@@ -45,4 +45,4 @@ port=$(nsenter --net="/run/netns/$(space 1)" ss -Htn state established dst 10.74
 kill -KILL "${node_pid[etcd${port: -1}]}"
 launch key-9
 launch key-8
-expect_equal "$(json_get .id)" "$last" "the key's VM"
+expect_equal "$(json_get .id)" "$vm" "the key's VM"
