@@ -332,8 +332,16 @@ bool rpc_link_charge(struct rpc_link *link, uint32_t bytes)
 
 bool rpc_link_repay(struct rpc_link *link, uint32_t bytes)
 {
-    link->repaid += bytes;
+    const uint32_t kept = bytes < link->owed ? bytes : link->owed;
+
+    link->owed -= kept;
+    link->repaid += bytes - kept;
     return grant(link);
+}
+
+void rpc_link_reclaim(struct rpc_link *link, uint32_t bytes)
+{
+    link->owed += bytes;
 }
 
 int64_t rpc_link_began_ms(struct rpc_link *link, int64_t now_ms)

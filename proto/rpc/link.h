@@ -51,6 +51,7 @@ struct rpc_link {
     int64_t credit;  /* we may send so much */
     int64_t allowed; /* the peer may */
     uint32_t repaid; /* of the peer's, not granted again yet */
+    uint32_t owed;   /* of what the peer will be repaid, so much is not granted again */
 };
 
 enum rpc_put {
@@ -95,6 +96,8 @@ bool rpc_link_charge(struct rpc_link *link, uint32_t bytes);
 /* They were taken by the application, or thrown away: grants as much again, in steps of a sixteenth
  * of the window, or at once when the peer has none left. True: such a step, flush afterwards. */
 bool rpc_link_repay(struct rpc_link *link, uint32_t bytes);
+/* Takes back credit that was granted beyond the window, out of the next repayments. */
+void rpc_link_reclaim(struct rpc_link *link, uint32_t bytes);
 
 /* Bytes of the peer, from its preface on, up to the end of the frame that is being handled. On the
  * thread that handles it. */

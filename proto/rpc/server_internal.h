@@ -30,6 +30,7 @@
 #include "proto/rpc/pool.h"
 #include "proto/rpc/server.h"
 #include "proto/rpc/timer.h"
+#include "proto/rpc/widening.h"
 
 enum {
     CALL_ARENA = 512,  /* most requests fit; the others have memory of their own */
@@ -203,6 +204,7 @@ struct call_stream {
     struct call_ending *end; /* follows what is kept; its text and detail in the same memory */
 
     struct rpc_inbox inbox;
+    struct widening widening;
     bool closed;            /* the inbox is: what comes is thrown away */
     bool done;              /* the client has sent all */
     bool starved;           /* on_readable is owed */

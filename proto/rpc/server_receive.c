@@ -38,6 +38,7 @@ void server_receive_close(struct call_stream *stream)
 {
     if (!stream->closed) {
         stream->closed = true;
+        widening_end(&stream->widening, &stream->call->conn->link);
         /* the bytes stay: a reader may have borrowed one of the messages */
         (void)rpc_link_repay(&stream->call->conn->link, stream->inbox.waiting);
     }
@@ -116,6 +117,17 @@ bool server_receive_done(struct server_conn *conn, const struct frame *frame)
 
 /* ---- rpc_call_next ---- */
 
+void rpc_call_widen(struct rpc_call *call)
+{
+    struct call_stream *stream = call->stream;
+
+    rpc_link_lock(&call->conn->link);
+    if (!stream->closed) {
+        widening_begin(&stream->widening, &stream->inbox);
+    }
+    rpc_link_unlock(&call->conn->link);
+}
+
 /* What rpc_call_next found under the lock. */
 struct found {
     enum rpc_next next;
@@ -140,7 +152,9 @@ static struct found find_next(struct call_stream *stream, bool wait)
         found.status = FLY_CANCELLED;
     } else if (rpc_inbox_take(&stream->inbox, &found.body, &found.gap, &window.arg)) {
         found.next = RPC_NEXT_MESSAGE;
-        found.flush = rpc_link_repay(link, frame_credit(found.body.size));
+        const uint32_t credit = frame_credit(found.body.size);
+        window.arg = widening_grant(&stream->widening, &stream->inbox, link, credit, window.arg);
+        found.flush = rpc_link_repay(link, credit);
         if (window.arg > 0 && !stream->done) {
             (void)rpc_link_put(link, window, (struct fly_bytes){0}, (struct fly_bytes){0}, true);
             found.flush = true;

@@ -209,7 +209,8 @@ static enum fly_status put_now(struct call_stream *stream, const struct outgoing
     if (rpc_link_large(&conn->link, out->size, false)) {
         return FLY_INVALID_ARGUMENT;
     }
-    if (stream->kept != NULL || !may_send(stream)) {
+    if (stream->kept != NULL || !may_send(stream) ||
+        (stream->widening.on && transport_crowded(conn->link.transport))) {
         return FLY_RESOURCE_EXHAUSTED;
     }
     if (out->message != NULL) {
@@ -333,6 +334,14 @@ enum fly_status rpc_call_send_wait(struct rpc_call *call, const ProtobufCMessage
         server_stream_wait(call->stream, turn, until_ms);
     }
     return send_once(call, &out, NULL);
+}
+
+bool rpc_call_is_crowded(const struct rpc_call *call)
+{
+    rpc_link_lock(&call->conn->link);
+    const bool crowded = transport_crowded(call->conn->link.transport);
+    rpc_link_unlock(&call->conn->link);
+    return crowded;
 }
 
 bool server_stream_owe_end(struct call_stream *stream, const struct call_ending *end)

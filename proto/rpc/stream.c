@@ -84,7 +84,15 @@ static void discard(struct rpc_stream *stream)
 
     (void)rpc_inbox_refill(&stream->inbox, &stream->own, &settled);
     (void)rpc_inbox_fini(&stream->own);
+    widening_end(&stream->widening, &stream->channel->link);
     rpc_link_repay(&stream->channel->link, settled + rpc_inbox_fini(&stream->inbox));
+}
+
+void rpc_stream_widen(struct rpc_stream *stream)
+{
+    rpc_link_lock(&stream->channel->link);
+    widening_begin(&stream->widening, &stream->inbox);
+    rpc_link_unlock(&stream->channel->link);
 }
 
 void rpc_stream_cancel(struct rpc_stream *stream)
@@ -302,6 +310,7 @@ static bool refill(struct rpc_stream *stream)
     uint32_t settled = 0;
 
     window.arg = rpc_inbox_refill(&stream->inbox, &stream->own, &settled);
+    window.arg = widening_grant(&stream->widening, &stream->inbox, link, settled, window.arg);
     stream->head_due = stream->head_due || (stream->head_came && stream->head.data != NULL);
     stream->head_came = false;
     if (window.arg > 0 && !stream->detached) {
@@ -352,7 +361,7 @@ static enum rpc_next take_message(struct rpc_stream *stream, struct fly_bytes bo
     if (stream->head_due) {
         give_head(stream, reply);
     }
-    if (stream->own.taken >= stream->inbox.window / 2) {
+    if (stream->own.taken >= link->ours.window / 2) {
         rpc_link_lock(link);
         bool granted = refill(stream);
         rpc_link_unlock(link);

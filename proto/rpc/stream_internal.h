@@ -15,6 +15,7 @@
 #include <time.h>
 
 #include "proto/rpc/channel_internal.h"
+#include "proto/rpc/widening.h"
 
 struct rpc_stream {
     struct rpc_channel *channel;
@@ -29,6 +30,7 @@ struct rpc_stream {
 
     /* under the connection's lock: */
     struct rpc_inbox inbox;
+    struct widening widening;
     int64_t credit; /* we may send so much */
     bool finished;  /* DONE was put, or is not this side's to say */
     bool detached;  /* no longer in the call table */

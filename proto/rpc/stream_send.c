@@ -19,7 +19,8 @@ static enum fly_status try_send(struct rpc_stream *stream, const ProtobufCMessag
     if (stream->detached) {
         return FLY_UNAVAILABLE;
     }
-    if (stream->credit <= 0 || rpc_link_credit(link) <= 0) {
+    if (stream->credit <= 0 || rpc_link_credit(link) <= 0 ||
+        (stream->widening.on && transport_crowded(link->transport))) {
         return FLY_RESOURCE_EXHAUSTED;
     }
     switch (rpc_link_put_message(link, header, nothing, message, size, false)) {

@@ -40,6 +40,16 @@ uint8_t *transport_reserve(struct transport *t, size_t size, bool urgent)
     return room;
 }
 
+bool transport_crowded(struct transport *t)
+{
+    const bool crowded = transport_waiting(t) > t->config.out_max / 2;
+
+    if (crowded && t->room_wanted == 0) {
+        t->room_wanted = 1;
+    }
+    return crowded;
+}
+
 size_t transport_out_max(const struct transport *t)
 {
     return t->config.out_max;

@@ -10,6 +10,7 @@
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/clock.h"
 #include "proto/model/compat/sentences.h"
+#include "proto/rpc/widening.h"
 
 enum { PAUSE_MS = 200 };
 
@@ -122,6 +123,7 @@ static bool try_once(const struct exec_call *call, struct failure *failure)
         (void)failure_set(failure, status, error.text);
         return false;
     }
+    rpc_stream_widen(stream);
     (void)rpc_stream_send(stream, &call->first->base, command->timeout_ms);
     failure->connected = true;
     return call->attempt(call->user, stream, failure);

@@ -8,6 +8,7 @@
 #include "fly/v1/slice.pb-c.h"
 #include "node/platform/programs/exec/exec_parts.h"
 #include "proto/base/check.h"
+#include "proto/rpc/widening.h"
 
 enum { PUMP_MAX = 16 }; /* messages of one caller in one turn */
 
@@ -220,6 +221,10 @@ bool exec_begin(struct execs *e, struct exec *x, struct rpc_call *call, struct r
     x->forwards = first != NULL && exec_wants_port(first);
     if (!take_in(e, x, call)) {
         return false;
+    }
+    /* A connection to a port may idle for days, and would keep its credit all that time. */
+    if (first != NULL && !x->forwards) {
+        rpc_call_widen(call);
     }
     if (first != NULL) {
         rpc_reply_move(&x->held, first);

@@ -10,6 +10,7 @@
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/model/vmid.h"
+#include "proto/rpc/widening.h"
 
 enum { GIVE_MAX = 16 };
 
@@ -135,5 +136,7 @@ void execs_begin_away(struct execs *e, struct rpc_call *call, uint64_t vm, struc
                            &a->there)) {
         exec_fail(&a->x, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE,
                   "node %s, which runs this VM, is unreachable", a->node);
+    } else if (!a->x.forwards) {
+        rpc_stream_widen(a->there.stream);
     }
 }
