@@ -6,11 +6,10 @@
 #include "client/backup/restore.h"
 #include "client/lib/output/progress.h"
 #include "client/lib/scratch.h"
+#include "client/lib/upload.h"
 #include "fly/v1/apps.rpc.h"
-#include "fly/v1/edge.rpc.h"
-#include "proto/model/archive.h"
 
-enum { PAUSE_MS = 200, PART_MS = 60000, STANDSTILLS_MAX = 20, WAITS_MAX = 18000 };
+enum { PAUSE_MS = 200, PART_MS = 60000 };
 
 struct staging {
     struct backup_job *job;
@@ -35,46 +34,51 @@ static bool fetch_contents(struct staging *s)
                                 backup_text(job, "files of %s", s->saved->record->name));
 }
 
-/* Continues from wherever the host says that it is. The first request only asks. */
+/* One file in the copy of the app's files. */
+struct saved_range {
+    int fd;
+    uint64_t start;
+    uint64_t size;
+    const char *activity;
+};
+
+static enum fly_status read_part(void *user, uint64_t offset, ProtobufCBinaryData out,
+                                 struct failure *failure)
+{
+    const struct saved_range *range = user;
+
+    return pread(range->fd, out.data, out.len, (off_t)(range->start + offset)) == (ssize_t)out.len
+               ? FLY_OK
+               : failure_set(failure, FLY_DATA_LOSS, "the backup has only part of the app's files");
+}
+
+static void show_progress(void *user, uint64_t have)
+{
+    const struct saved_range *range = user;
+
+    progress_transfer(range->activity, have, range->size);
+}
+
 static bool upload(struct staging *s, const Fly__V1__SavedFile *file, uint64_t start)
 {
-    static uint8_t bytes[ARCHIVE_PIECE_MAX];
-    const char *what = backup_text(s->job, "uploading the files of %s", s->saved->record->name);
-    Fly__V1__UploadRequest q = FLY__V1__UPLOAD_REQUEST__INIT;
-    unsigned standstills = 0;
+    struct saved_range range = {
+        .fd = s->contents,
+        .start = start,
+        .size = file->size,
+        .activity = backup_text(s->job, "uploading the files of %s", s->saved->record->name)};
+    struct upload_source source = {.about = FLY__V1__UPLOAD_REQUEST__INIT,
+                                   .timeout_ms = PART_MS,
+                                   .read = read_part,
+                                   .progress = show_progress,
+                                   .user = &range};
+    struct failure failure = {0};
 
-    q.slice = s->slice;
-    q.digest = file->digest;
-    q.size = file->size;
-    q.layer = file->layer;
-    q.bytes.data = bytes;
-    for (unsigned waits = 0; standstills <= STANDSTILLS_MAX && waits <= WAITS_MAX;) {
-        struct rpc_reply reply = {0};
-        struct failure failure = {0};
-        if (session_call_again(&s->job->command->session, &rpc_edge_upload, &q.base, PART_MS,
-                               &reply, &failure) != FLY_OK) {
-            rpc_reply_fini(&reply);
-            return backup_fail_call(s->job, &failure);
-        }
-        const Fly__V1__UploadReply told = *(const Fly__V1__UploadReply *)reply.message;
-        rpc_reply_fini(&reply);
-        if (!told.comes && told.have >= q.size) {
-            return true;
-        }
-        progress_transfer(what, told.have, q.size);
-        standstills += !told.comes && told.have <= q.offset;
-        waits += told.comes && session_pause(PAUSE_MS);
-        q.offset = told.have;
-        q.bytes.len = told.comes                         ? 0
-                      : q.size - q.offset < sizeof bytes ? (size_t)(q.size - q.offset)
-                                                         : sizeof bytes;
-        if (pread(s->contents, bytes, q.bytes.len, (off_t)(start + q.offset)) !=
-            (ssize_t)q.bytes.len) {
-            return backup_fail(s->job, FLY_DATA_LOSS,
-                               "the backup has only part of the app's files");
-        }
-    }
-    return backup_fail(s->job, FLY_UNAVAILABLE, "the host did not accept the app's files");
+    source.about.slice = s->slice;
+    source.about.digest = file->digest;
+    source.about.size = file->size;
+    source.about.layer = file->layer;
+    return upload_send(&s->job->command->session, &source, &failure) == FLY_OK ||
+           backup_fail_call(s->job, &failure);
 }
 
 static bool is_digest(ProtobufCBinaryData a, ProtobufCBinaryData b)

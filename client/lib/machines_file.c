@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "client/lib/session/attempts.h"
+#include "client/lib/session/pipeline.h"
 #include "fly/v1/machines_file.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -21,23 +22,64 @@ int64_t machines_file_extra_ms(uint64_t size)
     return (int64_t)(size / BYTES_PER_MS);
 }
 
+struct sending {
+    ProtobufCBinaryData text;
+    Fly__V1__ApplyMachinesRequest part;
+    uint64_t confirmed;
+};
+
+/* Every part but the last, which changes the file. */
+static bool make_part(void *user, bool ahead, struct pipeline_part *part, struct failure *failure)
+{
+    struct sending *s = user;
+    const uint64_t offset = ahead ? s->part.offset + PART_BYTES : s->confirmed;
+
+    (void)failure;
+    if (s->text.len - offset <= PART_BYTES) {
+        return false;
+    }
+    s->part.ahead = ahead;
+    s->part.offset = offset;
+    s->part.text = (ProtobufCBinaryData){PART_BYTES, s->text.data + offset};
+    *part = (struct pipeline_part){
+        .request = &s->part.base, .bytes = PART_BYTES, .tag = offset + PART_BYTES};
+    return true;
+}
+
 static enum fly_status send_parts(struct session *session,
                                   const Fly__V1__ApplyMachinesRequest *request, int64_t timeout_ms,
                                   struct rpc_reply *reply, struct failure *failure)
 {
-    Fly__V1__ApplyMachinesRequest part = *request;
+    struct sending s = {.text = request->text, .part = *request};
+    const struct pipeline_config config = {.session = session,
+                                           .method = &rpc_machines_file_apply,
+                                           .timeout_ms = timeout_ms,
+                                           .part_bytes = PART_BYTES,
+                                           .make = make_part,
+                                           .user = &s};
+    struct pipeline *pipeline = pipeline_create(&config);
     enum fly_status status = FLY_OK;
 
-    part.upload = fly_rng_next(&session->rng) | 1;
-    for (part.more = true; status == FLY_OK && part.more; part.offset += PART_BYTES) {
-        const size_t left = request->text.len - part.offset;
-        part.more = left > PART_BYTES;
-        part.text =
-            (ProtobufCBinaryData){part.more ? PART_BYTES : left, request->text.data + part.offset};
-        rpc_reply_fini(reply);
-        failure_fini(failure);
-        status = (part.more ? session_call_again : session_call)(
-            session, &rpc_machines_file_apply, &part.base, timeout_ms, reply, failure);
+    s.part.upload = fly_rng_next(&session->rng) | 1;
+    s.part.more = true;
+    rpc_reply_fini(reply);
+    failure_fini(failure);
+    while (status == FLY_OK && s.text.len - s.confirmed > PART_BYTES) {
+        uint64_t end = 0;
+        status = pipeline_next(pipeline, reply, &end, failure);
+        if (status == FLY_OK) {
+            pipeline_allow(pipeline, ((const Fly__V1__ApplyMachinesReply *)reply->message)->window);
+            s.confirmed = end;
+            rpc_reply_fini(reply);
+        }
+    }
+    pipeline_destroy(pipeline);
+    if (status == FLY_OK) {
+        s.part.more = s.part.ahead = false;
+        s.part.offset = s.confirmed;
+        s.part.text = (ProtobufCBinaryData){s.text.len - s.confirmed, s.text.data + s.confirmed};
+        status = session_call(session, &rpc_machines_file_apply, &s.part.base, timeout_ms, reply,
+                              failure);
     }
     if (status == FLY_ABORTED) { /* the peer has restarted, or the session has left it */
         status = failure->status = FLY_UNAVAILABLE;

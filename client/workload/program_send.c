@@ -8,20 +8,16 @@
 #include <unistd.h>
 
 #include "client/lib/output/progress.h"
+#include "client/lib/upload.h"
 #include "client/workload/program.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/clock.h"
-#include "proto/model/archive.h"
 
 enum {
     ROUNDS_MAX = 8,       /* hosts that may turn out to be full meanwhile */
-    STANDSTILLS_MAX = 20, /* answers that brought nothing forward: the host began anew, or
-                             another sends the same */
     PART_MS = 60000,      /* the host may begin anew meanwhile, and the last part waits for its
                              disk */
     KEY_KEPT_MS = 600000, /* slices forget a minted key after a quarter of an hour */
-    COMES_PAUSE_MS = 200,
-    COMES_WAITS_MAX = 18000, /* an hour without a byte more: a large layer is long unpacked */
 };
 
 /* One archive that the host may lack. */
@@ -35,8 +31,9 @@ struct sending {
     struct command *command;
     struct program *program;
     uint32_t slice;
-    uint64_t total; /* bytes of all parcels */
-    uint64_t done;  /* of those before this one */
+    const struct parcel *parcel; /* that is being sent */
+    uint64_t total;              /* bytes of all parcels */
+    uint64_t done;               /* of those before this one */
     struct failure *failure;
 };
 
@@ -72,101 +69,53 @@ static void find_layers_on_host(const struct sending *s, size_t missing)
     }
 }
 
-static enum fly_status read_part(const struct sending *s, const struct parcel *parcel,
-                                 uint64_t offset, Fly__V1__UploadRequest *request)
+static enum fly_status read_part(void *user, uint64_t offset, ProtobufCBinaryData out,
+                                 struct failure *failure)
 {
-    const uint64_t left = parcel->size - offset;
-    const size_t size = left < ARCHIVE_PIECE_MAX ? (size_t)left : ARCHIVE_PIECE_MAX;
+    const struct sending *s = user;
+    const size_t layer = s->parcel->layer;
     struct fly_error error = {0};
 
-    request->offset = offset;
-    request->bytes.len = size;
-    if (parcel->layer == 0) {
-        return pread(fileno(s->program->dir.archive), request->bytes.data, size, (off_t)offset) ==
-                       (ssize_t)size
+    if (layer == 0) {
+        return pread(fileno(s->program->dir.archive), out.data, out.len, (off_t)offset) ==
+                       (ssize_t)out.len
                    ? FLY_OK
-                   : failure_set(s->failure, FLY_UNAVAILABLE,
+                   : failure_set(failure, FLY_UNAVAILABLE,
                                  "cannot read the temporary archive of the directory");
     }
-    if (s->program->image.layers[parcel->layer - 1].fd < 0) {
-        find_layers_on_host(s, parcel->layer - 1);
+    if (s->program->image.layers[layer - 1].fd < 0) {
+        find_layers_on_host(s, layer - 1);
     }
-    enum fly_status status = image_read_layer(&s->program->image, parcel->layer - 1, offset,
-                                              request->bytes.data, size, &error);
+    enum fly_status status =
+        image_read_layer(&s->program->image, layer - 1, offset, out.data, out.len, &error);
     if (status != FLY_OK) {
-        (void)failure_set(s->failure, status, "");
-        (void)snprintf(s->failure->message, sizeof s->failure->message, "%.200s %s",
+        (void)failure_set(failure, status, "");
+        (void)snprintf(failure->message, sizeof failure->message, "%.200s %s",
                        s->program->image_from, error.text);
     }
     return status;
 }
 
-/* The host fetches it from another one, or unpacks it. */
-static enum fly_status wait_for_host(const struct sending *s, unsigned waits)
+static void show_progress(void *user, uint64_t have)
 {
-    if (waits > COMES_WAITS_MAX) {
-        return failure_set(s->failure, FLY_UNAVAILABLE,
-                           "the host did not finish preparing the image: try again");
-    }
-    return session_pause(COMES_PAUSE_MS) ? FLY_OK
-                                         : failure_set(s->failure, FLY_CANCELLED, "interrupted");
+    const struct sending *s = user;
+
+    progress_transfer("uploading the program", s->done + have, s->total);
 }
 
-/* Part after part, from where the host says that it is. Begins without bytes, which asks. */
-static enum fly_status send_parcel(const struct sending *s, const struct parcel *parcel)
+static enum fly_status send_parcel(struct sending *s, const struct parcel *parcel)
 {
-    static uint8_t bytes[ARCHIVE_PIECE_MAX];
-    Fly__V1__UploadRequest request = new_request(s, parcel);
-    const int64_t timeout_ms = s->command->timeout_given_ms != 0 ? s->command->timeout_ms : PART_MS;
-    unsigned standstills = 0;
-    unsigned waits = 0;
-    uint64_t have = 0;
-    bool first = true;
-    bool others = false; /* the host had a part of it before */
+    const struct upload_source source = {
+        .about = new_request(s, parcel),
+        .timeout_ms = s->command->timeout_given_ms != 0 ? s->command->timeout_ms : PART_MS,
+        .read = read_part,
+        .progress = show_progress,
+        .user = s};
 
-    request.bytes.data = bytes;
-    for (;;) {
-        struct rpc_reply reply = {0};
-        enum fly_status status = session_call_again(&s->command->session, &rpc_edge_upload,
-                                                    &request.base, timeout_ms, &reply, s->failure);
-        if (status == FLY_INVALID_ARGUMENT && others) { /* that was no good, and is gone */
-            rpc_reply_fini(&reply);
-            failure_fini(s->failure);
-            others = false;
-            have = request.bytes.len = 0;
-            continue;
-        }
-        if (status != FLY_OK) {
-            rpc_reply_fini(&reply);
-            return status;
-        }
-        const Fly__V1__UploadReply *told = (const Fly__V1__UploadReply *)reply.message;
-        const bool moves = told->have > have;
-        const bool comes = told->comes;
-        others = first ? told->have > 0 : others;
-        first = false;
-        have = told->have;
-        rpc_reply_fini(&reply);
-        /* the host's answer to the first, empty request moves no bytes */
-        if (have < parcel->size || request.bytes.len > 0) {
-            progress_transfer("uploading the program", s->done + have, s->total);
-        }
-        if (comes) {
-            request.bytes.len = 0;
-            waits = moves ? 0 : waits + 1;
-            status = wait_for_host(s, waits);
-        } else if (have >= parcel->size) {
-            return FLY_OK;
-        } else if (!moves && ++standstills > STANDSTILLS_MAX) {
-            status = failure_set(s->failure, FLY_UNAVAILABLE,
-                                 "the host did not accept the upload: try again");
-        } else {
-            status = read_part(s, parcel, have, &request);
-        }
-        if (status != FLY_OK) {
-            return status;
-        }
-    }
+    s->parcel = parcel;
+    const enum fly_status status = upload_send(&s->command->session, &source, s->failure);
+    s->parcel = NULL;
+    return status;
 }
 
 static enum fly_status send_all(struct sending *s)

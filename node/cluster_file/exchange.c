@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "fly/v1/machines_file_nodes.rpc.h"
+#include "node/cluster_file/fetch.h"
 #include "node/cluster_file/votes.h"
 #include "node/server/forward.h"
 #include "proto/base/check.h"
@@ -15,8 +16,6 @@ enum {
     POLL_MS_PER_PEER = 1000, /* so a peer makes about one regular poll per second */
     RETRY_MS = 25,
     RETRY_MAX_MS = 1000,
-    FETCH_RETRY_MS = 200,
-    PAGE_BYTES = 256 << 10,
 };
 
 bool file_voter_is_removed(const struct front *f, const struct file_voter *voter)
@@ -208,107 +207,14 @@ void file_exchange_serve_poll(struct file_replica *r, const struct front_request
     pool_free(&pool);
 }
 
-/* --- rows --- */
-
-static void drop_pages(struct file_fetch *fetch)
-{
-    free(fetch->received.data);
-    fetch->received = (ProtobufCBinaryData){0, NULL};
-}
-
-static bool take_page(struct file_replica *r, const Fly__V1__FetchFileReply *m)
-{
-    ProtobufCBinaryData *all = &r->fetch.received;
-
-    if (m->page.len == 0 || all->len + m->page.len > INVENTORY_FILE_SIZE_MAX) {
-        return false;
-    }
-    uint8_t *grown = realloc(all->data, all->len + m->page.len);
-    FLY_CHECK(grown != NULL);
-    memcpy(grown + all->len, m->page.data, m->page.len);
-    *all = (ProtobufCBinaryData){all->len + m->page.len, grown};
-    if (m->more) {
-        return true;
-    }
-    struct file_content *content = file_content_unpack(*all);
-    drop_pages(&r->fetch);
-    if (content != NULL) {
-        file_copy_add(&r->copy, content);
-    }
-    return file_content_find(r->copy.contents, &r->fetch.digest) != NULL;
-}
-
-static void retry_fetch(struct file_replica *r)
-{
-    drop_pages(&r->fetch);
-    r->fetch.due_ms = fly_clock_boot_ms() + FETCH_RETRY_MS;
-    file_exchange_hurry(r, false); /* the source may have died, or have other rows by now */
-}
-
-static void on_fetched(void *user, uint64_t unused, struct rpc_reply *reply)
-{
-    struct file_replica *r = user;
-
-    (void)unused;
-    r->fetch.calling = false;
-    if (reply->status != FLY_OK || !take_page(r, (const Fly__V1__FetchFileReply *)reply->message)) {
-        retry_fetch(r);
-    }
-    file_replica_wake(r);
-    rpc_reply_fini(reply);
-}
-
-static int64_t fetch_rows(struct file_replica *r, int64_t now_ms)
-{
-    const struct agreement *a = &r->agreement;
-    struct file_fetch *fetch = &r->fetch;
-    Fly__V1__FetchFileRequest q = FLY__V1__FETCH_FILE_REQUEST__INIT;
-
-    if (fetch->calling || a->source == 0 ||
-        file_content_find(r->copy.contents, &a->wanted) != NULL) {
-        return INT64_MAX;
-    }
-    if (now_ms < fetch->due_ms) {
-        return fetch->due_ms;
-    }
-    if (!file_digest_equal(&fetch->digest, &a->wanted)) {
-        drop_pages(fetch);
-        fetch->digest = a->wanted;
-    }
-    q.digest = (ProtobufCBinaryData){FILE_DIGEST_SIZE, fetch->digest.bytes};
-    q.offset = fetch->received.len;
-    fetch->calling =
-        call_peer(r, a->peers[a->source], &rpc_machines_file_nodes_fetch, &q.base, on_fetched, 0);
-    if (!fetch->calling) {
-        retry_fetch(r);
-    }
-    return fetch->calling ? INT64_MAX : fetch->due_ms;
-}
-
-void file_exchange_serve_fetch(const struct file_replica *r, const struct front_request *in)
-{
-    const Fly__V1__FetchFileRequest *q = in->message;
-    Fly__V1__FetchFileReply reply = FLY__V1__FETCH_FILE_REPLY__INIT;
-    struct file_digest digest;
-    const struct file_content *content =
-        file_digest_read(q->digest, &digest) ? file_content_find(r->copy.contents, &digest) : NULL;
-
-    if (content == NULL || q->offset >= content->packed.len) {
-        front_turn_away(in->call, FLY_NOT_FOUND, FLY__V1__REASON__REASON_NOT_FOUND, false, NULL,
-                        "this peer does not have these rows");
-        return;
-    }
-    const size_t left = content->packed.len - q->offset;
-    reply.more = left > PAGE_BYTES;
-    reply.page =
-        (ProtobufCBinaryData){reply.more ? PAGE_BYTES : left, content->packed.data + q->offset};
-    rpc_call_reply(in->call, &reply.base);
-}
-
 int64_t file_exchange_turn(struct file_replica *r, int64_t now_ms)
 {
-    int64_t due_ms = fetch_rows(r, now_ms);
+    int64_t due_ms = file_fetch_turn(r, now_ms);
 
+    if (r->fetch.failed) { /* the source may have died, or have other rows by now */
+        r->fetch.failed = false;
+        file_exchange_hurry(r, false);
+    }
     for (uint32_t i = 1; i < r->agreement.peer_count; i++) {
         struct file_contact *c = file_contact_at(r, i);
         if (c->alive && c->poll == 0 && c->due_ms <= now_ms) {

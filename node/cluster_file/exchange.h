@@ -22,6 +22,5 @@ bool file_voter_is_removed(const struct front *f, const struct file_voter *voter
 bool file_is_kept_by(const struct front *f, const struct gossip_member *m);
 
 void file_exchange_serve_poll(struct file_replica *r, const struct front_request *in);
-void file_exchange_serve_fetch(const struct file_replica *r, const struct front_request *in);
 
 #endif

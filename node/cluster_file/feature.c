@@ -4,8 +4,10 @@
 #include "node/cluster_file/calls.h"
 #include "node/cluster_file/exchange.h"
 #include "node/cluster_file/feature_state.h"
-#include "node/server/forward.h"
+#include "node/cluster_file/fetch.h"
+#include "node/server/part_calls.h"
 #include "proto/model/software.h"
+#include "proto/wire/window.h"
 
 enum { FORWARD_MS = 60000 };
 
@@ -31,7 +33,7 @@ static void apply_here(struct front *f, const struct front_request *in)
 {
     struct cluster_file_state *s = cluster_file_state(f);
     const Fly__V1__ApplyMachinesRequest *q = in->message;
-    const Fly__V1__ApplyMachinesReply empty = FLY__V1__APPLY_MACHINES_REPLY__INIT;
+    Fly__V1__ApplyMachinesReply taken = FLY__V1__APPLY_MACHINES_REPLY__INIT;
     ProtobufCBinaryData text = {0, NULL};
     struct fly_error error;
 
@@ -39,7 +41,8 @@ static void apply_here(struct front *f, const struct front_request *in)
         front_turn_away(in->call, error.status, FLY__V1__REASON__REASON_NONE, false, NULL, "%s",
                         error.text);
     } else if (q->more) {
-        rpc_call_reply(in->call, &empty.base);
+        taken.window = parts_window(f, WINDOW_MAX);
+        rpc_call_reply(in->call, &taken.base);
     } else {
         file_serve_apply(s->replica, in, text, &s->applies);
     }
@@ -62,6 +65,17 @@ static bool can_store(const struct gossip_member *m, const void *front)
            file_is_kept_by(front, m);
 }
 
+static bool forward(struct front *f, const struct front_request *in, struct remote_call remote)
+{
+    const Fly__V1__ApplyMachinesRequest *q = in->message;
+
+    if (remote.method != &rpc_machines_file_nodes_apply || !q->more) {
+        return front_forward(f, in->call, remote, front_relay);
+    }
+    const struct part part = {.pipeline = q->upload, .ahead = q->ahead != 0, .bytes = q->text.len};
+    return parts_forward(f, in->call, remote, part, front_relay);
+}
+
 static void serve_user(struct front *f, const struct front_request *in,
                        const struct rpc_method *method, front_handler *here)
 {
@@ -78,8 +92,7 @@ static void serve_user(struct front *f, const struct front_request *in,
     if (cluster_file_state(f)->replica != NULL &&
         (remote.to == NULL || self == NULL || can_store(self, f))) {
         here(f, in);
-    } else if (!front_forward(f, in->call, remote, front_relay) &&
-               front_hosts_agree(f, in->call, SOFTWARE_CLUSTER_FILE)) {
+    } else if (!forward(f, in, remote) && front_hosts_agree(f, in->call, SOFTWARE_CLUSTER_FILE)) {
         front_turn_away(in->call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
                         "`flyrpc members` shows which peers are down",
                         "this edge reaches no peer that stores the machines file");
@@ -146,7 +159,7 @@ static void serve_poll(struct front *f, const struct front_request *in)
 static void serve_fetch(struct front *f, const struct front_request *in)
 {
     if (is_peer(f, in->call)) {
-        file_exchange_serve_fetch(cluster_file_state(f)->replica, in);
+        file_fetch_serve(cluster_file_state(f)->replica, in);
     }
 }
 

@@ -10,6 +10,7 @@
 #include "node/cluster_file/cluster_file.h"
 #include "node/cluster_file/copy.h"
 #include "node/server/handler.h"
+#include "proto/wire/window.h"
 
 /* Each of the agreement's peers is the first member of one of these. */
 struct file_contact {
@@ -26,7 +27,11 @@ struct file_contact {
 struct file_fetch {
     struct file_digest digest;
     ProtobufCBinaryData received;
-    bool calling;
+    struct node_id source; /* of the calls in flight */
+    struct window window;
+    uint32_t calls;   /* in flight, for the pages that follow `received` */
+    uint64_t attempt; /* replies to earlier ones are ignored */
+    bool failed;      /* until the exchange has noticed */
     int64_t due_ms;
 };
 

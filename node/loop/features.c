@@ -7,6 +7,7 @@
 /* A feature's `create` may use the features above it. */
 #define FEATURES(ROW)                                                                              \
     ROW(node_feature)                                                                              \
+    ROW(parts_feature)                                                                             \
     ROW(fallback_feature)                                                                          \
     ROW(successor_feature)                                                                         \
     ROW(auth_feature)                                                                              \

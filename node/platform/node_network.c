@@ -2,6 +2,7 @@
 #include <unistd.h>
 
 #include "fly/v1/slice.rpc.h"
+#include "fly/v1/volume_transfers.rpc.h"
 #include "node/platform/apps/host/host.h"
 #include "node/platform/apps/records/apps.h"
 #include "node/platform/net/private/control.h"
@@ -89,7 +90,9 @@ static void on_divert(void *user, int fd)
 
 static bool is_bulk(const void *peer, const struct rpc_method *method)
 {
-    return method == &rpc_slice_dial && ((const struct peer *)peer)->kind == PEER_NODE;
+    return (method == &rpc_slice_dial || method == &rpc_slice_upload ||
+            method == &rpc_volume_transfers_export || method == &rpc_volume_transfers_import) &&
+           ((const struct peer *)peer)->kind == PEER_NODE;
 }
 
 void node_network_configure_server(struct rpc_server_config *config)

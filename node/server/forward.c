@@ -55,8 +55,10 @@ static void fill_envelope(union envelope *e, const struct remote_call *remote)
 bool front_send(struct front *f, const struct remote_call *remote, links_done *done, void *user,
                 uint64_t context)
 {
-    const struct rpc_call_options options = {
-        .timeout_ms = remote->timeout_ms, .parent = remote->parent, .metadata = remote->metadata};
+    const struct rpc_call_options options = {.timeout_ms = remote->timeout_ms,
+                                             .parent = remote->parent,
+                                             .metadata = remote->metadata,
+                                             .bulk = remote->bulk};
     uint8_t hash[TOKEN_HASH_SIZE];
     union envelope e;
 

@@ -21,6 +21,7 @@ struct remote_call {
     uint64_t vm;  /* not 0: fills in the fields `vm` and `slice` */
     bool as_user; /* presents the parent's token and fills in the field `token_hash` */
     struct fly_bytes metadata;
+    bool bulk; /* as in rpc_call_options */
 };
 
 /* The address of a field's value; NULL if the message has no field of this name and type. */

@@ -10,6 +10,7 @@
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/nng/transport_nng.h"
+#include "proto/wire/window.h"
 
 enum {
     HELLO_SIZE_MAX = 8192,
@@ -94,6 +95,7 @@ static void open_channel(struct dial *d)
         .tls = address_url_tls(channel_url(d)) ? &tls : NULL,
         .hello = {packed, fly__v1__hello__pack(&hello, packed)},
         .connect_timeout_ms = left_ms > 0 ? left_ms : 1,
+        .out_max = 2 * WINDOW_MAX, /* a transfer leaves room for other calls */
         .keepalive_ms = KEEPALIVE_MS,
         .dialer = d->transport == SESSION_NNG_STREAM ? &transport_nng_dialer : NULL,
     };

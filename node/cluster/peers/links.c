@@ -158,6 +158,7 @@ static void link_open(struct links *l, struct link *k, int64_t now_ms)
         .closed = closed,
         .calls_max = LINK_CALLS_MAX,
         .bulk_calls_max = LINK_BULK_CALLS_MAX,
+        .out_max = LINK_OUT_MAX,
         .stream_window = LINK_STREAM_WINDOW,
         .conn_window = 16 * LINK_STREAM_WINDOW,
         .connect_timeout_ms = LINK_CONNECT_MS + k->allowance_ms,

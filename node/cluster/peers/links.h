@@ -22,10 +22,11 @@ struct links;
 enum {
     LINKS_MAX = DIRECTORY_MEMBERS_MAX,
     LINK_CALLS_MAX = 16384,
-    LINK_BULK_CALLS_MAX = 16000, /* Slice.Dial streams, besides those */
+    LINK_BULK_CALLS_MAX = 16000, /* Slice.Dial streams and parts of transfers, besides those */
     /* The other node keeps the 256 that were used last. Since the oldest of these was shown, fewer
      * than that can have been used: so it has them all. */
     LINK_PRESENTED_MAX = 128,
+    LINK_OUT_MAX = 40 << 20,     /* bytes that wait to be sent; nearly all is for bulk data */
     LINK_STREAM_WINDOW = 262144, /* bytes that the other node may send ahead */
     LINK_PAUSE_MS = 50,          /* before a link that failed is tried again; doubles */
     LINK_PAUSE_MAX_MS = 500,

@@ -8,9 +8,10 @@
 #include "fly/v1/volume_transfers.rpc.h"
 #include "node/platform/platform_base/handler.h"
 #include "node/platform/storage/storage.h"
-#include "node/server/forward.h"
+#include "node/server/part_calls.h"
 #include "proto/base/check.h"
 #include "proto/model/archive.h"
+#include "proto/wire/window.h"
 
 enum { CHUNK_BYTES = 512 << 10, CALL_MS = 3000, FORWARD_MS = 30000 };
 
@@ -22,8 +23,9 @@ struct exchange {
     char user[FLY_SUBJECT_SIZE];
     char owner[FLY_SUBJECT_SIZE];
     int64_t until_ms;
-    size_t moved;  /* bytes of the chunk */
-    uint8_t *data; /* export: the chunk */
+    uint64_t offset; /* of the chunk */
+    size_t moved;    /* bytes of the chunk */
+    uint8_t *data;   /* export: the chunk */
 };
 
 static void refuse(struct rpc_call *call, enum fly_status status, const char *text)
@@ -38,6 +40,16 @@ static struct rpc_call *take_call(const struct exchange *x)
     return front_slot_give(&x->front->served, x->ticket);
 }
 
+static void end(struct exchange *x, bool failed)
+{
+    struct front *f = x->front;
+    const uint64_t ticket = x->ticket;
+
+    free(x->data);
+    free(x);
+    parts_end(f, ticket, failed);
+}
+
 static void finish(struct exchange *x, enum fly_status status, const char *text)
 {
     struct rpc_call *call = take_call(x);
@@ -45,8 +57,7 @@ static void finish(struct exchange *x, enum fly_status status, const char *text)
     if (call != NULL) {
         refuse(call, status, text);
     }
-    free(x->data);
-    free(x);
+    end(x, true);
 }
 
 static void on_told(void *user, uint64_t ticket, const struct agent_told *told);
@@ -64,7 +75,8 @@ static void ask_agent(struct exchange *x, const Fly__V1__VolumeTransferRequest *
         piece.open = &open;
     }
     const size_t left = x->is_import ? asked->data.len - x->moved : 0;
-    piece.offset += x->moved;
+    piece.offset = x->offset + x->moved;
+    piece.ahead = asked->ahead && x->moved == 0;
     piece.data.len = left < ARCHIVE_PIECE_MAX ? left : ARCHIVE_PIECE_MAX;
     piece.data.data = left > 0 ? asked->data.data + x->moved : NULL;
     piece.end = asked->end && piece.data.len == left;
@@ -72,6 +84,7 @@ static void ask_agent(struct exchange *x, const Fly__V1__VolumeTransferRequest *
     q.request = &piece;
     q.is_import = x->is_import;
     q.user = x->user;
+    q.pipelines = asked->pipeline != 0;
     q.wait = x->is_import || x->moved == 0;
     if (fly__v1__agent_transfer_request__get_packed_size(&q) > sizeof packed) {
         finish(x, FLY_INVALID_ARGUMENT, "the request is too large");
@@ -92,6 +105,9 @@ static bool take_piece(struct exchange *x, const Fly__V1__VolumeTransferRequest 
         const uint64_t taken = piece->received - asked->offset;
         x->moved = taken < asked->data.len ? (size_t)taken : asked->data.len;
         return x->moved < asked->data.len;
+    }
+    if (asked->ahead && x->moved == 0 && piece->window != 0) {
+        x->offset = piece->offset;
     }
     if (piece->data.len == 0 || piece->data.len > CHUNK_BYTES - x->moved) {
         return false;
@@ -124,9 +140,11 @@ static void on_told(void *user, uint64_t ticket, const struct agent_told *told)
     } else {
         Fly__V1__VolumeTransferReply reply = *piece;
         reply.data = (ProtobufCBinaryData){x->is_import ? 0 : x->moved, x->data};
+        reply.offset = x->is_import ? 0 : x->offset;
+        /* The agent knows how much of an export it can send again. */
+        reply.window = parts_window(x->front, x->is_import ? WINDOW_MAX : piece->window);
         rpc_call_reply(take_call(x), &reply.base);
-        free(x->data);
-        free(x);
+        end(x, false);
     }
     fly__v1__volume_transfer_reply__free_unpacked(piece, NULL);
 }
@@ -141,6 +159,38 @@ static bool may_open(struct front *f, const struct front_request *in, const stru
 
     return front_may_be_in(in->call, user, "") &&
            (!(foreign || raw) || front_scope(f, in->call, user, TOKEN_SCOPE_ADMIN, in->now));
+}
+
+static struct part part_of(const struct front_request *in)
+{
+    const Fly__V1__VolumeTransferRequest *q = in->message;
+    const bool is_import = rpc_call_method(in->call) == &rpc_volume_transfers_import;
+
+    return (struct part){.pipeline = q->pipeline,
+                         .ahead = q->ahead != 0,
+                         .bytes = is_import ? q->data.len : CHUNK_BYTES};
+}
+
+static void begin(struct front *f, uint64_t ticket, const char *subject)
+{
+    const struct rpc_call *call = front_slot_peek(&f->served, ticket);
+    const Fly__V1__VolumeTransferRequest *q = (const void *)rpc_call_request(call);
+    const bool is_import = rpc_call_method(call) == &rpc_volume_transfers_import;
+    struct exchange *x = malloc(sizeof *x);
+
+    FLY_CHECK(x != NULL);
+    *x = (struct exchange){.front = f,
+                           .ticket = ticket,
+                           .is_import = is_import,
+                           .until_ms = host_now().boot_ms + CALL_MS,
+                           .offset = q->offset,
+                           .data = is_import ? NULL : malloc(CHUNK_BYTES)};
+    FLY_CHECK(is_import || x->data != NULL);
+    (void)fly_copy_string(x->user, sizeof x->user, subject);
+    (void)fly_copy_string(x->owner, sizeof x->owner,
+                          q->open != NULL && q->open->subject[0] != '\0' ? q->open->subject
+                                                                         : subject);
+    ask_agent(x, q);
 }
 
 static void serve_here(struct front *f, const struct front_request *in,
@@ -161,24 +211,7 @@ static void serve_here(struct front *f, const struct front_request *in,
     if (q->open != NULL && !may_open(f, in, user, is_import)) {
         return;
     }
-    const uint64_t ticket = front_slot_take(&f->served, in->call);
-    if (ticket == 0) {
-        front_refuse_overloaded(in->call, "calls");
-        return;
-    }
-    struct exchange *x = malloc(sizeof *x);
-    FLY_CHECK(x != NULL);
-    *x = (struct exchange){.front = f,
-                           .ticket = ticket,
-                           .is_import = is_import,
-                           .until_ms = in->now.boot_ms + CALL_MS,
-                           .data = is_import ? NULL : malloc(CHUNK_BYTES)};
-    FLY_CHECK(is_import || x->data != NULL);
-    (void)fly_copy_string(x->user, sizeof x->user, user->subject);
-    (void)fly_copy_string(x->owner, sizeof x->owner,
-                          q->open != NULL && q->open->subject[0] != '\0' ? q->open->subject
-                                                                         : user->subject);
-    ask_agent(x, q);
+    parts_serve(f, in->call, user->subject, part_of(in), begin);
 }
 
 static void forward(struct front *f, const struct front_request *in)
@@ -188,9 +221,10 @@ static void forward(struct front *f, const struct front_request *in)
     const struct remote_call remote = {.to = host,
                                        .method = rpc_call_method(in->call),
                                        .request = in->message,
-                                       .timeout_ms = FORWARD_MS};
+                                       .timeout_ms = FORWARD_MS,
+                                       .bulk = q->ahead != 0};
 
-    if (!front_forward(f, in->call, remote, front_relay)) {
+    if (!parts_forward(f, in->call, remote, part_of(in), front_relay)) {
         refuse(in->call, FLY_UNAVAILABLE, "the volume's host is unreachable");
     }
 }

@@ -9,9 +9,10 @@
 #include "node/platform/images/fetch.h"
 #include "node/platform/platform_base/handler.h"
 #include "node/platform/storage/storage.h"
-#include "node/server/forward.h"
+#include "node/server/part_calls.h"
 #include "proto/model/archive.h"
 #include "proto/model/workload.h"
+#include "proto/wire/window.h"
 
 enum { AWAY_MS = 60000 }; /* the last part waits for the host's disk */
 
@@ -26,13 +27,35 @@ static void on_layer(void *user, uint64_t ticket, const struct agent_told *told)
     front_uploaded(user, ticket, told);
 }
 
-static void front_upload_take(struct front *f, struct rpc_call *call, const char *subject,
-                              const Fly__V1__UploadRequest *q)
+static struct part part_of(const Fly__V1__UploadRequest *q)
 {
+    return (struct part){.pipeline = q->pipeline, .ahead = q->ahead != 0, .bytes = q->bytes.len};
+}
+
+static void ask_agent(struct front *f, uint64_t ticket, const char *subject)
+{
+    const struct rpc_call *call = front_slot_peek(&f->served, ticket);
+    const void *request = rpc_call_request(call);
+    const Fly__V1__UploadRequest *q = rpc_call_method(call) == &rpc_slice_upload
+                                          ? ((const Fly__V1__SliceUploadRequest *)request)->upload
+                                          : request;
     struct agent_upload part = {
         .size = q->size, .offset = q->offset, .bytes = {q->bytes.data, q->bytes.len}};
 
-    if (q->digest.len != sizeof part.digest || q->size == 0 ||
+    memcpy(part.digest.bytes, q->digest.data, sizeof part.digest);
+    (void)fly_copy_string(part.subject, sizeof part.subject, subject);
+    if (!(q->layer ? fetch_upload(f->config.platform->fetch, &part, on_layer, f, ticket)
+                   : f->config.platform->upload(f->config.agent_user, &part, ticket))) {
+        refuse(front_slot_give(&f->served, ticket), FLY_UNAVAILABLE,
+               "the host cannot accept uploads at the moment: try again");
+        parts_end(f, ticket, true);
+    }
+}
+
+static void front_upload_take(struct front *f, struct rpc_call *call, const char *subject,
+                              const Fly__V1__UploadRequest *q)
+{
+    if (q->digest.len != FLY_WORKLOAD_SIZE || q->size == 0 ||
         q->size > (q->layer ? WORKLOAD_LAYER_MAX : ARCHIVE_SIZE_MAX) ||
         q->bytes.len > ARCHIVE_PIECE_MAX) {
         refuse(call, FLY_INVALID_ARGUMENT,
@@ -42,16 +65,7 @@ static void front_upload_take(struct front *f, struct rpc_call *call, const char
                           "64 KiB chunks");
         return;
     }
-    memcpy(part.digest.bytes, q->digest.data, sizeof part.digest);
-    (void)fly_copy_string(part.subject, sizeof part.subject, subject);
-    uint64_t ticket = front_slot_take(&f->served, call);
-    if (ticket == 0) {
-        front_refuse_overloaded(call, "calls");
-    } else if (!(q->layer ? fetch_upload(f->config.platform->fetch, &part, on_layer, f, ticket)
-                          : f->config.platform->upload(f->config.agent_user, &part, ticket))) {
-        refuse(front_slot_give(&f->served, ticket), FLY_UNAVAILABLE,
-               "the host cannot accept uploads at the moment: try again");
-    }
+    parts_serve(f, call, subject, part_of(q), ask_agent);
 }
 
 void front_uploaded(struct front *f, uint64_t ticket, const struct agent_told *told)
@@ -64,52 +78,34 @@ void front_uploaded(struct front *f, uint64_t ticket, const struct agent_told *t
     } else if (call != NULL) {
         reply.have = told->have;
         reply.comes = told->comes;
+        reply.window = parts_window(f, WINDOW_MAX);
         rpc_call_reply(call, &reply.base);
     }
+    parts_end(f, ticket, told->error.status != FLY_OK);
 }
 
-static void on_reply(void *user, uint64_t context, struct rpc_reply *reply)
+static void on_reply(struct front *f, struct rpc_call *call, const struct rpc_reply *reply)
 {
-    const Fly__V1__UploadReply *taken = (const Fly__V1__UploadReply *)reply->message;
-    struct agent_told told = {.have = 0};
-
     if (reply->status == FLY_OK) {
-        told.have = taken->have;
-        told.comes = taken->comes != 0;
+        front_relay(f, call, reply);
     } else {
-        (void)fly_error_set(&told.error, reply->status, "%s", reply->text);
+        refuse(call, reply->status, reply->text);
     }
-    front_uploaded(user, context, &told);
-    rpc_reply_fini(reply);
-}
-
-/* False: its node cannot be asked now. */
-static bool ask_away(struct front *f, struct rpc_call *call, uint64_t ticket)
-{
-    const Fly__V1__UploadRequest *q = (const Fly__V1__UploadRequest *)rpc_call_request(call);
-    const struct remote_call remote = {.to = directory_host(f->config.directory, q->slice),
-                                       .method = &rpc_slice_upload,
-                                       .request = &q->base,
-                                       .parent = call,
-                                       .timeout_ms = AWAY_MS,
-                                       .as_user = true};
-
-    return front_send(f, &remote, on_reply, f, ticket);
 }
 
 static void front_upload(struct front *f, const struct front_request *in)
 {
     const Fly__V1__UploadRequest *q = in->message;
+    const struct remote_call remote = {.to = directory_host(f->config.directory, q->slice),
+                                       .method = &rpc_slice_upload,
+                                       .request = &q->base,
+                                       .timeout_ms = AWAY_MS,
+                                       .bulk = q->ahead != 0};
 
     if (q->slice == f->config.tag && f->config.platform->upload != NULL) {
         front_upload_take(f, in->call, in->user->subject, q);
-        return;
-    }
-    uint64_t ticket = front_slot_take(&f->served, in->call);
-    if (ticket == 0) {
-        front_refuse_overloaded(in->call, "calls");
-    } else if (!ask_away(f, in->call, ticket)) {
-        refuse(front_slot_give(&f->served, ticket), FLY_UNAVAILABLE,
+    } else if (!parts_forward(f, in->call, remote, part_of(q), on_reply)) {
+        refuse(in->call, FLY_UNAVAILABLE,
                "the target host of the upload is unreachable: try again");
     }
 }

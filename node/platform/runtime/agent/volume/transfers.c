@@ -21,11 +21,14 @@
 #include "proto/base/id.h"
 #include "proto/model/archive.h"
 #include "proto/model/workload.h"
+#include "proto/wire/window.h"
 
 enum {
     ID_BYTES = 16,
     BUFFER_BYTES = 1 << 20,
     TRANSFERS_MAX = 32,
+    WIDE_BUFFER_BYTES = BUFFER_BYTES + WINDOW_MAX, /* of an export whose calls may be ahead */
+    WIDE_EXPORTS_MAX = 8,                          /* further ones send one chunk at a time */
     USER_TRANSFERS_MAX = 8,
     WAIT_MS = 2000,
     EXPIRY_MS = 300000,
@@ -56,9 +59,11 @@ struct transfer {
     uint64_t asked_offset;
     struct loop_timer patience;
 
-    uint64_t start; /* the offset of buffer[0] in the stream */
+    uint64_t start; /* the offset in the stream of the first byte that the buffer has */
+    uint64_t told;  /* export: where the latest answer ends */
     size_t size;
-    uint8_t buffer[BUFFER_BYTES];
+    size_t capacity;
+    uint8_t buffer[]; /* a ring */
 };
 
 static bool is_running(const struct transfer *t)
@@ -81,18 +86,31 @@ static void destroy(struct transfer *t)
 
 /* --- the stream --- */
 
+static uint8_t *byte_at(struct transfer *t, uint64_t offset)
+{
+    return t->buffer + offset % t->capacity;
+}
+
+/* How many of `size` bytes from this offset lie before the end of the ring. */
+static size_t run_at(const struct transfer *t, uint64_t offset, uint64_t size)
+{
+    const size_t most = t->capacity - (size_t)(offset % t->capacity);
+
+    return size < most ? (size_t)size : most;
+}
+
 static void consume(struct transfer *t, size_t size)
 {
     t->start += size;
     t->size -= size;
-    memmove(t->buffer, t->buffer + size, t->size);
 }
 
 static void read_stream(struct transfer *t)
 {
-    while (!t->ended && t->size < BUFFER_BYTES) {
-        const ssize_t got =
-            recv(t->stream.fd, t->buffer + t->size, BUFFER_BYTES - t->size, MSG_DONTWAIT);
+    while (!t->ended && t->size < t->capacity) {
+        const uint64_t end = t->start + t->size;
+        const ssize_t got = recv(t->stream.fd, byte_at(t, end),
+                                 run_at(t, end, t->capacity - t->size), MSG_DONTWAIT);
         if (got < 0) {
             return;
         }
@@ -107,7 +125,8 @@ static void write_stream(struct transfer *t)
     ssize_t sent = 0;
 
     while (t->size > 0 &&
-           (sent = send(t->stream.fd, t->buffer, t->size, MSG_DONTWAIT | MSG_NOSIGNAL)) > 0) {
+           (sent = send(t->stream.fd, byte_at(t, t->start), run_at(t, t->start, t->size),
+                        MSG_DONTWAIT | MSG_NOSIGNAL)) > 0) {
         consume(t, (size_t)sent);
     }
     if (t->ended && t->size == 0 && !t->committed && is_running(t)) {
@@ -140,9 +159,12 @@ static void reply(struct transfer *t)
     if (t->is_import) {
         r.received = end;
     } else if (!t->cancelled) {
-        r.data.data = t->buffer + (t->asked_offset - t->start);
-        r.data.len = end - t->asked_offset < ARCHIVE_PIECE_MAX ? (size_t)(end - t->asked_offset)
-                                                               : ARCHIVE_PIECE_MAX;
+        const size_t run = run_at(t, t->asked_offset, end - t->asked_offset);
+        r.data.data = byte_at(t, t->asked_offset);
+        r.data.len = run < ARCHIVE_PIECE_MAX ? run : ARCHIVE_PIECE_MAX;
+        r.window = (uint32_t)(t->capacity - BUFFER_BYTES);
+        r.offset = r.window != 0 ? t->asked_offset : 0;
+        t->told = t->asked_offset + r.data.len;
         r.estimate_bytes = t->estimate_bytes;
     }
     r.done = !t->cancelled && t->ended && !is_running(t) &&
@@ -315,6 +337,18 @@ static enum fly_status check_room(struct agent *a, const char *user, struct fly_
                                "too many exports and imports are in progress on the host");
 }
 
+static size_t choose_capacity(struct agent *a, const Fly__V1__AgentTransferRequest *asked)
+{
+    size_t wide = 0;
+
+    for (struct fly_list *at = a->volumes.transfers.next; at != &a->volumes.transfers;
+         at = at->next) {
+        wide += FLY_CONTAINER(at, struct transfer, link)->capacity == WIDE_BUFFER_BYTES;
+    }
+    return asked->pipelines && !asked->is_import && wide < WIDE_EXPORTS_MAX ? WIDE_BUFFER_BYTES
+                                                                            : BUFFER_BYTES;
+}
+
 /* NULL: `error` says why not. */
 static struct transfer *open_transfer(struct agent *a, const Fly__V1__AgentTransferRequest *asked,
                                       const char *id, struct fly_error *error)
@@ -333,8 +367,10 @@ static struct transfer *open_transfer(struct agent *a, const Fly__V1__AgentTrans
     if (check_room(a, asked->user, error) != FLY_OK) {
         return NULL;
     }
-    struct transfer *t = calloc(1, sizeof *t);
+    const size_t capacity = choose_capacity(a, asked);
+    struct transfer *t = calloc(1, sizeof *t + capacity);
     FLY_CHECK(t != NULL);
+    t->capacity = capacity;
     t->agent = a;
     t->is_import = asked->is_import != 0;
     t->child = (struct child_run){.loop = &a->loop, .watch.fd = -1, .ended = on_exit_of_script};
@@ -395,9 +431,11 @@ static void take_data(struct transfer *t, const Fly__V1__VolumeTransferRequest *
     if (t->ended || known > q->data.len || q->data.len - known > BUFFER_BYTES - t->size) {
         return;
     }
-    if (q->data.len > known) {
-        memcpy(t->buffer + t->size, q->data.data + known, q->data.len - (size_t)known);
-        t->size += q->data.len - (size_t)known;
+    for (size_t at = (size_t)known; at < q->data.len;) {
+        const size_t run = run_at(t, q->offset + at, q->data.len - at);
+        memcpy(byte_at(t, q->offset + at), q->data.data + at, run);
+        t->size += run;
+        at += run;
     }
     t->ended = q->end != 0;
 }
@@ -405,6 +443,7 @@ static void take_data(struct transfer *t, const Fly__V1__VolumeTransferRequest *
 static void ask(struct transfer *t, const Fly__V1__AgentTransferRequest *asked, uint64_t ticket)
 {
     const Fly__V1__VolumeTransferRequest *q = asked->request;
+    const bool continues = asked->pipelines && q->ahead && t->capacity == WIDE_BUFFER_BYTES;
     struct fly_error error;
 
     if (!q->cancel && (q->offset > t->start + t->size || (!t->is_import && q->offset < t->start))) {
@@ -425,7 +464,7 @@ static void ask(struct transfer *t, const Fly__V1__AgentTransferRequest *asked, 
     }
     t->waits = true;
     t->ticket = ticket;
-    t->asked_offset = q->offset;
+    t->asked_offset = continues && t->told > q->offset ? t->told : q->offset;
     loop_set(&t->agent->loop, &t->patience, asked->wait ? WAIT_MS : 0);
     loop_set(&t->agent->loop, &t->expiry, EXPIRY_MS);
     advance(t);
