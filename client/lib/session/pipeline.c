@@ -193,7 +193,8 @@ static void start(struct pipeline *p, const struct pipeline_part *part)
     struct session *session = p->config.session;
     struct pipeline_call *call = prepare(p, part);
     const int64_t turns = (int64_t)++p->count;
-    const struct rpc_call_options options = session_options(session, turns * p->config.timeout_ms);
+    const struct rpc_call_options options =
+        session_options(session, turns * session_timeout(session, p->config.timeout_ms));
 
     p->in_flight += part->bytes;
     if (rpc_channel_start(session->channel, p->config.method, part->request, &options, on_done,
@@ -288,7 +289,8 @@ static enum fly_status receive(struct pipeline *p, struct rpc_reply *reply, uint
                                struct failure *failure)
 {
     struct session *session = p->config.session;
-    const int64_t until_ms = session_end_of(session, p->config.timeout_ms);
+    const int64_t until_ms =
+        session_deadline(session, session_end_of(session, p->config.timeout_ms));
     /* As in session_call, half of the time is kept for another edge. */
     const int64_t kept_ms = session->choices.count > 1 ? (until_ms - fly_clock_boot_ms()) / 2 : 0;
     const bool ahead = call_at(p, 0)->ahead;
