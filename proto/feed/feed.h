@@ -25,6 +25,7 @@
 
 enum {
     FEED_MESSAGE_MAX = (1 << 20) + SEAL_OVERHEAD,
+    FEED_HEARTBEAT_MAX = 64,
     FEED_URLS_MAX = 512,        /* of one subscriber, at a time */
     FEED_CONNECTIONS_MAX = 256, /* of one publisher; more are turned away */
     FEED_DESCRIPTORS_MAX = FEED_URLS_MAX + 3 * FEED_CONNECTIONS_MAX, /* of both */
@@ -58,6 +59,10 @@ uint16_t feed_publisher_port(const struct feed_publisher *p);
 /* Seals and publishes one message; copies it. Never waits. One thread at a time. (nng 1.5.2 loses
  * the memory of a message that is being sent when its connection breaks: #1713.) */
 void feed_publish(struct feed_publisher *p, struct fly_bytes message);
+/* The same for a message of at most FEED_HEARTBEAT_MAX bytes that the next one replaces. It skips
+ * nng's queues, which cost most of an idle publisher's time: a subscriber that is busy with another
+ * message misses it, and it may overtake one. Not for a local publisher. */
+void feed_publish_heartbeat(struct feed_publisher *p, struct fly_bytes message);
 /* On the thread that publishes. */
 void feed_publisher_set_ring(struct feed_publisher *p, const struct seal_ring *ring);
 void feed_publisher_counters(struct feed_publisher *p, struct feed_counters *out);

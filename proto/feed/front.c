@@ -22,6 +22,7 @@ enum {
     ACCEPTS_MAX = 64,
     READS_MAX = 8,                   /* of one line, before the others have their turn */
     INNER_HEAD = 1 + SP_LENGTH_SIZE, /* a type comes first there */
+    HEARTBEAT_BYTES_MAX = 2048,      /* of all that wait for the thread */
     WAKE = 2 * FEED_CONNECTIONS_MAX, /* these and 2 * line, 2 * line + 1: what epoll tells */
     LISTENER,
 };
@@ -42,6 +43,13 @@ struct line {
     size_t rest_sent;
 };
 
+/* What other threads ask for. */
+struct orders {
+    bool stops;
+    size_t size;
+    uint8_t heartbeats[HEARTBEAT_BYTES_MAX]; /* each with its length, as on the wire */
+};
+
 struct feed_front {
     uint16_t port;
     struct sockaddr_un file; /* of the listener, once it is bound; zero: TCP */
@@ -51,6 +59,8 @@ struct feed_front {
     int epoll;
     int listener;
     int door; /* the caller's */
+    pthread_mutex_t lock;
+    struct orders orders; /* under the lock */
 
     /* the thread's own */
     int64_t accept_ms; /* not accepting until then; 0: it is */
@@ -200,6 +210,17 @@ static bool send_rest(struct feed_front *f, struct line *line)
            watch(f, EPOLL_CTL_ADD, line->inner, EPOLLIN, inner_of(f, line));
 }
 
+static bool pass_on(struct feed_front *f, struct line *line, const uint8_t *data, size_t size)
+{
+    ssize_t sent = size > 0 ? send(line->outer, data, size, MSG_NOSIGNAL) : 0;
+
+    if (sent < 0 && !sp_later()) {
+        return false;
+    }
+    sent = sent < 0 ? 0 : sent;
+    return (size_t)sent == size || keep_rest(f, line, data + sent, size - (size_t)sent);
+}
+
 /* From nng to the subscriber; false: it is over. */
 static bool carry(struct feed_front *f, struct line *line)
 {
@@ -215,16 +236,41 @@ static bool carry(struct feed_front *f, struct line *line)
         }
         const bool ipc = f->file.sun_family == AF_UNIX;
         size_t out = line->outer >= 0 ? translate(line, ipc, f->bytes, (size_t)size) : 0;
-        ssize_t sent = out > 0 ? send(line->outer, f->bytes, out, MSG_NOSIGNAL) : 0;
-        if (sent < 0 && !sp_later()) {
+        if (!pass_on(f, line, f->bytes, out)) {
             return false;
         }
-        sent = sent < 0 ? 0 : sent;
-        if ((size_t)sent < out && !keep_rest(f, line, f->bytes + sent, out - (size_t)sent)) {
-            return false;
+        if ((size_t)size < sizeof f->bytes) {
+            break; /* epoll tells of more */
         }
     }
     return true;
+}
+
+static bool is_between_messages(const struct line *line)
+{
+    return line->outer >= 0 && line->inner >= 0 && line->inner_greeting == 0 &&
+           line->inner_head == 0 && line->inner_body == 0 && line->rest == NULL;
+}
+
+/* False: the thread is to end. */
+static bool take_orders(struct feed_front *f)
+{
+    uint64_t times = 0;
+
+    (void)!read(f->wake, &times, sizeof times);
+    FLY_CHECK(pthread_mutex_lock(&f->lock) == 0);
+    const bool stops = f->orders.stops;
+    const size_t size = f->orders.size;
+    memcpy(f->bytes, f->orders.heartbeats, size);
+    f->orders.size = 0;
+    FLY_CHECK(pthread_mutex_unlock(&f->lock) == 0);
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(f->lines); i++) {
+        struct line *line = &f->lines[i];
+        if (is_between_messages(line) && !pass_on(f, line, f->bytes, size)) {
+            hang_up(f, line);
+        }
+    }
+    return !stops;
 }
 
 /* From the subscriber, who has nothing to say but its greeting; false: it is over. */
@@ -356,10 +402,11 @@ static void *run(void *user)
         int count = epoll_wait(f->epoll, events, EVENTS_MAX, wait_ms);
         int64_t now_ms = fly_clock_boot_ms();
         for (int i = 0; i < count; i++) {
-            if (events[i].data.u64 == WAKE) {
+            if (events[i].data.u64 != WAKE) {
+                ready(f, (size_t)events[i].data.u64, now_ms);
+            } else if (!take_orders(f)) {
                 return NULL;
             }
-            ready(f, (size_t)events[i].data.u64, now_ms);
         }
     }
 }
@@ -418,6 +465,7 @@ static void discard(struct feed_front *f)
             (void)close(fds[i]);
         }
     }
+    (void)pthread_mutex_destroy(&f->lock);
     free(f);
 }
 
@@ -429,6 +477,7 @@ int feed_front_create(struct feed_front **out, const struct sp_address *at, int 
     if (f == NULL) {
         return ENOMEM;
     }
+    FLY_CHECK(pthread_mutex_init(&f->lock, NULL) == 0);
     errno = 0;
     f->door = door;
     f->counts = counts;
@@ -450,11 +499,37 @@ uint16_t feed_front_port(const struct feed_front *f)
     return f->port;
 }
 
-void feed_front_destroy(struct feed_front *f)
+static void wake(struct feed_front *f)
 {
     uint64_t one = 1;
 
     (void)!write(f->wake, &one, sizeof one);
+}
+
+bool feed_front_send_to_idle(struct feed_front *f, struct fly_bytes message)
+{
+    struct orders *o = &f->orders;
+
+    FLY_CHECK(f->file.sun_family != AF_UNIX && pthread_mutex_lock(&f->lock) == 0);
+    const bool fits = SP_LENGTH_SIZE + message.size <= sizeof o->heartbeats - o->size;
+    if (fits) {
+        for (size_t i = SP_LENGTH_SIZE; i-- > 0;) {
+            o->heartbeats[o->size++] = (uint8_t)((uint64_t)message.size >> (8 * i));
+        }
+        memcpy(o->heartbeats + o->size, message.data, message.size);
+        o->size += message.size;
+    }
+    FLY_CHECK(pthread_mutex_unlock(&f->lock) == 0);
+    wake(f);
+    return fits;
+}
+
+void feed_front_destroy(struct feed_front *f)
+{
+    FLY_CHECK(pthread_mutex_lock(&f->lock) == 0);
+    f->orders.stops = true;
+    FLY_CHECK(pthread_mutex_unlock(&f->lock) == 0);
+    wake(f);
     FLY_CHECK(pthread_join(f->thread, NULL) == 0);
     discard(f);
 }

@@ -156,6 +156,21 @@ void feed_publish(struct feed_publisher *p, struct fly_bytes message)
     feed_count(&p->counts.bytes, size);
 }
 
+void feed_publish_heartbeat(struct feed_publisher *p, struct fly_bytes message)
+{
+    uint8_t sealed[FEED_HEARTBEAT_MAX + SEAL_OVERHEAD];
+    const size_t size = message.size + SEAL_OVERHEAD;
+
+    FLY_CHECK(p->sealed && size <= sizeof sealed);
+    (void)seal_close(&p->ring, &p->rng, message.data, message.size, sealed);
+    if (!feed_front_send_to_idle(p->front, (struct fly_bytes){.data = sealed, .size = size})) {
+        feed_count(&p->counts.dropped, 1);
+        return;
+    }
+    feed_count(&p->counts.messages, 1);
+    feed_count(&p->counts.bytes, size);
+}
+
 void feed_publisher_set_ring(struct feed_publisher *p, const struct seal_ring *ring)
 {
     p->ring = *ring;

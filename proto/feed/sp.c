@@ -67,7 +67,7 @@ void sp_tune(int fd, int away_s)
 {
     set(fd, IPPROTO_TCP, TCP_NODELAY, 1);
     set(fd, SOL_SOCKET, SO_KEEPALIVE, 1);
-    set(fd, IPPROTO_TCP, TCP_KEEPIDLE, away_s / 3);
+    set(fd, IPPROTO_TCP, TCP_KEEPIDLE, 2 * away_s / 3); /* longer than between two heartbeats */
     set(fd, IPPROTO_TCP, TCP_KEEPINTVL, away_s / 3);
     set(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, away_s * 1000); /* RFC 5482; for probes too */
 }

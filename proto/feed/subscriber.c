@@ -289,6 +289,9 @@ static void hear(struct feed_subscriber *s, struct tap *tap, int64_t now_ms)
             lose(s, tap, now_ms);
             return;
         }
+        if ((size_t)size < sizeof s->bytes) {
+            return; /* epoll tells of more */
+        }
     }
 }
 

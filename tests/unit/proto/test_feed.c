@@ -38,6 +38,66 @@ static void test_publish(void **state)
     feed_publisher_destroy(p);
 }
 
+static void beat(struct feed_publisher *p)
+{
+    feed_publish_heartbeat(p, (struct fly_bytes){.data = (const uint8_t *)"beat", .size = 4});
+}
+
+static void test_heartbeat_reaches_each_reader_once(void **state)
+{
+    struct feed_publisher *p = publisher_on(0, 1);
+    struct reader readers[3];
+
+    (void)state;
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(readers); i++) {
+        reader_init(&readers[i], 1);
+        follow(&readers[i], feed_publisher_port(p), 1);
+        until_heard(&readers[i], p, "hello", 1);
+    }
+    publish(p, "last");
+    uint64_t before[FLY_ARRAY_COUNT(readers)];
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(readers); i++) {
+        UNTIL(last_is(&readers[i], "last", 4));
+        before[i] = got(&readers[i], 1);
+    }
+    for (int i = 0; i < 5; i++) { /* as from a node that leads several slices */
+        beat(p);
+    }
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(readers); i++) {
+        UNTIL(got(&readers[i], 1) == before[i] + 5);
+    }
+    publish(p, "end");
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(readers); i++) {
+        UNTIL(last_is(&readers[i], "end", 3));
+        assert_int_equal(got(&readers[i], 1), before[i] + 6);
+        feed_subscriber_destroy(readers[i].subscriber);
+    }
+    feed_publisher_destroy(p);
+}
+
+static void test_heartbeat_splits_no_message(void **state)
+{
+    enum { SIZE = FEED_MESSAGE_MAX - SEAL_OVERHEAD, COUNT = 8 };
+    struct feed_publisher *p = publisher_on(0, 1);
+    uint8_t *large = calloc(1, SIZE);
+    struct reader r;
+
+    (void)state;
+    assert_non_null(large);
+    reader_init(&r, 1);
+    follow(&r, feed_publisher_port(p), 1);
+    until_heard(&r, p, "hello", 1);
+    for (int i = 0; i < COUNT; i++) {
+        feed_publish(p, (struct fly_bytes){.data = large, .size = SIZE});
+    }
+    UNTIL((beat(p), counted(&r).bytes > (uint64_t)COUNT * SIZE || counted(&r).refused > 0));
+    assert_int_equal(counted(&r).refused, 0);
+    assert_int_equal(counted(&r).closed, 0);
+    free(large);
+    feed_subscriber_destroy(r.subscriber);
+    feed_publisher_destroy(p);
+}
+
 static void test_addresses(void **state)
 {
     static const char *const bad[] = {
@@ -197,10 +257,15 @@ static void test_many_urls(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_publish),      cmocka_unit_test(test_addresses),
-        cmocka_unit_test(test_foreign_ring), cmocka_unit_test(test_return),
-        cmocka_unit_test(test_no_room),      cmocka_unit_test(test_sources),
+        cmocka_unit_test(test_publish),
+        cmocka_unit_test(test_addresses),
+        cmocka_unit_test(test_foreign_ring),
+        cmocka_unit_test(test_return),
+        cmocka_unit_test(test_no_room),
+        cmocka_unit_test(test_sources),
         cmocka_unit_test(test_many_urls),
+        cmocka_unit_test(test_heartbeat_reaches_each_reader_once),
+        cmocka_unit_test(test_heartbeat_splits_no_message),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
