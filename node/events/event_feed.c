@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/base/check.h"
+#include "proto/base/clock.h"
 #include "proto/base/log.h"
 
 enum {
@@ -18,12 +20,41 @@ struct feed_letter {
     uint8_t bytes[];
 };
 
+_Static_assert((int)EVENT_HEAD_BYTES_MAX <= (int)FEED_HEARTBEAT_MAX, "the feed takes heartbeats");
+
+static bool keep_repeat(struct event_feed *feed, uint64_t source, struct fly_bytes message)
+{
+    const int64_t now_ms = fly_clock_boot_ms();
+
+    FLY_CHECK(pthread_mutex_lock(&feed->repeats_lock) == 0);
+    const bool is_kept = repeats_keep(&feed->repeats, source, message, now_ms);
+    FLY_CHECK(pthread_mutex_unlock(&feed->repeats_lock) == 0);
+    return is_kept;
+}
+
+static void hand_on(void *streams, uint64_t source, struct fly_bytes message, int64_t heard_ms)
+{
+    streams_receive(streams, source, message, heard_ms);
+}
+
+void event_feed_take_repeats(struct event_feed *feed, struct streams *streams, int64_t now_ms)
+{
+    if (feed->subscriber != NULL) {
+        FLY_CHECK(pthread_mutex_lock(&feed->repeats_lock) == 0);
+        repeats_take(&feed->repeats, now_ms, hand_on, streams);
+        FLY_CHECK(pthread_mutex_unlock(&feed->repeats_lock) == 0);
+    }
+}
+
 /* Runs on the thread of the feed. */
 static bool on_feed(void *user, uint64_t source, struct fly_bytes message)
 {
     struct event_feed *feed = user;
     struct feed_letter *letter = NULL;
 
+    if (keep_repeat(feed, source, message)) {
+        return true;
+    }
     if (atomic_fetch_add(&feed->waiting, message.size) > FEED_WAITING_MAX ||
         (letter = malloc(sizeof *letter + message.size)) == NULL) {
         atomic_fetch_sub(&feed->waiting, message.size);
@@ -57,8 +88,9 @@ enum fly_status event_feed_open(struct event_feed *feed, const struct seal_ring 
     char address[CONFIG_ADDRESS_TEXT_SIZE];
     char url[CONFIG_ADDRESS_TEXT_SIZE + 8];
     const struct feed_subscriber_config config = {.ring = ring, .received = on_feed, .user = feed};
-    enum fly_status status = feed_subscriber_create(&feed->subscriber, &config);
 
+    feed->repeats_lock = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
+    enum fly_status status = feed_subscriber_create(&feed->subscriber, &config);
     if (status == FLY_OK && listen != NULL) {
         config_address_format(listen->host, listen->port, address);
         (void)snprintf(url, sizeof url, "tcp://%s", address);
@@ -76,7 +108,11 @@ static struct fly_bytes body_of(void *user, uint64_t seq)
 
 static void send_out(void *publisher, struct fly_bytes message)
 {
-    feed_publish(publisher, message);
+    if (repeats_is_heartbeat(message)) {
+        feed_publish_heartbeat(publisher, message);
+    } else {
+        feed_publish(publisher, message);
+    }
 }
 
 void event_feed_publish(struct event_feed *feed, struct stream *st, struct outlet *o,

@@ -179,6 +179,7 @@ static void turn(struct node *n)
     }
     trim_heap(n, now.boot_ms);
     node_pass_time(n, now);
+    event_feed_take_repeats(&n->feed, n->streams, now.boot_ms);
     rpc_batch_begin();
     host_step(n, now);
     bool more = node_take_mail(n, now);
