@@ -232,6 +232,15 @@ static bool is_void(const struct etcd_log *l)
     return l->replica.near && l->replica.last == 0 && l->replica.lead.term == 0;
 }
 
+/* Nodes share only the wall clock. Its whole seconds are busy with the heartbeats of events. */
+static void align_reads(struct etcd_log *l)
+{
+    const int64_t now_ms = (int64_t)(uv_hrtime() / 1000000); /* uv_now() may be behind */
+    const int64_t second_ms = now_ms - fly_clock_wall_ms() % REPLICA_LOOK_MS;
+
+    replica_align(&l->replica, second_ms + REPLICA_LOOK_MS / 2);
+}
+
 static void on_answer(void *user, uint64_t id, struct fly_bytes reply)
 {
     struct etcd_log *l = user;
@@ -243,6 +252,7 @@ static void on_answer(void *user, uint64_t id, struct fly_bytes reply)
         return;
     }
     l->stepping = true;
+    align_reads(l);
     if (txn_read(log ? l->replica.log.ask.kind : l->replica.keep.ask.kind, id, reply, &answer,
                  &error) == FLY_OK) {
         replica_answer(&l->replica, &answer.answer, (int64_t)uv_now(l->config.loop));

@@ -46,6 +46,21 @@ void replica_look(struct replica *r)
     r->look_ms = INT64_MIN;
 }
 
+void replica_align(struct replica *r, int64_t round_ms)
+{
+    r->round_ms = round_ms;
+}
+
+/* The last round that begins at most `pause_ms` after `from_ms`. Timers may be a little early. */
+static int64_t round_within(const struct replica *r, int64_t from_ms, int64_t pause_ms)
+{
+    enum { EARLY_MS = 20 };
+    const int64_t at_ms = from_ms + pause_ms + EARLY_MS;
+    const int64_t into_ms = (at_ms - r->round_ms) % REPLICA_LOOK_MS;
+
+    return at_ms - (into_ms < 0 ? into_ms + REPLICA_LOOK_MS : into_ms);
+}
+
 void replica_found(struct replica *r, uint64_t term, struct fly_bytes data)
 {
     FLY_CHECK(r->ids == 0 && data.size > 0);
@@ -210,11 +225,12 @@ static void log_read(struct replica *r, const struct replica_answer *answer, int
     } else if (r->state == REPLICA_LEADS) {
         if (same_lead(&answer->lead, &r->lead)) {
             r->proved_ms = r->log.sent_ms;
-            r->look_ms = r->log.sent_ms + REPLICA_LOOK_MS;
+            r->look_ms = round_within(r, r->log.sent_ms, REPLICA_LOOK_MS);
         }
     } else if (!taken || same_lead(&answer->lead, &r->lead)) {
         r->lead = answer->lead;
-        r->look_ms = now_ms + (answer->entry_count > 0 ? REPLICA_BUSY_MS : REPLICA_REST_MS);
+        r->look_ms = answer->entry_count > 0 ? now_ms + REPLICA_BUSY_MS
+                                             : round_within(r, now_ms, REPLICA_REST_MS);
         read_entries(r, answer);
     } /* else the server is behind: it is asked again */
     if (r->state == REPLICA_CATCHES_UP && r->near) {

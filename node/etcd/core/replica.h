@@ -15,7 +15,8 @@
  * - Each entry carries the term of its leader and a sum over all entries up to it, so that a store
  *   that tells its readers different things is noticed.
  * - What a leader says without writing is only true if it still leads: replica_mark, then wait for
- *   proved(). One that nobody asks only looks now and then, which writes nothing.
+ *   proved(). One that nobody asks only looks now and then, which writes nothing. All replicas look
+ *   at the same moment, so that the store confirms its leader once for all of them.
  * - OVER is for good: the log is read again from the store, by a new replica with a new boot.
  * - A log that began elsewhere is founded here by its snapshot, where nobody wrote an entry.
  * - It may leave again: then the floor says that there is no snapshot, and whoever leads ends.
@@ -157,6 +158,7 @@ struct replica {
     struct replica_lead lead; /* that was seen to lead; mine from CATCH_UP on */
     struct replica_line log;
     int64_t look_ms;
+    int64_t round_ms;     /* see replica_align */
     uint64_t marks;       /* given out */
     uint64_t marks_sent;  /* before the request under way was first sent */
     uint64_t marks_known; /* proved */
@@ -180,6 +182,8 @@ void replica_init(struct replica *r, const struct replica_hooks *hooks, void *us
 void replica_want(struct replica *r, bool wanted);
 /* The log has grown, or another leads, as is known otherwise: it reads now. */
 void replica_look(struct replica *r);
+/* An idle replica reads at whole multiples of REPLICA_LOOK_MS before or after `round_ms`. */
+void replica_align(struct replica *r, int64_t round_ms);
 /* The state of a log that ended elsewhere in `term`: to be there before this leads. Once, before
  * anything else; data is borrowed until lead() or over(). */
 void replica_found(struct replica *r, uint64_t term, struct fly_bytes data);

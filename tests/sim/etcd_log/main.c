@@ -292,6 +292,7 @@ static void open_node(struct node *n)
     n->asleep_ms = asleep_ms;
     n->number = number;
     replica_init(&n->replica, &hooks, n, fly_rng_next(&w.rng));
+    replica_align(&n->replica, (int64_t)n->number * 337); /* clocks disagree */
     n->replica.sizes = (struct replica_sizes){.page_bytes = KEYS / 4, .kept = 20, .trim_max = 16};
     if (number == 0 && w.folder == COUNTS) {
         put_in_folder(5);
