@@ -77,8 +77,10 @@ static int64_t look_at_open(struct server_conn *conn, int64_t now_ms, atomic_uin
         drop_spares(conn);
     }
     rpc_link_unlock(&conn->link);
-    /* nobody wakes us for a frame that begins: looking as often as one may take is often enough */
-    int64_t frame_ms = (began_ms > 0 ? began_ms : now_ms) + server->config.frame_timeout_ms;
+    /* Nobody wakes us for a frame that begins: looking as often as one may take is often enough.
+     * All idle connections share one wake-up for that. */
+    const int64_t timeout_ms = server->config.frame_timeout_ms;
+    int64_t frame_ms = (began_ms > 0 ? began_ms : now_ms - now_ms % timeout_ms) + timeout_ms;
     if (next_ms == 0) {
         *why = &server->stats.keepalives_lost;
         return 0;
