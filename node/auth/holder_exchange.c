@@ -11,6 +11,8 @@ enum {
     AWAIT_MS = 10000, /* for the answer of a node that is alive but silent */
     UNSENT_PAUSE_MS = 250,
     FAILED_PAUSE_MS = 1000,
+    REGULAR_MIN_MS = 5000, /* a shorter interval means that the feature waits for something */
+    CALLS_PER_INTERVAL = 8,
 };
 
 /* --- the table --- */
@@ -176,8 +178,18 @@ static void on_reply(void *user, uint64_t index, struct rpc_reply *reply)
     } else if (!accepted && x->kind->retries) {
         x->calls[index].due_ms = fly_clock_boot_ms() + FAILED_PAUSE_MS;
     }
+    if (accepted && x->calls[index].due_ms != 0) {
+        x->calls[index].due_ms += x->calls[index].rest_ms;
+    }
     x->kind->reply(x->f, index, accepted ? reply->message : NULL);
     rpc_reply_fini(reply);
+}
+
+static int64_t rest_ms(const struct holder_table *t, int64_t interval_ms)
+{
+    return interval_ms >= REGULAR_MIN_MS && t->used > CALLS_PER_INTERVAL
+               ? interval_ms * (int64_t)(t->used - CALLS_PER_INTERVAL) / CALLS_PER_INTERVAL
+               : 0;
 }
 
 static void call_holder(struct holder_exchange *x, size_t index, const struct gossip_member *m,
@@ -190,11 +202,11 @@ static void call_holder(struct holder_exchange *x, size_t index, const struct go
                                        .request = kind->request(x->f, index, &pool),
                                        .timeout_ms = kind->timeout_ms};
     const bool sent = front_send(x->f, &remote, on_reply, x, index);
+    const int64_t interval_ms = kind->interval_ms(x->f, holder_at(x->f, index)->proved);
 
     x->calls[index].calling = sent;
-    x->calls[index].due_ms =
-        now_ms + (!sent && kind->retries ? UNSENT_PAUSE_MS
-                                         : kind->interval_ms(x->f, holder_at(x->f, index)->proved));
+    x->calls[index].due_ms = now_ms + (!sent && kind->retries ? UNSENT_PAUSE_MS : interval_ms);
+    x->calls[index].rest_ms = rest_ms(table_of(x->f), interval_ms);
     pool_free(&pool);
 }
 

@@ -4,6 +4,7 @@
  *
  * A feature that replicates a record describes its messages in a `struct exchange_kind`. This
  * module calls each holder regularly and after a change, one call at a time, and checks the proofs.
+ * Among many holders, each is called less often, so that a node's rate of calls stays the same.
  *
  * All exchanges share one table of holders. An exchange whose replies carry a proof fills the
  * table, by calling every node that may hold the keys; the exchange of the backup settings does so
@@ -55,7 +56,7 @@ struct exchange_kind {
     const struct rpc_method *method;
     int64_t timeout_ms;
     bool retries; /* repeats a failed call before the regular time */
-    /* The time between the regular calls to one node. */
+    /* The time between the regular calls to one of a few nodes. */
     int64_t (*interval_ms)(const struct front *f, bool proved);
     /* The request may borrow from the feature and the pool. */
     const ProtobufCMessage *(*request)(struct front *f, size_t index, struct pool *pool);
@@ -75,6 +76,7 @@ struct holder_exchange {
     struct {
         bool calling;
         int64_t due_ms;
+        int64_t rest_ms; /* postpones the next regular call if this one succeeds */
     } calls[HOLDERS_MAX];
 };
 

@@ -6,11 +6,15 @@
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 
+enum { LOOK_MS = 250 };
+
 /* Whom a place belongs to; the first place is this node's own. */
 struct asked {
     struct node_id id;
     uint32_t generation; /* the life that was asked; 0: the place is free */
     bool asking;
+    bool served; /* when it was asked */
+    bool was_host;
     int64_t again_ms;
     int64_t pause_ms;
 };
@@ -21,6 +25,7 @@ struct hosts {
     struct host_facts facts[HOST_FACTS_MAX];
     uint32_t count; /* places from here on were never used */
     int64_t due_ms;
+    int64_t look_ms; /* for new members, in a turn that happens anyway */
 };
 
 struct hosts *hosts_create(const struct hosts_config *config)
@@ -57,6 +62,7 @@ static void on_told(void *user, uint64_t context, struct rpc_reply *reply)
         const Fly__V1__HostReply *r = (const Fly__V1__HostReply *)reply->message;
         const struct gossip_member *owner = directory_host(h->config.directory, r->slice);
         *facts = (struct host_facts){.slice = 0};
+        a->was_host |= r->host != NULL;
         /* only of its own machine, and while it is a member */
         if (r->host != NULL && owner != NULL && node_id_equal(&owner->credential.id, &a->id)) {
             host_facts_read(r->host, facts);
@@ -64,6 +70,8 @@ static void on_told(void *user, uint64_t context, struct rpc_reply *reply)
             (void)fly_copy_string(facts->machine, sizeof facts->machine, r->machine);
             (void)directory_vm_address(h->config.directory, r->slice, facts->address,
                                        sizeof facts->address);
+        } else if (!a->was_host && a->served && a->pause_ms == HOSTS_EVERY_MS) {
+            a->again_ms += HOSTS_NONE_MS - HOSTS_EVERY_MS;
         }
     } else if (reply->status == FLY_UNIMPLEMENTED) {
         a->again_ms = INT64_MAX;
@@ -119,14 +127,22 @@ static void drop_gone(struct hosts *h)
     }
 }
 
+/* `is_round`: this node has just read its own facts, as it does every HOSTS_EVERY_MS. */
+static bool is_due(const struct asked *a, bool is_round, int64_t now_ms)
+{
+    return !a->asking && a->again_ms <= now_ms + (is_round ? HOSTS_EVERY_MS - 1 : 0);
+}
+
 void hosts_tick(struct hosts *h, int64_t now_ms)
 {
     const struct directory *d = h->config.directory;
 
-    if (now_ms < h->due_ms) {
+    if (now_ms < h->due_ms && now_ms < h->look_ms) {
         return;
     }
-    if (now_ms >= h->asked[0].again_ms) {
+    const bool is_round = now_ms >= h->asked[0].again_ms;
+    h->look_ms = now_ms + LOOK_MS;
+    if (is_round) {
         later(&h->asked[0], now_ms);
         struct host_facts *own = &h->facts[0];
         if (hosts_own(h, own) && d != NULL) {
@@ -142,11 +158,15 @@ void hosts_tick(struct hosts *h, int64_t now_ms)
         const struct gossip_member *m = &d->members[i];
         bool brings = !m->self && m->state == GOSSIP_ALIVE && m->meta.slice_count > 0;
         uint32_t place = brings ? place_of(h, m) : 0;
-        if (place != 0 && !h->asked[place].asking && now_ms >= h->asked[place].again_ms) {
+        struct asked *a = &h->asked[place];
+        if (place != 0 && is_due(a, is_round, now_ms)) {
+            a->served = m->meta.serving;
             ask(h, place, now_ms);
         }
+        if (place != 0 && a->again_ms > now_ms && a->again_ms < h->due_ms) {
+            h->due_ms = a->again_ms;
+        }
     }
-    h->due_ms = now_ms + HOSTS_FIRST_MS; /* somebody may have come */
 }
 
 int64_t hosts_deadline(const struct hosts *h)

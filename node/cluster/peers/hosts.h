@@ -3,6 +3,7 @@
  * asked every few seconds. Shell; the loop's thread.
  *
  * A node of an older version does not know the question, and is asked again in its next life.
+ * All regular questions leave together, so that they share their wake-ups.
  */
 #ifndef FLY_NODE_CLUSTER_PEERS_HOSTS_H
 #define FLY_NODE_CLUSTER_PEERS_HOSTS_H
@@ -16,6 +17,7 @@ struct hosts;
 enum {
     HOSTS_FIRST_MS = 500, /* then ever more slowly, up to … */
     HOSTS_EVERY_MS = 10000,
+    HOSTS_NONE_MS = 60000, /* a peer that serves, and has never been a host since its start */
     HOSTS_CALL_MS = 2000,
 };
 
