@@ -22,7 +22,7 @@ LITERAL_JOINT = re.compile(r'"[\s\\]+"')
 
 
 def sources() -> Iterator[tuple[Path, re.Pattern[str]]]:
-    for directory in ("client", "node", "proto", "gossip", "dash/api", "dash/live", "dash/web/src"):
+    for directory in ("client", "node", "proto", "gossip", "dash/api", "dash/platform", "dash/live", "dash/web/src"):
         for path in sorted(Path(directory).rglob("*")):
             if path.suffix in (".c", ".h"):
                 yield path, C_SEARCH
