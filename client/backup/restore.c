@@ -216,6 +216,7 @@ static void restore_quotas(struct restoring *r)
     for (size_t i = 0; i < r->manifest->n_quotas; i++) {
         Fly__V1__SetRequest set = FLY__V1__SET_REQUEST__INIT;
         set.quota = r->manifest->quotas[i];
+        set.sets_ttl = true;
         bool stays = !has_limit(set.quota);
         for (size_t k = 0; live != NULL && k < live->n_quotas; k++) {
             stays = stays || (strcmp(live->quotas[k]->subject, set.quota->subject) == 0 &&

@@ -83,6 +83,7 @@ void api_set_quota(struct api *api, struct http_call *call, const char *subject)
     quota.subject = (char *)(uintptr_t)subject;
     quota.max = &max;
     request.quota = &quota;
+    request.sets_ttl = true;
     if (!json_is_object(object)) {
         api_refuse_input(call, "{\"ttl_max_s\": 28800}", "the body must be a JSON object");
     } else if (take_limits(call, object, &quota)) {

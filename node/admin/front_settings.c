@@ -253,8 +253,10 @@ static void pack(struct token_note *note, const char *value, const ProtobufCMess
     note->setting_size = (uint8_t)protobuf_c_message_pack(setting, note->setting);
 }
 
-static const char *note_quota(const Fly__V1__Quota *q, struct token_note *note)
+static const char *note_quota(const struct front *f, const Fly__V1__SetRequest *request,
+                              struct token_note *note)
 {
+    const Fly__V1__Quota *q = request->quota;
     Fly__V1__Use max = FLY__V1__USE__INIT;
 
     if (!fly_name_ok(q->subject)) {
@@ -268,7 +270,10 @@ static const char *note_quota(const Fly__V1__Quota *q, struct token_note *note)
     if (q->max_ttl_s > WORKLOAD_TTL_MAX_S) {
         return "the longest time of a reservation is at most 366 days";
     }
-    max.ttl_s = q->max_ttl_s;
+    const bool removes = max.vms == 0 && max.cores == 0 && max.memory_bytes == 0;
+    max.ttl_s = request->sets_ttl || q->max_ttl_s != 0 || removes
+                    ? q->max_ttl_s
+                    : front_quota_ttl_s(f, q->subject);
     note->kind = TOKEN_NOTE_QUOTA;
     pack(note, q->subject, &max.base);
     return NULL;
@@ -294,7 +299,8 @@ static const char *note_region(const Fly__V1__Region *r, struct token_note *note
     return wrong;
 }
 
-static const char *note_request(const Fly__V1__SetRequest *q, struct token_note *note)
+static const char *note_request(const struct front *f, const Fly__V1__SetRequest *q,
+                                struct token_note *note)
 {
     const bool sets_ports = q->automatic_ports[0] != '\0';
     const bool sets_policy = q->destroy_policy[0] != '\0';
@@ -311,7 +317,7 @@ static const char *note_request(const Fly__V1__SetRequest *q, struct token_note 
         return NULL;
     }
     if (q->quota != NULL || q->region != NULL) {
-        return q->quota != NULL ? note_quota(q->quota, note) : note_region(q->region, note);
+        return q->quota != NULL ? note_quota(f, q, note) : note_region(q->region, note);
     }
     for (enum audience audience = AUDIENCE_LAN; audience <= AUDIENCE_EVERYONE; audience++) {
         if (strcmp(q->automatic_ports, audience_name(audience)) == 0) {
@@ -327,7 +333,7 @@ static void front_set(struct front *f, const struct front_request *in)
     const Fly__V1__SetRequest *q = in->message;
     const struct gate_peer by = *in->user;
     struct token_note note = {.set_ms = front_wall_ms(f, in->now)};
-    const char *wrong = note_request(q, &note);
+    const char *wrong = note_request(f, q, &note);
     const bool sets_audience = note.kind == TOKEN_NOTE_AUDIENCE;
     const bool sets_policy = q->destroy_policy[0] != '\0';
     const uint32_t software = sets_policy ? SOFTWARE_OWNED_ALLOCATIONS : SOFTWARE_ACCESS_ENDS;

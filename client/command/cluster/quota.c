@@ -211,6 +211,7 @@ static int change(int argc, char **argv, struct command_spec spec)
     quota.subject = (char *)(uintptr_t)command.words[0];
     command.session.sends_sharing = quota.max_ttl_s != 0;
     request.quota = &quota;
+    request.sets_ttl = true;
     if (sets) {
         code = keep_limits(&command, &quota);
     }

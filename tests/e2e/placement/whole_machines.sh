@@ -77,6 +77,12 @@ expect_exit 1 edge ada Lease "{\"vm\": \"$small\", \"release\": true}"
 step "a quota limits the time, and the size of a whole machine"
 expect_exit 0 flyrpc destroy "$small"
 expect_exit 0 flyrpc users quota set bob --ttl 2h
+expect_exit 0 flyrpc users quota set bob --cores 4
+expect_exit 0 flyrpc users quota set bob --ttl any
+expect_exit 0 flyrpc users quota list --json
+expect_json '.[0].ttl_max_s == null'
+expect_exit 0 flyrpc users quota set bob --ttl 2h
+expect_exit 0 flyrpc rpc call --json fly.v1.Edge/Set '{"quota": {"subject": "bob", "max": {"cores": 6}}}' # as 0.18.0 does
 expect_exit 0 flyrpc users quota set bob --cores 8
 expect_exit 0 flyrpc users quota list --json
 expect_json '.[0].ttl_max_s == 7200'
