@@ -44,16 +44,16 @@ static bool is_revoked(void *user, const struct node_id *half)
     return found;
 }
 
-static void read_again(void *user)
+static void read_again(void *user, enum host_successor why)
 {
     struct node *n = user;
 
     if (n->host != NULL) {
-        host_read_again(n->host);
+        host_read_again(n->host, why, n->config->state);
     }
     for (size_t i = 0; i < STANDBYS_MAX; i++) {
         if (n->standbys[i].host != NULL && !n->standbys[i].closing) {
-            host_read_again(n->standbys[i].host);
+            host_read_again(n->standbys[i].host, why, n->config->state);
         }
     }
 }

@@ -82,6 +82,9 @@ static void on_lead(void *user, uint64_t term)
     if (h->reading) {
         host_was_read(h);
     }
+    if (h->log.etcd != NULL) {
+        host_rival_end(h);
+    }
     h->founded |= slice_totals(owner_state(h->owner))->tag == 0;
     downtime_lead(h->downtime, owner_state(h->owner), h->log.etcd != NULL, host_now());
     owner_lead(h->owner, term, host_random(), host_now());
@@ -252,6 +255,7 @@ static void on_timer_closed(uv_handle_t *handle)
     void *user = h->config.user;
 
     downtime_close(h->downtime);
+    host_rival_end(h);
     free(h);
     closed(user);
 }
@@ -264,6 +268,7 @@ static void on_log_closed(void *user)
         h->adoption.folder = *slice_totals(owner_state(h->owner));
         h->adoption.folder_jobs = work_totals(slice_work(owner_state(h->owner)))->numbers;
     }
+    host_rival_closed(h);
     h->log = (struct host_log){.journal = NULL};
     h->log_closing = false;
     h->silent = false;
@@ -395,10 +400,13 @@ void host_share(struct host *h, bool together)
     reopen_elsewhere(h);
 }
 
-void host_read_again(struct host *h)
+void host_read_again(struct host *h, enum host_successor why, const char *state)
 {
     struct fly_error error;
 
+    if (why != HOST_RESCUED) {
+        host_meet_rival(h, why == HOST_RIVAL_OF_SAME_ERA, state);
+    }
     if (h->log.journal != NULL) { /* a rescued store may have missed the slice's departure */
         h->adoption.knows = false;
     }

@@ -25,6 +25,10 @@
 struct host;
 
 #define HOST_MEMBERS "members" /* as `etcd_servers`: those that the nodes run */
+#define HOST_VMS_FILE "vms"    /* in a log that was set aside for a rival's */
+
+/* What has replaced the store. A rival began without this node, which may have written on. */
+enum host_successor { HOST_RESCUED, HOST_RIVAL_OF_SAME_ERA, HOST_RIVAL_OF_LATER_ERA };
 
 struct host_hooks {
     /* An answer to a host_call. May call host_call. */
@@ -86,8 +90,9 @@ void host_follow_to(struct host *h, uint64_t seq);
 void host_share(struct host *h, bool together);
 /* Whether such a move began so recently that it explains why the slice is not ready. */
 bool host_is_moving(const struct host *h);
-/* What is in etcd may have changed under it: it is read again. */
-void host_read_again(struct host *h);
+/* The log is read again, from another store. What this node has led in a rival's absence either
+ * continues, or is set aside below the directory `state`, which is borrowed for the host's life. */
+void host_read_again(struct host *h, enum host_successor why, const char *state);
 /* It is in etcd, so that others can lead it. */
 bool host_shares(const struct host *h);
 

@@ -41,6 +41,9 @@ static void on_answer(void *user, uint64_t id, struct fly_bytes reply)
     h->adoption.asked_ms = 0;
     h->adoption.knows = true;
     h->adoption.is_due = found;
+    if (!found && !h->writes && !h->adoption.compares) {
+        host_rival_end(h);
+    }
 }
 
 void host_ask_store(struct host *h, bool exists)
@@ -106,11 +109,11 @@ static bool folder_is_later(const struct host *h, const struct slice_totals *sto
     return false;
 }
 
-static enum fly_status make_aside(const struct host *h, char path[static JOURNAL_DIR_MAX],
-                                  struct fly_error *error)
+enum fly_status host_make_aside(const char *dir, char path[static JOURNAL_DIR_MAX],
+                                struct fly_error *error)
 {
-    const int size = snprintf(path, JOURNAL_DIR_MAX, "%s.superseded-%" PRId64, h->config.dir,
-                              fly_clock_wall_ms());
+    const int size =
+        snprintf(path, JOURNAL_DIR_MAX, "%s.superseded-%" PRId64, dir, fly_clock_wall_ms());
 
     if (size < 0 || size >= JOURNAL_DIR_MAX) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT, "state: the path is too long");
@@ -147,8 +150,9 @@ static void keep_folder(const struct host *h, const struct slice_totals *stored)
 {
     char path[JOURNAL_DIR_MAX];
     struct fly_error error;
-    const bool kept =
-        make_aside(h, path, &error) == FLY_OK && link_files(h->config.dir, path, &error) == FLY_OK;
+    const bool kept = host_make_aside(h->config.dir, path, &error) == FLY_OK &&
+                      link_files(h->config.dir, path, &error) == FLY_OK &&
+                      host_write_vms(&h->rival.folder, path, &error) == FLY_OK;
 
     fly_log_warn("slice.superseded", F_STR("continues_from", "etcd"),
                  F_U64("local_events", h->adoption.folder.seq), F_U64("etcd_events", stored->seq),
@@ -160,11 +164,13 @@ bool host_adopts(struct host *h)
 {
     const struct slice_totals *stored = slice_totals(owner_state(h->owner));
 
-    if (folder_is_later(h, stored)) {
+    if (host_rival_keeps_own(h) || folder_is_later(h, stored)) {
         h->adoption.stored_seq = stored->seq;
+        h->rival.seq = h->rival.contends ? stored->seq : 0;
         return false;
     }
     keep_folder(h, stored);
+    host_rival_end(h);
     h->adoption.compares = false;
     h->adoption.is_news = true;
     h->together = true;
@@ -174,9 +180,10 @@ bool host_adopts(struct host *h)
 enum fly_status host_keep_stored(const struct host *h, struct fly_error *error)
 {
     char path[JOURNAL_DIR_MAX];
-    enum fly_status status = make_aside(h, path, error);
+    enum fly_status status = host_make_aside(h->config.dir, path, error);
 
     status = status == FLY_OK ? home_write(path, h->moving_term, h->state, error) : status;
+    status = status == FLY_OK ? host_write_vms(&h->rival.stored, path, error) : status;
     if (status == FLY_OK) {
         fly_log_warn("slice.superseded", F_STR("continues_from", h->config.dir),
                      F_U64("local_events", h->adoption.folder.seq),

@@ -147,7 +147,8 @@ static void skip_lost_numbers(struct host *h)
     const struct owner_call loss = {.kind = OWNER_LOSS,
                                     .ticket = ticket_encode((struct ticket){.kind = TICKET_QUIET}),
                                     .incarnation = sum->incarnation,
-                                    .seq = sum->seq + 1};
+                                    .seq = (h->rival.seq > sum->seq ? h->rival.seq : sum->seq) + 1,
+                                    .skip = etcd_skip(h->config.etcd)};
 
     owner_call(h->owner, &loss, host_now());
 }
@@ -165,6 +166,7 @@ void host_hand_out(struct host *h)
         if (is_skip(&answer)) {
             if (answer.code == OWNER_DONE_OK) {
                 h->is_rescued = false;
+                h->rival.seq = 0;
                 h->config.hooks.restored(h->config.user, host_state(h));
             }
             continue;
@@ -227,7 +229,11 @@ static void on_apply(void *user, uint64_t index, uint64_t term, const uint8_t *d
     }
     if (owner_ready(h->owner) && h->reopen_ms != 0) {
         h->reopen_ms = 0;
-        if (h->is_rescued) {
+        if (!h->rival.has_led) {
+            h->rival.has_led = true;
+            h->rival.first_number = slice_totals(host_state(h))->vms_created;
+        }
+        if (h->is_rescued || h->rival.seq != 0) {
             skip_lost_numbers(h);
         }
         if (h->reopening) {

@@ -1,7 +1,7 @@
 /*
  * host_parts - the insides of a host: host.c (its log, opened and opened again, and its turns),
- * host_move.c (where the log is, and how it moves), host_adopt.c (a log in both places) and
- * host_owner.c (its owner, and what the log tells it).
+ * host_move.c (where the log is, and how it moves), host_adopt.c (a log in both places),
+ * host_rival.c (a log in two stores) and host_owner.c (its owner, and what the log tells it).
  */
 #ifndef FLY_NODE_SLICE_HOST_PARTS_H
 #define FLY_NODE_SLICE_HOST_PARTS_H
@@ -28,6 +28,30 @@ struct host_adoption {
     uint64_t stored_seq;
 };
 
+/* The live VMs of a state. */
+struct host_vms {
+    struct host_vm {
+        uint64_t id;
+        uint64_t number;
+    } * all;
+    size_t count;
+    char *text; /* for HOST_VMS_FILE; NULL: no list was made */
+    size_t size;
+};
+
+struct host_rival {
+    const char *state;
+    bool saves;    /* the open log is of the store that was given up */
+    bool contends; /* the folder's log has not been compared with the remaining store's yet */
+    bool same_era;
+    bool served;
+    struct host_vms folder;
+    struct host_vms stored;
+    bool has_led;
+    uint64_t first_number; /* VMs up to this one are older than this process's first lead */
+    uint64_t seq;          /* of a log that was set aside: its numbers are used up; 0: none */
+};
+
 struct host {
     struct host_config config;
     struct host_log log;
@@ -51,6 +75,7 @@ struct host {
     struct fly_error write_error;
     int64_t home_ms; /* not tried before */
     struct host_adoption adoption;
+    struct host_rival rival;
     bool is_rescued; /* the log was last led in an earlier store, which may have had more of it */
     struct fly_list unproved;
     struct gather gather;
@@ -104,6 +129,20 @@ void host_adopt_begin(struct host *h);
 bool host_adopts(struct host *h);
 /* In the thread pool: writes the state that etcd had beside the folder. */
 enum fly_status host_keep_stored(const struct host *h, struct fly_error *error);
+/* Creates the directory `DIR.superseded-TIME`. */
+enum fly_status host_make_aside(const char *dir, char path[static JOURNAL_DIR_MAX],
+                                struct fly_error *error);
+/* host_rival.c. The store was replaced by a rival. */
+void host_meet_rival(struct host *h, bool same_era, const char *state);
+/* The log has closed, and its state is still there. */
+void host_rival_closed(struct host *h);
+/* This node leads the remaining store's log. Whether the folder's log is to replace it. */
+bool host_rival_keeps_own(struct host *h);
+/* Any thread. Does nothing without a list. */
+enum fly_status host_write_vms(const struct host_vms *vms, const char *dir,
+                               struct fly_error *error);
+/* Only one log is left. */
+void host_rival_end(struct host *h);
 /* All that was in the log is known, and is told. */
 void host_was_read(struct host *h);
 void host_hand_out(struct host *h);

@@ -194,7 +194,9 @@ static bool confirmed(struct command *command)
     (void)fputs("Changes that only those members have are lost: their last writes, or all\n"
                 "since the remaining peers stopped, if those stopped first. Apps with failover\n"
                 "then continue from the copies on the remaining hosts, which may be as old.\n"
-                "If one of those members may come back, wait for it instead.\n"
+                "If one of those members may come back, wait for it instead. If it is only cut\n"
+                "off, both sides may give out the same machines and run the same apps. When they\n"
+                "meet, each slice keeps the changes of one side, and the others are set aside.\n"
                 "Type rescue to continue: ",
                 stderr);
     if (fgets(line, sizeof line, stdin) == NULL) {
@@ -217,8 +219,9 @@ static int rescue(int argc, char **argv)
         .name = "flyrpc cluster store rescue",
         .doc = "Restarts the store from one etcd member when the quorum is permanently lost.\v"
                "Start all peers that are left, and select any of them with --addr. The store "
-               "continues from their newest copy, and later changes are lost. Needs a token with "
-               "scope admin.",
+               "continues from their newest copy, and later changes are lost. If the other peers "
+               "are only cut off, there may be two stores until they meet; each slice then keeps "
+               "the changes of one side. Needs a token with scope admin.",
         .options = options,
         .take = command_take_flag,
         .user = &yes,

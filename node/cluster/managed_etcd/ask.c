@@ -113,6 +113,7 @@ void ask_sit(struct seating *s, const struct council_node *node, uint32_t seat, 
     }
     q.seat = seat;
     q.members = text;
+    q.store = council_rank(s->store);
     if (links_call(s->config.links, &node->id, &rpc_council_sit, &q.base,
                    &(struct rpc_call_options){.timeout_ms = ASK_MS}, now_ms, on_told, s,
                    0) == FLY_OK) {

@@ -1,6 +1,7 @@
 /* canvass - asks the peers of all remaining slices what they have of the store. */
 #include "fly/v1/council.rpc.h"
 #include "node/cluster/managed_etcd/seating_parts.h"
+#include "node/cluster/managed_etcd/superseded.h"
 #include "node/cluster/managed_etcd/wal.h"
 #include "proto/model/software.h"
 
@@ -20,7 +21,8 @@ static Fly__V1__CopyReply describe_copy(struct seating *s)
     reply.doubtful =
         member_seat(s->member) != 0 && (member_fails(s->member) || member_rescued(s->member));
     reply.shares = s->together || host == NULL || host_shares(host);
-    reply.era = s->era;
+    reply.superseded = superseded_is(member_folder(s->member), data);
+    reply.era = s->store.era;
     reply.key_home = successor_home(s->config.successor(s->config.user));
     return reply;
 }
@@ -29,6 +31,7 @@ void canvass_serve(struct seating *s, struct rpc_call *call)
 {
     const Fly__V1__CopyReply reply = describe_copy(s);
 
+    s->asked_mark = (uint16_t)((const Fly__V1__CopyRequest *)rpc_call_request(call))->mark;
     rpc_call_reply(call, &reply.base);
 }
 
@@ -42,7 +45,8 @@ static void take_answer(struct canvass *c, size_t place, const Fly__V1__CopyRepl
                                              .doubtful = reply->doubtful,
                                              .shares = reply->shares,
                                              .era = reply->era,
-                                             .key_home = reply->key_home};
+                                             .key_home = reply->key_home,
+                                             .superseded = reply->superseded};
     c->peers[place].written_ms = reply->written_at_ms;
     c->peers[place].is_silent = false;
 }
@@ -62,8 +66,9 @@ static void on_answer(void *user, uint64_t place, struct rpc_reply *reply)
 static void add_slice(struct seating *s, struct canvass *c, uint32_t slice, int64_t now_ms)
 {
     const struct gossip_member *m = directory_host(s->config.directory, slice);
-    const Fly__V1__CopyRequest request = FLY__V1__COPY_REQUEST__INIT;
+    Fly__V1__CopyRequest request = FLY__V1__COPY_REQUEST__INIT;
 
+    request.mark = c->mark;
     for (size_t i = 0; i < c->count; i++) {
         if (c->peers[i].slice == slice) {
             return;
@@ -93,6 +98,7 @@ void canvass_begin(struct seating *s, struct canvass *c, int64_t now_ms)
     const struct directory *d = s->config.directory;
     const Fly__V1__CopyReply own = describe_copy(s);
 
+    c->mark = s->asked_mark = eras_draw_mark();
     c->count = 1;
     c->peers[0] = (struct canvass_peer){
         .slice = s->config.tag, .node = s->config.node, .may_sit = s->may_sit};

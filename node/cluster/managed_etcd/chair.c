@@ -110,15 +110,18 @@ enum fly_status chair_found(struct seating *s, uint32_t seat, struct fly_error *
 /* Only once, and by the root slice's own node: nobody else does so at the same time. */
 static void found(struct seating *s)
 {
-    const uint32_t era = s->era > FIRST_ERA ? s->era + 1 : FIRST_ERA;
+    const uint32_t era = s->store.era > FIRST_ERA ? s->store.era + 1 : FIRST_ERA;
+    const uint32_t seat = era << COUNCIL_ERA_SHIFT | 1;
     struct fly_error error;
 
     if (s->config.tag != s->config.root_tag || host_shares(*s->config.host) || !s->may_sit ||
         member_founded(s->member)) {
         return;
     }
-    if (chair_found(s, era << COUNCIL_ERA_SHIFT | 1, &error) != FLY_OK) {
+    if (chair_found(s, seat, &error) != FLY_OK) {
         fly_log_warn("council.refused", F_STR("error", error.text));
+    } else if (era > FIRST_ERA) {
+        eras_begin(s, seat, eras_draw_mark());
     }
 }
 

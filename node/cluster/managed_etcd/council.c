@@ -4,7 +4,10 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { HALF = NODE_ID_SIZE / 2, ERA_MAX = 255, TERMS_OF_ERA = 1000000 };
+enum { HALF = NODE_ID_SIZE / 2, ERA_MAX = 255 };
+enum { MARKS = 1 << 16, TERMS_OF_MARK = 1000000, NUMBERS_OF_MARK = 512 };
+
+#define TERMS_OF_ERA ((uint64_t)MARKS * TERMS_OF_MARK)
 
 /* --- names --- */
 
@@ -431,6 +434,9 @@ static bool is_newer(const struct council_copy *a, const struct council_copy *b)
     if (council_era(a->seat) != council_era(b->seat)) {
         return council_era(a->seat) > council_era(b->seat);
     }
+    if (a->superseded != b->superseded) {
+        return b->superseded;
+    }
     return a->commit != b->commit ? a->commit > b->commit : a->slice < b->slice;
 }
 
@@ -446,12 +452,24 @@ size_t council_newest_copy(const struct council_copy *copies, size_t count)
     return best;
 }
 
+/* Of two failing peers, the one with the earlier era was tried longer ago. */
+static bool is_better_heir(const struct council_copy *a, const struct council_copy *b)
+{
+    if (a->doubtful != b->doubtful) {
+        return b->doubtful;
+    }
+    if (a->doubtful && council_era(a->seat) != council_era(b->seat)) {
+        return council_era(a->seat) < council_era(b->seat);
+    }
+    return a->slice < b->slice;
+}
+
 size_t council_empty_heir(const struct council_copy *copies, size_t count)
 {
     size_t heir = count;
 
     for (size_t i = 0; i < count; i++) {
-        if (copies[i].may_sit && (heir == count || copies[i].slice < copies[heir].slice)) {
+        if (copies[i].may_sit && (heir == count || is_better_heir(&copies[i], &copies[heir]))) {
             heir = i;
         }
     }
@@ -481,6 +499,39 @@ bool council_may_use(uint32_t era, uint32_t seat, bool knows_members)
 uint64_t council_term_floor(uint32_t era)
 {
     return era > 1 ? (uint64_t)(era - 1) * TERMS_OF_ERA : 0;
+}
+
+bool council_has_heard(size_t unheard, bool has_witness, int64_t age_ms)
+{
+    return unheard == 0 || has_witness || age_ms >= COUNCIL_HEARING_MS;
+}
+
+/* --- two stores --- */
+
+uint32_t council_rank(struct council_store store)
+{
+    return store.era * MARKS + store.mark;
+}
+
+struct council_store council_store_of_rank(uint32_t rank)
+{
+    return (struct council_store){.era = rank / MARKS, .mark = (uint16_t)(rank % MARKS)};
+}
+
+bool council_is_same(struct council_store a, struct council_store b)
+{
+    return a.era == b.era && (a.mark == b.mark || a.mark == 0 || b.mark == 0);
+}
+
+uint64_t council_store_term_floor(struct council_store store)
+{
+    return council_term_floor(store.era) + (uint64_t)store.mark * TERMS_OF_MARK;
+}
+
+/* Two rescues in a row skip more than any single one. */
+uint32_t council_skip(struct council_store store)
+{
+    return store.mark != 0 ? (MARKS + (uint32_t)store.mark) * NUMBERS_OF_MARK : 0;
 }
 
 /* --- an admin's choice --- */

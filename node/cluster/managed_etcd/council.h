@@ -20,7 +20,8 @@
  *
  * A seat is a node's right to have a member. Its number is never given twice, and begins with an
  * era: a cluster that had to begin anew has a higher one, and nobody asks members of older eras.
- * A rescue begins an era, and so does the root slice's successor if no store can exist.
+ * A rescue begins an era, and so does the root slice's successor if no store can exist. Peers that
+ * cannot reach each other may begin the same era, so each store also has a random mark.
  * Pure.
  */
 #ifndef FLY_NODE_CLUSTER_MANAGED_ETCD_COUNCIL_H
@@ -43,6 +44,8 @@ enum {
     COUNCIL_ELECTION_MS = 500, /* among quick disks */
     COUNCIL_SYNCS = 5,         /* that a heartbeat, or an answer, may wait behind */
     COUNCIL_ERA_SHIFT = 24,
+    COUNCIL_HEARING_MS =
+        4000, /* a node that starts waits so long for the peers that it remembers */
 };
 
 /* A node that may have a slice, as gossip tells of it. */
@@ -156,6 +159,7 @@ struct council_copy {
     bool shares;     /* its slice is in the store, or about to move there */
     uint32_t era;    /* the highest that it has heard of */
     uint32_t key_home;
+    bool superseded; /* another store has replaced the one of this copy */
 };
 
 enum council_finding { COUNCIL_CANNOT_TELL, COUNCIL_STORE_MAY_EXIST, COUNCIL_NO_STORE };
@@ -169,7 +173,8 @@ uint32_t council_first_seat(const struct council_copy *copies, size_t count, uin
 /* The copy that loses least; `count`: there is none. Of equal ones it is that of the lowest slice,
  * so that two rescues at once meet at one peer, which refuses the second. */
 size_t council_newest_copy(const struct council_copy *copies, size_t count);
-/* Likewise the peer on which an empty store begins. */
+/* Likewise the peer on which an empty store begins. A repeated rescue passes over a peer whose
+ * member keeps failing. */
 size_t council_empty_heir(const struct council_copy *copies, size_t count);
 /* Whether every remaining slice is on its own node, so that an empty store loses nothing. */
 bool council_all_local(const struct council_copy *copies, size_t count);
@@ -181,6 +186,26 @@ bool council_obeys(uint32_t era, uint32_t seat, bool chair_is_lost);
 bool council_may_use(uint32_t era, uint32_t seat, bool knows_members);
 /* Terms of slices begin above this in an era, so that its leaders outrank all earlier ones. */
 uint64_t council_term_floor(uint32_t era);
+/* Whether a node that has run for `age_ms` has heard enough to use a store. Gossip settles on the
+ * first answer, which may come from another node that has missed a rescue. `unheard`: remembered
+ * peers that gossip does not list. `has_witness`: another peer serves. */
+bool council_has_heard(size_t unheard, bool has_witness, int64_t age_ms);
+
+struct council_store {
+    uint32_t era;  /* 0: there is none */
+    uint16_t mark; /* 0: the first era, or only nodes before 0.19.0 have told of it */
+};
+
+/* Orders all stores. Every node uses the highest one that it has heard of. */
+uint32_t council_rank(struct council_store store);
+struct council_store council_store_of_rank(uint32_t rank);
+/* Whether the two may be one store. */
+bool council_is_same(struct council_store a, struct council_store b);
+/* As council_term_floor, and above the terms of all lower stores of the era. */
+uint64_t council_store_term_floor(struct council_store store);
+/* The numbers that each slice skips in a new store. A higher store ends up with higher numbers, so
+ * that no node has seen more of a slice than the surviving log has. 0: any count will do. */
+uint32_t council_skip(struct council_store store);
 
 /* A choice is a serial number, odd for `flyrpc store local`. 0: no admin has chosen. */
 uint16_t council_choose(uint16_t previous, bool local);

@@ -6,23 +6,28 @@
 
 #define ERA_FILE "era"
 
-uint32_t era_file_read(const struct folder *etcd)
+struct council_store era_file_read(const struct folder *etcd)
 {
-    char text[16] = "";
+    char text[32] = "";
+    char *rest = NULL;
     ssize_t size = -1;
     struct fly_error error;
 
     if (folder_read(etcd, ERA_FILE, text, sizeof text - 1, &size, &error) != FLY_OK) {
-        return 0;
+        return (struct council_store){.era = 0};
     }
-    const unsigned long era = strtoul(text, NULL, 10);
-    return era <= UINT8_MAX ? (uint32_t)era : 0;
+    const unsigned long era = strtoul(text, &rest, 10);
+    const unsigned long mark = strtoul(rest, NULL, 10);
+    return era <= UINT8_MAX && mark <= UINT16_MAX
+               ? (struct council_store){.era = (uint32_t)era, .mark = (uint16_t)mark}
+               : (struct council_store){.era = 0};
 }
 
-enum fly_status era_file_write(const struct folder *etcd, uint32_t era, struct fly_error *error)
+enum fly_status era_file_write(const struct folder *etcd, struct council_store store,
+                               struct fly_error *error)
 {
-    char text[16];
-    const int size = snprintf(text, sizeof text, "%" PRIu32 "\n", era);
+    char text[32];
+    const int size = snprintf(text, sizeof text, "%" PRIu32 "\n%u\n", store.era, store.mark);
 
-    return era > 1 ? folder_write(etcd, ERA_FILE, text, (size_t)size, error) : FLY_OK;
+    return store.era > 1 ? folder_write(etcd, ERA_FILE, text, (size_t)size, error) : FLY_OK;
 }

@@ -1,5 +1,5 @@
 /*
- * era_file - STATE/etcd/era, the highest era that this node has heard of. It keeps the node away
+ * era_file - STATE/etcd/era, the highest store that this node has heard of. It keeps the node away
  * from a store that was given up, even if no member of the later store runs. The first era needs no
  * file. Shell.
  */
@@ -8,10 +8,12 @@
 
 #include <stdint.h>
 
+#include "node/cluster/managed_etcd/council.h"
 #include "node/statedir/folder.h"
 
-/* 0: there is no file, or it is unreadable. */
-uint32_t era_file_read(const struct folder *etcd);
-enum fly_status era_file_write(const struct folder *etcd, uint32_t era, struct fly_error *error);
+/* Era 0: there is no file, or it is unreadable. */
+struct council_store era_file_read(const struct folder *etcd);
+enum fly_status era_file_write(const struct folder *etcd, struct council_store store,
+                               struct fly_error *error);
 
 #endif

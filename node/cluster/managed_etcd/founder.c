@@ -46,6 +46,8 @@ static void conclude(struct seating *s, int64_t now_ms)
     fly_log_info("council.founds", F_U64("era", council_era(seat)));
     if (chair_found(s, seat, &error) != FLY_OK) {
         fly_log_warn("council.refused", F_STR("error", error.text));
+    } else {
+        eras_begin(s, seat, c->mark);
     }
 }
 

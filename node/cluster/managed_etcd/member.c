@@ -18,6 +18,7 @@
 #include "node/cluster/managed_etcd/member_program.h"
 #include "node/cluster/managed_etcd/roster.h"
 #include "node/cluster/managed_etcd/seat_file.h"
+#include "node/cluster/managed_etcd/superseded.h"
 #include "node/cluster/managed_etcd/sync_probe.h"
 #include "node/cluster/managed_etcd/wal.h"
 #include "node/statedir/folder.h"
@@ -174,7 +175,8 @@ static void on_ended(uv_process_t *process, int64_t status, int signal)
  * and a timer slack of 1 ms save two thirds of an idle member's wake-ups. */
 static const char script[] =
     "for old in *-*/; do old=${old%/}\n"
-    "    [ \"$old\" = \"$1\" ] || rm -rf -- \"$old\" \"$old:1\" \"client-$old:1\"; done\n"
+    "    [ \"$old\" = \"$1\" ] || [ -e \"$old/" SUPERSEDED_FILE "\" ] ||\n"
+    "        rm -rf -- \"$old\" \"$old:1\" \"client-$old:1\"; done\n"
     "node=$2; shift 2\n"
     "echo 1000000 2>/dev/null >/proc/self/timerslack_ns\n"
     "[ $# -eq 0 ] || exec env -i PATH=\"$PATH\" GOGC=50 GOMAXPROCS=1 setpriv --pdeathsig KILL \\\n"
@@ -401,29 +403,49 @@ enum fly_status member_retire(struct member *m, struct fly_error *error)
     return status;
 }
 
-/* The highest seat whose data is on the disk; 0: there is none. */
+/* The highest seat whose data is on the disk, preferring data that is not superseded; 0: there is
+ * none. */
 static uint32_t find_stored_seat(const struct member *m)
 {
     DIR *dir = opendir(m->dir);
-    uint32_t last = 0;
+    uint32_t current = 0;
+    uint32_t superseded = 0;
 
     for (const struct dirent *e = NULL; dir != NULL && (e = readdir(dir)) != NULL;) {
         struct node_id node;
         uint32_t seat = 0;
-        if (council_name_read(e->d_name, &node, &seat) && council_is_node(&node, &m->config.node) &&
-            seat > last) {
-            last = seat;
+        if (council_name_read(e->d_name, &node, &seat) && council_is_node(&node, &m->config.node)) {
+            uint32_t *last = superseded_is(&m->folder, e->d_name) ? &superseded : &current;
+            *last = seat > *last ? seat : *last;
         }
     }
     if (dir != NULL) {
         (void)closedir(dir);
     }
-    return last;
+    return current != 0 ? current : superseded;
 }
 
 uint32_t member_last_seat(const struct member *m)
 {
     return m->seat != 0 ? m->seat : find_stored_seat(m);
+}
+
+enum fly_status member_supersede(struct member *m, struct fly_error *error)
+{
+    char data[COUNCIL_NAME_SIZE];
+    char path[sizeof m->dir + COUNCIL_NAME_SIZE];
+
+    council_name(&m->config.node, member_last_seat(m), data);
+    if (!folder_has(&m->folder, data) || superseded_is(&m->folder, data)) {
+        return FLY_OK;
+    }
+    const enum fly_status status = superseded_set(&m->folder, data, true, error);
+    if (status == FLY_OK) {
+        (void)snprintf(path, sizeof path, "%s/%s", m->dir, data);
+        fly_log_warn("store.superseded", F_STR("copy", path),
+                     F_STR("effect", "changes that only this copy has are not in effect"));
+    }
+    return status;
 }
 
 /* Its data is called like the seat. etcd never runs a removed member again under the same id. */
@@ -446,6 +468,7 @@ enum fly_status member_rescue(struct member *m, uint32_t seat, struct fly_error 
     }
     enum fly_status status = write_seat(m, seat, text, RESCUED, error);
     if (status == FLY_OK) {
+        (void)superseded_set(&m->folder, after, false, error); /* else it is kept needlessly */
         begin_anew(m);
     } else {
         (void)renameat(m->folder.fd, after, m->folder.fd, before);

@@ -3,7 +3,7 @@
  * the node, its folder, and sockets through which it reaches the others.
  *
  *   STATE/etcd/seat        which seat, and the members as they were when it was given
- *              NAME/       data, which stays after the node has given up its seat
+ *              NAME/       data, which stays until the next seat, or longer (superseded.h)
  *              NAME:1      where it listens for other members; client-NAME:1 for nodes
  *              OTHER:1     one for each other member, where this node listens for it
  *              log, log.1  what it says
@@ -54,6 +54,8 @@ enum fly_status member_sit(struct member *m, uint32_t seat, const char *members,
                            struct fly_error *error);
 /* etcd has removed the member of a node that stops. Its data stays, for a rescue. */
 enum fly_status member_retire(struct member *m, struct fly_error *error);
+/* Another store has replaced the one of its data, which no later seat deletes. */
+enum fly_status member_supersede(struct member *m, struct fly_error *error);
 /* The seat that it has, or else the latest whose data is still there; 0: neither. */
 uint32_t member_last_seat(const struct member *m);
 /* The others are lost for good: with this seat, of a new era, its member goes on alone from the

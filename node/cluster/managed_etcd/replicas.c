@@ -42,7 +42,8 @@ void replicas_add_name(char list[static REPLICAS_NAMES_SIZE], const char *name)
     (void)snprintf(list + used, NAMES_SIZE - used, "%s%s", used > 0 ? ", " : "", name);
 }
 
-static void add_member(struct replicas_message *m, const struct gossip_member *from, uint32_t era)
+static void add_member(struct replicas_message *m, const struct gossip_member *from,
+                       struct council_store store)
 {
     const bool up = seats_lives(from) && !from->meta.member_fails && !from->meta.etcd_too_old;
 
@@ -53,7 +54,7 @@ static void add_member(struct replicas_message *m, const struct gossip_member *f
     if (seats_lives(from) && from->meta.etcd_too_old) {
         replicas_add_name(m->refused, from->credential.name);
     }
-    if (from->meta.seat == 0 || council_era(from->meta.seat) != era || from->state == GOSSIP_LEFT ||
+    if (!seats_sits_in(from, store) || from->state == GOSSIP_LEFT ||
         m->pb.n_replicas > COUNCIL_SEATS_MAX) {
         return;
     }
@@ -203,7 +204,7 @@ static struct replicas_message *gather(const struct directory *directory, const 
     m->pb.replicas = m->replica_pointers;
     m->pb.slices = m->slice_pointers;
     for (uint32_t i = 0; i < directory->member_count; i++) {
-        add_member(m, &directory->members[i], seats_era(directory));
+        add_member(m, &directory->members[i], seats_store(directory));
         add_slice(m, &directory->members[i]);
     }
     sum_up(m);
@@ -239,11 +240,25 @@ static bool any_peer_has(const struct directory *d, unsigned store_flag)
     return false;
 }
 
+static size_t name_keepers(const struct directory *d, char *out[static SEATING_NODES_MAX])
+{
+    size_t count = 0;
+
+    for (uint32_t i = 0; i < d->member_count && count < SEATING_NODES_MAX; i++) {
+        const struct gossip_member *m = &d->members[i];
+        if (seats_lives(m) && (m->meta.store_flags & GOSSIP_STORE_SUPERSEDED) != 0) {
+            out[count++] = (char *)m->credential.name;
+        }
+    }
+    return count;
+}
+
 void replicas_show(const struct seating_cluster *cluster, struct rpc_call *call)
 {
     struct replicas_message *m = gather(cluster->directory, cluster->missing);
     char *active[APPS_MAX];
     char *suspended[APPS_MAX];
+    char *keepers[SEATING_NODES_MAX];
     Fly__V1__StoreHealth store = store_health_message(&m->health);
     struct refusal obstacle;
 
@@ -255,6 +270,8 @@ void replicas_show(const struct seating_cluster *cluster, struct rpc_call *call)
     m->pb.handover_advised = m->together > 0 && m->pb.n_replicas > 0 && cluster->older == NULL &&
                              any_peer_has(cluster->directory, GOSSIP_STORE_HAS_FILE) &&
                              !any_peer_has(cluster->directory, GOSSIP_STORE_HANDOVER_CHOSEN);
+    m->pb.superseded = keepers;
+    m->pb.n_superseded = name_keepers(cluster->directory, keepers);
     m->pb.store = &store;
     m->pb.failover_apps = active;
     m->pb.n_failover_apps = name_apps(cluster, m->together > 0, LEASE_ACTIVE, active);

@@ -39,12 +39,12 @@ struct census {
 /* Adds the nodes whose members would be lost to `lost`, which may be NULL. */
 static struct census count_members(const struct directory *d, char *lost)
 {
-    const uint32_t era = seats_era(d);
+    const struct council_store store = seats_store(d);
     struct census c = {.up = 0};
 
     for (uint32_t i = 0; i < d->member_count; i++) {
         const struct gossip_member *m = &d->members[i];
-        const bool sits = m->meta.seat != 0 && council_era(m->meta.seat) == era;
+        const bool sits = seats_sits_in(m, store);
         const bool runs = seats_lives(m) && !m->meta.member_fails;
         c.up += sits && runs;
         c.silent += sits && !runs && m->state != GOSSIP_LEFT;
@@ -83,17 +83,23 @@ static struct rpc_call *take_call(struct seating *s)
 
 /* --- the new era --- */
 
-enum fly_status rescue_here(struct seating *s, uint32_t seat, bool is_empty,
+enum fly_status rescue_here(struct seating *s, uint32_t seat, uint16_t mark, bool is_empty,
                             struct fly_error *error)
 {
-    if (council_era(seat) <= s->era || council_era(seat) <= council_era(member_seat(s->member))) {
+    if (council_era(seat) <= s->store.era ||
+        council_era(seat) <= council_era(member_seat(s->member))) {
         return fly_error_set(error, FLY_FAILED_PRECONDITION, "another rescue has just begun");
     }
     fly_log_warn("council.rescue", F_U64("era", council_era(seat)),
                  F_STR("from", is_empty ? "an empty store" : "this node's copy"));
     s->listed_ms = INT64_MIN;
     s->member_count = 0;
-    return is_empty ? chair_found(s, seat, error) : member_rescue(s->member, seat, error);
+    const enum fly_status status =
+        is_empty ? chair_found(s, seat, error) : member_rescue(s->member, seat, error);
+    if (status == FLY_OK) {
+        eras_begin(s, seat, mark);
+    }
+    return status;
 }
 
 static void reply_rescued(struct seating *s)
@@ -133,6 +139,7 @@ static void begin_era(struct seating *s, size_t place, int64_t now_ms)
 
     r->chosen = place;
     q.seat = council_first_seat(r->canvass.copies, r->canvass.count, 1);
+    q.store = council_rank((struct council_store){council_era(q.seat), r->canvass.mark});
     q.rescue = r->is_empty ? FLY__V1__RESCUE_FROM__RESCUE_FROM_NOTHING
                            : FLY__V1__RESCUE_FROM__RESCUE_FROM_COPY;
     if (q.seat == 0) {
@@ -145,7 +152,7 @@ static void begin_era(struct seating *s, size_t place, int64_t now_ms)
             REFUSE(take_call(s), "try again", "%s has the newest copy, and is unreachable",
                    name_of(s, place));
         }
-    } else if (rescue_here(s, q.seat, r->is_empty, &error) == FLY_OK) {
+    } else if (rescue_here(s, q.seat, r->canvass.mark, r->is_empty, &error) == FLY_OK) {
         reply_rescued(s);
     } else {
         REFUSE(take_call(s), NULL, "%s", error.text);
@@ -268,6 +275,7 @@ void rescue_begin(struct seating *s, const struct seating_cluster *cluster, stru
     r->chosen = SIZE_MAX;
     r->store_answers = false;
     r->probe_until_ms = now_ms + (c.is_led ? LED_PROBE_MS : PROBE_MS) +
+                        directory_peer_allowance_ms(s->config.directory) +
                         (int64_t)COUNCIL_SYNCS * council_sync_ms(s->nodes, seats_gather(s));
     probe(s);
     canvass_begin(s, &r->canvass, now_ms);

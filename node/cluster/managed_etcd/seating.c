@@ -8,7 +8,6 @@
 
 #include "fly/v1/council.rpc.h"
 #include "node/cluster/managed_etcd/choice.h"
-#include "node/cluster/managed_etcd/era_file.h"
 #include "node/cluster/managed_etcd/seating_parts.h"
 #include "node/cluster/managed_etcd/upkeep.h"
 #include "node/cluster/peers/answer.h"
@@ -58,8 +57,7 @@ static int dial(void *user, unsigned at)
     const struct gossip_member *m = seats_at(s->config.directory, at);
     int ends[2] = {-1, -1};
 
-    if (m == NULL ||
-        !council_may_use(s->era, m->meta.seat, s->config.knows_members(s->config.user))) {
+    if (m == NULL || !eras_may_use(s, m)) {
         return -1;
     }
     if (m->self) {
@@ -129,8 +127,7 @@ enum fly_status seating_create(struct seating **out, const struct seating_config
                                                       .dial = dial,
                                                       .user = s});
     FLY_CHECK(etcd_create(&s->etcd, &client, error) == FLY_OK);
-    s->era = era_file_read(member_folder(s->member));
-    etcd_set_term_floor(s->etcd, council_term_floor(s->era));
+    eras_open(s);
     *etcd = s->etcd;
     *out = s;
     return FLY_OK;
@@ -234,36 +231,14 @@ static void await_vote(struct seating *s, int64_t now_ms)
 static void know_members(struct seating *s)
 {
     const struct directory *d = s->config.directory;
-    const uint32_t era = seats_era(d);
+    const struct council_store store = seats_store(d);
 
     for (uint32_t i = 0; i < d->member_count; i++) {
         const struct gossip_member *m = &d->members[i];
         if (!m->self) {
-            member_know(s->member, &m->credential.id,
-                        council_era(m->meta.seat) == era ? m->meta.seat : 0);
+            member_know(s->member, &m->credential.id, seats_sits_in(m, store) ? m->meta.seat : 0);
         }
     }
-}
-
-static void follow_era(struct seating *s)
-{
-    const uint32_t era = seats_era(s->config.directory);
-    struct fly_error error;
-
-    if (era <= s->era) {
-        return;
-    }
-    if (era_file_write(member_folder(s->member), era, &error) != FLY_OK) {
-        fly_log_warn("council.refused", F_STR("error", error.text));
-    }
-    etcd_set_term_floor(s->etcd, council_term_floor(era));
-    if (s->era != 0) {
-        s->listed_ms = INT64_MIN;
-        s->member_count = 0;
-        etcd_move_on(s->etcd);
-        s->config.read_again(s->config.user);
-    }
-    s->era = era;
 }
 
 void seating_turn(struct seating *s, bool serving, int64_t now_ms)
@@ -285,7 +260,7 @@ void seating_turn(struct seating *s, bool serving, int64_t now_ms)
     }
     ask_give_up(s, now_ms);
     rescue_turn(s, now_ms);
-    follow_era(s);
+    eras_turn(s, now_ms);
     chair_inherit(s, now_ms);
     if (s->leaves || chair_settles(s, now_ms) || !serving) {
         return;
@@ -363,7 +338,9 @@ void seating_tell(const struct seating *s, struct gossip_meta *meta)
         meta->suspends = s->suspends;
         meta->shares = meta->shares || s->together || s->stands_in;
         meta->store_choice = s->choice;
-        meta->store_era = (uint8_t)(s->era > 1 ? s->era : 0);
+        meta->store_era = (uint8_t)(s->store.era > 1 ? s->store.era : 0);
+        meta->store_mark = s->store.mark;
+        meta->store_flags |= s->keeps_superseded ? GOSSIP_STORE_SUPERSEDED : 0;
         meta->store_flags |= needs_rescue(s) ? GOSSIP_STORE_NEEDS_RESCUE : 0;
         meta->store_flags |= s->together && has_one_voter(s) ? GOSSIP_STORE_ONE_VOTER : 0;
         meta->log_at_home = (s->together || s->stands_in) && host != NULL && !host_shares(host);
@@ -381,25 +358,42 @@ static void refuse(struct rpc_call *call, enum fly_status status, const char *te
     refusal_turn_away(call, &r);
 }
 
+/* A node before 0.19.0 does not name its store. */
+static struct council_store store_of_request(const struct seating *s, const Fly__V1__SitRequest *q)
+{
+    if (q->store != 0) {
+        return council_store_of_rank(q->store);
+    }
+    return q->seat != 0 ? (struct council_store){.era = council_era(q->seat)} : s->store;
+}
+
 static void sit(struct seating *s, struct rpc_call *call)
 {
     const Fly__V1__SitRequest *q = (const Fly__V1__SitRequest *)rpc_call_request(call);
     const Fly__V1__SitReply reply = FLY__V1__SIT_REPLY__INIT;
     const struct peer *chair = rpc_call_peer(call);
+    const struct council_store store = store_of_request(s, q);
+    const bool is_given_up =
+        !council_is_same(store, s->store) && council_rank(store) < council_rank(s->store);
     struct fly_error error;
 
     if (q->seat != 0 && !s->may_sit) {
         refuse(call, FLY_FAILED_PRECONDITION, "etcd is not installed or is disabled on this node");
-    } else if (!council_obeys(s->era, q->seat, seats_is_lost(s, chair->node.slice_tag))) {
+    } else if (store.era > UINT8_MAX) {
+        refuse(call, FLY_INVALID_ARGUMENT, "invalid store");
+    } else if ((is_given_up && q->rescue == FLY__V1__RESCUE_FROM__RESCUE_FROM_NONE) ||
+               !council_obeys(s->store.era, q->seat, seats_is_lost(s, chair->node.slice_tag))) {
         refuse(call, FLY_FAILED_PRECONDITION, "the caller manages a store that was given up");
     } else if (q->rescue != FLY__V1__RESCUE_FROM__RESCUE_FROM_NONE) {
-        if (rescue_here(s, q->seat, q->rescue == FLY__V1__RESCUE_FROM__RESCUE_FROM_NOTHING,
-                        &error) == FLY_OK) {
+        if (rescue_here(s, q->seat, store.mark,
+                        q->rescue == FLY__V1__RESCUE_FROM__RESCUE_FROM_NOTHING, &error) == FLY_OK) {
             rpc_call_reply(call, &reply.base);
         } else {
             refuse(call, error.status, error.text);
         }
-    } else if (member_rescued(s->member) && council_era(member_seat(s->member)) >= s->era) {
+    } else if (eras_enter(s, store, &error) != FLY_OK) {
+        refuse(call, error.status, error.text);
+    } else if (member_rescued(s->member) && council_era(member_seat(s->member)) >= s->store.era) {
         refuse(call, FLY_UNAVAILABLE, "this node has the only copy of a rescued store");
     } else if (q->seat == member_seat(s->member) ||
                member_sit(s->member, q->seat, q->members, false, &error) == FLY_OK) {

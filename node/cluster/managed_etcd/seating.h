@@ -54,7 +54,7 @@ struct seating_config {
     bool (*is_missing)(void *user, const struct node_id *half);
     bool (*is_revoked)(void *user, const struct node_id *half);
     /* The members began anew: logs there may end earlier than they did. */
-    void (*read_again)(void *user);
+    void (*read_again)(void *user, enum host_successor why);
     /* All nodes run at least this version. */
     bool (*all_know)(void *user, uint32_t software);
     /* Gossip has told this node of the others, or has found none. */

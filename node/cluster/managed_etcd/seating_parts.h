@@ -2,7 +2,7 @@
  * seating_parts - the insides of a seating: seating.c (this node's part), chair.c (who decides
  * about all), ask.c (etcd and other nodes are asked), seats.c (what nodes say of theirs),
  * pace.c (slow disks), canvass.c (what the peers have of the store), founder.c and rescue.c (new
- * eras), replicas.c and settle.c (what people ask).
+ * eras), eras.c (the store in use), replicas.c and settle.c (what people ask).
  */
 #ifndef FLY_NODE_CLUSTER_MANAGED_ETCD_SEATING_PARTS_H
 #define FLY_NODE_CLUSTER_MANAGED_ETCD_SEATING_PARTS_H
@@ -30,6 +30,7 @@ struct canvass {
     } peers[SEATING_NODES_MAX];
     size_t count;
     size_t pending;
+    uint16_t mark; /* of the store that may begin from the answers */
 };
 
 /* An admin's call that waits for the peers, for the store, or for the node with the newest copy. */
@@ -59,6 +60,13 @@ struct seating {
     uint16_t choice;     /* the latest that this node knows */
     bool stands_in;      /* as council_stands_in says */
     bool announces;      /* its stops */
+    /* eras.c */
+    struct council_store store; /* the highest that this node has heard of */
+    uint16_t asked_mark;        /* of the last canvass that this node has answered */
+    bool has_heard;             /* as council_has_heard says */
+    int64_t enter_ms;           /* of the next attempt, after the disk has refused */
+    bool keeps_superseded;
+    int64_t scan_ms; /* of the next look for such data */
     /* founder.c */
     struct canvass search;
     bool searches;
@@ -71,7 +79,6 @@ struct seating {
     int64_t next_ms;
     struct council_member members[COUNCIL_SEATS_MAX + 1];
     size_t member_count;
-    uint32_t era;       /* the highest that this node has heard of; 0: none */
     int64_t listed_ms;  /* when they were told; INT64_MIN: never */
     bool list_is_fresh; /* the chair has not decided on it yet */
     int64_t strange_ms;
@@ -93,8 +100,11 @@ struct seating {
 /* seats.c. It has a slice of its own. */
 bool seats_count(const struct gossip_member *m);
 bool seats_lives(const struct gossip_member *m);
-/* The newest that any peer has a seat in, or has heard of; 0: there is none. */
+/* The highest that any peer has a seat in, or has heard of. */
+struct council_store seats_store(const struct directory *d);
+/* Its era; 0: there is none. */
 uint32_t seats_era(const struct directory *d);
+bool seats_sits_in(const struct gossip_member *m, struct council_store store);
 /* The one at `at` of those that answer: quick disks first, and of those this node's own. NULL:
  * there are not so many. */
 const struct gossip_member *seats_at(const struct directory *d, unsigned at);
@@ -129,6 +139,18 @@ void ask_give_up(struct seating *s, int64_t now_ms);
 void canvass_begin(struct seating *s, struct canvass *c, int64_t now_ms);
 void canvass_serve(struct seating *s, struct rpc_call *call);
 
+/* eras.c */
+void eras_open(struct seating *s);
+void eras_turn(struct seating *s, int64_t now_ms);
+/* Not 0. */
+uint16_t eras_draw_mark(void);
+/* This node has taken the first seat of a new store. */
+void eras_begin(struct seating *s, uint32_t seat, uint16_t mark);
+/* Leaves the store in use, if `next` is a higher one. */
+enum fly_status eras_enter(struct seating *s, struct council_store next, struct fly_error *error);
+/* Whether this node may send requests to that node's member. */
+bool eras_may_use(const struct seating *s, const struct gossip_member *m);
+
 /* founder.c. Often, while the node serves. */
 void founder_turn(struct seating *s, int64_t now_ms);
 /* Why the peers have no store, and what to do. False: nothing is in the way. */
@@ -138,7 +160,7 @@ bool founder_explain(const struct seating_cluster *cluster, struct refusal *r);
 void rescue_begin(struct seating *s, const struct seating_cluster *cluster, struct rpc_call *call);
 void rescue_turn(struct seating *s, int64_t now_ms);
 /* Begins the era of `seat` on this node, from its copy or empty. */
-enum fly_status rescue_here(struct seating *s, uint32_t seat, bool is_empty,
+enum fly_status rescue_here(struct seating *s, uint32_t seat, uint16_t mark, bool is_empty,
                             struct fly_error *error);
 /* The node is closing. */
 void rescue_abandon(struct seating *s);

@@ -12,29 +12,48 @@ bool seats_lives(const struct gossip_member *m)
     return m->state == GOSSIP_ALIVE || m->state == GOSSIP_SUSPECT;
 }
 
-uint32_t seats_era(const struct directory *d)
+static struct council_store store_of_seat(const struct gossip_member *m)
 {
-    uint32_t era = 0;
+    const uint32_t era = council_era(m->meta.seat);
+
+    return (struct council_store){.era = era,
+                                  .mark = era == m->meta.store_era ? m->meta.store_mark : 0};
+}
+
+struct council_store seats_store(const struct directory *d)
+{
+    uint32_t rank = 0;
 
     for (uint32_t i = 0; i < d->member_count; i++) {
         const struct gossip_member *m = &d->members[i];
-        const uint32_t seated = council_era(m->meta.seat);
-        era = seated > era ? seated : era;
-        era = seats_count(m) && m->meta.store_era > era ? m->meta.store_era : era;
+        const uint32_t seated = council_rank(store_of_seat(m));
+        const uint32_t heard = council_rank(
+            (struct council_store){.era = m->meta.store_era, .mark = m->meta.store_mark});
+        rank = seated > rank ? seated : rank;
+        rank = seats_count(m) && heard > rank ? heard : rank;
     }
-    return era;
+    return council_store_of_rank(rank);
+}
+
+uint32_t seats_era(const struct directory *d)
+{
+    return seats_store(d).era;
+}
+
+bool seats_sits_in(const struct gossip_member *m, struct council_store store)
+{
+    return m->meta.seat != 0 && council_is_same(store_of_seat(m), store);
 }
 
 const struct gossip_member *seats_at(const struct directory *d, unsigned at)
 {
-    const uint32_t era = seats_era(d);
+    const struct council_store store = seats_store(d);
 
     for (int order = 0; order < 4; order++) {
         for (uint32_t i = 0; i < d->member_count; i++) {
             const struct gossip_member *m = &d->members[i];
             if (2 * (m->meta.sync_ms != 0) + !m->self == order && m->state == GOSSIP_ALIVE &&
-                !m->meta.member_fails && m->meta.seat != 0 && council_era(m->meta.seat) == era &&
-                at-- == 0) {
+                !m->meta.member_fails && seats_sits_in(m, store) && at-- == 0) {
                 return m;
             }
         }

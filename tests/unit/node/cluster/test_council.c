@@ -404,6 +404,59 @@ static void test_two_rescues_choose_one_peer(void **state)
     assert_int_equal(council_empty_heir(&without_etcd, 1), 1);
 }
 
+static void test_an_empty_rescue_passes_over_failing_peers(void **state)
+{
+    struct council_copy copies[] = {{.slice = 5, .may_sit = true}, {.slice = 9, .may_sit = true}};
+
+    (void)state;
+    for (uint32_t era = 2; era < 8; era++) {
+        const size_t heir = council_empty_heir(copies, 2);
+        assert_int_equal(heir, era % 2);
+        copies[heir].seat = SEAT(era);
+        copies[heir].doubtful = true;
+    }
+}
+
+static void test_two_stores_have_one_order(void **state)
+{
+    static const struct council_store rising[] = {{1, 0}, {2, 1}, {2, 2},   {2, UINT16_MAX},
+                                                  {3, 1}, {3, 9}, {255, 1}, {255, UINT16_MAX}};
+    const struct council_store unmarked = {.era = 2};
+
+    (void)state;
+    for (size_t i = 1; i < sizeof rising / sizeof rising[0]; i++) {
+        const struct council_store low = rising[i - 1];
+        const struct council_store high = rising[i];
+        assert_true(council_rank(low) < council_rank(high) && !council_is_same(low, high));
+        assert_true(council_store_term_floor(low) + 100000 < council_store_term_floor(high));
+        assert_true(council_skip(low) < (low.era == high.era ? 1 : 2) * council_skip(high));
+        assert_int_equal(council_store_of_rank(council_rank(high)).era, high.era);
+        assert_int_equal(council_store_of_rank(council_rank(high)).mark, high.mark);
+        assert_int_equal(council_is_same(unmarked, high), high.era == 2);
+    }
+}
+
+static void test_a_superseded_copy_is_the_last_of_its_era(void **state)
+{
+    struct council_copy copies[] = {{.seat = SEAT(2), .commit = 99, .superseded = true},
+                                    {.seat = SEAT(1), .commit = 99},
+                                    {.seat = SEAT(2), .commit = 5}};
+
+    (void)state;
+    assert_int_equal(council_newest_copy(copies, 3), 2);
+    copies[2].doubtful = true;
+    assert_int_equal(council_newest_copy(copies, 3), 0);
+}
+
+static void test_who_waits_for_remembered_peers(void **state)
+{
+    (void)state;
+    assert_true(council_has_heard(0, false, 0));
+    assert_true(council_has_heard(1, true, 0));
+    assert_false(council_has_heard(1, false, COUNCIL_HEARING_MS - 1));
+    assert_true(council_has_heard(2, false, COUNCIL_HEARING_MS));
+}
+
 static void test_the_copy_and_era_of_a_rescue(void **state)
 {
     struct council_copy copies[] = {{.answered = true, .seat = SEAT(1), .commit = 90},
@@ -621,25 +674,30 @@ static void test_who_takes_a_choice(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_names),
-                                       cmocka_unit_test(test_switched_off),
-                                       cmocka_unit_test(test_revoked),
-                                       cmocka_unit_test(test_switched_off_with_leases),
-                                       cmocka_unit_test(test_announced_stops),
-                                       cmocka_unit_test(test_a_store_of_lost_nodes_does_not_grow),
-                                       cmocka_unit_test(test_a_rescued_member_is_no_stranger),
-                                       cmocka_unit_test(test_who_may_found_again),
-                                       cmocka_unit_test(test_the_copy_and_era_of_a_rescue),
-                                       cmocka_unit_test(test_two_rescues_choose_one_peer),
-                                       cmocka_unit_test(test_who_follows_home),
-                                       cmocka_unit_test(test_the_later_choice_wins),
-                                       cmocka_unit_test(test_who_takes_a_choice),
-                                       cmocka_unit_test(test_dead_then_off),
-                                       cmocka_unit_test(test_clusters),
-                                       cmocka_unit_test(test_alive_without_a_member),
-                                       cmocka_unit_test(test_full_disk),
-                                       cmocka_unit_test(test_back_without_the_third),
-                                       cmocka_unit_test(test_what_an_entry_waits_for)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_names),
+        cmocka_unit_test(test_switched_off),
+        cmocka_unit_test(test_revoked),
+        cmocka_unit_test(test_switched_off_with_leases),
+        cmocka_unit_test(test_announced_stops),
+        cmocka_unit_test(test_a_store_of_lost_nodes_does_not_grow),
+        cmocka_unit_test(test_a_rescued_member_is_no_stranger),
+        cmocka_unit_test(test_who_may_found_again),
+        cmocka_unit_test(test_the_copy_and_era_of_a_rescue),
+        cmocka_unit_test(test_two_rescues_choose_one_peer),
+        cmocka_unit_test(test_an_empty_rescue_passes_over_failing_peers),
+        cmocka_unit_test(test_two_stores_have_one_order),
+        cmocka_unit_test(test_a_superseded_copy_is_the_last_of_its_era),
+        cmocka_unit_test(test_who_waits_for_remembered_peers),
+        cmocka_unit_test(test_who_follows_home),
+        cmocka_unit_test(test_the_later_choice_wins),
+        cmocka_unit_test(test_who_takes_a_choice),
+        cmocka_unit_test(test_dead_then_off),
+        cmocka_unit_test(test_clusters),
+        cmocka_unit_test(test_alive_without_a_member),
+        cmocka_unit_test(test_full_disk),
+        cmocka_unit_test(test_back_without_the_third),
+        cmocka_unit_test(test_what_an_entry_waits_for)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,129 @@
+/* eras - which store this node uses, and what it keeps when it hears of a higher one. */
+#include <sodium.h>
+
+#include "node/cluster/managed_etcd/era_file.h"
+#include "node/cluster/managed_etcd/seating_parts.h"
+#include "node/cluster/managed_etcd/superseded.h"
+#include "proto/base/log.h"
+
+enum { SCAN_MS = 5000 };
+
+static void set_store(struct seating *s, struct council_store store)
+{
+    s->store = store;
+    etcd_set_term_floor(s->etcd, council_store_term_floor(store));
+    etcd_set_skip(s->etcd, council_skip(store));
+}
+
+void eras_open(struct seating *s)
+{
+    set_store(s, era_file_read(member_folder(s->member)));
+}
+
+uint16_t eras_draw_mark(void)
+{
+    return (uint16_t)(1 + randombytes_uniform(UINT16_MAX));
+}
+
+/* Gossip has one mark for each node, so a seat of the same era must end before that mark changes.
+ */
+static enum fly_status keep_data(struct seating *s, struct council_store next,
+                                 struct fly_error *error)
+{
+    const enum fly_status status = member_supersede(s->member, error);
+
+    return status == FLY_OK && council_era(member_seat(s->member)) == next.era
+               ? member_retire(s->member, error)
+               : status;
+}
+
+static void forget_members(struct seating *s)
+{
+    s->listed_ms = INT64_MIN;
+    s->member_count = 0;
+    if (s->asks == SEATING_LISTS || s->asks == SEATING_CHANGES) {
+        etcd_drop(s->etcd, s);
+        s->asks = SEATING_IDLE;
+    }
+}
+
+enum fly_status eras_enter(struct seating *s, struct council_store next, struct fly_error *error)
+{
+    const struct council_store before = s->store;
+
+    if (council_rank(next) <= council_rank(before)) {
+        return FLY_OK;
+    }
+    const bool is_other = before.era != 0 && !council_is_same(before, next);
+    const bool has_other_data =
+        council_era(member_last_seat(s->member)) < next.era || (is_other && before.era == next.era);
+    /* A rescue that has asked this node has chosen the newest copy. */
+    const bool was_asked = next.mark != 0 && next.mark == s->asked_mark;
+    if (has_other_data && !was_asked && keep_data(s, next, error) != FLY_OK) {
+        (void)member_stop(s->member); /* nobody must write to its store any more */
+        return error->status;
+    }
+    if (era_file_write(member_folder(s->member), next, error) != FLY_OK) {
+        fly_log_warn("council.refused", F_STR("error", error->text));
+    }
+    set_store(s, next);
+    s->scan_ms = 0;
+    if (is_other) {
+        s->asked_mark = 0;
+        forget_members(s);
+        s->config.read_again(s->config.user, was_asked                ? HOST_RESCUED
+                                             : before.era == next.era ? HOST_RIVAL_OF_SAME_ERA
+                                                                      : HOST_RIVAL_OF_LATER_ERA);
+        etcd_move_on(s->etcd);
+    }
+    return FLY_OK;
+}
+
+void eras_begin(struct seating *s, uint32_t seat, uint16_t mark)
+{
+    struct fly_error error;
+
+    s->asked_mark = mark;
+    (void)eras_enter(s, (struct council_store){.era = council_era(seat), .mark = mark}, &error);
+}
+
+static bool has_heard(const struct seating *s, int64_t now_ms)
+{
+    const struct directory *d = s->config.directory;
+    size_t unheard = 0;
+    bool has_witness = false;
+
+    for (uint32_t i = 0; i < seen_count(s->config.seen); i++) {
+        const struct seen_slice *slice = seen_at(s->config.seen, i);
+        unheard += !slice->forgotten && directory_host(d, slice->tag) == NULL;
+    }
+    for (uint32_t i = 0; i < d->member_count; i++) {
+        const struct gossip_member *m = &d->members[i];
+        has_witness |= !m->self && seats_count(m) && directory_serves(m);
+    }
+    return s->config.knows_members(s->config.user) &&
+           council_has_heard(unheard, has_witness, now_ms - s->began_ms);
+}
+
+void eras_turn(struct seating *s, int64_t now_ms)
+{
+    struct fly_error error;
+
+    s->has_heard = s->has_heard || has_heard(s, now_ms);
+    if (now_ms >= s->enter_ms &&
+        eras_enter(s, seats_store(s->config.directory), &error) != FLY_OK) {
+        fly_log_warn("council.refused", F_STR("error", error.text));
+        s->enter_ms = now_ms + SEATING_UNFIT_MS;
+    }
+    if (s->store.era > 1 && now_ms >= s->scan_ms) {
+        s->scan_ms = now_ms + SCAN_MS;
+        s->keeps_superseded = superseded_exists(s->config.state);
+    }
+}
+
+bool eras_may_use(const struct seating *s, const struct gossip_member *m)
+{
+    return council_may_use(s->store.era, m->meta.seat, s->has_heard) &&
+           council_rank(seats_store(s->config.directory)) <= council_rank(s->store) &&
+           seats_sits_in(m, s->store);
+}
