@@ -67,6 +67,8 @@ void host_set_key_home(struct host *h, uint32_t tag)
 
 void host_owner_tick(struct host *h, struct owner_now now)
 {
+    owner_set_hold_life(h->owner, SLICE_HOLD_LIFE_MS +
+                                      (h->log.etcd != NULL ? etcd_patience_ms(h->config.etcd) : 0));
     owner_tick(h->owner, now);
     event_expiry_turn(&h->expiry, owner_retained(h->owner),
                       slice_totals(host_state(h))->incarnation, now.boot_ms);
