@@ -274,7 +274,10 @@ void rescue_begin(struct seating *s, const struct seating_cluster *cluster, stru
     r->call = call;
     r->chosen = SIZE_MAX;
     r->store_answers = false;
-    r->probe_until_ms = now_ms + (c.is_led ? LED_PROBE_MS : PROBE_MS) +
+    /* The question to the store waits until this node may use one. */
+    const int64_t asks_ms = s->has_heard ? now_ms : s->began_ms + COUNCIL_HEARING_MS;
+    r->probe_until_ms = (asks_ms > now_ms ? asks_ms : now_ms) +
+                        (c.is_led ? LED_PROBE_MS : PROBE_MS) +
                         directory_peer_allowance_ms(s->config.directory) +
                         (int64_t)COUNCIL_SYNCS * council_sync_ms(s->nodes, seats_gather(s));
     probe(s);
