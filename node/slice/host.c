@@ -269,6 +269,9 @@ static void on_log_closed(void *user)
         h->adoption.folder_jobs = work_totals(slice_work(owner_state(h->owner)))->numbers;
     }
     host_rival_closed(h);
+    if (h->rival.saves) {
+        host_save(h);
+    }
     h->log = (struct host_log){.journal = NULL};
     h->log_closing = false;
     h->silent = false;

@@ -8,10 +8,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <inttypes.h>
-#include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "node/etcd/txn.h"
@@ -107,20 +104,6 @@ static bool folder_is_later(const struct host *h, const struct slice_totals *sto
         }
     }
     return false;
-}
-
-enum fly_status host_make_aside(const char *dir, char path[static JOURNAL_DIR_MAX],
-                                struct fly_error *error)
-{
-    const int size =
-        snprintf(path, JOURNAL_DIR_MAX, "%s.superseded-%" PRId64, dir, fly_clock_wall_ms());
-
-    if (size < 0 || size >= JOURNAL_DIR_MAX) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "state: the path is too long");
-    }
-    return mkdir(path, 0700) == 0
-               ? FLY_OK
-               : fly_error_set(error, FLY_UNAVAILABLE, "%.200s: %s", path, strerror(errno));
 }
 
 static enum fly_status link_files(const char *from, const char *to, struct fly_error *error)

@@ -106,6 +106,26 @@ bool host_came_home(struct host *h)
     return true;
 }
 
+/* This blocks the loop, but only once after two stores have met. If it fails, the log is still in
+ * the superseded members' data. */
+void host_save(struct host *h)
+{
+    const uint64_t term = slice_totals(host_state(h))->term;
+    struct fly_error error;
+
+    h->rival.saves = false;
+    FLY_CHECK(host_take_state(h)); /* a closed log has no picture in progress */
+    const enum fly_status status = h->standby ? host_set_aside(h, term, &error)
+                                              : home_write(h->config.dir, term, h->state, &error);
+    host_drop_state(h);
+    if (status != FLY_OK) {
+        fly_log_error("slice.not_kept", F_STR("error", error.text));
+    }
+    if (status != FLY_OK || h->standby || !host_came_home(h)) {
+        host_rival_end(h);
+    }
+}
+
 enum host_way host_way(struct host *h)
 {
     const bool shared = h->log.etcd != NULL;

@@ -118,6 +118,8 @@ enum host_way host_way(struct host *h);
 bool host_note(struct host *h, bool under_way);
 /* Etcd has the log no more. False: host_die was called. */
 bool host_came_home(struct host *h);
+/* Writes the state of a closed log that a rival has replaced into the folder, or beside it. */
+void host_save(struct host *h);
 /* False: the state cannot be pictured yet. */
 bool host_take_state(struct host *h);
 void host_drop_state(struct host *h);
@@ -129,11 +131,13 @@ void host_adopt_begin(struct host *h);
 bool host_adopts(struct host *h);
 /* In the thread pool: writes the state that etcd had beside the folder. */
 enum fly_status host_keep_stored(const struct host *h, struct fly_error *error);
+/* host_rival.c. The store was replaced by a rival. */
+void host_meet_rival(struct host *h, bool same_era, const char *state);
 /* Creates the directory `DIR.superseded-TIME`. */
 enum fly_status host_make_aside(const char *dir, char path[static JOURNAL_DIR_MAX],
                                 struct fly_error *error);
-/* host_rival.c. The store was replaced by a rival. */
-void host_meet_rival(struct host *h, bool same_era, const char *state);
+/* Writes a stand-in's `state` there. */
+enum fly_status host_set_aside(struct host *h, uint64_t term, struct fly_error *error);
 /* The log has closed, and its state is still there. */
 void host_rival_closed(struct host *h);
 /* This node leads the remaining store's log. Whether the folder's log is to replace it. */

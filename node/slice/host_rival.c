@@ -5,15 +5,19 @@
  * compares it with the log in the remaining store. Whichever log is set aside gets a list of its
  * VMs.
  */
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
 
 #include "node/etcd/core/rival.h"
 #include "node/slice/home.h"
 #include "node/slice/host_parts.h"
 #include "node/statedir/folder.h"
 #include "proto/base/check.h"
+#include "proto/base/clock.h"
 #include "proto/base/log.h"
 #include "proto/model/vmid.h"
 
@@ -63,12 +67,26 @@ void host_meet_rival(struct host *h, bool same_era, const char *state)
     }
     h->rival.state = state;
     h->rival.same_era = same_era;
-    h->rival.served = host_owner(h) != NULL;
+    h->rival.served = h->log.etcd == NULL || etcd_log_leads(h->log.etcd);
     h->rival.saves = h->log.etcd != NULL;
     h->rival.contends = !h->standby;
 }
 
-static enum fly_status set_aside(struct host *h, uint64_t term, struct fly_error *error)
+enum fly_status host_make_aside(const char *dir, char path[static JOURNAL_DIR_MAX],
+                                struct fly_error *error)
+{
+    const int size =
+        snprintf(path, JOURNAL_DIR_MAX, "%s.superseded-%" PRId64, dir, fly_clock_wall_ms());
+
+    if (size < 0 || size >= JOURNAL_DIR_MAX) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "state: the path is too long");
+    }
+    return mkdir(path, 0700) == 0
+               ? FLY_OK
+               : fly_error_set(error, FLY_UNAVAILABLE, "%.200s: %s", path, strerror(errno));
+}
+
+enum fly_status host_set_aside(struct host *h, uint64_t term, struct fly_error *error)
 {
     char dir[JOURNAL_DIR_MAX];
     char path[JOURNAL_DIR_MAX];
@@ -85,31 +103,9 @@ static enum fly_status set_aside(struct host *h, uint64_t term, struct fly_error
     return FLY_OK;
 }
 
-/* This blocks the loop, but only once after two stores have met. If it fails, the log is still in
- * the superseded members' data. */
-static void save(struct host *h)
-{
-    const uint64_t term = slice_totals(host_state(h))->term;
-    struct fly_error error;
-
-    FLY_CHECK(host_take_state(h)); /* a closed log has no picture in progress */
-    const enum fly_status status =
-        h->standby ? set_aside(h, term, &error) : home_write(h->config.dir, term, h->state, &error);
-    host_drop_state(h);
-    if (status != FLY_OK) {
-        fly_log_error("slice.not_kept", F_STR("error", error.text));
-    }
-    if (status != FLY_OK || h->standby || !host_came_home(h)) {
-        host_rival_end(h);
-    }
-}
-
 void host_rival_closed(struct host *h)
 {
-    if (h->rival.saves) {
-        h->rival.saves = false;
-        save(h);
-    } else if (h->rival.contends && h->log.journal != NULL) {
+    if (h->rival.contends && h->log.journal != NULL) {
         list_vms(host_state(h), &h->rival.folder);
     }
 }
