@@ -96,6 +96,7 @@ static void open_channel(struct dial *d)
         .hello = {packed, fly__v1__hello__pack(&hello, packed)},
         .connect_timeout_ms = left_ms > 0 ? left_ms : 1,
         .out_max = 2 * WINDOW_MAX, /* a transfer leaves room for other calls */
+        .connect_follows_distance = d->config.session->user_until_ms == 0,
         .keepalive_ms = KEEPALIVE_MS,
         .dialer = d->transport == SESSION_NNG_STREAM ? &transport_nng_dialer : NULL,
     };

@@ -251,7 +251,9 @@ static enum fly_status call_once(struct session *session, const struct rpc_metho
     }
     if (session->choices.count > 1) {
         /* Over a long distance, another edge costs a connection too, and is no faster. */
-        const int64_t least_ms = TRY_MIN_MS + 2 * session->connect_ms;
+        const int64_t move_ms = 2 * session->connect_ms;
+        const int64_t least_ms =
+            TRY_MIN_MS + (move_ms > session->allowance_ms ? move_ms : session->allowance_ms);
         left = left / 2 > least_ms ? left / 2 : left < least_ms ? left : least_ms;
     }
     waiter.fd = make_eventfd();

@@ -8,8 +8,8 @@ enum {
     CONNECT_MAX_MS = 3000,
     CONNECTIONS = 2, /* time to reach another edge, and to repeat a lost packet */
     DISTANCE_MAX_MS = 1000,
-    /* A text key takes three calls, each with an entry of three round trips, and a call gets only
-     * half of its time if there are other edges. */
+    /* A text key takes three calls, each with an entry of three round trips, which may wait for
+     * another entry or for an election. */
     CLUSTER_TRIPS = 24,
 };
 

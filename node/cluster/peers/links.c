@@ -162,6 +162,7 @@ static void link_open(struct links *l, struct link *k, int64_t now_ms)
         .stream_window = LINK_STREAM_WINDOW,
         .conn_window = 16 * LINK_STREAM_WINDOW,
         .connect_timeout_ms = LINK_CONNECT_MS + k->allowance_ms,
+        .connect_follows_distance = k->allowance_ms == 0, /* gossip may not have measured yet */
         .unacknowledged_ms = LINK_UNACKNOWLEDGED_MS + k->allowance_ms};
     if (rpc_channel_start_open(&a->channel, &config, opened, a, &error) != FLY_OK) {
         fly_log_warn("link.refused", F_STR("url", k->url), F_STR("error", error.text));
