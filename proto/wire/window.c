@@ -25,7 +25,7 @@ void window_sample(struct window *w, uint64_t bytes, int64_t latency_ms)
 {
     const uint64_t latency = latency_ms > 0 ? smaller((uint64_t)latency_ms, INT32_MAX) : 1;
     const uint64_t shortest = smaller((uint64_t)w->shortest_ms, latency);
-    /* Two further round trips leave time to repair a lost packet. */
+    /* On a shorter path, the allowance leaves time to repair a lost packet. */
     const uint64_t target = shortest + smaller(2 * shortest + SLACK_MS, WINDOW_ALLOWANCE_MAX_MS);
     const uint64_t delivered = smaller(bytes, UINT32_MAX);
     uint64_t size = w->size;
@@ -34,6 +34,12 @@ void window_sample(struct window *w, uint64_t bytes, int64_t latency_ms)
         size = smaller(size, delivered * smaller(target, WINDOW_SLOW_MS) / latency);
     } else if (latency <= target) {
         size = larger(size, smaller(delivered * target / latency, GROWTH * delivered));
+        /* The allowance alone would open the window slowly on a long path. */
+        const uint64_t rate = 1000 * delivered / latency;
+        if (rate > w->record + w->record / 8) {
+            w->record = rate;
+            size = larger(size, 2 * delivered);
+        }
     } else {
         size = smaller(size, delivered * target / latency);
         /* With one part at a time, TCP may begin slowly for each part, and never show its rate. */
@@ -48,6 +54,7 @@ void window_sample(struct window *w, uint64_t bytes, int64_t latency_ms)
 void window_reset(struct window *w)
 {
     w->size = w->least;
+    w->record = 0;
 }
 
 bool window_has_room(const struct window *w, uint64_t in_flight, uint32_t limit)

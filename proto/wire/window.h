@@ -13,7 +13,7 @@
 
 enum {
     WINDOW_MAX = 4 << 20,
-    WINDOW_ALLOWANCE_MAX_MS = 500,
+    WINDOW_ALLOWANCE_MAX_MS = 300,
     /* After a slower answer the window does not grow, so a keepalive has the time that it had. */
     WINDOW_SLOW_MS = 2500,
 };
@@ -22,6 +22,7 @@ struct window {
     uint32_t size;
     uint32_t least;      /* of `size`: one part */
     int64_t shortest_ms; /* of all answers; INT64_MAX: none has come */
+    uint64_t record;     /* the highest rate so far, in bytes per second */
 };
 
 struct window window_make(uint32_t least);
