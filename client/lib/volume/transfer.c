@@ -15,7 +15,8 @@
 
 enum {
     CHUNK_BYTES = 512 << 10,
-    PART_BYTES = 128 << 10, /* of an import that has a window, which then adapts in finer steps */
+    PART_BYTES =
+        64 << 10, /* of an import with a window; a slow uplink sends it before a keepalive ends */
     INPUT_BYTES = 2 * (WINDOW_MAX + CHUNK_BYTES),
     ID_BYTES = 16,
     CALL_MS = 120000,
