@@ -8,6 +8,7 @@
 #include "node/platform/net/private/control.h"
 #include "node/platform/parts.h"
 #include "node/platform/runtime/standby/stream/handover.h"
+#include "node/server/part_calls.h"
 
 static uint64_t records_version(void *user)
 {
@@ -97,6 +98,7 @@ static bool is_bulk(const void *peer, const struct rpc_method *method)
 
 void node_network_configure_server(struct rpc_server_config *config)
 {
+    config->out_max = PARTS_OUT_MAX;
     config->is_bulk = is_bulk;
     config->bulk_calls_max = LINK_BULK_CALLS_MAX;
     config->divert_marker = CARRIER_MARKER;

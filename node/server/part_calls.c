@@ -99,9 +99,11 @@ static void on_forwarded(void *user, uint64_t ticket, struct rpc_reply *reply)
             (uint32_t *)(uintptr_t)message_field(reply->message, "window", PROTOBUF_C_TYPE_UINT32);
         *window = parts_window(f, *window);
     }
-    /* The part that follows alone learns whether more is wrong than the window. */
-    if (call != NULL && ahead && reply->status != FLY_OK &&
-        (reply->status == FLY_UNAVAILABLE || reply->detail.size == 0)) {
+    /* A full link is no reason to end a transfer. After a part that was ahead, the one that follows
+     * alone learns whether more is wrong than the window. */
+    const bool by_library = reply->status != FLY_OK && reply->detail.size == 0;
+    if (call != NULL && (ahead ? by_library || reply->status == FLY_UNAVAILABLE
+                               : by_library && reply->status == FLY_RESOURCE_EXHAUSTED)) {
         front_refuse(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_BUSY, true, NULL, "%s",
                      reply->text);
     } else if (call != NULL) {

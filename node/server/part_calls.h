@@ -14,6 +14,8 @@
 
 enum {
     PARTS_BYTES_MAX = 16 << 20,
+    /* A server's out-buffer for one connection. Streams and parts that are ahead get only half. */
+    PARTS_OUT_MAX = 10 << 20,
     PARTS_LEAST_BYTES = 64 << 10, /* a smaller part counts as this, which bounds their number */
 };
 

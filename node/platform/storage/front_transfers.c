@@ -11,6 +11,7 @@
 #include "node/server/part_calls.h"
 #include "proto/base/check.h"
 #include "proto/model/archive.h"
+#include "proto/rpc/widening.h"
 #include "proto/wire/window.h"
 
 enum { CHUNK_BYTES = 512 << 10, CALL_MS = 3000, FORWARD_MS = 30000 };
@@ -137,6 +138,11 @@ static void on_told(void *user, uint64_t ticket, const struct agent_told *told)
     if (take_piece(x, asked, piece) && !piece->done && !asked->cancel &&
         host_now().boot_ms < x->until_ms) {
         ask_agent(x, asked);
+    } else if (asked->ahead && !x->is_import && rpc_call_is_crowded(call)) {
+        /* Other transfers have filled the connection while the agent read this chunk. */
+        front_refuse(take_call(x), FLY_UNAVAILABLE, FLY__V1__REASON__REASON_BUSY, true, NULL,
+                     "the connection has no room for a chunk that is ahead: ask for it alone");
+        end(x, true);
     } else {
         Fly__V1__VolumeTransferReply reply = *piece;
         reply.data = (ProtobufCBinaryData){x->is_import ? 0 : x->moved, x->data};

@@ -1,7 +1,7 @@
 #!/bin/bash
 # A laptop, its edge and the host are 100 ms apart, with jitter and loss. Transfers with many parts in flight arrive
 # whole, also side by side, and when their edge dies. Other calls get through meanwhile.
-# Labels: slow no-asan cost=70
+# Labels: slow no-asan cost=90
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/app_hosts.sh"
 . "$root/tests/e2e/lib/delay.sh"
@@ -58,6 +58,17 @@ finish
 expect_data "$tmp/deployed"
 expect_data "$tmp/copied"
 expect_archive "$tmp/one.tar"
+
+step "many exports and copies at once overfill no buffer"
+for i in {1..6}; do
+    begin "export$i" volume export one "$tmp/one$i.tar"
+    begin "copy$i" far cp "$vm:/data/data" "$tmp/copy$i"
+done
+finish
+for i in {1..6}; do
+    expect_archive "$tmp/one$i.tar"
+    expect_data "$tmp/copy$i"
+done
 
 step "transfers continue through another edge when theirs dies"
 edges+=,tls+tcp://10.74.0.2:7401
