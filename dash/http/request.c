@@ -293,8 +293,9 @@ static bool take_line(struct request *out, char *line, struct request_fault *fau
     while (size > 0 && (value[size - 1] == ' ' || value[size - 1] == '\t')) {
         value[--size] = '\0';
     }
-    if (strncasecmp(line, "connection:", name + 1) == 0 && lists(value, "close")) {
-        out->last = true;
+    if (strncasecmp(line, "connection:", name + 1) == 0) {
+        out->last = out->last || lists(value, "close");
+        out->keep_alive = out->keep_alive || lists(value, "keep-alive");
     }
     for (size_t i = 0; i < REQUEST_FIELDS; i++) {
         if (strlen(fields[i].name) == name && strncasecmp(line, fields[i].name, name) == 0) {

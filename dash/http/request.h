@@ -66,6 +66,9 @@ struct request {
     /* The connection must close after the response: the client wishes it, the body may stay unread,
      * or a proxy may have seen the request end elsewhere. */
     bool last;
+    /* The client has asked to keep the connection. HTTP/1.1 implies that, but a client of a release
+     * before 0.19.0 may read until the connection ends, or not expect an idle one to be closed. */
+    bool keep_alive;
     const char *path; /* decoded, without empty parts, "." and ".." */
     struct target_query query;
     const char *fields[REQUEST_FIELDS]; /* "" when it did not come */

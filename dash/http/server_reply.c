@@ -118,8 +118,8 @@ static void head_make(struct http_call *call, unsigned status, const char *type,
         put(out, &size, "Content-Length: %zu\r\n", body_size);
     }
     /* A stream ends with its connection, and so does a download that fails. */
-    call->keep_alive =
-        sized && call->writer != NULL && !call->arrival.request.last && !call->server->closing;
+    call->keep_alive = sized && call->writer != NULL && call->arrival.request.keep_alive &&
+                       !call->arrival.request.last && !call->server->closing;
     if (call->keep_alive) {
         put(out, &size, "Connection: keep-alive\r\nKeep-Alive: timeout=%d\r\n",
             SERVER_IDLE_MS / 1000);

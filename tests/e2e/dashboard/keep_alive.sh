@@ -1,6 +1,6 @@
 #!/bin/bash
-# curl and Python's http.client send several requests on one connection, over HTTP and HTTPS. A connection that is idle
-# does not delay the node's stop.
+# curl and Python's http.client send several requests on one connection if they ask to keep it, over HTTP and HTTPS.
+# A connection that is idle does not delay the node's stop.
 # Labels: slow
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 
@@ -16,7 +16,7 @@ c.auto_open = False  # so a request on a closed connection fails
 bearer = {"Authorization": "Bearer " + os.environ["FLYRPC_TOKEN"]}
 
 def ask(status, method, path, body=None, headers={}):
-    c.request(method, path, body, headers)
+    c.request(method, path, body, {"Connection": "keep-alive", **headers})
     response = c.getresponse()
     content = response.read()
     assert response.status == status, (method, path, response.status, content)
@@ -35,7 +35,7 @@ idle = c.sock
 c.sock = None
 c.connect()
 ask(200, "GET", "/v1/regions", headers=bearer)
-c.request("GET", "/v1/events", headers=bearer)
+c.request("GET", "/v1/events", headers={"Connection": "keep-alive", **bearer})
 events = c.getresponse()
 assert events.getheader("Connection") == "close" and events.readline().startswith(b"retry: ")
 
@@ -54,8 +54,13 @@ for scheme in http https; do
     use_edges regions,launch,read,destroy,watch a
     wait_for "$ready_s" "the machines" adds_up "$root/data/machines.csv"
 
-    step "$scheme: curl connects once, and again after an upload that nobody reads"
+    step "$scheme: a client that does not ask to keep its connection needs a new one for each request"
     each=(-sS --cacert "$ca" --connect-to "::127.0.0.1:" -o /dev/null -w '%{http_code}:%{num_connects} ')
+    expect_exit 0 curl "${each[@]}" "$url/" --next "${each[@]}" "$url/"
+    expect_equal "$(cat "$out")" "200:1 200:1 " "the statuses and new connections"
+
+    step "$scheme: curl connects once if it asks, and again after an upload that nobody reads"
+    each+=(-H 'Connection: keep-alive')
     expect_exit 0 curl "${each[@]}" "$url/" \
         --next "${each[@]}" -H "Authorization: Bearer $FLYRPC_TOKEN" "$url/v1/vms" \
         --next "${each[@]}" "$url/v1/vms" \

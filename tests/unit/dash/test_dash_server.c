@@ -525,7 +525,7 @@ static void test_requests_that_are_refused(void **state)
     assert_int_equal(dash_ask(dash, "POST", "/v1/session", "", long_body, NULL), 400);
 }
 
-/* An answer ends its connection if more has arrived with its request. */
+/* An answer ends its connection, whatever stands behind its request. */
 static void test_one_request_a_connection(void **state)
 {
     static const char three[] = "GET /v1/session HTTP/1.1\r\nHost: a\r\n\r\n"

@@ -167,8 +167,7 @@ static void test_old_protocols(void **state)
 /* Who has had their answer and stays takes a place until they are left. */
 static void test_who_stays_counts(void **state)
 {
-    static const char request[] =
-        "GET /v1/session HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n";
+    static const char request[] = "GET /v1/session HTTP/1.1\r\nHost: a\r\n\r\n";
     struct browser stay[CONNECTIONS_MAX];
     SSL *ssl[CONNECTIONS_MAX];
     char out[8192];
@@ -194,7 +193,8 @@ static void test_who_stays_counts(void **state)
 /* Sends HEAD, and returns whether a response arrives. */
 static bool is_served(SSL *ssl)
 {
-    static const char request[] = "HEAD /v1/session HTTP/1.1\r\nHost: a\r\n\r\n";
+    static const char request[] =
+        "HEAD /v1/session HTTP/1.1\r\nHost: a\r\nConnection: keep-alive\r\n\r\n";
     char out[8192];
 
     return SSL_write(ssl, request, sizeof request - 1) > 0 && SSL_read(ssl, out, sizeof out) > 13 &&

@@ -4,11 +4,12 @@
 
 enum { CONNECTIONS_MAX = 4, LARGE_BODIES = 200 };
 
+#define KEEP "Connection: keep-alive\r\n"
 #define GOOD "Authorization: Bearer good\r\n"
 #define TOKEN "{\"token\":\"good\"}"
-#define SIGN_IN "POST /v1/session HTTP/1.1\r\nHost: a\r\n"
+#define SIGN_IN "POST /v1/session HTTP/1.1\r\n" KEEP "Host: a\r\n"
 #define CHUNKED SIGN_IN "Transfer-Encoding: chunked\r\n\r\n"
-#define NEXT "GET /v1/session HTTP/1.1\r\nHost: a\r\n" GOOD "\r\n"
+#define NEXT "GET /v1/session HTTP/1.1\r\n" KEEP "Host: a\r\n" GOOD "\r\n"
 
 static struct dash *dash;
 
@@ -32,7 +33,10 @@ static unsigned ask(struct browser *b, const char *method, const char *path, con
                     const char *body)
 {
     struct answer a;
-    const unsigned status = browser_ask(b, method, path, headers, body, &a);
+    char all[1024];
+
+    (void)snprintf(all, sizeof all, KEEP "%s", headers);
+    const unsigned status = browser_ask(b, method, path, all, body, &a);
 
     free(a.body);
     return status;
@@ -81,7 +85,7 @@ static void test_each_kind_of_response(void **state)
     char tag[128];
 
     (void)state;
-    assert_int_equal(browser_ask(&b, "GET", "/", "", NULL, &a), 200);
+    assert_int_equal(browser_ask(&b, "GET", "/", KEEP, NULL, &a), 200);
     answer_header(&a, "ETag", tag, sizeof tag);
     free(a.body);
     (void)snprintf(headers, sizeof headers, "If-None-Match: %s\r\n", tag);
@@ -107,18 +111,24 @@ static void test_which_requests_end_the_connection(void **state)
         {"a length", SIGN_IN "Content-Length: 16\r\n\r\n" TOKEN, 200, true},
         {"chunks", CHUNKED "10\r\n" TOKEN "\r\n0\r\nA: b\r\n\r\n", 200, true},
         {"a refused body that looks like a request",
-         "POST /v1/vms HTTP/1.1\r\nContent-Length: 18\r\n\r\nGET / HTTP/1.1\r\n\r\n", 401, true},
-        {"a body of a GET", "GET /v1/fleet HTTP/1.1\r\nContent-Length: 2\r\n\r\n{}", 401, true},
-        {"a similar header", "GET / HTTP/1.1\r\nConnect: close\r\nConnections: close\r\n\r\n", 200,
+         "POST /v1/vms HTTP/1.1\r\n" KEEP "Content-Length: 18\r\n\r\nGET / HTTP/1.1\r\n\r\n", 401,
          true},
-        {"close", "GET / HTTP/1.1\r\nconnection: TE, Close\r\n\r\n", 200, false},
-        {"close in a second line", "GET / HTTP/1.1\r\nConnection: TE\r\nConnection: close\r\n\r\n",
-         200, false},
-        {"HTTP/1.0", "GET / HTTP/1.0\r\n\r\n", 200, false},
-        {"an unread archive", "PUT /v1/apps/a/archive HTTP/1.1\r\nContent-Length: 500\r\n\r\n", 401,
+        {"a body of a GET", "GET /v1/fleet HTTP/1.1\r\n" KEEP "Content-Length: 2\r\n\r\n{}", 401,
+         true},
+        {"a similar header",
+         "GET / HTTP/1.1\r\n" KEEP "Connect: close\r\nConnections: close\r\n\r\n", 200, true},
+        {"no wish", "GET / HTTP/1.1\r\nHost: a\r\n\r\n", 200, false},
+        {"another wish", "GET / HTTP/1.1\r\nConnection: TE\r\nKeep-Alive: 5\r\n\r\n", 200, false},
+        {"the wish in a list", "GET / HTTP/1.1\r\nconnection: TE, Keep-Alive\r\n\r\n", 200, true},
+        {"close", "GET / HTTP/1.1\r\n" KEEP "connection: TE, Close\r\n\r\n", 200, false},
+        {"close in an earlier line", "GET / HTTP/1.1\r\nConnection: close\r\n" KEEP "\r\n", 200,
          false},
+        {"HTTP/1.0", "GET / HTTP/1.0\r\n" KEEP "\r\n", 200, false},
+        {"an unread archive",
+         "PUT /v1/apps/a/archive HTTP/1.1\r\n" KEEP "Content-Length: 500\r\n\r\n", 401, false},
         {"an unread push",
-         "POST /git/a/git-receive-pack HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n", 401, false},
+         "POST /git/a/git-receive-pack HTTP/1.1\r\n" KEEP "Transfer-Encoding: chunked\r\n\r\n", 401,
+         false},
         {"an unread body that is too long", SIGN_IN "Content-Length: 99999\r\n\r\n", 413, false},
         {"a length and chunks", SIGN_IN "Content-Length: 1\r\nTransfer-Encoding: chunked\r\n\r\n",
          411, false},
@@ -127,9 +137,9 @@ static void test_which_requests_end_the_connection(void **state)
         {"bytes behind the chunks", CHUNKED "10\r\n" TOKEN "\r\n0\r\n\r\nx", 200, false},
         {"the length twice", SIGN_IN "Content-Length: 16\r\nContent-Length: 16\r\n\r\n" TOKEN, 200,
          false},
-        {"an empty coding", "GET / HTTP/1.1\r\nTransfer-Encoding:\r\n\r\n", 200, false},
-        {"an LF alone", "GET / HTTP/1.1\r\nA: b\n\r\n", 200, false},
-        {"a CR alone", "GET / HTTP/1.1\r\nA: b\rContent-Length: 70\r\n\r\n", 200, false},
+        {"an empty coding", "GET / HTTP/1.1\r\n" KEEP "Transfer-Encoding:\r\n\r\n", 200, false},
+        {"an LF alone", "GET / HTTP/1.1\r\n" KEEP "A: b\n\r\n", 200, false},
+        {"a CR alone", "GET / HTTP/1.1\r\n" KEEP "A: b\rContent-Length: 70\r\n\r\n", 200, false},
         {"an LF alone between chunks", CHUNKED "10;\n" TOKEN "\r\n0\r\n\r\n", 200, false},
     };
 

@@ -288,7 +288,7 @@ static void test_answers(void **state)
 /* What clients meet before, or beside, a handler: the status is told, and so are its headers. */
 static void test_codes(void **state)
 {
-#define HEAD " HTTP/1.1\r\nHost: a\r\nConnection: close\r\nAuthorization: Bearer " ALL_SCOPES "\r\n"
+#define HEAD " HTTP/1.1\r\nHost: a\r\nAuthorization: Bearer " ALL_SCOPES "\r\n"
     static const struct {
         const char *path;
         enum http_method method;
@@ -300,9 +300,7 @@ static void test_codes(void **state)
         {"/v1/vms", HTTP_POST, "POST /v1/vms" HEAD "Transfer-Encoding: gzip\r\n\r\n", 411},
         {"/v1/vms", HTTP_POST, "POST /v1/vms" HEAD "Content-Length: 16385\r\n\r\n", 413},
         {"/v1/session", HTTP_POST,
-         "POST /v1/session HTTP/1.1\r\nConnection: close\r\nContent-Length: "
-         "13\r\n\r\n{\"token\":\"x\"}",
-         429},
+         "POST /v1/session HTTP/1.1\r\nContent-Length: 13\r\n\r\n{\"token\":\"x\"}", 429},
         {"/v1/vms", HTTP_GET, "GET /v1/vms" HEAD "\r\n", 503},
     };
     static struct api_edge edge;

@@ -101,8 +101,7 @@ static int teardown(void **state)
 /* The line as it stands; counts the machines that come. */
 static unsigned ask(const char *line, unsigned *machines, bool *has_error)
 {
-    static const char headers[] =
-        "\r\nHost: a\r\nConnection: close\r\nAuthorization: Bearer good\r\n\r\n";
+    static const char headers[] = "\r\nHost: a\r\nAuthorization: Bearer good\r\n\r\n";
     struct browser b = browser_dial(dash, 0);
     unsigned status = 0;
 
