@@ -57,7 +57,7 @@ wait_for 60 "all nodes to be alive" all_are_alive
 step "all nodes restart"
 for i in 1 2 3; do
     kill -KILL "${node_pid[h$i]}"
-    wait "${node_pid[h$i]}" 2>/dev/null
+    wait_for 60 "the node of host $i to exit" node_stopped "h$i"
 done
 for i in 3 1 2; do
     launch_host "$i"
