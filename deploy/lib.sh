@@ -67,14 +67,19 @@ logged() {
     return "$code"
 }
 
-# side_by_side FUNCTION COMMAND... - runs both, waits for both, and returns the command's status. The function's
-# messages appear above the command's line of progress. Unlike a background job, a pipeline receives Ctrl-C.
-side_by_side() {
+# above_progress COMMAND... - shows its messages above another command's line of progress, and ignores its failure
+above_progress() {
     local line
-    { "$1" || true; } </dev/null 2>&1 | while IFS= read -r line; do
+    { "$@" || true; } </dev/null 2>&1 | while IFS= read -r line; do
         [ ! -t 2 ] || printf '\r\033[K' >&2
         say "$line"
-    done | "${@:2}" </dev/null
+    done
+}
+
+# side_by_side FUNCTION COMMAND... - runs both, waits for both, and returns the command's status. Unlike a background
+# job, a pipeline receives Ctrl-C.
+side_by_side() {
+    above_progress "$1" | "${@:2}" </dev/null
 }
 
 # build_programs LOG TARGET... - in build/release
