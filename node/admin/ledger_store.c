@@ -14,6 +14,7 @@
 enum {
     SAVE_EVERY_MS = 1000,
     ENTRIES_PER_PAUSE_MS = 100,
+    OTHERS_PAUSE_MAX_MS = 30000, /* up to that, a millisecond for each entry */
     NAMES_FILE_MAX = SLICE_MACHINES_MAX * 64,
     ENDED_KEPT_MS = 7 * 24 * 3600 * 1000,
 };
@@ -115,7 +116,7 @@ void ledger_store_open(struct ledger_store *s, const struct folder *folder, uint
         return;
     }
     load_entries(s, folder, wall_ms);
-    s->saved = ledger_version(s->ledger);
+    s->saved = s->examined = ledger_version(s->ledger);
     s->saved_cordons = cordons_version(s->ledger);
     s->file = late_file_create(folder, format.name);
     if (slice != 0) {
@@ -164,16 +165,19 @@ static size_t save(struct ledger_store *s)
     size_t count = 1;
 
     for (const struct ledger_entry *e = ledger_after(l, 0); e != NULL; e = ledger_next(l, e)) {
-        count++;
+        count += ledger_is_stored(e, s->slice);
     }
     Fly__V1__LedgerEntry *entries = calloc(count, sizeof *entries);
     all.entries = calloc(count, sizeof(Fly__V1__LedgerEntry *));
     FLY_CHECK(entries != NULL && all.entries != NULL);
     for (const struct ledger_entry *e = ledger_after(l, 0); e != NULL; e = ledger_next(l, e)) {
-        entries[all.n_entries] = ledger_entry_write(e);
-        all.entries[all.n_entries] = &entries[all.n_entries];
-        all.n_entries++;
+        if (ledger_is_stored(e, s->slice)) {
+            entries[all.n_entries] = ledger_entry_write(e);
+            all.entries[all.n_entries] = &entries[all.n_entries];
+            all.n_entries++;
+        }
     }
+    s->has_own_news = false;
     s->saved = ledger_version(l);
     record_file_put_message(s->file, &format, &all.base, s->saved);
     if (s->saved_cordons != cordons_version(l)) {
@@ -193,17 +197,36 @@ int64_t ledger_store_deadline(const struct ledger_store *s)
     if (s->file == NULL || s->saved == ledger_version(s->ledger)) {
         return INT64_MAX;
     }
-    return s->saved_cordons != cordons_version(s->ledger) ? s->cordons_again_ms : s->again_ms;
+    if (s->saved_cordons != cordons_version(s->ledger)) {
+        return s->cordons_again_ms;
+    }
+    return s->has_own_news || s->examined != ledger_version(s->ledger) ? s->again_ms
+                                                                       : s->others_again_ms;
+}
+
+static void find_own_news(struct ledger_store *s)
+{
+    for (const struct ledger_entry *e = ledger_after(s->ledger, s->examined);
+         e != NULL && !s->has_own_news; e = ledger_next(s->ledger, e)) {
+        s->has_own_news = e->slice == s->slice && !(e->ended && e->kind == LEDGER_MACHINE);
+    }
+    s->examined = ledger_version(s->ledger);
 }
 
 void ledger_store_turn(struct ledger_store *s, int64_t now_ms)
 {
-    if (now_ms >= ledger_store_deadline(s)) {
-        s->again_ms = now_ms + SAVE_EVERY_MS;
-        /* Many cordons arrive in many pages, and each must not cost a write of a large ledger. */
-        const int64_t pause_ms = (int64_t)(save(s) / ENTRIES_PER_PAUSE_MS);
-        s->cordons_again_ms = pause_ms < SAVE_EVERY_MS ? now_ms + pause_ms : s->again_ms;
+    find_own_news(s);
+    if (now_ms < ledger_store_deadline(s)) {
+        return;
     }
+    const int64_t count = (int64_t)save(s);
+    s->again_ms = now_ms + SAVE_EVERY_MS;
+    s->others_again_ms = now_ms + (count < SAVE_EVERY_MS         ? SAVE_EVERY_MS
+                                   : count < OTHERS_PAUSE_MAX_MS ? count
+                                                                 : OTHERS_PAUSE_MAX_MS);
+    /* Many cordons arrive in many pages, and each must not cost a write of a large ledger. */
+    const int64_t pause_ms = count / ENTRIES_PER_PAUSE_MS;
+    s->cordons_again_ms = pause_ms < SAVE_EVERY_MS ? now_ms + pause_ms : s->again_ms;
 }
 
 bool ledger_store_has_cordons(const struct ledger_store *s)

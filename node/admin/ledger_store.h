@@ -21,13 +21,17 @@ struct ledger_store {
     uint64_t awaited;       /* the first saved version with the present cordons */
     int64_t cordons_again_ms;
     int64_t again_ms;
+    int64_t others_again_ms;
+    uint64_t examined; /* the version up to which `has_own_news` is right */
+    bool has_own_news; /* the file lacks a fact that this node's slice has stated */
 };
 
 /* `folder` may be NULL. */
 void ledger_store_open(struct ledger_store *s, const struct folder *folder, uint32_t slice,
                        int64_t wall_ms);
 void ledger_store_close(struct ledger_store *s);
-/* Saves changed cordons at once, and other changes at most once a second. */
+/* Saves changed cordons at once, and the facts of this node's slice at most once a second. What
+ * other nodes have told waits longer if the ledger is large. */
 void ledger_store_turn(struct ledger_store *s, int64_t now_ms);
 int64_t ledger_store_deadline(const struct ledger_store *s);
 bool ledger_store_has_cordons(const struct ledger_store *s);

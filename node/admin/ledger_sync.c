@@ -151,25 +151,30 @@ static void serve(struct front *f, const struct front_request *in)
 
 /* --- for the rest of the node --- */
 
+static bool is_peer(const struct front *f, const struct ledger *l, const struct stream *st)
+{
+    return st->tag == f->config.tag ||
+           (!st->forgotten && ledger_find(l, LEDGER_PEER, st->tag, "") != NULL &&
+            ledger_find(l, LEDGER_PEER_GONE, st->tag, "") == NULL);
+}
+
 bool front_ledger_is_peer(const struct front *f, uint32_t slice)
 {
     const struct stream *st = streams_find(f->config.streams, slice);
 
-    return slice == f->config.tag ||
-           (st != NULL && !st->forgotten &&
-            ledger_find(front_ledger(f), LEDGER_PEER, slice, "") != NULL &&
-            ledger_find(front_ledger(f), LEDGER_PEER_GONE, slice, "") == NULL);
+    return st != NULL ? is_peer(f, front_ledger(f), st) : slice == f->config.tag;
 }
 
 void front_ledger_peers(const struct front *f, struct assign_peers *out)
 {
+    const struct ledger *l = front_ledger(f);
+
     *out = (struct assign_peers){.count = 0};
     for (uint32_t i = 0; i < streams_count(f->config.streams) && i < ASSIGN_PEERS_MAX; i++) {
-        const uint32_t slice = streams_at(f->config.streams, i)->tag;
-        if (front_ledger_is_peer(f, slice)) {
-            out->slices[out->count] = slice;
-            out->cordoned[out->count++] =
-                ledger_find(front_ledger(f), LEDGER_PEER_CLOSED, slice, "") != NULL;
+        const struct stream *st = streams_at(f->config.streams, i);
+        if (is_peer(f, l, st)) {
+            out->slices[out->count] = st->tag;
+            out->cordoned[out->count++] = ledger_find(l, LEDGER_PEER_CLOSED, st->tag, "") != NULL;
         }
     }
 }

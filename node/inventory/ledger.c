@@ -16,12 +16,20 @@ struct item {
     struct ledger_entry entry;
     struct fly_list link;
     uint64_t version;
+    uint64_t source;
     bool was_put; /* since the last sweep */
     char texts[];
 };
 
+/* A sweep finds a slice's entries without touching those of the other slices. */
+struct holder {
+    struct item *item;
+    uint32_t kind;
+    uint32_t slice;
+};
+
 struct ledger {
-    struct item **items;
+    struct holder *items;
     size_t count;
     size_t room;
     struct fly_list changes; /* all items, by version */
@@ -49,7 +57,7 @@ struct ledger *ledger_create(void)
 void ledger_destroy(struct ledger *l)
 {
     for (size_t i = 0; i < l->count; i++) {
-        free(l->items[i]);
+        free(l->items[i].item);
     }
     free(l->items);
     free(l->index_memory);
@@ -80,6 +88,12 @@ static uint32_t hash(uint32_t kind, const char *text)
     return mixed ^ mixed >> 16;
 }
 
+/* The facts about whole slices all have the same name. */
+static uint32_t hash_key(const struct ledger_entry *e)
+{
+    return hash(e->machine.name[0] != '\0' ? e->kind : e->kind ^ e->slice << 8, e->machine.name);
+}
+
 static int compare_addresses(struct ledger_machine a, struct ledger_machine b)
 {
     const int order = strcmp(a.address, b.address);
@@ -90,13 +104,13 @@ static int compare_addresses(struct ledger_machine a, struct ledger_machine b)
 static uint32_t place_of(const struct ledger *l, const struct ledger_entry *key)
 {
     const bool is_cordon = key->kind == LEDGER_CORDON || key->kind == LEDGER_PEER_CORDON;
-    struct index_cursor at = index_search(&l->by_name, hash(key->kind, key->machine.name));
+    struct index_cursor at = index_search(&l->by_name, hash_key(key));
 
     for (uint32_t place; (place = index_next(&l->by_name, &at)) != UINT32_MAX;) {
-        const struct ledger_entry *e = &l->items[place]->entry;
-        if (e->kind == key->kind && e->slice == key->slice &&
-            strcmp(e->machine.name, key->machine.name) == 0 &&
-            (!is_cordon || compare_addresses(e->machine, key->machine) == 0)) {
+        const struct holder *h = &l->items[place];
+        if (h->kind == key->kind && h->slice == key->slice &&
+            strcmp(h->item->entry.machine.name, key->machine.name) == 0 &&
+            (!is_cordon || compare_addresses(h->item->entry.machine, key->machine) == 0)) {
             return place;
         }
     }
@@ -155,11 +169,11 @@ static struct item *store(struct ledger *l, uint32_t place, const struct ledger_
     const struct ledger_entry *e = &item->entry;
 
     if (place == UINT32_MAX) {
-        FLY_CHECK(inventory_reserve((void **)&l->items, &l->room, l->count, sizeof(struct item *)));
+        FLY_CHECK(inventory_reserve((void **)&l->items, &l->room, l->count, sizeof *l->items));
         place = (uint32_t)l->count++;
-        index_add(&l->by_name, hash(e->kind, e->machine.name), place);
+        index_add(&l->by_name, hash_key(e), place);
     } else {
-        struct item *old = l->items[place];
+        struct item *old = l->items[place].item;
         if (old->entry.machine.address[0] != '\0') {
             index_drop(&l->by_address, hash(e->kind, old->entry.machine.address), place);
         }
@@ -169,7 +183,7 @@ static struct item *store(struct ledger *l, uint32_t place, const struct ledger_
     if (e->machine.address[0] != '\0') {
         index_add(&l->by_address, hash(e->kind, e->machine.address), place);
     }
-    l->items[place] = item;
+    l->items[place] = (struct holder){item, e->kind, e->slice};
     fly_list_append(&l->changes, &item->link);
     item->version = l->kind_versions[e->kind] = ++l->version;
     return item;
@@ -193,7 +207,7 @@ bool ledger_merge(struct ledger *l, const struct ledger_entry *entry)
 {
     const struct ledger_entry e = complete(*entry);
     const uint32_t place = place_of(l, &e);
-    const struct ledger_entry *old = place != UINT32_MAX ? &l->items[place]->entry : NULL;
+    const struct ledger_entry *old = place != UINT32_MAX ? &l->items[place].item->entry : NULL;
     const bool prevails = old == NULL             ? l->count < LEDGER_ENTRIES_MAX
                           : e.stamp != old->stamp ? e.stamp > old->stamp
                                                   : compare_values(&e, old) > 0;
@@ -204,11 +218,18 @@ bool ledger_merge(struct ledger *l, const struct ledger_entry *entry)
     return true;
 }
 
+void ledger_merge_from(struct ledger *l, const struct ledger_entry *entry, uint64_t source)
+{
+    if (ledger_merge(l, entry)) {
+        FLY_CONTAINER(l->changes.prev, struct item, link)->source = source;
+    }
+}
+
 void ledger_put(struct ledger *l, struct ledger_entry entry, int64_t wall_ms)
 {
     entry = complete(entry);
     const uint32_t place = place_of(l, &entry);
-    struct item *item = place != UINT32_MAX ? l->items[place] : NULL;
+    struct item *item = place != UINT32_MAX ? l->items[place].item : NULL;
 
     if (item == NULL && (entry.ended || l->count == LEDGER_ENTRIES_MAX)) {
         return;
@@ -225,15 +246,15 @@ void ledger_sweep(struct ledger *l, enum ledger_kind kind, uint32_t slice, uint3
                   int64_t wall_ms)
 {
     for (size_t i = 0; i < l->count; i++) {
-        struct ledger_entry e = l->items[i]->entry;
-        if (e.kind != kind || e.slice != slice) {
+        if (l->items[i].kind != kind || l->items[i].slice != slice) {
             continue;
         }
-        if (!l->items[i]->was_put && !e.ended && (e.flags & spared) == 0) {
+        struct ledger_entry e = l->items[i].item->entry;
+        if (!l->items[i].item->was_put && !e.ended && (e.flags & spared) == 0) {
             e.ended = true;
             ledger_put(l, e, wall_ms);
         }
-        l->items[i]->was_put = false;
+        l->items[i].item->was_put = false;
     }
 }
 
@@ -252,6 +273,11 @@ uint64_t ledger_kind_version(const struct ledger *l, enum ledger_kind kind)
 uint64_t ledger_entry_version(const struct ledger_entry *entry)
 {
     return ((const struct item *)entry)->version;
+}
+
+bool ledger_entry_is_from(const struct ledger_entry *entry, uint64_t source)
+{
+    return source != 0 && ((const struct item *)entry)->source == source;
 }
 
 static const struct ledger_entry *entry_at(const struct ledger *l, struct fly_list *link)
@@ -281,9 +307,10 @@ const struct ledger_entry *ledger_find(const struct ledger *l, enum ledger_kind 
                                        uint32_t slice, const char *name)
 {
     const struct ledger_entry key = {.kind = kind, .slice = slice, .machine = {name, "", ""}};
-    const uint32_t place = place_of(l, &key);
+    const uint32_t place = l->kind_versions[kind] != 0 ? place_of(l, &key) : UINT32_MAX;
 
-    return place != UINT32_MAX && !l->items[place]->entry.ended ? &l->items[place]->entry : NULL;
+    return place != UINT32_MAX && !l->items[place].item->entry.ended ? &l->items[place].item->entry
+                                                                     : NULL;
 }
 
 uint32_t ledger_flags(const struct ledger *l, uint32_t slice, const char *name)
@@ -310,14 +337,14 @@ void ledger_search(const struct ledger *l, enum ledger_kind kind, struct ledger_
     }
     struct index_cursor at = index_search(&l->by_address, hash(kind, m.address));
     for (uint32_t place; (place = index_next(&l->by_address, &at)) != UINT32_MAX;) {
-        const struct ledger_entry *e = &l->items[place]->entry;
+        const struct ledger_entry *e = &l->items[place].item->entry;
         if (e->kind == kind && compare_addresses(e->machine, m) == 0) {
             visit(user, e, true);
         }
     }
     at = index_search(&l->by_name, hash(kind, m.name));
     for (uint32_t place; (place = index_next(&l->by_name, &at)) != UINT32_MAX;) {
-        const struct ledger_entry *e = &l->items[place]->entry;
+        const struct ledger_entry *e = &l->items[place].item->entry;
         if (e->kind == kind && strcmp(e->machine.name, m.name) == 0) {
             visit(user, e, false);
         }

@@ -75,6 +75,13 @@ struct ledger_entry {
     int64_t stamp; /* wall time in milliseconds, raised above the stamp that it replaces */
 };
 
+/* Whether the node with this slice stores the entry. Each move of a row leaves an ended entry,
+ * which only that slice's leader needs: it ends the fact again if an old copy brings it back. */
+static inline bool ledger_is_stored(const struct ledger_entry *e, uint32_t own_slice)
+{
+    return !e->ended || e->kind != LEDGER_MACHINE || e->slice == own_slice;
+}
+
 struct ledger;
 
 struct ledger *ledger_create(void);
@@ -82,6 +89,8 @@ void ledger_destroy(struct ledger *l);
 
 /* Takes an entry of another copy. False: the entry is outdated or invalid. */
 bool ledger_merge(struct ledger *l, const struct ledger_entry *entry);
+/* The same, and remembers which copy has it. `source` is a number of the caller's, but not 0. */
+void ledger_merge_from(struct ledger *l, const struct ledger_entry *entry, uint64_t source);
 /* States a fact on this node. Nothing changes if the ledger says so already. */
 void ledger_put(struct ledger *l, struct ledger_entry entry, int64_t wall_ms);
 /* Ends the slice's entries of this kind that were not put since the previous sweep, except for
@@ -93,6 +102,7 @@ void ledger_sweep(struct ledger *l, enum ledger_kind kind, uint32_t slice, uint3
 uint64_t ledger_version(const struct ledger *l);
 uint64_t ledger_kind_version(const struct ledger *l, enum ledger_kind kind);
 uint64_t ledger_entry_version(const struct ledger_entry *entry);
+bool ledger_entry_is_from(const struct ledger_entry *entry, uint64_t source);
 
 /* All entries below are borrowed until the ledger changes. */
 

@@ -2,12 +2,14 @@
 
 #include <stdlib.h>
 
+#include "node/inventory/row_identity.h"
 #include "proto/base/check.h"
 
 enum {
     PAUSE_MS = 5,
     PAUSE_MAX_MS = 500,
-    LOOK_MS = 20, /* a busy node looks for new members at most so often */
+    LOOK_MS = 20,                   /* a busy node looks for new members at most so often */
+    SLOW_NEWS_MS_PER_PARTNER = 250, /* so a peer makes four calls a second for such news */
 };
 
 /* What this node has exchanged with another one. */
@@ -83,7 +85,8 @@ static void call_all(struct ledger_exchange *x)
     for (size_t i = 0; i < x->partner_count; i++) {
         x->partners[i].is_due = true;
     }
-    x->due_ms = 0;
+    x->due_ms = x->announce_ms = 0;
+    x->has_slow_news = false;
 }
 
 static bool has_slice(const uint32_t *slices, size_t count, uint32_t slice)
@@ -101,16 +104,55 @@ static bool passes_on(const struct ledger_exchange *x, const struct ledger_entry
     return ledger_kind_is_shared(e->kind) || has_slice(x->leads, x->lead_count, e->slice);
 }
 
+struct move_search {
+    const struct ledger_entry *ended;
+    bool found;
+};
+
+static void find_move(void *user, const struct ledger_entry *e, bool by_address)
+{
+    struct move_search *search = user;
+
+    (void)by_address;
+    search->found |= !e->ended && row_identify(search->ended, e) == ROW_SAME;
+}
+
+/* A new peer announces itself to every node, and so does the slice that a machine has moved to. */
+static bool may_wait(const struct ledger_exchange *x, const struct ledger_entry *e)
+{
+    struct move_search search = {.ended = e};
+
+    if (e->kind == LEDGER_MACHINE && e->ended) {
+        ledger_search(x->ledger, LEDGER_MACHINE, e->machine, find_move, &search);
+    }
+    return search.found ||
+           (e->kind == LEDGER_PEER && !has_slice(x->leads, x->lead_count, e->slice));
+}
+
 static void find_news(struct ledger_exchange *x)
 {
-    const uint64_t before = x->news;
+    bool is_urgent = false;
 
     for (const struct ledger_entry *e = ledger_after(x->ledger, x->examined); e != NULL;
          e = ledger_next(x->ledger, e)) {
-        x->news = passes_on(x, e) ? ledger_entry_version(e) : x->news;
+        if (passes_on(x, e)) {
+            x->news = ledger_entry_version(e);
+            x->has_slow_news = x->lead_count > 0;
+            is_urgent = is_urgent || !may_wait(x, e);
+        }
     }
     x->examined = ledger_version(x->ledger);
-    if (x->news != before && x->lead_count > 0) {
+    if (is_urgent && x->lead_count > 0) {
+        call_all(x);
+    }
+}
+
+static void announce_slow_news(struct ledger_exchange *x, int64_t now_ms)
+{
+    if (x->has_slow_news && x->announce_ms == 0) {
+        x->announce_ms = now_ms + (int64_t)x->partner_count * SLOW_NEWS_MS_PER_PARTNER;
+    }
+    if (x->has_slow_news && now_ms >= x->announce_ms) {
         call_all(x);
     }
 }
@@ -128,7 +170,7 @@ static void take_page(struct ledger_exchange *x, struct ledger_partner *p,
                       const struct ledger_page *page, int64_t now_ms)
 {
     for (size_t i = 0; i < page->count; i++) {
-        (void)ledger_merge(x->ledger, &page->entries[i]);
+        ledger_merge_from(x->ledger, &page->entries[i], page->epoch);
     }
     p->epoch = page->epoch;
     p->read = page->next;
@@ -183,6 +225,7 @@ static void ask(struct ledger_exchange *x, struct ledger_partner *p, uint32_t me
 void ledger_exchange_turn(struct ledger_exchange *x, int64_t now_ms)
 {
     find_news(x);
+    announce_slow_news(x, now_ms);
     if (now_ms < least(x->due_ms, x->look_ms)) {
         return;
     }
@@ -207,7 +250,10 @@ void ledger_exchange_turn(struct ledger_exchange *x, int64_t now_ms)
 
 int64_t ledger_exchange_deadline(const struct ledger_exchange *x)
 {
-    return x->examined != ledger_version(x->ledger) ? 0 : x->due_ms;
+    if (x->examined != ledger_version(x->ledger)) {
+        return 0;
+    }
+    return x->has_slow_news ? least(x->due_ms, x->announce_ms) : x->due_ms;
 }
 
 /* --- answering --- */
@@ -227,7 +273,9 @@ void ledger_exchange_serve(struct ledger_exchange *x, const struct node_id *call
         p->again_ms = x->due_ms = 0;
     }
     for (page->count = 0; e != NULL && page->count < max; e = ledger_next(x->ledger, e)) {
-        if (passes_on(x, e) || has_slice(q->slices, q->slice_count, e->slice)) {
+        /* A caller that has restarted has another epoch, and gets its own entries back. */
+        if (!ledger_entry_is_from(e, q->own_epoch) &&
+            (passes_on(x, e) || has_slice(q->slices, q->slice_count, e->slice))) {
             page->entries[page->count++] = *e;
         }
     }
@@ -285,13 +333,19 @@ static bool is_fresh(const struct ledger_exchange *x, const struct ledger_partne
 bool ledger_exchange_has_read_peers(const struct ledger_exchange *x)
 {
     struct ledger_member m;
+    uint32_t peers = 1;
+    uint32_t read = 1;
+    bool misses_suspect = false;
 
-    for (uint32_t at = 0; next_peer(x, &at, &m);) {
-        if (m.state == LEDGER_MEMBER_ALIVE && !is_fresh(x, find_partner(x, &m.id))) {
+    for (uint32_t at = 0; next_peer(x, &at, &m); peers++) {
+        const bool has_read = is_fresh(x, find_partner(x, &m.id));
+        if (m.state == LEDGER_MEMBER_ALIVE && !has_read) {
             return false;
         }
+        read += has_read;
+        misses_suspect |= m.state == LEDGER_MEMBER_SUSPECT && !has_read;
     }
-    return true;
+    return !misses_suspect || 2 * read > peers;
 }
 
 bool ledger_exchange_has_read(const struct ledger_exchange *x, const struct node_id *member)

@@ -4,6 +4,7 @@
  * Every node reads each peer's changes in pages, from where it last stopped. A peer's request also
  * announces that peer's own changes, so nobody polls. All peers pass on cordons and the facts about
  * peers. The many entries about machines and rows travel only to and from their slice's leader.
+ * A join gives every peer news for every other, so such news waits, and is announced together.
  *
  * The caller sends the requests, delivers the pages and writes the disk. Pure, but uses the heap.
  */
@@ -69,7 +70,9 @@ struct ledger_exchange {
     size_t lead_count;
     uint64_t examined; /* the version up to which `news` is right */
     uint64_t news;     /* the last change that this node passes on */
-    uint64_t awaited;  /* 0: no cordon waits for copies */
+    bool has_slow_news;
+    int64_t announce_ms; /* when it is announced; 0: not planned yet */
+    uint64_t awaited;    /* 0: no cordon waits for copies */
     uint32_t refresh;
     bool is_ready;
     int64_t due_ms;
@@ -94,7 +97,8 @@ void ledger_exchange_set_leads(struct ledger_exchange *x, uint32_t slice, bool l
 
 /* Reads all peers anew. */
 void ledger_exchange_refresh(struct ledger_exchange *x);
-/* Whether all living peers have answered since the last refresh. */
+/* Whether all living peers have answered since the last refresh. Suspects count as living unless a
+ * majority has answered. */
 bool ledger_exchange_has_read_peers(const struct ledger_exchange *x);
 /* Whether this member has answered since then, and has stated its machines. */
 bool ledger_exchange_has_read(const struct ledger_exchange *x, const struct node_id *member);

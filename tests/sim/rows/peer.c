@@ -125,7 +125,8 @@ static void save_ledger(struct peer *p)
     }
     for (const struct ledger_entry *e = ledger_after(l, 0); e != NULL; e = ledger_next(l, e)) {
         FLY_CHECK(count < ENTRIES_MAX);
-        all[count++] = *e;
+        all[count] = *e;
+        count += ledger_is_stored(e, p->index + 1);
     }
     entries_copy(&m->saving, all, count);
     m->saved_version = ledger_version(l);

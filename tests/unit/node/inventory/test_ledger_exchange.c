@@ -22,6 +22,8 @@ struct pair {
 static const struct node_id reader_id = {{1}};
 static const struct node_id source_id = {{2}};
 
+static bool source_is_suspect;
+
 static uint32_t member_count(void *user)
 {
     (void)user;
@@ -32,7 +34,10 @@ static bool member_at(void *user, uint32_t index, struct ledger_member *out)
 {
     (void)user;
     (void)index;
-    *out = (struct ledger_member){.id = source_id, .is_peer = true, .state = LEDGER_MEMBER_ALIVE};
+    *out = (struct ledger_member){.id = source_id,
+                                  .is_peer = true,
+                                  .state = source_is_suspect ? LEDGER_MEMBER_SUSPECT
+                                                             : LEDGER_MEMBER_ALIVE};
     return true;
 }
 
@@ -130,6 +135,90 @@ static void test_new_leader_reads_what_earlier_pages_omitted(void **state)
     assert_non_null(ledger_find(p->reader.ledger, LEDGER_MACHINE, 3, "m1"));
 }
 
+static void test_entries_return_only_to_a_leader_that_has_restarted(void **state)
+{
+    const struct ledger_entry machine = {.kind = LEDGER_MACHINE, .slice = 2, .machine = {"m1"}};
+    struct pair *p = *state;
+    struct ledger_entry entries[PAGE_ENTRIES];
+    struct ledger_page page = {.entries = entries};
+    struct ledger_request request = {
+        .slices = &machine.slice, .slice_count = 1, .own_epoch = p->source.epoch};
+
+    ledger_put(p->source.ledger, machine, 1);
+    ask(p);
+    answer(p);
+    ledger_exchange_serve(&p->reader, &source_id, &request, PAGE_ENTRIES, &page);
+    assert_int_equal(page.count, 0);
+    request.own_epoch++;
+    ledger_exchange_serve(&p->reader, &source_id, &request, PAGE_ENTRIES, &page);
+    assert_int_equal(page.count, 1);
+}
+
+static void test_suspect_is_read_for_a_majority(void **state)
+{
+    struct pair *p = *state;
+
+    source_is_suspect = true;
+    ask(p);
+    assert_false(ledger_exchange_has_read_peers(&p->reader));
+    answer(p);
+    assert_true(ledger_exchange_has_read_peers(&p->reader));
+    source_is_suspect = false;
+}
+
+/* Turns the reader for so long, and returns the number of its calls. */
+static unsigned count_calls(struct pair *p, int64_t ms)
+{
+    unsigned calls = 0;
+
+    for (const int64_t end_ms = p->now_ms + ms; p->now_ms < end_ms; p->now_ms++) {
+        p->has_asked = false;
+        if (p->now_ms >= ledger_exchange_deadline(&p->reader)) {
+            ledger_exchange_turn(&p->reader, p->now_ms);
+        }
+        if (p->has_asked) {
+            calls++;
+            answer(p);
+        }
+    }
+    return calls;
+}
+
+static void put_machine(struct pair *p, uint32_t slice, const char *name, bool ended)
+{
+    const struct ledger_entry e = {
+        .kind = LEDGER_MACHINE, .slice = slice, .machine = {name, "SIN", name}, .ended = ended};
+
+    ledger_put(p->reader.ledger, e, p->now_ms);
+}
+
+static void test_news_of_joins_is_announced_together(void **state)
+{
+    static const char *const names[] = {"m1", "m2", "m3", "m4"};
+    struct pair *p = *state;
+
+    for (uint32_t i = 0; i < 4; i++) {
+        put_machine(p, 1, names[i], false);
+    }
+    assert_int_equal(count_calls(p, STEP_MS), 1);
+    for (uint32_t i = 0; i < 3; i++) {
+        ledger_put(p->reader.ledger, (struct ledger_entry){.kind = LEDGER_PEER, .slice = 3 + i}, 1);
+        put_machine(p, 3 + i, names[i], false);
+        assert_int_equal(count_calls(p, 10), 0);
+        put_machine(p, 1, names[i], true);
+        assert_int_equal(count_calls(p, 10), 0);
+    }
+    assert_int_equal(count_calls(p, STEP_MS), 1);
+    assert_int_equal(p->request.own_news, ledger_version(p->reader.ledger));
+
+    /* Until the partners know of a deleted row, they report it as missing. */
+    put_machine(p, 1, names[3], true);
+    assert_int_equal(count_calls(p, 1), 1);
+    ledger_put(p->reader.ledger, (struct ledger_entry){.kind = LEDGER_PEER_CLOSED, .slice = 3}, 1);
+    assert_int_equal(count_calls(p, 1), 1);
+    assert_int_equal(count_calls(p, STEP_MS), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -137,6 +226,11 @@ int main(void)
                                         tear_down),
         cmocka_unit_test_setup_teardown(test_new_leader_reads_what_earlier_pages_omitted, set_up,
                                         tear_down),
+        cmocka_unit_test_setup_teardown(test_news_of_joins_is_announced_together, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(test_entries_return_only_to_a_leader_that_has_restarted,
+                                        set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_suspect_is_read_for_a_majority, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
