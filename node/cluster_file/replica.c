@@ -106,7 +106,8 @@ static void step(struct file_replica *r, int64_t now_ms)
         r->write_ms = now_ms;
         file_copy_write(&r->copy, &r->next);
     }
-    if (a->peers[0]->view != view) {
+    /* Views matter only for the first edition. */
+    if (a->peers[0]->view != view && a->peers[0]->votes.decided.serial == 0) {
         file_exchange_hurry(r, true);
     }
 }

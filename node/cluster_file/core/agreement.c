@@ -8,6 +8,8 @@ enum {
     FIRST_BALLOT_MS = 50, /* all peers notice a new peer at once, and one ballot is enough */
     PATIENCE_MS = 400,    /* with another peer's ballot, for each round so far */
     PATIENT_ROUNDS_MAX = 16,
+    JOINS_MS_PER_PAIR = 8, /* of voters, because all of them poll each other during a ballot */
+    JOINS_MAX_MS = 30000,
 };
 
 bool file_digest_equal(const struct file_digest *a, const struct file_digest *b)
@@ -207,11 +209,31 @@ static bool needs_ballot(const struct agreement *a)
     return !leads(a) && a->source == 0 && (unfinished || draft(a, &e)) && agreement_can_decide(a);
 }
 
+/* One ballot can add all the peers that join meanwhile. A removed voter, or one that has lost its
+ * votes, counts against the majority, and is replaced at once. */
+static bool only_adds_voters(const struct agreement *a)
+{
+    const struct file_edition *decided = &own(a)->decided;
+    struct file_edition e;
+
+    return own(a)->promised.round == 0 && !has_wish(a) && draft(a, &e) &&
+           e.voter_count > decided->voter_count &&
+           memcmp(e.voters, decided->voters, decided->voter_count * sizeof e.voters[0]) == 0;
+}
+
+static uint64_t first_patience_ms(const struct agreement *a)
+{
+    const uint64_t voters = own(a)->decided.voter_count;
+    const uint64_t joins_ms = a->awaits_joins ? voters * voters * JOINS_MS_PER_PAIR : 0;
+
+    return joins_ms < JOINS_MAX_MS ? larger(joins_ms, FIRST_BALLOT_MS) : JOINS_MAX_MS;
+}
+
 static int64_t patience_ms(struct agreement *a)
 {
     const uint64_t round = own(a)->promised.round;
     const uint64_t least =
-        round == 0 ? FIRST_BALLOT_MS
+        round == 0 ? first_patience_ms(a)
                    : PATIENCE_MS * (round < PATIENT_ROUNDS_MAX ? round : PATIENT_ROUNDS_MAX);
 
     return round == 0 && has_wish(a) ? 0 : (int64_t)(least + fly_rng_next(&a->rng) % least);
@@ -223,7 +245,9 @@ static bool begin_ballot(struct agreement *a, int64_t now_ms, struct file_votes 
         a->ballot_due_ms = 0;
         return false;
     }
-    if (a->ballot_due_ms == 0) {
+    const bool awaits_joins = only_adds_voters(a);
+    if (a->ballot_due_ms == 0 || (a->awaits_joins && !awaits_joins)) {
+        a->awaits_joins = awaits_joins;
         a->ballot_due_ms = now_ms + patience_ms(a);
     }
     if (now_ms < a->ballot_due_ms) {

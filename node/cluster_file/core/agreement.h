@@ -87,6 +87,7 @@ struct agreement {
     struct file_digest wanted; /* the rows that the last step lacked, if `source` is not 0 */
     uint32_t source;           /* the index of a peer that has them */
     int64_t ballot_due_ms;     /* when the next step begins a ballot; 0: none is needed */
+    bool awaits_joins;         /* that ballot only adds voters, and is in no hurry */
     uint64_t own_ballot;
 };
 
