@@ -13,6 +13,9 @@
 /* A node accepts 1,024 connections. In a larger cluster, second links would take those of clients.
  */
 enum { NNG_MEMBERS_MAX = 256 };
+/* In a larger cluster, few nodes launch on any one owner, and a link opens with the first launch.
+ */
+enum { NNG_EAGER_MEMBERS_MAX = 8 };
 
 /* A call on its way to another node. */
 struct flight {
@@ -246,7 +249,7 @@ static void connect_to_owners(struct router *r, int64_t now_ms)
     const struct directory *d = r->config.directory;
 
     links_update(r->nng_links, d);
-    for (uint32_t i = 0; i < d->slice_count && d->member_count <= NNG_MEMBERS_MAX; i++) {
+    for (uint32_t i = 0; i < d->slice_count && d->member_count <= NNG_EAGER_MEMBERS_MAX; i++) {
         const struct gossip_member *owner = directory_member(d, &d->slices[i].owner);
         if (owner != NULL && !owner->self && owner->state == GOSSIP_ALIVE) {
             links_want(r->nng_links, &owner->credential.id, now_ms);
