@@ -146,7 +146,7 @@ void event_feed_log_refused(struct event_feed *feed, struct streams *streams, in
         return;
     }
     feed_subscriber_counters(feed->subscriber, &c);
-    uint64_t disbelieved = streams_refused(streams);
+    uint64_t disbelieved = streams_refused(streams, last ? INT64_MAX : now_ms);
     uint64_t sum = c.refused + c.dropped + disbelieved;
     if (sum != feed->refused) {
         feed->refused = sum;

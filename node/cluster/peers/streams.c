@@ -13,6 +13,9 @@
 
 enum { REPLAY_LIMIT = 1024, REPAIR_MS = 1500 };
 enum { BACK_STALE_MS = 1200 }; /* a heartbeat was missed */
+enum {
+    HANDOVER_MS = 10000
+}; /* a slice's events may change publishers so long before gossip does */
 
 struct streams {
     struct streams_config config;
@@ -83,8 +86,15 @@ struct stream *streams_find(struct streams *s, uint32_t tag)
     return NULL;
 }
 
-uint64_t streams_refused(const struct streams *s)
+uint64_t streams_refused(struct streams *s, int64_t now_ms)
 {
+    for (uint32_t i = 0; i < s->count; i++) {
+        struct stream *st = s->slots[i];
+        if (st->strays > 0 && now_ms - HANDOVER_MS >= st->stray_ms) {
+            s->refused += st->strays;
+            st->strays = 0;
+        }
+    }
     return s->refused;
 }
 
@@ -266,7 +276,9 @@ void streams_update(struct streams *s, int64_t now_ms)
         bool changed = !st->owner_known || !node_id_equal(&st->owner, &claimed->owner);
         if (changed && st->owner_known) {
             follow_moved(&st->follow, now_ms);
+            st->handover_until_ms = now_ms + HANDOVER_MS;
         }
+        st->strays = changed ? 0 : st->strays;
         if (back && !owner->self && follow_stale_ms(&st->follow, now_ms) > BACK_STALE_MS) {
             follow_moved(&st->follow, now_ms); /* what was missed is asked for now */
         }
@@ -296,9 +308,14 @@ void streams_receive(struct streams *s, uint64_t source, struct fly_bytes data, 
         return;
     }
     struct stream *st = streams_find(s, message.slice);
-    if (st == NULL || st->local || st->forgotten || !st->owner_known ||
-        streams_source(&st->owner) != source) {
-        s->refused++; /* only who leads a slice is believed about it */
+    if (st == NULL || st->forgotten) {
+        s->refused++;
+        return;
+    }
+    /* Only who leads a slice is believed about it. */
+    if (st->local || !st->owner_known || streams_source(&st->owner) != source) {
+        st->stray_ms = st->strays == 0 ? now_ms : st->stray_ms;
+        st->strays += now_ms >= st->handover_until_ms;
         return;
     }
     struct applying a = {.s = s, .st = st};

@@ -51,6 +51,9 @@ struct stream {
     bool asking;            /* an RPC of the repair is under way */
     uint32_t asked_refresh; /* the last streams_refresh before the question under way */
     uint32_t refreshed;     /* the last streams_refresh that the owner has answered */
+    uint32_t strays;  /* messages of another publisher, which gossip may yet name as the owner */
+    int64_t stray_ms; /* of the first */
+    int64_t handover_until_ms; /* the former owner's messages may still arrive */
     /* stream_past.c */
     struct links *links;
     uint32_t past_page;   /* events to ask for next; 0: that was all */
@@ -139,7 +142,8 @@ void stream_ask_past(struct stream *st, struct links *links, int64_t now_ms);
 bool stream_live(const struct stream *st, int64_t now_ms);
 /* Declares it lost here: leaves the catalog, is not followed any more. */
 void streams_forget(struct streams *s, uint32_t tag);
-uint64_t streams_refused(const struct streams *s); /* messages that were not believed */
+/* Counts the messages that were not believed, except for those that a change of owners explains. */
+uint64_t streams_refused(struct streams *s, int64_t now_ms);
 
 /* A publisher's number for feed_subscriber_follow. */
 uint64_t streams_source(const struct node_id *id);

@@ -45,3 +45,4 @@ expect_exit 0 flyrpc machines drain "${names[0]}" --timeout 60s --json
 expect_json 'map(.to_machine) == [$name, $name]' --arg name "${names[1]}"
 stop_node p2
 stop_node p1
+for name in p1 p2; do refuse_text "$tmp/$name/log" " feed.refused "; done # a takeover is no fault of the feed
