@@ -1,6 +1,5 @@
 #include "node/inventory/assign.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -20,21 +19,42 @@ static uint64_t weight(uint32_t name_hash, uint32_t slice)
     return x ^ x >> 31;
 }
 
-uint32_t assign_slice(const struct assign_peers *peers, const char *name)
+uint32_t assign_place(const struct assign_peers *peers, const char *name)
 {
     const uint32_t hash = inventory_hash(name);
-    uint32_t best = 0;
+    uint32_t best = peers->count;
+    uint64_t best_weight = 0;
 
     for (uint32_t i = 0; i < peers->count; i++) {
-        if (!peers->cordoned[i] &&
-            (best == 0 || weight(hash, peers->slices[i]) > weight(hash, best))) {
-            best = peers->slices[i];
+        const uint64_t w = weight(hash, peers->slices[i]);
+        if (!peers->cordoned[i] && (best == peers->count || w > best_weight)) {
+            best = i;
+            best_weight = w;
         }
     }
     return best;
 }
 
+uint32_t assign_slice(const struct assign_peers *peers, const char *name)
+{
+    const uint32_t place = assign_place(peers, name);
+
+    return place < peers->count ? peers->slices[place] : 0;
+}
+
 /* --- sets of machines, by name and by address --- */
+
+/* Each round makes one for every row of the file, which is too often for snprintf. */
+static void address_key(struct ledger_machine m, char key[static ADDRESS_KEY_SIZE])
+{
+    const size_t region = strlen(m.region);
+    const size_t address = strlen(m.address);
+
+    FLY_CHECK(region + address + 2 <= ADDRESS_KEY_SIZE);
+    memcpy(key, m.region, region);
+    key[region] = ' ';
+    memcpy(key + region + 1, m.address, address + 1);
+}
 
 static void set_add(struct inventory_set *set, struct ledger_machine m, uint32_t number)
 {
@@ -43,7 +63,7 @@ static void set_add(struct inventory_set *set, struct ledger_machine m, uint32_t
 
     FLY_CHECK(inventory_set_put(set, m.name, &first) != INVENTORY_SET_NO_MEMORY);
     if (m.address[0] != '\0') {
-        (void)snprintf(key, sizeof key, "%s %s", m.region, m.address);
+        address_key(m, key);
         FLY_CHECK(inventory_set_put(set, key, &number) != INVENTORY_SET_NO_MEMORY);
     }
 }
@@ -55,7 +75,7 @@ static bool set_find(const struct inventory_set *set, struct ledger_machine m, u
     if (set->used == 0 || m.address[0] == '\0') {
         return inventory_set_find(set, m.name, number);
     }
-    (void)snprintf(key, sizeof key, "%s %s", m.region, m.address);
+    address_key(m, key);
     return inventory_set_find(set, key, number) || inventory_set_find(set, m.name, number);
 }
 
@@ -79,6 +99,17 @@ static uint32_t peer_place(const struct assign_peers *peers, uint32_t slice)
         i++;
     }
     return i;
+}
+
+bool assign_peers_only_joined(const struct assign_peers *before, const struct assign_peers *now)
+{
+    for (uint32_t i = 0; i < before->count; i++) {
+        const uint32_t place = peer_place(now, before->slices[i]);
+        if (place == now->count || now->cordoned[place] != before->cordoned[i]) {
+            return false;
+        }
+    }
+    return now->count > before->count;
 }
 
 static uint32_t slot_of(const struct selection *s, struct ledger_machine m)
@@ -171,6 +202,9 @@ static void take_peer_rows(struct selection *s)
 {
     const struct assign_sources *from = s->from;
 
+    if (ledger_kind_version(from->ledger, LEDGER_ROW) == 0) {
+        return;
+    }
     for (const struct ledger_entry *e = ledger_after(from->ledger, 0); e != NULL;
          e = ledger_next(from->ledger, e)) {
         if (e->kind == LEDGER_ROW && !e->ended && (e->slice != s->slice || from->own == NULL) &&

@@ -49,6 +49,10 @@ struct assignment {
 /* The slice for a row of the cluster's file; 0: all peers are cordoned. This is rendezvous hashing,
  * so a change of the peers moves only the rows of the peer that comes or goes. */
 uint32_t assign_slice(const struct assign_peers *peers, const char *name);
+/* The place of that slice in `peers`; their count if there is none. */
+uint32_t assign_place(const struct assign_peers *peers, const char *name);
+/* Whether `now` has further peers, and all those of `before` as they were. */
+bool assign_peers_only_joined(const struct assign_peers *before, const struct assign_peers *now);
 void assign_rows(const struct assign_sources *sources, struct assignment *out);
 void assignment_fini(struct assignment *assignment);
 /* Completes what a state directory knows of the slice's addresses, since other nodes may have led

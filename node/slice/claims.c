@@ -53,12 +53,39 @@ static enum duplicate_action decide(struct claims_pass *pass, const struct recon
     return verdict.action;
 }
 
+struct twin_search {
+    const struct ledger *ledger;
+    struct ledger_entry own;
+};
+
+static bool is_twin(const void *user, uint32_t slice, const struct catalog_machine *m)
+{
+    const struct twin_search *search = user;
+    const struct ledger_entry theirs =
+        row_entry(search->ledger, slice, (struct ledger_machine){m->name, m->region, m->address});
+
+    return slice != search->own.slice && row_identify(&search->own, &theirs) == ROW_RENAMED;
+}
+
+/* A new leader's ledger may lack an address that the former leader has logged. Without the ledger's
+ * flags, such a twin may be an established one, so it only keeps this machine from opening. */
+static bool has_logged_twin(const struct claims_pass *pass, const struct reconcile *r,
+                            uint32_t slot)
+{
+    const struct ledger *l = r->terms.ledger;
+    const struct twin_search search = {
+        l, row_entry(l, r->slice, assign_locate(l, reconcile_state(r), slot))};
+
+    return catalog_search_address(pass->view.catalog, search.own.machine.address, is_twin, &search);
+}
+
 /* Whether the machine goes to another peer once it is empty. A machine of the cluster's file stays
  * while a slice is silent, because no peer could add it then. */
 static bool leaves(const struct claims_pass *pass, const struct inventory_machine *row)
 {
     return row != NULL && row->elsewhere && !row->unsized &&
-           (row->source != INVENTORY_CLUSTER || pass->view.heard);
+           (row->source != INVENTORY_CLUSTER ||
+            (pass->view.heard && moves_allow(&pass->moves, row)));
 }
 
 /* The machine's VMs have kept it from taking its row's name, size or peer, and may end at any time.
@@ -97,13 +124,13 @@ static void review_slot(struct claims_pass *pass, struct reconcile *r, uint32_t 
     const bool must_close = (reconcile_closes(mark) && !may_stay_open) || r->terms.retired ||
                             cordons_hold(r->terms.ledger, r->slice, identity);
     const bool retires = r->terms.retired && pass->view.heard;
+    const bool moves = leaves(pass, reconcile_row(r, slot));
     const struct duplicate_machine m = {
         .name = there->name,
         .present = true,
         .cordoned = there->cordoned,
         .has_vms = there->vm_count > 0,
-        .dropped = mark == RECONCILE_DROPPED || mark == RECONCILE_DELETED || retires ||
-                   leaves(pass, reconcile_row(r, slot)),
+        .dropped = mark == RECONCILE_DROPPED || mark == RECONCILE_DELETED || retires || moves,
         .wanted_open = (mark == RECONCILE_OPEN || mark == RECONCILE_KEPT) && !must_close,
         .must_close = must_close,
         .permanent = !retires && (mark == RECONCILE_UNMARKED || mark == RECONCILE_KEPT ||
@@ -112,9 +139,13 @@ static void review_slot(struct claims_pass *pass, struct reconcile *r, uint32_t 
     const enum duplicate_action action = decide(pass, r, identity, m, false);
 
     review_delays(pass, r, slot);
+    if (action == DUPLICATE_OPEN && has_logged_twin(pass, r, slot)) {
+        return;
+    }
     if (action == DUPLICATE_OPEN) {
         reconcile_change(r, slot, OWNER_MACHINE_UNCORDON, now);
     } else if (action == DUPLICATE_REMOVE) {
+        pass->moves.count -= moves && reconcile_row(r, slot)->source == INVENTORY_CLUSTER;
         reconcile_change(r, slot, OWNER_MACHINE_REMOVE, now);
     } else if (action == DUPLICATE_CORDON && must_close) {
         reconcile_change(r, slot, OWNER_MACHINE_CORDON, now);
@@ -131,14 +162,25 @@ static void review_row(struct claims_pass *pass, struct reconcile *r, size_t pla
     const struct inventory_machine *row = &r->inventory->machines[place];
     const struct duplicate_machine m = {.name = row->name};
 
-    if (!reconcile_lacks(r, place)) {
+    if (!reconcile_lacks(r, place) || moves_is_awaited(r, pass->view.catalog, row)) {
         return;
     }
-    /* The ledger may still describe a machine that had this name when the pass began. */
-    if (strcmp(ledger_locate(r->terms.ledger, r->slice, row->name).address, row->address) != 0) {
+    /* The ledger describes what had this name when the pass began, which may be another machine. */
+    const struct ledger_entry *e =
+        ledger_find(r->terms.ledger, LEDGER_MACHINE, r->slice, row->name);
+    if (e == NULL || strcmp(e->machine.address, row->address) != 0) {
         pass->pending = true;
-    } else if (decide(pass, r, assign_identity(row), m, row->source == INVENTORY_CLUSTER) ==
-               DUPLICATE_CLAIM) {
+        return;
+    }
+    const bool of_cluster = row->source == INVENTORY_CLUSTER;
+    if (decide(pass, r, assign_identity(row), m, of_cluster) != DUPLICATE_CLAIM) {
+        return;
+    }
+    /* A cordoned peer has another peer's row only for as long as it has the machine. */
+    if (of_cluster &&
+        (pass->misses_peers || assign_slice(pass->moves.peers, row->name) != r->slice)) {
+        pass->needs_round = pass->is_outdated = true;
+    } else {
         pass->claimed = true;
         reconcile_claim(r, place, now);
     }

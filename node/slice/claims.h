@@ -9,7 +9,7 @@
 #define FLY_NODE_SLICE_CLAIMS_H
 
 #include "node/cluster/core/catalog/duplicate.h"
-#include "node/slice/reconcile.h"
+#include "node/slice/moves.h"
 
 /* The machines that take no VMs here because of other slices. A row of the cluster's file whose
  * machine works in another slice does not count, because nobody has asked for that move. */
@@ -20,15 +20,18 @@ struct claims_waiting {
     uint32_t rival;           /* of the first */
 };
 
-/* The caller sets the first member, and zeroes the rest. */
+/* The caller sets the first three members, and zeroes the rest. */
 struct claims_pass {
     struct duplicate_view view;
+    struct moves moves;
+    bool misses_peers; /* some have joined since the round, and may get the rows that it lacks */
 
     uint32_t next_slot;
     size_t next_row;
     struct claims_waiting waiting;
     bool claimed;     /* `view.fresh` does not hold for another pass */
     bool needs_round; /* a machine can now take its row's name or size */
+    bool is_outdated; /* a row may belong to another peer by now, so a round precedes its claim */
     bool pending;     /* another pass may act even if no machine comes or goes */
 };
 

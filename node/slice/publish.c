@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "node/inventory/cordons.h"
+#include "node/slice/moves.h"
 
 enum { UNOWNED_NAMES_MAX = 8 };
 enum { PEER_NEVER_HOSTED = 1 << 0 }; /* a flag of LEDGER_PEER, which is stored and sent */
@@ -79,7 +80,7 @@ static void adopt_known(struct ledger *l, const struct reconcile *r, int64_t wal
 /* States a row that has no machine of its name in this slice. One that has left for another peer
  * stays until that peer has it, or an edge would call the machine missing meanwhile. */
 static void publish_row(struct ledger *l, const struct reconcile *r, size_t place,
-                        const struct catalog *catalog, int64_t wall_ms)
+                        const struct catalog *catalog, bool awaits_joins, int64_t wall_ms)
 {
     const struct inventory_machine *row = &r->inventory->machines[place];
     const uint32_t namesake = slice_machine_find(reconcile_state(r), row->name);
@@ -88,6 +89,10 @@ static void publish_row(struct ledger *l, const struct reconcile *r, size_t plac
 
     e.flags = source_flag(row) | (row->cordoned ? LEDGER_CLOSED : 0);
     if (reconcile_lacks(r, place)) {
+        if (awaits_joins && moves_is_awaited(r, catalog, row) &&
+            ledger_find(l, LEDGER_MACHINE, r->slice, row->name) == NULL) {
+            return;
+        }
         e.flags |= status_flag(row) | (row->source == INVENTORY_OWN ? LEDGER_NEW_ADDRESS : 0);
         e.flags |= cordons_hold(l, r->slice, e.machine) ? LEDGER_CLAIMED : 0;
         ledger_put(l, e, wall_ms);
@@ -104,7 +109,7 @@ static void publish_row(struct ledger *l, const struct reconcile *r, size_t plac
 }
 
 void publish_machines(struct ledger *l, const struct reconcile *r, const struct catalog *catalog,
-                      bool settled, int64_t wall_ms)
+                      bool settled, bool awaits_joins, int64_t wall_ms)
 {
     const struct slice_state *s = reconcile_state(r);
 
@@ -119,7 +124,7 @@ void publish_machines(struct ledger *l, const struct reconcile *r, const struct 
         }
     }
     for (size_t place = 0; place < r->inventory->machine_count; place++) {
-        publish_row(l, r, place, catalog, wall_ms);
+        publish_row(l, r, place, catalog, awaits_joins, wall_ms);
     }
     ledger_sweep(l, LEDGER_WAITING_ROW, r->slice, r->terms.current ? 0 : LEDGER_OF_CLUSTER,
                  wall_ms);

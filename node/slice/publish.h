@@ -12,9 +12,10 @@
 #include "node/slice/reconcile.h"
 
 /* The round must be over, and the slice must have an owner. `settled`: all other slices were read
- * after the last claim. */
+ * after the last claim. `awaits_joins`: the rows of other slices' machines may still change peers.
+ */
 void publish_machines(struct ledger *l, const struct reconcile *r, const struct catalog *catalog,
-                      bool settled, int64_t wall_ms);
+                      bool settled, bool awaits_joins, int64_t wall_ms);
 /* States the peer itself, and the rows that its options give it. */
 void publish_peer(struct ledger *l, const struct reconcile *r, int64_t wall_ms);
 /* States the first few unowned rows. The catalog has the machines of peers that keep no ledger. */

@@ -49,11 +49,14 @@ static struct row_versions read_versions(struct rounds *a, int64_t now_ms)
                                     .peer_rows = ledger_kind_version(ledger_of(a), LEDGER_ROW)};
     struct assign_peers peers;
 
-    a->has_read_peers = a->has_read_peers || (survey(a, now_ms).complete &&
+    /* A node that is cut off has read all the peers that it takes for living. Once its file is
+     * current, those are a majority. */
+    a->has_read_peers = a->has_read_peers || (file.current && survey(a, now_ms).complete &&
                                               ledger_exchange_has_read_peers(a->node->exchange));
     versions.current = file.current && a->has_read_peers;
     versions.peers = tenure_of(a) == SLICE_RETIRED;
     a->node->hooks->peers(a->node->user, &peers);
+    joins_note(&a->joins, peers.count, file.count, now_ms);
     for (uint32_t i = 0; i < peers.count; i++) {
         versions.peers = versions.peers * UINT64_C(0x100000001b3) + peers.slices[i] * UINT64_C(2) +
                          peers.cordoned[i];
@@ -66,19 +69,18 @@ static struct inventory_known select_rows(struct rounds *a)
 {
     const struct rounds_file file = a->node->hooks->file(a->node->user);
     struct inventory_known known = {0};
-    struct assign_peers peers;
     const struct assign_sources sources = {.state = a->slice.state(a->slice.user),
                                            .known = &known,
                                            .own = is_own(a) ? a->node->inventory : NULL,
                                            .cluster_rows = file.rows,
                                            .cluster_count = file.count,
                                            .ledger = ledger_of(a),
-                                           .peers = &peers};
+                                           .peers = &a->peers};
 
     if (sources.own != NULL) {
         a->node->hooks->read_known(a->node->user, &known);
     }
-    a->node->hooks->peers(a->node->user, &peers);
+    a->node->hooks->peers(a->node->user, &a->peers);
     assign_complete_known(&known, sources.ledger, sources.state);
     assignment_fini(&a->assignment);
     assign_rows(&sources, &a->assignment);
@@ -110,6 +112,7 @@ static void begin_round(struct rounds *a, int64_t now_ms)
         a->report_ms = now_ms + ANSWER_MS;
     }
     a->sources = versions;
+    a->misses_peers = false;
     a->repeats = true;
     a->published = 0;
     a->state = ROUNDS_ROUND;
@@ -122,7 +125,8 @@ static void publish(struct rounds *a, int64_t wall_ms)
     struct ledger *l = ledger_of(a);
     const bool knows_rows = a->sources.peer_rows == ledger_kind_version(l, LEDGER_ROW);
 
-    publish_machines(l, a->reconcile, a->node->catalog, a->pass.view.fresh, wall_ms);
+    publish_machines(l, a->reconcile, a->node->catalog, a->pass.view.fresh, a->awaits_joins,
+                     wall_ms);
     reconcile_end(a->reconcile);
     if (is_own(a) && a->node->in_cluster) {
         publish_peer(l, a->reconcile, wall_ms);
@@ -151,7 +155,11 @@ static void begin_pass(struct rounds *a, struct owner_now now)
     a->pass = (struct claims_pass){.view = {.catalog = a->node->catalog,
                                             .slice = a->tag,
                                             .heard = others.complete && others.unheard == 0,
-                                            .fresh = others.complete && others.unread == 0}};
+                                            .fresh = others.complete && others.unread == 0},
+                                   .misses_peers = a->misses_peers};
+    a->awaits_joins = a->sources.file != 0 && now.boot_ms < a->joins.until_ms;
+    a->pass.moves = a->awaits_joins ? (struct moves){.peers = &a->peers}
+                                    : moves_plan(a->reconcile, &a->peers, a->node->catalog);
     if (a->published == 0 || has_news(a) || before.fresh != a->pass.view.fresh ||
         before.heard != a->pass.view.heard) {
         publish(a, now.wall_ms);
@@ -232,7 +240,8 @@ static void end_pass(struct rounds *a, struct owner_now now)
     const bool goes_on =
         r->changes != a->changes || (now_ms < a->report_ms && expects_answer(a, now_ms));
     a->state = a->pass.needs_round ? ROUNDS_DUE : ROUNDS_PAUSE;
-    a->due_ms = now_ms + (goes_on ? SHORT_PAUSE_MS : PAUSE_MS);
+    const bool hurries = goes_on || a->pass.is_outdated;
+    a->due_ms = now_ms + (hurries ? SHORT_PAUSE_MS : PAUSE_MS);
     if (goes_on) {
         return;
     }
@@ -253,6 +262,18 @@ static bool needs_pass(const struct rounds *a)
 
 /* --- each turn --- */
 
+/* No machine leaves for a new peer yet, so a round would find nothing to do. */
+static bool awaits_further_joins(const struct rounds *a, int64_t now_ms)
+{
+    struct assign_peers peers;
+
+    if (now_ms >= a->joins.until_ms || a->sources.file == 0 || tenure_of(a) != SLICE_OF_PEER) {
+        return false;
+    }
+    a->node->hooks->peers(a->node->user, &peers);
+    return assign_peers_only_joined(&a->peers, &peers);
+}
+
 /* Other peers' rows arrive in many pages, so they wait for the end of the pause. */
 static void look_for_new_rows(struct rounds *a, int64_t now_ms)
 {
@@ -265,9 +286,11 @@ static void look_for_new_rows(struct rounds *a, int64_t now_ms)
     const struct row_versions now = read_versions(a, now_ms);
     const bool uses_file = now.file != 0 || a->reconcile->undecided;
     a->look_ms = now_ms + SHORT_PAUSE_MS;
-    if (now.file != a->sources.file || now.peers != a->sources.peers ||
-        (uses_file && now.current != a->sources.current) ||
-        (now.peer_rows != a->sources.peer_rows && now_ms >= a->due_ms)) {
+    const bool has_other_rows = now.peers != a->sources.peers ||
+                                (now.peer_rows != a->sources.peer_rows && now_ms >= a->due_ms);
+    a->misses_peers = now.peers != a->sources.peers && awaits_further_joins(a, now_ms);
+    if (now.file != a->sources.file || (uses_file && now.current != a->sources.current) ||
+        (has_other_rows && !a->misses_peers)) {
         a->state = ROUNDS_DUE;
         a->due_ms = 0;
     }
@@ -284,6 +307,9 @@ void rounds_turn(struct rounds *a, struct owner_now now)
     if (a->state == ROUNDS_PAUSE && reconcile_details_due(r)) {
         a->state = ROUNDS_DUE;
         a->due_ms = now.boot_ms;
+    }
+    if (a->state == ROUNDS_PAUSE && a->awaits_joins && now.boot_ms >= a->joins.until_ms) {
+        a->published = 0; /* the next pass states the awaited rows, and gives machines up */
     }
     if (a->runs && a->state == ROUNDS_PAUSE) {
         look_for_new_rows(a, now.boot_ms);
@@ -315,9 +341,16 @@ void rounds_turn(struct rounds *a, struct owner_now now)
 
 int64_t rounds_deadline(const struct rounds *a)
 {
-    return a->runs && a->reconcile->waiting == 0 && (a->state != ROUNDS_PAUSE || needs_pass(a))
-               ? a->due_ms
-               : INT64_MAX;
+    if (!a->runs || a->reconcile->waiting > 0) {
+        return INT64_MAX;
+    }
+    if (a->state != ROUNDS_PAUSE || needs_pass(a)) {
+        return a->due_ms;
+    }
+    if (!a->misses_peers && !a->awaits_joins) {
+        return INT64_MAX;
+    }
+    return a->joins.until_ms > a->look_ms ? a->joins.until_ms : a->look_ms;
 }
 
 /* --- what the node learns --- */

@@ -82,10 +82,14 @@ struct rounds {
 
     struct assignment assignment;
     struct row_versions sources; /* of `assignment` */
-    bool has_read_peers;         /* since this node began to lead */
-    bool repeats;                /* the files have not changed since the last round */
-    uint64_t published; /* the ledger's version when the pass began; 0: it follows a round */
-    int64_t look_ms;    /* when `sources` are compared again */
+    struct assign_peers peers;   /* likewise */
+    struct joins joins;
+    bool awaits_joins;   /* they had not paused when the pass began */
+    bool misses_peers;   /* they have joined since, and the next round waits for further ones */
+    bool has_read_peers; /* since this node began to lead */
+    bool repeats;        /* the files have not changed since the last round */
+    uint64_t published;  /* the ledger's version when the pass began; 0: it follows a round */
+    int64_t look_ms;     /* when `sources` are compared again */
 
     enum { ROUNDS_DUE, ROUNDS_ROUND, ROUNDS_PAUSE, ROUNDS_PASS } state;
     int64_t due_ms;    /* of the next round or pass */

@@ -180,6 +180,11 @@ void admin_cordon(void)
         return;
     }
     struct memory *m = &l->peer->m;
+    struct catalog_machine copy;
+    /* A cordon goes to the open copy of a machine that two slices have claimed. */
+    if (catalog_machine_lookup(m->catalog, name, &copy) != slice + 1) {
+        return;
+    }
     m->order = (struct order){
         .state = ORDER_COPYING, .slice = slice, .binds = true, .began_ms = world.now_ms};
     m->order.needs_majority =
@@ -224,7 +229,9 @@ void admin_uncordon(uint32_t slice, uint32_t slot)
     if (cordons_hold(ledger, slice + 1, machine) &&
         (ledger_flags(ledger, slice + 1, name) & LEDGER_CLAIMED) == 0) {
         trace("uncordon of %s %s in slice %u", name, machine.address, slice + 1);
-        release_promises(name, machine.address);
+        release_promises(name, machine.address[0] != '\0'
+                                   ? machine.address
+                                   : slice_machine_details(slice_truth(slice), slot)->address);
         cordons_end(ledger, slice + 1, name, peer_now(l->peer).wall_ms);
     }
 }

@@ -82,7 +82,8 @@ static void advance_poll(struct peer *p, const struct peer *to)
 {
     struct file_poll *poll = &p->m.polls[to->index];
     struct file_peer *voter = &p->m.voters[to->index];
-    const bool answers = reaches(p, to) && reaches(to, p);
+    const bool answers =
+        reaches(p, to) && reaches(to, p) && p->m.members[to->index].state != LEDGER_MEMBER_DOWN;
     const bool fresh = answers ? poll->fresh : voter->fresh;
 
     p->m.has_news |= answers != voter->answers || fresh != voter->fresh;

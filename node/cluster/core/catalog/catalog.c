@@ -26,7 +26,7 @@ size_t catalog_size(const struct catalog_config *config)
            aligned(config->machines_max * sizeof(struct devices)) +
            aligned(rooms_size(config->machines_max)) +
            aligned(rooms_search_size(config->machines_max)) +
-           aligned(index_size(CATALOG_SLICES_MAX)) + index_size(config->machines_max);
+           aligned(index_size(CATALOG_SLICES_MAX)) + 2 * aligned(index_size(config->machines_max));
 }
 
 static uint8_t limit(const void *user, uint32_t machine, const char *filter)
@@ -80,6 +80,8 @@ struct catalog *catalog_init(void *memory, const struct catalog_config *config)
     index_init(&c->by_tag, p, CATALOG_SLICES_MAX);
     p += aligned(index_size(CATALOG_SLICES_MAX));
     index_init(&c->by_name, p, config->machines_max);
+    p += aligned(index_size(config->machines_max));
+    index_init(&c->by_address, p, config->machines_max);
     c->machine_free = CATALOG_NONE;
     c->shard_free = CATALOG_NONE;
     return c;

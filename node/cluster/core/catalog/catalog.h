@@ -186,6 +186,10 @@ bool catalog_machine_next(const struct catalog *c, uint32_t slice, uint64_t *cur
 /* Slices, at most `max`, that have a machine of this name. */
 uint32_t catalog_machine_slices(const struct catalog *c, const char *name, uint32_t *out,
                                 uint32_t max);
+typedef bool catalog_test(const void *user, uint32_t slice, const struct catalog_machine *m);
+/* Whether a machine with this address passes the test. */
+bool catalog_search_address(const struct catalog *c, const char *address, catalog_test *test,
+                            const void *user);
 /* The slice of the machine with this name; 0: there is none. Of duplicates, one that is not
  * cordoned is preferred. O(1). */
 uint32_t catalog_machine_lookup(const struct catalog *c, const char *name,

@@ -85,6 +85,7 @@ struct catalog {
     uint32_t slice_places;
     struct index by_tag;
     struct index by_name;
+    struct index by_address;      /* of the machines that have one */
     struct label_set *label_sets; /* machines_max + 1; the first is the empty set */
     uint32_t label_set_last;      /* the highest that was ever used */
     uint32_t label_set_free;      /* 0: none */

@@ -53,16 +53,41 @@ static void release_set(struct catalog *c, uint32_t set)
 
 void catalog_describe(struct catalog *c, struct machine *m, const char *labels, const char *address)
 {
-    char *stored = c->addresses[m - c->machines];
+    const uint32_t place = (uint32_t)(m - c->machines);
+    char *stored = c->addresses[place];
     char text[FLY_MACHINE_LABELS_SIZE];
 
     (void)fly_copy_string(text, sizeof text, labels != NULL ? labels : "");
     release_set(c, m->label_set);
     m->label_set = text[0] != '\0' ? take_set(c, text) : 0;
     address = address != NULL ? address : "";
-    if (strcmp(stored, address) != 0) { /* a page that nobody writes takes no memory */
-        (void)fly_copy_string(stored, FLY_MACHINE_ADDRESS_SIZE, address);
+    if (strcmp(stored, address) == 0) { /* a page that nobody writes takes no memory */
+        return;
     }
+    if (stored[0] != '\0') {
+        index_drop(&c->by_address, catalog_hash_name(c, stored), place);
+    }
+    (void)fly_copy_string(stored, FLY_MACHINE_ADDRESS_SIZE, address);
+    if (stored[0] != '\0') {
+        index_add(&c->by_address, catalog_hash_name(c, stored), place);
+    }
+}
+
+bool catalog_search_address(const struct catalog *c, const char *address, catalog_test *test,
+                            const void *user)
+{
+    struct index_cursor at = index_search(&c->by_address, catalog_hash_name(c, address));
+    struct catalog_machine found;
+
+    for (uint32_t place; (place = index_next(&c->by_address, &at)) != UINT32_MAX;) {
+        const struct machine *m = &c->machines[place];
+        catalog_machine_read(c, m, &found);
+        if (strcmp(found.address, address) == 0 &&
+            test(user, c->slices[c->shards[m->shard].slice].tag, &found)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 void catalog_equip(struct catalog *c, struct machine *m, const struct devices *devices)
