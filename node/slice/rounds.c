@@ -9,6 +9,7 @@
 enum {
     PAUSE_MS = 500,
     SHORT_PAUSE_MS = 10,
+    LOOK_MS = 250,     /* for the few changes of the peers that the ledger does not show */
     ANSWER_MS = 10000, /* a starting node waits so long for the slices of living peers */
     CONFIRM_MS = 3000, /* and so long for the current version of the cluster's file */
 };
@@ -278,14 +279,17 @@ static bool awaits_further_joins(const struct rounds *a, int64_t now_ms)
 static void look_for_new_rows(struct rounds *a, int64_t now_ms)
 {
     const struct rounds_file file = a->node->hooks->file(a->node->user);
+    const uint64_t version = ledger_version(ledger_of(a));
 
     if (now_ms < a->look_ms && file.version == a->sources.file &&
-        file.current == (a->sources.current != 0) && a->published == ledger_version(ledger_of(a))) {
+        file.current == (a->sources.current != 0) && a->looked == version &&
+        (a->published == version || now_ms < a->due_ms)) {
         return;
     }
     const struct row_versions now = read_versions(a, now_ms);
     const bool uses_file = now.file != 0 || a->reconcile->undecided;
-    a->look_ms = now_ms + SHORT_PAUSE_MS;
+    a->look_ms = now_ms + LOOK_MS;
+    a->looked = version;
     const bool has_other_rows = now.peers != a->sources.peers ||
                                 (now.peer_rows != a->sources.peer_rows && now_ms >= a->due_ms);
     a->misses_peers = now.peers != a->sources.peers && awaits_further_joins(a, now_ms);

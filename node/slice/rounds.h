@@ -90,6 +90,7 @@ struct rounds {
     bool repeats;        /* the files have not changed since the last round */
     uint64_t published;  /* the ledger's version when the pass began; 0: it follows a round */
     int64_t look_ms;     /* when `sources` are compared again */
+    uint64_t looked;     /* the ledger's version when they were compared last */
 
     enum { ROUNDS_DUE, ROUNDS_ROUND, ROUNDS_PAUSE, ROUNDS_PASS } state;
     int64_t due_ms;    /* of the next round or pass */
