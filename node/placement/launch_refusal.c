@@ -65,7 +65,8 @@ void front_launch_say(struct front *f, const struct launch *l, struct refusal *r
     case OWNER_KEY_REUSED:
         refusal_set(r, FLY_ALREADY_EXISTS, FLY__V1__REASON__REASON_KEY_REUSED, false,
                     "use another key, or repeat the original launch unchanged",
-                    "this key belongs to a launch with another region, size, name or program");
+                    "this key belongs to a launch that differs in its region, size, name, program, "
+                    "conditions or another option");
         return;
     case OWNER_KEY_EXPIRED:
         if (!key_minted(&l->spec.key) && l->home != router_key_home(f->config.router)) {

@@ -87,7 +87,7 @@ for protocol in flyrpc grpc nng http; do
     destroy_all
 done
 expect_exit 1 launch --where rack --count 2 --key by-http
-expect_json '.error.reason == "KEY_REUSED"'
+expect_json '.error.reason == "KEY_REUSED" and (.error.message | contains("conditions"))'
 
 step "packing, any region and candidates respect conditions"
 expect_exit 0 launch --where gpu=h100 --cores 1
