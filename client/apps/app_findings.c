@@ -177,9 +177,9 @@ static void advise_on_outage(const Fly__V1__AppStatus *status, const Fly__V1__Me
                        status->app->name);
     } else if (has_volume) {
         (void)snprintf(fix, TEXT_SIZE,
-                       "%s %.64s; if it is permanently lost, revoke it, and restore "
-                       "its volumes: flyrpc backup restore --app %.64s --skip-existing",
-                       repair, host, status->app->name);
+                       "%s %.64s; if it is permanently lost: flyrpc machines remove %.64s; then "
+                       "restore its volumes: flyrpc backup restore --app %.64s --skip-existing",
+                       repair, host, host, status->app->name);
     } else {
         (void)snprintf(fix, TEXT_SIZE,
                        "%s %.64s, or wait: the cluster replaces its replicas if "
