@@ -18,6 +18,7 @@ struct story {
     bool has_old_nodes;
     bool crash_loops;
     bool is_read_only;
+    bool awaits_volume;
     /* The outcome: */
     int ends_at;
     Fly__V1__AppFailure failure;
@@ -82,6 +83,9 @@ static void observe(const struct story *s, int now)
             x.vms[i].state = x.vms[i].healthy ? FLY__V1__VM_STATE__VM_STATE_STARTED
                                               : FLY__V1__VM_STATE__VM_STATE_CREATING;
             x.vms[i].restarts = s->crash_loops;
+            if (s->awaits_volume) {
+                x.vms[i].reason = FLY__V1__VM_REASON__VM_REASON_VOLUME_LEASE;
+            }
             start.running = !s->crash_loops || now % 5 != 4;
             x.vms[i].id = TEXT("db");
         } else if (strcmp(x.replicas[i].digest, "aa") == 0 && s->web_crashes) {
@@ -113,6 +117,8 @@ static void test_stories(void **state)
     static const struct story stories[] = {
         {"a silent start has only the timeout", 0, NEVER, .ends_at = TIMEOUT_S,
          .failure = FAILURE(TIMEOUT)},
+        {"a host that may not write to the volume", 0, NEVER, .awaits_volume = true,
+         .ends_at = TIMEOUT_S, .failure = FAILURE(HOST)},
         {"an early write extends nothing", 5, NEVER, .ends_at = TIMEOUT_S,
          .failure = FAILURE(TIMEOUT), .warning = incomplete},
         {"a late write may be followed by another", 50, NEVER, .ends_at = 80,
