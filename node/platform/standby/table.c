@@ -103,6 +103,8 @@ struct duty_facts group_facts(struct group *g)
         .may_stream = front_older_than(f, SOFTWARE_SYNC_STANDBY) == NULL,
         .may_lift_fence = front_older_than(f, SOFTWARE_TAKEOVER_RULES) == NULL,
         .primary_is_alive = entry != NULL && is_alive(f, entry->primary),
+        .primary_is_forgotten =
+            entry != NULL && members_is_forgotten(apps_reconciler(f), entry->primary),
         .takeover_s = takeover_seconds(app != NULL ? app->protection : NULL),
         .sync_is_obsolete = entry != NULL && standbys_sync_is_obsolete(app, entry),
         .agent_silent = g->standby->agent_silent,

@@ -80,20 +80,32 @@ static bool has_member_named(const struct directory *d, const char *name)
     return false;
 }
 
+static bool is_forgotten(const struct front *f, uint32_t slice, bool has_host)
+{
+    bool forgotten = false;
+
+    if (f->config.seen == NULL) {
+        return false;
+    }
+    (void)seen_find(f->config.seen, slice, NULL, NULL, &forgotten);
+    /* A retired slice has lost its host for good too. */
+    return forgotten || (!has_host && front_ledger_is_retired(f, slice));
+}
+
+bool members_is_forgotten(const struct reconciler *r, uint32_t slice)
+{
+    return is_forgotten(r->f, slice, directory_host(r->f->config.directory, slice) != NULL);
+}
+
 static void look_at(struct reconciler *r, struct known_host *host, int64_t now_ms)
 {
     const struct front *f = r->f;
     const struct gossip_member *m = directory_host(f->config.directory, host->slice);
     const bool dev = f->config.links == NULL && host->slice == f->config.tag;
     const bool serves = dev || (m != NULL && directory_takes_replicas(m));
-    bool forgotten = false;
+    const bool forgotten = is_forgotten(f, host->slice, m != NULL || dev);
     uint32_t stage = 0;
 
-    if (f->config.seen != NULL) {
-        (void)seen_find(f->config.seen, host->slice, NULL, NULL, &forgotten);
-        /* A retired slice has lost its host for good too. */
-        forgotten = forgotten || (m == NULL && !dev && front_ledger_is_retired(f, host->slice));
-    }
     if (m != NULL || dev) {
         (void)fly_copy_string(host->name, sizeof host->name,
                               dev ? f->config.node_name : m->credential.name);

@@ -20,6 +20,8 @@ bool members_coordinates(const struct reconciler *r);
 bool members_evacuates(const struct reconciler *r);
 /* 0: the slice's host serves. */
 int64_t members_away_ms(struct reconciler *r, uint32_t slice, int64_t now_ms);
+/* Whether an admin has declared the slice lost, or has retired it. */
+bool members_is_forgotten(const struct reconciler *r, uint32_t slice);
 /* All hosts, and those that `app` (may be NULL) names, without reports. */
 struct app_host *members_hosts(struct reconciler *r, const Fly__V1__App *app, int64_t now_ms,
                                struct pool *pool, size_t *count);

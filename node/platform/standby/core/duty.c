@@ -324,7 +324,15 @@ static enum duty_step follow(const struct duty *d, const struct duty_facts *f)
     if (c->handed_over && c->peer != e->primary) {
         return DUTY_RETIRE;
     }
-    return duty_is_doomed(d, c) ? DUTY_DROP : DUTY_ASK;
+    /* Nobody can promote this copy or dismiss it any more, and it may be the last one. As a
+     * standby, it would keep every VM with these volumes waiting on this host. */
+    if (f->primary_is_forgotten && e->standby == 0) {
+        return DUTY_RETIRE;
+    }
+    if (!duty_is_doomed(d, c)) {
+        return DUTY_ASK;
+    }
+    return f->primary_is_alive ? DUTY_DROP : DUTY_WAIT; /* it may have died since its answer */
 }
 
 enum duty_step duty_next(struct duty *d, const struct duty_facts *f)

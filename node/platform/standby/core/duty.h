@@ -33,6 +33,7 @@ struct duty_facts {
     bool may_stream;                  /* no member predates SOFTWARE_SYNC_STANDBY */
     bool may_lift_fence;              /* no member predates SOFTWARE_TAKEOVER_RULES */
     bool primary_is_alive;            /* gossip hears its node, and knows of no failed disk */
+    bool primary_is_forgotten;        /* an admin has declared its slice lost */
     uint32_t takeover_s;              /* see proto/model/takeover.h */
     bool sync_is_obsolete;            /* entry->sync has outlived the app's setting */
     bool disk_failed;                 /* the host neither renews a lease nor takes a step */

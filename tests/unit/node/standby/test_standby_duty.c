@@ -416,6 +416,42 @@ static void test_an_unhealthy_primary_lifts_only_a_futile_fence(void **state)
     assert_int_equal(wait_for_coordinator(true), WITHDRAW_NOTHING);
 }
 
+static void test_a_former_standby_outlives_a_lost_primary(void **state)
+{
+    static const struct {
+        const char *what;
+        uint32_t standby;
+        uint64_t copy_epoch;
+        bool forgotten, dismissed, alive;
+        enum duty_step step;
+    } rows[] = {
+        {"the primary may return", 0, 1, .step = DUTY_ASK},
+        {"the primary has dismissed the copy", 0, 1, .dismissed = true, .alive = true,
+         .step = DUTY_DROP},
+        {"it has died since", 0, 1, .dismissed = true, .step = DUTY_WAIT},
+        {"the primary is lost", 0, 1, .forgotten = true, .step = DUTY_RETIRE},
+        {"it is lost after the dismissal", 0, 1, true, true, .step = DUTY_RETIRE},
+        {"a user can promote the standby", STANDBY, 1, .forgotten = true, .step = DUTY_WAIT},
+        {"a user can promote the former one", STANDBY + 1, 1, .forgotten = true, .step = DUTY_ASK},
+        {"the record lags behind the copy", 0, 2, .forgotten = true, .step = DUTY_WAIT},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        begin(STANDBY);
+        entry_turn_off(&entry);
+        entry.standby = rows[i].standby;
+        copy.handed_over = true;
+        copy.epoch = rows[i].copy_epoch;
+        duty.dispensable = rows[i].dismissed;
+        facts.primary_is_alive = rows[i].alive;
+        facts.primary_is_forgotten = rows[i].forgotten;
+        if (duty_next(&duty, &facts) != rows[i].step || duty_lease_ms(&duty, &facts) != 0) {
+            fail_msg("%s", rows[i].what);
+        }
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -434,6 +470,7 @@ int main(void)
         cmocka_unit_test(test_a_stale_date_understates_no_loss),
         cmocka_unit_test(test_the_lease_that_arms_can_be_lost),
         cmocka_unit_test(test_a_long_lease_tolerates_longer_pauses),
+        cmocka_unit_test(test_a_former_standby_outlives_a_lost_primary),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
