@@ -142,11 +142,17 @@ static void audit_group(const struct audit *a, const Fly__V1__VolumeGroup *g, co
     const bool has_copy = g->standby != NULL && g->standby->time_ms != 0;
     const bool is_standby = strcmp(g->standby_machine, a->node->name) == 0;
     const bool is_stuck = g->slice == a->slice && (!lists_its_disk(a) || !g->reachable);
+    const Fly__V1__VolumeCopy *earlier = old_copy_last_resort(g);
 
     if (is_stuck && has_copy) {
         losses_add(a->losses, "volume", g->owner, volume,
                    "the volume %s of the app %s: keep it with 'flyrpc volume promote %s'", volume,
                    g->app, volume);
+    } else if (is_stuck && earlier != NULL && earlier->slice != a->slice) {
+        losses_add(a->losses, "volume", g->owner, volume,
+                   "the volume %s of the app %s, which has no usable standby; %s keeps an earlier "
+                   "copy: see 'flyrpc volume list'",
+                   volume, g->app, earlier->machine);
     } else if (is_stuck) {
         losses_add(a->losses, "volume", g->owner, volume,
                    "the volume %s of the app %s, which has no usable standby", volume, g->app);

@@ -5,8 +5,10 @@
 
 #include "client/apps/trash/deletion.h"
 #include "client/cli/cluster_version.h"
+#include "client/lib/output/old_copy.h"
 #include "fly/v1/admin.rpc.h"
 #include "fly/v1/backups.rpc.h"
+#include "fly/v1/standby.rpc.h"
 #include "proto/model/compat/sentences.h"
 #include "proto/model/software.h"
 
@@ -59,6 +61,56 @@ static bool may_have_backups(struct command *command)
     return may;
 }
 
+static int refuse_for_copy(const struct deploy_target *t, const Fly__V1__VolumeGroup *g,
+                           const Fly__V1__VolumeCopy *copy, const char *volume)
+{
+    if (!copy->old && g->standby_machine[0] != '\0') {
+        return deploy_refuse(t->command, INVALID,
+                             "volume '%s' would start empty, although %s has its standby: run "
+                             "`flyrpc volume promote %s --to %s`, or start empty with `tar -c -T "
+                             "/dev/null | flyrpc volume import %s`",
+                             volume, copy->machine, volume, copy->machine, volume);
+    }
+    return deploy_refuse(
+        t->command, INVALID,
+        "volume '%s' would start empty, although %s has an earlier copy of it: "
+        "move that copy to the trash with `flyrpc volume remove %s --old`; to use "
+        "its data, then run `flyrpc trash restore ID --name %s`; then deploy again",
+        volume, copy->machine, volume, volume);
+}
+
+/* Refuses if another host still has a copy of a volume that was lost with its host. Only a volume
+ * that the app has mounted is worth a refusal for a doubt. */
+static int check_copies(const struct deploy_target *t, const char *volume, bool was_mounted)
+{
+    Fly__V1__ListStandbysRequest request = FLY__V1__LIST_STANDBYS_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    int code = EXIT_DONE;
+
+    request.owner = (char *)(uintptr_t)t->owner;
+    request.volume = (char *)(uintptr_t)volume;
+    const enum fly_status status =
+        command_try(t->command, &rpc_standby_list, &request.base, &reply, NULL);
+    const Fly__V1__ListStandbysReply *list =
+        status == FLY_OK ? (const Fly__V1__ListStandbysReply *)reply.message : NULL;
+    for (size_t i = 0; list != NULL && i < list->n_groups && code == EXIT_DONE; i++) {
+        const Fly__V1__VolumeGroup *g = list->groups[i];
+        const Fly__V1__VolumeCopy *copy = g->reachable ? NULL : old_copy_last_resort(g);
+        if (copy != NULL && missing_volume_host_is_forgotten(t->command, g->slice, true)) {
+            code = refuse_for_copy(t, g, copy, volume);
+        }
+    }
+    if (code == EXIT_DONE && was_mounted &&
+        (list != NULL ? list->n_unreachable > 0 : status != FLY_UNIMPLEMENTED)) {
+        code = deploy_refuse(t->command, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE,
+                             "no running host has volume '%s', and %s did not say whether a copy "
+                             "is left: try again",
+                             volume, list != NULL ? list->unreachable[0] : "the cluster");
+    }
+    rpc_reply_fini(&reply);
+    return code;
+}
+
 /* Nodes refuse to replace a lost volume (node/platform/apps/core/volume_guard.h), but not before
  * 0.14.0. */
 static int check_lost(const struct deploy_target *t, const Fly__V1__AppProcess *user,
@@ -78,6 +130,7 @@ static int check_lost(const struct deploy_target *t, const Fly__V1__AppProcess *
         "warning: no running host has the app's volume '%s': if it was lost with its host, a "
         "successful deploy starts it empty",
         volume);
+    deletion_recall_volume(t->command, t->owner, volume);
     return EXIT_DONE;
 }
 
@@ -187,7 +240,11 @@ int missing_volume_check(const struct deploy_target *t, const struct deploy_proc
 {
     const Fly__V1__AppProcess *user = find_user(t, wanted->name);
     const char *upgraded = find_upgraded(t, p, wanted->name);
+    const int code = check_copies(t, wanted->name, user != NULL);
 
+    if (code != EXIT_DONE) {
+        return code;
+    }
     if (user != NULL) {
         return check_lost(t, user, wanted->name);
     }

@@ -33,3 +33,20 @@ const char *old_copy_describe(const Fly__V1__VolumeCopy *copy, char out[static O
     }
     return out;
 }
+
+const Fly__V1__VolumeCopy *old_copy_last_resort(const Fly__V1__VolumeGroup *g)
+{
+    const Fly__V1__VolumeCopy *latest = NULL;
+
+    if (g->standby != NULL && g->standby->time_ms != 0) {
+        return g->standby;
+    }
+    for (size_t i = 0; i < g->n_others; i++) {
+        const Fly__V1__VolumeCopy *copy = g->others[i];
+        const bool has_data = copy->old ? copy->size_bytes != 0 : copy->time_ms != 0;
+        if (has_data && (latest == NULL || copy->time_ms > latest->time_ms)) {
+            latest = copy;
+        }
+    }
+    return latest;
+}

@@ -12,5 +12,8 @@ enum { OLD_COPY_TEXT_SIZE = 200 };
 bool old_copy_needs_owner(const Fly__V1__VolumeCopy *copy);
 /* Completes "the old copy …". Empty: its host does not tell, or the copy is not ahead at all. */
 const char *old_copy_describe(const Fly__V1__VolumeCopy *copy, char out[static OLD_COPY_TEXT_SIZE]);
+/* The copy to fall back on if the group's primary is lost: a complete standby, or else the latest
+ * other copy with data. NULL: no host that answered has one. */
+const Fly__V1__VolumeCopy *old_copy_last_resort(const Fly__V1__VolumeGroup *g);
 
 #endif
