@@ -12,12 +12,18 @@ bool seats_lives(const struct gossip_member *m)
     return m->state == GOSSIP_ALIVE || m->state == GOSSIP_SUSPECT;
 }
 
+/* Peers store the highest era for good, so no other node's key may announce one. */
+static uint32_t seat_of(const struct gossip_member *m)
+{
+    return (m->credential.roles & NODE_ROLE_PEER) != 0 ? m->meta.seat : 0;
+}
+
 static struct council_store store_of_seat(const struct gossip_member *m)
 {
-    const uint32_t era = council_era(m->meta.seat);
+    const uint32_t era = council_era(seat_of(m));
 
-    return (struct council_store){.era = era,
-                                  .mark = era == m->meta.store_era ? m->meta.store_mark : 0};
+    return (struct council_store){
+        .era = era, .mark = era != 0 && era == m->meta.store_era ? m->meta.store_mark : 0};
 }
 
 struct council_store seats_store(const struct directory *d)
@@ -42,7 +48,7 @@ uint32_t seats_era(const struct directory *d)
 
 bool seats_sits_in(const struct gossip_member *m, struct council_store store)
 {
-    return m->meta.seat != 0 && council_is_same(store_of_seat(m), store);
+    return seat_of(m) != 0 && council_is_same(store_of_seat(m), store);
 }
 
 const struct gossip_member *seats_at(const struct directory *d, unsigned at)

@@ -172,11 +172,26 @@ static void what_a_node_lacks_for_a_copy_is_named(void **state)
         "Replication needs three nodes with etcd: apt install etcd-server on n3.");
 }
 
+static void only_a_peer_can_announce_a_store(void **state)
+{
+    (void)state;
+    directory.member_count = 5;
+    for (uint32_t i = 3; i < NODES; i++) {
+        members[i].credential = (struct credential){.roles = NODE_ROLE_EDGE};
+    }
+    expect_summary("Any one node may die.");
+    members[3].meta.seat = 255U << COUNCIL_ERA_SHIFT | 1;
+    members[3].meta.store_era = 255;
+    members[3].meta.store_mark = UINT16_MAX;
+    expect_summary("Any one node may die.");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(three_votes_survive_a_death, three_copies),
         cmocka_unit_test_setup(only_five_that_are_there_survive_two, three_copies),
+        cmocka_unit_test_setup(only_a_peer_can_announce_a_store, three_copies),
         cmocka_unit_test_setup(a_learner_is_no_copy, three_copies),
         cmocka_unit_test_setup(a_member_that_fails_is_no_copy, three_copies),
         cmocka_unit_test_setup(a_removed_member_costs_no_quorum, three_copies),
