@@ -12,8 +12,8 @@ static void report_superseded(struct doctor *d, const char *node)
                            "and other changes that only this data has are not in effect",
                            node),
                "in that node's state directory, compare slices/*.superseded-*/vms with `flyrpc "
-               "list`; then delete those directories, and each one in etcd/ with a file "
-               "`superseded`");
+               "list`; if there is no such file, ask your users whether VMs are missing. Then "
+               "delete those directories, and each one in etcd/ with a file `superseded`");
 }
 
 void doctor_check_store(struct doctor *d)
