@@ -29,9 +29,10 @@ static Fly__V1__CopyReply describe_copy(struct seating *s)
 
 void canvass_serve(struct seating *s, struct rpc_call *call)
 {
+    const Fly__V1__CopyRequest *q = (const Fly__V1__CopyRequest *)rpc_call_request(call);
     const Fly__V1__CopyReply reply = describe_copy(s);
 
-    s->asked_mark = (uint16_t)((const Fly__V1__CopyRequest *)rpc_call_request(call))->mark;
+    council_note_asked(&s->asked, (uint16_t)q->mark, host_now().boot_ms);
     rpc_call_reply(call, &reply.base);
 }
 
@@ -98,7 +99,8 @@ void canvass_begin(struct seating *s, struct canvass *c, int64_t now_ms)
     const struct directory *d = s->config.directory;
     const Fly__V1__CopyReply own = describe_copy(s);
 
-    c->mark = s->asked_mark = eras_draw_mark();
+    c->mark = eras_draw_mark();
+    council_note_asked(&s->asked, c->mark, now_ms);
     c->count = 1;
     c->peers[0] = (struct canvass_peer){
         .slice = s->config.tag, .node = s->config.node, .may_sit = s->may_sit};

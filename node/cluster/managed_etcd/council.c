@@ -452,6 +452,19 @@ size_t council_newest_copy(const struct council_copy *copies, size_t count)
     return best;
 }
 
+size_t council_unasked_member(const struct council_copy *copies, size_t count, size_t chosen)
+{
+    if (chosen < count && copies[chosen].is_member) {
+        return count;
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (copies[i].is_member && !copies[i].answered) {
+            return i;
+        }
+    }
+    return count;
+}
+
 /* Of two failing peers, the one with the earlier era was tried longer ago. */
 static bool is_better_heir(const struct council_copy *a, const struct council_copy *b)
 {
@@ -507,6 +520,24 @@ bool council_has_heard(size_t unheard, bool has_witness, int64_t age_ms)
 }
 
 /* --- two stores --- */
+
+void council_note_asked(struct council_asked *asked, uint16_t mark, int64_t now_ms)
+{
+    asked->marks[asked->next] = mark;
+    asked->until_ms[asked->next] = now_ms + COUNCIL_ASKED_MS;
+    asked->next = (asked->next + 1) % COUNCIL_ASKED_MAX;
+}
+
+bool council_was_asked(const struct council_asked *asked, struct council_store store,
+                       int64_t now_ms)
+{
+    for (size_t i = 0; i < COUNCIL_ASKED_MAX && store.mark != 0; i++) {
+        if (asked->marks[i] == store.mark && now_ms < asked->until_ms[i]) {
+            return true;
+        }
+    }
+    return false;
+}
 
 uint32_t council_rank(struct council_store store)
 {

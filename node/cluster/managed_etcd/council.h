@@ -160,6 +160,7 @@ struct council_copy {
     uint32_t era;    /* the highest that it has heard of */
     uint32_t key_home;
     bool superseded; /* another store has replaced the one of this copy */
+    bool is_member;  /* by gossip, the peer runs a member of the store in use */
 };
 
 enum council_finding { COUNCIL_CANNOT_TELL, COUNCIL_STORE_MAY_EXIST, COUNCIL_NO_STORE };
@@ -173,8 +174,11 @@ uint32_t council_first_seat(const struct council_copy *copies, size_t count, uin
 /* The copy that loses least; `count`: there is none. Of equal ones it is that of the lowest slice,
  * so that two rescues at once meet at one peer, which refuses the second. */
 size_t council_newest_copy(const struct council_copy *copies, size_t count);
-/* Likewise the peer on which an empty store begins. A repeated rescue passes over a peer whose
- * member keeps failing. */
+/* A running member that cannot be asked, because its release is older. It probably has a newer copy
+ * than a peer that is no member. `count`: there is none, or the `chosen` peer is a member too. */
+size_t council_unasked_member(const struct council_copy *copies, size_t count, size_t chosen);
+/* As council_newest_copy, the peer on which an empty store begins. A repeated rescue passes over a
+ * peer whose member keeps failing. */
 size_t council_empty_heir(const struct council_copy *copies, size_t count);
 /* Whether every remaining slice is on its own node, so that an empty store loses nothing. */
 bool council_all_local(const struct council_copy *copies, size_t count);
@@ -195,6 +199,20 @@ struct council_store {
     uint32_t era;  /* 0: there is none */
     uint16_t mark; /* 0: the first era, or only nodes before 0.19.0 have told of it */
 };
+
+/* The latest canvasses that a node has answered. Several may be under way at once. */
+enum { COUNCIL_ASKED_MAX = 8, COUNCIL_ASKED_MS = 60000 };
+struct council_asked {
+    uint16_t marks[COUNCIL_ASKED_MAX];
+    int64_t until_ms[COUNCIL_ASKED_MAX];
+    size_t next;
+};
+
+void council_note_asked(struct council_asked *asked, uint16_t mark, int64_t now_ms);
+/* Whether the rescue that began this store has seen the node's copy. An old answer does not count:
+ * the node was cut off after it, and its store may have regained a quorum. */
+bool council_was_asked(const struct council_asked *asked, struct council_store store,
+                       int64_t now_ms);
 
 /* Orders all stores. Every node uses the highest one that it has heard of. */
 uint32_t council_rank(struct council_store store);

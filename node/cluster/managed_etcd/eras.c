@@ -15,9 +15,26 @@ static void set_store(struct seating *s, struct council_store store)
     etcd_set_skip(s->etcd, council_skip(store));
 }
 
+/* A rescue from superseded data may have been interrupted. An admin would then be told to delete
+ * the data of the store in use. */
+static void unmark_current_data(struct seating *s)
+{
+    const struct folder *etcd = member_folder(s->member);
+    const uint32_t seat = member_seat(s->member);
+    char data[COUNCIL_NAME_SIZE];
+    struct fly_error error;
+
+    council_name(&s->config.node, seat, data);
+    if (council_era(seat) > 1 && council_era(seat) >= s->store.era && superseded_is(etcd, data) &&
+        superseded_set(etcd, data, false, &error) != FLY_OK) {
+        fly_log_warn("council.refused", F_STR("error", error.text));
+    }
+}
+
 void eras_open(struct seating *s)
 {
     set_store(s, era_file_read(member_folder(s->member)));
+    unmark_current_data(s);
 }
 
 uint16_t eras_draw_mark(void)
@@ -58,7 +75,7 @@ enum fly_status eras_enter(struct seating *s, struct council_store next, struct 
     const bool has_other_data =
         council_era(member_last_seat(s->member)) < next.era || (is_other && before.era == next.era);
     /* A rescue that has asked this node has chosen the newest copy. */
-    const bool was_asked = next.mark != 0 && next.mark == s->asked_mark;
+    const bool was_asked = council_was_asked(&s->asked, next, host_now().boot_ms);
     if (has_other_data && !was_asked && keep_data(s, next, error) != FLY_OK) {
         (void)member_stop(s->member); /* nobody must write to its store any more */
         return error->status;
@@ -69,7 +86,7 @@ enum fly_status eras_enter(struct seating *s, struct council_store next, struct 
     set_store(s, next);
     s->scan_ms = 0;
     if (is_other) {
-        s->asked_mark = 0;
+        s->asked = (struct council_asked){.next = 0};
         forget_members(s);
         s->config.read_again(s->config.user, was_asked                ? HOST_RESCUED
                                              : before.era == next.era ? HOST_RIVAL_OF_SAME_ERA
@@ -83,7 +100,7 @@ void eras_begin(struct seating *s, uint32_t seat, uint16_t mark)
 {
     struct fly_error error;
 
-    s->asked_mark = mark;
+    council_note_asked(&s->asked, mark, host_now().boot_ms);
     (void)eras_enter(s, (struct council_store){.era = council_era(seat), .mark = mark}, &error);
 }
 

@@ -468,7 +468,7 @@ enum fly_status member_rescue(struct member *m, uint32_t seat, struct fly_error 
     }
     enum fly_status status = write_seat(m, seat, text, RESCUED, error);
     if (status == FLY_OK) {
-        (void)superseded_set(&m->folder, after, false, error); /* else it is kept needlessly */
+        (void)superseded_set(&m->folder, after, false, error); /* else at the next start */
         begin_anew(m);
     } else {
         (void)renameat(m->folder.fd, after, m->folder.fd, before);

@@ -159,11 +159,25 @@ static void begin_era(struct seating *s, size_t place, int64_t now_ms)
     }
 }
 
+static void note_members(const struct directory *d, struct canvass *c)
+{
+    const struct council_store store = seats_store(d);
+
+    for (size_t i = 0; i < c->count; i++) {
+        const struct gossip_member *m = directory_host(d, c->peers[i].slice);
+        if (m != NULL && m->state == GOSSIP_ALIVE && !m->meta.member_fails &&
+            seats_sits_in(m, store)) {
+            c->copies[i].is_member = true;
+            c->peers[i].node = m->credential.id;
+        }
+    }
+}
+
 static void decide(struct seating *s, int64_t now_ms)
 {
     struct rescue *r = &s->rescue;
     const struct canvass *c = &r->canvass;
-    const struct census census = count_members(s->config.directory, NULL);
+    const struct census census = count_members(s->config.directory, r->lost);
     const size_t newest = council_newest_copy(c->copies, c->count);
     const size_t heir = council_empty_heir(c->copies, c->count);
 
@@ -177,6 +191,14 @@ static void decide(struct seating *s, int64_t now_ms)
                    "%s may have the newest copy of the store, and did not answer", name_of(s, i));
             return;
         }
+    }
+    note_members(s->config.directory, &r->canvass);
+    const size_t unasked = council_unasked_member(c->copies, c->count, newest);
+    if (unasked < c->count) {
+        REFUSE(take_call(s), "pass that node's address with --addr, or upgrade it first",
+               "%s may have the newest copy of the store, and its release cannot report that",
+               name_of(s, unasked));
+        return;
     }
     r->is_empty = heir < c->count && council_all_local(c->copies, c->count) &&
                   (newest < c->count || census.is_stalled);
@@ -265,7 +287,7 @@ void rescue_begin(struct seating *s, const struct seating_cluster *cluster, stru
         return;
     }
     (void)fly_copy_string(r->lost, sizeof r->lost, cluster->missing);
-    const struct census c = count_members(s->config.directory, r->lost);
+    const struct census c = count_members(s->config.directory, NULL);
     if (c.up >= COUNCIL_LEAST && c.up > c.silent && !c.misses_peers && !c.is_stalled &&
         cluster->missing[0] == '\0') {
         refuse_needless(call, &c);

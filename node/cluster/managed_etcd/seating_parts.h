@@ -62,9 +62,9 @@ struct seating {
     bool announces;      /* its stops */
     /* eras.c */
     struct council_store store; /* the highest that this node has heard of */
-    uint16_t asked_mark;        /* of the last canvass that this node has answered */
-    bool has_heard;             /* as council_has_heard says */
-    int64_t enter_ms;           /* of the next attempt, after the disk has refused */
+    struct council_asked asked;
+    bool has_heard;   /* as council_has_heard says */
+    int64_t enter_ms; /* of the next attempt, after the disk has refused */
     bool keeps_superseded;
     int64_t scan_ms; /* of the next look for such data */
     /* founder.c */

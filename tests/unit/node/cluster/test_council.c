@@ -672,6 +672,44 @@ static void test_who_takes_a_choice(void **state)
     }
 }
 
+static void test_a_rescue_does_not_pass_over_an_older_member(void **state)
+{
+    struct council_copy copies[] = {{.answered = true, .seat = SEAT(1), .commit = 90},
+                                    {.answered = false},
+                                    {.answered = false, .is_member = true}};
+
+    (void)state;
+    assert_int_equal(council_unasked_member(copies, 2, 0), 2);
+    assert_int_equal(council_unasked_member(copies, 3, 0), 2);
+    assert_int_equal(council_unasked_member(copies, 3, 3), 2);
+    copies[0].is_member = true;
+    assert_int_equal(council_unasked_member(copies, 3, 0), 3);
+}
+
+static void test_which_rescue_has_seen_a_copy(void **state)
+{
+    const struct council_store first = {.era = 2, .mark = 700};
+    const struct council_store second = {.era = 2, .mark = 9};
+    struct council_asked asked = {.next = 0};
+
+    (void)state;
+    assert_false(council_was_asked(&asked, first, 0));
+    council_note_asked(&asked, 0, 1000);
+    assert_false(council_was_asked(&asked, (struct council_store){.era = 2}, 1000));
+    council_note_asked(&asked, first.mark, 1000);
+    assert_false(council_was_asked(&asked, second, 2000));
+    council_note_asked(&asked, second.mark, 2000);
+    assert_true(council_was_asked(&asked, first, 3000));
+    assert_true(council_was_asked(&asked, second, 3000));
+    assert_false(council_was_asked(&asked, first, 1000 + COUNCIL_ASKED_MS));
+    assert_true(council_was_asked(&asked, second, 1000 + COUNCIL_ASKED_MS));
+    for (unsigned i = 0; i < COUNCIL_ASKED_MAX; i++) {
+        council_note_asked(&asked, (uint16_t)(100 + i), 3000);
+    }
+    assert_false(council_was_asked(&asked, second, 3000));
+    assert_true(council_was_asked(&asked, (struct council_store){.era = 2, .mark = 100}, 3000));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -689,6 +727,8 @@ int main(void)
         cmocka_unit_test(test_two_stores_have_one_order),
         cmocka_unit_test(test_a_superseded_copy_is_the_last_of_its_era),
         cmocka_unit_test(test_who_waits_for_remembered_peers),
+        cmocka_unit_test(test_which_rescue_has_seen_a_copy),
+        cmocka_unit_test(test_a_rescue_does_not_pass_over_an_older_member),
         cmocka_unit_test(test_who_follows_home),
         cmocka_unit_test(test_the_later_choice_wins),
         cmocka_unit_test(test_who_takes_a_choice),
