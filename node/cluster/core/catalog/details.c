@@ -73,23 +73,6 @@ void catalog_describe(struct catalog *c, struct machine *m, const char *labels, 
     }
 }
 
-bool catalog_search_address(const struct catalog *c, const char *address, catalog_test *test,
-                            const void *user)
-{
-    struct index_cursor at = index_search(&c->by_address, catalog_hash_name(c, address));
-    struct catalog_machine found;
-
-    for (uint32_t place; (place = index_next(&c->by_address, &at)) != UINT32_MAX;) {
-        const struct machine *m = &c->machines[place];
-        catalog_machine_read(c, m, &found);
-        if (strcmp(found.address, address) == 0 &&
-            test(user, c->slices[c->shards[m->shard].slice].tag, &found)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 void catalog_equip(struct catalog *c, struct machine *m, const struct devices *devices)
 {
     m->has_devices = devices_given(devices);
