@@ -11,10 +11,6 @@
 #include "proto/base/log.h"
 #include "proto/rpc/server.h"
 
-/* Gossip, the feed and unacknowledged calls all find a silent node much sooner than a ping does. A
- * server pings by itself after 30 s. */
-enum { KEEPALIVE_MS = 28000 };
-
 /* One connection, from its opening to its last callback. Pollers read what is const. */
 struct attempt {
     struct link_hello hello; /* first: the channel hands it on */
@@ -160,7 +156,6 @@ static void link_open(struct links *l, struct link *k, int64_t now_ms)
         .hello_make = link_hello_make,
         .hello_check = link_hello_check,
         .closed = closed,
-        .keepalive_ms = KEEPALIVE_MS,
         .calls_max = LINK_CALLS_MAX,
         .bulk_calls_max = LINK_BULK_CALLS_MAX,
         .out_max = LINK_OUT_MAX,
