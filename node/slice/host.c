@@ -520,25 +520,13 @@ void host_turn(struct host *h, struct owner_now now)
     }
 }
 
-/* An idle leader reads once a second, and an answered read needs no wake-up a second later. */
-static bool is_watching_disk(const struct host *h)
-{
-    struct journal_stats stats;
-
-    if (h->silent || !host_log_open(&h->log)) {
-        return true;
-    }
-    host_log_stats(&h->log, &stats);
-    return stats.in_flight > 0;
-}
-
 int64_t host_deadline(const struct host *h)
 {
     int64_t due_ms = h->owner != NULL ? owner_deadline(h->owner) : INT64_MAX;
 
     due_ms =
         h->owner != NULL && host_log_open(&h->log) ? gather_deadline(&h->gather, due_ms) : due_ms;
-    return h->look_ms < due_ms && is_watching_disk(h) ? h->look_ms : due_ms;
+    return h->look_ms < due_ms ? h->look_ms : due_ms;
 }
 
 bool host_founded(const struct host *h)
