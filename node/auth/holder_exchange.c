@@ -187,9 +187,27 @@ static void on_reply(void *user, uint64_t index, struct rpc_reply *reply)
 
 static int64_t rest_ms(const struct holder_table *t, int64_t interval_ms)
 {
-    return interval_ms >= REGULAR_MIN_MS && t->used > CALLS_PER_INTERVAL
-               ? interval_ms * (int64_t)(t->used - CALLS_PER_INTERVAL) / CALLS_PER_INTERVAL
+    int64_t listed = 0;
+
+    for (size_t i = 0; i < t->used; i++) {
+        listed += t->entries[i].listed;
+    }
+    return interval_ms >= REGULAR_MIN_MS && listed > CALLS_PER_INTERVAL
+               ? interval_ms * (listed - CALLS_PER_INTERVAL) / CALLS_PER_INTERVAL
                : 0;
+}
+
+/* A node that has only a dropped key must not count as a holder until its next regular call. */
+static void renew_proofs_after_rotation(struct holder_exchange *x)
+{
+    const struct key_view *keys = x->f->config.keys;
+    struct token_public_key *oldest = &table_of(x->f)->oldest_issuer;
+
+    if (keys->issuer_count > 0 &&
+        memcmp(oldest, &keys->issuers[keys->issuer_count - 1], sizeof *oldest) != 0) {
+        *oldest = keys->issuers[keys->issuer_count - 1];
+        holder_exchange_hurry(x);
+    }
 }
 
 static void call_holder(struct holder_exchange *x, size_t index, const struct gossip_member *m,
@@ -217,6 +235,7 @@ int64_t holder_exchange_turn(struct holder_exchange *x, int64_t now_ms)
 
     if (asks_for_proof) {
         list_candidates(x->f, now_ms);
+        renew_proofs_after_rotation(x);
     }
     for (size_t i = 0; i < table_of(x->f)->used; i++) {
         const struct gossip_member *m =

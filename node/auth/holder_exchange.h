@@ -32,6 +32,7 @@ struct holder_table {
     struct holder entries[HOLDERS_MAX];
     size_t used; /* the later entries have never been listed */
     struct holder_exchange *exchanges;
+    struct token_public_key oldest_issuer; /* as last seen; a rotation ends by dropping it */
 };
 
 struct holders_view {

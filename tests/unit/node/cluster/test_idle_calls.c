@@ -25,6 +25,7 @@ struct call {
 static struct {
     struct directory directory;
     struct auth_state auth;
+    struct key_view keys;
     struct front front;
     struct call open[PEERS_MAX];
     unsigned calls[PEERS_MAX];
@@ -122,6 +123,8 @@ static int begin(void **state)
     memset(&w, 0, sizeof w);
     directory_init(&w.directory);
     w.front.config.directory = &w.directory;
+    w.front.config.keys = &w.keys;
+    w.keys.issuer_count = 1;
     w.now_ms = 1000;
     return 0;
 }
@@ -236,7 +239,7 @@ static void exchange_turn(void *exchange)
     (void)holder_exchange_turn(exchange, w.now_ms);
 }
 
-static void test_holders_keep_their_rate(void **state)
+static struct holder_exchange *make_exchange(void)
 {
     static const struct exchange_kind kind = {.interval_ms = interval_ms,
                                               .request = make_request,
@@ -245,14 +248,21 @@ static void test_holders_keep_their_rate(void **state)
     static struct holder_exchange x;
     static uint8_t notes[HOLDERS_MAX];
 
-    (void)state;
     holder_exchange_init(&x, &w.front, &kind, notes, sizeof notes[0]);
+    return &x;
+}
+
+static void test_holders_keep_their_rate(void **state)
+{
+    struct holder_exchange *x = make_exchange();
+
+    (void)state;
     for (uint32_t count = 2; count <= PEERS_MAX; count *= 2) {
         while (w.directory.member_count < count) {
             add_peer();
         }
-        run(exchange_turn, &x, SETTLED_MS);
-        run(exchange_turn, &x, SPAN_MS);
+        run(exchange_turn, x, SETTLED_MS);
+        run(exchange_turn, x, SPAN_MS);
         for (uint32_t i = 0; i < count; i++) {
             assert_int_equal(w.calls[i] * count, (count < 8 ? count : 8) * SPAN_MS / EXCHANGE_MS);
         }
@@ -261,13 +271,51 @@ static void test_holders_keep_their_rate(void **state)
     /* A change goes out at once, also during a call, and a failure does not postpone the next try.
      */
     w.fails[3] = true;
-    holder_exchange_hurry(&x);
-    exchange_turn(&x);
-    holder_exchange_hurry(&x);
+    holder_exchange_hurry(x);
+    exchange_turn(x);
+    holder_exchange_hurry(x);
     answer_all();
-    run(exchange_turn, &x, EXCHANGE_MS + TURN_MS);
+    run(exchange_turn, x, EXCHANGE_MS + TURN_MS);
     for (uint32_t i = 0; i < PEERS_MAX; i++) {
         assert_int_equal(w.calls[i], w.fails[i] ? 2 : 1);
+    }
+}
+
+static struct holder_exchange *settle_many_holders(void)
+{
+    struct holder_exchange *x = make_exchange();
+
+    while (w.directory.member_count < PEERS_MAX) {
+        add_peer();
+    }
+    run(exchange_turn, x, SETTLED_MS);
+    return x;
+}
+
+static void test_holders_that_left_delay_no_call(void **state)
+{
+    struct holder_exchange *x = settle_many_holders();
+
+    (void)state;
+    directory_update(&w.directory, 2);
+    run(exchange_turn, x, SETTLED_MS);
+    run(exchange_turn, x, SPAN_MS);
+    assert_int_equal(w.calls[0], SPAN_MS / EXCHANGE_MS);
+}
+
+static void test_a_dropped_key_renews_all_proofs(void **state)
+{
+    struct holder_exchange *x = settle_many_holders();
+
+    (void)state;
+    w.keys.issuers[0].bytes[0] = 1;
+    w.keys.issuer_count = 2;
+    run(exchange_turn, x, TURN_MS);
+    assert_int_equal(w.busy_turns, 0);
+    w.keys.issuer_count = 1;
+    run(exchange_turn, x, EXCHANGE_MS);
+    for (uint32_t i = 0; i < PEERS_MAX; i++) {
+        assert_int_equal(w.calls[i], 1);
     }
 }
 
@@ -277,6 +325,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_hosts_are_asked_together, begin, end),
         cmocka_unit_test_setup_teardown(test_only_a_certain_non_host_is_asked_seldom, begin, end),
         cmocka_unit_test_setup_teardown(test_holders_keep_their_rate, begin, end),
+        cmocka_unit_test_setup_teardown(test_holders_that_left_delay_no_call, begin, end),
+        cmocka_unit_test_setup_teardown(test_a_dropped_key_renews_all_proofs, begin, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
