@@ -68,7 +68,8 @@ static enum fly_status send_parts(struct session *session,
         uint64_t end = 0;
         status = pipeline_next(pipeline, reply, &end, failure);
         if (status == FLY_OK) {
-            pipeline_allow(pipeline, ((const Fly__V1__ApplyMachinesReply *)reply->message)->window);
+            (void)pipeline_allow(pipeline,
+                                 ((const Fly__V1__ApplyMachinesReply *)reply->message)->window);
             s.confirmed = end;
             rpc_reply_fini(reply);
         }

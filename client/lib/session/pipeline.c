@@ -66,11 +66,12 @@ void pipeline_destroy(struct pipeline *p)
     }
 }
 
-void pipeline_allow(struct pipeline *p, uint32_t window)
+uint32_t pipeline_allow(struct pipeline *p, uint32_t window)
 {
     const Fly__V1__HelloReply *hello = p->config.session->hello;
 
     p->limit = hello != NULL && session_edge_is_at_least(hello, FIRST_MINOR) ? window : 0;
+    return p->limit;
 }
 
 static struct pipeline_call *call_at(struct pipeline *p, size_t index)

@@ -38,7 +38,7 @@ struct stream {
     struct pipeline *pipeline;
     struct rpc_reply reply;
     uint64_t reply_tag; /* import: where its part ends; export: whether its call was ahead */
-    uint32_t window;    /* of `reply` */
+    uint32_t window;    /* since `reply`; 0: one call at a time */
     uint64_t position;  /* the bytes before it have arrived */
     unsigned waits;
 
@@ -60,8 +60,7 @@ static const Fly__V1__VolumeTransferReply *call(struct stream *s)
     }
     const Fly__V1__VolumeTransferReply *reply = (const void *)s->reply.message;
     s->request.open = NULL;
-    s->window = reply->window;
-    pipeline_allow(s->pipeline, reply->window);
+    s->window = pipeline_allow(s->pipeline, reply->window);
     return reply;
 }
 

@@ -367,6 +367,7 @@ static void test_one_part_for_older_nodes(void **state)
     }
     run(IMPORT, (struct script){.version = "0.18.0", .window = WINDOW_MAX}, FLY_OK);
     assert_int_equal(host.most_calls, 1);
+    assert_int_equal(host.most_bytes, CHUNK); /* a smaller part would be slower than in 0.18.0 */
 }
 
 static void test_faults_change_no_byte(void **state)
