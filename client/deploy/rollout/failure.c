@@ -141,7 +141,7 @@ int deploy_failure_report(struct deploy_target *t, const Fly__V1__AppEvent *fail
                      "deploy again; `flyrpc deploy --health tcp` skips this test";
         break;
     case FLY__V1__APP_FAILURE__APP_FAILURE_TIMEOUT:
-        hint = timeout_hint(t, &signs, worded);
+        hint = failure.cause != CAUSE(VOLUME_MISSING) ? timeout_hint(t, &signs, worded) : "";
         break;
     default:
         break;

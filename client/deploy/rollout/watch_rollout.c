@@ -344,7 +344,8 @@ static int finish_failed(struct watch *w, const Fly__V1__AppEvent *event, bool i
     int code = EXIT_INTERRUPTED;
 
     t->is_worker = !interrupted && t->worker_after_ms != 0 &&
-                   event->failure == FLY__V1__APP_FAILURE__APP_FAILURE_TIMEOUT;
+                   event->failure == FLY__V1__APP_FAILURE__APP_FAILURE_TIMEOUT &&
+                   event->cause != CAUSE(VOLUME_MISSING);
     if (interrupted) {
         command_say(t->command, "the rollout of release %u was cancelled", w->number);
     } else {

@@ -118,7 +118,7 @@ static void test_stories(void **state)
         {"a silent start has only the timeout", 0, NEVER, .ends_at = TIMEOUT_S,
          .failure = FAILURE(TIMEOUT)},
         {"a host that may not write to the volume", 0, NEVER, .awaits_volume = true,
-         .ends_at = TIMEOUT_S, .failure = FAILURE(HOST)},
+         .ends_at = TIMEOUT_S, .failure = FAILURE(TIMEOUT)},
         {"an early write extends nothing", 5, NEVER, .ends_at = TIMEOUT_S,
          .failure = FAILURE(TIMEOUT), .warning = incomplete},
         {"a late write may be followed by another", 50, NEVER, .ends_at = 80,
@@ -157,6 +157,7 @@ static void test_stories(void **state)
         const Fly__V1__AppEvent *event = x.app->history[0];
         if (ended < s->ends_at || ended > s->ends_at + 5 || event->failure != s->failure ||
             extended != s->extended ||
+            (event->cause == FLY__V1__CAUSE__CAUSE_VOLUME_MISSING) != s->awaits_volume ||
             strcmp(event->warning, s->warning != NULL ? s->warning : "") != 0) {
             fail_msg("%s: after %d s, extended %d: %s (%s)", s->what, ended, extended, event->text,
                      event->warning);

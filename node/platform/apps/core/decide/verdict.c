@@ -217,14 +217,15 @@ static void fail_overdue(const struct tally *t, int64_t waited_ms, struct verdic
         (void)snprintf(out->cause, sizeof out->cause,
                        "the hosts started only %u of %u replicas within %lld s", t->present,
                        t->desired, (long long)waited_ms / 1000);
+    } else if (t->waiting->restarts > 0) {
+        fail_for(out, FLY__V1__APP_FAILURE__APP_FAILURE_CRASH, t->waiting, "");
     } else if (t->waiting->reason == FLY__V1__VM_REASON__VM_REASON_VOLUME_LEASE) {
-        out->failure = FLY__V1__APP_FAILURE__APP_FAILURE_HOST; /* the program is not to blame */
+        out->failure = FLY__V1__APP_FAILURE__APP_FAILURE_TIMEOUT;
+        out->cause_kind = CAUSE(VOLUME_MISSING); /* the program is not to blame */
         (void)snprintf(out->cause, sizeof out->cause,
                        "the host of replica %s did not get the right to write to its volume within "
                        "%lld s: see `flyrpc volume list`",
                        t->waiting->id, (long long)waited_ms / 1000);
-    } else if (t->waiting->restarts > 0) {
-        fail_for(out, FLY__V1__APP_FAILURE__APP_FAILURE_CRASH, t->waiting, "");
     } else {
         out->failure = FLY__V1__APP_FAILURE__APP_FAILURE_TIMEOUT;
         out->vm = t->waiting->id;
