@@ -61,27 +61,55 @@ static bool may_have_backups(struct command *command)
     return may;
 }
 
+static bool is_promotable(const Fly__V1__VolumeGroup *g, const Fly__V1__VolumeCopy *copy)
+{
+    return !copy->old && g->standby_machine[0] != '\0';
+}
+
+/* No advice imports an empty volume of this name, because the group would keep its lost primary. */
 static int refuse_for_copy(const struct deploy_target *t, const Fly__V1__VolumeGroup *g,
                            const Fly__V1__VolumeCopy *copy, const char *volume)
 {
-    if (!copy->old && g->standby_machine[0] != '\0') {
+    const bool is_owner = strcmp(deploy_claims(t->command).subject, t->owner) == 0;
+    char whose[2 * FLY_NAME_SIZE];
+    char backup[RPC_TEXT_SIZE] = "";
+
+    (void)snprintf(whose, sizeof whose, "%s%.63s", is_owner ? "" : " --subject ",
+                   is_owner ? "" : t->owner);
+    if (is_promotable(g, copy)) {
         return deploy_refuse(t->command, INVALID,
                              "volume '%s' would start empty, although %s has its standby: run "
-                             "`flyrpc volume promote %s --to %s`, or start empty with `tar -c -T "
-                             "/dev/null | flyrpc volume import %s`",
-                             volume, copy->machine, volume, copy->machine, volume);
+                             "`flyrpc volume promote %s --to %s%s`; to start empty, mount a volume "
+                             "with another name",
+                             volume, copy->machine, volume, copy->machine, whose);
     }
-    return deploy_refuse(
-        t->command, INVALID,
-        "volume '%s' would start empty, although %s has an earlier copy of it: "
-        "move that copy to the trash with `flyrpc volume remove %s --old`; to use "
-        "its data, then run `flyrpc trash restore ID --name %s`; then deploy again",
-        volume, copy->machine, volume, volume);
+    if (may_have_backups(t->command)) {
+        (void)snprintf(backup, sizeof backup,
+                       "; if your backup is newer, run `flyrpc backup restore --app %.63s "
+                       "--skip-existing` instead",
+                       t->name);
+    }
+    return deploy_refuse(t->command, INVALID,
+                         "volume '%s' would start empty, although %s has an earlier copy of it: "
+                         "move that copy to the trash with `flyrpc volume remove %s --old%s`; to "
+                         "use its data, then run `flyrpc trash restore ID --name %s`%s; then "
+                         "deploy again%s",
+                         volume, copy->machine, volume, whose, volume,
+                         g->n_volumes > 1 ? ", and likewise for the copy's other volumes" : "",
+                         backup);
+}
+
+/* An app that mounts the volume anew, or a new app, expects none of the lost data. */
+static bool expects_data(const struct deploy_target *t, const struct deploy_process *p,
+                         bool was_mounted)
+{
+    return was_mounted || p->destroyed != NULL || t->purpose == APP_PURPOSE(ROLLBACK);
 }
 
 /* Refuses if another host still has a copy of a volume that was lost with its host. Only a volume
  * that the app has mounted is worth a refusal for a doubt. */
-static int check_copies(const struct deploy_target *t, const char *volume, bool was_mounted)
+static int check_copies(const struct deploy_target *t, const struct deploy_process *p,
+                        const char *volume, bool was_mounted)
 {
     Fly__V1__ListStandbysRequest request = FLY__V1__LIST_STANDBYS_REQUEST__INIT;
     struct rpc_reply reply = {0};
@@ -96,8 +124,17 @@ static int check_copies(const struct deploy_target *t, const char *volume, bool 
     for (size_t i = 0; list != NULL && i < list->n_groups && code == EXIT_DONE; i++) {
         const Fly__V1__VolumeGroup *g = list->groups[i];
         const Fly__V1__VolumeCopy *copy = g->reachable ? NULL : old_copy_last_resort(g);
-        if (copy != NULL && missing_volume_host_is_forgotten(t->command, g->slice, true)) {
+        if (copy == NULL || !missing_volume_host_is_forgotten(t->command, g->slice, true)) {
+            continue;
+        }
+        if (is_promotable(g, copy) || expects_data(t, p, was_mounted)) {
             code = refuse_for_copy(t, g, copy, volume);
+        } else {
+            command_say(
+                t->command,
+                "warning: the new volume '%s' lacks the data of a lost volume of that name, "
+                "of which %s keeps a copy: see `flyrpc volume list`",
+                volume, copy->machine);
         }
     }
     if (code == EXIT_DONE && was_mounted &&
@@ -240,7 +277,7 @@ int missing_volume_check(const struct deploy_target *t, const struct deploy_proc
 {
     const Fly__V1__AppProcess *user = find_user(t, wanted->name);
     const char *upgraded = find_upgraded(t, p, wanted->name);
-    const int code = check_copies(t, wanted->name, user != NULL);
+    const int code = check_copies(t, p, wanted->name, user != NULL);
 
     if (code != EXIT_DONE) {
         return code;

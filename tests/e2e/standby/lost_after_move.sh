@@ -19,7 +19,12 @@ removal_says() {
     run fly machines remove "$1"
     grep -qF -- "$2" "$err"
 }
+has_ended() {
+    run fly rpc call --json fly.v1.Deploys/Get "{\"id\": \"$1\"}"
+    grep -q 'DEPLOY_STATE_\(FAILED\|SUCCEEDED\)' "$out"
+}
 accept_losses() { expect_exit 0 fly machines remove "$1" --accept-loss "$(sed -n 's/.*add --accept-loss //p' "$err")"; }
+
 step "the new host dies before the previous one has deleted its copy"
 app_hosts_up 3
 expect_exit 0 at 1 flyrpc invite ada --scope regions,launch,run,read,destroy,watch,exec,admin
@@ -52,6 +57,15 @@ expect_exit 0 fly cordon host1
 expect_exit 64 deploy
 expect_text "$err" "flyrpc volume remove uploads --old"
 expect_exit 0 fly uncordon host1
+
+step "the node's own deploys are refused too, and so is a rollback from another volume"
+expect_exit 0 fly rpc call --json fly.v1.Deploys/Start \
+    '{"action": "DEPLOY_ACTION_SET_ENV", "app": "wiki", "env": [{"name": "A", "value": "b"}]}'
+wait_for 60 "the end of that deploy" has_ended "$(json_get .id)"
+expect_json '.exitCode == 64 and (.error | contains("host1 has an earlier copy"))'
+expect_exit 0 fly deploy "$tmp/app" --name wiki --volume fresh:/v:20MB
+expect_exit 64 fly rollback wiki
+expect_text "$err" "host1 has an earlier copy"
 
 step "the advice brings the data back"
 expect_exit 0 fly volume remove uploads --old --yes --json
