@@ -43,6 +43,7 @@ struct etcd {
     uint64_t received;        /* when somebody doubted last, */
     int64_t heard_ms;         /* and since when it was so much */
     int64_t slow_ms;          /* what its disks may take */
+    int64_t members_ms;       /* the round trip to the farthest managed member; 0 on a LAN */
     int64_t distance_ms;      /* the fastest answer of an external server; 0 on a LAN */
     bool has_answered;        /* on this connection */
     unsigned silences;        /* external servers in a row that were given up */
@@ -387,16 +388,22 @@ uint32_t etcd_skip(const struct etcd *e)
     return e->skip;
 }
 
-void etcd_be_patient(struct etcd *e, int64_t ms)
+void etcd_be_patient(struct etcd *e, int64_t disks_ms, int64_t distance_ms)
 {
-    e->slow_ms = ms;
+    e->slow_ms = disks_ms;
+    e->members_ms = distance_ms;
+}
+
+int64_t etcd_allowance_ms(const struct etcd *e)
+{
+    enum { REQUEST_TRIPS = 4 }; /* to a member, on to the leader, to a majority, and one to spare */
+
+    return REQUEST_TRIPS * (e->members_ms + e->distance_ms);
 }
 
 int64_t etcd_patience_ms(const struct etcd *e)
 {
-    enum { REQUEST_TRIPS = 4 };
-
-    return e->slow_ms + REQUEST_TRIPS * e->distance_ms;
+    return e->slow_ms + etcd_allowance_ms(e);
 }
 
 /* If all servers seem silent, they may only be distant, so each round waits twice as long. */

@@ -59,8 +59,11 @@ uint64_t etcd_term_floor(const struct etcd *e);
 /* The first leader above that floor skips so many numbers; 0 at first, for a random count. */
 void etcd_set_skip(struct etcd *e, uint32_t numbers);
 uint32_t etcd_skip(const struct etcd *e);
-/* Its disks are slow, or its members are distant: it may be silent for so much longer. */
-void etcd_be_patient(struct etcd *e, int64_t ms);
+/* Its disks are slow, or its members are distant: it may be silent for longer. `distance_ms` is
+ * the round trip to the farthest managed member. */
+void etcd_be_patient(struct etcd *e, int64_t disks_ms, int64_t distance_ms);
+/* How much longer than on a LAN an answer may take, because of distance alone. */
+int64_t etcd_allowance_ms(const struct etcd *e);
 /* How much longer than on a LAN with fast disks an answer may take. */
 int64_t etcd_patience_ms(const struct etcd *e);
 

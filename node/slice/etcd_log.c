@@ -342,11 +342,12 @@ uint64_t etcd_log_mark(struct etcd_log *l)
     return mark;
 }
 
+/* Slow disks add nothing: a replaced leader would show its old state for up to half a minute. */
 bool etcd_log_leads(const struct etcd_log *l)
 {
     return l->replica.state == REPLICA_LEADS &&
            (int64_t)uv_now(l->config.loop) - l->replica.proved_ms <=
-               FRESH_MS + etcd_patience_ms(l->config.etcd);
+               FRESH_MS + etcd_allowance_ms(l->config.etcd);
 }
 
 void etcd_log_stats(const struct etcd_log *l, struct journal_stats *out)

@@ -13,7 +13,6 @@ enum {
     FAR_MS = 150,       /* from which distance on the usual election timeout is too short */
     STILL_FAR_MS = 100, /* down to which a member keeps the longer one */
     FAR_ELECTION_MS = 2000,
-    REQUEST_TRIPS = 4, /* to a member, on to the leader, to a majority, and one to spare */
 };
 
 /* A node whose slice rests writes nothing. */
@@ -74,8 +73,7 @@ void pace_turn(struct seating *s, int64_t now_ms)
     size_t running = 0;
 
     measure(s, now_ms);
-    etcd_be_patient(s->etcd, COUNCIL_SYNCS * others_ms +
-                                 REQUEST_TRIPS * s->config.directory->store_distance_ms);
+    etcd_be_patient(s->etcd, COUNCIL_SYNCS * others_ms, s->config.directory->store_distance_ms);
     for (size_t i = 0; i < count; i++) {
         running += s->nodes[i].seat != 0 && s->nodes[i].lives;
         before += s->nodes[i].seat != 0 &&

@@ -138,10 +138,52 @@ static void test_strangers_keys(void **state)
     free((void *)(uintptr_t)reply.data);
 }
 
+static unsigned count_one(void *user)
+{
+    (void)user;
+    return 1;
+}
+
+static int dial_none(void *user, unsigned at)
+{
+    (void)user;
+    (void)at;
+    return -1;
+}
+
+static void on_closed(void *user)
+{
+    *(bool *)user = true;
+}
+
+/* A leader's trust in its last confirmation follows the allowance. */
+static void test_slow_disks_are_no_distance(void **state)
+{
+    uv_loop_t loop;
+    const struct etcd_config config = {
+        .loop = &loop, .servers = "", .dialer = {count_one, dial_none}};
+    struct etcd *etcd = NULL;
+    struct fly_error error;
+    bool closed = false;
+
+    (void)state;
+    assert_int_equal(uv_loop_init(&loop), 0);
+    assert_int_equal(etcd_create(&etcd, &config, &error), FLY_OK);
+    etcd_be_patient(etcd, 30000, 0);
+    assert_int_equal(etcd_allowance_ms(etcd), 0);
+    etcd_be_patient(etcd, 30000, 400);
+    assert_int_equal(etcd_allowance_ms(etcd), 1600);
+    assert_int_equal(etcd_patience_ms(etcd), 31600);
+    etcd_close(etcd, on_closed, &closed);
+    (void)uv_run(&loop, UV_RUN_DEFAULT);
+    assert_true(closed);
+    assert_int_equal(uv_loop_close(&loop), 0);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_settings),
-                                       cmocka_unit_test(test_what_is_put_is_read),
-                                       cmocka_unit_test(test_strangers_keys)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_settings), cmocka_unit_test(test_what_is_put_is_read),
+        cmocka_unit_test(test_strangers_keys), cmocka_unit_test(test_slow_disks_are_no_distance)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
