@@ -22,7 +22,6 @@ enum {
     ALONE_MS = 250,
     ALONE_END_MS = 10 * 60 * 1000, /* who is alone for good need not ask so often */
     NEAR_MS = 20,                  /* a shorter round trip changes no timeout */
-    BUSY_MS = 2 * NEAR_MS,         /* more than jitter makes of such a round trip */
     DISTANCE_MAX_MS = 1000,
 };
 
@@ -486,14 +485,16 @@ static void take_rtt(struct gossip *g, uint32_t slot, uint64_t took_us)
 {
     struct swim_member *m = &g->members[slot];
     const bool confirms = m->late_ms != 0 && took_us >= (uint64_t)g->timing.ack_ms * 1000;
-    /* One quick answer proves that the member is near, and was only busy before. */
-    const bool refutes = took_us / 1000 < NEAR_MS && m->seen.rtt_us / 1000 >= BUSY_MS;
+    /* One quick answer proves that the member is near, and was only busy before. Jitter does not
+     * halve a round trip. */
+    const bool refutes = took_us / 1000 < NEAR_MS && m->seen.rtt_us / 1000 >= NEAR_MS &&
+                         m->seen.rtt_us >= 2 * took_us;
     const uint64_t now = rtt_smooth(confirms || refutes ? 0 : m->seen.rtt_us, took_us);
     const uint64_t moved = now > m->told_rtt_us ? now - m->told_rtt_us : m->told_rtt_us - now;
 
     m->seen.rtt_us = now;
     m->late_ms = 0;
-    if (moved > UINT64_C(1000) * NEAR_MS + m->told_rtt_us / 8) {
+    if (refutes || moved > UINT64_C(1000) * NEAR_MS + m->told_rtt_us / 8) {
         m->told_rtt_us = now;
         swim_member_changed(g, slot);
     }

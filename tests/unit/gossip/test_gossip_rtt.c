@@ -218,6 +218,14 @@ static void test_busy_neighbour(void **state)
     us += 130 * 1000;
     ack_at(f, 1, probe_at(f, 1, us), us + 300, 0);
     assert_int_equal(rtt_of(f, 1), 300);
+
+    /* One short stall raises the smoothed value only just above that of a near member. */
+    us += 10 * 1000;
+    ack_at(f, 1, probe_at(f, 1, us), us + 200 * 1000, 0);
+    assert_in_range(rtt_of(f, 1), 20 * 1000, 30 * 1000);
+    us += 210 * 1000;
+    ack_at(f, 1, probe_at(f, 1, us), us + 300, 0);
+    assert_int_equal(rtt_of(f, 1), 300);
     fixture_destroy(f);
 }
 
