@@ -9,6 +9,7 @@
 #include "client/cli/dispatch.h"
 #include "client/cli/node_command.h"
 #include "client/cli/usage.h"
+#include "client/lib/session/session_distance.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -275,10 +276,10 @@ static void prepare_session(struct command *command, bool over_nng)
          settings_read_ca(command->settings.ca, command->ca_pem, &error) != FLY_OK)) {
         command_usage("%s", error.text);
     }
-    session_init(&command->session, command->settings.addr, command->settings.token);
     if (command->timeout_given_ms != 0) {
-        command->session.user_until_ms = fly_clock_boot_ms() + command->timeout_ms;
+        session_set_user_deadline(fly_clock_boot_ms() + command->timeout_ms);
     }
+    session_init(&command->session, command->settings.addr, command->settings.token);
     command->session.ca_pem = command->ca_pem[0] != '\0' ? command->ca_pem : NULL;
     command->session.prefers_nng =
         over_nng && command->settings.transport != SETTINGS_TRANSPORT_SOCKET;

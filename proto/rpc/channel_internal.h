@@ -110,7 +110,8 @@ struct rpc_channel {
     void *opened_user;
     struct transport_dial *dial; /* the timer thread's, once it is begun */
     int64_t open_deadline_ms;
-    enum fly_status given_up; /* before CHANNEL_GIVEN_UP, as is: */
+    _Atomic int64_t dialling_ms; /* since when TCP connects; 0: not yet known */
+    enum fly_status given_up;    /* before CHANNEL_GIVEN_UP, as is: */
     const char *given_up_text;
     uint8_t *greeting; /* config.hello */
     uint8_t *hello;    /* the server's answer; set before CHANNEL_OPEN */

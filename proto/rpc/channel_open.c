@@ -201,9 +201,9 @@ bool channel_on_hello(struct rpc_channel *channel, const struct frame *frame)
 /* TLS and HELLO take up to three more round trips, and each may lose a packet. */
 static void allow_for_distance(struct rpc_channel *channel)
 {
-    enum { NEAR_MS = 20, DISTANCE_MAX_MS = 1000, TRIPS = 8 };
-    const int64_t began_ms = channel->open_deadline_ms - channel->config.connect_timeout_ms;
-    const int64_t trip_ms = fly_clock_boot_ms() - began_ms;
+    enum { NEAR_MS = 50, DISTANCE_MAX_MS = 1000, TRIPS = 8 };
+    const int64_t began_ms = atomic_load(&channel->dialling_ms);
+    const int64_t trip_ms = began_ms != 0 ? fly_clock_boot_ms() - began_ms : 0;
 
     if (channel->config.connect_follows_distance && trip_ms >= NEAR_MS) {
         channel->open_deadline_ms +=
@@ -276,6 +276,7 @@ enum fly_status rpc_channel_start_open(struct rpc_channel **out,
     channel->opened_user = user;
     rpc_timer_init(&channel->timer, on_timer, channel);
     *out = channel; /* before it begins: `opened` may run, on another thread, at once */
+    const int64_t first_deadline_ms = channel->open_deadline_ms; /* the timer thread may move it */
     struct transport_config transport = channel_transport_config(channel);
     status = transport_dial(&channel->dial, config->url, config->tls, &transport, on_dialled,
                             channel, error);
@@ -285,7 +286,9 @@ enum fly_status rpc_channel_start_open(struct rpc_channel **out,
         rpc_timer_release();
         return status;
     }
-    (void)rpc_timer_arm(&channel->timer, channel->open_deadline_ms);
+    /* Loading TLS and starting threads can take as long as a distant round trip. */
+    atomic_store(&channel->dialling_ms, fly_clock_boot_ms());
+    (void)rpc_timer_arm(&channel->timer, first_deadline_ms);
     channel_drop(channel);
     return FLY_OK;
 }

@@ -24,6 +24,7 @@ struct dial {
     struct dial_config config;
     char url[ADDRESS_URL_SIZE];
     int64_t began_ms;
+    int64_t setup_ms; /* for loading TLS and starting threads, which says nothing of distance */
     struct nng_way *way;
     struct rpc_channel *channel;
     enum session_transport transport;
@@ -74,6 +75,14 @@ static const char *channel_url(const struct dial *d)
     return d->way != NULL ? nng_way_url(d->way) : d->config.url;
 }
 
+/* The race ends an attempt that would pass the user's deadline. */
+static bool may_take_longer(const struct dial *d)
+{
+    const int64_t user_until_ms = d->config.session->user_until_ms;
+
+    return user_until_ms == 0 || user_until_ms > d->began_ms + d->config.timeout_ms;
+}
+
 static void open_channel(struct dial *d)
 {
     const int64_t left_ms = d->config.timeout_ms - dial_age_ms(d);
@@ -96,12 +105,14 @@ static void open_channel(struct dial *d)
         .hello = {packed, fly__v1__hello__pack(&hello, packed)},
         .connect_timeout_ms = left_ms > 0 ? left_ms : 1,
         .out_max = 2 * WINDOW_MAX, /* a transfer leaves room for other calls */
-        .connect_follows_distance = d->config.session->user_until_ms == 0,
+        .connect_follows_distance = may_take_longer(d),
         .keepalive_ms = KEEPALIVE_MS,
         .dialer = d->transport == SESSION_NNG_STREAM ? &transport_nng_dialer : NULL,
     };
+    const int64_t before_ms = fly_clock_boot_ms();
     const enum fly_status status =
         rpc_channel_start_open(&d->channel, &config, on_opened, d, &error);
+    d->setup_ms += fly_clock_boot_ms() - before_ms;
     explicit_bzero(packed, sizeof packed);
     if (status != FLY_OK) {
         d->channel = NULL;
@@ -231,7 +242,7 @@ enum fly_status dial_take(struct dial *d, struct session *session, struct failur
     } else {
         session->channel = d->channel;
         session->way = d->way;
-        session->connect_ms = dial_age_ms(d);
+        session->connect_ms = dial_age_ms(d) - d->setup_ms;
         d->channel = NULL;
         d->way = NULL;
     }

@@ -12,6 +12,7 @@
 #include "client/lib/session/attempts.h"
 #include "client/lib/session/nng_way.h"
 #include "client/lib/session/outcome.h"
+#include "client/lib/session/session_distance.h"
 #include "client/lib/session/session_parts.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -47,7 +48,8 @@ void session_init(struct session *session, const char *addr, const char *token)
 {
     uint64_t seed = 0;
 
-    *session = (struct session){.addr = addr, .token = token, .stop_fd = -1};
+    *session = (struct session){
+        .addr = addr, .token = token, .stop_fd = -1, .user_until_ms = session_user_deadline()};
     FLY_CHECK(getrandom(&seed, sizeof seed, 0) == (ssize_t)sizeof seed);
     fly_rng_seed(&session->rng, seed);
     FLY_CHECK(getrandom(&session->trace, sizeof session->trace, 0) ==

@@ -1,5 +1,7 @@
 #include "client/lib/session/session_distance.h"
 
+#include <stdatomic.h>
+
 #include "proto/base/clock.h"
 
 enum {
@@ -12,6 +14,18 @@ enum {
      * another entry or for an election. */
     CLUSTER_TRIPS = 24,
 };
+
+static _Atomic int64_t user_deadline_ms;
+
+void session_set_user_deadline(int64_t until_ms)
+{
+    atomic_store(&user_deadline_ms, until_ms);
+}
+
+int64_t session_user_deadline(void)
+{
+    return atomic_load(&user_deadline_ms);
+}
 
 static int64_t least(int64_t a, int64_t b)
 {

@@ -4,6 +4,7 @@
  * Attempts begin in the order of the edges, each after its predecessor has failed or has had a head
  * start. An earlier attempt stays open meanwhile, because its edge may only be distant.
  */
+#include <limits.h>
 #include <poll.h>
 #include <string.h>
 #include <sys/eventfd.h>
@@ -20,6 +21,7 @@ enum {
     HEAD_START_MS = 1000,
     ATTEMPT_MAX_MS = 10000, /* to one of several edges */
     BLOCKING_MAX_MS = 2500, /* for an attempt that delays the next one: six long round trips */
+    LAST_WORD_MS = 50,      /* for an attempt that ends at the deadline to give its own reason */
 };
 
 /* Edges are numbered from the session's current one. */
@@ -152,17 +154,28 @@ static void fail(struct race *r, enum fly_status status, const char *message)
     r->status = status;
 }
 
-/* Each attempt ends by itself, so the wait needs no limit after the deadline. */
+/* An attempt to a distant edge outlasts the race's deadline, but not the user's. */
+static int64_t latest_ms(const struct race *r)
+{
+    const int64_t user_until_ms = r->session->user_until_ms;
+
+    if (user_until_ms == 0) {
+        return INT64_MAX;
+    }
+    return (user_until_ms > r->until_ms ? user_until_ms : r->until_ms) + LAST_WORD_MS;
+}
+
 static void wait_for_news(const struct race *r, bool is_open)
 {
     const int64_t now_ms = fly_clock_boot_ms();
     struct pollfd fds[] = {{.fd = r->wake_fd, .events = POLLIN},
                            {.fd = session_interrupt_fd(), .events = POLLIN},
                            {.fd = r->session->stop_fd, .events = POLLIN}};
-    const int64_t wait_ms = r->next_ms > now_ms ? r->next_ms - now_ms : 0;
+    const int64_t due_ms = now_ms < r->until_ms || !is_open ? r->next_ms : latest_ms(r);
+    const int64_t wait_ms = due_ms > now_ms ? least(due_ms - now_ms, INT_MAX) : 0;
     eventfd_t count = 0;
 
-    (void)poll(fds, FLY_ARRAY_COUNT(fds), now_ms < r->until_ms || !is_open ? (int)wait_ms : -1);
+    (void)poll(fds, FLY_ARRAY_COUNT(fds), (int)wait_ms);
     (void)eventfd_read(r->wake_fd, &count);
 }
 
@@ -188,7 +201,7 @@ static bool step(struct race *r)
     if (r->failed == r->count) {
         return false;
     }
-    if (!is_open && fly_clock_boot_ms() >= r->until_ms) {
+    if (fly_clock_boot_ms() >= (is_open ? latest_ms(r) : r->until_ms)) {
         fail(r, FLY_DEADLINE_EXCEEDED, "the edge did not answer in time");
         return false;
     }

@@ -45,10 +45,24 @@ static void test_deadline(void **state)
     }
 }
 
+static void test_further_session(void **state)
+{
+    struct session session;
+
+    (void)state;
+    session_set_user_deadline(6000);
+    session_init(&session, "", "");
+    session.allowance_ms = 2400;
+    assert_int_equal(session_deadline(&session, 5000), 6000);
+    session_fini(&session);
+    session_set_user_deadline(0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_allowance),
-                                       cmocka_unit_test(test_deadline)};
+                                       cmocka_unit_test(test_deadline),
+                                       cmocka_unit_test(test_further_session)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
