@@ -42,8 +42,9 @@ static bool note_collected(struct watcher *w, bool added)
 static size_t cursor_of(const struct watcher *w, const struct watch_slice *ws, uint64_t incarnation,
                         uint64_t next, char out[static CURSORS_TEXT_SIZE])
 {
-    struct cursors all = {.count = 0};
+    struct cursors all;
 
+    all.count = 0; /* clearing all entries would cost each message of each watcher 8 KiB */
     for (uint32_t i = 0; i < w->slice_count; i++) {
         const struct watch_slice *at = &w->slices[i];
         uint64_t in = at == ws ? incarnation : at->incarnation;
