@@ -6,10 +6,14 @@
 #include "node/server/feature.h"
 #include "node/server/handler.h"
 #include "proto/base/check.h"
+#include "proto/base/clock.h"
 #include "proto/rpc/widening.h"
 
 /* The windows add up to less than this. The rest is for parts that were sent before they shrank. */
 enum { SHARED_BYTES = PARTS_BYTES_MAX / 4 * 3 };
+
+/* One transfer alone queues less than this, and TCP's slow start takes no more round trips. */
+enum { QUEUE_MAX_MS = 500, SLOW_START_TRIPS = 4 };
 
 _Static_assert((int)LINK_OUT_MAX / 2 > (int)PARTS_BYTES_MAX,
                "streams and parts together must leave room for a link's other calls");
@@ -28,6 +32,7 @@ struct held {
     uint64_t pipeline;
     size_t bytes;
     forward_done *done; /* of a forwarded part */
+    int64_t late_ms;    /* its reply comes after this time only if the link is congested */
     part_start *start;  /* of a served part that still waits; otherwise NULL */
     char subject[FLY_SUBJECT_SIZE];
 };
@@ -91,13 +96,16 @@ static void on_forwarded(void *user, uint64_t ticket, struct rpc_reply *reply)
     struct front *f = h->front;
     forward_done *done = h->done;
     const bool ahead = h->bytes > 0;
+    const bool late = fly_clock_boot_ms() > h->late_ms;
     struct rpc_call *call = front_slot_give(&f->served, ticket);
 
     release(h);
     if (reply->status == FLY_OK) {
         uint32_t *window =
             (uint32_t *)(uintptr_t)message_field(reply->message, "window", PROTOBUF_C_TYPE_UINT32);
-        *window = parts_window(f, *window);
+        /* A client takes the queue that other transfers have built for distance, and adds its own.
+         * Only the edge knows the real distance. */
+        *window = parts_window(f, late && *window > 0 ? PARTS_LEAST_BYTES : *window);
     }
     /* A full link is no reason to end a transfer. After a part that was ahead, the one that follows
      * alone learns whether more is wrong than the window. */
@@ -121,6 +129,8 @@ bool parts_forward(struct front *f, struct rpc_call *call, struct remote_call re
         return true;
     }
     h->done = done;
+    h->late_ms = fly_clock_boot_ms() + QUEUE_MAX_MS +
+                 (remote.to != NULL ? SLOW_START_TRIPS * directory_distance_ms(remote.to) : 0);
     remote.parent = call;
     remote.as_user = true;
     if (front_send(f, &remote, on_forwarded, h, h->ticket)) {
