@@ -6,6 +6,7 @@
 
 #include "node/inventory/cordons.h"
 #include "node/slice/core/base/limits.h"
+#include "node/slice/publish.h"
 #include "node/statedir/record_file.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
@@ -177,7 +178,7 @@ static size_t save(struct ledger_store *s)
             all.n_entries++;
         }
     }
-    s->has_own_news = false;
+    s->has_urgent_news = false;
     s->saved = ledger_version(l);
     record_file_put_message(s->file, &format, &all.base, s->saved);
     if (s->saved_cordons != cordons_version(l)) {
@@ -200,22 +201,31 @@ int64_t ledger_store_deadline(const struct ledger_store *s)
     if (s->saved_cordons != cordons_version(s->ledger)) {
         return s->cordons_again_ms;
     }
-    return s->has_own_news || s->examined != ledger_version(s->ledger) ? s->again_ms
-                                                                       : s->others_again_ms;
+    return s->has_urgent_news || s->examined != ledger_version(s->ledger) ? s->again_ms
+                                                                          : s->others_again_ms;
 }
 
-static void find_own_news(struct ledger_store *s)
+/* After a power cut, an outdated entry of a peer that has become a host would let an admin remove
+ * that peer without a check of its data. */
+static bool is_urgent(const struct ledger_store *s, const struct ledger_entry *e)
+{
+    return e->slice == s->slice
+               ? !(e->ended && e->kind == LEDGER_MACHINE)
+               : e->kind == LEDGER_PEER && !publish_never_hosted(s->ledger, e->slice);
+}
+
+static void find_urgent_news(struct ledger_store *s)
 {
     for (const struct ledger_entry *e = ledger_after(s->ledger, s->examined);
-         e != NULL && !s->has_own_news; e = ledger_next(s->ledger, e)) {
-        s->has_own_news = e->slice == s->slice && !(e->ended && e->kind == LEDGER_MACHINE);
+         e != NULL && !s->has_urgent_news; e = ledger_next(s->ledger, e)) {
+        s->has_urgent_news = is_urgent(s, e);
     }
     s->examined = ledger_version(s->ledger);
 }
 
 void ledger_store_turn(struct ledger_store *s, int64_t now_ms)
 {
-    find_own_news(s);
+    find_urgent_news(s);
     if (now_ms < ledger_store_deadline(s)) {
         return;
     }

@@ -22,8 +22,8 @@ struct ledger_store {
     int64_t cordons_again_ms;
     int64_t again_ms;
     int64_t others_again_ms;
-    uint64_t examined; /* the version up to which `has_own_news` is right */
-    bool has_own_news; /* the file lacks a fact that this node's slice has stated */
+    uint64_t examined;    /* the version up to which `has_urgent_news` is right */
+    bool has_urgent_news; /* the file lacks a fact of this node's slice, or of a host */
 };
 
 /* `folder` may be NULL. */

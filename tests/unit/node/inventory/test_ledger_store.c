@@ -55,6 +55,27 @@ static void test_only_own_facts_are_written_each_second(void **state)
     ledger_store_close(&store);
 }
 
+static void test_new_host_is_written_within_a_second(void **state)
+{
+    enum { NEVER_HOSTED = 1 };
+    struct ledger_entry peer = {.kind = LEDGER_PEER, .slice = OTHER, .flags = NEVER_HOSTED};
+
+    (void)state;
+    ledger_store_open(&store, &folder, OWN, now_ms);
+    for (uint32_t i = 0; i < ROWS; i++) {
+        put(LEDGER_MACHINE, OTHER, i, false);
+    }
+    ledger_store_turn(&store, now_ms);
+    ledger_put(store.ledger, peer, now_ms);
+    ledger_store_turn(&store, now_ms);
+    assert_true(ledger_store_deadline(&store) > now_ms + 1000);
+    peer.flags = 0;
+    ledger_put(store.ledger, peer, now_ms);
+    ledger_store_turn(&store, now_ms + 1000);
+    assert_int_equal(store.saved, ledger_version(store.ledger));
+    ledger_store_close(&store);
+}
+
 static bool has_entry(enum ledger_kind kind, uint32_t slice)
 {
     const struct ledger *l = store.ledger;
@@ -89,6 +110,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_only_own_facts_are_written_each_second),
+        cmocka_unit_test(test_new_host_is_written_within_a_second),
         cmocka_unit_test(test_file_omits_the_machines_that_left_other_slices),
     };
 
