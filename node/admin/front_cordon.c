@@ -20,6 +20,7 @@
 #include "node/server/forward.h"
 #include "node/server/handler.h"
 #include "node/server/node_name.h"
+#include "node/slice/claims.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/base/log.h"
@@ -56,6 +57,7 @@ struct front_cordons {
     char author[CORDON_AUTHOR_SIZE];
     char reason[CORDON_REASON_SIZE];
     bool needs_majority; /* another leader could open one of the machines */
+    bool is_of_claim;    /* another slice may have the named machine open */
     struct name closed;  /* the named machine, if its row keeps it cordoned */
     bool is_retired;     /* … or the retirement of its slice does */
     bool logs_all;       /* also machines that are cordoned already, since there is a reason */
@@ -144,14 +146,19 @@ static bool is_held(const struct front *f, uint32_t slice, const char *machine)
     return cordons_hold(front_ledger(f), slice, ledger_locate(front_ledger(f), slice, machine));
 }
 
-/* Whether another slice has or may have this machine, so that opening it could overbook it. */
-static bool is_contested(const struct front *f, uint32_t slice, const struct slice_machine *m)
+static bool is_claiming(const struct front *f, uint32_t slice)
 {
     struct catalog_slice_state own = {.claiming = false};
 
     (void)catalog_slice_read(f->config.catalog, slice, &own);
+    return own.claiming;
+}
+
+/* Whether another slice has or may have this machine, so that opening it could overbook it. */
+static bool is_contested(const struct front *f, uint32_t slice, const struct slice_machine *m)
+{
     return m->cordoned && (row_status_has_rival(f, slice, m->name) ||
-                           (own.claiming && !is_held(f, slice, m->name)));
+                           (is_claiming(f, slice) && !is_held(f, slice, m->name)));
 }
 
 /* The log stores a note only once every member reads it, and the ledger follows suit. */
@@ -181,9 +188,11 @@ static bool close_machine(const struct front *f, const struct slice_machine *m, 
     }
     c->needs_majority |=
         (ledger_flags(l, c->slice, m->name) & LEDGER_OF_CLUSTER) != 0 && host_shares(f->host);
+    const bool is_claim = claims_mark(l, c->slice, m, is_claiming(f, c->slice));
     if (c->machine.text[0] == '\0') {
         return cordons_begin_with_peer(l, c->slice, m->name, wall_ms);
     }
+    c->is_of_claim = is_claim;
     const struct slice_state *s = owner_state(router_owner(f->config.router, c->slice));
     return cordons_begin(l, c->slice, assign_locate(l, s, slice_machine_find(s, m->name)),
                          note_of(f), wall_ms);
@@ -387,9 +396,14 @@ void front_cordons_turn(struct front *f, struct owner_now now)
     const struct ledger_copies copies = front_ledger_copies(f);
     const bool has_begun = c->sent_count > 0;
     const bool is_safe = has_begun || (copies.here && (copies.majority || !c->needs_majority));
-    if (!has_begun && now.boot_ms - c->began_ms < (!is_safe               ? SAVE_MS
-                                                   : !copies.living_peers ? COPIES_MS
-                                                                          : 0)) {
+    const enum claims_rival rival =
+        c->is_of_claim && !has_begun
+            ? claims_find_rival(front_ledger(f), f->config.catalog, c->slice, c->machine.text)
+            : CLAIMS_NO_RIVAL;
+    const int64_t patience_ms = !is_safe || rival == CLAIMS_RIVAL_MAY_BE_OPEN      ? SAVE_MS
+                                : !copies.living_peers || rival != CLAIMS_NO_RIVAL ? COPIES_MS
+                                                                                   : 0;
+    if (!has_begun && now.boot_ms - c->began_ms < patience_ms) {
         return;
     }
     front_ledger_await_copies(f, false);
@@ -398,6 +412,8 @@ void front_cordons_turn(struct front *f, struct owner_now now)
              copies.here
                  ? "the cordon is in effect, but too few peers have stored it to survive a takeover"
                  : "cannot write the change to this node's disk");
+    } else if (rival == CLAIMS_RIVAL_MAY_BE_OPEN) {
+        fail(f, "the cordon is stored, but another slice may still have the machine open");
     } else if (c->changed_count > 0 && router_owner(f->config.router, c->slice) == NULL) {
         fail(f, "the slice of these machines is unavailable");
     } else if (c->changed_count == 0) {

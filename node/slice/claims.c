@@ -199,3 +199,38 @@ bool claims_step(struct claims_pass *pass, struct reconcile *r, struct owner_now
     }
     return false;
 }
+
+/* --- an admin's cordon of a claim --- */
+
+bool claims_mark(struct ledger *l, uint32_t slice, const struct slice_machine *m, bool claiming)
+{
+    const struct ledger_entry *e = ledger_find(l, LEDGER_MACHINE, slice, m->name);
+
+    if (!m->cordoned || m->vm_count > 0 || (e != NULL && (e->flags & LEDGER_HOST) != 0)) {
+        return false;
+    }
+    if (claiming && e != NULL && (e->flags & (LEDGER_CLOSED | LEDGER_CLAIMED)) == 0 &&
+        !cordons_hold(l, slice, e->machine)) {
+        struct ledger_entry marked = *e;
+        marked.flags |= LEDGER_CLAIMED;
+        marked.stamp++;
+        (void)ledger_merge(l, &marked); /* after ledger_put, the next sweep would spare it */
+    }
+    return true;
+}
+
+enum claims_rival claims_find_rival(const struct ledger *l, const struct catalog *catalog,
+                                    uint32_t slice, const char *name)
+{
+    uint32_t holders[2] = {0, 0};
+    const uint32_t count = catalog_machine_slices(catalog, name, holders, 2);
+    struct catalog_machine copy;
+    const uint32_t preferred = catalog_machine_lookup(catalog, name, &copy);
+    const bool is_here = holders[0] == slice || holders[1] == slice;
+
+    if ((is_here && (ledger_flags(l, slice, name) & LEDGER_CLAIMED) != 0) ||
+        (preferred != 0 && preferred != slice && !copy.cordoned)) {
+        return CLAIMS_RIVAL_MAY_BE_OPEN;
+    }
+    return count > (is_here ? 1 : 0) ? CLAIMS_RIVAL_CLOSED : CLAIMS_NO_RIVAL;
+}

@@ -39,4 +39,19 @@ struct claims_pass {
  * slice must have an owner. */
 bool claims_step(struct claims_pass *pass, struct reconcile *r, struct owner_now now);
 
+/* Precedes an admin's cordon of the machine. True: this copy may be a claim, beside which another
+ * slice has the machine open. The ledger then says so until all slices have been read, because the
+ * cordon hides why the copy is closed. `claiming` is that of rounds.h. */
+bool claims_mark(struct ledger *l, uint32_t slice, const struct slice_machine *m, bool claiming);
+
+enum claims_rival {
+    CLAIMS_NO_RIVAL,
+    CLAIMS_RIVAL_CLOSED,      /* its leader may have begun to open it */
+    CLAIMS_RIVAL_MAY_BE_OPEN, /* it is open, or a slice has not been read since the claim */
+};
+
+/* What the cordon of such a claim still has to wait for. */
+enum claims_rival claims_find_rival(const struct ledger *l, const struct catalog *catalog,
+                                    uint32_t slice, const char *name);
+
 #endif

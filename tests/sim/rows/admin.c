@@ -169,10 +169,9 @@ static const char *name_at(uint32_t slice, uint32_t slot)
                : "";
 }
 
-void admin_cordon(void)
+/* An edge's catalog may lag, so the order can reach any copy of a machine. */
+static void cordon(uint32_t slice, uint32_t slot)
 {
-    const uint32_t slice = below(world.count);
-    const uint32_t slot = below(4);
     const char *name = name_at(slice, slot);
     struct lead *l = find_leader(slice);
 
@@ -180,11 +179,6 @@ void admin_cordon(void)
         return;
     }
     struct memory *m = &l->peer->m;
-    struct catalog_machine copy;
-    /* A cordon goes to the open copy of a machine that two slices have claimed. */
-    if (catalog_machine_lookup(m->catalog, name, &copy) != slice + 1) {
-        return;
-    }
     m->order = (struct order){
         .state = ORDER_COPYING, .slice = slice, .binds = true, .began_ms = world.now_ms};
     m->order.needs_majority =
@@ -194,10 +188,36 @@ void admin_cordon(void)
            sizeof m->order.address);
     m->order.binds_address = !is_address_shared(name, m->order.address);
     trace("cordon of %s %s in slice %u", name, m->order.address, slice + 1);
+    m->order.is_of_claim =
+        claims_mark(m->exchange.ledger, slice + 1, slice_machine_at(slice_truth(slice), slot),
+                    l->rounds.claiming);
     FLY_CHECK(cordons_begin(m->exchange.ledger, slice + 1,
                             assign_locate(m->exchange.ledger, slice_truth(slice), slot),
                             (struct cordon_note){"ada", "fan"}, peer_now(l->peer).wall_ms));
     ledger_exchange_await_copies(&m->exchange, true);
+}
+
+void admin_cordon(void)
+{
+    const uint32_t slice = below(world.count);
+
+    cordon(slice, below(4));
+}
+
+void admin_cordon_second_claim(void)
+{
+    for (uint32_t slice = 0; slice < world.count; slice++) {
+        const struct slice_state *s = slice_truth(slice);
+        for (uint32_t slot = 0; slot < slice_machine_slots(s); slot++) {
+            const struct slice_machine *m = slice_machine_at(s, slot);
+            for (uint32_t i = 0; i < world.count && m->name[0] != '\0' && m->cordoned; i++) {
+                if (i != slice && !world.slices[i].forgotten &&
+                    slice_machine_find(slice_truth(i), m->name) != SLICE_NONE) {
+                    cordon(slice, slot);
+                }
+            }
+        }
+    }
 }
 
 /* The machine's name may be that of a cordon which has followed it to this address. */
@@ -273,10 +293,14 @@ void admin_turn(struct peer *p)
     }
     peer_list_peers(p, &peers);
     const struct ledger_copies copies = ledger_exchange_copies(&p->m.exchange, peers.count);
-    const bool is_safe = copies.here && (copies.majority || !order->needs_majority);
-    if (world.now_ms - order->began_ms < (!is_safe              ? SAVE_MS
-                                          : copies.living_peers ? 0
-                                                                : COPIES_MS)) {
+    const enum claims_rival rival =
+        order->is_of_claim
+            ? claims_find_rival(p->m.exchange.ledger, p->m.catalog, order->slice + 1, order->name)
+            : CLAIMS_NO_RIVAL;
+    const bool is_safe = copies.here && (copies.majority || !order->needs_majority) &&
+                         rival != CLAIMS_RIVAL_MAY_BE_OPEN;
+    const bool is_complete = copies.living_peers && rival == CLAIMS_NO_RIVAL;
+    if (world.now_ms - order->began_ms < (!is_safe ? SAVE_MS : is_complete ? 0 : COPIES_MS)) {
         return;
     }
     ledger_exchange_await_copies(&p->m.exchange, false);
@@ -302,6 +326,7 @@ void admin_answer(struct peer *p, const struct owner_answer *answer)
         world.promises.addresses[pool_place(order->address)] |=
             order->binds_address && !is_address_shared(order->name, order->address);
         cover.cordons++;
+        cover.claims += order->is_of_claim;
         check_cordon_copies(order);
         check_open_machines();
     }

@@ -26,6 +26,7 @@ enum {
     SETTLE_MS = 60000,
     LOOK_MS = 250,
     SKEW_MS = 3000,
+    RACE_MS = 3000,
 };
 
 struct world world;
@@ -256,12 +257,56 @@ static void settle(void (*act)(void), const char *(*check)(void))
     }
 }
 
-static void run(uint64_t seed)
+static void begin_world(uint64_t seed)
 {
     memset(&world, 0, sizeof world);
     world.seed = seed;
     fly_rng_seed(&world.rng, seed);
     world.page_entries = below(2) == 0 ? PAGE_MAX : 2 + below(8);
+}
+
+static void end_world(void)
+{
+    for (struct peer *p = world.peers; p < world.peers + world.count; p++) {
+        if (p->up) {
+            peer_crash(p);
+        }
+        entries_fini(&p->disk.ledger);
+        inventory_known_fini(&p->disk.known);
+    }
+    for (uint32_t i = 0; i < world.count; i++) {
+        slice_fini(i);
+    }
+}
+
+/* Random faults rarely make two slices claim one machine. Here, a peer opens while the first file
+ * arrives, so that the peers disagree about the rows, and its log is slow. */
+static void race_claims(uint64_t seed)
+{
+    begin_world(seed);
+    join();
+    join();
+    pass_time(CALM_MS);
+    admin_cordon_peer(1, true);
+    pass_time(CALM_MS);
+    admin_edit_file();
+    pass_time(below(20) * STEP_MS);
+    admin_cordon_peer(1, false);
+    const uint32_t slow = below(2);
+    for (uint32_t i = 0; i < RACE_MS / STEP_MS; i++) {
+        step();
+        struct lead *l = slice_lead(slow);
+        if (l != NULL && l->batch.size > 0 && i < RACE_MS / STEP_MS / 3) {
+            l->commit_ms = world.now_ms + 2 * STEP_MS;
+        }
+        admin_cordon_second_claim();
+    }
+    end_world();
+}
+
+static void run(uint64_t seed)
+{
+    begin_world(seed);
     for (uint32_t peers = 1 + below(4); world.count < peers;) {
         join();
     }
@@ -279,16 +324,7 @@ static void run(uint64_t seed)
     heal();
     settle(open_peers, check_rows_reported);
     settle(release_all, check_rows_settled);
-    for (struct peer *p = world.peers; p < world.peers + world.count; p++) {
-        if (p->up) {
-            peer_crash(p);
-        }
-        entries_fini(&p->disk.ledger);
-        inventory_known_fini(&p->disk.known);
-    }
-    for (uint32_t i = 0; i < world.count; i++) {
-        slice_fini(i);
-    }
+    end_world();
 }
 
 static void check_cover(uint64_t seeds)
@@ -300,7 +336,8 @@ static void check_cover(uint64_t seeds)
         {"versions", cover.versions},          {"cordons", cover.cordons},
         {"takeovers", cover.takeovers},        {"retirements", cover.retirements},
         {"launches", cover.launches},          {"reports of renamed rows", cover.renamed_rows},
-        {"of taken names", cover.taken_names}, {"of twins", cover.twins}};
+        {"of taken names", cover.taken_names}, {"of twins", cover.twins},
+        {"cordons of claims", cover.claims}};
 
     for (size_t i = 0; i < sizeof all / sizeof all[0]; i++) {
         (void)printf("%llu %s\n", (unsigned long long)all[i].count, all[i].name);
@@ -328,6 +365,7 @@ int main(int argc, char **argv)
     }
     fly_log_setup(FLY_LOG_ERROR, false);
     for (uint64_t seed = first; seed < first + count; seed++) {
+        race_claims(seed);
         run(seed);
     }
     check_cover(count);

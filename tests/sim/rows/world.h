@@ -104,6 +104,7 @@ struct order {
     char name[FLY_NAME_SIZE];
     char address[FLY_MACHINE_ADDRESS_SIZE];
     bool needs_majority;
+    bool is_of_claim;
     int64_t began_ms;
 };
 
@@ -181,6 +182,7 @@ struct world {
 /* What the seeds have reached, so that a change cannot make the checks idle unnoticed. */
 struct cover {
     uint64_t versions, cordons, takeovers, retirements, launches, renamed_rows, taken_names, twins;
+    uint64_t claims;
 };
 
 extern struct world world;
@@ -243,6 +245,8 @@ void admin_launch(void);
 /* False: the slice has no VM. */
 bool admin_destroy(uint32_t slice);
 void admin_cordon(void);
+/* Cordons the closed copies of the machines that are in two slices at this moment. */
+void admin_cordon_second_claim(void);
 void admin_uncordon(uint32_t slice, uint32_t slot);
 void admin_cordon_peer(uint32_t slice, bool cordon);
 void admin_turn(struct peer *p);
