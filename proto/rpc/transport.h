@@ -150,7 +150,8 @@ void transport_unlock(struct transport *transport);
  * or over out_max or the budget. `urgent`: may go over both; when even TRANSPORT_URGENT_MAX is
  * full, the connection is cut. */
 uint8_t *transport_reserve(struct transport *transport, size_t size, bool urgent);
-/* More than half of out_max waits. If so, `drained` tells when there is room again. */
+/* More than half of out_max waits, or this connection uses a budget of which half is spent. If so,
+ * `drained` tells when there is room again. */
 bool transport_crowded(struct transport *transport);
 /* What may wait at most: a larger reserve that is not urgent never succeeds. */
 size_t transport_out_max(const struct transport *transport);

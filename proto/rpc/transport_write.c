@@ -40,9 +40,18 @@ uint8_t *transport_reserve(struct transport *t, size_t size, bool urgent)
     return room;
 }
 
+/* A spent budget refuses every caller, so bulk data leaves half of it to the other calls. */
+static bool is_crowded(const struct transport *t)
+{
+    const struct transport_budget *budget = t->config.budget;
+
+    return transport_waiting(t) > t->config.out_max / 2 ||
+           (t->charged > 0 && atomic_load(&budget->used) > budget->max / 2);
+}
+
 bool transport_crowded(struct transport *t)
 {
-    const bool crowded = transport_waiting(t) > t->config.out_max / 2;
+    const bool crowded = is_crowded(t);
 
     if (crowded && t->room_wanted == 0) {
         t->room_wanted = 1;
@@ -109,8 +118,8 @@ static void finish_sending(struct transport *t, bool alive)
 bool transport_owes_room(struct transport *t)
 {
     size_t waiting = transport_waiting(t);
-    bool tell = t->started && t->room_wanted > 0 && !t->closing &&
-                waiting <= t->config.out_max / 2 && t->room_wanted <= t->config.out_max - waiting;
+    bool tell = t->started && t->room_wanted > 0 && !t->closing && !is_crowded(t) &&
+                t->room_wanted <= t->config.out_max - waiting;
 
     t->room_wanted = tell ? 0 : t->room_wanted;
     return tell;

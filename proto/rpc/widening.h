@@ -22,7 +22,7 @@ enum { WIDENING_TOTAL_MAX = 32 << 20 }; /* credit beyond the configured windows,
  * half of the connection's out-buffer to other calls. */
 void rpc_stream_widen(struct rpc_stream *stream);
 void rpc_call_widen(struct rpc_call *call);
-/* Whether more than half of the out-buffer of the call's connection is full. */
+/* Whether the call's connection has no room for bulk data, as transport_crowded decides. */
 bool rpc_call_is_crowded(const struct rpc_call *call);
 /* The part of WIDENING_TOTAL_MAX that streams hold now. */
 uint32_t widening_total(void);

@@ -5,6 +5,7 @@
 #include <netinet/tcp.h>
 #include <stdatomic.h>
 
+#include "proto/rpc/widening.h"
 #include "tests/unit/support/rpc_bare.h"
 
 static const struct fly_bytes empty;
@@ -84,6 +85,34 @@ static void test_budget_refusal(void **state)
     WAIT_UNTIL(atomic_load(&eager.sent) == 1);
     rpc_call_reply(call, NULL);
     rpc_call_fail(stuck, FLY_UNAVAILABLE, "over", empty);
+    bare_close(&c);
+    bench_stop(&b);
+}
+
+static bool fills_and_is_crowded(struct rpc_call *call)
+{
+    fill_up(call, 30000);
+    return rpc_call_is_crowded(call);
+}
+
+/* Bulk data pauses on a connection far below its own limit, once half of the budget is spent. */
+static void test_budget_crowds(void **state)
+{
+    struct bench b;
+    struct bare deaf;
+    struct bare c;
+
+    (void)state;
+    bench_init(&b);
+    bench_start(&b, &(struct rpc_server_config){.out_max = 8 << 20, .out_total_max = 256 * 1024});
+    struct rpc_call *stuck = open_deaf(&deaf, &b);
+    struct rpc_call *call = open_deaf(&c, &b);
+    assert_false(rpc_call_is_crowded(stuck));
+    WAIT_UNTIL(fills_and_is_crowded(stuck));
+    assert_false(rpc_call_is_crowded(call));
+    rpc_call_reply(call, NULL);
+    rpc_call_fail(stuck, FLY_UNAVAILABLE, "over", empty);
+    bare_close(&deaf);
     bare_close(&c);
     bench_stop(&b);
 }
@@ -205,9 +234,8 @@ static void test_stalled_streams(void **state)
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_budget_refusal),
-        cmocka_unit_test(test_large_behind_deaf),
-        cmocka_unit_test(test_never_fits),
+        cmocka_unit_test(test_budget_refusal),    cmocka_unit_test(test_budget_crowds),
+        cmocka_unit_test(test_large_behind_deaf), cmocka_unit_test(test_never_fits),
         cmocka_unit_test(test_stalled_streams),
     };
 
