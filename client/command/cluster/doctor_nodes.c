@@ -1,6 +1,8 @@
 #include "client/command/cluster/doctor_nodes.h"
 
+#include <pthread.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "client/command/cluster/doctor_clock.h"
@@ -9,13 +11,14 @@
 #include "client/command/doctor/doctor_store.h"
 #include "client/lib/session/address.h"
 #include "client/machines/roster.h"
+#include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/time.h"
 #include "proto/model/compat/sentences.h"
 #include "proto/model/old_member.h"
 #include "proto/model/ports/firewall.h"
 
-enum { CONNECT_MS = 2000, CLOCK_MS = 500, CA_WARNING_DAYS = 90 };
+enum { CONNECT_MS = 2000, PROBES_AT_ONCE = 16, CLOCK_MS = 500, CA_WARNING_DAYS = 90 };
 
 #define DAY_MS INT64_C(86400000)
 
@@ -278,17 +281,65 @@ static void advise_on_firewall(struct doctor *d, const Fly__V1__Member *m,
                    m->name, advice);
 }
 
+struct port_probe {
+    const Fly__V1__Member *member;
+    struct session session;
+    struct failure failure;
+    enum fly_status status;
+    pthread_t thread;
+    bool has_thread;
+};
+
+static void *probe_port(void *argument)
+{
+    struct port_probe *probe = argument;
+
+    probe->status = session_connect(&probe->session, CONNECT_MS, &probe->failure);
+    return NULL;
+}
+
+/* In parallel, because dozens of distant edges in turn would use up the command's time. */
+static void probe_ports(struct doctor *d, const Fly__V1__Member *const *edges, size_t count)
+{
+    struct port_probe *probes = calloc(PROBES_AT_ONCE, sizeof *probes);
+    char fix[DOCTOR_TEXT_SIZE];
+
+    FLY_CHECK(probes != NULL && count <= PROBES_AT_ONCE);
+    for (struct port_probe *p = probes; p < probes + count; p++) {
+        p->member = edges[p - probes];
+        session_init(&p->session, p->member->rpc, d->command->settings.token);
+        p->session.ca_pem = d->command->session.ca_pem;
+        p->has_thread = pthread_create(&p->thread, NULL, probe_port, p) == 0;
+    }
+    for (struct port_probe *p = probes; p < probes + count; p++) {
+        if (p->has_thread) {
+            (void)pthread_join(p->thread, NULL);
+        } else {
+            (void)probe_port(p);
+        }
+        if (p->status != FLY_OK) {
+            advise_on_firewall(d, p->member, fix);
+            doctor_put(d, FINDING_EDGE_UNREACHABLE, p->member->name,
+                       doctor_text(d, "%s is unreachable from this machine: %.200s",
+                                   p->member->name, p->failure.message),
+                       fix);
+        }
+        failure_fini(&p->failure);
+        session_fini(&p->session);
+    }
+    free(probes);
+}
+
 /* Each edge is called from here: a firewall between is seen by nobody else. */
 static void look_at_ports(struct doctor *d, const Fly__V1__MembersReply *all)
 {
     size_t before = d->wrong;
     size_t edges = 0;
-    char fix[DOCTOR_TEXT_SIZE];
+    const Fly__V1__Member *batch[PROBES_AT_ONCE];
+    size_t count = 0;
 
     for (size_t i = 0; i < all->n_members; i++) {
         const Fly__V1__Member *m = all->members[i];
-        struct session session;
-        struct failure failure = {0};
         bool edge = false;
         for (size_t j = 0; j < m->n_roles; j++) {
             edge = edge || strcmp(m->roles[j], "edge") == 0;
@@ -301,17 +352,14 @@ static void look_at_ports(struct doctor *d, const Fly__V1__MembersReply *all)
         if (m->self && address_is_here(choices_url(&d->command->session.choices))) {
             continue;
         }
-        session_init(&session, m->rpc, d->command->settings.token);
-        session.ca_pem = d->command->session.ca_pem;
-        if (session_connect(&session, CONNECT_MS, &failure) != FLY_OK) {
-            advise_on_firewall(d, m, fix);
-            doctor_put(d, FINDING_EDGE_UNREACHABLE, m->name,
-                       doctor_text(d, "%s is unreachable from this machine: %.200s", m->name,
-                                   failure.message),
-                       fix);
+        batch[count++] = m;
+        if (count == PROBES_AT_ONCE) {
+            probe_ports(d, batch, count);
+            count = 0;
         }
-        failure_fini(&failure);
-        session_fini(&session);
+    }
+    if (count > 0) {
+        probe_ports(d, batch, count);
     }
     if (d->wrong == before) {
         doctor_pass(d, "ports",
