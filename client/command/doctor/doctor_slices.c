@@ -13,16 +13,20 @@ enum {
     MACHINES_MAX = 16, /* that get a finding each, and cost a call each */
 };
 
+/* While another peer leads the slice, every call works, so a revocation alone fails no check. */
 static void report_left_behind(struct doctor *d, const Fly__V1__SliceInfo *slice)
 {
+    const bool is_led = strcmp(slice->state, "unreachable") != 0;
     char fix[DOCTOR_TEXT_SIZE];
 
     (void)snprintf(fix, sizeof fix, "flyrpc machines remove %s", slice->slice);
-    doctor_put(d, FINDING_SLICE_LEFT_BEHIND, slice->slice,
+    doctor_put(d, is_led ? FINDING_SLICE_LEFT_BEHIND : FINDING_SLICE_ABANDONED, slice->slice,
                doctor_text(d,
                            "the slice %s has %u machine%s, but belongs to no known node: a removal "
-                           "or a revocation has left it behind",
-                           slice->slice, slice->machines, slice->machines == 1 ? "" : "s"),
+                           "or a revocation has left it behind. %s",
+                           slice->slice, slice->machines, slice->machines == 1 ? "" : "s",
+                           is_led ? "Another peer serves it, but it still counts as a peer"
+                                  : "No peer serves it, so lists of VMs are incomplete"),
                fix);
 }
 

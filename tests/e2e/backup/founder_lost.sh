@@ -117,3 +117,17 @@ done
 wait
 wait_for 120 "a new user" signs_in eve
 wait_for 60 "three key holders" key_holders_are '["host2", "host3", "host4"]'
+
+step "doctor warns of the founder's slice, and its advice ends the warning"
+left_behind_are() {
+    fly doctor --json >"$out" 2>"$err" &&
+        jq -e "map(select(.code == \"slice_left_behind\") | .level) == $1" "$out" >/dev/null
+}
+wait_for 120 "the warning" left_behind_are '["warning"]'
+slice=$(json_get '.[] | select(.code == "slice_left_behind") | .subject.name')
+expect_exit 0 fly machines remove "$slice" --yes --accept-loss unchecked
+wait_for 60 "the warning to end" left_behind_are '[]'
+signs_in fay || fail "a new user cannot sign in"
+for i in 2 3 4; do
+    wait_for 60 "the site on host $i" serves_site "$i"
+done

@@ -95,7 +95,13 @@ done
 expect_exit 0 flyrpc machines remove b --yes --accept-loss unchecked,machines-file
 expect_exit 0 flyrpc members revoke c
 expect_text "$err" "a machines file is lost with c"
+abandoned_are() {
+    run flyrpc doctor --json
+    jq -e "length > 0 and (map(select(.code == \"slice_abandoned\") | .level) == $1)" "$out" >/dev/null
+}
+wait_for 30 "doctor to name the slice that nobody serves" abandoned_are '["problem"]'
 expect_exit 0 flyrpc machines remove c --yes --accept-loss unchecked
+wait_for 30 "the finding to end" abandoned_are '[]'
 apply 0 a 5.csv
 cluster_join d
 start_member d
