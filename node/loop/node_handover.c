@@ -241,12 +241,32 @@ bool node_handover_delays(const struct node *n, const struct rpc_call *call, int
     return false;
 }
 
+/* All logs move at about the same time. Only new calls wait for that: a read that is under way can
+ * find this node's log closed, or give up on another node's. */
+static bool met_move(const struct node *n, const struct rpc_call *call, uint32_t slice)
+{
+    const struct gossip_member *owner = directory_owner(&n->directory, slice);
+
+    return (rpc_call_method(call)->flags & RPC_READ_ONLY) != 0 && n->host != NULL &&
+           host_is_moving(n->host) &&
+           (slice == n->tag || (owner != NULL && directory_serves(owner)));
+}
+
+static bool repeat_later(struct node *n, struct rpc_call *call, int64_t now_ms)
+{
+    rpc_call_set_user(call, &repeat_mark);
+    return deferred_add(&n->deferred, call, now_ms + RETRY_MS);
+}
+
 bool node_handover_retries(void *user, struct rpc_call *call, uint32_t slice)
 {
     struct node *n = user;
     struct node_handover *h = &n->handover;
     const int64_t now_ms = host_now().boot_ms;
 
+    if (may_wait(n, call, now_ms) && met_move(n, call, slice)) {
+        return repeat_later(n, call, now_ms);
+    }
     if (slice == 0 ? !node_handover_delays(n, call, now_ms)
                    : !may_wait(n, call, now_ms) || !is_expected(n, slice, now_ms)) {
         return false;
@@ -258,8 +278,7 @@ bool node_handover_retries(void *user, struct rpc_call *call, uint32_t slice)
     if (now_ms >= h->until_ms && now_ms >= h->doubt_until_ms) {
         return false;
     }
-    rpc_call_set_user(call, &repeat_mark);
-    return deferred_add(&n->deferred, call, now_ms + RETRY_MS);
+    return repeat_later(n, call, now_ms);
 }
 
 bool node_handover_repeats(const struct rpc_call *call)

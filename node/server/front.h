@@ -66,9 +66,9 @@ struct front_config {
     const struct front_method *(*find_method)(const struct rpc_method *method);
     /* Handles a call again from its start. */
     void (*dispatch)(struct front *f, struct rpc_call *call, struct owner_now now);
-    /* A call has failed for now, and may be repeated. True: a peer is stopping or starting, so the
-     * node has taken the call back, and will handle it again. `slice`: that was unavailable,
-     * or 0. rpc_call_user is not NULL for a repeated call. */
+    /* A call has failed for now, and may be repeated. True: a peer is stopping or starting, or the
+     * logs are moving, so the node has taken the call back, and will handle it again. `slice`: that
+     * was unavailable, or 0. rpc_call_user is not NULL for a repeated call. */
     bool (*defer)(void *user, struct rpc_call *call, uint32_t slice);
     void *agent_user;                /* the node: for the hooks, and for handlers in node/loop */
     const char *region;              /* of this host; NULL: it runs no programs */

@@ -148,10 +148,11 @@ static void query_finish(struct front *f, struct query *q, struct owner_now now)
     /* a prefix means one VM only if every slice said so */
     bool one = q->count == 1 && (q->unreachable_count == 0 || q->what.prefix_digits == VMID_DIGITS);
 
-    if (q->unreachable_count > 0 && (q->found == NULL || !one) &&
-        f->config.defer(f->config.agent_user, q->call, q->unreachable[0])) {
-        query_free(f, q);
-        return;
+    for (uint32_t i = 0; i < q->unreachable_count && (q->found == NULL || !one); i++) {
+        if (f->config.defer(f->config.agent_user, q->call, q->unreachable[i])) {
+            query_free(f, q);
+            return;
+        }
     }
     if (q->found == NULL) {
         reply_list(f, q);

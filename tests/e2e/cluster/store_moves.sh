@@ -33,6 +33,19 @@ write_vms() {
     done
 }
 
+# An edge asks the slices in the order of their tags. At the host with the last one, a list that began before a move
+# therefore reaches the host's own slice during it. Without a pause, such a list is under way at every move.
+list_without_pause() {
+    local contexts=$tmp/home$laptop/.config/flylight/contexts token host
+    token=$(jq -r .token "$contexts"/*.json)
+    host=$(cd "$tmp" && printf '%s\n' home?/state/slices/* | sort -t/ -k4 | sed -n '$s/^home\(.\).*/\1/p')
+    until [ -e "$tmp/stop" ]; do
+        at "$laptop" curl -sS --cacert "$contexts"/*.pem -H "Authorization: Bearer $token" -w '\n' \
+            "https://10.74.0.$host:7403/v1/vms?name=none-[1-200]" 2>&1 </dev/null |
+            sed -u '/"unreachable":\[\]/d; /^$/d; s/^/GET vms: /' >>"$tmp/failures"
+    done
+}
+
 step "three hosts with an app"
 with_etcd
 slices_move_at_start=
@@ -52,6 +65,8 @@ for command in "volume list" apps list "logs site" machines; do
     repeat $command &
     clients+=($!)
 done
+list_without_pause &
+clients+=($!)
 wait_for 60 "the first write" test -s "$tmp/kept"
 slices_are false || fail "the slices moved before the test let them"
 move_slices_into_etcd 3
