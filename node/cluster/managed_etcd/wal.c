@@ -210,7 +210,9 @@ static off_t find_id(FILE *file, uint8_t id[static ID_BYTES])
             continue;
         }
         struct fly_reader whole = record.data;
-        if (get_field(&whole, TAG_MEMBER_ID) >> 7 * (ID_BYTES - 1) == 0 || whole.failed) {
+        (void)get_field(&whole, TAG_MEMBER_ID);
+        /* The size counts, because an earlier change may have left leading zeros. */
+        if (whole.failed || fly_reader_left(&record.data) - fly_reader_left(&whole) <= ID_BYTES) {
             return -1;
         }
         (void)fly_get_u8(&record.data);

@@ -146,6 +146,12 @@ static void test_a_new_id_changes_no_checksum(void **state)
             assert_int_equal(after.bytes[i] & 0x80, before.bytes[i] & 0x80);
         }
     }
+    struct log leading_zeros = make_log(UINT64_C(1) << 43, 9);
+    leading_zeros.bytes[leading_zeros.id_offset + 6] = 0;
+    store(names[0], &leading_zeros);
+    store(names[1], &leading_zeros);
+    assert_int_equal(wal_change_member_id(dir, "d", &error), FLY_OK);
+
     const struct log short_id = make_log(5, 9);
     store(names[0], &short_id);
     assert_int_equal(wal_change_member_id(dir, "d", &error), FLY_FAILED_PRECONDITION);
