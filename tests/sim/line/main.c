@@ -393,7 +393,7 @@ static void build_world(uint64_t seed)
     for (uint32_t m = 0; m < w.machine_count; m++) {
         struct catalog_machine *machine = &w.machines[m].machine;
         w.group_of[m] = below(GROUPS);
-        w.cores_free[m] = m < 60 && w.machine_count == MACHINES_MAX ? 1 : 4 << below(2);
+        w.cores_free[m] = m < 60 && w.machine_count == MACHINES_MAX ? 1 : 4U << below(2);
         (void)snprintf(machine->name, sizeof machine->name, "m%u", m);
         machine->cores = w.cores_free[m];
         machine->memory_bytes = (uint64_t)machine->cores * GB;
