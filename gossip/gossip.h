@@ -70,6 +70,7 @@ enum {
     GOSSIP_STORE_NEEDS_RESCUE = 1 << 4,    /* it finds no working store, and may not create one */
     GOSSIP_STORE_ONE_VOTER = 1 << 5,       /* the chair: etcd has a single voter, which runs */
     GOSSIP_STORE_SUPERSEDED = 1 << 6,      /* this peer keeps data of a store that was given up */
+    GOSSIP_STORE_PROVEN = 1 << 7,          /* the rescued store that it names has kept serving */
 };
 
 /* What a member says of itself beside its credential. Changes rarely: no loads, no counters. */

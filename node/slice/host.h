@@ -28,7 +28,12 @@ struct host;
 #define HOST_VMS_FILE "vms"    /* in a log that was set aside for a rival's */
 
 /* What has replaced the store. A rival began without this node, which may have written on. */
-enum host_successor { HOST_RESCUED, HOST_RIVAL_OF_SAME_ERA, HOST_RIVAL_OF_LATER_ERA };
+enum host_successor {
+    HOST_RESCUED,
+    HOST_RIVAL_OF_SAME_ERA,
+    HOST_RIVAL_OF_LATER_ERA,
+    HOST_RIVAL_THAT_SERVED, /* of the same era, while this node's store was off */
+};
 
 struct host_hooks {
     /* An answer to a host_call. May call host_call. */

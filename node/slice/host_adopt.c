@@ -147,7 +147,7 @@ bool host_adopts(struct host *h)
 {
     const struct slice_totals *stored = slice_totals(owner_state(h->owner));
 
-    if (host_rival_keeps_own(h) || folder_is_later(h, stored)) {
+    if (!h->rival.yields && (host_rival_keeps_own(h) || folder_is_later(h, stored))) {
         h->adoption.stored_seq = stored->seq;
         h->rival.seq = h->rival.contends ? stored->seq : 0;
         return false;

@@ -43,6 +43,7 @@ struct host_rival {
     const char *state;
     bool saves;    /* the open log is of the store that was given up */
     bool contends; /* the folder's log has not been compared with the remaining store's yet */
+    bool yields;   /* any log in the remaining store is later than the folder's */
     bool same_era;
     bool served;
     struct host_vms folder;

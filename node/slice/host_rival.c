@@ -136,6 +136,7 @@ bool host_rival_keeps_own(struct host *h)
 void host_rival_end(struct host *h)
 {
     h->rival.contends = false;
+    h->rival.yields = false;
     free_vms(&h->rival.folder);
     free_vms(&h->rival.stored);
 }

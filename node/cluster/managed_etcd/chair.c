@@ -58,8 +58,9 @@ static bool root_is_orphan(const struct seating *s)
     return !seats_lack_root(s) && is_gone && leader != NULL && leader != host;
 }
 
-/* A test names a file in this variable, and creates the file when the slices are to move. */
-static enum council_founding founding(void)
+/* A test names a file in this variable, and creates the file when the slices are to move. A
+ * rescued store is then also proven as soon as it serves. */
+enum council_founding chair_founding(void)
 {
     const char *trigger = getenv("FLYNODE_STORE_TRIGGER");
 
@@ -83,7 +84,7 @@ struct council_view chair_look(struct seating *s, int64_t now_ms)
                              .strange_ms = s->strange_ms,
                              .leases = seats_leases(s),
                              .announces = s->announces && s->together,
-                             .founding = founding(),
+                             .founding = chair_founding(),
                              .root_is_orphan = root_is_orphan(s)};
 
     for (size_t i = 0; i < s->member_count; i++) {

@@ -528,11 +528,21 @@ void council_note_asked(struct council_asked *asked, uint16_t mark, int64_t now_
     asked->next = (asked->next + 1) % COUNCIL_ASKED_MAX;
 }
 
+static uint16_t drawn_mark(struct council_store store)
+{
+    return store.mark % COUNCIL_RAISED;
+}
+
+static bool is_raised(struct council_store store)
+{
+    return store.mark >= COUNCIL_RAISED;
+}
+
 bool council_was_asked(const struct council_asked *asked, struct council_store store,
                        int64_t now_ms)
 {
     for (size_t i = 0; i < COUNCIL_ASKED_MAX && store.mark != 0; i++) {
-        if (asked->marks[i] == store.mark && now_ms < asked->until_ms[i]) {
+        if (asked->marks[i] == drawn_mark(store) && now_ms < asked->until_ms[i]) {
             return true;
         }
     }
@@ -551,7 +561,12 @@ struct council_store council_store_of_rank(uint32_t rank)
 
 bool council_is_same(struct council_store a, struct council_store b)
 {
-    return a.era == b.era && (a.mark == b.mark || a.mark == 0 || b.mark == 0);
+    return a.era == b.era && (drawn_mark(a) == drawn_mark(b) || a.mark == 0 || b.mark == 0);
+}
+
+bool council_is_rival(struct council_store a, struct council_store b)
+{
+    return a.era == b.era && !council_is_same(a, b);
 }
 
 uint64_t council_store_term_floor(struct council_store store)
@@ -563,6 +578,51 @@ uint64_t council_store_term_floor(struct council_store store)
 uint32_t council_skip(struct council_store store)
 {
     return store.mark != 0 ? (MARKS + (uint32_t)store.mark) * NUMBERS_OF_MARK : 0;
+}
+
+static struct council_store higher(struct council_store a, struct council_store b)
+{
+    return council_rank(b) > council_rank(a) ? b : a;
+}
+
+void council_note_store(struct council_stores *all, struct council_store store, bool is_proven)
+{
+    all->highest = higher(all->highest, store);
+    all->proven = is_proven ? higher(all->proven, store) : all->proven;
+}
+
+/* No store rises above a raised one, whose rival's peers may already have given up their seats. */
+static bool must_rise(const struct council_stores *all)
+{
+    return council_is_rival(all->proven, all->highest) && !is_raised(all->highest);
+}
+
+struct council_store council_remaining(const struct council_stores *all)
+{
+    return must_rise(all) ? all->proven : all->highest;
+}
+
+/* The other store cannot simply yield: nodes may have seen its higher terms and numbers. */
+struct council_store council_next_store(const struct council_stores *all,
+                                        const struct council_user *own)
+{
+    struct council_stores known = *all;
+
+    council_note_store(&known, own->store, own->is_proven);
+    struct council_store next = council_remaining(&known);
+    if (must_rise(&known) && own->is_proven && council_is_same(own->store, next)) {
+        next.mark |= COUNCIL_RAISED;
+    }
+    /* A peer that it has not heard yet may call its store proven. */
+    return !own->has_heard && council_is_rival(own->store, next) ? own->store
+                                                                 : higher(own->store, next);
+}
+
+bool council_was_off(const struct council_stores *all, const struct council_user *own,
+                     struct council_store next)
+{
+    return council_is_rival(own->store, next) &&
+           (is_raised(next) || (!own->is_proven && council_is_same(all->proven, next)));
 }
 
 /* --- an admin's choice --- */

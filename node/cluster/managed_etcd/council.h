@@ -21,7 +21,8 @@
  * A seat is a node's right to have a member. Its number is never given twice, and begins with an
  * era: a cluster that had to begin anew has a higher one, and nobody asks members of older eras.
  * A rescue begins an era, and so does the root slice's successor if no store can exist. Peers that
- * cannot reach each other may begin the same era, so each store also has a random mark.
+ * cannot reach each other may begin the same era, so each store also has a random mark. A store
+ * that has kept serving raises its mark above that of a store that was off.
  * Pure.
  */
 #ifndef FLY_NODE_CLUSTER_MANAGED_ETCD_COUNCIL_H
@@ -200,6 +201,9 @@ struct council_store {
     uint16_t mark; /* 0: the first era, or only nodes before 0.19.0 have told of it */
 };
 
+/* A rescue draws a mark below this bit. With the bit, a mark still names the same store. */
+enum { COUNCIL_RAISED = 1 << 15 };
+
 /* The latest canvasses that a node has answered. Several may be under way at once. */
 enum { COUNCIL_ASKED_MAX = 8, COUNCIL_ASKED_MS = 60000 };
 struct council_asked {
@@ -214,16 +218,46 @@ void council_note_asked(struct council_asked *asked, uint16_t mark, int64_t now_
 bool council_was_asked(const struct council_asked *asked, struct council_store store,
                        int64_t now_ms);
 
-/* Orders all stores. Every node uses the highest one that it has heard of. */
+/* Orders all stores. No node ever goes from a store to a lower one. */
 uint32_t council_rank(struct council_store store);
 struct council_store council_store_of_rank(uint32_t rank);
 /* Whether the two may be one store. */
 bool council_is_same(struct council_store a, struct council_store b);
+/* Whether the two are different stores of one era. */
+bool council_is_rival(struct council_store a, struct council_store b);
 /* As council_term_floor, and above the terms of all lower stores of the era. */
 uint64_t council_store_term_floor(struct council_store store);
 /* The numbers that each slice skips in a new store. A higher store ends up with higher numbers, so
  * that no node has seen more of a slice than the surviving log has. 0: any count will do. */
 uint32_t council_skip(struct council_store store);
+
+/* What peers announce. All zero: nothing. */
+struct council_stores {
+    struct council_store highest;
+    struct council_store proven; /* the highest of those that a live peer calls proven */
+};
+
+/* A store is proven once a running peer has served with it for so long. A shorter time would favour
+ * whichever machine boots first after a power failure. */
+enum { COUNCIL_PROVEN_MS = 300000 };
+
+void council_note_store(struct council_stores *all, struct council_store store, bool is_proven);
+/* The highest store, unless a proven one is about to rise above it. */
+struct council_store council_remaining(const struct council_stores *all);
+
+struct council_user {
+    struct council_store store;
+    bool is_proven;
+    bool has_heard; /* as council_has_heard says */
+};
+
+/* The store that this node is to use from now on. It is never lower than the present one. */
+struct council_store council_next_store(const struct council_stores *all,
+                                        const struct council_user *own);
+/* Whether `next` displaces this node's store as one that was off. The node's logs may then be weeks
+ * old, whatever their numbers and VMs suggest. */
+bool council_was_off(const struct council_stores *all, const struct council_user *own,
+                     struct council_store next);
 
 /* A choice is a serial number, odd for `flyrpc store local`. 0: no admin has chosen. */
 uint16_t council_choose(uint16_t previous, bool local);

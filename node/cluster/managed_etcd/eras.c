@@ -39,7 +39,7 @@ void eras_open(struct seating *s)
 
 uint16_t eras_draw_mark(void)
 {
-    return (uint16_t)(1 + randombytes_uniform(UINT16_MAX));
+    return (uint16_t)(1 + randombytes_uniform(COUNCIL_RAISED - 1));
 }
 
 /* Gossip has one mark for each node, so a seat of the same era must end before that mark changes.
@@ -64,6 +64,23 @@ static void forget_members(struct seating *s)
     }
 }
 
+static struct council_user as_user(const struct seating *s)
+{
+    return (struct council_user){
+        .store = s->store, .is_proven = s->is_proven, .has_heard = s->has_heard};
+}
+
+static enum host_successor rival_kind(const struct seating *s, struct council_store next)
+{
+    const struct council_stores all = seats_stores(s->config.directory);
+    const struct council_user own = as_user(s);
+
+    if (council_was_off(&all, &own, next)) {
+        return HOST_RIVAL_THAT_SERVED;
+    }
+    return s->store.era == next.era ? HOST_RIVAL_OF_SAME_ERA : HOST_RIVAL_OF_LATER_ERA;
+}
+
 enum fly_status eras_enter(struct seating *s, struct council_store next, struct fly_error *error)
 {
     const struct council_store before = s->store;
@@ -72,11 +89,13 @@ enum fly_status eras_enter(struct seating *s, struct council_store next, struct 
         return FLY_OK;
     }
     const bool is_other = before.era != 0 && !council_is_same(before, next);
+    const bool rises = !is_other && before.mark != 0;
+    const enum host_successor rival = rival_kind(s, next);
     const bool has_other_data =
         council_era(member_last_seat(s->member)) < next.era || (is_other && before.era == next.era);
     /* A rescue that has asked this node has chosen the newest copy. */
     const bool was_asked = council_was_asked(&s->asked, next, host_now().boot_ms);
-    if (has_other_data && !was_asked && keep_data(s, next, error) != FLY_OK) {
+    if (has_other_data && !was_asked && !rises && keep_data(s, next, error) != FLY_OK) {
         (void)member_stop(s->member); /* nobody must write to its store any more */
         return error->status;
     }
@@ -87,11 +106,14 @@ enum fly_status eras_enter(struct seating *s, struct council_store next, struct 
     s->scan_ms = 0;
     if (is_other) {
         s->asked = (struct council_asked){.next = 0};
+        s->served_ms = 0;
+        s->is_proven = false;
         forget_members(s);
-        s->config.read_again(s->config.user, was_asked                ? HOST_RESCUED
-                                             : before.era == next.era ? HOST_RIVAL_OF_SAME_ERA
-                                                                      : HOST_RIVAL_OF_LATER_ERA);
+        s->config.read_again(s->config.user, was_asked ? HOST_RESCUED : rival);
         etcd_move_on(s->etcd);
+    } else if (rises) { /* the slices take terms and numbers above the rival's */
+        fly_log_info("council.rises", F_U64("era", next.era), F_U64("mark", next.mark));
+        s->config.read_again(s->config.user, HOST_RESCUED);
     }
     return FLY_OK;
 }
@@ -122,13 +144,32 @@ static bool has_heard(const struct seating *s, int64_t now_ms)
            council_has_heard(unheard, has_witness, now_ms - s->began_ms);
 }
 
+/* A peer takes the others' word, so that a store stays proven while its peers restart in turn. */
+static void prove(struct seating *s, const struct council_stores *all, int64_t now_ms)
+{
+    struct host *host = *s->config.host;
+
+    if (s->is_proven || s->store.mark == 0 || host == NULL || !s->has_heard ||
+        !council_is_same(council_remaining(all), s->store)) {
+        return;
+    }
+    if (s->served_ms == 0 && host_ready_owner(host) != NULL) {
+        s->served_ms = now_ms;
+    }
+    s->is_proven = council_is_same(all->proven, s->store) ||
+                   (s->served_ms != 0 && (now_ms - s->served_ms >= COUNCIL_PROVEN_MS ||
+                                          chair_founding() == COUNCIL_FOUNDS_NOW));
+}
+
 void eras_turn(struct seating *s, int64_t now_ms)
 {
+    const struct council_stores all = seats_stores(s->config.directory);
     struct fly_error error;
 
     s->has_heard = s->has_heard || has_heard(s, now_ms);
-    if (now_ms >= s->enter_ms &&
-        eras_enter(s, seats_store(s->config.directory), &error) != FLY_OK) {
+    prove(s, &all, now_ms);
+    const struct council_user own = as_user(s);
+    if (now_ms >= s->enter_ms && eras_enter(s, council_next_store(&all, &own), &error) != FLY_OK) {
         fly_log_warn("council.refused", F_STR("error", error.text));
         s->enter_ms = now_ms + SEATING_UNFIT_MS;
     }
@@ -140,7 +181,9 @@ void eras_turn(struct seating *s, int64_t now_ms)
 
 bool eras_may_use(const struct seating *s, const struct gossip_member *m)
 {
+    const struct council_store remaining = seats_store(s->config.directory);
+
     return council_may_use(s->store.era, m->meta.seat, s->has_heard) &&
-           council_rank(seats_store(s->config.directory)) <= council_rank(s->store) &&
-           seats_sits_in(m, s->store);
+           council_rank(remaining) <= council_rank(s->store) &&
+           !council_is_rival(remaining, s->store) && seats_sits_in(m, s->store);
 }

@@ -341,6 +341,7 @@ void seating_tell(const struct seating *s, struct gossip_meta *meta)
         meta->store_era = (uint8_t)(s->store.era > 1 ? s->store.era : 0);
         meta->store_mark = s->store.mark;
         meta->store_flags |= s->keeps_superseded ? GOSSIP_STORE_SUPERSEDED : 0;
+        meta->store_flags |= s->is_proven ? GOSSIP_STORE_PROVEN : 0;
         meta->store_flags |= needs_rescue(s) ? GOSSIP_STORE_NEEDS_RESCUE : 0;
         meta->store_flags |= s->together && has_one_voter(s) ? GOSSIP_STORE_ONE_VOTER : 0;
         meta->log_at_home = (s->together || s->stands_in) && host != NULL && !host_shares(host);
@@ -391,6 +392,8 @@ static void sit(struct seating *s, struct rpc_call *call)
         } else {
             refuse(call, error.status, error.text);
         }
+    } else if (council_is_rival(s->store, store)) { /* only gossip tells which is proven */
+        refuse(call, FLY_UNAVAILABLE, "this node still uses another store");
     } else if (eras_enter(s, store, &error) != FLY_OK) {
         refuse(call, error.status, error.text);
     } else if (member_rescued(s->member) && council_era(member_seat(s->member)) >= s->store.era) {

@@ -61,9 +61,11 @@ struct seating {
     bool stands_in;      /* as council_stands_in says */
     bool announces;      /* its stops */
     /* eras.c */
-    struct council_store store; /* the highest that this node has heard of */
+    struct council_store store; /* as council_next_store says */
     struct council_asked asked;
-    bool has_heard;   /* as council_has_heard says */
+    bool has_heard;    /* as council_has_heard says */
+    int64_t served_ms; /* when this process first served with that store; 0: it has not */
+    bool is_proven;
     int64_t enter_ms; /* of the next attempt, after the disk has refused */
     bool keeps_superseded;
     int64_t scan_ms; /* of the next look for such data */
@@ -100,7 +102,9 @@ struct seating {
 /* seats.c. It has a slice of its own. */
 bool seats_count(const struct gossip_member *m);
 bool seats_lives(const struct gossip_member *m);
-/* The highest that any peer has a seat in, or has heard of. */
+/* Those that any peer has a seat in, or has heard of. */
+struct council_stores seats_stores(const struct directory *d);
+/* Of those, the one that remains. */
 struct council_store seats_store(const struct directory *d);
 /* Its era; 0: there is none. */
 uint32_t seats_era(const struct directory *d);
@@ -165,7 +169,9 @@ enum fly_status rescue_here(struct seating *s, uint32_t seat, uint16_t mark, boo
 /* The node is closing. */
 void rescue_abandon(struct seating *s);
 
-/* chair.c: the cluster as this node sees it. The view lasts until the next one. */
+/* chair.c */
+enum council_founding chair_founding(void);
+/* The cluster as this node sees it. The view lasts until the next one. */
 struct council_view chair_look(struct seating *s, int64_t now_ms);
 /* Begins a store whose only member is this node's. */
 enum fly_status chair_found(struct seating *s, uint32_t seat, struct fly_error *error);

@@ -26,19 +26,27 @@ static struct council_store store_of_seat(const struct gossip_member *m)
         .era = era, .mark = era != 0 && era == m->meta.store_era ? m->meta.store_mark : 0};
 }
 
-struct council_store seats_store(const struct directory *d)
+struct council_stores seats_stores(const struct directory *d)
 {
-    uint32_t rank = 0;
+    struct council_stores all = {.highest.era = 0};
 
     for (uint32_t i = 0; i < d->member_count; i++) {
         const struct gossip_member *m = &d->members[i];
-        const uint32_t seated = council_rank(store_of_seat(m));
-        const uint32_t heard = council_rank(
-            (struct council_store){.era = m->meta.store_era, .mark = m->meta.store_mark});
-        rank = seated > rank ? seated : rank;
-        rank = seats_count(m) && heard > rank ? heard : rank;
+        const struct council_store heard = {.era = m->meta.store_era, .mark = m->meta.store_mark};
+        council_note_store(&all, store_of_seat(m), false);
+        if (seats_count(m)) {
+            council_note_store(&all, heard,
+                               seats_lives(m) && (m->meta.store_flags & GOSSIP_STORE_PROVEN) != 0);
+        }
     }
-    return council_store_of_rank(rank);
+    return all;
+}
+
+struct council_store seats_store(const struct directory *d)
+{
+    const struct council_stores all = seats_stores(d);
+
+    return council_remaining(&all);
 }
 
 uint32_t seats_era(const struct directory *d)

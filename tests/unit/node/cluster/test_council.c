@@ -436,6 +436,104 @@ static void test_two_stores_have_one_order(void **state)
     }
 }
 
+static void test_which_store_comes_next(void **state)
+{
+    enum { LOW = 5, HIGH = COUNCIL_RAISED - 1, RISEN = COUNCIL_RAISED | LOW };
+    static const struct {
+        const char *what;
+        struct council_user own;
+        struct council_stores all;
+        struct council_store next;
+        bool was_off;
+    } rows[] = {
+        {"a proven store rises", {{2, LOW}, true, true}, {{2, HIGH}, {0, 0}}, {2, RISEN}, false},
+        {"only once", {{2, RISEN}, true, true}, {{2, HIGH}, {2, LOW}}, {2, RISEN}, false},
+        {"not without a rival", {{2, LOW}, true, true}, {{2, LOW}, {2, LOW}}, {2, LOW}, false},
+        {"nor above a lower one", {{2, HIGH}, true, true}, {{2, LOW}, {0, 0}}, {2, HIGH}, false},
+        {"its other nodes wait", {{2, LOW}, false, true}, {{2, HIGH}, {2, LOW}}, {2, LOW}, false},
+        {"also as they start", {{2, LOW}, false, false}, {{2, HIGH}, {0, 0}}, {2, LOW}, false},
+        {"and follow", {{2, LOW}, false, true}, {{2, RISEN}, {2, RISEN}}, {2, RISEN}, false},
+        {"a third peer joins it", {{1, 0}, false, false}, {{2, HIGH}, {2, LOW}}, {2, LOW}, false},
+        {"the rival waits", {{2, HIGH}, false, true}, {{2, HIGH}, {2, LOW}}, {2, HIGH}, false},
+        {"and yields", {{2, HIGH}, false, true}, {{2, RISEN}, {0, 0}}, {2, RISEN}, true},
+        {"a lower one yields", {{2, LOW}, false, true}, {{2, HIGH}, {2, HIGH}}, {2, HIGH}, true},
+        {"both start", {{2, LOW}, false, true}, {{2, HIGH}, {0, 0}}, {2, HIGH}, false},
+        {"both are proven", {{2, LOW}, true, true}, {{2, HIGH}, {2, HIGH}}, {2, HIGH}, false},
+        {"a raised store stays", {{2, HIGH}, true, true}, {{2, RISEN}, {0, 0}}, {2, RISEN}, true},
+        {"a later era wins", {{2, HIGH}, true, true}, {{3, LOW}, {2, HIGH}}, {3, LOW}, false},
+        {"no mark, no rival", {{2, LOW}, true, true}, {{2, 0}, {0, 0}}, {2, LOW}, false},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        const struct council_store next = council_next_store(&rows[i].all, &rows[i].own);
+        if (council_rank(next) != council_rank(rows[i].next) ||
+            council_was_off(&rows[i].all, &rows[i].own, next) != rows[i].was_off) {
+            fail_msg("%s", rows[i].what);
+        }
+    }
+}
+
+static void test_a_raised_store_is_the_same_and_outranks_its_rivals(void **state)
+{
+    const struct council_store drawn = {2, 1};
+    const struct council_store raised = {2, COUNCIL_RAISED | 1};
+    const struct council_store rival = {2, COUNCIL_RAISED - 1};
+    struct council_asked asked = {.next = 0};
+
+    (void)state;
+    assert_true(council_is_same(drawn, raised) && council_is_rival(raised, rival));
+    assert_true(council_store_term_floor(raised) > council_store_term_floor(rival));
+    assert_true(council_skip(raised) > council_skip(rival));
+    council_note_asked(&asked, drawn.mark, 0);
+    assert_true(council_was_asked(&asked, raised, 1));
+}
+
+enum { MEETING_PEERS = 4, MEETING_TURNS = 5 };
+
+/* The peer decides on what it has heard from the peers in the bit set `heard`. */
+static void take_turn(struct council_user *peers, unsigned peer, unsigned heard)
+{
+    struct council_stores all = {.highest.era = 0};
+
+    for (unsigned i = 0; i < MEETING_PEERS; i++) {
+        if ((heard >> i & 1) != 0) {
+            council_note_store(&all, peers[i].store, peers[i].is_proven);
+        }
+    }
+    const struct council_store next = council_next_store(&all, &peers[peer]);
+    assert_true(council_rank(next) >= council_rank(peers[peer].store));
+    peers[peer].is_proven &= council_is_same(next, peers[peer].store);
+    peers[peer].store = next;
+}
+
+/* Peers 0 and 1 have the lower store. Each turn has a peer, which hears its own side and one more
+ * peer. All such orders are tried, with every choice of proven peers. */
+static void test_two_sides_agree_in_any_order(void **state)
+{
+    (void)state;
+    for (unsigned run = 0; run < 1U << (MEETING_PEERS + 3 * MEETING_TURNS); run++) {
+        const unsigned proven = run % (1U << MEETING_PEERS);
+        struct council_user peers[MEETING_PEERS];
+        for (unsigned i = 0; i < MEETING_PEERS; i++) {
+            peers[i] = (struct council_user){{2, i < 2 ? 5 : 9}, (proven >> i & 1) != 0, true};
+        }
+        for (unsigned i = 0, rest = run >> MEETING_PEERS; i < MEETING_TURNS; i++, rest /= 8) {
+            const unsigned peer = rest % 4;
+            take_turn(peers, peer, peer < 2 ? 3 | 4U << (rest / 4 % 2) : 12 | 1U << (rest / 4 % 2));
+        }
+        for (unsigned i = 0; i < 2 * MEETING_PEERS; i++) {
+            take_turn(peers, i % MEETING_PEERS, 15);
+        }
+        for (unsigned i = 1; i < MEETING_PEERS; i++) {
+            assert_int_equal(council_rank(peers[i].store), council_rank(peers[0].store));
+        }
+        if (proven < 4) {
+            assert_int_equal(peers[0].store.mark, proven != 0 ? COUNCIL_RAISED | 5 : 9);
+        }
+    }
+}
+
 static void test_a_superseded_copy_is_the_last_of_its_era(void **state)
 {
     struct council_copy copies[] = {{.seat = SEAT(2), .commit = 99, .superseded = true},
@@ -725,6 +823,9 @@ int main(void)
         cmocka_unit_test(test_two_rescues_choose_one_peer),
         cmocka_unit_test(test_an_empty_rescue_passes_over_failing_peers),
         cmocka_unit_test(test_two_stores_have_one_order),
+        cmocka_unit_test(test_which_store_comes_next),
+        cmocka_unit_test(test_a_raised_store_is_the_same_and_outranks_its_rivals),
+        cmocka_unit_test(test_two_sides_agree_in_any_order),
         cmocka_unit_test(test_a_superseded_copy_is_the_last_of_its_era),
         cmocka_unit_test(test_who_waits_for_remembered_peers),
         cmocka_unit_test(test_which_rescue_has_seen_a_copy),
