@@ -59,6 +59,8 @@ enum {
         4 * (START_LANE_MAX + CONNECTIONS_MAX) + 2 * (LINK_CALLS_MAX + 4 * LINKS_MAX),
     STREAM_LANE_MAX = 4096,
     TENANT_CALLS_MAX = START_LANE_MAX / 2, /* nobody alone fills the lane that sheds */
+    OUT_TOTAL_MAX = 256 << 20,
+    TENANT_OUT_MAX = 96 << 20, /* with its refusals, less than the half at which streams pause */
     BUILTIN_QUEUE_MAX = 256,
     METHODS_MAX = 256,
     PICTURED_MACHINES_MAX = 1 << 18, /* of all slices, in the catalog and the dash's picture */

@@ -156,6 +156,8 @@ enum fly_status node_listen(struct node *n, struct fly_error *error)
         .workers = 1, /* descriptions and metrics may take a while to write down */
         .queue_max = BUILTIN_QUEUE_MAX,
         .tenant_calls_max = TENANT_CALLS_MAX,
+        .out_total_max = OUT_TOTAL_MAX,
+        .tenant_out_max = TENANT_OUT_MAX,
         .user = n,
         .on_allow = on_allow,
         .on_hello = on_hello,

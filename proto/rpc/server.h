@@ -121,6 +121,10 @@ struct rpc_server_config {
     /* [0] A handshake may take so much longer, for a distant or starved client, while less than a
      * quarter of handshakes_max are under way. */
     int64_t handshake_grace_ms;
+
+    /* [0: no limit] The part of out_total_max that one tenant may take. Below 40% of it, a tenant
+     * that reads nothing does not even slow the streams of others. */
+    uint64_t tenant_out_max;
 };
 
 /* Since the start; `connections` and `calls_active` are now. */
@@ -190,7 +194,7 @@ const char *rpc_hello_remote(const struct rpc_hello *hello);
 const uint8_t *rpc_hello_client_nonce(const struct rpc_hello *hello);
 const uint8_t *rpc_hello_server_nonce(const struct rpc_hello *hello);
 /* Before accepting: connections of one tenant (any number but 0, a hash of the subject, say) share
- * tenant_calls_max. Without it only the connection's own limit counts. */
+ * tenant_calls_max and tenant_out_max. Without it only the connection's own limits count. */
 void rpc_hello_set_tenant(struct rpc_hello *hello, uint64_t tenant);
 /* Exactly one of the two, once. `reply` is copied. `peer` is yours: rpc_call_peer gives it back,
  * on_peer_gone ends it (even if the connection had died already). NULL: nobody — only RPC_OPEN

@@ -102,6 +102,9 @@ void rpc_hello_set_tenant(struct rpc_hello *hello, uint64_t tenant)
     }
     rpc_link_lock(&conn->link);
     conn->tenant = joined;
+    if (conn->server->config.tenant_out_max > 0) {
+        transport_join_share(conn->link.transport, &joined->share);
+    }
     rpc_link_unlock(&conn->link);
 }
 

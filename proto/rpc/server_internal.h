@@ -67,7 +67,8 @@ struct server_tenant {
     struct fly_list node;
     uint64_t id;
     size_t connections;
-    atomic_uint active; /* calls */
+    atomic_uint active;           /* calls */
+    struct transport_share share; /* of the server's budget, if tenant_out_max is set */
 };
 
 struct rpc_server {

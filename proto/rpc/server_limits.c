@@ -107,7 +107,7 @@ enum fly_status server_limits_enter(struct server_conn *conn, struct method_entr
               : conn->active - conn->bulk_active >= config->calls_max)) {
         return exhausted(conn, error, "too many calls in flight on this connection");
     }
-    if (atomic_load_explicit(&server->budget.used, memory_order_relaxed) >= server->budget.max) {
+    if (transport_budget_spent(conn->link.transport)) {
         return exhausted(conn, error, "too much data is waiting to be sent");
     }
     if (!slots_reach(conn, slot)) {

@@ -37,6 +37,9 @@ struct server_tenant *server_tenant_join(struct rpc_server *server, uint64_t id)
         if (found != NULL) {
             found->id = id;
             atomic_init(&found->active, 0);
+            if (server->config.tenant_out_max > 0) {
+                transport_share_init(&found->share, server->config.tenant_out_max);
+            }
             fly_list_append(list_of(server, id), &found->node);
         }
     }

@@ -76,6 +76,19 @@ struct transport_budget {
 void transport_budget_init(struct transport_budget *budget, size_t max);
 void transport_budget_fini(struct transport_budget *budget);
 
+/*
+ * The part of a budget that some of its connections may take together, so that they leave room for
+ * the others. It refuses and tells as the budget does. Urgent reserves may exceed `max` by a
+ * quarter, and then cut the connection. Outlives its connections.
+ */
+struct transport_share {
+    size_t max;
+    atomic_size_t used;
+    struct fly_list waiting; /* under the budget's lock */
+};
+
+void transport_share_init(struct transport_share *share, size_t max);
+
 struct transport_config {
     const struct transport_events *events;
     const struct transport_dialer *dialer; /* of transport_dial; NULL: a socket of ours */
@@ -146,12 +159,16 @@ void transport_unlock(struct transport *transport);
 
 /* All of these under the lock: */
 
+/* At most once, for a connection that has a budget. */
+void transport_join_share(struct transport *transport, struct transport_share *share);
+/* Its budget or its share is spent. */
+bool transport_budget_spent(const struct transport *transport);
 /* Room for `size` bytes at the end of what waits, to be filled before unlocking. NULL when closed
  * or over out_max or the budget. `urgent`: may go over both; when even TRANSPORT_URGENT_MAX is
  * full, the connection is cut. */
 uint8_t *transport_reserve(struct transport *transport, size_t size, bool urgent);
-/* More than half of out_max waits, or this connection uses a budget of which half is spent. If so,
- * `drained` tells when there is room again. */
+/* More than half of out_max waits, or this connection uses a budget or a share of which half is
+ * spent. If so, `drained` tells when there is room again. */
 bool transport_crowded(struct transport *transport);
 /* What may wait at most: a larger reserve that is not urgent never succeeds. */
 size_t transport_out_max(const struct transport *transport);

@@ -24,11 +24,26 @@ void transport_budget_fini(struct transport_budget *budget)
     (void)pthread_mutex_destroy(&budget->lock);
 }
 
-/* With the budget's lock: all of the list are told, on the timer thread. */
-static void post_waiting(struct transport_budget *budget)
+void transport_share_init(struct transport_share *share, size_t max)
 {
-    while (!fly_list_empty(&budget->waiting)) {
-        struct transport *t = FLY_CONTAINER(budget->waiting.next, struct transport, budget_node);
+    FLY_CHECK(max > 0);
+    share->max = max;
+    atomic_init(&share->used, 0);
+    fly_list_init(&share->waiting);
+}
+
+void transport_join_share(struct transport *t, struct transport_share *share)
+{
+    FLY_CHECK(t->share == NULL && t->config.budget != NULL);
+    t->share = share;
+    (void)atomic_fetch_add(&share->used, t->charged);
+}
+
+/* With the budget's lock: all of the list are told, on the timer thread. */
+static void post_waiting(struct transport_budget *budget, struct fly_list *waiting)
+{
+    while (!fly_list_empty(waiting)) {
+        struct transport *t = FLY_CONTAINER(waiting->next, struct transport, budget_node);
         fly_list_drop(&t->budget_node);
         (void)atomic_fetch_sub(&budget->waiters, 1);
         t->budget_waits = TRANSPORT_WAITS_POSTED;
@@ -41,7 +56,39 @@ static bool half_free(const struct transport_budget *budget)
     return atomic_load(&budget->used) <= budget->max / 2;
 }
 
-static void wait_for_room(struct transport *t)
+static bool share_half_free(const struct transport_share *share)
+{
+    return atomic_load(&share->used) <= share->max / 2;
+}
+
+bool transport_budget_crowded(const struct transport *t)
+{
+    return t->charged > 0 &&
+           (!half_free(t->config.budget) || (t->share != NULL && !share_half_free(t->share)));
+}
+
+bool transport_budget_spent(const struct transport *t)
+{
+    const struct transport_budget *budget = t->config.budget;
+
+    return (budget != NULL && atomic_load(&budget->used) >= budget->max) ||
+           (t->share != NULL && atomic_load(&t->share->used) >= t->share->max);
+}
+
+/* With both locks: tells the waiters of the budget, and those of this connection's share. */
+static void post_if_room(const struct transport *t)
+{
+    struct transport_budget *budget = t->config.budget;
+
+    if (half_free(budget)) {
+        post_waiting(budget, &budget->waiting);
+    }
+    if (t->share != NULL && share_half_free(t->share)) {
+        post_waiting(budget, &t->share->waiting);
+    }
+}
+
+static void wait_for_room(struct transport *t, struct fly_list *waiting)
 {
     struct transport_budget *budget = t->config.budget;
 
@@ -50,11 +97,9 @@ static void wait_for_room(struct transport *t)
     if (t->budget_waits == TRANSPORT_WAITS_NOT) {
         transport_hold(t);
         t->budget_waits = TRANSPORT_WAITS_LISTED;
-        fly_list_append(&budget->waiting, &t->budget_node);
+        fly_list_append(waiting, &t->budget_node);
         (void)atomic_fetch_add(&budget->waiters, 1);
-        if (half_free(budget)) { /* given back since: nobody else may tell */
-            post_waiting(budget);
-        }
+        post_if_room(t); /* given back since: nobody else may tell */
     }
     (void)pthread_mutex_unlock(&budget->lock);
 }
@@ -106,6 +151,38 @@ static size_t charge_of(size_t waiting)
     return (over + TRANSPORT_BUDGET_STEP - 1) / TRANSPORT_BUDGET_STEP * TRANSPORT_BUDGET_STEP;
 }
 
+/* Adds `more`, unless `limit` is reached already. */
+static bool take(atomic_size_t *used, size_t limit, size_t more)
+{
+    size_t before = atomic_load(used);
+
+    do {
+        if (before >= limit) {
+            return false;
+        }
+    } while (!atomic_compare_exchange_weak(used, &before, before + more));
+    return true;
+}
+
+/* After the budget or the share has got something back. */
+static void tell_waiters(const struct transport *t)
+{
+    struct transport_budget *budget = t->config.budget;
+
+    if (atomic_load(&budget->waiters) > 0) {
+        (void)pthread_mutex_lock(&budget->lock);
+        post_if_room(t);
+        (void)pthread_mutex_unlock(&budget->lock);
+    }
+}
+
+static void repay_share(const struct transport *t, size_t size)
+{
+    if (t->share != NULL) {
+        (void)atomic_fetch_sub(&t->share->used, size);
+    }
+}
+
 bool transport_charge(struct transport *t, size_t size, bool urgent)
 {
     struct transport_budget *budget = t->config.budget;
@@ -114,13 +191,21 @@ bool transport_charge(struct transport *t, size_t size, bool urgent)
     if (want <= t->charged) {
         return true;
     }
-    size_t used = atomic_load(&budget->used);
-    do {
-        if (!urgent && used >= budget->max) {
-            wait_for_room(t);
-            return false;
+    const size_t more = want - t->charged;
+    struct transport_share *share = t->share;
+    /* Refusals are urgent, and a caller who does not read can provoke any number of them. */
+    if (share != NULL && !take(&share->used, share->max + (urgent ? share->max / 4 : 0), more)) {
+        if (!urgent) {
+            wait_for_room(t, &share->waiting);
         }
-    } while (!atomic_compare_exchange_weak(&budget->used, &used, used + want - t->charged));
+        return false;
+    }
+    if (!take(&budget->used, urgent ? SIZE_MAX : budget->max, more)) {
+        repay_share(t, more);
+        wait_for_room(t, &budget->waiting);
+        tell_waiters(t);
+        return false;
+    }
     t->charged = want;
     return true;
 }
@@ -134,10 +219,7 @@ void transport_repay(struct transport *t)
         return;
     }
     (void)atomic_fetch_sub(&budget->used, t->charged - want);
+    repay_share(t, t->charged - want);
     t->charged = want;
-    if (atomic_load(&budget->waiters) > 0 && half_free(budget)) {
-        (void)pthread_mutex_lock(&budget->lock);
-        post_waiting(budget);
-        (void)pthread_mutex_unlock(&budget->lock);
-    }
+    tell_waiters(t);
 }

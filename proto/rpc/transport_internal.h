@@ -72,7 +72,8 @@ struct transport {
     struct transport_buffer out;
     struct transport_buffer sending; /* the writer's own while `writing` */
     size_t sent;                     /* of `sending`; the writer's own too, without the lock */
-    size_t charged;                  /* to the budget */
+    size_t charged;                  /* to the budget, and to the share */
+    struct transport_share *share;   /* NULL: none */
     uint64_t reserved;               /* bytes ever appended to out */
     uint32_t mark_number;
     bool mark_pending;
@@ -125,6 +126,8 @@ void transport_buffer_empty(struct transport_buffer *buffer);
 bool transport_charge(struct transport *t, size_t size, bool urgent);
 /* Gives back what is over that which waits now. */
 void transport_repay(struct transport *t);
+/* It holds a part of a budget or a share of which more than half is spent. */
+bool transport_budget_crowded(const struct transport *t);
 /* room_job's: there is room in the budget. */
 void transport_tell_room(struct rpc_job *job);
 /* It is closed: it waits for no room, whatever happens. Not under the lock. */

@@ -43,10 +43,7 @@ uint8_t *transport_reserve(struct transport *t, size_t size, bool urgent)
 /* A spent budget refuses every caller, so bulk data leaves half of it to the other calls. */
 static bool is_crowded(const struct transport *t)
 {
-    const struct transport_budget *budget = t->config.budget;
-
-    return transport_waiting(t) > t->config.out_max / 2 ||
-           (t->charged > 0 && atomic_load(&budget->used) > budget->max / 2);
+    return transport_waiting(t) > t->config.out_max / 2 || transport_budget_crowded(t);
 }
 
 bool transport_crowded(struct transport *t)

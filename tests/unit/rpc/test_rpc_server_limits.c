@@ -283,6 +283,71 @@ static void test_out_total(void **state)
     bench_stop(&b);
 }
 
+enum { DEAF_CLIENTS = 8, PART_SIZE = 60000 };
+
+static const struct rpc_server_config shared_out = {
+    .out_max = 1 << 20, .out_total_max = 2 << 20, .tenant_out_max = 768 << 10};
+
+static enum fly_status ask_inline(struct bench *b, struct bare *c)
+{
+    bare_ask(c, CALL_1, &b->methods[INLINE], 0);
+    assert_true(bare_get(c));
+    return (enum fly_status)c->frame.header.arg;
+}
+
+static bool sends_part(struct rpc_call *call)
+{
+    return send_echo(call, PART_SIZE, 1, 0) == FLY_OK;
+}
+
+/* The readers of test_out_total, but of one tenant: only that tenant is refused. */
+static void test_out_of_tenant(void **state)
+{
+    struct bench b;
+    struct bare deaf[DEAF_CLIENTS];
+    struct rpc_call *calls[DEAF_CLIENTS];
+    struct bare same;
+    struct bare other;
+
+    (void)state;
+    bench_init(&b);
+    b.run = run_inline_in_place;
+    bench_start(&b, &shared_out);
+    b.tenant = 1;
+    bare_open(&other, &b.f, INT32_MAX, INT32_MAX);
+    assert_int_equal(ask_inline(&b, &other), FLY_OK);
+    b.tenant = 2;
+    bare_open(&same, &b.f, 0, 0);
+    for (size_t i = 0; i < DEAF_CLIENTS; i++) {
+        bare_open(&deaf[i], &b.f, INT32_MAX, INT32_MAX);
+        bare_ask(&deaf[i], CALL_1, &b.methods[COUNT], 0);
+        calls[i] = fixture_take(&b.f);
+    }
+    do { /* the kernel takes megabytes of each at first */
+        for (size_t i = 0; i < DEAF_CLIENTS; i++) {
+            while (sends_part(calls[i])) {
+            }
+        }
+    } while (ask_inline(&b, &same) == FLY_OK);
+    assert_int_equal(same.frame.header.arg, FLY_RESOURCE_EXHAUSTED);
+
+    assert_int_equal(ask_inline(&b, &other), FLY_OK);
+    bare_ask(&other, CALL_2, &b.methods[COUNT], 0);
+    struct rpc_call *stream = fixture_take(&b.f);
+    assert_true(sends_part(stream));
+    bare_expect(&other, FRAME_MSG, CALL_2, 0);
+    rpc_call_reply(stream, NULL);
+
+    for (size_t i = 0; i < DEAF_CLIENTS; i++) {
+        rpc_call_fail(calls[i], FLY_ABORTED, "enough", empty);
+        bare_close(&deaf[i]);
+    }
+    WAIT_UNTIL(ask_inline(&b, &same) == FLY_OK);
+    bare_close(&same);
+    bare_close(&other);
+    bench_stop(&b);
+}
+
 static void test_metadata(void **state)
 {
     static const struct {
@@ -449,7 +514,7 @@ int main(void)
         cmocka_unit_test(test_method_limit),      cmocka_unit_test(test_slots),
         cmocka_unit_test(test_out_total),         cmocka_unit_test(test_metadata),
         cmocka_unit_test(test_cardinality),       cmocka_unit_test(test_goaway),
-        cmocka_unit_test(test_goaway_in_a_flood),
+        cmocka_unit_test(test_goaway_in_a_flood), cmocka_unit_test(test_out_of_tenant),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

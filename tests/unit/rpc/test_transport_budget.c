@@ -121,6 +121,90 @@ static void test_large(void **state)
     world_close(&w);
 }
 
+enum { SHARE = BUDGET / 4 };
+
+static void join(struct side *side, struct transport_share *share)
+{
+    transport_lock(side->transport);
+    transport_join_share(side->transport, share);
+    transport_unlock(side->transport);
+}
+
+/* A share refuses while the budget is free, and tells only when it has room itself. */
+static void test_share(void **state)
+{
+    struct world w;
+    struct transport_share share;
+    struct side *outside;
+
+    (void)state;
+    world_open(&w);
+    int outside_fd = house_visit(&w.house, 0, &outside);
+    transport_share_init(&share, SHARE);
+    assert_true(side_put(w.first, 2 * TRANSPORT_BUDGET_FREE, false)); /* counts once it joins */
+    join(w.first, &share);
+    join(w.second, &share);
+    size_t taken = 2 * TRANSPORT_BUDGET_FREE + fill(w.first);
+    assert_int_equal(taken, SHARE + TRANSPORT_BUDGET_FREE);
+    assert_int_equal(fill(w.second), TRANSPORT_BUDGET_FREE);
+
+    assert_true(side_put(outside, SHARE, false));
+    transport_flush(outside->transport);
+    assert_true(socket_read(outside_fd, SHARE));
+    AWAIT(atomic_load(&w.budget.used) == SHARE);
+    assert_int_equal(atomic_load(&w.budget.waiters), 2);
+
+    transport_flush(w.first->transport);
+    assert_true(socket_read(w.first_fd, taken));
+    AWAIT(atomic_load(&w.first->drained) == 1 && atomic_load(&w.second->drained) == 1);
+    assert_true(side_put(w.second, PIECE, false));
+    (void)close(outside_fd);
+    world_close(&w);
+    assert_int_equal(atomic_load(&share.used), 0);
+}
+
+/* Urgent frames cannot take the budget from the others either. */
+static void test_share_cuts(void **state)
+{
+    struct world w;
+    struct transport_share share;
+    size_t taken = 0;
+
+    (void)state;
+    world_open(&w);
+    transport_share_init(&share, SHARE);
+    join(w.first, &share);
+    while (side_put(w.first, PIECE, true)) {
+        taken += PIECE;
+    }
+    assert_int_equal(taken, SHARE + TRANSPORT_BUDGET_STEP + TRANSPORT_BUDGET_FREE);
+    assert_true(side_put(w.second, SHARE, false));
+    transport_flush(w.first->transport);
+    AWAIT(atomic_load(&w.first->closed) == 1);
+    world_close(&w);
+    assert_int_equal(atomic_load(&share.used), 0);
+}
+
+/* What the budget refuses, the share gets back. */
+static void test_share_in_spent_budget(void **state)
+{
+    struct world w;
+    struct transport_share share;
+
+    (void)state;
+    world_open(&w);
+    transport_share_init(&share, SHARE);
+    join(w.second, &share);
+    size_t taken = fill(w.first);
+    assert_false(side_put(w.second, 2 * TRANSPORT_BUDGET_FREE, false));
+    assert_int_equal(atomic_load(&share.used), 0);
+    assert_int_equal(atomic_load(&w.budget.waiters), 2);
+    transport_flush(w.first->transport);
+    assert_true(socket_read(w.first_fd, taken));
+    AWAIT(atomic_load(&w.second->drained) == 1);
+    world_close(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -128,6 +212,9 @@ int main(void)
         cmocka_unit_test(test_again),
         cmocka_unit_test(test_ends),
         cmocka_unit_test(test_large),
+        cmocka_unit_test(test_share),
+        cmocka_unit_test(test_share_cuts),
+        cmocka_unit_test(test_share_in_spent_budget),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
