@@ -339,6 +339,11 @@ bool rpc_link_repay(struct rpc_link *link, uint32_t bytes)
     return grant(link);
 }
 
+void rpc_link_repay_on_arrival(struct rpc_link *link, uint32_t bytes)
+{
+    link->granted = rpc_link_repay(link, bytes) || link->granted;
+}
+
 void rpc_link_reclaim(struct rpc_link *link, uint32_t bytes)
 {
     link->owed += bytes;

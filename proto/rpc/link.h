@@ -96,6 +96,8 @@ bool rpc_link_charge(struct rpc_link *link, uint32_t bytes);
 /* They were taken by the application, or thrown away: grants as much again, in steps of a sixteenth
  * of the window, or at once when the peer has none left. True: such a step, flush afterwards. */
 bool rpc_link_repay(struct rpc_link *link, uint32_t bytes);
+/* The same while a frame is received; the link flushes after the last of the frames that came. */
+void rpc_link_repay_on_arrival(struct rpc_link *link, uint32_t bytes);
 /* Takes back credit that was granted beyond the window, out of the next repayments. */
 void rpc_link_reclaim(struct rpc_link *link, uint32_t bytes);
 

@@ -77,8 +77,9 @@ struct rpc_server {
     struct method_entry *methods; /* open addressing by hash */
     uint32_t methods_mask;
     struct rpc_metrics *metrics;
-    struct rpc_pool *pool;          /* NULL: no workers */
-    struct transport_budget budget; /* of all out-buffers */
+    struct rpc_pool *pool;            /* NULL: no workers */
+    struct transport_budget budget;   /* of all out-buffers */
+    struct transport_share strangers; /* connections without a peer, if tenant_out_max is set */
     struct transport_listener *listeners[RPC_SERVER_URLS_MAX];
     size_t listener_count;
     struct server_stats stats;
@@ -206,6 +207,7 @@ struct call_stream {
 
     struct rpc_inbox inbox;
     struct widening widening;
+    bool may_stall;         /* the connection has got back the credit of what the inbox holds */
     bool closed;            /* the inbox is: what comes is thrown away */
     bool done;              /* the client has sent all */
     bool starved;           /* on_readable is owed */

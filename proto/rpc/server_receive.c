@@ -2,7 +2,7 @@
  * server_receive - the receiving side of streams: MSG and DONE of the client, rpc_call_next.
  *
  * A message is charged to the connection when it comes, and repaid when the application takes it or
- * nobody will: of a call that ended, it is thrown away.
+ * nobody will: of a call that ended, it is thrown away. A stream that may stall repays at once.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -34,13 +34,19 @@ static void told_reader(struct rpc_call *call)
     rpc_call_drop(call);
 }
 
+/* Under the lock: so much has left the inbox. True: flush afterwards. */
+static bool repay(struct call_stream *stream, uint32_t credit)
+{
+    return rpc_link_repay(&stream->call->conn->link, stream->may_stall ? 0 : credit);
+}
+
 void server_receive_close(struct call_stream *stream)
 {
     if (!stream->closed) {
         stream->closed = true;
         widening_end(&stream->widening, &stream->call->conn->link);
         /* the bytes stay: a reader may have borrowed one of the messages */
-        (void)rpc_link_repay(&stream->call->conn->link, stream->inbox.waiting);
+        (void)repay(stream, stream->inbox.waiting);
     }
 }
 
@@ -60,6 +66,9 @@ static bool push(struct rpc_call *call, struct fly_bytes body, bool *tell)
         (void)rpc_link_repay(&call->conn->link, frame_credit(body.size));
         break;
     case RPC_INBOX_DONE:
+        if (stream->may_stall) {
+            rpc_link_repay_on_arrival(&call->conn->link, frame_credit(body.size));
+        }
         break;
     }
     *tell = wake_reader(stream);
@@ -128,6 +137,19 @@ void rpc_call_widen(struct rpc_call *call)
     rpc_link_unlock(&call->conn->link);
 }
 
+void rpc_call_may_stall(struct rpc_call *call)
+{
+    struct call_stream *stream = call->stream;
+
+    rpc_link_lock(&call->conn->link);
+    if (!stream->closed) {
+        (void)repay(stream, stream->inbox.waiting);
+        stream->may_stall = true;
+    }
+    rpc_link_unlock(&call->conn->link);
+    transport_flush(call->conn->link.transport);
+}
+
 /* What rpc_call_next found under the lock. */
 struct found {
     enum rpc_next next;
@@ -154,7 +176,7 @@ static struct found find_next(struct call_stream *stream, bool wait)
         found.next = RPC_NEXT_MESSAGE;
         const uint32_t credit = frame_credit(found.body.size);
         window.arg = widening_grant(&stream->widening, &stream->inbox, link, credit, window.arg);
-        found.flush = rpc_link_repay(link, credit);
+        found.flush = repay(stream, credit);
         if (window.arg > 0 && !stream->done) {
             (void)rpc_link_put(link, window, (struct fly_bytes){0}, (struct fly_bytes){0}, true);
             found.flush = true;

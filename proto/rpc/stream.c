@@ -77,6 +77,12 @@ enum fly_status rpc_stream_open(struct rpc_stream **out, struct rpc_channel *cha
     return FLY_OK;
 }
 
+/* Under the lock: so much has left the inbox. */
+static void repay(struct rpc_stream *stream, uint32_t credit)
+{
+    (void)rpc_link_repay(&stream->channel->link, stream->may_stall ? 0 : credit);
+}
+
 /* Under the lock: throws away what nobody will take, and grants the connection as much. */
 static void discard(struct rpc_stream *stream)
 {
@@ -85,7 +91,7 @@ static void discard(struct rpc_stream *stream)
     (void)rpc_inbox_refill(&stream->inbox, &stream->own, &settled);
     (void)rpc_inbox_fini(&stream->own);
     widening_end(&stream->widening, &stream->channel->link);
-    rpc_link_repay(&stream->channel->link, settled + rpc_inbox_fini(&stream->inbox));
+    repay(stream, settled + rpc_inbox_fini(&stream->inbox));
 }
 
 void rpc_stream_widen(struct rpc_stream *stream)
@@ -93,6 +99,15 @@ void rpc_stream_widen(struct rpc_stream *stream)
     rpc_link_lock(&stream->channel->link);
     widening_begin(&stream->widening, &stream->inbox);
     rpc_link_unlock(&stream->channel->link);
+}
+
+void rpc_stream_may_stall(struct rpc_stream *stream)
+{
+    rpc_link_lock(&stream->channel->link);
+    repay(stream, stream->inbox.waiting);
+    stream->may_stall = true;
+    rpc_link_unlock(&stream->channel->link);
+    transport_flush(stream->channel->link.transport);
 }
 
 void rpc_stream_cancel(struct rpc_stream *stream)
@@ -261,6 +276,9 @@ enum rpc_inbox_push stream_push(struct rpc_stream *stream, struct fly_bytes body
 {
     enum rpc_inbox_push push = rpc_inbox_push(&stream->inbox, body, gap);
 
+    if (push == RPC_INBOX_DONE && stream->may_stall) {
+        rpc_link_repay_on_arrival(&stream->channel->link, frame_credit(body.size));
+    }
     *wake = push == RPC_INBOX_DONE ? hold_for(stream, wake_reader(stream)) : 0;
     return push;
 }
@@ -317,7 +335,7 @@ static bool refill(struct rpc_stream *stream)
         (void)rpc_link_put(link, window, nothing, nothing, true);
     }
     if (settled > 0) {
-        rpc_link_repay(link, settled);
+        repay(stream, settled);
     }
     return settled > 0;
 }

@@ -32,6 +32,7 @@ struct rpc_stream {
     struct rpc_inbox inbox;
     struct widening widening;
     int64_t credit; /* we may send so much */
+    bool may_stall; /* the connection has got back the credit of what the inbox holds */
     bool finished;  /* DONE was put, or is not this side's to say */
     bool detached;  /* no longer in the call table */
     bool ended;     /* and `end` says how */

@@ -22,6 +22,12 @@ enum { WIDENING_TOTAL_MAX = 32 << 20 }; /* credit beyond the configured windows,
  * half of the connection's out-buffer to other calls. */
 void rpc_stream_widen(struct rpc_stream *stream);
 void rpc_call_widen(struct rpc_call *call);
+/* These mark a stream whose reader may stall for long, on a connection that others share. Its
+ * messages then return their credit to the connection as they arrive, so only the stream's own
+ * window bounds them. The application must limit the number of such streams. Call these before
+ * another thread reads the stream. */
+void rpc_stream_may_stall(struct rpc_stream *stream);
+void rpc_call_may_stall(struct rpc_call *call);
 /* Whether the call's connection has no room for bulk data, as transport_crowded decides. */
 bool rpc_call_is_crowded(const struct rpc_call *call);
 /* The part of WIDENING_TOTAL_MAX that streams hold now. */

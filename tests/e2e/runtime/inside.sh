@@ -91,6 +91,21 @@ expect_exit 64 flyrpc exec -it api -- id
 expect_exit 0 script -qec "flyrpc exec -it api -- perl -e 'exit !-t STDIN'" /dev/null
 expect_exit 1 script -qec "flyrpc exec -T api -- perl -e 'exit !-t STDIN'" /dev/null
 
+step "sessions that nobody reads hold up no other"
+# Together, their windows exceed those of the link between the nodes, in both directions.
+stalled=()
+for i in {1..24}; do
+    mkfifo "$tmp/unread-$i"
+    flyrpc exec -i api -- cat /dev/zero </dev/zero 1<>"$tmp/unread-$i" 2>/dev/null &
+    stalled+=($!)
+    timeout 60 head -c 1 "$tmp/unread-$i" >/dev/null || fail "session $i got no output"
+done
+head -c 5M /dev/urandom >"$tmp/sent"
+timeout 120 flyrpc exec -i api -- cat <"$tmp/sent" >"$tmp/echoed" || fail "a further session was held up"
+cmp "$tmp/sent" "$tmp/echoed" || fail "the echo differs"
+for pid in "${stalled[@]}"; do kill -KILL "$pid" || fail "a stalled session has ended"; done
+wait "${stalled[@]}" 2>/dev/null
+
 step "logs takes --tail and -n"
 has_printed() { run flyrpc logs api --search "last line" && [ -s "$out" ]; }
 wait_for 60 "the program's output" has_printed

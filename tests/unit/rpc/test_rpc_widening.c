@@ -123,6 +123,33 @@ static void test_a_stalled_stream_leaves_the_connection_its_credit(void **state)
     stop();
 }
 
+static void test_a_stream_that_may_stall_holds_no_credit_of_the_connection(void **state)
+{
+    enum { STEP = CONN_WINDOW / 16 }; /* less than this is not granted yet */
+
+    (void)state;
+    start();
+    (void)send_all(0, 0);
+    hear_grants();
+    for (size_t i = 0; i < STREAMS; i++) { /* one has messages already, and the other gets them */
+        rpc_stream_may_stall(far.streams[i].stream);
+    }
+    assert_true(send_all(1, 0) > 0);
+    hear_grants();
+    assert_in_range(far.conn_credit, CONN_WINDOW - STEP, CONN_WINDOW);
+
+    struct rpc_reply reply;
+    while (rpc_stream_next(far.streams[1].stream, 0, &reply) == RPC_NEXT_MESSAGE) {
+        rpc_reply_fini(&reply);
+    }
+    rpc_reply_fini(&reply);
+    rpc_stream_close(far.streams[0].stream);
+    far.streams[0].stream = NULL;
+    hear_grants();
+    assert_in_range(far.conn_credit, CONN_WINDOW - STEP, CONN_WINDOW); /* nothing is repaid twice */
+    stop();
+}
+
 static void test_the_connection_takes_the_credit_back(void **state)
 {
     (void)state;
@@ -158,6 +185,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_only_a_marked_stream_widens),
         cmocka_unit_test(test_a_stalled_stream_leaves_the_connection_its_credit),
+        cmocka_unit_test(test_a_stream_that_may_stall_holds_no_credit_of_the_connection),
         cmocka_unit_test(test_the_connection_takes_the_credit_back),
         cmocka_unit_test(test_a_late_answer_narrows_the_window),
     };

@@ -136,7 +136,10 @@ void execs_begin_away(struct execs *e, struct rpc_call *call, uint64_t vm, struc
                            &a->there)) {
         exec_fail(&a->x, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE,
                   "node %s, which runs this VM, is unreachable", a->node);
-    } else if (!a->x.forwards) {
+        return;
+    }
+    rpc_stream_may_stall(a->there.stream);
+    if (!a->x.forwards) {
         rpc_stream_widen(a->there.stream);
     }
 }
