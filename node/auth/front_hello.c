@@ -2,8 +2,6 @@
  * front_hello - how a connection begins: a user shows a token, a node proves its credential.
  * Whoever shows neither is nobody: told of the cluster, but not of its machines.
  */
-#include <arpa/inet.h>
-#include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -20,6 +18,7 @@
 #include "proto/base/log.h"
 #include "proto/model/old_member.h"
 #include "proto/model/software.h"
+#include "proto/rpc/origin.h"
 #include "proto/wire/validate.h"
 
 enum { HELLO_ARENA_SIZE = 8192, HELLO_REPLY_MAX = 32768, EDGES_MAX = 16 };
@@ -70,24 +69,6 @@ static void doubt_clock(const struct front *f, struct gate_refusal *why)
     }
 }
 
-/* Stands for who may have many ports, and in IPv6 many addresses: a /56 is what one gets. */
-static uint64_t address_of(const char *remote)
-{
-    uint8_t bytes[16] = {0};
-    uint8_t hash[crypto_generichash_BYTES];
-    char host[64];
-
-    (void)snprintf(host, sizeof host, "%s", remote[0] == '[' ? remote + 1 : remote);
-    host[strcspn(host, remote[0] == '[' ? "]" : ":")] = '\0';
-    if (inet_pton(AF_INET6, host, bytes) == 1) {
-        memset(bytes + 7, 0, sizeof bytes - 7);
-    } else if (inet_pton(AF_INET, host, bytes + 12) != 1) {
-        return 0; /* a socket of this machine */
-    }
-    (void)crypto_generichash(hash, sizeof hash, bytes, sizeof bytes, NULL, 0);
-    return fly_load_u64(hash) | 1;
-}
-
 /* Whether the connection comes from this node's nng or gRPC listener. */
 static bool is_relayed(const struct rpc_hello *hello)
 {
@@ -96,7 +77,7 @@ static bool is_relayed(const struct rpc_hello *hello)
 
 static uint64_t client_address(const struct rpc_hello *hello, const Fly__V1__Hello *request)
 {
-    return address_of(is_relayed(hello) ? request->remote : rpc_hello_remote(hello));
+    return rpc_origin_of(is_relayed(hello) ? request->remote : rpc_hello_remote(hello));
 }
 
 /* Who the token speaks for; NULL: not admitted, refused here. */

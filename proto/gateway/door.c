@@ -11,12 +11,13 @@
 #include "proto/base/clock.h"
 #include "proto/feed/sp.h"
 #include "proto/gateway/door_parts.h"
+#include "proto/rpc/origin.h"
 
 enum {
     PATIENCE_MS = 10000, /* with a greeting, or the rest of a message that has begun */
     AWAY_MS = 30000,     /* of a host that is gone */
     OUT_MAX = 4 << 20,
-    OUT_TOTAL_MAX = 64 << 20,
+    OUT_TOTAL_MAX = 160 << 20,
     LARGE = 64 * 1024,
 };
 
@@ -197,13 +198,43 @@ static void on_closed(void *user)
     transport_drop(line->transport); /* the one that came with it */
 }
 
+/* With the lock. Requests name their tokens one by one, so a connection has only its address. */
+static struct door_origin *join_origin(struct door *door, uint64_t id)
+{
+    struct door_origin *origin = NULL;
+
+    for (struct fly_list *at = door->origins.next; at != &door->origins; at = at->next) {
+        origin = FLY_CONTAINER(at, struct door_origin, node);
+        if (origin->id == id) {
+            origin->line_count++;
+            return origin;
+        }
+    }
+    origin = malloc(sizeof *origin);
+    FLY_CHECK(origin != NULL);
+    *origin = (struct door_origin){.id = id, .line_count = 1};
+    transport_share_init(&origin->share, door->budget.max / 5 * 2);
+    fly_list_append(&door->origins, &origin->node);
+    return origin;
+}
+
+/* With the lock. */
+static void leave_origin(struct door_origin *origin)
+{
+    if (--origin->line_count == 0) {
+        fly_list_drop(&origin->node);
+        free(origin);
+    }
+}
+
 static void on_disposed(void *user)
 {
     struct door_line *line = user;
     struct door *door = line->door;
 
-    free(line);
     (void)pthread_mutex_lock(&door->lock);
+    leave_origin(line->origin);
+    free(line);
     door->line_count--;
     (void)pthread_cond_broadcast(&door->changed);
     (void)pthread_mutex_unlock(&door->lock);
@@ -259,6 +290,7 @@ static void on_accepted(void *user, struct transport *transport)
     struct transport *evicted = full ? evict(door) : NULL;
     bool room = !door->closing && (!full || evicted != NULL);
     if (room) {
+        line->origin = join_origin(door, rpc_origin_of(transport_remote(transport)));
         door->line_count++;
         fly_list_append(&door->lines, &line->node);
     }
@@ -273,6 +305,9 @@ static void on_accepted(void *user, struct transport *transport)
         return;
     }
     transport_hold(transport);
+    transport_lock(transport);
+    transport_join_share(transport, &line->origin->share);
+    transport_unlock(transport);
     note_time(line, true, false);
     transport_start(transport, line);
     greet(line);
@@ -302,9 +337,11 @@ enum fly_status door_create(struct door **out, const struct door_config *config,
         .server = config->server, .agent = "nng", .channels_max = DOOR_TOKENS_MAX});
     door->connections_max = max == 0 || max > DOOR_CONNECTIONS_MAX ? DOOR_CONNECTIONS_MAX : max;
     fly_list_init(&door->lines);
+    fly_list_init(&door->origins);
     (void)pthread_mutex_init(&door->lock, NULL);
     (void)pthread_cond_init(&door->changed, NULL);
-    transport_budget_init(&door->budget, OUT_TOTAL_MAX);
+    transport_budget_init(&door->budget,
+                          config->out_total_max > 0 ? config->out_total_max : OUT_TOTAL_MAX);
     door->transport = (struct transport_config){.events = &events,
                                                 .out_max = OUT_MAX,
                                                 .budget = &door->budget,

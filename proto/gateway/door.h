@@ -32,6 +32,7 @@ struct door_config {
     const struct rpc_tls *tls; /* for tls+tcp:// */
     const char *server;        /* where the server listens: inproc://NAME */
     uint32_t connections_max;  /* 0: DOOR_CONNECTIONS_MAX, and never more */
+    uint32_t out_total_max;    /* of unsent replies; 0: 160 MiB. One address gets two fifths. */
 };
 
 /* UNAVAILABLE: the address is in use. */

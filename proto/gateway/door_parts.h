@@ -31,13 +31,23 @@ struct door {
     pthread_mutex_t lock;
     pthread_cond_t changed;
     struct fly_list lines;
+    struct fly_list origins;
     uint32_t line_count; /* not disposed */
     bool closing;
+};
+
+/* The connections from one address, which share a part of the door's budget. */
+struct door_origin {
+    struct fly_list node;
+    uint64_t id;
+    uint32_t line_count; /* not disposed; under the door's lock */
+    struct transport_share share;
 };
 
 /* A connection. */
 struct door_line {
     struct door *door;
+    struct door_origin *origin;
     struct transport *transport;
     struct fly_list node;
     struct rpc_timer timer;

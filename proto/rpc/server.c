@@ -68,6 +68,9 @@ static struct rpc_server *server_make(const struct rpc_server_config *config)
     atomic_init(&server->draining, false);
     atomic_init(&server->handshakes, 0);
     transport_budget_init(&server->budget, config->out_total_max);
+    if (config->tenant_out_max > 0) {
+        transport_share_init(&server->strangers, (config->tenant_out_max + 15) / 16);
+    }
     return server;
 }
 

@@ -122,8 +122,9 @@ struct rpc_server_config {
      * quarter of handshakes_max are under way. */
     int64_t handshake_grace_ms;
 
-    /* [0: no limit] The part of out_total_max that one tenant may take. Below 40% of it, a tenant
-     * that reads nothing does not even slow the streams of others. */
+    /* [0: no limit] The part of out_total_max that one tenant may take. All connections without a
+     * peer together get a sixteenth of it. Up to 3/8 of out_total_max, a tenant that reads nothing
+     * does not even slow the streams of others. */
     uint64_t tenant_out_max;
 };
 

@@ -295,6 +295,11 @@ static void conn_begin(struct server_conn *conn)
                                  .window = config->stream_window,
                                  .conn_window = config->conn_window};
 
+    if (config->tenant_out_max > 0) {
+        rpc_link_lock(&conn->link);
+        transport_join_share(conn->link.transport, &conn->server->strangers);
+        rpc_link_unlock(&conn->link);
+    }
     rpc_link_hold(&conn->link); /* it may be closed before this is done with it */
     rpc_link_start(&conn->link, ours);
     rpc_link_lock(&conn->link);

@@ -102,9 +102,6 @@ void rpc_hello_set_tenant(struct rpc_hello *hello, uint64_t tenant)
     }
     rpc_link_lock(&conn->link);
     conn->tenant = joined;
-    if (conn->server->config.tenant_out_max > 0) {
-        transport_join_share(conn->link.transport, &joined->share);
-    }
     rpc_link_unlock(&conn->link);
 }
 
@@ -134,6 +131,10 @@ void rpc_hello_accept(struct rpc_hello *hello, struct fly_bytes reply, void *pee
     rpc_batch_begin();
     rpc_link_lock(&conn->link);
     conn->peer = peer;
+    if (peer != NULL && conn->server->config.tenant_out_max > 0) {
+        transport_join_share(conn->link.transport,
+                             conn->tenant != NULL ? &conn->tenant->share : NULL);
+    }
     enum rpc_put put = rpc_link_put(&conn->link, header, nothing, reply, true);
     FLY_CHECK(put != RPC_PUT_LARGE); /* every client takes FRAME_SIZE_MIN */
     release_queue(conn);

@@ -107,7 +107,9 @@ enum fly_status server_limits_enter(struct server_conn *conn, struct method_entr
               : conn->active - conn->bulk_active >= config->calls_max)) {
         return exhausted(conn, error, "too many calls in flight on this connection");
     }
-    if (transport_budget_spent(conn->link.transport)) {
+    /* The share of strangers refuses no call, or one stranger would lock out every newcomer. */
+    if (atomic_load_explicit(&server->budget.used, memory_order_relaxed) >= server->budget.max ||
+        (conn->peer != NULL && transport_share_spent(conn->link.transport))) {
         return exhausted(conn, error, "too much data is waiting to be sent");
     }
     if (!slots_reach(conn, slot)) {

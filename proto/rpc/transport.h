@@ -159,10 +159,10 @@ void transport_unlock(struct transport *transport);
 
 /* All of these under the lock: */
 
-/* At most once, for a connection that has a budget. */
+/* Moves what the connection holds of its budget to this share, which may be NULL. If that does not
+ * fit, as an urgent reserve would not, the next flush cuts the connection. */
 void transport_join_share(struct transport *transport, struct transport_share *share);
-/* Its budget or its share is spent. */
-bool transport_budget_spent(const struct transport *transport);
+bool transport_share_spent(const struct transport *transport);
 /* Room for `size` bytes at the end of what waits, to be filled before unlocking. NULL when closed
  * or over out_max or the budget. `urgent`: may go over both; when even TRANSPORT_URGENT_MAX is
  * full, the connection is cut. */

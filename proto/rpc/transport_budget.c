@@ -32,13 +32,6 @@ void transport_share_init(struct transport_share *share, size_t max)
     fly_list_init(&share->waiting);
 }
 
-void transport_join_share(struct transport *t, struct transport_share *share)
-{
-    FLY_CHECK(t->share == NULL && t->config.budget != NULL);
-    t->share = share;
-    (void)atomic_fetch_add(&share->used, t->charged);
-}
-
 /* With the budget's lock: all of the list are told, on the timer thread. */
 static void post_waiting(struct transport_budget *budget, struct fly_list *waiting)
 {
@@ -67,12 +60,9 @@ bool transport_budget_crowded(const struct transport *t)
            (!half_free(t->config.budget) || (t->share != NULL && !share_half_free(t->share)));
 }
 
-bool transport_budget_spent(const struct transport *t)
+bool transport_share_spent(const struct transport *t)
 {
-    const struct transport_budget *budget = t->config.budget;
-
-    return (budget != NULL && atomic_load(&budget->used) >= budget->max) ||
-           (t->share != NULL && atomic_load(&t->share->used) >= t->share->max);
+    return t->share != NULL && atomic_load(&t->share->used) >= t->share->max;
 }
 
 /* With both locks: tells the waiters of the budget, and those of this connection's share. */
@@ -183,6 +173,26 @@ static void repay_share(const struct transport *t, size_t size)
     }
 }
 
+/* Refusals are urgent, and a caller who does not read can provoke any number of them. */
+static size_t urgent_limit(const struct transport_share *share)
+{
+    return share->max + share->max / 4;
+}
+
+void transport_join_share(struct transport *t, struct transport_share *share)
+{
+    FLY_CHECK(t->config.budget != NULL);
+    if (t->charged > 0) {
+        if (share != NULL && !take(&share->used, urgent_limit(share), t->charged)) {
+            t->cut = true;
+            return;
+        }
+        repay_share(t, t->charged);
+        tell_waiters(t);
+    }
+    t->share = share;
+}
+
 bool transport_charge(struct transport *t, size_t size, bool urgent)
 {
     struct transport_budget *budget = t->config.budget;
@@ -193,8 +203,7 @@ bool transport_charge(struct transport *t, size_t size, bool urgent)
     }
     const size_t more = want - t->charged;
     struct transport_share *share = t->share;
-    /* Refusals are urgent, and a caller who does not read can provoke any number of them. */
-    if (share != NULL && !take(&share->used, share->max + (urgent ? share->max / 4 : 0), more)) {
+    if (share != NULL && !take(&share->used, urgent ? urgent_limit(share) : share->max, more)) {
         if (!urgent) {
             wait_for_room(t, &share->waiting);
         }

@@ -1,4 +1,5 @@
 /* The nng door: what each message is answered with, and what cuts a connection. */
+#include <arpa/inet.h>
 #include <semaphore.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -401,6 +402,85 @@ static void test_close_busy(void **state)
     }
 }
 
+static int dial_from(const struct door *door, const char *address)
+{
+    struct sockaddr_in at = {.sin_family = AF_INET};
+    const int small = 4096;
+    uint8_t greeting[SP_GREETING_SIZE];
+    int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+
+    assert_int_equal(inet_pton(AF_INET, address, &at.sin_addr), 1);
+    assert_int_equal(bind(fd, (const struct sockaddr *)&at, sizeof at), 0);
+    (void)setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &small, sizeof small);
+    at.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+    at.sin_port = htons((uint16_t)strtoul(strrchr(door_url(door), ':') + 1, NULL, 10));
+    assert_int_equal(connect(fd, (const struct sockaddr *)&at, sizeof at), 0);
+    sp_greeting(SP_REQ, greeting);
+    assert_int_equal(send(fd, greeting, sizeof greeting, MSG_NOSIGNAL), sizeof greeting);
+    assert_int_equal(recv(fd, greeting, sizeof greeting, MSG_WAITALL), sizeof greeting);
+    return fd;
+}
+
+/* A whole message, with its length and head, that asks for an echo of so many bytes. */
+static struct fly_bytes large_echo(size_t size)
+{
+    Fly__V1__NngRequest request = FLY__V1__NNG_REQUEST__INIT;
+    Fly__V1__EchoMessage message = FLY__V1__ECHO_MESSAGE__INIT;
+    uint8_t *payload = calloc(2, size + 64);
+    uint8_t *bytes = malloc(size + 256);
+
+    FLY_CHECK(payload != NULL && bytes != NULL);
+    message.payload = (ProtobufCBinaryData){size, payload};
+    request.method = (char *)(uintptr_t) "fly.v1.Health/Echo";
+    request.body.data = payload + size;
+    request.body.len = fly__v1__echo_message__pack(&message, request.body.data);
+    size = sizeof id + fly__v1__nng_request__pack(&request, bytes + SP_LENGTH_SIZE + sizeof id);
+    const uint64_t length = htobe64(size);
+    memcpy(bytes, &length, sizeof length);
+    memcpy(bytes + SP_LENGTH_SIZE, id, sizeof id);
+    free(payload);
+    return (struct fly_bytes){bytes, SP_LENGTH_SIZE + size};
+}
+
+/* False: the door has closed the connection. */
+static bool send_whole(int fd, struct fly_bytes message)
+{
+    return send(fd, message.data, message.size, MSG_NOSIGNAL) == (ssize_t)message.size;
+}
+
+/* The door closes one of its connections before they can spend the budget of other addresses. */
+static void test_an_address_that_does_not_read(void **state)
+{
+    const struct door_config config = {
+        .url = "tcp://127.0.0.1:0", .server = "inproc://test-door", .out_total_max = MIB};
+    const struct fly_bytes message = large_echo(MIB / 16);
+    struct fly_error error;
+    struct door *door = NULL;
+    int deaf[8];
+    size_t open = 0;
+
+    (void)state;
+    assert_int_equal(door_create(&door, &config, &error), FLY_OK);
+    const int other = dial_from(door, "127.0.0.2");
+    for (; open < 8; open++) {
+        deaf[open] = dial_from(door, "127.0.0.3");
+    }
+    for (size_t turn = 0; open == 8; turn++) {
+        open -= send_whole(deaf[turn % 8], message) ? 0 : 1;
+        assert_true(send_whole(other, message));
+        Fly__V1__NngReply *reply = door_world_hear(other, id, sizeof id);
+        assert_non_null(reply);
+        assert_int_equal(reply->status, FLY_OK);
+        fly__v1__nng_reply__free_unpacked(reply, NULL);
+    }
+    for (size_t i = 0; i < 8; i++) {
+        (void)close(deaf[i]);
+    }
+    (void)close(other);
+    free((void *)(uintptr_t)message.data);
+    door_destroy(door);
+}
+
 static int setup(void **state)
 {
     static struct door_world world;
@@ -433,6 +513,7 @@ int main(void)
         cmocka_unit_test(test_too_large_for_the_server),
         cmocka_unit_test(test_promises),
         cmocka_unit_test(test_reserve),
+        cmocka_unit_test(test_an_address_that_does_not_read),
     };
 
     return cmocka_run_group_tests(tests, setup, teardown);

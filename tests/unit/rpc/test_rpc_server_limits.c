@@ -348,6 +348,35 @@ static void test_out_of_tenant(void **state)
     bench_stop(&b);
 }
 
+/* The answers to PINGs are urgent, and need no HELLO. They cannot spend the budget either. */
+static void test_out_of_strangers(void **state)
+{
+    static uint8_t pings[4096][FRAME_HEADER_SIZE];
+    struct rpc_server_config config = shared_out;
+    struct bench b;
+    struct bare c;
+    struct bare stranger;
+
+    (void)state;
+    for (size_t i = 0; i < 4096; i++) {
+        frame_header_encode(&(struct frame_header){.type = FRAME_PING}, pings[i]);
+    }
+    config.out_max = 8 << 20; /* the server stops reading only beyond its budget */
+    config.handshake_timeout_ms = 600000;
+    bench_init(&b);
+    b.run = run_inline_in_place;
+    b.tenant = 1;
+    bench_start(&b, &config);
+    bare_open(&c, &b.f, 0, 0);
+    bare_begin(&stranger, &b.f, 0, 0);
+    while (send(stranger.fd, pings, sizeof pings, MSG_NOSIGNAL) > 0) {
+        assert_int_equal(ask_inline(&b, &c), FLY_OK);
+    }
+    bare_close(&stranger);
+    bare_close(&c);
+    bench_stop(&b);
+}
+
 static void test_metadata(void **state)
 {
     static const struct {
@@ -515,6 +544,7 @@ int main(void)
         cmocka_unit_test(test_out_total),         cmocka_unit_test(test_metadata),
         cmocka_unit_test(test_cardinality),       cmocka_unit_test(test_goaway),
         cmocka_unit_test(test_goaway_in_a_flood), cmocka_unit_test(test_out_of_tenant),
+        cmocka_unit_test(test_out_of_strangers),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -130,6 +130,14 @@ static void join(struct side *side, struct transport_share *share)
     transport_unlock(side->transport);
 }
 
+static bool is_crowded(struct side *side)
+{
+    transport_lock(side->transport);
+    const bool crowded = transport_crowded(side->transport);
+    transport_unlock(side->transport);
+    return crowded;
+}
+
 /* A share refuses while the budget is free, and tells only when it has room itself. */
 static void test_share(void **state)
 {
@@ -149,6 +157,8 @@ static void test_share(void **state)
     assert_int_equal(fill(w.second), TRANSPORT_BUDGET_FREE);
 
     assert_true(side_put(outside, SHARE, false));
+    assert_true(is_crowded(w.first));
+    assert_false(is_crowded(outside));
     transport_flush(outside->transport);
     assert_true(socket_read(outside_fd, SHARE));
     AWAIT(atomic_load(&w.budget.used) == SHARE);
@@ -156,31 +166,35 @@ static void test_share(void **state)
 
     transport_flush(w.first->transport);
     assert_true(socket_read(w.first_fd, taken));
-    AWAIT(atomic_load(&w.first->drained) == 1 && atomic_load(&w.second->drained) == 1);
+    AWAIT(atomic_load(&w.first->drained) >= 1 && atomic_load(&w.second->drained) == 1);
     assert_true(side_put(w.second, PIECE, false));
     (void)close(outside_fd);
     world_close(&w);
     assert_int_equal(atomic_load(&share.used), 0);
 }
 
-/* Urgent frames cannot take the budget from the others either. */
+/* Urgent frames may exceed a share by a quarter. */
 static void test_share_cuts(void **state)
 {
+    enum { LARGE_SHARE = 8 * TRANSPORT_BUDGET_STEP };
     struct world w;
     struct transport_share share;
     size_t taken = 0;
 
     (void)state;
     world_open(&w);
-    transport_share_init(&share, SHARE);
+    transport_share_init(&share, LARGE_SHARE);
     join(w.first, &share);
     while (side_put(w.first, PIECE, true)) {
         taken += PIECE;
     }
-    assert_int_equal(taken, SHARE + TRANSPORT_BUDGET_STEP + TRANSPORT_BUDGET_FREE);
-    assert_true(side_put(w.second, SHARE, false));
+    assert_int_equal(taken, LARGE_SHARE + LARGE_SHARE / 4 + TRANSPORT_BUDGET_FREE);
+    /* nor can a connection bring them along */
+    assert_true(side_put(w.second, 2 * TRANSPORT_BUDGET_FREE, true));
+    join(w.second, &share);
+    transport_flush(w.second->transport);
     transport_flush(w.first->transport);
-    AWAIT(atomic_load(&w.first->closed) == 1);
+    AWAIT(atomic_load(&w.first->closed) == 1 && atomic_load(&w.second->closed) == 1);
     world_close(&w);
     assert_int_equal(atomic_load(&share.used), 0);
 }
