@@ -91,7 +91,7 @@ static void on_divert(void *user, int fd)
 
 static bool is_bulk(const void *peer, const struct rpc_method *method)
 {
-    return (method == &rpc_slice_dial || method == &rpc_slice_upload ||
+    return (method == &rpc_slice_dial || method == &rpc_slice_exec || method == &rpc_slice_upload ||
             method == &rpc_volume_transfers_export || method == &rpc_volume_transfers_import) &&
            ((const struct peer *)peer)->kind == PEER_NODE;
 }

@@ -22,7 +22,7 @@ struct links;
 enum {
     LINKS_MAX = DIRECTORY_MEMBERS_MAX,
     LINK_CALLS_MAX = 16384,
-    LINK_BULK_CALLS_MAX = 16000, /* Slice.Dial streams and parts of transfers, besides those */
+    LINK_BULK_CALLS_MAX = 16000, /* users' streams and parts of transfers, besides those */
     /* The other node keeps the 256 that were used last. Since the oldest of these was shown, fewer
      * than that can have been used: so it has them all. */
     LINK_PRESENTED_MAX = 128,

@@ -1,5 +1,6 @@
 """Checks an echo server through `flyrpc proxy`. Usage: forwarded.py CHECK PORT"""
 import os
+import signal
 import socket
 import sys
 from concurrent.futures import ThreadPoolExecutor
@@ -40,6 +41,16 @@ def many(port):
         expect_echo(connection, 1000)
 
 
+def hold(port):
+    """Keeps half as many connections open as a node allows, until it is killed."""
+    connections = [connect(port) for _ in range(128)]
+    for connection in connections:
+        connection.sendall(b"x")
+        assert connection.recv(1) == b"x"
+    print("open", flush=True)
+    signal.pause()
+
+
 def fill(port):
     """Writes without reading, until nothing accepts more."""
     connection = socket.socket()
@@ -72,4 +83,4 @@ def reset(port):
 
 
 if __name__ == "__main__":
-    {check.__name__: check for check in (echo, many, stalled, reset)}[sys.argv[1]](int(sys.argv[2]))
+    {check.__name__: check for check in (echo, many, hold, stalled, reset)}[sys.argv[1]](int(sys.argv[2]))

@@ -151,6 +151,21 @@ expect_exit 1 flyrpc cp "$tmp/missing" api:/data
 expect_exit 64 flyrpc cp "$tmp/file" "$tmp/other"
 expect_exit 64 flyrpc cp api:/data/own /dev/fd/1
 
+step "as many connections as a node allows leave the link between the nodes free for calls"
+holders=()
+for i in 1 2; do
+    start_proxy 7007
+    python3 "$root/tests/e2e/lib/forwarded.py" hold "$port" >"$tmp/held-$i" &
+    holders+=("$proxy" $!)
+    wait_for 120 "the connections" test -s "$tmp/held-$i"
+done
+inside api -- id -u && prints 999
+expect_exit 0 flyrpc logs api -n 1
+kill "${holders[@]}"
+wait "${holders[@]}"
+has_no_connections() { flyrpc exec api -- perl -e 'opendir(ALL, "/proc"); exit(10 < grep /^\d/, readdir ALL)' </dev/null; }
+wait_for 60 "the connections to end" has_no_connections
+
 step "the proxy carries many connections, and those that nobody reads hold up no other"
 start_proxy 7007
 forwarded many

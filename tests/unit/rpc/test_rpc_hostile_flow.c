@@ -171,6 +171,50 @@ static void test_never_fits(void **state)
 
 /* ---- streams that nobody takes from ---- */
 
+/* The credit that the connection has got, once the server has read all that was sent. */
+static int64_t hear_credit(struct bare *c)
+{
+    int64_t credit = 0;
+
+    bare_put(c, (struct frame_header){.type = FRAME_PING}, empty, empty);
+    while (bare_get(c) && c->frame.header.type != FRAME_PONG) {
+        const bool of_all = c->frame.header.type == FRAME_WINDOW && c->frame.header.call_id == 0;
+        credit += of_all ? c->frame.header.arg : 0;
+    }
+    return credit;
+}
+
+/* A call that may stall repays each message once: what it has already, and the rest on arrival. */
+static void test_may_stall(void **state)
+{
+    enum { WINDOW = 8192, MESSAGE = 1000 }; /* each message is above a step of the grants */
+    struct fly_bytes body = echo_bytes(MESSAGE, 1);
+    const int64_t each = frame_credit(body.size);
+    struct rpc_reply message;
+    struct bench b;
+    struct bare c;
+
+    (void)state;
+    bench_init(&b);
+    bench_start(&b, &(struct rpc_server_config){.stream_window = WINDOW, .conn_window = WINDOW});
+    bare_open(&c, &b.f, 0, 0);
+    bare_ask(&c, CALL_1, &b.methods[COLLECT], 0);
+    struct rpc_call *call = fixture_take(&b.f);
+    bare_message(&c, CALL_1, MESSAGE, 1);
+    assert_int_equal(hear_credit(&c), 0);
+    rpc_call_may_stall(call);
+    assert_int_equal(hear_credit(&c), each);
+    bare_message(&c, CALL_1, MESSAGE, 1);
+    assert_int_equal(hear_credit(&c), each);
+    assert_int_equal(rpc_call_next(call, 0, &message), RPC_NEXT_MESSAGE);
+    rpc_reply_fini(&message);
+    reply_empty(call);
+    assert_int_equal(hear_credit(&c), 0);
+    free((void *)(uintptr_t)body.data);
+    bare_close(&c);
+    bench_stop(&b);
+}
+
 /* Most of the connection's window lies unread in streams whose handlers sleep; another stream goes
  * on with what is left, for as long as it likes. */
 static void test_stalled_streams(void **state)
@@ -236,7 +280,7 @@ int main(int argc, char **argv)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_budget_refusal),    cmocka_unit_test(test_budget_crowds),
         cmocka_unit_test(test_large_behind_deaf), cmocka_unit_test(test_never_fits),
-        cmocka_unit_test(test_stalled_streams),
+        cmocka_unit_test(test_stalled_streams),   cmocka_unit_test(test_may_stall),
     };
 
     if (argc > 1) {

@@ -222,12 +222,12 @@ bool exec_begin(struct execs *e, struct exec *x, struct rpc_call *call, struct r
     if (!take_in(e, x, call)) {
         return false;
     }
-    rpc_call_may_stall(call); /* a link between nodes also carries etcd, and other users' streams */
     /* A connection to a port may idle for days, and would keep its credit all that time. */
     if (first != NULL && !x->forwards) {
         rpc_call_widen(call);
     }
     if (first != NULL) {
+        rpc_call_may_stall(call); /* a link between nodes also carries etcd, and other users */
         rpc_reply_move(&x->held, first);
         x->said = request_in(x->held.message);
     }

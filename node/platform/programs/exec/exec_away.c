@@ -129,7 +129,7 @@ void execs_begin_away(struct execs *e, struct rpc_call *call, uint64_t vm, struc
         return;
     }
     const struct execs_config *config = exec_config(&a->x);
-    const struct rpc_call_options options = {.parent = call};
+    const struct rpc_call_options options = {.parent = call, .bulk = true};
     a->there.changed = config->ring;
     a->there.user = config->user;
     if (!links_stream_open(config->links, &owner->credential.id, &rpc_slice_exec, &options,
