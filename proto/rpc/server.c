@@ -70,6 +70,7 @@ static struct rpc_server *server_make(const struct rpc_server_config *config)
     transport_budget_init(&server->budget, config->out_total_max);
     if (config->tenant_out_max > 0) {
         transport_share_init(&server->strangers, (config->tenant_out_max + 15) / 16);
+        server->strangers.assured = STRANGER_OUT_ASSURED;
     }
     return server;
 }

@@ -123,8 +123,8 @@ struct rpc_server_config {
     int64_t handshake_grace_ms;
 
     /* [0: no limit] The part of out_total_max that one tenant may take. All connections without a
-     * peer together get a sixteenth of it. Up to 3/8 of out_total_max, a tenant that reads nothing
-     * does not even slow the streams of others. */
+     * peer together get a sixteenth of it, and each at least 64 KiB. Up to 3/8 of out_total_max, a
+     * tenant that reads nothing does not even slow the streams of others. */
     uint64_t tenant_out_max;
 };
 

@@ -33,10 +33,11 @@
 #include "proto/rpc/widening.h"
 
 enum {
-    CALL_ARENA = 512,  /* most requests fit; the others have memory of their own */
-    SPARE_CALLS = 16,  /* memory of calls that a busy connection keeps */
-    TENANT_LISTS = 64, /* of the hash table */
-    PUSHBACK_MS = 100, /* to who was turned away from a full queue: not before */
+    CALL_ARENA = 512,                /* most requests fit; the others have memory of their own */
+    SPARE_CALLS = 16,                /* memory of calls that a busy connection keeps */
+    TENANT_LISTS = 64,               /* of the hash table */
+    PUSHBACK_MS = 100,               /* to who was turned away from a full queue: not before */
+    STRANGER_OUT_ASSURED = 64 << 10, /* so that one stranger cannot fail the join of another */
 };
 
 struct method_entry {

@@ -83,6 +83,7 @@ void transport_budget_fini(struct transport_budget *budget);
  */
 struct transport_share {
     size_t max;
+    size_t assured; /* so much each connection may hold even if the share is spent; at first 0 */
     atomic_size_t used;
     struct fly_list waiting; /* under the budget's lock */
 };

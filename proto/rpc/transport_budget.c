@@ -28,19 +28,24 @@ void transport_share_init(struct transport_share *share, size_t max)
 {
     FLY_CHECK(max > 0);
     share->max = max;
+    share->assured = 0;
     atomic_init(&share->used, 0);
     fly_list_init(&share->waiting);
 }
 
-/* With the budget's lock: all of the list are told, on the timer thread. */
+/* With the budget's lock: one that is listed is told, on the timer thread. */
+static void post(struct transport_budget *budget, struct transport *t)
+{
+    fly_list_drop(&t->budget_node);
+    (void)atomic_fetch_sub(&budget->waiters, 1);
+    t->budget_waits = TRANSPORT_WAITS_POSTED;
+    rpc_job_post(&t->room_job);
+}
+
 static void post_waiting(struct transport_budget *budget, struct fly_list *waiting)
 {
     while (!fly_list_empty(waiting)) {
-        struct transport *t = FLY_CONTAINER(waiting->next, struct transport, budget_node);
-        fly_list_drop(&t->budget_node);
-        (void)atomic_fetch_sub(&budget->waiters, 1);
-        t->budget_waits = TRANSPORT_WAITS_POSTED;
-        rpc_job_post(&t->room_job);
+        post(budget, FLY_CONTAINER(waiting->next, struct transport, budget_node));
     }
 }
 
@@ -173,17 +178,31 @@ static void repay_share(const struct transport *t, size_t size)
     }
 }
 
-/* Refusals are urgent, and a caller who does not read can provoke any number of them. */
-static size_t urgent_limit(const struct transport_share *share)
+/* For a connection that would then hold `want`. Refusals are urgent, and a caller who does not read
+ * can provoke any number of them. */
+static size_t share_limit(const struct transport_share *share, size_t want, bool urgent)
 {
-    return share->max + share->max / 4;
+    return want <= share->assured ? SIZE_MAX : share->max + (urgent ? share->max / 4 : 0);
+}
+
+/* The former share would tell it only when that one has room. */
+static void end_wait(struct transport *t)
+{
+    struct transport_budget *budget = t->config.budget;
+
+    (void)pthread_mutex_lock(&budget->lock);
+    if (t->budget_waits == TRANSPORT_WAITS_LISTED) {
+        post(budget, t);
+    }
+    (void)pthread_mutex_unlock(&budget->lock);
 }
 
 void transport_join_share(struct transport *t, struct transport_share *share)
 {
     FLY_CHECK(t->config.budget != NULL);
     if (t->charged > 0) {
-        if (share != NULL && !take(&share->used, urgent_limit(share), t->charged)) {
+        if (share != NULL &&
+            !take(&share->used, share_limit(share, t->charged, true), t->charged)) {
             t->cut = true;
             return;
         }
@@ -191,6 +210,7 @@ void transport_join_share(struct transport *t, struct transport_share *share)
         tell_waiters(t);
     }
     t->share = share;
+    end_wait(t);
 }
 
 bool transport_charge(struct transport *t, size_t size, bool urgent)
@@ -203,7 +223,7 @@ bool transport_charge(struct transport *t, size_t size, bool urgent)
     }
     const size_t more = want - t->charged;
     struct transport_share *share = t->share;
-    if (share != NULL && !take(&share->used, urgent ? urgent_limit(share) : share->max, more)) {
+    if (share != NULL && !take(&share->used, share_limit(share, want, urgent), more)) {
         if (!urgent) {
             wait_for_room(t, &share->waiting);
         }

@@ -199,6 +199,27 @@ static void test_share_cuts(void **state)
     assert_int_equal(atomic_load(&share.used), 0);
 }
 
+/* A connection keeps its assured part of a spent share, and stops waiting when it leaves. */
+static void test_share_assured(void **state)
+{
+    struct world w;
+    struct transport_share share;
+
+    (void)state;
+    world_open(&w);
+    transport_share_init(&share, 2 * SHARE);
+    share.assured = SHARE;
+    join(w.first, &share);
+    join(w.second, &share);
+    assert_int_equal(fill(w.first), 2 * SHARE + TRANSPORT_BUDGET_FREE);
+    assert_int_equal(fill(w.second), SHARE + TRANSPORT_BUDGET_FREE);
+    join(w.second, NULL);
+    assert_int_equal(atomic_load(&share.used), 2 * SHARE);
+    assert_int_equal(atomic_load(&w.budget.waiters), 1);
+    assert_true(side_put(w.second, PIECE, false));
+    world_close(&w);
+}
+
 /* What the budget refuses, the share gets back. */
 static void test_share_in_spent_budget(void **state)
 {
@@ -222,13 +243,10 @@ static void test_share_in_spent_budget(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_shared),
-        cmocka_unit_test(test_again),
-        cmocka_unit_test(test_ends),
-        cmocka_unit_test(test_large),
-        cmocka_unit_test(test_share),
-        cmocka_unit_test(test_share_cuts),
-        cmocka_unit_test(test_share_in_spent_budget),
+        cmocka_unit_test(test_shared),        cmocka_unit_test(test_again),
+        cmocka_unit_test(test_ends),          cmocka_unit_test(test_large),
+        cmocka_unit_test(test_share),         cmocka_unit_test(test_share_cuts),
+        cmocka_unit_test(test_share_assured), cmocka_unit_test(test_share_in_spent_budget),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
