@@ -130,6 +130,18 @@ static void end(struct member *m)
     FLY_CHECK(uv_timer_start(&m->again, on_too_slow, END_MS, 0) == 0);
 }
 
+static void start_later(struct member *m)
+{
+    const int64_t now_ms = (int64_t)uv_now(m->config.loop);
+
+    m->pause_ms = now_ms - m->began_ms > GOOD_MS || m->pause_ms == 0 ? PAUSE_MIN_MS
+                  : 2 * m->pause_ms < PAUSE_MAX_MS                   ? 2 * m->pause_ms
+                                                                     : PAUSE_MAX_MS;
+    if (m->seat != 0 && !m->stopped) {
+        FLY_CHECK(uv_timer_start(&m->again, on_again, m->pause_ms, 0) == 0);
+    }
+}
+
 static void on_process_closed(uv_handle_t *process)
 {
     struct member *m = process->data;
@@ -139,14 +151,8 @@ static void on_process_closed(uv_handle_t *process)
     (void)uv_timer_stop(&m->again);
     if (m->closing) {
         uv_close((uv_handle_t *)&m->again, on_timer_closed);
-        return;
-    }
-    const int64_t now_ms = (int64_t)uv_now(m->config.loop);
-    m->pause_ms = now_ms - m->began_ms > GOOD_MS || m->pause_ms == 0 ? PAUSE_MIN_MS
-                  : 2 * m->pause_ms < PAUSE_MAX_MS                   ? 2 * m->pause_ms
-                                                                     : PAUSE_MAX_MS;
-    if (m->seat != 0 && !m->stopped) {
-        FLY_CHECK(uv_timer_start(&m->again, on_again, m->pause_ms, 0) == 0);
+    } else {
+        start_later(m);
     }
 }
 
@@ -229,20 +235,45 @@ static int run(struct member *m, int log)
     return uv_spawn(m->config.loop, &m->process, &options);
 }
 
+/* Only now is it certain that no etcd writes to the log. */
+static enum fly_status prepare_log(const struct member *m, struct fly_error *error)
+{
+    char data[COUNCIL_NAME_SIZE];
+
+    if (m->seat == 0 || m->way != RESCUED) {
+        return FLY_OK;
+    }
+    council_name(&m->config.node, m->seat, data);
+    return wal_commit_all(m->folder.fd, data, error);
+}
+
+static void note_refusal(struct member *m, const char *why)
+{
+    fly_log_warn("member.refused", F_STR("error", why));
+    m->ends++;
+    m->lived_ms = 0;
+}
+
 static void start(struct member *m)
 {
-    const int log = member_disk_open_log(m->folder.fd);
     char socket[DOORS_NAME_SIZE];
+    struct fly_error error;
 
+    m->began_ms = (int64_t)uv_now(m->config.loop);
+    m->stopped = false;
+    if (prepare_log(m, &error) != FLY_OK) {
+        note_refusal(m, error.text);
+        start_later(m);
+        return;
+    }
+    const int log = member_disk_open_log(m->folder.fd);
     for (enum wire_for who = WIRE_CLIENT; who <= WIRE_MEMBER && m->seat != 0; who++) {
         doors_name(&m->config.node, m->seat, who, socket);
         (void)unlinkat(m->folder.fd, socket, 0); /* one that was killed left them */
     }
-    m->began_ms = (int64_t)uv_now(m->config.loop);
     m->log_from = member_program_log_size(log);
     m->process.data = m;
     m->runs = true;
-    m->stopped = false;
     (void)uv_timer_stop(&m->again); /* a new seat may come during a pause */
     m->open++;
     const int wrong = run(m, log);
@@ -250,9 +281,7 @@ static void start(struct member *m)
         (void)close(log);
     }
     if (wrong != 0) {
-        fly_log_warn("member.refused", F_STR("error", uv_strerror(wrong)));
-        m->ends++;
-        m->lived_ms = 0;
+        note_refusal(m, uv_strerror(wrong));
         uv_close((uv_handle_t *)&m->process, on_process_closed);
     }
 }

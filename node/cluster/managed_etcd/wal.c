@@ -13,13 +13,23 @@
 
 #include "proto/base/bytes.h"
 
-enum { RECORD_METADATA = 1, RECORD_STATE = 3 };
+enum { RECORD_METADATA = 1, RECORD_ENTRY = 2, RECORD_STATE = 3, RECORD_CRC = 4 };
 enum { TAG_TYPE = 0x08, TAG_CRC = 0x10, TAG_DATA = 0x1a };
-enum { TAG_MEMBER_ID = 0x08, TAG_COMMIT = 0x18 };
+enum { TAG_MEMBER_ID = 0x08 };
+enum { TAG_TERM = 0x08, TAG_VOTE = 0x10, TAG_COMMIT = 0x18 };
+enum {
+    TAG_ENTRY_TYPE = 0x08,
+    TAG_ENTRY_TERM = 0x10,
+    TAG_ENTRY_INDEX = 0x18,
+    TAG_ENTRY_DATA = 0x22
+};
+enum { TAG_CHANGE_TYPE = 0x10, TAG_CHANGE_MEMBER = 0x18 };
+enum { ENTRY_CHANGE = 1, CHANGE_REMOVAL = 1 };
 enum {
     FRAME_HEAD = 8,
-    SMALL_RECORD_MAX = 64, /* holds the two types above */
-    ID_BYTES = 7,          /* of the id's varint that change */
+    RECORD_HEAD_MAX = 96, /* holds the numbers of an entry, and all of the other types */
+    SECTOR = 512,
+    ID_BYTES = 7, /* of the id's varint that change */
 };
 
 #define FRAME_SIZE_MASK ((UINT64_C(1) << 56) - 1)
@@ -29,10 +39,14 @@ enum {
 /* --- records --- */
 
 struct record {
-    uint64_t type; /* 0: it is long, or of an unknown form */
-    uint8_t bytes[SMALL_RECORD_MAX];
-    struct fly_reader data;
+    uint64_t type; /* 0: it is cut, or of an unknown form */
+    uint32_t crc;
+    uint8_t bytes[RECORD_HEAD_MAX];
+    struct fly_reader data; /* as much of it as `bytes` holds */
     off_t data_offset;
+    size_t data_size;
+    off_t offset; /* behind the frame's head */
+    off_t end;    /* of the frame */
 };
 
 static uint64_t get_varint(struct fly_reader *r)
@@ -56,17 +70,36 @@ static uint64_t get_field(struct fly_reader *r, uint8_t tag)
     return get_varint(r);
 }
 
-static void parse_record(struct record *out, size_t size, off_t offset)
+/* One of the numbers with which a message begins; 0: it is absent. */
+static uint64_t find_number(struct fly_reader message, uint8_t wanted)
 {
-    struct fly_reader r = fly_reader_over(out->bytes, size);
+    while (fly_reader_left(&message) > 0 && !message.failed) {
+        const uint8_t tag = fly_get_u8(&message);
+        const uint64_t value = get_varint(&message);
+        if ((tag & 7) != 0) {
+            break;
+        }
+        if (tag == wanted && !message.failed) {
+            return value;
+        }
+    }
+    return 0;
+}
+
+/* `bytes` holds the first `known` bytes of `size`. */
+static void parse_record(struct record *out, size_t known, size_t size)
+{
+    struct fly_reader r = fly_reader_over(out->bytes, known);
     const uint64_t type = get_field(&r, TAG_TYPE);
 
-    (void)get_field(&r, TAG_CRC);
-    const uint64_t data_size = get_field(&r, TAG_DATA);
-    if (!r.failed && data_size == fly_reader_left(&r)) {
+    out->crc = (uint32_t)get_field(&r, TAG_CRC);
+    const uint64_t data_size = fly_reader_left(&r) > 0 ? get_field(&r, TAG_DATA) : 0;
+    const size_t head = known - fly_reader_left(&r);
+    if (!r.failed && data_size == size - head) {
         out->type = type;
-        out->data = fly_reader_over(out->bytes + size - data_size, (size_t)data_size);
-        out->data_offset = offset + (off_t)(size - data_size);
+        out->data = fly_reader_over(out->bytes + head, known - head);
+        out->data_offset = out->offset + (off_t)head;
+        out->data_size = size - head;
     }
 }
 
@@ -81,16 +114,22 @@ static bool next_record(FILE *file, struct record *out)
     const uint64_t word = fly_load_u64(head);
     const uint64_t size = word & FRAME_SIZE_MASK;
     const uint64_t padding = word >> 63 != 0 ? word >> 56 & 7 : 0;
-    const off_t offset = ftello(file);
+    const size_t known = size < sizeof out->bytes ? (size_t)size : sizeof out->bytes;
 
     out->type = 0;
-    if (size == 0 || size > INT32_MAX) {
+    out->offset = ftello(file);
+    out->end = out->offset + (off_t)(size + padding);
+    if (size == 0) {
         return false;
     }
-    if (size <= sizeof out->bytes && fread(out->bytes, 1, (size_t)size, file) == size) {
-        parse_record(out, (size_t)size, offset);
+    if (size > INT32_MAX) { /* no torn write leaves such a size, and no record follows it */
+        out->end = out->offset;
+        return fseeko(file, 0, SEEK_END) == 0;
     }
-    return fseeko(file, offset + (off_t)(size + padding), SEEK_SET) == 0;
+    if (fread(out->bytes, 1, known, file) == known) {
+        parse_record(out, known, (size_t)size);
+    }
+    return fseeko(file, out->end, SEEK_SET) == 0;
 }
 
 /* --- files --- */
@@ -143,19 +182,15 @@ static FILE *open_file(const struct wal_files *files, int index, int access)
     return file;
 }
 
-/* --- the end --- */
-
-static uint64_t commit_of(struct fly_reader state)
+/* OK if `problem` is NULL. */
+static enum fly_status refuse_copy(const char *data, const char *problem, struct fly_error *error)
 {
-    while (fly_reader_left(&state) > 0 && !state.failed) {
-        const uint8_t tag = fly_get_u8(&state);
-        const uint64_t value = get_varint(&state);
-        if (tag == TAG_COMMIT && !state.failed) {
-            return value;
-        }
-    }
-    return 0;
+    return problem == NULL ? FLY_OK
+                           : fly_error_set(error, FLY_FAILED_PRECONDITION,
+                                           "cannot use the copy in etcd/%s: %s", data, problem);
 }
+
+/* --- the end --- */
 
 /* Each file repeats the state at its start, so the last file is enough. */
 struct wal_end wal_read_end(int dir, const char *data)
@@ -167,7 +202,8 @@ struct wal_end wal_read_end(int dir, const char *data)
     struct stat status;
 
     while (file != NULL && next_record(file, &record)) {
-        const uint64_t commit = record.type == RECORD_STATE ? commit_of(record.data) : 0;
+        const uint64_t commit =
+            record.type == RECORD_STATE ? find_number(record.data, TAG_COMMIT) : 0;
         end.commit = commit > end.commit ? commit : end.commit;
     }
     if (file != NULL) {
@@ -179,6 +215,192 @@ struct wal_end wal_read_end(int dir, const char *data)
     }
     free_files(&files);
     return end;
+}
+
+/* --- the commit index --- */
+
+static uint32_t crc32c(uint32_t crc, const uint8_t *data, size_t size)
+{
+    static uint32_t table[256];
+
+    for (uint32_t i = table[255] == 0 ? 0 : 256; i < 256; i++) {
+        uint32_t value = i;
+        for (int bit = 0; bit < 8; bit++) {
+            value = value >> 1 ^ ((value & 1) != 0 ? (uint32_t)(CRC32C_POLYNOMIAL >> 1) : 0);
+        }
+        table[i] = value;
+    }
+    crc = ~crc;
+    for (size_t i = 0; i < size; i++) {
+        crc = crc >> 8 ^ table[(crc ^ data[i]) & 0xff];
+    }
+    return ~crc;
+}
+
+/* Whether the record is whole, and continues the checksum `before`. */
+static bool is_sound(int fd, const struct record *record, uint32_t before)
+{
+    uint8_t piece[16384];
+    uint32_t crc = record->type == RECORD_CRC ? record->crc : before;
+
+    for (size_t done = 0; record->type != 0 && done < record->data_size;) {
+        const size_t left = record->data_size - done;
+        const ssize_t got = pread(fd, piece, left < sizeof piece ? left : sizeof piece,
+                                  record->data_offset + (off_t)done);
+        if (got <= 0) {
+            return false;
+        }
+        crc = crc32c(crc, piece, (size_t)got);
+        done += (size_t)got;
+    }
+    return record->type != 0 && crc == record->crc;
+}
+
+/* etcd's own rule: a power cut leaves a record short, or a sector of it zero. */
+static bool is_torn(int fd, const struct record *record)
+{
+    uint8_t piece[SECTOR];
+
+    for (off_t at = record->offset; at < record->end;) {
+        const off_t next = (at / SECTOR + 1) * SECTOR;
+        const size_t size = (size_t)((next < record->end ? next : record->end) - at);
+        const ssize_t got = pread(fd, piece, size, at);
+        if (got < 0) {
+            return false;
+        }
+        if ((size_t)got < size || sodium_is_zero(piece, size) != 0) {
+            return true;
+        }
+        at = next;
+    }
+    return false;
+}
+
+struct wal_tail {
+    off_t size; /* of the sound records */
+    uint32_t crc;
+    uint64_t term, vote, commit;
+    uint64_t entry_term, entry_index; /* of the entry written last, which has replaced later ones */
+    uint64_t member;
+    uint64_t removal; /* the index of the entry that removes this member; 0: none */
+};
+
+static bool removes(struct fly_reader entry, uint64_t member)
+{
+    if (find_number(entry, TAG_ENTRY_TYPE) != ENTRY_CHANGE) {
+        return false;
+    }
+    for (uint8_t tag = 0; tag != TAG_ENTRY_DATA && !entry.failed;) {
+        tag = fly_get_u8(&entry);
+        (void)get_varint(&entry);
+    }
+    return find_number(entry, TAG_CHANGE_TYPE) == CHANGE_REMOVAL &&
+           find_number(entry, TAG_CHANGE_MEMBER) == member;
+}
+
+static void note_record(struct wal_tail *tail, const struct record *record)
+{
+    tail->size = record->end;
+    tail->crc = record->crc;
+    if (record->type == RECORD_METADATA) {
+        tail->member = find_number(record->data, TAG_MEMBER_ID);
+    } else if (record->type == RECORD_STATE) {
+        tail->term = find_number(record->data, TAG_TERM);
+        tail->vote = find_number(record->data, TAG_VOTE);
+        tail->commit = find_number(record->data, TAG_COMMIT);
+    } else if (record->type == RECORD_ENTRY) {
+        tail->entry_term = find_number(record->data, TAG_ENTRY_TERM);
+        tail->entry_index = find_number(record->data, TAG_ENTRY_INDEX);
+        if (removes(record->data, tail->member)) {
+            tail->removal = tail->entry_index;
+        } else if (tail->entry_index <= tail->removal) {
+            tail->removal = 0;
+        }
+    }
+}
+
+/* Continues `tail` with the next file. False: the file is damaged or unreadable. */
+static bool read_tail(const struct wal_files *files, int index, struct wal_tail *tail)
+{
+    FILE *file = open_file(files, index, O_RDONLY);
+    struct record record;
+    bool fine = true;
+
+    tail->size = 0;
+    if (file == NULL) {
+        return false;
+    }
+    while (next_record(file, &record)) {
+        if (!is_sound(fileno(file), &record, tail->crc)) {
+            fine = is_torn(fileno(file), &record);
+            break;
+        }
+        note_record(tail, &record);
+    }
+    fine = fine && ferror(file) == 0 && tail->size > 0;
+    (void)fclose(file);
+    return fine;
+}
+
+static size_t put_field(uint8_t *out, uint8_t tag, uint64_t value)
+{
+    size_t size = 0;
+
+    out[size++] = tag;
+    for (; value >= 0x80; value >>= 7) {
+        out[size++] = (uint8_t)(value | 0x80);
+    }
+    out[size++] = (uint8_t)value;
+    return size;
+}
+
+/* What follows the sound records goes first, or etcd might read it behind the new one. */
+static bool append_commit(int fd, const struct wal_tail *tail, uint64_t commit)
+{
+    uint8_t state[RECORD_HEAD_MAX];
+    uint8_t frame[FRAME_HEAD + RECORD_HEAD_MAX] = {0};
+    uint8_t *record = frame + FRAME_HEAD;
+    const bool is_later = tail->entry_term > tail->term; /* its state was not written */
+    size_t state_size = put_field(state, TAG_TERM, is_later ? tail->entry_term : tail->term);
+
+    state_size += put_field(state + state_size, TAG_VOTE, is_later ? 0 : tail->vote);
+    state_size += put_field(state + state_size, TAG_COMMIT, commit);
+    size_t size = put_field(record, TAG_TYPE, RECORD_STATE);
+    size += put_field(record + size, TAG_CRC, crc32c(tail->crc, state, state_size));
+    size += put_field(record + size, TAG_DATA, state_size);
+    memcpy(record + size, state, state_size);
+    size += state_size;
+    const size_t padding = (8 - size % 8) % 8;
+    fly_store_u64(frame, size | (padding != 0 ? (UINT64_C(0x80) | padding) << 56 : 0));
+    size += FRAME_HEAD + padding;
+    return ftruncate(fd, tail->size) == 0 && fdatasync(fd) == 0 &&
+           pwrite(fd, frame, size, tail->size) == (ssize_t)size && fdatasync(fd) == 0;
+}
+
+enum fly_status wal_commit_all(int dir, const char *data, struct fly_error *error)
+{
+    struct wal_files files = list_files(dir, data);
+    const int last = files.count - 1;
+    struct wal_tail tail = {.size = 0};
+
+    /* The last file may have begun after the last entry. etcd reads the file before it only as far
+     * back as its snapshot, so damage there is for etcd to judge. */
+    if (last > 0 && !read_tail(&files, last - 1, &tail)) {
+        tail = (struct wal_tail){.size = 0};
+    }
+    const bool is_read = last >= 0 && read_tail(&files, last, &tail);
+    const uint64_t commit = tail.removal != 0 ? tail.removal - 1 : tail.entry_index;
+    const char *problem = is_read ? NULL : "the log is missing or damaged";
+    if (is_read && commit > tail.commit) {
+        const int fd = openat(files.dir, files.names[last]->d_name, O_WRONLY | O_CLOEXEC);
+        errno = fd >= 0 ? ENOSPC : errno; /* a short write sets none */
+        problem = fd >= 0 && append_commit(fd, &tail, commit) ? NULL : strerror(errno);
+        if (fd >= 0) {
+            (void)close(fd);
+        }
+    }
+    free_files(&files);
+    return refuse_copy(data, problem, error);
 }
 
 /* --- the id --- */
@@ -249,7 +471,5 @@ enum fly_status wal_change_member_id(int dir, const char *data, struct fly_error
         (void)fclose(file);
     }
     free_files(&files);
-    return problem == NULL ? FLY_OK
-                           : fly_error_set(error, FLY_FAILED_PRECONDITION,
-                                           "cannot use the copy in etcd/%s: %s", data, problem);
+    return refuse_copy(data, problem, error);
 }

@@ -22,4 +22,10 @@ struct wal_end wal_read_end(int dir, const char *data);
  * changes, and a second call completes an interrupted one. */
 enum fly_status wal_change_member_id(int dir, const char *data, struct fly_error *error);
 
+/* Appends a record that commits the log's entries, up to this member's own removal. No etcd may be
+ * using the log. etcd stores its commit index late, so its database may hold later entries.
+ * --force-new-cluster would drop those from the log, and new members would never get them.
+ * FAILED_PRECONDITION: the log is damaged, or cannot be written. */
+enum fly_status wal_commit_all(int dir, const char *data, struct fly_error *error);
+
 #endif

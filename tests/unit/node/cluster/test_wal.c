@@ -179,7 +179,125 @@ static void test_a_damaged_log_keeps_its_size_and_ends_no_later(void **state)
         (void)wal_read_end(dir, "d");
         (void)wal_change_member_id(dir, "d", &error);
         assert_int_equal(load(names[0]).size, l.size);
+        (void)wal_commit_all(dir, "d", &error);
     }
+}
+
+/* --- the commit index --- */
+
+enum { MEMBER = 77, VOTE = 5 };
+
+static void put_state(struct log *l, uint64_t term, uint64_t vote, uint64_t commit)
+{
+    uint8_t data[40];
+    size_t size = put_field(data, 0x08, term);
+
+    size += put_field(data + size, 0x10, vote);
+    size += put_field(data + size, 0x18, commit);
+    (void)put_record(l, STATE, data, size);
+}
+
+/* `removed`: the member that the entry removes; 0: it is an ordinary entry. */
+static void put_entry(struct log *l, uint64_t term, uint64_t index, uint64_t removed)
+{
+    uint8_t data[700];
+    size_t size = put_field(data, 0x08, removed != 0);
+
+    memset(data + size, 'x', sizeof data - size);
+    size += put_field(data + size, 0x10, term);
+    size += put_field(data + size, 0x18, index);
+    size += put_field(data + size, 0x22, 600);
+    size_t at = size + put_field(data + size, 0x08, UINT64_MAX);
+    at += put_field(data + at, 0x10, 1);
+    (void)put_field(data + at, 0x18, removed != 0 ? removed : MEMBER);
+    (void)put_record(l, ENTRY, data, size + 600);
+}
+
+/* A file in term 2 that has committed index 10. */
+static struct log begin_log(uint32_t crc)
+{
+    struct log l = {.crc = crc};
+    uint8_t data[10] = {0};
+
+    (void)put_record(&l, CRC, data, 0);
+    (void)put_record(&l, METADATA, data, put_field(data, 0x08, MEMBER));
+    put_state(&l, 2, VOTE, 10);
+    return l;
+}
+
+static void store_with_zeros(const char *name, struct log l)
+{
+    l.size = LOG_MAX;
+    store(name, &l);
+}
+
+/* The last file is `sound` with one more state, also after a second call. */
+static void expect_commit(struct log sound, uint64_t term, uint64_t vote, uint64_t commit)
+{
+    struct fly_error error;
+
+    put_state(&sound, term, vote, commit);
+    for (int i = 0; i < 2; i++) {
+        assert_int_equal(wal_commit_all(dir, "d", &error), FLY_OK);
+        assert_int_equal(load(names[1]).size, sound.size);
+        assert_memory_equal(load(names[1]).bytes, sound.bytes, sound.size);
+    }
+}
+
+static void test_the_last_entry_is_committed(void **state)
+{
+    struct log l = begin_log(0);
+
+    (void)state;
+    (void)unlinkat(dir, names[0], 0);
+    put_entry(&l, 2, 11, 0);
+    put_entry(&l, 2, 12, MEMBER + 1);
+    store_with_zeros(names[1], l);
+    expect_commit(l, 2, VOTE, 12);
+
+    put_entry(&l, 2, 13, MEMBER); /* etcd would exit */
+    put_entry(&l, 2, 14, 0);
+    store_with_zeros(names[1], l);
+    expect_commit(l, 2, VOTE, 12);
+
+    put_entry(&l, 3, 13, 0); /* a later leader's entry replaces both */
+    store_with_zeros(names[1], l);
+    expect_commit(l, 3, 0, 13);
+
+    const struct log next = begin_log(l.crc);
+    store(names[0], &l);
+    store_with_zeros(names[1], next);
+    expect_commit(next, 3, 0, 13);
+}
+
+static void test_a_torn_entry_is_dropped_and_damage_is_refused(void **state)
+{
+    struct log sound = begin_log(0);
+    struct fly_error error;
+
+    (void)state;
+    (void)unlinkat(dir, names[0], 0);
+    put_entry(&sound, 2, 11, 0);
+    struct log whole = sound;
+    put_entry(&whole, 2, 12, 0);
+    put_entry(&whole, 2, 13, 0);
+    for (size_t size = sound.size; size < sound.size + 600; size += 37) {
+        struct log cut = whole;
+        cut.size = size;
+        store(names[1], &cut);
+        expect_commit(sound, 2, VOTE, 11);
+    }
+    struct log torn = whole;
+    memset(torn.bytes + 1024, 0, 512);
+    store_with_zeros(names[1], torn);
+    expect_commit(sound, 2, VOTE, 11);
+
+    whole.bytes[sound.size + 300] ^= 1;
+    store(names[1], &whole);
+    assert_int_equal(wal_commit_all(dir, "d", &error), FLY_FAILED_PRECONDITION);
+    assert_int_equal(load(names[1]).size, whole.size);
+    assert_memory_equal(load(names[1]).bytes, whole.bytes, whole.size);
+    assert_int_equal(wal_commit_all(dir, "none", &error), FLY_FAILED_PRECONDITION);
 }
 
 int main(void)
@@ -188,6 +306,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_end_is_that_of_the_last_file),
         cmocka_unit_test(test_a_new_id_changes_no_checksum),
+        cmocka_unit_test(test_the_last_entry_is_committed),
+        cmocka_unit_test(test_a_torn_entry_is_dropped_and_damage_is_refused),
         cmocka_unit_test(test_a_damaged_log_keeps_its_size_and_ends_no_later)};
 
     dir = mkdtemp(root) != NULL ? open(root, O_RDONLY | O_DIRECTORY) : -1;
