@@ -34,6 +34,8 @@ enum {
     TOOL_MAX_MS = 60000, /* for one command of a runtime: its VM cannot be ended before */
     TOOL_ALONE_MS = 1000 /* when the process that it is to start has ended */
 };
+enum { PF_EXITING = 0x4, PF_FORKNOEXEC = 0x40 }; /* proc(5) */
+enum { EXEC_POLL_MS = 1 };
 
 /* --- the runtime's commands --- */
 
@@ -176,11 +178,33 @@ static void create(struct run *run)
 
 static void finish(struct run *run);
 
+static bool first_has_flag(const struct run *run, unsigned long flag)
+{
+    enum { FLAGS_AFTER_NAME = 7 };
+    char path[32];
+    char text[2048];
+
+    (void)snprintf(path, sizeof path, "/proc/%d/stat", (int)run->first.pid);
+    const char *field = fly_file_read_text(AT_FDCWD, path, FILE_NOFOLLOW, text, sizeof text) > 0
+                            ? strrchr(text, ')')
+                            : NULL;
+    for (int i = 0; field != NULL && i < FLAGS_AFTER_NAME; i++) {
+        field = strchr(field + 1, ' ');
+    }
+    return field != NULL && (strtoul(field, NULL, 10) & flag) != 0;
+}
+
 /* The program begins when flyinit stands and the network does, or never will. */
 static void let_go(struct run *run)
 {
     if (run->stage == RUN_NETWORK && !outbound_is_starting(&run->outbound) &&
         run->localhost.nft.pid == 0) {
+        /* `crun start` does not wait until process 1 has become flyinit. Until then, the kernel
+         * lets no `exec` enter its namespaces. */
+        if (first_has_flag(run, PF_FORKNOEXEC)) {
+            loop_set(run->loop, &run->exec_poll, EXEC_POLL_MS);
+            return;
+        }
         if (run->first.pid != 0 && !ethernet_connect(&run->ethernet)) {
             refuse(run, "cannot add the route to the VM's address");
             return;
@@ -194,6 +218,11 @@ static void let_go(struct run *run)
         (void)close(run->let_go);
         run->let_go = -1;
     }
+}
+
+static void on_exec_poll(struct loop_timer *timer)
+{
+    let_go(FLY_CONTAINER(timer, struct run, exec_poll));
 }
 
 static bool network_has_ended(const struct run *run)
@@ -388,6 +417,7 @@ bool run_init(struct run *run)
     run->stage = RUN_NONE;
     run->tool = (struct child){.ended = on_tool_ended};
     run->late.due = on_late;
+    run->exec_poll.due = on_exec_poll;
     run->first = (struct child){.ended = on_first_ended};
     run->outbound.slirp = (struct slirp){.host_ids = run->vm->container.host_ids,
                                          .loop = run->loop,
@@ -481,18 +511,7 @@ bool run_lives(const struct run *run)
 
 bool run_is_exiting(const struct run *run)
 {
-    enum { FLAGS_AFTER_NAME = 7, PF_EXITING = 0x4 }; /* proc(5) */
-    char path[32];
-    char text[2048];
-
-    (void)snprintf(path, sizeof path, "/proc/%d/stat", (int)run->first.pid);
-    const char *field = fly_file_read_text(AT_FDCWD, path, FILE_NOFOLLOW, text, sizeof text) > 0
-                            ? strrchr(text, ')')
-                            : NULL;
-    for (int i = 0; field != NULL && i < FLAGS_AFTER_NAME; i++) {
-        field = strchr(field + 1, ' ');
-    }
-    return field != NULL && (strtoul(field, NULL, 10) & PF_EXITING) != 0;
+    return first_has_flag(run, PF_EXITING);
 }
 
 void run_signal(struct run *run, int number)

@@ -59,9 +59,10 @@ struct run {
     char root[PATH_MAX + 16]; /* where the runtime keeps its own notes */
     char pid_file[PATH_MAX + 16];
     enum run_stage stage;
-    struct child tool;      /* the runtime, at one of its commands */
-    struct loop_timer late; /* it has had its time for that */
-    struct child first;     /* process 1 of the VM */
+    struct child tool;           /* the runtime, at one of its commands */
+    struct loop_timer late;      /* it has had its time for that */
+    struct child first;          /* process 1 of the VM */
+    struct loop_timer exec_poll; /* until that process has become flyinit */
     struct outbound outbound;
     struct inside inside;
     struct ethernet ethernet;
