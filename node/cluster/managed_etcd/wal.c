@@ -8,12 +8,20 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/sendfile.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "proto/base/bytes.h"
 
-enum { RECORD_METADATA = 1, RECORD_ENTRY = 2, RECORD_STATE = 3, RECORD_CRC = 4 };
+enum {
+    RECORD_METADATA = 1,
+    RECORD_ENTRY = 2,
+    RECORD_STATE = 3,
+    RECORD_CRC = 4,
+    RECORD_SNAPSHOT = 5
+};
+enum { TAG_SNAPSHOT_TERM = 0x10 };
 enum { TAG_TYPE = 0x08, TAG_CRC = 0x10, TAG_DATA = 0x1a };
 enum { TAG_MEMBER_ID = 0x08 };
 enum { TAG_TERM = 0x08, TAG_VOTE = 0x10, TAG_COMMIT = 0x18 };
@@ -241,9 +249,14 @@ static uint32_t crc32c(uint32_t crc, const uint8_t *data, size_t size)
 static bool is_sound(int fd, const struct record *record, uint32_t before)
 {
     uint8_t piece[16384];
-    uint32_t crc = record->type == RECORD_CRC ? record->crc : before;
 
-    for (size_t done = 0; record->type != 0 && done < record->data_size;) {
+    if (record->type == 0) {
+        return false;
+    }
+    size_t done = fly_reader_left(&record->data);
+    uint32_t crc = crc32c(record->type == RECORD_CRC ? record->crc : before,
+                          record->bytes + (record->data_offset - record->offset), done);
+    while (done < record->data_size) {
         const size_t left = record->data_size - done;
         const ssize_t got = pread(fd, piece, left < sizeof piece ? left : sizeof piece,
                                   record->data_offset + (off_t)done);
@@ -253,7 +266,7 @@ static bool is_sound(int fd, const struct record *record, uint32_t before)
         crc = crc32c(crc, piece, (size_t)got);
         done += (size_t)got;
     }
-    return record->type != 0 && crc == record->crc;
+    return crc == record->crc;
 }
 
 /* etcd's own rule: a power cut leaves a record short, or a sector of it zero. */
@@ -281,7 +294,9 @@ struct wal_tail {
     uint32_t crc;
     uint64_t term, vote, commit;
     uint64_t entry_term, entry_index; /* of the entry written last, which has replaced later ones */
+    uint64_t first_index;
     uint64_t member;
+    bool is_torn;
     uint64_t removal; /* the index of the entry that removes this member; 0: none */
 };
 
@@ -311,11 +326,15 @@ static void note_record(struct wal_tail *tail, const struct record *record)
     } else if (record->type == RECORD_ENTRY) {
         tail->entry_term = find_number(record->data, TAG_ENTRY_TERM);
         tail->entry_index = find_number(record->data, TAG_ENTRY_INDEX);
+        tail->first_index = tail->first_index != 0 ? tail->first_index : tail->entry_index;
         if (removes(record->data, tail->member)) {
             tail->removal = tail->entry_index;
         } else if (tail->entry_index <= tail->removal) {
             tail->removal = 0;
         }
+    } else if (record->type == RECORD_SNAPSHOT &&
+               find_number(record->data, TAG_SNAPSHOT_TERM) > tail->entry_term) {
+        tail->entry_index = tail->removal = 0; /* a later leader has replaced all entries */
     }
 }
 
@@ -327,12 +346,13 @@ static bool read_tail(const struct wal_files *files, int index, struct wal_tail 
     bool fine = true;
 
     tail->size = 0;
+    tail->is_torn = false;
     if (file == NULL) {
         return false;
     }
     while (next_record(file, &record)) {
         if (!is_sound(fileno(file), &record, tail->crc)) {
-            fine = is_torn(fileno(file), &record);
+            fine = tail->is_torn = is_torn(fileno(file), &record);
             break;
         }
         note_record(tail, &record);
@@ -354,6 +374,32 @@ static size_t put_field(uint8_t *out, uint8_t tag, uint64_t value)
     return size;
 }
 
+/* Damage in the middle can look like a torn end, so the file stays as NAME.broken, as in etcd's own
+ * repair. An earlier copy is the more complete one. */
+static bool keep_torn(const struct wal_files *files, const char *name)
+{
+    char kept[NAME_MAX + 16];
+    ssize_t copied = -1;
+
+    (void)snprintf(kept, sizeof kept, "%s.broken", name);
+    if (faccessat(files->dir, kept, F_OK, 0) == 0) {
+        return true;
+    }
+    const int from = openat(files->dir, name, O_RDONLY | O_CLOEXEC);
+    const int to =
+        openat(files->dir, "copy.broken", O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    while (from >= 0 && to >= 0 && (copied = sendfile(to, from, NULL, INT32_MAX / 2)) > 0) {
+    }
+    const bool fine = copied == 0 && fdatasync(to) == 0 &&
+                      renameat(files->dir, "copy.broken", files->dir, kept) == 0 &&
+                      fsync(files->dir) == 0;
+    const int reason = errno;
+    (void)close(from);
+    (void)close(to);
+    errno = reason;
+    return fine;
+}
+
 /* What follows the sound records goes first, or etcd might read it behind the new one. */
 static bool append_commit(int fd, const struct wal_tail *tail, uint64_t commit)
 {
@@ -373,8 +419,14 @@ static bool append_commit(int fd, const struct wal_tail *tail, uint64_t commit)
     const size_t padding = (8 - size % 8) % 8;
     fly_store_u64(frame, size | (padding != 0 ? (UINT64_C(0x80) | padding) << 56 : 0));
     size += FRAME_HEAD + padding;
-    return ftruncate(fd, tail->size) == 0 && fdatasync(fd) == 0 &&
-           pwrite(fd, frame, size, tail->size) == (ssize_t)size && fdatasync(fd) == 0;
+    const off_t allocated = lseek(fd, 0, SEEK_END);
+    if (ftruncate(fd, tail->size) != 0) {
+        return false;
+    }
+    (void)fallocate(fd, 0, 0, allocated); /* etcd reserves a file's space only once */
+    errno = ENOSPC;                       /* a short write sets none */
+    return fdatasync(fd) == 0 && pwrite(fd, frame, size, tail->size) == (ssize_t)size &&
+           fdatasync(fd) == 0;
 }
 
 enum fly_status wal_commit_all(int dir, const char *data, struct fly_error *error)
@@ -382,19 +434,19 @@ enum fly_status wal_commit_all(int dir, const char *data, struct fly_error *erro
     struct wal_files files = list_files(dir, data);
     const int last = files.count - 1;
     struct wal_tail tail = {.size = 0};
+    bool is_read = last >= 0 && read_tail(&files, last, &tail);
 
-    /* The last file may have begun after the last entry. etcd reads the file before it only as far
-     * back as its snapshot, so damage there is for etcd to judge. */
-    if (last > 0 && !read_tail(&files, last - 1, &tail)) {
-        tail = (struct wal_tail){.size = 0};
+    if (is_read && last > 0 && (tail.first_index == 0 || tail.first_index > tail.commit + 1)) {
+        tail = (struct wal_tail){.size = 0}; /* uncommitted entries may lie in the file before */
+        is_read = read_tail(&files, last - 1, &tail) && read_tail(&files, last, &tail);
     }
-    const bool is_read = last >= 0 && read_tail(&files, last, &tail);
     const uint64_t commit = tail.removal != 0 ? tail.removal - 1 : tail.entry_index;
     const char *problem = is_read ? NULL : "the log is missing or damaged";
     if (is_read && commit > tail.commit) {
         const int fd = openat(files.dir, files.names[last]->d_name, O_WRONLY | O_CLOEXEC);
-        errno = fd >= 0 ? ENOSPC : errno; /* a short write sets none */
-        problem = fd >= 0 && append_commit(fd, &tail, commit) ? NULL : strerror(errno);
+        const bool may_cut =
+            fd >= 0 && (!tail.is_torn || keep_torn(&files, files.names[last]->d_name));
+        problem = may_cut && append_commit(fd, &tail, commit) ? NULL : strerror(errno);
         if (fd >= 0) {
             (void)close(fd);
         }

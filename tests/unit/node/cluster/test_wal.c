@@ -16,7 +16,7 @@
 #include "proto/base/bytes.h"
 #include "proto/base/rng.h"
 
-enum { LOG_MAX = 4096, ZEROS = 64, METADATA = 1, ENTRY = 2, STATE = 3, CRC = 4 };
+enum { LOG_MAX = 4096, ZEROS = 64, METADATA = 1, ENTRY = 2, STATE = 3, CRC = 4, SNAPSHOT = 5 };
 
 struct log {
     uint8_t bytes[LOG_MAX];
@@ -26,6 +26,7 @@ struct log {
 };
 
 static const char *const names[] = {"d/member/wal/0-0.wal", "d/member/wal/1-9.wal"};
+static const char broken[] = "d/member/wal/1-9.wal.broken";
 static char root[] = "/tmp/test_wal.XXXXXX";
 static int dir = -1;
 
@@ -239,8 +240,7 @@ static void expect_commit(struct log sound, uint64_t term, uint64_t vote, uint64
     put_state(&sound, term, vote, commit);
     for (int i = 0; i < 2; i++) {
         assert_int_equal(wal_commit_all(dir, "d", &error), FLY_OK);
-        assert_int_equal(load(names[1]).size, sound.size);
-        assert_memory_equal(load(names[1]).bytes, sound.bytes, sound.size);
+        assert_memory_equal(load(names[1]).bytes, sound.bytes, LOG_MAX);
     }
 }
 
@@ -268,6 +268,14 @@ static void test_the_last_entry_is_committed(void **state)
     store(names[0], &l);
     store_with_zeros(names[1], next);
     expect_commit(next, 3, 0, 13);
+
+    uint8_t snapshot[4] = {0x08, 12, 0x10, 4}; /* from a later leader, so entry 13 is stale */
+    struct fly_error error;
+    (void)unlinkat(dir, names[0], 0);
+    (void)put_record(&l, SNAPSHOT, snapshot, sizeof snapshot);
+    store(names[1], &l);
+    assert_int_equal(wal_commit_all(dir, "d", &error), FLY_OK);
+    assert_int_equal(load(names[1]).size, l.size);
 }
 
 static void test_a_torn_entry_is_dropped_and_damage_is_refused(void **state)
@@ -290,7 +298,10 @@ static void test_a_torn_entry_is_dropped_and_damage_is_refused(void **state)
     struct log torn = whole;
     memset(torn.bytes + 1024, 0, 512);
     store_with_zeros(names[1], torn);
+    assert_int_equal(unlinkat(dir, broken, 0), 0);
     expect_commit(sound, 2, VOTE, 11);
+    assert_memory_equal(load(broken).bytes, torn.bytes, LOG_MAX);
+    assert_int_equal(unlinkat(dir, broken, 0), 0);
 
     whole.bytes[sound.size + 300] ^= 1;
     store(names[1], &whole);
@@ -316,6 +327,7 @@ int main(void)
     }
     const int failed = cmocka_run_group_tests(tests, NULL, NULL);
     (void)unlinkat(dir, names[0], 0);
+    (void)unlinkat(dir, "d/member/wal/0-0.wal.broken", 0);
     for (size_t i = 3; i-- > 0;) {
         (void)unlinkat(dir, directories[i], AT_REMOVEDIR);
     }
