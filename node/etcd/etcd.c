@@ -39,6 +39,8 @@ struct etcd {
     struct fly_list requests;
     uint64_t numbers;
     uint64_t term_floor;
+    uint64_t later_skip_term;
+    uint32_t later_skip;
     uint32_t skip;
     uint64_t received;        /* when somebody doubted last, */
     int64_t heard_ms;         /* and since when it was so much */
@@ -383,9 +385,15 @@ void etcd_set_skip(struct etcd *e, uint32_t numbers)
     e->skip = numbers;
 }
 
-uint32_t etcd_skip(const struct etcd *e)
+void etcd_set_later_skip(struct etcd *e, uint64_t from_term, uint32_t numbers)
 {
-    return e->skip;
+    e->later_skip_term = from_term;
+    e->later_skip = numbers;
+}
+
+uint32_t etcd_skip(const struct etcd *e, uint64_t term)
+{
+    return e->later_skip != 0 && term >= e->later_skip_term ? e->later_skip : e->skip;
 }
 
 void etcd_be_patient(struct etcd *e, int64_t disks_ms, int64_t distance_ms)

@@ -58,7 +58,9 @@ void etcd_set_term_floor(struct etcd *e, uint64_t term);
 uint64_t etcd_term_floor(const struct etcd *e);
 /* The first leader above that floor skips so many numbers; 0 at first, for a random count. */
 void etcd_set_skip(struct etcd *e, uint32_t numbers);
-uint32_t etcd_skip(const struct etcd *e);
+/* A log that has reached `from_term` skips these instead; 0: it does not. */
+void etcd_set_later_skip(struct etcd *e, uint64_t from_term, uint32_t numbers);
+uint32_t etcd_skip(const struct etcd *e, uint64_t term);
 /* Its disks are slow, or its members are distant: it may be silent for longer. `distance_ms` is
  * the round trip to the farthest managed member. */
 void etcd_be_patient(struct etcd *e, int64_t disks_ms, int64_t distance_ms);

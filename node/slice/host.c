@@ -412,7 +412,8 @@ void host_read_again(struct host *h, enum host_successor why, const char *state)
     }
     if (why == HOST_RIVAL_THAT_SERVED && !h->standby) {
         h->rival.yields = h->rival.contends || !host_shares(h);
-        h->is_rescued = true; /* it may take the lead between a stand-in's new term and its skip */
+        /* It may take the lead between a stand-in's new term and its skip. */
+        host_owe_skip(h, UINT64_MAX);
     }
     if (h->log.journal != NULL) { /* a rescued store may have missed the slice's departure */
         h->adoption.knows = false;

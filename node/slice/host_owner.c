@@ -141,16 +141,23 @@ void host_stats(const struct host *h, struct host_stats *out)
 
 /* --- answers --- */
 
+void host_owe_skip(struct host *h, uint64_t term)
+{
+    h->rescued_term = h->is_rescued && h->rescued_term < term ? h->rescued_term : term;
+    h->is_rescued = true;
+}
+
 /* The store that was lost may have given further numbers to VMs and events, and may have used keys.
  * A user who still has such an id must not reach somebody else's VM with it. */
 static void skip_lost_numbers(struct host *h)
 {
     const struct slice_totals *sum = slice_totals(host_state(h));
-    const struct owner_call loss = {.kind = OWNER_LOSS,
-                                    .ticket = ticket_encode((struct ticket){.kind = TICKET_QUIET}),
-                                    .incarnation = sum->incarnation,
-                                    .seq = (h->rival.seq > sum->seq ? h->rival.seq : sum->seq) + 1,
-                                    .skip = etcd_skip(h->config.etcd)};
+    const struct owner_call loss = {
+        .kind = OWNER_LOSS,
+        .ticket = ticket_encode((struct ticket){.kind = TICKET_QUIET}),
+        .incarnation = sum->incarnation,
+        .seq = (h->rival.seq > sum->seq ? h->rival.seq : sum->seq) + 1,
+        .skip = etcd_skip(h->config.etcd, h->rival.seq == 0 ? h->rescued_term : 0)};
 
     owner_call(h->owner, &loss, host_now());
 }
@@ -252,8 +259,10 @@ void host_was_read(struct host *h)
 {
     h->reading = false;
     if (slice_totals(owner_state(h->owner))->tag != 0) {
-        h->is_rescued |= h->log.etcd != NULL &&
-                         slice_totals(host_state(h))->term < etcd_term_floor(h->config.etcd);
+        const uint64_t last_term = slice_totals(host_state(h))->term;
+        if (h->log.etcd != NULL && last_term < etcd_term_floor(h->config.etcd)) {
+            host_owe_skip(h, last_term);
+        }
         h->told = events_tell(h->owner, h->told, &h->config);
         h->config.hooks.restored(h->config.user, owner_state(h->owner));
     }

@@ -78,6 +78,7 @@ struct host {
     struct host_adoption adoption;
     struct host_rival rival;
     bool is_rescued; /* the log was last led in an earlier store, which may have had more of it */
+    uint64_t rescued_term; /* then: the log's term in that store */
     struct fly_list unproved;
     struct gather gather;
     uint64_t told; /* seq of the last event handed out */
@@ -151,6 +152,8 @@ void host_rival_end(struct host *h);
 /* All that was in the log is known, and is told. */
 void host_was_read(struct host *h);
 void host_hand_out(struct host *h);
+/* The next leader skips numbers. `term`: the log's last one; UINT64_MAX: it has not been read. */
+void host_owe_skip(struct host *h, uint64_t term);
 /* The owner says nothing more. */
 void host_owner_stop(struct host *h, enum fly_status status, const char *text);
 /* There is no going on. */

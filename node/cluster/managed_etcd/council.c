@@ -580,6 +580,15 @@ uint32_t council_skip(struct council_store store)
     return store.mark != 0 ? (MARKS + (uint32_t)store.mark) * NUMBERS_OF_MARK : 0;
 }
 
+/* The whole skip once more would pass what a later rescue from a copy before the rise reaches. */
+struct council_rise council_rise_of(struct council_store store)
+{
+    const struct council_store drawn = {.era = store.era, .mark = drawn_mark(store)};
+
+    return (struct council_rise){.from_term = council_store_term_floor(drawn),
+                                 .skip = council_skip(store) - council_skip(drawn)};
+}
+
 static struct council_store higher(struct council_store a, struct council_store b)
 {
     return council_rank(b) > council_rank(a) ? b : a;
@@ -621,8 +630,8 @@ struct council_store council_next_store(const struct council_stores *all,
 bool council_was_off(const struct council_stores *all, const struct council_user *own,
                      struct council_store next)
 {
-    return council_is_rival(own->store, next) &&
-           (is_raised(next) || (!own->is_proven && council_is_same(all->proven, next)));
+    return council_is_rival(own->store, next) && !own->is_proven &&
+           (is_raised(next) || council_is_same(all->proven, next));
 }
 
 /* --- an admin's choice --- */

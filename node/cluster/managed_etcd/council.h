@@ -231,6 +231,13 @@ uint64_t council_store_term_floor(struct council_store store);
  * that no node has seen more of a slice than the surviving log has. 0: any count will do. */
 uint32_t council_skip(struct council_store store);
 
+/* A log that has reached this term has made the skip of the drawn mark, and lacks only the rest. */
+struct council_rise {
+    uint64_t from_term;
+    uint32_t skip; /* 0: the store has not risen */
+};
+struct council_rise council_rise_of(struct council_store store);
+
 /* What peers announce. All zero: nothing. */
 struct council_stores {
     struct council_store highest;

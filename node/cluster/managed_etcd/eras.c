@@ -10,9 +10,12 @@ enum { SCAN_MS = 5000 };
 
 static void set_store(struct seating *s, struct council_store store)
 {
+    const struct council_rise rise = council_rise_of(store);
+
     s->store = store;
     etcd_set_term_floor(s->etcd, council_store_term_floor(store));
     etcd_set_skip(s->etcd, council_skip(store));
+    etcd_set_later_skip(s->etcd, rise.from_term, rise.skip);
 }
 
 /* A rescue from superseded data may have been interrupted. An admin would then be told to delete
@@ -107,7 +110,8 @@ enum fly_status eras_enter(struct seating *s, struct council_store next, struct 
     if (is_other) {
         s->asked = (struct council_asked){.next = 0};
         s->served_ms = 0;
-        s->is_proven = false;
+        /* Unproven for even a moment, it would make this node's former partners rise. */
+        s->is_proven = council_is_same(seats_stores(s->config.directory).proven, next);
         forget_members(s);
         s->config.read_again(s->config.user, was_asked ? HOST_RESCUED : rival);
         etcd_move_on(s->etcd);
@@ -138,7 +142,10 @@ static bool has_heard(const struct seating *s, int64_t now_ms)
     }
     for (uint32_t i = 0; i < d->member_count; i++) {
         const struct gossip_member *m = &d->members[i];
-        has_witness |= !m->self && seats_count(m) && directory_serves(m);
+        const struct council_store its = {.era = m->meta.store_era, .mark = m->meta.store_mark};
+        /* A rival's peer does not know whether this node's partners call its store proven. */
+        has_witness |=
+            !m->self && seats_count(m) && directory_serves(m) && !council_is_rival(its, s->store);
     }
     return s->config.knows_members(s->config.user) &&
            council_has_heard(unheard, has_witness, now_ms - s->began_ms);

@@ -459,7 +459,7 @@ static void test_which_store_comes_next(void **state)
         {"a lower one yields", {{2, LOW}, false, true}, {{2, HIGH}, {2, HIGH}}, {2, HIGH}, true},
         {"both start", {{2, LOW}, false, true}, {{2, HIGH}, {0, 0}}, {2, HIGH}, false},
         {"both are proven", {{2, LOW}, true, true}, {{2, HIGH}, {2, HIGH}}, {2, HIGH}, false},
-        {"a raised store stays", {{2, HIGH}, true, true}, {{2, RISEN}, {0, 0}}, {2, RISEN}, true},
+        {"a raised store stays", {{2, HIGH}, true, true}, {{2, RISEN}, {0, 0}}, {2, RISEN}, false},
         {"a later era wins", {{2, HIGH}, true, true}, {{3, LOW}, {2, HIGH}}, {3, LOW}, false},
         {"no mark, no rival", {{2, LOW}, true, true}, {{2, 0}, {0, 0}}, {2, LOW}, false},
     };
@@ -485,6 +485,11 @@ static void test_a_raised_store_is_the_same_and_outranks_its_rivals(void **state
     assert_true(council_is_same(drawn, raised) && council_is_rival(raised, rival));
     assert_true(council_store_term_floor(raised) > council_store_term_floor(rival));
     assert_true(council_skip(raised) > council_skip(rival));
+    const struct council_rise rise = council_rise_of(raised);
+    assert_int_equal(rise.from_term, council_store_term_floor(drawn));
+    assert_int_equal(council_skip(drawn) + rise.skip, council_skip(raised));
+    assert_true(rise.skip < council_skip((struct council_store){3, 1})); /* any later rescue */
+    assert_int_equal(council_rise_of(drawn).skip, 0);
     council_note_asked(&asked, drawn.mark, 0);
     assert_true(council_was_asked(&asked, raised, 1));
 }
