@@ -32,6 +32,7 @@ struct script {
     uint64_t seed;       /* 0: no faults */
     uint64_t full_at;    /* the disk is full from this offset on; 0: never */
     uint64_t stopped_at; /* a person presses Ctrl-C there; 0: never */
+    bool is_far;         /* until calls overlap, a batch takes longer than a slow client's parts */
 };
 
 static uint8_t source[SIZE];
@@ -204,7 +205,8 @@ static void *work(void *unused)
 
     for (bool closing = false; !closing;) {
         size_t bytes = 0;
-        (void)poll(NULL, 0, host.script.window != 0 ? 5 : 1);
+        const bool lingers = host.script.is_far && host.most_calls <= 1;
+        (void)poll(NULL, 0, lingers ? 150 : host.script.window != 0 ? 5 : 1);
         (void)pthread_mutex_lock(&host.lock);
         const size_t count = host.queued;
         memcpy(batch, host.queue, sizeof batch);
@@ -343,7 +345,8 @@ static void test_several_parts_within_the_window(void **state)
 {
     (void)state;
     for (enum kind kind = 0; kind < KINDS; kind++) {
-        run(kind, (struct script){.version = "0.19.0", .window = 2 * CHUNK}, FLY_OK);
+        run(kind, (struct script){.version = "0.19.0", .window = 2 * CHUNK, .is_far = true},
+            FLY_OK);
         assert_true(host.most_calls > 1);
         /* An export's cancel may meet the calls that went beyond its end. */
         assert_true(host.most_bytes <= (kind == EXPORT ? 3 : 2) * CHUNK);
