@@ -1,8 +1,6 @@
 /* chair - who leads the root slice decides which nodes have a member; and whoever stops, when it
  * may. */
-#include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "node/cluster/managed_etcd/roster.h"
 #include "node/cluster/managed_etcd/seating_parts.h"
@@ -58,18 +56,6 @@ static bool root_is_orphan(const struct seating *s)
     return !seats_lack_root(s) && is_gone && leader != NULL && leader != host;
 }
 
-/* A test names a file in this variable, and creates the file when the slices are to move. A
- * rescued store is then also proven as soon as it serves. */
-enum council_founding chair_founding(void)
-{
-    const char *trigger = getenv("FLYNODE_STORE_TRIGGER");
-
-    if (trigger == NULL || trigger[0] == '\0') {
-        return COUNCIL_FOUNDS_WHEN_SETTLED;
-    }
-    return access(trigger, F_OK) == 0 ? COUNCIL_FOUNDS_NOW : COUNCIL_FOUNDS_LATER;
-}
-
 struct council_view chair_look(struct seating *s, int64_t now_ms)
 {
     struct council_view v = {.nodes = s->nodes,
@@ -84,7 +70,7 @@ struct council_view chair_look(struct seating *s, int64_t now_ms)
                              .strange_ms = s->strange_ms,
                              .leases = seats_leases(s),
                              .announces = s->announces && s->together,
-                             .founding = chair_founding(),
+                             .founding = seats_founding(),
                              .root_is_orphan = root_is_orphan(s)};
 
     for (size_t i = 0; i < s->member_count; i++) {

@@ -165,7 +165,7 @@ static void prove(struct seating *s, const struct council_stores *all, int64_t n
     }
     s->is_proven = council_is_same(all->proven, s->store) ||
                    (s->served_ms != 0 && (now_ms - s->served_ms >= COUNCIL_PROVEN_MS ||
-                                          chair_founding() == COUNCIL_FOUNDS_NOW));
+                                          seats_founding() == COUNCIL_FOUNDS_NOW));
 }
 
 void eras_turn(struct seating *s, int64_t now_ms)

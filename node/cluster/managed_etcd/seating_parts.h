@@ -127,6 +127,7 @@ bool seats_is_chair(const struct seating *s);
 size_t seats_gather(struct seating *s);
 /* By this node's app records. */
 enum council_leases seats_leases(struct seating *s);
+enum council_founding seats_founding(void);
 
 /* pace.c. Often. */
 void pace_turn(struct seating *s, int64_t now_ms);
@@ -170,7 +171,6 @@ enum fly_status rescue_here(struct seating *s, uint32_t seat, uint16_t mark, boo
 void rescue_abandon(struct seating *s);
 
 /* chair.c */
-enum council_founding chair_founding(void);
 /* The cluster as this node sees it. The view lasts until the next one. */
 struct council_view chair_look(struct seating *s, int64_t now_ms);
 /* Begins a store whose only member is this node's. */

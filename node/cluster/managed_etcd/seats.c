@@ -1,4 +1,7 @@
 /* seats - what nodes say of their members. */
+#include <stdlib.h>
+#include <unistd.h>
+
 #include "node/cluster/managed_etcd/seating_parts.h"
 
 bool seats_count(const struct gossip_member *m)
@@ -153,4 +156,16 @@ enum council_leases seats_leases(struct seating *s)
                                         : (struct leases_held){false, false};
 
     return council_leases(held.volumes, held.replicas, s->together);
+}
+
+/* A test names a file in this variable, and creates the file when the slices are to move. A
+ * rescued store is then also proven as soon as it serves. */
+enum council_founding seats_founding(void)
+{
+    const char *trigger = getenv("FLYNODE_STORE_TRIGGER");
+
+    if (trigger == NULL || trigger[0] == '\0') {
+        return COUNCIL_FOUNDS_WHEN_SETTLED;
+    }
+    return access(trigger, F_OK) == 0 ? COUNCIL_FOUNDS_NOW : COUNCIL_FOUNDS_LATER;
 }
