@@ -374,14 +374,14 @@ static size_t put_field(uint8_t *out, uint8_t tag, uint64_t value)
     return size;
 }
 
-/* Damage in the middle can look like a torn end, so the file stays as NAME.broken, as in etcd's own
- * repair. An earlier copy is the more complete one. */
-static bool keep_torn(const struct wal_files *files, const char *name)
+/* Damage in the middle can look like a torn end, so a copy of the file stays, as in etcd's own
+ * repair. An earlier copy for the same cut is the more complete one. */
+static bool keep_torn(const struct wal_files *files, const char *name, off_t cut)
 {
-    char kept[NAME_MAX + 16];
+    char kept[NAME_MAX + 32];
     ssize_t copied = -1;
 
-    (void)snprintf(kept, sizeof kept, "%s.broken", name);
+    (void)snprintf(kept, sizeof kept, "%s.%lld.broken", name, (long long)cut);
     if (faccessat(files->dir, kept, F_OK, 0) == 0) {
         return true;
     }
@@ -396,6 +396,7 @@ static bool keep_torn(const struct wal_files *files, const char *name)
     const int reason = errno;
     (void)close(from);
     (void)close(to);
+    (void)unlinkat(files->dir, "copy.broken", 0); /* a partial copy may have filled the disk */
     errno = reason;
     return fine;
 }
@@ -445,7 +446,7 @@ enum fly_status wal_commit_all(int dir, const char *data, struct fly_error *erro
     if (is_read && commit > tail.commit) {
         const int fd = openat(files.dir, files.names[last]->d_name, O_WRONLY | O_CLOEXEC);
         const bool may_cut =
-            fd >= 0 && (!tail.is_torn || keep_torn(&files, files.names[last]->d_name));
+            fd >= 0 && (!tail.is_torn || keep_torn(&files, files.names[last]->d_name, tail.size));
         problem = may_cut && append_commit(fd, &tail, commit) ? NULL : strerror(errno);
         if (fd >= 0) {
             (void)close(fd);

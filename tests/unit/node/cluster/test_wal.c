@@ -26,7 +26,6 @@ struct log {
 };
 
 static const char *const names[] = {"d/member/wal/0-0.wal", "d/member/wal/1-9.wal"};
-static const char broken[] = "d/member/wal/1-9.wal.broken";
 static char root[] = "/tmp/test_wal.XXXXXX";
 static int dir = -1;
 
@@ -286,6 +285,8 @@ static void test_a_torn_entry_is_dropped_and_damage_is_refused(void **state)
     (void)state;
     (void)unlinkat(dir, names[0], 0);
     put_entry(&sound, 2, 11, 0);
+    char broken[64];
+    (void)snprintf(broken, sizeof broken, "%s.%zu.broken", names[1], sound.size);
     struct log whole = sound;
     put_entry(&whole, 2, 12, 0);
     put_entry(&whole, 2, 13, 0);
@@ -327,7 +328,6 @@ int main(void)
     }
     const int failed = cmocka_run_group_tests(tests, NULL, NULL);
     (void)unlinkat(dir, names[0], 0);
-    (void)unlinkat(dir, "d/member/wal/0-0.wal.broken", 0);
     for (size_t i = 3; i-- > 0;) {
         (void)unlinkat(dir, directories[i], AT_REMOVEDIR);
     }
