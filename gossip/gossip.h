@@ -145,6 +145,7 @@ struct gossip_member {
     bool told_clock;  /* older versions do not */
     int64_t clock_ms; /* its wall clock, less our boot clock: setting our own changes nothing */
     bool self;
+    bool too_old; /* never set by gossip: the node lists such a live member as dead */
 };
 
 enum gossip_event_kind {

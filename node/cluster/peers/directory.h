@@ -48,6 +48,8 @@ struct directory {
     bool in_minority;
     int64_t store_distance_ms; /* to the farthest live member of the managed etcd */
     int64_t peer_distance_ms;  /* to the farthest live peer */
+    uint32_t version; /* the cluster's (proto/model/cluster_version.h); 0: none is stored */
+    char version_awaits[NODE_NAME_SIZE]; /* a member that has not served with this release; or "" */
 };
 
 void directory_init(struct directory *d);

@@ -1,0 +1,48 @@
+/*
+ * cluster_version - which releases work together, and what each version of a cluster allows. Pure.
+ *
+ * A release is major << 16 | minor << 8 | patch, as nodes announce it by gossip. A cluster stores
+ * one version, a release without its patch. That version only grows, once every member has served
+ * with the release. Programs work with the previous release, so no cluster counts as older than
+ * that.
+ */
+#ifndef FLY_PROTO_MODEL_CLUSTER_VERSION_H
+#define FLY_PROTO_MODEL_CLUSTER_VERSION_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+enum {
+    SOFTWARE_CURRENT = 20 << 8,
+    SOFTWARE_PREVIOUS = 19 << 8,
+    SOFTWARE_TEXT_SIZE = 16,
+};
+
+/*
+ * ALLOWS: a format, field or method that the release before `minor` would drop or refuse. The text
+ * completes "... needs Flylight 0.N.0". tests/lint/versions fails once every cluster has the row.
+ * MIGRATES: a node converts what it has stored, once it has served in a cluster of that version.
+ * Such a row stays, because every release opens all earlier data.
+ */
+#define CLUSTER_CHANGES(ALLOWS, MIGRATES)                                                          \
+    MIGRATES(CHANGE_CORDONS_FILE, 19, "the ledger replaces the file `cordons`")
+
+enum cluster_change {
+#define ROW(name, minor, what) name,
+    CLUSTER_CHANGES(ROW, ROW)
+#undef ROW
+};
+
+/* `version` may be 0, if the cluster has stored none. */
+bool cluster_version_has(uint32_t version, enum cluster_change change);
+uint32_t cluster_change_version(enum cluster_change change);
+const char *cluster_change_text(enum cluster_change change);
+
+/* Whether a node of this release cannot be a member of a cluster of this version. */
+bool software_is_too_old(uint32_t release, uint32_t version);
+/* The release of a text such as "0.19.0"; 0 if it is none. */
+uint32_t software_parse(const char *text);
+/* Returns `out`. */
+const char *software_format(uint32_t release, char out[static SOFTWARE_TEXT_SIZE]);
+
+#endif
