@@ -8,7 +8,7 @@
 
 #include <stdint.h>
 
-#include "node/cluster/managed_etcd/council.h"
+#include "node/cluster/managed_etcd/council_era.h"
 #include "node/statedir/folder.h"
 
 /* Era 0: there is no file, or it is unreadable. */

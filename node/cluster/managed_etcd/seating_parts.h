@@ -7,7 +7,7 @@
 #ifndef FLY_NODE_CLUSTER_MANAGED_ETCD_SEATING_PARTS_H
 #define FLY_NODE_CLUSTER_MANAGED_ETCD_SEATING_PARTS_H
 
-#include "node/cluster/managed_etcd/council.h"
+#include "node/cluster/managed_etcd/council_era.h"
 #include "node/cluster/managed_etcd/member.h"
 #include "node/cluster/managed_etcd/seating.h"
 #include "node/cluster/peers/answer.h"

@@ -13,7 +13,7 @@
 
 #include "node/cluster/core/fallback.h"
 #include "node/cluster/core/mandate.h"
-#include "node/cluster/managed_etcd/council.h"
+#include "node/cluster/managed_etcd/council_era.h"
 #include "node/platform/apps/core/decide/change.h"
 #include "node/platform/apps/core/timers.h"
 #include "proto/base/arena.h"
