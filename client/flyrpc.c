@@ -18,7 +18,6 @@
 #include "client/command/cluster/doctor.h"
 #include "client/deploy/builder/side.h"
 #include "client/source/credentials/stored.h"
-#include "client/worker/command_line.h"
 #include "client/worker/credential.h"
 #include "client/worker/curl.h"
 #include "client/worker/fetch_image.h"
@@ -97,7 +96,6 @@ static int run_command(int argc, char **argv)
 static int run_app_order(Fly__Worker__Order *order, int argc, char **argv)
 {
     static Fly__Worker__Order *volatile kept;
-    static struct worker_command_line line;
     const bool is_request = order->job_case == FLY__WORKER__ORDER__JOB_DEPLOY;
 
     kept = order;
@@ -109,10 +107,6 @@ static int run_app_order(Fly__Worker__Order *order, int argc, char **argv)
     }
     variables_take_secrets_literally();
     worker_enter(is_request && kept->deploy->git_push ? kept->deploy->branch : "");
-    if (order->job_case == FLY__WORKER__ORDER__JOB_COMMAND_LINE) {
-        worker_command_line_read(order->command_line, argv[0], &line);
-        return run_command(line.count, line.list);
-    }
     begin(argc, argv);
     return is_request ? order_run(order->deploy) : follow_order_main(order->follow);
 }
@@ -123,8 +117,7 @@ static int run_order(Fly__Worker__Order *order, int argc, char **argv)
     const Fly__Worker__Order__JobCase job = order->job_case;
 
     stored_take_pass(order->pass);
-    if (job == FLY__WORKER__ORDER__JOB_DEPLOY || job == FLY__WORKER__ORDER__JOB_FOLLOW ||
-        job == FLY__WORKER__ORDER__JOB_COMMAND_LINE) {
+    if (job == FLY__WORKER__ORDER__JOB_DEPLOY || job == FLY__WORKER__ORDER__JOB_FOLLOW) {
         return run_app_order(order, argc, argv);
     }
     if (job == FLY__WORKER__ORDER__JOB_CREDENTIAL) {
@@ -137,7 +130,7 @@ static int run_order(Fly__Worker__Order *order, int argc, char **argv)
         : job == FLY__WORKER__ORDER__JOB_CREDENTIAL ? worker_set_credential(order->credential)
         : job == FLY__WORKER__ORDER__JOB_BACKUP     ? backup_worker_main(argv[0], order->backup)
         : job == FLY__WORKER__ORDER__JOB_CHECK      ? doctor_worker_main()
-                                                    : worker_curl(order);
+                                                    : worker_curl(order->webhook);
     fly__worker__order__free_unpacked(order, NULL);
     return code;
 }

@@ -2,10 +2,7 @@
 
 set(base_shells base/clock.c base/clock_watch.c base/descriptors.c base/file.c base/help.c base/host_features.c
     base/log.c base/process.c base/program.c base/shell_word.c base/sibling.c base/small_file.c base/sockets.c
-    base/time_zone.c base/help_abbreviations.c base/log_priority.c)
-set(abbreviations ${CMAKE_CURRENT_SOURCE_DIR}/base/abbreviations.txt)
-set_property(SOURCE base/help_abbreviations.c APPEND PROPERTY COMPILE_DEFINITIONS FLY_ABBREVIATIONS="${abbreviations}")
-embeds(base/help_abbreviations.c ${abbreviations})
+    base/time_zone.c base/log_priority.c)
 fly_library(fly_base GLOB base/*.c EXCEPT ${base_shells})
 fly_library(fly_log GLOB ${base_shells} LINK fly_base)
 
@@ -37,7 +34,6 @@ target_link_libraries(protoc-gen-flyrpc PRIVATE fly_options PkgConfig::PROTOBUF_
 fly_library(fly_plugin GLOB plugin/*.c EXCEPT plugin/main.c LINK fly_proto fly_base)
 target_sources(fly_plugin PRIVATE ${plugin_messages})
 
-include(package/forwarding_headers.cmake)
 fly_library(fly_wire GLOB wire/*.c auth/*.c events/*.c model/*.c model/*/*.c
     LINK fly_base fly_proto PkgConfig::SODIUM PkgConfig::MSGPACK PkgConfig::JANSSON)
 fly_library(fly_feed GLOB feed/*.c LINK fly_wire fly_log ${NNG_LIBRARY} Threads::Threads)

@@ -3,7 +3,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "client/cli/cluster_version.h"
 #include "client/cli/print.h"
 #include "client/cli/summary_print.h"
 #include "client/lib/output/shape_app.h"
@@ -11,8 +10,6 @@
 #include "client/lib/output/shape_summary.h"
 #include "proto/base/append.h"
 #include "proto/base/json_member.h"
-#include "proto/model/cause.h"
-#include "proto/model/software.h"
 
 bool app_is_lan_only(const Fly__V1__AppStatus *status)
 {
@@ -126,20 +123,6 @@ void app_say_audience(const struct command *command, const Fly__V1__AppStatus *s
     }
 }
 
-int app_audience_require(struct command *command, const char *feature)
-{
-    struct failure failure = {.status = FLY_FAILED_PRECONDITION, .connected = true};
-
-    if (!cluster_version_below(command, SOFTWARE_ACCESS_ENDS)) {
-        return EXIT_DONE;
-    }
-    (void)snprintf(failure.message, sizeof failure.message,
-                   "%s requires 0.14.0 on every node; nothing was changed", feature);
-    failure.cause = CAUSE(NEEDS_UPGRADE);
-    (void)snprintf(failure.hint, sizeof failure.hint, "finish the upgrade: see `flyrpc members`");
-    return command_fail_as(command, &failure, EXIT_TRY_AGAIN);
-}
-
 static void put_result(const struct command *command, const Fly__V1__AppStatus *before,
                        const Fly__V1__App *after)
 {
@@ -167,9 +150,7 @@ int app_set_public(struct command *command, const char *name, Fly__V1__AppPublic
     int code = app_get(command, "", name, &view);
 
     if (code == EXIT_DONE && !app_has_release(view.app)) {
-        code = app_fail_without_record(command, name);
-    } else if (code == EXIT_DONE && !view.app->public_ports) {
-        code = app_audience_require(command, "--public");
+        code = app_fail_missing(command, name);
     }
     if (code == EXIT_DONE) {
         request.name = view.app->name;

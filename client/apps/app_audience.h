@@ -25,10 +25,7 @@ bool app_is_exposed(const Fly__V1__AppStatus *status);
  * Also warns of a password that the app's other addresses avoid. */
 void app_say_audience(const struct command *command, const Fly__V1__AppStatus *status);
 
-/* These two return an exit code, and have shown any failure. */
-/* The code is 75 if a node is too old for `feature`. */
-int app_audience_require(struct command *command, const char *feature);
-/* Changes only App.public_ports, and prints the result. */
+/* Changes only App.public_ports, and prints the result or the failure. Returns an exit code. */
 int app_set_public(struct command *command, const char *name, Fly__V1__AppPublic wanted);
 
 #endif

@@ -3,7 +3,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "client/cli/cluster_version.h"
 #include "client/cli/near_app.h"
 #include "client/cli/say.h"
 #include "client/lib/app_departures.h"
@@ -11,7 +10,6 @@
 #include "fly/v1/apps.rpc.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/clock.h"
-#include "proto/model/software.h"
 
 enum {
     RETRY_MS = 30000, /* long enough for another peer to become the coordinator */
@@ -203,24 +201,6 @@ int app_fail_not_shared(const struct command *command, const Fly__V1__App *app)
     (void)snprintf(failure.hint, sizeof failure.hint,
                    "the owner can add you with `flyrpc apps share`");
     return command_fail(command, &failure);
-}
-
-int app_fail_without_record(struct command *command, const char *name)
-{
-    Fly__V1__ChangeAppRequest request = FLY__V1__CHANGE_APP_REQUEST__INIT;
-    struct rpc_reply reply = {0};
-    struct failure failure = {0};
-
-    request.name = (char *)(uintptr_t)name;
-    request.change = FLY__V1__APP_CHANGE__APP_CHANGE_START;
-    request.any_revision = true;
-    request.dry_run = true; /* only its refusal names the old node */
-    const bool old = cluster_version_below(command, SOFTWARE_OLDEST_MEMBER) &&
-                     app_try_change(command, &request, &reply, &failure) != FLY_OK;
-    const int code = old ? app_fail(command, &failure) : app_fail_missing(command, name);
-    rpc_reply_fini(&reply);
-    failure_fini(&failure);
-    return code;
 }
 
 void app_say_stopping(struct app_progress *progress, const Fly__V1__AppStatus *status)

@@ -44,8 +44,6 @@ int app_send_change(struct command *command, Fly__V1__ChangeAppRequest *request,
 int app_fail(struct command *command, struct failure *failure);
 /* Says that there is no such app, and suggests a similar name. */
 int app_fail_missing(struct command *command, const char *name);
-/* The same for an app without a record, unless a node is too old for records: then it says that. */
-int app_fail_without_record(struct command *command, const char *name);
 /* Says that the caller is neither the owner, a collaborator nor an admin. */
 int app_fail_not_shared(const struct command *command, const Fly__V1__App *app);
 

@@ -3,46 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "client/cli/cluster_version.h"
 #include "client/cli/print.h"
 #include "client/lib/app_status.h"
-#include "proto/model/cause.h"
-#include "proto/model/software.h"
-
-int app_databases_require_version(struct command *command)
-{
-    struct failure failure = {.connected = true, .status = FLY_UNAVAILABLE};
-
-    if (!cluster_version_below(command, SOFTWARE_OWN_DATABASES)) {
-        return EXIT_DONE;
-    }
-    (void)snprintf(failure.message, sizeof failure.message,
-                   "--with-databases requires 0.15.0 on every node; nothing was changed");
-    failure.cause = CAUSE(NEEDS_UPGRADE);
-    (void)snprintf(failure.hint, sizeof failure.hint,
-                   "finish the upgrade, or run the command for the app and for each database");
-    return command_fail_as(command, &failure, EXIT_TRY_AGAIN);
-}
-
-int app_databases_require_stop_is_kept(struct command *command, const Fly__V1__App *app)
-{
-    struct failure failure = {.connected = true, .status = FLY_UNAVAILABLE};
-    bool is_stopped = app->stopped;
-
-    for (size_t i = 0; app->current != NULL && i < app->current->n_processes; i++) {
-        is_stopped = is_stopped || app->current->processes[i]->stopped;
-    }
-    if (!is_stopped || !cluster_version_below(command, SOFTWARE_PRESETS)) {
-        return EXIT_DONE;
-    }
-    (void)snprintf(failure.message, sizeof failure.message,
-                   "nodes older than 0.16.0 would start what is stopped in %s; nothing was changed",
-                   app->name);
-    failure.cause = CAUSE(NEEDS_UPGRADE);
-    (void)snprintf(failure.hint, sizeof failure.hint,
-                   "finish the upgrade, or first run `flyrpc start %s`", app->name);
-    return command_fail_as(command, &failure, EXIT_TRY_AGAIN);
-}
 
 const char *app_databases_join(char *const *names, size_t count, char out[static RPC_TEXT_SIZE])
 {

@@ -12,8 +12,6 @@
         "with-databases", key, NULL, 0, help, 0                                                    \
     }
 
-/* Refuses --with-databases while a node would ignore it. Returns an exit code. */
-int app_databases_require_version(struct command *command);
 /* "a, b", cut to fit. Returns `out`. */
 const char *app_databases_join(char *const *names, size_t count, char out[static RPC_TEXT_SIZE]);
 /* Names each database that the app shares with other apps. `outcome` completes "it …". */
@@ -25,9 +23,6 @@ void app_databases_say_outside_snapshot(const struct command *command,
 /* The lines of `apps show`. */
 void app_databases_put(const Fly__V1__AppStatus *status);
 
-/* Before a change that must start nothing: refuses an app with a stopped part while older nodes
- * would start it. Returns the exit code. */
-int app_databases_require_stop_is_kept(struct command *command, const Fly__V1__App *app);
 /* For a database that stops. Says nothing unless apps use it. */
 void app_databases_warn_of_stop(const struct command *command, const Fly__V1__AppStatus *status);
 

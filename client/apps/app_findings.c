@@ -260,7 +260,7 @@ static void report_problem(const Fly__V1__AppStatus *status, const Fly__V1__Memb
     }
 }
 
-/* Nodes before 0.14.0 judge no health, and do not say how long a start has taken. */
+/* An app without a record has no judged health, and nothing says how long its start has taken. */
 static void report_without_health(const Fly__V1__AppStatus *status,
                                   const Fly__V1__MembersReply *members, app_finding *report,
                                   void *user)

@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/cli/cluster_version.h"
 #include "client/cli/print.h"
 #include "client/lib/output/running.h"
 #include "client/lib/output/shape_app.h"
@@ -13,7 +12,6 @@
 #include "proto/auth/token_chain.h"
 #include "proto/auth/token_claims.h"
 #include "proto/base/check.h"
-#include "proto/model/software.h"
 
 enum { PAGE_SIZE = 1000 };
 
@@ -147,9 +145,7 @@ enum fly_status app_list_all(struct command *command, struct app_list *list,
         }
         add_unlisted(command, list, group);
     }
-    if (list->missing[0] != '\0' && !cluster_version_below(command, SOFTWARE_OLDEST_MEMBER)) {
-        list->missing[0] = '\0'; /* the records cover the apps of a silent host */
-    }
+    list->missing[0] = '\0'; /* the records cover the apps of a silent host */
     sort(list);
     return FLY_OK;
 }

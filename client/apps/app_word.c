@@ -28,7 +28,7 @@ int app_word(struct command *command, struct app_view *view)
     if (status == FLY_OK && is_unknown(view)) {
         app_view_fini(view);
     } else if (status != FLY_OK && status != FLY_PERMISSION_DENIED &&
-               status != FLY_INVALID_ARGUMENT && status != FLY_UNIMPLEMENTED) {
+               status != FLY_INVALID_ARGUMENT) {
         code = command_fail(command, &failure);
     }
     failure_fini(&failure);

@@ -5,8 +5,7 @@
 #include "client/apps/app_calls.h"
 
 /* Reads the record, possibly of a destroyed app, that the first argument names. view->app stays
- * NULL for a VM's id, for vm/NAME, and where no record can be read because the cluster is too old
- * or the token may not. Returns an exit code. */
+ * NULL for a VM's id, for vm/NAME, and if the token may not read records. Returns an exit code. */
 int app_word(struct command *command, struct app_view *view);
 /* The same for an argument APP[/SERVICE], but only for an app that exists. Fails if the argument
  * has a service, and there is no such app. *service is NULL without one. */

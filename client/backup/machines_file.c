@@ -21,8 +21,6 @@ void save_machines_file(struct saving *s)
     const bool read =
         machines_file_export(&job->command->session, BACKUP_CALL_MS, &export, &failure) == FLY_OK;
     const bool current = read && machines_export_check(&export.file, &failure) == FLY_OK;
-    const bool too_old = failure.status == FLY_UNIMPLEMENTED ||
-                         (!read && failure_cause(&failure) == FLY__V1__CAUSE__CAUSE_NEEDS_UPGRADE);
     Fly__V1__BackupManifest *m = s->manifest;
 
     if (!current && strcmp(s->previous->cluster, job->order->cluster) == 0) {
@@ -37,7 +35,7 @@ void save_machines_file(struct saving *s)
         free(text);
     }
     /* A peer that is down does not make the backups of a cluster without a file partial. */
-    if (!current && (m->machines_file_version != 0 || export.file.damaged || (!read && !too_old))) {
+    if (!current && (m->machines_file_version != 0 || export.file.damaged || !read)) {
         saving_problem(
             s, backup_text(job, "the machines file %s: %s",
                            m->machines_file_version != 0 ? "may be outdated" : "was not saved",

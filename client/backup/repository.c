@@ -241,7 +241,7 @@ static void join_domains(struct backup_job *job, Fly__V1__BackupManifest *m)
     m->n_routed_domains = m->n_option_domains = 0;
 }
 
-/* Apps without a release are stored apart, so that 0.16.0 can restore the others. */
+/* The stored manifest has the apps without a release in a list of their own. */
 static ProtobufCBinaryData pack_manifest(struct backup_job *job, const Fly__V1__BackupManifest *m)
 {
     Fly__V1__BackupManifest stored = *m;

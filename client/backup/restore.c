@@ -2,7 +2,6 @@
 
 #include <string.h>
 
-#include "client/cli/cluster_version.h"
 #include "client/cli/say.h"
 #include "client/lib/advice.h"
 #include "client/lib/output/shape.h"
@@ -12,7 +11,6 @@
 #include "proto/base/time.h"
 #include "proto/base/timeline.h"
 #include "proto/model/destroy_policy.h"
-#include "proto/model/software.h"
 
 /* --- before anything changes --- */
 
@@ -161,8 +159,8 @@ static bool prepare_record(struct restoring *r, const Fly__V1__App *saved)
     if (live->preset == NULL || restore_overwrites(saved, live)) {
         return true;
     }
-    /* Older nodes have no trash for saved values, and a destroy would end an unfinished restore. */
-    if (live->restoring != NULL || cluster_version_below(r->job->command, SOFTWARE_CREATED_APPS)) {
+    /* A destroy would end an unfinished restore. */
+    if (live->restoring != NULL) {
         restore_note(r,
                      backup_text(r->job, "the restored release replaces the saved values of app %s",
                                  live->name));

@@ -57,8 +57,8 @@ void restore_note(struct restoring *r, const char *text);
 /* In the cluster; NULL: there is none. */
 const Fly__V1__App *restore_find_app(const struct restoring *r, const char *owner,
                                      const char *name);
-/* Whether the user must agree before `saved` replaces `live`, which may be NULL. As in 0.16.0, a
- * release replaces the values that were saved after a failed deploy without a question. */
+/* Whether the user must agree before `saved` replaces `live`, which may be NULL. A release replaces
+ * the values that were saved after a failed deploy without a question. */
 bool restore_overwrites(const Fly__V1__App *saved, const Fly__V1__App *live);
 const Fly__V1__HostVolume *restore_find_volume(const struct restoring *r, const char *owner,
                                                const char *name);

@@ -1,8 +1,7 @@
 /*
  * restore_holds - keeps an app from running while its volumes are from different times.
  *
- * The app's record has the progress, so the hold outlasts this process. While a member is older
- * than 0.14.0, a hold only stops the app.
+ * The app's record has the progress, so the hold outlasts this process.
  */
 #include <string.h>
 

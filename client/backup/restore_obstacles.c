@@ -204,13 +204,6 @@ static bool check_standby(const struct checking *c, const Fly__V1__SavedVolume *
     if (entry == NULL) {
         return true;
     }
-    if (!r->job->order->protects) {
-        return backup_fail(r->job, FLY_FAILED_PRECONDITION,
-                           "volume %s has a standby, and a node is older than 0.14.0: run `flyrpc "
-                           "volume standby %s --off` first, or if both copies are lost, upgrade or "
-                           "revoke the older nodes",
-                           v->name, v->name);
-    }
     if (is_first_of(r, v, entry)) {
         restore_note(r, backup_text(r->job,
                                     "the restore ends the standby of volume %s, and the cluster "

@@ -142,7 +142,7 @@ static bool stays_in_place(struct restoring *r, const Fly__V1__SavedVolume *v)
  * each restore, so a repeated command meets one. */
 static bool may_have_new_standby(const struct restoring *r, const Fly__V1__SavedVolume *v)
 {
-    for (size_t i = 0; r->job->order->protects && i < r->apps->n_apps; i++) {
+    for (size_t i = 0; i < r->apps->n_apps; i++) {
         const Fly__V1__AppStatus *status = r->apps->apps[i];
         if (backup_volume_user(status->app, v->owner, v->name) != NULL &&
             (status->app->protection != NULL || status->inherited_protection != NULL ||

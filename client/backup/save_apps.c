@@ -9,8 +9,8 @@
 #include "fly/v1/backup_nodes.rpc.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
+#include "proto/model/cluster_version.h"
 #include "proto/model/env.h"
-#include "proto/model/software.h"
 
 enum { DIGEST_SIZE = 32 };
 
@@ -128,7 +128,7 @@ static bool read_workloads(struct reading *r)
 
     request.app = app->name;
     request.subject = app->owner;
-    request.software = SOFTWARE_APPS;
+    request.software = SOFTWARE_CURRENT;
     r->stored = backup_call(r->s->job, &rpc_edge_releases, &request.base);
     if (r->stored == NULL) {
         return false;

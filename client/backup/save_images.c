@@ -187,7 +187,7 @@ static enum outcome store_moment(struct saving *s, struct volume_set set)
     return outcome;
 }
 
-/* `tried`: a moment of this volume alone has failed. An older host knows only the plain export. */
+/* `tried`: a moment of this volume alone has failed. The plain export may still succeed. */
 static bool store_alone(struct saving *s, Fly__V1__HostVolume *v, bool tried)
 {
     enum outcome outcome = tried ? HOST_FAILED : store_moment(s, (struct volume_set){&v, 1});
@@ -268,11 +268,7 @@ static bool store_set(struct saving *s, struct volume_set set)
     for (size_t i = 0; outcome == HOST_FAILED && i < s->apps->n_apps; i++) {
         const struct unit unit = unit_at(s, i);
         if (count_used(&unit, set) > 1) {
-            note_one_by_one(s, unit.app,
-                            error->status == FLY_INVALID_ARGUMENT &&
-                                    set.n_volumes <= IMAGE_MOMENT_VOLUMES_MAX
-                                ? "their host is older than 0.14.0"
-                                : error->text);
+            note_one_by_one(s, unit.app, error->text);
         }
     }
     for (size_t i = 0; outcome == HOST_FAILED && ok && i < set.n_volumes; i++) {

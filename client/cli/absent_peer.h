@@ -1,7 +1,4 @@
-/*
- * absent_peer - says which peer is missing from an incomplete reply. An older edge names only the
- * peer's slice.
- */
+/* absent_peer - says which peer is missing from an incomplete reply. */
 #ifndef FLY_CLIENT_CLI_ABSENT_PEER_H
 #define FLY_CLIENT_CLI_ABSENT_PEER_H
 

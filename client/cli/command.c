@@ -192,7 +192,6 @@ int command_fail_as(const struct command *command, const struct failure *told, i
     struct failure hinted = *told;
     const struct failure *failure = &hinted;
 
-    hint_explain_old_limit(&hinted);
     hint_word_advice(&hinted);
     add_hint(&command->settings, &hinted);
     redact(hinted.message, sizeof hinted.message);
@@ -323,17 +322,32 @@ bool command_try_once(struct command *command, const struct rpc_method *method,
     return status == FLY_OK;
 }
 
-bool command_need(struct command *command, unsigned minor, int *code)
+static bool report_connection(struct command *command, enum fly_status status,
+                              struct failure *failure, int *code)
+{
+    if (status != FLY_OK) {
+        *code = command_fail(command, failure);
+    }
+    failure_fini(failure);
+    return status == FLY_OK;
+}
+
+bool command_connect(struct command *command, int *code)
 {
     struct failure failure = {0};
-    enum fly_status status = session_need(&command->session, minor, command->timeout_ms, &failure);
+    const enum fly_status status =
+        session_connect(&command->session, command->timeout_ms, &failure);
 
-    if (status != FLY_OK) {
-        command_explain_old(command, &failure);
-        *code = command_fail(command, &failure);
-    }
-    failure_fini(&failure);
-    return status == FLY_OK;
+    return report_connection(command, status, &failure, code);
+}
+
+bool command_requires(struct command *command, enum cluster_change change, int *code)
+{
+    struct failure failure = {0};
+    const enum fly_status status =
+        session_requires(&command->session, change, command->timeout_ms, &failure);
+
+    return report_connection(command, status, &failure, code);
 }
 
 struct rpc_reply *command_next_page(struct rpc_reply **pages, size_t *count)

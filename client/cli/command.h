@@ -130,8 +130,10 @@ enum fly_status command_try(struct command *command, const struct rpc_method *me
 bool command_try_once(struct command *command, const struct rpc_method *method,
                       const ProtobufCMessage *request, struct rpc_reply *reply);
 
-/* Whether the edge is of release 0.`minor` or later; else *code is how the command ends. */
-bool command_need(struct command *command, unsigned minor, int *code);
+/* False: the failure was shown, and *code is how the command ends. */
+bool command_connect(struct command *command, int *code);
+/* Likewise for session_requires. */
+bool command_requires(struct command *command, enum cluster_change change, int *code);
 
 /* A list that comes in pages: room for the next one's reply, behind those that are kept. */
 struct rpc_reply *command_next_page(struct rpc_reply **pages, size_t *count);

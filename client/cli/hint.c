@@ -9,7 +9,6 @@
 #include "client/lib/app_settings.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
-#include "proto/model/compat/sentences.h"
 #include "proto/model/env.h"
 
 static const char *options[HINT_OPTIONS_MAX];
@@ -94,15 +93,5 @@ void hint_omit_launch_key(struct failure *failure)
         failure->reason == FLY__V1__REASON__REASON_KEY_CANCELLED ||
         failure->reason == FLY__V1__REASON__REASON_OUTCOME_UNKNOWN) {
         (void)fly_copy_string(failure->hint, sizeof failure->hint, "try again");
-    }
-}
-
-void hint_explain_old_limit(struct failure *failure)
-{
-    if (failure->status == FLY_INVALID_ARGUMENT &&
-        compat_refused_variables_size(failure->message) <= ENV_BYTES_MAX) {
-        failure->cause = CAUSE(NEEDS_UPGRADE);
-        (void)fly_copy_string(failure->hint, sizeof failure->hint,
-                              "upgrade all nodes to 0.14.0, which allows this size");
     }
 }

@@ -25,7 +25,4 @@ void hint_word_advice(struct failure *failure);
 /* For a failed launch whose idempotency key the user cannot choose. */
 void hint_omit_launch_key(struct failure *failure);
 
-/* An edge before 0.14.0 names its lower limit for variables, and does not know of the new one. */
-void hint_explain_old_limit(struct failure *failure);
-
 #endif

@@ -56,7 +56,6 @@ int machine_list_fetch(struct command *command, const char *region, const char *
     request.region = (char *)(uintptr_t)region;
     request.name_prefix = (char *)(uintptr_t)prefix;
     request.where = list->where;
-    command->session.sends_conditions = list->where[0] != '\0';
     do {
         struct rpc_reply *reply = command_next_page(&list->pages, &list->page_count);
         size_t left = limit - (list->count - first);

@@ -16,7 +16,6 @@
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
 #include "proto/base/check.h"
-#include "proto/base/help_abbreviations.h"
 
 enum { OPTIONS_MAX = HINT_OPTIONS_MAX };
 
@@ -142,7 +141,7 @@ static void know(struct known *known, const struct argp_option *options)
 }
 
 /* The option that `name` of `size` bytes means, as getopt_long has it: exactly, or as the only one
- * that begins so, or as in a release. -1: none; -2: several. */
+ * that begins so. -1: none; -2: several. */
 static int find_option(const struct known *known, const char *name, size_t size)
 {
     int found = -1;
@@ -155,12 +154,6 @@ static int find_option(const struct known *known, const char *name, size_t size)
             return (int)i;
         }
         found = found == -1 ? (int)i : -2;
-    }
-    for (size_t i = 0; found == -2 && i < known->count; i++) {
-        if (strncmp(known->names[i], name, size) == 0 &&
-            fly_abbreviation_is_released(known->command, known->names[i], size)) {
-            found = (int)i;
-        }
     }
     return found;
 }

@@ -312,7 +312,7 @@ static const char *resolve(struct command *command, int index, bool name_wins,
     enum fly_status status = look_for_own_first(command, &search, &failure);
     /* Who cannot list VMs knows no names. Of others the beginning of an id may be a name that was
      * not seen. */
-    command->nameless = status == FLY_PERMISSION_DENIED || status == FLY_UNIMPLEMENTED;
+    command->nameless = status == FLY_PERMISSION_DENIED;
     const bool sure = strlen(out) == VMID_DIGITS || (out[0] != '\0' && command->nameless);
     if (status != FLY_OK && !sure) {
         exit(command_end(command, command_fail(command, &failure)));

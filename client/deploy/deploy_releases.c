@@ -9,17 +9,9 @@
 #include "client/deploy/deploy_calls.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
+#include "proto/model/cluster_version.h"
 #include "proto/model/env.h"
 #include "proto/model/retention.h"
-#include "proto/model/software.h"
-
-/* Edges before 0.13.0 take a subject only from an admin. */
-static char *subject_of(const struct command *command, const char *owner)
-{
-    const struct token_claims claims = deploy_claims(command);
-
-    return (char *)(uintptr_t)(strcmp(claims.subject, owner) == 0 ? "" : owner);
-}
 
 static bool contradicts(const Fly__V1__AppRelease *known, const Fly__V1__Release *of)
 {
@@ -111,8 +103,8 @@ int deploy_releases_find(struct deploy_releases *out, struct command *command, c
     out->count = out->other_count = 0;
     out->missing[0] = '\0';
     request.app = (char *)(uintptr_t)app;
-    request.subject = subject_of(command, owner);
-    request.software = SOFTWARE_FOUND_PORT;
+    request.subject = (char *)(uintptr_t)owner;
+    request.software = SOFTWARE_CURRENT;
     if (command_call(command, &rpc_edge_releases, &request.base, false, &reply, &code) == FLY_OK) {
         const Fly__V1__ReleasesReply *told = (const Fly__V1__ReleasesReply *)reply.message;
         for (size_t i = 0; i < told->n_releases; i++) {
@@ -284,9 +276,9 @@ int deploy_release_read(struct program *program, struct command *command, const 
     FLY_CHECK(crypto_box_keypair(keys.own, keys.secret) == 0);
     request.app = (char *)(uintptr_t)app;
     request.number = number;
-    request.subject = subject_of(command, owner);
+    request.subject = (char *)(uintptr_t)owner;
     request.digest = (char *)(uintptr_t)digest;
-    request.software = SOFTWARE_FOUND_PORT;
+    request.software = SOFTWARE_CURRENT;
     request.key = (ProtobufCBinaryData){sizeof keys.own, keys.own};
     if (command_call(command, &rpc_edge_releases, &request.base, false, &reply, &code) == FLY_OK) {
         const Fly__V1__ReleasesReply *told = (const Fly__V1__ReleasesReply *)reply.message;
@@ -317,7 +309,7 @@ void deploy_releases_drop(struct command *command, const char *owner, const char
     struct rpc_reply reply = {0};
 
     request.app = (char *)(uintptr_t)app;
-    request.subject = subject_of(command, owner);
+    request.subject = (char *)(uintptr_t)owner;
     request.digest = (char *)(uintptr_t)digest;
     request.number = number;
     (void)command_try(command, &rpc_edge_drop_releases, &request.base, &reply, NULL);

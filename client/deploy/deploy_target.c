@@ -7,7 +7,6 @@
 #include "client/apps/app_audience.h"
 #include "client/apps/app_directory.h"
 #include "client/cli/arguments.h"
-#include "client/cli/cluster_version.h"
 #include "client/cli/near_app.h"
 #include "client/cli/say.h"
 #include "client/deploy/kept/persistent.h"
@@ -18,7 +17,6 @@
 #include "proto/base/append.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
-#include "proto/model/software.h"
 
 enum { ANSWERS_BYTES = 1 << 30 };
 
@@ -93,8 +91,7 @@ static int read_record(struct deploy_target *t, enum deploy_purpose purpose)
     return code;
 }
 
-/* An app of 0.12 has no record while the cluster is being upgraded, or if its replicas were lost.
- */
+/* An app of 0.12 has no record if its replicas were lost. */
 static const struct deploy_release *find_current(const struct deploy_target *t)
 {
     const struct deploy_releases *releases = &t->releases;
@@ -183,8 +180,7 @@ static void want_preset(struct deploy_target *t)
     t->has_preset = false;
     t->edits_preset = t->needs_no_release && app != NULL && !app_has_release(app) &&
                       t->current == NULL && (app_is_listed(app) || t->view.got->may_change) &&
-                      (t->may_create || app_is_pending(app) || was_refused_here(t)) &&
-                      !cluster_version_below(t->command, SOFTWARE_PRESETS);
+                      (t->may_create || app_is_pending(app) || was_refused_here(t));
     if (t->edits_preset) {
         t->processes[t->process_count++] = (struct deploy_process){.name = APP_PRESET_PROCESS};
     }
@@ -282,7 +278,7 @@ int deploy_target_require(const struct deploy_target *t)
 {
     char why[RPC_TEXT_SIZE];
 
-    /* 0.16.0 let another user take the name of a pending app. */
+    /* In records of 0.16.0, another user may have taken the name of a pending app. */
     const bool has_own_values =
         t->edits_preset && app_holds_name(t->view.app) && t->view.got->may_change;
     if (!has_own_values && deploy_target_name_taken(t, why)) {
@@ -386,8 +382,6 @@ int deploy_target_read_secrets(struct deploy_target *t, struct service_secrets *
                                            .program = process.program};
     }
     service_secrets_read(secrets, t->name, live, code == EXIT_DONE ? count : 0);
-    secrets->may_keep = project && json_object_size(secrets->own) > 0 &&
-                        !cluster_version_below(t->command, SOFTWARE_DATA_SAFETY);
     return code;
 }
 

@@ -75,7 +75,7 @@ struct deploy_target {
     const char *beside;          /* as in deploy_request */
 
     /* What the app is now. deploy_target_read fills these. */
-    struct app_view view;            /* all zero if the edge is too old for app records */
+    struct app_view view;
     const Fly__V1__AppRelease *live; /* NULL: the record has no live release */
     char owner[TOKEN_SUBJECT_SIZE];
     char namesake[VMID_TEXT_SIZE];     /* the owner's VM with the name of a new app; "": none */
@@ -148,7 +148,7 @@ struct deploy_target {
     }
 
 enum deploy_purpose {
-    DEPLOY_TO_READ,   /* also works with an edge that is too old for app records */
+    DEPLOY_TO_READ,
     DEPLOY_TO_CHANGE, /* waits for a rollout in progress */
 };
 

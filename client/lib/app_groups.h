@@ -1,6 +1,6 @@
 /*
- * app_groups - derives the status of apps from their VMs, for apps that have no record: those of a
- * cluster with nodes before 0.13.0, and those that were not adopted yet. Does no I/O.
+ * app_groups - derives the status of apps from their VMs, for apps that have no record because
+ * they were not adopted yet. Does no I/O.
  */
 #ifndef FLY_CLIENT_LIB_APP_GROUPS_H
 #define FLY_CLIENT_LIB_APP_GROUPS_H

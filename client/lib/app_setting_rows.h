@@ -61,8 +61,7 @@ PROGRAM_SETTING(take_machine, NULL, .name = "machine", .label = "Machine",
                 .group = SETTING_GROUP_GENERAL, .value_name = "NAME",
                 .help = "Run only on this machine, for its GPU or disks; no other host takes over",
                 .example = "nas", .program_default = "any", .scope = SETTING_OF_EACH_PROCESS,
-                .field = "machine", .kept = SETTING_KEPT_AS_OPTION,
-                .software = SOFTWARE_PROJECT_CHOICES)
+                .field = "machine", .kept = SETTING_KEPT_AS_OPTION)
 PROGRAM_SETTING(take_spread, NULL, .name = "spread", .label = "Spread replicas",
                 .group = SETTING_GROUP_GENERAL,
                 .help = "Has no effect, because the cluster always spreads replicas over the hosts",
@@ -78,15 +77,15 @@ DEPLOY_SETTING(take_protect, show_protect, .name = "protect", .label = "Protecti
                .group = SETTING_GROUP_GENERAL,
                .help = "Protect the app after the deploy, as 'flyrpc protect' does",
                .type = SETTING_FLAG, .scope = SETTING_OF_APP, .in_copy = SETTING_COPY_LACKS,
-               .kept = SETTING_KEPT_BY_APP, .software = SOFTWARE_PROTECTION, .toml_key = "protect",
+               .kept = SETTING_KEPT_BY_APP, .toml_key = "protect",
                .not_in_apps_set = "use 'flyrpc protect'",
                .removal = "use 'flyrpc protect APP --off'")
 DEPLOY_SETTING(take_protect_sync, show_protect_sync, .name = "protect-sync",
                .label = "Synchronous protection", .group = SETTING_GROUP_GENERAL,
                .help = "Protect the app after the deploy, as 'flyrpc protect --sync' does",
                .type = SETTING_FLAG, .scope = SETTING_OF_APP, .in_copy = SETTING_COPY_LACKS,
-               .kept = SETTING_KEPT_BY_APP, .software = SOFTWARE_SYNC_STANDBY,
-               .toml_key = "protect_sync", .not_in_apps_set = "use 'flyrpc protect --sync'",
+               .kept = SETTING_KEPT_BY_APP, .toml_key = "protect_sync",
+               .not_in_apps_set = "use 'flyrpc protect --sync'",
                .removal = "use 'flyrpc protect APP --no-sync'")
 
 /* --- the program --- */
@@ -158,14 +157,13 @@ PROGRAM_SETTING(take_stop_first, NULL, .name = "stop-first", .label = "Stop firs
                 .group = SETTING_GROUP_PROGRAM,
                 .help = "Stop old replicas before new ones start, so each change has downtime",
                 .type = SETTING_FLAG, .scope = SETTING_OF_EACH_PROCESS, .field = "stop_first",
-                .only_replicas = true, .kept = SETTING_KEPT_AS_OPTION,
-                .software = SOFTWARE_STOP_ORDER)
+                .only_replicas = true, .kept = SETTING_KEPT_AS_OPTION)
 PROGRAM_SETTING(take_time_zone, NULL, .name = "time-zone", .label = "Time zone",
                 .group = SETTING_GROUP_PROGRAM, .value_name = "ZONE",
                 .help = "Time zone of the app's schedules, such as Europe/Berlin (default UTC)",
                 .example = "Europe/Berlin", .program_default = "UTC",
                 .scope = SETTING_OF_MAIN_PROCESS, .field = "time_zone",
-                .kept = SETTING_KEPT_AS_OPTION, .software = SOFTWARE_PROJECT_CHOICES)
+                .kept = SETTING_KEPT_AS_OPTION)
 
 /* --- the port and its health check --- */
 
@@ -249,7 +247,7 @@ DEPLOY_SETTING(take_min_uptime, NULL, .name = "min-uptime", .label = "Minimum up
                        "this time (default 5s)",
                .example = "30s", .program_default = "5s", .scope = SETTING_OF_APP,
                .in_copy = SETTING_COPY_GETS, .records_file_value = true,
-               .kept = SETTING_KEPT_AS_OPTION, .software = SOFTWARE_PROJECT_CHOICES)
+               .kept = SETTING_KEPT_AS_OPTION)
 PROGRAM_SETTING(
     take_sleep, show_sleep, .name = "sleep", .label = "Sleep when idle",
     .group = SETTING_GROUP_RESOURCES, .value_name = "TIME|off",
@@ -271,7 +269,7 @@ PROGRAM_SETTING(
     take_sticky, NULL, .name = "sticky", .label = "Sticky sessions", .group = SETTING_GROUP_NETWORK,
     .help = "Send each visitor to the same replica, as Socket.IO and sessions in memory need",
     .type = SETTING_FLAG, .scope = SETTING_OF_MAIN_PROCESS, .field = "sticky",
-    .only_replicas = true, .kept = SETTING_KEPT_AS_OPTION, .software = SOFTWARE_PROXY_OPTIONS)
+    .only_replicas = true, .kept = SETTING_KEPT_AS_OPTION)
 DEPLOY_SETTING(take_ports, show_publish, .name = "publish", .label = "Published ports",
                .group = SETTING_GROUP_NETWORK, .value_name = "PORT[:TARGET][/udp]",
                .help = "Accept clients at this port on every edge; repeatable",
@@ -288,8 +286,7 @@ DEPLOY_SETTING(
     take_public, show_public, .name = "public", .label = "Public", .group = SETTING_GROUP_NETWORK,
     .help = "Keep the automatic ports open to everyone, even if the cluster limits them to the LAN",
     .type = SETTING_FLAG, .scope = SETTING_OF_APP, .in_copy = SETTING_COPY_LACKS,
-    .kept = SETTING_KEPT_BY_APP, .software = SOFTWARE_ACCESS_ENDS, .toml_key = "public",
-    .has_field = true)
+    .kept = SETTING_KEPT_BY_APP, .toml_key = "public", .has_field = true)
 PROGRAM_SETTING(
     take_link, show_link, .name = "link", .label = "Links", .group = SETTING_GROUP_NETWORK,
     .value_name = "NAME",
@@ -335,7 +332,7 @@ PROGRAM_SETTING(take_disposable, NULL, .name = "disposable", .label = "Disposabl
                         "and do not go to the trash (repeatable)",
                 .example = "/app/thumbnails", .type = SETTING_LIST,
                 .scope = SETTING_OF_EACH_PROCESS, .field = "disposable",
-                .kept = SETTING_KEPT_AS_OPTION, .software = SOFTWARE_WRITTEN_FILES)
+                .kept = SETTING_KEPT_AS_OPTION)
 
 /* --- the source and its build --- */
 
@@ -356,27 +353,24 @@ DEPLOY_SETTING(NULL, NULL, .name = "subdirectory", .label = "Subdirectory",
                .help = "Deploy this directory of the repository or archive", .example = "api",
                .program_default = "the top directory", .shown_default = "none",
                .scope = SETTING_OF_APP, .in_copy = SETTING_COPY_GETS,
-               .kept = SETTING_KEPT_AS_OPTION, .software = SOFTWARE_PROJECT_CHOICES,
-               .needs_source = true, .toml_key = "subdirectory",
+               .kept = SETTING_KEPT_AS_OPTION, .needs_source = true, .toml_key = "subdirectory",
                .not_in_files = "it chooses the files to read")
 DEPLOY_SETTING(NULL, NULL, .name = "submodules", .label = "Git submodules",
                .group = SETTING_GROUP_BUILD, .help = "Also clone the repository's submodules",
                .type = SETTING_FLAG, .scope = SETTING_OF_APP, .in_copy = SETTING_COPY_GETS,
-               .kept = SETTING_KEPT_AS_OPTION, .software = SOFTWARE_SERVING, .needs_source = true,
+               .kept = SETTING_KEPT_AS_OPTION, .needs_source = true,
                .not_in_files = "a project may not choose which other repositories are read")
 DEPLOY_SETTING(take_private_submodule, NULL, .name = "private-submodule",
                .label = "Private submodules", .group = SETTING_GROUP_BUILD, .value_name = "URL",
                .help = "Use your credential for this submodule (repeatable)", .type = SETTING_LIST,
                .example = "https://git.example/acme/theme.git", .scope = SETTING_OF_APP,
-               .in_copy = SETTING_COPY_GETS, .kept = SETTING_KEPT_AS_OPTION,
-               .software = SOFTWARE_SERVING, .needs_source = true,
+               .in_copy = SETTING_COPY_GETS, .kept = SETTING_KEPT_AS_OPTION, .needs_source = true,
                .not_in_files = "a project may not choose where your credentials are used")
 DEPLOY_SETTING(NULL, NULL, .name = "document-root", .label = "Document root",
                .group = SETTING_GROUP_BUILD, .value_name = "PATH",
                .help = "Serve this directory of a PHP app or a static site", .example = "public",
                .shown_default = "automatic", .program_default = "detected", .scope = SETTING_OF_APP,
-               .in_copy = SETTING_COPY_GETS, .kept = SETTING_KEPT_AS_OPTION,
-               .software = SOFTWARE_PROJECT_CHOICES, .needs_source = true,
+               .in_copy = SETTING_COPY_GETS, .kept = SETTING_KEPT_AS_OPTION, .needs_source = true,
                .not_for_compose = "each service has an image")
 DEPLOY_SETTING(NULL, show_runtime, .name = "runtime", .label = "Runtime",
                .group = SETTING_GROUP_BUILD, .value_name = "host|image",
@@ -487,8 +481,7 @@ DEPLOY_SETTING(take_downtime, NULL, .name = "allow-downtime", .label = "Allow do
 DEPLOY_SETTING(take_required_snapshot, NULL, .name = "require-snapshot",
                .label = "Require a snapshot", .group = SETTING_GROUP_ROLLOUT,
                .help = "Start a new image only after a snapshot of its volumes, however large",
-               .type = SETTING_FLAG, .software = SOFTWARE_SNAPSHOT_RULES,
-               .not_in_apps_set = "the command changes no image")
+               .type = SETTING_FLAG, .not_in_apps_set = "the command changes no image")
 DEPLOY_SETTING(take_detach, NULL, .name = "detach", .label = "Do not wait",
                .group = SETTING_GROUP_ROLLOUT,
                .help = "Return as soon as the cluster has accepted the change",

@@ -5,7 +5,6 @@
 
 #include "proto/base/check.h"
 #include "proto/model/health_settings.h"
-#include "proto/model/software.h"
 
 #define PROGRAM_SETTING(take, show, ...) {__VA_ARGS__},
 #define DEPLOY_SETTING(take, show, ...) {__VA_ARGS__},

@@ -90,8 +90,7 @@ struct app_setting {
     enum setting_keeping kept;
     enum setting_copying in_copy;
     uint32_t max;
-    unsigned software; /* that every node needs (proto/model/software.h) */
-    char letter;       /* of a short option */
+    char letter; /* of a short option */
 
     bool of_launch;    /* a plain VM has it too */
     bool needs_port;   /* it means nothing for a process without a port */

@@ -5,7 +5,6 @@
 #include "client/lib/output/shape.h"
 #include "proto/base/check.h"
 #include "proto/model/cordon_note.h"
-#include "proto/model/software.h"
 
 Fly__V1__CordonRequest cordon_begin(struct cordon *cordon)
 {
@@ -21,26 +20,6 @@ Fly__V1__CordonRequest cordon_begin(struct cordon *cordon)
     request.slice = cordon->of_slice;
     request.spares_cluster_file = cordon->spares_cluster_file;
     return request;
-}
-
-enum fly_status cordon_check_edge(const struct cordon *cordon, struct session *session,
-                                  int64_t timeout_ms, struct failure *failure)
-{
-    if (cordon->reason == NULL || cordon->reason[0] == '\0') {
-        return FLY_OK;
-    }
-    const enum fly_status status =
-        session_need(session, SOFTWARE_CORDON_REASONS >> 8, timeout_ms, failure);
-    if (status != FLY_UNIMPLEMENTED || session->hello == NULL) {
-        return status;
-    }
-    failure->status = FLY_UNAVAILABLE;
-    failure->reason = FLY__V1__REASON__REASON_OLDER_NODE;
-    failure->connected = true;
-    (void)fly_copy_string(failure->hint, sizeof failure->hint, CORDON_OLDER_HINT);
-    (void)snprintf(failure->message, sizeof failure->message, CORDON_OLDER_FORMAT,
-                   session->hello->node);
-    return failure->status;
 }
 
 static void append_names(json_t *array, char *const *names, size_t count)

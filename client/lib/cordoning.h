@@ -28,9 +28,6 @@ struct cordon {
 
 /* Returns the request of every call, which borrows from `cordon`. */
 Fly__V1__CordonRequest cordon_begin(struct cordon *cordon);
-/* Fails if the cordon has a reason, which an older edge would drop without a word. */
-enum fly_status cordon_check_edge(const struct cordon *cordon, struct session *session,
-                                  int64_t timeout_ms, struct failure *failure);
 /* True: the request must be sent again. */
 bool cordon_take_reply(struct cordon *cordon, const Fly__V1__CordonReply *reply);
 json_t *shape_cordon(const struct cordon *cordon);

@@ -7,7 +7,6 @@
 #include "client/lib/output/shape.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
-#include "proto/model/software.h"
 
 enum { PAGE_SIZE = 1000, PAGES_MAX = 250 };
 
@@ -48,12 +47,9 @@ void holders_fetch(struct holders *holders, struct session *session, const char 
                    const char *machine, int64_t page_ms)
 {
     Fly__V1__ListRequest request = FLY__V1__LIST_REQUEST__INIT;
-    struct failure failure = {0};
+    enum fly_status status = FLY_OK;
 
-    /* A cluster with an older edge has no reservations, and that edge would list all VMs. */
-    enum fly_status status = session_need(session, SOFTWARE_SHARING >> 8, page_ms, &failure);
-    failure_fini(&failure);
-    *holders = (struct holders){.has_failed = status != FLY_OK && status != FLY_UNIMPLEMENTED};
+    *holders = (struct holders){0};
     request.reserved = true;
     request.region = (char *)(uintptr_t)region;
     request.machine = (char *)(uintptr_t)machine;

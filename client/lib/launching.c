@@ -207,11 +207,6 @@ static char *text_or_empty(const char *text)
     return (char *)(uintptr_t)(text != NULL ? text : protobuf_c_empty_string);
 }
 
-static bool wants_reservation(const struct launching_spec *spec)
-{
-    return spec->whole_machine || spec->reserves || text_or_empty(spec->devices)[0] != '\0';
-}
-
 void launching_fill_request(const struct launching_spec *spec, char *names[static REGION_LIST_MAX],
                             Fly__V1__LaunchRequest *request)
 {
@@ -267,16 +262,12 @@ static enum fly_status try_once(struct run *run)
     run_request.only_if_all_fit = run->spec->only_if_all_fit;
     bool many = run->spec->count > 1;
     bool runs = workload->size > 0;
-    run->session->sends_conditions = request.where[0] != '\0';
-    run->session->sends_sharing = wants_reservation(run->spec);
-    const enum fly_status status = session_call(run->session,
-                                                many   ? &rpc_edge_launch_many
-                                                : runs ? &rpc_edge_run
-                                                       : &rpc_edge_launch,
-                                                many || runs ? &run_request.base : &request.base,
-                                                left_ms(run), &result->reply, &result->failure);
-    run->session->sends_conditions = run->session->sends_sharing = false;
-    return status;
+    return session_call(run->session,
+                        many   ? &rpc_edge_launch_many
+                        : runs ? &rpc_edge_run
+                               : &rpc_edge_launch,
+                        many || runs ? &run_request.base : &request.base, left_ms(run),
+                        &result->reply, &result->failure);
 }
 
 /* A slice that has refused the time of one key would refuse the next, so the root slice's key is
@@ -466,12 +457,6 @@ const Fly__V1__Vm *launching_vm(const struct launching_result *result, size_t in
         return index < result->many->n_vms ? result->many->vms[index] : NULL;
     }
     return result->launched != NULL && index == 0 ? result->launched->vm : NULL;
-}
-
-bool launching_confirms(const struct launching_spec *spec, const Fly__V1__Vm *vm)
-{
-    return (vm->whole_machine || !spec->whole_machine) &&
-           (vm->reserved || !wants_reservation(spec)) && (vm->held || spec->lease_s == 0);
 }
 
 bool launching_replayed(const struct launching_result *result)

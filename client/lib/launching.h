@@ -77,8 +77,6 @@ void launching_run(struct session *session, const struct launching_spec *spec,
 void launching_result_fini(struct launching_result *result);
 /* The VMs of a launch, of one or of several, by their index. NULL follows the last one. */
 const Fly__V1__Vm *launching_vm(const struct launching_result *result, size_t index);
-/* Whether the VM is the kind of reservation that was asked for. An older node ignores that. */
-bool launching_confirms(const struct launching_spec *spec, const Fly__V1__Vm *vm);
 bool launching_replayed(const struct launching_result *result);
 
 /* The key by which a launch with this text goes: what older clients made of it, if they launched a

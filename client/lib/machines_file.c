@@ -68,8 +68,7 @@ static enum fly_status send_parts(struct session *session,
         uint64_t end = 0;
         status = pipeline_next(pipeline, reply, &end, failure);
         if (status == FLY_OK) {
-            (void)pipeline_allow(pipeline,
-                                 ((const Fly__V1__ApplyMachinesReply *)reply->message)->window);
+            pipeline_allow(pipeline, ((const Fly__V1__ApplyMachinesReply *)reply->message)->window);
             s.confirmed = end;
             rpc_reply_fini(reply);
         }

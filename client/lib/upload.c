@@ -67,7 +67,7 @@ static enum fly_status take_answer(struct upload *u, const Fly__V1__UploadReply 
     }
     u->have = told->have;
     u->asks = told->comes != 0;
-    (void)pipeline_allow(u->pipeline, told->window);
+    pipeline_allow(u->pipeline, told->window);
     if (told->comes || missed || u->have > u->sent) {
         pipeline_drop(u->pipeline);
     }

@@ -6,7 +6,6 @@
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
-#include "proto/model/software.h"
 
 enum { SLICE_OF_TIME_MS = 200 }; /* so often an interrupt is looked for */
 
@@ -76,8 +75,7 @@ static enum fly_status open_stream(struct watching *watching)
     char since[CURSORS_TEXT_SIZE];
     enum fly_status status;
 
-    status = session_need(watching->session, watching->members ? SOFTWARE_MEMBER_EVENTS >> 8 : 0,
-                          watching->timeout_ms, &watching->failure);
+    status = session_connect(watching->session, watching->timeout_ms, &watching->failure);
     if (status != FLY_OK) {
         return status;
     }

@@ -34,7 +34,7 @@ struct watching {
     const Fly__V1__EventType *types; /* only these; borrowed */
     size_t type_count;               /* 0: all */
     Fly__V1__WatchPolicy policy;
-    bool members;        /* the members too; an older edge is refused */
+    bool members;        /* the members too */
     uint32_t pace_ms;    /* of the policy LATEST */
     int64_t patience_ms; /* watching_next comes back after so long; 0: when there is something */
 

@@ -2,10 +2,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "client/cli/cluster_version.h"
 #include "client/machines/removal_plan.h"
 #include "proto/model/retirement.h"
-#include "proto/model/software.h"
 
 static bool same(const char *a, const char *b)
 {
@@ -108,26 +106,11 @@ bool removal_ends_slice(const struct removal_cluster *cluster, const struct remo
            (slice->machines > 0 || !slice->records_keys) && removal_ends_retired(cluster, node);
 }
 
-/* A node that is down when it is removed never meets the retired slice. */
-static const Fly__V1__Member *find_older(const struct removal_cluster *cluster,
-                                         const struct removal_node *node)
-{
-    for (size_t i = 0; i < cluster->members->n_members; i++) {
-        const Fly__V1__Member *member = cluster->members->members[i];
-        if (version_is_below(member->version_text, SOFTWARE_RETIRED_SLICES) &&
-            (member_lives(member) || !same(member->id, node->id))) {
-            return member;
-        }
-    }
-    return NULL;
-}
-
 /* Says why the slice cannot retire. False: it can. */
 static bool find_obstacle(const struct removal_cluster *cluster, const struct removal_node *node,
                           char out[static REMOVAL_WHY_SIZE])
 {
     const Fly__V1__SharedSlice *home = removal_home(cluster, node->slice);
-    const Fly__V1__Member *older = find_older(cluster, node);
     const struct retirement_census census = take_census(cluster, node);
     const char *obstacle = cluster->members->successor_obstacle;
 
@@ -138,9 +121,6 @@ static bool find_obstacle(const struct removal_cluster *cluster, const struct re
                !(removal_has_stand_in(cluster, node) || (home != NULL && home->together))) {
         (void)snprintf(out, REMOVAL_WHY_SIZE,
                        "its slice is not replicated now: see 'flyrpc cluster store'");
-    } else if (older != NULL) {
-        (void)snprintf(out, REMOVAL_WHY_SIZE, "%s runs %s: first run 'flyrpc machines upgrade'",
-                       older->name, older->version_text);
     } else if (census.running < RETIREMENT_PEERS_MIN) {
         (void)snprintf(out, REMOVAL_WHY_SIZE,
                        "only %u of the other peers run: start the others, or add a peer first",

@@ -3,11 +3,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "client/cli/cluster_version.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
-#include "proto/model/compat/sentences.h"
-#include "proto/model/software.h"
+#include "proto/model/note_kind.h"
+#include "proto/model/store_health.h"
 
 static bool same(const char *a, const char *b)
 {
@@ -111,7 +110,7 @@ static size_t find_members(const Fly__V1__MembersReply *all, const char *word,
 
 static bool was_stopped(const Fly__V1__Member *member)
 {
-    return compat_member_note(member) == NOTE_KIND(REMOVED);
+    return member->note_kind == NOTE_KIND(REMOVED);
 }
 
 static bool claims_slice(const Fly__V1__Member *member, const char *slice)
@@ -396,7 +395,7 @@ static enum fly_status check_quorum(const Fly__V1__ReplicasReply *store,
                              "start or remove that node first",
                              node->name, down);
     }
-    if (compat_store(store->store, store->summary).state == STORE_STATE(UNAVAILABLE)) {
+    if (store_health_read(store->store).state == STORE_STATE(UNAVAILABLE)) {
         return fly_error_set(error, FLY_UNAVAILABLE,
                              "etcd has no quorum: start its members, or if they are lost, first "
                              "run 'flyrpc cluster store rescue'");
@@ -422,16 +421,6 @@ enum fly_status removal_check(const struct removal_cluster *cluster,
     static const char *const roles[] = {"edge", "peer"};
     const Fly__V1__MembersReply *all = cluster->members;
 
-    for (size_t i = 0; i < all->n_members; i++) {
-        const Fly__V1__Member *member = all->members[i];
-        if (member_lives(member) &&
-            version_is_below(member->version_text, SOFTWARE_MACHINE_REMOVAL)) {
-            return fly_error_set(error, FLY_FAILED_PRECONDITION,
-                                 "%s runs %s, which cannot remove machines: first run 'flyrpc "
-                                 "machines upgrade'",
-                                 member->name, member->version_text);
-        }
-    }
     if (check_keys(cluster->keys, node, error) != FLY_OK) {
         return error->status;
     }

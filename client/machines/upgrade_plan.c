@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "client/machines/preflight.h"
-#include "proto/model/compat/sentences.h"
+#include "proto/model/store_health.h"
 
 enum { REPLICATING_PEERS = 3 };
 
@@ -43,7 +43,7 @@ enum fly_status upgrade_may_restart(const Fly__V1__MembersReply *all, struct fly
     if (all->n_missing > 0) {
         return fly_error_set(error, FLY_UNAVAILABLE, "the node %s is missing", all->missing[0]);
     }
-    const Fly__V1__StoreState store = compat_store(all->store, all->copies).state;
+    const Fly__V1__StoreState store = store_health_read(all->store).state;
     if (peers >= REPLICATING_PEERS && store != STORE_STATE(LOCAL) &&
         store != STORE_STATE(TOLERANT)) {
         return fly_error_set(error, FLY_UNAVAILABLE, "the cluster cannot spare a node: %s",

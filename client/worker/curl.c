@@ -54,12 +54,9 @@ static int run(const void *config, size_t size)
     return EXIT_ERROR;
 }
 
-int worker_curl(const Fly__Worker__Order *order)
+int worker_curl(const Fly__Worker__Webhook *webhook)
 {
-    if (order->job_case == FLY__WORKER__ORDER__JOB_CURL_CONFIG) {
-        return run(order->curl_config.data, order->curl_config.len);
-    }
-    char *config = worker_curl_config(order->webhook);
+    char *config = worker_curl_config(webhook);
     const int code = run(config, strlen(config));
     free(config);
     return code;

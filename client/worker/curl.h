@@ -9,7 +9,7 @@
 
 /* A configuration file for curl. The caller frees it. */
 char *worker_curl_config(const Fly__Worker__Webhook *webhook);
-/* For a webhook or a configuration of curl. Returns, with an exit code, only if curl cannot run. */
-int worker_curl(const Fly__Worker__Order *order);
+/* Returns, with an exit code, only if curl cannot run. */
+int worker_curl(const Fly__Worker__Webhook *webhook);
 
 #endif

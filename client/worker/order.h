@@ -6,9 +6,8 @@
 
 #include "proto/worker/order.h"
 
-/* NULL: `option` is not one that a node passes. Also accepts the four options of a 0.13 node, which
- * starts this flyrpc between a package upgrade and its restart. Exits if the order is missing, or
- * asks for something that this version does not know. The caller frees the result. */
+/* NULL: `option` is not the one that a node passes. Exits if the order is missing, or asks for
+ * something that this version does not know. The caller frees the result. */
 Fly__Worker__Order *worker_order_read(const char *option);
 
 #endif

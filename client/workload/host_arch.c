@@ -91,7 +91,7 @@ struct variant_survey {
     const char *arch;
     const char *variant;
     bool has_able;
-    bool has_unknown;           /* a host is silent, or older than 0.18.0 */
+    bool has_unknown;           /* a host is silent, or does not know its level */
     char unable[FLY_NAME_SIZE]; /* one such host; "": none */
 };
 

@@ -69,7 +69,7 @@ void api_get_candidates(struct api *api, struct http_call *call, const char *res
         !api_param_number(call, "count", count, 1, COUNT_MAX, &limit) ||
         !take_flag(call, "program", program, &request.program) ||
         !take_flag(call, "whole_machine", whole, &request.whole_machine) ||
-        !take_packing(call, packing, &request) || !api_check_where(api, call, where)) {
+        !take_packing(call, packing, &request) || !api_check_where(call, where)) {
         return;
     }
     if (devices[0] != '\0' && !request.whole_machine) { /* the defaults of a launch */

@@ -458,7 +458,7 @@ void api_launch_vm(struct api *api, struct http_call *call, const char *rest)
     (void)rest;
     order.need.where = order.choices.conditions.where;
     if (!api_params(call, NULL, 0) || !api_key_take(call, &order.key, &order.key_given) ||
-        !take_body(call, &order) || !api_check_where(api, call, order.need.where) ||
+        !take_body(call, &order) || !api_check_where(call, order.need.where) ||
         !take_turns(api, call, order.choices.count) ||
         (order.near && !resolve_near(api, call, &order))) {
         return;

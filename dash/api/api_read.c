@@ -227,7 +227,7 @@ void api_get_machines(struct api *api, struct http_call *call, const char *rest)
     if (!api_params(call, params, FLY_ARRAY_COUNT(params)) ||
         !api_param_number(call, "limit", limit, 1, API_PAGE_MAX, &number) ||
         !api_param_number(call, "after", after, 0, PICTURE_MACHINES_MAX - 1, &last) ||
-        !api_region(call, region) || !api_check_where(api, call, scan.where) ||
+        !api_region(call, region) || !api_check_where(call, scan.where) ||
         (region[0] != '\0' && !api_region_find(api, call, region, &scan.region))) {
         return;
     }

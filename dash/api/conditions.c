@@ -37,10 +37,9 @@ bool api_take_labels(struct http_call *call, const char *name, const json_t *val
     return true;
 }
 
-bool api_check_where(struct api *api, struct http_call *call, const char *where)
+bool api_check_where(struct http_call *call, const char *where)
 {
     char sorted[FLY_WHERE_SIZE];
-    char message[160] = "";
     struct fly_error error;
 
     if (where[0] == '\0') {
@@ -50,19 +49,5 @@ bool api_check_where(struct api *api, struct http_call *call, const char *where)
         api_refuse_input(call, "for example, gpu=a100,rack!=3", "where: %s", error.text);
         return false;
     }
-    (void)pthread_mutex_lock(&api->state->lock);
-    for (size_t i = 0; i < api->state->member_count; i++) {
-        const struct dash_member *m = &api->state->members[i];
-        if (m->lacks_labels) {
-            (void)snprintf(message, sizeof message, OLDER_NODE_FORMAT, m->name);
-        }
-    }
-    (void)pthread_mutex_unlock(&api->state->lock);
-    if (message[0] != '\0') {
-        api_refuse(call, &(struct api_refusal){.status = 503,
-                                               .code = "OLDER_NODE",
-                                               .message = message,
-                                               .hint = OLDER_NODE_HINT});
-    }
-    return message[0] == '\0';
+    return true;
 }

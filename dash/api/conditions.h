@@ -15,7 +15,7 @@ bool api_take_list(struct http_call *call, const char *name, const json_t *value
 /* The same for the labels of VMs, which it validates. */
 bool api_take_labels(struct http_call *call, const char *name, const json_t *value,
                      char out[static FLY_LABELS_SIZE]);
-/* Refuses invalid conditions, and any conditions while a member does not know labels. */
-bool api_check_where(struct api *api, struct http_call *call, const char *where);
+/* Refuses invalid conditions. */
+bool api_check_where(struct http_call *call, const char *where);
 
 #endif

@@ -15,9 +15,7 @@ static void run(struct task *task, struct session *session, bool opens)
         .name = reading->name, .opens = opens, .reason = input_text(reading->body, "reason")};
     const Fly__V1__CordonRequest request = cordon_begin(&cordon);
 
-    task->status =
-        cordon_check_edge(&cordon, session, task->until_ms - fly_clock_boot_ms(), &task->failure);
-    for (bool more = task->status == FLY_OK; more;) {
+    for (bool more = true; more;) {
         more = reading_call(task, session, &rpc_edge_cordon, &request.base) &&
                cordon_take_reply(&cordon, (const Fly__V1__CordonReply *)task->reply.message);
     }

@@ -194,7 +194,7 @@ void api_wait_in_line(struct api *api, struct http_call *call, const char *rest)
 
     (void)rest;
     if (api_params(call, NULL, 0) && take_body(call, body, &request, &order) &&
-        api_check_where(api, call, order.choices.conditions.where)) {
+        api_check_where(call, order.choices.conditions.where)) {
         send_wait(api, call, request, &order);
     }
     json_decref(body);

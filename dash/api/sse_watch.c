@@ -9,7 +9,6 @@
 #include "dash/api/sse_internal.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
-#include "proto/model/software.h"
 
 /* How far the message in hand was written. */
 enum stage { STAGE_NONE, STAGE_MEMBERS, STAGE_RESET, STAGE_VMS, STAGE_EVENTS, STAGE_PLACE };
@@ -41,12 +40,6 @@ static enum fly_status ask(struct sse_stream *st, const struct rpc_call_options 
     char since[CURSORS_TEXT_SIZE];
 
     request.members = w->watching.members;
-    if (request.members && session_need(&st->session.session, SOFTWARE_MEMBER_EVENTS >> 8,
-                                        ACTIONS_CONNECT_MS, &st->failure) != FLY_OK) {
-        (void)fly_error_set(error, st->failure.status, "%.200s", st->failure.message);
-        failure_fini(&st->failure);
-        return error->status;
-    }
     for (uint32_t i = 0; i < w->type_count; i++) {
         types[i] = (Fly__V1__EventType)w->types[i];
     }

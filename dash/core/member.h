@@ -25,10 +25,9 @@ struct dash_member {
     char note[96];
     bool serving;
     bool self;
-    bool runs;         /* programs in VMs, now */
-    bool lacks_labels; /* its older release keeps the cluster from storing machine labels */
-    uint64_t rtt_us;   /* 0: not measured */
-    int64_t since_ms;  /* in this state, wall time */
+    bool runs;        /* programs in VMs, now */
+    uint64_t rtt_us;  /* 0: not measured */
+    int64_t since_ms; /* in this state, wall time */
     uint32_t generation;
     uint8_t slice_count;
     struct dash_member_slice slices[DASH_MEMBER_SLICES_MAX];

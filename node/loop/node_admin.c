@@ -20,7 +20,8 @@
 #include "proto/base/check.h"
 #include "proto/base/log.h"
 #include "proto/base/time.h"
-#include "proto/model/compat/sentences.h"
+#include "proto/model/note_kind.h"
+#include "proto/model/store_health.h"
 
 enum { ROLES_MAX = 4, NOTES_MAX = 6, ADDRESS_SIZE = DIRECTORY_URL_SIZE };
 
@@ -184,7 +185,7 @@ static void fill_member(struct member_message *m, const struct gossip_member *fr
     m->pb.unconfined = from->meta.unconfined;
     m->pb.runtime_obstacle = (char *)runtime_obstacle_text(from->meta.runtime_obstacle);
     m->pb.clock_jump = node_clock_jump(from, &m->clock_jump);
-    m->pb.note_kind = compat_note_kind(from->meta.note_kind, from->meta.note);
+    m->pb.note_kind = from->meta.note[0] != '\0' ? from->meta.note_kind : NOTE_KIND(OTHER);
     add_note(m, from->meta.note);
     fill_foreign(m, from);
     fill_disk(m, from);

@@ -385,11 +385,9 @@ static void set_members(struct node *n)
 {
     struct node_dash *d = n->dash;
     uint32_t count = n->directory.member_count;
-    const struct gossip_member *older = front_older_than(n->front, SOFTWARE_CONDITIONS);
 
     for (uint32_t i = 0; i < count; i++) {
         fill_member(d, &n->directory.members[i], &d->members[i]);
-        d->members[i].lacks_labels = older == &n->directory.members[i];
     }
     qsort(d->members, count, sizeof d->members[0], by_name);
     dash_set_members(d->dash, d->members, count);

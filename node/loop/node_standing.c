@@ -16,7 +16,7 @@
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
-#include "proto/model/compat/sentences.h"
+#include "proto/model/note_kind.h"
 
 enum {
     SEEN_CALL_MS = 1000,

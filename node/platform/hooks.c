@@ -18,7 +18,7 @@
 #include "node/platform/monitoring/usage/usage.h"
 #include "node/platform/parts.h"
 #include "node/platform/programs/programs.h"
-#include "proto/model/compat/sentences.h"
+#include "proto/model/note_kind.h"
 
 /* A feature's `create` may use the cluster's features, and those above it. */
 #define FEATURES(ROW)                                                                              \

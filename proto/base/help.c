@@ -5,12 +5,10 @@
 #include <string.h>
 
 #include "proto/base/check.h"
-#include "proto/base/help_abbreviations.h"
 
 enum {
     OPTIONS_MAX = 112,
     GROUPS_MAX = 12,
-    PARSERS_MAX = 8,
     TITLE_SIZE = 32,
     TEXT_SIZE = 2048,
     WIDTH = 79,
@@ -156,31 +154,6 @@ static error_t parse(int key, char *value, struct argp_state *state)
     return ARGP_ERR_UNKNOWN;
 }
 
-/* A copy of a parser and its children that also takes the released abbreviations. */
-struct parsers {
-    struct argp list[PARSERS_MAX];
-    struct argp_child children[PARSERS_MAX];
-    struct argp_option *options[PARSERS_MAX]; /* owned, or NULL */
-    size_t count;
-};
-
-static void copy_parsers(struct parsers *p, const struct argp *argp, const char *command, int argc,
-                         char **argv)
-{
-    *p = (struct parsers){.list = {*argp}, .count = 1};
-    p->list[0].children = p->children;
-    for (const struct argp_child *c = argp->children; c != NULL && c->argp != NULL; c++) {
-        FLY_CHECK(p->count < PARSERS_MAX);
-        p->children[p->count - 1] =
-            (struct argp_child){&p->list[p->count], c->flags, c->header, c->group};
-        p->list[p->count++] = *c->argp;
-    }
-    for (size_t i = 0; i < p->count; i++) {
-        p->options[i] = fly_abbreviations_add(command, p->list[i].options, argv, (size_t)argc);
-        p->list[i].options = p->options[i] != NULL ? p->options[i] : p->list[i].options;
-    }
-}
-
 error_t fly_help_parse(const struct argp *argp, struct fly_help help, int argc, char **argv,
                        void *input)
 {
@@ -189,15 +162,9 @@ error_t fly_help_parse(const struct argp *argp, struct fly_help help, int argc, 
         {NULL, 'h', NULL, OPTION_HIDDEN, NULL, 0},
         {NULL, '?', NULL, OPTION_HIDDEN, NULL, 0},
         {0}};
-    struct parsers parsers;
-    const struct argp_child children[] = {{.argp = parsers.list}, {0}};
+    const struct argp_child children[] = {{.argp = argp}, {0}};
     const struct argp whole = {.options = options, .parser = parse, .children = children};
     struct asked asked = {.argp = argp, .help = help, .input = input};
 
-    copy_parsers(&parsers, argp, help.same_as != NULL ? help.same_as : argv[0], argc, argv);
-    const error_t error = argp_parse(&whole, argc, argv, 0, NULL, &asked);
-    for (size_t i = 0; i < parsers.count; i++) {
-        free(parsers.options[i]);
-    }
-    return error;
+    return argp_parse(&whole, argc, argv, 0, NULL, &asked);
 }

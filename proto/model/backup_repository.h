@@ -12,10 +12,6 @@
 #include "fly/v1/backups.pb-c.h"
 #include "proto/base/status.h"
 
-/* As in edge_worker.h, but the arguments are a packed fly.v1.BackupOrder, and the worker writes a
- * packed fly.v1.BackupOutcome into the archive's file. Only nodes up to 0.13 pass this option. */
-#define BACKUP_WORKER_OPTION "--backup-worker"
-
 #define BACKUP_VARIABLES                                                                           \
     "AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN", "AWS_DEFAULT_REGION",       \
         "B2_ACCOUNT_ID", "B2_ACCOUNT_KEY", "AZURE_ACCOUNT_NAME", "AZURE_ACCOUNT_KEY",              \

@@ -1,23 +1,18 @@
 /*
  * check_worker - the two `flyrpc` workers behind checks and notifications. A node starts them as in
- * edge_worker.h, but they need no temporary directory, so they also work on a full disk. Only nodes
- * up to 0.13 pass these options. Pure.
+ * edge_worker.h, but they need no temporary directory, so they also work on a full disk. Pure.
  */
 #ifndef FLY_MODEL_CHECK_WORKER_H
 #define FLY_MODEL_CHECK_WORKER_H
 
 /*
- * Runs `flyrpc doctor`, and prints {"findings": […], "alerts": […], "unknown": […]}.
+ * The check runs `flyrpc doctor`, and prints {"findings": […], "alerts": […], "unknown": […]}.
  *
  * An alert is {"key", "summary", "fix"}, and has "overdue": true if the problem has already lasted
  * for a while. Its key is the same for as long as the problem lasts, and begins with a prefix that
  * alert_event knows, such as app: or host:. `unknown` lists the keys that could not
  * be checked; an entry that ends with : or / stands for all keys that begin with it.
  */
-#define CHECK_WORKER_OPTION "--check-worker"
-/* Runs curl with the file of arguments as its configuration. */
-#define WEBHOOK_WORKER_OPTION "--webhook-worker"
-
 enum { CHECK_WORKER_LIFE_S = 60 };
 
 #endif

@@ -1,17 +1,15 @@
 /*
  * edge_worker - how a node starts `flyrpc` on a user's behalf (client/worker/worker.h). Pure.
  *
- * The only argument is an option: EDGE_WORKER_OPTION up to 0.13, when the job was a command line.
- * The job may contain secrets, so it is in a file. stdin is a pipe. After a byte on it, the command
- * gets SIGINT, which cancels a rollout. If it only closes, the node is gone and the command gets
- * SIGTERM.
+ * The only argument is WORKER_ORDER_OPTION. The job may contain secrets, so it is in a file. stdin
+ * is a pipe. After a byte on it, the command gets SIGINT, which cancels a rollout. If it only
+ * closes, the node is gone and the command gets SIGTERM.
  */
 #ifndef FLY_MODEL_EDGE_WORKER_H
 #define FLY_MODEL_EDGE_WORKER_H
 
 #include "proto/auth/token_claims.h"
 
-#define EDGE_WORKER_OPTION "--edge-worker"
 /* Where the command finds the unpacked archive. */
 #define EDGE_WORKER_SOURCE "../source"
 /* The node passes on these environment variables, and the sandbox can read what they name. */
@@ -19,7 +17,7 @@
 
 enum {
     EDGE_WORKER_CA_FD = 3,            /* the cluster's CA certificate */
-    EDGE_WORKER_ARGUMENTS_FD = 4,     /* the job; up to 0.13, each argument ends with a NUL */
+    EDGE_WORKER_ARGUMENTS_FD = 4,     /* the job */
     EDGE_WORKER_ARCHIVE_FD = 5,       /* empty: there is no archive, or it receives a download */
     EDGE_WORKER_ARGUMENTS_MAX = 2048, /* variables, volumes, words of a command, and options */
     EDGE_WORKER_ARGUMENT_BYTES_MAX = 640 << 10,

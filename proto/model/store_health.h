@@ -24,4 +24,18 @@ static inline Fly__V1__StoreHealth store_health_message(struct store_health *hea
     return message;
 }
 
+/* `message` may be NULL: the state is then unknown. */
+static inline struct store_health store_health_read(const Fly__V1__StoreHealth *message)
+{
+    struct store_health health = {.state = STORE_STATE(UNKNOWN)};
+
+    if (message != NULL) {
+        health.state = message->state;
+        (void)fly_copy_string(health.last_member, sizeof health.last_member, message->last_member);
+        (void)fly_copy_string(health.outdated_nodes, sizeof health.outdated_nodes,
+                              message->outdated_nodes);
+    }
+    return health;
+}
+
 #endif

@@ -2,10 +2,8 @@
 
 #include <stdio.h>
 
-#include "client/cli/cluster_version.h"
 #include "fly/v1/council.rpc.h"
 #include "proto/base/time.h"
-#include "proto/model/cause.h"
 #include "proto/model/failover.h"
 #include "proto/model/takeover.h"
 
@@ -74,20 +72,6 @@ bool standby_lacks_quorum(struct command *command)
     return answered && together < 2;
 }
 
-int standby_require_version(struct command *command, const char *option)
-{
-    struct failure failure = {.connected = true, .status = FLY_UNAVAILABLE};
-
-    if (!cluster_version_below(command, SOFTWARE_LOSS_BOUND)) {
-        return EXIT_DONE;
-    }
-    (void)snprintf(failure.message, sizeof failure.message,
-                   "%s requires 0.15.0 on every node; nothing was changed", option);
-    failure.cause = CAUSE(NEEDS_UPGRADE);
-    (void)snprintf(failure.hint, sizeof failure.hint, "finish the upgrade");
-    return command_fail_as(command, &failure, EXIT_TRY_AGAIN);
-}
-
 int standby_fail_for_now(struct command *command, const char *message, const char *hint)
 {
     struct failure failure = {.connected = true, .status = FLY_UNAVAILABLE};
@@ -99,17 +83,6 @@ int standby_fail_for_now(struct command *command, const char *message, const cha
 
 int standby_check_cluster(struct command *command, const Fly__V1__AppProtection *wanted)
 {
-    if ((wanted->sync || wanted->no_sync) &&
-        cluster_version_below(command, SOFTWARE_SYNC_STANDBY)) {
-        return standby_fail_for_now(
-            command, "a synchronous standby requires 0.16.0 on every node; nothing was changed",
-            "finish the upgrade");
-    }
-    if (wanted->takeover_s != 0 && cluster_version_below(command, SOFTWARE_TAKEOVER_RULES)) {
-        return standby_fail_for_now(command,
-                                    "--takeover requires 0.17.0 on every node; nothing was changed",
-                                    "finish the upgrade");
-    }
     if (wanted->sync && standby_lacks_quorum(command)) {
         return standby_fail_for_now(
             command,
@@ -117,5 +90,5 @@ int standby_check_cluster(struct command *command, const Fly__V1__AppProtection 
             "joined; nothing was changed",
             "see `flyrpc cluster store`, or protect the app without --sync");
     }
-    return wanted->max_loss_ms != 0 ? standby_require_version(command, "--max-loss") : EXIT_DONE;
+    return EXIT_DONE;
 }

@@ -14,8 +14,6 @@ uint32_t standby_read_interval(const char *text); /* in milliseconds */
 uint32_t standby_read_failover(const char *text); /* in seconds */
 uint32_t standby_read_takeover(const char *text); /* in seconds */
 uint32_t standby_read_max_loss(const char *text); /* in milliseconds */
-/* Older nodes would ignore `option`, so this fails the command if there are any. */
-int standby_require_version(struct command *command, const char *option);
 /* False also if the cluster does not tell. */
 bool standby_lacks_quorum(struct command *command);
 /* Prints the error, and returns EXIT_TRY_AGAIN. */

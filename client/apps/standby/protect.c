@@ -10,14 +10,12 @@
 #include "client/apps/standby/group.h"
 #include "client/apps/standby/options.h"
 #include "client/cli/arguments.h"
-#include "client/cli/cluster_version.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
 #include "client/cli/say.h"
 #include "client/lib/output/shape_app.h"
 #include "proto/base/clock.h"
 #include "proto/model/failover.h"
-#include "proto/model/software.h"
 #include "proto/model/takeover.h"
 
 enum {
@@ -358,9 +356,9 @@ static void say_unit(struct command *command, const struct input *in,
     }
     if (own != NULL && status->n_databases > 0) {
         command_say(command,
-                    own->with_databases ? "the protection includes the app's databases: %s"
-                                        : "the protection includes the app's databases only when "
-                                          "you repeat it with 0.15.0 on every node: %s",
+                    own->with_databases
+                        ? "the protection includes the app's databases: %s"
+                        : "the protection includes the app's databases only when you repeat it: %s",
                     app_databases_join(status->databases, status->n_databases, names));
     }
     app_databases_say_shared(command, status, "has its own `flyrpc protect`");
@@ -457,11 +455,7 @@ COMMAND_MAIN(command_protect)
     check_options(&in);
     int code = app_get(&command, "", name, &view);
     if (code == EXIT_DONE && !app_has_release(view.app)) {
-        code = app_fail_without_record(&command, name);
-    } else if (code == EXIT_DONE && cluster_version_below(&command, SOFTWARE_PROTECTION)) {
-        code = standby_fail_for_now(&command,
-                                    "protection requires 0.14.0 on every node; nothing was changed",
-                                    "finish the upgrade, or use `flyrpc volume standby`");
+        code = app_fail_missing(&command, name);
     } else if (code == EXIT_DONE) {
         code = standby_check_cluster(&command, &in.protection);
         code = code == EXIT_DONE ? protect(&command, &in, view.app) : code;
@@ -481,11 +475,7 @@ int protect_after_deploy(struct command *command, const char *owner, const char 
     const bool begins =
         code == EXIT_DONE && app_has_release(view.app) && wanted != NULL &&
         (view.app->protection == NULL || (wanted->sync && !view.app->protection->sync));
-    if (begins && cluster_version_below(command, SOFTWARE_PROTECTION)) {
-        code = standby_fail_for_now(
-            command, "the app is deployed, but protection requires 0.14.0 on every node",
-            "finish the upgrade, and deploy again");
-    } else if (begins) {
+    if (begins) {
         code = change(command, view.app, wanted);
         code = code == EXIT_DONE ? app_get(command, owner, name, &view) : code;
     }

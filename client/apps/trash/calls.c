@@ -46,10 +46,6 @@ const Fly__V1__TrashReply *trash_look(struct command *command, const char *subje
 
 int trash_say_hosts(const struct command *command, const Fly__V1__TrashReply *told)
 {
-    for (size_t i = 0; i < told->n_outdated; i++) {
-        command_say(command, "node %.63s is older than 0.14.0, and has no trash",
-                    told->outdated[i]->node);
-    }
     for (size_t i = 0; i < told->n_unreachable; i++) {
         command_say(command, "host %.63s does not answer, so its trash is not included",
                     told->unreachable[i]);

@@ -16,8 +16,7 @@ const Fly__V1__TrashReply *trash_call(struct command *command, const struct rpc_
  */
 const Fly__V1__TrashReply *trash_look(struct command *command, const char *subject,
                                       struct rpc_reply *reply, enum fly_status *status);
-/* Names the hosts that are unreachable or have no trash. Returns the exit code of a command whose
- * result needs all hosts. */
+/* Names the unreachable hosts. Returns the exit code of a command whose result needs all hosts. */
 int trash_say_hosts(const struct command *command, const Fly__V1__TrashReply *told);
 /* The newest such entry; of several copies, one that has its data. NULL: there is none. */
 const Fly__V1__TrashEntry *trash_newest(const Fly__V1__TrashReply *told, Fly__V1__TrashKind kind,

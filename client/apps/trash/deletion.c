@@ -9,16 +9,6 @@
 
 enum { ACTION_SIZE = 64 };
 
-/* `slice` 0: any node counts. */
-static void note_outdated(struct deletion *d, const Fly__V1__TrashReply *told, uint32_t slice)
-{
-    for (size_t i = 0; told != NULL && i < told->n_outdated; i++) {
-        if (slice == 0 || told->outdated[i]->slice == slice) {
-            (void)snprintf(d->outdated, sizeof d->outdated, "node %.63s", told->outdated[i]->node);
-        }
-    }
-}
-
 static bool confirm(struct command *command, const struct deletion *d, const char *action,
                     const char *name)
 {
@@ -27,11 +17,6 @@ static bool confirm(struct command *command, const struct deletion *d, const cha
     }
     if (d->purge) {
         return command_confirm(command, "%s %s permanently?", action, name);
-    }
-    if (d->outdated[0] != '\0') {
-        return command_confirm(command,
-                               "%s %s permanently? There is no trash: %s is older than 0.14.0.",
-                               action, name, d->outdated);
     }
     return command_confirm_recoverable(command, "%s %s? The trash keeps it for up to 7 days.",
                                        action, name);
@@ -56,26 +41,20 @@ static void say_unknown(const struct command *command, const char *what, enum fl
 {
     command_say(command, "warning: it is not known whether the %s is in the trash, because %s",
                 what,
-                status == FLY_UNIMPLEMENTED       ? "the edge is older than 0.14.0"
-                : status == FLY_PERMISSION_DENIED ? "the token lacks the scope read"
-                                                  : "no answer came: see `flyrpc trash list`");
+                status == FLY_PERMISSION_DENIED ? "the token lacks the scope read"
+                                                : "no answer came: see `flyrpc trash list`");
 }
 
 /* --- volumes --- */
 
-enum fly_status deletion_begin(struct command *command, struct deletion *d, const char *name,
-                               uint32_t slice)
+void deletion_begin(struct command *command, struct deletion *d, const char *name)
 {
     struct rpc_reply reply = {0};
-    enum fly_status status = FLY_OK;
-    const Fly__V1__TrashReply *told =
-        d->purge ? NULL : trash_look(command, d->owner, &reply, &status);
+    const Fly__V1__TrashReply *told = d->purge ? NULL : trash_look(command, d->owner, &reply, NULL);
     const Fly__V1__TrashEntry *earlier = trash_newest(told, d->kind, name);
 
     (void)fly_copy_string(d->earlier_id, sizeof d->earlier_id, earlier != NULL ? earlier->id : "");
-    note_outdated(d, told, slice);
     rpc_reply_fini(&reply);
-    return status;
 }
 
 bool deletion_confirm_volume(struct command *command, struct deletion *d,
@@ -98,12 +77,7 @@ bool deletion_confirm_volume(struct command *command, struct deletion *d,
     d->kind = whole ? KIND(VOLUME) : KIND(SNAPSHOT);
     d->what = whole ? "volume" : restores ? DELETION_REPLACED : "snapshot";
     (void)fly_copy_string(d->owner, sizeof d->owner, volume->subject);
-    if (deletion_begin(command, d, volume->name, volume->slice) == FLY_UNIMPLEMENTED) {
-        return d->yes || command_confirm(command,
-                                         "%s %s? This may be permanent: the edge is older than "
-                                         "0.14.0.",
-                                         action, volume->name);
-    }
+    deletion_begin(command, d, volume->name);
     return confirm(command, d, action, volume->name);
 }
 
@@ -130,10 +104,7 @@ void deletion_report_volume(struct command *command, struct deletion *d, const c
     }
     const Fly__V1__TrashReply *told = trash_look(command, d->owner, &reply, &status);
     const Fly__V1__TrashEntry *entry = trash_newest(told, d->kind, name);
-    if (d->outdated[0] != '\0') {
-        command_say(command, "warning: the %s cannot be restored, because %s is older than 0.14.0",
-                    d->what, d->outdated);
-    } else if (entry != NULL && strcmp(entry->id, d->earlier_id) != 0) {
+    if (entry != NULL && strcmp(entry->id, d->earlier_id) != 0) {
         say_entry(command, d, d->what, entry);
     } else if (told == NULL || told->n_unreachable > 0) {
         say_unknown(command, d->what, status);
@@ -168,16 +139,6 @@ void deletion_recall_volume(struct command *command, const char *owner, const ch
 
 bool deletion_confirm_app(struct command *command, struct deletion *d, const Fly__V1__App *app)
 {
-    struct rpc_reply reply = {0};
-    enum fly_status status = FLY_OK;
-
-    if (command_asks(command) && !d->yes && !d->purge) {
-        note_outdated(d, trash_look(command, app->owner, &reply, &status), 0);
-        rpc_reply_fini(&reply);
-    }
-    if (status == FLY_UNIMPLEMENTED) {
-        (void)fly_copy_string(d->outdated, sizeof d->outdated, "the edge");
-    }
     if (d->databases == NULL || d->yes) {
         return confirm(command, d, "Destroy the app", app->name);
     }

@@ -28,7 +28,6 @@ struct deletion {
     Fly__V1__TrashKind kind; /* of a volume's entry */
     const char *what;        /* that the entry has, for messages */
     char owner[TOKEN_SUBJECT_SIZE];
-    char outdated[FLY_NAME_SIZE + 8]; /* "node beta" has no trash; "": none is known to lack it */
     char earlier_id[TRASH_ID_TEXT_SIZE]; /* of the newest entry with this name, beforehand */
     char id[TRASH_ID_TEXT_SIZE];         /* of the entry that has the data; "": none was seen */
 };
@@ -37,10 +36,8 @@ struct deletion {
 bool deletion_confirm_volume(struct command *command, struct deletion *d,
                              const Fly__V1__HostVolume *volume,
                              const Fly__V1__ChangeVolumeRequest *change);
-/* For a command that asks by itself, and has set `has_data`, `kind`, `what` and `owner`. `slice` is
- * that of the volume's host. Returns the status of its look into the trash. */
-enum fly_status deletion_begin(struct command *command, struct deletion *d, const char *name,
-                               uint32_t slice);
+/* For a command that asks by itself, and has set `has_data`, `kind`, `what` and `owner`. */
+void deletion_begin(struct command *command, struct deletion *d, const char *name);
 /* `before` listed the volume, so a host that was already unreachable then is not the volume's. */
 bool deletion_volume_is_gone(const Fly__V1__VolumesReply *before, const Fly__V1__VolumesReply *now);
 void deletion_report_volume(struct command *command, struct deletion *d, const char *name);

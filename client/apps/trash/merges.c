@@ -7,10 +7,8 @@
 #include <sys/stat.h>
 
 #include "client/apps/trash/calls.h"
-#include "client/cli/cluster_version.h"
 #include "client/cli/summary_print.h"
 #include "client/lib/output/shape_summary.h"
-#include "fly/v1/admin.rpc.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/kept_volume.h"
@@ -19,7 +17,6 @@
 #include "proto/model/placement.h"
 
 enum { LOOK_MS = 6000, PATH_SIZE = 512, SHOWN_MAX = 10 };
-enum { KEPT_MERGE_SOFTWARE = 16 << 8 };
 
 struct look {
     struct rpc_reply reply;
@@ -252,78 +249,6 @@ static void say_merge(const struct merges_target *t, const char *volume, const s
     }
 }
 
-/* Such a host neither keeps nor reports what it removes. */
-static void note_outdated_hosts(const struct merges_target *t, json_t *summary)
-{
-    struct rpc_reply reply = {0};
-    enum fly_status status = FLY_OK;
-    const Fly__V1__TrashReply *told = trash_look(t->command, "", &reply, &status);
-
-    if (status == FLY_UNIMPLEMENTED) {
-        shape_summary_limit(summary,
-                            "the edge is older than 0.14.0, so files that the project no longer "
-                            "has may have been removed without a trash: see the app's log");
-    }
-    for (size_t i = 0; told != NULL && i < told->n_outdated; i++) {
-        bool has_volume = false;
-        for (size_t k = 0; k < t->process_count; k++) {
-            const uint32_t slice = t->processes[k].slice;
-            has_volume = has_volume || (slice != 0 && slice == told->outdated[i]->slice);
-        }
-        if (has_volume) {
-            shape_summary_limit(
-                summary,
-                "host %s is older than 0.14.0, so it removes the files that the project no "
-                "longer has without a trash: see the app's log",
-                told->outdated[i]->node);
-        }
-    }
-    rpc_reply_fini(&reply);
-}
-
-static void note_unmerged_on(const Fly__V1__Member *host, const struct merges_process *p,
-                             json_t *summary)
-{
-    const Fly__V1__Workload *w = p->workload;
-    bool has_volumes = false;
-
-    for (size_t i = 0; i < host->n_slices; i++) {
-        has_volumes =
-            has_volumes || (p->slice != 0 && strtoul(host->slices[i]->slice, NULL, 16) == p->slice);
-    }
-    if (!has_volumes || host->state == FLY__V1__MEMBER_STATE__MEMBER_LEFT ||
-        !version_is_below(host->version_text, KEPT_MERGE_SOFTWARE) ||
-        app_volumes_has_pulled_image(w)) {
-        return;
-    }
-    for (size_t i = 0; i < w->n_volumes; i++) {
-        const Fly__V1__Volume *v = w->volumes[i];
-        if (v->seed[0] == '\0' && v->n_linked_files == 0 && may_cover_release(w, v)) {
-            shape_summary_limit(summary,
-                                "host %s is older than 0.16.0, so any edits of the project in %s "
-                                "(volume %s) are neither merged nor named",
-                                host->name, v->path, v->name);
-        }
-    }
-}
-
-/* An older host cannot tell which of its volumes are kept directories. */
-static void note_unmerged(const struct merges_target *t, json_t *summary)
-{
-    const Fly__V1__MembersRequest request = FLY__V1__MEMBERS_REQUEST__INIT;
-    struct rpc_reply reply = {0};
-
-    if (command_try(t->command, &rpc_admin_members, &request.base, &reply, NULL) == FLY_OK) {
-        const Fly__V1__MembersReply *told = (const Fly__V1__MembersReply *)reply.message;
-        for (size_t i = 0; i < told->n_members; i++) {
-            for (size_t k = 0; k < t->process_count; k++) {
-                note_unmerged_on(told->members[i], &t->processes[k], summary);
-            }
-        }
-    }
-    rpc_reply_fini(&reply);
-}
-
 static void say_conflict(const struct command *command, const struct look *look)
 {
     if (look->conflict[0] != '\0') {
@@ -396,12 +321,7 @@ void merges_report(const struct merges_target *t, json_t *before, bool detached,
     {
         report_volume(t, volume, json_integer_value(time), summary, unknown);
     }
-    if (json_object_size(before) > 0 && !t->is_new && !session_interrupted()) {
-        note_unmerged(t, unknown);
-    }
-    if (may_remove && waited) {
-        note_outdated_hosts(t, unknown);
-    } else if (!waited && (may_remove || has_report(before))) {
+    if (!waited && (may_remove || has_report(before))) {
         shape_summary_limit(unknown, "if the rollout removes files from a mounted directory, "
                                      "`flyrpc trash list` shows them");
     }

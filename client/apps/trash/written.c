@@ -48,8 +48,7 @@ void written_find(struct command *command, const Fly__V1__AppStatus *status,
 {
     const enum fly_status result = predict(command, status, LOOK_MS, reply);
 
-    if (((result != FLY_OK && result != FLY_UNIMPLEMENTED) || is_incomplete(status, reply)) &&
-        !session_interrupted()) {
+    if ((result != FLY_OK || is_incomplete(status, reply)) && !session_interrupted()) {
         command_say(command, WRITTEN_UNKNOWN);
     }
 }

@@ -5,28 +5,10 @@
 #include "client/apps/app_argument.h"
 #include "client/apps/change_driver.h"
 #include "client/cli/arguments.h"
-#include "client/cli/cluster_version.h"
 #include "client/cli/print.h"
 #include "client/command/apps/app_commands.h"
 #include "client/lib/output/shape_app.h"
 #include "proto/base/id.h"
-#include "proto/model/cause.h"
-#include "proto/model/software.h"
-
-/* An older edge would call the request invalid. */
-static int require_version(struct command *command)
-{
-    const struct failure failure = {
-        .status = FLY_UNAVAILABLE,
-        .cause = CAUSE(NEEDS_UPGRADE),
-        .connected = true,
-        .message = "an app without a release requires 0.17.0 on every node; nothing was changed",
-        .hint = "finish the upgrade, or deploy the app at once"};
-
-    return cluster_version_below(command, SOFTWARE_CREATED_APPS)
-               ? command_fail_as(command, &failure, EXIT_TRY_AGAIN)
-               : EXIT_DONE;
-}
 
 static void note_acceptance(struct command *command, const struct app_change_target *app,
                             void *user)
@@ -78,7 +60,6 @@ int apps_create_main(int argc, char **argv)
         command_usage("invalid app name '%.64s': use lower-case letters, digits and hyphens", name);
     }
     int code = app_get(&command, "", name, &view);
-    code = code == EXIT_DONE ? require_version(&command) : code;
     code = code == EXIT_DONE ? create(&command, &view) : code;
     app_view_fini(&view);
     return command_end(&command, code);

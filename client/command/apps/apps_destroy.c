@@ -6,7 +6,6 @@
 #include "client/apps/change_driver.h"
 #include "client/apps/trash/deletion.h"
 #include "client/cli/arguments.h"
-#include "client/cli/cluster_version.h"
 #include "client/cli/confirm.h"
 #include "client/cli/print.h"
 #include "client/cli/summary_print.h"
@@ -15,7 +14,6 @@
 #include "proto/base/id.h"
 #include "proto/base/json_member.h"
 #include "proto/model/databases.h"
-#include "proto/model/software.h"
 
 enum { KEY_PURGE = 0x200, KEY_YES, KEY_WITH_DATABASES, KEY_OWNER };
 
@@ -61,8 +59,6 @@ static bool confirm(struct command *command, const struct app_change_target *app
         warn_of_domains(command, app->before);
         deletion.databases = name_databases(command, app, names);
     }
-    deletion.purge = deletion.purge || (app->has_only_values &&
-                                        cluster_version_below(command, SOFTWARE_CREATED_APPS));
     const bool proceeds = deletion_confirm_app(command, &deletion, app->before->app);
     *with_databases = deletion.with_databases;
     return proceeds;
@@ -104,12 +100,11 @@ static int destroy_releases(struct command *command, const char *name,
 
     list.app = drop.app = (char *)(uintptr_t)name;
     const bool stored =
-        !cluster_version_below(command, SOFTWARE_OLDEST_MEMBER) &&
         command_try(command, &rpc_edge_releases, &list.base, &reply, NULL) == FLY_OK &&
         ((const Fly__V1__ReleasesReply *)reply.message)->n_releases > 0;
     rpc_reply_fini(&reply);
     if (!stored) {
-        return app_fail_without_record(command, name);
+        return app_fail_missing(command, name);
     }
     if (!deletion->yes && !command_confirm(command, "Destroy the app %s permanently?", name)) {
         return EXIT_ERROR;
@@ -201,9 +196,6 @@ int apps_destroy_main(int argc, char **argv)
 
     command_begin(&command, &spec, argc, argv);
     int code = app_get(&command, owner, command_plain(command.words[0]), &view);
-    if (code == EXIT_DONE && deletion.with_databases) {
-        code = app_databases_require_version(&command);
-    }
     code = code == EXIT_DONE ? destroy(&command, &view, &deletion) : code;
     app_view_fini(&view);
     return command_end(&command, code);

@@ -57,7 +57,7 @@ static void put(const struct command *command, const struct app_change_result *c
 static int list(struct command *command, const struct app_view *view)
 {
     if (!app_is_listed(view->app) && !(app_is_pending(view->app) && view->got->may_change)) {
-        return app_fail_without_record(command, view->app->name);
+        return app_fail_missing(command, view->app->name);
     }
     json_t *unknown =
         unknown_users_among(view->status, view->app->collaborators, view->app->n_collaborators);
@@ -91,7 +91,7 @@ static int share(struct command *command, struct sharing *s, const struct app_vi
     struct app_change *change = change_drive(command, view, request, driver);
     const struct app_change_result *result = app_change_result(change);
     int code = result->outcome == APP_OUTCOME_MISSING && result->failed_database == NULL
-                   ? app_fail_without_record(command, view->app->name)
+                   ? app_fail_missing(command, view->app->name)
                    : change_show_failure(command, change);
     if (result->outcome == APP_OUTCOME_LATE) {
         command_say(command,
@@ -135,9 +135,6 @@ static int run(struct command_spec spec, int argc, char **argv, bool adds)
         command_usage("--with-databases needs a USER");
     }
     int code = app_get(&command, "", name, &view);
-    if (code == EXIT_DONE && s.with_databases) {
-        code = app_databases_require_version(&command);
-    }
     if (code == EXIT_DONE) {
         code = s.count > 0 ? share(&command, &s, &view) : list(&command, &view);
     }

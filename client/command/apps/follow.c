@@ -2,7 +2,7 @@
  * flyrpc follow - the git branch that the cluster deploys for an app.
  *
  * `status`, `webhook` and `stop` are for users. Nodes order the other steps
- * (node/platform/apps/deploys/), for which a node of 0.13 uses unlisted subcommands.
+ * (node/platform/apps/deploys/).
  */
 #include <string.h>
 
@@ -28,7 +28,7 @@
 /* AppFollow.failure begins with this while the commit will be tried again. */
 #define RETRYING "retrying: "
 
-enum { KEY_APP = 0x200, KEY_BRANCH, KEY_ROTATE, FAILURE_SIZE = 200, OPTION_SIZE = 320 };
+enum { KEY_ROTATE = 0x200, FAILURE_SIZE = 200, OPTION_SIZE = 320 };
 enum { HOOK_MS = 5000, ROTATE_TRIES = 100, ROTATE_PAUSE_MS = 100 };
 
 static struct command command;
@@ -405,8 +405,9 @@ static int sync_branch(const Fly__V1__AppFollow *follow, bool has_turn)
     return retrying ? store(NULL, CAUSE(OTHER), "") : EXIT_DONE;
 }
 
-static int run_step(const Fly__Worker__Follow *order)
+int follow_order_main(const Fly__Worker__Follow *order)
 {
+    command_begin_for_node(&command, "flyrpc follow", NULL);
     if (order->step == FLY__WORKER__FOLLOW__STEP__RECORD) {
         return end(record(order));
     }
@@ -423,69 +424,12 @@ static int run_step(const Fly__Worker__Follow *order)
                      : store(NULL, CAUSE(TOKEN_REVOKED), GIT_FOLLOW_REVOKED));
 }
 
-int follow_order_main(const Fly__Worker__Follow *order)
-{
-    command_begin_for_node(&command, "flyrpc follow", NULL);
-    return run_step(order);
-}
-
-/* --- for nodes of 0.13 --- */
-
-static void take(int key, const char *value, void *user)
-{
-    Fly__Worker__Follow *order = user;
-
-    *(key == KEY_APP ? &order->app : &order->branch) = (char *)(uintptr_t)value;
-}
-
-static int run_line(Fly__Worker__Follow__Step step, int argc, char **argv)
-{
-    static const struct argp_option options[] = {
-        {"app", KEY_APP, "NAME", 0, "The app", 0},
-        {"branch", KEY_BRANCH, "NAME", 0, "The branch to record", 0},
-        {0}};
-    Fly__Worker__Follow order = FLY__WORKER__FOLLOW__INIT;
-    const int words = step == FLY__WORKER__FOLLOW__STEP__RECORD ? 1 : 0;
-    const struct command_spec spec = {.name = "flyrpc follow",
-                                      .doc = "Nodes run this command to follow a branch.",
-                                      .options = options,
-                                      .take = take,
-                                      .user = &order,
-                                      .words_min = words,
-                                      .words_max = words};
-
-    command_begin(&command, &spec, argc, argv);
-    order.step = step;
-    if (words > 0) {
-        order.git_url = (char *)(uintptr_t)command.words[0];
-    }
-    return run_step(&order);
-}
-
-static int record_line(int argc, char **argv)
-{
-    return run_line(FLY__WORKER__FOLLOW__STEP__RECORD, argc, argv);
-}
-
-static int sync_line(int argc, char **argv)
-{
-    return run_line(FLY__WORKER__FOLLOW__STEP__SYNC, argc, argv);
-}
-
-static int revoked_line(int argc, char **argv)
-{
-    return run_line(FLY__WORKER__FOLLOW__STEP__REVOKED, argc, argv);
-}
-
 COMMAND_MAIN(command_follow)
 {
     static const struct command_entry commands[] = {
         {"status list", status, "Show the branch and its last commit", "shop"},
         {"webhook", webhook, "Show or rotate the secret of the branch's webhook", "shop"},
         {"stop", stop, "Stop following the branch", "shop"},
-        {"record", record_line, NULL, NULL},
-        {"sync", sync_line, NULL, NULL},
-        {"revoked", revoked_line, NULL, NULL},
     };
 
     return command_dispatch("flyrpc follow",

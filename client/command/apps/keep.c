@@ -5,7 +5,6 @@
 
 #include "client/apps/app_argument.h"
 #include "client/cli/arguments.h"
-#include "client/cli/cluster_version.h"
 #include "client/command/apps/app_commands.h"
 #include "client/command/apps/keep_plan.h"
 #include "client/deploy/kept/persistent.h"
@@ -16,7 +15,6 @@
 #include "fly/v1/trash.rpc.h"
 #include "proto/model/app_volumes.h"
 #include "proto/model/mounts.h"
-#include "proto/model/software.h"
 
 #define LINKS_HOME "/kept/"
 
@@ -26,8 +24,7 @@ static struct {
     struct deploy_target target;
     struct keep_plan plan;
     bool is_planned;
-    bool is_resumable; /* hosts store what each volume is for */
-    uint32_t awaited;  /* the release of an `apps keep` that was rolling out at the start; or 0 */
+    uint32_t awaited; /* the release of an `apps keep` that was rolling out at the start; or 0 */
 } keep;
 
 static void take(int key, const char *value, void *user)
@@ -70,11 +67,9 @@ static int create_volume(struct deploy_target *t, struct keep_addition *a)
     files.names = a->directory->names;
     files.n_names = a->directory->n_names;
     files.bytes = a->directory->bytes + a->directory->cache_bytes;
-    if (keep.is_resumable) {
-        files.app = t->view.app->name;
-        files.generation = t->view.app->generation;
-        files.process = a->entry->written->process;
-    }
+    files.app = t->view.app->name;
+    files.generation = t->view.app->generation;
+    files.process = a->entry->written->process;
     request.id = a->entry->id;
     request.subject = t->owner;
     request.keep = &files;
@@ -200,12 +195,6 @@ static int prepare(struct deploy_target *t)
                              FLY__V1__REASON__REASON_SCOPE_MISSING,
                              "a collaborator cannot add a volume: ask %s or an admin", t->owner);
     }
-    if (cluster_version_below(t->command, SOFTWARE_WRITTEN_FILES)) {
-        return deploy_refuse(t->command, FLY_UNIMPLEMENTED, FLY__V1__REASON__REASON_NONE,
-                             "this command needs version 0.15.0 on every node: `flyrpc members` "
-                             "shows their versions");
-    }
-    keep.is_resumable = cluster_version_reaches(t->command, SOFTWARE_LEFTOVERS);
     keep.plan.has_awaited_attempt = t->live != NULL && t->live->number == keep.awaited;
     int code = keep_plan_make(&keep.plan, t);
     for (size_t i = 0; i < keep.plan.count && code == EXIT_DONE; i++) {
@@ -290,9 +279,8 @@ int apps_keep_main(int argc, char **argv)
         if (a->exists) {
             command_say(&command,
                         "volume '%s' was created for %s, and stays. If the app does not mount it, "
-                        "try again with: flyrpc apps keep %s%s%s",
-                        a->volume.name, a->directory->path, keep.target.name,
-                        keep.is_resumable ? "" : " --from ", keep.is_resumable ? "" : a->entry->id);
+                        "try again with: flyrpc apps keep %s",
+                        a->volume.name, a->directory->path, keep.target.name);
         }
     }
     rpc_reply_fini(&keep.plan.reply);

@@ -7,7 +7,6 @@
 #include "client/apps/app_argument.h"
 #include "client/apps/database_secrets.h"
 #include "client/cli/arguments.h"
-#include "client/cli/cluster_version.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/node_command.h"
 #include "client/cli/redact.h"
@@ -21,7 +20,6 @@
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/model/container/env_names.h"
-#include "proto/model/software.h"
 
 enum { KEY_SINGLE_HOST = 0x200, KEY_DOWNTIME, KEY_DETACH };
 
@@ -98,7 +96,7 @@ static void finish(struct deploy_target *t)
     const size_t count = given.count > 0 ? given.count : name_count;
 
     for (size_t i = 0; i < t->process_count; i++) {
-        const json_t *seen = filled_apply(t->processes[i].program, t->command);
+        const json_t *seen = filled_apply(t->processes[i].program);
         for (size_t k = 0; k < count && t->secrets_change; k++) {
             secret_references_say(t, &t->processes[i], seen,
                                   given.count > 0 ? given.list[k]->name : names[k],
@@ -118,20 +116,6 @@ static void share(const struct deploy_target *t, const char *name)
                     "single services",
                     name);
     }
-}
-
-static void separate(const struct deploy_target *t, const char *name)
-{
-    const bool is_shared = json_object_get(owners.shared, name) != NULL;
-
-    owners.may_keep = is_shared && !cluster_version_below(t->command, SOFTWARE_DATA_SAFETY);
-    if (is_shared && !owners.may_keep) {
-        command_say(t->command,
-                    "warning: not every node runs 0.14 yet, so services that are added later do "
-                    "not get %s",
-                    name);
-    }
-    service_secrets_separate(&owners, name);
 }
 
 /* Before the change. `after` is NULL for a removal. A build gets no secrets. */
@@ -169,7 +153,7 @@ static int apply_set(struct deploy_target *t, void *user)
     clear_filled(t);
     for (size_t i = 0; i < given.count; i++) {
         if (t->service != NULL) {
-            separate(t, given.list[i]->name);
+            service_secrets_separate(&owners, given.list[i]->name);
         } else {
             share(t, given.list[i]->name);
         }
@@ -215,7 +199,7 @@ static void unset_one(struct deploy_target *t, const char *name)
         refuse_missing(t, name);
     }
     if (t->service != NULL) {
-        separate(t, name);
+        service_secrets_separate(&owners, name);
     }
 }
 

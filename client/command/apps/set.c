@@ -327,8 +327,7 @@ static int apply(struct deploy_target *t, void *user)
 
     (void)user;
     deploy_refuse_settings(d, SETTING_IN_APPS_SET, app_service_is_project(t->live));
-    int code = deploy_require_software(d);
-    code = code == EXIT_DONE ? deploy_target_load(t) : code;
+    int code = deploy_target_load(t);
     if (code != EXIT_DONE) {
         return code;
     }

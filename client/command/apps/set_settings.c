@@ -5,7 +5,6 @@
 #include <strings.h>
 
 #include "client/apps/app_service.h"
-#include "client/cli/cluster_version.h"
 #include "client/cli/say.h"
 #include "client/command/apps/set_program.h"
 #include "client/deploy/kept/attached.h"
@@ -15,7 +14,6 @@
 #include "client/deploy/plan/deploy_plan.h"
 #include "client/deploy/prepare/whole_app.h"
 #include "client/lib/advice.h"
-#include "proto/model/software.h"
 
 /* The digest of a program does not cover its workload, so `made_of` must reflect a change. */
 static void mark_if_changed(struct deploy_target *t, const Fly__V1__Workload *before,
@@ -190,8 +188,7 @@ static void change_program(struct deploy *d, json_t *record, const json_t *befor
     }
     t->processes[0].program->workload.finds_port =
         w->health[0] == '/' && json_object_get(options, "port") == NULL &&
-        (stored[0].finds_port || (strcmp(stored[0].health, "any") == 0 &&
-                                  cluster_version_reaches(d->command, SOFTWARE_FOUND_PORT)));
+        (stored[0].finds_port || strcmp(stored[0].health, "any") == 0);
     if (w->unpublished && t->public_ports == FLY__V1__APP_PUBLIC__APP_PUBLIC_ON) {
         command_usage("--public: the app is private; add %s", ADVISE_SETTING("unset", "private"));
     }

@@ -15,7 +15,6 @@
 #include "proto/base/small_file.h"
 #include "proto/base/time.h"
 #include "proto/model/credential_target.h"
-#include "proto/model/software.h"
 
 enum { KEY_USER = 0x200, KEY_FILE, KEY_NEW, KEY_HOST, KEY_NO_VERIFY, KEY_ALL, KEY_SUBJECT };
 
@@ -173,7 +172,7 @@ static int set(int argc, char **argv)
     }
     in.request.target = (char *)(uintptr_t)command.words[0];
     complete_request(&in);
-    if (command_need(&command, SOFTWARE_ACCESS_ENDS >> 8, &code)) {
+    if (command_connect(&command, &code)) {
         if (command.timeout_given_ms == 0) { /* with several edges, a call gets half of the time */
             command.timeout_ms = (int64_t)2 * CREDENTIAL_SET_MS;
         }
@@ -233,9 +232,8 @@ static int list(int argc, char **argv)
 
     command_begin(&command, &spec, argc, argv);
     request.all = all;
-    if (command_need(&command, SOFTWARE_ACCESS_ENDS >> 8, &code) &&
-        command_call(&command, &rpc_credentials_list, &request.base, false, &reply, &code) ==
-            FLY_OK) {
+    if (command_call(&command, &rpc_credentials_list, &request.base, false, &reply, &code) ==
+        FLY_OK) {
         const Fly__V1__ListCredentialsReply *found = (const void *)reply.message;
         if (command.json) {
             command_put_json_lines(shape_credentials(reply.message));
@@ -282,9 +280,8 @@ static int remove_credential(int argc, char **argv)
     command_begin(&command, &spec, argc, argv);
     request.target = (char *)(uintptr_t)command.words[0];
     request.owner = (char *)(uintptr_t)subject;
-    if (command_need(&command, SOFTWARE_ACCESS_ENDS >> 8, &code) &&
-        command_call(&command, &rpc_credentials_remove, &request.base, true, &reply, &code) ==
-            FLY_OK) {
+    if (command_call(&command, &rpc_credentials_remove, &request.base, true, &reply, &code) ==
+        FLY_OK) {
         command_did(&command, "the credential for %s was removed", request.target);
         command.json ? command_put_json(shape_credential_removed(reply.message))
                      : command_put_line("removed", request.target);

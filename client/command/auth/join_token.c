@@ -2,7 +2,7 @@
  * flyrpc join-token - what lets a new node in.
  *
  * A token is shown once, when it is made; afterwards it is known by its id. The key holders share
- * their tokens; an older edge that admits nobody is asked who does, and that node then.
+ * their tokens.
  */
 #include <stdio.h>
 #include <string.h>

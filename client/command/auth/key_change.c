@@ -107,9 +107,8 @@ static bool describe(const struct key_change *change, char line[static LINE_SIZE
         live += node->alive ? 1 : 0;
         current += node->alive && node->current;
         if (node->alive && !node->current) {
-            (void)snprintf(behind + used, sizeof behind - used, "%s%s%s",
-                           used > 0 ? ", " : "; waiting for ", node->name,
-                           node->outdated ? " (needs an upgrade)" : "");
+            (void)snprintf(behind + used, sizeof behind - used, "%s%s",
+                           used > 0 ? ", " : "; waiting for ", node->name);
         }
     }
     (void)snprintf(line, LINE_SIZE, "%s: %zu of %zu nodes%s",

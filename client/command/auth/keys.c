@@ -13,7 +13,7 @@
 #include "proto/auth/token_chain.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
-#include "proto/model/compat/sentences.h"
+#include "proto/model/store_health.h"
 
 command_main command_keys_list;
 
@@ -202,7 +202,7 @@ static bool tolerates_failure(struct command *command)
         &command->session, &rpc_admin_members, &request.base, command->timeout_ms, &reply, NULL);
     const Fly__V1__MembersReply *all = (const Fly__V1__MembersReply *)reply.message;
     const bool tolerates =
-        status == FLY_OK && compat_store(all->store, all->copies).state == STORE_STATE(TOLERANT);
+        status == FLY_OK && store_health_read(all->store).state == STORE_STATE(TOLERANT);
 
     rpc_reply_fini(&reply);
     return tolerates;

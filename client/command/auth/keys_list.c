@@ -67,11 +67,6 @@ static void add_keys(struct table *table, const char *kind, Fly__V1__ClusterKey 
     }
 }
 
-static const char *held(const Fly__V1__KeyNode *node, bool has)
-{
-    return node->outdated ? "?" : has ? "yes" : "-";
-}
-
 static void put_nodes(const Fly__V1__ListKeysReply *list)
 {
     static const struct table_column columns[] = {{"NODE", false},
@@ -84,13 +79,10 @@ static void put_nodes(const Fly__V1__ListKeysReply *list)
     TABLE_RANK(table, "ADMITS", "TOKEN KEY", "CA KEYS");
     for (size_t i = 0; i < list->n_nodes; i++) {
         const Fly__V1__KeyNode *n = list->nodes[i];
-        const char *state = !n->alive     ? "down"
-                            : n->outdated ? "outdated"
-                            : n->current  ? "current"
-                                          : "differs";
+        const char *state = !n->alive ? "down" : n->current ? "current" : "differs";
         FLY_CHECK(table_add(table, (const char *const[]){n->name, state, n->admits ? "yes" : "-",
-                                                         held(n, n->has_token_key),
-                                                         held(n, n->has_ca_key)}));
+                                                         n->has_token_key ? "yes" : "-",
+                                                         n->has_ca_key ? "yes" : "-"}));
     }
     table_finish(table, stdout);
 }

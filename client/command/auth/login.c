@@ -18,7 +18,6 @@
 #include "proto/base/clock.h"
 #include "proto/base/id.h"
 #include "proto/base/time.h"
-#include "proto/model/software.h"
 
 enum { KEY_SCOPE = 1, KEY_LIFE, KEY_SESSION, KEY_NAME, LOGIN_MS = 10000 };
 
@@ -137,7 +136,7 @@ COMMAND_MAIN(command_invite)
                       command.words[0]);
     }
     replace_expired_login(&command);
-    if (!command_need(&command, SOFTWARE_OLDEST_MEMBER >> 8, &code)) { /* connects */
+    if (!command_connect(&command, &code)) {
         return command_end(&command, code);
     }
     token_scopes_format(input.scopes != 0 ? input.scopes : own_scopes(command.settings.token), ' ',

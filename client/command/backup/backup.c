@@ -242,15 +242,6 @@ static int abandon(void)
     return finish(code, result, backup_print_abandon);
 }
 
-static int require_databases(void)
-{
-    const struct session_limits limits = command.session.limits;
-    const int code = app_databases_require_version(&command);
-
-    command.session.limits = limits; /* the job may take longer than a call */
-    return code;
-}
-
 static int restore(int argc, char **argv)
 {
     static const struct argp_option options[] = {
@@ -294,8 +285,7 @@ static int restore(int argc, char **argv)
     if (input.request.with_databases && input.request.app[0] == '\0') {
         command_usage("--with-databases needs --app; a restore of the whole cluster has all apps");
     }
-    int code = input.request.with_databases ? require_databases() : EXIT_DONE;
-    code = code == EXIT_DONE ? backup_run(&command, &input.request, &result) : code;
+    int code = backup_run(&command, &input.request, &result);
     if (code == EXIT_DONE || !confirms_overwrite(result)) {
         return finish(code, result, backup_print_restore);
     }

@@ -47,11 +47,6 @@ static void survey_app(struct survey *s, const Fly__V1__AppStatus *status)
     bool has_port = release != NULL && release->n_processes > 0 && release->processes[0]->web &&
                     !release->processes[0]->unpublished;
 
-    if (has_port && audience_of(shape_audience_stable(status)) != wanted) {
-        doubt(s, json_sprintf("a node older than 0.14.0 may serve the stable port of %s to "
-                              "everyone: upgrade it",
-                              name));
-    }
     for (size_t i = 0; i < status->n_replicas; i++) {
         const Fly__V1__AppReplica *replica = status->replicas[i];
         if (!shape_audience_has_host_port(replica)) {
@@ -110,11 +105,10 @@ static int set(struct command *command, const char *audience, struct survey *s)
     Fly__V1__SetRequest request = FLY__V1__SET_REQUEST__INIT;
     const bool lan_only = strcmp(audience, audience_name(AUDIENCE_LAN)) == 0;
     struct rpc_reply reply = {0};
-    int code = app_audience_require(command, "this setting");
+    int code = EXIT_DONE;
 
     request.automatic_ports = (char *)(uintptr_t)audience;
-    if (code == EXIT_DONE &&
-        command_call(command, &rpc_edge_set, &request.base, true, &reply, &code) == FLY_OK) {
+    if (command_call(command, &rpc_edge_set, &request.base, true, &reply, &code) == FLY_OK) {
         command_did(command, "the audience was set");
     }
     rpc_reply_fini(&reply);

@@ -182,7 +182,7 @@ void doctor_check_backups(struct doctor *d)
         if (f.status->enabled) {
             check_schedule(&f);
         }
-    } else if (failure.status != FLY_UNIMPLEMENTED) {
+    } else {
         (void)snprintf(text, sizeof text, "cannot read the state of the backups: %.400s",
                        failure.message);
         doctor_put_incomplete(d, "backups", text, "start a node that holds the cluster's keys");

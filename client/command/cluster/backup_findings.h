@@ -4,7 +4,7 @@
 
 #include "client/command/doctor/doctor_report.h"
 
-/* Reports nothing for a cluster that has neither volumes nor backups, or is too old for them. */
+/* Reports nothing for a cluster that has neither volumes nor backups. */
 void doctor_check_backups(struct doctor *d);
 
 #endif

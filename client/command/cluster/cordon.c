@@ -22,13 +22,9 @@ const char *cordon_take_reason(const char *value)
 int cordon_ask(struct command *command, struct cordon *cordon)
 {
     const Fly__V1__CordonRequest request = cordon_begin(cordon);
-    struct failure failure = {0};
-    bool more =
-        cordon_check_edge(cordon, &command->session, command->timeout_ms, &failure) == FLY_OK;
-    int code = more ? EXIT_DONE : command_fail(command, &failure);
+    int code = EXIT_DONE;
 
-    failure_fini(&failure);
-    while (more) {
+    for (bool more = true; more;) {
         struct rpc_reply reply = {0};
         more =
             command_call(command, &rpc_edge_cordon, &request.base, true, &reply, &code) == FLY_OK &&

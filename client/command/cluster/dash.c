@@ -30,8 +30,7 @@ static int open_signed_in(struct command *command, char *url)
     if (command_try(command, &rpc_sign_in_codes_create, &request.base, &reply, &failure) !=
         FLY_OK) {
         command_say(command, "sign in with your token, because the edge created no code: %s",
-                    failure.status == FLY_UNIMPLEMENTED ? "it is older than 0.13.0"
-                                                        : failure.message);
+                    failure.message);
         failure_fini(&failure);
         rpc_reply_fini(&reply);
         return command_open_url(command, url);

@@ -1,11 +1,9 @@
 /* flyrpc cluster destroy-policy - shows or sets who may destroy an allocation. */
 #include "proto/model/destroy_policy.h"
 #include "client/cli/arguments.h"
-#include "client/cli/cluster_version.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
 #include "fly/v1/edge.rpc.h"
-#include "proto/model/software.h"
 
 static void put(const struct command *command, const char *policy)
 {
@@ -22,15 +20,6 @@ static int set(struct command *command, const char *policy)
     struct rpc_reply reply = {0};
     int code = EXIT_DONE;
 
-    if (cluster_version_below(command, SOFTWARE_OWNED_ALLOCATIONS)) {
-        struct failure failure = {
-            .status = FLY_FAILED_PRECONDITION,
-            .connected = true,
-            .cause = FLY__V1__CAUSE__CAUSE_NEEDS_UPGRADE,
-            .message = "this setting requires 0.17.0 on every node; nothing was changed",
-            .hint = "finish the upgrade: see `flyrpc members`"};
-        return command_fail_as(command, &failure, EXIT_TRY_AGAIN);
-    }
     request.destroy_policy = (char *)(uintptr_t)policy;
     if (command_call(command, &rpc_edge_set, &request.base, true, &reply, &code) == FLY_OK) {
         command_did(command, "the policy was set");
@@ -47,8 +36,7 @@ static int show(struct command *command)
     int code = EXIT_DONE;
 
     if (command_call(command, &rpc_edge_quotas, &request.base, false, &reply, &code) == FLY_OK) {
-        const char *policy = ((const Fly__V1__QuotasReply *)reply.message)->destroy_policy;
-        put(command, policy[0] != '\0' ? policy : DESTROY_POLICY_EVERYONE); /* an older edge */
+        put(command, ((const Fly__V1__QuotasReply *)reply.message)->destroy_policy);
     }
     rpc_reply_fini(&reply);
     return code;

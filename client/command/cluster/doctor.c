@@ -20,7 +20,6 @@
 #include "client/command/cluster/doctor_addresses.h"
 #include "client/command/cluster/doctor_disks.h"
 #include "client/command/cluster/doctor_inventory.h"
-#include "client/command/cluster/doctor_limits.h"
 #include "client/command/cluster/doctor_network.h"
 #include "client/command/cluster/doctor_nodes.h"
 #include "client/command/cluster/doctor_notify.h"
@@ -189,7 +188,6 @@ static void look_at_audience(struct doctor *d, const Fly__V1__AppStatus *status)
                 .summary = doctor_text(
                     d, "the automatic ports of %.63s accept everyone at the public address %.63s",
                     status->app->name, status->address->public_address),
-                /* Older dashboards search for this spelling. */
                 .hint = "; to limit them: flyrpc audience lan"});
     }
 }
@@ -352,7 +350,6 @@ static void look_at_all(struct doctor *d, const Fly__V1__MembersReply *all)
     doctor_check_nodes(d, all, now_ms);
     doctor_check_keys(d);
     doctor_check_versions(d, all);
-    doctor_check_limits(d, all);
     if (doctor_lacks_quorum(all)) { /* without it, no host reports its runtime or its replicas */
         look_at_apps_without_quorum(d, all);
         leave_apps_unknown(d);

@@ -166,14 +166,7 @@ static bool lists_machine_of(const struct machine_list *list, const char *node)
 
 static Fly__V1__HostDiskSpace verdict_of(const Fly__V1__Host *host)
 {
-    if (host == NULL || host->disk_bytes == 0) {
-        return SPACE(UNKNOWN);
-    }
-    if (host->disk_space != SPACE(UNKNOWN)) {
-        return host->disk_space;
-    }
-    /* Nodes before 0.15.0 tell only the bytes. */
-    return disk_space_is_low(host->disk_bytes, host->disk_free_bytes) ? SPACE(LOW) : SPACE(ENOUGH);
+    return host == NULL || host->disk_bytes == 0 ? SPACE(UNKNOWN) : host->disk_space;
 }
 
 static void report_shortage(struct doctor *d, const Fly__V1__Machine *m,

@@ -7,8 +7,8 @@
 #include "client/command/machines_file/waiting_rows.h"
 #include "fly/v1/admin.rpc.h"
 #include "proto/base/append.h"
-#include "proto/model/compat/sentences.h"
 #include "proto/model/machine.h"
+#include "proto/model/note_kind.h"
 
 enum { LOOK_MS = 5000, NAMES_SIZE = 160 };
 

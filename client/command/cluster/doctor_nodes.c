@@ -14,9 +14,10 @@
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/time.h"
-#include "proto/model/compat/sentences.h"
+#include "proto/model/note_kind.h"
 #include "proto/model/old_member.h"
 #include "proto/model/ports/firewall.h"
+#include "proto/model/store_health.h"
 
 enum { CONNECT_MS = 2000, PROBES_AT_ONCE = 16, CLOCK_MS = 500, CA_WARNING_DAYS = 90 };
 
@@ -60,7 +61,7 @@ static void advise_on_loss(const Fly__V1__MembersReply *all, const Fly__V1__Memb
 
 bool doctor_lacks_quorum(const Fly__V1__MembersReply *all)
 {
-    return compat_store(all->store, all->copies).state == STORE_STATE(UNAVAILABLE);
+    return store_health_read(all->store).state == STORE_STATE(UNAVAILABLE);
 }
 
 static bool has_absent(const Fly__V1__MembersReply *all)
@@ -75,7 +76,7 @@ static bool has_absent(const Fly__V1__MembersReply *all)
 
 static void look_at_quorum(struct doctor *d, const Fly__V1__MembersReply *all)
 {
-    const struct store_health store = compat_store(all->store, all->copies);
+    const struct store_health store = store_health_read(all->store);
 
     if (doctor_lacks_quorum(all)) {
         doctor_put(
@@ -172,7 +173,7 @@ static bool has_successor(const Fly__V1__MembersReply *all, const Fly__V1__Membe
 static void advise_on_note(const Fly__V1__Member *m, size_t note,
                            char advice[static DOCTOR_TEXT_SIZE])
 {
-    if (note == 0 && compat_member_note(m) == NOTE_KIND(NO_TLS)) {
+    if (note == 0 && m->note_kind == NOTE_KIND(NO_TLS)) {
         (void)snprintf(advice, DOCTOR_TEXT_SIZE,
                        "on %s: journalctl -u flynode --grep names; the traffic is encrypted again "
                        "once HAProxy listens there",

@@ -6,7 +6,7 @@
 #include "client/lib/output/old_copy.h"
 #include "fly/v1/backups.rpc.h"
 #include "proto/base/time.h"
-#include "proto/model/compat/sentences.h"
+#include "proto/model/cause.h"
 
 /* The machine comes first, so that one prefix covers the copies of a host that does not answer. */
 #define ALERT_PREFIX "old_copy:"
@@ -39,7 +39,7 @@ static void look_at_lead(struct doctor *d, const Fly__V1__VolumeGroup *g,
 
 bool doctor_standby_lacks_space(const Fly__V1__VolumeGroup *g)
 {
-    return compat_group_cause(g) == CAUSE(STANDBY_NO_SPACE);
+    return g->cause_kind == CAUSE(STANDBY_NO_SPACE);
 }
 
 static void look_at_space(struct doctor *d, const Fly__V1__VolumeGroup *g,

@@ -6,12 +6,10 @@
 #include "client/command/cluster/doctor_old_copies.h"
 #include "client/lib/output/shape_app.h"
 #include "fly/v1/standby.rpc.h"
-#include "proto/model/compat/sentences.h"
+#include "proto/model/cause.h"
 
 #define ALERT_KEY "standby:%s/%s"
 #define BEHIND_KEY "behind:%s/%s"
-
-enum { BEHIND_MIN_MS = 30000 }; /* for nodes before 0.15.0, which report no bound */
 
 static void advise(const Fly__V1__VolumeGroup *g, bool is_silent, char out[static DOCTOR_TEXT_SIZE])
 {
@@ -22,7 +20,7 @@ static void advise(const Fly__V1__VolumeGroup *g, bool is_silent, char out[stati
     } else if (doctor_standby_lacks_space(g)) {
         first = "free disk space on the standby's host, where the trash may hold an old copy "
                 "(flyrpc trash list)";
-    } else if (compat_group_cause(g) == CAUSE(VOLUME_MISSING)) {
+    } else if (g->cause_kind == CAUSE(VOLUME_MISSING)) {
         (void)snprintf(out, DOCTOR_TEXT_SIZE,
                        "mount the disk that has the volume on %.63s, or use the standby: flyrpc "
                        "volume promote %.63s --force",
@@ -37,9 +35,8 @@ static void advise(const Fly__V1__VolumeGroup *g, bool is_silent, char out[stati
 static void look_at_group(struct doctor *d, const Fly__V1__VolumeGroup *g)
 {
     const bool is_silent = strcmp(g->state, "unknown") == 0;
-    const int64_t bound_ms = g->max_loss_ms != 0 ? g->max_loss_ms : BEHIND_MIN_MS;
-    const bool is_behind =
-        strcmp(g->state, "behind") == 0 && g->standby != NULL && g->standby->age_ms > bound_ms;
+    const bool is_behind = strcmp(g->state, "behind") == 0 && g->standby != NULL &&
+                           g->standby->age_ms > g->max_loss_ms;
     const bool fails = strcmp(g->state, "copying") == 0 && g->cause[0] != '\0';
     char fix[DOCTOR_TEXT_SIZE];
 

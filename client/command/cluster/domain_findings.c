@@ -154,7 +154,7 @@ void doctor_check_domains(struct doctor *doctor)
 
     if (status == FLY_OK) {
         check_all(doctor, &list);
-    } else if (status != FLY_UNIMPLEMENTED) { /* an older edge has no domains */
+    } else {
         doctor_put_incomplete(doctor, "domains",
                               doctor_text(doctor, "cannot list the domains: %s", failure.message),
                               "fix any unreachable nodes, then run flyrpc domains list");

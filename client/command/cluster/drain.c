@@ -13,7 +13,6 @@
 #include <string.h>
 
 #include "client/apps/app_move.h"
-#include "client/cli/cluster_version.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
 #include "client/command/auth/token_edge.h"
@@ -30,16 +29,12 @@
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/model/drain_key.h"
-#include "proto/model/software.h"
 
 enum {
     PAGE_SIZE = 1000,
-    TOKEN_MS = 15 * 60 * 1000,
     SLICE_SIZE = 8,
     MOVE_MS = 30000,
 };
-
-static const char no_token[] = "cannot create a token for the VM's owner";
 
 enum { REQUEST_TEXT_SIZE = 512, STUCK_MAX = 16 };
 
@@ -62,15 +57,7 @@ struct drain {
     json_t *array;
     size_t stay;
     bool copies_stay;
-    struct session admin;     /* the caller's, without the command's limit for all calls together */
-    bool launches_for_owners; /* else a node is too old for that, and a launch needs the owner's
-                                 token */
-    /* whom the token in use is of */
-    char subject[TOKEN_SUBJECT_SIZE];
-    char token[TOKEN_TEXT_MAX + 1];
-    struct session session;
-    bool ready;
-    int64_t renew_ms; /* slow stops can outlast a token */
+    struct session admin; /* the caller's, without the command's limit for all calls together */
 };
 
 /* --- what is there --- */
@@ -146,33 +133,6 @@ static int check_complete(const struct drain *d, const Fly__V1__ListReply *page)
     return EXIT_DONE;
 }
 
-/* --- in their owners' names --- */
-
-/* A session of the owner; false: there is none. */
-static bool speak_for(struct drain *d, const char *subject)
-{
-    struct command *command = d->command;
-    struct token_claims claims;
-
-    if (d->ready && strcmp(d->subject, subject) == 0 && fly_clock_boot_ms() < d->renew_ms) {
-        return true;
-    }
-    if (d->ready) {
-        session_fini(&d->session);
-    }
-    (void)fly_copy_string(d->subject, sizeof d->subject, subject);
-    d->renew_ms = fly_clock_boot_ms() + TOKEN_MS / 2;
-    d->ready = token_ask_edge(command, subject,
-                              TOKEN_SCOPE_REGIONS | TOKEN_SCOPE_LAUNCH | TOKEN_SCOPE_RUN |
-                                  TOKEN_SCOPE_READ | TOKEN_SCOPE_DESTROY | TOKEN_SCOPE_WATCH,
-                              TOKEN_MS, d->token, &claims) == EXIT_DONE;
-    if (d->ready) {
-        session_init(&d->session, command->settings.addr, d->token);
-        d->session.ca_pem = command->session.ca_pem;
-    }
-    return d->ready;
-}
-
 static void put(struct drain *d, const Fly__V1__Vm *vm, const Fly__V1__Vm *moved, const char *why)
 {
     char words[RPC_TEXT_SIZE + 64];
@@ -242,29 +202,6 @@ static void destroy_replaced(struct drain *d, const Fly__V1__Vm *vm, const Fly__
     failure_fini(&failure);
 }
 
-/* The edge also counts an older member that was shut down. False: nothing was launched, for lack
- * of the owner's token. */
-static bool launch_for(struct drain *d, const char *owner, struct launching_spec *spec,
-                       struct launching_result *result)
-{
-    if (d->launches_for_owners) {
-        spec->owner = owner;
-        launching_run(&d->admin, spec, result);
-        if (result->end != OUTCOME_NOT_DONE ||
-            result->failure.reason != FLY__V1__REASON__REASON_OLDER_NODE) {
-            return true;
-        }
-        launching_result_fini(result);
-        d->launches_for_owners = false;
-    }
-    if (!speak_for(d, owner)) {
-        return false;
-    }
-    spec->owner = NULL;
-    launching_run(&d->session, spec, result);
-    return true;
-}
-
 static void describe_request(const Fly__V1__Vm *vm, char out[static REQUEST_TEXT_SIZE])
 {
     (void)snprintf(out, REQUEST_TEXT_SIZE, "%s %u %llu %s|%s", vm->region, vm->cores,
@@ -320,10 +257,8 @@ static void replace_allocation(struct drain *d, const Fly__V1__Vm *vm)
         spec.ttl_s = left_ms > 1000 ? (uint32_t)(left_ms / 1000) : 1;
     }
     spec.key = drain_key(id);
-    if (!launch_for(d, vm->subject, &spec, &result)) {
-        put(d, vm, NULL, no_token);
-        return;
-    }
+    spec.owner = vm->subject;
+    launching_run(&d->admin, &spec, &result);
     if (result.end != OUTCOME_OK || result.launched == NULL || result.launched->vm == NULL) {
         note_failure(d, vm, &result.failure);
         put(d, vm, NULL, result.failure.message);
@@ -388,7 +323,6 @@ static int move_all(struct drain *d)
     size_t count = 0;
     int code = EXIT_DONE;
 
-    d->launches_for_owners = cluster_version_reaches(d->command, SOFTWARE_SHARING);
     request.machine = (char *)(uintptr_t)(d->slice[0] == '\0' ? d->machine : "");
     request.limit = PAGE_SIZE;
     do {
@@ -451,11 +385,7 @@ static int drain_vms(struct drain *d, struct command *command, const char *name,
 
 static void drain_fini(struct drain *d)
 {
-    if (d->ready) {
-        session_fini(&d->session);
-    }
     session_fini(&d->admin);
-    explicit_bzero(d->token, sizeof d->token);
     table_destroy(d->table);
     json_decref(d->array);
 }

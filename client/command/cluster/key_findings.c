@@ -12,7 +12,6 @@ struct census {
     size_t admitters; /* live ones, as all of these */
     size_t token_keys;
     size_t ca_keys;
-    bool outdated;                  /* a live node with the role admit does not report its keys */
     char candidates[TEXT_SIZE / 2]; /* nodes that could become key holders */
 };
 
@@ -25,7 +24,6 @@ static struct census count_holders(const Fly__V1__ListKeysReply *list)
         c.admitters += n->alive && n->admits;
         c.token_keys += n->alive && n->has_token_key;
         c.ca_keys += n->alive && n->has_ca_key;
-        c.outdated = c.outdated || (n->alive && n->admits && n->outdated);
     }
     for (size_t i = 0, count = c.admitters; i < list->n_nodes && count < HOLDERS_ADVISED; i++) {
         const size_t used = strlen(c.candidates);
@@ -75,10 +73,6 @@ static void look_at_holders(const Fly__V1__ListKeysReply *list, struct doctor *d
             "only one node holds the cluster's keys, because there is no other: keep a backup");
     } else if (c.admitters < 2) {
         report_few_holders(&c, d);
-    } else if (c.outdated) {
-        doctor_put(d, FINDING_FEW_KEY_HOLDERS, NULL,
-                   "a key holder is too old to share the cluster's keys",
-                   "upgrade all nodes with the role admit");
     } else if (c.token_keys < 2) {
         (void)snprintf(text, sizeof text, "live nodes that hold the token key: %zu", c.token_keys);
         doctor_put(d, FINDING_FEW_KEY_HOLDERS, NULL, text, "flyrpc cluster keys rotate token");
@@ -130,10 +124,6 @@ void doctor_check_keys(struct doctor *d)
     if (status == FLY_OK) {
         look_at_holders((const Fly__V1__ListKeysReply *)reply.message, d);
         look_at_exposure((const Fly__V1__ListKeysReply *)reply.message, d);
-    } else if (status == FLY_UNIMPLEMENTED) {
-        doctor_put_incomplete(d, "keys",
-                              "this edge is too old to report which nodes hold the cluster's keys",
-                              "upgrade all nodes, then run flyrpc doctor again");
     } else {
         (void)snprintf(text, sizeof text, "cannot list the keys: %.300s", failure.message);
         doctor_put_incomplete(d, "keys", text,

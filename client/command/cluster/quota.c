@@ -209,7 +209,6 @@ static int change(int argc, char **argv, struct command_spec spec)
         command_usage("specify --vms, --cores or --memory, or --ttl");
     }
     quota.subject = (char *)(uintptr_t)command.words[0];
-    command.session.sends_sharing = quota.max_ttl_s != 0;
     request.quota = &quota;
     request.sets_ttl = true;
     if (sets) {

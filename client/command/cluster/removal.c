@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "client/cli/admitting.h"
-#include "client/cli/cluster_version.h"
 #include "client/cli/say.h"
 #include "client/command/auth/key_change.h"
 #include "client/command/cluster/removal_drain.h"
@@ -14,7 +13,6 @@
 #include "client/lib/config/context_edges.h"
 #include "fly/v1/admin.rpc.h"
 #include "proto/base/clock.h"
-#include "proto/model/software.h"
 
 enum {
     CALL_MS = 20000,
@@ -193,15 +191,8 @@ static enum fly_status find_losses(struct removal *r, struct fly_error *error)
 
 static bool may_keep_machines_file(const struct removal *r)
 {
-    const Fly__V1__MembersReply *all = r->survey.cluster.members;
     const Fly__V1__Member *member = removal_member(&r->survey.cluster, &r->node);
 
-    for (size_t i = 0; i < all->n_members; i++) {
-        if ((all->members[i]->self || all->members[i] == member) &&
-            version_is_below(all->members[i]->version_text, SOFTWARE_CLUSTER_FILE)) {
-            return false;
-        }
-    }
     return r->node.state != REMOVAL_STOPPED && r->node.state != REMOVAL_REVOKED &&
            !r->node.is_slice && (member == NULL || member_has_role(member, "peer"));
 }

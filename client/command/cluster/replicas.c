@@ -13,7 +13,6 @@
 #include "fly/v1/council.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"
-#include "proto/model/software.h"
 
 enum { KEY_YES = 1, RESCUE_MS = 60000 };
 
@@ -142,9 +141,8 @@ static int handover(int argc, char **argv)
     int code = EXIT_DONE;
 
     command_begin(&command, &spec, argc, argv);
-    if (command_need(&command, SOFTWARE_ANNOUNCED_STOPS >> 8, &code) &&
-        command_call(&command, &rpc_council_handover, &request.base, true, &reply, &code) ==
-            FLY_OK) {
+    if (command_call(&command, &rpc_council_handover, &request.base, true, &reply, &code) ==
+        FLY_OK) {
         const char *awaits = ((const Fly__V1__HandoverReply *)reply.message)->awaits;
         command_did(&command, "the handover was turned on");
         if (command.json) {

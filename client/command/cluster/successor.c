@@ -7,21 +7,17 @@
 
 enum { WAIT_MS = 5000, PAUSE_MS = 100 };
 
-/* A node before 0.18.0 marks no slice as the one with the keys, which the first slice then is. */
 static enum successor_need need_in(const Fly__V1__SlicesReply *all, const char *slice)
 {
     const Fly__V1__SliceInfo *lost = NULL;
-    bool any_is_marked = false;
 
     for (size_t i = 0; i < all->n_slices; i++) {
-        any_is_marked |= all->slices[i]->records_keys != 0;
         lost = strcmp(all->slices[i]->slice, slice) == 0 ? all->slices[i] : lost;
     }
     if (lost == NULL) {
         return SUCCESSOR_UNKNOWN;
     }
-    return (any_is_marked ? lost->records_keys : lost->first) ? SUCCESSOR_NEEDED
-                                                              : SUCCESSOR_NOT_NEEDED;
+    return lost->records_keys ? SUCCESSOR_NEEDED : SUCCESSOR_NOT_NEEDED;
 }
 
 enum successor_need successor_need_find(struct command *command, const char *slice)

@@ -5,7 +5,6 @@
 #include "client/apps/app_argument.h"
 #include "client/apps/app_databases.h"
 #include "client/cli/arguments.h"
-#include "client/cli/cluster_version.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/node_command.h"
 #include "client/cli/print.h"
@@ -22,7 +21,6 @@
 #include "proto/base/id.h"
 #include "proto/model/databases.h"
 #include "proto/model/mounts.h"
-#include "proto/model/software.h"
 
 enum {
     KEY_TO = 0x200,
@@ -157,17 +155,11 @@ static int check_app(struct addition *a)
 
     if (code == EXIT_DONE && !app_has_release(t->view.app) && !t->edits_preset) {
         code = app_fail_missing(t->command, t->name);
-        command_say(
-            t->command, "hint: %s",
-            cluster_version_below(t->command, SOFTWARE_PRESETS)
-                ? "until every node runs 0.16.0, a first deploy needs --secret and --link with the "
-                  "result of --print-url"
-                : DEPLOY_CREATE_HINT);
+        command_say(t->command, "hint: %s", DEPLOY_CREATE_HINT);
     } else if (code == EXIT_DONE && !t->view.got->may_change) {
         code = app_fail_not_shared(t->command, t->view.app);
     }
     code = code == EXIT_DONE ? deploy_target_require(t) : code;
-    code = code == EXIT_DONE ? app_databases_require_stop_is_kept(t->command, t->view.app) : code;
     return code == EXIT_DONE ? load_app(a) : code;
 }
 
@@ -199,7 +191,6 @@ static void give_secret(struct addition *a)
     url.value = choose_url(a);
     url.secret = true;
     if (t->service != NULL) {
-        a->secrets.may_keep = true;
         service_secrets_separate(&a->secrets, a->variable);
     } else {
         (void)service_secrets_share(&a->secrets, a->variable);
@@ -210,7 +201,7 @@ static void give_secret(struct addition *a)
         if (deploy_target_includes(t, p)) {
             persistent_set(&p->program->variables, &url);
         }
-        secret_references_say(t, p, filled_apply(p->program, t->command), a->variable, true);
+        secret_references_say(t, p, filled_apply(p->program), a->variable, true);
     }
     t->record_changes = service_secrets_write(&a->secrets, a->processes, t->process_count);
 }

@@ -10,7 +10,6 @@
 #include <unistd.h>
 
 #include "client/cli/again.h"
-#include "client/cli/cluster_version.h"
 #include "client/cli/print.h"
 #include "client/cli/say.h"
 #include "client/deploy/compose/stack.h"
@@ -23,7 +22,6 @@
 #include "proto/base/clock.h"
 #include "proto/base/id.h"
 #include "proto/base/process.h"
-#include "proto/model/software.h"
 
 enum { PASSWORD_BYTES = 20, LOOK_MS = 20 };
 
@@ -127,11 +125,6 @@ int database_read(struct database *d)
     }
     if (t->live != NULL) {
         return read_url(d);
-    }
-    if (cluster_version_below(t->command, SOFTWARE_ADDRESSES)) {
-        return deploy_refuse(t->command, FLY_ABORTED, FLY__V1__REASON__REASON_NONE,
-                             "a database needs Flylight 0.14.0 on all nodes: finish the upgrade "
-                             "(see 'flyrpc members')");
     }
     return refuse_old_data(d);
 }

@@ -64,7 +64,7 @@ static int begin_edit(struct rotation *r, struct deploy_target *t)
 static void end_edit(struct rotation *r, struct deploy_target *t)
 {
     for (size_t i = 0; i < t->process_count; i++) {
-        (void)filled_apply(t->processes[i].program, t->command);
+        (void)filled_apply(t->processes[i].program);
     }
     t->record_changes = service_secrets_write(&r->secrets, r->processes, t->process_count);
 }
@@ -271,20 +271,6 @@ static int list_users(struct rotation *r, json_t *names)
     return code;
 }
 
-static int check_users(struct rotation *r, const json_t *names)
-{
-    int code = EXIT_DONE;
-
-    for (size_t i = 0; i < json_array_size(names) && code == EXIT_DONE; i++) {
-        struct app_view view = {0};
-        code = app_get(&r->command, r->database.app.owner,
-                       json_string_value(json_array_get(names, i)), &view);
-        code = code == EXIT_DONE ? app_databases_require_stop_is_kept(&r->command, view.app) : code;
-        app_view_fini(&view);
-    }
-    return code;
-}
-
 /* An app that fails does not keep the others from getting the password. */
 static int change_apps(struct rotation *r, const json_t *users, json_t *changed)
 {
@@ -449,7 +435,6 @@ static int rotate(struct rotation *r)
     int code = check(r);
 
     code = code == EXIT_DONE ? list_users(r, users) : code;
-    code = code == EXIT_DONE ? check_users(r, users) : code;
     if (code != EXIT_DONE) {
         return code;
     }

@@ -64,8 +64,6 @@ static int update(struct update *u)
     const char *text = NULL;
     int code = database_refuse_upgrading(d);
 
-    code = code == EXIT_DONE ? app_databases_require_stop_is_kept(d->app.command, d->app.view.app)
-                             : code;
     code = code == EXIT_DONE ? next_image_choose(d, u->to, u->image, &image) : code;
     code = code == EXIT_DONE ? check_versions(u, image, version_of_image(image)) : code;
     if (code == EXIT_DONE && d->kind->needs_dump &&

@@ -78,7 +78,7 @@ static const char *describe_password(const Fly__V1__DomainRoute *route)
     return route->n_exempt_paths > 0 ? " (password, with exempt paths)" : " (password)";
 }
 
-/* `route` is NULL if the edge is older than 0.14.0. */
+/* `route` is NULL if the domain has none. */
 static void add_row(struct table *table, const Fly__V1__Domain *d,
                     const Fly__V1__DomainRoute *route, int64_t now_ms)
 {

@@ -6,7 +6,6 @@
 #include "client/apps/app_audience.h"
 #include "client/apps/app_calls.h"
 #include "client/cli/arguments.h"
-#include "client/cli/cluster_version.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
 #include "client/command/domains/domain_list.h"
@@ -19,9 +18,7 @@
 #include "fly/v1/domains.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/small_file.h"
-#include "proto/model/cause.h"
 #include "proto/model/ports/proxy_options.h"
-#include "proto/model/software.h"
 
 #define CHANGE(name) FLY__V1__DOMAIN_CHANGE__DOMAIN_CHANGE_##name
 
@@ -252,34 +249,6 @@ static int put_result(struct command *command, const struct options *o, const Fl
     return EXIT_DONE;
 }
 
-static int fail_for_old_node(const struct command *command)
-{
-    const struct failure failure = {.status = FLY_FAILED_PRECONDITION,
-                                    .connected = true,
-                                    .message =
-                                        "TLS passthrough and the options for a prefix or exempt "
-                                        "paths require 0.15.0 on every node; nothing was changed",
-                                    .cause = CAUSE(NEEDS_UPGRADE),
-                                    .hint = "finish the upgrade: see `flyrpc members`"};
-
-    return command_fail_as(command, &failure, EXIT_TRY_AGAIN);
-}
-
-/* An older node calls a change that it does not know invalid. */
-static int fail_change(struct command *command, const struct options *o, struct failure *failure)
-{
-    if (o->request.change == CHANGE(ADD_ROUTE_OPTIONS) && failure->status == FLY_INVALID_ARGUMENT &&
-        cluster_version_below(command, SOFTWARE_PROXY_OPTIONS)) {
-        return fail_for_old_node(command);
-    }
-    const bool is_new = o->request.change > CHANGE(RENEW) || o->request.dashboard;
-    const int code = is_new && failure->status == FLY_INVALID_ARGUMENT
-                         ? app_audience_require(command, "a route, or the dashboard's domain,")
-                         : EXIT_DONE;
-
-    return code != EXIT_DONE ? code : app_fail(command, failure);
-}
-
 static int send_change(struct command *command, struct options *o)
 {
     struct rpc_reply reply = {0};
@@ -290,7 +259,7 @@ static int send_change(struct command *command, struct options *o)
     const int code =
         app_try_call(command, &rpc_domains_change, &o->request.base, &reply, &failure) == FLY_OK
             ? put_result(command, o, ((const Fly__V1__ChangeDomainReply *)reply.message)->domain)
-            : fail_change(command, o, &failure);
+            : app_fail(command, &failure);
     explicit_bzero(o->password, sizeof o->password);
     rpc_reply_fini(&reply);
     failure_fini(&failure);

@@ -157,7 +157,6 @@ static void fail_connection(struct proxy *p, struct connection *c, struct failur
         release_carrier(&p->carrier); /* no node has answered */
     }
     close_stream(c);
-    exec_call_explain(failure);
     if (!fatal && may_retry(p, c, failure)) {
         c->retry_ms = fly_clock_boot_ms() + PAUSE_MS;
     } else {

@@ -98,8 +98,7 @@ static int send_file(struct command *command, const Fly__V1__ApplyMachinesReques
         if (doubtful) {
             command_say(command, "the file may still take effect; applying it again is safe");
         }
-        code = !session_interrupted() &&
-                       (doubtful || failure_cause(&failure) == FLY__V1__CAUSE__CAUSE_NEEDS_UPGRADE)
+        code = !session_interrupted() && doubtful
                    ? command_fail_as(command, &failure, EXIT_TRY_AGAIN)
                    : command_fail(command, &failure);
     }
@@ -207,7 +206,6 @@ static void put_plan(const struct command *command, const Fly__V1__ApplyMachines
     (void)printf(" (the stored version is %" PRIu64 ")\n", plan->version);
 }
 
-/* An older edge names no rows. */
 static void say_waiting(const struct command *command, const Fly__V1__SlicesReply *told,
                         size_t waiting)
 {

@@ -141,7 +141,7 @@ static bool await_machines(struct watch *w, size_t *waiting)
 }
 
 /* The list does not change when a busy machine's row gets a new name, and an edge that is no peer
- * learns of that name a moment later. An older edge never does. */
+ * learns of that name a moment later. */
 static void await_reports(const struct watch *w)
 {
     const Fly__V1__SlicesRequest ask = FLY__V1__SLICES_REQUEST__INIT;

@@ -1,7 +1,6 @@
 #include "client/command/machines_file/doctor_machines_file.h"
 
 #include "fly/v1/machines_file.rpc.h"
-#include "proto/model/software.h"
 
 enum { LOOK_MS = 5000 };
 
@@ -11,11 +10,9 @@ void doctor_check_machines_file(struct doctor *d)
     Fly__V1__ExportMachinesRequest request = FLY__V1__EXPORT_MACHINES_REQUEST__INIT;
     struct session *session = &d->command->session;
     struct rpc_reply reply = {0};
-    struct failure failure = {0};
 
     request.limit = 1;
-    if (session_need(session, SOFTWARE_CLUSTER_FILE >> 8, LOOK_MS, &failure) == FLY_OK &&
-        session_call(session, &rpc_machines_file_export, &request.base, LOOK_MS, &reply, NULL) ==
+    if (session_call(session, &rpc_machines_file_export, &request.base, LOOK_MS, &reply, NULL) ==
             FLY_OK &&
         ((const Fly__V1__ExportMachinesReply *)reply.message)->damaged) {
         doctor_put(d, FINDING_MACHINES_FILE_DAMAGED, NULL,
@@ -23,6 +20,5 @@ void doctor_check_machines_file(struct doctor *d)
                    "and remove no machines. flyrpc machines export prints what is left",
                    "flyrpc machines apply FILE --yes");
     }
-    failure_fini(&failure);
     rpc_reply_fini(&reply);
 }

@@ -49,9 +49,7 @@ COMMAND_MAIN(command_machines_export)
         code = put_file(&command, &export.file);
     } else {
         command_explain_old(&command, &failure);
-        code = failure_cause(&failure) == FLY__V1__CAUSE__CAUSE_NEEDS_UPGRADE
-                   ? command_fail_as(&command, &failure, EXIT_TRY_AGAIN)
-                   : command_fail(&command, &failure);
+        code = command_fail(&command, &failure);
     }
     failure_fini(&failure);
     machines_export_fini(&export);

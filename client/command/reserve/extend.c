@@ -45,7 +45,6 @@ COMMAND_MAIN(command_extend)
     command_begin(&command, &spec, argc, argv);
     request.ttl_s = read_time_s(command.words[1]);
     request.vm = (char *)(uintptr_t)command_vm_word_strict(&command, 0, id);
-    command.session.sends_sharing = true;
     if (command_try(&command, &rpc_edge_extend, &request.base, &reply, &failure) != FLY_OK) {
         code = command_fail_vm(&command, &failure, true);
     } else {
@@ -57,7 +56,6 @@ COMMAND_MAIN(command_extend)
             reserved_put(stdout, &command, vm);
         }
     }
-    command.session.sends_sharing = false;
     rpc_reply_fini(&reply);
     failure_fini(&failure);
     return command_end(&command, code);

@@ -241,7 +241,7 @@ static int restore_service(struct deploy_target *t, const char *word)
             continue;
         }
         json_t *notes = persistent_hold(json_array());
-        rollback_keep_in_service(t->command, p->program, now, restores_env, notes);
+        rollback_keep_in_service(p->program, now, restores_env, notes);
         const size_t other_notes = json_array_size(notes);
         rollback_keep_audience(t, p, release->number, notes);
         /* The search must not pass a version that differs only in a port that stays closed. */

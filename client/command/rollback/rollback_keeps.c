@@ -168,8 +168,8 @@ static void note_newer(json_t *before, json_t *after, json_t *notes)
 }
 
 /* `current` has the form of persistent_to_json. */
-static void keep_variables(struct command *command, struct program *earlier, json_t *current,
-                           bool restores_env, json_t *notes)
+static void keep_variables(struct program *earlier, json_t *current, bool restores_env,
+                           json_t *notes)
 {
     const json_t *old = filled_secrets(&earlier->variables);
     const char *name = NULL;
@@ -179,7 +179,7 @@ static void keep_variables(struct command *command, struct program *earlier, jso
     json_t *before = persistent_to_json(&earlier->variables);
     replace_persistent(&earlier->variables, current, restores_env);
     note_newer(before, persistent_to_json(&earlier->variables), notes);
-    (void)filled_apply(earlier, command);
+    (void)filled_apply(earlier);
     const json_t *now = filled_secrets(&earlier->variables);
     json_t *files = json_object_get(filled_read(&earlier->variables), "files");
     json_object_foreach(files, name, kind)
@@ -247,10 +247,10 @@ static void take_place(struct program *program, const struct program *of)
     copy_variable(&program->variables, &of->variables, ENV_SOURCE_RECORD);
 }
 
-void rollback_keep_in_service(struct command *command, struct program *earlier,
-                              const struct program *now, bool restores_env, json_t *notes)
+void rollback_keep_in_service(struct program *earlier, const struct program *now, bool restores_env,
+                              json_t *notes)
 {
-    keep_variables(command, earlier, filled_persistent(&now->variables), restores_env, notes);
+    keep_variables(earlier, filled_persistent(&now->variables), restores_env, notes);
     check_filled(earlier, now, notes);
     take_place(earlier, now);
 }
@@ -362,7 +362,7 @@ int rollback_keep_in_release(struct deploy_target *t, uint32_t number, bool rest
     for (size_t i = 0; i < t->process_count; i++) {
         struct program *program = wanted[i].program;
         const struct program *now = find_live(t, live, wanted[i].name);
-        keep_variables(t->command, program,
+        keep_variables(program,
                        program->workload.service == NULL
                            ? filled_persistent(&t->previous->variables)
                            : wanted[i].variables,

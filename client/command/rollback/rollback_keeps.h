@@ -14,8 +14,8 @@ int rollback_keep_in_release(struct deploy_target *t, uint32_t number, bool rest
                              bool keeps_jobs);
 /* `earlier` replaces the live service `now`, and takes its place in the project. `notes` receives
  * sentences for the user. */
-void rollback_keep_in_service(struct command *command, struct program *earlier,
-                              const struct program *now, bool restores_env, json_t *notes);
+void rollback_keep_in_service(struct program *earlier, const struct program *now, bool restores_env,
+                              json_t *notes);
 /* Narrows the ports of a process of the earlier release `number` to the live audiences. Call it
  * once `t->of` is set. */
 void rollback_keep_audience(struct deploy_target *t, struct deploy_process *p, uint32_t number,

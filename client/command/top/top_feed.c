@@ -221,7 +221,7 @@ static bool load_again(struct top_feed *feed)
 
 static void take_members(struct top_feed *feed, struct rpc_reply *reply, int64_t now)
 {
-    bool refused = reply->status == FLY_PERMISSION_DENIED || reply->status == FLY_UNIMPLEMENTED;
+    bool refused = reply->status == FLY_PERMISSION_DENIED;
 
     lock(feed);
     if (reply->status == FLY_OK) {

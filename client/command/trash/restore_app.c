@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "client/apps/app_audience.h"
-#include "client/cli/cluster_version.h"
 #include "client/command/database/password.h"
 #include "client/command/trash/restore.h"
 #include "client/deploy/rollout/preset.h"
@@ -16,7 +15,6 @@
 #include "fly/v1/trash.rpc.h"
 #include "proto/base/check.h"
 #include "proto/model/compat/sentences.h"
-#include "proto/model/software.h"
 
 #define NO_REASON FLY__V1__REASON__REASON_NONE
 
@@ -227,8 +225,8 @@ static int restore_pending(struct revival *r)
     return code == EXIT_DONE ? deploy_rollout_run(t) : code;
 }
 
-/* The release replaces saved values, which must stay recoverable. As in 0.16.0, a token that may
- * not destroy can still restore. */
+/* The release replaces saved values, which must stay recoverable. A token that may not destroy can
+ * still restore. */
 static int trash_saved_values(const struct deploy_target *t)
 {
     Fly__V1__ChangeAppRequest request = FLY__V1__CHANGE_APP_REQUEST__INIT;
@@ -243,12 +241,10 @@ static int trash_saved_values(const struct deploy_target *t)
     request.owner = t->view.app->owner;
     request.change = FLY__V1__APP_CHANGE__APP_CHANGE_DESTROY;
     request.revision = t->view.app->revision;
-    const enum fly_status status = !cluster_version_below(t->command, SOFTWARE_CREATED_APPS)
-                                       ? app_try_change(t->command, &request, &reply, &failure)
-                                       : FLY_UNIMPLEMENTED;
+    const enum fly_status status = app_try_change(t->command, &request, &reply, &failure);
     if (status == FLY_OK) {
         command_say(t->command, "the saved values of app %s go to the trash", t->name);
-    } else if (status == FLY_UNIMPLEMENTED || status == FLY_PERMISSION_DENIED) {
+    } else if (status == FLY_PERMISSION_DENIED) {
         command_say(t->command, "the restored release replaces the saved values of app %s",
                     t->name);
         code = EXIT_DONE;
@@ -273,7 +269,7 @@ static int deploy_once(struct revival *r)
         return deploy_refuse(t->command, FLY_FAILED_PRECONDITION, NO_REASON, "%s", why);
     }
     /* The restore would replace the values of a pending app, or show secrets to its collaborators.
-     * A release still replaces what was saved after a failed deploy, as in 0.16.0. */
+     * A release still replaces what was saved after a failed deploy. */
     const Fly__V1__App *live = t->view.app;
     if (app_has_release(live) || live->n_collaborators > 0 ||
         (live->preset != NULL && (live->created || r->app->pending))) {
@@ -417,10 +413,6 @@ static bool restore_domain(const struct revival *r, char *domain)
     struct failure failure = {0};
     struct rpc_reply reply = {0};
 
-    if (cluster_version_below(command, SOFTWARE_ENTRANCES)) {
-        say_how_to_add(r, domain);
-        return true;
-    }
     request.change = FLY__V1__DOMAIN_CHANGE__DOMAIN_CHANGE_RESTORE;
     request.app = r->entry->name;
     request.owner = r->entry->subject;

@@ -160,10 +160,8 @@ COMMAND_MAIN(command_candidates)
     request.packing = (Fly__V1__Packing)query.input.packing;
     request.count = query.count;
     request.where = query.input.where;
-    command.session.sends_conditions = request.where[0] != '\0';
     request.whole_machine = query.input.whole_machine;
     request.devices = query.input.devices;
-    command.session.sends_sharing = request.whole_machine || request.devices[0] != '\0';
     request.program = query.program;
     if (query.input.arch != NULL) {
         request.arch = (char *)query.input.arch;

@@ -233,8 +233,8 @@ static bool confirm_several(struct destroy *d)
 
 /* --- destroying --- */
 
-/* An older client's drain destroys the old id after it has launched the replacement, so no destroy
- * follows that link. */
+/* A drain destroys the old id after it has launched the replacement, so no destroy follows that
+ * link. */
 static void say_replacement(struct command *command, const Fly__V1__Vm *vm)
 {
     if (vm->replaced_by[0] != '\0') {

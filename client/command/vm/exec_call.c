@@ -9,7 +9,6 @@
 #include "client/command/vm/app_word.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/clock.h"
-#include "proto/model/compat/sentences.h"
 #include "proto/rpc/widening.h"
 
 enum { PAUSE_MS = 200 };
@@ -145,21 +144,5 @@ void exec_call_run(const struct exec_call *call, struct failure *failure)
             break;
         }
         failure_fini(failure);
-    }
-    if (call->first->start->n_command == 0) {
-        exec_call_explain(failure);
-    }
-}
-
-void exec_call_explain(struct failure *failure)
-{
-    if (failure->status == FLY_INVALID_ARGUMENT && compat_misses_command(failure->message)) {
-        failure->cause = CAUSE(NEEDS_UPGRADE);
-        failure->status = FLY_FAILED_PRECONDITION;
-        failure->reason = FLY__V1__REASON__REASON_NONE;
-        (void)fly_copy_string(failure->message, sizeof failure->message,
-                              "this needs Flylight 0.14.0 on the VM's host, so nothing was done");
-        (void)fly_copy_string(failure->hint, sizeof failure->hint,
-                              "finish the upgrade: see 'flyrpc members'");
     }
 }

@@ -29,7 +29,4 @@ struct exec_call {
 };
 void exec_call_run(const struct exec_call *call, struct failure *failure);
 
-/* Rewords the refusal with which a node of 0.13 answers a port, a copy or a program's options. */
-void exec_call_explain(struct failure *failure);
-
 #endif

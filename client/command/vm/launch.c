@@ -12,7 +12,6 @@
 
 #include "client/apps/app_list.h"
 #include "client/cli/absent_peer.h"
-#include "client/cli/cluster_version.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/label_note.h"
 #include "client/cli/print.h"
@@ -30,8 +29,6 @@
 #include "proto/base/id.h"
 #include "proto/base/shell_word.h"
 #include "proto/base/time.h"
-#include "proto/model/cause.h"
-#include "proto/model/software.h"
 
 static const char doc[] =
     "Launches a VM (a container) exactly once and runs the program given after --.\v"
@@ -298,9 +295,6 @@ static void choose_link_owners(struct command *command, struct vm_links *links)
 {
     static char owners[WORKLOAD_LINKS_MAX][FLY_SUBJECT_SIZE];
 
-    if (!cluster_version_reaches(command, SOFTWARE_ENTRANCES)) {
-        return;
-    }
     for (size_t i = 0; i < links->count; i++) {
         (void)app_link_is_dangling(command, links->links[i].name, owners[i]);
         links->links[i].owner = owners[i];
@@ -341,39 +335,6 @@ static int64_t warn_of_new_volumes(struct command *command, const struct vm_volu
     return until_ms - fly_clock_boot_ms();
 }
 
-/* Returns a living VM that a node has made without knowing all of the request, or NULL. */
-static const Fly__V1__Vm *find_unconfirmed(const struct launching_spec *spec,
-                                           const struct launching_result *result)
-{
-    for (size_t i = 0; launching_vm(result, i) != NULL; i++) {
-        const Fly__V1__Vm *vm = launching_vm(result, i);
-        if (vm->state != FLY__V1__VM_STATE__VM_STATE_DESTROYED && !launching_confirms(spec, vm)) {
-            return vm;
-        }
-    }
-    return NULL;
-}
-
-static int put_unconfirmed(struct command *command, const struct launching_result *result,
-                           const Fly__V1__Vm *vm)
-{
-    struct failure failure = {.status = FLY_UNAVAILABLE,
-                              .reason = FLY__V1__REASON__REASON_OLDER_NODE,
-                              .cause = CAUSE(NEEDS_UPGRADE),
-                              .connected = true,
-                              .sent = true};
-    char key[FLY_KEY_TEXT_SIZE];
-
-    key_format(&result->key, key);
-    (void)snprintf(failure.message, sizeof failure.message,
-                   "VM %.16s is only a plain allocation: the edge %.63s or a node behind it does "
-                   "not know reservations",
-                   vm->id, command->session.hello->node);
-    (void)snprintf(failure.hint, sizeof failure.hint,
-                   "destroy the VMs that 'flyrpc cancel %s' shows, and upgrade every node", key);
-    return command_fail_as(command, &failure, EXIT_TRY_AGAIN);
-}
-
 int launch_put(struct command *command, const struct launch_input *input,
                const struct launching_result *result)
 {
@@ -407,10 +368,8 @@ int launch_perform(struct command *command, struct launch_input *input, launch_g
     launch.timeout_ms = warn_of_new_volumes(command, &input->program.volumes, launch.timeout_ms);
     launch_when_room(input, command, &launch, &result);
     if (result.end == OUTCOME_OK) {
-        const Fly__V1__Vm *plain = find_unconfirmed(&launch, &result);
         label_note_say(command, input->labels, input->where);
-        code = plain != NULL ? put_unconfirmed(command, &result, plain)
-                             : granted(command, input, &result);
+        code = granted(command, input, &result);
     } else if (result.end == OUTCOME_UNKNOWN) {
         code = put_unknown(command, input, &result);
     } else {

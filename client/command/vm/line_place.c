@@ -8,7 +8,6 @@
 #include "fly/v1/line.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
-#include "proto/model/software.h"
 
 enum {
     WAIT_MAX_MS = 2000,
@@ -34,9 +33,8 @@ static enum fly_status call(struct session *session, const Fly__V1__WaitRequest 
                             int64_t timeout_ms, struct rpc_reply *reply, struct failure *failure)
 {
     const int64_t until_ms = fly_clock_boot_ms() + timeout_ms;
-    /* The session would take an edge that lacks the method for no edge, and drop it. */
-    const enum fly_status status = session_need(
-        session, SOFTWARE_TURNS >> 8, timeout_ms < CONNECT_MS ? timeout_ms : CONNECT_MS, failure);
+    const enum fly_status status =
+        session_connect(session, timeout_ms < CONNECT_MS ? timeout_ms : CONNECT_MS, failure);
     /* With several edges, the session gives a call only half of its time. */
     const int64_t call_ms = session->choices.count > 1 ? 2 * CALL_MS : CALL_MS;
     const int64_t left_ms = until_ms - fly_clock_boot_ms();

@@ -20,7 +20,7 @@ enum line_advice {
     ADVICE_NO_PLACE,   /* the user or the line has too many places */
     ADVICE_PLACE_LOST, /* the next call takes a new one */
     ADVICE_UNREACHABLE,
-    ADVICE_NONE, /* the edge is too old, or refuses the request */
+    ADVICE_NONE, /* the edge refuses the request */
 };
 
 struct line_place {

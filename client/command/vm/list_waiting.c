@@ -11,7 +11,6 @@
 #include "proto/base/check.h"
 #include "proto/base/time.h"
 #include "proto/model/region_list.h"
-#include "proto/model/software.h"
 
 enum { PAGES_MAX = 100, WANTS_SIZE = 1024 };
 
@@ -122,9 +121,6 @@ int list_waiting(struct command *command, const struct waiting_filter *filter)
     const Fly__V1__ListWaitersReply *page = NULL;
     int code = EXIT_DONE;
 
-    if (!command_need(command, SOFTWARE_TURNS >> 8, &code)) {
-        return code;
-    }
     do {
         struct rpc_reply *reply = command_next_page(&pages, &page_count);
         if (command_call(command, &rpc_line_list, &request.base, false, reply, &code) != FLY_OK) {

@@ -360,8 +360,7 @@ COMMAND_MAIN(command_logs)
     command->takes_copies = true;
     (void)command_vm_word(command, 0, vm);
     if (input.choice.release != 0 || input.choice.process != NULL) {
-        command_usage(
-            "--release and --process need the name of an app, and nodes of 0.13.0 or later");
+        command_usage("--release and --process need the name of an app");
     }
     return command_end(command, command->copies != NULL ? run_for_app(&input, NULL)
                                                         : run_for_vm(&input, vm));

@@ -18,7 +18,6 @@
 #include "proto/base/append.h"
 #include "proto/base/check.h"
 #include "proto/model/placing.h"
-#include "proto/model/software.h"
 
 enum {
     NAMED_MAX = 8, /* machines in a sentence */
@@ -67,7 +66,7 @@ static int fetch(struct ask *ask, const char *regions)
     bool any = false;
     int code = EXIT_DONE;
 
-    if (!command_need(&ask->command, SOFTWARE_OLDEST_MEMBER >> 8, &code)) { /* connects */
+    if (!command_connect(&ask->command, &code)) {
         return code;
     }
     for (const char *at = regions; code == EXIT_DONE && word_list_next(&at, region);) {
@@ -218,7 +217,6 @@ static void take_spec(struct ask *ask)
         .whole = input.whole_machine,
     };
     FLY_CHECK(devices_parse(input.devices, &ask->spec.devices, &(struct fly_error){0}) == FLY_OK);
-    ask->command.session.sends_sharing = input.whole_machine || input.devices[0] != '\0';
 }
 
 COMMAND_MAIN(command_place_vm)

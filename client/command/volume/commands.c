@@ -225,9 +225,6 @@ int standby_command(int argc, char **argv)
     change->action = in.ends ? ACTION(OFF) : ACTION(ON);
     struct group_view view = view_of(&command, &in);
     int code = group_read(&view);
-    if (code == EXIT_DONE && change->max_loss_ms != 0) {
-        code = standby_require_version(&command, "--max-loss");
-    }
     const bool restarts = code == EXIT_DONE && in.ends == (view.group->interval_ms != 0);
     code = code == EXIT_DONE ? group_change(&view, change) : code;
     if (code == EXIT_DONE && restarts) {
@@ -428,9 +425,6 @@ int standby_promote_command(int argc, char **argv)
     int code = group_read(&view);
     const uint64_t epoch = code == EXIT_DONE ? view.group->epoch : 0;
     in.change.epoch = epoch;
-    if (code == EXIT_DONE && in.change.force) {
-        code = standby_require_version(&command, "--force");
-    }
     code = code == EXIT_DONE ? prepare_promotion(&view, &in) : code;
     code = code == EXIT_DONE ? change_primary(&view, &in.change) : code;
     code = code == EXIT_DONE ? group_await_primary(&view, epoch) : code;

@@ -77,7 +77,7 @@ const Fly__V1__VolumesReply *standby_listing_read(struct standby_listing *listin
     if (status == FLY_OK) {
         listing->list = (const Fly__V1__ListStandbysReply *)listing->reply.message;
         add_absent(listing, told);
-    } else if (status != FLY_UNIMPLEMENTED) {
+    } else {
         command_say(command, "standbys are not shown: %s", failure.message);
     }
     failure_fini(&failure);

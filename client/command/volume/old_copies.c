@@ -28,16 +28,6 @@ static bool is_new(const struct trash_change *trash, const Fly__V1__TrashEntry *
     return compat_trash_is_old_copy(entry);
 }
 
-static bool lacks_trash(const Fly__V1__TrashReply *told, uint32_t slice)
-{
-    for (size_t i = 0; told != NULL && i < told->n_outdated; i++) {
-        if (told->outdated[i]->slice == slice) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static void say_kept(const struct command *command, const Fly__V1__TrashEntry *e)
 {
     command_say(command,
@@ -79,11 +69,7 @@ static json_t *find_entries(const struct command *command, const struct trash_ch
                         e->name, e->detail, e->machine);
         }
     }
-    if (says && lacks_trash(trash->before, copy->slice)) {
-        command_say(command,
-                    "warning: the copy cannot be restored, because %s is older than 0.14.0",
-                    copy->machine);
-    } else if (says && !any) {
+    if (says && !any) {
         command_say(command,
                     "warning: it is not known whether the copy on %s is in the trash: see `flyrpc "
                     "trash list`",
@@ -157,7 +143,6 @@ int old_copies_remove(struct command *command, const struct deletion *deletion, 
 {
     Fly__V1__RemoveOldCopiesRequest request = FLY__V1__REMOVE_OLD_COPIES_REQUEST__INIT;
     struct rpc_reply reply = {0};
-    enum fly_status status = FLY_OK;
 
     if (command->word_count > 1) {
         command_usage("--old takes no snapshot number");
@@ -167,11 +152,9 @@ int old_copies_remove(struct command *command, const struct deletion *deletion, 
     request.machine = (char *)(uintptr_t)machine;
     request.purge = deletion->purge;
     const Fly__V1__TrashReply *before =
-        deletion->purge ? NULL : trash_look(command, owner, &reply, &status);
-    const char *ending = deletion->purge ? " permanently?"
-                         : status == FLY_UNIMPLEMENTED || (before != NULL && before->n_outdated > 0)
-                             ? "? This is permanent on a host that is older than 0.14.0."
-                             : "? The trash keeps them for up to 7 days.";
+        deletion->purge ? NULL : trash_look(command, owner, &reply, NULL);
+    const char *ending =
+        deletion->purge ? " permanently?" : "? The trash keeps them for up to 7 days.";
     const int code =
         deletion->yes ||
                 command_confirm(command, "Remove the old copies of %s and their snapshots%s",

@@ -71,7 +71,7 @@ int64_t stranded_look(struct command *command, const char *owner, const char *vo
                         "available when it is back",
                         list->unreachable[i]);
         }
-    } else if (status != FLY_UNIMPLEMENTED) {
+    } else {
         command_say(command, "warning: it is not known whether other hosts have snapshots");
     }
     rpc_reply_fini(&reply);

@@ -97,8 +97,7 @@ int vacate_host(struct command *command, const char *name, uint32_t slice, bool 
     char why[RPC_TEXT_SIZE] = "";
     const enum fly_status status = session_call_again(
         &command->session, &rpc_standby_list, &request.base, command->timeout_ms, &reply, &failure);
-    int code = status == FLY_OK || status == FLY_UNIMPLEMENTED ? EXIT_DONE
-                                                               : command_fail(command, &failure);
+    int code = status == FLY_OK ? EXIT_DONE : command_fail(command, &failure);
     const Fly__V1__ListStandbysReply *list = (const Fly__V1__ListStandbysReply *)reply.message;
 
     code = status == FLY_OK && list->n_groups > 0 ? find_host(command, &host) : code;

@@ -82,7 +82,7 @@ static void put_table(const Fly__V1__VolumesReply *reply, const struct standby_l
         char standby[STANDBY_CELL_SIZE];
         size_t used = 0;
         format_size(v, size);
-        if (v->used_bytes != 0) { /* older hosts do not report it */
+        if (v->used_bytes != 0) {
             progress_size_text(v->used_bytes, usage);
         }
         const bool is_idle = v->vm[0] == '\0' && v->n_apps > 0;
@@ -349,10 +349,7 @@ static int change(struct command *command, Fly__V1__ChangeVolumeRequest *q,
         return EXIT_ERROR;
     }
     if (code == EXIT_DONE && *v != NULL && (*v)->size_bytes < q->size_bytes) {
-        command_say(
-            command,
-            "volume '%.63s' has not grown: its host was interrupted, or is older than 0.13.0",
-            q->name);
+        command_say(command, "volume '%.63s' has not grown: its host was interrupted", q->name);
         return EXIT_ERROR;
     }
     if (code == EXIT_DONE && *v != NULL && (*v)->thin && q->size_bytes != 0) {

@@ -250,7 +250,7 @@ static int import_from(struct job *job)
                                 .what = DELETION_REPLACED};
     if (replaced.has_data) {
         (void)fly_copy_string(replaced.owner, sizeof replaced.owner, job->wish.subject);
-        (void)deletion_begin(&job->command, &replaced, job->name, job->host.slice);
+        deletion_begin(&job->command, &replaced, job->name);
     }
     code = code == EXIT_DONE ? run(job) : code;
     if (code == EXIT_DONE) {

@@ -143,7 +143,7 @@ static bool find_name(struct watch_for *w, uint32_t state, bool *found, struct f
     *found = false;
     request.limit = PAGE_SIZE;
     request.state = (Fly__V1__VmState)state;
-    request.name_prefix = (char *)(uintptr_t)w->condition.word; /* an older edge tells all */
+    request.name_prefix = (char *)(uintptr_t)w->condition.word;
     do {
         struct rpc_reply reply = {0};
         if (!call(w, &rpc_edge_list, &request.base, &reply, failure)) {

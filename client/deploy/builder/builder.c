@@ -5,7 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/cli/cluster_version.h"
 #include "client/cli/print.h"
 #include "client/deploy/builder/hosts.h"
 #include "client/deploy/deploy_calls.h"
@@ -16,7 +15,6 @@
 #include "proto/base/check.h"
 #include "proto/base/json_member.h"
 #include "proto/base/time.h"
-#include "proto/model/software.h"
 
 enum { TIMEOUT_MAX_MS = 86400000 };
 
@@ -160,18 +158,13 @@ static bool choose_host(const struct builder_request *request, const char *text,
                         struct builder *out)
 {
     struct command *command = request->command;
-    const char *obstacle = NULL;
 
     if (command->session.hello == NULL) { /* a plan works without a cluster */
         return true;
     }
     if ((deploy_claims(command).scopes & TOKEN_SCOPE_EXEC) == 0) {
-        obstacle = "a build on a host needs a token with the scope exec";
-    } else if (cluster_version_below(command, SOFTWARE_DATA_SAFETY)) {
-        obstacle = "hosts build once every node runs Flylight 0.14.0: upgrade the cluster";
-    }
-    if (obstacle != NULL) {
-        (void)fly_copy_string(out->reason, sizeof out->reason, obstacle);
+        (void)fly_copy_string(out->reason, sizeof out->reason,
+                              "a build on a host needs a token with the scope exec");
         return false;
     }
     return find_hosts(request, text, out);

@@ -3,9 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "client/cli/cluster_version.h"
 #include "client/lib/advice.h"
-#include "proto/model/software.h"
 
 static bool has_own_check(const struct app *app, const Fly__V1__Workload *w)
 {
@@ -15,14 +13,12 @@ static bool has_own_check(const struct app *app, const Fly__V1__Workload *w)
 
 /* A ready-made image or the user's own command may be any server, even one that answers with errors
  * until somebody has set it up. */
-enum first_answer first_test_choose(const struct app *app, const Fly__V1__Workload *workload,
-                                    struct command *command)
+enum first_answer first_test_choose(const struct app *app, const Fly__V1__Workload *workload)
 {
     const bool detected =
         (app->kind == APP_PROGRAM || app->kind == APP_BUILD) && app->command == NULL;
 
-    if (!detected || has_own_check(app, workload) ||
-        cluster_version_below(command, SOFTWARE_DATA_SAFETY)) {
+    if (!detected || has_own_check(app, workload)) {
         return FIRST_ANSWER_UNTESTED;
     }
     return app->host_names == APP_HOST_NAMES_MISSING ? FIRST_ANSWER_KNOWN_HOST

@@ -10,8 +10,7 @@
 #include "proto/model/first_answer.h"
 
 /* `workload` is the main process, already with the HEALTHCHECK of its image. */
-enum first_answer first_test_choose(const struct app *app, const Fly__V1__Workload *workload,
-                                    struct command *command);
+enum first_answer first_test_choose(const struct app *app, const Fly__V1__Workload *workload);
 /* What the user can do about a failed test. */
 const char *first_test_hint(Fly__V1__Cause cause, char out[static RPC_TEXT_SIZE]);
 

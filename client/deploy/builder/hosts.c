@@ -100,7 +100,7 @@ json_t *hosts_list_builders(struct command *command, const char *regions, const 
                       true);
 }
 
-/* Hosts list Perl and the installers since 0.14.0, and the installers last, if there is room. */
+/* Hosts list the installers after Perl, and only if there is room. */
 static bool lacks_installer(const json_t *versions, const char *installer)
 {
     return json_object_get(versions, "perl") != NULL &&

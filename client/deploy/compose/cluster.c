@@ -2,11 +2,9 @@
 
 #include <string.h>
 
-#include "client/cli/cluster_version.h"
 #include "fly/v1/apps.rpc.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/model/container/container.h"
-#include "proto/model/software.h"
 
 enum { HTTPS_PORT = 443 };
 
@@ -103,9 +101,8 @@ int cluster_describe(struct stack *stack, struct deploy_target *t)
     const Fly__V1__App *app = t->view.app;
 
     stack->last_event_ms = app != NULL && app->n_history > 0 ? app->history[0]->time_ms : 0;
-    stack->seals = (stack_get(STACK_KEY(stack, "secrets")) != NULL ||
-                    stack_get(STACK_KEY(stack, "configs")) != NULL) &&
-                   cluster_version_reaches(t->command, SOFTWARE_ACCESS_ENDS);
+    stack->seals = stack_get(STACK_KEY(stack, "secrets")) != NULL ||
+                   stack_get(STACK_KEY(stack, "configs")) != NULL;
     cluster_take_address(stack, t->live);
     for (size_t i = 0; t->live != NULL && i < t->live->n_processes; i++) {
         take_live(stack, t->live->processes[i]);
@@ -115,42 +112,4 @@ int cluster_describe(struct stack *stack, struct deploy_target *t)
         code = ask_about_https(t, &stack->may_publish_https);
     }
     return code;
-}
-
-/* Such a file could be deployed before the upgrade began, so it is not refused now. */
-static void drop_unknown_orders(struct stack *stack, struct deploy_target *t)
-{
-    for (size_t i = 0; i < stack->count; i++) {
-        struct stack_service *service = &stack->services[i];
-        const struct stack_key key = SERVICE_KEY(service, "deploy", "update_config", "order");
-        if (stack_workload(service)->stop_first && stack_get(key) != NULL &&
-            cluster_version_below(t->command, SOFTWARE_STOP_ORDER)) {
-            stack_workload(service)->stop_first = false;
-            stack_note(key, "has no effect until all nodes have Flylight 0.17.0");
-        }
-    }
-}
-
-int cluster_check_version(struct stack *stack, struct deploy_target *t)
-{
-    bool sets_dns = false;
-    bool has_link_ports = false;
-
-    drop_unknown_orders(stack, t);
-    for (size_t i = 0; i < stack->count; i++) {
-        sets_dns = sets_dns || container_sets_dns(stack_workload(&stack->services[i])->container);
-        has_link_ports =
-            has_link_ports || stack_workload(&stack->services[i])->service->n_link_ports > 0;
-    }
-    if (has_link_ports && cluster_version_below(t->command, SOFTWARE_ADDRESSES)) {
-        return deploy_refuse(t->command, FLY_ABORTED, FLY__V1__REASON__REASON_NONE,
-                             "link_ports needs Flylight 0.14.0 on all nodes: finish the upgrade "
-                             "(see 'flyrpc members'), or remove the key");
-    }
-    if (sets_dns && cluster_version_below(t->command, SOFTWARE_ADDRESSES)) {
-        return deploy_refuse(t->command, FLY_ABORTED, FLY__V1__REASON__REASON_NONE,
-                             "dns, dns_search and dns_opt need Flylight 0.14.0 on all nodes: "
-                             "finish the upgrade (see 'flyrpc members'), or remove these keys");
-    }
-    return EXIT_DONE;
 }

@@ -7,8 +7,6 @@
 /* Sets what the stack knows of the cluster and the live release, after a first translation. Returns
  * an exit code, and has shown any failure. */
 int cluster_describe(struct stack *stack, struct deploy_target *t);
-/* Refuses the translated project while a node is too old for it. Returns an exit code. */
-int cluster_check_version(struct stack *stack, struct deploy_target *t);
 /* Only notes which service has the app's address. `live` may be NULL. */
 void cluster_take_address(struct stack *stack, const Fly__V1__AppRelease *live);
 

@@ -397,7 +397,6 @@ static int translate_for_app(struct job *job)
         refuse_findings(job, job->stack.unsupported);
         secrets_choose(&job->stack, job->d);
         refuse_findings(job, job->stack.missing);
-        code = cluster_check_version(&job->stack, t);
     }
     return code;
 }

@@ -2,7 +2,6 @@
 
 #include <string.h>
 
-#include "client/cli/cluster_version.h"
 #include "client/deploy/compose/secrets.h"
 #include "client/deploy/compose/used_files.h"
 #include "client/deploy/compose/values.h"
@@ -13,7 +12,6 @@
 #include "client/deploy/prepare/whole_app.h"
 #include "client/lib/output/shape_summary.h"
 #include "proto/base/check.h"
-#include "proto/model/software.h"
 
 /* A recorded selection also lists the services whose file stated these, by name. */
 #define STATED_MEMORY "memory"
@@ -194,8 +192,7 @@ static void choose_stop_rules(const struct stack *stack, struct deploy_target *t
         const Fly__V1__Workload *live = deploy_target_find_workload(t, name);
         const bool is_new = deploy_target_live(t, name) == NULL ||
                             (live != NULL && live->container != NULL && live->container->pid1);
-        w->signals_main = is_new ? cluster_version_reaches(t->command, SOFTWARE_STOP_ORDER)
-                                 : live != NULL && live->signals_main;
+        w->signals_main = is_new || (live != NULL && live->signals_main);
     }
 }
 

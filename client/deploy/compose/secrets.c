@@ -410,7 +410,7 @@ void secrets_give(const struct stack *stack, struct deploy *d)
         struct program *program = s->processes[i].program;
         persistent_from_json(&program->variables, s->processes[i].variables);
         filled_write(&program->variables, s->records[i]);
-        (void)filled_apply(program, d->command);
+        (void)filled_apply(program);
         changes = compare_with_live(s, t, &s->processes[i]) || changes;
     }
     changes = service_secrets_write(&s->after, s->processes, stack->count) || changes;

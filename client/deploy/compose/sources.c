@@ -10,7 +10,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "client/cli/cluster_version.h"
 #include "client/deploy/compose/attributes.h"
 #include "client/deploy/compose/seal.h"
 #include "client/deploy/compose/values.h"
@@ -21,7 +20,6 @@
 #include "proto/base/id.h"
 #include "proto/model/archive.h"
 #include "proto/model/seed_attributes.h"
-#include "proto/model/software.h"
 
 #define DATABASE_FILES "PG_VERSION ibdata1 aria_log_control WiredTiger appendonlydir"
 #define DATABASE_SUFFIXES ".db .sqlite .sqlite3 .duckdb .rdb .db-wal .sqlite-wal .sqlite3-wal"
@@ -202,21 +200,19 @@ static enum use choose_for_empty(const struct stack *stack, const struct stack_s
     const struct merges_target asker = {.command = stack->target->command,
                                         .owner = stack->target->owner};
     const enum merges_files files = merges_find_files(&asker, source->volume);
-    const char *obstacle = NULL;
 
     if (files == MERGES_NO_FILES) {
         return OMIT;
     }
-    if (source->part.path == NULL &&
-        !(source->is_deleted && is_from_git(stack) && git_would_have(stack, source))) {
-        obstacle = "it does not exist; an empty directory would delete the project's files";
-    } else if (cluster_version_below(asker.command, SOFTWARE_WRITTEN_FILES)) {
-        obstacle = "it is empty, and a node is older than 0.15.0";
+    if (source->part.path != NULL ||
+        (source->is_deleted && is_from_git(stack) && git_would_have(stack, source))) {
+        return EMPTIED;
     }
-    if (obstacle != NULL && files == MERGES_HAS_FILES) {
-        omit(stack, source, obstacle);
+    if (files == MERGES_HAS_FILES) {
+        omit(stack, source,
+             "it does not exist; an empty directory would delete the project's files");
     }
-    return obstacle != NULL ? OMIT : EMPTIED;
+    return OMIT;
 }
 
 static enum use choose_use(const struct stack *stack, const struct stack_source *source,

@@ -52,7 +52,7 @@ struct stack {
     bool is_clone;          /* `root` has the files of a commit */
     bool isolated;          /* a stranger wrote the project */
     bool may_publish_https; /* the edges leave TCP port 443 to apps */
-    bool seals;             /* all hosts can mount encrypted files */
+    bool seals;             /* a deploy stores secrets and configs encrypted */
     json_t *volumes;        /* object: the owner's volumes, true if the app mounts one; or NULL */
     const struct deploy_target *target; /* is set with `volumes` */
     json_t *secret_names;  /* object: its keys are the secrets of any service; may be NULL */

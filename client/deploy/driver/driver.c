@@ -157,7 +157,6 @@ static int attempt(struct deploy *d, const struct deploy_translator *translator)
     }
     code = code == EXIT_DONE ? translator->translate(d) : code;
     code = code == EXIT_DONE ? expected_check_images(d) : code;
-    code = code == EXIT_DONE ? deploy_require_software(d) : code;
     if (code != EXIT_DONE) {
         return code;
     }

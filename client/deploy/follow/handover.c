@@ -20,9 +20,7 @@ static bool refuse(char why[static RPC_TEXT_SIZE], const char *text)
 
 static bool refuse_failure(char why[static RPC_TEXT_SIZE], struct failure *failure)
 {
-    (void)refuse(why, failure->status == FLY_UNIMPLEMENTED
-                          ? "the edge is older than Flylight 0.13.0"
-                          : failure->message);
+    (void)refuse(why, failure->message);
     failure_fini(failure);
     return false;
 }

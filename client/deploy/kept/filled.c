@@ -3,12 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/cli/cluster_version.h"
 #include "client/deploy/kept/persistent.h"
 #include "client/lib/input/template.h"
 #include "proto/base/check.h"
 #include "proto/model/container/env_names.h"
-#include "proto/model/software.h"
 
 json_t *filled_read(const struct variables *v)
 {
@@ -122,20 +120,11 @@ static void hold_word(char *word)
 
 /* What filled_apply has found so far. */
 struct filling {
-    struct command *command;
     struct variables *variables;
     const json_t *secrets;
     json_t *filled;
     json_t *all;
 };
-
-static bool cluster_seals(struct command *command)
-{
-    static bool known;
-
-    known = known || cluster_version_reaches(command, SOFTWARE_ACCESS_ENDS);
-    return known;
-}
 
 /* Hosts store a command in the clear, so the word moves into a variable. Returns its stand-in. */
 static char *seal_word(const struct filling *f, const char *section, const char *index, char *word)
@@ -171,16 +160,14 @@ static bool fill_words(const struct filling *f, json_t *record, const char *sect
         words[at] = fill(template, f->secrets, seen);
         if (uses_secret(seen, f->secrets)) {
             has_secret = true;
-            if (cluster_seals(f->command)) {
-                words[at] = seal_word(f, section, index, words[at]);
-            }
+            words[at] = seal_word(f, section, index, words[at]);
         }
         (void)json_object_update(f->all, seen);
     }
     return has_secret;
 }
 
-json_t *filled_apply(struct program *program, struct command *command)
+json_t *filled_apply(struct program *program)
 {
     struct variables *v = &program->variables;
     const Fly__V1__Workload *w = &program->workload;
@@ -206,7 +193,7 @@ json_t *filled_apply(struct program *program, struct command *command)
         (void)json_object_update(all, seen);
     }
     (void)json_object_set_new(record, "filled", filled);
-    const struct filling f = {command, v, secrets, filled, all};
+    const struct filling f = {v, secrets, filled, all};
     (void)json_object_set_new(
         record, "secret_command",
         json_boolean(fill_words(&f, record, "command", w->command, w->n_command)));

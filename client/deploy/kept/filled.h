@@ -36,7 +36,7 @@ json_t *filled_persistent(const struct variables *v);
 /* Gives the filled variables their values without secrets. Call it before secrets change. */
 void filled_clear(struct program *program);
 /* Fills all places. Returns the names that they refer to, as `seen` of template_fill. An argument
- * with a secret becomes a sealed word (env_names.h) if the cluster of `command` supports that. */
-json_t *filled_apply(struct program *program, struct command *command);
+ * with a secret becomes a sealed word (env_names.h). */
+json_t *filled_apply(struct program *program);
 
 #endif

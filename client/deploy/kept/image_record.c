@@ -3,21 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/cli/cluster_version.h"
 #include "client/deploy/kept/persistent.h"
 #include "client/source/image/pulled.h"
-#include "proto/model/software.h"
 
 enum { EDGE_BYTES = 1024 }; /* for what an edge adds to a workload */
-
-/* An older node refuses a workload with these fields. */
-static bool cluster_reads_record(struct command *command)
-{
-    static bool reads;
-
-    reads = reads || cluster_version_reaches(command, SOFTWARE_DATA_SAFETY);
-    return reads;
-}
 
 static char *hold(const char *text)
 {
@@ -31,11 +20,11 @@ bool image_record_fits(Fly__V1__Workload workload)
 }
 
 void image_record_stamp(Fly__V1__Workload *workload, Fly__V1__Release *release,
-                        const struct image *image, struct command *command)
+                        const struct image *image)
 {
     const Fly__V1__Release *earlier = workload->release;
 
-    if (image->manifest[0] != '\0' && cluster_reads_record(command)) {
+    if (image->manifest[0] != '\0') {
         char *config = pulled_write_config(image);
         release->image_manifest = hold(image->manifest);
         release->image_tag_digest = hold(image->tag_digest);

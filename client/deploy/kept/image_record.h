@@ -8,7 +8,7 @@
 /* Makes `release` the workload's. The record comes from `image` if this command has read one, and
  * otherwise from the release that the workload had. */
 void image_record_stamp(Fly__V1__Workload *workload, Fly__V1__Release *release,
-                        const struct image *image, struct command *command);
+                        const struct image *image);
 /* Whether hosts accept a workload of this size. */
 bool image_record_fits(Fly__V1__Workload workload);
 

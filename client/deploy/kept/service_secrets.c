@@ -81,7 +81,6 @@ void service_secrets_read(struct service_secrets *s, const char *app,
     s->defaults = copy_object(json_object_get(s->stored, "defaults"));
     s->shared = find_common(live, count);
     s->live = new_object();
-    s->may_keep = false;
     json_object_foreach(s->defaults, name, value)
     {
         (void)json_object_set_new(s->own, name, json_true());
@@ -113,8 +112,7 @@ struct service_secrets service_secrets_copy(const struct service_secrets *s)
                                     .shared = copy_object(s->shared),
                                     .defaults = copy_object(s->defaults),
                                     .live = copy_object(s->live),
-                                    .removed = copy_object(s->removed),
-                                    .may_keep = s->may_keep};
+                                    .removed = copy_object(s->removed)};
 }
 
 static void add_secret_names(json_t *names, json_t *variables)
@@ -174,7 +172,7 @@ void service_secrets_separate(struct service_secrets *s, const char *name)
     const json_t *entry = NULL;
 
     (void)json_object_set_new(s->own, name, json_true());
-    if (shared == NULL || !s->may_keep) {
+    if (shared == NULL) {
         return;
     }
     (void)json_object_set(s->defaults, name, shared);
@@ -382,13 +380,6 @@ static void remove_service(const struct matching *m, const char *name, json_t *e
 {
     json_t *own = find_own(m->s, entry, true);
 
-    if (!m->s->may_keep && json_object_size(own) > 0) {
-        say(m, own,
-            json_sprintf("warning: not every node runs 0.14 yet, so the new release drops the "
-                         "secrets and variables of the removed service %s",
-                         name));
-        return;
-    }
     say(m, own,
         json_sprintf("the secrets and variables of the removed service %s are kept for its return, "
                      "and no other service gets them",

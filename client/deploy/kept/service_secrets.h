@@ -26,7 +26,6 @@ struct service_secrets {
     json_t *defaults; /* variables */
     json_t *live;     /* by service, like "removed", but with the shared variables too */
     json_t *removed;
-    bool may_keep; /* every host withholds the record from programs */
 };
 
 /* A process of a release. */
@@ -60,8 +59,8 @@ void service_secrets_assign(struct service_secrets *s, const struct secrets_chan
 /* Notes that a user has set or removed a variable for the whole app. Returns whether a removed
  * service or the defaults had it. */
 bool service_secrets_share(struct service_secrets *s, const char *name);
-/* Notes that a user sets or removes a variable for one live service. With `may_keep`, removed and
- * new services still get the value that was shared. */
+/* Notes that a user sets or removes a variable for one live service. Removed and new services still
+ * get the value that was shared. */
 void service_secrets_separate(struct service_secrets *s, const char *name);
 /* The own variables of a removed service; NULL: there is no such service. */
 json_t *service_secrets_of_removed(const struct service_secrets *s, const char *service);

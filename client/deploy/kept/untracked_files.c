@@ -6,11 +6,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "client/cli/cluster_version.h"
 #include "client/deploy/kept/image_record.h"
 #include "client/deploy/kept/persistent.h"
 #include "client/source/files/tool.h"
-#include "proto/model/software.h"
 
 enum { BYTES_PER_FILE = 32 }; /* makes an error very rare */
 
@@ -84,11 +82,11 @@ struct untracked *untracked_files_find(const struct context *context, bool is_co
 }
 
 void untracked_files_stamp(Fly__V1__Workload *workload, const Fly__V1__Release *earlier,
-                           const struct untracked *found, struct command *command)
+                           const struct untracked *found)
 {
     struct untracked *filter = new_filter();
 
-    if (found != NULL && cluster_version_reaches(command, SOFTWARE_LEFTOVERS)) {
+    if (found != NULL) {
         *filter = *found;
     } else if (earlier != NULL && earlier->untracked.len > 0 &&
                earlier->untracked.len <= UNTRACKED_BYTES_MAX) {

@@ -16,6 +16,6 @@ struct untracked *untracked_files_find(const struct context *context, bool is_co
 /* Completes workload->release. Without `found`, it keeps the list of `earlier`, which may be NULL.
  */
 void untracked_files_stamp(Fly__V1__Workload *workload, const Fly__V1__Release *earlier,
-                           const struct untracked *found, struct command *command);
+                           const struct untracked *found);
 
 #endif

@@ -46,7 +46,6 @@ struct deploy {
     uint32_t failover_s;
     const char *secrets[WORKLOAD_VARIABLES_MAX];
     size_t secret_count;
-    const struct app_setting *newest; /* of those taken, the one that needs the latest version */
 
     char file_subdirectory[APP_WORD_SIZE]; /* that flylight.toml has chosen; "": none */
 

@@ -10,7 +10,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "client/cli/cluster_version.h"
 #include "client/deploy/kept/built_with.h"
 #include "client/deploy/kept/persistent.h"
 #include "client/deploy/kept/record.h"
@@ -21,7 +20,6 @@
 #include "proto/base/json_member.h"
 #include "proto/model/container/env_names.h"
 #include "proto/model/env.h"
-#include "proto/model/software.h"
 
 enum {
     NAMES_BYTES_MAX = 8 << 10,
@@ -303,18 +301,15 @@ int redeploy_keep_files(struct deploy *d, json_t *record)
     struct variables *variables = &t->processes[0].program->variables;
 
     (void)variables_drop(variables, ENV_SOURCE_RECORD);
-    /* An older host would pass the record to the program. */
-    const bool keeps = record != NULL && has_room(variables, record) &&
-                       !cluster_version_below(t->command, SOFTWARE_DATA_SAFETY);
+    const bool keeps = record != NULL && has_room(variables, record);
     if (keeps) {
         set_record(variables, ENV_SOURCE_RECORD, record);
     }
     json_decref(record);
     if (!keeps && json_object_size(d->redeploy.edits) > 0) {
         return deploy_refuse(t->command, REFUSED,
-                             "the new release could not keep the edited files, because a node is "
-                             "older than 0.14.0 or the variables are too large: deploy the "
-                             "project's directory instead");
+                             "the new release could not keep the edited files, because the "
+                             "variables are too large: deploy the project's directory instead");
     }
     /* An unchanged project that an older client deployed needs no new release from a script. */
     const bool had_source = files_of(&t->previous->variables)[0] != '\0' ||

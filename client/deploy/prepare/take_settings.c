@@ -5,7 +5,6 @@
 #include <strings.h>
 
 #include "client/cli/arguments.h"
-#include "client/cli/cluster_version.h"
 #include "client/cli/setting_option.h"
 #include "client/deploy/kept/publishing.h"
 #include "client/deploy/kept/record.h"
@@ -261,7 +260,6 @@ static void take_detach(struct deploy *d, const struct request_value *value)
 #define DEPLOY_SETTING(take, ...) take,
 static take_function *const functions[] = {
 #include "client/lib/app_setting_rows.h"
-#include "proto/model/cause.h"
 };
 
 static void check_choice(const struct app_setting *setting, const char *text)
@@ -298,9 +296,6 @@ void deploy_take_setting(struct deploy *d, const struct app_setting *setting, co
         record_append(d->plan.options, setting->name, text);
     } else if (setting->kept == SETTING_KEPT_AS_OPTION) {
         record_set(d->plan.options, setting->name, text);
-    }
-    if (d->newest == NULL || setting->software > d->newest->software) {
-        d->newest = setting;
     }
 }
 
@@ -435,21 +430,4 @@ void deploy_refuse_settings(const struct deploy *d, enum setting_entry entry, bo
         refuse_setting("--unset ", app_setting_named(name),
                        entry == SETTING_IN_DEPLOY ? SETTING_IN_UNSET : entry, is_project);
     }
-}
-
-int deploy_require_software(const struct deploy *d)
-{
-    const struct app_setting *setting = d->newest;
-    struct failure failure = {.status = FLY_FAILED_PRECONDITION, .connected = true};
-
-    if (setting == NULL || setting->software == 0 ||
-        !cluster_version_below(d->command, setting->software)) {
-        return EXIT_DONE;
-    }
-    (void)snprintf(failure.message, sizeof failure.message,
-                   "--%s requires 0.%u.0 on every node; nothing was changed", setting->name,
-                   setting->software >> 8);
-    failure.cause = CAUSE(NEEDS_UPGRADE);
-    (void)snprintf(failure.hint, sizeof failure.hint, "finish the upgrade: see `flyrpc members`");
-    return command_fail_as(d->command, &failure, EXIT_TRY_AGAIN);
 }

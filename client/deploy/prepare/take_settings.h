@@ -13,7 +13,5 @@ struct deploy *deploy_create(struct command *command, const struct deploy_reques
 void deploy_take_setting(struct deploy *d, const struct app_setting *setting, const char *text);
 /* Refuses the request's first setting that the entry point does not take for this kind of app. */
 void deploy_refuse_settings(const struct deploy *d, enum setting_entry entry, bool is_project);
-/* Refuses a setting that a node is too old for. Returns an exit code, and has shown any failure. */
-int deploy_require_software(const struct deploy *d);
 
 #endif

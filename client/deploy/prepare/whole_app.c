@@ -7,7 +7,6 @@
 #include "client/apps/standby/options.h"
 #include "client/apps/trash/written.h"
 #include "client/cli/cluster_runtimes.h"
-#include "client/cli/cluster_version.h"
 #include "client/cli/say.h"
 #include "client/deploy/kept/isolation.h"
 #include "client/deploy/kept/record.h"
@@ -23,7 +22,6 @@
 #include "proto/auth/token_claims.h"
 #include "proto/base/append.h"
 #include "proto/base/check.h"
-#include "proto/model/software.h"
 
 /* --- reading --- */
 
@@ -94,9 +92,7 @@ void deploy_describe_source(struct deploy *d)
 
     *of = (struct deploy_release){.number = 0};
     deploy_source_tell(&d->plan.source, of->source, of->commit);
-    /* An older node refuses a workload with a commit. */
-    if (!git_commit_ok(of->commit) || d->inherit.only_plan ||
-        !cluster_version_reaches(d->command, SOFTWARE_SERVING)) {
+    if (!git_commit_ok(of->commit) || d->inherit.only_plan) {
         of->commit[0] = '\0';
     }
     if (!fly_copy_string(of->region, sizeof of->region, d->plan.input.region)) {

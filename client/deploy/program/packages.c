@@ -36,7 +36,7 @@ static const char enter[] = "export HOME=/data d=" START_SCRIPT_HOME "; " REGIST
                             "rm -rf " APP_TOOLS;
 
 /* Archive tools restore owners if they run as root, which fails for IDs that the VM does not have.
- * Hosts before 0.14.0 allow no other user. $3 has the steps. */
+ * $3 has the steps. */
 static const char run_steps[] =
     " && as='setpriv --reuid=65534 --regid=65534 --clear-groups' && "
     "if $as true 2>/dev/null; then chown -hR 65534:65534 /data; else as=; fi && "

@@ -6,7 +6,6 @@
 #include <strings.h>
 
 #include "client/cli/arguments.h"
-#include "client/cli/cluster_version.h"
 #include "client/cli/say.h"
 #include "client/deploy/builder/first_test.h"
 #include "client/deploy/kept/isolation.h"
@@ -36,7 +35,6 @@
 #include "client/lib/output/shape_summary.h"
 #include "client/source/compose/compose.h"
 #include "proto/base/check.h"
-#include "proto/model/software.h"
 
 /* Where the files want the app, if the cluster has that; else anywhere. */
 static void prefer_region(struct deploy *d)
@@ -248,13 +246,10 @@ static void write_record(struct deploy *d)
     json_decref(options);
 }
 
-/* It is not part of `made_of`, so a deploy by an older client does not count as a change. */
+/* It is not part of `made_of`, so its absence from a stored release does not count as a change. */
 static void choose_stop_rule(struct deploy *d)
 {
-    struct app *app = &d->plan.app;
-    const bool follows = app_follows(app, "signals_main") &&
-                         (d->target.previous->workload.signals_main ||
-                          cluster_version_reaches(d->command, SOFTWARE_STOP_ORDER));
+    const bool follows = app_follows(&d->plan.app, "signals_main");
 
     for (size_t i = 0; i < d->target.process_count; i++) {
         d->target.processes[i].program->workload.signals_main = follows;
@@ -270,9 +265,7 @@ static void choose_port_search(struct deploy *d)
     const bool is_proven =
         d->target.live != NULL && before->health[0] == '/' && before->port == w->port;
 
-    w->finds_port = d->plan.any_port && w->health[0] == '/' &&
-                    (before->finds_port ||
-                     (!is_proven && cluster_version_reaches(d->command, SOFTWARE_FOUND_PORT)));
+    w->finds_port = d->plan.any_port && w->health[0] == '/' && (before->finds_port || !is_proven);
 }
 
 static void find_untracked(struct deploy *d)
@@ -325,9 +318,8 @@ static void make_release(struct deploy *d, bool migrates)
         front_page_add_source(t, &plan->source.context);
         find_untracked(d);
     }
-    t->first_answer = t->live == NULL
-                          ? first_test_choose(&plan->app, &program->workload, d->command)
-                          : FIRST_ANSWER_UNTESTED;
+    t->first_answer =
+        t->live == NULL ? first_test_choose(&plan->app, &program->workload) : FIRST_ANSWER_UNTESTED;
     t->worker_after_ms = plan->worker_after_ms;
     if (t->worker_after_ms != 0) {
         command_step(

@@ -1,17 +1,13 @@
 #include "client/deploy/program/serving.h"
 
-#include "client/cli/cluster_version.h"
 #include "client/source/detect/python_serving.h"
-#include "proto/model/software.h"
 
 static void move_tmp_to_disk(struct deploy *d)
 {
     struct deploy_target *t = &d->target;
 
     /* An app of any kind adopts the habit, because it may become a program later. */
-    if (!app_follows(&d->plan.app, "tmp_on_disk") || d->plan.app.kind != APP_PROGRAM ||
-        !(t->previous->workload.tmp_on_disk ||
-          cluster_version_reaches(d->command, SOFTWARE_SERVING))) {
+    if (!app_follows(&d->plan.app, "tmp_on_disk") || d->plan.app.kind != APP_PROGRAM) {
         return;
     }
     for (size_t i = 0; i < t->process_count; i++) {

@@ -11,7 +11,7 @@
 #include "client/source/detect/app.h"
 #include "proto/base/check.h"
 
-enum { KEY_UNTRUSTED_SOURCE = 0x200, KEY_IMAGE, PASSED_NAME_SIZE = 48 };
+enum { KEY_IMAGE = 0x200, PASSED_NAME_SIZE = 48 };
 
 static const char doc[] =
     "Deploys a directory (default: .), Compose project, git repository or image.\v"
@@ -128,13 +128,9 @@ static void take(int key, const char *value, void *user)
 
     if (key == KEY_IMAGE) {
         take_image(request, value);
-    } else if (key != KEY_UNTRUSTED_SOURCE) {
+    } else {
         const struct app_setting *setting = setting_option_find(key);
         request_add(request, setting, is_build_arg(setting) ? hide_value(value) : value);
-    } else if (strcmp(value, "image") == 0) {
-        request->trust = REQUEST_UNTRUSTED_IMAGE;
-    } else {
-        request->trust = REQUEST_UNTRUSTED_DIRECTORY;
     }
 }
 
@@ -142,8 +138,6 @@ void deploy_options_parse(struct command *command, struct deploy_request *reques
                           char **argv)
 {
     static const struct argp_option hidden[] = {
-        /* A node of 0.13 gives its worker a command line with this option. */
-        {"untrusted-source", KEY_UNTRUSTED_SOURCE, "directory|image", OPTION_HIDDEN, NULL, 0},
         {"image", KEY_IMAGE, "IMAGE", OPTION_HIDDEN, NULL, 0},
     };
     static struct argp_option options[APP_SETTINGS_MAX + FLY_ARRAY_COUNT(hidden) + 1];

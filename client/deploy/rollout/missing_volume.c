@@ -4,13 +4,11 @@
 #include <string.h>
 
 #include "client/apps/trash/deletion.h"
-#include "client/cli/cluster_version.h"
 #include "client/lib/output/old_copy.h"
 #include "fly/v1/admin.rpc.h"
 #include "fly/v1/backups.rpc.h"
 #include "fly/v1/standby.rpc.h"
 #include "proto/model/compat/sentences.h"
-#include "proto/model/software.h"
 
 #define INVALID FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_INVALID_SPEC
 
@@ -52,10 +50,9 @@ static bool may_have_backups(struct command *command)
 {
     const Fly__V1__BackupStatusRequest request = FLY__V1__BACKUP_STATUS_REQUEST__INIT;
     struct rpc_reply reply = {0};
-    const enum fly_status status =
-        command_try(command, &rpc_backups_status, &request.base, &reply, NULL);
-    const bool may = status == FLY_OK ? ((const Fly__V1__BackupStatus *)reply.message)->enabled
-                                      : status != FLY_UNIMPLEMENTED;
+    const bool may =
+        command_try(command, &rpc_backups_status, &request.base, &reply, NULL) != FLY_OK ||
+        ((const Fly__V1__BackupStatus *)reply.message)->enabled;
 
     rpc_reply_fini(&reply);
     return may;
@@ -137,8 +134,7 @@ static int check_copies(const struct deploy_target *t, const struct deploy_proce
                 volume, copy->machine);
         }
     }
-    if (code == EXIT_DONE && was_mounted &&
-        (list != NULL ? list->n_unreachable > 0 : status != FLY_UNIMPLEMENTED)) {
+    if (code == EXIT_DONE && was_mounted && (list == NULL || list->n_unreachable > 0)) {
         code = deploy_refuse(t->command, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE,
                              "no running host has volume '%s', and %s did not say whether a copy "
                              "is left: try again",
@@ -148,27 +144,16 @@ static int check_copies(const struct deploy_target *t, const struct deploy_proce
     return code;
 }
 
-/* Nodes refuse to replace a lost volume (node/platform/apps/core/volume_guard.h), but not before
- * 0.14.0. */
-static int check_lost(const struct deploy_target *t, const Fly__V1__AppProcess *user,
-                      const char *volume)
+/* Nodes refuse to replace a lost volume that a backup has (node/platform/apps/core/volume_guard.h).
+ */
+static void warn_of_loss(const struct deploy_target *t, const char *volume)
 {
-    if (!cluster_version_reaches(t->command, SOFTWARE_DATA_SAFETY) &&
-        missing_volume_host_is_forgotten(t->command, user->slice, true) &&
-        may_have_backups(t->command)) {
-        return deploy_refuse(t->command, INVALID,
-                             "volume '%s' was lost with its host: run `flyrpc backup restore --app "
-                             "%s --skip-existing`, or start empty with `tar -c -T /dev/null | "
-                             "flyrpc volume import %s`",
-                             volume, t->name, volume);
-    }
     command_say(
         t->command,
         "warning: no running host has the app's volume '%s': if it was lost with its host, a "
         "successful deploy starts it empty",
         volume);
     deletion_recall_volume(t->command, t->owner, volume);
-    return EXIT_DONE;
 }
 
 size_t missing_volume_stem(const char *name)
@@ -283,7 +268,8 @@ int missing_volume_check(const struct deploy_target *t, const struct deploy_proc
         return code;
     }
     if (user != NULL) {
-        return check_lost(t, user, wanted->name);
+        warn_of_loss(t, wanted->name);
+        return EXIT_DONE;
     }
     if (upgraded != NULL) {
         return deploy_refuse(

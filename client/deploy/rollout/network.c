@@ -2,11 +2,9 @@
 
 #include <string.h>
 
-#include "client/cli/cluster_version.h"
 #include "client/cli/say.h"
 #include "proto/model/ports/subnet.h"
 #include "proto/model/service.h"
-#include "proto/model/software.h"
 
 /* It uses the network of its host, or of another service. */
 static bool borrows_network(const Fly__V1__Workload *w)
@@ -47,7 +45,7 @@ static uint32_t subnet_of_app(const struct deploy_target *t)
         }
         relayed = relayed || has_own_network(t->live->processes[i]);
     }
-    return !relayed && cluster_version_reaches(t->command, SOFTWARE_ADDRESSES) ? PRIVATE_SUBNET : 0;
+    return relayed ? 0 : PRIVATE_SUBNET;
 }
 
 /* After a rollback of one service, the services of a project may differ. Each keeps its own. */

@@ -2,14 +2,12 @@
 
 #include <sodium.h>
 
-#include "client/cli/cluster_version.h"
 #include "client/cli/print.h"
 #include "client/deploy/builder/build_log.h"
 #include "client/deploy/rollout/first_limits.h"
 #include "client/deploy/rollout/rollout.h"
 #include "client/deploy/rollout/stage.h"
 #include "proto/base/id.h"
-#include "proto/model/software.h"
 
 static Fly__V1__ChangeAppRequest new_request(struct deploy_target *t)
 {
@@ -119,8 +117,7 @@ void preset_record_failure(struct deploy_target *t, int code)
     const bool build_failed = code == EXIT_ERROR && t->of.number == 0;
 
     if (code == EXIT_DONE || t->view.app == NULL || app_has_release(t->view.app) ||
-        t->current != NULL || (!build_failed && !first_limits_are_new(t)) ||
-        !cluster_version_reaches(t->command, SOFTWARE_PRESETS)) {
+        t->current != NULL || (!build_failed && !first_limits_are_new(t))) {
         return;
     }
     Fly__V1__ChangeAppRequest request = new_request(t);

@@ -7,7 +7,6 @@
 #include "client/apps/app_address.h"
 #include "client/apps/app_audience.h"
 #include "client/apps/app_databases.h"
-#include "client/cli/cluster_version.h"
 #include "client/cli/print.h"
 #include "client/cli/say.h"
 #include "client/cli/summary_print.h"
@@ -19,7 +18,6 @@
 #include "proto/base/clock.h"
 #include "proto/model/compat/sentences.h"
 #include "proto/model/extra_server.h"
-#include "proto/model/software.h"
 
 enum {
     ROUTE_MS = 5000, /* for the edge to hear that replicas have started or ended */
@@ -94,7 +92,6 @@ static json_t *whole_summary(const struct deploy_target *t)
     return whole;
 }
 
-/* A cluster that is older than 0.14.0 has no summaries in its history, and refuses this. */
 static void complete_history(const struct deploy_target *t)
 {
     Fly__V1__ChangeAppRequest request = FLY__V1__CHANGE_APP_REQUEST__INIT;
@@ -110,8 +107,7 @@ static void complete_history(const struct deploy_target *t)
     request.any_revision = true;
     request.number = t->of.number;
     request.summary = &stored->pb;
-    if (!cluster_version_below(t->command, SOFTWARE_DATA_SAFETY) &&
-        app_try_change(t->command, &request, &reply, &failure) != FLY_OK) {
+    if (app_try_change(t->command, &request, &reply, &failure) != FLY_OK) {
         command_say(t->command, "the app's history does not name these files: %s", failure.message);
     }
     failure_fini(&failure);
@@ -393,11 +389,6 @@ void deploy_report_warning(const struct deploy_target *t, const Fly__V1__AppEven
     say_clauses(t, "", event->note);
     if (compat_deployed_change(event).undoable) {
         app_databases_say_outside_snapshot(t->command, t->view.status);
-    }
-    if (t->restore_count > 0 && event->note[0] == '\0' &&
-        event->kind == FLY__V1__APP_EVENT_KIND__APP_EVENT_DEPLOYED) {
-        command_say(t->command,
-                    "warning: no data was restored, because a node is older than 0.14.0");
     }
 }
 

@@ -8,7 +8,6 @@
 #include "client/apps/change_driver.h"
 #include "client/apps/standby/protect.h"
 #include "client/apps/trash/written.h"
-#include "client/cli/cluster_version.h"
 #include "client/cli/say.h"
 #include "client/cli/summary_print.h"
 #include "client/deploy/kept/persistent.h"
@@ -23,7 +22,6 @@
 #include "client/deploy/rollout/stage.h"
 #include "client/deploy/rollout/volumes.h"
 #include "client/deploy/rollout/watch_rollout.h"
-#include "proto/model/software.h"
 
 enum { CONFLICT_PAUSE_MS = 100 };
 
@@ -329,10 +327,7 @@ static void summarise(struct deploy_target *t, Fly__V1__ChangeAppRequest *reques
     shape_summary_extend(whole, t->ignored);
     shape_summary_store(whole, stored);
     json_decref(whole);
-    /* An older node would show it to every user. */
-    if (!cluster_version_below(t->command, SOFTWARE_DATA_SAFETY)) {
-        request->rollout->summary = &stored->pb;
-    }
+    request->rollout->summary = &stored->pb;
 }
 
 static int deploy(struct deploy_target *t)
@@ -340,10 +335,8 @@ static int deploy(struct deploy_target *t)
     Fly__V1__ChangeAppRequest request = new_request(t, FLY__V1__APP_CHANGE__APP_CHANGE_DEPLOY);
     struct rpc_reply written = {0};
     struct rpc_reply reply = {0};
-    int code = deploy_network_is_routed(t) ? app_audience_require(t->command, "the routed network")
-                                           : EXIT_DONE;
+    int code = deploy_volumes_locate(t);
 
-    code = code == EXIT_DONE ? deploy_volumes_locate(t) : code;
     code = code == EXIT_DONE && t->build != NULL ? t->build(t->user) : code;
     code = code == EXIT_DONE && t->approve != NULL ? t->approve(t, t->approver) : code;
     if (code == EXIT_DONE) {
@@ -484,9 +477,7 @@ int deploy_rollout_run(struct deploy_target *t)
     for (size_t i = 0; i < json_array_size(kept); i++) {
         command_say(t->command, "keeping %s", json_string_value(json_array_get(kept, i)));
     }
-    const bool opens = deploy_target_is_public(t) && !t->view.app->public_ports;
-    const int known = opens ? app_audience_require(t->command, "--public") : EXIT_DONE;
-    const int fitted = known == EXIT_DONE ? deploy_volumes_fit(t) : known;
+    const int fitted = deploy_volumes_fit(t);
 
     if (fitted != EXIT_DONE) {
         return fitted;

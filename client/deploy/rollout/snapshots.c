@@ -2,11 +2,9 @@
 
 #include <string.h>
 
-#include "client/cli/cluster_version.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/time.h"
 #include "proto/model/snapshot.h"
-#include "proto/model/software.h"
 
 #define RULE(name) FLY__V1__APP_SNAPSHOT_RULE__APP_SNAPSHOT_RULE_##name
 
@@ -29,14 +27,14 @@ static bool has_volumes(const Fly__V1__AppRelease *live)
     return false;
 }
 
-/* NULL: the hosts did not answer, or cannot follow a decision. The caller finishes `reply`. */
+/* NULL: the app has no volumes, or the hosts did not answer. The caller finishes `reply`. */
 static const Fly__V1__VolumesReply *list_volumes(const struct deploy_target *t,
                                                  struct rpc_reply *reply)
 {
     Fly__V1__VolumesRequest request = FLY__V1__VOLUMES_REQUEST__INIT;
 
     request.subject = (char *)(uintptr_t)t->owner;
-    if (!has_volumes(t->live) || !cluster_version_reaches(t->command, SOFTWARE_SNAPSHOT_RULES) ||
+    if (!has_volumes(t->live) ||
         command_try(t->command, &rpc_edge_volumes, &request.base, reply, NULL) != FLY_OK) {
         return NULL;
     }

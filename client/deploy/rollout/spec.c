@@ -6,7 +6,6 @@
 #include <string.h>
 #include <strings.h>
 
-#include "client/cli/cluster_version.h"
 #include "client/deploy/kept/image_record.h"
 #include "client/deploy/kept/publishing.h"
 #include "client/deploy/kept/record.h"
@@ -21,7 +20,6 @@
 #include "proto/model/extra_server.h"
 #include "proto/model/local_cron.h"
 #include "proto/model/service.h"
-#include "proto/model/software.h"
 
 enum {
     HOST_NAME_SIZE = 256,
@@ -59,8 +57,8 @@ static void stamp_workload(struct deploy_target *t, struct deploy_process *p)
     of->memory_bytes = p->memory_bytes;
     RESERVATION_SET(of, VM_SIZE_RESERVATION(p));
     const Fly__V1__Release *earlier = p->program->workload.release;
-    image_record_stamp(&p->program->workload, of, &p->files->image, t->command);
-    untracked_files_stamp(&p->program->workload, earlier, p->untracked, t->command);
+    image_record_stamp(&p->program->workload, of, &p->files->image);
+    untracked_files_stamp(&p->program->workload, earlier, p->untracked);
     (void)program_bytes(p->program); /* refuses an invalid workload */
 }
 
@@ -251,8 +249,7 @@ static Fly__V1__AppProcess *describe_process(struct deploy_target *t, struct dep
             p->destroyed != NULL ? p->destroyed : deploy_target_live(t, p->name);
         out->one_off = p->from_compose ? p->one_off : before != NULL && before->one_off;
         describe_service(out, w);
-        out->anonymous_data =
-            extra_server_is_possible(w) && cluster_version_reaches(t->command, SOFTWARE_LEFTOVERS);
+        out->anonymous_data = extra_server_is_possible(w);
         out->starts_database = out->anonymous_data && extra_server_is_in_command(w);
     }
     publishing_describe(w, out);

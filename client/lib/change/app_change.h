@@ -51,7 +51,6 @@ struct app_change_target {
     json_t *trash_id;                 /* NULL: no entry was seen */
     char **databases;                 /* the app's own, with `before` */
     size_t database_count;
-    bool has_only_values; /* variables or links, but no release; older nodes cannot trash those */
 };
 
 /* A step is valid until the next call of a function of the change. */

@@ -115,18 +115,8 @@ static void report_entry(struct app_change *c, const Fly__V1__TrashEntry *entry)
 static void report_lack(struct app_change *c, const Fly__V1__TrashReply *told)
 {
     const char *name = c->at->name;
-    const bool is_asked = is_for_trash(c->at->known.accepted);
 
-    if (!is_asked && !app_has_release(c->at->known.before->app)) {
-        change_say(c, NOTICE_LEVEL(WARNING), "not_in_trash", name,
-                   "%s has no release, and is not in the trash because a node is older than 0.17.0",
-                   name);
-    } else if (!is_asked &&
-               (told != NULL ? told->n_outdated > 0 : c->failure.status == FLY_UNIMPLEMENTED)) {
-        change_say(c, NOTICE_LEVEL(WARNING), "not_in_trash", name,
-                   "the app cannot be restored, because %s %s is older than 0.14.0",
-                   told != NULL ? "node" : "the", told != NULL ? told->outdated[0]->node : "edge");
-    } else if (told == NULL) {
+    if (told == NULL) {
         change_say(c, NOTICE_LEVEL(WARNING), "trash_unknown", name,
                    "it is not known whether the app is in the trash, because %s",
                    c->failure.status == FLY_PERMISSION_DENIED ? "the token lacks the scope read"

@@ -117,8 +117,7 @@ static void on_written(struct app_change *c)
 {
     const Fly__V1__TrashReply *told = (const Fly__V1__TrashReply *)c->reply.message;
 
-    if ((told == NULL && c->failure.status != FLY_UNIMPLEMENTED) ||
-        written_text_is_incomplete(told, c->at->known.before)) {
+    if (told == NULL || written_text_is_incomplete(told, c->at->known.before)) {
         change_say(c, NOTICE_LEVEL(NOTE), "written_unknown", c->at->name, WRITTEN_UNKNOWN);
     }
     rpc_reply_move(&c->at->written, &c->reply);
@@ -223,15 +222,10 @@ static void decide_on_database(struct app_change *c, const Fly__V1__AppStatus *s
 
 static void take_status(struct change_target *t, const Fly__V1__AppStatus *status)
 {
-    const Fly__V1__AppPreset *preset = status->app->preset;
-    /* An edge of 0.16.0 reports no databases for an app without a release. */
-    const bool uses_links = preset != NULL && strcmp(status->state, "destroyed") == 0;
-
     t->known.before = status;
-    t->known.has_only_values = preset != NULL && app_is_pending(status->app);
     t->owner = status->app->owner;
-    t->known.databases = uses_links ? preset->links : status->databases;
-    t->known.database_count = uses_links ? preset->n_links : status->n_databases;
+    t->known.databases = status->databases;
+    t->known.database_count = status->n_databases;
 }
 
 static bool exists_for(const Fly__V1__GetAppReply *got, Fly__V1__AppChange change)

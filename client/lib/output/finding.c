@@ -64,7 +64,7 @@ static const char *with_hint(const struct finding *f, char out[static TEXT_SIZE]
     return out;
 }
 
-/* The fields `ok` and `warning` follow from the level. Released programs read them. */
+/* The fields `ok` and `warning` follow from the level. */
 json_t *finding_json(const struct finding *f)
 {
     const struct row *row = &rows[f->code];

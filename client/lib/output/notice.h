@@ -28,7 +28,7 @@ struct progress_notice {
 
 /* A warning if the text begins with NOTICE_WARNING_LABEL. The result borrows the text. */
 struct progress_notice notice_of_text(Fly__V1__NoticeLevel level, const char *text);
-/* Line `index` of a job. A node before 0.16.0 sends no notices. */
+/* Line `index` of a job. A line without a notice counts as output. */
 struct progress_notice notice_of_line(char *const *lines, Fly__V1__Notice *const *notices,
                                       size_t notice_count, size_t index);
 /* What stands before the text in a terminal; may be empty. */

@@ -311,7 +311,6 @@ json_t *shape_host(const Fly__V1__Host *host)
     put(&object, "disk_bytes", host->disk_bytes != 0 ? number(host->disk_bytes) : json_null());
     put(&object, "disk_free_bytes",
         host->disk_bytes != 0 ? number(host->disk_free_bytes) : json_null());
-    /* A host or an edge before 0.16.0 also sends 0. */
     put(&object, "millicores_free",
         host->millicores_free != 0 ? number(host->millicores_free) : json_null());
     put(&object, "uptime_s", number(host->uptime_s));

@@ -194,8 +194,7 @@ static void add_authors(json_t *list, const Fly__V1__AppStatus *status)
     }
 }
 
-/* A backup's record and an older edge report no neighbors, so only the app's own links are known.
- */
+/* A backup's record reports no neighbors, so only the app's own links are known. */
 static void add_neighbors(json_t *list, const Fly__V1__AppStatus *status,
                           const Fly__V1__AppProcess *first)
 {

@@ -71,17 +71,12 @@ json_t *shape_trash(const ProtobufCMessage *message)
 {
     const Fly__V1__TrashReply *reply = (const Fly__V1__TrashReply *)message;
     json_t *unreachable = json_array();
-    json_t *outdated = json_array();
 
     for (size_t i = 0; i < reply->n_unreachable; i++) {
         (void)json_array_append_new(unreachable, shape_text(reply->unreachable[i]));
     }
-    for (size_t i = 0; i < reply->n_outdated; i++) {
-        (void)json_array_append_new(outdated, shape_text(reply->outdated[i]->node));
-    }
-    return json_pack("{s:o,s:o,s:o,s:o}", "entries", shape_trash_entries(reply, false), "evicted",
-                     shape_trash_entries(reply, true), "unreachable", unreachable, "outdated",
-                     outdated);
+    return json_pack("{s:o,s:o,s:o,s:[]}", "entries", shape_trash_entries(reply, false), "evicted",
+                     shape_trash_entries(reply, true), "unreachable", unreachable, "outdated");
 }
 
 static json_t *shape_directory(const Fly__V1__WrittenDirectory *directory)

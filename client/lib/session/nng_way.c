@@ -262,10 +262,7 @@ static bool poll_events(struct watch *w)
     const bool passed = reply != NULL && !refused &&
                         pass_events(w, (struct fly_bytes){reply->body.data, reply->body.len});
     if (refused) {
-        refuse(q, (enum fly_status)reply->status,
-               reply->status == FLY_UNIMPLEMENTED
-                   ? "this edge is too old to send events over nng: use its RPC address"
-                   : reply->message,
+        refuse(q, (enum fly_status)reply->status, reply->message,
                (struct fly_bytes){reply->refusal.data, reply->refusal.len}, false);
     } else if (!passed) {
         refuse(q, FLY_UNAVAILABLE, "the connection to the edge was lost",

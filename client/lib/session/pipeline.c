@@ -15,7 +15,6 @@
 enum {
     PIPELINE_CALLS_MAX = 64,
     PAUSE_MS = 200,
-    FIRST_MINOR = 19, /* an older edge passes the host's window on, but has no budget for it */
 };
 
 struct pipeline_call {
@@ -66,12 +65,9 @@ void pipeline_destroy(struct pipeline *p)
     }
 }
 
-uint32_t pipeline_allow(struct pipeline *p, uint32_t window)
+void pipeline_allow(struct pipeline *p, uint32_t window)
 {
-    const Fly__V1__HelloReply *hello = p->config.session->hello;
-
-    p->limit = hello != NULL && session_edge_is_at_least(hello, FIRST_MINOR) ? window : 0;
-    return p->limit;
+    p->limit = window;
 }
 
 static struct pipeline_call *call_at(struct pipeline *p, size_t index)

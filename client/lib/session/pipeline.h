@@ -41,9 +41,8 @@ void pipeline_destroy(struct pipeline *p);
 /* Sends what fits, and waits for the oldest call. Finish `reply` and `failure` in every case. */
 enum fly_status pipeline_next(struct pipeline *p, struct rpc_reply *reply, uint64_t *tag,
                               struct failure *failure);
-/* Takes the field `window` of a reply, and returns the window that applies through this edge. Until
- * then, and after 0, calls go one at a time. */
-uint32_t pipeline_allow(struct pipeline *p, uint32_t window);
+/* Takes the field `window` of a reply. Until then, and after 0, calls go one at a time. */
+void pipeline_allow(struct pipeline *p, uint32_t window);
 /* Gives up the calls in flight, because they do not follow what the node has. */
 void pipeline_drop(struct pipeline *p);
 

@@ -16,6 +16,7 @@
 #include "client/lib/session/session_parts.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/model/cause.h"
 
 enum {
     PAUSE_FIRST_MS = 50,
@@ -159,6 +160,31 @@ enum fly_status session_connect(struct session *session, int64_t timeout_ms,
     return status;
 }
 
+enum fly_status session_requires(struct session *session, enum cluster_change change,
+                                 int64_t timeout_ms, struct failure *failure)
+{
+    char release[SOFTWARE_TEXT_SIZE];
+
+    /* The version may have grown since this connection's hello. */
+    if (session->channel != NULL && session->hello != NULL &&
+        !cluster_version_has(session->hello->cluster_version, change)) {
+        disconnect(session);
+    }
+    const enum fly_status status = session_connect(session, timeout_ms, failure);
+    if (status != FLY_OK || cluster_version_has(session->hello->cluster_version, change)) {
+        return status;
+    }
+    *failure = (struct failure){.status = FLY_UNAVAILABLE,
+                                .reason = FLY__V1__REASON__REASON_OLDER_NODE,
+                                .cause = CAUSE(NEEDS_UPGRADE),
+                                .connected = true,
+                                .hint = "finish the upgrade: see `flyrpc members`"};
+    (void)snprintf(failure->message, sizeof failure->message, "%s needs Flylight %s on every node",
+                   cluster_change_text(change),
+                   software_format(cluster_change_version(change), release));
+    return failure->status;
+}
+
 void session_move_on(struct session *session, struct failure *failure)
 {
     bool silent = failure->status == FLY_DEADLINE_EXCEEDED;
@@ -236,9 +262,6 @@ static enum fly_status call_once(struct session *session, const struct rpc_metho
     status = session_connect(session, until - fly_clock_boot_ms(), failure);
     if (status != FLY_OK) {
         return status;
-    }
-    if (session_edge_ignores_conditions(session, failure)) {
-        return failure->status;
     }
     until = session_deadline(session, until);
     const bool last = until == session->limits.until_ms;

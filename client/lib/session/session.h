@@ -19,6 +19,7 @@
 #include "client/lib/session/choices.h"
 #include "fly/v1/edge.pb-c.h"
 #include "proto/base/rng.h"
+#include "proto/model/cluster_version.h"
 #include "proto/rpc/channel.h"
 
 /* What the calls of a session may take together: a server says how many pages there are, and how
@@ -57,8 +58,6 @@ struct session {
     struct fly_bytes metadata;    /* goes with every call: encoded entries, borrowed */
     struct session_limits limits; /* session_limit */
     char early[ADDRESS_URL_SIZE]; /* an edge that had just started when it was asked; or empty */
-    bool sends_conditions;        /* so its calls must not reach an edge that would ignore them */
-    bool sends_sharing;           /* the same for whole machines, reservations and leases */
     bool patient; /* it is amid several calls: an edge that is gone may be restarting */
     int stop_fd;  /* while it is readable this session is as good as interrupted; -1: none */
 
@@ -134,10 +133,9 @@ bool session_worth_again(const struct session *session, const struct failure *fa
  * says so in failure->moved. */
 void session_move_on(struct session *session, struct failure *failure);
 
-/* Connects, and fails with UNIMPLEMENTED if the edge's release is before 0.`minor`: it would pass
- * over some of what is asked. */
-enum fly_status session_need(struct session *session, unsigned minor, int64_t timeout_ms,
-                             struct failure *failure);
+/* Connects, and refuses with the reason OLDER_NODE unless the cluster's version has the change. */
+enum fly_status session_requires(struct session *session, enum cluster_change change,
+                                 int64_t timeout_ms, struct failure *failure);
 /* The edge's wall clock now, by its HELLO; our own before the first. Milliseconds. */
 int64_t session_wall_ms(const struct session *session);
 /* Waits; false when interrupted. */
@@ -158,7 +156,7 @@ void failure_from_reply(struct failure *failure, const struct rpc_reply *reply);
 /* Fills it with one of our own, which is not about reaching an edge. Returns `status`. */
 enum fly_status failure_set(struct failure *failure, enum fly_status status, const char *message);
 void failure_fini(struct failure *failure);
-/* Never UNSTATED, even if an older node has refused. */
+/* Never UNSTATED. */
 Fly__V1__Cause failure_cause(const struct failure *failure);
 
 #endif

@@ -10,7 +10,7 @@
 #include "proto/auth/token_chain.h"
 #include "proto/base/bytes.h"
 #include "proto/base/clock.h"
-#include "proto/model/compat/sentences.h"
+#include "proto/model/cause.h"
 
 void session_limit(struct session *session, int64_t time_ms, uint64_t bytes)
 {
@@ -77,7 +77,7 @@ void failure_from_reply(struct failure *failure, const struct rpc_reply *reply)
 
 Fly__V1__Cause failure_cause(const struct failure *failure)
 {
-    return compat_refusal_cause(failure->cause, failure->status, failure->message, failure->hint);
+    return failure->cause != CAUSE(UNSTATED) ? failure->cause : CAUSE(OTHER);
 }
 
 void session_say_time_over(const struct session *session, struct failure *failure)

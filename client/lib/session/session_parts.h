@@ -23,12 +23,7 @@ void session_weigh(struct session *session, struct failure *failure);
 enum fly_status session_count_answer(struct session *session, struct rpc_reply *reply,
                                      struct failure *failure);
 
-/* Whether the edge's release is 0.`minor` or later. */
-bool session_edge_is_at_least(const Fly__V1__HelloReply *hello, unsigned minor);
-
 /* session_old_edge.c. True: the edge is too old for any request, and `failure` says so. */
 bool session_refuses_edge(const Fly__V1__HelloReply *hello, struct failure *failure);
-/* Whether the session sends conditions that its edge does not know. True fills `failure`. */
-bool session_edge_ignores_conditions(const struct session *session, struct failure *failure);
 
 #endif

@@ -60,7 +60,8 @@ static const Fly__V1__VolumeTransferReply *call(struct stream *s)
     }
     const Fly__V1__VolumeTransferReply *reply = (const void *)s->reply.message;
     s->request.open = NULL;
-    s->window = pipeline_allow(s->pipeline, reply->window);
+    s->window = reply->window;
+    pipeline_allow(s->pipeline, s->window);
     return reply;
 }
 

@@ -120,10 +120,7 @@ const Fly__V1__CredentialRecord *stored_lend(const char *address)
         free(lent_address);
         lent_address = strdup(address);
         const enum fly_status status = ask(address, &failure);
-        /* a cluster with older nodes has no credentials */
-        (void)fly_copy_string(problem, sizeof problem,
-                              status != FLY_OK && status != FLY_UNIMPLEMENTED ? failure.message
-                                                                              : "");
+        (void)fly_copy_string(problem, sizeof problem, status != FLY_OK ? failure.message : "");
         failure_fini(&failure);
     }
     return (const Fly__V1__CredentialRecord *)lent.message;

@@ -36,7 +36,7 @@ static const char step_with_habit[] =
     COLLECT_STEP("collectstatic failed; replicas will retry it with the secrets");
 
 /* gunicorn and uvicorn read this variable. Clients reach the stable port directly, so the list
- * names the proxy and not every address. A host before 0.17.0 sets no FLY_PROXY. A server that
+ * names the proxy and not every address. A server that
  * listens on [::] sees an IPv4 address in its mapped form. */
 static const char trust_proxy[] =
     "fly_proxy=${FLY_PROXY:+,$FLY_PROXY}; "

@@ -25,7 +25,6 @@
 #define PART(name) FLY__V1__IMAGE_FETCH__PART__##name
 
 enum {
-    FIRST_MINOR = 15, /* of the releases whose edges fetch images */
     CALL_MS = 60000,
     CANCEL_MS = 2000,
     WAIT_MS = 10000,
@@ -143,11 +142,7 @@ static bool start(struct job *job, const struct skopeo *skopeo, const struct edg
     Fly__V1__StartDeployRequest request = FLY__V1__START_DEPLOY_REQUEST__INIT;
     Fly__V1__ImageFetch wanted = FLY__V1__IMAGE_FETCH__INIT;
     char *omitted[EDGE_WORKER_OMITTED_MAX];
-    struct failure failure = {0};
 
-    if (session_need(&job->session, FIRST_MINOR, CALL_MS, &failure) != FLY_OK) {
-        return fail_call(job, &failure);
-    }
     wanted.part = fetch->part;
     wanted.hurries = skopeo->has_waited; /* an edge that hurries gives up at the first 429 */
     if (fetch->part == PART(LAYERS)) {

@@ -134,26 +134,6 @@ static const Fly__V1__HostVolume *ask_host(struct task *task, struct session *se
     return NULL;
 }
 
-/* The route promises the trash, and cannot ask before a permanent deletion as the command does. */
-static bool has_trash(struct task *task, struct session *session, uint32_t slice)
-{
-    const Fly__V1__ListTrashRequest request = FLY__V1__LIST_TRASH_REQUEST__INIT;
-
-    if (!reading_call(task, session, &rpc_trash_list, &request.base)) {
-        return false;
-    }
-    const Fly__V1__TrashReply *reply = (const Fly__V1__TrashReply *)task->reply.message;
-    for (size_t i = 0; i < reply->n_outdated; i++) {
-        if (reply->outdated[i]->slice == slice) {
-            task->status = failure_set(
-                &task->failure, FLY_FAILED_PRECONDITION,
-                "the volume's host has no trash: upgrade that host, or use `flyrpc volume remove`");
-            return false;
-        }
-    }
-    return true;
-}
-
 static void delete_volume(struct task *task, struct session *session)
 {
     struct reading *reading = task->user;
@@ -168,9 +148,6 @@ static void delete_volume(struct task *task, struct session *session)
         return;
     }
     (void)fly_copy_string(machine, sizeof machine, volume->machine);
-    if (!has_trash(task, session, volume->slice)) {
-        return;
-    }
     request.machine = machine;
     request.change = FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_REMOVE;
     task->once = true;

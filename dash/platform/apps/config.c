@@ -15,8 +15,8 @@
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 #include "proto/model/app_life.h"
+#include "proto/model/cluster_version.h"
 #include "proto/model/env.h"
-#include "proto/model/software.h"
 
 #define RELEASE_COMMAND "release" /* hosts store it like a process of this name */
 
@@ -39,7 +39,7 @@ static Fly__V1__ReleasesRequest request_of(const struct stored *s)
     Fly__V1__ReleasesRequest request = FLY__V1__RELEASES_REQUEST__INIT;
 
     request.app = s->app->name;
-    request.software = SOFTWARE_SERVING;
+    request.software = SOFTWARE_CURRENT;
     if (strcmp(s->app->owner, reading->subject) != 0) {
         request.subject = s->app->owner;
     }

@@ -7,7 +7,6 @@
 #include "client/lib/output/shape.h"
 #include "client/lib/output/shape_cause.h"
 #include "proto/base/check.h"
-#include "proto/model/compat/sentences.h"
 
 json_t *progress_json(const char *id, Fly__V1__DeployState state, int exit_code, json_t *said,
                       json_t *notices, json_t *result)
@@ -50,10 +49,6 @@ static json_t *result_of(const Fly__V1__Deploy *deploy)
         result = NULL;
     }
     json_t *error = json_object_get(result, "error");
-    if (error != NULL && json_object_get(error, "cause") == NULL) { /* the edge may be older */
-        shape_add_cause(error,
-                        compat_refusal_cause(CAUSE(UNSTATED), failure.status, deploy->error, ""));
-    }
     if (deploy->state <= FLY__V1__DEPLOY_STATE__DEPLOY_STATE_SUCCEEDED || error != NULL) {
         return result;
     }

@@ -1,13 +1,13 @@
 /* Buttons, ranks and steps follow from fields: every sentence here is nonsense, or misleads. */
 import { expect, test } from 'vitest'
 import { appOf } from '../src/lib/apps'
-import { adviceOf, findingOf, type Finding, type Harm } from '../src/lib/findings'
+import { adviceOf, type Finding, type Harm } from '../src/lib/findings'
 import { progressOf, resultsOf, type Notice } from '../src/lib/progress'
 import { troubles, verdict, withFindings } from '../src/lib/trouble'
 
 let count = 0
 function finding(code: string, harm: Harm, name: string, kind: string, target: string | null = name): Finding {
-  return findingOf({ about: 'x', ok: false, code, harm, subject: { kind: 'app', name }, action: { kind, target }, what: `blorp ${count++}`, mend: 'flyrpc logs 7hqf' })
+  return { about: 'x', level: 'problem', code, harm, subject: { kind: 'app', name }, action: { kind, target }, summary: `blorp ${count++}`, mend: 'flyrpc logs 7hqf' }
 }
 const live = (app: Record<string, unknown>) => troubles([], [], [], 0, [appOf({ name: 'notes', desired: 1, healthy: 1, state: 'degraded', health: 'degraded', cause: 'zug', ...app })])
 
@@ -32,13 +32,6 @@ test.each([
   ['of_a_later_version', 'notes', undefined],
 ])('the action %s chooses the page', (kind, target, href) => {
   expect(adviceOf(finding('any', 'risk', 'other', kind, target)).button?.href).toBe(href)
-})
-
-test('a finding of an older edge keeps its level and its command, and gets no guessed button', () => {
-  const sent = { about: 'links', ok: true, warning: true, what: 'zug' }
-  const all = withFindings([], [findingOf(sent), findingOf({ ...sent, ok: false, mend: 'flyrpc logs notes' }), findingOf({ ...sent, warning: false })])
-  expect(all.map((one) => [one.tone, one.why, one.href])).toEqual([['bad', 'Next step: flyrpc logs notes', '/settings'], ['warn', '', '/settings']])
-  expect(verdict(all)).toBe('Cluster has 1 problem and 1 warning')
 })
 
 test('an app that fails its requests is red, comes before a missing backup, and appears once', () => {

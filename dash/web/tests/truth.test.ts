@@ -87,5 +87,4 @@ test('a deploy expects the commit and the images that its review shows', () => {
     fields: { expect_commit: '3f9a1c2', expect_image: ['web:1@sha256:ab'] },
   })
   expect(expectedOf({ ...plan, commit: null }, null).fields).toEqual({})
-  expect(expectedOf({ services: plan.services }, { images }).fields).toEqual({})
 })

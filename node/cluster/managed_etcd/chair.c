@@ -5,7 +5,7 @@
 #include "node/cluster/managed_etcd/roster.h"
 #include "node/cluster/managed_etcd/seating_parts.h"
 #include "proto/base/log.h"
-#include "proto/model/compat/sentences.h"
+#include "proto/model/note_kind.h"
 
 enum {
     LIST_MS = 10000,  /* when nothing is to be done */
@@ -48,10 +48,8 @@ static bool root_is_orphan(const struct seating *s)
 {
     const struct gossip_member *host = directory_host(s->config.directory, s->config.root_tag);
     const struct gossip_member *leader = directory_owner(s->config.directory, s->config.root_tag);
-    const bool is_gone =
-        host == NULL || host->state == GOSSIP_DEAD ||
-        (host->state == GOSSIP_LEFT &&
-         compat_note_kind(host->meta.note_kind, host->meta.note) == NOTE_KIND(REMOVED));
+    const bool is_gone = host == NULL || host->state == GOSSIP_DEAD ||
+                         (host->state == GOSSIP_LEFT && host->meta.note_kind == NOTE_KIND(REMOVED));
 
     return !seats_lack_root(s) && is_gone && leader != NULL && leader != host;
 }

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "proto/base/check.h"
-#include "proto/model/compat/sentences.h"
+#include "proto/model/note_kind.h"
 #include "proto/model/software.h"
 
 void directory_init(struct directory *d)
@@ -284,8 +284,7 @@ bool directory_serves(const struct gossip_member *m)
 bool directory_may_serve(const struct gossip_member *m)
 {
     return (m->state == GOSSIP_ALIVE || m->state == GOSSIP_SUSPECT) &&
-           (m->meta.serving ||
-            compat_note_kind(m->meta.note_kind, m->meta.note) != NOTE_KIND(QUARANTINE));
+           (m->meta.serving || m->meta.note_kind != NOTE_KIND(QUARANTINE));
 }
 
 bool directory_takes_replicas(const struct gossip_member *m)

@@ -10,7 +10,7 @@
 #include "node/loop/node_clock.h"
 #include "proto/base/append.h"
 #include "proto/base/clock.h"
-#include "proto/model/compat/sentences.h"
+#include "proto/model/note_kind.h"
 
 uint64_t node_random_u64(void)
 {

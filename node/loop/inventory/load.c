@@ -10,7 +10,7 @@
 #include "node/loop/node_parts.h"
 #include "proto/base/append.h"
 #include "proto/base/log.h"
-#include "proto/model/compat/sentences.h"
+#include "proto/model/note_kind.h"
 
 static void log_warnings(const struct inventory *inventory)
 {

@@ -47,128 +47,11 @@ static uint32_t leading_number(const char *text)
     return number;
 }
 
-/* --- the cluster --- */
-
-static Fly__V1__StoreState store_state(const char *summary)
-{
-    if (begins(summary, "Slices are not replicated")) {
-        return STORE_STATE(LOCAL);
-    }
-    if (begins(summary, "Slices are unavailable")) {
-        return STORE_STATE(UNAVAILABLE);
-    }
-    if (begins(summary, "Any one node may die") || begins(summary, "Any two nodes may die") ||
-        begins(summary, "Slices are stored in an external etcd: any peer may die")) {
-        return STORE_STATE(TOLERANT);
-    }
-    return summary[0] != '\0' ? STORE_STATE(FRAGILE) : STORE_STATE(UNKNOWN);
-}
-
-struct store_health compat_store(const Fly__V1__StoreHealth *stated, const char *summary)
-{
-    struct store_health out = {.state = stated != NULL ? stated->state : store_state(summary)};
-
-    if (stated != NULL) {
-        (void)fly_copy_string(out.last_member, sizeof out.last_member, stated->last_member);
-        (void)fly_copy_string(out.outdated_nodes, sizeof out.outdated_nodes,
-                              stated->outdated_nodes);
-    } else {
-        copy_between(summary, " Only ", " ", out.last_member, sizeof out.last_member);
-        copy_between(summary, " The etcd on ", " is older", out.outdated_nodes,
-                     sizeof out.outdated_nodes);
-    }
-    return out;
-}
-
-Fly__V1__NoteKind compat_note_kind(unsigned stated, const char *note)
-{
-    if (stated != NOTE_KIND(UNSTATED)) {
-        return (Fly__V1__NoteKind)stated;
-    }
-    if (begins(note, "slice ")) {
-        return NOTE_KIND(QUARANTINE);
-    }
-    if (strcmp(note, "stopped by flyrpc machines remove") == 0) {
-        return NOTE_KIND(REMOVED);
-    }
-    return contains(note, "without TLS") ? NOTE_KIND(NO_TLS) : NOTE_KIND(OTHER);
-}
-
-Fly__V1__NoteKind compat_member_note(const Fly__V1__Member *member)
-{
-    return compat_note_kind(member->note_kind, member->n_notes > 0 ? member->notes[0] : "");
-}
-
 /* --- refusals --- */
-
-static bool advises_upgrade(const char *text)
-{
-    static const char *const advice[] = {
-        "finish the upgrade", "upgrade all nodes", "upgrade it",
-        "upgrade node ",      "upgrade that node", "upgrade the edge",
-        "upgrade the host",   "upgrade the node",  "upgrade this node",
-    };
-
-    for (size_t i = 0; i < FLY_ARRAY_COUNT(advice); i++) {
-        if (begins(text, advice[i])) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* The advice begins the hint, or follows the message's last colon. */
-static bool needs_upgrade(enum fly_status status, const char *message, const char *hint)
-{
-    const char *colon = strrchr(message, ':');
-
-    if (status == FLY_UNIMPLEMENTED &&
-        (strcmp(message, "no such method") == 0 || contains(message, "edge is too old"))) {
-        return true;
-    }
-    return (status == FLY_FAILED_PRECONDITION || status == FLY_UNIMPLEMENTED ||
-            status == FLY_INVALID_ARGUMENT) &&
-           (advises_upgrade(hint) ||
-            (colon != NULL && colon[1] == ' ' && advises_upgrade(colon + 2)));
-}
-
-Fly__V1__Cause compat_refusal_cause(Fly__V1__Cause stated, enum fly_status status,
-                                    const char *message, const char *hint)
-{
-    if (stated != CAUSE(UNSTATED)) {
-        return stated;
-    }
-    if (contains(message, "so this change needs downtime")) {
-        return CAUSE(NEEDS_DOWNTIME);
-    }
-    if (status == FLY_UNAVAILABLE && compat_keeper_is_starting(message)) {
-        return CAUSE(STARTING);
-    }
-    if (status == FLY_INVALID_ARGUMENT && begins(message, "the app needs a name")) {
-        return CAUSE(NEEDS_NAME);
-    }
-    if (begins(message, "nothing was deployed, because ") &&
-        contains(message, " has moved from ")) {
-        return CAUSE(SOURCE_MOVED);
-    }
-    return needs_upgrade(status, message, hint) ? CAUSE(NEEDS_UPGRADE) : CAUSE(OTHER);
-}
 
 size_t compat_missing_access(const char *message)
 {
     return contains(message, ", because ") ? 0 : strcspn(after(message, ": add {"), "}");
-}
-
-size_t compat_refused_variables_size(const char *message)
-{
-    const char *size = after(message, "variables are too large (");
-
-    return size[0] != '\0' ? leading_number(size) : SIZE_MAX;
-}
-
-bool compat_misses_command(const char *message)
-{
-    return strcmp(message, "a command is required") == 0;
 }
 
 /* --- apps --- */
@@ -199,13 +82,13 @@ struct deployed_change compat_deployed_change(const Fly__V1__AppEvent *event)
     (void)fly_copy_string(out.rollback_service, sizeof out.rollback_service,
                           event->rollback_service);
     (void)fly_copy_string(out.what, sizeof out.what, event->what);
-    if (event->what[0] == '\0') { /* nodes omit it during an upgrade, and for other users */
+    if (event->what[0] == '\0') { /* an old event lacks it, and other users do not get it */
         copy_between(event->text, "(", ")", out.what, sizeof out.what);
     }
-    if (event->cause == CAUSE(UNSTATED)) { /* an older node */
+    if (event->cause == CAUSE(UNSTATED)) {
         out.undoable = contains(event->note, "--with-data");
     }
-    if (event->purpose == APP_PURPOSE(UNSTATED)) { /* an older node or client */
+    if (event->purpose == APP_PURPOSE(UNSTATED)) {
         out.purpose = purpose_of(out.what);
         out.rollback_release = leading_number(after(out.what, " to release "));
         copy_between(out.what, "rollback of ", " ", out.rollback_service,
@@ -276,19 +159,6 @@ Fly__V1__Cause compat_volume_cause(Fly__V1__Cause stated, const char *error)
         return CAUSE(VOLUME_MISSING);
     }
     return contains(error, " space") ? CAUSE(NO_SPACE) : CAUSE(OTHER);
-}
-
-Fly__V1__Cause compat_group_cause(const Fly__V1__VolumeGroup *group)
-{
-    char standby[2 * FLY_NAME_SIZE];
-
-    if (group->cause_kind != CAUSE(UNSTATED)) {
-        return group->cause_kind;
-    }
-    const Fly__V1__Cause cause = compat_volume_cause(CAUSE(UNSTATED), group->cause);
-    (void)snprintf(standby, sizeof standby, "host %s: ", group->standby_machine);
-    return cause == CAUSE(NO_SPACE) && begins(group->cause, standby) ? CAUSE(STANDBY_NO_SPACE)
-                                                                     : cause;
 }
 
 bool compat_trash_is_old_copy(const Fly__V1__TrashEntry *entry)

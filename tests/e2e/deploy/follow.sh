@@ -169,6 +169,13 @@ printf 'theme\n*.mp4\n' >"$tmp/shop/.flylightignore"
 expect_exit 0 flyrpc deploy "$tmp/shop" --name shop --plan
 refuse_text "$err" "lacks the content"
 
+# sync_branch APP - runs the order that a node gives its worker for a followed branch; the worker's stdin stays open
+sync_branch() {
+    printf 'follow { app: "%s" }' "$1" | protoc -I "$root/proto" --encode fly.worker.Order worker/order.proto >"$tmp/order"
+    [ -p "$tmp/control" ] || mkfifo "$tmp/control"
+    flyrpc --node-worker 0<>"$tmp/control" 4<"$tmp/order" 5</dev/null
+}
+
 step "following stops, and only the temporary failure is tried again"
 FLYRPC_TOKEN=$(token_for eve) expect_exit 77 flyrpc follow stop shop
 expect_exit 0 flyrpc follow stop shop
@@ -177,9 +184,9 @@ wait_for 90 "the commit that waited" follows away ".commit == \"$waiting\" and .
 runs away two
 runs shared one
 git -C "$tmp/git/away.git" update-ref -d refs/heads/main
-expect_exit 75 flyrpc follow sync --app away
+expect_exit 75 sync_branch away
 expect_text "$err" "the repository has no such branch"
-expect_exit 0 flyrpc follow sync --app blog
+expect_exit 0 sync_branch blog
 expect_exit 0 flyrpc rpc call --json fly.v1.Apps/Get '{"name":"blog"}'
 expect_json '.status.app.lastNumber == 2'
 

@@ -93,7 +93,6 @@ mkdir "$tmp/headers"
 while read -r header; do
     echo "#include \"proto/$header\"" >"$tmp/headers/${header//\//_}.c"
 done < <(grep -v '^#' "$root/proto/package/headers.txt")
-echo '_Static_assert(EDGE_WORKER_LANDLOCK_MIN == 2, "released");' >>"$tmp/headers/model_edge_worker.h.c"
 # shellcheck disable=SC2046
 expect_exit 0 "${away[@]}" gcc -fsyntax-only -Wall -Werror $(pkg-config --cflags flylight) "$tmp"/headers/*.c
 

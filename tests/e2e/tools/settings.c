@@ -45,19 +45,19 @@ static json_t *describe(const struct app_setting *setting)
     char key[SETTING_KEY_SIZE];
     char api_name[SETTING_KEY_SIZE];
 
-    return json_pack("{s:s,s:s,s:s,s:s?,s:s,s:s?,s:s,s:s,s:s?,s:i,s:i,s:b,s:b,s:b,s:b,s:o,s:o,s:s,"
+    return json_pack("{s:s,s:s,s:s,s:s?,s:s,s:s?,s:s,s:s,s:s?,s:i,s:b,s:b,s:b,s:b,s:o,s:o,s:s,"
                      "s:i,s:s,s:s?,s:s?}",
                      "name", setting->name, "key", app_setting_key(setting, key), "api_name",
                      app_setting_api_name(setting, api_name), "value_name", setting->value_name,
                      "help", setting->help, "example", setting->example, "type",
                      types[setting->type], "scope", scopes[setting->scope], "kept",
-                     keepings[setting->kept], "max", (int)setting->max, "minor",
-                     (int)(setting->software >> 8), "needs_source", setting->needs_source,
-                     "needs_port", setting->needs_port, "detected", setting->detected, "has_field",
-                     setting->has_field, "program", describe_kind(setting, false), "project",
-                     describe_kind(setting, true), "label", setting->label, "group",
-                     (int)setting->group, "group_title", app_setting_groups[setting->group].title,
-                     "alias_of", setting->alias_of, "removal", setting->removal);
+                     keepings[setting->kept], "max", (int)setting->max, "needs_source",
+                     setting->needs_source, "needs_port", setting->needs_port, "detected",
+                     setting->detected, "has_field", setting->has_field, "program",
+                     describe_kind(setting, false), "project", describe_kind(setting, true),
+                     "label", setting->label, "group", (int)setting->group, "group_title",
+                     app_setting_groups[setting->group].title, "alias_of", setting->alias_of,
+                     "removal", setting->removal);
 }
 
 int main(void)

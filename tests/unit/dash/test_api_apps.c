@@ -1,4 +1,4 @@
-/* The app routes against a scripted edge: input, old nodes, uploads, and edits of a record. */
+/* The app routes against a scripted edge: input, uploads, and edits of a record. */
 #include "tests/unit/support/api_fixture.h"
 
 #define TOKEN ALL_SCOPES "+exec"
@@ -98,12 +98,12 @@ static void on_apps(struct rpc_call *call)
     }
 }
 
-static struct dash *begin(struct script initial, bool old_edge)
+static struct dash *begin(struct script initial)
 {
     edge_open(&edge);
     (void)pthread_mutex_lock(&edge.lock);
     script = initial;
-    edge.on_apps = old_edge ? NULL : on_apps;
+    edge.on_apps = on_apps;
     (void)pthread_mutex_unlock(&edge.lock);
     return api_dash(&edge, &(struct dash_config){.launches_per_minute = 1000});
 }
@@ -160,7 +160,7 @@ static void test_bad_input_reaches_no_edge(void **state)
         {"POST /v1/apps/shop/collaborators", "{}", "at least one user"},
         {"PUT /v1/apps/shop/archive", "", "the body is empty"},
     };
-    struct dash *dash = begin((struct script){0}, false);
+    struct dash *dash = begin((struct script){0});
 
     (void)state;
     for (size_t i = 0; i < FLY_ARRAY_COUNT(rows); i++) {
@@ -193,7 +193,7 @@ static struct answer upload(const struct dash *dash, const char *path, size_t de
 static void test_uploads(void **state)
 {
     static const char path[] = "/v1/changes/" DEPLOY_ID "/archive";
-    struct dash *dash = begin((struct script){0}, false);
+    struct dash *dash = begin((struct script){0});
 
     (void)state;
     expect(upload(dash, "/v1/apps/shop/archive?wait=20", 10, 10), 200, "succeeded");
@@ -218,14 +218,14 @@ static void test_uploads(void **state)
 
 static void test_waiting_reports_the_outcome(void **state)
 {
-    struct dash *dash = begin((struct script){.fails = true}, false);
+    struct dash *dash = begin((struct script){.fails = true});
 
     (void)state;
     expect(api_ask(dash, TOKEN, "POST /v1/apps/shop/rollback?wait=20s", "", ""), 422, "crashed");
     expect(api_ask(dash, TOKEN, "GET /v1/changes/" DEPLOY_ID, "", ""), 200, "\"exit_code\":1");
     finish(dash);
 
-    dash = begin((struct script){.runs_on = true}, false);
+    dash = begin((struct script){.runs_on = true});
     const int waiting = api_send(dash, TOKEN, "GET /v1/changes/" DEPLOY_ID "?wait=1h", "", "");
     expect(api_ask(dash, TOKEN, "POST /v1/apps/shop/restart?wait=1", "", ""), 504, DEPLOY_ID);
     finish(dash);
@@ -234,7 +234,7 @@ static void test_waiting_reports_the_outcome(void **state)
 
 static void test_an_edit_waits_for_the_rollout_and_the_hosts(void **state)
 {
-    struct dash *dash = begin((struct script){0}, false);
+    struct dash *dash = begin((struct script){0});
 
     (void)state;
     expect(api_ask(dash, TOKEN, "POST /v1/apps/shop/scale?wait=20", "",

@@ -1,4 +1,4 @@
-/* A decision follows the fields whatever the text says, and follows an older node's text. */
+/* A decision follows the fields whatever the text says. Only a stored event's text is read. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -14,6 +14,8 @@
 #include "node/cluster/peers/directory.h"
 #include "proto/base/check.h"
 #include "proto/model/compat/sentences.h"
+#include "proto/model/note_kind.h"
+#include "proto/model/store_health.h"
 
 #define TEXT(text) ((char *)(uintptr_t)(text))
 #define NONSENSE "xyzzy plugh"
@@ -101,8 +103,6 @@ static void test_store(void **state)
     (void)state;
     for (size_t i = 0; i < FLY_ARRAY_COUNT(rows); i++) {
         Fly__V1__StoreHealth store = store_health_message(&rows[i].health);
-        assert_int_equal(may_restart(NULL, rows[i].text), rows[i].restarts);
-        assert_int_equal(store_finding(NULL, rows[i].text), rows[i].finding);
         for (size_t k = 0; k < FLY_ARRAY_COUNT(rows); k++) {
             assert_int_equal(may_restart(&store, rows[k].text), rows[i].restarts);
             assert_int_equal(store_finding(&store, rows[k].text), rows[i].finding);
@@ -126,7 +126,6 @@ static void test_notes(void **state)
 
     (void)state;
     for (size_t i = 0; i < FLY_ARRAY_COUNT(rows); i++) {
-        assert_int_equal(compat_note_kind(0, rows[i].text), rows[i].kind);
         for (size_t k = 0; k < FLY_ARRAY_COUNT(rows); k++) {
             struct gossip_member m = {.state = GOSSIP_ALIVE,
                                       .meta.note_kind = (uint8_t)rows[i].kind};
@@ -164,17 +163,11 @@ static void test_refusals(void **state)
     } rows[] = {
         {"no spare capacity, so this change needs downtime: the", "", FLY_RESOURCE_EXHAUSTED,
          NAMED(NEEDS_DOWNTIME)},
-        {"node a runs Flylight 0.13.0: upgrade it first", "", FLY_FAILED_PRECONDITION,
-         NAMED(NEEDS_UPGRADE)},
         {"", "upgrade that node, or", FLY_FAILED_PRECONDITION, NAMED(NEEDS_UPGRADE)},
-        {"no such method", "", FLY_UNIMPLEMENTED, NAMED(NEEDS_UPGRADE)},
         {"the app needs a name: give one", "", FLY_INVALID_ARGUMENT, NAMED(NEEDS_NAME)},
         {"nothing was deployed, because the branch has moved from a", "", FLY_FAILED_PRECONDITION,
          NAMED(SOURCE_MOVED)},
         {"the program is still starting", "", FLY_UNAVAILABLE, NAMED(STARTING)},
-        {"", "upgrade flyrpc to 0.13.0", FLY_FAILED_PRECONDITION, CAUSE(OTHER), ""},
-        {"HAProxy is missing: install it", "", FLY_UNIMPLEMENTED, CAUSE(OTHER), ""},
-        {"no such app: upgrade it", "", FLY_NOT_FOUND, CAUSE(OTHER), ""},
         {NONSENSE, NONSENSE, FLY_RESOURCE_EXHAUSTED, CAUSE(OTHER), ""},
     };
     struct refusal r;
@@ -183,7 +176,7 @@ static void test_refusals(void **state)
     for (size_t i = 0; i < FLY_ARRAY_COUNT(rows); i++) {
         refusal_set(&r, rows[i].status, FLY__V1__REASON__REASON_NONE, false, rows[i].hint, "%s",
                     rows[i].message);
-        expect_cause(&r, rows[i].name);
+        expect_cause(&r, "");
         for (size_t k = 0; k < FLY_ARRAY_COUNT(rows); k++) {
             r.cause = rows[k].cause;
             expect_cause(&r, rows[k].name);
@@ -212,7 +205,7 @@ static void test_events(void **state)
     event.cause = CAUSE(OTHER);
     assert_int_equal(compat_event_cause(&event), CAUSE(OTHER));
 
-    event.what = TEXT("rollback of db to release 15"); /* a new node and an older client */
+    event.what = TEXT("rollback of db to release 15"); /* a stored event without a purpose */
     expect_rollback(&event);
     event.purpose = APP_PURPOSE(OTHER);
     assert_int_equal(compat_deployed_change(&event).purpose, APP_PURPOSE(OTHER));
@@ -223,38 +216,13 @@ static void test_events(void **state)
     expect_rollback(&event);
 }
 
-static void test_volumes(void **state)
-{
-    static const struct {
-        const char *text;
-        Fly__V1__Cause cause;
-    } rows[] = {
-        {"host b: not enough disk space", CAUSE(STANDBY_NO_SPACE)},
-        {"not enough disk space", CAUSE(NO_SPACE)},
-        {"volume 'data' does not exist on the host", CAUSE(VOLUME_MISSING)},
-        {"host b: volume 'data' does not exist on the host", CAUSE(OTHER)},
-        {NONSENSE, CAUSE(OTHER)},
-    };
-
-    (void)state;
-    for (size_t i = 0; i < FLY_ARRAY_COUNT(rows); i++) {
-        Fly__V1__VolumeGroup group = FLY__V1__VOLUME_GROUP__INIT;
-        group.standby_machine = TEXT("b");
-        group.cause = TEXT(rows[i].text);
-        assert_int_equal(compat_group_cause(&group), rows[i].cause);
-        for (size_t k = 0; k < FLY_ARRAY_COUNT(rows); k++) {
-            group.cause_kind = rows[k].cause;
-            assert_int_equal(compat_group_cause(&group), rows[k].cause);
-        }
-    }
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_store),    cmocka_unit_test(test_notes),
-        cmocka_unit_test(test_refusals), cmocka_unit_test(test_events),
-        cmocka_unit_test(test_volumes),
+        cmocka_unit_test(test_store),
+        cmocka_unit_test(test_notes),
+        cmocka_unit_test(test_refusals),
+        cmocka_unit_test(test_events),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

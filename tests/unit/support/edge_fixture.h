@@ -18,6 +18,7 @@
 
 #include "client/lib/launching.h"
 #include "client/lib/watching.h"
+#include "fly/v1/apps.rpc.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -83,9 +84,9 @@ struct edge {
 };
 
 static const struct rpc_method *const methods[] = {
-    &rpc_edge_launch, &rpc_edge_regions, &rpc_edge_watch,        &rpc_edge_cancel,
-    &rpc_edge_run,    &rpc_edge_status,  &rpc_edge_want,         &rpc_edge_logs,
-    &rpc_edge_upload, &rpc_edge_images,  &rpc_edge_prune_images, &rpc_edge_lease};
+    &rpc_edge_launch,       &rpc_edge_regions, &rpc_edge_watch, &rpc_edge_cancel, &rpc_edge_run,
+    &rpc_edge_status,       &rpc_edge_want,    &rpc_edge_logs,  &rpc_edge_upload, &rpc_edge_images,
+    &rpc_edge_prune_images, &rpc_edge_lease,   &rpc_edge_list,  &rpc_apps_get};
 
 static void on_hello(void *user, struct rpc_hello *hello)
 {

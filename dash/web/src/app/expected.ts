@@ -22,9 +22,6 @@ export function imagesOf(plan: Json): string[] {
 
 /** `tags`: the result of POST /v1/apps/{name}/outdated, or null if the deploy updates no image. */
 export function expectedOf(plan: Json, tags: Json | null): Expected {
-  if (!('commit' in plan)) {
-    return { lines: [], fields: {} } // an edge older than 0.15.0 would refuse the fields
-  }
   const commit = text(plan, 'commit')
   const names = tags === null ? [] : imagesOf(plan)
   const known = objectsOf(tags?.['images']).filter((one) => names.includes(text(one, 'image')) && text(one, 'latest_digest') !== '')

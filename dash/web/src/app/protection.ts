@@ -20,7 +20,7 @@ export function choiceOf(protection: Detail['protection']): Choice {
   return { mode, takeoverS: protection?.takeover_s ?? TAKEOVER_S, failoverS: protection?.failover_s ?? FAILOVER_S }
 }
 
-/** The body of POST /v1/apps/{name}/protection. It has only what changes, because older nodes refuse newer fields. */
+/** The body of POST /v1/apps/{name}/protection. It has only what changes. */
 export function requestOf(before: Choice, { mode, takeoverS, failoverS }: Choice): Record<string, unknown> {
   if (mode === 'off') {
     return { enabled: false }

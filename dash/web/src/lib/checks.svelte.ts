@@ -1,14 +1,14 @@
 /*
  * checks - the result of `flyrpc doctor`, which an edge runs with the user's token.
  */
-import { findingOf, type Finding, type SentFinding } from './findings'
+import type { Finding } from './findings'
 import { Resource } from './resource.svelte'
 
 const FIRST_MS = 150
 const RUNNING_MS = 1000
 const CALM_MS = 15_000
 
-const result = new Resource<{ time: string | null; findings: SentFinding[] | null; error: string | null; running: boolean }>(() => '/v1/checks')
+const result = new Resource<{ time: string | null; findings: Finding[] | null; error: string | null; running: boolean }>(() => '/v1/checks')
 
 export const checks = {
   /** null: no result has arrived yet. A failure to check is a finding too. */
@@ -17,7 +17,10 @@ export const checks = {
       return null // the sign-in page deals with that
     }
     const error = result.error || result.value?.error
-    return error ? [findingOf({ about: 'checks', ok: false, what: `the checks could not run: ${error}`, mend: 'flyrpc doctor' })] : (result.value?.findings?.map(findingOf) ?? null)
+    if (!error) {
+      return result.value?.findings ?? null
+    }
+    return [{ code: null, about: 'checks', level: 'problem', harm: 'degraded', subject: null, action: null, summary: `the checks could not run: ${error}`, mend: 'flyrpc doctor' }]
   },
   refresh: () => result.refresh(),
   /** Keeps the result current until the returned function is called. It asks more often while something is wrong. */

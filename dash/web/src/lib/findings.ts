@@ -15,7 +15,7 @@ export interface Subject {
 }
 
 export interface Finding {
-  /** From client/lib/output/finding_rows.h. Null: the edge is older than 0.16.0. */
+  /** From client/lib/output/finding_rows.h. Null: the page has made this finding. */
   readonly code: string | null
   readonly about: string
   readonly level: Level
@@ -25,17 +25,6 @@ export interface Finding {
   /** These two are only shown. */
   readonly summary: string
   readonly mend: string | null
-}
-
-/** Older edges send fewer fields. */
-export type SentFinding = Partial<Finding> & { readonly about: string; readonly what: string; readonly ok: boolean; readonly warning?: boolean }
-
-const HARM_OF_LEVEL = { problem: 'degraded', warning: 'minor', ok: 'none' } as const
-
-export function findingOf(sent: SentFinding): Finding {
-  const level = sent.level ?? (!sent.ok ? 'problem' : sent.warning === true ? 'warning' : 'ok')
-  const { about, code = null, harm = HARM_OF_LEVEL[level], subject = null, action = null, summary = sent.what, mend = null } = sent
-  return { code, about, level, harm, subject, action, summary, mend }
 }
 
 /** Red means that something has failed already. */

@@ -26,7 +26,6 @@
     readonly entries: readonly Entry[]
     readonly evicted: readonly Entry[]
     readonly unreachable: readonly string[]
-    readonly outdated: readonly string[]
   }
 
   const RETURNS: Readonly<Record<string, string>> = {
@@ -94,7 +93,6 @@
   {/if}
   {#if trash.error !== ''}<p class="note warn" role="alert">The trash could not be read: {trash.error}</p>{/if}
   {#each trash.value?.unreachable ?? [] as host (host)}<p class="note warn">Host {host} does not answer, so its trash is not included.</p>{/each}
-  {#each trash.value?.outdated ?? [] as node (node)}<p class="note warn">Node {node} is older than 0.14.0, and has no trash.</p>{/each}
   <ul class="items">
     {#each trash.value?.entries ?? [] as entry (entry.id)}
       <li data-entry="{entry.kind} {entry.name}">

@@ -206,8 +206,7 @@ void tunnel_hear_away(struct tunnel *t)
             t, FLY_FAILED_PRECONDITION,
             "node %s, which runs the VM, is too old to support links: upgrade the node", t->node);
     } else if (next == RPC_NEXT_END) {
-        t->starting = compat_refusal_cause(refusal_stated_cause(got.detail), got.status, got.text,
-                                           "") == CAUSE(STARTING);
+        t->starting = refusal_stated_cause(got.detail) == CAUSE(STARTING);
         tunnel_fail_with(t, got.status, "%s",
                          got.text[0] != '\0' ? got.text
                                              : "the connection to the VM's node was lost");

@@ -167,7 +167,6 @@ static void start(struct edge *edge)
     edge_start(edge, good, 1);
     (void)pthread_mutex_lock(&edge->lock);
     edge->takes = takes;
-    edge->version = "0.13.0";
     (void)pthread_mutex_unlock(&edge->lock);
 }
 

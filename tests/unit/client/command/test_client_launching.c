@@ -220,6 +220,23 @@ static void test_old_edge(void **state)
     edge_stop(&edge);
 }
 
+/* An edge of the previous release tells no cluster version, and has all changes up to its own. */
+static void test_a_gate_of_the_previous_release_is_open(void **state)
+{
+    struct failure failure = {0};
+    struct session session;
+    static struct edge edge;
+
+    (void)state;
+    edge_start(&edge, &(struct act){.kind = ACT_OK}, 1);
+    session_init(&session, edge.url, "");
+    assert_int_equal(session_requires(&session, CHANGE_CORDONS_FILE, ALL_THE_TIME, &failure),
+                     FLY_OK);
+    assert_int_equal(session.hello->cluster_version, 0);
+    session_fini(&session);
+    edge_stop(&edge);
+}
+
 static void test_nobody_listens(void **state)
 {
     struct launching_spec spec = {
@@ -413,9 +430,13 @@ static void test_interrupt(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_pick_tag),  cmocka_unit_test(test_pick_tag_of_several_regions),
-        cmocka_unit_test(test_old_edge),  cmocka_unit_test(test_nobody_listens),
-        cmocka_unit_test(test_stories),   cmocka_unit_test(test_settle),
+        cmocka_unit_test(test_pick_tag),
+        cmocka_unit_test(test_pick_tag_of_several_regions),
+        cmocka_unit_test(test_old_edge),
+        cmocka_unit_test(test_a_gate_of_the_previous_release_is_open),
+        cmocka_unit_test(test_nobody_listens),
+        cmocka_unit_test(test_stories),
+        cmocka_unit_test(test_settle),
         cmocka_unit_test(test_interrupt),
     };
 

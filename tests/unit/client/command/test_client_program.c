@@ -138,7 +138,6 @@ static void start(struct edge *edge, const struct act *acts, size_t count)
     (void)pthread_mutex_lock(&edge->lock);
     world_init();
     edge->takes = takes;
-    edge->version = "0.13.0";
 }
 
 static void stop(struct edge *edge)

@@ -1,4 +1,4 @@
-/* flyrpc reserve against a scripted edge: older edges, and renewals that are late or refused. */
+/* flyrpc reserve against a scripted edge: renewals that are late or refused. */
 #include "tests/unit/support/edge_fixture.h"
 #include "tests/unit/support/flyrpc_fixture.h"
 
@@ -61,31 +61,6 @@ static bool takes_held(struct edge *edge, struct rpc_call *call)
     }
     (void)pthread_mutex_unlock(&edge->lock);
     return true;
-}
-
-static void test_older_edges(void **state)
-{
-    static const char *const lines[] = {"flyrpc reserve", "flyrpc reserve --cores 1 --memory 1",
-                                        "flyrpc reserve --device gpu=1",
-                                        "flyrpc launch --region SIN --whole-machine", HELD};
-    char output[OUTPUT_SIZE];
-    struct edge edge;
-
-    (void)state;
-    for (size_t i = 0; i < 2 * FLY_ARRAY_COUNT(lines); i++) {
-        const bool says_so = i % 2 == 0; /* or else it only ignores the new fields */
-        edge_start(&edge, &ok, 1);
-        (void)pthread_mutex_lock(&edge.lock);
-        edge.version = says_so ? "0.18.0" : NULL;
-        (void)pthread_mutex_unlock(&edge.lock);
-        const int code = flyrpc(edge.url, lines[i / 2], output);
-        edge_stop(&edge);
-        if (code != 75 || edge.at != (says_so ? 0 : 1) || strstr(output, "has started") != NULL ||
-            strstr(output, says_so ? "runs a release" : "only a plain allocation") == NULL) {
-            fail_msg("%s: exit code %d after %zu launches: %s", lines[i / 2], code, edge.at,
-                     output);
-        }
-    }
 }
 
 static void test_first_renewal(void **state)
@@ -244,7 +219,7 @@ static void test_waiter_with_a_key_outlasts_a_takeover(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_older_edges), cmocka_unit_test(test_first_renewal),
+        cmocka_unit_test(test_first_renewal),
         cmocka_unit_test(test_waiter_settles_an_unknown_outcome),
         cmocka_unit_test(test_waiter_with_a_key_outlasts_a_takeover)};
 

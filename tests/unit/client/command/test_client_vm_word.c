@@ -7,6 +7,7 @@
 #include <pthread.h>
 #include <string.h>
 
+#include "fly/v1/apps.rpc.h"
 #include "fly/v1/edge.pb-c.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/bytes.h"
@@ -71,6 +72,8 @@ static void on_call(void *user, struct rpc_call *call)
         (void)fly_copy_string(edge.destroyed, sizeof edge.destroyed,
                               ((const Fly__V1__DestroyRequest *)rpc_call_request(call))->vm);
         rpc_call_reply(call, &reply.base);
+    } else if (rpc_call_method(call) == &rpc_apps_get) {
+        rpc_call_fail(call, FLY_PERMISSION_DENIED, "not for you", (struct fly_bytes){0});
     } else if (edge.refuses != FLY_OK) {
         rpc_call_fail(call, edge.refuses, "not for you", (struct fly_bytes){0});
     } else {
@@ -81,7 +84,8 @@ static void on_call(void *user, struct rpc_call *call)
 
 static int start(void **state)
 {
-    static const struct rpc_method *const methods[] = {&rpc_edge_list, &rpc_edge_destroy};
+    static const struct rpc_method *const methods[] = {&rpc_edge_list, &rpc_edge_destroy,
+                                                       &rpc_apps_get};
     const char *url = "tcp://127.0.0.1:0";
     struct fly_error error = {0};
 

@@ -9,8 +9,9 @@
 
 #include "client/command/cluster/doctor_old_copies.h"
 #include "proto/base/check.h"
+#include "proto/model/cause.h"
 
-#define NO_SPACE "not enough disk space: 900 MiB are needed, and 20 MiB are free"
+#define NO_SPACE_TEXT "not enough disk space: 900 MiB are needed, and 20 MiB are free"
 #define WRITTEN_MS INT64_C(1800000000000) /* 2027-01-15T08:00:00Z */
 
 static Fly__V1__VolumeGroup group;
@@ -85,23 +86,24 @@ static void expect_words(const char *field, const char *words)
 static void test_an_old_copy_blocks_a_new_standby(void **state)
 {
     static const struct {
-        char *cause;
+        Fly__V1__Cause cause;
         char *machine; /* of the old copy */
     } harmless[] = {
-        {"", "two"},
-        {NO_SPACE, "two"}, /* on the primary */
-        {"host two: the copy is busy", "two"},
-        {"host two: " NO_SPACE, "three"},
+        {CAUSE(UNSTATED), "two"},
+        {CAUSE(NO_SPACE), "two"}, /* on the primary */
+        {CAUSE(OTHER), "two"},
+        {CAUSE(STANDBY_NO_SPACE), "three"},
     };
 
     (void)state;
-    group.cause = "host two: " NO_SPACE;
+    group.cause = "host two: " NO_SPACE_TEXT;
+    group.cause_kind = CAUSE(STANDBY_NO_SPACE);
     assert_int_equal(check(), 1);
     expect_words("what", "blocks the standby of volume db of ada: two has too little disk space");
     expect_words("mend", "flyrpc volume standby db --to MACHINE");
     expect_words("mend", "flyrpc volume remove db --old --machine two --purge");
     for (size_t i = 0; i < FLY_ARRAY_COUNT(harmless); i++) {
-        group.cause = harmless[i].cause;
+        group.cause_kind = harmless[i].cause;
         old.machine = harmless[i].machine;
         assert_int_equal(check(), 0);
     }

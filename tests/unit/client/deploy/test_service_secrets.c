@@ -22,7 +22,6 @@ struct release {
 struct history {
     struct release releases[STEPS_MAX]; /* of the deploys and rollbacks */
     size_t count;
-    bool old_cluster;
     json_t *notes; /* of the last step */
 };
 
@@ -59,7 +58,6 @@ static struct service_secrets read_live(const struct history *app)
     struct service_secrets s;
 
     service_secrets_read(&s, "shop", live->processes, app->count > 0 ? live->count : 0);
-    s.may_keep = !app->old_cluster;
     return s;
 }
 
@@ -150,7 +148,7 @@ static const char *describe(const struct release *release)
 
 static const struct {
     const char *what;
-    const char *steps; /* d: deploy, s: set, r: roll back, o: the cluster has older nodes */
+    const char *steps; /* d: deploy, s: set, r: roll back */
     const char *expected;
     const char *note;
 } rows[] = {
@@ -190,10 +188,6 @@ static const struct {
      NULL},
     {"a name passes to another service", "d db:pg:v;s db A=1;d old:pg:v db:my:w", "old A=1, db",
      NULL},
-    {"older nodes would pass the record to a program", "d web db;s db A=1;o;d web", "web",
-     "drops the secrets and variables of the removed service db: A"},
-    {"a rollback without a record", "d web db;s db A=1;o;d web;s * B=2;r 1", "web B=2, db A=1",
-     "that it had in that release"},
 };
 
 static void test_sequences(void **state)
@@ -208,10 +202,8 @@ static void test_sequences(void **state)
                 deploy(app, step + 2);
             } else if (step[0] == 's') {
                 set_secret(app, step + 2);
-            } else if (step[0] == 'r') {
-                roll_back(app, (size_t)(step[2] - '0'));
             } else {
-                app->old_cluster = true;
+                roll_back(app, (size_t)(step[2] - '0'));
             }
         }
         const char *result = describe(&app->releases[app->count - 1]);

@@ -27,7 +27,6 @@ enum { SIZE = (12 << 20) + 12345, CHUNK = 512 << 10, QUEUE_MAX = 512, SEEDS = 3 
 enum kind { UPLOAD, IMPORT, EXPORT, MACHINES, KINDS };
 
 struct script {
-    char *version;
     uint32_t window;
     uint64_t seed;       /* 0: no faults */
     uint64_t full_at;    /* the disk is full from this offset on; 0: never */
@@ -248,7 +247,7 @@ static void on_hello(void *user, struct rpc_hello *hello)
     Fly__V1__HelloReply reply = FLY__V1__HELLO_REPLY__INIT;
     uint8_t packed[64];
 
-    reply.version = host.script.version;
+    reply.version = "test";
     rpc_hello_accept(hello, (struct fly_bytes){packed, fly__v1__hello_reply__pack(&reply, packed)},
                      user);
 }
@@ -345,8 +344,7 @@ static void test_several_parts_within_the_window(void **state)
 {
     (void)state;
     for (enum kind kind = 0; kind < KINDS; kind++) {
-        run(kind, (struct script){.version = "0.19.0", .window = 2 * CHUNK, .is_far = true},
-            FLY_OK);
+        run(kind, (struct script){.window = 2 * CHUNK, .is_far = true}, FLY_OK);
         assert_true(host.most_calls > 1);
         /* An export's cancel may meet the calls that went beyond its end. */
         assert_true(host.most_bytes <= (kind == EXPORT ? 3 : 2) * CHUNK);
@@ -357,20 +355,17 @@ static void test_several_parts_within_the_window(void **state)
 static void test_a_node_cannot_raise_the_limit(void **state)
 {
     (void)state;
-    run(IMPORT, (struct script){.version = "0.19.0", .window = UINT32_MAX}, FLY_OK);
+    run(IMPORT, (struct script){.window = UINT32_MAX}, FLY_OK);
     assert_true(host.most_bytes <= WINDOW_MAX);
 }
 
-static void test_one_part_for_older_nodes(void **state)
+static void test_one_part_without_a_window(void **state)
 {
     (void)state;
     for (enum kind kind = 0; kind < KINDS; kind++) {
-        run(kind, (struct script){.version = "0.19.0"}, FLY_OK);
+        run(kind, (struct script){0}, FLY_OK);
         assert_int_equal(host.most_calls, 1);
     }
-    run(IMPORT, (struct script){.version = "0.18.0", .window = WINDOW_MAX}, FLY_OK);
-    assert_int_equal(host.most_calls, 1);
-    assert_int_equal(host.most_bytes, CHUNK); /* a smaller part would be slower than in 0.18.0 */
 }
 
 static void test_faults_change_no_byte(void **state)
@@ -380,8 +375,7 @@ static void test_faults_change_no_byte(void **state)
     (void)state;
     for (uint64_t seed = 1; seed <= (more != NULL ? strtoull(more, NULL, 10) : SEEDS); seed++) {
         for (enum kind kind = 0; kind < KINDS; kind++) {
-            run(kind, (struct script){.version = "0.19.0", .window = WINDOW_MAX, .seed = seed},
-                FLY_OK);
+            run(kind, (struct script){.window = WINDOW_MAX, .seed = seed}, FLY_OK);
         }
     }
     assert_true(host.faults > 20);
@@ -390,8 +384,7 @@ static void test_faults_change_no_byte(void **state)
 static void test_a_refusal_is_reported(void **state)
 {
     (void)state;
-    run(UPLOAD, (struct script){.version = "0.19.0", .window = WINDOW_MAX, .full_at = SIZE / 2},
-        FLY_RESOURCE_EXHAUSTED);
+    run(UPLOAD, (struct script){.window = WINDOW_MAX, .full_at = SIZE / 2}, FLY_RESOURCE_EXHAUSTED);
     assert_true(host.bytes_seen < SIZE);
 }
 
@@ -399,9 +392,7 @@ static void test_an_interrupted_transfer_commits_nothing(void **state)
 {
     (void)state;
     for (enum kind kind = 0; kind < KINDS; kind++) {
-        run(kind,
-            (struct script){.version = "0.19.0", .window = WINDOW_MAX, .stopped_at = SIZE / 4},
-            FLY_CANCELLED);
+        run(kind, (struct script){.window = WINDOW_MAX, .stopped_at = SIZE / 4}, FLY_CANCELLED);
     }
 }
 
@@ -410,7 +401,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_several_parts_within_the_window),
         cmocka_unit_test(test_a_node_cannot_raise_the_limit),
-        cmocka_unit_test(test_one_part_for_older_nodes),
+        cmocka_unit_test(test_one_part_without_a_window),
         cmocka_unit_test(test_faults_change_no_byte),
         cmocka_unit_test(test_a_refusal_is_reported),
         cmocka_unit_test(test_an_interrupted_transfer_commits_nothing),

@@ -324,14 +324,16 @@ static void test_may_restart(void **state)
 
     (void)state;
     make_cluster(&c);
-    c.all.copies = TEXT("If one more etcd member dies, slices are unavailable until one is back.");
+    Fly__V1__StoreHealth store = FLY__V1__STORE_HEALTH__INIT;
+    c.all.store = &store;
+    store.state = FLY__V1__STORE_STATE__STORE_FRAGILE;
     assert_int_equal(upgrade_may_restart(&c.all, &error), FLY_UNAVAILABLE);
     c.all.n_members = 2;
     assert_int_equal(upgrade_may_restart(&c.all, &error), FLY_OK);
     c.all.n_members = 3;
-    c.all.copies = TEXT("Slices are not replicated: if a node dies, its VMs cannot be managed.");
+    store.state = FLY__V1__STORE_STATE__STORE_LOCAL;
     assert_int_equal(upgrade_may_restart(&c.all, &error), FLY_OK);
-    c.all.copies = TEXT("Any one node may die.");
+    store.state = FLY__V1__STORE_STATE__STORE_TOLERANT;
     assert_int_equal(upgrade_may_restart(&c.all, &error), FLY_OK);
 
     c.members[2].serving = false;

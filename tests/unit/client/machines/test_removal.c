@@ -155,7 +155,6 @@ static void expect_losses(enum removal_state state, const char *expected)
 
 static void test_names(void **state)
 {
-    static char *notes[] = {"stopped by flyrpc machines remove"};
 
     (void)state;
     expect_node("gamma", REMOVAL_LIVE, "00000c");
@@ -174,8 +173,7 @@ static void test_names(void **state)
     expect_refusal("gamma", FLY_UNAVAILABLE, "not responding");
     w.member[GAMMA].state = FLY__V1__MEMBER_STATE__MEMBER_LEFT;
     expect_node("gamma", REMOVAL_DOWN, "00000c");
-    w.member[GAMMA].notes = notes;
-    w.member[GAMMA].n_notes = 1;
+    w.member[GAMMA].note_kind = FLY__V1__NOTE_KIND__NOTE_REMOVED;
     expect_node("gamma", REMOVAL_STOPPED, "00000c");
     w.member[BETA].name = "gamma";
     expect_refusal("gamma", FLY_FAILED_PRECONDITION, "several nodes");
@@ -207,8 +205,6 @@ static void test_refusals(void **state)
 {
     (void)state;
     expect_refusal("gamma", FLY_OK, "");
-    w.member[BETA].version_text = "0.14.0";
-    expect_refusal("gamma", FLY_FAILED_PRECONDITION, "beta runs 0.14.0");
     kill_node(BETA);
     expect_refusal("beta", FLY_OK, "");
     expect_refusal("gamma", FLY_FAILED_PRECONDITION, "the member on beta is down");

@@ -179,9 +179,6 @@ static void test_conditions(void **state)
     make_cluster(3, 0);
     expect_fate("p2", SLICE_FORGOTTEN, "fewer than three peers");
     make_cluster(4, 0);
-    w.member[2].version_text = "0.18.0";
-    expect_fate("p2", SLICE_FORGOTTEN, "p3 runs 0.18.0");
-    expect_fate("p3", SLICE_FORGOTTEN, "p3 runs 0.18.0");
     kill_peer(2);
     expect_fate("p3", SLICE_RETIRED, "");
     make_cluster(4, 0);

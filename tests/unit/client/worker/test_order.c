@@ -14,14 +14,10 @@
 
 #include "client/deploy/request/node_order.h"
 #include "client/lib/output/exits.h"
-#include "client/worker/command_line.h"
 #include "client/worker/curl.h"
 #include "client/worker/order.h"
 #include "proto/base/process.h"
 #include "tests/unit/support/fork_quietly.h"
-
-static struct worker_command_line arguments;
-static char program[] = "flyrpc";
 
 static Fly__Worker__Order *read_from(const char *option, const void *bytes, size_t size)
 {
@@ -33,39 +29,6 @@ static Fly__Worker__Order *read_from(const char *option, const void *bytes, size
     assert_int_equal(dup2(file, EDGE_WORKER_ARGUMENTS_FD), EDGE_WORKER_ARGUMENTS_FD);
     (void)close(file);
     return worker_order_read(option);
-}
-
-static void test_the_input_of_an_older_node(void **state)
-{
-    static char line[40000] = "env\0set\0\0";
-    static const uint8_t backup[] = {0x0a, 0};
-
-    (void)state;
-    memset(line + 9, 'x', sizeof line - 10);
-    Fly__Worker__Order *order = read_from("--edge-worker", line, sizeof line);
-    worker_command_line_read(order->command_line, program, &arguments);
-    assert_int_equal(arguments.count, 5);
-    assert_string_equal(arguments.list[2], "set");
-    assert_string_equal(arguments.list[3], "");
-    assert_string_equal(arguments.list[4], line + 9);
-    assert_null(arguments.list[5]);
-    fly__worker__order__free_unpacked(order, NULL);
-
-    order = read_from("--backup-worker", backup, sizeof backup);
-    assert_int_equal(order->job_case, FLY__WORKER__ORDER__JOB_BACKUP);
-    assert_non_null(order->backup->request);
-    fly__worker__order__free_unpacked(order, NULL);
-
-    order = read_from("--check-worker", "", 0);
-    assert_int_equal(order->job_case, FLY__WORKER__ORDER__JOB_CHECK);
-    fly__worker__order__free_unpacked(order, NULL);
-
-    order = read_from("--webhook-worker", "silent\n", 7);
-    assert_int_equal(order->job_case, FLY__WORKER__ORDER__JOB_CURL_CONFIG);
-    assert_int_equal(order->curl_config.len, 7);
-    assert_memory_equal(order->curl_config.data, "silent\n", 7);
-    fly__worker__order__free_unpacked(order, NULL);
-    assert_null(worker_order_read("--help"));
 }
 
 static int exit_code_for(const char *bytes, size_t size)
@@ -82,6 +45,7 @@ static int exit_code_for(const char *bytes, size_t size)
 static void test_what_is_not_understood_is_refused(void **state)
 {
     (void)state;
+    assert_null(worker_order_read("--help"));
     assert_int_equal(exit_code_for("\x0a\x00", 2), EXIT_DONE);
     assert_int_equal(exit_code_for("", 0), EXIT_USAGE);
     assert_int_equal(exit_code_for("\x0a\x05", 2), EXIT_USAGE);
@@ -210,7 +174,6 @@ static void test_options_are_those_of_the_table(void **state)
         {"public", "", CONFIGURE, EXIT_USAGE},
         {"private", "no", DEPLOY, EXIT_USAGE},
         {"addr", "x", CONFIGURE, EXIT_USAGE},
-        {"untrusted-source", "directory", DEPLOY, EXIT_USAGE},
     };
     Fly__V1__StartDeployRequest request = FLY__V1__START_DEPLOY_REQUEST__INIT;
     Fly__V1__DeployOption option = FLY__V1__DEPLOY_OPTION__INIT;
@@ -254,7 +217,6 @@ static void test_curl_gets_the_url_and_the_body_unchanged(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_input_of_an_older_node),
         cmocka_unit_test(test_what_is_not_understood_is_refused),
         cmocka_unit_test(test_no_field_of_a_request_is_ignored),
         cmocka_unit_test(test_no_source_becomes_an_option_of_git_or_skopeo),

@@ -10,7 +10,7 @@
 
 #include "node/cluster/managed_etcd/council.h"
 #include "node/cluster/managed_etcd/seating.h"
-#include "proto/model/compat/sentences.h"
+#include "proto/model/store_health.h"
 
 enum { NODES = 5 };
 
@@ -45,12 +45,7 @@ static void expect_summary(const char *expected)
 
     const struct store_health stated = seating_summary(&directory, missing, summary);
     assert_string_equal(summary, expected);
-    /* The fields agree with what an older client reads in the text. */
-    const struct store_health read = compat_store(NULL, expected);
-    assert_int_equal(stated.state, read.state);
     assert_int_equal(stated.state == STORE_STATE(TOLERANT), strstr(summary, " may die") != NULL);
-    assert_string_equal(stated.last_member, read.last_member);
-    assert_string_equal(stated.outdated_nodes, read.outdated_nodes);
 }
 
 static void three_votes_survive_a_death(void **state)
