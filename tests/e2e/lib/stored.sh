@@ -1,4 +1,4 @@
-# stored.sh - what tests/vectors/stored-*/make and install/stored.sh share: all that a node says of what it stored.
+# stored.sh - what tests/stored/0.1.0/make and stored/v0_1.sh share: all that a node says of what it stored.
 # shellcheck shell=bash disable=SC2154
 
 # told CURSOR - of the node in use: its VMs, its machines, and the events after CURSOR

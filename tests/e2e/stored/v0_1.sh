@@ -1,11 +1,11 @@
 #!/bin/bash
-# What the release of commit 7850342 stored opens whole: VMs, keys, machines and events; and it goes on.
-# Labels: slow cost=20
+# What 0.1.0 stored opens whole: VMs, keys, machines and events; and it goes on.
+# Labels: slow no-asan cost=20
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/stored.sh"
 needs xz
 
-stored=$root/tests/vectors/stored-7850342
+stored=$root/tests/stored/0.1.0
 tar -xJf "$stored/states.tar.xz" -C "$tmp"
 
 # says NAME - the node says all that $tmp/NAME.json holds; of each thing it may say more
