@@ -86,7 +86,8 @@ power_off() {
     for group in 'vms/*/lock' 'standby/*/tracker'; do
         pids=()
         for lock in /srv/host*/$group; do
-            { read -r pid <"$lock"; } 2>/dev/null && [ "/proc/$pid/cwd" -ef "${lock%/*}" ] && kill "$pid" && pids+=("$pid")
+            { read -r pid <"$lock"; } 2>/dev/null && [ "/proc/$pid/cwd" -ef "${lock%/*}" ] &&
+                kill "$pid" && pids+=("$pid")
         done
         for pid in "${pids[@]}"; do
             timeout 15 tail --pid "$pid" -s 0.1 -f /dev/null
@@ -165,8 +166,8 @@ remember() {
 # pack NAME DIRECTORY... - for a new release: makes NAME.tar.xz of these directories of /srv, whose nodes have ended
 pack() {
     find "${@:2}" -type f \( -path '*/wal/*' -o -name 'open-[0-9]*' \) -exec fallocate --dig-holes {} \;
-    tar -cSJf "$root/tests/stored/$release/$1.tar.xz" --numeric-owner --xattrs --xattrs-include='*' --sort=name "${@:2}" ||
-        fail "cannot pack $1"
+    tar -cSJf "$root/tests/stored/$release/$1.tar.xz" --numeric-owner --xattrs --xattrs-include='*' \
+        --sort=name "${@:2}" || fail "cannot pack $1"
 }
 
 # --- machines ---

@@ -1,6 +1,6 @@
 #!/bin/bash
-# A host of 0.12.0 opens whole, with its apps, volume, jobs, tokens, quota and region. So do three peers that were killed
-# while their logs were in etcd.
+# A host of 0.12.0 opens whole, with its apps, volume, jobs, tokens, quota and region. So do three peers that were
+# killed while their logs were in etcd.
 # Labels: slow no-asan cost=40
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/archives.sh"

@@ -12,7 +12,8 @@ apps='sort_by(.name)[] | [.name, .owner, .release, .databases, .database_of, .da
 trash='sort_by(.id)[] | "\(.id) \(.kind) \(.name) \(.user) \(.evicted_at)"'
 
 kept() { # each kind of file in the kept directory, then the number of names and the attribute of the app's own file
-    in_app "$1" 'cd pages; for name in follows.php both.php deleted.php leaves.php own; do cat $name 2>/dev/null || echo -; done
+    in_app "$1" 'cd pages
+        for name in follows.php both.php deleted.php leaves.php own; do cat $name 2>/dev/null || echo -; done
         python3 -c "import os; print(os.stat(\"own\").st_nlink, os.getxattr(\"own\", \"user.colour\").decode())"' |
         paste -sd ' '
 }
@@ -26,8 +27,8 @@ host() {
     same apps "$apps"
     same 'trash list' "$trash"
     same 'volume list' 'map(.name) | sort | join(" ")'
-    same 'apps show tool' \
-        '.history[] | [.time, .type, .release, .source, .what, .rollback, (.attempted.change_summary // [] | map(.name))] | tojson'
+    same 'apps show tool' '.history[] | [.time, .type, .release, .source, .what, .rollback,
+        (.attempted.change_summary // [] | map(.name))] | tojson'
     is "the kept directory" "second own - first own 2 blue" kept wiki
     is "the marker and the linked file" ada in_app wiki 'cat install/install.lock users.json'
     is "blog and its conflict copy" "photo second own second" \

@@ -28,8 +28,8 @@ policy() { # policy VM - it is ada's
 }
 
 content() { # what the state directory and the backup both have
-    same 'apps settings shop' \
-        '.[] | select(.name | IN("memory", "stop-first", "submodules", "private-submodule")) | "\(.name) \(.source) \(.value)"'
+    same 'apps settings shop' '.[] | select(.name | IN("memory", "stop-first", "submodules", "private-submodule")) |
+        "\(.name) \(.source) \(.value)"'
     is "the commit, and the rule for the stop signal" "$(stored commit .) 1" pages shop /env/FLY_{COMMIT,STOP_MAIN}
     is "/tmp on disk" 0 exit_code grep -qs '"tmp_on_disk": *true' "host1/vms/$(json '.[0].id' ps shop)/vm.json"
     is "both versions of the kept file" "ada replica run" \
