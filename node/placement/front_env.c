@@ -29,15 +29,6 @@ enum fly_status front_env_split(const struct front *f, struct fly_bytes packed,
     return env_take_out(packed, &launch, &arena, workload, env, error);
 }
 
-bool front_env_agreed(const struct front *f, struct rpc_call *call, struct fly_bytes env)
-{
-    const bool is_new = env.size > ENV_OLD_BYTES_MAX ||
-                        (env.size > 0 && memmem(env.data, env.size, ENV_SEALED_PREFIX,
-                                                strlen(ENV_SEALED_PREFIX)) != NULL);
-
-    return !is_new || front_hosts_agree(f, call, SOFTWARE_ACCESS_ENDS);
-}
-
 static enum fly_status take_out(const struct front *f, const struct rpc_call *call,
                                 struct fly_bytes *workload, struct fly_bytes *env,
                                 struct fly_error *error)
@@ -59,7 +50,7 @@ bool front_env_take_out(const struct front *f, struct rpc_call *call, struct fly
     struct fly_error error;
 
     if (take_out(f, call, workload, &env, &error) == FLY_OK) {
-        return front_env_agreed(f, call, env);
+        return true;
     }
     front_turn_away(call, error.status, FLY__V1__REASON__REASON_INVALID_SPEC, false, NULL, "%s",
                     error.text);

@@ -7,7 +7,6 @@
 #include "proto/model/app_volumes.h"
 #include "proto/model/failover.h"
 #include "proto/model/workload.h"
-#include "proto/model/workload_software.h"
 
 bool front_workload(struct rpc_call *call, struct fly_bytes packed, struct fly_workload *digest,
                     struct front_needs *needs)
@@ -20,7 +19,6 @@ bool front_workload(struct rpc_call *call, struct fly_bytes packed, struct fly_w
     if (workload_check(packed, &arena, &workload, digest, &error) == FLY_OK &&
         app_volumes_check(workload, &error) == FLY_OK) {
         needs->scopes = TOKEN_SCOPE_RUN | (workload_is_demo(workload) ? TOKEN_SCOPE_LAUNCH : 0);
-        needs->software = workload_software(workload);
         needs->workload = workload;
         needs->image = workload->image != NULL;
         needs->program =
@@ -71,6 +69,5 @@ bool front_run_read(struct front *f, struct rpc_call *call, struct launch_spec *
            (!needs->workload->builder ||
             front_scope(f, call, front_user(call), TOKEN_SCOPE_EXEC, now)) &&
            front_launch_read(f, call, q->launch != NULL ? q->launch : &nothing, spec) &&
-           failover_fits(call, spec, needs->workload) &&
-           front_hosts_agree(f, call, needs->software);
+           failover_fits(call, spec, needs->workload);
 }

@@ -163,8 +163,7 @@ static void serve(struct front *f, struct rpc_call *call, const Fly__V1__SliceCa
         c.terms = (struct vm_terms){.whole = false};
         c.description = (struct fly_bytes){run->workload.data, run->workload.len};
         c.env = (struct fly_bytes){run->env.data, run->env.len};
-        if (!front_workload(call, c.description, &c.workload, &needs) ||
-            !front_hosts_agree(f, call, needs.software)) {
+        if (!front_workload(call, c.description, &c.workload, &needs)) {
             return;
         }
     }

@@ -30,8 +30,7 @@ struct launch_parts {
 extern const struct launch_parts front_together_parts;
 
 struct front_needs {
-    uint32_t scopes;   /* the user must have one of them */
-    uint32_t software; /* all nodes must be of this version, as gossip tells it */
+    uint32_t scopes; /* the user must have one of them */
     /* The first word of its command, until another workload is looked at; NULL: it has none. */
     const char *program;
     bool image; /* it has one */
@@ -96,8 +95,6 @@ enum fly_status front_env_split(const struct front *f, struct fly_bytes packed,
 /* Seals variables for the host of a slice; valid until the next call. Empty: there are none, or
  * the host has not announced its key. */
 struct fly_bytes front_env_seal(const struct front *f, uint32_t slice, struct fly_bytes env);
-/* Whether all nodes can handle these variables. False: refused here. */
-bool front_env_agreed(const struct front *f, struct rpc_call *call, struct fly_bytes env);
 /* The workload of a Run without its variables. False: refused here. */
 bool front_env_take_out(const struct front *f, struct rpc_call *call, struct fly_bytes *workload);
 /* The same for the owner of a slice, with the variables sealed if it has a host. */

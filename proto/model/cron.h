@@ -20,7 +20,7 @@ struct cron {
 };
 
 /* The five fields for @yearly, @annually or @midnight; any other text is returned as it is. Stored
- * schedules never have these words, because nodes of 0.12 cannot read them. */
+ * schedules never have these words. */
 const char *cron_expand(const char *text);
 /* False: it is none, or never comes. */
 bool cron_parse(const char *text, struct cron *out);

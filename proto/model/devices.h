@@ -28,7 +28,7 @@ static inline bool devices_given(const struct devices *d)
     return d->kinds[0].count != 0;
 }
 
-/* Whether the launch asks for anything that only nodes from 0.19.0 on understand. */
+/* Whether the launch asks for any of these terms. */
 static inline bool vm_terms_given(const struct vm_terms *terms)
 {
     return terms->whole || terms->reserved || terms->lease_s != 0 || devices_given(&terms->devices);

@@ -26,7 +26,6 @@ enum {
     /* Packed. A release with its variables is one packet to the agent, and Linux by default lets a
      * process without root send 416 KiB. */
     ENV_BYTES_MAX = 376 << 10,
-    ENV_OLD_BYTES_MAX = 64 << 10, /* before SOFTWARE_ACCESS_ENDS */
     ENV_KEY_SIZE = 32,  /* of the cluster, for commitments; and the public key of an agent */
     ENV_SEAL_SIZE = 48, /* so much longer is a box */
     ENV_SEALED_MAX = ENV_BYTES_MAX + ENV_SEAL_SIZE,

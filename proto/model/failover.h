@@ -13,14 +13,12 @@
 #include <stdint.h>
 
 #include "proto/model/placement.h"
-#include "proto/model/software.h"
 
 #define FAILOVER_LABEL "failover="
 
 enum {
     FAILOVER_MIN_S = 10,
     FAILOVER_MAX_S = 3600,
-    FAILOVER_SOFTWARE = SOFTWARE_FAILOVER, /* the name in released headers */
 };
 
 /* Of a VM with these labels; 0: it is no such copy. */

@@ -2,7 +2,7 @@
  * first_answer - which answers to GET / fail an app's first release.
  *
  * A first release has no previous one to be compared with, so the client states one of these values
- * as AppRollout.baseline. Nodes before 0.14.0 ignore it.
+ * as AppRollout.baseline.
  */
 #ifndef FLY_PROTO_MODEL_FIRST_ANSWER_H
 #define FLY_PROTO_MODEL_FIRST_ANSWER_H

@@ -4,7 +4,7 @@
  * Every node must compute the same times from a slice's log, whatever its time zone database says.
  * A plan therefore stores offsets and no zone: "30 2 * * * +0100/29579100/+0200" is one hour ahead
  * of UTC until that minute of Unix time, and two hours from then on. The slice's leader renews the
- * offsets. Plans have offsets only from SOFTWARE_PROJECT_CHOICES on.
+ * offsets.
  */
 #ifndef FLY_PROTO_MODEL_LOCAL_CRON_H
 #define FLY_PROTO_MODEL_LOCAL_CRON_H

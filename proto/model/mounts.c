@@ -207,28 +207,6 @@ enum fly_status mounts_check(const Fly__V1__Workload *w, struct fly_error *error
     return status;
 }
 
-bool mounts_are_new(const Fly__V1__Workload *w)
-{
-    bool is_new = w->n_files > 0 || w->n_volumes > MOUNTS_OLD_VOLUMES_MAX;
-
-    for (size_t i = 0; i < w->n_volumes; i++) {
-        const Fly__V1__Volume *v = w->volumes[i];
-        is_new = is_new || !fly_name_ok(v->name) || v->concurrent || v->fill || v->thin ||
-                 v->subpath[0] != '\0' || v->seed[0] != '\0';
-    }
-    return is_new;
-}
-
-bool mounts_concern_written_files(const Fly__V1__Workload *w)
-{
-    bool concern = w->n_disposable > 0;
-
-    for (size_t i = 0; i < w->n_volumes; i++) {
-        concern = concern || w->volumes[i]->n_linked_files > 0;
-    }
-    return concern;
-}
-
 bool mounts_use_folder(const Fly__V1__Workload *w)
 {
     bool uses = w->n_files > 0;

@@ -11,7 +11,6 @@
 
 enum {
     MOUNTS_FILES_MAX = 256,
-    MOUNTS_OLD_VOLUMES_MAX = 16, /* before SOFTWARE_MOUNTS */
     VOLUME_NAME_SIZE = 64,
 };
 
@@ -23,8 +22,6 @@ void volume_name_from(const char *text, char out[static VOLUME_NAME_SIZE]);
 
 /* INVALID_ARGUMENT says what to change. UNIMPLEMENTED: a file mount is of a newer version. */
 enum fly_status mounts_check(const Fly__V1__Workload *w, struct fly_error *error);
-/* Whether only nodes with SOFTWARE_MOUNTS can run the workload. */
-bool mounts_are_new(const Fly__V1__Workload *w);
 /* Whether Workload.folder is the source of mounts. It is then not mounted at /app. */
 bool mounts_use_folder(const Fly__V1__Workload *w);
 
@@ -32,7 +29,5 @@ enum { MOUNTS_LINKED_FILES_MAX = 128, MOUNTS_DISPOSABLE_MAX = 32 };
 
 /* Whether it is a printable absolute path other than /, without ".", ".." or a trailing slash. */
 bool mounts_path_ok(const char *path);
-/* Whether the workload needs SOFTWARE_WRITTEN_FILES. */
-bool mounts_concern_written_files(const Fly__V1__Workload *w);
 
 #endif

@@ -53,12 +53,6 @@ void workload_make_useless(Fly__V1__Workload *w)
     w->remove = 1;
 }
 
-bool workload_has_project_choices(const Fly__V1__Workload *w)
-{
-    return w->machine[0] != '\0' || w->time_zone[0] != '\0' ||
-           service_has_shared_network(w->service);
-}
-
 bool workload_is_demo(const Fly__V1__Workload *w)
 {
     return w->useless != 0 && w->remove != 0 && w->restart != FLY__V1__RESTART__RESTART_ALWAYS &&
@@ -67,7 +61,8 @@ bool workload_is_demo(const Fly__V1__Workload *w)
            w->stop_timeout_ms == 0 && w->stop_signal == 0 && w->check == NULL && w->sleep_ms == 0 &&
            w->n_disposable == 0 && w->subnet == 0 && !w->builder && !w->sticky &&
            !w->signals_main && !w->stop_first && !w->tmp_on_disk && !w->finds_port &&
-           !workload_has_project_choices(w);
+           w->machine[0] == '\0' && w->time_zone[0] == '\0' &&
+           !service_has_shared_network(w->service);
 }
 
 static bool health_ok(const char *health)

@@ -29,9 +29,8 @@ enum {
     WORKLOAD_PATH_MAX = 255,
     WORKLOAD_VOLUMES_MAX = 200,
     WORKLOAD_LINKS_MAX = 1024,
-    WORKLOAD_OLD_LINKS_MAX = 16, /* before SOFTWARE_PRIVATE_NETWORK */
-    WORKLOAD_DIGEST_MAX = 32,    /* bytes of a release's digest, as text */
-    WORKLOAD_SOURCE_MAX = 100,   /* … and of what people read of it, of regions, of a branch */
+    WORKLOAD_DIGEST_MAX = 32,  /* bytes of a release's digest, as text */
+    WORKLOAD_SOURCE_MAX = 100, /* … and of what people read of it, of regions, of a branch */
     WORKLOAD_ADDRESS_MAX = 300,
     WORKLOAD_PROCESS_MAX = 63, /* bytes of the name of a process */
 };
@@ -46,8 +45,6 @@ enum fly_status workload_check(struct fly_bytes packed, struct fly_arena *arena,
                                struct fly_error *error);
 /* Its folder is served as it is: there is no command. */
 bool workload_is_site(const Fly__V1__Workload *w);
-/* Whether it needs SOFTWARE_PROJECT_CHOICES. */
-bool workload_has_project_choices(const Fly__V1__Workload *w);
 /* Makes it the useless machine: in one way everywhere, so that whoever has a launch's key can
  * settle it. */
 void workload_make_useless(Fly__V1__Workload *w);

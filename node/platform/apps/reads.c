@@ -176,7 +176,7 @@ static void on_got(struct reconciler *r, struct gather *g)
     const char *wanted =
         q->owner[0] == '\0' && has_replicas(g, q->name, user->subject) ? user->subject : q->owner;
     const Fly__V1__App *app = apps_resolve(r->f, user, wanted, q->name);
-    /* An older client would take another user's pending app for a destroyed one of its own. */
+    /* Without with_pending, another user's pending app would look like a destroyed own one. */
     const Fly__V1__App *holder = apps_resolve(r->f, user, "", q->name);
     const bool is_hidden = !q->with_pending && holder != NULL && app_is_pending(holder) &&
                            strcmp(holder->owner, user->subject) != 0 &&
@@ -186,7 +186,7 @@ static void on_got(struct reconciler *r, struct gather *g)
                                                   : user->subject;
     reply.status = listing_status(r, g, q->name, owner);
     if (!q->with_pending && app_is_pending(reply.status->app) && !reply.status->app->created) {
-        reply.status->state = pool_text(&g->pool, "destroyed"); /* as in 0.16.0 */
+        reply.status->state = pool_text(&g->pool, "destroyed");
         reply.status->cause = pool_text(&g->pool, "");
     }
     reply.may_change = apps_may_change(reply.status->app, user);

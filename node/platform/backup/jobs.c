@@ -17,7 +17,6 @@
 #include "proto/base/id.h"
 #include "proto/base/log.h"
 #include "proto/model/backup_repository.h"
-#include "proto/model/software.h"
 
 enum {
     JOBS_MAX = 32,
@@ -67,12 +66,6 @@ static void job_free(struct backup_job *job)
 
 /* --- outcomes --- */
 
-/* An older key holder orders reports and backups by their dates, which must then always rise. */
-static bool orders_by_sequence(const struct backups *b)
-{
-    return front_older_than(b->f, SOFTWARE_CLOCKS) == NULL;
-}
-
 static void store_settings(struct backups *b, Fly__V1__BackupSettings settings, int64_t wall_ms)
 {
     char series[BACKUP_JOB_ID_SIZE];
@@ -93,10 +86,8 @@ static void store_report(struct backups *b, const struct backup_job *job,
     Fly__V1__BackupReport report = FLY__V1__BACKUP_REPORT__INIT;
     Fly__V1__BackupRun run = FLY__V1__BACKUP_RUN__INIT;
 
-    const int64_t version =
-        backup_next_version(backup_report_version(b->report), job->started_wall_ms);
-    report.version = orders_by_sequence(b) ? version : 0;
-    run.started_ms = orders_by_sequence(b) ? job->started_wall_ms : version;
+    report.version = backup_next_version(backup_report_version(b->report), job->started_wall_ms);
+    run.started_ms = job->started_wall_ms;
     run.ended_ms = wall_ms;
     run.node = (char *)(uintptr_t)b->f->config.node_name;
     run.error = (char *)(uintptr_t)job->error;
@@ -223,9 +214,7 @@ static enum fly_status send_order(struct backups *b, struct backup_job *job, con
     order.cluster = pool_text(&pool, identity->record.id);
     order.own_series = pool_text(&pool, b->settings != NULL ? b->settings->series : "");
     order.state_directory = directory;
-    order.records_restores = front_older_than(b->f, SOFTWARE_DATA_SAFETY) == NULL;
-    order.protects = front_older_than(b->f, SOFTWARE_PROTECTION) == NULL;
-    order.orders_by_sequence = orders_by_sequence(b);
+    order.records_restores = order.protects = order.orders_by_sequence = true;
     order.defers_pruning = is_clock_in_doubt(identity);
     order.follows_failure = backup_report_version(b->report) != 0 && b->report->run->failures > 0;
     const enum fly_status status = worker_start(

@@ -106,8 +106,7 @@ void broadcast_start(struct front *f, struct broadcast *b)
     FLY_CHECK(b->targets != NULL);
     for (uint32_t i = 0; i < d->member_count; i++) {
         const struct gossip_member *m = &d->members[i];
-        if (!m->self && m->meta.software >= b->software &&
-            broadcast_reaches(m, NODE_ROLE_PEER | NODE_ROLE_EDGE)) {
+        if (!m->self && broadcast_reaches(m, NODE_ROLE_PEER | NODE_ROLE_EDGE)) {
             struct broadcast_target *target = &b->targets[b->count++];
             target->id = m->credential.id;
             target->is_due = true;

@@ -14,7 +14,6 @@ struct broadcast {
     const struct rpc_method *method;
     const ProtobufCMessage *request;      /* borrowed until `done`, like the next one */
     const ProtobufCMessage *edge_request; /* for edges that are not peers */
-    uint32_t software;                    /* older nodes are left out */
     /* May be NULL. Runs once for each node. `reply` NULL: the node did not answer. */
     void (*answer)(struct broadcast *b, const char *node, bool is_edge,
                    const ProtobufCMessage *reply);

@@ -24,7 +24,6 @@
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
-#include "proto/model/software.h"
 
 enum { RETRY_MS = 20, WAIT_MS = 3000, COMMIT_MS = 20000, CERTIFICATE_SKEW_MS = 60000 };
 
@@ -103,7 +102,7 @@ static bool is_allowed(struct front *f, struct rpc_call *call, const struct gate
         return false;
     }
     if (!domain_change_adds(q)) {
-        return !restores(q) || front_hosts_agree(f, call, SOFTWARE_ENTRANCES);
+        return true;
     }
     const Fly__V1__App *app = apps_resolve(f, user, q->owner, q->app);
     const struct domain_entry *present =
@@ -291,12 +290,11 @@ static void hash_password(const Fly__V1__ChangeDomainRequest *q, const struct do
     (void)crypto_auth_hmacsha256_final(&state, draft->password_hash);
 }
 
-static void note_author(const struct front *f, const struct gate_peer *user,
-                        const struct domain_request *request, const struct domain_entry *entry,
-                        Fly__V1__DomainRecord *next, struct domain_authors *authors)
+static void note_author(const struct gate_peer *user, const struct domain_request *request,
+                        const struct domain_entry *entry, Fly__V1__DomainRecord *next,
+                        struct domain_authors *authors)
 {
-    if (!domain_change_adds(request->q) || next->change_id != request->q->id ||
-        front_older_than(f, SOFTWARE_ENTRANCES) != NULL) {
+    if (!domain_change_adds(request->q) || next->change_id != request->q->id) {
         return;
     }
     authors->added = (Fly__V1__DomainAuthor)FLY__V1__DOMAIN_AUTHOR__INIT;
@@ -339,10 +337,8 @@ static void decide(struct front *f, struct rpc_call *call, const struct gate_pee
         take_certificate(call, &request, &c)) {
         if (!domain_change(set, &request, &next, &why)) {
             refuse(call, &why);
-        } else if ((next.n_routes == 0 || !domain_change_adds(q) ||
-                    front_hosts_agree(f, call, domain_software(&next))) &&
-                   can_order(f, call, &next) && may_order(d, call, user, entry, &next)) {
-            note_author(f, user, &request, entry, &next, &authors);
+        } else if (can_order(f, call, &next) && may_order(d, call, user, entry, &next)) {
+            note_author(user, &request, entry, &next, &authors);
             commit(d, call, user, &next);
         }
     }

@@ -224,7 +224,7 @@ static void remove_orphans(struct domains *d, int64_t wall_ms)
     for (size_t i = 0; i < domains_view(d)->count && removed < REMOVALS_MAX; i++) {
         const struct domain_entry *entry = &d->table.set.entries[i];
         if (!entry->live && entry->record->removed_ms == 0 &&
-            !app_name_is_kept(d->f, apps_find(d->f, entry->record->owner, entry->record->app))) {
+            !app_name_is_kept(apps_find(d->f, entry->record->owner, entry->record->app))) {
             const Fly__V1__DomainRecord tombstone = domain_tombstone(entry->record, wall_ms);
             domains_push(d, &tombstone, NULL, NULL);
             removed++;

@@ -112,7 +112,6 @@ void domains_push(struct domains *d, const Fly__V1__DomainRecord *record, domain
         .broadcast = {.method = &rpc_domain_nodes_store,
                       .request = &p->request.base,
                       .edge_request = &p->edge_request.base,
-                      .software = domain_software(record),
                       .done = on_broadcast},
         .settling = {.proxy_ms = record->order_node[0] != '\0' ? ORDER_PROXY_MS : PROXY_MS,
                      .done = on_own_disk},

@@ -88,9 +88,6 @@ void domains_serve_restore(struct front *f, const struct front_request *in)
                "the domain had a password that the backup lacks: add it with `flyrpc domains add`");
         return;
     }
-    if (saved->n_routes > 0 && !front_hosts_agree(f, in->call, domain_software(saved))) {
-        return;
-    }
     const Fly__V1__DomainRecord record = renew_claim(f, saved, app, front_wall_ms(f, in->now));
     const struct domain_entry *own = domain_find(set, record.name, record.owner, record.app);
     if (own != NULL && own->live) {

@@ -39,8 +39,7 @@ static int compare_entries(const void *a, const void *b)
                           &((const struct domain_entry *)b)->hash);
 }
 
-/* The versions that the caller lacks, in the order of their hashes. A node of 0.13.0 that has
- * joined late would serve a route without its password. */
+/* The versions that the caller lacks, in the order of their hashes. */
 static struct domain_entry *find_missing(const struct domain_set *set,
                                          const Fly__V1__SyncDomainsRequest *q, struct pool *pool,
                                          size_t *count)
@@ -50,7 +49,7 @@ static struct domain_entry *find_missing(const struct domain_set *set,
 
     for (size_t i = 0; q->fetches && i < set->count; i++) {
         const uint64_t hash = set->entries[i].hash;
-        if (hash > q->after && (q->reads_routes || set->entries[i].record->n_routes == 0) &&
+        if (hash > q->after &&
             (q->n_versions == 0 ||
              bsearch(&hash, q->versions, q->n_versions, sizeof hash, compare_hashes) == NULL)) {
             missing[(*count)++] = set->entries[i];
@@ -77,11 +76,7 @@ void domains_serve_sync(struct front *f, const struct front_request *in)
     for (; reply.n_records < count && size < SYNC_PAGE_BYTES; reply.n_records++) {
         const struct domain_entry *entry = &missing[reply.n_records];
         Fly__V1__DomainRecord *record = pool_take(&pool, 1, sizeof *record);
-        if (!q->reads_proxy_options && domain_has_proxy_options(entry->record)) {
-            *record = domain_placeholder(entry->record);
-        } else {
-            *record = to_peer ? *entry->record : domains_for_edge(entry->record);
-        }
+        *record = to_peer ? *entry->record : domains_for_edge(entry->record);
         reply.records[reply.n_records] = record;
         reply.next = reply.n_records + 1 < count ? entry->hash : 0;
         size += fly__v1__domain_record__get_packed_size(record);

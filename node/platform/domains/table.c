@@ -1,9 +1,7 @@
 /*
  * The file: "flydoms1", a packed fly.v1.StoreDomainsRequest, and the BLAKE2b-256 of both.
  *
- * In the file, a record with routes has METHOD_OFFSET added to its method. A node that was
- * downgraded to 0.13.0 thus rejects the record, which it would otherwise serve without its
- * passwords. A record with proxy options has it added twice, for the same reason with 0.14.0.
+ * Before 0.20.0, the file had a multiple of METHOD_OFFSET added to a record's method.
  */
 #include "node/platform/domains/table.h"
 
@@ -107,14 +105,6 @@ void domain_table_drop_tombstones(struct domain_table *t)
     t->set.count = kept;
 }
 
-static unsigned method_offset(const Fly__V1__DomainRecord *r)
-{
-    if (domain_has_proxy_options(r)) {
-        return 2 * METHOD_OFFSET;
-    }
-    return r->n_routes > 0 ? METHOD_OFFSET : 0;
-}
-
 static bool take_file(void *table, struct fly_bytes payload)
 {
     struct domain_table *t = table;
@@ -150,18 +140,13 @@ static void hand_over(struct domain_table *t)
         return;
     }
     all.records = calloc(t->set.count + 1, sizeof(void *));
-    Fly__V1__DomainRecord *copies = calloc(t->set.count + 1, sizeof *copies);
-    FLY_CHECK(all.records != NULL && copies != NULL);
+    FLY_CHECK(all.records != NULL);
     for (; all.n_records < t->set.count; all.n_records++) {
-        Fly__V1__DomainRecord *r = &copies[all.n_records];
-        *r = *t->set.entries[all.n_records].record;
-        r->method = (Fly__V1__DomainMethod)((unsigned)r->method + method_offset(r));
-        all.records[all.n_records] = r;
+        all.records[all.n_records] = t->set.entries[all.n_records].record;
     }
     record_file_put_message(t->file, &format, &all.base, t->version);
     t->handed = t->version;
     free(all.records);
-    free(copies);
 }
 
 void domain_table_save(struct domain_table *t)

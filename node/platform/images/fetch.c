@@ -280,7 +280,7 @@ static void on_answer(void *user, uint64_t context, struct rpc_reply *reply)
     if (reply->status == FLY_OK) {
         const Fly__V1__LayerReply *r = (const Fly__V1__LayerReply *)reply->message;
         answer = r->size != 0 ? SOURCES_HAS_IT : SOURCES_HAS_SOON;
-    } else if (reply->status == FLY_NOT_FOUND || reply->status == FLY_UNIMPLEMENTED) {
+    } else if (reply->status == FLY_NOT_FOUND) {
         answer = SOURCES_HAS_NONE;
     }
     f->due_ms = 0;

@@ -13,7 +13,6 @@
 #include "node/platform/platform_base/handler.h"
 #include "proto/base/check.h"
 #include "proto/model/app_cron.h"
-#include "proto/model/compat/sentences.h"
 
 enum { LINE_SIZE = 1024 };
 
@@ -76,9 +75,7 @@ static void on_keeper(struct end *keeper)
     json_t *told = json_loadb(r->line, r->size, JSON_DISABLE_EOF_CHECK, NULL);
     const json_t *code = json_object_get(told, "exit_code");
     const char *fault = json_string_value(json_object_get(told, "error"));
-    const json_t *running = json_object_get(told, "running");
-    const bool refused =
-        running != NULL ? json_is_false(running) : fault != NULL && compat_keeper_is_stopped(fault);
+    const bool refused = json_is_false(json_object_get(told, "running"));
     r->end = end_of(told);
     if (r->end == RUN_END_TIMED_OUT) {
         fault = "the run was cut off, because it did not exit within the stop timeout";

@@ -50,17 +50,11 @@ bool work_may_use_queue(const struct front_work *w, struct rpc_call *call,
 }
 
 /* False: refused here, because the nodes would undo the change. */
-static bool may_edit_plans(const struct front_work *w, struct rpc_call *call, const char *queue,
-                           const struct work_command *c)
+static bool may_edit_plans(const struct front_work *w, struct rpc_call *call, const char *queue)
 {
     const Fly__V1__App *app = work_app_of(w->front, queue);
 
     if (!schedules_managed(app)) {
-        return true;
-    }
-    /* a client older than 0.13.0 repeats the app's plans even if its deploy changed nothing */
-    const char *times = c->type == WORK_PLAN ? schedules_times(app, c->plan) : NULL;
-    if (times != NULL && strcmp(times, c->times) == 0) {
         return true;
     }
     front_turn_away(call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_INVALID_SPEC, false,
@@ -120,7 +114,7 @@ bool work_authorize(const struct front_work *w, struct rpc_call *call, const str
     }
     if (work_routed_by_name(q)) {
         return c->type != WORK_PLAN ||
-               (may_edit_plans(w, call, q->queue, c) && may_plan(w, call, work, user, c));
+               (may_edit_plans(w, call, q->queue) && may_plan(w, call, work, user, c));
     }
     const struct work_job *job = work_job_at(work, work_find(work, c->number));
     if (job->number == 0) { /* an uncommitted job may get this number, and its owner is unknown */
@@ -130,7 +124,7 @@ bool work_authorize(const struct front_work *w, struct rpc_call *call, const str
     const char *queue = work_queue_at(work, job->queue)->name;
     if (work_app_owner(queue, owner)) {
         return work_may_use_queue(w, call, user, queue) &&
-               (job->place != WORK_PLANNED || may_edit_plans(w, call, queue, c));
+               (job->place != WORK_PLANNED || may_edit_plans(w, call, queue));
     }
     if (job->place != WORK_PLANNED) {
         return true;

@@ -118,7 +118,7 @@ static void on_round(struct fanout *fan, uint64_t slice, const struct rpc_reply 
 
     if (reply->status == FLY_OK) {
         round_add(r, reply->message);
-    } else if (reply->status != FLY_UNIMPLEMENTED) {
+    } else {
         round_miss(r, (uint32_t)slice);
     }
 }

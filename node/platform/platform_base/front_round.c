@@ -120,10 +120,8 @@ static void on_reply(struct fanout *fan, uint64_t context, const struct rpc_repl
     struct round *r = FLY_CONTAINER(fan, struct round, fan);
     const struct gossip_member *m = directory_host(r->front->config.directory, (uint32_t)context);
 
-    if (reply->status != FLY_UNIMPLEMENTED) { /* nodes before 0.5.0 have no images or volumes */
-        add(r, reply->status == FLY_OK ? (ProtobufCMessage *)(uintptr_t)reply->message : NULL,
-            m != NULL ? m->credential.name : "a node that has left");
-    }
+    add(r, reply->status == FLY_OK ? (ProtobufCMessage *)(uintptr_t)reply->message : NULL,
+        m != NULL ? m->credential.name : "a node that has left");
 }
 
 /* Whoever asks must still hear who was silent. */

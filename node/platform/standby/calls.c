@@ -7,7 +7,7 @@
 #include "node/cluster/peers/refusal_cause.h"
 #include "node/server/forward.h"
 #include "proto/base/check.h"
-#include "proto/model/compat/sentences.h"
+#include "proto/model/cause.h"
 
 struct pending {
     struct standby *standby;
@@ -58,8 +58,7 @@ static void on_told(void *user, uint64_t context, const struct agent_told *told)
                                                      : NULL;
 
     if (error != NULL) {
-        note_failure(p, answer != NULL ? compat_volume_cause(answer->error_kind, error)
-                                       : CAUSE(OTHER));
+        note_failure(p, answer != NULL ? answer->error_kind : CAUSE(OTHER));
     }
     p->order_done(p->user, context, error == NULL ? answer : NULL, error);
     message_free(answer);
@@ -123,12 +122,9 @@ static void on_reply(void *user, uint64_t context, struct rpc_reply *reply)
         p->exchange_done(p->group, context, (const Fly__V1__StandbyExchangeReply *)reply->message,
                          NULL);
     } else {
-        const Fly__V1__Cause cause =
-            compat_volume_cause(refusal_stated_cause(reply->detail), reply->text);
+        const Fly__V1__Cause cause = refusal_stated_cause(reply->detail);
         note_failure(p, cause == CAUSE(NO_SPACE) ? CAUSE(STANDBY_NO_SPACE) : CAUSE(OTHER));
-        fail_exchange(p, context,
-                      reply->status == FLY_UNIMPLEMENTED ? "too old for standby volumes: upgrade it"
-                                                         : reply->text,
+        fail_exchange(p, context, reply->text,
                       reply->status == FLY_UNAVAILABLE || reply->status == FLY_DEADLINE_EXCEEDED ||
                           reply->status == FLY_CANCELLED);
     }

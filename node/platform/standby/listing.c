@@ -98,12 +98,9 @@ static void on_all(struct fanout *fan)
 
 static void on_reply(struct fanout *fan, uint64_t index, const struct rpc_reply *reply)
 {
-    static const Fly__V1__StandbyCopiesReply none = FLY__V1__STANDBY_COPIES_REPLY__INIT;
 
-    if (reply->status == FLY_OK ||
-        reply->status == FLY_UNIMPLEMENTED) { /* an older host has none */
-        FLY_CONTAINER(fan, struct inquiry, fan)->hosts[index].reply =
-            message_copy(reply->status == FLY_OK ? reply->message : &none.base);
+    if (reply->status == FLY_OK) {
+        FLY_CONTAINER(fan, struct inquiry, fan)->hosts[index].reply = message_copy(reply->message);
     }
 }
 

@@ -10,7 +10,6 @@
 #include "node/platform/standby/core/lead.h"
 #include "node/platform/standby/core/loss.h"
 #include "proto/base/check.h"
-#include "proto/model/software.h"
 
 enum { BEHIND_INTERVALS = 3, OTHERS_MAX = 64 };
 
@@ -114,10 +113,8 @@ static void add_told(struct overview *o, Fly__V1__VolumeGroup *g, const Fly__V1_
 }
 
 /* Fills in the loss. Returns whether a fence leads to a promotion without a user. */
-static bool judge_loss(const struct overview *o, Fly__V1__VolumeGroup *g,
-                       const Fly__V1__AppStandby *entry)
+static bool judge_loss(Fly__V1__VolumeGroup *g, const Fly__V1__AppStandby *entry)
 {
-    const bool tracks_lag = front_older_than(o->front, SOFTWARE_LOSS_BOUND) == NULL;
     Fly__V1__StandbyReport copy = FLY__V1__STANDBY_REPORT__INIT;
 
     if (entry == NULL || g->standby == NULL || g->standby->time_ms == 0) {
@@ -126,12 +123,12 @@ static bool judge_loss(const struct overview *o, Fly__V1__VolumeGroup *g,
     copy.stream = entry->stream;
     copy.age_ms = g->standby->age_ms;
     copy.age_estimated = g->standby->age_estimated;
-    const struct loss loss = loss_judge(entry, &copy, tracks_lag);
+    const struct loss loss = loss_judge(entry, &copy);
     g->loss_ms = loss.span_ms;
     g->loss_estimated = loss.estimated;
     copy.fence = entry->fence;
     return entry_is_forced(entry) ||
-           (!entry->standby_unfit && loss_judge(entry, &copy, tracks_lag).verdict == LOSS_ACCEPTED);
+           (!entry->standby_unfit && loss_judge(entry, &copy).verdict == LOSS_ACCEPTED);
 }
 
 static const char *state_of(const Fly__V1__VolumeGroup *g, const Fly__V1__AppStandby *entry,
@@ -176,7 +173,7 @@ static void describe(struct overview *o, Fly__V1__VolumeGroup *g, const Fly__V1_
             }
         }
     }
-    g->state = (char *)(uintptr_t)state_of(g, entry, answered, judge_loss(o, g, entry));
+    g->state = (char *)(uintptr_t)state_of(g, entry, answered, judge_loss(g, entry));
     if (entry != NULL) {
         g->standby_machine = name_of(o, entry->standby);
         g->interval_ms = entry->interval_ms;

@@ -144,8 +144,7 @@ static void forward(struct group *g, const struct front_request *in,
 static bool admits(const struct duty_facts *facts, const Fly__V1__StandbyRound *round)
 {
     return duty_admits(facts, round) &&
-           (round->roster == 0 ||
-            round->roster == copy_roster(facts->entry->volumes, facts->entry->n_volumes));
+           round->roster == copy_roster(facts->entry->volumes, facts->entry->n_volumes);
 }
 
 static void hear_renewal(struct front *f, struct rpc_call *call, uint64_t id)

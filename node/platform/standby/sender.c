@@ -123,7 +123,7 @@ static void on_confirmed(struct group *g, uint64_t context,
         const struct duty_facts facts = group_facts(g);
         duty_heard(&g->duty, &facts, reply, 0);
     }
-    /* A standby before 0.15.0 refuses the topic. The offer finds the cause of other refusals. */
+    /* The offer finds the cause of a refusal. */
     if (ends(g, reply == NULL && g->disconnected ? error : NULL)) {
         return;
     }

@@ -156,7 +156,7 @@ static void announce_renewal(struct group *g, const struct duty_facts *facts)
 {
     Fly__V1__StandbyExchangeRequest request = FLY__V1__STANDBY_EXCHANGE_REQUEST__INIT;
 
-    if (facts->tracks_lag && duty_renews(&g->duty, facts) && facts->entry->fence == 0) {
+    if (duty_renews(&g->duty, facts) && facts->entry->fence == 0) {
         request.topic = STANDBY_TOPIC(RENEWED);
         calls_exchange(g, facts->entry->standby, &request, ASK_MS, on_announced, 0);
     }

@@ -18,7 +18,6 @@
 #include "proto/base/clock.h"
 #include "proto/base/clock_watch.h"
 #include "proto/base/log.h"
-#include "proto/model/software.h"
 #include "proto/model/takeover.h"
 
 enum { LIST_MS = 1000, FIRST_LIST_MS = 200, PATIENT_LISTS = 100 };
@@ -90,27 +89,23 @@ struct duty_facts group_facts(struct group *g)
     const bool regroups = entry != NULL && g->copy != NULL &&
                           copy_roster(entry->volumes, entry->n_volumes) !=
                               copy_roster(g->copy->volumes, g->copy->n_volumes);
-    struct duty_facts facts = {
-        .self = f->config.tag,
-        .entry = entry,
-        .regroups = regroups,
-        .disk_failed = *f->config.platform->disk_failed,
-        .disk_verdict_is_due = *f->config.platform->disk_verdict_is_due,
-        .copy = g->copy,
-        .quorum = store_guards(apps_reconciler(f), app),
-        .synced = apps_synced(f),
-        .tracks_lag = front_older_than(f, SOFTWARE_LOSS_BOUND) == NULL,
-        .may_stream = front_older_than(f, SOFTWARE_SYNC_STANDBY) == NULL,
-        .may_lift_fence = front_older_than(f, SOFTWARE_TAKEOVER_RULES) == NULL,
-        .primary_is_alive = entry != NULL && is_alive(f, entry->primary),
-        .primary_is_forgotten =
-            entry != NULL && members_is_forgotten(apps_reconciler(f), entry->primary),
-        .takeover_s = takeover_seconds(app != NULL ? app->protection : NULL),
-        .sync_is_obsolete = entry != NULL && standbys_sync_is_obsolete(app, entry),
-        .agent_silent = g->standby->agent_silent,
-        .runs_no_programs = !local_runs_programs(apps_reconciler(f)),
-        .stays_on = !members_evacuates(apps_reconciler(f)),
-        .now_ms = fly_clock_boot_ms()};
+    struct duty_facts facts = {.self = f->config.tag,
+                               .entry = entry,
+                               .regroups = regroups,
+                               .disk_failed = *f->config.platform->disk_failed,
+                               .disk_verdict_is_due = *f->config.platform->disk_verdict_is_due,
+                               .copy = g->copy,
+                               .quorum = store_guards(apps_reconciler(f), app),
+                               .synced = apps_synced(f),
+                               .primary_is_alive = entry != NULL && is_alive(f, entry->primary),
+                               .primary_is_forgotten =
+                                   entry != NULL &&
+                                   members_is_forgotten(apps_reconciler(f), entry->primary),
+                               .takeover_s = takeover_seconds(app != NULL ? app->protection : NULL),
+                               .agent_silent = g->standby->agent_silent,
+                               .runs_no_programs = !local_runs_programs(apps_reconciler(f)),
+                               .stays_on = !members_evacuates(apps_reconciler(f)),
+                               .now_ms = fly_clock_boot_ms()};
 
     if (g->duty.streams.next_id == 0) {
         randombytes_buf(&facts.random, sizeof facts.random);
@@ -257,27 +252,17 @@ static void list_turn(struct standby *s, int64_t now_ms)
     pool_free(&pool);
 }
 
-/* An agent before 0.19.0 answers with a page of the whole list. */
-static const Fly__V1__StandbyCopy *find_relayed(const Fly__V1__StandbyAnswer *answer, uint64_t id)
-{
-    for (size_t i = 0; answer != NULL && i < answer->n_copies; i++) {
-        if (answer->copies[i]->id == id && answer->copies[i]->relayed) {
-            return answer->copies[i];
-        }
-    }
-    return NULL;
-}
-
 /* A list that has arrived meanwhile may be newer than the answer. */
 static void on_stream(void *user, uint64_t lists_done, const Fly__V1__StandbyAnswer *answer,
                       const char *error)
 {
     struct group *g = user;
-    const Fly__V1__StandbyCopy *seen = find_relayed(answer, g->id);
+    const Fly__V1__StandbyCopy *seen =
+        answer != NULL && answer->n_copies == 1 ? answer->copies[0] : NULL;
 
     (void)error;
     g->observing = false;
-    if (seen != NULL && lists_done == g->standby->lists_done) {
+    if (seen != NULL && seen->relayed && lists_done == g->standby->lists_done) {
         Fly__V1__StandbyCopy *listed = (Fly__V1__StandbyCopy *)(uintptr_t)g->copy;
         message_free(listed->stream);
         listed->stream = seen->stream != NULL ? message_copy(&seen->stream->base) : NULL;

@@ -255,7 +255,7 @@ static void front_slice_volumes(struct front *f, const struct front_request *in)
     if (!tells || !collaborates(f, user, q.subject)) { /* else the edge filters the answer */
         q.subject = front_whose(user, q.name, q.subject);
     }
-    /* The edge has checked this too, unless it is older or has missed a deploy. */
+    /* The edge has checked this too, unless it has missed a deploy. */
     const enum volume_use use = removes_volume(&q) && is_for_this_host(f, &q)
                                     ? volume_users_find(f, q.subject, q.name, f->config.tag)
                                     : VOLUME_UNUSED;

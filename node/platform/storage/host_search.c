@@ -41,7 +41,7 @@ static void on_reply(struct fanout *fan, uint64_t slice, const struct rpc_reply 
 {
     struct search *s = FLY_CONTAINER(fan, struct search, fan);
 
-    if (s->found || reply->status == FLY_NOT_FOUND || reply->status == FLY_UNIMPLEMENTED) {
+    if (s->found || reply->status == FLY_NOT_FOUND) {
         return;
     }
     if (reply->status == FLY_OK) {

@@ -9,7 +9,6 @@
 #include "proto/base/clock.h"
 #include "proto/base/id.h"
 #include "proto/model/placement.h"
-#include "proto/model/workload_software.h"
 
 enum {
     LOOK_MS = 2000,
@@ -22,7 +21,6 @@ struct runtime_need {
     char app[FLY_NAME_SIZE];
     char digest[FLY_LABELS_SIZE];
     uint32_t runtimes;
-    uint32_t software;
     int64_t noted_ms;
 };
 
@@ -64,8 +62,7 @@ void runtime_needs_note(struct runtime_needs *needs, const struct release_result
     struct runtime_need added = {.runtimes = stored->runtimes, .noted_ms = fly_clock_boot_ms()};
     size_t kept = 0;
 
-    added.software = workload_software(w);
-    if (added.runtimes == 0 && added.software == 0) {
+    if (added.runtimes == 0) {
         return;
     }
     (void)fly_copy_string(added.owner, sizeof added.owner, w->owner);
@@ -116,7 +113,6 @@ void runtime_needs_report(const struct runtime_needs *needs, struct pool *pool,
         if (is_of(need, report->owner, report->name)) {
             Fly__V1__AppRuntimes *one = pool_message(pool, &fly__v1__app_runtimes__descriptor);
             one->digest = pool_text(pool, need->digest);
-            one->software = need->software;
             one->programs = (char **)pool_take(pool, RUNTIMES_COUNT, sizeof(char *));
             one->n_programs = runtimes_list(need->runtimes, one->programs);
             report->runtimes[report->n_runtimes++] = one;

@@ -120,17 +120,6 @@ Fly__V1__Cause compat_event_cause(const Fly__V1__AppEvent *event)
     return CAUSE(OTHER);
 }
 
-bool compat_abandons_move(const Fly__V1__AppEvent *event, const char *volume)
-{
-    char prefix[2 * FLY_NAME_SIZE];
-
-    if (event->cause != CAUSE(UNSTATED)) {
-        return strcmp(event->unmoved_volume, volume) == 0;
-    }
-    (void)snprintf(prefix, sizeof prefix, "abandoned the move of volume %s: ", volume);
-    return begins(event->text, prefix);
-}
-
 Fly__V1__Cause compat_follow_failure(const Fly__V1__AppFollow *follow)
 {
     if (follow->failure_kind != CAUSE(UNSTATED)) {
@@ -149,17 +138,6 @@ bool compat_run_was_interrupted(const char *error)
 }
 
 /* --- volumes --- */
-
-Fly__V1__Cause compat_volume_cause(Fly__V1__Cause stated, const char *error)
-{
-    if (stated != CAUSE(UNSTATED)) {
-        return stated;
-    }
-    if (begins(error, "volume '") && contains(error, "does not exist on the host")) {
-        return CAUSE(VOLUME_MISSING);
-    }
-    return contains(error, " space") ? CAUSE(NO_SPACE) : CAUSE(OTHER);
-}
 
 bool compat_trash_is_old_copy(const Fly__V1__TrashEntry *entry)
 {
@@ -195,19 +173,4 @@ Fly__V1__VmReason compat_keeper_limit(const char *reason)
         }
     }
     return FLY__V1__VM_REASON__VM_REASON_NONE;
-}
-
-bool compat_keeper_is_starting(const char *error)
-{
-    return contains(error, "the program is still starting");
-}
-
-bool compat_keeper_is_stopped(const char *error)
-{
-    return strcmp(error, "the VM is not running") == 0;
-}
-
-bool compat_keeper_is_too_old(const char *error)
-{
-    return begins(error, "\"do\" must be");
 }

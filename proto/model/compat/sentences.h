@@ -38,15 +38,12 @@ Fly__V1__AppPurpose compat_rollout_purpose(const Fly__V1__AppRollout *rollout);
 struct deployed_change compat_deployed_change(const Fly__V1__AppEvent *event);
 /* Of a FAILED event. */
 Fly__V1__Cause compat_event_cause(const Fly__V1__AppEvent *event);
-bool compat_abandons_move(const Fly__V1__AppEvent *event, const char *volume);
 Fly__V1__Cause compat_follow_failure(const Fly__V1__AppFollow *follow);
 /* The journal has no field for the outcome of a scheduled run, in any release. */
 bool compat_run_was_interrupted(const char *error);
 
 /* --- volumes --- */
 
-/* Of an error that a host reports about its own copy. */
-Fly__V1__Cause compat_volume_cause(Fly__V1__Cause stated, const char *error);
 bool compat_trash_is_old_copy(const Fly__V1__TrashEntry *entry);
 bool compat_trash_is_held(const Fly__V1__TrashEntry *entry);
 
@@ -54,11 +51,5 @@ bool compat_trash_is_held(const Fly__V1__TrashEntry *entry);
 
 /* "limit" */
 Fly__V1__VmReason compat_keeper_limit(const char *reason);
-/* "starting" */
-bool compat_keeper_is_starting(const char *error);
-/* "running" */
-bool compat_keeper_is_stopped(const char *error);
-/* Only a keeper from before an upgrade can fail to know a request, so no member says this. */
-bool compat_keeper_is_too_old(const char *error);
 
 #endif

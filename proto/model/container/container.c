@@ -242,11 +242,6 @@ static enum fly_status check_dns(const Fly__V1__Container *c, struct fly_error *
     return FLY_OK;
 }
 
-bool container_sets_dns(const Fly__V1__Container *c)
-{
-    return c != NULL && c->n_dns + c->n_dns_search + c->n_dns_options > 0;
-}
-
 static enum fly_status check_host_path(const char *key, const Fly__V1__HostPath *p,
                                        struct fly_error *error)
 {

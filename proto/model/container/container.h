@@ -21,8 +21,6 @@ enum {
 enum fly_status container_check(const Fly__V1__Container *c, struct fly_error *error);
 /* The same for a workload's container, if it has one, together with the workload's other fields. */
 enum fly_status container_check_workload(const Fly__V1__Workload *w, struct fly_error *error);
-/* Whether it needs SOFTWARE_ADDRESSES. `c` may be NULL. */
-bool container_sets_dns(const Fly__V1__Container *c);
 /* Absolute and printable, without ".", "..", "//" or a trailing slash. "/" is valid. */
 bool container_path_ok(const char *path);
 

@@ -1,6 +1,6 @@
 /*
- * env_names - variables in which clients store their own data with a release. Since 0.14.0, hosts
- * pass none of them to a program.
+ * env_names - variables in which clients store their own data with a release. Hosts pass none of
+ * them to a program.
  */
 #ifndef FLY_PROTO_MODEL_CONTAINER_ENV_NAMES_H
 #define FLY_PROTO_MODEL_CONTAINER_ENV_NAMES_H
@@ -12,8 +12,8 @@
 #define ENV_SECRETS_RECORD "FLYLIGHT_SECRETS" /* client/deploy/kept/service_secrets.h */
 #define ENV_SOURCE_RECORD "FLYLIGHT_SOURCE"   /* client/lib/app_source.h */
 
-/* These hold the secret parts of a service's command and files. Since SOFTWARE_ACCESS_ENDS. The
- * keeper and flyinit have their own copies of the names, in node/platform/runtime/guest/env.h. */
+/* These hold the secret parts of a service's command and files. The keeper and flyinit have their
+ * own copies of the names, in node/platform/runtime/guest/env.h. */
 #define ENV_SEALED_PREFIX "FLYLIGHT_SEALED_"
 /* Followed by a place. An argument that is exactly "${NAME}" stands for the variable's value. */
 #define ENV_SEALED_WORD ENV_SEALED_PREFIX "WORD_"

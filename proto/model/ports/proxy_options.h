@@ -1,5 +1,5 @@
 /*
- * proxy_options - what a domain may ask of the proxy since SOFTWARE_PROXY_OPTIONS. Pure.
+ * proxy_options - what a domain may ask of the proxy besides its routes. Pure.
  */
 #ifndef FLY_PROTO_MODEL_PORTS_PROXY_OPTIONS_H
 #define FLY_PROTO_MODEL_PORTS_PROXY_OPTIONS_H
@@ -13,7 +13,7 @@ bool domain_passes_tls(const Fly__V1__DomainRecord *r);
 bool domain_has_proxy_options(const Fly__V1__DomainRecord *r);
 /* Whether the request sets or removes a stripped prefix or exempt paths. */
 bool domain_request_has_route_options(const Fly__V1__ChangeDomainRequest *q);
-/* The oldest change that adds all that the request names, so that older nodes still accept it. */
+/* The simplest change that adds all that the request names. */
 Fly__V1__DomainChange domain_request_adding(const Fly__V1__ChangeDomainRequest *q);
 
 #endif

@@ -122,7 +122,7 @@ for words in "env list later" "secrets set later A=b" "apps destroy later" "apps
     # shellcheck disable=SC2086
     FLYRPC_TOKEN=$eve_token expect_exit 1 flyrpc $words
 done
-# A client of 0.16.0 asks like this, and derives its exit codes from the answer.
+# A caller that does not set with_pending gets the answers for a destroyed app.
 for owner in "" eve; do
     FLYRPC_TOKEN=$eve_token expect_exit 0 flyrpc rpc call --json fly.v1.Apps/Get "{\"name\": \"later\", \"owner\": \"$owner\"}"
     expect_json '.status.app.owner == "eve" and (tojson | contains("belongs to") | not)'

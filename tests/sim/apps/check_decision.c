@@ -124,11 +124,9 @@ static void apply_request(struct world *w, const struct user *u, const Fly__V1__
         REQUIRE(w, made->rollout->undoes && made->rollout->n_snapshots > 0,
                 "the rollout of %s ignores its cancellation", made->name);
         intent->undone = true;
-    } else if (change == CHANGE(CANCEL) || change == CHANGE(UNMANAGE)) {
+    } else if (change == CHANGE(CANCEL)) {
         cover_if(intent->next != NULL, COVER_CANCELLED);
         intent->next = NULL;
-        intent->unmanaged = change == CHANGE(UNMANAGE);
-        w->apps[u->app].meddled = w->apps[u->app].meddled || intent->unmanaged;
     } else if (change == CHANGE(SCALE)) {
         uint32_t *count = &intent->counts[strcmp(u->count.process, "worker") == 0];
         intent->uneven = intent->uneven || u->count.count < *count; /* unhealthy ones go first */
@@ -144,11 +142,10 @@ static void apply_request(struct world *w, const struct user *u, const Fly__V1__
                      change == CHANGE(MOVE) || change == CHANGE(CANCEL);
 }
 
-static void check_deployed(struct world *w, int app, const Fly__V1__App *made,
-                           const struct intent *intent)
+static void check_deployed(struct world *w, const Fly__V1__App *made, const struct intent *intent)
 {
     const struct build *b = intent->next;
-    const bool undisturbed = w->faults == 0 && !w->apps[app].meddled;
+    const bool undisturbed = w->faults == 0;
     bool warned = false;
 
     for (size_t i = 0; i < made->n_history; i++) {
@@ -209,7 +206,7 @@ static void check_failed(struct world *w, const Fly__V1__App *made, const struct
     cover_if(explained && b->late_crash_ms != 0, COVER_FAILED_LATE_CRASH);
 }
 
-static void end_rollout(struct world *w, int app, const Fly__V1__App *made, struct intent *intent)
+static void end_rollout(struct world *w, const Fly__V1__App *made, struct intent *intent)
 {
     if (intent->undone) {
         cover(COVER_CANCELLED);
@@ -217,7 +214,7 @@ static void end_rollout(struct world *w, int app, const Fly__V1__App *made, stru
         REQUIRE(w, w->faults != 0 || !intent->next->migrates,
                 "the cancellation of %s cuts its migration short", made->name);
     } else if (build_in(w, made->current) == intent->next) {
-        check_deployed(w, app, made, intent);
+        check_deployed(w, made, intent);
         intent->current = intent->next;
         intent->stopped = false;
         for (int i = 0; i < PROCESSES; i++) {
@@ -347,7 +344,7 @@ const struct version *check_decision(struct world *w, int node, int app, const s
         *intent = base->decision->intent;
     }
     const bool unmanaged = base == NULL || intent->unmanaged;
-    if (unmanaged && (user == NULL || user->request.change != CHANGE(UNMANAGE))) {
+    if (unmanaged) {
         adopt(w, old, v, intent);
         w->apps[app].half_seen = w->apps[app].half_seen || count_absent(v) > 0;
     }
@@ -362,7 +359,7 @@ const struct version *check_decision(struct world *w, int node, int app, const s
     } else if (intent->next != NULL) {
         intent->uneven = intent->uneven || count_absent(v) > 0;
         if (made->rollout == NULL) {
-            end_rollout(w, app, made, intent);
+            end_rollout(w, made, intent);
         } else if (count_unplaced(made) < count_unplaced(old)) {
             intent->took_room = true;
         }

@@ -91,23 +91,6 @@ static bool has_rival(const struct work *k)
     return false;
 }
 
-/* The model of an older client only marks the app as unmanaged, and changes no replica. It would
- * not remove the remains of a rollout as a real one does, so it waits until there are none. */
-static bool is_too_early(const struct user *user, const Fly__V1__App *record,
-                         const struct app_view *v)
-{
-    static struct app_status status;
-
-    if (user->request.change != FLY__V1__APP_CHANGE__APP_CHANGE_UNMANAGE) {
-        return false;
-    }
-    app_status_fill(&status, record, v);
-    for (size_t i = 0; i < v->host_count; i++) {
-        status.pb.settled = status.pb.settled && v->hosts[i].up != NULL;
-    }
-    return !status.pb.settled;
-}
-
 static bool apply_change(const struct work *k, struct app_draft *d, const struct app_view *v)
 {
     static const struct app_caller caller = {
@@ -118,9 +101,6 @@ static bool apply_change(const struct work *k, struct app_draft *d, const struct
 
     REQUIRE(k->w, app_change_check(request, &refusal), "a valid request was refused: %s",
             refusal.text);
-    if (is_too_early(k->op->user, &d->app, v)) {
-        return false;
-    }
     if (app_change(d, v, request, &caller, &planned, &refusal)) {
         cover_if(!d->changed, COVER_REPEATED);
         return true;

@@ -41,7 +41,6 @@ static void create_cluster(struct world *w)
     w->peer_count = sizes[w->seed % FLY_ARRAY_COUNT(sizes)];
     w->node_count = w->peer_count + chance(w, 300);
     w->etcd = w->peer_count >= 3 && chance(w, 650);
-    w->old_clients = chance(w, 150);
     w->host_cores =
         w->seed % 5 == 4 ? (uint32_t)between(w, 1, w->peer_count < 3 ? 2 : 1) : HOST_CORES;
     w->user_count = (int)between(w, 1, USERS_MAX);

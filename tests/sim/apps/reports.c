@@ -208,6 +208,7 @@ void view_fill(struct world *w, int node, struct answer *const *answers, struct 
                                .replicas = out->replicas,
                                .wall_ms = INT64_C(1800000000000) + w->now_ms + n->skew_ms,
                                .boot_ms = w->now_ms,
+                               .knows_names = true,
                                .step_id = fly_rng_next(&w->rng) | 1};
     for (int i = 0; i < w->node_count; i++) {
         const bool hosts = answers[i] != NULL && answers[i]->hosts;

@@ -80,7 +80,7 @@ static bool prepare_deploy(struct world *w, struct user *u, int edge, const stru
     bool inherits = false;
 
     build_shape(w, b, chance(w, 800) ? current : NULL);
-    for (int i = 0; i < PROCESSES && w->seed % 5 == 2 && !w->old_clients; i++) {
+    for (int i = 0; i < PROCESSES && w->seed % 5 == 2; i++) {
         b->processes[i].stop_first = (w->seed / 5 + (uint64_t)i) % 3 != 0;
     }
     b->flaw = chance(w, 350) ? (enum flaw)between(w, FLAW_CRASH, FLAWS - 1) : FLAW_NONE;
@@ -125,9 +125,6 @@ static Fly__V1__AppChange choose_change(struct world *w, const Fly__V1__App *rec
     }
     if (record != NULL && record->rollout != NULL && chance(w, 150)) {
         return CHANGE(CANCEL);
-    }
-    if (w->old_clients && app_has_release(record) && chance(w, 100)) {
-        return CHANGE(UNMANAGE);
     }
     return usual[pick(w, FLY_ARRAY_COUNT(usual))];
 }

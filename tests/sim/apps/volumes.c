@@ -7,7 +7,7 @@
 /* With these faults alone, every record reaches its hosts in order, and the checks are strict. */
 static bool is_orderly(const struct world *w, int app)
 {
-    return (w->faults & ~(1U << FAULT_CRASH)) == 0 && !w->apps[app].forked && !w->apps[app].meddled;
+    return (w->faults & ~(1U << FAULT_CRASH)) == 0 && !w->apps[app].forked;
 }
 
 static bool has_volume(const struct build *b, int process)

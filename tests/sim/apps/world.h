@@ -46,7 +46,7 @@ struct build {
     enum flaw flaw;
     int64_t late_crash_ms; /* FLAW_CRASH: it has no check, and runs for so long; 0: only a moment */
     bool migrates;     /* its process with a volume has yet to write for longer than the timeout */
-    bool legacy;       /* a client older than 0.13.0 started it */
+    bool legacy;       /* its replicas run without a record */
     bool serves;       /* its process with a volume acknowledges writes as soon as it runs */
     uint64_t restores; /* the snapshot that its rollout asks for; 0: none */
     unsigned stored;   /* a bit for each host that has it */
@@ -306,7 +306,6 @@ struct app {
     bool forked;                  /* a decision was made without knowing an earlier one */
     bool disjoint;                /* a change was made while only stopped nodes had another one */
     bool half_seen;               /* it was adopted while a host did not answer */
-    bool meddled;                 /* an older client changed it */
     int64_t active_ms;            /* of the last decision or action */
 };
 
@@ -334,7 +333,6 @@ struct world {
     int node_count;
     int peer_count;
     bool etcd;
-    bool old_clients;
     uint32_t host_cores; /* below HOST_CORES, rollouts lack spare capacity, and there is one app */
     unsigned faults;     /* a bit for each kind that this seed has */
     bool one_outage;     /* a fault strikes only while all nodes are up and connected */

@@ -92,14 +92,12 @@ static bool may_fail_over(const struct cluster *c, const Fly__V1__AppStandby *e)
            (!c->overlapped || (is_current && !e->shutting_down && !e->standby_shut_down));
 }
 
-/* A slow disk delays every step, and a slow node may renew its lease just often enough. Nodes
- * before 0.15.0 announce no renewals, so only gossip could notice a hang. */
+/* A slow disk delays every step, and a slow node may renew its lease just often enough. */
 static bool is_delayed(const struct cluster *c)
 {
     for (int i = 0; i < HOSTS_MAX; i++) {
         if (c->w.hosts[i].ailments.disk_slow ||
-            (c->peers[i].stall_ms != 0 &&
-             (c->peers[i].stall_ms != HANG_MS || c->w.has_old_nodes))) {
+            (c->peers[i].stall_ms != 0 && c->peers[i].stall_ms != HANG_MS)) {
             return true;
         }
     }
@@ -208,10 +206,10 @@ bool has_current_standby(const struct cluster *c)
 
     check(&c->w, c->stored[SHOP]->n_standbys == 1 && e->n_volumes == (c->is_whole ? 2U : 1U),
           "the shop's volumes are not in one group");
-    return e->armed && (e->promised_lag_ms != 0 || c->w.has_old_nodes) && !e->shutting_down &&
-           !e->standby_shut_down && e->fence == 0 && e->move == 0 &&
-           e->stream_current == c->w.wants_sync && c->peers[e->standby - 1].member && d->has_copy &&
-           d->copy.epoch == e->epoch && copy_is_complete(&d->copy);
+    return e->armed && e->promised_lag_ms != 0 && !e->shutting_down && !e->standby_shut_down &&
+           e->fence == 0 && e->move == 0 && e->stream_current == c->w.wants_sync &&
+           c->peers[e->standby - 1].member && d->has_copy && d->copy.epoch == e->epoch &&
+           copy_is_complete(&d->copy);
 }
 
 bool is_led(const struct cluster *c, int slice)

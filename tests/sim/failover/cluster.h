@@ -310,8 +310,7 @@ void play_retirement(struct cluster *c);
 
 /* --- timing.c --- */
 
-/* A restart of a node, or a power cut of the shop's primary or synchronous standby. An older
- * coordinator may take over at the same time. */
+/* A restart of a node, or a power cut of the shop's primary or synchronous standby. */
 void play_timed_fault(struct cluster *c);
 
 #endif

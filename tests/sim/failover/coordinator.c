@@ -114,12 +114,10 @@ static void add_report(struct cluster *c, int host, int app, struct gathering *g
         Fly__V1__StandbyReport *copy = g->copy_pointers[host] = &g->copies[host];
         fly__v1__standby_report__init(copy);
         duty_report(&c->w.hosts[host].node.duty, &facts, copy);
-        if (c->w.lacks_streams) {
-            copy->next_stream = 0;
-            copy->stream_live = copy->stream_silent = false;
-        }
         copy->lacks_release = p->unfitness == LACKS_RELEASE;
         copy->id = facts.entry->id;
+        copy->volumes = entry_of(p->records[SHOP])->volumes;
+        copy->n_volumes = entry_of(p->records[SHOP])->n_volumes;
         copy->tracked = facts.copy != NULL && facts.copy->tracked && !facts.copy->sealed;
         copy->failure = TEXT("the standby is unreachable");
         report->standbys = &g->copy_pointers[host];
@@ -175,9 +173,6 @@ static const struct app_view *gather(struct cluster *c, int node, int app)
                                .replicas = g.replicas,
                                .store = outlook(c, node, app),
                                .has_store = c->peers[node].shares,
-                               .may_regroup = true,
-                               .may_stream = !c->w.lacks_streams,
-                               .tracks_lag = !c->w.has_old_nodes,
                                .store_at_risk = store_is_at_risk(c, node),
                                .peers = (uint32_t)c->w.count,
                                .wall_ms = c->w.now_ms,

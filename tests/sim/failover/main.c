@@ -141,7 +141,6 @@ static void run(struct cluster *c)
     c->w.count = c->w.seed % 4 == 0 ? 4 : 3;
     c->is_whole = c->w.seed % 3 == 1;
     c->max_loss_ms = c->w.seed % 7 == 1 ? 6 * SECOND : c->w.seed % 7 == 2 ? 90 * SECOND : 0;
-    c->w.has_old_nodes = c->w.seed % 14 == 3 && c->is_whole && !c->w.wants_sync;
     c->w.takeover_s = c->w.wants_sync && c->w.seed % 5 == 4 ? FAILOVER_S / 2 : 0;
     c->era = 1;
     c->rotation = (unsigned)between(c, 0, HOSTS_MAX - 1);
@@ -183,7 +182,7 @@ static void run(struct cluster *c)
         }
     }
     play_network_fault(c);
-    if (c->has[SHOP] && !c->w.has_old_nodes) {
+    if (c->has[SHOP]) {
         play_doubtful_takeover(c);
     }
     if (c->w.wants_sync) {

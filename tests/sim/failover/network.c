@@ -206,7 +206,7 @@ static void play_interrupted_shutdown(struct cluster *c)
 void play_network_fault(struct cluster *c)
 {
     c->tally->episodes++;
-    if (!c->has[SHOP] || c->w.has_old_nodes || chance(c, 450)) {
+    if (!c->has[SHOP] || chance(c, 450)) {
         play_firewall(c);
     } else if (chance(c, 350)) {
         play_late_boot(c);

@@ -40,7 +40,6 @@ void play_timed_fault(struct cluster *c)
         check(&c->w, entry_of(c->stored[SHOP])->stream == before->stream,
               "a node's restart ends the stream");
     } else if (chance(c, 500)) {
-        c->w.lacks_streams = c->w.seed % 3 == 0;
         fail_suddenly(c, standby, true);
         check(&c->w, measure_pause(c, primary) <= PAUSE_MAX_MS,
               "a lost standby pauses the shop for over 4 s");
@@ -50,6 +49,6 @@ void play_timed_fault(struct cluster *c)
                        (takeover_seconds(c->stored[SHOP]->protection) - TAKEOVER_MIN_S) * SECOND);
         check(&c->w, app_serves(c, SHOP), "the shop does not serve 7 s after the takeover time");
     }
-    c->decides_at_once = c->w.lacks_streams = false;
+    c->decides_at_once = false;
     await_protection(c);
 }

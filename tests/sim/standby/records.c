@@ -38,8 +38,7 @@ static void gather(struct world *w, struct host *h, struct gathering *g)
     g->draft = h->disk.record;
     g->view = (struct entry_view){.witnesses = g->witnesses,
                                   .primary_away = is_away(w, h, g->draft.entry.primary),
-                                  .random = random_id(w),
-                                  .tracks_lag = true};
+                                  .random = random_id(w)};
     for (size_t i = 0; i < w->count; i++) {
         struct host *other = &w->hosts[i];
         if (reaches(w, h, other)) {

@@ -136,8 +136,6 @@ struct world {
     int64_t now_ms;
     size_t count;
     bool quorum;
-    bool has_old_nodes;      /* a member predates SOFTWARE_LOSS_BOUND */
-    bool lacks_streams;      /* the coordinator predates SOFTWARE_SYNC_STANDBY */
     unsigned slow_per_mille; /* of a node's steps take seconds */
     struct host hosts[HOSTS_MAX];
     bool cut[HOSTS_MAX][HOSTS_MAX];

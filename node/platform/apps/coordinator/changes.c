@@ -20,8 +20,6 @@
 #include "proto/base/clock.h"
 #include "proto/model/app_life.h"
 #include "proto/model/region_list.h"
-#include "proto/model/service.h"
-#include "proto/model/software.h"
 #include "proto/model/workload.h"
 
 enum { RETRY_MS = 20, CONNECT_MS = 2000, COMMIT_MS = 30000 };
@@ -43,86 +41,8 @@ static bool has_scopes(struct front *f, const struct front_request *in,
             return false;
         }
     }
-    return q->change == FLY__V1__APP_CHANGE__APP_CHANGE_UNMANAGE ||
-           front_scope(f, in->call, in->user, deletes ? TOKEN_SCOPE_DESTROY : TOKEN_SCOPE_RUN,
+    return front_scope(f, in->call, in->user, deletes ? TOKEN_SCOPE_DESTROY : TOKEN_SCOPE_RUN,
                        in->now);
-}
-
-/* The request has passed app_change_check. */
-static bool deploys_routed(const Fly__V1__ChangeAppRequest *q)
-{
-    if (q->change != FLY__V1__APP_CHANGE__APP_CHANGE_DEPLOY) {
-        return false;
-    }
-    bool routed = q->rollout->command != NULL && q->rollout->command->subnet != 0;
-    for (size_t i = 0; i < q->rollout->release->n_processes; i++) {
-        routed = routed || q->rollout->release->processes[i]->subnet != 0;
-    }
-    return routed;
-}
-
-/* An older node would ignore a machine, and could not read a plan with a time zone. */
-static bool deploys_project_choices(const Fly__V1__ChangeAppRequest *q)
-{
-    if (q->change != FLY__V1__APP_CHANGE__APP_CHANGE_DEPLOY) {
-        return false;
-    }
-    bool found = q->rollout->release->time_zone[0] != '\0';
-    for (size_t i = 0; i < q->rollout->release->n_processes; i++) {
-        const Fly__V1__AppProcess *p = q->rollout->release->processes[i];
-        found = found || p->machine[0] != '\0' || service_has_shared_network(p->service);
-    }
-    return found;
-}
-
-/* An older host would fill a held slot. */
-static bool deploys_stop_first(const Fly__V1__ChangeAppRequest *q)
-{
-    bool found = false;
-
-    for (size_t i = 0; q->change == FLY__V1__APP_CHANGE__APP_CHANGE_DEPLOY &&
-                       i < q->rollout->release->n_processes;
-         i++) {
-        found = found || q->rollout->release->processes[i]->stop_first;
-    }
-    return found;
-}
-
-/* An older edge would send a visitor to any replica. */
-static bool deploys_sticky(const Fly__V1__ChangeAppRequest *q)
-{
-    if (q->change != FLY__V1__APP_CHANGE__APP_CHANGE_DEPLOY) {
-        return false;
-    }
-    bool found = false;
-    for (size_t i = 0; i < q->rollout->release->n_processes; i++) {
-        found = found || q->rollout->release->processes[i]->sticky;
-    }
-    return found;
-}
-
-/* An older coordinator would ignore these settings. */
-static bool bounds_loss(const Fly__V1__ChangeAppRequest *q)
-{
-    return (q->standby != NULL && (q->standby->max_loss_ms != 0 || q->standby->force)) ||
-           (q->change == FLY__V1__APP_CHANGE__APP_CHANGE_PROTECT && q->protection != NULL &&
-            q->protection->max_loss_ms != 0);
-}
-
-/* An older coordinator would ignore the time, and does not know the report. */
-static bool needs_project_choices(const Fly__V1__ChangeAppRequest *q)
-{
-    return (q->rollout != NULL && q->rollout->min_uptime_ms != 0) ||
-           q->change == FLY__V1__APP_CHANGE__APP_CHANGE_REPORT_FAILURE;
-}
-
-/* An older node would neither hold the name of such an app, nor admit its collaborators. */
-static bool needs_pending_apps(const struct front *f, const struct gate_peer *user,
-                               const Fly__V1__ChangeAppRequest *q)
-{
-    return q->change == FLY__V1__APP_CHANGE__APP_CHANGE_CREATE ||
-           (q->change == FLY__V1__APP_CHANGE__APP_CHANGE_COLLABORATORS &&
-            app_is_pending(apps_resolve(f, user, q->owner, q->name)));
 }
 
 static bool is_allowed(struct front *f, const struct front_request *in,
@@ -134,31 +54,7 @@ static bool is_allowed(struct front *f, const struct front_request *in,
         front_turn_away(in->call, why.status, why.reason, false, why.hint, "%s", why.text);
         return false;
     }
-    return has_scopes(f, in, q) &&
-           (!deploys_routed(q) || front_hosts_agree(f, in->call, SOFTWARE_ADDRESSES)) &&
-           (q->public_ports != FLY__V1__APP_PUBLIC__APP_PUBLIC_ON ||
-            front_hosts_agree(f, in->call, SOFTWARE_ACCESS_ENDS)) &&
-           (q->change != FLY__V1__APP_CHANGE__APP_CHANGE_PROTECT ||
-            front_hosts_agree(f, in->call, SOFTWARE_PROTECTION)) &&
-           (q->change != FLY__V1__APP_CHANGE__APP_CHANGE_FREE_NAME ||
-            front_hosts_agree(f, in->call, SOFTWARE_ENTRANCES)) &&
-           (!needs_project_choices(q) ||
-            front_hosts_agree(f, in->call, SOFTWARE_PROJECT_CHOICES)) &&
-           (!deploys_project_choices(q) ||
-            front_hosts_agree(f, in->call, SOFTWARE_PROJECT_CHOICES)) &&
-           ((q->change != FLY__V1__APP_CHANGE__APP_CHANGE_PRESET && !q->stays_stopped) ||
-            front_hosts_agree(f, in->call, SOFTWARE_PRESETS)) &&
-           (!deploys_stop_first(q) || front_hosts_agree(f, in->call, SOFTWARE_STOP_ORDER)) &&
-           (!needs_pending_apps(f, in->user, q) ||
-            front_hosts_agree(f, in->call, SOFTWARE_CREATED_APPS)) &&
-           (!deploys_sticky(q) || front_hosts_agree(f, in->call, SOFTWARE_PROXY_OPTIONS)) &&
-           (q->protection == NULL || (!q->protection->sync && !q->protection->no_sync) ||
-            front_hosts_agree(f, in->call, SOFTWARE_SYNC_STANDBY)) &&
-           (q->protection == NULL || q->protection->takeover_s == 0 ||
-            front_hosts_agree(f, in->call, SOFTWARE_TAKEOVER_RULES)) &&
-           (!bounds_loss(q) || front_hosts_agree(f, in->call, SOFTWARE_LOSS_BOUND)) &&
-           (q->change == FLY__V1__APP_CHANGE__APP_CHANGE_UNMANAGE ||
-            front_hosts_agree(f, in->call, SOFTWARE_OLDEST_MEMBER));
+    return has_scopes(f, in, q);
 }
 
 /* Writes the regions with their canonical codes. False: refused here. */
@@ -438,32 +334,6 @@ static void commit(struct front *f, const struct front_request *given)
                         "try again", "node %s does not coordinate apps: nothing was changed",
                         f->config.node_name);
     }
-}
-
-bool changes_yield(struct front *f, const struct front_request *in, const char *name,
-                   const char *owner)
-{
-    const Fly__V1__App *app = apps_find(f, owner, name);
-    Fly__V1__ChangeAppRequest q = FLY__V1__CHANGE_APP_REQUEST__INIT;
-
-    if (app == NULL || app->unmanaged ||
-        (strcmp(owner, in->user->subject) != 0 && (in->user->scopes & TOKEN_SCOPE_ADMIN) == 0)) {
-        return false;
-    }
-    /* Such a client would take the other processes for old replicas, and remove them. */
-    if (app_has_release(app) && app_target(app)->n_processes > 1) {
-        front_turn_away(in->call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false,
-                        "upgrade flyrpc to 0.13.0",
-                        "%s has several processes, which this client cannot manage", name);
-        return true;
-    }
-    q.name = app->name;
-    q.owner = app->owner;
-    q.change = FLY__V1__APP_CHANGE__APP_CHANGE_UNMANAGE;
-    q.id = fly_rng_next(&f->rng) | 1;
-    q.any_revision = true;
-    submit(f, in->call, &q);
-    return true;
 }
 
 void changes_free_name(struct front *f, struct rpc_call *call, const Fly__V1__App *app,

@@ -19,7 +19,7 @@ void decide_name_taken(const struct reconciler *r, const char *name, const char 
 
     (void)snprintf(out, APP_TEXT_SIZE, "%s", other != NULL ? other : "");
     /* A VM that serves nothing under the name does not keep an app in the trash. */
-    const bool is_kept = other == NULL && app_name_is_kept(r->f, apps_find(r->f, owner, name));
+    const bool is_kept = other == NULL && app_name_is_kept(apps_find(r->f, owner, name));
     for (const struct named_vm *vm; !is_kept && (vm = names_next(names, name, &cursor)) != NULL;) {
         const struct app_entry *entry = table_find(t, name, vm->subject);
         /* the last replicas of a destroyed app do not hold its name, unless they still serve */

@@ -4,7 +4,6 @@
 #include <strings.h>
 
 #include "fly/v1/edge.rpc.h"
-#include "node/platform/apps/coordinator/changes.h"
 #include "node/platform/apps/records/app_names.h"
 #include "node/platform/apps/records/apps.h"
 #include "node/platform/apps/records/shared_state.h"
@@ -43,6 +42,20 @@ static const Fly__V1__App *app_of(const struct front *f, const char *text)
     return app_has_release(app) && !app->unmanaged ? app : NULL;
 }
 
+/* The hosts would take such a VM for a surplus replica, and remove it. */
+static bool refuse_replica(const struct front *f, const struct front_request *in, const char *name)
+{
+    const Fly__V1__App *app = apps_find(f, in->user->subject, name);
+
+    if (app == NULL || app->unmanaged) {
+        return false;
+    }
+    front_turn_away(in->call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_INVALID_SPEC, false,
+                    "launch the VM without that label, or with another --name",
+                    "the label release marks the replicas of the app %s", name);
+    return true;
+}
+
 static bool intercept_run(struct front *f, const struct front_request *in)
 {
     const Fly__V1__RunRequest *run = in->message;
@@ -70,10 +83,10 @@ static bool intercept_run(struct front *f, const struct front_request *in)
                         app->owner);
         return true;
     }
-    return failover_release(q->labels) != 0 && changes_yield(f, in, q->name, in->user->subject);
+    return failover_release(q->labels) != 0 && refuse_replica(f, in, q->name);
 }
 
-static bool intercept_want(struct front *f, const struct front_request *in, bool older)
+static bool intercept_want(struct front *f, const struct front_request *in)
 {
     const Fly__V1__WantRequest *q = in->message;
     const Fly__V1__App *app = app_of(f, q->vm);
@@ -81,9 +94,6 @@ static bool intercept_want(struct front *f, const struct front_request *in, bool
     if (app == NULL || !app->stopped || q->want == FLY__V1__VM_WANT__VM_WANT_STOP ||
         !apps_may_change(app, in->user)) {
         return false;
-    }
-    if (older && changes_yield(f, in, app->name, app->owner)) {
-        return true;
     }
     front_turn_away(in->call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false,
                     "`flyrpc start APP` starts the app",
@@ -94,15 +104,10 @@ static bool intercept_want(struct front *f, const struct front_request *in, bool
 bool direct_intercepts(struct front *f, const struct front_request *in)
 {
     const struct rpc_method *method = rpc_call_method(in->call);
-    const struct peer *peer = rpc_call_peer(in->call);
 
-    if (reconciler_of(f)->table.count == 0 || peer == NULL) {
+    if (reconciler_of(f)->table.count == 0 || rpc_call_peer(in->call) == NULL) {
         return false;
     }
-    if (method == &rpc_edge_destroy && peer->predates_apps) {
-        const Fly__V1__App *app = app_of(f, ((const Fly__V1__DestroyRequest *)in->message)->vm);
-        return app != NULL && changes_yield(f, in, app->name, app->owner);
-    }
     return ((method == &rpc_edge_run || method == &rpc_edge_launch_many) && intercept_run(f, in)) ||
-           (method == &rpc_edge_want && intercept_want(f, in, peer->predates_apps));
+           (method == &rpc_edge_want && intercept_want(f, in));
 }

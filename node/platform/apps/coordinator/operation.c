@@ -408,7 +408,7 @@ static void decide_change(struct operation *op)
         finish(op, op->reply == NULL ? &refusal : NULL);
     } else if (r->draft->changed) {
         const struct app_entry *stored = table_find(&r->table, op->name, op->owner);
-        destroyed_note(r->f, &view, r->domains, stored != NULL ? stored->app : NULL, &r->draft->app,
+        destroyed_note(&view, r->domains, stored != NULL ? stored->app : NULL, &r->draft->app,
                        q->purge, &op->gather.pool);
         summaries_note(r->f, stored != NULL ? stored->app : NULL, r->draft, q, &op->gather.pool);
         commit(op, r->draft);

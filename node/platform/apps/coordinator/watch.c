@@ -19,7 +19,6 @@
 #include "proto/base/clock.h"
 #include "proto/base/clock_watch.h"
 #include "proto/base/id.h"
-#include "proto/model/software.h"
 
 enum {
     PAUSE_MS = 5,  /* between two looks, plus a sixteenth of the time since the last change */
@@ -110,7 +109,6 @@ static bool is_steady(struct reconciler *r, const Fly__V1__App *app, int64_t now
 
     view.catalog = table_catalog(&r->table);
     view.hosts = members_hosts(r, app, now_ms, &pool, &view.host_count);
-    view.creates_apps = front_older_than(r->f, SOFTWARE_CREATED_APPS) == NULL;
     app_names_describe(r->f, &view);
     const bool steady = app_is_steady(app, &view);
     pool_free(&pool);
@@ -192,15 +190,6 @@ static void scan(struct reconciler *r, int64_t now_ms)
     state->scanned_members = r->members_version;
 }
 
-/* An app is not adopted while a node is too old to report its replicas. */
-static bool may_plan(const struct reconciler *r, const struct app_watch *w)
-{
-    const struct app_entry *entry = table_find(&r->table, w->name, w->owner);
-
-    return (entry != NULL && !app_is_unmanaged(entry->app)) ||
-           front_older_than(r->f, SOFTWARE_OLDEST_MEMBER) == NULL;
-}
-
 /* A program somewhere has changed, which may be what a rollout waits for. */
 static void hasten_rollouts(struct reconciler *r)
 {
@@ -244,9 +233,6 @@ void watch_turn(struct reconciler *r, int64_t now_ms)
         }
         if (!r->coordinates) {
             drop(w);
-        } else if (w->due_ms <= now_ms && !may_plan(r, w)) {
-            w->due_ms = now_ms + PAUSE_MAX_MS;
-            state->watches_ms = earlier_ms(state->watches_ms, w->due_ms);
         } else if (w->due_ms > now_ms) {
             state->watches_ms = earlier_ms(state->watches_ms, w->due_ms);
         } else if (planning < PLANS_MAX) {

@@ -32,7 +32,7 @@ static const Fly__V1__AppRelease *choose_release(const struct app_view *v)
     return best;
 }
 
-/* An older client changed the count of a release that the record knows, or only stopped a VM. */
+/* The record knows the release, but perhaps not its replicas. */
 static bool is_current(const Fly__V1__App *app, const Fly__V1__AppRelease *release)
 {
     const Fly__V1__AppProcess *p = release->processes[0];
@@ -70,7 +70,7 @@ void adopt_now(struct app_draft *d, const struct app_view *v)
 
     if (release == NULL) {
         if (app->current != NULL && v->replica_count == 0 && app->n_slots == 0) {
-            app->unmanaged = false; /* it was scaled to 0, and the older client started nothing */
+            app->unmanaged = false; /* it was scaled to 0 */
             d->changed = true;
         } else if (app->current != NULL && v->replica_count == 0) {
             draft_set_current(d, NULL);
@@ -78,7 +78,7 @@ void adopt_now(struct app_draft *d, const struct app_view *v)
             app->n_slots = app->n_collaborators = app->n_keepers = 0;
             app->follow = NULL;
             draft_event(d, FLY__V1__APP_EVENT_KIND__APP_EVENT_DESTROYED, v->wall_ms, "",
-                        "a client older than 0.13.0 destroyed the app");
+                        "destroyed the app, whose replicas were gone");
         }
         return;
     }
@@ -86,7 +86,7 @@ void adopt_now(struct app_draft *d, const struct app_view *v)
         draft_set_current(d, release);
         d->current.pb.adopted = true;
     }
-    if (d->current.processes[0].service == NULL) { /* an older client cannot scale services */
+    if (d->current.processes[0].service == NULL) { /* the slots of services are still right */
         take_slots(d, v);
     }
     for (size_t i = 0; i < v->replica_count; i++) {

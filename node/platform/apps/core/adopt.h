@@ -1,5 +1,5 @@
 /*
- * adopt - writes a record for replicas that a client older than 0.13.0 started. Pure.
+ * adopt - writes a record for replicas that have none, as after the loss of the records. Pure.
  */
 #ifndef FLY_NODE_APPS_CORE_ADOPT_H
 #define FLY_NODE_APPS_CORE_ADOPT_H
@@ -8,7 +8,7 @@
 #include "node/platform/apps/core/timers.h"
 #include "node/platform/apps/core/view.h"
 
-/* Whether hosts leave the app's replicas alone: it has no record, or an older client changed it. */
+/* Whether hosts leave the app's replicas alone: it has no record, or a stored `unmanaged`. */
 bool app_is_unmanaged(const Fly__V1__App *app);
 /* Makes the record describe the newest release that runs, without restarting anything. */
 void adopt_now(struct app_draft *d, const struct app_view *v);

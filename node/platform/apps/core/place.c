@@ -103,26 +103,10 @@ const char *place_missing_runtime(const struct app_view *v, const Fly__V1__AppPr
     return NULL;
 }
 
-bool place_is_too_old(const struct app_view *v, const Fly__V1__AppProcess *p,
-                      const struct app_host *host)
-{
-    /* Hosts before 0.18.0 report no version, so every report is read. */
-    for (size_t i = 0; host->software != 0 && i < v->report_count; i++) {
-        for (size_t k = 0; k < v->reports[i]->n_runtimes; k++) {
-            const Fly__V1__AppRuntimes *needed = v->reports[i]->runtimes[k];
-            if (needed->software > host->software && strcmp(needed->digest, p->digest) == 0) {
-                return true;
-            }
-        }
-    }
-    return false;
-}
-
 /* The later an obstacle, the nearer the host is to taking the replica. */
 enum obstacle {
     OBSTACLE_OTHER_HOST, /* the volumes or the machine are elsewhere, or the region is excluded */
     OBSTACLE_ARCH,
-    OBSTACLE_VERSION,
     OBSTACLE_RUNTIME,
     OBSTACLE_ACCESS,
     OBSTACLE_SIZE,
@@ -155,9 +139,6 @@ static enum obstacle obstacle_of(const Fly__V1__App *app, const struct app_view 
     }
     if (p->arch[0] != '\0' && strcmp(p->arch, up->arch) != 0) {
         return OBSTACLE_ARCH;
-    }
-    if (place_is_too_old(v, p, host)) {
-        return OBSTACLE_VERSION;
     }
     if (place_missing_runtime(v, p, host) != NULL) {
         return OBSTACLE_RUNTIME;
@@ -437,9 +418,6 @@ bool place_explain(const Fly__V1__App *app, const struct app_view *v, const Fly_
         return app_refuse(out, FLY_FAILED_PRECONDITION, full,
                           "`flyrpc machines` shows each host's architecture",
                           "machine %s is %s, not %s", host->name, host->up->arch, p->arch);
-    case OBSTACLE_VERSION:
-        return app_refuse(out, FLY_FAILED_PRECONDITION, full, "run `flyrpc machines upgrade`",
-                          "the Flylight on machine %s is too old to read the release", host->name);
     case OBSTACLE_RUNTIME:
         (void)app_refuse(out, FLY_FAILED_PRECONDITION, full,
                          "install it on the hosts, or deploy with --runtime image",

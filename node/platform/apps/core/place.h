@@ -33,9 +33,6 @@ uint32_t place_region_rank(const char *list, const char *region);
  * must be up. */
 const char *place_missing_runtime(const struct app_view *v, const Fly__V1__AppProcess *p,
                                   const struct app_host *host);
-/* Whether the host's version cannot read the process's workload. */
-bool place_is_too_old(const struct app_view *v, const Fly__V1__AppProcess *p,
-                      const struct app_host *host);
 /* Whether the host can take one more replica of the process, beside the app's other slots. */
 bool place_fits(const Fly__V1__App *app, const struct app_view *v, const Fly__V1__AppProcess *p,
                 const struct app_host *host);

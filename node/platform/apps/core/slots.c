@@ -435,13 +435,8 @@ bool slots_vacate(struct app_draft *d, const struct app_view *v, const Fly__V1__
 
 /* --- keepers --- */
 
-static bool may_keep(const Fly__V1__App *app, const struct app_view *v, const struct app_host *host)
+static bool may_keep(const Fly__V1__App *app, const struct app_host *host)
 {
-    for (size_t i = 0; app_target(app) != NULL && i < app_target(app)->n_processes; i++) {
-        if (place_is_too_old(v, app_target(app)->processes[i], host)) {
-            return false;
-        }
-    }
     return host->up != NULL && !host->up->evacuating && !app_is_keeper(app, host->slice) &&
            (app_target(app) == NULL ||
             place_region_rank(app_target(app)->region, host->up->region) != PLACE_NO_REGION);
@@ -454,10 +449,10 @@ static uint32_t next_keeper(const Fly__V1__App *app, const struct app_view *v)
 
     for (size_t i = 0; i < v->host_count; i++) {
         const struct app_host *host = &v->hosts[i];
-        if (may_keep(app, v, host) && app_slots(app, NULL, host->slice, SLOTS_ACTIVE) > 0) {
+        if (may_keep(app, host) && app_slots(app, NULL, host->slice, SLOTS_ACTIVE) > 0) {
             return host->slice;
         }
-        found = found == 0 && may_keep(app, v, host) ? host->slice : found;
+        found = found == 0 && may_keep(app, host) ? host->slice : found;
     }
     return found;
 }

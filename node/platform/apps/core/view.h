@@ -16,7 +16,6 @@ struct app_host {
     const char *region; /* as membership knows it; NULL: not known */
     int64_t away_ms;    /* how long membership has not seen the host serve; 0: it serves */
     bool forgotten;     /* an admin declared its slice lost */
-    uint32_t software;  /* its version; 0: not known */
     bool disk_failed;
     bool vanished;    /* its node has stopped answering without leaving the cluster */
     bool departed;    /* its node is not a member, as after a revocation */
@@ -45,24 +44,15 @@ struct app_view {
     const char *beside; /* ChangeAppRequest.beside; may be NULL */
     int64_t wall_ms;
     int64_t boot_ms;
-    int64_t age_ms;     /* of the oldest report; a silent host delays the others' reports */
-    uint64_t step_id;   /* random and not 0, for the next version of the record */
-    bool has_old_nodes; /* a member predates SOFTWARE_DATA_SAFETY */
-    bool creates_apps;  /* no member predates SOFTWARE_CREATED_APPS */
-    bool keeps_causes;  /* no member predates SOFTWARE_CAUSES */
-    bool may_regroup;   /* no member predates SOFTWARE_PROTECTION */
-    bool tracks_lag;    /* no member predates SOFTWARE_LOSS_BOUND */
-    bool forms_units;   /* no member predates SOFTWARE_OWN_DATABASES */
-    bool may_stream;    /* no member predates SOFTWARE_SYNC_STANDBY */
-    bool has_store; /* the records are in etcd; unlike `store`, an edge without a slice knows this
-                       too */
+    int64_t age_ms;   /* of the oldest report; a silent host delays the others' reports */
+    uint64_t step_id; /* random and not 0, for the next version of the record */
+    bool has_store;   /* the records are in etcd; unlike `store`, an edge without a slice knows this
+                         too */
     bool store_at_risk;                   /* etcd would lose its quorum with one more member */
     uint32_t peers;                       /* that are alive */
     uint32_t etcd_peers;                  /* those of them that can run an etcd member */
     char without_etcd[APP_TEXT_SIZE / 2]; /* the names of the first others */
-    bool records_entrances;               /* no member predates SOFTWARE_ENTRANCES */
-    bool knows_names;        /* `name_use` has heard of all apps and VMs since the node started */
-    bool describes_releases; /* no member predates SOFTWARE_RELEASE_EVENTS */
+    bool knows_names; /* `name_use` has heard of all apps and VMs since the node started */
     struct name_use (*name_use)(const void *user, const char *owner,
                                 const char *name); /* or NULL */
     const void *user;

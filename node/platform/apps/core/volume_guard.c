@@ -90,7 +90,7 @@ static bool may_add(const struct app_records *records, const Fly__V1__App *app,
             return app_refuse(refusal, FLY_FAILED_PRECONDITION,
                               FLY__V1__REASON__REASON_INVALID_SPEC,
                               "give the volume another name; to share its files, mark it "
-                              "`external: true` in the Compose file (needs flyrpc 0.14.0)",
+                              "`external: true` in the Compose file",
                               "volume '%s' belongs to the app %s, so %s cannot mount it", volume,
                               other->name, app->name);
         }

@@ -13,7 +13,6 @@
 #include "proto/base/clock_watch.h"
 #include "proto/model/app_life.h"
 #include "proto/model/archive.h"
-#include "proto/model/software.h"
 
 enum { KEEPERS = 2 };
 enum { NOTE_BYTES_MAX = ARCHIVE_PIECE_MAX - 512 }; /* fits into a question for the agent */
@@ -49,14 +48,11 @@ static void choose_keepers(const struct app_view *view, Fly__V1__TrashedApp *out
     }
 }
 
-void destroyed_note(const struct front *f, const struct app_view *view,
-                    const struct domain_set *domains, const Fly__V1__App *before,
-                    Fly__V1__App *after, bool purge, struct pool *pool)
+void destroyed_note(const struct app_view *view, const struct domain_set *domains,
+                    const Fly__V1__App *before, Fly__V1__App *after, bool purge, struct pool *pool)
 {
     if (before == NULL || after->generation == before->generation ||
-        (!app_has_release(before) && !app_is_pending(before)) ||
-        front_older_than(f, app_has_release(before) ? SOFTWARE_DATA_SAFETY
-                                                    : SOFTWARE_CREATED_APPS) != NULL) {
+        (!app_has_release(before) && !app_is_pending(before))) {
         return;
     }
     Fly__V1__TrashedApp *note = pool_message(pool, &fly__v1__trashed_app__descriptor);

@@ -17,9 +17,8 @@ struct front;
 
 /* Sets after->trashed if the change from `before`, which may be NULL, destroys an app. The result
  * borrows from `before` and `pool`. */
-void destroyed_note(const struct front *f, const struct app_view *view,
-                    const struct domain_set *domains, const Fly__V1__App *before,
-                    Fly__V1__App *after, bool purge, struct pool *pool);
+void destroyed_note(const struct app_view *view, const struct domain_set *domains,
+                    const Fly__V1__App *before, Fly__V1__App *after, bool purge, struct pool *pool);
 /* tombstone_trim, by this node's clock. */
 bool destroyed_trim(struct app_draft *d, uint64_t step_id);
 /* Passes app->trashed to this host's agent, with `keepers` only if the host's `slice` is to make

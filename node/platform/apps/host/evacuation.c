@@ -9,7 +9,6 @@
 #include "node/platform/apps/records/local.h"
 #include "node/platform/apps/records/shared_state.h"
 #include "proto/base/clock.h"
-#include "proto/model/software.h"
 
 enum {
     DECISION_MS = 3000, /* for the coordinator to find other hosts */
@@ -58,16 +57,13 @@ static int64_t decision_ms(const struct front *f)
     return DECISION_MS + directory_peer_allowance_ms(f->config.directory);
 }
 
-/* A coordinator before 0.15.0 does not record a shutdown. */
 static bool awaits_record(const struct front *f)
 {
     const struct reconciler *r = reconciler_of(f);
-    const int64_t limit_ms =
-        front_older_than(f, SOFTWARE_LOSS_BOUND) == NULL ? RECORD_MS : decision_ms(f);
 
     for (size_t i = 0; i < r->table.count; i++) {
         if (groups_miss_shutdown(r->table.entries[i]->app, f->config.tag)) {
-            return fly_clock_boot_ms() - app_host_state(r->f)->evacuating_ms < limit_ms;
+            return fly_clock_boot_ms() - app_host_state(r->f)->evacuating_ms < RECORD_MS;
         }
     }
     return false;

@@ -149,17 +149,6 @@ static uint32_t logged_mint_s(const struct slice_state *state, uint64_t vm, cons
     return mint_s;
 }
 
-/* The mint time of a key that replaces the one with `last_s`; 0: there was none. */
-static uint32_t next_mint_s(const struct front *f, uint32_t last_s, struct owner_now now)
-{
-    const uint32_t now_s = (uint32_t)(now.wall_ms / 1000);
-
-    if (front_older_than(f, SOFTWARE_CLOCKS) == NULL) {
-        return timeless_next_s(last_s);
-    }
-    return now_s > last_s ? now_s : last_s;
-}
-
 static void launch_again(struct front *f, struct succession *s, struct owner_now now)
 {
     const struct launch_result *result = launch_result(&s->launch);
@@ -168,7 +157,7 @@ static void launch_again(struct front *f, struct succession *s, struct owner_now
     if (result->end == LAUNCH_NOT_DONE &&
         (result->code == OWNER_KEY_EXPIRED || result->code == OWNER_KEY_INVALID ||
          result->code == OWNER_CANCELLED)) {
-        failover_key(s->vm, next_mint_s(f, key_mint_s(&spec.key), now), &spec.key);
+        failover_key(s->vm, timeless_next_s(key_mint_s(&spec.key)), &spec.key);
     }
     launch(f, s, spec, now);
 }
@@ -195,7 +184,7 @@ static void begin(struct front *f, const struct slice_state *state, const struct
     memcpy(spec.labels, r->labels, sizeof spec.labels);
     memcpy(spec.regions[0].code, r->region, sizeof r->region);
     const uint32_t mint_s = logged_mint_s(state, s->vm, spec.subject);
-    failover_key(s->vm, mint_s != 0 ? mint_s : next_mint_s(f, 0, now), &spec.key);
+    failover_key(s->vm, mint_s != 0 ? mint_s : timeless_next_s(0), &spec.key);
     launch(f, s, spec, now);
 }
 

@@ -148,7 +148,7 @@ bool release_read(struct front *f, const struct release_key *key, const uint8_t 
     ask.number = key->number;
     ask.digest = (char *)(uintptr_t)key->digest;
     ask.key = (ProtobufCBinaryData){ENV_KEY_SIZE, (uint8_t *)(uintptr_t)env_key};
-    ask.software = UINT32_MAX; /* the stored bytes, so that their digest stays the same */
+    ask.software = UINT32_MAX; /* the previous release would otherwise remove fields */
     q.ask = &ask;
     if (f->config.platform->fetch == NULL ||
         fly__v1__slice_releases_request__get_packed_size(&q) > sizeof packed) {

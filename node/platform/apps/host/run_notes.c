@@ -13,7 +13,7 @@
 #include "proto/model/app_cron.h"
 #include "proto/model/vmid.h"
 
-enum { KEEP_MS = 600000 }; /* an older coordinator never records the run */
+enum { KEEP_MS = 600000 }; /* for the coordinator to record the run */
 
 struct run_note {
     struct fly_list link;

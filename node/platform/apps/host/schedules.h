@@ -41,7 +41,7 @@ bool schedules_queue(const char *owner, const char *app, char out[static APP_QUE
 /* INVALID_ARGUMENT: a schedule of the release cannot become a plan. */
 enum fly_status schedules_check(const char *owner, const char *app,
                                 const Fly__V1__AppRelease *release, struct fly_error *error);
-/* Whether the record decides the app's plans. Otherwise an older client wrote them. NULL: no. */
+/* Whether the record decides the app's plans. An adopted app keeps its own. NULL: no. */
 bool schedules_managed(const Fly__V1__App *app);
 /* Whether the app should have a running replica of its main process. */
 bool schedules_active(const Fly__V1__App *app);

@@ -9,7 +9,6 @@
 #include "node/platform/runtime/agent/trash/app_id.h"
 #include "proto/base/clock_watch.h"
 #include "proto/model/app_life.h"
-#include "proto/model/software.h"
 
 /* --- links --- */
 
@@ -36,7 +35,7 @@ static struct name_use find_use(const void *front, const char *owner, const char
     const Fly__V1__App *own = apps_find(f, owner, name);
     const char *user = find_vm_owner(f->config.platform->names, name, owner);
 
-    if (app_holds_name(own) || app_name_is_kept(f, own) || user == owner) {
+    if (app_holds_name(own) || app_name_is_kept(own) || user == owner) {
         return (struct name_use){.was_own = own != NULL};
     }
     for (size_t i = table_seek(t, name, "");
@@ -48,7 +47,6 @@ static struct name_use find_use(const void *front, const char *owner, const char
 
 void app_names_describe(const struct front *f, struct app_view *view)
 {
-    view->records_entrances = front_older_than(f, SOFTWARE_ENTRANCES) == NULL;
     view->knows_names = apps_synced(f) && registry_complete(f->config.platform->registry);
     view->name_use = find_use;
     view->user = f;
@@ -63,13 +61,11 @@ static bool has_expired(int64_t destroyed_ms)
     return timeline_age_ms(&timeline, destroyed_ms) >= TRASH_KEPT_MS;
 }
 
-/* An older coordinator could not give the name up when the entry is emptied. */
-bool app_name_is_kept(const struct front *f, const Fly__V1__App *app)
+bool app_name_is_kept(const Fly__V1__App *app)
 {
     const struct name_hold hold = app != NULL ? name_hold_of(app) : (struct name_hold){NULL, 0};
 
-    return hold.count > 0 && !has_expired(hold.destroyed_ms[0]) &&
-           front_older_than(f, SOFTWARE_ENTRANCES) == NULL;
+    return hold.count > 0 && !has_expired(hold.destroyed_ms[0]);
 }
 
 const char *app_name_keeper(const struct front *f, const char *name, const char *user)
@@ -78,7 +74,7 @@ const char *app_name_keeper(const struct front *f, const char *name, const char 
     const Fly__V1__App *own = apps_find(f, user, name);
 
     /* Before the upgrade, two users may have had the name in turn. */
-    if (app_has_release(own) || app_name_is_kept(f, own)) {
+    if (app_has_release(own) || app_name_is_kept(own)) {
         return NULL;
     }
     for (size_t i = table_seek(t, name, "");
@@ -87,7 +83,7 @@ const char *app_name_keeper(const struct front *f, const char *name, const char 
         /* If both saved values under 0.16.0, the one who gives up must not block the other. */
         const bool has_yielded =
             app_holds_name(own) && app->trashed != NULL && app->trashed->pending;
-        if (!app_has_release(app) && !has_yielded && app_name_is_kept(f, app)) {
+        if (!app_has_release(app) && !has_yielded && app_name_is_kept(app)) {
             return app->owner;
         }
     }
@@ -109,7 +105,7 @@ const Fly__V1__App *app_name_kept_by(const struct front *f, const Fly__V1__Trash
     for (size_t i = 0; i < apps_count(f); i++) {
         const Fly__V1__App *app = apps_at(f, i);
         if ((q->subject[0] != '\0' && strcmp(app->owner, q->subject) != 0) ||
-            !app_name_is_kept(f, app)) {
+            !app_name_is_kept(app)) {
             continue;
         }
         const struct name_hold hold = name_hold_of(app);

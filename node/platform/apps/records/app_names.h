@@ -15,7 +15,7 @@ struct front;
 /* Fills in what the view needs for the entrances of an app. */
 void app_names_describe(const struct front *f, struct app_view *view);
 /* Whether an entry of the trash keeps the name for the app's owner. `app` may be NULL. */
-bool app_name_is_kept(const struct front *f, const Fly__V1__App *app);
+bool app_name_is_kept(const Fly__V1__App *app);
 /* The other user whose trash keeps the name from `user`; NULL: there is none. */
 const char *app_name_keeper(const struct front *f, const char *name, const char *user);
 /* An app whose name is kept by an entry that the question empties; NULL: there is none. */

@@ -15,7 +15,6 @@
 #include "node/platform/runtime/keeper/net/lan_clients.h"
 #include "proto/base/check.h"
 #include "proto/model/ports/audience.h"
-#include "proto/model/software.h"
 
 enum { WARNINGS_MAX = 8, NAMES_MAX = 256 };
 enum { BLOCKED_MAX = 256 }; /* the finding names one, and counts the others */
@@ -242,7 +241,7 @@ void app_ports_add_audience(const struct front *f, Fly__V1__AppStatus *status, s
     struct name_list names = {address, pool};
     char host[64];
 
-    address->lan_only = front_lan_only(f) && front_older_than(f, SOFTWARE_ACCESS_ENDS) == NULL;
+    address->lan_only = front_lan_only(f);
     address->names = (char **)pool_take(pool, NAMES_MAX, sizeof(char *));
     ingress_names(f->config.platform->ingress, app->name, app->owner, add_name, &names);
     warn(address, add_routes(f, app, address, pool), pool);

@@ -12,7 +12,6 @@
 #include "node/platform/apps/records/shared_state.h"
 #include "node/platform/apps/records/store.h"
 #include "proto/base/check.h"
-#include "proto/model/software.h"
 
 enum { LOOK_MS = 100 };
 
@@ -161,10 +160,7 @@ void members_look(struct reconciler *r, int64_t now_ms)
     const struct directory *d = f->config.directory;
     const size_t before = r->host_count;
     const bool coordinates = members_coordinates(r);
-    /* The end of an upgrade makes every record's list of entrances due, and presets' copies. */
-    const unsigned upgraded = (front_older_than(f, SOFTWARE_ENTRANCES) == NULL ? 1U << 31 : 0) |
-                              (front_older_than(f, SOFTWARE_CREATED_APPS) == NULL ? 1U << 30 : 0);
-    const unsigned outlook = store_outlook_key(r) ^ upgraded;
+    const unsigned outlook = store_outlook_key(r);
 
     if (f->config.links == NULL && f->config.platform->logs != NULL) {
         (void)known(r, f->config.tag, now_ms);
@@ -258,13 +254,6 @@ static bool has_failed_disk(const struct reconciler *r, uint32_t slice)
     return m != NULL && m->state == GOSSIP_ALIVE && m->meta.disk_failed;
 }
 
-static uint32_t software_of(const struct reconciler *r, uint32_t slice)
-{
-    const struct gossip_member *m = directory_host(r->f->config.directory, slice);
-
-    return m != NULL ? m->meta.software : 0;
-}
-
 static bool has_vanished(const struct reconciler *r, uint32_t slice)
 {
     const struct gossip_member *m = directory_host(r->f->config.directory, slice);
@@ -303,7 +292,6 @@ struct app_host *members_hosts(struct reconciler *r, const Fly__V1__App *app, in
                                               .region = copies[*count].region,
                                               .away_ms = away_ms_of(host, now_ms),
                                               .forgotten = host->forgotten,
-                                              .software = software_of(r, host->slice),
                                               .disk_failed = has_failed_disk(r, host->slice),
                                               .vanished = has_vanished(r, host->slice),
                                               .departed = has_departed(r, app, host)};
@@ -352,11 +340,6 @@ void members_describe(const struct reconciler *r, struct app_view *view)
             count_peer(m, view);
         }
     }
-    view->may_regroup = front_older_than(r->f, SOFTWARE_PROTECTION) == NULL;
-    view->tracks_lag = front_older_than(r->f, SOFTWARE_LOSS_BOUND) == NULL;
-    view->describes_releases = front_older_than(r->f, SOFTWARE_RELEASE_EVENTS) == NULL;
-    view->forms_units = front_older_than(r->f, SOFTWARE_OWN_DATABASES) == NULL;
-    view->may_stream = front_older_than(r->f, SOFTWARE_SYNC_STANDBY) == NULL;
     app_names_describe(r->f, view);
     view->has_store = r->f->host != NULL ? store_is_used(r) : shared;
     /* A member that was replaced still counts as absent. An external etcd has no seats. */

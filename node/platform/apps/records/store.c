@@ -10,7 +10,6 @@
 #include "node/platform/apps/records/shared_state.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
-#include "proto/model/software.h"
 
 enum { KEY_SIZE = 256, PAGE_KEYS = 12, POLL_MS = 10000, LATE_MS = 1000 };
 
@@ -56,8 +55,7 @@ static enum entry_store cluster_outlook(const struct reconciler *r)
         return ENTRY_STORE_UNDECIDED;
     }
     if (root->meta.suspends) {
-        return front_older_than(f, SOFTWARE_PROTECTION) == NULL ? ENTRY_STORE_ENDS
-                                                                : ENTRY_STORE_UNDECIDED;
+        return ENTRY_STORE_ENDS;
     }
     /* The leader's slice may be about to leave the managed etcd. An external etcd has no seats. */
     const bool stays = root->meta.logs_together || !has_seats(f->config.directory);

@@ -14,7 +14,6 @@
 #include "node/server/forward.h"
 #include "proto/base/id.h"
 #include "proto/model/container/container.h"
-#include "proto/model/software.h"
 
 enum { HOST_MS = 10000 };
 
@@ -75,10 +74,7 @@ static bool check(const struct front *f, struct rpc_call *call, struct checked *
         return false;
     }
     c->workload = stage_check(f, call, user, c->packed, NULL);
-    return c->workload != NULL && front_hosts_agree(f, call, SOFTWARE_OLDEST_MEMBER) &&
-           ((c->workload->subnet == 0 && !container_sets_dns(c->workload->container)) ||
-            front_hosts_agree(f, call, SOFTWARE_ADDRESSES)) &&
-           front_env_agreed(f, call, c->env) && find_host(f, call, c);
+    return c->workload != NULL && find_host(f, call, c);
 }
 
 /* Staging is idempotent, so the caller may repeat a call whose connection to the host was lost. */

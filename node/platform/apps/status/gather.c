@@ -14,7 +14,6 @@
 #include "node/server/forward.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
-#include "proto/model/software.h"
 
 enum {
     ANSWER_MS = 3000, /* a live node that is silent for this long is left out */
@@ -344,10 +343,7 @@ struct app_view gather_view(struct reconciler *r, struct gather *g, const Fly__V
     struct app_view v = {.wall_ms = front_wall_ms(r->f, now),
                          .boot_ms = now.boot_ms,
                          .age_ms = now.boot_ms - g->began_ms,
-                         .step_id = fly_rng_next(&r->f->rng) | 1,
-                         .creates_apps = front_older_than(r->f, SOFTWARE_CREATED_APPS) == NULL,
-                         .keeps_causes = front_older_than(r->f, SOFTWARE_CAUSES) == NULL,
-                         .has_old_nodes = front_older_than(r->f, SOFTWARE_DATA_SAFETY) != NULL};
+                         .step_id = fly_rng_next(&r->f->rng) | 1};
 
     for (size_t i = 0; i < g->target_count; i++) { /* membership may not know a new host yet */
         if (g->targets[i].reply != NULL && g->targets[i].reply->host != NULL &&

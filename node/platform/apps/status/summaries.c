@@ -1,7 +1,6 @@
 #include "node/platform/apps/status/summaries.h"
 
 #include "node/admin/front_settings.h"
-#include "proto/model/software.h"
 #include "proto/model/summary/stored.h"
 
 static Fly__V1__AppSummary *compare(const struct front *f, const Fly__V1__App *before,
@@ -31,9 +30,7 @@ void summaries_note(const struct front *f, const Fly__V1__App *before, struct ap
     }
     Fly__V1__AppSummary **summary =
         rolls_out ? &d->rollout.summary : &d->events[d->event_count - 1].summary;
-    if (front_older_than(f, SOFTWARE_DATA_SAFETY) != NULL) {
-        *summary = NULL;
-    } else if (*summary == NULL) {
+    if (*summary == NULL) {
         *summary = compare(f, before, &d->app, rolls_out, pool);
     }
 }

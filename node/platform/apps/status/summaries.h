@@ -8,8 +8,7 @@
 #include "node/server/pool.h"
 
 /* Before a user's change is committed: gives its event or its rollout a summary, unless the client
- * has sent one. `before` may be NULL. An older node would show a summary to every user, so there is
- * none until all nodes run 0.14.0. */
+ * has sent one. `before` may be NULL. */
 void summaries_note(const struct front *f, const Fly__V1__App *before, struct app_draft *d,
                     const Fly__V1__ChangeAppRequest *q, struct pool *pool);
 /* Leaves only the number of differences in a copy of a record, unless the user may read the app's

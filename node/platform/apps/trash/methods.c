@@ -11,7 +11,6 @@
 #include "node/server/pool.h"
 #include "proto/base/id.h"
 #include "proto/model/mounts.h"
-#include "proto/model/software.h"
 
 #define ACTION(name) FLY__V1__TRASH_ACTION__TRASH_ACTION_##name
 #define NO_REASON FLY__V1__REASON__REASON_NONE
@@ -47,34 +46,6 @@ static const struct round_kind kind = {.reply = &fly__v1__trash_reply__descripto
                                        .complete = complete,
                                        .paged = true};
 
-/* A round passes over the nodes that do not know its method, so this names them. */
-static void answer(struct front *f, struct rpc_call *call, const ProtobufCMessage *all, void *user)
-{
-    const struct directory *d = f->config.directory;
-    Fly__V1__TrashReply reply = *(const Fly__V1__TrashReply *)all;
-    struct pool pool = {0};
-
-    (void)user;
-    if (call == NULL) {
-        return;
-    }
-    reply.outdated =
-        (Fly__V1__TrashOutdatedHost **)pool_take(&pool, d->member_count + 1, sizeof(void *));
-    reply.n_outdated = 0;
-    for (uint32_t i = 0; i < d->member_count; i++) {
-        const struct gossip_member *m = &d->members[i];
-        if (!m->self && m->meta.software < SOFTWARE_DATA_SAFETY && !front_host_is_gone(f, m)) {
-            Fly__V1__TrashOutdatedHost *host =
-                pool_message(&pool, &fly__v1__trash_outdated_host__descriptor);
-            host->node = pool_text(&pool, m->credential.name);
-            host->slice = m->credential.slice_tag;
-            reply.outdated[reply.n_outdated++] = host;
-        }
-    }
-    rpc_call_reply(call, &reply.base);
-    pool_free(&pool);
-}
-
 /* Asks this host's agent, and unless `only_here` all other hosts. */
 static void ask(struct front *f, struct rpc_call *call, const Fly__V1__TrashQuestion *q,
                 bool only_here)
@@ -90,7 +61,7 @@ static void ask(struct front *f, struct rpc_call *call, const Fly__V1__TrashQues
     if (only_here) {
         front_round_here(f, call, &kind, &about);
     } else {
-        (void)front_round(f, call, &kind, q, &about, answer, NULL);
+        (void)front_round(f, call, &kind, q, &about, front_round_answer, NULL);
     }
 }
 

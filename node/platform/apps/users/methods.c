@@ -51,7 +51,7 @@ static void add_apps(const struct front *f, struct facts *all)
         const Fly__V1__App *app = apps_at(f, i);
         if (app_holds_name(app)) {
             add(all, (struct fact){app->owner, FACT_APP, app->name, app, NULL});
-        } else if (app_name_is_kept(f, app)) {
+        } else if (app_name_is_kept(app)) {
             add(all, (struct fact){app->owner, FACT_TRASHED_APP, app->name, app, NULL});
         }
         for (size_t k = 0; app_holds_name(app) && k < app->n_collaborators; k++) {

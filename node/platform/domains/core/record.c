@@ -6,7 +6,6 @@
 #include "node/platform/domains/core/provider.h"
 #include "proto/base/check.h"
 #include "proto/model/placement.h"
-#include "proto/model/software.h"
 
 /* Far beyond any certificate, and far from an overflow. */
 #define TIME_MAX_MS (INT64_C(1) << 50)
@@ -113,23 +112,6 @@ Fly__V1__DomainRecord domain_tombstone(const Fly__V1__DomainRecord *r, int64_t w
     out.removed_ms = wall_ms != 0 ? wall_ms : 1;
     out.step_id = (uint64_t)out.removed_ms; /* two nodes may remove the same version */
     return out;
-}
-
-Fly__V1__DomainRecord domain_placeholder(const Fly__V1__DomainRecord *r)
-{
-    Fly__V1__DomainRecord out = domain_tombstone(r, (int64_t)r->revision);
-
-    out.revision = r->revision > 0 ? r->revision - 1 : 0;
-    out.change_id = r->revision > 0 ? UINT64_MAX : 0;
-    return out;
-}
-
-uint32_t domain_software(const Fly__V1__DomainRecord *r)
-{
-    if (domain_has_proxy_options(r)) {
-        return SOFTWARE_PROXY_OPTIONS;
-    }
-    return r->n_routes > 0 ? SOFTWARE_ACCESS_ENDS : 0;
 }
 
 bool domain_tombstone_expired(const Fly__V1__DomainRecord *r, const struct timeline *timeline)

@@ -55,11 +55,6 @@ bool domain_uses_acme(const Fly__V1__DomainRecord *r);
 bool domain_is_dashboard(const Fly__V1__DomainRecord *r);
 /* The version that replaces `r` when it is removed. It borrows the key. */
 Fly__V1__DomainRecord domain_tombstone(const Fly__V1__DomainRecord *r, int64_t wall_ms);
-/* What a node that cannot read `r` gets in its place: a tombstone that prevails over all earlier
- * versions, but not over `r`. */
-Fly__V1__DomainRecord domain_placeholder(const Fly__V1__DomainRecord *r);
-/* The oldest version of Flylight that serves the record as it is meant; 0: any. */
-uint32_t domain_software(const Fly__V1__DomainRecord *r);
 bool domain_tombstone_expired(const Fly__V1__DomainRecord *r, const struct timeline *timeline);
 /* Whether the claim `newer` must give way to the claim `older`. */
 bool domain_conflicts(const Fly__V1__DomainRecord *older, const Fly__V1__DomainRecord *newer);

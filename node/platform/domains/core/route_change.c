@@ -192,7 +192,7 @@ static bool is_same(const Fly__V1__StoredRoute *a, const Fly__V1__StoredRoute *b
 }
 
 /* Stores the present routes without the draft's path, and then `added` unless it is NULL. Returns
- * their number. A plain domain stores no route, so that 0.13.0 can read its record. */
+ * their number. A plain domain stores no route. */
 static size_t store_routes(const struct route_request *request, Fly__V1__StoredRoute *added,
                            Fly__V1__DomainRecord *out)
 {

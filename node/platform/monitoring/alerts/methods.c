@@ -4,7 +4,6 @@
 #include "fly/v1/notifications.rpc.h"
 #include "node/platform/monitoring/alerts/parts.h"
 #include "proto/base/log.h"
-#include "proto/model/software.h"
 
 static void reply_status(struct front *f, const struct front_request *in)
 {
@@ -42,10 +41,9 @@ static void get(struct front *f, const struct front_request *in)
 }
 
 /* False: refused here. */
-static bool may_set(struct front *f, const struct front_request *in, const char *what,
-                    const char *url, uint32_t software)
+static bool may_set(const struct front_request *in, const char *what, const char *url)
 {
-    if (!front_may_be_in(in->call, in->user, "") || !front_hosts_agree(f, in->call, software)) {
+    if (!front_may_be_in(in->call, in->user, "")) {
         return false;
     }
     if (url[0] != '\0' && !webhook_url_ok(url)) {
@@ -65,7 +63,7 @@ static void set(struct front *f, const struct front_request *in)
     struct notify *n = notify_of(f);
     const int64_t wall_ms = front_wall_ms(f, in->now);
 
-    if (!may_set(f, in, "webhook", request->url, SOFTWARE_OLDEST_MEMBER)) {
+    if (!may_set(in, "webhook", request->url)) {
         return;
     }
     if (request->url[0] == '\0' || strcmp(request->url, n->url) != 0) {
@@ -85,7 +83,7 @@ static void set_heartbeat(struct front *f, const struct front_request *in)
     struct notify *n = notify_of(f);
     const int64_t wall_ms = front_wall_ms(f, in->now);
 
-    if (may_set(f, in, "heartbeat", request->url, SOFTWARE_APP_HEALTH)) {
+    if (may_set(in, "heartbeat", request->url)) {
         record.heartbeat_url = request->url;
         record.heartbeat_ms = wall_ms > n->heartbeat_ms ? wall_ms : n->heartbeat_ms + 1;
         notify_record_merge(n, &record);

@@ -65,7 +65,6 @@ struct sockets {
     bool accepts;
     int64_t retry_ms;
     struct listener *probe; /* at PROXY_TARGETS_PROBE; NULL: there has been no target */
-    bool took_over;         /* from a node of version 0.14 */
     bool stopped;
     struct client *waiting; /* for a node on the way to a replica, until the next tick */
 };

@@ -6,7 +6,6 @@
 #include "fly/v1/slice.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
-#include "proto/model/software.h"
 
 enum {
     EVERY_MS = 5000,
@@ -46,11 +45,7 @@ static void fail(struct path *p, const struct gossip_member *host, const struct 
     char url[DIRECTORY_URL_SIZE];
 
     directory_rpc_url(host, url);
-    if (reply->status == FLY_PERMISSION_DENIED && host->meta.software < SOFTWARE_APP_HEALTH) {
-        (void)snprintf(fault->cause, sizeof fault->cause,
-                       "%s is older than 0.14.0, and accepts only edges with the role peer", name);
-        (void)snprintf(fault->fix, sizeof fault->fix, "upgrade %s", name);
-    } else if (reply->text[0] != '\0' && p->stream.stream != NULL) {
+    if (reply->text[0] != '\0' && p->stream.stream != NULL) {
         (void)snprintf(fault->cause, sizeof fault->cause, "%.200s", reply->text);
         (void)snprintf(fault->fix, sizeof fault->fix, "see the log of node %s", name);
     } else {
@@ -70,8 +65,7 @@ static void read_answer(struct path *p, const struct gossip_member *host, int64_
     const bool ended =
         p->stream.stream == NULL || rpc_stream_next(p->stream.stream, 0, &reply) == RPC_NEXT_END;
 
-    /* Nodes before 0.14.0 refuse an empty stream. */
-    if (ended && (reply.status == FLY_OK || reply.status == FLY_INVALID_ARGUMENT)) {
+    if (ended && reply.status == FLY_OK) {
         p->failing_ms = 0;
         p->sure = false;
     } else if (ended || now_ms - p->began_ms >= ANSWER_MS) {

@@ -31,10 +31,6 @@ static uint16_t target_of(const struct search *s, const struct named_vm *vm)
     if (s->service->target.backend[0] != '\0') {
         return proxy_target_port(&s->service->target, s->app, vm);
     }
-    /* Hosts before 0.13.0 do not announce the process, but only the main process has a port. */
-    if (vm->process == 0 && vm->port != 0 && s->app != NULL && s->app->current != NULL) {
-        process = s->app->current->processes[0];
-    }
     return process != NULL ? app_claim_target(process, s->service->claim) : 0;
 }
 

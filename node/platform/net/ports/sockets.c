@@ -132,46 +132,6 @@ static void follow_targets(struct sockets *s, const struct ports_config *config,
     s->version = targets->version;
 }
 
-static void take_held(const struct sockets *s, const char *name, int fd)
-{
-    for (size_t i = 0; i < s->count; i++) {
-        struct listener *l = s->listeners[i];
-        if (l->end.fd < 0 && strcmp(l->service.target.backend, name) == 0) {
-            end_open(&l->end, fd);
-            return;
-        }
-    }
-    (void)close(fd);
-}
-
-/* A node of version 0.14 has left its sockets, in which requests wait, with a process that hands
- * them over and exits. This happens once, so it may wait a moment. */
-static void take_over(const struct sockets *s, int dir)
-{
-    static const char holder[] = "holder.sock";
-    const struct timeval patience = {.tv_sec = 2};
-    const struct sockaddr_un at = address_in(dir, holder);
-    const int from = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0);
-    char byte = 0;
-    int fd = -1;
-
-    if (from < 0) {
-        return;
-    }
-    const bool connected =
-        setsockopt(from, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience) == 0 &&
-        connect(from, (const struct sockaddr *)&at, sizeof at) == 0;
-    while (connected && packet_receive(from, &byte, 1, &fd) > 0 && fd >= 0) {
-        struct sockaddr_un own = {.sun_family = AF_UNIX};
-        socklen_t size = sizeof own - 1;
-        (void)getsockname(fd, (struct sockaddr *)&own, &size);
-        const char *slash = strrchr(own.sun_path, '/');
-        take_held(s, slash != NULL ? slash + 1 : "", fd);
-    }
-    (void)close(from);
-    (void)unlinkat(dir, holder, 0);
-}
-
 static void on_probe(struct end *end)
 {
     const int fd = accept4(end->fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
@@ -218,10 +178,6 @@ void sockets_tick(struct sockets *s, const struct ports_config *config, bool acc
     const int dir =
         s->count + targets->count > 0 ? haproxy_open_directory(targets->config->dir) : -1;
     follow_targets(s, config, targets, dir);
-    if (!s->took_over && s->count > 0 && dir >= 0) {
-        s->took_over = true;
-        take_over(s, dir);
-    }
     s->accepts = accepts;
     s->retry_ms = INT64_MAX;
     for (size_t i = 0; i < s->count; i++) {

@@ -4,23 +4,19 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
 #include "fly/v1/slice.rpc.h"
 #include "node/cluster/peers/peer.h"
 #include "node/platform/net/private/carrier_parts.h"
-#include "node/platform/runtime/keeper/base/packet.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
-#include "proto/model/software.h"
 
 enum {
     RETRY_MS = 50,
     RETRY_MAX_MS = 500,
     ARRIVAL_MS = 10000, /* for how long after an offer the carrier gets sockets */
-    RELAY_BUFFER_SIZE = 1 << 20,
 };
 
 static bool lives(const struct gossip_member *member)
@@ -42,20 +38,13 @@ static bool tell(struct carrier *c, enum carrier_order_kind kind, uint32_t slice
     return carrier_process_order(c->process, &order, fd);
 }
 
-static void end_streams(struct peer_host *host)
-{
-    links_stream_close(&host->offer);
-    old_host_close(host->old);
-    host->old = NULL;
-}
-
 static void on_ended(void *user)
 {
     struct carrier *c = user;
 
     c->routes_sent = false;
     for (struct peer_host *host = c->hosts; host != NULL; host = host->next) {
-        end_streams(host);
+        links_stream_close(&host->offer);
         host->told = TOLD_NOTHING;
         host->has_node = false;
         host->link = CARRIER_UNLINKED;
@@ -113,21 +102,6 @@ static bool can_reconnect(struct carrier *c, int64_t now_ms)
 
 /* --- connections --- */
 
-static bool open_old(struct carrier *c, struct peer_host *host)
-{
-    int ends[2];
-
-    if (host->old == NULL && socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) == 0) {
-        packet_allow(ends[0], RELAY_BUFFER_SIZE);
-        host->old = old_host_open(c->config.node, ends[0]);
-        if (!tell(c, CARRIER_RELAY, host->slice, ends[1])) {
-            end_streams(host);
-        }
-        (void)close(ends[1]);
-    }
-    return host->old != NULL;
-}
-
 /* False: there is no link to the node. */
 static bool offer(struct carrier *c, struct peer_host *host, const struct gossip_member *member)
 {
@@ -178,9 +152,6 @@ void carrier_move(struct carrier *c)
         if (host->offer.stream != NULL) {
             hear_answer(c, host);
         }
-        if (host->old != NULL) {
-            old_host_move(host->old);
-        }
     }
 }
 
@@ -202,7 +173,7 @@ static void expect(struct carrier *c, struct peer_host *host, struct rpc_call *c
     sodium_memzero(&order, sizeof order);
 }
 
-/* The caller tries again if this node does not know it, or its version, yet. */
+/* The caller tries again if this node does not know it yet. */
 void carrier_serve(struct carrier *c, struct rpc_call *call, struct fly_bytes key)
 {
     const struct credential *caller = &((const struct peer *)rpc_call_peer(call))->node;
@@ -210,17 +181,8 @@ void carrier_serve(struct carrier *c, struct rpc_call *call, struct fly_bytes ke
 
     if (c->process != NULL && caller->slice_tag != 0 && caller->slice_tag != c->config.node->tag &&
         lives(member) && node_id_equal(&member->credential.id, &caller->id) &&
-        prepare(c, fly_clock_boot_ms())) {
-        struct peer_host *host = carrier_host(c, caller->slice_tag);
-        const bool is_old = member->meta.software < SOFTWARE_CARRIER;
-        if (is_old && key.size == 0 && open_old(c, host)) {
-            host->retry_ms = host->pause_ms = 0; /* it can be asked too */
-            old_host_serve(host->old, call);
-            return;
-        }
-        if (!is_old && key.size == CARRIER_KEY_SIZE) {
-            expect(c, host, call, key);
-        }
+        key.size == CARRIER_KEY_SIZE && prepare(c, fly_clock_boot_ms())) {
+        expect(c, carrier_host(c, caller->slice_tag), call, key);
     }
     rpc_call_reply(call, NULL);
 }
@@ -236,21 +198,14 @@ void carrier_take_socket(struct carrier *c, int fd)
 static void connect_to(struct carrier *c, struct peer_host *host,
                        const struct gossip_member *member, int64_t now_ms)
 {
-    const struct node_id *id = &member->credential.id;
-    const bool is_old = member->meta.software < SOFTWARE_CARRIER;
-    const bool wanted = is_old ? host->old == NULL || !old_host_is_asked(host->old)
-                               : c->config.node->tag < host->slice &&
-                                     host->link == CARRIER_UNLINKED && host->offer.stream == NULL;
-
-    if (!wanted) {
+    if (host->link != CARRIER_UNLINKED || host->offer.stream != NULL) {
         return;
     }
     if (now_ms >= host->retry_ms) {
         host->pause_ms += host->pause_ms < RETRY_MAX_MS ? RETRY_MS : 0;
         host->retry_ms = now_ms + host->pause_ms;
-        if (prepare(c, now_ms) &&
-            !(is_old ? open_old(c, host) && old_host_ask(host->old, id) : offer(c, host, member))) {
-            links_want(c->config.node->links, id, now_ms);
+        if (prepare(c, now_ms) && !offer(c, host, member)) {
+            links_want(c->config.node->links, &member->credential.id, now_ms);
         }
     }
     due_at(c, host->retry_ms);
@@ -262,10 +217,6 @@ static void connect_to(struct carrier *c, struct peer_host *host,
 static void cut_if_replaced(struct carrier *c, struct peer_host *host,
                             const struct gossip_member *member)
 {
-    if (host->old != NULL && (member == NULL || member->meta.software >= SOFTWARE_CARRIER ||
-                              old_host_is_broken(host->old))) {
-        end_streams(host);
-    }
     if (host->has_node &&
         (member != NULL ? !node_id_equal(&member->credential.id, &host->node)
                         : !c->config.accepts(c->config.node->user, &host->node)) &&
@@ -282,7 +233,7 @@ static void judge_absence(struct carrier *c, struct peer_host *host, bool presen
     host->away_ms = present ? 0 : host->away_ms != 0 ? host->away_ms : now_ms;
     host->lost = !present && now_ms - host->away_ms >= patience_ms;
     if (host->lost) {
-        end_streams(host);
+        links_stream_close(&host->offer);
     } else if (!present) {
         due_at(c, host->away_ms + patience_ms);
     }
@@ -306,13 +257,11 @@ static bool watch(struct carrier *c, struct peer_host *host, int64_t now_ms)
     host->serves = member != NULL && directory_serves(member);
     cut_if_replaced(c, host, member);
     judge_absence(c, host, lives(member), now_ms);
-    const bool needed = lives(member) && host->has_replicas && carrier_has_device(c) &&
-                        member->meta.software >= SOFTWARE_ADDRESSES;
-    if (needed) {
+    const bool dials = lives(member) && host->has_replicas && carrier_has_device(c) &&
+                       c->config.node->tag < host->slice;
+    if (dials) {
         connect_to(c, host, member, now_ms);
     }
-    const bool dials =
-        needed && member->meta.software >= SOFTWARE_CARRIER && c->config.node->tag < host->slice;
     if (!dials || host->link == CARRIER_LINKED) {
         host->unlinked_ms = 0;
     } else if (host->unlinked_ms == 0) {
@@ -391,7 +340,7 @@ void carrier_stop(struct carrier *c, bool for_good)
     }
     for (struct peer_host *host = c->hosts; host != NULL; host = host->next) {
         linked = linked || host->link == CARRIER_LINKED;
-        end_streams(host);
+        links_stream_close(&host->offer);
     }
     if (for_good || (!linked && carrier_process_is_idle(c->process))) {
         carrier_process_end(c->process);

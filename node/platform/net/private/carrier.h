@@ -40,7 +40,7 @@ bool carrier_has_device(const struct carrier *c);
 void carrier_take_device(struct carrier *c, int fd);
 /* Takes over a socket that has sent CARRIER_MARKER. */
 void carrier_take_socket(struct carrier *c, int fd);
-/* Takes over another host's Slice.Dial about packets. A node of 0.14.0 offers no key. */
+/* Takes over another host's Slice.Dial about packets. */
 void carrier_serve(struct carrier *c, struct rpc_call *call, struct fly_bytes key);
 /* The owners have changed, so there may be new hosts. */
 void carrier_learn(struct carrier *c);

@@ -4,7 +4,6 @@
 
 #include "node/platform/net/private/carrier.h"
 #include "node/platform/net/private/carrier_process.h"
-#include "node/platform/net/private/old_host.h"
 
 enum told { TOLD_NOTHING, TOLD_LOST, TOLD_BACK };
 
@@ -26,7 +25,6 @@ struct peer_host {
     int64_t pause_ms;
     struct links_stream offer;
     struct carrier_order dial; /* follows when the other node accepts the offer */
-    struct old_host *old;      /* NULL: none */
 };
 
 struct carrier {

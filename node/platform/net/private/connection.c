@@ -1,20 +1,17 @@
 #include "node/platform/net/private/connection.h"
 
-#include <errno.h>
 #include <netinet/tcp.h>
 #include <stdlib.h>
 #include <sys/socket.h>
 
 #include "proto/base/check.h"
 
-enum { RELAY_BATCH = 64, IDLE_S = 2, UNACKNOWLEDGED_MS = 5000 };
+enum { IDLE_S = 2, UNACKNOWLEDGED_MS = 5000 };
 
 _Static_assert((int)CARRIER_KEY_SIZE == (int)PSK_KEY_SIZE, "an order has the channel's key");
 
 struct connection {
-    int fd;
-    struct psk_channel *channel; /* NULL: a relay */
-    bool blocked;                /* a relay's socket takes nothing more now */
+    struct psk_channel *channel;
     struct packet_reader reader;
 };
 
@@ -35,70 +32,54 @@ static void tune(int fd)
     }
 }
 
-struct connection *connection_relay(int fd)
+static struct connection *create(int fd)
 {
     struct connection *c = calloc(1, sizeof *c);
 
     FLY_CHECK(c != NULL);
-    c->fd = fd;
+    tune(fd);
     return c;
 }
 
 struct connection *connection_dial(int fd, uint32_t own_slice,
                                    const uint8_t key[static CARRIER_KEY_SIZE])
 {
-    struct connection *c = connection_relay(fd);
+    struct connection *c = create(fd);
 
-    tune(fd);
     c->channel = psk_channel_dial(fd, CARRIER_MARKER, own_slice, key);
     return c;
 }
 
 struct connection *connection_accept(int fd, psk_find_key *find_key, void *user)
 {
-    struct connection *c = connection_relay(fd);
+    struct connection *c = create(fd);
 
-    tune(fd);
     c->channel = psk_channel_accept(fd, find_key, user);
     return c;
 }
 
 void connection_destroy(struct connection *c)
 {
-    if (c->channel != NULL) {
-        psk_channel_destroy(c->channel);
-    }
+    psk_channel_destroy(c->channel);
     free(c);
 }
 
 int connection_handshake(struct connection *c)
 {
-    return c->channel != NULL ? psk_channel_handshake(c->channel) : 0;
+    return psk_channel_handshake(c->channel);
 }
 
 bool connection_is_open(const struct connection *c)
 {
-    return c->channel == NULL || psk_channel_is_open(c->channel);
+    return psk_channel_is_open(c->channel);
 }
 
 bool connection_waits_to_write(const struct connection *c)
 {
-    return c->channel != NULL ? psk_channel_waits_to_write(c->channel) : c->blocked;
+    return psk_channel_waits_to_write(c->channel);
 }
 
 /* --- frames --- */
-
-static int receive_relayed(struct connection *c, connection_deliver *deliver, void *user)
-{
-    for (int i = 0; i < RELAY_BATCH; i++) {
-        const ssize_t size = recv(c->fd, c->reader.buffer, PACKET_FRAME_MAX, MSG_DONTWAIT);
-        if (size <= 0) {
-            return size == 0 ? ECONNRESET : errno == EAGAIN ? 0 : errno;
-        }
-        deliver(user, (struct fly_bytes){c->reader.buffer, (size_t)size});
-    }
-    return 0;
-}
 
 struct delivery {
     struct packet_reader *reader;
@@ -122,31 +103,11 @@ int connection_receive(struct connection *c, connection_deliver *deliver, void *
 {
     struct delivery delivery = {&c->reader, deliver, user};
 
-    return c->channel != NULL ? psk_channel_receive(c->channel, deliver_frames, &delivery)
-                              : receive_relayed(c, deliver, user);
-}
-
-static int send_relayed(struct connection *c, struct queue *queue)
-{
-    struct fly_bytes waiting;
-
-    c->blocked = false;
-    while ((waiting = queue_waiting(queue)).size > 0) {
-        const size_t size = packet_get_prefix(waiting.data);
-        if (send(c->fd, waiting.data + PACKET_PREFIX_SIZE, size, MSG_DONTWAIT | MSG_NOSIGNAL) < 0) {
-            c->blocked = true;
-            return errno == EAGAIN ? 0 : errno;
-        }
-        queue_remove(queue, PACKET_PREFIX_SIZE + size);
-    }
-    return 0;
+    return psk_channel_receive(c->channel, deliver_frames, &delivery);
 }
 
 int connection_send(struct connection *c, struct queue *queue)
 {
-    if (c->channel == NULL) {
-        return send_relayed(c, queue);
-    }
     struct fly_bytes rest = queue_waiting(queue);
     const int error = psk_channel_send(c->channel, &rest);
     queue_remove(queue, queue_waiting(queue).size - rest.size);

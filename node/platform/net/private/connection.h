@@ -17,8 +17,6 @@ typedef void connection_deliver(void *user, struct fly_bytes frame);
 struct connection *connection_dial(int fd, uint32_t own_slice,
                                    const uint8_t key[static CARRIER_KEY_SIZE]);
 struct connection *connection_accept(int fd, psk_find_key *find_key, void *user);
-/* For CARRIER_RELAY. This one is open at once. */
-struct connection *connection_relay(int fd);
 void connection_destroy(struct connection *c);
 
 /* The next three return 0, or the errno that has ended the connection. */

@@ -44,12 +44,11 @@ enum carrier_order_kind {
     CARRIER_SOME_ROUTES, /* the same, but other addresses keep their routes */
     CARRIER_SOCKET_CAME, /* with a socket that has sent CARRIER_MARKER */
     /* These concern the host of `slice`. */
-    CARRIER_EXPECT, /* it will connect with `key` */
-    CARRIER_DIAL,   /* connect to it at `address` and `port`, with `key` */
-    CARRIER_RELAY,  /* with a socket on which the node passes its frames, one in each packet */
-    CARRIER_CUT,    /* close its connection, and forget its key */
-    CARRIER_LOST,   /* the same; also drop its packets, and reset the replicas' connections to it */
-    CARRIER_BACK,   /* it is no longer lost */
+    CARRIER_EXPECT,  /* it will connect with `key` */
+    CARRIER_DIAL,    /* connect to it at `address` and `port`, with `key` */
+    CARRIER_CUT = 8, /* close its connection, and forget its key */
+    CARRIER_LOST, /* the same; also drop its packets, and reset the replicas' connections to it */
+    CARRIER_BACK, /* it is no longer lost */
 };
 
 struct carrier_order {

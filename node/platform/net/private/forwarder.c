@@ -27,7 +27,6 @@ struct link {
     struct loop_timer handshake;
     struct fly_list arrival; /* in forwarder.arrivals while `arrives` */
     bool arrives;
-    bool relayed;
 };
 
 struct host {
@@ -355,17 +354,6 @@ static void dial(struct host *host, const struct carrier_order *order)
     loop_set(host->forwarder->loop, &link->handshake, HANDSHAKE_MS);
 }
 
-static void take_relay(struct host *host, int fd)
-{
-    struct link *link = open_link(host->forwarder, fd);
-
-    if (link != NULL) {
-        link->connection = connection_relay(fd);
-        link->relayed = true;
-        assign(host, link);
-    }
-}
-
 static void take_routes(struct forwarder *f, const struct carrier_order *order, int fd)
 {
     struct carrier_route routes[1024];
@@ -432,9 +420,6 @@ void forwarder_obey(struct forwarder *f, const struct carrier_order *order, int 
     case CARRIER_SOCKET_CAME:
         take_arrival(f, fd);
         break;
-    case CARRIER_RELAY:
-        take_relay(find_or_add(f, order->slice), fd);
-        break;
     case CARRIER_EXPECT:
     case CARRIER_DIAL:
     case CARRIER_CUT:
@@ -447,7 +432,7 @@ void forwarder_obey(struct forwarder *f, const struct carrier_order *order, int 
 
 static enum carrier_link link_state(const struct link *link)
 {
-    if (link == NULL || link->relayed) {
+    if (link == NULL) {
         return CARRIER_UNLINKED;
     }
     return connection_is_open(link->connection) ? CARRIER_LINKED : CARRIER_DIALLING;

@@ -93,7 +93,6 @@ static const char names_rules[] =
     "  http-request set-header x-forwarded-proto %%[ssl_fc,iif(https,http)]\n"
     "  http-request set-header x-forwarded-host %%[req.hdr(host)]\n" SET_POOL;
 
-/* The HAProxy of version 0.14 also passes requests to this name, while it hands over. */
 #define INNER_SOCKET "gzip.sock"
 
 /* Follows the rules for the domains of apps, which may also set txn.pool.

@@ -16,7 +16,7 @@
 
 /* The edge sends its name for the server, which contains the VM's host port, or the VM and another
  * port of it. If that port refuses the connection, the edge may safely try another replica. It
- * learns this from `undelivered`; an edge before 0.13.0 expects an empty response instead. */
+ * learns this from `undelivered`. */
 static const char hosts[] =
     "  timeout client 1h\n" /* the edge's timeouts decide */
     "  timeout http-keep-alive 1h\n"
@@ -32,8 +32,7 @@ static const char hosts[] =
     "  use_backend routed_h2 if " ROUTED " " HTTP2 "\n"
     "  use_backend routed if " ROUTED "\n"
     "  use_backend here_h2 if " HTTP2 "\n"
-    "  use_backend here if { req.hdr(x-flylight-copy) -m end -- -r }\n"
-    "  default_backend here_for_old_edges\n";
+    "  default_backend here\n";
 
 #define VM_DEFAULTS                                                                                \
     "  timeout server 1h\n"                                                                        \
@@ -50,10 +49,7 @@ static const char host_ports[] =
     "  server vm 0.0.0.0:0\n"
     "backend here_h2 from host_ports\n"
     "  errorfile 503 undelivered.http\n"
-    "  server vm 0.0.0.0:0 proto h2\n"
-    "backend here_for_old_edges from host_ports\n"
-    "  errorfile 503 /dev/null\n"
-    "  server vm 0.0.0.0:0\n";
+    "  server vm 0.0.0.0:0 proto h2\n";
 
 /* A connection to a sleeping replica stands only when its program has woken. */
 static const char router[] = "defaults router from all\n" VM_DEFAULTS "  timeout connect %dms\n"

@@ -65,7 +65,7 @@ void haproxy_choose_listeners(const struct haproxy_config *config, int dir, bool
         return;
     }
     int error = add(out, dir, takes_over, any, own->port);
-    if (error != 0) { /* the HAProxy of an earlier version has the loopback address */
+    if (error != 0) { /* the previous HAProxy may have only the loopback address */
         out->addresses[out->count++] = *own;
         error = add(out, dir, takes_over, lan, own->port);
     }

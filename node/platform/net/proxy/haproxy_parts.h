@@ -19,7 +19,7 @@
 
 /* A server's name has its number, a key, and "r" for HTTP/1.1 or "h" for HTTP/2. The host of the
  * VM routes by the key, which is the host port, or "VM.PORT" for PLAN_HOST_ROUTER. For PLAN_SOCKET
- * the key is the socket's name. Edges before 0.13.0 have no third field. */
+ * the key is the socket's name. */
 enum { HAPROXY_SERVER_NAME_SIZE = 40 };
 void haproxy_server_name(uint32_t number, const struct plan_copy *copy,
                          char out[static HAPROXY_SERVER_NAME_SIZE]);

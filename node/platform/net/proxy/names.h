@@ -30,12 +30,11 @@ struct named_vm {
     int64_t created_ms;             /* wall */
     uint64_t seq;                   /* event of its last change */
     enum vm_state state;
-    uint32_t
-        process;   /* process_key of its labels; 0: no replica, or its host is older than 0.13.0 */
-    uint16_t port; /* on its host, the last that it had; 0: none, or not known yet */
-    bool healthy;  /* it answers now */
-    bool new;      /* nobody has seen it run yet */
-    bool listed;   /* private: the list under way has it */
+    uint32_t process; /* process_key of its labels; 0: no replica */
+    uint16_t port;    /* on its host, the last that it had; 0: none, or not known yet */
+    bool healthy;     /* it answers now */
+    bool new;         /* nobody has seen it run yet */
+    bool listed;      /* private: the list under way has it */
 };
 
 struct names;

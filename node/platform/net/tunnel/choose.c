@@ -32,7 +32,7 @@ static bool link_admits(const struct tunnel_view *view, const struct tunnel_wish
     if (own != NULL && (wish->own_key != 0 || tunnel_links_to(own, wish->name))) {
         return entrances_link_admits(own, wish->name, vm->subject);
     }
-    /* An older client has launched the asker, so only the times tell whom the link named. */
+    /* The asker's link has no owner, so only the times tell whom the link named. */
     const Fly__V1__App *app = view->app(view->user, vm->subject, vm->name);
     if (app_has_release(app)) {
         return entrances_vm_link_admits(app, "", wish->own_created_ms);
@@ -266,7 +266,7 @@ static bool is_member(const struct group *g, const struct tunnel_wish *wish,
     if (g->alias != NULL) {
         return p != NULL && scope_means(g->asker, g->alias, p);
     }
-    if (p == NULL) { /* it was launched, an older client deployed it, or its host is older */
+    if (p == NULL) { /* it was launched, or the record does not know its release */
         is_main = vm->port != 0 || !first->web;
         p = is_main ? first : NULL;
     }

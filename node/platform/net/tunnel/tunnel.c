@@ -126,8 +126,7 @@ static void on_asker(struct end *end)
 
 static struct tunnel *make(struct tunnels *all)
 {
-    static void (*const ready[ENDS])(struct end *) = {on_asker, tunnel_on_keeper, tunnel_on_socket,
-                                                      tunnel_on_socket};
+    static void (*const ready[ENDS])(struct end *) = {on_asker, tunnel_on_keeper, tunnel_on_socket};
     struct tunnel *t = all->count < TUNNELS_MAX && !all->stopped ? calloc(1, sizeof *t) : NULL;
 
     if (t == NULL) {
@@ -278,7 +277,6 @@ static void free_ended(struct tunnels *all)
         struct tunnel *t = FLY_CONTAINER(at, struct tunnel, link);
         next = at->next;
         free(t->pump);
-        free(t->bridge);
         ends_leave(&t->ends);
     }
     fly_list_init(&all->ended);

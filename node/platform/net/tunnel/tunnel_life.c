@@ -60,10 +60,8 @@ void tunnel_fail(struct tunnel *t, const struct fly_error *error)
     const int unread = t->carried;
     struct refusal r;
 
-    for (enum which which = SOCKET; which <= CLIENT; which++) {
-        if (t->end[which].fd >= 0) {
-            relay_spoil(t->end[which].fd);
-        }
+    if (t->end[SOCKET].fd >= 0) {
+        relay_spoil(t->end[SOCKET].fd);
     }
     if (t->end[ASKER].fd >= 0) {
         const char *key = error->status == FLY_UNAVAILABLE ? "again" : "error";
@@ -97,7 +95,7 @@ void tunnel_fail_with(struct tunnel *t, enum fly_status status, const char *form
 
 void tunnel_move(struct tunnel *t)
 {
-    switch (t->pump != NULL ? pump_move(t->pump) : bridge_move(t->bridge)) {
+    switch (pump_move(t->pump)) {
     case PUMP_WAITS:
         return;
     case PUMP_MORE:
@@ -119,9 +117,7 @@ void tunnel_on_socket(struct end *end)
 {
     struct tunnel *t = FLY_CONTAINER(end->of, struct tunnel, ends);
 
-    if (t->pump != NULL) {
-        t->pump->readable = true;
-    }
+    t->pump->readable = true;
     tunnel_move(t);
 }
 
@@ -136,17 +132,5 @@ void tunnel_begin(struct tunnel *t, int fd)
     t->pump->there = &t->there;
     t->pump->granted = t->granted;
     t->pump->readable = true;
-    tunnel_move(t);
-}
-
-void tunnel_bridge(struct tunnel *t, int fd)
-{
-    t->bridge = calloc(1, sizeof *t->bridge);
-    FLY_CHECK(t->bridge != NULL);
-    t->bridge->ends[0] = &t->end[CLIENT];
-    t->bridge->ends[1] = &t->end[SOCKET];
-    end_open(&t->end[CLIENT], t->carried);
-    end_open(&t->end[SOCKET], fd);
-    t->carried = -1;
     tunnel_move(t);
 }

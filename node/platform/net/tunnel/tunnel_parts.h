@@ -7,12 +7,11 @@
 
 #include "node/cluster/peers/bells.h"
 #include "node/cluster/peers/pump.h"
-#include "node/platform/net/tunnel/bridge.h"
 #include "node/platform/net/tunnel/spares.h"
 #include "node/platform/net/tunnel/where.h"
 #include "proto/base/list.h"
 
-enum which { ASKER, KEEPER, SOCKET, CLIENT, ENDS };
+enum which { ASKER, KEEPER, SOCKET, ENDS };
 
 struct tunnel {
     bool starting; /* it fails because the program is starting */
@@ -37,8 +36,7 @@ struct tunnel {
     bool stranger;                 /* who asks is not the user whose VM it is */
     bool asked;                    /* what is wanted is known */
     uint32_t granted;
-    struct pump *pump;     /* NULL: it does not stand yet */
-    struct bridge *bridge; /* in place of the pump, between SOCKET and CLIENT */
+    struct pump *pump; /* NULL: it does not stand yet */
 };
 
 struct tunnels {
@@ -65,8 +63,6 @@ void tunnel_answer(struct tunnel *t, json_t *answer, int fd);
 void tunnel_confirm(struct tunnel *t, int fd);
 /* Takes `fd` over, and moves its bytes to and from the other node. */
 void tunnel_begin(struct tunnel *t, int fd);
-/* Takes `fd` over, and moves its bytes to and from the carried socket. */
-void tunnel_bridge(struct tunnel *t, int fd);
 void tunnel_move(struct tunnel *t);
 void tunnel_on_socket(struct end *end);
 

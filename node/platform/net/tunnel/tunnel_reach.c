@@ -15,7 +15,7 @@
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/descriptors.h"
-#include "proto/model/compat/sentences.h"
+#include "proto/model/cause.h"
 
 /* --- to a VM on this host --- */
 
@@ -24,12 +24,7 @@ static void take_connection(struct tunnel *t, int fd)
 {
     Fly__V1__SliceDial stands = FLY__V1__SLICE_DIAL__INIT;
 
-    if (t->call == NULL && t->carried >= 0) { /* an older keeper has ignored the carried socket */
-        relay_prepare(fd);
-        end_close(&t->end[KEEPER]);
-        tunnel_confirm(t, -1);
-        tunnel_bridge(t, fd);
-    } else if (t->call == NULL) {
+    if (t->call == NULL) {
         tunnel_confirm(t, fd);
         (void)close(fd);
         tunnel_finish(t);
@@ -68,15 +63,10 @@ void tunnel_on_keeper(struct end *end)
         }
         tunnel_confirm(t, -1);
         tunnel_finish(t);
-    } else if (why != NULL && compat_keeper_is_too_old(why)) {
-        tunnel_fail_with(t, FLY_FAILED_PRECONDITION,
-                         "the VM was started before its host was upgraded: restart the VM");
     } else if (why != NULL) {
         tunnel_fail_with(t, FLY_FAILED_PRECONDITION, "%s", why);
     } else {
-        const json_t *starting = json_object_get(all, "starting");
-        t->starting = starting != NULL ? json_is_true(starting)
-                                       : again != NULL && compat_keeper_is_starting(again);
+        t->starting = json_is_true(json_object_get(all, "starting"));
         tunnel_fail_with(t, FLY_UNAVAILABLE, "%s", again != NULL ? again : "the VM has stopped");
     }
     json_decref(all);
@@ -201,10 +191,6 @@ void tunnel_hear_away(struct tunnel *t)
     if (next == RPC_NEXT_MESSAGE) {
         t->granted = ((const Fly__V1__SliceDial *)got.message)->grants;
         hand_over(t);
-    } else if (next == RPC_NEXT_END && got.status == FLY_UNIMPLEMENTED) {
-        tunnel_fail_with(
-            t, FLY_FAILED_PRECONDITION,
-            "node %s, which runs the VM, is too old to support links: upgrade the node", t->node);
     } else if (next == RPC_NEXT_END) {
         t->starting = refusal_stated_cause(got.detail) == CAUSE(STARTING);
         tunnel_fail_with(t, got.status, "%s",

@@ -62,9 +62,6 @@ static void finish(struct exec_away *a)
     if (a->got.status == FLY_OK) {
         rpc_call_reply(x->call, NULL);
         exec_over(x);
-    } else if (a->got.status == FLY_UNIMPLEMENTED) {
-        exec_fail(x, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE,
-                  "node %s is too old to support exec: upgrade the node", a->node);
     } else if (a->got.status == FLY_UNAVAILABLE && a->got.detail.size == 0) {
         break_off(a); /* nobody said it */
     } else {

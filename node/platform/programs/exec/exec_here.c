@@ -49,8 +49,7 @@ static void take_line(struct exec_here *h, const char *line)
     if (code != NULL || fault != NULL) {
         h->ended = true;
         h->exit_code = (uint32_t)json_integer_value(code);
-        (void)fly_copy_string(h->fault, sizeof h->fault,
-                              fault != NULL ? exec_keeper_error(fault) : "");
+        (void)fly_copy_string(h->fault, sizeof h->fault, fault != NULL ? fault : "");
     }
     json_decref(all);
 }

@@ -15,7 +15,6 @@
 #include "node/platform/programs/exec/exec.h"
 #include "proto/base/check.h"
 #include "proto/base/descriptors.h"
-#include "proto/model/compat/sentences.h"
 
 enum { ENDS_MAX = 3 };
 
@@ -82,13 +81,6 @@ enum fly_status exec_check(const Fly__V1__ExecStart *start, struct fly_error *er
     return check_program(&p, error);
 }
 
-const char *exec_keeper_error(const char *error)
-{
-    return compat_keeper_is_too_old(error)
-               ? "the VM was started before its host was upgraded: restart it with 'flyrpc restart'"
-               : error;
-}
-
 static bool set_size(int terminal, const Fly__V1__TerminalSize *size)
 {
     const struct winsize window = {.ws_row = size != NULL ? (unsigned short)size->rows : 0,
@@ -146,7 +138,6 @@ static json_t *list_of(char *const *texts, size_t count)
     return list;
 }
 
-/* A keeper of 0.13 would ignore the new members, but refuses the new verb. */
 static char *line_of(const Fly__V1__ExecStart *start)
 {
     const Fly__V1__ExecProgram p = program_of(start);

@@ -19,8 +19,6 @@ struct exec_pipes {
 
 /* INVALID_ARGUMENT: what is wrong with the command, in words. */
 enum fly_status exec_check(const Fly__V1__ExecStart *start, struct fly_error *error);
-/* The error of a keeper, in words for a user. */
-const char *exec_keeper_error(const char *error);
 /* Makes them and asks the keeper at `ctl` to run the program on their other ends. False: errno. */
 bool exec_pipes_open(struct exec_pipes *pipes, int ctl, const Fly__V1__ExecRequest *request);
 /* Hands on a size or a signal that the request has. Half a size is none. */

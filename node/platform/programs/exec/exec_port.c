@@ -70,7 +70,7 @@ static void on_keeper(struct end *end)
     const char *error = json_string_value(json_object_get(all, "error"));
     const char *again = json_string_value(json_object_get(all, "again"));
     if (error != NULL) {
-        exec_fail(&p->x, FLY_FAILED_PRECONDITION, NO_REASON, "%s", exec_keeper_error(error));
+        exec_fail(&p->x, FLY_FAILED_PRECONDITION, NO_REASON, "%s", error);
     } else {
         exec_fail(&p->x, FLY_UNAVAILABLE, NO_REASON, "%s",
                   again != NULL ? again : "the VM has stopped");

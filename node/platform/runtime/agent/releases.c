@@ -23,9 +23,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/id.h"
 #include "proto/model/archive.h"
-#include "proto/model/mounts.h"
 #include "proto/model/retention.h"
-#include "proto/model/software.h"
 #include "proto/model/workload.h"
 
 enum {
@@ -312,80 +310,6 @@ struct answer {
     uint8_t env[ENV_SEALED_MAX];
 };
 
-/* An old client destroys a replica with a volume before it notices a field that it does not know.
- * False: the workload cannot run safely without such a field. */
-static bool downgrade(Fly__V1__Workload *w, uint32_t software)
-{
-    if (software < SOFTWARE_PORTS &&
-        (w->service != NULL || w->unpublished || w->http2 || w->n_publish > 0)) {
-        return false;
-    }
-    if (software < SOFTWARE_CONTAINERS && w->container != NULL) {
-        return false;
-    }
-    if (software < SOFTWARE_MOUNTS && mounts_are_new(w)) {
-        return false;
-    }
-    if (software < SOFTWARE_PROJECT_CHOICES && workload_has_project_choices(w)) {
-        return false;
-    }
-    if (software < SOFTWARE_PROXY_OPTIONS && w->sticky) {
-        return false;
-    }
-    if (software < SOFTWARE_SERVING) {
-        w->tmp_on_disk = false;
-        w->release->commit = (char *)(uintptr_t) "";
-    }
-    if (software < SOFTWARE_STOP_ORDER) {
-        /* Such a client accepts the Compose key, and must still be able to change the project. */
-        if (w->stop_first && w->service == NULL) {
-            return false;
-        }
-        w->signals_main = w->stop_first = false;
-    }
-    w->finds_port = w->finds_port && software >= SOFTWARE_FOUND_PORT;
-    if (software < SOFTWARE_WRITTEN_FILES) {
-        w->n_disposable = 0;
-        if (mounts_concern_written_files(w)) { /* such a client would lose the linked files */
-            return false;
-        }
-    }
-    if (software < SOFTWARE_LEFTOVERS) {
-        w->release->untracked.len = 0;
-    }
-    if (software < SOFTWARE_ADDRESSES) { /* such a client sets no AppProcess.subnet either */
-        w->subnet = 0;
-    }
-    if (software < SOFTWARE_DATA_SAFETY) {
-        w->release->image_manifest = w->release->image_tag_digest = w->release->image_config =
-            (char *)(uintptr_t) "";
-    }
-    if (software < SOFTWARE_GRACEFUL_STOP) {
-        w->stop_timeout_ms = 0;
-        w->stop_signal = 0;
-    }
-    if (software < SOFTWARE_SLEEP) {
-        w->sleep_ms = 0;
-    }
-    if (software < SOFTWARE_APPS) {
-        w->release->process = (char *)(uintptr_t) "";
-        w->release->reserved_millicores = 0;
-        w->release->reserved_memory_bytes = 0;
-    }
-    if (software < SOFTWARE_HEALTH_SETTINGS && w->check != NULL) {
-        if (w->check->n_headers > 0) { /* the HTTP check would fail without them */
-            w->health = (char *)(uintptr_t) "";
-        }
-        w->check = NULL;
-    }
-    for (size_t i = 0; software < SOFTWARE_VOLUME_MODES && i < w->n_volumes; i++) {
-        if (w->volumes[i]->read_only) {
-            return false;
-        }
-    }
-    return true;
-}
-
 /* All that is needed to run it again. False: it cannot be read. */
 static bool put_whole(struct agent *a, const struct release *r, const Fly__V1__ReleasesRequest *ask,
                       struct answer *out, Fly__V1__HostRelease *one)
@@ -402,13 +326,7 @@ static bool put_whole(struct agent *a, const struct release *r, const Fly__V1__R
         return false;
     }
     one->env.data = out->env;
-    Fly__V1__Workload readable = *w;
-    if (!downgrade(&readable, ask->software)) {
-        one->env.len = 0;
-        return false;
-    }
-    one->workload =
-        (ProtobufCBinaryData){fly__v1__workload__pack(&readable, out->workload), out->workload};
+    one->workload = (ProtobufCBinaryData){fly__v1__workload__pack(w, out->workload), out->workload};
     return true;
 }
 
@@ -468,7 +386,7 @@ static Fly__V1__HostRelease *find_entry(struct answer *out, const struct release
 static void fill(struct agent *a, const struct releases *of, const Fly__V1__ReleasesRequest *ask,
                  struct answer *out)
 {
-    const bool knows_processes = ask->software >= SOFTWARE_APPS;
+    const bool knows_processes = ask->software != 0;
     bool whole = false;
     size_t size = 0;
 

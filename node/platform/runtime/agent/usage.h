@@ -8,7 +8,7 @@
 struct fly_writer usage_measure(int vms_dir, struct fly_bytes ids, size_t max);
 
 /* One more byte after the ids asks for each VM's id and the three members of its start_state, which
- * are 0 if it has none. A flyagent before 0.14.0 gives its usual, shorter answer. */
+ * are 0 if it has none. */
 enum { USAGE_START_SIZE = 32, USAGE_STARTS_MAX = 1024 };
 
 #endif

@@ -7,9 +7,7 @@
 
 #include <stdint.h>
 
-/* Asks for a terminal, as the first packet on the session's socket (session.h). After a downgrade,
- * an older flyinit would take an option for the program, but it ignores a packet that is shorter
- * than an order. */
+/* Asks for a terminal, as the first packet on the session's socket (session.h). */
 struct terminal_request {
     uint16_t rows;
     uint16_t columns;

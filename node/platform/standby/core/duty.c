@@ -61,7 +61,7 @@ static void observe_lease(struct duty *d, const struct duty_facts *f, bool new_e
         d->lag_peer_ms = f->now_ms;
         d->copied_ms = d->round_began_ms = 0;
     }
-    if (new_epoch || e->standby != f->self || !e->armed || e->fence != 0 || !f->tracks_lag) {
+    if (new_epoch || e->standby != f->self || !e->armed || e->fence != 0) {
         d->renewed_ms = f->now_ms;
     }
     if (e->fence != d->fence) {
@@ -151,8 +151,8 @@ bool duty_needs_proof(const struct duty *d, const struct duty_facts *f)
         return false;
     }
     if (!is_named(f)) {
-        const bool misses_renewals = f->entry->armed && f->tracks_lag &&
-                                     quorum_watch_needs_read(&d->quorum_watch, f->now_ms);
+        const bool misses_renewals =
+            f->entry->armed && quorum_watch_needs_read(&d->quorum_watch, f->now_ms);
         return (f->entry->fence != 0 || misses_renewals) && has_role(f, ROLE_STANDBY) &&
                f->now_ms - d->read_ms >= FENCED_READ_MS;
     }
@@ -202,7 +202,7 @@ static int64_t lease_start_ms(const struct duty *d, const struct duty_facts *f)
 {
     const int64_t promised_until_ms = d->copied_ms + f->entry->promised_lag_ms;
 
-    if (!f->tracks_lag || f->entry->promised_lag_ms == 0) {
+    if (f->entry->promised_lag_ms == 0) {
         return d->proof_ms;
     }
     if (d->copied_ms == 0) {

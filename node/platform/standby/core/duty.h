@@ -29,13 +29,9 @@ struct duty_facts {
     bool quorum;                      /* changes of this record go through etcd */
     bool synced;                      /* the node has compared its records with the live peers' */
     bool regroups;                    /* the entry has other volumes than the copy */
-    bool tracks_lag;                  /* no member predates SOFTWARE_LOSS_BOUND */
-    bool may_stream;                  /* no member predates SOFTWARE_SYNC_STANDBY */
-    bool may_lift_fence;              /* no member predates SOFTWARE_TAKEOVER_RULES */
     bool primary_is_alive;            /* gossip hears its node, and knows of no failed disk */
     bool primary_is_forgotten;        /* an admin has declared its slice lost */
     uint32_t takeover_s;              /* see proto/model/takeover.h */
-    bool sync_is_obsolete;            /* entry->sync has outlived the app's setting */
     bool disk_failed;                 /* the host neither renews a lease nor takes a step */
     bool disk_verdict_is_due;         /* the disk is about to count as hung */
     bool agent_silent;                /* the agent has not answered the latest question */

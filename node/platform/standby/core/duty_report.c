@@ -29,9 +29,7 @@ static void report_lag(const struct duty *d, const struct duty_facts *f,
     /* A withdrawal would bar the failover from a hung disk. The lease still bounds the loss. */
     const bool may_keep = lag_ms <= bound_ms || f->disk_verdict_is_due;
 
-    if (e->sync && !f->may_stream) { /* an older node would promote a stale copy on a promise */
-        report->excess_lag_ms = LOSS_LAG_UNKNOWN;
-    } else if (d->copied_ms != 0 && may_keep && (e->promised_lag_ms != 0 || may_promise)) {
+    if (d->copied_ms != 0 && may_keep && (e->promised_lag_ms != 0 || may_promise)) {
         report->promised_lag_ms = (uint32_t)bound_ms;
     } else if (lag_ms > bound_ms || e->excess_lag_ms != 0) {
         report->excess_lag_ms = excess_lag_ms(d, e, lag_ms);
@@ -55,9 +53,7 @@ static void report_lease(const struct duty *d, const struct duty_facts *f,
     report->renewal = f->disk_failed      ? STANDBY_RENEWAL(DISK_FAILED)
                       : duty_renews(d, f) ? STANDBY_RENEWAL(WORKS)
                                           : STANDBY_RENEWAL(STALLED);
-    if (f->tracks_lag) {
-        report_lag(d, f, report);
-    }
+    report_lag(d, f, report);
 }
 
 static void report_fence(const struct duty *d, const struct duty_facts *f,
@@ -69,7 +65,7 @@ static void report_fence(const struct duty *d, const struct duty_facts *f,
     if (d->fence_count_ms != 0 &&
         f->now_ms - d->fence_count_ms >= (int64_t)f->entry->failover_s * 1000) {
         report->fence = d->fence;
-        report->stale = loss_judge(f->entry, report, f->tracks_lag).verdict != LOSS_ACCEPTED;
+        report->stale = loss_judge(f->entry, report).verdict != LOSS_ACCEPTED;
     }
 }
 

@@ -292,7 +292,7 @@ static bool keeps_role(const Fly__V1__AppStandby *entry, const struct entry_view
                        const struct entry_witness *primary)
 {
     if (primary == NULL) {
-        return !view->tracks_lag && !view->primary_away;
+        return false;
     }
     if (primary->report->renewal == STANDBY_RENEWAL(UNKNOWN)) {
         return !view->primary_away;
@@ -301,10 +301,9 @@ static bool keeps_role(const Fly__V1__AppStandby *entry, const struct entry_view
 }
 
 /* Whether the standby has had a round since the shutdown, or the record says that it is behind. */
-static bool has_settled_lag(const Fly__V1__AppStandby *entry, const struct entry_view *view,
-                            const struct entry_witness *primary)
+static bool has_settled_lag(const Fly__V1__AppStandby *entry, const struct entry_witness *primary)
 {
-    return !view->tracks_lag || entry_failover_s(entry) == 0 || entry->excess_lag_ms != 0 ||
+    return entry_failover_s(entry) == 0 || entry->excess_lag_ms != 0 ||
            (primary != NULL && primary->report->promised_lag_ms != 0);
 }
 
@@ -318,7 +317,7 @@ static bool note_shutdown(Fly__V1__AppStandby *entry, const struct entry_view *v
     if (view->primary_stops && entry_failover_s(entry) != 0 && !failed) {
         entry->shutting_down = true;
     } else if (view->primary_stays && keeps_role(entry, view, primary) &&
-               has_settled_lag(entry, view, primary)) {
+               has_settled_lag(entry, primary)) {
         entry->shutting_down = false;
     }
     return entry->shutting_down != before;
@@ -330,24 +329,17 @@ static bool note_standby_shutdown(Fly__V1__AppStandby *entry, const struct entry
 {
     const bool before = entry->standby_shut_down;
 
-    if (view->standby_stops && view->tracks_lag && entry_failover_s(entry) != 0) {
+    if (view->standby_stops && entry_failover_s(entry) != 0) {
         entry->standby_shut_down = true;
-    } else if (!view->tracks_lag || (view->standby_stays && refreshed)) {
+    } else if (view->standby_stays && refreshed) {
         entry->standby_shut_down = false;
     }
     return entry->standby_shut_down != before;
 }
 
 /* A promise must be about this version of the record, but any report may withdraw one. */
-static bool note_lag(Fly__V1__AppStandby *entry, const struct entry_view *view,
-                     const struct entry_witness *primary)
+static bool note_lag(Fly__V1__AppStandby *entry, const struct entry_witness *primary)
 {
-    if (!view->tracks_lag) {
-        const bool had_lag =
-            entry->stream != 0 || entry->promised_lag_ms != 0 || entry->excess_lag_ms != 0;
-        forget_lag(entry);
-        return had_lag;
-    }
     if (primary == NULL || !changes_lag(entry, primary->report) ||
         (primary->report->promised_lag_ms != 0 && !primary->current)) {
         return false;
@@ -423,8 +415,8 @@ enum entry_change entry_plan(Fly__V1__AppStandby *entry, const struct entry_view
     }
     const bool noted_shutdown = note_shutdown(entry, view, found.primary);
     const bool noted_standby = note_standby_shutdown(entry, view, found.refreshed);
-    const bool noted_lag = note_lag(entry, view, found.primary);
-    const bool noted_stream = in_etcd && view->tracks_lag && note_stream(entry, found.primary);
+    const bool noted_lag = note_lag(entry, found.primary);
+    const bool noted_stream = in_etcd && note_stream(entry, found.primary);
     if (lifts || heard_again || noted_shutdown || noted_standby || noted_lag || noted_stream) {
         return ENTRY_ADJUSTED;
     }

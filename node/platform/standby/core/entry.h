@@ -62,7 +62,6 @@ struct entry_view {
     bool primary_away; /* by membership */
     uint64_t random;   /* not 0 */
     enum entry_store store;
-    bool tracks_lag;    /* no member predates SOFTWARE_LOSS_BOUND */
     bool primary_stops; /* its host is shutting down */
     bool primary_stays; /* its host has this version of the record, and is not shutting down */
     bool standby_stops; /* the same two, of the standby's host */

@@ -36,8 +36,7 @@ int64_t loss_bound_ms(const Fly__V1__AppStandby *entry);
 /* Whether rounds at this interval can keep a standby within the bound. 0 is the default bound. */
 bool loss_bound_is_valid(uint32_t max_loss_ms, uint32_t interval_ms);
 /* `copy` is a report for which entry_can_promote holds. Without a fence, the result is for a
- * primary that is lost now. `tracks_lag`: no member predates SOFTWARE_LOSS_BOUND. */
-struct loss loss_judge(const Fly__V1__AppStandby *entry, const Fly__V1__StandbyReport *copy,
-                       bool tracks_lag);
+ * primary that is lost now. */
+struct loss loss_judge(const Fly__V1__AppStandby *entry, const Fly__V1__StandbyReport *copy);
 
 #endif

@@ -19,8 +19,8 @@ static bool is_primary(const struct duty_facts *f)
 
 static bool wants_stream(const struct duty_facts *f)
 {
-    return f->may_stream && entry_streams(f->entry) && f->entry->move == 0 &&
-           !f->entry->standby_shut_down && !f->regroups;
+    return entry_streams(f->entry) && f->entry->move == 0 && !f->entry->standby_shut_down &&
+           !f->regroups;
 }
 
 /* Whether a stream may have begun with the record's id. */
@@ -116,15 +116,6 @@ bool synchrony_awaits_disk_verdict(const struct duty_facts *f)
 
     return stream != NULL && stream->disk_error &&
            f->now_ms - stream->heard_ms < SYNCHRONY_DISK_VERDICT_MS;
-}
-
-bool synchrony_withdraws_stream(const struct duty_facts *f)
-{
-    if (f->entry == NULL || f->entry->primary != f->self || f->entry->fence != 0 ||
-        f->disk_failed || synchrony_awaits_disk_verdict(f)) {
-        return false;
-    }
-    return f->sync_is_obsolete || (!f->may_stream && f->entry->stream != 0);
 }
 
 static bool needs_next_id(const struct duty *d, const struct duty_facts *f)

@@ -7,10 +7,6 @@
  * is live. From the start of the stream until the record has another id, the primary acknowledges
  * no sync that a live stream has not carried, even after a reboot. A promotion changes the same
  * record, so it excludes the primary's request for the next id.
- *
- * A coordinator before 0.16.0 ignores that request. While any member is that old, the primary
- * therefore removes the id from the record itself, and uses rounds. It also clears the entry's
- * `sync` if such a coordinator has ended the app's protection.
  */
 #ifndef FLY_NODE_STANDBY_CORE_SYNCHRONY_H
 #define FLY_NODE_STANDBY_CORE_SYNCHRONY_H
@@ -43,7 +39,5 @@ void synchrony_report(const struct duty *duty, const struct duty_facts *facts,
 uint64_t synchrony_stream_to_end(struct duty *duty, const struct duty_facts *facts);
 /* Whether the primary's disk may have failed. The copy must then stay current for the failover. */
 bool synchrony_awaits_disk_verdict(const struct duty_facts *facts);
-/* Whether an older node makes the primary remove the stream from the record (withdrawal.h). */
-bool synchrony_withdraws_stream(const struct duty_facts *facts);
 
 #endif

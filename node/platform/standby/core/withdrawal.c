@@ -19,7 +19,7 @@ static bool is_healthy(const struct duty *d, const struct duty_facts *f)
 
 static bool lifts_fence(const struct duty *d, const struct duty_facts *f)
 {
-    if (!f->may_lift_fence || entry_is_forced(f->entry) || synchrony_awaits_disk_verdict(f)) {
+    if (entry_is_forced(f->entry) || synchrony_awaits_disk_verdict(f)) {
         return false;
     }
     return is_healthy(d, f) || fence_is_futile(d, f);
@@ -30,7 +30,7 @@ static enum withdrawal find_need(const struct duty *d, const struct duty_facts *
     const Fly__V1__AppStandby *e = f->entry;
     Fly__V1__StandbyReport report = FLY__V1__STANDBY_REPORT__INIT;
 
-    if (!f->quorum || !f->tracks_lag || !duty_renews(d, f)) {
+    if (!f->quorum || !duty_renews(d, f)) {
         return WITHDRAW_NOTHING;
     }
     duty_report(d, f, &report);
@@ -53,9 +53,6 @@ static enum withdrawal find_need(const struct duty *d, const struct duty_facts *
 
 enum withdrawal withdrawal_next(struct duty *d, const struct duty_facts *f)
 {
-    if (synchrony_withdraws_stream(f)) {
-        return WITHDRAW_STREAM;
-    }
     const enum withdrawal need = find_need(d, f);
     if (need == WITHDRAW_NOTHING) {
         d->unanswered_ms = 0;

@@ -18,11 +18,10 @@ static void test_permissions(void **state)
         Fly__V1__AppChange change;
         bool collaborator_may;
     } cases[] = {
-        {"deploy", CHANGE(DEPLOY), true},      {"scale", CHANGE(SCALE), true},
-        {"stop", CHANGE(STOP), true},          {"start", CHANGE(START), true},
-        {"move", CHANGE(MOVE), true},          {"follow", CHANGE(FOLLOW), true},
-        {"destroy", CHANGE(DESTROY), false},   {"share", CHANGE(COLLABORATORS), false},
-        {"unmanage", CHANGE(UNMANAGE), false},
+        {"deploy", CHANGE(DEPLOY), true},    {"scale", CHANGE(SCALE), true},
+        {"stop", CHANGE(STOP), true},        {"start", CHANGE(START), true},
+        {"move", CHANGE(MOVE), true},        {"follow", CHANGE(FOLLOW), true},
+        {"destroy", CHANGE(DESTROY), false}, {"share", CHANGE(COLLABORATORS), false},
     };
     static const char *const callers[] = {"ada", "root", "bob", "eve"};
 

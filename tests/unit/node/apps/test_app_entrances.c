@@ -16,7 +16,7 @@ static struct name_use find_use(const void *user, const char *owner, const char 
 
 static void upgrade(void)
 {
-    x.view.records_entrances = x.view.knows_names = true;
+    x.view.knows_names = true;
     x.view.name_use = find_use;
 }
 
@@ -169,7 +169,9 @@ static void an_upgrade_keeps_the_present_target(void **state)
     reset();
     prepare_deploy("", true);
     finish_deploy();
-    assert_null(x.app->entrances);
+    begin_draft();
+    x.draft.app.entrances = NULL; /* as stored before 0.15.0 */
+    commit();
     upgrade();
     x.view.knows_names = false;
     (void)plan();
@@ -183,7 +185,7 @@ static void an_upgrade_keeps_the_present_target(void **state)
     assert_false(entrances_link_admits(x.app, "db", "eve"));
 }
 
-/* An older client does not say that its workload is open. */
+/* The caller does not say that its workload is open. */
 static void hosts_report_open(void **state)
 {
     static char *digests[] = {TEXT("cc")};

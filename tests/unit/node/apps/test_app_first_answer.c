@@ -40,7 +40,7 @@ static void test_answers(void **state)
         {"another protocol", FIRST_ANSWER_NO_ERROR, 1, 1, NULL, false},
         {"a host that reports nothing", FIRST_ANSWER_NO_ERROR, 0, 0, NULL, false},
         {"errors while it starts", FIRST_ANSWER_NO_ERROR, 500, 200, NULL, false},
-        {"an image, or an older client", FIRST_ANSWER_UNTESTED, 500, 500, NULL, false},
+        {"an image", FIRST_ANSWER_UNTESTED, 500, 500, NULL, false},
         {"only errors", FIRST_ANSWER_NO_ERROR, 500, 500, "GET / with 500", false},
         {"a late error", FIRST_ANSWER_KNOWN_HOST, 0, 503, "GET / with 503", false},
         {"a rejected host name", FIRST_ANSWER_KNOWN_HOST, 400, 400, "GET / with 400", false},

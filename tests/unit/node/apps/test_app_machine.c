@@ -46,6 +46,8 @@ static void report_from(uint32_t slice, int64_t time_ms)
     report.epoch = report.primary = 1;
     report.time_ms = time_ms;
     report.age_ms = 1000;
+    report.volumes = data_volume;
+    report.n_volumes = 1;
     for (size_t i = 0; i < HOSTS; i++) {
         x.reports[i].standbys = reports;
         x.reports[i].n_standbys = i + 1 == slice ? 1 : 0;

@@ -106,14 +106,14 @@ static void test_no_success_while_slots_move(void **state)
     assert_true(look(0));
 }
 
-static void test_older_client_and_no_replicas(void **state)
+static void test_an_unmanaged_record_without_replicas(void **state)
 {
     static const struct {
         const char *what;
         uint32_t count;
         bool survives;
     } cases[] = {
-        {"the client destroyed the replicas", 1, false},
+        {"the replicas are gone", 1, false},
         {"the app was scaled to 0", 0, true},
     };
 
@@ -122,8 +122,7 @@ static void test_older_client_and_no_replicas(void **state)
         reset();
         x.web.count = cases[i].count;
         deploy();
-        prepare(CHANGE(UNMANAGE));
-        assert_true(submit());
+        x.app->unmanaged = true;
         x.view.replica_count = 0;
         assert_false(plan());
         x.view.boot_ms += 10000;
@@ -141,7 +140,7 @@ int main(void)
         cmocka_unit_test(test_drain_does_not_wait_for_a_stopped_replica),
         cmocka_unit_test(test_old_reports_do_not_prove_health),
         cmocka_unit_test(test_no_success_while_slots_move),
-        cmocka_unit_test(test_older_client_and_no_replicas),
+        cmocka_unit_test(test_an_unmanaged_record_without_replicas),
     };
     return cmocka_run_group_tests(tests, NULL, free_fixture);
 }

@@ -47,7 +47,7 @@ static void test_a_preset_lasts_until_a_release_is_live(void **state)
     assert_false(app_has_release(x.app));
     assert_int_equal(x.app->discarded[0], 1);
     prepare(CHANGE(DEPLOY));
-    expect("an older client", FLY_FAILED_PRECONDITION, "would drop");
+    expect("a deploy without the preset", FLY_FAILED_PRECONDITION, "would drop");
     x.request.preset = &preset;
     assert_true(submit());
     prepare(CHANGE(CANCEL));

@@ -30,7 +30,7 @@ static void prepare_app(bool worker_has_volume)
 static void begin(bool worker_has_volume)
 {
     reset();
-    x.view.may_regroup = x.view.has_store = true;
+    x.view.has_store = true;
     x.view.store = ENTRY_STORE_LASTS;
     for (size_t i = 0; i < HOSTS; i++) {
         x.up[i].machine = TEXT(x.hosts[i].name);
@@ -146,7 +146,6 @@ static void test_stop_first_does_not_wait_for_a_dead_link(void **state)
     (void)state;
     begin(false);
     protect();
-    x.view.tracks_lag = true;
     x.app->current->processes[1]->stop_first = true;
     lose_host(1, 0); /* gossip still hears the host */
     reports[entry()->standby - 1].unrenewed = true;
@@ -331,11 +330,6 @@ static void test_standbys_join_and_leave(void **state)
     assert_int_equal(entry()->n_volumes, 1);
     assert_string_equal(entry()->volumes[0], "more");
     assert_int_equal(entry()->standby, 2);
-    x.view.may_regroup = false;
-    prepare_action(ACTION(ON), "data");
-    expect("beside an older node", FLY_OK, NULL);
-    assert_int_equal(x.app->n_standbys, 2);
-    assert_non_null(strstr(expect_survival("preparing", "")->note, "separate standbys"));
 }
 
 static void test_repair(void **state)
@@ -396,7 +390,6 @@ static void test_a_stale_copy_waits_for_a_user(void **state)
 {
     (void)state;
     begin(true);
-    x.view.may_stream = x.view.tracks_lag = true;
     protection.sync = true;
     protect();
     protection.sync = false;
@@ -411,9 +404,6 @@ static void test_a_stale_copy_waits_for_a_user(void **state)
     reports[0].stream = reports[entry()->standby - 1].stream = 5;
     (void)plan();
     assert_int_equal(expect_survival("", NULL)->sync, STANDBY_SYNC(CURRENT));
-    x.view.may_stream = false;
-    (void)expect_survival("", "on every node");
-    x.view.may_stream = true;
 
     reports[0].next_stream = 6;
     reports[entry()->standby - 1].stream_silent = true;
@@ -435,7 +425,6 @@ static void test_hiccups_fold_into_one_event(void **state)
 {
     (void)state;
     begin(true);
-    x.view.may_stream = x.view.tracks_lag = true;
     protection.sync = true;
     protect();
     protection.sync = false;

@@ -61,7 +61,7 @@ static void a_later_decision_prevails_over_a_rollout(void **state)
     assert_false(x.app->public_ports);
 }
 
-/* A 0.13 client sends no such field, and a client cannot set the cluster's own. */
+/* A client cannot set the cluster's own. */
 static void a_deploy_without_the_field_changes_nothing(void **state)
 {
     (void)state;

@@ -47,7 +47,7 @@ static void begin_restore(void)
 static void test_nothing_starts_the_app(void **state)
 {
     static const Fly__V1__AppChange changes[] = {CHANGE(START), CHANGE(RESTART), CHANGE(SCALE),
-                                                 CHANGE(DEPLOY), CHANGE(UNMANAGE)};
+                                                 CHANGE(DEPLOY)};
 
     (void)state;
     begin_restore();

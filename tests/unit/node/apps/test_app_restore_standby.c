@@ -26,7 +26,7 @@ static void prepare_standby(Fly__V1__StandbyAction action)
 static void begin(void)
 {
     reset();
-    x.view.may_regroup = x.view.has_store = x.caller.admin = true;
+    x.view.has_store = x.caller.admin = true;
     for (size_t i = 0; i < HOSTS; i++) {
         x.up[i].machine = TEXT(x.hosts[i].name);
     }

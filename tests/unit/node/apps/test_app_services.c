@@ -279,25 +279,22 @@ static void test_a_restart_waits_only_for_a_replica_that_may_return(void **state
     }
 }
 
-static void test_stop_order_needs_reachable_and_new_nodes(void **state)
+static void test_stop_order_needs_reachable_nodes(void **state)
 {
     (void)state;
-    for (int old = 0; old < 2; old++) {
-        reset();
-        prepare_services();
-        assert_true(submit() && plan());
-        for (int i = 0; i < 3; i++, x.view.boot_ms += APP_OBSERVE_MS) {
-            (void)plan();
-        }
-        assert_null(x.app->rollout);
-        prepare(CHANGE(STOP));
-        x.view.has_old_nodes = old;
-        assert_true(submit());
-        assert_int_equal(x.app->stop_depth, !old);
-        lose_host(x.replicas[1].slice, 1); /* that of `web` */
+    reset();
+    prepare_services();
+    assert_true(submit() && plan());
+    for (int i = 0; i < 3; i++, x.view.boot_ms += APP_OBSERVE_MS) {
         (void)plan();
-        assert_int_equal(x.app->stop_depth, 0);
     }
+    assert_null(x.app->rollout);
+    prepare(CHANGE(STOP));
+    assert_true(submit());
+    assert_int_equal(x.app->stop_depth, 1);
+    lose_host(x.replicas[1].slice, 1); /* that of `web` */
+    (void)plan();
+    assert_int_equal(x.app->stop_depth, 0);
 }
 
 int main(void)
@@ -309,7 +306,7 @@ int main(void)
         cmocka_unit_test(test_a_crash_loop_waits_only_for_services_that_may_be_starting),
         cmocka_unit_test(test_host_access),
         cmocka_unit_test(test_a_restart_waits_only_for_a_replica_that_may_return),
-        cmocka_unit_test(test_stop_order_needs_reachable_and_new_nodes),
+        cmocka_unit_test(test_stop_order_needs_reachable_nodes),
         cmocka_unit_test(test_a_destroyed_replica_of_an_exited_web_service_is_replaced),
         cmocka_unit_test(test_no_restart_during_a_shutdown),
         cmocka_unit_test(test_group_goes_where_all_of_it_fits),

@@ -60,6 +60,8 @@ static void report_from(uint32_t slice, uint64_t epoch, uint32_t primary, int64_
     report.primary = primary;
     report.time_ms = time_ms;
     report.age_ms = 1000;
+    report.volumes = data_volume;
+    report.n_volumes = 1;
     for (size_t i = 0; i < HOSTS; i++) {
         x.reports[i].standbys = reports;
         x.reports[i].n_standbys = i + 1 == slice;
@@ -202,7 +204,6 @@ static void outlast_lease(int64_t age_ms)
 
 static void report_lag(uint32_t promised_ms, uint32_t excess_ms)
 {
-    x.view.tracks_lag = true;
     report_from(1, 1, 1, 0);
     report.renewal = STANDBY_RENEWAL(WORKS);
     report.promised_lag_ms = promised_ms;
@@ -426,9 +427,9 @@ static void test_no_failover_without_etcd(void **state)
     assert_string_equal(spread(), "010");
 }
 
-/* `alter` changes the event of each abandoned move. */
-static void try_three_moves(void (*alter)(Fly__V1__AppEvent *event))
+static void test_shutdown_tries_three_moves(void **state)
 {
+    (void)state;
     arm();
     x.up[0].evacuating = true;
     for (int i = 0; i < 3; i++) {
@@ -440,30 +441,12 @@ static void try_three_moves(void (*alter)(Fly__V1__AppEvent *event))
         report.failure = TEXT("the standby's disk is full");
         assert_true(plan());
         assert_string_not_equal(x.app->history[0]->unmoved_volume, "");
-        alter(x.app->history[0]);
+        memset(x.app->history[0]->text, 'x', strlen(x.app->history[0]->text));
     }
     report_from(2, 1, 1, 500);
     assert_false(plan());
     x.view.wall_ms += 3600000; /* the next shutdown */
     assert_true(plan());
-}
-
-static void scramble_text(Fly__V1__AppEvent *event)
-{
-    memset(event->text, 'x', strlen(event->text));
-}
-
-static void drop_new_fields(Fly__V1__AppEvent *event)
-{
-    event->cause = FLY__V1__CAUSE__CAUSE_UNSTATED;
-    event->unmoved_volume[0] = '\0';
-}
-
-static void test_shutdown_tries_three_moves(void **state)
-{
-    (void)state;
-    try_three_moves(scramble_text);
-    try_three_moves(drop_new_fields);
 }
 
 static void test_shutdown_and_destroy(void **state)

@@ -241,36 +241,6 @@ static void test_placement_needs_the_runtime(void **state)
     assert_null(hosts_for_standby(x.app, &x.view, &entry, ""));
 }
 
-static void test_placement_avoids_a_host_that_is_too_old(void **state)
-{
-    Fly__V1__AppStandby entry = FLY__V1__APP_STANDBY__INIT;
-
-    (void)state;
-    begin();
-    need_python(2);
-    needs.software = 17 << 8;
-    x.hosts[0].software = 16 << 8;
-    x.hosts[1].software = 17 << 8;
-    x.web.count = 4;
-    deploy();
-    assert_string_equal(spread(), "022");
-    x.hosts[1].software = x.hosts[2].software = 16 << 8;
-    prepare(CHANGE(DEPLOY));
-    expect("no host reads it", FLY_FAILED_PRECONDITION, "too old to read the release");
-
-    begin();
-    give_volume(&x.web);
-    deploy();
-    need_python(1);
-    entry.volumes = data_volume;
-    entry.n_volumes = 1;
-    entry.primary = 1;
-    x.hosts[1].software = 16 << 8;
-    assert_int_equal(hosts_for_standby(x.app, &x.view, &entry, "")->slice, 3);
-    x.hosts[2].software = 16 << 8;
-    assert_null(hosts_for_standby(x.app, &x.view, &entry, ""));
-}
-
 /* --- links --- */
 
 enum { CHAIN = LINKS_REACHED_MAX + 2 };
@@ -365,7 +335,6 @@ int main(void)
         cmocka_unit_test(test_a_successor_needs_the_release),
         cmocka_unit_test(test_a_successor_needs_the_runtime),
         cmocka_unit_test(test_placement_needs_the_runtime),
-        cmocka_unit_test(test_placement_avoids_a_host_that_is_too_old),
         cmocka_unit_test(test_links_are_transitive),
     };
 

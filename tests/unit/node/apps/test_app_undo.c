@@ -94,13 +94,11 @@ static void test_which_volumes(void **state)
         size_t read_only;
         size_t volumes; /* of the snapshot; 0: there is none */
         bool same_image;
-        bool has_old_nodes;
     } cases[] = {
         {"a new image", .volumes = 2},
         {"another setting", .same_image = true},
         {"a read-only volume", .read_only = 1, .volumes = 1},
         {"only read-only volumes", .read_only = 2},
-        {"an older node", .has_old_nodes = true},
     };
 
     (void)state;
@@ -109,7 +107,6 @@ static void test_which_volumes(void **state)
         x.worker.image = cases[i].same_image ? TEXT("1") : x.worker.image;
         x.worker.read_only_volumes = both_volumes;
         x.worker.n_read_only_volumes = cases[i].read_only;
-        x.view.has_old_nodes = cases[i].has_old_nodes;
         start_rollout();
         const Fly__V1__AppRollout *rollout = x.app->rollout;
         if (rollout->n_snapshots != (cases[i].volumes > 0) ||
@@ -117,8 +114,6 @@ static void test_which_volumes(void **state)
             fail_msg("%s: %zu snapshots", cases[i].what, rollout->n_snapshots);
         }
     }
-    pass_seconds(10);
-    expect_warning("an older node", "no snapshot was taken");
 }
 
 static void test_services_that_share_a_volume_share_a_snapshot(void **state)
@@ -219,9 +214,6 @@ static void test_rollback_with_data(void **state)
     x.worker.n_volumes = 1;
     expect("a volume that is not mounted", FLY_FAILED_PRECONDITION, "does not mount volume 'wal'");
     prepare_rollback();
-    x.view.has_old_nodes = true;
-    expect("an older node", FLY_UNAVAILABLE, "0.14.0");
-    x.view.has_old_nodes = false;
 
     start_rollout();
     assert_int_equal(app_slots(x.app, x.app->current->processes[0], 0, SLOTS_ALL), 0);

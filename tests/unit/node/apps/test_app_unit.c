@@ -145,7 +145,7 @@ static void begin(bool has_volume)
     fly__v1__app__free_unpacked(third, NULL);
     other = third = NULL;
     reset();
-    x.view.may_regroup = x.view.has_store = x.view.forms_units = true;
+    x.view.has_store = true;
     x.view.store = ENTRY_STORE_LASTS;
     x.view.catalog = (struct app_catalog){record_at, NULL, 3};
     x.up[0].cordoned = x.up[1].cordoned = true;
@@ -212,9 +212,8 @@ static void test_an_upgrade_protects_nothing(void **state)
 {
     (void)state;
     begin(true);
-    x.view.forms_units = false;
     change("shop", CHANGE(PROTECT), &protection);
-    x.view.forms_units = true;
+    x.app->protection->with_databases = false; /* as stored before 0.15.0 */
     settle();
     assert_null(group(DATABASE, "rows"));
     assert_int_equal(group("shop", "data")->n_volumes, 1);
@@ -245,7 +244,6 @@ static void test_an_app_inherits_the_times_of_its_database(void **state)
     synchronous.failover_s = 20;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         begin(true);
-        x.view.may_stream = true;
         change(DATABASE, CHANGE(PROTECT), &synchronous);
         settle();
         given.takeover_s = cases[i].given_takeover_s;
@@ -266,7 +264,6 @@ static void test_a_database_stays_synchronous(void **state)
     synchronous.takeover_s = 10;
     synchronous.failover_s = 20;
     begin(true);
-    x.view.may_stream = true;
     add_second_user("ada");
     change(DATABASE, CHANGE(PROTECT), &synchronous);
     change("shop", CHANGE(PROTECT), &protection);
@@ -294,7 +291,6 @@ static void test_a_shared_database_stays_synchronous(void **state)
     synchronous.takeover_s = 10;
     synchronous.failover_s = 20;
     begin(true);
-    x.view.may_stream = true;
     change(DATABASE, CHANGE(PROTECT), &protection);
     assert_true(unit_records_matter(record(DATABASE)));
     change("shop", CHANGE(PROTECT), &protection);

@@ -15,7 +15,6 @@ struct story {
     bool web_crashes;
     bool upgrades;
     bool guesses_port;
-    bool has_old_nodes;
     bool crash_loops;
     bool is_read_only;
     bool awaits_volume;
@@ -54,7 +53,6 @@ static void begin(const struct story *s, const char *old_image, const char *imag
     x.worker.read_only_volumes = x.worker.volumes;
     x.worker.n_read_only_volumes = s->is_read_only ? x.worker.n_volumes : 0;
     x.rollout.guesses_port = s->guesses_port;
-    x.view.has_old_nodes = s->has_old_nodes;
     assert_true(submit());
     begin_draft();
     x.draft.rollout.n_snapshots = 0; /* test_app_undo.c has the stories with snapshots */
@@ -133,8 +131,6 @@ static void test_stories(void **state)
         {"a crash loop that writes", NEVER, NEVER, .crash_loops = true, .ends_at = 64,
          .failure = FAILURE(CRASH), .warning = incomplete},
         {"a program that may be a worker", NEVER, NEVER, .guesses_port = true, .ends_at = TIMEOUT_S,
-         .failure = FAILURE(TIMEOUT), .warning = incomplete},
-        {"an older node", NEVER, NEVER, .has_old_nodes = true, .ends_at = TIMEOUT_S,
          .failure = FAILURE(TIMEOUT), .warning = incomplete},
         {"a failure beside a ready database", 0, 0, .web_crashes = true, .failure = FAILURE(CRASH)},
         {"a failure beside an idle service", 0, NEVER, .unchecked = true, .web_crashes = true,

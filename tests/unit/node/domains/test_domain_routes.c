@@ -193,7 +193,7 @@ static void only_the_owner_adds_paths(void **state)
     assert_true(change(&blog, adding("/")));
     assert_false(change(&blog, adding("/api/")));
     assert_true(domain_in_effect(claim_of(&shop)) && domain_in_effect(claim_of(&blog)));
-    assert_int_equal(claim_of(&blog)->record->n_routes, 0); /* 0.13.0 can read it */
+    assert_int_equal(claim_of(&blog)->record->n_routes, 0);
 }
 
 static void a_password_stays_until_it_is_removed(void **state)
@@ -429,21 +429,6 @@ static void options_stay_until_they_are_removed(void **state)
     assert_false(change(&blog, q));
 }
 
-/* An older peer offers the placeholder to the newer nodes again. */
-static void a_placeholder_replaces_only_earlier_versions(void **state)
-{
-    (void)state;
-    assert_true(change(&blog, passing(8443)));
-    const Fly__V1__DomainRecord *r = claim_of(&blog)->record;
-    const Fly__V1__DomainRecord placeholder = domain_placeholder(r);
-    Fly__V1__DomainRecord earlier = *r;
-    earlier.revision--;
-    earlier.change_id = UINT64_MAX;
-    assert_true(domain_record_valid(&placeholder) && !domain_has_proxy_options(&placeholder));
-    assert_true(domain_record_compare(&placeholder, &earlier) > 0);
-    assert_true(domain_record_compare(&placeholder, r) < 0);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -461,7 +446,6 @@ int main(void)
         cmocka_unit_test_setup_teardown(passthrough_bypasses_no_route_and_no_password, begin, end),
         cmocka_unit_test_setup_teardown(passthrough_shares_its_name_with_no_claim, begin, end),
         cmocka_unit_test_setup_teardown(options_stay_until_they_are_removed, begin, end),
-        cmocka_unit_test_setup_teardown(a_placeholder_replaces_only_earlier_versions, begin, end),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -221,23 +221,6 @@ static void test_a_host_speaks_only_for_its_own_replicas(void **state)
     assert_int_equal(next(routers[B]).from, OF_C);
 }
 
-static void test_a_relay_is_checked_too(void **state)
-{
-    int ends[2];
-
-    (void)state;
-    assert_int_equal(socketpair(AF_UNIX, SOCK_SEQPACKET, 0, ends), 0);
-    tell(B, CARRIER_RELAY, A, ends[1]);
-    put(ends[0], OF_A, OUTSIDE, PACKET_RST);
-    put(ends[0], OF_A, OF_B, PACKET_SYN);
-    assert_int_equal(next(routers[B]).to, OF_B);
-    check_sources(ends[0]);
-    put(routers[B], OF_B, OF_C, PACKET_SYN);
-    put(routers[B], OF_B, OF_A, PACKET_SYN);
-    assert_int_equal(next(ends[0]).to, OF_A);
-    (void)close(ends[0]);
-}
-
 static void test_a_lost_host_is_cut_off_and_its_connections_are_reset(void **state)
 {
     (void)state;
@@ -264,7 +247,6 @@ int main(void)
         TEST(test_only_the_offered_key_connects_and_only_once),
         TEST(test_packets_wait_for_the_connection_and_arrive_whole),
         TEST(test_a_host_speaks_only_for_its_own_replicas),
-        TEST(test_a_relay_is_checked_too),
         TEST(test_a_lost_host_is_cut_off_and_its_connections_are_reset),
     };
 

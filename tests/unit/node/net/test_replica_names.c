@@ -172,7 +172,7 @@ static void test_keepers_relay_what_the_router_cannot_carry(void **state)
         {"the main process gets another name", RENAMED, 0},
         {"the asker reaches only one version", OTHER_NETWORK, 0},
         {"a destroyed app finishes its requests", ASKER_DESTROYED, 0},
-        {"an older client has changed the replicas", UNMANAGED, 0},
+        {"the record is unmanaged", UNMANAGED, 0},
         {"no address was left", NO_ADDRESS, 0},
     };
 

@@ -20,8 +20,8 @@
 #include "fly/v1/slice.pb-c.h"
 #include "node/platform/runtime/agent/agent_parts.h"
 #include "proto/base/id.h"
+#include "proto/model/cluster_version.h"
 #include "proto/model/ports/subnet.h"
-#include "proto/model/software.h"
 #include "proto/model/workload.h"
 #include "tests/unit/support/state_folder.h"
 
@@ -76,7 +76,6 @@ static struct fly_workload store_process(const char *owner, const char *app, uin
     w.n_command = 1;
     w.owner = (char *)(uintptr_t)owner;
     w.release = &release;
-    w.subnet = strcmp(app, "routed") == 0 ? PRIVATE_SUBNET : 0;
     if (secret != NULL) {
         w.env_commitment = (ProtobufCBinaryData){sizeof commitment, commitment};
         variable.name = "SECRET";
@@ -263,19 +262,19 @@ static void test_processes(void **state)
     ask_app("mail", 0, "", 0, NULL);
     assert_int_equal(reply->n_releases, 3);
     assert_string_equal(reply->releases[2]->release->digest, "aa");
-    ask_app("mail", 0, "", SOFTWARE_APPS, NULL);
+    ask_app("mail", 0, "", SOFTWARE_CURRENT, NULL);
     assert_int_equal(reply->n_releases, 6);
     assert_string_equal(reply->releases[0]->release->process, "");
     assert_string_equal(reply->releases[1]->release->process, "worker");
-    ask_app("mail", 4, "", SOFTWARE_APPS, NULL);
+    ask_app("mail", 4, "", SOFTWARE_CURRENT, NULL);
     expect_workload("aa", "");
-    ask_app("mail", 4, "bb", SOFTWARE_APPS, NULL);
+    ask_app("mail", 4, "bb", SOFTWARE_CURRENT, NULL);
     expect_workload("bb", "worker");
     ask_app("mail", 4, "bb", 0, NULL);
-    expect_workload("bb", "");
-    ask_app("mail", 2, "aa", SOFTWARE_APPS, NULL); /* stored, but beyond retention */
+    expect_workload("bb", "worker");
+    ask_app("mail", 2, "aa", SOFTWARE_CURRENT, NULL); /* stored, but beyond retention */
     expect_workload("aa", "");
-    ask_app("mail", 4, "cc", SOFTWARE_APPS, NULL);
+    ask_app("mail", 4, "cc", SOFTWARE_CURRENT, NULL);
     assert_int_equal(reply->n_releases, 0);
 
     releases_sweep(&agent);
@@ -300,43 +299,24 @@ static void test_drop_selection(void **state)
     drop.number = 2;
     drop.except = stay;
     drop.n_except = 2;
-    ask_app("wiki", 2, "cc", SOFTWARE_APPS, &drop);
+    ask_app("wiki", 2, "cc", SOFTWARE_CURRENT, &drop);
     assert_int_equal(reply->n_releases, 0);
-    ask_app("wiki", 0, "", SOFTWARE_APPS, NULL);
+    ask_app("wiki", 0, "", SOFTWARE_CURRENT, NULL);
     assert_int_equal(reply->n_releases, 5);
 
     drop.number = 0;
     drop.n_except = 0;
     drop.digest = "aa";
-    ask_app("wiki", 0, "", SOFTWARE_APPS, &drop);
+    ask_app("wiki", 0, "", SOFTWARE_CURRENT, &drop);
     assert_int_equal(reply->n_releases, 3);
     ask_app("wiki", 2, "", 0, NULL); /* a worker is not returned as the main process */
     assert_int_equal(reply->releases[0]->workload.len, 0);
 
     drop.digest = "";
     drop.until_ms = 1000;
-    ask_app("wiki", 0, "", SOFTWARE_APPS, &drop);
+    ask_app("wiki", 0, "", SOFTWARE_CURRENT, &drop);
     assert_int_equal(reply->n_releases, 1);
     assert_int_equal(reply->releases[0]->release->number, 2);
-}
-
-static uint32_t subnet_for(uint32_t software)
-{
-    ask_app("routed", 1, "aa", software, NULL);
-    expect_workload("aa", "");
-    const ProtobufCBinaryData packed = reply->releases[0]->workload;
-    Fly__V1__Workload *w = fly__v1__workload__unpack(NULL, packed.len, packed.data);
-    const uint32_t subnet = w->subnet;
-    fly__v1__workload__free_unpacked(w, NULL);
-    return subnet;
-}
-
-static void test_an_older_client_gets_no_subnet(void **state)
-{
-    (void)state;
-    (void)store_process("ann", "routed", 1, NULL, "", "aa");
-    assert_int_equal(subnet_for(SOFTWARE_APPS), 0);
-    assert_int_equal(subnet_for(SOFTWARE_ADDRESSES), PRIVATE_SUBNET);
 }
 
 static int set_up(void **state)
@@ -368,12 +348,9 @@ static int tear_down(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_kept),
-        cmocka_unit_test(test_dropped),
-        cmocka_unit_test(test_whole),
-        cmocka_unit_test(test_processes),
+        cmocka_unit_test(test_kept),           cmocka_unit_test(test_dropped),
+        cmocka_unit_test(test_whole),          cmocka_unit_test(test_processes),
         cmocka_unit_test(test_drop_selection),
-        cmocka_unit_test(test_an_older_client_gets_no_subnet),
     };
 
     return cmocka_run_group_tests(tests, set_up, tear_down);

@@ -47,7 +47,6 @@ static void begin(uint32_t self)
                                 .entry = &entry,
                                 .copy = &copy,
                                 .quorum = true,
-                                .tracks_lag = true,
                                 .now_ms = 100000,
                                 .wall_ms = 100000};
     duty_observe(&duty, &facts);
@@ -202,7 +201,7 @@ static struct loss restart_with_stale_date(uint32_t promised_lag_ms, uint32_t ex
     pass(16000, true);
     const Fly__V1__StandbyReport told = report();
     assert_int_equal(told.fence, FENCE);
-    return loss_judge(&entry, &told, true);
+    return loss_judge(&entry, &told);
 }
 
 static void test_a_stale_date_understates_no_loss(void **state)
@@ -281,58 +280,6 @@ static void test_only_a_read_ends_a_stream(void **state)
     assert_int_equal(synchrony_stream_to_end(&duty, &facts), 0);
 }
 
-static void test_the_primary_withdraws_a_stream_beside_an_older_node(void **state)
-{
-    static Fly__V1__StandbyStream stream = FLY__V1__STANDBY_STREAM__INIT;
-
-    (void)state;
-    begin(STANDBY);
-    entry.sync = entry.stream_current = true;
-    entry.stream = 5;
-    assert_false(synchrony_withdraws_stream(&facts));
-    facts.self = PRIMARY; /* also after a promotion by an older coordinator */
-    assert_true(synchrony_withdraws_stream(&facts));
-    facts.may_stream = true;
-    assert_false(synchrony_withdraws_stream(&facts));
-    facts.may_stream = false;
-    entry.fence = 1;
-    assert_false(synchrony_withdraws_stream(&facts));
-    entry.fence = 0;
-
-    copy.stream = &stream; /* the copy stays current for a failover from a failed disk */
-    stream.disk_error = true;
-    stream.heard_ms = facts.now_ms;
-    assert_false(synchrony_withdraws_stream(&facts));
-    facts.now_ms += SYNCHRONY_DISK_VERDICT_MS;
-    assert_true(synchrony_withdraws_stream(&facts));
-    facts.disk_failed = true;
-    assert_false(synchrony_withdraws_stream(&facts));
-    facts.disk_failed = false;
-
-    entry_withdraw(&entry, WITHDRAW_STREAM);
-    assert_int_equal(entry_sync_state(&entry), STANDBY_SYNC(STALE));
-    assert_false(synchrony_withdraws_stream(&facts));
-    facts.may_stream = facts.sync_is_obsolete = true;
-    assert_true(synchrony_withdraws_stream(&facts));
-}
-
-static void test_an_older_node_takes_a_stale_copy_for_behind(void **state)
-{
-    Fly__V1__StandbyReport fresh = FLY__V1__STANDBY_REPORT__INIT;
-
-    (void)state;
-    begin(PRIMARY);
-    pass(1000, true);
-    complete_round();
-    assert_int_equal(report().promised_lag_ms, BOUND_MS);
-    entry.sync = true;
-    assert_int_equal(report().promised_lag_ms, 0);
-    assert_int_equal(report().excess_lag_ms, LOSS_LAG_UNKNOWN);
-    entry_withdraw(&entry, WITHDRAW_STREAM);
-    entry.sync = false; /* as that node sees the entry */
-    assert_int_equal(loss_judge(&entry, &fresh, true).verdict, LOSS_BEHIND);
-}
-
 static enum withdrawal wait_for_coordinator(bool has_quorum)
 {
     (void)withdrawal_next(&duty, &facts);
@@ -365,7 +312,6 @@ static void test_a_healthy_primary_lifts_an_unforced_fence(void **state)
 
     (void)state;
     begin(PRIMARY);
-    facts.may_lift_fence = facts.may_stream = true;
     entry.sync = entry.stream_current = true;
     entry.stream = stream.id = 5;
     entry.fence = FENCE;
@@ -400,7 +346,7 @@ static void test_an_unhealthy_primary_lifts_only_a_futile_fence(void **state)
 {
     (void)state;
     begin(PRIMARY);
-    facts.may_lift_fence = facts.runs_no_programs = true;
+    facts.runs_no_programs = true;
     entry.fence = FENCE;
     pass(15000, true);
     assert_int_equal(wait_for_coordinator(true), WITHDRAW_NOTHING);
@@ -410,9 +356,6 @@ static void test_an_unhealthy_primary_lifts_only_a_futile_fence(void **state)
     pass(WITHDRAWAL_OVERDUE_MS, true);
     assert_int_equal(wait_for_coordinator(true), WITHDRAW_FENCE);
     entry.forced_by = "ada";
-    assert_int_equal(wait_for_coordinator(true), WITHDRAW_NOTHING);
-    entry.forced_by = "";
-    facts.may_lift_fence = false;
     assert_int_equal(wait_for_coordinator(true), WITHDRAW_NOTHING);
 }
 
@@ -461,8 +404,6 @@ int main(void)
         cmocka_unit_test(test_a_healthy_primary_lifts_an_unforced_fence),
         cmocka_unit_test(test_an_unhealthy_primary_lifts_only_a_futile_fence),
         cmocka_unit_test(test_only_a_read_ends_a_stream),
-        cmocka_unit_test(test_the_primary_withdraws_a_stream_beside_an_older_node),
-        cmocka_unit_test(test_an_older_node_takes_a_stale_copy_for_behind),
         cmocka_unit_test(test_failed_disk_ends_renewals),
         cmocka_unit_test(test_standby_misses_renewals),
         cmocka_unit_test(test_failover_time_needs_a_quorum),

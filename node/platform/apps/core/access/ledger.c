@@ -150,9 +150,9 @@ static void follow_releases(struct update *u)
     drop_absent(u);
 }
 
-bool ledger_is_due(const Fly__V1__App *app, const struct app_view *v)
+bool ledger_is_due(const Fly__V1__App *app)
 {
-    return app_has_release(app) && app->entrances == NULL && v->records_entrances;
+    return app_has_release(app) && app->entrances == NULL;
 }
 
 static bool is_reported_open(const struct app_view *v, const Fly__V1__AppProcess *p)
@@ -197,7 +197,7 @@ bool ledger_observe(struct app_draft *d, const struct app_view *v)
 
 void ledger_update(struct app_draft *d, const struct app_view *v)
 {
-    const bool is_first = ledger_is_due(&d->app, v) && v->knows_names;
+    const bool is_first = ledger_is_due(&d->app) && v->knows_names;
 
     if (is_first || (app_has_release(&d->app) && d->app.entrances != NULL && d->changed)) {
         follow_releases(&(struct update){.d = d, .v = v, .by = ""});
@@ -216,7 +216,7 @@ void ledger_record(struct app_draft *d, const struct app_view *v, struct entranc
                        .by = actor.subject,
                        .by_collaborator = !entrance_actor_owns(actor, &d->app)};
 
-    if (!app_has_release(&d->app) || (is_first && (existed || !v->records_entrances))) {
+    if (!app_has_release(&d->app) || (is_first && existed)) {
         return;
     }
     if (!existed && (is_first || u.origin != ORIGIN_TRASH)) {

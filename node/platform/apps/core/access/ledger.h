@@ -11,7 +11,7 @@
 enum { LEDGER_REMOVED_LINKS_MAX = 64 };
 
 /* Whether the record lacks its list although every member could keep one. */
-bool ledger_is_due(const Fly__V1__App *app, const struct app_view *v);
+bool ledger_is_due(const Fly__V1__App *app);
 /* Marks the processes that hosts have reported as open. Returns false if that opens the app by a
  * rollback, which the rule forbids. */
 bool ledger_observe(struct app_draft *d, const struct app_view *v);

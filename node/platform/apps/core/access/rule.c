@@ -20,15 +20,14 @@ static bool was_made_private(const Fly__V1__App *app)
            app->current->processes[0]->service == NULL;
 }
 
-/* A current client leaves these entrances out. The node cannot do that for an older client, because
- * the hosts already store the workloads. */
+/* flyrpc leaves these entrances out. The node cannot do that for another caller, because the hosts
+ * already store the workloads. */
 static bool may_return(const struct entrance_change *c, struct app_refusal *refusal)
 {
     switch ((int)c->kind) {
     case ENTRANCE_KIND(OPEN):
-        return KEEP_CLOSED(refusal, "upgrade flyrpc, or deploy with --open first",
-                           "%s is closed to other users, and this version of flyrpc would open it "
-                           "again",
+        return KEEP_CLOSED(refusal, "deploy with --open first",
+                           "%s is closed to other users, and this release would open it again",
                            c->app->name);
     case ENTRANCE_KIND(PUBLIC):
         return KEEP_CLOSED(refusal, "use `flyrpc apps set --public`",
@@ -37,9 +36,8 @@ static bool may_return(const struct entrance_change *c, struct app_refusal *refu
     case ENTRANCE_KIND(PORT):
     case ENTRANCE_KIND(LOOPBACK_PORT):
         return !was_made_private(c->app) ||
-               KEEP_CLOSED(refusal, "upgrade flyrpc, or deploy with --unset private first",
-                           "%s is private, and this version of flyrpc would publish it again",
-                           c->app->name);
+               KEEP_CLOSED(refusal, "deploy with --unset private first",
+                           "%s is private, and this release would publish it again", c->app->name);
     default:
         return true;
     }
@@ -96,7 +94,7 @@ static bool judge_if_new(void *user, Fly__V1__AppEntranceKind kind, const char *
 {
     const struct additions *a = user;
     const struct entrance_change change = {a->app, a->action, kind, name};
-    /* Until every node has been upgraded, the record may not know that the app is open. */
+    /* Until the hosts have reported it, the record may not know that the app is open. */
     const bool is_unknown =
         kind == ENTRANCE_KIND(OPEN) && a->app->entrances == NULL && a->app->current != NULL;
     const bool is_preset = kind == ENTRANCE_KIND(LINK) && app_preset_links_to(a->app, name);

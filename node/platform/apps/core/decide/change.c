@@ -38,7 +38,7 @@ static bool destroy(const struct change *c)
 {
     Fly__V1__App *app = &c->d->app;
     const bool existed = app_has_release(app);
-    const bool fills_trash = existed || (app_is_pending(app) && c->v->creates_apps);
+    const bool fills_trash = existed || app_is_pending(app);
     const bool keeps_name = app_holds_name(app) && !c->q->purge;
 
     if (existed) {
@@ -50,7 +50,7 @@ static bool destroy(const struct change *c)
     standbys_end(c->d);
     app->generation++;
     app->destroyed_ms = app_end_time_ms(app, c->v->wall_ms);
-    if (fills_trash && (c->v->records_entrances || app->name_hold != NULL)) {
+    if (fills_trash) {
         name_hold_add(c->d, keeps_name ? app->destroyed_ms : 0);
     }
     app->last_number = 0;
@@ -159,8 +159,7 @@ static bool follow(const struct change *c)
         return app_refuse(c->refusal, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, NULL,
                           "%s no longer follows that branch", d->app.name);
     }
-    /* An older node would change the text, and leave the kind. */
-    d->follow.failure_kind = c->v->keeps_causes ? given->failure_kind : CAUSE(UNSTATED);
+    d->follow.failure_kind = given->failure_kind;
     d->app.follow = &d->follow;
     return true;
 }
@@ -178,18 +177,6 @@ static bool rotate_hook(const struct change *c)
     d->follow.hook_salt = c->q->id;
     d->app.follow = &d->follow;
     (void)note(c, FLY__V1__APP_EVENT_KIND__APP_EVENT_SETTINGS, "rotated the webhook's secret");
-    return true;
-}
-
-static bool unmanage(const struct change *c)
-{
-    if (c->d->app.rollout != NULL) {
-        rollout_abort(c->d, c->v, FLY__V1__APP_FAILURE__APP_FAILURE_CANCELLED, "",
-                      "a client older than 0.13.0 changed the app");
-    }
-    c->d->app.unmanaged = true;
-    (void)note(c, FLY__V1__APP_EVENT_KIND__APP_EVENT_UNMANAGED,
-               "a client older than 0.13.0 is changing the replicas");
     return true;
 }
 
@@ -240,7 +227,6 @@ static const struct rule {
     [FLY__V1__APP_CHANGE__APP_CHANGE_COLLABORATORS] = {collaborators, true, false, false},
     [FLY__V1__APP_CHANGE__APP_CHANGE_MOVE] = {change_move, false, true, false},
     [FLY__V1__APP_CHANGE__APP_CHANGE_FOLLOW] = {follow, false, false, false},
-    [FLY__V1__APP_CHANGE__APP_CHANGE_UNMANAGE] = {unmanage, true, false, true},
     [FLY__V1__APP_CHANGE__APP_CHANGE_STANDBY] = {change_standby, false, false, false},
     [FLY__V1__APP_CHANGE__APP_CHANGE_SUMMARY] = {change_summary, false, false, false},
     [FLY__V1__APP_CHANGE__APP_CHANGE_PROTECT] = {change_protect, false, false, false},
@@ -298,12 +284,10 @@ static bool sees_all_replicas(const struct change *c)
         if ((host->report != NULL && host->report->busy) ||
             (host->up == NULL && !host->forgotten &&
              app_slots(&c->d->app, NULL, host->slice, SLOTS_ACTIVE) > 0)) {
-            return app_refuse(c->refusal, FLY_UNAVAILABLE,
-                              FLY__V1__REASON__REASON_OWNER_UNREACHABLE,
-                              "try again; `flyrpc members` shows why",
-                              "host %s is unreachable, and may have replicas that an older client "
-                              "changed",
-                              host->name);
+            return app_refuse(
+                c->refusal, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE,
+                "try again; `flyrpc members` shows why",
+                "host %s is unreachable, and may have replicas that the record lacks", host->name);
         }
     }
     return true;
@@ -334,7 +318,7 @@ static bool is_ready_for(const struct change *c, const struct rule *rule)
                       "no such app: %s", app->name);
 }
 
-/* An older client sends no limits, and must not erase those of an earlier attempt. */
+/* A request without limits must not erase those of an earlier attempt. */
 static bool keep_first_limits(const struct change *c)
 {
     Fly__V1__AppAccessLimits *limits = c->q->first_limits;
@@ -360,7 +344,6 @@ bool app_change(struct app_draft *d, const struct app_view *v, const Fly__V1__Ch
 {
     const struct change c = {d, v, q, caller, planned, refusal};
     const struct rule *rule = &rules[q->change];
-    const bool unmanages = q->change == FLY__V1__APP_CHANGE__APP_CHANGE_UNMANAGE;
     const struct entrance_actor actor = {caller->subject, caller->admin};
 
     planned->count = 0;
@@ -372,7 +355,7 @@ bool app_change(struct app_draft *d, const struct app_view *v, const Fly__V1__Ch
     if (!permits(&c, rule) || (!rule->owner_only && !sees_all_replicas(&c))) {
         return false;
     }
-    if (app_is_unmanaged(&d->app) && !unmanages) {
+    if (app_is_unmanaged(&d->app)) {
         adopt_now(d, v);
     }
     ledger_update(d, v);

@@ -238,6 +238,7 @@ bool app_change_check(const Fly__V1__ChangeAppRequest *q, struct app_refusal *re
                        fly_name_ok(q->name) ? q->owner : q->name);
     }
     if (q->change == FLY__V1__APP_CHANGE__APP_CHANGE_NONE ||
+        q->change == FLY__V1__APP_CHANGE__APP_CHANGE_UNMANAGE ||
         protobuf_c_enum_descriptor_get_value(&fly__v1__app_change__descriptor, (int)q->change) ==
             NULL ||
         (q->id == 0 && !q->dry_run)) {

@@ -114,9 +114,7 @@ bool change_preset(const struct change *c)
         return false;
     }
     if (preset == NULL) {
-        if (c->v->creates_apps) { /* an older edge would pass the log on to any user */
-            d->app.build_log = c->q->build_log;
-        }
+        d->app.build_log = c->q->build_log;
         draft_event(d, FLY__V1__APP_EVENT_KIND__APP_EVENT_FAILED, c->v->wall_ms, c->caller->subject,
                     "a deploy failed: %s", c->q->failure);
         return true;

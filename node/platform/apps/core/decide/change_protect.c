@@ -217,7 +217,7 @@ static bool turn_on(const struct change *c)
     d->protection.max_loss_ms =
         given->max_loss_ms != 0 ? given->max_loss_ms : d->protection.max_loss_ms;
     d->protection.paused = false;
-    d->protection.with_databases = d->protection.with_databases || c->v->forms_units;
+    d->protection.with_databases = true;
     if (!choose_sync(c) || !choose_takeover(c) ||
         !change_check_takeover(c, d->protection.failover_s) ||
         !change_check_max_loss(c, d->protection.max_loss_ms, d->protection.interval_ms)) {

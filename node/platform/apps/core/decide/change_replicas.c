@@ -245,7 +245,7 @@ static bool includes_preset(const struct change *c)
         return true;
     }
     return app_refuse(c->refusal, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE,
-                      "deploy with flyrpc 0.16.0 or later",
+                      "read the app again, and name its preset in the request",
                       "this deploy would drop the variables, secrets and links that were saved "
                       "for %s",
                       c->d->app.name);

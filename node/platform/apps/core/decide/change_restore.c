@@ -30,12 +30,11 @@ static void take_settings(const struct change *c, bool existed)
         d->collaborators[i] = saved->collaborators[i];
     }
     d->app.n_collaborators = saved->n_collaborators;
-    d->app.public_ports = saved->public_ports && c->v->may_regroup;
-    if (saved->protection != NULL && c->v->may_regroup &&
+    d->app.public_ports = saved->public_ports;
+    if (saved->protection != NULL &&
         change_times_are_valid(saved->protection->interval_ms, saved->protection->failover_s) &&
         saved->protection->interval_ms != 0 && saved->protection->failover_s != 0) {
         d->protection = *saved->protection;
-        d->protection.with_databases = d->protection.with_databases && c->v->forms_units;
         d->app.protection = &d->protection;
     }
     d->app.follow = NULL;
@@ -140,7 +139,7 @@ static bool may_rehome(const struct change *c, const char *name)
     }
     for (size_t i = 0; i < app->n_standbys; i++) {
         if (app->standbys[i]->standby != 0 && groups_include(app->standbys[i], p) &&
-            (!c->v->may_regroup || may_have_copy(c, app->standbys[i]))) {
+            may_have_copy(c, app->standbys[i])) {
             return app_refuse(c->refusal, FLY_FAILED_PRECONDITION, none,
                               "use `flyrpc volume promote`, or restore the app with --yes",
                               "the volumes of %s have a standby", p->name);

@@ -60,8 +60,7 @@ bool change_spares_restore(const struct change *c)
     const bool finishes =
         q->restore != NULL && q->restoring != NULL && (q->dry_run || q->restoring->n_pending == 0);
     const bool starts = q->change == CHANGE(START) || q->change == CHANGE(RESTART) ||
-                        q->change == CHANGE(SCALE) || q->change == CHANGE(UNMANAGE) ||
-                        (q->change == CHANGE(DEPLOY) && !finishes);
+                        q->change == CHANGE(SCALE) || (q->change == CHANGE(DEPLOY) && !finishes);
     return !starts ||
            app_refuse(c->refusal, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE,
                       "wait for `flyrpc backup restore`, or repeat it, or end it with --app NAME "
@@ -103,7 +102,7 @@ static bool is_to_be_written(const Fly__V1__AppRestore *restore, const Fly__V1__
 /* Only a primary that answers and has not begun to hand over can give its volumes up. */
 static bool pause_standbys(const struct change *c)
 {
-    for (size_t i = 0; c->v->may_regroup && i < c->d->app.n_standbys; i++) {
+    for (size_t i = 0; i < c->d->app.n_standbys; i++) {
         Fly__V1__AppStandby *entry = &c->d->standbys[i];
         const struct app_host *primary = view_host(c->v, entry->primary);
         const bool is_lost = change_host_is_given_up(c, entry->primary);

@@ -118,11 +118,6 @@ static bool plan_restores(const struct change *c)
                           "ask the app's owner or an admin",
                           "a collaborator cannot restore the data of %s", c->d->app.name);
     }
-    if (c->v->has_old_nodes) {
-        return app_refuse(c->refusal, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_NONE,
-                          "upgrade all nodes; `flyrpc members` shows their versions",
-                          "a rollback with data needs version 0.14.0 on every node");
-    }
     for (size_t i = 0; i < rollout->n_restores; i++) {
         if (!plan_restore(c, rollout->restores[i])) {
             return false;
@@ -193,7 +188,7 @@ bool change_plan_snapshots(const struct change *c)
     if (d->rollout.n_restores > 0 && !plan_restores(c)) {
         return false;
     }
-    for (size_t i = 0; i < d->next.pb.n_processes && !c->v->has_old_nodes; i++) {
+    for (size_t i = 0; i < d->next.pb.n_processes; i++) {
         const Fly__V1__AppProcess *p = &d->next.processes[i];
         const Fly__V1__AppProcess *old = snapshots_upgraded(&d->app, p);
         if (old != NULL && d->rollout.n_snapshots < APP_SNAPSHOTS_MAX) {

@@ -90,8 +90,7 @@ static Fly__V1__AppStandby *entry_to_join(const struct change *c, const struct v
     const Fly__V1__AppRelease *release = c->d->app.current;
     Fly__V1__AppStandby *entry = regroup_entry_on(c->d, group->slice);
     bool joins =
-        q->action == ACTION(ON) && c->v->may_regroup && entry != NULL &&
-        view_host(c->v, group->slice)->up != NULL &&
+        q->action == ACTION(ON) && entry != NULL && view_host(c->v, group->slice)->up != NULL &&
         entry->n_volumes + group->count <= STANDBY_VOLUMES_MAX &&
         !(q->no_failover && entry->failover_s != 0) &&
         (q->machine[0] == '\0' || machine_has_name(view_host(c->v, entry->standby), q->machine));
@@ -291,7 +290,7 @@ static bool turn_off(const struct change *c, Fly__V1__AppStandby *entry)
         return false;
     }
     struct volume_names names;
-    if (!c->v->may_regroup || entry->standby == 0 || view_host(c->v, entry->primary)->up == NULL ||
+    if (entry->standby == 0 || view_host(c->v, entry->primary)->up == NULL ||
         !find_remaining(c, entry, &names)) {
         entry_turn_off(entry);
     } else if (!regroup_is_safe(&c->d->app, c->v, entry) || !regroup_set(c->d, entry, &names)) {

@@ -53,10 +53,9 @@ static bool keepers_are_steady(const Fly__V1__App *app, const struct app_view *v
     return present >= APP_KEEPERS || serving == 0;
 }
 
-/* An older host would not fetch a preset. */
-static bool needs_keepers(const Fly__V1__App *app, const struct app_view *v)
+static bool needs_keepers(const Fly__V1__App *app)
 {
-    return app_has_release(app) || (app->preset != NULL && !app->unmanaged && v->creates_apps);
+    return app_has_release(app) || (app->preset != NULL && !app->unmanaged);
 }
 
 bool app_is_steady(const Fly__V1__App *app, const struct app_view *v)
@@ -65,9 +64,9 @@ bool app_is_steady(const Fly__V1__App *app, const struct app_view *v)
         return false;
     }
     if (!app_has_release(app)) {
-        return app->stop_depth == 0 && (!needs_keepers(app, v) || keepers_are_steady(app, v));
+        return app->stop_depth == 0 && (!needs_keepers(app) || keepers_are_steady(app, v));
     }
-    if (app->rollout != NULL || app->unmanaged || services_wait(app) || ledger_is_due(app, v) ||
+    if (app->rollout != NULL || app->unmanaged || services_wait(app) || ledger_is_due(app) ||
         !standbys_are_steady(app, v) || !protection_is_steady(app, v) || !pause_is_steady(app, v)) {
         return false;
     }
@@ -112,9 +111,9 @@ bool app_plan(struct app_draft *d, const struct app_view *v, struct app_timers *
         adopt_when_stable(d, v, timers);
     } else if (app_has_release(app)) {
         if (!ledger_observe(d, v)) {
-            rollout_fail(d, v, FLY__V1__APP_FAILURE__APP_FAILURE_CANCELLED, "",
-                         "this version of flyrpc would open the app to other users again: upgrade "
-                         "flyrpc, or deploy with --open first");
+            rollout_fail(
+                d, v, FLY__V1__APP_FAILURE__APP_FAILURE_CANCELLED, "",
+                "this release would open the app to other users again: deploy with --open first");
         }
         services_step(d, v, timers);
         if (app->rollout != NULL) {
@@ -131,10 +130,10 @@ bool app_plan(struct app_draft *d, const struct app_view *v, struct app_timers *
             pause_plan(d, v);
             protection_plan(d, v, NULL, 0);
         }
-    } else if (needs_keepers(app, v)) {
+    } else if (needs_keepers(app)) {
         slots_choose_keepers(d, v);
     }
-    ledger_update(d, v);
+    ledger_update(d, v); /* converts a stored record; only a node that has served plans */
     if (d->changed) {
         draft_sign_step(d, v->step_id);
     }

@@ -7,13 +7,8 @@
 #include "node/platform/apps/core/services/services.h"
 #include "node/platform/apps/core/slots.h"
 
-/* An older edge would show these fields to every user. */
-static void describe_release(const struct app_draft *d, const struct app_view *v,
-                             Fly__V1__AppEvent *event)
+static void describe_release(const struct app_draft *d, Fly__V1__AppEvent *event)
 {
-    if (!v->describes_releases) {
-        return;
-    }
     event->source = d->next.pb.source;
     event->what = d->rollout.what;
     if (event->kind == FLY__V1__APP_EVENT_KIND__APP_EVENT_FAILED) {
@@ -46,7 +41,7 @@ void rollout_abort(struct app_draft *d, const struct app_view *v, Fly__V1__AppFa
     event->vm = (char *)(uintptr_t)vm;
     event->unwatched = failure != FLY__V1__APP_FAILURE__APP_FAILURE_CANCELLED &&
                        (d->rollout.unwatched || d->rollout.extended); /* clients leave then */
-    describe_release(d, v, event);
+    describe_release(d, event);
     undo_report_failure(d, v, event);
     for (size_t i = 0; app->current != NULL && i < app->current->n_processes; i++) {
         waits[i] = app_stops_for_rollout(app, &d->current.processes[i]);
@@ -119,8 +114,8 @@ void rollout_succeed(struct app_draft *d, const struct app_view *v)
     event->rollback_release = d->rollout.rollback_release;
     event->rollback_service = d->rollout.rollback_service;
     d->app.public_ports = d->app.public_ports || d->rollout.becomes_public;
-    describe_release(d, v, event);
-    undo_report_success(d, v, event);
+    describe_release(d, event);
+    undo_report_success(d, event);
     services_hand_over(d);
     remember_absent_hosts(d, v);
     draft_set_current(d, &d->next.pb);

@@ -54,28 +54,13 @@ static void keep_snapshots(struct app_draft *d, bool failed)
     d->app.n_snapshots = count;
 }
 
-/* The rollout has no record of this, because an older node would not understand one. */
-static void warn_of_old_nodes(struct app_draft *d, const struct app_view *v)
-{
-    for (size_t i = 0;
-         v->has_old_nodes && d->rollout.n_snapshots == 0 && i < d->next.pb.n_processes; i++) {
-        const Fly__V1__AppProcess *p = &d->next.processes[i];
-        const Fly__V1__AppProcess *old = snapshots_upgraded(&d->app, p);
-        if (old != NULL && old->image[0] != '\0' && p->image[0] != '\0') {
-            say(d->data_warning, "no snapshot was taken: a node is older than 0.14.0");
-            return;
-        }
-    }
-}
-
-void undo_report_success(struct app_draft *d, const struct app_view *v, Fly__V1__AppEvent *event)
+void undo_report_success(struct app_draft *d, Fly__V1__AppEvent *event)
 {
     char names[NAMES_SIZE];
     bool offers = false;
 
     d->data_note[0] = d->data_warning[0] = '\0';
     say(d->data_warning, "%s", d->warning);
-    warn_of_old_nodes(d, v);
     for (size_t i = 0; i < d->rollout.n_snapshots; i++) {
         const Fly__V1__AppSnapshot *snapshot = &d->snapshots[i];
         (void)name_volumes(snapshot, names);

@@ -9,7 +9,7 @@
 #include "node/platform/apps/core/view.h"
 
 /* Both complete the event while the draft still has its rollout. */
-void undo_report_success(struct app_draft *d, const struct app_view *v, Fly__V1__AppEvent *event);
+void undo_report_success(struct app_draft *d, Fly__V1__AppEvent *event);
 void undo_report_failure(struct app_draft *d, const struct app_view *v, Fly__V1__AppEvent *event);
 
 #endif

@@ -129,7 +129,7 @@ static void extend(struct app_draft *d, const Fly__V1__AppReplica *writer, int64
 int64_t writers_overdue_ms(struct app_draft *d, const struct app_view *v, struct app_timers *timers,
                            int64_t limit_ms)
 {
-    const bool waits = d->rollout.extended || (!d->rollout.guesses_port && !v->has_old_nodes);
+    const bool waits = d->rollout.extended || !d->rollout.guesses_port;
     const Fly__V1__AppReplica *writer = waits ? find_writer(&d->app, v) : NULL;
 
     extend(d, writer, timers->waited_ms - limit_ms);
@@ -247,7 +247,7 @@ bool writers_defer_failure(struct app_draft *d, const struct app_view *v,
         .failed_vm = vm, .in_time = true, .presumes = failure != CANCELLED, .is_early = true};
     /* The user who cancels an extended rollout was told what it waits for. */
     const bool may_wait = d->rollout.phase == FLY__V1__APP_PHASE__APP_PHASE_START &&
-                          !v->has_old_nodes && (failure != CANCELLED || !d->rollout.extended);
+                          (failure != CANCELLED || !d->rollout.extended);
     const Fly__V1__AppProcess *awaited = may_wait ? find_awaited(&d->app, v, &patience) : NULL;
 
     if (awaited == NULL) {

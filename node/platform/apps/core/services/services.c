@@ -260,8 +260,7 @@ static bool observe(struct app_draft *d, const struct app_view *v, Fly__V1__AppP
         completed = completed && (r->vm->want != FLY__V1__VM_WANT__VM_WANT_RUN ||
                                   app_vm_state(r->vm) == APP_REPLICA_STOPPED);
         interrupted = interrupted || app_vm_interrupted(r->vm);
-        /* A restart that is granted during a shutdown would happen at boot, out of order. Agents
-         * before 0.15.0 report the loss of a dependent service even then. */
+        /* A restart that is granted during a shutdown would happen at boot, out of order. */
         if (app_vm_interrupted(r->vm) && !app_restarts_vm(&d->app, r->vm) &&
             !view_host(v, r->slice)->up->evacuating) {
             draft_add_restart(d, r->vm);

@@ -49,7 +49,7 @@ static void set_stop_depth(struct app_draft *d, uint32_t depth)
 
 void stop_order_begin(struct app_draft *d, const struct app_view *v)
 {
-    set_stop_depth(d, v->has_old_nodes ? 0 : next_stop_depth(&d->app, v));
+    set_stop_depth(d, next_stop_depth(&d->app, v));
 }
 
 void stop_order_step(struct app_draft *d, const struct app_view *v)

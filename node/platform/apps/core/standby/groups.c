@@ -114,8 +114,7 @@ size_t groups_copied(const Fly__V1__AppStandby *entry, const Fly__V1__StandbyRep
     size_t count = 0;
 
     while (count < entry->n_volumes &&
-           (report->n_volumes == 0 || /* before 0.14.0, groups did not change */
-            app_names_include(report->volumes, report->n_volumes, entry->volumes[count]))) {
+           app_names_include(report->volumes, report->n_volumes, entry->volumes[count])) {
         count++;
     }
     return count;

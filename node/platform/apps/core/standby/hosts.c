@@ -32,9 +32,6 @@ static const char *obstacle_for(const struct host_search *s, const Fly__V1__App 
         if (p.arch[0] != '\0' && strcmp(p.arch, up->arch) != 0) {
             return "has another architecture";
         }
-        if (place_is_too_old(s->v, &p, host)) {
-            return "has a Flylight that is too old to read the app's release";
-        }
         if (place_missing_runtime(s->v, &p, host) != NULL) {
             return "lacks the app's language runtime";
         }

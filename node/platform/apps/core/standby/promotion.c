@@ -13,17 +13,6 @@ enum { MINUTE_S = 60, HOUR_S = 3600, SECONDS_MAX = 300, MINUTES_MAX = 300 };
 
 /* --- the verdict --- */
 
-static struct loss judge_loss(const struct app_view *v, const Fly__V1__AppStandby *entry,
-                              const Fly__V1__StandbyReport *report)
-{
-    Fly__V1__StandbyReport copy = *report;
-
-    if (copy.n_volumes == 0 && copy.age_ms == 0) { /* a host before 0.14.0 tells neither */
-        copy.age_ms = v->wall_ms - copy.time_ms;
-    }
-    return loss_judge(entry, &copy, v->tracks_lag);
-}
-
 static enum promotion_obstacle find_obstacle(const Fly__V1__App *app, const struct app_view *v,
                                              const Fly__V1__AppStandby *entry,
                                              const Fly__V1__StandbyReport *report,
@@ -64,7 +53,7 @@ struct promotion_verdict promotion_judge(const Fly__V1__App *app, const struct a
     if (report == NULL || !entry_can_promote(entry, report) || groups_copied(entry, report) == 0) {
         return (struct promotion_verdict){.obstacle = PROMOTION_NO_COPY};
     }
-    const struct loss loss = judge_loss(v, entry, report);
+    const struct loss loss = loss_judge(entry, report);
     if (entry_is_forced(entry)) {
         return (struct promotion_verdict){PROMOTION_CLEAR, loss, NULL};
     }
@@ -280,7 +269,7 @@ void promotion_apply(struct app_draft *d, const struct app_view *v, Fly__V1__App
     if (host->slice != entry->standby) { /* the record knows only the standby's lag */
         judged.promised_lag_ms = judged.excess_lag_ms = 0;
     }
-    const struct loss loss = judge_loss(v, &judged, report);
+    const struct loss loss = loss_judge(&judged, report);
     Fly__V1__StandbyPromotion *promotion = add_promotion(d, entry);
     promotion->ended_epoch = entry->epoch;
     promotion->former_primary = entry->primary;

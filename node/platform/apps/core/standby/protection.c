@@ -223,8 +223,7 @@ void protection_plan(struct app_draft *d, const struct app_view *v, char *const 
 {
     const struct work w = {d, v, found, found_count};
 
-    if (!is_active(&d->app) || d->app.rollout != NULL || !v->may_regroup ||
-        mirror_replaces_standbys(&d->app, v)) {
+    if (!is_active(&d->app) || d->app.rollout != NULL || mirror_replaces_standbys(&d->app, v)) {
         return;
     }
     follow_databases(d, v);
@@ -236,7 +235,7 @@ void protection_plan(struct app_draft *d, const struct app_view *v, char *const 
             d->standbys[i].failover_s = d->protection.failover_s;
             d->changed = true;
         }
-        if (v->may_stream && lacks_sync(&d->app, v, &d->standbys[i])) {
+        if (lacks_sync(&d->app, v, &d->standbys[i])) {
             inherit_sync_in_group(d, &d->standbys[i]);
             d->changed = true;
         }

@@ -91,7 +91,7 @@ bool regroup_is_safe(const Fly__V1__App *app, const struct app_view *v,
     const struct app_host *primary = view_host(v, entry->primary);
     const Fly__V1__StandbyReport *report = standbys_report(primary, entry->id);
 
-    return v->may_regroup && app->rollout == NULL && entry->move == 0 && entry->fence == 0 &&
+    return app->rollout == NULL && entry->move == 0 && entry->fence == 0 &&
            !unit_awaits_members(entry) && unit_deploying_member(v, app, entry) == NULL &&
            host_acts(primary, app) && report != NULL &&
            (report->epoch == 0 || (report->epoch == entry->epoch && report->idle));

@@ -13,7 +13,6 @@
 #include "node/platform/standby/core/entry.h"
 #include "node/platform/standby/core/lapse.h"
 #include "proto/base/timeline.h"
-#include "proto/model/compat/sentences.h"
 
 enum { WITNESSES_MAX = 16, EVACUATION_TRIES = 3, EVACUATION_MS = 120000 };
 
@@ -60,7 +59,7 @@ static size_t recent_failures(const Fly__V1__App *app, const struct app_view *v,
     for (size_t i = 0; i < app->n_history; i++) {
         count += app->history[i]->time_ms > v->wall_ms - EVACUATION_MS &&
                  !timeline_is_ahead(app->history[i]->time_ms, v->wall_ms) &&
-                 compat_abandons_move(app->history[i], entry->volumes[0]);
+                 strcmp(app->history[i]->unmoved_volume, entry->volumes[0]) == 0;
     }
     return count;
 }
@@ -162,7 +161,6 @@ static enum entry_change decide(const Fly__V1__App *app, const struct app_view *
                               .primary_away = is_away(v, entry->primary),
                               .random = v->step_id,
                               .store = v->store,
-                              .tracks_lag = v->tracks_lag,
                               .primary_stops = stops,
                               .primary_stays = !stops && host_acts(primary, app),
                               .standby_is_barred = promotion_is_barred(app, v, entry),
@@ -258,12 +256,6 @@ void standbys_plan(struct app_draft *d, const struct app_view *v)
     }
 }
 
-bool standbys_sync_is_obsolete(const Fly__V1__App *app, const Fly__V1__AppStandby *entry)
-{
-    return entry->sync && !unit_is_mirror(entry) &&
-           (app->protection == NULL || !app->protection->sync);
-}
-
 bool standbys_withdraw(struct app_draft *d, const struct app_view *v, uint64_t id,
                        enum withdrawal withdrawal)
 {
@@ -277,9 +269,7 @@ bool standbys_withdraw(struct app_draft *d, const struct app_view *v, uint64_t i
         }
         const bool was_current = entry->stream_current;
         entry_withdraw(entry, withdrawal);
-        if (withdrawal == WITHDRAW_STREAM && standbys_sync_is_obsolete(&d->app, entry)) {
-            entry_set_sync(entry, false);
-        } else if (was_current && !entry->stream_current && entry->standby != 0) {
+        if (was_current && !entry->stream_current && entry->standby != 0) {
             sync_events_note_state(d, v, entry);
         }
         d->changed = true;

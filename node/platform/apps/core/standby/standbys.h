@@ -12,8 +12,6 @@ enum { STANDBYS_LOST_MS = 600000 }; /* a standby whose host is gone for this lon
 
 bool standbys_are_steady(const Fly__V1__App *app, const struct app_view *v);
 void standbys_plan(struct app_draft *d, const struct app_view *v);
-/* A coordinator before 0.16.0 ends a synchronous protection but not its entries' `sync`. */
-bool standbys_sync_is_obsolete(const Fly__V1__App *app, const Fly__V1__AppStandby *entry);
 /* The step that the primary of group `id` takes itself. False: the draft is unchanged. */
 bool standbys_withdraw(struct app_draft *d, const struct app_view *v, uint64_t id,
                        enum withdrawal withdrawal);

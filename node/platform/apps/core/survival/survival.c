@@ -14,7 +14,6 @@
 #include "node/platform/apps/core/survival/streams.h"
 #include "proto/model/host_tie.h"
 
-#define SYNC_NEEDS_UPGRADE "a synchronous standby requires 0.16.0 on every node"
 #define QUORUM_AT_RISK "the loss of another peer would end the quorum that failover needs"
 
 enum { QUORUM_PEERS = 3 };
@@ -118,10 +117,6 @@ static void explain_verdict(const struct judge *j, const Fly__V1__AppStandby *en
         j->out->pb.behind = entry->volumes[0];
     }
     promotion_explain(j->v, entry, verdict, text);
-    if (verdict->obstacle == PROMOTION_STALE && !j->v->may_stream) {
-        object(j->out, RANK_DATA, SYNC_NEEDS_UPGRADE);
-        return;
-    }
     if (verdict->obstacle == PROMOTION_STALE && failure[0] == '\0') {
         object(j->out, RANK_COPYING, "%s", text);
         return;
@@ -491,9 +486,6 @@ Fly__V1__AppSurvival *survival_judge(struct app_survival *out, struct survival_r
     if (app->protection != NULL && app->protection->sync) {
         out->wants_sync = true;
         streams_judge(&out->pb, app, v);
-    }
-    if (out->pb.sync == STANDBY_SYNC(CURRENT) && !v->may_stream) {
-        object(out, RANK_DATA, SYNC_NEEDS_UPGRADE); /* the primary is about to end the stream */
     }
     return &out->pb;
 }
