@@ -86,7 +86,8 @@ struct gossip_meta {
     bool serving;       /* its node loop runs; placement avoids it otherwise */
     uint32_t roles;     /* that it runs with: of those in its credential, no others count */
     char region[GOSSIP_REGION_SIZE];
-    uint32_t software; /* major << 16 | minor << 8 | patch */
+    uint32_t software;  /* major << 16 | minor << 8 | patch */
+    bool version_ready; /* the cluster's version may rise to that release */
     /* Its slice's log is in etcd: others that say so of theirs may lead it, and it theirs. */
     bool shares;
     uint8_t slice_count;
@@ -142,7 +143,7 @@ struct gossip_member {
     int64_t since_ms; /* in this state */
     int64_t heard_ms; /* last authenticated word straight from it; INT64_MIN: never */
     uint64_t rtt_us;  /* of our own probes to this address, smoothed (rtt.h); 0: not measured */
-    bool told_clock;  /* older versions do not */
+    bool told_clock;  /* false until its first CLOCK record */
     int64_t clock_ms; /* its wall clock, less our boot clock: setting our own changes nothing */
     bool self;
     bool too_old; /* never set by gossip: the node lists such a live member as dead */

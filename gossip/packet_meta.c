@@ -6,6 +6,7 @@
 enum {
     META_TLS = 1 << 0,
     META_SERVING = 1 << 1,
+    META_VERSION_READY = 1 << 2,
     META_ROLES_SHIFT = 4,
     META_HTTPS = 1 << 0, /* of the extension's bits */
     META_RUNS = 1 << 1,
@@ -107,6 +108,7 @@ void packet_meta_put(struct fly_writer *w, const struct gossip_meta *m)
     fly_put_u16(w, m->rpc_port);
     fly_put_u16(w, m->pub_port);
     fly_put_u8(w, (uint8_t)((m->tls ? META_TLS : 0) | (m->serving ? META_SERVING : 0) |
+                            (m->version_ready ? META_VERSION_READY : 0) |
                             (m->roles & NODE_ROLE_ALL) << META_ROLES_SHIFT));
     fly_put_string8(w, m->region);
     fly_put_u32(w, m->software);
@@ -177,6 +179,7 @@ bool packet_meta_get(struct fly_reader *r, struct gossip_meta *m)
     uint8_t bits = fly_get_u8(r);
     m->tls = (bits & META_TLS) != 0;
     m->serving = (bits & META_SERVING) != 0;
+    m->version_ready = (bits & META_VERSION_READY) != 0;
     m->roles = (uint32_t)bits >> META_ROLES_SHIFT;
     fly_get_string8(r, m->region, sizeof m->region);
     m->software = fly_get_u32(r);

@@ -24,7 +24,6 @@
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/base/log.h"
-#include "proto/model/software.h"
 
 enum {
     AT_ONCE_MAX = 4096, /* machines of one call, for which every node writes its whole ledger */
@@ -161,14 +160,11 @@ static bool is_contested(const struct front *f, uint32_t slice, const struct sli
                            (is_claiming(f, slice) && !is_held(f, slice, m->name)));
 }
 
-/* The log stores a note only once every member reads it, and the ledger follows suit. */
 static struct cordon_note note_of(const struct front *f)
 {
     const struct front_cordons *c = admin_state(f)->cordons;
 
-    return front_older_than(f, SOFTWARE_CORDON_REASONS) == NULL
-               ? (struct cordon_note){c->author, c->reason}
-               : (struct cordon_note){"", ""};
+    return (struct cordon_note){c->author, c->reason};
 }
 
 static void note_change(struct front_cordons *c, const struct slice_machine *m)
@@ -295,8 +291,7 @@ static const char *obstacle(const struct front *f, uint32_t slice, const char *m
 }
 
 /* False: refused here. */
-static bool check_reason(const struct front *f, struct rpc_call *call, bool cordon,
-                         const char *reason)
+static bool check_reason(struct rpc_call *call, bool cordon, const char *reason)
 {
     if (reason[0] == '\0') {
         return true;
@@ -306,12 +301,7 @@ static bool check_reason(const struct front *f, struct rpc_call *call, bool cord
                      "%s", cordon ? CORDON_REASON_RULE : "only a cordon has a reason");
         return false;
     }
-    const struct gossip_member *older = front_older_than(f, SOFTWARE_CORDON_REASONS);
-    if (older != NULL) {
-        front_refuse(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OLDER_NODE, false,
-                     CORDON_OLDER_HINT, CORDON_OLDER_FORMAT, older->credential.name);
-    }
-    return older == NULL;
+    return true;
 }
 
 static void begin(struct front *f, const struct front_request *in, struct order order)
@@ -577,7 +567,7 @@ static void cordon_here(struct front *f, const struct front_request *in)
             ? front_presented(f, in->call, TOKEN_SCOPE_ADMIN, q->token_hash, in->now)
             : NULL;
 
-    if (admin != NULL && check_reason(f, in->call, q->cordon, q->reason)) {
+    if (admin != NULL && check_reason(in->call, q->cordon, q->reason)) {
         begin(f, in,
               (struct order){q->slice,
                              q->machine,
@@ -594,7 +584,7 @@ static void cordon_anywhere(struct front *f, const struct front_request *in)
                           .note = {front_user(in->call)->subject, q->reason},
                           .spares_cluster_file = q->spares_cluster_file};
 
-    if (!check_reason(f, in->call, q->cordon, q->reason) ||
+    if (!check_reason(in->call, q->cordon, q->reason) ||
         !look_up(f, in->call, q, &order.slice, &order.machine)) {
         return;
     }

@@ -18,13 +18,13 @@
 #include "node/admin/feature_state.h"
 #include "node/admin/ledger_sync.h"
 #include "node/admin/row_status.h"
-#include "node/events/cursor_limit.h"
 #include "node/inventory/cordons.h"
 #include "node/server/absence.h"
 #include "node/server/handler.h"
 #include "node/server/machine_details.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
+#include "proto/events/cursors.h"
 #include "proto/model/machine.h"
 #include "proto/model/vmid.h"
 
@@ -184,8 +184,7 @@ static bool read_page(struct front *f, struct page *page, struct place *from)
 }
 
 /* Where a watch that begins now would stand; "" when it cannot be said. */
-static void cursor_now(struct front *f, const struct rpc_call *call,
-                       char out[static CURSORS_TEXT_SIZE])
+static void cursor_now(struct front *f, char out[static CURSORS_TEXT_SIZE])
 {
     struct cursors now = {.count = 0};
 
@@ -198,7 +197,7 @@ static void cursor_now(struct front *f, const struct rpc_call *call,
             continue; /* no page has its machines: a watch is told of it from its start */
         }
         stream_range(st, &first, &last);
-        if (now.count == cursor_limit(call) ||
+        if (now.count == CURSORS_MAX ||
             !cursors_put(
                 &now,
                 (struct cursor){.slice = st->tag, .incarnation = st->incarnation, .seq = last})) {
@@ -276,7 +275,7 @@ static void send_page(struct front *f, struct rpc_call *call, const struct page 
         pointers[i] = &machines[i];
     }
     struct host_message *hosts = fill_hosts(f, page, machines);
-    cursor_now(f, call, cursor);
+    cursor_now(f, cursor);
     reply.n_machines = page->count;
     reply.machines = pointers;
     reply.next = (char *)next;
@@ -324,7 +323,7 @@ static void front_list_machines(struct front *f, const struct front_request *in)
                         .prefix = q->name_prefix,
                         .prefix_size = strlen(q->name_prefix),
                         .limit = limit_of(q->limit)};
-    if (!front_take_where(f, in->call, q->where, page.where)) {
+    if (!front_take_where(in->call, q->where, page.where)) {
         return;
     }
     page.machines = calloc(page.limit, sizeof *page.machines);

@@ -8,13 +8,11 @@
 #include "node/admin/feature_state.h"
 #include "node/auth/auth.h"
 #include "node/config/config.h"
-#include "node/server/sharing_gate.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/base/log.h"
 #include "proto/model/destroy_policy.h"
 #include "proto/model/ports/audience.h"
-#include "proto/model/software.h"
 #include "proto/model/workload.h"
 #include "proto/wire/validate.h"
 
@@ -336,15 +334,10 @@ static void front_set(struct front *f, const struct front_request *in)
     const char *wrong = note_request(f, q, &note);
     const bool sets_audience = note.kind == TOKEN_NOTE_AUDIENCE;
     const bool sets_policy = q->destroy_policy[0] != '\0';
-    const uint32_t software = sets_policy ? SOFTWARE_OWNED_ALLOCATIONS : SOFTWARE_ACCESS_ENDS;
 
     if (wrong != NULL) {
         front_turn_away(in->call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false,
                         NULL, "%s", wrong);
-        return;
-    }
-    if (q->quota != NULL && q->quota->max_ttl_s != 0 &&
-        !front_members_share(f, in->call, "time limits in quotas")) {
         return;
     }
     const struct token_note *before = token_book_find(f->config.gate.book, note.kind, note.value);
@@ -352,8 +345,7 @@ static void front_set(struct front *f, const struct front_request *in)
         note.set_ms = before->set_ms + 1;
     }
     note.expires_ms = note.setting_size > 0 ? INT64_MAX : note.set_ms + REMOVED_MS;
-    if ((!sets_audience || front_hosts_agree(f, in->call, software)) &&
-        front_tokens_note(f, in->call, &note, in->now)) {
+    if (front_tokens_note(f, in->call, &note, in->now)) {
         fly_log_info(sets_policy                     ? "destroy_policy.set"
                      : sets_audience                 ? "audience.set"
                      : note.kind == TOKEN_NOTE_QUOTA ? "quota.set"

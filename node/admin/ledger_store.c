@@ -99,6 +99,7 @@ static void load_names(struct ledger_store *s, const struct folder *folder, int6
     if (folder_read(folder, names_file, text, NAMES_FILE_MAX, &size, &error) != FLY_OK) {
         fly_log_warn("cordons.not_read", F_STR("error", error.text));
     }
+    s->names_folder = size >= 0 ? folder : NULL;
     text[size > 0 ? size : 0] = '\0';
     for (char *line = text, *end; (end = strchr(line, '\n')) != NULL; line = end + 1) {
         *end = '\0';
@@ -122,40 +123,7 @@ void ledger_store_open(struct ledger_store *s, const struct folder *folder, uint
     s->file = late_file_create(folder, format.name);
     if (slice != 0) {
         load_names(s, folder, wall_ms);
-        s->names_file = late_file_create(folder, names_file);
     }
-}
-
-static int by_name(const void *a, const void *b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
-static void save_names(struct ledger_store *s, const Fly__V1__LedgerReply *all)
-{
-    const char **names = calloc(all->n_entries + 1, sizeof *names);
-    size_t count = 0;
-    char *text = NULL;
-    size_t size = 0;
-    FILE *out = open_memstream(&text, &size);
-
-    FLY_CHECK(names != NULL && out != NULL);
-    for (size_t i = 0; i < all->n_entries; i++) {
-        const Fly__V1__LedgerEntry *e = all->entries[i];
-        if ((e->kind == LEDGER_CORDON || e->kind == LEDGER_PEER_CORDON) && e->slice == s->slice &&
-            !e->ended && is_cordoned(s, e->name)) {
-            names[count++] = e->name;
-        }
-    }
-    qsort(names, count, sizeof *names, by_name);
-    for (size_t i = 0; i < count; i++) {
-        if (i == 0 || strcmp(names[i], names[i - 1]) != 0) {
-            (void)fprintf(out, "%s\n", names[i]);
-        }
-    }
-    FLY_CHECK(fclose(out) == 0);
-    late_file_put(s->names_file, text, size, s->saved);
-    free(names);
 }
 
 /* Returns the number of entries. */
@@ -184,9 +152,6 @@ static size_t save(struct ledger_store *s)
     if (s->saved_cordons != cordons_version(l)) {
         s->saved_cordons = cordons_version(l);
         s->awaited = s->saved;
-        if (s->names_file != NULL) {
-            save_names(s, &all);
-        }
     }
     free(all.entries);
     free(entries);
@@ -241,10 +206,21 @@ void ledger_store_turn(struct ledger_store *s, int64_t now_ms)
 
 bool ledger_store_has_cordons(const struct ledger_store *s)
 {
-    return s->file == NULL ||
-           (s->saved_cordons == cordons_version(s->ledger) &&
-            late_file_durable(s->file) >= s->awaited &&
-            (s->names_file == NULL || late_file_durable(s->names_file) >= s->awaited));
+    return s->file == NULL || (s->saved_cordons == cordons_version(s->ledger) &&
+                               late_file_durable(s->file) >= s->awaited);
+}
+
+void ledger_store_migrate(struct ledger_store *s)
+{
+    struct fly_error error;
+
+    if (s->names_folder == NULL || !ledger_store_has_cordons(s)) {
+        return;
+    }
+    if (folder_remove(s->names_folder, names_file, &error) != FLY_OK) {
+        fly_log_warn("cordons.not_removed", F_STR("error", error.text));
+    }
+    s->names_folder = NULL;
 }
 
 void ledger_store_close(struct ledger_store *s)
@@ -253,6 +229,5 @@ void ledger_store_close(struct ledger_store *s)
         (void)save(s);
     }
     late_file_destroy(s->file);
-    late_file_destroy(s->names_file);
     ledger_destroy(s->ledger);
 }

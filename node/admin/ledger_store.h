@@ -1,8 +1,8 @@
 /*
  * ledger_store - keeps this node's ledger in its state directory, and converts its entries.
  *
- * The store also writes the names of the slice's cordoned machines to the file `cordons`, which is
- * all that earlier releases read and write. At a start, it adds the names that the ledger lacks.
+ * Releases up to 0.19.0 stored the names of cordoned machines in the file `cordons`. At a start,
+ * the store adds those that the ledger lacks.
  */
 #ifndef FLY_NODE_ADMIN_LEDGER_STORE_H
 #define FLY_NODE_ADMIN_LEDGER_STORE_H
@@ -14,11 +14,11 @@
 struct ledger_store {
     struct ledger *ledger;
     uint32_t slice;
-    struct late_file *file; /* NULL: the node has no state directory */
-    struct late_file *names_file;
-    uint64_t saved;         /* the version that the writer has got */
-    uint64_t saved_cordons; /* cordons_version at that time */
-    uint64_t awaited;       /* the first saved version with the present cordons */
+    struct late_file *file;            /* NULL: the node has no state directory */
+    const struct folder *names_folder; /* NULL: the file `cordons` does not exist */
+    uint64_t saved;                    /* the version that the writer has got */
+    uint64_t saved_cordons;            /* cordons_version at that time */
+    uint64_t awaited;                  /* the first saved version with the present cordons */
     int64_t cordons_again_ms;
     int64_t again_ms;
     int64_t others_again_ms;
@@ -35,6 +35,8 @@ void ledger_store_close(struct ledger_store *s);
 void ledger_store_turn(struct ledger_store *s, int64_t now_ms);
 int64_t ledger_store_deadline(const struct ledger_store *s);
 bool ledger_store_has_cordons(const struct ledger_store *s);
+/* Removes the file `cordons` once the ledger on the disk has its names. */
+void ledger_store_migrate(struct ledger_store *s);
 
 /* Both results borrow the texts. */
 Fly__V1__LedgerEntry ledger_entry_write(const struct ledger_entry *e);

@@ -7,8 +7,8 @@
 #include "node/server/feature.h"
 #include "node/server/forward.h"
 #include "node/server/handler.h"
+#include "node/server/version_gate.h"
 #include "proto/base/check.h"
-#include "proto/model/software.h"
 
 enum { PAGE_ENTRIES = 1024, CALL_MS = 5000 };
 
@@ -37,11 +37,6 @@ struct ledger_exchange *front_ledger_exchange(const struct front *f)
 
 /* --- the exchange's hooks --- */
 
-static bool takes_part(const struct gossip_member *m)
-{
-    return !m->self && m->meta.software >= SOFTWARE_CLUSTER_FILE;
-}
-
 static uint32_t member_count(void *front)
 {
     return ((const struct front *)front)->config.directory->member_count;
@@ -58,7 +53,7 @@ static bool member_at(void *front, uint32_t index, struct ledger_member *out)
                                   .state = m->state == GOSSIP_ALIVE  ? LEDGER_MEMBER_ALIVE
                                            : m->state >= GOSSIP_DEAD ? LEDGER_MEMBER_DOWN
                                                                      : LEDGER_MEMBER_SUSPECT};
-    return takes_part(m);
+    return !m->self;
 }
 
 static void take_reply(struct ledger_exchange *x, size_t partner, const Fly__V1__LedgerReply *pb)
@@ -207,8 +202,8 @@ bool front_ledger_has_read_slice(const struct front *f, uint32_t slice)
 {
     const struct gossip_member *m = directory_owner(f->config.directory, slice);
 
-    return m != NULL && (!takes_part(m) ||
-                         ledger_exchange_has_read(front_ledger_exchange(f), &m->credential.id));
+    return m != NULL &&
+           (m->self || ledger_exchange_has_read(front_ledger_exchange(f), &m->credential.id));
 }
 
 void front_ledger_await_copies(struct front *f, bool awaits)
@@ -254,6 +249,9 @@ static void create(struct front *f)
 static void turn(struct front *f, struct owner_now now)
 {
     ledger_store_turn(&sync_of(f)->store, now.boot_ms);
+    if (front_allows(f, CHANGE_CORDONS_FILE)) {
+        ledger_store_migrate(&sync_of(f)->store);
+    }
     ledger_exchange_turn(front_ledger_exchange(f), now.boot_ms);
 }
 

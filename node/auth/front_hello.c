@@ -16,8 +16,8 @@
 #include "proto/base/arena.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
+#include "proto/model/cluster_version.h"
 #include "proto/model/old_member.h"
-#include "proto/model/software.h"
 #include "proto/rpc/origin.h"
 #include "proto/wire/validate.h"
 
@@ -126,6 +126,33 @@ static void log_refused(struct front *f, struct rpc_hello *hello, const struct f
     auth_state(f)->refusals_unlogged = 0;
 }
 
+/* 0: the caller is another program. */
+static uint32_t software_of(const char *agent, const char *program)
+{
+    const size_t size = strlen(program);
+
+    return strncmp(agent, program, size) == 0 ? software_parse(agent + size) : 0;
+}
+
+/* True: refused here. */
+static bool refuses_client(struct rpc_hello *hello, const char *agent)
+{
+    const uint32_t software = software_of(agent, "flyrpc/");
+    char its[SOFTWARE_TEXT_SIZE];
+    char needed[SOFTWARE_TEXT_SIZE];
+    struct fly_error error;
+
+    if (software == 0 || software >= SOFTWARE_PREVIOUS) {
+        return false;
+    }
+    (void)fly_error_set(&error, FLY_FAILED_PRECONDITION,
+                        "this flyrpc is %s, but the node runs " FLY_VERSION
+                        " and needs %s or later: upgrade flyrpc",
+                        software_format(software, its), software_format(SOFTWARE_PREVIOUS, needed));
+    refuse_hello(hello, &error, FLY__V1__REASON__REASON_NONE, false);
+    return true;
+}
+
 /* The node that a credential and a proof speak for; NULL: refused here. */
 static struct peer *admit_node(struct front *f, struct rpc_hello *hello,
                                const Fly__V1__Hello *request, struct owner_now now)
@@ -145,10 +172,11 @@ static struct peer *admit_node(struct front *f, struct rpc_hello *hello,
     if (status == FLY_OK) {
         status = key_store_check(f->config.key_store, &peer->node.id, peer->node.name, &error);
     }
-    const char *version = strchr(request->agent, '/');
-    if (status == FLY_OK && version != NULL && old_member_version(version + 1)) {
-        status = fly_error_set(&error, FLY_UNAUTHENTICATED, OLD_MEMBER_FORMAT "; " OLD_MEMBER_STEPS,
-                               peer->node.name, version + 1);
+    const uint32_t software = software_of(request->agent, "flynode/");
+    const uint32_t version = f->config.directory->version;
+    if (status == FLY_OK && software != 0 && software_is_too_old(software, version)) {
+        status = fly_error_set(&error, FLY_UNAUTHENTICATED, "%s; " OLD_MEMBER_STEPS,
+                               old_member_refusal(peer->node.name, software, version).text);
     }
     if (status != FLY_OK) {
         error.status = FLY_UNAUTHENTICATED;
@@ -210,6 +238,7 @@ static void accept_hello(struct front *f, struct rpc_hello *hello, struct peer *
     reply.cluster = (char *)f->config.identity->record.id;
     reply.node = (char *)f->config.node_name;
     reply.version = FLY_VERSION;
+    reply.cluster_version = f->config.directory->version;
     reply.time_ms = front_wall_ms(f, now);
     if (peer != NULL && peer->kind == PEER_USER) { /* nobody learns nothing of our machines */
         region_tags_fill(&tags, f->config.catalog);
@@ -228,14 +257,6 @@ static void accept_hello(struct front *f, struct rpc_hello *hello, struct peer *
     rpc_hello_accept(hello, (struct fly_bytes){.data = packed, .size = size}, peer);
 }
 
-static bool predates(const char *agent, unsigned software)
-{
-    static const char prefix[] = "flyrpc/0.";
-
-    return strncmp(agent, prefix, sizeof prefix - 1) == 0 &&
-           strtoul(agent + sizeof prefix - 1, NULL, 10) < software >> 8;
-}
-
 void front_hello(struct front *f, struct rpc_hello *hello, struct owner_now now)
 {
     _Alignas(16) uint8_t memory[HELLO_ARENA_SIZE];
@@ -243,7 +264,7 @@ void front_hello(struct front *f, struct rpc_hello *hello, struct owner_now now)
     const Fly__V1__Hello *request = read_hello(hello, &arena);
     struct peer *peer = NULL;
 
-    if (request == NULL) {
+    if (request == NULL || refuses_client(hello, request->agent)) {
         return;
     }
     bool node = request->credential.len > 0;
@@ -253,8 +274,6 @@ void front_hello(struct front *f, struct rpc_hello *hello, struct owner_now now)
     } else if (user) {
         peer = admit_user(f, hello, request, now);
         if (peer != NULL) {
-            peer->predates_apps = predates(request->agent, SOFTWARE_APPS);
-            peer->has_short_cursors = predates(request->agent, SOFTWARE_LONG_CURSORS);
             peer->over_grpc = is_relayed(hello) && strcmp(request->agent, "grpc") == 0;
         }
     }

@@ -38,7 +38,7 @@ const struct token_book *front_tokens_create(struct front *f)
     t->book = token_book_init(memory, key);
     t->heard_ms = now.boot_ms;
     if (identity != NULL && identity->folder.fd > 0) {
-        token_notes_load(t, &identity->folder);
+        token_notes_load(t->book, &identity->folder);
         t->file = late_file_create(&identity->folder, BOOK_FILE);
     }
     t->handed = token_book_version(t->book);

@@ -70,7 +70,7 @@ Fly__V1__TokenNote **token_notes_all(const struct token_book *book, struct note_
 
 /* --- the file --- */
 
-void token_notes_load(struct front_tokens *t, const struct folder *folder)
+void token_notes_load(struct token_book *book, const struct folder *folder)
 {
     const ProtobufCMessageDescriptor *type = &fly__v1__tokens_reply__descriptor;
     char *text = malloc(FILE_MAX);
@@ -88,7 +88,7 @@ void token_notes_load(struct front_tokens *t, const struct folder *folder)
         for (size_t i = 0; all != NULL && i < all->n_tokens; i++) {
             struct token_note note;
             if (token_note_read(all->tokens[i], &note)) {
-                (void)token_book_merge(t->book, &note, NULL);
+                (void)token_book_merge(book, &note, NULL);
             }
         }
         if (all == NULL) { /* the others tell it anew */

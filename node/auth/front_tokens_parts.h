@@ -62,7 +62,7 @@ void token_note_fill(struct note_message *m, const struct token_note *note);
 bool token_note_read(const Fly__V1__TokenNote *pb, struct token_note *out);
 /* All notes, as the members of a message: both are the caller's to free. */
 Fly__V1__TokenNote **token_notes_all(const struct token_book *book, struct note_message **out);
-void token_notes_load(struct front_tokens *t, const struct folder *folder);
+void token_notes_load(struct token_book *book, const struct folder *folder);
 /* If something changed. */
 void token_notes_save(struct front_tokens *t);
 

@@ -18,7 +18,6 @@
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
-#include "proto/model/software.h"
 
 enum { APPLIES_MAX = 4, DECIDE_MS = 20000, ROWS_PER_MS = 8, NAME_MAX_BYTES = 100 };
 
@@ -125,25 +124,6 @@ static bool needs_decision(const struct applying *x, const struct file_content *
     return false;
 }
 
-/* An older peer would ignore the devices, and drop them from an export. Its release has loaded this
- * very file, so the file is not refused. */
-static void omit_devices(const struct front *f, struct inventory *next)
-{
-    const struct gossip_member *older = front_older_than(f, SOFTWARE_DEVICES);
-    bool omitted = false;
-
-    for (size_t i = 0; older != NULL && i < next->machine_count; i++) {
-        omitted = omitted || next->machines[i].devices[0] != '\0';
-        next->machines[i].devices[0] = '\0';
-    }
-    if (omitted) {
-        inventory_warn(next,
-                       "the devices are not stored, because node %s runs a release that does not "
-                       "know them: upgrade it, and apply the file again",
-                       older->credential.name);
-    }
-}
-
 static void compare(struct applying *x, bool damaged)
 {
     struct file_replica *r = x->replica;
@@ -151,7 +131,6 @@ static void compare(struct applying *x, bool damaged)
     fly__v1__apply_machines_reply__init(&x->reply);
     x->reply.version = r->shown.version;
     x->reply.damaged = damaged;
-    omit_devices(r->f, &x->inventory);
     file_plan(&r->shown, r->f->config.catalog, &x->inventory, &x->reply, &x->pool);
     struct file_content *content = file_content_pack(&x->inventory);
     if (!needs_decision(x, content)) {

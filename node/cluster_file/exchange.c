@@ -9,7 +9,6 @@
 #include "node/server/forward.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
-#include "proto/model/software.h"
 
 enum {
     CALL_MS = 5000,
@@ -36,8 +35,7 @@ bool file_is_kept_by(const struct front *f, const struct gossip_member *m)
 {
     const struct file_voter voter = {.id = m->credential.id, .slice = m->credential.slice_tag};
 
-    return (m->meta.roles & NODE_ROLE_PEER) != 0 && m->meta.software >= SOFTWARE_CLUSTER_FILE &&
-           !file_voter_is_removed(f, &voter);
+    return (m->meta.roles & NODE_ROLE_PEER) != 0 && !file_voter_is_removed(f, &voter);
 }
 
 static struct file_contact *find_contact(const struct file_replica *r, const struct node_id *id)

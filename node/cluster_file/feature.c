@@ -6,7 +6,6 @@
 #include "node/cluster_file/feature_state.h"
 #include "node/cluster_file/fetch.h"
 #include "node/server/part_calls.h"
-#include "proto/model/software.h"
 #include "proto/wire/window.h"
 
 enum { FORWARD_MS = 60000 };
@@ -53,12 +52,6 @@ static void export_here(struct front *f, const struct front_request *in)
     file_serve_export(cluster_file_state(f)->replica, in);
 }
 
-static bool is_permitted(const struct front *f, const struct front_request *in, bool changes)
-{
-    return front_may_be_in(in->call, in->user, "") &&
-           (!changes || front_hosts_agree(f, in->call, SOFTWARE_CLUSTER_FILE));
-}
-
 static bool can_store(const struct gossip_member *m, const void *front)
 {
     return directory_serves(m) && !m->meta.disk_failed && !m->meta.disk_full &&
@@ -86,13 +79,13 @@ static void serve_user(struct front *f, const struct front_request *in,
                                        .request = in->message,
                                        .timeout_ms = FORWARD_MS};
 
-    if (!is_permitted(f, in, here == apply_here)) {
+    if (!front_may_be_in(in->call, in->user, "")) {
         return;
     }
     if (cluster_file_state(f)->replica != NULL &&
         (remote.to == NULL || self == NULL || can_store(self, f))) {
         here(f, in);
-    } else if (!forward(f, in, remote) && front_hosts_agree(f, in->call, SOFTWARE_CLUSTER_FILE)) {
+    } else if (!forward(f, in, remote)) {
         front_turn_away(in->call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
                         "`flyrpc members` shows which peers are down",
                         "this edge reaches no peer that stores the machines file");
@@ -130,7 +123,7 @@ static void serve_edge(struct front *f, struct front_request in, const void *req
         return;
     }
     in.user = front_presented(f, in.call, TOKEN_SCOPE_ADMIN, token_hash, in.now);
-    if (in.user != NULL && is_permitted(f, &in, here == apply_here) && is_peer(f, in.call)) {
+    if (in.user != NULL && front_may_be_in(in.call, in.user, "") && is_peer(f, in.call)) {
         here(f, &in);
     }
 }

@@ -11,7 +11,6 @@
 #include "fly/v1/edge.rpc.h"
 #include "fly/v1/slice.rpc.h"
 #include "node/events/core/history.h"
-#include "node/events/cursor_limit.h"
 #include "node/events/feature_state.h"
 #include "node/events/front_watch_parts.h"
 #include "node/server/forward.h"
@@ -107,9 +106,9 @@ static void answer(const struct page *p, struct rpc_call *call)
     struct event event;
 
     FLY_CHECK(h != NULL && events != NULL && pointers != NULL);
-    if (!add_slices(p, h, &silent) || h->count > cursor_limit(call)) {
+    if (!add_slices(p, h, &silent) || h->count > CURSORS_MAX) {
         front_refuse(call, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_OVERLOADED, false, NULL,
-                     "%s", cursor_limit_text(call));
+                     "%s", CURSORS_TOO_MANY);
     } else {
         Fly__V1__HistoryReply reply = FLY__V1__HISTORY_REPLY__INIT;
         char next[CURSORS_TEXT_SIZE];

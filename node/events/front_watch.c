@@ -16,7 +16,6 @@
 #include <string.h>
 
 #include "fly/v1/edge.rpc.h"
-#include "node/events/cursor_limit.h"
 #include "node/events/feature_state.h"
 #include "node/events/front_watch_parts.h"
 #include "node/events/watch.h"
@@ -123,9 +122,9 @@ static void refuse_cursor(struct rpc_call *call, const char *text)
 /* False: refused here. */
 static bool fits_cursor(struct rpc_call *call, const struct cursors *since)
 {
-    if (since->count > cursor_limit(call)) {
+    if (since->count > CURSORS_MAX) {
         front_refuse(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_CURSOR_INVALID, false,
-                     NULL, "%s", cursor_limit_text(call));
+                     NULL, "%s", CURSORS_TOO_MANY);
         return false;
     }
     return true;

@@ -4,7 +4,6 @@
 #include <stdlib.h>
 
 #include "node/cluster/peers/slice_wire.h"
-#include "node/events/cursor_limit.h"
 #include "node/events/feature_state.h"
 #include "node/events/front_watch_parts.h"
 #include "node/events/watch_poll.h"
@@ -15,10 +14,11 @@ enum {
     WATCH_RANGE_MS = 1000,   /* LATEST: a range that is older goes on with what is new */
 };
 
+_Static_assert((int)STREAMS_MAX <= (int)CURSORS_MAX, "a cursor names every slice");
+
 void watch_reserve(struct watcher *w, uint32_t count)
 {
-    const uint32_t limit = cursor_limit(w->call);
-    const uint32_t room = count < limit ? count : limit;
+    const uint32_t room = count < CURSORS_MAX ? count : CURSORS_MAX;
 
     if (room > w->slice_room) {
         w->slices = realloc(w->slices, room * sizeof *w->slices);
@@ -75,7 +75,7 @@ static void reset_here(struct watcher *w, struct watch_slice *ws, struct owner *
  * cannot be dropped. The mark also keeps an edge that lags from replaying that slice. */
 #define LOST_INCARNATION UINT64_MAX
 
-/* Older clients take the first slice whose cursor has moved for the subject of an empty reset, so
+/* A client may take the first slice whose cursor has moved for the subject of an empty reset, so
  * the watcher first learns of all other moves. */
 static void flush_cursor(struct watcher *w)
 {
@@ -303,7 +303,7 @@ static void feed_slices(struct front *f, struct watcher *w, bool gated, int64_t 
         }
         struct watch_slice *ws = watch_slice_of(w, st->tag);
         if (ws == NULL) {
-            w->refused = cursor_limit_text(w->call);
+            w->refused = CURSORS_TOO_MANY;
             return;
         }
         if (only == NULL || only == ws) {

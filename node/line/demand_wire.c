@@ -86,8 +86,7 @@ static bool check_texts(struct rpc_call *call, const Fly__V1__LaunchRequest *q)
                         "._=/:-, and at most 63 characters in total");
 }
 
-static bool read_vms(const struct front *f, struct rpc_call *call, const Fly__V1__Demand *message,
-                     struct line_demand *d)
+static bool read_vms(struct rpc_call *call, const Fly__V1__Demand *message, struct line_demand *d)
 {
     const Fly__V1__LaunchRequest *q = message->launch;
     struct launch_spec size = {.cancel = false};
@@ -99,7 +98,7 @@ static bool read_vms(const struct front *f, struct rpc_call *call, const Fly__V1
         return refuse(call, "unknown placement strategy");
     }
     if (!front_launch_size(call, q, &size) ||
-        !front_terms_take(f, call, q->whole_machine, q->devices, &size.terms)) {
+        !front_terms_take(call, q->whole_machine, q->devices, &size.terms)) {
         return false;
     }
     if (message->program && vm_terms_select(&size.terms)) {
@@ -169,8 +168,8 @@ bool demand_read(struct front *f, const struct front_request *in, const Fly__V1_
     }
     if (!front_scope(f, in->call, in->user,
                      TOKEN_SCOPE_LAUNCH | (message->program ? TOKEN_SCOPE_RUN : 0), in->now) ||
-        !check_texts(in->call, message->launch) || !read_vms(f, in->call, message, d) ||
-        !front_take_where(f, in->call, message->launch->where, where)) {
+        !check_texts(in->call, message->launch) || !read_vms(in->call, message, d) ||
+        !front_take_where(in->call, message->launch->where, where)) {
         return false;
     }
     (void)fly_copy_string(d->where, sizeof d->where, where);

@@ -5,7 +5,6 @@
 #include "node/line/feature_state.h"
 #include "node/line/waits.h"
 #include "node/server/forward.h"
-#include "proto/model/software.h"
 
 enum {
     FORWARD_MS = 3000,
@@ -16,8 +15,8 @@ enum {
 static bool may_keep_line(const struct gossip_member *m, const void *unused)
 {
     (void)unused;
-    return (m->meta.roles & m->credential.roles & NODE_ROLE_EDGE) != 0 &&
-           m->meta.software >= SOFTWARE_TURNS && directory_serves(m) && !m->meta.hands_over;
+    return (m->meta.roles & m->credential.roles & NODE_ROLE_EDGE) != 0 && directory_serves(m) &&
+           !m->meta.hands_over;
 }
 
 static void follow_directory(struct front *f, int64_t now_ms)

@@ -98,16 +98,6 @@ static const void *field(const struct front_request *in, const char *name, Proto
     return value;
 }
 
-static void on_host_reply(struct front *f, struct rpc_call *call, const struct rpc_reply *reply)
-{
-    if (reply->status == FLY_UNIMPLEMENTED) {
-        refuse_until_upgrade(call, NULL,
-                             "this VM's node is too old to support the request: upgrade the node");
-    } else {
-        front_relay(f, call, reply);
-    }
-}
-
 static void on_vm_found(struct front *f, const struct front_request *in, const struct vm *vm)
 {
     const struct front_method *row = front_method_of(f, in->call);
@@ -125,7 +115,7 @@ static void on_vm_found(struct front *f, const struct front_request *in, const s
                                        .request = in->message,
                                        .timeout_ms = VM_HOST_MS,
                                        .vm = vm->id};
-    if (!front_forward(f, in->call, remote, on_host_reply)) {
+    if (!front_forward(f, in->call, remote, front_relay)) {
         front_refuse_away(in->call);
     }
 }

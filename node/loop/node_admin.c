@@ -11,6 +11,7 @@
 #include "fly/v1/join.rpc.h"
 #include "fly/v1/slice.rpc.h"
 #include "node/cluster/peers/answer.h"
+#include "node/cluster/peers/releases.h"
 #include "node/loop/node_clock.h"
 #include "node/loop/node_fallback.h"
 #include "node/loop/node_parts.h"
@@ -20,6 +21,7 @@
 #include "proto/base/check.h"
 #include "proto/base/log.h"
 #include "proto/base/time.h"
+#include "proto/model/cluster_version.h"
 #include "proto/model/note_kind.h"
 #include "proto/model/store_health.h"
 
@@ -43,7 +45,7 @@ struct member_message {
     Fly__V1__MemberSlice *slice_pointers[GOSSIP_SLICES_MAX];
     char slice_texts[GOSSIP_SLICES_MAX][SLICE_TEXT_SIZE];
     Fly__V1__ClockJump clock_jump;
-    char software[16];
+    char software[SOFTWARE_TEXT_SIZE];
     char clock[DIRECTORY_CLOCK_SIZE];
     char credential[GOSSIP_NOTE_SIZE];
     char leader[GOSSIP_NOTE_SIZE];
@@ -163,12 +165,12 @@ static void fill_member(struct member_message *m, const struct gossip_member *fr
     directory_pub_url(from, m->pub);
     directory_http_url(from, m->http);
     directory_nng_url(from, m->nng);
-    uint32_t v = from->meta.software;
-    (void)snprintf(m->software, sizeof m->software, "%u.%u.%u", v >> 16, v >> 8 & 0xff, v & 0xff);
+    (void)software_format(from->meta.software, m->software);
     m->pb.id = m->id;
     m->pb.name = (char *)from->credential.name;
     m->pb.region = (char *)from->meta.region;
-    m->pb.state = (Fly__V1__MemberState)from->state;
+    m->pb.state = (Fly__V1__MemberState)releases_observed_state(from);
+    m->pb.too_old = from->too_old;
     m->pb.serving = from->meta.serving;
     m->pb.gossip = m->gossip;
     m->pb.rpc = m->rpc;
@@ -186,7 +188,8 @@ static void fill_member(struct member_message *m, const struct gossip_member *fr
     m->pb.runtime_obstacle = (char *)runtime_obstacle_text(from->meta.runtime_obstacle);
     m->pb.clock_jump = node_clock_jump(from, &m->clock_jump);
     m->pb.note_kind = from->meta.note[0] != '\0' ? from->meta.note_kind : NOTE_KIND(OTHER);
-    add_note(m, from->meta.note);
+    add_note(m,
+             from->too_old ? "its release is too old, so the others refuse it" : from->meta.note);
     fill_foreign(m, from);
     fill_disk(m, from);
     fill_roles(m, from->credential.roles & (from->meta.roles | NODE_ROLE_ADMIT));
@@ -255,6 +258,10 @@ static void members(struct node *n, struct rpc_call *call, struct owner_now now)
     }
     struct store_health health = seating_summary(&n->directory, missing, copies);
     Fly__V1__StoreHealth store = store_health_message(&health);
+    char version[SOFTWARE_TEXT_SIZE];
+    (void)software_format(cluster_version_effective(n->directory.version), version);
+    reply.cluster_version = version;
+    reply.version_awaits = n->directory.version_awaits;
     reply.store = &store;
     reply.copies = copies;
     reply.earlier_ca_expires_at_ms = renewal_earlier_ca_end_ms(&n->identity, now.wall_ms);
@@ -308,7 +315,7 @@ static void forget_member(struct node *n, struct rpc_call *call)
         if (gossip_thread_forget(n->gossip, &m->credential.id)) {
             reply.forgotten++;
         } else {
-            up = up || m->state == GOSSIP_ALIVE || m->state == GOSSIP_SUSPECT;
+            up = up || m->too_old || m->state == GOSSIP_ALIVE || m->state == GOSSIP_SUSPECT;
         }
     }
     if (!up) { /* after a restart, gossip may not know a lost key holder that still counts */

@@ -8,6 +8,7 @@
 #include "node/admin/admin.h"
 #include "node/admin/ledger_sync.h"
 #include "node/auth/shared_gate.h"
+#include "node/cluster/peers/releases.h"
 #include "node/inventory/cordons.h"
 #include "node/loop/node_parts.h"
 #include "node/server/handler.h"
@@ -18,7 +19,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
 #include "proto/base/small_file.h"
-#include "proto/model/software.h"
+#include "proto/model/cluster_version.h"
 
 enum {
     HEAR_MS = 500,  /* how old each slice's word is */
@@ -345,7 +346,6 @@ static void fill_member(const struct node_dash *d, const struct gossip_member *m
 {
     char url[DIRECTORY_URL_SIZE];
     char roles[NODE_ROLES_TEXT_SIZE];
-    uint32_t v = m->meta.software;
 
     *out = (struct dash_member){.serving = m->meta.serving,
                                 .self = m->self,
@@ -358,11 +358,12 @@ static void fill_member(const struct node_dash *d, const struct gossip_member *m
     (void)fly_copy_string(out->name, sizeof out->name, m->credential.name);
     (void)fly_copy_string(out->region, sizeof out->region, m->meta.region);
     (void)fly_copy_string(out->roles, sizeof out->roles, roles);
-    (void)fly_copy_string(out->state, sizeof out->state, directory_state_name(m->state));
+    (void)fly_copy_string(out->state, sizeof out->state,
+                          directory_state_name(releases_observed_state(m)));
     (void)fly_copy_string(out->address, sizeof out->address, strstr(url, "://") + 3);
     directory_http_url(m, url);
     (void)fly_copy_string(out->http, sizeof out->http, url);
-    (void)snprintf(out->version, sizeof out->version, "%u.%u.%u", v >> 16, v >> 8 & 0xff, v & 0xff);
+    (void)software_format(m->meta.software, out->version);
     (void)fly_copy_string(out->note, sizeof out->note, m->meta.note);
     if (out->note[0] == '\0' && m->meta.serving && m->meta.address.port != 0) { /* not `dev` */
         (void)fly_copy_string(out->note, sizeof out->note, seating_note(m));

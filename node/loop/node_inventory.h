@@ -58,8 +58,8 @@ void node_inventory_new_owner(struct node *n);
  * `row` gets the file and line that it concerns, or "". */
 unsigned node_inventory_note(const struct node *n, char out[static GOSSIP_NOTE_SIZE],
                              char row[static INVENTORY_ROW_SIZE]);
-/* Tells the owners on this node whether every member reads labels and conditions. */
-void node_allow_conditions(struct node *n);
+/* Tells the owners on this node when they may use this release's formats. */
+void node_allow_formats(struct node *n);
 void node_inventory_fini(struct node *n);
 /* Sets what the rounds need of this node, and of a slice that it leads. */
 void node_rounds_attach(struct node *n, struct rounds *a, uint32_t tag, struct host *host);

@@ -80,6 +80,10 @@ enum fly_status node_keys_open(struct node *n, struct fly_error *error)
 {
     enum fly_status status = open_store(n, error);
 
+    if (status == FLY_OK && node_check_version(n, error) != FLY_OK) {
+        status = error->status;
+        n->exit_code = EX_CONFIG;
+    }
     if (status == FLY_OK && lacks_granted_roles(n) && promote(n)) {
         node_keys_close(n);
         status = open_store(n, error);

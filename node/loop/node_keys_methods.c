@@ -98,24 +98,14 @@ static bool may_revoke(const struct node *n, const struct gossip_member *m, bool
     return true;
 }
 
-/* A node of an older version would lose contact after a rotation, and ignore a revocation. */
 static bool members_allow(const struct node *n, const struct key_change *change, bool force,
                           struct rpc_call *call)
 {
     const bool revokes = change->what == FLY__V1__KEY_CHANGE__KEY_CHANGE_REVOKE;
-    const bool shares = change->what == FLY__V1__KEY_CHANGE__KEY_CHANGE_SHARE;
 
-    for (uint32_t i = 0; i < n->directory.member_count; i++) {
+    for (uint32_t i = 0; revokes && i < n->directory.member_count; i++) {
         const struct gossip_member *m = &n->directory.members[i];
-        const bool target = is_target(change, &m->credential.id);
-        if (revokes && target) {
-            if (!may_revoke(n, m, force, call)) {
-                return false;
-            }
-        } else if (m->meta.keys.trust == 0 && (target || !shares)) {
-            refuse_until_upgrade(
-                call, "upgrade that node, or if it is lost, run `flyrpc members forget`",
-                "node %s is too old for changes to the cluster's keys", m->credential.name);
+        if (is_target(change, &m->credential.id) && !may_revoke(n, m, force, call)) {
             return false;
         }
     }

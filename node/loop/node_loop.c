@@ -15,6 +15,7 @@
 static void serving(struct node *n)
 {
     n->phase = SERVING;
+    n->directory.has_served = true;
     front_listens(n->front, rpc_server_url(n->server, 0));
     fly_log_info("node.serving", F_STR("rpc", rpc_server_url(n->server, 0)),
                  F_STR("http", n->dash != NULL ? node_dash_url(n) : "off"), F_STR("node", n->name),
@@ -65,7 +66,7 @@ static void step_phase(struct node *n, struct owner_now now)
 {
     bool may_speak = node_standing_turn(n, now);
 
-    node_allow_conditions(n);
+    node_allow_formats(n);
     node_reload_turn(n);
     node_inventory_turn(n, may_speak && may_begin(n), now);
     PLATFORM_CALL(n->hooks, slice_turn, n, may_speak, now);

@@ -11,6 +11,7 @@
 
 #include "dash/dash.h"
 #include "node/auth/shared_gate.h"
+#include "node/auth/stored_version.h"
 #include "node/cluster/keys/sync.h"
 #include "node/loop/features.h"
 #include "node/loop/node_gateways.h"
@@ -209,4 +210,5 @@ void node_make_front(struct node *n, front_lead *lead)
     config.shared_gate = n->gate;
     PLATFORM_CALL(n->hooks, configure_front, n, &config);
     n->front = front_create(&config);
+    n->directory.version = stored_version_get(n->front);
 }

@@ -152,8 +152,7 @@ struct node {
     struct node_reload reload;
     struct rounds_node rounds_node;
     struct rounds applying;
-    bool members_read_conditions;
-    bool members_read_sharing;
+    uint64_t version_settings; /* of the token book, when the cluster's version was read */
     bool inventory_applied;
     int64_t host_name_until_ms; /* a new host waits so long for the names of other machines */
     struct descriptor_shares shares;
@@ -267,6 +266,8 @@ void node_make_front(struct node *n, front_lead *lead);
 void node_make_streams(struct node *n);
 enum fly_status node_open_feed(struct node *n, struct fly_error *error);
 enum fly_status node_open_peers(struct node *n, struct fly_error *error);
+/* Refuses a cluster with which this release cannot work. It writes nothing. */
+enum fly_status node_check_version(const struct node *n, struct fly_error *error);
 enum fly_status node_open_gossip(struct node *n, struct fly_error *error);
 enum fly_status node_open_admission(struct node *n, struct fly_error *error);
 /* A letter of the gossip thread. */

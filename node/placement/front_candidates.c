@@ -13,7 +13,6 @@
 #include "node/placement/front_terms.h"
 #include "node/placement/front_where.h"
 #include "node/placement/launch.h"
-#include "node/placement/older_peers.h"
 #include "node/server/absence.h"
 #include "node/server/machine_details.h"
 #include "proto/base/check.h"
@@ -100,7 +99,7 @@ static bool read_request(struct front *f, const struct front_request *in, struct
     if ((uint32_t)q->packing > FLY__V1__PACKING__PACKING_BINPACK) {
         return refuse(in->call, "unknown placement strategy");
     }
-    if (!front_terms_take(f, in->call, q->whole_machine, q->devices, &lookup->terms)) {
+    if (!front_terms_take(in->call, q->whole_machine, q->devices, &lookup->terms)) {
         return false;
     }
     lookup->search.spec = (struct placing_spec){.whole = lookup->terms.whole,
@@ -112,7 +111,7 @@ static bool read_request(struct front *f, const struct front_request *in, struct
                                                 .arch = q->arch[0] != '\0' ? q->arch : NULL,
                                                 .packing = (enum vm_packing)q->packing};
     lookup->search.limit = q->count != 0 ? q->count : REGION_LIST_MAX;
-    return front_take_where(f, in->call, q->where, lookup->search.where) &&
+    return front_take_where(in->call, q->where, lookup->search.where) &&
            read_regions(f, in, q->region, lookup);
 }
 
@@ -363,9 +362,7 @@ void front_candidates(struct front *f, const struct front_request *in)
     FLY_CHECK(lookup.matches != NULL);
     const uint32_t count = front_slices_from(f, 0, slices);
     for (uint32_t i = 0; i < count; i++) {
-        if (lookup.search.spec.runs || older_peers_find(f, slices[i]) == NULL) {
-            search_slice(f, &lookup, slices[i]);
-        }
+        search_slice(f, &lookup, slices[i]);
     }
     trim(&lookup);
     reply(f, in->call, &lookup);

@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "client/lib/input/keytext.h"
-#include "proto/model/software.h"
 #include "proto/wire/validate.h"
 
 enum { UUID_LENGTH = 36 };
@@ -100,8 +99,7 @@ bool front_key_take(const struct front *f, struct rpc_call *call, ProtobufCBinar
         !take_text(f, call, given, &spec->key)) {
         return false;
     }
-    spec->spreads = spec->keyless ||
-                    (!key_minted(&spec->key) && front_older_than(f, SOFTWARE_SPREAD_KEYS) == NULL);
+    spec->spreads = spec->keyless || !key_minted(&spec->key);
     return true;
 }
 

@@ -15,7 +15,6 @@
 #include "node/placement/front_terms.h"
 #include "node/placement/front_where.h"
 #include "node/placement/launch.h"
-#include "node/placement/older_peers.h"
 #include "node/server/handler.h"
 #include "node/server/machine_details.h"
 #include "node/server/steps.h"
@@ -26,7 +25,6 @@
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/base/time.h"
-#include "proto/model/software.h"
 #include "proto/model/workload.h"
 
 _Static_assert((int)LAUNCH_TRIES_MAX + 8 <= (int)TICKET_STEPS_MAX, "a launch's tickets are steps");
@@ -141,7 +139,6 @@ static void launch_run(struct front *f, struct launch_slot *slot, struct owner_n
             workload_given(&out.call.workload)) { /* this owner may be the one to keep it */
             front_env_describe(f, slot->call, out.to, &out.call);
         }
-        older_peers_restrict(f, &out);
         bool sent = router_call(f->config.router, out.to, &out.call, front_token(slot->call),
                                 slot->call, now);
         if (!sent && !out.off_path && slot->call != NULL) {
@@ -289,15 +286,12 @@ bool front_launch_read(struct front *f, struct rpc_call *call, const Fly__V1__La
     }
     if (!take_labels(call, q->labels, spec->labels) ||
         !take_labels(call, q->not_with, spec->not_with) ||
-        !front_take_where(f, call, q->where, spec->where)) {
+        !front_take_where(call, q->where, spec->where)) {
         return false;
     }
     if (strlen(q->labels) + strlen(q->name) > FLY_NAMED_MAX) {
         refuse_invalid(call, "name and labels are limited to 78 characters together",
                        "shorten the name or the labels");
-        return false;
-    }
-    if (!front_hosts_agree(f, call, SOFTWARE_OLDEST_MEMBER)) {
         return false;
     }
     spec->ttl_s = q->ttl_s;

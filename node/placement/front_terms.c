@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "node/placement/front_where.h"
-#include "node/server/sharing_gate.h"
 #include "node/slice/host.h"
 #include "proto/base/append.h"
 #include "proto/base/id.h"
@@ -17,8 +16,7 @@ static bool refuse(struct rpc_call *call, const char *message, const char *hint)
     return false;
 }
 
-bool front_terms_take(const struct front *f, struct rpc_call *call, bool whole, const char *devices,
-                      struct vm_terms *out)
+bool front_terms_take(struct rpc_call *call, bool whole, const char *devices, struct vm_terms *out)
 {
     struct fly_error error;
 
@@ -26,8 +24,7 @@ bool front_terms_take(const struct front *f, struct rpc_call *call, bool whole, 
     if (devices[0] != '\0' && devices_parse(devices, &out->devices, &error) != FLY_OK) {
         return refuse(call, error.text, "for example, gpu=2,fpga=1");
     }
-    return !vm_terms_select(out) ||
-           front_members_share(f, call, whole ? "whole machines" : "devices");
+    return true;
 }
 
 static bool take_owner(struct front *f, struct rpc_call *call, const char *owner,
@@ -41,7 +38,7 @@ static bool take_owner(struct front *f, struct rpc_call *call, const char *owner
     }
     (void)fly_copy_string(spec->subject, sizeof spec->subject, owner);
     (void)fly_copy_string(spec->by, sizeof spec->by, front_user(call)->subject);
-    return front_members_share(f, call, "launches for another user");
+    return true;
 }
 
 bool front_terms_read(struct front *f, struct rpc_call *call, const Fly__V1__LaunchRequest *q,
@@ -64,8 +61,7 @@ bool front_terms_read(struct front *f, struct rpc_call *call, const Fly__V1__Lau
     spec->terms.reserved = q->reserved;
     spec->terms.lease_s = q->lease_s;
     spec->holder = q->holder;
-    return (!given || (front_terms_take(f, call, q->whole_machine, q->devices, &spec->terms) &&
-                       front_members_share(f, call, "reservations"))) &&
+    return (!given || front_terms_take(call, q->whole_machine, q->devices, &spec->terms)) &&
            (q->owner[0] == '\0' || take_owner(f, call, q->owner, spec));
 }
 

@@ -9,8 +9,7 @@
 #include "node/server/handler.h"
 
 /* Reads the terms that a launch and a lookup share. False: refused here. */
-bool front_terms_take(const struct front *f, struct rpc_call *call, bool whole, const char *devices,
-                      struct vm_terms *out);
+bool front_terms_take(struct rpc_call *call, bool whole, const char *devices, struct vm_terms *out);
 /* Reads all terms of a launch, and for whom an admin launches. The spec already has its workload.
  * False: refused here. */
 bool front_terms_read(struct front *f, struct rpc_call *call, const Fly__V1__LaunchRequest *q,

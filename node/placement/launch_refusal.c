@@ -3,7 +3,6 @@
 
 #include "node/placement/front_quota.h"
 #include "node/placement/launch.h"
-#include "node/placement/older_peers.h"
 #include "node/server/absence.h"
 #include "node/successor/key_home.h"
 #include "proto/base/check.h"
@@ -58,7 +57,7 @@ void front_launch_say(struct front *f, const struct launch *l, struct refusal *r
         } else if (l->spec.only_existing) {
             refusal_set(r, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_REGION_FULL, true,
                         "launch without only_existing", "this key has no VM");
-        } else if (!older_peers_explain(f, &l->spec, r)) {
+        } else {
             front_no_room_say(f, l, r);
         }
         return;

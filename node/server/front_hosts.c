@@ -468,19 +468,12 @@ bool front_hosts_agree(const struct front *f, struct rpc_call *call, uint32_t ne
     }
     (void)snprintf(version, sizeof version, "%u.%u.%u", m->meta.software >> 16,
                    m->meta.software >> 8 & 0xff, m->meta.software & 0xff);
-    if (m->meta.software < SOFTWARE_OLDEST_MEMBER) {
-        refuse_until_upgrade(call, OLD_MEMBER_STEPS, OLD_MEMBER_FORMAT, m->credential.name,
-                             version);
-    } else {
-        refuse_until_upgrade(call, "this feature is available once all nodes are upgraded",
-                             "node %s runs Flylight %s: upgrade it first", m->credential.name,
-                             version);
-    }
+    refuse_until_upgrade(call, "this feature is available once all nodes are upgraded",
+                         "node %s runs Flylight %s: upgrade it first", m->credential.name, version);
     return false;
 }
 
-bool front_take_where(const struct front *f, struct rpc_call *call, const char *text,
-                      char out[static FLY_WHERE_SIZE])
+bool front_take_where(struct rpc_call *call, const char *text, char out[static FLY_WHERE_SIZE])
 {
     struct fly_error error;
 
@@ -489,14 +482,5 @@ bool front_take_where(const struct front *f, struct rpc_call *call, const char *
                      "for example, gpu=a100,rack!=3", "%s", error.text);
         return false;
     }
-    const struct gossip_member *older =
-        out[0] != '\0' ? front_older_than(f, SOFTWARE_CONDITIONS) : NULL;
-    if (older != NULL) {
-        struct refusal r;
-        refusal_set(&r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OLDER_NODE, false, OLDER_NODE_HINT,
-                    OLDER_NODE_FORMAT, older->credential.name);
-        r.cause = CAUSE(NEEDS_UPGRADE);
-        refusal_turn_away(call, &r);
-    }
-    return older == NULL;
+    return true;
 }

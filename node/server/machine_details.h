@@ -8,10 +8,8 @@
 #include "node/server/handler.h"
 #include "proto/model/machine_labels.h"
 
-/* Reads a request's `where`. An older member would ignore the conditions, and its machines have no
- * labels, so the edge refuses them until that member is upgraded. False: refused here. */
-bool front_take_where(const struct front *f, struct rpc_call *call, const char *text,
-                      char out[static FLY_WHERE_SIZE]);
+/* Reads a request's `where`. False: refused here. */
+bool front_take_where(struct rpc_call *call, const char *text, char out[static FLY_WHERE_SIZE]);
 
 /* A host has no row. If `address` is empty and the machine is a host, this fills in where the
  * host's VMs answer. */

@@ -128,10 +128,10 @@ void downtime_lead(struct downtime *d, const struct slice_state *state, bool sha
                             .last_job = work_totals(slice_work(state))->numbers};
 }
 
-void downtime_allow_corrections(struct downtime *d, bool allows)
+void downtime_allow_corrections(struct downtime *d)
 {
-    if (d->may_correct != allows) {
-        d->may_correct = allows;
+    if (!d->may_correct) {
+        d->may_correct = true;
         d->turn_ms = 0;
     }
 }

@@ -20,8 +20,8 @@ void downtime_close(struct downtime *d);
 /* Before owner_lead. `shared`: another node's clock may have stamped the last entry. */
 void downtime_lead(struct downtime *d, const struct slice_state *state, bool shared,
                    struct owner_now now);
-/* `allows`: every member reads COMMAND_CLOCK. */
-void downtime_allow_corrections(struct downtime *d, bool allows);
+/* From now on, the owner may propose COMMAND_CLOCK. */
+void downtime_allow_corrections(struct downtime *d);
 /* Also has the owner log its time, and correct times that lie ahead. */
 void downtime_turn(struct downtime *d, struct owner *owner, struct owner_now now);
 

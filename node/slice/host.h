@@ -115,12 +115,9 @@ void host_call(struct host *h, const struct owner_call *call, struct owner_now n
 void host_turn(struct host *h, struct owner_now now);
 /* Boot ms of the next thing to do; INT64_MAX: none. */
 int64_t host_deadline(const struct host *h);
-/* All nodes can read a log that bounds its slice's memory: from now on ours does. */
-void host_bound_memory(struct host *h);
-/* Likewise one that joins finished keys to series. */
-void host_allow_series(struct host *h);
-/* Whether all nodes can read a log that corrects times. An older node may join again. */
-void host_allow_clock(struct host *h, bool allows);
+/* The node has served, or has founded the slice, so the log may take this release's formats. Until
+ * then it gets no snapshot. Call it in every turn: it also lets the owner bound its memory. */
+void host_allow_formats(struct host *h);
 /* Replaces `root_tag`, as owner_set_key_home does. */
 void host_set_key_home(struct host *h, uint32_t tag);
 /* The slice was founded by this process: it had no log before. */

@@ -93,23 +93,20 @@ void host_die(struct host *h, const struct fly_error *error)
     }
 }
 
-void host_bound_memory(struct host *h)
+void host_allow_formats(struct host *h)
 {
-    if (h->owner != NULL && h->config.memory_max <= h->memory_max) {
-        owner_bound_memory(h->owner, h->config.memory_max, SLICE_WHOLE_MAX);
+    h->allows_formats = true;
+    downtime_allow_corrections(h->downtime);
+    if (h->owner == NULL) {
+        return;
     }
-}
-
-void host_allow_series(struct host *h)
-{
-    if (h->owner != NULL) {
+    owner_allow_formats(h->owner);
+    if (!h->standby) {
+        if (h->config.memory_max <= h->memory_max) {
+            owner_bound_memory(h->owner, h->config.memory_max, SLICE_WHOLE_MAX);
+        }
         owner_allow_series(h->owner);
     }
-}
-
-void host_allow_clock(struct host *h, bool allows)
-{
-    downtime_allow_corrections(h->downtime, allows);
 }
 
 void host_follow_to(struct host *h, uint64_t seq)
@@ -272,7 +269,7 @@ static void *on_view(void *user)
 {
     struct host *h = user;
 
-    return picture_take(&h->picture, h->owner);
+    return h->allows_formats || host_founded(h) ? picture_take(&h->picture, h->owner) : NULL;
 }
 
 static enum fly_status on_encode(void *user, void *view, uint8_t **data, size_t *size)

@@ -85,6 +85,7 @@ struct host {
     uv_timer_t reopen;
     int64_t reopen_ms; /* pause before the next opening; 0 once the slice is ready */
     bool reopening;    /* after a failure */
+    bool allows_formats;
     bool standby;
     bool wanted;  /* to lead */
     bool reading; /* the log: nobody is told of it before all is read */

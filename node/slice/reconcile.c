@@ -57,8 +57,7 @@ static bool must_leave_alone(struct reconcile *r, const char *name,
         return true;
     }
     /* Without its entry, a machine may be of a file whose copy was lost too. */
-    const bool may_be_listed =
-        of_cluster || r->terms.has_file || (e == NULL && r->terms.may_have_file);
+    const bool may_be_listed = of_cluster || r->terms.has_file || e == NULL;
     const bool waits = row != NULL ? is_outdated(r, row) : !r->terms.current && may_be_listed;
     r->undecided |= waits;
     /* A machine of a file that no peer has any more was not deleted from that file. */
@@ -489,7 +488,6 @@ bool reconcile_step(struct reconcile *r, struct owner_now now)
 
 void reconcile_claim(struct reconcile *r, size_t place, struct owner_now now)
 {
-    /* An older member may have joined since the round. */
     (void)review_details(r, &r->inventory->machines[place], SLICE_NONE);
     (void)review_devices(r, &r->inventory->machines[place], SLICE_NONE);
     change(r, now, OWNER_MACHINE_ADD_CORDONED, TICKET_LISTED, place,

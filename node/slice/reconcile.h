@@ -56,13 +56,12 @@ struct slice_access {
 /* What a round may rely on. */
 struct reconcile_terms {
     const struct ledger *ledger;
-    bool alone;         /* the cluster has no other slice, so the round adds rows itself */
-    bool stands_in;     /* for the slice's peer, whose own machines stay as they are */
-    bool retired;       /* that peer was removed: busy machines close, and empty ones leave */
-    bool may_have_file; /* all members understand the cluster's file */
-    bool has_file;      /* this node has a copy */
-    bool current;       /* that copy, or its absence, and the ledger are up to date */
-    bool repeats;       /* an earlier round has logged the warnings about these files */
+    bool alone;     /* the cluster has no other slice, so the round adds rows itself */
+    bool stands_in; /* for the slice's peer, whose own machines stay as they are */
+    bool retired;   /* that peer was removed: busy machines close, and empty ones leave */
+    bool has_file;  /* this node has a copy */
+    bool current;   /* that copy, or its absence, and the ledger are up to date */
+    bool repeats;   /* an earlier round has logged the warnings about these files */
 };
 
 struct reconcile_counts {

@@ -98,7 +98,6 @@ static void begin_round(struct rounds *a, int64_t now_ms)
         .alone = survey(a, now_ms).count == 0,
         .stands_in = !is_own(a),
         .retired = tenure_of(a) == SLICE_RETIRED,
-        .may_have_file = a->node->hooks->may_have_file(a->node->user),
         .has_file = versions.file != 0,
         .current = versions.current != 0,
         .repeats = a->repeats && versions.file == a->sources.file && !r->undecided};

@@ -39,8 +39,6 @@ enum slice_tenure {
 
 struct rounds_hooks {
     struct rounds_file (*file)(void *user);
-    /* Whether every member understands such a file. */
-    bool (*may_have_file)(void *user);
     void (*peers)(void *user, struct assign_peers *out);
     enum slice_tenure (*tenure)(void *user, uint32_t slice);
     struct other_slices (*survey)(void *user, uint32_t own, int64_t now_ms);

@@ -24,8 +24,6 @@ static inline struct successor_state *successor_state(const struct front *f)
 
 /* obstacle.c: what keeps the peers from agreeing. */
 
-/* A member that would not follow a successor; NULL: there is none. */
-const struct gossip_member *obstacle_older_member(const struct front *f);
 /* Whether this peer may vote: it serves its slice, and has learned which other slices exist. */
 bool obstacle_is_clear(const struct front *f);
 /* The slice whose peer most likely delays the agreement; 0: no slice remains. */

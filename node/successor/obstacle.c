@@ -4,25 +4,10 @@
 #include "node/cluster/peers/refusal_cause.h"
 #include "node/server/absence.h"
 #include "node/successor/feature_state.h"
-#include "proto/model/software.h"
 
 static bool remains(const struct front *f, const struct gossip_member *m)
 {
     return !successor_is_lost(&successor_state(f)->agreement, m->credential.slice_tag);
-}
-
-/* Unlike front_older_than, this passes over a lost slice's node that was shut down, which is the
- * usual state of the first node. */
-const struct gossip_member *obstacle_older_member(const struct front *f)
-{
-    const struct directory *d = f->config.directory;
-
-    for (const struct gossip_member *m = d->members; m < d->members + d->member_count; m++) {
-        if (m->meta.software < SOFTWARE_SUCCESSOR && remains(f, m)) {
-            return m;
-        }
-    }
-    return NULL;
 }
 
 /* A peer that has just joined may hear of the loss before it hears of any other slice. It must not
@@ -58,8 +43,7 @@ static bool serves_own_slice(const struct front *f)
 bool obstacle_is_clear(const struct front *f)
 {
     return f->config.tag != 0 && f->config.links != NULL && !f->stopping &&
-           streams_complete(f->config.streams) && serves_own_slice(f) && knows_cluster(f) &&
-           obstacle_older_member(f) == NULL;
+           streams_complete(f->config.streams) && serves_own_slice(f) && knows_cluster(f);
 }
 
 uint32_t obstacle_slice(const struct front *f)
@@ -89,7 +73,6 @@ uint32_t obstacle_slice(const struct front *f)
 
 void key_home_explain(const struct front *f, struct refusal *r)
 {
-    const struct gossip_member *older = obstacle_older_member(f);
     const uint32_t slice = obstacle_slice(f);
     const struct gossip_member *host = directory_host(f->config.directory, slice);
     char text[REFUSAL_TEXT_SIZE] = "the slice that recorded this key has just been declared lost";
@@ -97,12 +80,6 @@ void key_home_explain(const struct front *f, struct refusal *r)
 
     if (router_key_home(f->config.router) != 0) {
         /* The successor is known already, so the next try reaches it. */
-    } else if (older != NULL) {
-        const uint32_t v = older->meta.software;
-        (void)snprintf(text, sizeof text, WAITS "node %s runs Flylight %u.%u.%u",
-                       older->credential.name, v >> 16, v >> 8 & 0xff, v & 0xff);
-        (void)snprintf(hint, sizeof hint, "upgrade that node, or run `flyrpc machines remove %s`",
-                       older->credential.name);
     } else if (slice == 0) {
         (void)snprintf(text, sizeof text, WAITS "the cluster has no peer");
         (void)snprintf(hint, sizeof hint, "join a node with the role peer");
@@ -128,11 +105,6 @@ uint32_t key_home_require(const struct front *f, struct rpc_call *call)
         return home;
     }
     key_home_explain(f, &r);
-    if (obstacle_older_member(f) != NULL) {
-        /* After UNAVAILABLE, a client would try the older edge, which calls the key expired. */
-        refuse_until_upgrade(call, r.hint, "%s", r.message);
-    } else {
-        refusal_turn_away(call, &r);
-    }
+    refusal_turn_away(call, &r);
     return 0;
 }

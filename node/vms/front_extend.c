@@ -7,7 +7,6 @@
 #include "fly/v1/edge.rpc.h"
 #include "node/admin/front_settings.h"
 #include "node/server/handler.h"
-#include "node/server/sharing_gate.h"
 #include "node/vms/replacement.h"
 #include "node/vms/vm.h"
 #include "proto/base/time.h"
@@ -70,7 +69,7 @@ static void extend(struct front *f, const struct front_request *in)
 
     if (q->ttl_s == 0 || q->ttl_s > WORKLOAD_TTL_MAX_S) {
         refuse_invalid(in->call, "the time must be from 1 second to 366 days");
-    } else if (front_members_share(f, in->call, "extensions")) {
+    } else {
         find(f, in, q->vm);
     }
 }
@@ -84,7 +83,6 @@ static bool may_miss_slice(const struct front *f, const char *vm)
            (!streams_complete(f->config.streams) || f->config.misses_members(f->config.agent_user));
 }
 
-/* This has no gate: an older member that turns up must not end the leases that exist. */
 static void lease(struct front *f, const struct front_request *in)
 {
     const Fly__V1__LeaseRequest *q = in->message;

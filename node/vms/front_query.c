@@ -227,9 +227,8 @@ static void asked(void *user, uint64_t context, struct rpc_reply *reply)
             if (vm_read(r->vms[i], &q->vms[q->count], &error) != FLY_OK ||
                 vmid_tag(vm->id) != tag) {
                 call_log(FLY_LOG_WARN, "list.refused", &F_U64("slice_tag", tag), 1, q->call);
-            } else { /* an owner before 0.6.0 tells others too */
-                q->count += front_vm_named(&q->what, vm->region, vm->machine, vm->name, vm->subject,
-                                           vm->labels);
+            } else {
+                q->count++;
             }
         }
         /* a page that goes back would make the list endless */

@@ -93,7 +93,6 @@ static void look_here(struct search *s, const struct slice_state *state)
     }
 }
 
-/* An older owner ignores the keys, and lists a page of the user's VMs. */
 static void on_reply(struct fanout *fan, uint64_t context, const struct rpc_reply *reply)
 {
     struct search *s = FLY_CONTAINER(fan, struct search, fan);

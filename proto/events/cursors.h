@@ -14,9 +14,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#define CURSORS_TOO_MANY "too many slices to fit in a cursor: watch again without the cursor"
+
 enum {
-    CURSORS_MAX = 320,    /* all slices of a cluster, and the marks of lost ones */
-    CURSORS_OLD_MAX = 64, /* what flyrpc read before 0.19.0 */
+    CURSORS_MAX = 320, /* all slices of a cluster, and the marks of lost ones */
     CURSORS_ONE_TEXT_SIZE = 6 + 1 + 16 + 1 + 20 + 1,         /* with the NUL */
     CURSORS_TEXT_SIZE = CURSORS_MAX * CURSORS_ONE_TEXT_SIZE, /* commas and the NUL with them */
 };

@@ -11,14 +11,14 @@ static const struct {
 #undef ROW
 };
 
-static uint32_t effective(uint32_t version)
+uint32_t cluster_version_effective(uint32_t version)
 {
     return version > SOFTWARE_PREVIOUS ? version : SOFTWARE_PREVIOUS;
 }
 
 bool cluster_version_has(uint32_t version, enum cluster_change change)
 {
-    return effective(version) >= changes[change].version;
+    return cluster_version_effective(version) >= changes[change].version;
 }
 
 uint32_t cluster_change_version(enum cluster_change change)
@@ -33,7 +33,7 @@ const char *cluster_change_text(enum cluster_change change)
 
 bool software_is_too_old(uint32_t release, uint32_t version)
 {
-    return release < effective(version);
+    return release < cluster_version_effective(version);
 }
 
 uint32_t software_parse(const char *text)

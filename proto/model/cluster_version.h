@@ -33,7 +33,8 @@ enum cluster_change {
 #undef ROW
 };
 
-/* `version` may be 0, if the cluster has stored none. */
+/* Here and below, `version` is 0 if the cluster has stored none. */
+uint32_t cluster_version_effective(uint32_t version);
 bool cluster_version_has(uint32_t version, enum cluster_change change);
 uint32_t cluster_change_version(enum cluster_change change);
 const char *cluster_change_text(enum cluster_change change);

@@ -9,7 +9,7 @@ if(NOT FLY_SANITIZE AND NOT FLY_FUZZ)
     set(purity_needs ${product})
     set(tidy_needs ${product} test_plugin test_rpc_interop) # for their generated headers
     foreach(lint arrows banned calls cli core_node dist dist_rebuild docs eslint folders format limits mutants older
-            purity recursion scripts sentences settings shell size python subjects tidy types)
+            purity recursion scripts sentences settings shell size python subjects tidy types versions)
         fly_test(NAME lint.${lint}
             COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${lint} ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR} NEEDS ${${lint}_needs})
         set_tests_properties(lint.${lint} PROPERTIES LABELS lint)

@@ -14,6 +14,7 @@
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/time.h"
+#include "proto/model/cluster_version.h"
 #include "proto/model/note_kind.h"
 #include "proto/model/old_member.h"
 #include "proto/model/ports/firewall.h"
@@ -506,9 +507,12 @@ void doctor_check_versions(struct doctor *d, const Fly__V1__MembersReply *all)
     }
     for (size_t i = 0; i < all->n_members; i++) {
         const Fly__V1__Member *m = all->members[i];
-        if (m->state != FLY__V1__MEMBER_STATE__MEMBER_LEFT && old_member_version(m->version_text)) {
-            doctor_put(d, FINDING_NODE_OUTDATED, m->name,
-                       doctor_text(d, OLD_MEMBER_FORMAT, m->name, m->version_text),
+        if (lives(m) && (m->too_old || old_member_is(m->version_text, 0))) {
+            doctor_put(d, FINDING_NODE_TOO_OLD, m->name,
+                       doctor_text(d, "%s",
+                                   old_member_refusal(m->name, software_parse(m->version_text),
+                                                      software_parse(all->cluster_version))
+                                       .text),
                        OLD_MEMBER_STEPS);
         } else if (lives(m) && strcmp(m->version_text, newest) != 0) {
             (void)snprintf(fix, sizeof fix, "flyrpc machines upgrade, or on %s: ./deploy/install",
@@ -524,7 +528,13 @@ void doctor_check_versions(struct doctor *d, const Fly__V1__MembersReply *all)
                    doctor_text(d, "this flyrpc is %s, but nodes run %s", FLY_VERSION, newest),
                    "download the client from the dashboard, or on this machine: ./deploy/install");
     }
-    if (d->wrong == before) {
+    if (d->wrong == before && all->version_awaits[0] != '\0') {
+        doctor_put(d, FINDING_VERSION_HELD_BACK, all->version_awaits,
+                   doctor_text(d, "the cluster keeps its version %s while %s is off",
+                               all->cluster_version, all->version_awaits),
+                   doctor_text(d, "upgrade and start that node, or flyrpc machines remove %s",
+                               all->version_awaits));
+    } else if (d->wrong == before) {
         doctor_pass(d, "versions", doctor_text(d, "all nodes run %s", newest));
     }
 }

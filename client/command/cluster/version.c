@@ -6,13 +6,19 @@
 #include "client/cli/print.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
+#include "proto/model/cluster_version.h"
 
 static void put_json(const Fly__V1__HelloReply *hello)
 {
-    command_put_json(json_pack("{s:s,s:o,s:o,s:o}", "client", FLY_VERSION, "server",
-                               hello != NULL ? shape_text(hello->version) : json_null(), "node",
-                               hello != NULL ? shape_text(hello->node) : json_null(), "cluster",
-                               hello != NULL ? shape_text(hello->cluster) : json_null()));
+    char version[SOFTWARE_TEXT_SIZE];
+
+    command_put_json(json_pack(
+        "{s:s,s:o,s:o,s:o,s:s?}", "client", FLY_VERSION, "server",
+        hello != NULL ? shape_text(hello->version) : json_null(), "node",
+        hello != NULL ? shape_text(hello->node) : json_null(), "cluster",
+        hello != NULL ? shape_text(hello->cluster) : json_null(), "cluster_version",
+        hello != NULL ? software_format(cluster_version_effective(hello->cluster_version), version)
+                      : NULL));
 }
 
 static void put_line(const char *key, const char *value)

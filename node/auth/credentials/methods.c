@@ -8,7 +8,6 @@
 #include "node/auth/credentials/parts.h"
 #include "node/server/worker_pass.h"
 #include "proto/base/log.h"
-#include "proto/model/software.h"
 
 static void refuse_input(struct rpc_call *call, const char *text)
 {
@@ -117,8 +116,7 @@ static bool may_add(struct front *f, const struct front_request *in,
         refuse_input(in->call, error.text);
         return false;
     }
-    return front_hosts_agree(f, in->call, SOFTWARE_ACCESS_ENDS) &&
-           credentials_are_current(credentials_of(f), in);
+    return credentials_are_current(credentials_of(f), in);
 }
 
 static void add(struct front *f, const struct front_request *in, Fly__V1__Credential *credential,

@@ -11,7 +11,6 @@
 #include "node/auth/credentials/parts.h"
 #include "node/statedir/record_file.h"
 #include "proto/base/clock_watch.h"
-#include "proto/model/software.h"
 
 enum {
     EXCHANGE_MS = 10000,
@@ -133,19 +132,12 @@ void credentials_serve_exchange(struct front *f, const struct front_request *in)
     rpc_call_reply(in->call, &reply.base);
 }
 
-static bool has_copy(const struct credentials *c, size_t index)
-{
-    const struct gossip_member *m = holder_member(c->f, index);
-
-    return m != NULL && m->meta.software >= SOFTWARE_ACCESS_ENDS;
-}
-
 static bool awaits_holder(const struct credentials *c, int64_t now_ms)
 {
     for (size_t i = 0; i < HOLDERS_MAX; i++) {
         const struct credential_holder *h = &c->holders[i];
         if (!h->heard && (h->awaited_until_ms == 0 || now_ms < h->awaited_until_ms) &&
-            has_copy(c, i)) {
+            holder_member(c->f, i) != NULL) {
             return true;
         }
     }
@@ -220,9 +212,9 @@ static void answer(struct credentials *c, struct credential_waiter *w, int64_t n
     uint32_t copies = durable;
 
     for (size_t i = 0; i < HOLDERS_MAX; i++) {
-        if (has_copy(c, i) && c->holders[i].saved_version >= w->version) {
+        if (holder_member(c->f, i) != NULL && c->holders[i].saved_version >= w->version) {
             copies++;
-        } else if (has_copy(c, i) && missing == NULL) {
+        } else if (holder_member(c->f, i) != NULL && missing == NULL) {
             missing = holder_member(c->f, i)->credential.name;
         }
     }

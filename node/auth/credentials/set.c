@@ -7,7 +7,6 @@
 
 #include "node/auth/credentials/parts.h"
 #include "proto/base/id.h"
-#include "proto/model/software.h"
 
 enum { SETS_PER_USER_MAX = 2, REPLY_MARGIN_MS = 2000 };
 
@@ -47,9 +46,6 @@ void credentials_serve_set(struct front *f, const struct front_request *in)
     if (credential_request_check(request, &target, &error) != FLY_OK) {
         front_turn_away(in->call, error.status, FLY__V1__REASON__REASON_INVALID_SPEC, false, NULL,
                         "%s", error.text);
-        return;
-    }
-    if (!front_hosts_agree(f, in->call, SOFTWARE_ACCESS_ENDS)) {
         return;
     }
     struct credential_set *set = find_free(c, in->user->subject);

@@ -7,12 +7,15 @@
 #include "fly/v1/join.rpc.h"
 #include "node/cluster/address/follow.h"
 #include "node/cluster/join/join.h"
+#include "node/cluster/peers/link_hello.h"
 #include "node/cluster/peers/own_address.h"
 #include "node/statedir/identity_keys.h"
 #include "node/statedir/renewal.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/model/cluster_version.h"
+#include "proto/model/old_member.h"
 #include "proto/rpc/channel.h"
 #include "proto/rpc/method.h"
 
@@ -63,7 +66,6 @@ static enum fly_status admit(struct session *s, const Fly__V1__JoinBeginReply *b
     return status;
 }
 
-/* A node before 0.14.0 would ignore a probe and admit the caller, so it gets none. */
 static enum fly_status begin_and_admit(struct session *s, struct fly_error *error)
 {
     const struct rpc_call_options options = {.timeout_ms = s->timeout_ms};
@@ -77,7 +79,7 @@ static enum fly_status begin_and_admit(struct session *s, struct fly_error *erro
     const Fly__V1__JoinBeginReply *begun = (const Fly__V1__JoinBeginReply *)reply.message;
     if (status != FLY_OK) {
         status = ended(&reply, s->client->server_url, error);
-    } else if (s->client->probe == NULL || begun->probes) {
+    } else {
         status = admit(s, begun, error);
     }
     rpc_reply_fini(&reply);
@@ -121,7 +123,11 @@ static enum fly_status ask(struct join_client *client, struct join_reach *reach,
     if (status != FLY_OK) {
         return fly_error_wrap(error, "%s", client->server_url);
     }
-    if (reach != NULL && own[0] != '\0') {
+    const uint32_t software = link_hello_software(s.channel);
+    if (software != 0 && software < SOFTWARE_PREVIOUS) {
+        status = fly_error_set(error, FLY_FAILED_PRECONDITION, "%s",
+                               old_cluster_refusal(client->server_url, software).text);
+    } else if (reach != NULL && own[0] != '\0') {
         status = check_reach(&s, reach, own, error);
     }
     status = status == FLY_OK ? begin_and_admit(&s, error) : status;

@@ -255,8 +255,7 @@ static enum fly_status compare_held(const struct join_client *c, struct x509_per
         return FLY_OK;
     }
     if (given->slice_tag != c->held.slice_tag) {
-        return refuse(error, "wrong slice for this node: the admitting node runs an older version; "
-                             "upgrade it, or use another admitting node");
+        return refuse(error, "wrong slice for this node");
     }
     return extends || repairs || corrects || given->roles != c->held.roles
                ? FLY_OK

@@ -13,7 +13,7 @@
 enum { JOIN_REACH_LIST_SIZE = 256 };
 
 enum join_verdict {
-    JOIN_UNCHECKED, /* on loopback, with ports that are in use, or through a node before 0.14.0 */
+    JOIN_UNCHECKED, /* on loopback, or with ports that are in use */
     JOIN_REACHED,
     JOIN_REACHED_AT_SOURCE, /* only at `source`, which a router translates to this machine */
     JOIN_UNREACHED,

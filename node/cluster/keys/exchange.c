@@ -9,8 +9,10 @@
 #include "node/cluster/keys/store_parts.h"
 #include "node/cluster/keys/strays.h"
 #include "node/cluster/peers/answer.h"
+#include "node/cluster/peers/link_hello.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/model/cluster_version.h"
 #include "proto/rpc/channel.h"
 
 /* An outgoing message and what it points to. */
@@ -81,7 +83,7 @@ static enum fly_status unseal(const Fly__V1__KeySyncMessage *m, const uint8_t *k
 /* --- the caller --- */
 
 static enum fly_status send_request(const char *url, const struct envelope *request,
-                                    int64_t timeout_ms, struct rpc_reply *reply,
+                                    int64_t timeout_ms, uint32_t *software, struct rpc_reply *reply,
                                     struct fly_error *error)
 {
     const struct rpc_tls tls = {.verify_peer = false};
@@ -95,6 +97,11 @@ static enum fly_status send_request(const char *url, const struct envelope *requ
 
     if (status != FLY_OK) {
         return status;
+    }
+    *software = link_hello_software(channel);
+    if (*software != 0 && *software < SOFTWARE_PREVIOUS) {
+        rpc_channel_close(channel);
+        return fly_error_set(error, FLY_UNAVAILABLE, "the node is too old");
     }
     /* The time that the connection took shows the distance. */
     const struct rpc_call_options options = {.timeout_ms =
@@ -123,7 +130,8 @@ static enum fly_status take_reply(struct key_store *store, const struct contact 
 }
 
 enum fly_status key_exchange_call(struct key_store *store, const struct contact *to,
-                                  int64_t timeout_ms, bool *revoked, struct fly_error *error)
+                                  int64_t timeout_ms, struct key_answer *heard,
+                                  struct fly_error *error)
 {
     const struct identity *self = key_store_identity(store);
     uint8_t key[crypto_box_BEFORENMBYTES];
@@ -131,7 +139,7 @@ enum fly_status key_exchange_call(struct key_store *store, const struct contact 
     struct rpc_reply reply = {.status = FLY_OK};
     struct unpacked body = {.message = NULL};
 
-    *revoked = false;
+    *heard = (struct key_answer){.software = 0};
     key_store_lock(store);
     enum fly_status status = key_store_check(store, &to->credential.id, to->credential.name, error);
     status = status == FLY_OK ? shared_key(self, &to->credential, key, error) : status;
@@ -142,12 +150,15 @@ enum fly_status key_exchange_call(struct key_store *store, const struct contact 
         seal(self, key, bytes, size, &request);
     }
     key_store_unlock(store);
-    status = status == FLY_OK ? send_request(to->url, &request, timeout_ms, &reply, error) : status;
+    status = status == FLY_OK
+                 ? send_request(to->url, &request, timeout_ms, &heard->software, &reply, error)
+                 : status;
     if (status == FLY_OK) {
         status = unseal((const Fly__V1__KeySyncMessage *)reply.message, key,
                         (struct fly_bytes){request.nonce, sizeof request.nonce}, &body, error);
     }
-    status = status == FLY_OK ? take_reply(store, to, body.message, revoked, error) : status;
+    status =
+        status == FLY_OK ? take_reply(store, to, body.message, &heard->revoked, error) : status;
     unpacked_fini(&body);
     rpc_reply_fini(&reply);
     free(request.message.box.data);
@@ -238,8 +249,8 @@ void key_exchange_report_stray(struct key_store *store)
     store->lacks_address = true;
     for (uint32_t i = 0; i < count && fly_clock_boot_ms() < until_ms; i++) {
         struct fly_error error;
-        bool revoked = false;
-        (void)key_exchange_call(store, &all[i], CALL_MS, &revoked, &error);
+        struct key_answer heard;
+        (void)key_exchange_call(store, &all[i], CALL_MS, &heard, &error);
     }
     free(all);
     contacts_close(contacts);

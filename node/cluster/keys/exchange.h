@@ -12,10 +12,15 @@
 #include "node/cluster/keys/store.h"
 #include "proto/rpc/server.h"
 
-/* Takes the store's lock, but not while it waits for the other node. *revoked: a key holder
- * answered that this node is revoked; the status is then UNAUTHENTICATED. */
+struct key_answer {
+    bool revoked;      /* a key holder has said so of this node; the status is UNAUTHENTICATED */
+    uint32_t software; /* the other node's release; 0: unknown. One that is too old is not asked. */
+};
+
+/* Takes the store's lock, but not while it waits for the other node. */
 enum fly_status key_exchange_call(struct key_store *store, const struct contact *to,
-                                  int64_t timeout_ms, bool *revoked, struct fly_error *error);
+                                  int64_t timeout_ms, struct key_answer *heard,
+                                  struct fly_error *error);
 /* Answers the call. */
 void key_exchange_serve(struct key_store *store, struct rpc_call *call);
 

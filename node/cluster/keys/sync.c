@@ -11,6 +11,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/clock_watch.h"
 #include "proto/base/log.h"
+#include "proto/model/cluster_version.h"
 
 enum {
     CALL_MS = 2000,
@@ -35,6 +36,7 @@ struct key_sync {
     void *user;
     pthread_t thread;
     bool started;
+    struct old_peer old_peer;
 
     pthread_mutex_t mutex;
     pthread_cond_t changed;
@@ -98,7 +100,7 @@ static struct members look(struct key_sync *y)
     }
     for (uint32_t i = 0; i < all.count; i++) {
         const struct gossip_member *m = &all.items[i];
-        if (!m->self && is_up(m) && m->meta.keys.trust != 0) {
+        if (!m->self && is_up(m)) {
             contact_of(m, wall_ms, &contact);
             contacts_note(y->contacts, &contact);
         }
@@ -137,12 +139,16 @@ static void warn(struct key_sync *y, const char *node, const struct fly_error *e
 }
 
 /* An unreachable node is not logged here: gossip reports it. */
-static bool exchange(struct key_sync *y, const struct contact *to)
+static bool exchange(struct key_sync *y, const struct contact *to, uint32_t *software)
 {
     struct fly_error error;
-    bool revoked = false;
-    const enum fly_status status = key_exchange_call(y->store, to, CALL_MS, &revoked, &error);
+    struct key_answer heard;
+    const enum fly_status status = key_exchange_call(y->store, to, CALL_MS, &heard, &error);
+    const bool revoked = heard.revoked;
 
+    if (software != NULL) {
+        *software = heard.software;
+    }
     if (revoked) {
         (void)pthread_mutex_lock(&y->mutex);
         y->told_revoked = true;
@@ -174,24 +180,35 @@ void key_sync_catch_up(struct key_sync *y)
     uint32_t count = 0;
     struct contact *contacts = accepted_contacts(y, &count);
     uint32_t answers = 0;
+    bool met_recent = false;
 
     for (uint32_t i = 0; i < count && answers < CATCH_UP_ANSWERS && fly_clock_boot_ms() < until_ms;
          i++) {
-        answers += exchange(y, &contacts[i]);
+        uint32_t software = 0;
+        answers += exchange(y, &contacts[i], &software);
+        met_recent = met_recent || software >= SOFTWARE_PREVIOUS;
+        if (software != 0 && software < SOFTWARE_PREVIOUS &&
+            (contacts[i].credential.roles & NODE_ROLE_PEER) != 0) {
+            y->old_peer.software = software;
+            memcpy(y->old_peer.name, contacts[i].credential.name, sizeof y->old_peer.name);
+        }
     }
+    y->old_peer.software = met_recent ? 0 : y->old_peer.software;
     free(contacts);
+}
+
+const struct old_peer *key_sync_old_cluster(const struct key_sync *y)
+{
+    return y->old_peer.software != 0 ? &y->old_peer : NULL;
 }
 
 enum fly_status key_sync_first(struct key_sync *y, const struct contact *admitter,
                                struct fly_error *error)
 {
-    bool revoked = false;
-    const enum fly_status status = key_exchange_call(y->store, admitter, CALL_MS, &revoked, error);
+    struct key_answer heard;
+    const enum fly_status status = key_exchange_call(y->store, admitter, CALL_MS, &heard, error);
     struct fly_error save_error;
 
-    if (status == FLY_UNIMPLEMENTED) { /* an older version */
-        return FLY_OK;
-    }
     contacts_note(y->contacts, admitter);
     if (contacts_save(y->contacts, &save_error) != FLY_OK) {
         *error = save_error;
@@ -219,7 +236,7 @@ enum fly_status key_sync_replicate(struct key_sync *y, struct fly_error *error)
     for (uint32_t i = 0; i < holders; i++) {
         const struct gossip_member *m = find(&all, &contacts[i]);
         const bool worth_asking = m != NULL ? is_up(m) : 2 * stored < holders + 1;
-        if (worth_asking && exchange(y, &contacts[i])) {
+        if (worth_asking && exchange(y, &contacts[i], NULL)) {
             stored++;
         } else {
             missing = contacts[i].credential.name;
@@ -270,8 +287,7 @@ static int64_t advance(struct key_sync *y, const struct members *all, int64_t no
 static bool differs(const struct gossip_member *m, const struct gossip_keys *own, bool holder,
                     bool any_holder)
 {
-    if (m->self || m->state != GOSSIP_ALIVE || m->meta.keys.trust == 0 ||
-        (!is_holder(m) && (holder || any_holder))) {
+    if (m->self || m->state != GOSSIP_ALIVE || (!is_holder(m) && (holder || any_holder))) {
         return false;
     }
     return m->meta.keys.trust != own->trust || (holder && m->meta.keys.secrets != own->secrets);
@@ -307,7 +323,7 @@ static int64_t pull(struct key_sync *y, const struct members *all, int64_t now_m
     if (chosen != NULL && now_ms >= y->pull_ms) {
         struct contact contact;
         contact_of(chosen, 0, &contact);
-        (void)exchange(y, &contact);
+        (void)exchange(y, &contact, NULL);
         y->pull_ms = fly_clock_boot_ms() + y->pull_pause_ms;
         y->pull_pause_ms = earlier(2 * y->pull_pause_ms, PULL_PAUSE_MAX_MS);
     }
@@ -333,7 +349,7 @@ static int64_t call_absent(struct key_sync *y, const struct members *all, int64_
     }
     const int64_t pause_ms = alone ? ALONE_PAUSE_MS : ABSENT_PAUSE_MS;
     if (absent > 0 && now_ms >= y->absent_ms + pause_ms) {
-        (void)exchange(y, &contacts[y->absent_turn++ % absent]);
+        (void)exchange(y, &contacts[y->absent_turn++ % absent], NULL);
         y->absent_ms = fly_clock_boot_ms();
     }
     free(contacts);

@@ -21,7 +21,14 @@ void key_sync_destroy(struct key_sync *y);
 
 /* Asks contacts for what this node missed while it was down. Blocks for a few seconds at most. */
 void key_sync_catch_up(struct key_sync *y);
-/* The same for a node that has just joined through `admitter`, which becomes its first contact. */
+struct old_peer {
+    char name[NODE_NAME_SIZE];
+    uint32_t software;
+};
+/* A peer that is too old, if only such nodes have answered the catch-up; otherwise NULL. */
+const struct old_peer *key_sync_old_cluster(const struct key_sync *y);
+/* The catch-up for a node that has just joined through `admitter`, which becomes its first contact.
+ */
 enum fly_status key_sync_first(struct key_sync *y, const struct contact *admitter,
                                struct fly_error *error);
 

@@ -7,7 +7,6 @@
 
 #include "proto/base/check.h"
 #include "proto/model/note_kind.h"
-#include "proto/model/software.h"
 
 void directory_init(struct directory *d)
 {
@@ -299,9 +298,6 @@ const struct gossip_member *directory_acting_chair(const struct directory *d)
     for (uint32_t i = 0; i < d->member_count; i++) {
         const struct gossip_member *m = &d->members[i];
         const bool lives = m->state == GOSSIP_ALIVE || m->state == GOSSIP_SUSPECT;
-        if (lives && m->meta.software < SOFTWARE_PROTECTION) {
-            return NULL;
-        }
         if (lives && m->meta.serving && m->meta.may_sit && m->credential.slice_tag != 0 &&
             names(m, m->credential.slice_tag) &&
             (chair == NULL || m->credential.slice_tag < chair->credential.slice_tag)) {

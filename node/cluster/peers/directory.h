@@ -49,7 +49,8 @@ struct directory {
     int64_t store_distance_ms; /* to the farthest live member of the managed etcd */
     int64_t peer_distance_ms;  /* to the farthest live peer */
     uint32_t version; /* the cluster's (proto/model/cluster_version.h); 0: none is stored */
-    char version_awaits[NODE_NAME_SIZE]; /* a member that has not served with this release; or "" */
+    bool has_served;  /* this node, since its start */
+    char version_awaits[NODE_NAME_SIZE]; /* a member that is off or older; or "" */
 };
 
 void directory_init(struct directory *d);
@@ -96,7 +97,7 @@ bool directory_led_by_another(const struct directory *d, uint32_t tag);
 /* The one that it belongs to. */
 const struct gossip_member *directory_host(const struct directory *d, uint32_t tag);
 /* The peer that decides about etcd once the root slice is forgotten: the serving one with the
- * lowest slice. NULL: none can, or a node before 0.14.0 would not follow it. */
+ * lowest slice. NULL: none can. */
 const struct gossip_member *directory_acting_chair(const struct directory *d);
 /* Whether other nodes may lead the member's slice: its log is in etcd, or may be at any moment. */
 bool directory_shares_slice(const struct gossip_member *m);

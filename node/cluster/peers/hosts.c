@@ -73,8 +73,6 @@ static void on_told(void *user, uint64_t context, struct rpc_reply *reply)
         } else if (!a->was_host && a->served && a->pause_ms == HOSTS_EVERY_MS) {
             a->again_ms += HOSTS_NONE_MS - HOSTS_EVERY_MS;
         }
-    } else if (reply->status == FLY_UNIMPLEMENTED) {
-        a->again_ms = INT64_MAX;
     }
     rpc_reply_fini(reply);
 }

@@ -2,7 +2,6 @@
  * hosts - what the machines are that nodes stand on: the own one, and those of others, who are
  * asked every few seconds. Shell; the loop's thread.
  *
- * A node of an older version does not know the question, and is asked again in its next life.
  * All regular questions leave together, so that they share their wake-ups.
  */
 #ifndef FLY_NODE_CLUSTER_PEERS_HOSTS_H

@@ -10,6 +10,7 @@
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/id.h"
+#include "proto/model/cluster_version.h"
 #include "proto/model/old_member.h"
 #include "proto/wire/validate.h"
 
@@ -79,10 +80,26 @@ enum fly_status link_hello_check(void *user, const uint8_t client_nonce[static F
                           (struct fly_bytes){reply->credential.data, reply->credential.len},
                           (struct fly_bytes){reply->proof.data, reply->proof.len},
                           l->self->record.ca, fly_clock_wall_ms(), &theirs, error);
-    if (status == FLY_OK && old_member_version(reply->version)) {
-        status = fly_error_set(error, FLY_UNAUTHENTICATED, OLD_MEMBER_FORMAT "; " OLD_MEMBER_STEPS,
-                               theirs.name, reply->version);
+    if (status == FLY_OK && old_member_is(reply->version, 0)) {
+        status =
+            fly_error_set(error, FLY_UNAUTHENTICATED, "%s; " OLD_MEMBER_STEPS,
+                          old_member_refusal(theirs.name, software_parse(reply->version), 0).text);
     }
     free(memory);
     return status;
+}
+
+uint32_t link_hello_software(const struct rpc_channel *channel)
+{
+    const struct fly_bytes bytes = rpc_channel_hello(channel);
+    Fly__V1__HelloReply *reply =
+        validate_message(&fly__v1__hello_reply__descriptor, bytes, ARENA_SIZE, NULL, NULL) == FLY_OK
+            ? fly__v1__hello_reply__unpack(NULL, bytes.size, bytes.data)
+            : NULL;
+    const uint32_t software = reply != NULL ? software_parse(reply->version) : 0;
+
+    if (reply != NULL) {
+        fly__v1__hello_reply__free_unpacked(reply, NULL);
+    }
+    return software;
 }

@@ -7,6 +7,7 @@
 #define FLY_NODE_CLUSTER_PEERS_LINK_HELLO_H
 
 #include "node/statedir/identity.h"
+#include "proto/rpc/channel.h"
 #include "proto/wire/frame.h"
 
 struct link_hello {
@@ -20,6 +21,9 @@ size_t link_hello_make(void *user, const uint8_t client_nonce[static FRAME_NONCE
 enum fly_status link_hello_check(void *user, const uint8_t client_nonce[static FRAME_NONCE_SIZE],
                                  const uint8_t server_nonce[static FRAME_NONCE_SIZE],
                                  struct fly_bytes bytes, struct fly_error *error);
+
+/* The release that the other side has stated; 0: none. */
+uint32_t link_hello_software(const struct rpc_channel *channel);
 
 enum { LINK_SERVER_NAME_SIZE = 80 };
 /* The name that the node's TLS certificate must have. */

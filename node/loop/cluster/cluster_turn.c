@@ -7,12 +7,13 @@ void node_cluster_turn(struct node *n, struct owner_now now)
 {
     atomic_fetch_add(&n->beat, 1);
     if (n->run == NULL) {
-        node_bound_slice(n);
+        node_version_turn(n, true, now);
         return;
     }
     streams_tick(n->streams, now.boot_ms);
     node_publish(n, now);
     node_forget_turn(n, now.boot_ms);
+    node_version_turn(n, now.boot_ms >= n->look_ms, now);
     /* a slice that somebody told of may have any machine, until its owner has answered */
     if (now.boot_ms >= n->look_ms || n->streams_judged != streams_version(n->streams)) {
         n->streams_judged = streams_version(n->streams);
@@ -24,9 +25,6 @@ void node_cluster_turn(struct node *n, struct owner_now now)
             seating_turn(n->seating, n->phase == SERVING, now.boot_ms);
         }
         event_feed_log_refused(&n->feed, n->streams, now.boot_ms, false);
-        if (streams_complete(n->streams)) { /* so all members are known */
-            node_bound_slice(n);
-        }
     }
     node_tell(n);
     peers_file_tick(n->peers_file, n->peers, n->seen, now.boot_ms, false);

@@ -6,6 +6,7 @@
 #include "node/loop/cluster/parts.h"
 #include "proto/base/clock.h"
 #include "proto/base/host_features.h"
+#include "proto/model/cluster_version.h"
 
 /* This callback and the next run on the thread of gossip. */
 static void on_gossip(void *user, const struct gossip_event *event)
@@ -80,7 +81,7 @@ enum fly_status node_open_gossip(struct node *n, struct fly_error *error)
     n->meta = (struct gossip_meta){.rpc_port = node_url_port(rpc_server_url(n->server, 0)),
                                    .tls = !n->run->rpc.loopback,
                                    .roles = n->roles,
-                                   .software = node_software(),
+                                   .software = software_parse(FLY_VERSION),
                                    .keys = n->keys.view.digests};
     if (n->feed.publisher != NULL) {
         n->meta.pub_port = feed_publisher_port(n->feed.publisher);

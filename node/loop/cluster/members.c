@@ -58,6 +58,7 @@ void node_members(struct node *n, struct owner_now now)
     atomic_store(&n->members_posted, false);
     uint32_t count = gossip_thread_members(n->gossip, fresh, DIRECTORY_MEMBERS_MAX);
     count = count < DIRECTORY_MEMBERS_MAX ? count : DIRECTORY_MEMBERS_MAX;
+    node_version_review(n, fresh, count);
     for (uint32_t i = 0; i < count; i++) {
         if (!fresh[i].self) {
             note_change(n, &fresh[i]);

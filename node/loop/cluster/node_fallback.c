@@ -14,7 +14,6 @@
 #include "node/server/handler.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
-#include "proto/model/software.h"
 
 enum { CALL_MS = 2000, REVIEW_MS = 250, DATAGRAMS_MAX = 16, SURVEYED_MAX = 16 };
 enum { RECONNECT_MS = 15000 }; /* for the link to a running member that gossip takes for dead */
@@ -92,9 +91,7 @@ static void take_reply(const struct pending_call *call, const struct rpc_reply *
     if (route == NULL || m == NULL || n->gossip == NULL) {
         return;
     }
-    /* An older node lacks the method, but its refusal shows that it runs. */
-    fallback_note_call(&route->fallback,
-                       reply->status == FLY_OK || reply->status == FLY_UNIMPLEMENTED, now_ms);
+    fallback_note_call(&route->fallback, reply->status == FLY_OK, now_ms);
     if (reply->status == FLY_OK && call->has_copy) {
         const Fly__V1__GossipReply *told = (const Fly__V1__GossipReply *)reply->message;
         fallback_note_copy(&route->fallback, FALLBACK_TO, told->duplicates > 0, now_ms);
@@ -187,8 +184,7 @@ static void review_routes(struct node *n, int64_t now_ms)
         }
         note_loss(routes, &route, m, now_ms);
         targets[kept].address = m->meta.address;
-        targets[kept].answers = m->meta.software >= SOFTWARE_NETWORK_FAULTS &&
-                                fallback_answers(&route.fallback, now_ms);
+        targets[kept].answers = fallback_answers(&route.fallback, now_ms);
         routes->list[kept++] = route;
     }
     routes->count = kept;

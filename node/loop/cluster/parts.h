@@ -7,7 +7,6 @@
 
 /* self.c */
 uint64_t node_random_u64(void);
-uint32_t node_software(void);
 uint16_t node_url_port(const char *url);
 uint16_t node_nng_port(const struct node *n);
 
@@ -16,6 +15,11 @@ void node_publish(struct node *n, struct owner_now now);
 
 /* slice_review.c */
 void node_judge_slices(struct node *n, struct owner_now now);
-void node_bound_slice(struct node *n);
+
+/* version.c */
+/* `looks`: the periodic look at the members is due. */
+void node_version_turn(struct node *n, bool looks, struct owner_now now);
+/* Lists the live members that are too old as dead. */
+void node_version_review(const struct node *n, struct gossip_member *members, uint32_t count);
 
 #endif

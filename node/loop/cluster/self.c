@@ -10,6 +10,7 @@
 #include "node/loop/node_clock.h"
 #include "proto/base/append.h"
 #include "proto/base/clock.h"
+#include "proto/model/cluster_version.h"
 #include "proto/model/note_kind.h"
 
 uint64_t node_random_u64(void)
@@ -18,15 +19,6 @@ uint64_t node_random_u64(void)
 
     randombytes_buf(&value, sizeof value);
     return value;
-}
-
-/* FLY_VERSION as a number: major << 16 | minor << 8 | patch. */
-uint32_t node_software(void)
-{
-    unsigned part[3] = {0};
-
-    (void)sscanf(FLY_VERSION, "%u.%u.%u", &part[0], &part[1], &part[2]);
-    return part[0] << 16 | (part[1] & 0xff) << 8 | (part[2] & 0xff);
 }
 
 static void say_leads(struct gossip_meta *meta, uint32_t tag, struct owner *owner)
@@ -150,7 +142,7 @@ void node_self_member(const struct node *n, struct gossip_member *out)
     *out = (struct gossip_member){.credential = n->identity.credential,
                                   .meta = {.roles = n->roles,
                                            .serving = atomic_load(&n->serving),
-                                           .software = node_software()},
+                                           .software = software_parse(FLY_VERSION)},
                                   .state = GOSSIP_ALIVE,
                                   .generation = n->identity.generation,
                                   .since_ms = n->began_ms,

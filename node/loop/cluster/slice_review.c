@@ -3,7 +3,6 @@
 #include "node/cluster_file/cluster_file.h"
 #include "node/loop/cluster/parts.h"
 #include "node/server/handler.h"
-#include "proto/model/software.h"
 
 /* An owner changes its machines before it serves. What it has is known once it was heard after
  * that, and it is asked at once. */
@@ -65,90 +64,20 @@ void node_judge_slices(struct node *n, struct owner_now now)
     }
 }
 
-/* Lets the slice's log use the commands that every member reads. */
-void node_bound_slice(struct node *n)
-{
-    if (n->host != NULL) {
-        host_bound_memory(n->host);
-        host_allow_series(n->host);
-        const bool reads_clock = front_older_than(n->front, SOFTWARE_CLOCKS) == NULL;
-        host_allow_clock(n->host, reads_clock);
-        for (size_t i = 0; i < STANDBYS_MAX; i++) {
-            if (n->standbys[i].leads) {
-                host_allow_clock(n->standbys[i].host, reads_clock);
-            }
-        }
-    }
-}
-
-/* Gossip does not list a member that has been down since before this node's start, so its release
- * is unknown. Returns the name of one, or NULL. */
-static const char *find_missing_member(const struct node *n)
-{
-    for (uint32_t i = 0; n->run != NULL && i < peers_count(n->peers); i++) {
-        const struct peers_member *peer = peers_at(n->peers, i);
-        if (missing_is(&n->forgotten_members, peer, &n->directory, n->keys.store)) {
-            return peer->name;
-        }
-    }
-    return NULL;
-}
-
-static const char *describe_missing_member(const struct node *n)
-{
-    const char *name = n->members_read_sharing ? NULL : find_missing_member(n);
-    char text[160];
-
-    if (name == NULL || !streams_complete(n->streams)) {
-        return NULL;
-    }
-    (void)snprintf(text, sizeof text,
-                   "node %.63s is missing, and may not know reservations: start or remove it",
-                   name);
-    return text_intern(text);
-}
-
 /* A row's address, labels or devices would store a new format unasked. That waits until the node
  * serves, so that a failed upgrade can still be rolled back. */
 static void allow_formats(const struct node *n, struct host *host)
 {
-    struct owner *owner = host_owner(host);
-
-    if (owner != NULL) {
-        const bool may_store = n->phase != STARTING || host_founded(host);
-        owner_allow_conditions(owner, n->members_read_conditions && may_store);
-        owner_allow_sharing(owner, n->members_read_sharing && may_store);
-        owner_explain_sharing(owner, describe_missing_member(n));
+    if (n->directory.has_served || host_founded(host)) {
+        host_allow_formats(host);
     }
-}
-
-/* Only a cluster in which all know conditions has a machines file of its own. */
-static bool may_miss_older_member(const struct node *n)
-{
-    return n->run != NULL && cluster_file_get(n->front).version == 0 &&
-           find_missing_member(n) != NULL;
-}
-
-/* A new cluster has no other member yet, so its first machines need no second event each. */
-static bool founds_cluster(const struct node *n)
-{
-    struct owner *owner = host_owner(n->host);
-
-    return owner != NULL && slice_totals(owner_state(owner))->seq == 0 &&
-           n->tag == n->identity.record.root_tag && peers_count(n->peers) == 0;
 }
 
 /* This runs in every turn, because a new owner must know the answer before its first call. */
-void node_allow_conditions(struct node *n)
+void node_allow_formats(struct node *n)
 {
     if (n->host == NULL) {
         return;
-    }
-    if (n->run == NULL || streams_complete(n->streams) || founds_cluster(n)) {
-        n->members_read_conditions = front_older_than(n->front, SOFTWARE_CONDITIONS) == NULL &&
-                                     (n->members_read_conditions || !may_miss_older_member(n));
-        n->members_read_sharing = front_older_than(n->front, SOFTWARE_SHARING) == NULL &&
-                                  (n->members_read_sharing || find_missing_member(n) == NULL);
     }
     allow_formats(n, n->host);
     if (n->reconcile.inventory != NULL && host_owner(n->host) != NULL) {

@@ -7,7 +7,6 @@
 #include "node/server/feature.h"
 #include "node/server/handler.h"
 #include "proto/base/log.h"
-#include "proto/model/software.h"
 
 /* --- a slice --- */
 
@@ -64,11 +63,6 @@ static struct rounds_file read_file(void *node)
     return (struct rounds_file){file.version, file.rows, file.count, file.current};
 }
 
-static bool may_have_file(void *node)
-{
-    return front_older_than(front_of(node), SOFTWARE_CLUSTER_FILE) == NULL;
-}
-
 static void list_peers(void *node, struct assign_peers *out)
 {
     front_ledger_peers(front_of(node), out);
@@ -118,7 +112,6 @@ static void read_known(void *node, struct inventory_known *out)
 void node_rounds_attach(struct node *n, struct rounds *a, uint32_t tag, struct host *host)
 {
     static const struct rounds_hooks hooks = {.file = read_file,
-                                              .may_have_file = may_have_file,
                                               .peers = list_peers,
                                               .tenure = tenure,
                                               .survey = survey,

@@ -85,7 +85,12 @@ expect_exit 1 reload b
 kept=$(names_in "$(slice_led_by b)" | grep -v m3 | sed -n 1p)
 left=$(names_in "$odd" | sed -n 1p) # that release also kept the names of machines that had left
 printf '%s\n' "$kept" "$left" >"$tmp/b/state/cordons"
+chmod 600 "$tmp/b/state/cordons"
 rm "$tmp/b/state/machine-ledger"
+start_member b --machines "$file" --share 2/2
+settles 7 m3 "$kept"
+wait_for 30 "the migration" test ! -e "$tmp/b/state/cordons"
+stop_node b
 start_member b --machines "$file" --share 2/2
 settles 7 m3 "$kept"
 

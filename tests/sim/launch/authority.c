@@ -136,7 +136,9 @@ void authority_start(struct sim_world *w, struct sim_slice *s)
     s->owner = owner_init(calloc(1, owner_size(&s->config)), &s->config);
     owner_set_host(s->owner, s->host);
     owner_set_own_machine(s->owner, s->host);
-    owner_allow_sharing(s->owner, w->shares);
+    if (w->shares) {
+        owner_allow_formats(s->owner);
+    }
     uint32_t from = 0;
     if (s->snapshot.data != NULL) {
         struct fly_error error = {0};

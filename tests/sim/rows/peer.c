@@ -20,12 +20,6 @@ int64_t peer_due_ms(const struct peer *p)
 
 /* --- the rounds' hooks --- */
 
-static bool may_have_file(void *peer)
-{
-    (void)peer;
-    return true;
-}
-
 static enum slice_tenure tenure(void *peer, uint32_t tag)
 {
     const struct peer *p = peer;
@@ -174,7 +168,6 @@ void peer_reload(struct peer *p)
 void peer_start(struct peer *p)
 {
     static const struct rounds_hooks hooks = {.file = file_get,
-                                              .may_have_file = may_have_file,
                                               .peers = peer_list_peers,
                                               .tenure = tenure,
                                               .survey = survey,

@@ -265,7 +265,7 @@ void slice_take_over(uint32_t slice, struct peer *p)
     for (size_t i = 0; i < s->length; i++) {
         FLY_CHECK(owner_apply(l->owner, s->log[i].data, s->log[i].size, NULL) == FLY_OK);
     }
-    owner_allow_conditions(l->owner, true);
+    owner_allow_formats(l->owner);
     owner_lead(l->owner, ++s->term, slice + 1, peer_now(p));
     l->leads = true;
     s->leader = p->index;

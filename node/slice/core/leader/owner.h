@@ -67,25 +67,22 @@ struct owner *owner_init(void *memory, const struct owner_config *config);
 
 /* Has the log say that VMs and keys may take this much memory, and how many destroyed ones stay
  * whole; nothing happens if it does so already, while more is taken, or while the owner may not
- * speak. Only when all nodes can read that (MEMORY). */
+ * speak. */
 void owner_bound_memory(struct owner *o, uint64_t memory_max, uint32_t whole_max);
-/* Likewise SERIES, once the slice has brief records: until then older nodes can read its log. */
+/* Likewise SERIES, once the slice has brief records. */
 void owner_allow_series(struct owner *o);
 
-/* Says whether every member reads the details of machines and the conditions of VMs. Until then the
- * owner stores neither, and refuses a launch with `where`. */
-void owner_allow_conditions(struct owner *o, bool allowed);
-/* This stays true once the log has used that format. */
+/* Until this call, the owner stores no format that its log has not used yet, so that a node can
+ * return to its earlier release. It refuses the launches that need one. */
+void owner_allow_formats(struct owner *o);
+/* The details of machines, and the conditions of VMs. */
 bool owner_stores_conditions(const struct owner *o);
 /* While rows have labels that the log lacks, KEY!=VALUE would match the wrong machines. The owner
  * then refuses a launch with `where`. */
 void owner_await_labels(struct owner *o, bool awaits);
 
-/* The same pair for tenures, devices and the reasons of cordons. */
-void owner_allow_sharing(struct owner *o, bool allowed);
+/* Tenures, devices and the reasons of cordons. */
 bool owner_stores_sharing(const struct owner *o);
-/* A text for the refusals while they are not allowed, which must never be freed; or NULL. */
-void owner_explain_sharing(struct owner *o, const char *obstacle);
 /* While rows have devices that the log lacks, the owner refuses a launch that wants some. */
 void owner_await_devices(struct owner *o, bool awaits);
 
@@ -94,7 +91,7 @@ bool owner_has_deadlines(const struct owner *o);
 /* Logs the present time, if the slice has deadlines and the last entry is old or predates a jump.
  */
 void owner_stamp_time(struct owner *o, struct owner_now now);
-/* These two propose CLOCK, so call them only when all nodes can read that. The first does so if a
+/* These two propose CLOCK. The first does so if a
  * stored time lies over a day ahead. The second returns false if it must be called again. */
 void owner_correct_times(struct owner *o, struct owner_now now);
 bool owner_skip_time(struct owner *o, struct skipped_time skipped);

@@ -143,11 +143,10 @@ static uint32_t choose(struct owner *o, const struct owner_call *c)
 static const char *obstacle_of(const struct owner *o, const struct owner_call *c)
 {
     if (c->where[0] != '\0' && (!owner_stores_conditions(o) || o->awaits_labels)) {
-        return "the slice's owner has not stored its machines' labels yet: a member may be missing "
-               "or older";
+        return "the slice's owner has not stored its machines' labels yet";
     }
     if (vm_terms_given(&c->terms) && !owner_stores_sharing(o)) {
-        return owner_sharing_obstacle(o);
+        return OWNER_STARTS;
     }
     return (c->terms.whole && !o->knows_own_machine && !o->config.standby) ||
                    (devices_given(&c->terms.devices) && o->awaits_devices)
@@ -212,7 +211,7 @@ static struct flight *place(struct owner *o, const struct owner_call *c, enum fl
                                                 : c->ttl_s != 0              ? COMMAND_LAUNCH_FOR
                                                                              : COMMAND_LAUNCH);
     const struct reserve reserve = assign(o, machine, &launch);
-    if (!owner_stores_sharing(o)) { /* a drain must work while a member is missing */
+    if (!owner_stores_sharing(o)) {
         launch.by[0] = '\0';
     }
     if (owner_stores_conditions(o)) {

@@ -7,14 +7,14 @@
 #include "proto/model/machine_filter.h"
 #include "proto/model/machine_labels.h"
 
-void owner_allow_conditions(struct owner *o, bool allowed)
+void owner_allow_formats(struct owner *o)
 {
-    o->conditions_allowed = allowed;
+    o->formats_allowed = true;
 }
 
 bool owner_stores_conditions(const struct owner *o)
 {
-    return o->conditions_allowed || slice_totals(o->state)->conditions;
+    return o->formats_allowed || slice_totals(o->state)->conditions;
 }
 
 void owner_await_labels(struct owner *o, bool awaits)

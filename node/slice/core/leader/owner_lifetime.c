@@ -6,26 +6,9 @@
 /* A renewal that gains less is answered from the lease that the log already has. */
 enum { RENEWAL_GAIN_MIN_MS = 100 };
 
-void owner_allow_sharing(struct owner *o, bool allowed)
-{
-    o->sharing_allowed = allowed;
-}
-
-void owner_explain_sharing(struct owner *o, const char *obstacle)
-{
-    o->sharing_obstacle = obstacle;
-}
-
-const char *owner_sharing_obstacle(const struct owner *o)
-{
-    return o->sharing_obstacle != NULL
-               ? o->sharing_obstacle
-               : "the slice's owner cannot store this yet: a member may be missing or older";
-}
-
 bool owner_stores_sharing(const struct owner *o)
 {
-    return o->sharing_allowed || slice_totals(o->state)->sharing;
+    return o->formats_allowed || slice_totals(o->state)->sharing;
 }
 
 /* An end that comes no later than the present one is always allowed. False: answered. */
@@ -52,7 +35,7 @@ static void extend(struct owner *o, const struct owner_call *c, const struct sli
                    struct owner_now now)
 {
     if (!owner_stores_sharing(o)) {
-        owner_answer_refused(o, c->ticket, c->kind, FLY_UNAVAILABLE, owner_sharing_obstacle(o));
+        owner_answer_refused(o, c->ticket, c->kind, FLY_UNAVAILABLE, OWNER_STARTS);
     } else if (quota_allows(o, c, r, now)) {
         const struct command command = owner_command_of(c, COMMAND_EXTEND);
         o->has_extended |= owner_propose(o, c, &command, NULL) != NULL;

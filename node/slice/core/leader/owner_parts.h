@@ -12,6 +12,8 @@
 #include "node/slice/core/queue/desk.h"
 #include "proto/events/retain.h"
 
+#define OWNER_STARTS "the slice's owner is still starting"
+
 struct owner {
     struct owner_config config;
     struct slice_state *state;
@@ -31,10 +33,8 @@ struct owner {
     int64_t ending_due_ms;    /* boot clock */
     bool upkeep_asked;        /* a MEMORY, SERIES or CLOCK is under way */
     char host[FLY_NAME_SIZE]; /* machine that runs workloads; "": none */
-    bool conditions_allowed;
+    bool formats_allowed;
     bool awaits_labels;
-    const char *sharing_obstacle;
-    bool sharing_allowed;
     bool awaits_devices;
     bool has_extended; /* it has proposed an EXTEND, which an expiry must not undo */
     bool knows_own_machine;
@@ -71,8 +71,6 @@ void owner_ending_tick(struct owner *o, int64_t boot_ms, int64_t slice_ms);
 
 /* owner_lifetime.c. EXTEND and RENEW. */
 void owner_call_lifetime(struct owner *o, const struct owner_call *c, struct owner_now now);
-/* Why it does not store the formats for sharing. */
-const char *owner_sharing_obstacle(const struct owner *o);
 /* owner_answer.c. For how long the holder of this VM may go on. */
 uint64_t owner_lease_left_ms(const struct slice_record *r, int64_t slice_ms);
 

@@ -232,11 +232,8 @@ static void release_tenure(struct slice_state *s, struct packed_run *run)
 static void count_use(struct slice_state *s, uint32_t slot, const struct packed_record *p,
                       uint64_t by)
 {
-    const struct packed_run *run =
-        p->kind == RECORD_VM && p->partial ? item_at(&s->runs, slot, false) : NULL;
-
-    s->core.totals.partial += run != NULL ? (uint32_t)by : 0;
     if (p->kind == RECORD_VM && p->state != VM_DESTROYED) {
+        const struct packed_run *run = p->partial ? item_at(&s->runs, slot, false) : NULL;
         const struct reservation amount = reservation_amount(
             p->cores, p->memory_bytes, run != NULL ? run->reservation : (struct reservation){0, 0});
         struct slice_use *use = &s->uses[p->subject];

@@ -34,7 +34,7 @@ static const struct slice_machine *machine_in(const struct slice_view *view, uin
 
 size_t snapshot_size_max(const struct slice_view *view)
 {
-    const size_t record = RECORD_BYTES_MAX + (view->core.totals.sharing ? TENURE_BYTES_MAX : 0);
+    const size_t record = RECORD_BYTES_MAX + (view->core.totals.sharing ? TENURE_BYTES_MAX : 1);
 
     return HEAD_BYTES + (size_t)view->core.machines_used * MACHINE_BYTES_MAX +
            (size_t)view->core.totals.records * record +
@@ -47,45 +47,12 @@ uint64_t snapshot_size_settled(const struct slice_totals *sum)
     return (uint64_t)sum->finished * FINISHED_BYTES_MIN;
 }
 
-static unsigned version_of(const struct slice_view *view)
-{
-    struct slice_record r;
-    bool runs = false;
-
-    if (view->core.totals.sharing) {
-        return SNAPSHOT_SHARING;
-    }
-    if (view->core.totals.conditions) {
-        return SNAPSHOT_CONDITIONS;
-    }
-    if (view->core.totals.series) {
-        return view->core.totals.partial != 0 ? SNAPSHOT_RESERVATIONS : SNAPSHOT_SERIES;
-    }
-    if (work_viewed(&view->state->work)) {
-        return SNAPSHOT_WORK;
-    }
-    if (view->core.totals.labelled != 0) {
-        return SNAPSHOT_LABELS;
-    }
-    if (view->core.totals.memory_max != 0) {
-        return SNAPSHOT_MEMORY;
-    }
-    for (uint32_t slot = 0; slot < view->core.records_used; slot++) {
-        record_open(view->state, slot, true, &r);
-        if (r.ends_ms != 0) {
-            return SNAPSHOT_MEMORY;
-        }
-        runs |= workload_given(&r.workload);
-    }
-    return runs ? SNAPSHOT_RUNS : SNAPSHOT_ALLOCATIONS;
-}
-
-static void put_head(struct fly_writer *w, unsigned version, const struct slice_core *core)
+static void put_head(struct fly_writer *w, const struct slice_core *core)
 {
     const struct slice_totals *sum = &core->totals;
 
     fly_put_u32(w, MAGIC);
-    fly_put_u16(w, (uint16_t)version);
+    fly_put_u16(w, VERSION);
     fly_put_u32(w, sum->tag);
     fly_put_u64(w, sum->incarnation);
     fly_put_u32(w, sum->machines_max);
@@ -104,14 +71,10 @@ static void put_head(struct fly_writer *w, unsigned version, const struct slice_
     fly_put_u32(w, sum->purged_mint_s);
     fly_put_u32(w, sum->machines);
     fly_put_u32(w, sum->records);
-    if (version >= SNAPSHOT_MEMORY) {
-        fly_put_u64(w, sum->memory_max);
-        fly_put_u32(w, sum->whole_max);
-        fly_put_u32(w, sum->finished);
-    }
-    if (version >= SNAPSHOT_CONDITIONS) {
-        fly_put_u8(w, sum->series);
-    }
+    fly_put_u64(w, sum->memory_max);
+    fly_put_u32(w, sum->whole_max);
+    fly_put_u32(w, sum->finished);
+    fly_put_u8(w, sum->series);
 }
 
 /* Which of them are free follows from the VMs. */
@@ -126,7 +89,7 @@ static void put_devices(struct fly_writer *w, const struct slice_view *view, uin
     devices_put(w, &devices);
 }
 
-static void put_machines(struct fly_writer *w, unsigned version, const struct slice_view *view)
+static void put_machines(struct fly_writer *w, const struct slice_view *view)
 {
     static const struct machine_details none;
 
@@ -139,19 +102,14 @@ static void put_machines(struct fly_writer *w, unsigned version, const struct sl
             fly_put_u32(w, m->cores);
             fly_put_u64(w, m->memory_bytes);
             fly_put_u8(w, m->cordoned);
-            if (version >= SNAPSHOT_CONDITIONS) {
-                const struct machine_details *details =
-                    chunks_picture_at(&view->state->details, slot);
-                details_put(w, details != NULL ? details : &none);
-            }
-            if (version >= SNAPSHOT_SHARING) {
-                put_devices(w, view, slot);
-            }
+            const struct machine_details *details = chunks_picture_at(&view->state->details, slot);
+            details_put(w, details != NULL ? details : &none);
+            put_devices(w, view, slot);
         }
     }
 }
 
-static void put_finished(struct fly_writer *w, unsigned version, const struct slice_view *view,
+static void put_finished(struct fly_writer *w, const struct slice_view *view,
                          struct snapshot_before *before)
 {
     char subject[FLY_SUBJECT_SIZE];
@@ -167,13 +125,13 @@ static void put_finished(struct fly_writer *w, unsigned version, const struct sl
                 memcpy(subject, s->bytes, s->size);
                 subject[s->size] = '\0';
             }
-            snapshot_finished_put(w, version, before, &f[i], same ? NULL : subject);
+            snapshot_finished_put(w, before, &f[i], same ? NULL : subject);
         }
     }
 }
 
 /* The living first, then each expiry queue in its order: decoding rebuilds the queues by it. */
-static void put_records(struct fly_writer *w, unsigned version, const struct slice_view *view)
+static void put_records(struct fly_writer *w, const struct slice_view *view)
 {
     const struct slice_core *core = &view->core;
     struct snapshot_before before = {.subject = ""};
@@ -182,31 +140,28 @@ static void put_records(struct fly_writer *w, unsigned version, const struct sli
     for (uint32_t slot = 0; slot < core->records_used; slot++) {
         record_open(view->state, slot, true, &r);
         if (r.kind != RECORD_FREE && r.expires_ms == 0) {
-            snapshot_record_put(w, version, &before, &r);
+            snapshot_record_put(w, &before, &r);
         }
     }
     for (unsigned q = 0; q < QUEUE_COUNT; q++) {
         for (uint32_t slot = core->queues[q].head; slot != SLICE_NONE;
              slot = state_queue_next(view, slot)) {
             record_open(view->state, slot, true, &r);
-            snapshot_record_put(w, version, &before, &r);
+            snapshot_record_put(w, &before, &r);
         }
     }
-    put_finished(w, version, view, &before);
+    put_finished(w, view, &before);
 }
 
 size_t snapshot_encode(const struct slice_view *view, uint8_t *out, size_t max)
 {
     struct fly_writer w = fly_writer_over(out, max);
-    unsigned version = version_of(view);
 
     FLY_CHECK(max >= snapshot_size_max(view));
-    put_head(&w, version, &view->core);
-    put_machines(&w, version, view);
-    put_records(&w, version, view);
-    if (version >= SNAPSHOT_SERIES) {
-        fly_put_u8(&w, work_viewed(&view->state->work));
-    }
+    put_head(&w, &view->core);
+    put_machines(&w, view);
+    put_records(&w, view);
+    fly_put_u8(&w, work_viewed(&view->state->work));
     if (work_viewed(&view->state->work)) {
         work_snapshot_put(&view->state->work, &w);
     }
@@ -267,9 +222,8 @@ static enum fly_status get_head(struct fly_reader *r, unsigned *version, struct 
         sum->whole_max = fly_get_u32(r);
         sum->finished = fly_get_u32(r);
     }
-    sum->conditions = *version >= SNAPSHOT_CONDITIONS;
-    sum->sharing = *version >= SNAPSHOT_SHARING;
-    const unsigned series = sum->conditions ? fly_get_u8(r) : *version >= SNAPSHOT_SERIES;
+    const unsigned series =
+        *version >= SNAPSHOT_CONDITIONS ? fly_get_u8(r) : *version >= SNAPSHOT_SERIES;
     sum->series = series == 1;
     if (r->failed || series > 1 || sum->tag > FLY_TAG_MAX || sum->vms_created > VMID_NUMBER_MAX ||
         sum->seq > SLICE_SEQ_MAX || !slice_time_possible(sum->slice_ms) ||

@@ -1,7 +1,6 @@
 /*
- * snapshot - a slice's state as bytes, and back. The oldest version from 2 on that can say all is
- * written: an older node may go on with it. Version 1 (no cordons, founding time and losses) is
- * still read; an unknown version is refused.
+ * snapshot - a slice's state as bytes, and back. The newest version is written, every
+ * earlier one is read, and an unknown one is refused.
  *
  * Encoding reads an immutable view and may run on another thread than apply. Layout: FORMATS.md.
  * A snapshot that decodes is internally consistent: sums, uniqueness and bounds are checked, so a

@@ -24,41 +24,6 @@ static void get_run(struct fly_reader *r, struct slice_record *out)
     r->failed = r->failed || !workload_given(&out->workload);
 }
 
-static void put_long(struct fly_writer *w, unsigned version, const struct slice_record *r)
-{
-    fly_put_u8(w, (uint8_t)r->kind);
-    fly_put_bytes(w, r->key.bytes, FLY_KEY_SIZE);
-    fly_put_string8(w, r->subject);
-    fly_put_u64(w, (uint64_t)r->expires_ms);
-    if (r->kind == RECORD_CANCELLED) {
-        return;
-    }
-    fly_put_bytes(w, r->digest.bytes, FLY_DIGEST_SIZE);
-    hold_put(w, &r->hold);
-    fly_put_u32(w, r->generation);
-    fly_put_u64(w, r->vm);
-    fly_put_u64(w, (uint64_t)r->created_ms);
-    if (r->kind != RECORD_VM) {
-        return;
-    }
-    fly_put_u64(w, r->number);
-    fly_put_string8(w, r->name);
-    fly_put_u32(w, r->machine);
-    fly_put_string8(w, r->machine_name);
-    fly_put_string8(w, r->region);
-    reservation_put_size(w, r->cores, r->memory_bytes, r->reservation);
-    fly_put_u8(w, (uint8_t)r->state);
-    fly_put_u64(w, (uint64_t)r->destroyed_ms);
-    fly_put_u64(w, r->seq);
-    if (version >= SNAPSHOT_RUNS) {
-        bool runs = workload_given(&r->workload);
-        fly_put_u8(w, runs);
-        if (runs) {
-            put_run(w, r);
-        }
-    }
-}
-
 static void get_long_vm(struct fly_reader *r, unsigned version, struct slice_record *out)
 {
     char made[FLY_NAME_SIZE];
@@ -180,7 +145,7 @@ static void get_tenure(struct fly_reader *r, struct vm_tenure *out)
         r->failed || flags >= TENURE_END || (flags & TENURE_GIVEN) == 0 || !vm_tenure_given(out);
 }
 
-static void put_vm(struct fly_writer *w, unsigned version, const struct slice_record *r)
+static void put_vm(struct fly_writer *w, const struct slice_record *r)
 {
     reservation_put_size(w, r->cores, r->memory_bytes, r->reservation);
     fly_put_u64(w, r->seq);
@@ -188,9 +153,7 @@ static void put_vm(struct fly_writer *w, unsigned version, const struct slice_re
     if (r->named == NAMED_BY_USER) {
         fly_put_string8(w, r->name);
     }
-    if (version >= SNAPSHOT_LABELS) {
-        fly_put_string8(w, r->labels);
-    }
+    fly_put_string8(w, r->labels);
     if (r->state == VM_DESTROYED) {
         fly_put_u64(w, (uint64_t)r->destroyed_ms);
         fly_put_string8(w, r->machine_name);
@@ -198,13 +161,11 @@ static void put_vm(struct fly_writer *w, unsigned version, const struct slice_re
     } else {
         fly_put_u32(w, r->machine);
         fly_put_u64(w, (uint64_t)r->ends_ms);
-        if (version >= SNAPSHOT_CONDITIONS) {
-            conditions_put(w, &r->conditions);
-        }
+        conditions_put(w, &r->conditions);
     }
     if (workload_given(&r->workload)) {
         put_run(w, r);
-    } else if (version >= SNAPSHOT_SHARING) {
+    } else {
         put_tenure(w, &r->tenure);
     }
 }
@@ -241,8 +202,8 @@ static void get_vm(struct fly_reader *r, unsigned version, bool runs, struct sli
     }
 }
 
-static void put_short(struct fly_writer *w, unsigned version, struct snapshot_before *before,
-                      const struct slice_record *r)
+void snapshot_record_put(struct fly_writer *w, struct snapshot_before *before,
+                         const struct slice_record *r)
 {
     bool subject = strcmp(before->subject, r->subject) == 0;
     bool leader = same_leader(&before->hold, &r->hold);
@@ -263,7 +224,7 @@ static void put_short(struct fly_writer *w, unsigned version, struct snapshot_be
     fly_put_u64(w, r->vm);
     fly_put_u64(w, (uint64_t)r->created_ms);
     if (r->kind == RECORD_VM) {
-        put_vm(w, version, r);
+        put_vm(w, r);
     } else {
         fly_put_u32(w, r->generation);
     }
@@ -296,16 +257,6 @@ static void get_short(struct fly_reader *r, unsigned version, struct snapshot_be
     }
     r->failed = r->failed || out->named > NAMED_BY_NUMBER ||
                 (out->kind != RECORD_VM && (out->named != NAMED_BY_USER || (what & RUNS) != 0));
-}
-
-void snapshot_record_put(struct fly_writer *w, unsigned version, struct snapshot_before *before,
-                         const struct slice_record *r)
-{
-    if (version >= SNAPSHOT_MEMORY) {
-        put_short(w, version, before, r);
-    } else {
-        put_long(w, version, r);
-    }
 }
 
 void snapshot_record_get(struct fly_reader *r, unsigned version, struct snapshot_before *before,
@@ -347,13 +298,12 @@ static unsigned in_common(const struct finished *before, const struct finished *
            (f->more > 0 ? FINISHED_SERIES : 0U);
 }
 
-void snapshot_finished_put(struct fly_writer *w, unsigned version, struct snapshot_before *before,
+void snapshot_finished_put(struct fly_writer *w, struct snapshot_before *before,
                            const struct finished *f, const char *subject)
 {
     const bool same = subject == NULL || strcmp(before->subject, subject) == 0;
     const unsigned what = (finished_number(f) == 0 ? FINISHED_CANCELLED : 0U) |
-                          (same ? FINISHED_SAME_SUBJECT : 0U) |
-                          (version >= SNAPSHOT_SERIES ? in_common(&before->finished, f) : 0U);
+                          (same ? FINISHED_SAME_SUBJECT : 0U) | in_common(&before->finished, f);
 
     fly_put_u8(w, (uint8_t)what);
     put_subject(w, same, before, subject);

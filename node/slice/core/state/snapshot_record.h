@@ -29,7 +29,7 @@ struct snapshot_before {
     struct finished finished;
 };
 
-void snapshot_record_put(struct fly_writer *w, unsigned version, struct snapshot_before *before,
+void snapshot_record_put(struct fly_writer *w, struct snapshot_before *before,
                          const struct slice_record *r);
 /* Fails the reader where nothing can be made of the bytes; whether a log could have made the record
  * is another question. The name of a VM that was given none is left out from version 4 on. */
@@ -37,7 +37,7 @@ void snapshot_record_get(struct fly_reader *r, unsigned version, struct snapshot
                          struct slice_record *out);
 
 /* subject: NULL where its number is that of the brief record before. */
-void snapshot_finished_put(struct fly_writer *w, unsigned version, struct snapshot_before *before,
+void snapshot_finished_put(struct fly_writer *w, struct snapshot_before *before,
                            const struct finished *f, const char *subject);
 /* Into `before`, all but the number of its subject. True: that is another subject than before. */
 bool snapshot_finished_get(struct fly_reader *r, unsigned version, struct snapshot_before *before);

@@ -180,7 +180,6 @@ struct slice_totals {
     uint32_t finished;    /* brief ones; a series is one */
     uint32_t vms_started; /* not destroyed, whatever state they are in */
     uint32_t labelled;    /* VMs with labels, destroyed ones too */
-    uint32_t partial;     /* VMs with a partial reservation, destroyed ones too */
     uint64_t term;        /* of the last LEAD */
     uint64_t boot;        /* of the last LEAD */
     int64_t slice_ms;     /* of the last entry */

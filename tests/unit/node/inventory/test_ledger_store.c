@@ -120,7 +120,6 @@ int main(void)
     folder = folder_part(dir);
     const int failed = cmocka_run_group_tests(tests, NULL, NULL);
     (void)unlinkat(folder.fd, "machine-ledger", 0);
-    (void)unlinkat(folder.fd, "cordons", 0);
     folder_close(&folder);
     return failed + (rmdir(dir) != 0);
 }

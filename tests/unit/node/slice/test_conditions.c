@@ -50,8 +50,8 @@ static void commit(void)
     }
 }
 
-/* Another leader continues from a snapshot, whose version this returns. */
-static unsigned take_over(void)
+/* Another leader continues from a snapshot. */
+static void take_over(void)
 {
     const struct owner_config config = {.slice = {.machines_max = MACHINES, .records_max = STEPS},
                                         .tag = TAG,
@@ -62,7 +62,6 @@ static unsigned take_over(void)
                                         .events_bytes_max = 16384,
                                         .boot = ++term};
     struct owner *next = owner_init(calloc(1, owner_size(&config)), &config);
-    unsigned version = 0;
 
     if (owner != NULL) {
         const struct slice_view *view = slice_view_take(owner_state(owner));
@@ -72,14 +71,12 @@ static unsigned take_over(void)
         assert_int_equal(slice_memory_used(owner_state(next)),
                          slice_memory_used(owner_state(owner)));
         assert_false(slice_totals(owner_state(next))->series);
-        version = bytes[4];
         free(bytes);
         free(owner);
     }
     owner = next;
     owner_lead(owner, term, 42, now);
     commit();
-    return version;
 }
 
 static struct owner_answer ask(struct owner_call call)
@@ -130,7 +127,7 @@ static int setup(void **state)
 
     (void)state;
     catalog = catalog_init(calloc(1, catalog_size(&config)), &config);
-    (void)take_over();
+    take_over();
     return 0;
 }
 
@@ -173,7 +170,7 @@ static void test_syntax(void **state)
     assert_string_equal(labels, LONG_KEY "1," LONG_KEY "2");
 }
 
-static void test_older_members(void **state)
+static void test_before_the_node_serves(void **state)
 {
     (void)state;
     change(OWNER_MACHINE_ADD, 0, "gpu=a100");
@@ -181,9 +178,10 @@ static void test_older_members(void **state)
     const struct owner_answer apart = ask(launch_of(2, ""));
     assert_int_equal(apart.code, OWNER_VM);
     assert_string_equal(apart.vm.conditions.not_with, "");
-    assert_int_equal(take_over(), 2);
+    take_over();
+    assert_false(owner_stores_conditions(owner));
 
-    owner_allow_conditions(owner, true);
+    owner_allow_formats(owner);
     owner_await_labels(owner, true);
     assert_int_equal(ask(launch_of(1, "gpu!=a100")).status, FLY_UNAVAILABLE);
     assert_true(ask(launch_of(2, "")).replayed);
@@ -194,7 +192,7 @@ static void test_label_changes_during_a_hold(void **state)
     struct owner_call call = launch_of(1, "gpu");
 
     (void)state;
-    owner_allow_conditions(owner, true);
+    owner_allow_formats(owner);
     change(OWNER_MACHINE_ADD, 0, "gpu");
     call.commit = false;
     call.hold = ask(call).hold;
@@ -259,7 +257,7 @@ static void test_against_model(void **state)
 
     (void)state;
     fly_rng_seed(&rng, 1);
-    owner_allow_conditions(owner, true);
+    owner_allow_formats(owner);
     for (unsigned i = 0; i < MACHINES; i++) {
         change(OWNER_MACHINE_ADD, i, "");
     }
@@ -267,7 +265,7 @@ static void test_against_model(void **state)
         const uint64_t choice = fly_rng_below(&rng, 30);
         const unsigned machine = (unsigned)fly_rng_below(&rng, MACHINES);
         if (choice == 0) {
-            assert_int_equal(take_over(), 9);
+            take_over();
         } else if (choice < 8) {
             const bool replaces = choice < 4 && m.used[machine] == 0;
             m.set[machine] = fly_rng_below(&rng, FLY_ARRAY_COUNT(label_sets));
@@ -288,7 +286,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_syntax),
-        cmocka_unit_test_setup_teardown(test_older_members, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_before_the_node_serves, setup, teardown),
         cmocka_unit_test_setup_teardown(test_label_changes_during_a_hold, setup, teardown),
         cmocka_unit_test_setup_teardown(test_against_model, setup, teardown),
     };

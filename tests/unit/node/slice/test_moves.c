@@ -129,7 +129,6 @@ static void commit(struct test_peer *p)
 static void join(void)
 {
     static const struct rounds_hooks hooks = {.file = read_file,
-                                              .may_have_file = yes,
                                               .peers = list_peers,
                                               .tenure = tenure,
                                               .survey = survey,
@@ -155,7 +154,7 @@ static void join(void)
                                 .slice = {p->owner, owner_of, owner_of, state_of, yes, call_owner},
                                 .reconcile = &p->reconcile,
                                 .runs = true};
-    owner_allow_conditions(p->owner, true);
+    owner_allow_formats(p->owner);
     owner_lead(p->owner, 1, tag, world.now);
     commit(p);
     world.peers[world.members.count] = p;

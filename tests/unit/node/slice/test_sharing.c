@@ -37,8 +37,8 @@ static void pass(int64_t seconds)
     commit();
 }
 
-/* Another leader continues from a snapshot, whose version this returns. */
-static unsigned take_over(void)
+/* Another leader continues from a snapshot. */
+static void take_over(void)
 {
     const struct owner_config config = {.slice = {.machines_max = 4, .records_max = 64},
                                         .tag = TAG,
@@ -49,7 +49,6 @@ static unsigned take_over(void)
                                         .events_bytes_max = 16384,
                                         .boot = ++term};
     struct owner *next = owner_init(calloc(1, owner_size(&config)), &config);
-    unsigned version = 0;
 
     if (owner != NULL) {
         const struct slice_view *view = slice_view_take(owner_state(owner));
@@ -58,7 +57,6 @@ static unsigned take_over(void)
         assert_int_equal(snapshot_decode(owner_state(next), bytes, size, NULL), FLY_OK);
         assert_int_equal(slice_memory_used(owner_state(next)),
                          slice_memory_used(owner_state(owner)));
-        version = bytes[4];
         free(bytes);
         free(owner);
     }
@@ -66,7 +64,6 @@ static unsigned take_over(void)
     owner_set_own_machine(owner, "");
     owner_lead(owner, term, 42, now);
     commit();
-    return version;
 }
 
 static struct owner_answer ask(struct owner_call call)
@@ -132,7 +129,7 @@ static int setup(void **state)
 {
     (void)state;
     now = (struct owner_now){.boot_ms = 1000, .wall_ms = INT64_C(1800000000000)};
-    (void)take_over();
+    take_over();
     assert_int_equal(ask(machine_call(OWNER_MACHINE_ADD, "")).code, OWNER_DONE_OK);
     return 0;
 }
@@ -158,14 +155,16 @@ static void test_older_members(void **state)
     assert_int_equal(extend(plain, 60, 0).status, FLY_UNAVAILABLE);
     assert_int_equal(ask(cordon).code, OWNER_DONE_OK);
     assert_int_equal(ask(machine_call(OWNER_MACHINE_UNCORDON, "")).code, OWNER_DONE_OK);
-    assert_int_equal(take_over(), 2);
+    take_over();
+    assert_false(owner_stores_sharing(owner));
 
-    owner_allow_sharing(owner, true);
+    owner_allow_formats(owner);
     assert_int_equal(ask(launch_of("another", "")).code, OWNER_VM);
-    assert_int_equal(take_over(), 2);
-    owner_allow_sharing(owner, true);
+    take_over();
+    assert_false(owner_stores_sharing(owner));
+    owner_allow_formats(owner);
     assert_true(ask(reserves).vm.reserved);
-    assert_int_equal(take_over(), 10);
+    take_over();
     assert_int_equal(extend(plain, 60, 0).code, OWNER_VM); /* the log has the format already */
 }
 
@@ -174,7 +173,7 @@ static void test_a_cordon_names_its_author(void **state)
     struct owner_call cordon = machine_call(OWNER_MACHINE_CORDON, "");
 
     (void)state;
-    owner_allow_sharing(owner, true);
+    owner_allow_formats(owner);
     (void)fly_copy_string(cordon.subject, sizeof cordon.subject, "root");
     cordon.note = "two\nlines";
     assert_int_equal(ask(cordon).status, FLY_INVALID_ARGUMENT);
@@ -191,7 +190,7 @@ static void test_the_quota_counts_from_the_launch(void **state)
     struct owner_call launch = launch_of("first", "");
 
     (void)state;
-    owner_allow_sharing(owner, true);
+    owner_allow_formats(owner);
     launch.ttl_s = 2 * HOUR_S;
     const uint64_t vm = ask(launch).vm.id;
     pass(HOUR_S);
@@ -205,7 +204,7 @@ static void test_the_quota_counts_from_the_launch(void **state)
 static void test_a_heartbeat_of_extensions_makes_few_events(void **state)
 {
     (void)state;
-    owner_allow_sharing(owner, true);
+    owner_allow_formats(owner);
     const uint64_t vm = ask(launch_of("first", "")).vm.id;
     const uint64_t before = last_event().seq;
     for (int beat = 0; beat < 30; beat++) {
@@ -222,7 +221,7 @@ static void test_downtime_spares_leases_and_later_extensions(void **state)
     struct owner_call launch = launch_of("plain", "");
 
     (void)state;
-    owner_allow_sharing(owner, true);
+    owner_allow_formats(owner);
     launch.ttl_s = HOUR_S;
     const uint64_t plain = ask(launch).vm.id;
     assert_true(key_from_text("extended", &launch.key));
@@ -249,11 +248,11 @@ static void test_the_most_devices_survive_a_takeover(void **state)
     char kept[DEVICE_NUMBERS_SIZE];
 
     (void)state;
-    owner_allow_sharing(owner, true);
+    owner_allow_formats(owner);
     assert_int_equal(ask(machine_call(OWNER_MACHINE_EQUIP, all)).code, OWNER_DONE_OK);
     struct vm vm = ask(launch_of("all", all)).vm;
     assert_non_null(strstr(devices_format_numbers(&vm.devices, granted), "f=0,1,2,3,4,5,6,7,8,9"));
-    assert_int_equal(take_over(), 10);
+    take_over();
     vm = stored(vm.id);
     assert_string_equal(devices_format_numbers(&vm.devices, kept), granted);
     assert_true(ask(launch_of("one", "fffffffffffffff")).room.devices_taken);

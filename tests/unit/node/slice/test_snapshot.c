@@ -18,7 +18,7 @@
 #include "proto/base/rng.h"
 #include "proto/model/vmid.h"
 
-enum { TAG = 0x123456, VERSION_AT = 4, VM_COUNT = 12 };
+enum { TAG = 0x123456, VERSION_AT = 4, VERSION = 10, VM_COUNT = 12, VECTOR_MAX = 4096 };
 
 static const struct slice_config roomy = {.machines_max = 4, .records_max = 64, .hash_seed = 3};
 
@@ -251,14 +251,13 @@ static enum fly_status try_decode(const uint8_t *data, size_t size)
     return status;
 }
 
-/* `workloads`: both versions that are written. */
 static void round_trip(bool workloads)
 {
     struct slice_state *s = some_state(workloads);
     size_t size;
     uint8_t *data = encode(s, &size);
 
-    assert_int_equal(data[VERSION_AT], workloads ? 3 : 2);
+    assert_int_equal(data[VERSION_AT], VERSION);
     check_invariants(s);
     check_fixed_point(s);
     assert_int_equal(try_decode(data, size), FLY_OK);
@@ -281,28 +280,6 @@ static void test_empty(void **unused)
 
     (void)unused;
     assert_int_equal(try_decode(data, size), FLY_OK);
-    free(data);
-    free(s);
-}
-
-/* When the last VM with a workload is forgotten, an older node can read the snapshot again. */
-static void test_workloads_are_forgotten(void **unused)
-{
-    struct slice_state *s = some_state(true);
-    uint64_t last = slice_totals(s)->vms_created;
-    struct fly_writer w;
-    size_t size;
-
-    (void)unused;
-    begin(&w, 6000);
-    add(&w, &(struct command){.type = COMMAND_DESTROY, .vm = vmid_make(TAG, last - 1)});
-    add(&w, &(struct command){.type = COMMAND_DESTROY, .vm = vmid_make(TAG, last - 2)});
-    apply(s, &w);
-    begin(&w, 6000 + SLICE_HASHED_KEY_LIFE_MS);
-    add(&w, &(struct command){.type = COMMAND_MACHINE_UNCORDON, .name = "m1"});
-    apply(s, &w);
-    uint8_t *data = encode(s, &size);
-    assert_int_equal(data[VERSION_AT], 2);
     free(data);
     free(s);
 }
@@ -422,10 +399,10 @@ static void test_refusals(void **unused)
         int version;
         enum fly_status status;
     } rows[] = {
-        {"as it was", {.machines_max = 4, .records_max = 64}, 2, FLY_OK},
-        {"more memory", {.machines_max = 9, .records_max = 640}, 2, FLY_OK},
-        {"fewer machines", {.machines_max = 3, .records_max = 64}, 2, FLY_RESOURCE_EXHAUSTED},
-        {"fewer records", {.machines_max = 4, .records_max = 63}, 2, FLY_RESOURCE_EXHAUSTED},
+        {"as it was", {.machines_max = 4, .records_max = 64}, VERSION, FLY_OK},
+        {"more memory", {.machines_max = 9, .records_max = 640}, VERSION, FLY_OK},
+        {"fewer machines", {.machines_max = 3, .records_max = 64}, VERSION, FLY_RESOURCE_EXHAUSTED},
+        {"fewer records", {.machines_max = 4, .records_max = 63}, VERSION, FLY_RESOURCE_EXHAUSTED},
         {"a newer version", {.machines_max = 4, .records_max = 64}, 11, FLY_UNIMPLEMENTED},
         {"a version that never was", {.machines_max = 4, .records_max = 64}, 0, FLY_DATA_LOSS},
     };
@@ -483,7 +460,7 @@ static void test_version_1(void **unused)
         assert_int_equal(slice_totals(old)->founded_ms, 0);
         struct slice_state *twin = new_state(&config);
         uint8_t *again = encode(old, &size);
-        assert_int_equal(again[VERSION_AT], 2);
+        assert_int_equal(again[VERSION_AT], VERSION);
         assert_int_equal(snapshot_decode(twin, again, size, NULL), FLY_OK);
         slot = slice_vm_find(twin, vm->vm);
         assert_int_equal(slice_record_at(twin, slot)->created_ms, vm->created_ms);
@@ -494,26 +471,40 @@ static void test_version_1(void **unused)
     }
 }
 
-/* What a node that knows no workloads wrote is written again to the byte. */
-static void test_version_2(void **unused)
+static size_t read_vector(int version, const char *suffix, uint8_t out[static VECTOR_MAX])
 {
-    static const struct slice_config config = {.machines_max = 65536, .records_max = 131072};
-    static uint8_t data[4096];
-    FILE *file = fopen(FLY_SOURCE "/tests/fuzz/corpus/snapshot/cordoned", "rb");
+    char path[512];
+
+    (void)snprintf(path, sizeof path, FLY_VECTORS "/snapshot/%d%s", version, suffix);
+    FILE *file = fopen(path, "rb");
+    assert_non_null(file);
+    const size_t size = fread(out, 1, VECTOR_MAX, file);
+    (void)fclose(file);
+    return size;
+}
+
+/* The writer of each version has stored a state, and the writer of version 10 the same state. */
+static void test_earlier_versions(void **unused)
+{
+    static const struct slice_config config = {
+        .machines_max = 65536, .records_max = 131072, .memory_max = 256 << 20, .jobs_max = 65536};
+    static uint8_t data[VECTOR_MAX];
 
     (void)unused;
-    assert_non_null(file);
-    size_t size = fread(data, 1, sizeof data, file);
-    (void)fclose(file);
-    assert_int_equal(data[VERSION_AT], 2);
-    struct slice_state *s = new_state(&config);
-    assert_int_equal(snapshot_decode(s, data, size, NULL), FLY_OK);
-    size_t again_size;
-    uint8_t *again = encode(s, &again_size);
-    assert_int_equal(again_size, size);
-    assert_memory_equal(again, data, size);
-    free(again);
-    free(s);
+    for (int version = 2; version < 10; version++) {
+        struct slice_state *s = new_state(&config);
+        struct fly_error error = {0};
+        size_t size = read_vector(version, "", data);
+        assert_int_equal(data[VERSION_AT], version);
+        if (snapshot_decode(s, data, size, &error) != FLY_OK) {
+            fail_msg("version %d: %s", version, error.text);
+        }
+        uint8_t *again = encode(s, &size);
+        assert_int_equal(read_vector(version, "-as-10", data), size);
+        assert_memory_equal(again, data, size);
+        free(again);
+        free(s);
+    }
 }
 
 /* A client that counts its binary keys from 0 sends this one. */
@@ -542,8 +533,7 @@ int main(void)
         cmocka_unit_test(test_garbage),
         cmocka_unit_test(test_refusals),
         cmocka_unit_test(test_version_1),
-        cmocka_unit_test(test_version_2),
-        cmocka_unit_test(test_workloads_are_forgotten),
+        cmocka_unit_test(test_earlier_versions),
         cmocka_unit_test(test_slots_come_again_in_their_order),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
