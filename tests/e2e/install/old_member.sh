@@ -86,7 +86,8 @@ version_is "$previous" || fail "the version has risen while a member is off"
 step "a node that has never met the absent member does not raise it either"
 cluster_join c
 start c
-wait_for 30 "a launch on its machine" launch --region AMS --key third >"$out" 2>"$err"
+wait_for 30 "the new node" members_are alive a c
+expect_exit 0 launch --region NRT --addr "127.0.0.1:${node_port[c]}"
 version_is "$previous" || fail "the version has risen while a member is off"
 
 step "a member of the previous release works, and keeps the version down"
