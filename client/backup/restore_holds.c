@@ -30,11 +30,6 @@ bool restore_hold_awaits(const struct restore_hold *h, const Fly__V1__SavedVolum
 
 /* --- the record --- */
 
-static bool uses_record(const struct restoring *r, const struct restore_hold *h)
-{
-    return r->job->order->records_restores || h->app->restoring != NULL;
-}
-
 static bool submit(struct restoring *r, const struct restore_hold *h, Fly__V1__AppChange change,
                    Fly__V1__ChangeAppRequest request)
 {
@@ -49,15 +44,10 @@ static bool submit(struct restoring *r, const struct restore_hold *h, Fly__V1__A
 static bool store_progress(struct restoring *r, struct restore_hold *h, bool stops)
 {
     Fly__V1__ChangeAppRequest request = FLY__V1__CHANGE_APP_REQUEST__INIT;
-    bool ok = true;
 
-    if (uses_record(r, h)) {
-        request.restoring = &h->progress;
-        request.restore_stops = stops;
-        ok = submit(r, h, CHANGE(RESTORE), request);
-    } else if (stops && !h->app->stopped) {
-        ok = submit(r, h, CHANGE(STOP), request);
-    }
+    request.restoring = &h->progress;
+    request.restore_stops = stops;
+    const bool ok = submit(r, h, CHANGE(RESTORE), request);
     if (ok || r->job->error.status != FLY_ABORTED) { /* otherwise a rollout was in the way */
         h->recorded = true;
         h->stopped = h->stopped || stops;
@@ -93,7 +83,7 @@ static void end(struct restoring *r, struct restore_hold *h)
     if (starts) {
         command_step(r->job->command, "start_app", h->app->name, "starting app %s", h->app->name);
     }
-    if (h->recorded && uses_record(r, h)) {
+    if (h->recorded) {
         ok = submit(r, h, CHANGE(RESTORE), request) ||
              r->job->error.status == FLY_FAILED_PRECONDITION; /* the record has no restore */
     } else if (starts) {
@@ -204,10 +194,9 @@ void restore_end_holds(struct restoring *r)
             continue;
         }
         (void)backup_fail(r->job, FLY_ABORTED,
-                          "it is partly restored, and %s start before `flyrpc backup restore` has "
-                          "finished with --from %s %s",
-                          uses_record(r, h) ? "cannot" : "must not", r->backup->id,
-                          uses_record(r, h) ? "--skip-existing" : "--yes");
+                          "it is partly restored, and cannot start before `flyrpc backup restore` "
+                          "has finished with --from %s --skip-existing",
+                          r->backup->id);
         (void)restore_problem(r, "app", h->app->name, h->app->owner);
     }
     if (interrupted) {

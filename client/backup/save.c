@@ -50,9 +50,6 @@ static bool read_previous(struct saving *s)
         if (backup->sequence >= s->sequence) {
             s->sequence = backup->sequence + 1;
         }
-        if (!job->order->orders_by_sequence) {
-            s->manifest->time_ms = s->sequence;
-        }
         s->previous = repository_read_manifest(job, backup->id);
         return s->previous != NULL;
     }

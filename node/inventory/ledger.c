@@ -135,7 +135,6 @@ static int compare_values(const struct ledger_entry *a, const struct ledger_entr
     }
     int order = strcmp(a->labels, b->labels);
     order = order != 0 ? order : compare_addresses(a->machine, b->machine);
-    /* Last, because an earlier release passes an entry on without its note. */
     order = order != 0 ? order : strcmp(a->note.author, b->note.author);
     return order != 0 ? order : strcmp(a->note.reason, b->note.reason);
 }

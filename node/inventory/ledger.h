@@ -29,7 +29,7 @@ enum ledger_kind {
     LEDGER_PEER_GONE,   /* the peer was removed, but its slice lives on */
     LEDGER_STAND_IN,    /* the leader of term `number` serves the cluster's machines */
     LEDGER_WAITING_ROW, /* the slice has this row's machine under another name, or has given the
-                           row's name to another machine; releases before 0.19.0 drop this kind */
+                           row's name to another machine */
     LEDGER_KIND_LAST = LEDGER_WAITING_ROW,
 };
 

@@ -102,7 +102,7 @@ static struct row_wait judge_absent(const struct row_sources *from, struct ledge
                                                                   : ROW_WAITS_FOR_NAME,
                         &row, namesake);
     }
-    /* A peer before 0.18.0 has machines that the ledger lacks. */
+    /* A peer that was off since before 0.18.0 has machines that the ledger lacks. */
     return wait_for(catalog_machine_slices(from->catalog, row.machine.name, &holder, 1) > 0
                         ? ROW_SETTLED
                         : ROW_WAITS_FOR_PEER,

@@ -13,7 +13,6 @@
 #include "proto/base/check.h"
 #include "proto/model/container/env_names.h"
 #include "proto/model/env.h"
-#include "proto/model/software.h"
 
 /* The loop's thread only. */
 static uint8_t memory[ENV_ARENA_SIZE] __attribute__((aligned(16)));

@@ -8,8 +8,7 @@
  *    "follows":{"interface":"eth0","except":"10.0.0.200"},
  *    "inventory":{"machines":"/srv/m.csv","share":"1/3","regions":"SIN","regions_file":"/srv/r.csv"}}
  *
- * No secret is in it. An empty member is one that was not told. Nodes before 0.14.0 ignore
- * "advertise_name" and "found", and nodes before 0.17.0 ignore "follows" and "inventory". Shell.
+ * No secret is in it. An empty member is one that was not told. Shell.
  */
 #ifndef FLY_NODE_STATEDIR_SETTINGS_H
 #define FLY_NODE_STATEDIR_SETTINGS_H

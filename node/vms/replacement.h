@@ -2,7 +2,7 @@
  * replacement - names, in an answer about an allocation, the VM that a drain has put in its place.
  *
  * The edge asks every slice for the owner's VM with the drain's key (proto/model/drain_key.h). The
- * link therefore outlives the old VM's record, and exists after an older client's drain too. If a
+ * link therefore outlives the old VM's record. If a
  * slice does not answer in time, the answer goes out without the name.
  */
 #ifndef FLY_NODE_VMS_REPLACEMENT_H

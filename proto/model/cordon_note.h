@@ -9,8 +9,6 @@
 enum { CORDON_AUTHOR_SIZE = 64, CORDON_REASON_SIZE = FLY_NOTE_SIZE }; /* with the NUL */
 
 #define CORDON_REASON_RULE "a reason is one line of text, of at most 200 bytes"
-#define CORDON_OLDER_FORMAT "node %.63s runs a release that cannot store the reason of a cordon"
-#define CORDON_OLDER_HINT "upgrade every node, or omit the reason"
 
 /* Both texts are borrowed, and may be empty. */
 struct cordon_note {

@@ -13,8 +13,6 @@
 #include "proto/base/status.h"
 #include "proto/model/placement.h"
 
-#define OLDER_NODE_FORMAT "node %.63s runs a release that does not know machine labels"
-#define OLDER_NODE_HINT "upgrade every node, and try again"
 
 /* Reads labels as people write them, separated by spaces, commas or semicolons. It returns NULL,
  * or the reason why it has left a label out. `out` has the other labels in either case. */
