@@ -180,3 +180,10 @@ bool removal_is_on_file_machine(const struct removal_cluster *cluster, const Fly
     }
     return false;
 }
+
+bool removal_ends_vm(const struct removal_cluster *cluster, const struct removal_node *node,
+                     const Fly__V1__Vm *vm)
+{
+    return !same(vm->slice, node->slice) || removal_slice_fate(cluster, node) != SLICE_RETIRED ||
+           !removal_is_on_file_machine(cluster, vm);
+}

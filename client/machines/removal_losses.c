@@ -290,8 +290,8 @@ static void add_vm(const struct audit *a, const Fly__V1__Vm *vm, bool will_drain
     char holding[HOLDING_TEXT_SIZE];
 
     if (vm->reserved) {
-        losses_add(a->losses, "vm", NULL, vm->id, "%.350s, which cannot move",
-                   holding_text(vm, holding));
+        losses_add(a->losses, "vm", NULL, vm->id, "%.320s, which cannot move%s",
+                   holding_text(vm, holding), vm->held ? ": its command will be stopped" : "");
     } else if (!will_drain || vm->workload.len > 0) {
         losses_add(a->losses, "vm", NULL, vm->id, "the VM %s of %s, which cannot move",
                    vm->name[0] != '\0' ? vm->name : vm->id, vm->subject);
@@ -300,7 +300,6 @@ static void add_vm(const struct audit *a, const Fly__V1__Vm *vm, bool will_drain
 
 static void audit_vms(const struct audit *a)
 {
-    const bool retires = removal_slice_fate(a->cluster, a->node) == SLICE_RETIRED;
     const bool will_drain =
         a->node->state == REMOVAL_LIVE || removal_drains_absent(a->cluster, a->node);
 
@@ -310,7 +309,7 @@ static void audit_vms(const struct audit *a)
         if (is_replica && a->node->state == REMOVAL_DRAINED) {
             losses_add(a->losses, "replicas", vm->subject, vm->name,
                        "replicas of the app %s, which could not move", vm->name);
-        } else if (!is_replica && !(retires && removal_is_on_file_machine(a->cluster, vm))) {
+        } else if (!is_replica && removal_ends_vm(a->cluster, a->node, vm)) {
             add_vm(a, vm, will_drain);
         }
     }

@@ -374,9 +374,15 @@ const char *removal_last_key_holder(const struct removal_cluster *cluster,
     return may_hold_keys && count == 1 ? last : NULL;
 }
 
-static enum fly_status check_quorum(const Fly__V1__ReplicasReply *store,
+bool removal_lacks_quorum(const struct removal_cluster *cluster)
+{
+    return store_health_read(cluster->store->store).state == STORE_STATE(UNAVAILABLE);
+}
+
+static enum fly_status check_quorum(const struct removal_cluster *cluster,
                                     const struct removal_node *node, struct fly_error *error)
 {
+    const Fly__V1__ReplicasReply *store = cluster->store;
     const char *down = NULL;
     size_t others = 0;
     size_t up = 0;
@@ -395,7 +401,7 @@ static enum fly_status check_quorum(const Fly__V1__ReplicasReply *store,
                              "start or remove that node first",
                              node->name, down);
     }
-    if (store_health_read(store->store).state == STORE_STATE(UNAVAILABLE)) {
+    if (removal_lacks_quorum(cluster)) {
         return fly_error_set(error, FLY_UNAVAILABLE,
                              "etcd has no quorum: start its members, or if they are lost, first "
                              "run 'flyrpc cluster store rescue'");
@@ -431,5 +437,5 @@ enum fly_status removal_check(const struct removal_cluster *cluster,
                                  same(roles[i], "edge") ? "n" : "", roles[i]);
         }
     }
-    return check_quorum(cluster->store, node, error);
+    return check_quorum(cluster, node, error);
 }

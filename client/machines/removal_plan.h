@@ -68,6 +68,7 @@ enum fly_status removal_find(const struct removal_cluster *cluster, const char *
 /* NULL: gossip does not list the node. */
 const Fly__V1__Member *removal_member(const struct removal_cluster *cluster,
                                       const struct removal_node *node);
+bool removal_lacks_quorum(const struct removal_cluster *cluster);
 /* Refuses what no option can allow, because the cluster could not finish the removal. */
 enum fly_status removal_check(const struct removal_cluster *cluster,
                               const struct removal_node *node, struct fly_error *error);
@@ -115,6 +116,9 @@ bool removal_has_unchecked_vms(const struct removal_cluster *cluster,
                                const struct removal_node *node);
 /* Whether this is an allocation that a retired slice keeps. */
 bool removal_is_on_file_machine(const struct removal_cluster *cluster, const Fly__V1__Vm *vm);
+/* Whether the removal ends this VM of removal_data, unless it has moved. */
+bool removal_ends_vm(const struct removal_cluster *cluster, const struct removal_node *node,
+                     const Fly__V1__Vm *vm);
 
 struct loss {
     char name[LOSS_NAME_SIZE]; /* for --accept-loss: "volume:ada/db", "failover" */

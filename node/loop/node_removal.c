@@ -10,7 +10,6 @@
 #include "node/slice/ticket.h"
 #include "node/successor/key_home.h"
 #include "proto/base/log.h"
-#include "proto/model/software.h"
 
 enum { CHANGES_MAX = 256 }; /* for one call */
 
@@ -98,8 +97,7 @@ static bool retire(struct front *f, const struct front_request *in, uint32_t tag
     char slice[SLICE_TEXT_SIZE];
 
     if (front_ledger_retirement(f, tag) == NULL) {
-        if (!front_hosts_agree(f, in->call, SOFTWARE_RETIRED_SLICES) ||
-            key_home_require(f, in->call) == 0) {
+        if (key_home_require(f, in->call) == 0) {
             return false;
         }
         ledger_put(front_ledger(f), entry, in->now.wall_ms);
@@ -137,9 +135,10 @@ static void clear_slice(struct front *f, const struct front_request *in)
                         "`flyrpc cluster slice list` names the leader",
                         "this node does not lead slice %06x", tag);
     } else if (was_retired && !q->retire && !q->even_if_retired) {
-        /* An older client takes this slice for the rest of an interrupted removal. */
+        /* Another removal has retired the slice since this caller's survey. */
         front_turn_away(in->call, FLY_ALREADY_EXISTS, FLY__V1__REASON__REASON_NONE, false,
-                        "upgrade flyrpc", "slice %06x is retired, and keeps its allocations", tag);
+                        "repeat the removal", "slice %06x is retired, and keeps its allocations",
+                        tag);
     } else if (!q->retire || retire(f, in, tag)) {
         if (!was_retired && !q->retire) {
             const struct ledger_entry gone = {.kind = LEDGER_PEER_GONE, .slice = tag};

@@ -15,7 +15,6 @@ enum { KEY_ACCEPT = 1, KEY_YES, KEY_PLAN, KEY_IDENTITY = 'i' };
 struct input {
     struct removal removal;
     bool yes;
-    bool plan;
 };
 
 static void take_losses(struct removal *removal, const char *list)
@@ -46,7 +45,7 @@ static void take(int key, const char *value, void *user)
     } else if (key == KEY_IDENTITY) {
         input->removal.target.ssh.identity = value;
     } else if (key == KEY_PLAN) {
-        input->plan = true;
+        input->removal.only_plans = true;
     } else {
         input->yes = true;
     }
@@ -251,12 +250,12 @@ int command_machines_remove(int argc, char **argv)
         say_fate(removal);
         say_losses(removal);
         warn_of_successor(removal);
-        if (!input.plan && !input.yes && !confirm(removal)) {
+        if (!removal->only_plans && !input.yes && !confirm(removal)) {
             code = session_interrupted() ? EXIT_INTERRUPTED : EXIT_ERROR;
-        } else if (!input.plan && removal_run(removal, &error) != FLY_OK) {
+        } else if (!removal->only_plans && removal_run(removal, &error) != FLY_OK) {
             code = report_failure(removal, &error);
         } else {
-            report(removal, !input.plan);
+            report(removal, !removal->only_plans);
         }
     }
     removal_fini(removal);

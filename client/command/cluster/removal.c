@@ -17,6 +17,8 @@
 enum {
     CALL_MS = 20000,
     SETTLE_MS = 60000,
+    PROBE_MS = 3000,
+    VERDICT_MS = 10000, /* gossip suspects a silent node by then */
     HOST_MS = 8000,
     STAND_IN_MS = 20000,
     LINGER_MS = 10000, /* a host destroys a replaced replica, or sets a moved volume aside */
@@ -46,7 +48,7 @@ static enum fly_status from_code(struct removal *r, int code, struct fly_error *
 /* Calls one node. The token goes only to an address that is as safe as the edge's (choices.h). */
 static enum fly_status call_node(struct removal *r, const Fly__V1__Member *member,
                                  const struct rpc_method *method, const ProtobufCMessage *request,
-                                 struct rpc_reply *reply, struct fly_error *error)
+                                 int64_t time_ms, struct rpc_reply *reply, struct fly_error *error)
 {
     const struct command *command = r->command;
     struct choices choices = {.count = 0};
@@ -64,7 +66,7 @@ static enum fly_status call_node(struct removal *r, const Fly__V1__Member *membe
     session_init(&session, choices.items[choices.count - 1].url, command->settings.token);
     session.ca_pem = command->session.ca_pem;
     const enum fly_status status =
-        session_call(&session, method, request, CALL_MS, reply, &failure);
+        session_call(&session, method, request, time_ms, reply, &failure);
     session_fini(&session);
     return from_failure(status, &failure, what, error);
 }
@@ -101,6 +103,13 @@ static enum fly_status change_edge(struct removal *r, struct fly_error *error)
     return from_failure(status, &failure, "this computer reaches no other edge", error);
 }
 
+/* A removal waits for a quorum, but a plan only reports the present state. */
+static bool must_answer_now(const struct removal *r)
+{
+    return r->only_plans && r->survey.cluster.store != NULL &&
+           removal_lacks_quorum(&r->survey.cluster);
+}
+
 /* Repeats `check` for as long as it says UNAVAILABLE. */
 struct patience {
     struct removal *removal;
@@ -113,7 +122,7 @@ static enum fly_status try_once(void *user, struct fly_error *error)
     struct patience *p = user;
 
     p->status = p->check(p->removal, error);
-    return p->status == FLY_UNAVAILABLE ? FLY_UNAVAILABLE : FLY_OK;
+    return p->status == FLY_UNAVAILABLE && !must_answer_now(p->removal) ? FLY_UNAVAILABLE : FLY_OK;
 }
 
 static enum fly_status await(struct removal *r, int64_t time_ms,
@@ -135,18 +144,69 @@ static enum fly_status find_node(struct removal *r, struct fly_error *error)
                : removal_find(&r->survey.cluster, r->word, &r->node, error);
 }
 
+static bool runs(const struct removal *r)
+{
+    return r->node.state == REMOVAL_LIVE || r->node.state == REMOVAL_DRAINED;
+}
+
+/* Surveys the cluster, and notices that the node has died. UNAVAILABLE: it is a suspect. */
+static enum fly_status follow_node(struct removal *r, struct fly_error *error)
+{
+    struct removal_node now = {.state = REMOVAL_LIVE};
+
+    if (survey_cluster(&r->survey, r->command, error) != FLY_OK ||
+        (runs(r) && removal_find(&r->survey.cluster, r->node.id, &now, error) != FLY_OK)) {
+        return error->status;
+    }
+    if (now.state != REMOVAL_LIVE) {
+        r->node.state = now.state;
+        r->node.has_drained = false;
+    }
+    return FLY_OK;
+}
+
+static enum fly_status check_gone(struct removal *r, struct fly_error *error)
+{
+    if (follow_node(r, error) != FLY_OK) {
+        return error->status;
+    }
+    return runs(r) ? fly_error_set(error, FLY_UNAVAILABLE, "%s does not answer", r->node.name)
+                   : FLY_OK;
+}
+
+static bool is_silence(enum fly_status status)
+{
+    return status == FLY_UNAVAILABLE || status == FLY_DEADLINE_EXCEEDED;
+}
+
+/* Gossip still calls a node alive for some seconds after its power was cut. If it goes on doing so,
+ * only this computer may fail to reach the node. */
+static void await_verdict(struct removal *r)
+{
+    const Fly__V1__Member *member = removal_member(&r->survey.cluster, &r->node);
+    const Fly__V1__MembersRequest request = FLY__V1__MEMBERS_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    struct fly_error ignored;
+
+    if (runs(r) && member != NULL && !member->self &&
+        is_silence(
+            call_node(r, member, &rpc_admin_members, &request.base, PROBE_MS, &reply, &ignored))) {
+        (void)await(r, VERDICT_MS, check_gone, &ignored);
+    }
+    rpc_reply_fini(&reply);
+}
+
 /* An edge needs a moment to learn that a node runs programs. */
 static enum fly_status survey_with_host(struct removal *r, struct fly_error *error)
 {
     const int64_t until_ms = fly_clock_boot_ms() + HOST_MS;
-    const bool is_host = r->node.slice[0] != '\0' &&
-                         (r->node.state == REMOVAL_LIVE || r->node.state == REMOVAL_DRAINED);
 
     do {
-        if (survey_cluster(&r->survey, r->command, error) != FLY_OK) {
+        if (follow_node(r, error) != FLY_OK) {
             return error->status;
         }
-    } while (is_host && !removal_runs_programs(&r->survey.cluster, &r->node) &&
+    } while (runs(r) && r->node.slice[0] != '\0' && !must_answer_now(r) &&
+             !removal_runs_programs(&r->survey.cluster, &r->node) &&
              !removal_never_hosted(&r->survey.cluster, &r->node) &&
              fly_clock_boot_ms() < until_ms && session_pause(PAUSE_MS));
     return FLY_OK;
@@ -172,7 +232,7 @@ static void await_stand_in(struct removal *r)
 {
     struct fly_error ignored;
 
-    if (r->node.state != REMOVAL_LIVE && r->node.state != REMOVAL_DRAINED && !r->lacks_stand_in) {
+    if (!runs(r) && !r->lacks_stand_in) {
         r->lacks_stand_in = await(r, STAND_IN_MS, check_stand_in, &ignored) != FLY_OK;
     }
 }
@@ -182,7 +242,11 @@ static enum fly_status find_losses(struct removal *r, struct fly_error *error)
     struct survey *survey = &r->survey;
 
     if (survey_with_host(r, error) != FLY_OK ||
-        removal_check(&survey->cluster, &r->node, error) != FLY_OK ||
+        removal_check(&survey->cluster, &r->node, error) != FLY_OK) {
+        return error->status;
+    }
+    await_stand_in(r);
+    if (follow_node(r, error) != FLY_OK ||
         survey_data(survey, r->command, &r->node, error) != FLY_OK) {
         return error->status;
     }
@@ -197,8 +261,7 @@ static bool may_keep_machines_file(const struct removal *r)
            !r->node.is_slice && (member == NULL || member_has_role(member, "peer"));
 }
 
-/* Without a known file, the doubt is only a warning, because scripts that are older than the file
- * do not accept its loss. */
+/* Without a known file, the doubt is only a warning, because most such clusters have none. */
 static void check_machines_file(struct removal *r)
 {
     const struct file_doubt doubt = file_doubt_find(r->command, CALL_MS);
@@ -219,7 +282,6 @@ static enum fly_status check_losses(struct removal *r, struct fly_error *error)
     size_t count = 0;
 
     r->has_unaccepted = false;
-    await_stand_in(r);
     if (await(r, SETTLE_MS, find_losses, error) != FLY_OK) {
         return error->status;
     }
@@ -273,6 +335,7 @@ enum fly_status removal_prepare(struct removal *r, struct fly_error *error)
         (await(r, SETTLE_MS, find_losses, error) != FLY_OK || change_edge(r, error) != FLY_OK)) {
         return error->status;
     }
+    await_verdict(r);
     r->command->session.patient = true;
     if (r->target.ssh.destination[0] != '\0' &&
         uninstall_open(&r->target, &r->node, &r->installed, error) != FLY_OK) {
@@ -315,11 +378,13 @@ static enum fly_status check_stopped(struct removal *r, struct fly_error *error)
                : FLY_OK;
 }
 
+/* A node that has died meanwhile needs no stop. */
 static enum fly_status stop(struct removal *r, struct fly_error *error)
 {
     const Fly__V1__Member *member = removal_member(&r->survey.cluster, &r->node);
     Fly__V1__LeaveRequest request = FLY__V1__LEAVE_REQUEST__INIT;
     struct rpc_reply reply = {0};
+    struct fly_error ignored;
 
     if (member == NULL) {
         return fly_error_set(error, FLY_ABORTED, "%s has left the cluster", r->node.name);
@@ -328,12 +393,13 @@ static enum fly_status stop(struct removal *r, struct fly_error *error)
     context_edges_learn(&r->command->settings, &r->command->session);
     request.node = r->node.id;
     const enum fly_status status =
-        call_node(r, member, &rpc_admin_leave, &request.base, &reply, error);
+        call_node(r, member, &rpc_admin_leave, &request.base, CALL_MS, &reply, error);
     /* The node may close the connection before its reply has left. */
     const bool may_stop = status == FLY_OK || (status == FLY_UNAVAILABLE && reply.sent);
     rpc_reply_fini(&reply);
     if (!may_stop) {
-        return status;
+        return is_silence(status) && await(r, VERDICT_MS, check_gone, &ignored) == FLY_OK ? FLY_OK
+                                                                                          : status;
     }
     r->has_changed = true;
     r->is_cordoned = false;
@@ -398,7 +464,8 @@ static enum fly_status clear_slice(struct removal *r, struct fly_error *error)
     }
     enum fly_status status = require_leader(r, error);
     if (status == FLY_OK) {
-        status = call_node(r, find_leader(r), &rpc_admin_clear_slice, &request.base, &reply, error);
+        status = call_node(r, find_leader(r), &rpc_admin_clear_slice, &request.base, CALL_MS,
+                           &reply, error);
     }
     if (status == FLY_OK && slice != NULL &&
         (((const Fly__V1__ClearSliceReply *)reply.message)->machines > 0 ||
@@ -532,15 +599,16 @@ enum fly_status removal_run(struct removal *r, struct fly_error *error)
 {
     enum fly_status status = FLY_OK;
     bool rotated = false;
-    const bool runs = r->node.state == REMOVAL_LIVE;
     const bool was_to_retire = will_retire(r);
 
-    if (drain(r, error) != FLY_OK || (runs && stop(r, error) != FLY_OK)) {
+    if (drain(r, error) != FLY_OK ||
+        (runs(r) && (removal_await_holders(r, error) != FLY_OK || stop(r, error) != FLY_OK))) {
         return error->status;
     }
     /* A queue may have arrived, and a person may have taken long to confirm. */
     if (check_losses(r, error) != FLY_OK ||
-        drain_if_fate_changed(r, was_to_retire, error) != FLY_OK || dismiss(r, error) != FLY_OK ||
+        drain_if_fate_changed(r, was_to_retire, error) != FLY_OK ||
+        removal_await_holders(r, error) != FLY_OK || dismiss(r, error) != FLY_OK ||
         rotate_token_key(r, &rotated, error) != FLY_OK) {
         return error->status;
     }

@@ -1,8 +1,9 @@
 /*
  * removal - the steps of `flyrpc machines remove`.
  *
- *   check ─▶ drain ─▶ check ─▶ stop the node ─▶ check ─▶ forget its slice ─▶ revoke
- *         ─▶ retire or clear its slice, unless forgotten ─▶ rotate the token key ─▶ uninstall
+ *   check ─▶ drain ─▶ check ─▶ await the holders ─▶ stop the node ─▶ check ─▶ forget its slice
+ *         ─▶ revoke ─▶ retire or clear its slice, unless forgotten ─▶ rotate the token key
+ *         ─▶ uninstall
  *
  * The cluster's state says which steps are done, so the command can be repeated.
  */
@@ -16,6 +17,7 @@ struct removal {
     /* Set by the caller, with the other members zero. */
     struct command *command;
     const char *word;
+    bool only_plans;
     json_t *accepted;     /* the names of accepted losses, as the keys of an object */
     struct target target; /* with an empty destination, the machine stays as it is */
 

@@ -7,6 +7,8 @@
 #include "client/cli/say.h"
 #include "client/command/cluster/cordon.h"
 #include "client/command/cluster/drain.h"
+#include "client/lib/output/holding.h"
+#include "fly/v1/edge.rpc.h"
 
 static bool is_kept(const void *user, const Fly__V1__Vm *vm)
 {
@@ -123,4 +125,71 @@ int removal_drain(struct removal *r)
         }
     }
     return code;
+}
+
+/* --- holders --- */
+
+struct holders_wait {
+    struct removal *removal;
+    const Fly__V1__Vm *vm;
+    enum fly_status status; /* of the last call */
+};
+
+/* The first destroy revokes a held VM, and each further one tells whether it has ended. */
+static enum fly_status destroy_held(void *user, struct fly_error *error)
+{
+    struct holders_wait *w = user;
+    Fly__V1__DestroyRequest request = FLY__V1__DESTROY_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    char holding[HOLDING_TEXT_SIZE];
+    enum fly_status status = FLY_OK;
+
+    request.vm = w->vm->id;
+    w->status = roster_call(w->removal->command, &rpc_edge_destroy, &request.base, &reply, error);
+    const Fly__V1__Vm *vm =
+        w->status == FLY_OK ? ((const Fly__V1__DestroyReply *)reply.message)->vm : NULL;
+    if (vm != NULL && vm->state != FLY__V1__VM_STATE__VM_STATE_DESTROYED) {
+        status = fly_error_set(error, FLY_UNAVAILABLE, "a holder has not released %.200s",
+                               holding_text(vm, holding));
+    }
+    w->status = w->status == FLY_NOT_FOUND ? FLY_OK : w->status;
+    rpc_reply_fini(&reply);
+    return status;
+}
+
+/* NULL: that VM is not held, or stays. */
+static const Fly__V1__Vm *lost_held_at(const struct removal *r, size_t i)
+{
+    const struct removal_data *data = &r->survey.data;
+    const Fly__V1__Vm *vm =
+        i < data->vm_count ? data->vms[i] : data->retired_vms[i - data->vm_count];
+
+    return vm->held && removal_ends_vm(&r->survey.cluster, &r->node, vm) ? vm : NULL;
+}
+
+enum fly_status removal_await_holders(struct removal *r, struct fly_error *error)
+{
+    const size_t count = r->survey.data.vm_count + r->survey.data.retired_vm_count;
+    struct holders_wait w = {.removal = r};
+    size_t revoked = 0;
+
+    for (size_t i = 0; i < count && w.status == FLY_OK; i++) {
+        if ((w.vm = lost_held_at(r, i)) != NULL) {
+            r->has_changed = true;
+            revoked += destroy_held(&w, error) != FLY_OK;
+        }
+    }
+    if (revoked > 0 && w.status == FLY_OK) {
+        command_step(r->command, "await_holders", r->node.name,
+                     "waiting for the holders of %zu revoked reservation%s to stop", revoked,
+                     revoked == 1 ? "" : "s");
+    }
+    /* The owner ends each of them with its lease, so this needs no limit of its own. */
+    for (size_t i = 0; i < count && revoked > 0 && w.status == FLY_OK; i++) {
+        if ((w.vm = lost_held_at(r, i)) != NULL &&
+            roster_wait(r->command, INT64_MAX, destroy_held, &w, error) != FLY_OK) {
+            return error->status;
+        }
+    }
+    return w.status;
 }

@@ -7,5 +7,8 @@
 /* Cordons and drains what the removal cannot keep, by the last survey: in the node's slice, and in
  * the retired slices that end. Returns an exit code, and has shown a failure. */
 int removal_drain(struct removal *r);
+/* Destroys the held VMs that the last check has found lost, and waits until their holders have
+ * released them, or their leases have ended. */
+enum fly_status removal_await_holders(struct removal *r, struct fly_error *error);
 
 #endif

@@ -9,15 +9,12 @@ enum { WAIT_MS = 5000, PAUSE_MS = 100 };
 
 static enum successor_need need_in(const Fly__V1__SlicesReply *all, const char *slice)
 {
-    const Fly__V1__SliceInfo *lost = NULL;
-
     for (size_t i = 0; i < all->n_slices; i++) {
-        lost = strcmp(all->slices[i]->slice, slice) == 0 ? all->slices[i] : lost;
+        if (strcmp(all->slices[i]->slice, slice) == 0) {
+            return all->slices[i]->records_keys ? SUCCESSOR_NEEDED : SUCCESSOR_NOT_NEEDED;
+        }
     }
-    if (lost == NULL) {
-        return SUCCESSOR_UNKNOWN;
-    }
-    return lost->records_keys ? SUCCESSOR_NEEDED : SUCCESSOR_NOT_NEEDED;
+    return SUCCESSOR_UNKNOWN;
 }
 
 enum successor_need successor_need_find(struct command *command, const char *slice)

@@ -1,7 +1,6 @@
 #include "client/command/machines_file/file_doubt.h"
 
 #include "fly/v1/machines_file.rpc.h"
-#include "proto/base/clock.h"
 
 static const char *cause_of(struct file_doubt doubt)
 {

@@ -155,7 +155,6 @@ static void expect_losses(enum removal_state state, const char *expected)
 
 static void test_names(void **state)
 {
-
     (void)state;
     expect_node("gamma", REMOVAL_LIVE, "00000c");
     expect_node("2", REMOVAL_LIVE, "00000b");
