@@ -121,6 +121,10 @@ int main(int argc, char **argv)
         give_up(EXIT_FAILURE, "state", error.text);
     }
     int listener = bind_for(options.user, AGENT_SOCKET, SOCK_SEQPACKET);
+    if (faccessat(state.fd, "vms", F_OK, 0) == 0 &&
+        mknod(AGENT_USED_MARK, S_IFREG | 0644, 0) != 0 && errno != EEXIST) {
+        give_up(EXIT_FAILURE, AGENT_USED_MARK, strerror(errno));
+    }
     (void)floating_service_create(bind_for(options.user, FLOATING_SOCKET, SOCK_DGRAM));
     fly_log_info("agent.listens", F_STR("socket", AGENT_SOCKET),
                  F_STR("user", options.user->pw_name));

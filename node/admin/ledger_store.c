@@ -69,7 +69,8 @@ static bool is_cordoned(const struct ledger_store *s, const char *name)
  */
 static bool has_expired(const struct ledger_entry *e, int64_t wall_ms)
 {
-    return e->ended && !ledger_kind_is_shared(e->kind) && e->stamp < wall_ms - ENDED_KEPT_MS;
+    return e->ended && (!ledger_kind_is_shared(e->kind) || e->kind == LEDGER_FENCE) &&
+           e->stamp < wall_ms - ENDED_KEPT_MS;
 }
 
 static void load_entries(struct ledger_store *s, const struct folder *folder, int64_t wall_ms)

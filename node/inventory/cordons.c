@@ -72,10 +72,34 @@ static const struct ledger_entry *in_force(struct decisions d)
     return of_address != NULL ? later(of_name, of_address) : of_name;
 }
 
+/* Each fence ends by itself, so the end of one says nothing about another. */
+static void find_fence(void *user, const struct ledger_entry *e, bool by_address)
+{
+    struct decisions *d = user;
+
+    (void)by_address;
+    if (!e->ended && (d->only_slice == 0 || e->slice == d->only_slice) && concerns(d, e)) {
+        d->latest = e;
+    }
+}
+
+const struct ledger_entry *cordons_fence(const struct ledger *l, uint32_t slice,
+                                         struct ledger_machine machine)
+{
+    if (ledger_kind_version(l, LEDGER_FENCE) == 0) {
+        return NULL;
+    }
+    struct decisions d = {.ledger = l, .machine = row_entry(l, slice, machine)};
+    d.only_slice = (d.machine.flags & LEDGER_HOST) != 0 ? slice : 0;
+    ledger_search(l, LEDGER_FENCE, machine, find_fence, &d);
+    return d.latest;
+}
+
 bool cordons_hold(const struct ledger *l, uint32_t slice, struct ledger_machine machine)
 {
     return in_force(decisions_about(l, LEDGER_CORDON, slice, machine)) != NULL ||
-           in_force(decisions_about(l, LEDGER_PEER_CORDON, slice, machine)) != NULL;
+           in_force(decisions_about(l, LEDGER_PEER_CORDON, slice, machine)) != NULL ||
+           cordons_fence(l, slice, machine) != NULL;
 }
 
 /* The stamp overrules every known decision, whatever the clocks say. */
@@ -98,6 +122,7 @@ struct cordon_note cordons_note(const struct ledger *l, uint32_t slice, const ch
         in_force(decisions_about(l, LEDGER_CORDON, slice, ledger_locate(l, slice, name)));
 
     e = has_author(e) ? e : ledger_find(l, LEDGER_PEER_CLOSED, slice, "");
+    e = e != NULL ? e : cordons_fence(l, slice, ledger_locate(l, slice, name));
     return e != NULL ? e->note : (struct cordon_note){"", ""};
 }
 
@@ -170,6 +195,10 @@ static void end_kind(struct ledger *l, enum ledger_kind kind, uint32_t slice, co
 
 void cordons_end(struct ledger *l, uint32_t slice, const char *name, int64_t wall_ms)
 {
+    for (const struct ledger_entry *fence;
+         (fence = cordons_fence(l, slice, ledger_locate(l, slice, name))) != NULL;) {
+        end_entry(l, *fence, wall_ms);
+    }
     end_kind(l, LEDGER_CORDON, slice, name, wall_ms);
     end_kind(l, LEDGER_PEER_CORDON, slice, name, wall_ms);
 }
@@ -230,5 +259,6 @@ void cordons_follow(struct ledger *l, uint32_t slice, const char *name)
 uint64_t cordons_version(const struct ledger *l)
 {
     return ledger_kind_version(l, LEDGER_CORDON) + ledger_kind_version(l, LEDGER_PEER_CORDON) +
-           ledger_kind_version(l, LEDGER_PEER_CLOSED) + ledger_kind_version(l, LEDGER_PEER_GONE);
+           ledger_kind_version(l, LEDGER_PEER_CLOSED) + ledger_kind_version(l, LEDGER_PEER_GONE) +
+           ledger_kind_version(l, LEDGER_FENCE) + ledger_kind_version(l, LEDGER_LOSS_FENCED);
 }

@@ -14,9 +14,13 @@
 
 enum { CORDON_INHERITED = 1 << 0 }; /* the only flag of a cordon's entry, which is stored */
 
+/* A fence (fences.h) that closes the machine; NULL: there is none. */
+const struct ledger_entry *cordons_fence(const struct ledger *l, uint32_t slice,
+                                         struct ledger_machine machine);
+/* Whether a cordon or a fence does. */
 bool cordons_hold(const struct ledger *l, uint32_t slice, struct ledger_machine machine);
-/* The note of the machine's own cordon, or else that of its peer's. The texts are borrowed until
- * the ledger changes. */
+/* The note of the machine's own cordon, or else that of its peer's or its fence. The texts are
+ * borrowed until the ledger changes. */
 struct cordon_note cordons_note(const struct ledger *l, uint32_t slice, const char *name);
 /* In these two, a cordon that exists keeps its note unless `note` has a reason. The first returns
  * false if the ledger is full. */
@@ -28,7 +32,7 @@ bool cordons_begin_with_peer(struct ledger *l, uint32_t slice, const char *name,
 /* Takes a name from a peer's list of cordons. Earlier releases kept the names of machines that had
  * left and were open elsewhere, so it holds only in this slice until cordons_follow finds it. */
 void cordons_inherit(struct ledger *l, uint32_t slice, const char *name, int64_t wall_ms);
-/* Ends both kinds. */
+/* Ends both kinds, and the machine's fences. */
 void cordons_end(struct ledger *l, uint32_t slice, const char *name, int64_t wall_ms);
 /* Ends the machine's part of its peer's cordon. That includes an inherited cordon, because earlier
  * releases did not record whether an admin had named the peer or the machine. */
@@ -38,7 +42,7 @@ void cordons_end_peer(struct ledger *l, uint32_t slice, int64_t wall_ms);
 /* Repeats a cordon under the machine's present name and address, either of which may change next.
  * The copy keeps its stamp, so it cannot overrule a later decision. */
 void cordons_follow(struct ledger *l, uint32_t slice, const char *name);
-/* Changes whenever an admin's decision does. */
+/* Changes whenever an admin's decision or a fence does. */
 uint64_t cordons_version(const struct ledger *l);
 
 #endif

@@ -191,7 +191,8 @@ static struct item *store(struct ledger *l, uint32_t place, const struct ledger_
 static bool is_valid(const struct ledger_entry *e)
 {
     const struct inventory_machine *row = NULL;
-    const bool is_about_slice = e->kind >= LEDGER_PEER && e->kind <= LEDGER_STAND_IN;
+    const bool is_about_slice =
+        (e->kind >= LEDGER_PEER && e->kind <= LEDGER_STAND_IN) || e->kind == LEDGER_LOSS_FENCED;
 
     return e->kind >= LEDGER_MACHINE && e->kind <= LEDGER_KIND_LAST && e->slice != 0 &&
            e->stamp >= 0 && e->stamp < STAMP_MAX &&

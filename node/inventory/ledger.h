@@ -30,13 +30,15 @@ enum ledger_kind {
     LEDGER_STAND_IN,    /* the leader of term `number` serves the cluster's machines */
     LEDGER_WAITING_ROW, /* the slice has this row's machine under another name, or has given the
                            row's name to another machine */
-    LEDGER_KIND_LAST = LEDGER_WAITING_ROW,
+    LEDGER_FENCE,       /* a lost log's holder may use the machine for `number` ms (fences.h) */
+    LEDGER_LOSS_FENCED, /* the fences are raised for the slice's LOSS at slice time `number` */
+    LEDGER_KIND_LAST = LEDGER_LOSS_FENCED,
 };
 
 /* Whether every peer passes such entries on. Only a slice's leader keeps the others right. */
 static inline bool ledger_kind_is_shared(uint32_t kind)
 {
-    return kind >= LEDGER_CORDON && kind <= LEDGER_STAND_IN;
+    return kind >= LEDGER_CORDON && kind != LEDGER_WAITING_ROW;
 }
 
 enum {
@@ -51,6 +53,7 @@ enum {
     LEDGER_SPENT = 1 << 9,        /* and has nothing left, so a key holder may forget it */
     LEDGER_NEW_ADDRESS = 1 << 10, /* it got its address in 0.19.0 or later */
     LEDGER_ESTABLISHED = 1 << 11, /* it has not, and no other file governs it (row_identity.h) */
+    LEDGER_WAS_OPEN = 1 << 12,    /* only a fence has closed it, so it needs no claim to open */
 };
 
 /* A machine is known by its name, and by its region with its address. NULL counts as "". */

@@ -13,6 +13,7 @@
     ROW(auth_feature)                                                                              \
     ROW(cluster_file_feature)                                                                      \
     ROW(ledger_feature)                                                                            \
+    ROW(fencing_feature)                                                                           \
     ROW(retired_feature)                                                                           \
     ROW(admin_feature)                                                                             \
     ROW(vms_feature)                                                                               \

@@ -10,6 +10,7 @@
 
 #include <uv.h>
 
+#include "fly/v1/slice.pb-c.h"
 #include "gossip/gossip.h"
 #include "node/config/config.h"
 #include "node/slice/host.h"
@@ -69,5 +70,10 @@ void node_stand_in_begin(struct node *n, struct standby *s);
 void node_stand_in_end(struct node *n, struct standby *s);
 /* Completes the judgement of any slice, before the catalog gets it. */
 void node_stand_in_judge(struct node *n, uint32_t tag, struct catalog_slice_state *state);
+
+/* fencing.c. The catalog's `lease_unknown`. */
+void node_remember_lease(void *node, uint32_t slice, const struct catalog_machine *m);
+/* Adds a page of leases to the reply, which borrows them until the next call. */
+void node_list_leases(const struct node *n, uint64_t after, Fly__V1__SeenReply *reply);
 
 #endif

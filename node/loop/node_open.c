@@ -51,7 +51,9 @@ void node_make_catalog(struct node *n)
 {
     const struct catalog_config config = {.regions_max = INVENTORY_REGIONS_MAX,
                                           .machines_max = PICTURED_MACHINES_MAX,
-                                          .hash_seed = randombytes_random()};
+                                          .hash_seed = randombytes_random(),
+                                          .lease_unknown = node_remember_lease,
+                                          .user = n};
 
     n->catalog_bytes = catalog_size(&config);
     n->catalog_memory = mmap(NULL, n->catalog_bytes, PROT_READ | PROT_WRITE,
@@ -106,6 +108,7 @@ void node_put_machines(struct node *n, const struct slice_state *s)
                                      .memory_bytes = m->memory_bytes,
                                      .memory_free_bytes = m->memory_bytes - m->memory_used_bytes,
                                      .cordoned = m->cordoned,
+                                     .lease_s = m->lease_s,
                                      .labels = slice_machine_details(s, slot)->labels,
                                      .address = slice_machine_details(s, slot)->address};
         slice_machine_devices(s, slot, &to.devices);

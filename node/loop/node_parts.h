@@ -24,6 +24,7 @@
 #include "node/config/config.h"
 #include "node/etcd/etcd.h"
 #include "node/events/event_feed.h"
+#include "node/inventory/fences.h"
 #include "node/inventory/inventory.h"
 #include "node/loop/address_watch.h"
 #include "node/loop/front.h"
@@ -137,6 +138,7 @@ struct node {
     void *catalog_memory;
     size_t catalog_bytes;
     struct catalog *catalog;
+    struct fences fences;
     struct host *host; /* NULL: none */
     struct etcd *etcd; /* NULL: its log is in the state folder */
     struct seating

@@ -333,5 +333,8 @@ void node_serve_seen(struct node *n, struct rpc_call *call)
     reply.incarnation = incarnation;
     reply.seq = seq;
     reply.forgotten = forgotten;
+    if (q->leases) {
+        node_list_leases(n, q->after, &reply);
+    }
     rpc_call_reply(call, &reply.base);
 }

@@ -375,6 +375,7 @@ static void front_machines(struct front *f, const struct front_request *in)
         to->memory_bytes = m->memory_bytes;
         to->memory_free_bytes = m->memory_bytes - m->memory_used_bytes;
         to->cordoned = m->cordoned;
+        to->lease_s = m->lease_s;
         to->labels = (char *)slice_machine_details(s, slot)->labels;
         to->address = (char *)slice_machine_details(s, slot)->address;
         struct devices devices;

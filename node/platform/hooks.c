@@ -8,6 +8,7 @@
 
 #include <string.h>
 #include <sysexits.h>
+#include <unistd.h>
 
 #include "dash/platform/hooks.h"
 #include "node/platform/apps/coordinator/direct.h"
@@ -237,6 +238,14 @@ static bool has_programs(const struct node *n)
     return n->platform->programs.count > 0;
 }
 
+/* A node without root cannot read its agent's directory, so that agent leaves a mark. */
+static bool has_host_data(const struct node *n)
+{
+    return faccessat(n->identity.folder.fd, "vms", F_OK, 0) == 0 ||
+           faccessat(n->identity.folder.fd, NODE_CACHE_FILE, F_OK, 0) == 0 ||
+           (geteuid() != 0 && access(AGENT_USED_MARK, F_OK) == 0);
+}
+
 /* --- shutdown --- */
 
 static void stop(struct front *f)
@@ -309,6 +318,7 @@ const struct platform_hooks app_platform = {
     .awaits_failover = node_awaits_failover,
     .may_run_programs = may_run_programs,
     .has_programs = has_programs,
+    .has_host_data = has_host_data,
     .leases = &node_lease_source,
     .abandon = node_agent_stop,
     .close_listeners = close_listeners,

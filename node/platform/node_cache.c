@@ -8,12 +8,10 @@
 #include "proto/base/log.h"
 #include "proto/model/vmid.h"
 
-#define CACHE_FILE "vm-cache"
-
 void node_cache_open(struct node *n)
 {
     struct node_cache *c = &n->platform->cache;
-    struct fly_error error = {.text = CACHE_FILE " is damaged or from another version"};
+    struct fly_error error = {.text = NODE_CACHE_FILE " is damaged or from another version"};
     ssize_t size = -1;
 
     if (n->run == NULL) {
@@ -23,8 +21,8 @@ void node_cache_open(struct node *n)
     c->records = calloc(1, sizeof *c->records);
     c->log_seen_ms = host_now().boot_ms;
     FLY_CHECK(bytes != NULL && c->records != NULL);
-    if (folder_read(&n->identity.folder, CACHE_FILE, bytes, AGENT_CACHE_BYTES_MAX, &size, &error) !=
-            FLY_OK ||
+    if (folder_read(&n->identity.folder, NODE_CACHE_FILE, bytes, AGENT_CACHE_BYTES_MAX, &size,
+                    &error) != FLY_OK ||
         (size >= 0 &&
          !agent_cache_decode(c->records, (struct fly_bytes){(uint8_t *)bytes, (size_t)size}))) {
         fly_log_warn("cache.ignored", F_STR("error", error.text),
@@ -45,7 +43,7 @@ static void save(struct node *n)
 
     if (c->changed && c->file == NULL) {
         const struct late_file_options options = {
-            .name = CACHE_FILE, .failure_event = "cache.not_written", .is_cache = true};
+            .name = NODE_CACHE_FILE, .failure_event = "cache.not_written", .is_cache = true};
         c->file = late_file_open(n->config->state, options);
     }
     if (!c->changed || c->file == NULL) {

@@ -8,6 +8,8 @@
 
 #include "node/platform/runtime/agent/agent_core_cache.h"
 
+#define NODE_CACHE_FILE "vm-cache"
+
 struct node;
 
 struct node_cache {

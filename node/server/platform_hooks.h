@@ -87,6 +87,7 @@ struct platform_hooks {
     bool (*awaits_failover)(const struct front *f, const struct slice_record *vm);
     bool (*may_run_programs)(const struct node *n);
     bool (*has_programs)(const struct node *n);
+    bool (*has_host_data)(const struct node *n); /* its state directory shows that it was a host */
     const struct lease_source *leases;
 
     /* Shutdown, in this order, after the features' `stop`. node/loop/node_stop.c calls them. */

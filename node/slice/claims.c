@@ -117,10 +117,10 @@ static void review_slot(struct claims_pass *pass, struct reconcile *r, uint32_t 
     }
     const enum reconcile_mark mark = r->marks[slot];
     const struct ledger_machine identity = ledger_locate(r->terms.ledger, r->slice, there->name);
+    const uint32_t flags = ledger_flags(r->terms.ledger, r->slice, there->name);
+    const bool was_open = (flags & LEDGER_WAS_OPEN) != 0;
     /* The round has cordoned such a machine, so it is open only if an admin has opened it. */
-    const bool may_stay_open =
-        mark == RECONCILE_UNAVAILABLE &&
-        (ledger_flags(r->terms.ledger, r->slice, there->name) & LEDGER_UNAVAILABLE) != 0;
+    const bool may_stay_open = mark == RECONCILE_UNAVAILABLE && (flags & LEDGER_UNAVAILABLE) != 0;
     const bool must_close = (reconcile_closes(mark) && !may_stay_open) || r->terms.retired ||
                             cordons_hold(r->terms.ledger, r->slice, identity);
     const bool retires = r->terms.retired && pass->view.heard;
@@ -131,7 +131,10 @@ static void review_slot(struct claims_pass *pass, struct reconcile *r, uint32_t 
         .cordoned = there->cordoned,
         .has_vms = there->vm_count > 0,
         .dropped = mark == RECONCILE_DROPPED || mark == RECONCILE_DELETED || retires || moves,
-        .wanted_open = (mark == RECONCILE_OPEN || mark == RECONCILE_KEPT) && !must_close,
+        .wanted_open = (mark == RECONCILE_OPEN || mark == RECONCILE_KEPT ||
+                        (mark == RECONCILE_UNMARKED && was_open)) &&
+                       !must_close,
+        .was_open = was_open,
         .must_close = must_close,
         .permanent = !retires && (mark == RECONCILE_UNMARKED || mark == RECONCILE_KEPT ||
                                   strcmp(there->name, r->host_name) == 0),

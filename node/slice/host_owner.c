@@ -52,6 +52,7 @@ void host_owner_make(struct host *h)
         .boot = host_random(),
         .seed = host_random(),
         .standby = h->standby,
+        .awaits_fences = true,
     };
     h->owner = owner_memory_make(&config, &h->owner_bytes);
     h->memory_max = config.slice.memory_max;

@@ -6,7 +6,8 @@
 #include "node/slice/moves.h"
 
 enum { UNOWNED_NAMES_MAX = 8 };
-enum { PEER_NEVER_HOSTED = 1 << 0 }; /* a flag of LEDGER_PEER, which is stored and sent */
+/* The flags of LEDGER_PEER, which are stored and sent. Without either, its past is unknown. */
+enum { PEER_NEVER_HOSTED = 1 << 0, PEER_HAS_HOSTED = 1 << 1 };
 
 static uint32_t source_flag(const struct inventory_machine *row)
 {
@@ -17,6 +18,16 @@ static uint32_t source_flag(const struct inventory_machine *row)
 static uint32_t status_flag(const struct inventory_machine *row)
 {
     return row != NULL && row->source == INVENTORY_OWN && row->cordoned ? LEDGER_UNAVAILABLE : 0;
+}
+
+/* After a rescue, the rows may stay in doubt for longer than a fence lasts. */
+static uint32_t fence_flag(const struct ledger *l, const struct slice_machine *m,
+                           const struct ledger_entry *e)
+{
+    if (m->cordoned) {
+        return e->flags & LEDGER_WAS_OPEN;
+    }
+    return cordons_fence(l, e->slice, e->machine) != NULL ? LEDGER_WAS_OPEN : 0;
 }
 
 static struct ledger_entry describe_slot(const struct ledger *l, const struct reconcile *r,
@@ -34,7 +45,9 @@ static struct ledger_entry describe_slot(const struct ledger *l, const struct re
         .memory_bytes = m->memory_bytes};
     uint32_t kept = e.flags & (LEDGER_NEW_ADDRESS | (settled ? 0 : LEDGER_CLAIMED));
 
+    kept |= reconcile_closes(mark) ? 0 : fence_flag(l, m, &e);
     if (mark == RECONCILE_UNMARKED) {
+        e.flags = (e.flags & ~(uint32_t)LEDGER_WAS_OPEN) | (kept & LEDGER_WAS_OPEN);
         return e;
     }
     if (strcmp(m->name, r->host_name) == 0) {
@@ -42,7 +55,7 @@ static struct ledger_entry describe_slot(const struct ledger *l, const struct re
     } else if (row != NULL) {
         /* This includes a new machine: adopt_known has stated those of earlier releases. */
         if (strcmp(e.machine.address, row->address) != 0) {
-            kept |= LEDGER_NEW_ADDRESS;
+            kept = (kept | LEDGER_NEW_ADDRESS) & ~(uint32_t)LEDGER_WAS_OPEN;
         }
         e.machine.address = row->address;
         e.labels = row->labels;
@@ -138,22 +151,20 @@ bool publish_never_hosted(const struct ledger *l, uint32_t slice)
     return peer != NULL && (peer->flags & PEER_NEVER_HOSTED) != 0;
 }
 
-/* Only a new peer knows its past. A start as a host clears the flag for good, and so does a start
- * of an earlier release, which states the entry without flags. */
-static uint32_t peer_flags(const struct ledger *l, const struct reconcile *r)
+static uint32_t peer_flags(const struct ledger *l, const struct reconcile *r, bool has_host_data)
 {
-    const bool is_new =
-        ledger_find(l, LEDGER_PEER, r->slice, "") == NULL && r->access.is_new(r->access.user);
+    const struct ledger_entry *peer = ledger_find(l, LEDGER_PEER, r->slice, "");
 
-    return r->inventory->host == 0 && (is_new || publish_never_hosted(l, r->slice))
-               ? PEER_NEVER_HOSTED
-               : 0;
+    return r->inventory->host != 0 || has_host_data ||
+                   (peer != NULL && (peer->flags & PEER_HAS_HOSTED) != 0)
+               ? PEER_HAS_HOSTED
+               : PEER_NEVER_HOSTED;
 }
 
-void publish_peer(struct ledger *l, const struct reconcile *r, int64_t wall_ms)
+void publish_peer(struct ledger *l, const struct reconcile *r, bool has_host_data, int64_t wall_ms)
 {
     const struct ledger_entry peer = {
-        .kind = LEDGER_PEER, .slice = r->slice, .flags = peer_flags(l, r)};
+        .kind = LEDGER_PEER, .slice = r->slice, .flags = peer_flags(l, r, has_host_data)};
 
     ledger_put(l, peer, wall_ms);
     for (size_t place = 0; place < r->inventory->machine_count; place++) {

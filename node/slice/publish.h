@@ -17,7 +17,7 @@
 void publish_machines(struct ledger *l, const struct reconcile *r, const struct catalog *catalog,
                       bool settled, bool awaits_joins, int64_t wall_ms);
 /* States the peer itself, and the rows that its options give it. */
-void publish_peer(struct ledger *l, const struct reconcile *r, int64_t wall_ms);
+void publish_peer(struct ledger *l, const struct reconcile *r, bool has_host_data, int64_t wall_ms);
 /* States the first few unowned rows. The catalog has the machines of peers that keep no ledger. */
 void publish_unowned(struct ledger *l, uint32_t slice, const struct assignment *assignment,
                      const struct catalog *catalog, int64_t wall_ms);

@@ -41,13 +41,12 @@ static inline bool reconcile_closes(enum reconcile_mark mark)
     return mark >= RECONCILE_DELETED;
 }
 
-/* A slice on the node that leads it. The first five functions are those of node/slice/host.h. */
+/* A slice on the node that leads it. The first four functions are those of node/slice/host.h. */
 struct slice_access {
     void *user;
     struct owner *(*owner)(void *user);
     struct owner *(*ready_owner)(void *user);
     const struct slice_state *(*state)(void *user);
-    bool (*is_new)(void *user);
     void (*call)(void *user, const struct owner_call *call, struct owner_now now);
     /* Writes node/inventory/inventory_known.h into `dir`, and waits for the disk. */
     void (*keep_known)(void *user, const char *dir, const struct inventory_known *known);

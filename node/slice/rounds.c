@@ -129,7 +129,7 @@ static void publish(struct rounds *a, int64_t wall_ms)
                      wall_ms);
     reconcile_end(a->reconcile);
     if (is_own(a) && a->node->in_cluster) {
-        publish_peer(l, a->reconcile, wall_ms);
+        publish_peer(l, a->reconcile, a->node->hooks->has_host_data(a->node->user), wall_ms);
         ledger_exchange_set_ready(a->node->exchange);
     }
     if (is_own(a) && a->pass.view.heard) {

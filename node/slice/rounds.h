@@ -39,6 +39,8 @@ enum slice_tenure {
 
 struct rounds_hooks {
     struct rounds_file (*file)(void *user);
+    /* Whether this node's disk shows that it has been a host. */
+    bool (*has_host_data)(void *user);
     void (*peers)(void *user, struct assign_peers *out);
     enum slice_tenure (*tenure)(void *user, uint32_t slice);
     struct other_slices (*survey)(void *user, uint32_t own, int64_t now_ms);

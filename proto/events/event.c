@@ -40,6 +40,8 @@ enum {
     FIELD_DEVICES = 30,
     FIELD_DEVICES_FREE = 31,
     FIELD_NOTE = 32,
+    FIELD_LEASE = 33,
+    FIELD_MACHINE_LEASES = 34,
 };
 
 /* --- writing: msgpack-c into the caller's bytes --- */
@@ -123,7 +125,8 @@ static void pack_numbers(msgpack_packer *packer, const struct number_field *numb
 static size_t count_rare(const struct event *event)
 {
     return (size_t)(event->ends_ms > 0) + event->revoked +
-           2 * (size_t)devices_given(&event->machine_devices) + (event->note[0] != '\0');
+           2 * (size_t)devices_given(&event->machine_devices) + (event->note[0] != '\0') +
+           (event->lease_s != 0) + (event->machine_leases != 0);
 }
 
 __attribute__((noinline)) static void pack_rare(msgpack_packer *packer, const struct event *event)
@@ -139,10 +142,15 @@ __attribute__((noinline)) static void pack_rare(msgpack_packer *packer, const st
         {FIELD_DEVICES_FREE, devices_format_free(&event->machine_devices, free), sizeof free},
         {FIELD_NOTE, event->note, sizeof event->note},
     };
+    const struct number_field leases[] = {
+        {FIELD_LEASE, event->lease_s},
+        {FIELD_MACHINE_LEASES, event->machine_leases},
+    };
 
     FLY_CHECK(note_ok(event->note));
     pack_numbers(packer, numbers, FLY_ARRAY_COUNT(numbers));
     pack_texts(packer, texts, FLY_ARRAY_COUNT(texts));
+    pack_numbers(packer, leases, FLY_ARRAY_COUNT(leases));
 }
 
 /* Flattened: the compiler then sees through the packer's callback. */
@@ -280,6 +288,12 @@ static void get_rare(struct fly_reader *r, unsigned key, struct event *event)
     case FIELD_NOTE:
         mp_get_string(r, event->note, sizeof event->note);
         r->failed = r->failed || !note_ok(event->note);
+        break;
+    case FIELD_LEASE:
+        event->lease_s = (uint32_t)mp_get_uint_max(r, FLY_LEASE_MAX_S);
+        break;
+    case FIELD_MACHINE_LEASES:
+        event->machine_leases = (uint32_t)mp_get_uint_max(r, UINT32_MAX);
         break;
     default:
         get_seen(r, key, &event->seen);

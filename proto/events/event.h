@@ -11,7 +11,8 @@
  *               13 port, 14 exit_code, 15 signal, 16 reason, 17 restarts, 18 healthy, 19 turn,
  *               20 want, 21 by, 22 process, 23 reserved_millicores, 24 reserved_memory_bytes,
  *               25 machine_extra_millicores_free, 26 machine_labels, 27 machine_address,
- *               28 ends_ms, 29 revoked, 30 machine_devices, 31 machine_devices_free, 32 note}
+ *               28 ends_ms, 29 revoked, 30 machine_devices, 31 machine_devices_free, 32 note,
+ *               33 lease_s, 34 machine_leases}
  *   EVENTS     {0: 1, 1 slice, 2 incarnation, 3 from, 4 to, 5 [body, ...]}   to - from + 1 bodies
  *   HEARTBEAT  {0: 3, 1 slice, 2 incarnation, 4 to}
  *
@@ -74,12 +75,14 @@ struct event {
     struct vm_seen seen;
     char by[EVENT_NAME_SIZE]; /* who asked for it; "": nobody did, or it is not known */
     uint32_t process;         /* EVENT_VM_STARTED: process_key of the VM's labels */
-    uint16_t machine_extra_millicores_free; /* the free part of a core; 0 before 0.17.0 */
+    uint16_t machine_extra_millicores_free; /* the free part of a core */
     struct machine_details details;         /* EVENT_MACHINE_ADDED and EVENT_MACHINE_CHANGED */
     int64_t ends_ms; /* wall: when an allocation's time is up; of a held one, its limit */
     bool revoked;    /* EVENT_VM_CHANGED: a held VM waits for its holder to stop */
     struct devices machine_devices; /* after the change; decoding keeps only how many are free */
     char note[FLY_NOTE_SIZE];       /* EVENT_MACHINE_CORDONED: why, in UTF-8 */
+    uint32_t lease_s;        /* a held VM has started with this lease, or has got this longer one */
+    uint32_t machine_leases; /* of VM events: the machine's held VMs after the change */
 };
 
 /* Encodes the body; returns its size in bytes. Own mistakes are FLY_CHECKed: seq and type 0, text

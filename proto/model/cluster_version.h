@@ -25,6 +25,7 @@ enum {
  * Such a row stays, because every release opens all earlier data.
  */
 #define CLUSTER_CHANGES(ALLOWS, MIGRATES)                                                          \
+    ALLOWS(CHANGE_LONGER_LEASES, 20, "an event for a longer lease")                                \
     MIGRATES(CHANGE_CORDONS_FILE, 19, "the ledger replaces the file `cordons`")
 
 enum cluster_change {

@@ -185,6 +185,9 @@ static void add_tenure_note(struct history *h, const Fly__V1__Event *event)
 
     if (event->revoked) {
         FLY_CHECK(table_add_note(h->table, "  destroyed: it ends when its holder has stopped"));
+    } else if (event->type == FLY__V1__EVENT_TYPE__EVENT_VM_CHANGED && event->lease_s != 0) {
+        (void)snprintf(note, sizeof note, "  renewed: its lease lasts %u s", event->lease_s);
+        FLY_CHECK(table_add_note(h->table, note));
     } else if (event->type == FLY__V1__EVENT_TYPE__EVENT_VM_CHANGED && event->ends_at_ms != 0) {
         fly_time_format(event->ends_at_ms, end);
         (void)snprintf(note, sizeof note, "  extended: it ends at %s", end);

@@ -568,6 +568,7 @@ json_t *shape_event(const Fly__V1__Event *event, const char *cursor)
                shape_device_shares(event->machine_devices, event->machine_devices_free));
     put_if_any(&object, "ends_at", event->ends_at_ms != 0 ? time_of(event->ends_at_ms) : NULL);
     put_if_any(&object, "revoked", event->revoked ? json_true() : NULL);
+    put_if_any(&object, "lease_s", event->lease_s != 0 ? number(event->lease_s) : NULL);
     check(&object, running_put_json(&running, object));
     if (event->by != NULL && event->by[0] != '\0') {
         put(&object, "by", shape_text(event->by));

@@ -148,6 +148,7 @@ void event_message_fill(struct event_message_pb *m, const struct event *event)
     m->pb.machine_address = m->event.details.address;
     m->pb.ends_at_ms = event->ends_ms;
     m->pb.revoked = event->revoked;
+    m->pb.lease_s = event->lease_s;
     m->pb.cordon_reason = m->event.note;
     device_texts_fill(&m->devices, &event->machine_devices);
     m->pb.machine_devices = m->devices.all;

@@ -419,6 +419,7 @@ static void put_machines(struct streams *s, struct stream *st, const Fly__V1__Ma
                                           .memory_bytes = m->memory_bytes,
                                           .memory_free_bytes = m->memory_free_bytes,
                                           .cordoned = m->cordoned,
+                                          .lease_s = m->lease_s,
                                           .labels = m->labels,
                                           .address = m->address};
         if (!devices_parse_machine(m->devices, m->devices_free, &machine.devices) ||

@@ -59,6 +59,7 @@ void node_inventory_new_owner(struct node *n)
 
 void node_inventory_fini(struct node *n)
 {
+    fences_fini(&n->fences);
     reconcile_end(&n->reconcile);
     assignment_fini(&n->applying.assignment);
     inventory_fini(&n->reload.next);

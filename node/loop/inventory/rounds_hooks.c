@@ -25,11 +25,6 @@ static const struct slice_state *state_of(void *host)
     return host_state(host);
 }
 
-static bool is_new(void *host)
-{
-    return host_founded(host);
-}
-
 static void call_owner(void *host, const struct owner_call *call, struct owner_now now)
 {
     host_call(host, call, now);
@@ -61,6 +56,13 @@ static struct rounds_file read_file(void *node)
     const struct cluster_file file = cluster_file_get(front_of(node));
 
     return (struct rounds_file){file.version, file.rows, file.count, file.current};
+}
+
+static bool has_host_data(void *node)
+{
+    const struct node *n = node;
+
+    return PLATFORM_ASK(n->hooks, has_host_data, n);
 }
 
 static void list_peers(void *node, struct assign_peers *out)
@@ -112,6 +114,7 @@ static void read_known(void *node, struct inventory_known *out)
 void node_rounds_attach(struct node *n, struct rounds *a, uint32_t tag, struct host *host)
 {
     static const struct rounds_hooks hooks = {.file = read_file,
+                                              .has_host_data = has_host_data,
                                               .peers = list_peers,
                                               .tenure = tenure,
                                               .survey = survey,
@@ -133,7 +136,6 @@ void node_rounds_attach(struct node *n, struct rounds *a, uint32_t tag, struct h
                                      .owner = owner_of,
                                      .ready_owner = ready_owner_of,
                                      .state = state_of,
-                                     .is_new = is_new,
                                      .call = call_owner,
                                      .keep_known = keep_known};
 }

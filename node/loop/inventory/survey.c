@@ -8,10 +8,17 @@ static void add_other(const struct node *n, uint32_t own, uint32_t tag, int64_t 
 {
     bool forgotten = false;
 
-    if (tag == 0 || tag == own || (seen_find(n->seen, tag, NULL, NULL, &forgotten) && forgotten)) {
+    if (tag == 0 || tag == own) {
         return;
     }
     const struct stream *st = streams_find(n->streams, tag);
+    if (seen_find(n->seen, tag, NULL, NULL, &forgotten) && forgotten) {
+        if (st != NULL && !st->fenced) { /* its holders may still use its machines */
+            others->count++;
+            others->unread = tag;
+        }
+        return;
+    }
     others->count++;
     if (st == NULL || !stream_live(st, now_ms)) {
         others->unheard = tag;

@@ -50,6 +50,7 @@ static const char *const type_names[TYPES] = {
     [COMMAND_REVOKE] = "REVOKE",
     [COMMAND_EXPIRE] = "EXPIRE",
     [COMMAND_MACHINE_EQUIP] = "MACHINE_EQUIP",
+    [COMMAND_LENGTHEN] = "LENGTHEN",
 };
 static const char *const result_names[RESULTS] = {
     "OK",         "REPLAYED",    "BOUND",      "DONE_ELSEWHERE", "CANCELLED",

@@ -20,6 +20,12 @@ int64_t peer_due_ms(const struct peer *p)
 
 /* --- the rounds' hooks --- */
 
+static bool has_host_data(void *peer)
+{
+    (void)peer;
+    return false;
+}
+
 static enum slice_tenure tenure(void *peer, uint32_t tag)
 {
     const struct peer *p = peer;
@@ -168,6 +174,7 @@ void peer_reload(struct peer *p)
 void peer_start(struct peer *p)
 {
     static const struct rounds_hooks hooks = {.file = file_get,
+                                              .has_host_data = has_host_data,
                                               .peers = peer_list_peers,
                                               .tenure = tenure,
                                               .survey = survey,

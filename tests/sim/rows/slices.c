@@ -81,11 +81,6 @@ static const struct slice_state *state(void *lead)
     return owner_state(((struct lead *)lead)->owner);
 }
 
-static bool is_new(void *lead)
-{
-    return ((struct lead *)lead)->peer->generation == 1;
-}
-
 static void call_owner(void *lead, const struct owner_call *call, struct owner_now now)
 {
     owner_call(((struct lead *)lead)->owner, call, now);
@@ -113,11 +108,11 @@ struct lead *lead_create(struct peer *p, uint32_t slice)
     FLY_CHECK(l != NULL);
     l->peer = p;
     l->slice = slice;
-    l->rounds = (struct rounds){
-        .node = &p->m.rounds_node,
-        .tag = slice + 1,
-        .slice = {l, working_owner, ready_owner, state, is_new, call_owner, keep_known},
-        .reconcile = &l->reconcile};
+    l->rounds =
+        (struct rounds){.node = &p->m.rounds_node,
+                        .tag = slice + 1,
+                        .slice = {l, working_owner, ready_owner, state, call_owner, keep_known},
+                        .reconcile = &l->reconcile};
     return l;
 }
 

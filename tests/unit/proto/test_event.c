@@ -58,6 +58,8 @@ static void assert_same(const struct event *a, const struct event *b)
     assert_string_equal(a->by, b->by);
     assert_int_equal(a->ends_ms, b->ends_ms);
     assert_int_equal(a->revoked, b->revoked);
+    assert_int_equal(a->lease_s, b->lease_s);
+    assert_int_equal(a->machine_leases, b->machine_leases);
     assert_true(devices_same_counts(&a->machine_devices, &b->machine_devices));
     assert_string_equal(a->note, b->note);
 }
@@ -146,6 +148,8 @@ static void test_largest_body_fits(void **state)
                      FLY_OK);
     event.ends_ms = INT64_MAX;
     event.revoked = true;
+    event.lease_s = FLY_LEASE_MAX_S;
+    event.machine_leases = UINT32_MAX;
     event.type = event.state = UINT8_MAX;
     event.time_ms = INT64_MIN;
     event.vm = event.memory_bytes = event.machine_memory_free_bytes = UINT64_MAX;

@@ -818,12 +818,13 @@ static enum slice_code lifetime(struct oracle *o, const struct command *c,
         (!t->held && c->type != COMMAND_EXTEND)) {
         return SLICE_REPLAYED;
     }
-    if (c->type == COMMAND_RENEW) {
+    if (c->type == COMMAND_RENEW || c->type == COMMAND_LENGTHEN) {
         end_ms = t->limit_ms != 0 && end_ms > t->limit_ms ? t->limit_ms : end_ms;
         r->ends_ms = end_ms > r->ends_ms ? end_ms : r->ends_ms;
-        return SLICE_OK;
-    }
-    if (c->type == COMMAND_REVOKE) {
+        if (c->type == COMMAND_RENEW) {
+            return SLICE_OK;
+        }
+    } else if (c->type == COMMAND_REVOKE) {
         const char *by = asker_at(out, c);
         (void)fly_copy_string(t->revoked_by, sizeof t->revoked_by, by[0] != '\0' ? by : "unknown");
     } else {
@@ -959,6 +960,7 @@ static enum slice_code run(struct oracle *o, const struct command *c, struct ora
         return destroy(o, c, out, result, x);
     case COMMAND_EXTEND:
     case COMMAND_RENEW:
+    case COMMAND_LENGTHEN:
     case COMMAND_REVOKE:
         return lifetime(o, c, out, result, x);
     case COMMAND_RELEASE:

@@ -268,6 +268,10 @@ static struct slice *slice_of_log(struct catalog *c, uint32_t tag, uint64_t inca
 /* An event of a machine that is there and whose seq is right. */
 static void fold(struct catalog *c, struct machine *m, const struct event *e)
 {
+    catalog_fold_lease(m, e);
+    if (e->type == EVENT_VM_CHANGED) {
+        return;
+    }
     catalog_count(c, m, false);
     m->seq = e->seq;
     if (e->type == EVENT_MACHINE_REMOVED) {
@@ -297,7 +301,8 @@ static void fold(struct catalog *c, struct machine *m, const struct event *e)
 static bool of_machine(const struct event *e)
 {
     return e->slice != 0 && e->machine[0] != '\0' && e->type >= EVENT_MACHINE_ADDED &&
-           (e->type <= EVENT_MACHINE_UNCORDONED || e->type == EVENT_MACHINE_CHANGED);
+           (e->type <= EVENT_MACHINE_UNCORDONED || e->type == EVENT_MACHINE_CHANGED ||
+            e->lease_s != 0);
 }
 
 enum fly_status catalog_apply(struct catalog *c, const struct event *e)
@@ -348,6 +353,7 @@ enum fly_status catalog_snapshot_put(struct catalog *c, uint32_t slice,
     if (m == NULL) {
         return FLY_RESOURCE_EXHAUSTED;
     }
+    catalog_doubt_lease(c, m);
     catalog_count(c, m, false);
     c->version += m->cordoned != from->cordoned;
     m->generation = s->generation;
@@ -358,6 +364,7 @@ enum fly_status catalog_snapshot_put(struct catalog *c, uint32_t slice,
     m->memory_bytes = from->memory_bytes;
     m->memory_free_bytes = from->memory_free_bytes;
     m->cordoned = from->cordoned;
+    m->lease_s = from->lease_s < FLY_LEASE_MAX_S ? from->lease_s : FLY_LEASE_MAX_S;
     catalog_describe(c, m, from->labels, from->address);
     catalog_equip(c, m, &from->devices);
     catalog_count(c, m, true);
@@ -394,23 +401,6 @@ static uint32_t place_after(const struct catalog *c, const struct slice *s, uint
     }
     uint32_t shard = c->shards[m->shard].slice_next;
     return shard != CATALOG_NONE ? c->shards[shard].machines : CATALOG_NONE;
-}
-
-void catalog_machine_read(const struct catalog *c, const struct machine *m,
-                          struct catalog_machine *out)
-{
-    *out = (struct catalog_machine){.cores = m->cores,
-                                    .cores_free = m->cores_free,
-                                    .extra_millicores_free = m->extra_millicores_free,
-                                    .memory_bytes = m->memory_bytes,
-                                    .memory_free_bytes = m->memory_free_bytes,
-                                    .cordoned = m->cordoned,
-                                    .withheld = m->withheld,
-                                    .labels = c->label_sets[m->label_set].text,
-                                    .address = c->addresses[m - c->machines],
-                                    .devices = *catalog_devices(c, m)};
-    memcpy(out->name, m->name, sizeof out->name);
-    memcpy(out->region, c->regions[c->shards[m->shard].region].code, sizeof out->region);
 }
 
 bool catalog_machine_next(const struct catalog *c, uint32_t slice, uint64_t *cursor,

@@ -23,6 +23,7 @@
 #include "proto/events/event.h"
 
 struct catalog;
+struct catalog_machine;
 
 enum {
     CATALOG_SLICES_MAX = 1024,
@@ -36,6 +37,10 @@ struct catalog_config {
     uint32_t regions_max;
     uint32_t machines_max;
     uint64_t hash_seed;
+    /* A snapshot replaces a held machine, or its slice goes, so no event may tell that its leases
+     * have ended. May be NULL. */
+    void (*lease_unknown)(void *user, uint32_t slice, const struct catalog_machine *m);
+    void *user;
 };
 
 /* Free cores and memory of cordoned machines are in no sum: nothing can be placed there. A machine
@@ -87,6 +92,7 @@ struct catalog_machine {
     uint32_t extra_millicores_free;
     uint64_t memory_bytes;
     uint64_t memory_free_bytes;
+    uint32_t lease_s; /* the longest lease of its held VMs; 0: it has none */
     bool cordoned;
     bool withheld; /* as catalog_withhold has set it; a snapshot does not */
     /* The catalog lends these until it changes. A caller who puts a machine may leave them NULL. */
@@ -183,6 +189,9 @@ int64_t catalog_slice_founded_ms(const struct catalog *c, uint32_t slice);
  * machine comes or goes meanwhile others may be missed; catalog_version tells. O(1). */
 bool catalog_machine_next(const struct catalog *c, uint32_t slice, uint64_t *cursor,
                           struct catalog_machine *out);
+/* The held machines of all slices; *cursor starts at 0, and stays below 2^32. Returns the machine's
+ * slice, or 0 at the end. No machine that stays is missed. */
+uint32_t catalog_held_next(const struct catalog *c, uint64_t *cursor, struct catalog_machine *out);
 /* Slices, at most `max`, that have a machine of this name. */
 uint32_t catalog_machine_slices(const struct catalog *c, const char *name, uint32_t *out,
                                 uint32_t max);

@@ -24,6 +24,7 @@ struct machine {
     uint32_t label_set; /* 0: it has no labels */
     uint64_t memory_bytes;
     uint64_t memory_free_bytes;
+    uint32_t lease_s;
     bool cordoned;
     bool withheld;
     bool has_devices;
@@ -101,11 +102,10 @@ struct slice *catalog_slice_find(const struct catalog *c, uint32_t tag);
 /* The region's place, or region_count. */
 uint32_t catalog_region_place(const struct catalog *c, const char *code);
 
-void catalog_machine_read(const struct catalog *c, const struct machine *m,
-                          struct catalog_machine *out);
-
 /* details.c */
 
+void catalog_machine_read(const struct catalog *c, const struct machine *m,
+                          struct catalog_machine *out);
 uint32_t catalog_hash_name(const struct catalog *c, const char *name);
 /* Replaces a machine's labels and address. NULL stands for an empty text. */
 void catalog_describe(struct catalog *c, struct machine *m, const char *labels,
@@ -115,6 +115,13 @@ const struct devices *catalog_devices(const struct catalog *c, const struct mach
 /* Its machine_filter_limit. */
 uint8_t catalog_machine_limit(const struct catalog *c, const struct machine *m, const char *filter);
 bool catalog_machine_matches(const struct catalog *c, const struct machine *m, const char *where);
+
+/* leases.c */
+
+/* Folds in an event of the machine whose seq is right. */
+void catalog_fold_lease(struct machine *m, const struct event *e);
+/* Precedes a change of the machine that is no event. */
+void catalog_doubt_lease(const struct catalog *c, const struct machine *m);
 
 /* table.c */
 

@@ -88,6 +88,24 @@ const struct devices *catalog_devices(const struct catalog *c, const struct mach
     return m->has_devices ? &c->devices[m - c->machines] : &none;
 }
 
+void catalog_machine_read(const struct catalog *c, const struct machine *m,
+                          struct catalog_machine *out)
+{
+    *out = (struct catalog_machine){.cores = m->cores,
+                                    .cores_free = m->cores_free,
+                                    .extra_millicores_free = m->extra_millicores_free,
+                                    .memory_bytes = m->memory_bytes,
+                                    .memory_free_bytes = m->memory_free_bytes,
+                                    .lease_s = m->lease_s,
+                                    .cordoned = m->cordoned,
+                                    .withheld = m->withheld,
+                                    .labels = c->label_sets[m->label_set].text,
+                                    .address = c->addresses[m - c->machines],
+                                    .devices = *catalog_devices(c, m)};
+    memcpy(out->name, m->name, sizeof out->name);
+    memcpy(out->region, c->regions[c->shards[m->shard].region].code, sizeof out->region);
+}
+
 /* Every VM reserves some memory, so a machine with all of it free is empty. */
 uint8_t catalog_machine_limit(const struct catalog *c, const struct machine *m, const char *filter)
 {

@@ -37,7 +37,7 @@ static void add_rival(const struct duplicate_view *view, const struct duplicate_
     const int lead = strength(has_vms, m->cordoned) - strength(own->has_vms, own->cordoned);
     rivals->slice = copy.slice;
     rivals->stronger |= lead > 0 || (lead == 0 && older);
-    /* Before 0.17.0, the older slice keeps its copy open in any case. */
+    /* Of two open copies, the older slice's stays open. */
     rivals->allocates |= has_vms || (older && !m->cordoned);
 }
 
@@ -77,7 +77,7 @@ static enum duplicate_action choose(const struct duplicate_view *view,
     if (!m->wanted_open) {
         return DUPLICATE_KEEP;
     }
-    return rivals.slice == 0 && view->fresh ? DUPLICATE_OPEN : DUPLICATE_WAIT;
+    return rivals.slice == 0 && (view->fresh || m->was_open) ? DUPLICATE_OPEN : DUPLICATE_WAIT;
 }
 
 struct duplicate_verdict duplicate_decide(const struct duplicate_view *view,

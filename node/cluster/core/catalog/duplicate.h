@@ -52,6 +52,7 @@ struct duplicate_machine {
     bool has_vms;
     bool dropped;     /* the inventory no longer lists it */
     bool wanted_open; /* neither the inventory nor an admin has cordoned it */
+    bool was_open;    /* its cordon is no claim: no other copy can have opened meanwhile */
     bool must_close;  /* its row or an admin forbids new VMs */
     bool permanent;   /* nothing would add it again after a removal */
 };

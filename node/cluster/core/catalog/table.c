@@ -273,6 +273,7 @@ void catalog_machine_drop(struct catalog *c, struct machine *m)
     uint32_t place = (uint32_t)(m - c->machines);
     struct shard *shard = &c->shards[m->shard];
 
+    catalog_doubt_lease(c, m);
     catalog_describe(c, m, NULL, NULL);
     index_drop(&c->by_name, catalog_hash_name(c, m->name), place);
     if (m->next != CATALOG_NONE) {

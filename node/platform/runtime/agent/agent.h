@@ -41,6 +41,7 @@
 /* Where flyagent listens, for the user that it was told. */
 #define AGENT_SOCKET "/run/flyagent/socket"
 /* The default state directory of flyagent. */
+#define AGENT_USED_MARK "/run/flyagent/used" /* the agent had served a host before its start */
 #define AGENT_STATE "/var/lib/flyagent"
 
 enum {

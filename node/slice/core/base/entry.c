@@ -252,7 +252,7 @@ static enum command_type wire_type(const struct command *c)
 static void lifetime_put(struct fly_writer *w, const struct command *c)
 {
     fly_put_u64(w, c->vm);
-    if (c->type == COMMAND_EXTEND || c->type == COMMAND_RENEW) {
+    if (c->type == COMMAND_EXTEND || c->type == COMMAND_RENEW || c->type == COMMAND_LENGTHEN) {
         fly_put_u32(w, c->ttl_s);
     }
 }
@@ -260,7 +260,7 @@ static void lifetime_put(struct fly_writer *w, const struct command *c)
 static void lifetime_get(struct fly_reader *r, struct command *c)
 {
     c->vm = fly_get_u64(r);
-    if (c->type == COMMAND_EXTEND || c->type == COMMAND_RENEW) {
+    if (c->type == COMMAND_EXTEND || c->type == COMMAND_RENEW || c->type == COMMAND_LENGTHEN) {
         c->ttl_s = fly_get_u32(r);
         r->failed = r->failed || c->ttl_s == 0;
     }
@@ -391,6 +391,7 @@ static void body_put(struct fly_writer *w, const struct command *c)
     case COMMAND_DESTROY:
     case COMMAND_EXTEND:
     case COMMAND_RENEW:
+    case COMMAND_LENGTHEN:
     case COMMAND_REVOKE:
     case COMMAND_EXPIRE:
         lifetime_put(w, c);
@@ -463,6 +464,7 @@ static bool body_get(struct fly_reader *r, struct command *c)
     case COMMAND_DESTROY:
     case COMMAND_EXTEND:
     case COMMAND_RENEW:
+    case COMMAND_LENGTHEN:
     case COMMAND_REVOKE:
     case COMMAND_EXPIRE:
         lifetime_get(r, c);

@@ -66,7 +66,8 @@ enum command_type {
     COMMAND_EXPIRE = 31, /* DESTROY, but only if the VM's time is up */
     COMMAND_MACHINE_EQUIP = 32,        /* replaces a machine's devices */
     COMMAND_MACHINE_CORDON_NOTED = 33, /* MACHINE_CORDON with a reason, which its event carries */
-    COMMAND_LAST = COMMAND_MACHINE_CORDON_NOTED
+    COMMAND_LENGTHEN = 34, /* RENEW with a longer lease than before, which its event carries */
+    COMMAND_LAST = COMMAND_LENGTHEN
 };
 
 /* Time that slice time has omitted. It counts for the VMs and jobs up to these numbers. */
@@ -113,7 +114,7 @@ struct command {
     uint64_t seq;    /* the last event that somebody saw; OBSERVE: the VM's, as the agent knew it */
     uint64_t margin; /* to jump over beyond it */
     struct fly_workload workload; /* RUN */
-    uint32_t ttl_s;               /* LAUNCH_FOR EXTEND RENEW: 1.. */
+    uint32_t ttl_s;               /* LAUNCH_FOR EXTEND RENEW LENGTHEN: 1.. */
     char labels[FLY_LABELS_SIZE]; /* LAUNCH LAUNCH_FOR RUN */
     bool follows;      /* LAUNCH LAUNCH_FOR: what the command before it is, under the next key, and
                         * refused if that was */

@@ -131,6 +131,7 @@ static void refuse_flight(struct owner *o, struct flight *f, enum fly_status sta
         }
     }
     o->upkeep_asked &= !is_upkeep(f->command.type);
+    o->loss_asked &= f->command.type != COMMAND_LOSS;
     book_drop(&o->book, f);
 }
 
@@ -403,6 +404,7 @@ static enum fly_status apply(struct owner *o, const uint8_t *data, size_t size,
             o->lead_slice_ms += slice_totals(o->state)->slice_ms - e->head.slice_ms;
         }
         o->upkeep_asked &= !is_upkeep(e->types[i]);
+        o->loss_asked &= e->types[i] != COMMAND_LOSS;
         land(o, f, &e->results[i]);
     }
     look_at_machines(o);

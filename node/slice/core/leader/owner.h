@@ -41,7 +41,8 @@ struct owner_config {
     uint32_t events_bytes_max; /* retention, bytes: 64 MiB */
     uint64_t boot;             /* random, nonzero, never used before */
     uint64_t seed;
-    bool standby; /* the machines' node is away: only those of owner_offer take new VMs */
+    bool standby;       /* the machines' node is away: only those of owner_offer take new VMs */
+    bool awaits_fences; /* after a LOSS, it places no VM until owner_set_fenced */
 };
 
 /* Both clocks, read once per turn by the shell. */
@@ -85,6 +86,14 @@ void owner_await_labels(struct owner *o, bool awaits);
 bool owner_stores_sharing(const struct owner *o);
 /* While rows have devices that the log lacks, the owner refuses a launch that wants some. */
 void owner_await_devices(struct owner *o, bool awaits);
+
+/* Says whether every member reads LENGTHEN. Until then, a longer lease has no event. */
+void owner_allow_lengthening(struct owner *o, bool allowed);
+/* The `lost_ms` of a LOSS that a lease may have outlasted, and that keeps this owner from placing
+ * VMs; 0: there is none. */
+int64_t owner_unfenced_loss(const struct owner *o);
+/* The machines that such leases may be on are cordoned (node/inventory/fences.h). */
+void owner_set_fenced(struct owner *o);
 
 /* Whether a VM's lifetime or a job depends on slice time. */
 bool owner_has_deadlines(const struct owner *o);

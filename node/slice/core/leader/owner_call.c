@@ -142,6 +142,9 @@ static uint32_t choose(struct owner *o, const struct owner_call *c)
 /* Why this owner cannot judge or store the launch now; NULL: it can. */
 static const char *obstacle_of(const struct owner *o, const struct owner_call *c)
 {
+    if (owner_awaits_fences(o)) {
+        return "the slice has lost changes, and its owner is asking which machines were held";
+    }
     if (c->where[0] != '\0' && (!owner_stores_conditions(o) || o->awaits_labels)) {
         return "the slice's owner has not stored its machines' labels yet";
     }
@@ -492,7 +495,7 @@ static void call_loss(struct owner *o, const struct owner_call *c)
     loss.incarnation = c->incarnation;
     loss.margin =
         SLICE_LOSS_MARGIN + (c->skip != 0 ? c->skip : fly_rng_below(&o->rng, SLICE_LOSS_CHANCE));
-    (void)owner_propose(o, c, &loss, NULL);
+    o->loss_asked |= owner_propose(o, c, &loss, NULL) != NULL;
 }
 
 void owner_call(struct owner *o, const struct owner_call *c, struct owner_now now)

@@ -46,7 +46,9 @@ static void renew(struct owner *o, const struct owner_call *c, uint32_t slot, st
 {
     const struct slice_record *r = slice_record_at(o->state, slot);
     const int64_t slice_ms = owner_slice_ms(o, now);
-    struct command command = owner_command_of(c, COMMAND_RENEW);
+    const bool is_longer = c->terms.lease_s > slice_machine_at(o->state, r->machine)->lease_s;
+    struct command command =
+        owner_command_of(c, is_longer && o->may_lengthen ? COMMAND_LENGTHEN : COMMAND_RENEW);
 
     if (slice_renewed_end(r, slice_ms, c->terms.lease_s) < r->ends_ms + RENEWAL_GAIN_MIN_MS) {
         const uint64_t left_ms = owner_lease_left_ms(r, slice_ms);

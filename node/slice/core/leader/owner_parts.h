@@ -37,6 +37,9 @@ struct owner {
     bool awaits_labels;
     bool awaits_devices;
     bool has_extended; /* it has proposed an EXTEND, which an expiry must not undo */
+    bool may_lengthen;
+    bool loss_asked;     /* a LOSS is under way */
+    int64_t fenced_loss; /* its `lost_ms` */
     bool knows_own_machine;
     char own_machine[FLY_NAME_SIZE];
     struct retirement retirement;
@@ -68,6 +71,9 @@ int64_t owner_time_at_lead(const struct owner *o, int64_t wall_ms);
 void owner_ending_lead(struct owner *o);
 void owner_ending_applied(struct owner *o);
 void owner_ending_tick(struct owner *o, int64_t boot_ms, int64_t slice_ms);
+
+/* owner_fences.c. Whether it must place no VM now. */
+bool owner_awaits_fences(const struct owner *o);
 
 /* owner_lifetime.c. EXTEND and RENEW. */
 void owner_call_lifetime(struct owner *o, const struct owner_call *c, struct owner_now now);

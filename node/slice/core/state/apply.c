@@ -184,6 +184,7 @@ static void grant_terms(struct step *t, const struct vm_terms *terms, struct sli
         devices_take(state_devices_write(t->s, r->machine), &terms->devices, &r->tenure.devices);
     }
     if (terms->lease_s != 0) {
+        machine_add_lease(state_machine_write(t->s, r->machine), terms->lease_s);
         r->tenure.held = true;
         r->tenure.limit_ms = r->ends_ms;
         r->ends_ms = 0;
@@ -244,7 +245,7 @@ static enum slice_code apply_launch(struct step *t, const struct command *c)
     memcpy(r->region, w->region, sizeof r->region);
     r->created_ms = t->head->wall_ms;
     totals(t)->vms_started++;
-    r->seq = step_emit_vm(t, EVENT_VM_STARTED, r);
+    r->seq = step_emit_lease(t, EVENT_VM_STARTED, r, c->terms.lease_s);
     state_vm_index(t->s, slot);
     return SLICE_OK;
 }
@@ -333,6 +334,9 @@ static enum slice_code apply_destroy(struct step *t, const struct command *c)
     struct slice_machine *m = state_machine_write(t->s, r->machine);
     t->result->machine = r->machine;
     machine_refund(m, RESERVED(r));
+    if (r->tenure.held) {
+        machine_drop_lease(m);
+    }
     if (devices_given(&r->tenure.devices)) {
         devices_give_back(state_devices_write(t->s, r->machine), &r->tenure.devices);
         memset(&r->tenure.devices, 0, sizeof r->tenure.devices);
@@ -490,6 +494,7 @@ static enum slice_code apply_command(struct step *t, const struct command *c)
         return apply_destroy(t, c);
     case COMMAND_EXTEND:
     case COMMAND_RENEW:
+    case COMMAND_LENGTHEN:
     case COMMAND_REVOKE:
         return apply_lifetime(t, c);
     case COMMAND_RELEASE:

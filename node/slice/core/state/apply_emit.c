@@ -50,8 +50,19 @@ uint64_t step_emit_vm(struct step *t, enum event_type type, const struct slice_r
         e->ends_ms = ends_ms - t->s->core.totals.slice_ms + t->head->wall_ms;
     }
     e->revoked = type == EVENT_VM_CHANGED && r->tenure.revoked_by[0] != '\0';
+    e->machine_leases = m->leases;
     if (m->has_devices) {
         slice_machine_devices(t->s, r->machine, &e->machine_devices);
     }
     return e->seq;
+}
+
+uint64_t step_emit_lease(struct step *t, enum event_type type, const struct slice_record *r,
+                         uint32_t lease_s)
+{
+    const uint64_t seq = step_emit_vm(t, type, r);
+
+    t->out->events[t->result->event].lease_s =
+        lease_s < FLY_LEASE_MAX_S ? lease_s : FLY_LEASE_MAX_S;
+    return seq;
 }

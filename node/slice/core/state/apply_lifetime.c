@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "node/slice/core/state/apply_parts.h"
+#include "node/slice/core/state/machine_room.h"
 #include "node/slice/core/state/record.h"
 #include "proto/base/timeline.h"
 
@@ -61,6 +62,10 @@ enum slice_code apply_lifetime(struct step *t, const struct command *c)
         extend(t, w, c->ttl_s);
     } else if (c->type == COMMAND_RENEW) {
         w->ends_ms = slice_renewed_end(w, now_of(t), c->ttl_s);
+    } else if (c->type == COMMAND_LENGTHEN) {
+        w->ends_ms = slice_renewed_end(w, now_of(t), c->ttl_s);
+        machine_note_lease(state_machine_write(t->s, w->machine), c->ttl_s);
+        w->seq = step_emit_lease(t, EVENT_VM_CHANGED, w, c->ttl_s);
     } else {
         (void)fly_copy_string(w->tenure.revoked_by, sizeof w->tenure.revoked_by,
                               t->by[0] != '\0' ? t->by : "unknown");

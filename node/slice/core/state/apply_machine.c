@@ -221,6 +221,7 @@ enum slice_code apply_machine(struct step *t, const struct command *c)
     case COMMAND_TERMED:
     case COMMAND_EXTEND:
     case COMMAND_RENEW:
+    case COMMAND_LENGTHEN:
     case COMMAND_REVOKE:
     case COMMAND_EXPIRE:
     default:

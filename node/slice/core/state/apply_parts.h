@@ -23,6 +23,9 @@ struct step {
 struct event *step_emit(struct step *t, enum event_type type);
 /* The event of a VM as its record is; returns its number. */
 uint64_t step_emit_vm(struct step *t, enum event_type type, const struct slice_record *r);
+/* The same with the length of the VM's lease, which may be 0. */
+uint64_t step_emit_lease(struct step *t, enum event_type type, const struct slice_record *r,
+                         uint32_t lease_s);
 /* MACHINE_*. */
 enum slice_code apply_machine(struct step *t, const struct command *c);
 /* apply_work.c: an entry for queues; what it did is in work_effects. */

@@ -44,6 +44,25 @@ static inline void machine_refund(struct slice_machine *m, struct reservation am
     m->vm_count--;
 }
 
+static inline void machine_note_lease(struct slice_machine *m, int64_t lease_s)
+{
+    if (lease_s > m->lease_s) {
+        m->lease_s = lease_s < FLY_LEASE_MAX_S ? (uint32_t)lease_s : FLY_LEASE_MAX_S;
+    }
+}
+
+static inline void machine_add_lease(struct slice_machine *m, int64_t lease_s)
+{
+    m->leases++;
+    machine_note_lease(m, lease_s);
+}
+
+static inline void machine_drop_lease(struct slice_machine *m)
+{
+    m->leases--;
+    m->lease_s = m->leases > 0 ? m->lease_s : 0;
+}
+
 /* The free part of the core that `cores_used` has rounded up. */
 static inline uint16_t machine_extra_millicores(const struct slice_machine *m)
 {

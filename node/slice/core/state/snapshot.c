@@ -349,6 +349,10 @@ static bool charge_machine(struct slice_state *s, const struct slice_record *r, 
     if (r->tenure.whole) {
         machine_fill(state_machine_write(s, r->machine));
     }
+    if (r->tenure.held) {
+        const int64_t left_s = (r->ends_ms - s->core.totals.slice_ms + 999) / 1000;
+        machine_add_lease(state_machine_write(s, r->machine), left_s > 0 ? left_s : 1);
+    }
     s->core.totals.vms_started++;
     return true;
 }

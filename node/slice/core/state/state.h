@@ -63,6 +63,11 @@ struct slice_machine {
     uint64_t memory_bytes;
     uint64_t memory_used_bytes;
     uint32_t vm_count;
+    uint32_t leases; /* its held VMs */
+    /* The longest lease that events have told of since it last had none. A snapshot keeps only what
+     * is left of each lease, so replicas may differ in this, and no result of apply depends on it.
+     */
+    uint32_t lease_s;
     bool cordoned; /* gets no new VM; what it has stays */
     bool whole;    /* its one VM has all of it: everything counts as used, also after a resize */
     bool has_devices;

@@ -67,6 +67,7 @@ static struct command some_command(enum command_type type)
         return c;
     case COMMAND_EXTEND:
     case COMMAND_RENEW:
+    case COMMAND_LENGTHEN:
         c.vm = 1234567;
         c.ttl_s = 60;
         return c;

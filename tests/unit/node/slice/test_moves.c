@@ -129,6 +129,7 @@ static void commit(struct test_peer *p)
 static void join(void)
 {
     static const struct rounds_hooks hooks = {.file = read_file,
+                                              .has_host_data = yes,
                                               .peers = list_peers,
                                               .tenure = tenure,
                                               .survey = survey,
@@ -151,7 +152,7 @@ static void join(void)
                                    &world.exchange, world.catalog, true};
     p->rounds = (struct rounds){.node = &p->node,
                                 .tag = tag,
-                                .slice = {p->owner, owner_of, owner_of, state_of, yes, call_owner},
+                                .slice = {p->owner, owner_of, owner_of, state_of, call_owner},
                                 .reconcile = &p->reconcile,
                                 .runs = true};
     owner_allow_formats(p->owner);
