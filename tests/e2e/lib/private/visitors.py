@@ -1,4 +1,4 @@
-"""A web app that needs its database for every page, and its visitors, for system/upgrade_traffic.
+"""A web app that needs its database for every page, and its visitors.
 
 serve               answers each request after PostgreSQL at `db` has answered a new connection
 visit STOP EDGE...  requests the page of `shop` at each edge until the file STOP exists, with one client that keeps its

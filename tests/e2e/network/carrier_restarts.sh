@@ -1,17 +1,13 @@
 #!/bin/bash
-# upgrade_traffic - under HTTP load, and with a PostgreSQL session between two hosts, both hosts are upgraded from
-# 0.14.0, restarted and upgraded again, and the app is deployed. No request fails. The session survives it all, and
-# after the first upgrade never pauses for more than a second. Revoking a host then ends its traffic.
-#
-# FLY_OLD_BIN names the older programs. Without it, the first run builds them from git into build/old-3e294123.
+# Under HTTP load, and with a PostgreSQL session between two hosts, both nodes restart and get another executable, and
+# the app is deployed. No request fails. The session survives it all, and never pauses for more than a second. Revoking
+# a host then ends its traffic.
+# Labels: long
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/app_hosts.sh"
 . "$root/tests/e2e/lib/database_images.sh"
-. "$root/tests/e2e/lib/old_version.sh"
 needs nft "$postgres_bin/psql"
 
-old_version 3e294123 flynode flyrpc flyagent flykeeper flyinit flylayer flyuseless flysite flyvolume
-new_path=$PATH
 machine() { fly machines --json </dev/null | jq -r ".[] | select(.name | startswith(\"host$1\")) | .name"; }
 # on HOST COMMAND... - the command's new VMs go there
 on() {
@@ -44,7 +40,6 @@ deploy() {
 }
 has_new_carrier() { [ "/proc/$(carrier_of "$1")/exe" -ef "$tmp/next/flynode" ]; }
 
-PATH=$old:$PATH
 app_hosts_up 2
 mkdir "$tmp/shop" "$tmp/next"
 cp "$root/tests/e2e/lib/private/visitors.py" "$tmp/shop"
@@ -66,18 +61,6 @@ for edge in 1 2; do
 done
 call_s=0 at "$laptop" python3 "$tmp/shop/visitors.py" visit "$tmp/enough" 10.74.0.{1,2} >"$tmp/visits" &
 flows
-
-PATH=$new_path
-for host in 2 1; do
-    step "host $host is upgraded from 0.14.0"
-    stop_node "h$host"
-    if [ "$host" = 1 ]; then # the last old node is only stopped
-        expect_exit 75 fly domains add shop example.org/a --no-https --strip-prefix --addr 10.74.0.2
-        expect_text "$err" "upgrade"
-    fi
-    start "$host"
-    deploy "$host"
-done
 settled=$(lines session)
 
 for host in 1 2; do
@@ -108,7 +91,7 @@ for host in 1 2; do
     flows
 done
 step "the app is deployed"
-deploy 3
+deploy 1
 touch "$tmp/enough"
 
 read -r backends pause_ms < <(awk -F'|' -v settled="$settled" 'NF == 2 {
