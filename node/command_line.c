@@ -4,7 +4,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
+#include "node/auth/stored_version.h"
 #include "node/config/config.h"
 #include "node/inventory/reload.h"
 #include "node/node.h"
@@ -14,6 +17,7 @@
 #include "proto/base/help.h"
 #include "proto/base/log_priority.h"
 #include "proto/base/program.h"
+#include "proto/model/cluster_version.h"
 
 enum { EXIT_USAGE = 64 };
 
@@ -358,12 +362,70 @@ int command_line_check(int argc, char **argv)
     return check_run(args.state, args.json);
 }
 
+/* --- version --- */
+
+struct version_args {
+    bool cluster;
+    const char *state;
+};
+
+static error_t version_parse(int key, char *value, struct argp_state *state)
+{
+    struct version_args *args = state->input;
+
+    if (key == 'c') {
+        args->cluster = true;
+    } else if (key == 's') {
+        args->state = value;
+    } else if (key == ARGP_KEY_END && args->state != NULL && !args->cluster) {
+        argp_error(state, "--state needs --cluster");
+    } else {
+        return ARGP_ERR_UNKNOWN;
+    }
+    return 0;
+}
+
+/* Takes no lock, so the node may be running. */
+static int print_cluster_version(const char *state)
+{
+    struct folder folder = folder_part(state);
+    struct stat directory;
+    char text[SOFTWARE_TEXT_SIZE];
+    /* Only the directory's owner reads its files. */
+    const bool is_node = fstat(folder.fd, &directory) == 0 && seteuid(directory.st_uid) == 0 &&
+                         folder_has(&folder, "cluster.json");
+
+    if (is_node) {
+        (void)puts(software_format(cluster_version_effective(stored_version_read(&folder)), text));
+    } else {
+        fly_program_say("%s has no node, or belongs to another user", state);
+    }
+    folder_close(&folder);
+    return is_node ? EXIT_SUCCESS : EXIT_FAILURE;
+}
+
 int command_line_version(int argc, char **argv)
 {
-    (void)argc;
-    (void)argv;
-    (void)printf("flynode %s\n", FLY_VERSION);
-    return 0;
+    static const struct argp_option options[] = {
+        {"cluster", 'c', NULL, 0, "print the cluster's version, as this node has stored it", 0},
+        {"state", 's', "DIR", 0, "state directory of the node, for --cluster", 0},
+        {0},
+    };
+    static const struct argp argp = {
+        .options = options, .parser = version_parse, .doc = "Prints the version of flynode."};
+    struct version_args args = {.cluster = false};
+    struct node_config config;
+    struct fly_error error;
+
+    (void)fly_help_parse(&argp, (struct fly_help){.example = "--cluster"}, argc, argv, &args);
+    if (!args.cluster) {
+        (void)printf("flynode %s\n", FLY_VERSION);
+        return EXIT_SUCCESS;
+    }
+    if (args.state == NULL && config_load_run(&config, &error) != FLY_OK) {
+        command_line_die(&error);
+    }
+    return print_cluster_version(args.state != NULL ? args.state : config.state);
 }
 
 static int usage(const struct node_command *commands, FILE *out)
@@ -392,7 +454,7 @@ int command_line_main(const struct node_command *commands, int argc, char **argv
         return usage(commands, stdout);
     }
     if (strcmp(argv[1], "--version") == 0 || strcmp(argv[1], "-V") == 0) {
-        return command_line_version(argc, argv);
+        return command_line_version(1, argv);
     }
     for (size_t i = 0; commands[i].name != NULL; i++) {
         if (strcmp(argv[1], commands[i].name) == 0) {

@@ -294,8 +294,7 @@ static enum fly_status create_node(struct addition *add, struct fly_error *error
                                  joins ? "-" : "--ttl=1s"};
     struct rpc_reply reply = {0};
 
-    (void)snprintf(chosen, sizeof chosen, "%s%s", network_follows(&add->target) ? "auto:" : "",
-                   add->address);
+    (void)snprintf(chosen, sizeof chosen, "auto:%s", add->address);
     if (add->region[0] != '\0') {
         arguments[6] = "--region";
         arguments[7] = add->region;

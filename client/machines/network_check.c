@@ -350,19 +350,11 @@ static void find_candidates(struct check *check, const char *given)
     add_candidate(check, target->ssh.server_address);
 }
 
-bool network_follows(const struct target *target)
-{
-    return strverscmp(target->release->version, "0.17") >= 0;
-}
-
 enum fly_status network_check(struct target *target, const Fly__V1__MembersReply *all,
                               const char *given, char address[static PORT_PROBE_ADDRESS_SIZE],
                               struct fly_error *error)
 {
-    struct check check = {.target = target,
-                          .all = all,
-                          .follows = given == NULL && network_follows(target),
-                          .error = error};
+    struct check check = {.target = target, .all = all, .follows = given == NULL, .error = error};
     struct port_list ports = {.count = 0};
     struct ssh_job listener = {.pid = 0};
     uint8_t nonce[PORT_PROBE_NONCE_MAX / 2];

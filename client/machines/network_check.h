@@ -13,8 +13,5 @@
 enum fly_status network_check(struct target *target, const Fly__V1__MembersReply *all,
                               const char *given, char address[static PORT_PROBE_ADDRESS_SIZE],
                               struct fly_error *error);
-/* Whether a node of the target's release follows its interface, if network_check chose the address.
- */
-bool network_follows(const struct target *target);
 
 #endif

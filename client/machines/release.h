@@ -21,7 +21,7 @@ struct release_file {
 
 struct release {
     char directory[RELEASE_PATH_SIZE];
-    char version[RELEASE_NAME_SIZE]; /* of its packages, such as 0.14.0+20270101120000-1 */
+    char version[RELEASE_NAME_SIZE]; /* of its packages, such as 0.20.0+20270101120000-1 */
     struct release_file files[RELEASE_FILES_MAX]; /* those of SHA256SUMS that are present */
     size_t count;
 };

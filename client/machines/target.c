@@ -207,7 +207,7 @@ enum fly_status target_judge(const struct target *target, struct fly_error *erro
 
 enum fly_status target_check_package(struct target *target, struct fly_error *error)
 {
-    enum { REFUSED = 1, NO_SUCH_OPTION = 64 }; /* an installer before 0.15.0 cannot check */
+    enum { REFUSED = 1 };
     const struct release_file *package = release_package(target->release, target->ssh.arch);
     char line[SSH_LINE_SIZE];
 
@@ -223,9 +223,7 @@ enum fly_status target_check_package(struct target *target, struct fly_error *er
                      "use Debian 12 or later, or a system that is as new, with working apt sources",
                      "apt cannot install the package: %.500s", line);
     }
-    return code == 0 || code == REFUSED || code == NO_SUCH_OPTION
-               ? FLY_OK
-               : failed(target, code, "the check of apt", error);
+    return code == 0 || code == REFUSED ? FLY_OK : failed(target, code, "the check of apt", error);
 }
 
 enum fly_status target_upload(struct target *target, struct fly_error *error)

@@ -6,14 +6,20 @@
 #include <sodium.h>
 
 #include "client/apps/app_list.h"
+#include "client/machines/old_programs.h"
 #include "client/machines/upgrade_plan.h"
 #include "fly/v1/standby.rpc.h"
+#include "fly/v1/upgrade.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/base/json_member.h"
+#include "proto/model/cause.h"
+#include "proto/model/cluster_version.h"
+#include "proto/model/old_member.h"
 
-/* Older clusters need the manual steps of docs/reference/UPGRADING.md. */
-#define OLDEST_VERSION "0.13.0"
+#define SKIP_HINT                                                                                  \
+    "upgrade one release at a time, each with its own flyrpc; or stop all nodes and their VMs, "   \
+    "and then run this release's ./install on each machine"
 
 enum { RESTART_MS = 60000 }; /* a node that left more recently may be restarting */
 
@@ -265,11 +271,10 @@ static enum fly_status check_members(struct upgrade *upgrade, struct fly_error *
 
     for (size_t i = 0; i < all->n_members; i++) {
         const Fly__V1__Member *member = all->members[i];
-        if (member_lives(member) && strverscmp(member->version_text, OLDEST_VERSION) < 0) {
-            return fly_error_set(error, FLY_FAILED_PRECONDITION,
-                                 "%s runs %s: the upgrade to " OLDEST_VERSION " needs the manual "
-                                 "steps of docs/reference/UPGRADING.md",
-                                 member->name, member->version_text);
+        if ((member_lives(member) || member->too_old) &&
+            upgrade_refuse_skip(member->name, member->version_text, error) != FLY_OK) {
+            upgrade->hint = member->too_old ? OLD_MEMBER_STEPS : SKIP_HINT;
+            return error->status;
         }
         const bool is_down =
             member->state == FLY__V1__MEMBER_STATE__MEMBER_DEAD ||
@@ -288,14 +293,60 @@ static enum fly_status check_members_serve(void *user, struct fly_error *error)
 {
     struct upgrade *upgrade = user;
 
-    return roster_fetch(upgrade->command, &upgrade->roster, error) != FLY_OK
+    return roster_fetch(upgrade->command, &upgrade->roster, error) != FLY_OK ||
+                   upgrade_await_version(upgrade->roster.all, SOFTWARE_PREVIOUS, error) != FLY_OK
                ? error->status
                : upgrade_may_restart(upgrade->roster.all, error);
 }
 
+static enum fly_status check_version_rose(void *user, struct fly_error *error)
+{
+    struct upgrade *upgrade = user;
+
+    return roster_fetch(upgrade->command, &upgrade->roster, error) != FLY_OK
+               ? error->status
+               : upgrade_await_version(upgrade->roster.all, SOFTWARE_CURRENT, error);
+}
+
+static enum fly_status find_old_programs(void *user, struct fly_error *error)
+{
+    struct upgrade *upgrade = user;
+    const Fly__V1__OldProcessesRequest request = FLY__V1__OLD_PROCESSES_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    enum fly_status status =
+        roster_call(upgrade->command, &rpc_upgrade_old_processes, &request.base, &reply, error);
+    const Fly__V1__OldProcessesReply *found = (const Fly__V1__OldProcessesReply *)reply.message;
+
+    if (status == FLY_OK && found->n_unreachable > 0) {
+        status = fly_error_set(error, FLY_UNAVAILABLE, "the host %.63s does not list its keepers",
+                               found->unreachable[0]);
+    } else if (status == FLY_OK) {
+        upgrade->old_programs = old_programs_describe(found);
+    }
+    rpc_reply_fini(&reply);
+    return status;
+}
+
+/* This client does not talk to an edge that is too old, so it never sees that cluster's members. */
+static enum fly_status check_edge(struct upgrade *upgrade, struct fly_error *error)
+{
+    struct failure failure = {0};
+    enum fly_status status = FLY_OK;
+
+    if (session_connect(&upgrade->command->session, upgrade->command->timeout_ms, &failure) !=
+            FLY_OK &&
+        failure.cause == CAUSE(NEEDS_UPGRADE)) {
+        status = fly_error_set(error, FLY_FAILED_PRECONDITION, "%s", failure.message);
+        upgrade->hint = SKIP_HINT;
+    }
+    failure_fini(&failure);
+    return status;
+}
+
 enum fly_status upgrade_run(struct upgrade *upgrade, struct fly_error *error)
 {
-    if (roster_fetch(upgrade->command, &upgrade->roster, error) != FLY_OK ||
+    if (check_edge(upgrade, error) != FLY_OK ||
+        roster_fetch(upgrade->command, &upgrade->roster, error) != FLY_OK ||
         roster_check_admin(upgrade->command, "an upgrade", error) != FLY_OK ||
         check_members(upgrade, error) != FLY_OK ||
         roster_wait(upgrade->command, upgrade->wait_ms, check_members_serve, upgrade, error) !=
@@ -315,7 +366,13 @@ enum fly_status upgrade_run(struct upgrade *upgrade, struct fly_error *error)
             return error->status;
         }
     }
-    return FLY_OK;
+    if (!upgrade->plan && roster_wait(upgrade->command, upgrade->wait_ms, check_version_rose,
+                                      upgrade, error) != FLY_OK) {
+        return error->status;
+    }
+    return old_programs_are_known(upgrade->roster.all)
+               ? roster_wait(upgrade->command, upgrade->wait_ms, find_old_programs, upgrade, error)
+               : FLY_OK;
 }
 
 void upgrade_fini(struct upgrade *upgrade)
@@ -324,5 +381,6 @@ void upgrade_fini(struct upgrade *upgrade)
         target_close(&upgrade->nodes[i].target, session_interrupted());
     }
     free(upgrade->nodes);
+    json_decref(upgrade->old_programs);
     roster_fini(&upgrade->roster);
 }

@@ -26,6 +26,8 @@ struct upgrade {
     struct upgrade_node *nodes; /* in the order of the upgrade, once `is_planned` */
     size_t count;
     bool is_planned;
+    const char *hint;     /* for a failure before that; may be NULL */
+    json_t *old_programs; /* old_programs_describe; NULL: the hosts were not asked */
 };
 
 /* Call upgrade_fini in every case. */

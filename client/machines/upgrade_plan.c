@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "client/machines/preflight.h"
+#include "proto/model/cluster_version.h"
 #include "proto/model/store_health.h"
 
 enum { REPLICATING_PEERS = 3 };
@@ -23,6 +24,34 @@ unsigned upgrade_rank(const Fly__V1__Member *node, const char *root_slice,
         return 1;
     }
     return !member_has_role(node, "peer") ? 4 : member_has_role(node, "edge") ? 3 : 2;
+}
+
+enum fly_status upgrade_refuse_skip(const char *node, const char *release, struct fly_error *error)
+{
+    char previous[SOFTWARE_TEXT_SIZE];
+
+    return software_is_too_old(software_parse(release), 0)
+               ? fly_error_set(error, FLY_FAILED_PRECONDITION,
+                               "%.63s runs %.15s, but a running cluster can upgrade to " FLY_VERSION
+                               " only from %s",
+                               node, release, software_format(SOFTWARE_PREVIOUS, previous))
+               : FLY_OK;
+}
+
+enum fly_status upgrade_await_version(const Fly__V1__MembersReply *all, uint32_t version,
+                                      struct fly_error *error)
+{
+    char wanted[SOFTWARE_TEXT_SIZE];
+    /* Only the previous release reports no version. */
+    const uint32_t present =
+        all->cluster_version[0] != '\0' ? software_parse(all->cluster_version) : SOFTWARE_PREVIOUS;
+
+    return present < version
+               ? fly_error_set(error, FLY_UNAVAILABLE, "the cluster's version is not yet %s%s%.63s",
+                               software_format(version, wanted),
+                               all->version_awaits[0] != '\0' ? ": it waits for the node " : "",
+                               all->version_awaits)
+               : FLY_OK;
 }
 
 enum fly_status upgrade_may_restart(const Fly__V1__MembersReply *all, struct fly_error *error)

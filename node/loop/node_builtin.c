@@ -32,6 +32,7 @@
 #include "fly/v1/standby.rpc.h"
 #include "fly/v1/standby_nodes.rpc.h"
 #include "fly/v1/trash.rpc.h"
+#include "fly/v1/upgrade.rpc.h"
 #include "fly/v1/volume_transfers.rpc.h"
 #include "fly/v1/work.rpc.h"
 #include "node/loop/node_parts.h"
@@ -96,6 +97,8 @@ enum fly_status node_builtin_make(struct node *n, struct fly_error *error)
     describe(b, rpc_sign_in_codes_serve(NULL, NULL));
     describe(b, rpc_trash_serve(NULL, NULL));
     describe(b, rpc_trash_nodes_serve(NULL, NULL));
+    describe(b, rpc_upgrade_serve(NULL, NULL));
+    describe(b, rpc_upgrade_nodes_serve(NULL, NULL));
     describe(b, rpc_credentials_serve(NULL, NULL));
     describe(b, rpc_credential_nodes_serve(NULL, NULL));
     describe(b, rpc_builtin_health(b->board));

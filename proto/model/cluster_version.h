@@ -26,6 +26,7 @@ enum {
  */
 #define CLUSTER_CHANGES(ALLOWS, MIGRATES)                                                          \
     ALLOWS(CHANGE_LONGER_LEASES, 20, "an event for a longer lease")                                \
+    ALLOWS(CHANGE_OLD_PROCESSES, 20, "the list of old keepers")                                    \
     MIGRATES(CHANGE_CORDONS_FILE, 19, "the ledger replaces the file `cordons`")
 
 enum cluster_change {

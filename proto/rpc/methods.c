@@ -32,6 +32,7 @@
 #include "fly/v1/standby.rpc.h"
 #include "fly/v1/standby_nodes.rpc.h"
 #include "fly/v1/trash.rpc.h"
+#include "fly/v1/upgrade.rpc.h"
 #include "fly/v1/volume_transfers.rpc.h"
 #include "fly/v1/work.rpc.h"
 #include "proto/base/check.h"
@@ -51,6 +52,7 @@ const struct rpc_method *const rpc_methods[] = {
     RPC_NOTIFICATIONS_METHODS, RPC_VOLUME_TRANSFERS_METHODS,
     RPC_STANDBY_METHODS,       RPC_STANDBY_NODES_METHODS,
     RPC_TRASH_METHODS,         RPC_TRASH_NODES_METHODS,
+    RPC_UPGRADE_METHODS,       RPC_UPGRADE_NODES_METHODS,
     RPC_CREDENTIALS_METHODS,   RPC_CREDENTIAL_NODES_METHODS,
     RPC_MACHINES_FILE_METHODS, RPC_MACHINES_FILE_NODES_METHODS,
     RPC_LINE_METHODS,          RPC_LINE_NODES_METHODS,
@@ -85,6 +87,8 @@ static const struct rpc_method *const known[] = {
     RPC_STANDBY_NODES_METHODS,
     RPC_TRASH_METHODS,
     RPC_TRASH_NODES_METHODS,
+    RPC_UPGRADE_METHODS,
+    RPC_UPGRADE_NODES_METHODS,
     RPC_CREDENTIALS_METHODS,
     RPC_CREDENTIAL_NODES_METHODS,
     RPC_MACHINES_FILE_METHODS,

@@ -28,6 +28,7 @@
 #include "client/command/cluster/domain_findings.h"
 #include "client/command/cluster/key_findings.h"
 #include "client/command/cluster/token_findings.h"
+#include "client/command/doctor/doctor_keepers.h"
 #include "client/command/doctor/doctor_slices.h"
 #include "client/command/machines_file/doctor_machines_file.h"
 #include "fly/v1/admin.rpc.h"
@@ -359,6 +360,7 @@ static void look_at_all(struct doctor *d, const Fly__V1__MembersReply *all)
     } else {
         look_at_runtimes(d, all);
         look_at_apps(d, all);
+        doctor_check_keepers(d, all);
         doctor_check_volumes(d, all);
         doctor_check_trash(d, now_ms);
         doctor_check_machines_file(d);

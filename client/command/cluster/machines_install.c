@@ -275,6 +275,23 @@ static void put_nodes(const struct upgrade *upgrade)
     table_finish(table, stdout);
 }
 
+static void name_old_programs(const struct command *command, const json_t *programs)
+{
+    for (size_t i = 0; i < json_array_size(programs); i++) {
+        const json_t *program = json_array_get(programs, i);
+        command_say(command, "%s: run '%s'", fly_json_text(program, "summary"),
+                    fly_json_text(program, "command"));
+    }
+}
+
+static const char *upgrade_hint(const struct upgrade *upgrade)
+{
+    if (upgrade->is_planned) {
+        return "fix the cause and repeat the command, which continues";
+    }
+    return upgrade->hint != NULL ? upgrade->hint : "";
+}
+
 int command_machines_upgrade(int argc, char **argv)
 {
     static const struct argp_option options[] = {
@@ -291,10 +308,13 @@ int command_machines_upgrade(int argc, char **argv)
     const struct command_spec spec = {
         .name = "flyrpc machines upgrade",
         .args_doc = "[USER@HOST...]",
-        .doc = "Upgrades all nodes over ssh, one at a time, while apps keep running.\v"
-               "The command stops at the first problem, and you can repeat it. It reaches each "
-               "node as this computer last did, or else at the node's address. List a machine to "
-               "reach it another way. Needs the scope admin.",
+        .doc =
+            "Upgrades all nodes over ssh, one at a time, while apps keep running.\v"
+            "The command stops at the first problem, and you can repeat it. It reaches each "
+            "node as this computer last did, or else at the node's address. List a machine to "
+            "reach it another way. The nodes must run this release or the previous one. At the "
+            "end, the command names the programs that must restart because their keepers are too "
+            "old. Needs the scope admin.",
         .example = "",
         .words_max = COMMAND_WORDS_MAX,
         .options = options,
@@ -316,18 +336,16 @@ int command_machines_upgrade(int argc, char **argv)
         put_nodes(upgrade);
     }
     if (!done) {
-        code = machines_fail(
-            &command, &error,
-            upgrade->is_planned ? "fix the cause and repeat the command, which continues" : "",
-            "nodes", nodes_of(upgrade));
+        code = machines_fail(&command, &error, upgrade_hint(upgrade), "nodes", nodes_of(upgrade));
     } else if (command.json) {
-        command_put_json(json_pack("{s:o,s:o}", "version", shape_text(release.version), "nodes",
-                                   nodes_of(upgrade)));
+        command_put_json(json_pack("{s:o,s:o,s:O?}", "version", shape_text(release.version),
+                                   "nodes", nodes_of(upgrade), "restart", upgrade->old_programs));
     } else {
         command_say(&command,
                     upgrade->plan ? "nothing was changed; the release is %s"
                                   : "all nodes have %s; check with 'flyrpc doctor'",
                     release.version);
+        name_old_programs(&command, upgrade->old_programs);
     }
     upgrade_fini(upgrade);
     return command_end(&command, code);

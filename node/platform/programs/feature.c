@@ -7,7 +7,7 @@
 #include "node/platform/programs/programs.h"
 
 extern const struct front_method exec_methods[], keeper_methods[], log_methods[],
-    retained_log_methods[], run_methods[];
+    old_process_methods[], retained_log_methods[], run_methods[];
 
 static void create(struct front *f)
 {
@@ -26,8 +26,8 @@ static bool idle(const struct front *f)
 }
 
 const struct feature programs_feature = {
-    .methods = FEATURE_METHODS(exec_methods, keeper_methods, log_methods, retained_log_methods,
-                               run_methods),
+    .methods = FEATURE_METHODS(exec_methods, keeper_methods, log_methods, old_process_methods,
+                               retained_log_methods, run_methods),
     .state_size = sizeof(struct programs_state),
     .create = create,
     .stop = stop,

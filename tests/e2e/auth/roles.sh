@@ -90,6 +90,7 @@ declare -A scope_of=([Edge/Regions]=regions [Edge/Launch]=launch [Edge/Cancel]="
     [Edge/Renew]="regions launch run exec read destroy watch admin" [Edge/Invite]=admin [Edge/CreateToken]="regions launch run exec read destroy watch admin"
     [Council/Replicas]=read [Council/Settle]=admin [Council/Rescue]=admin [Work/Change]=run [Work/Read]=read
     [Council/Handover]=admin
+    [Upgrade/OldProcesses]=admin
     [Trash/List]=read [Trash/Restore]=run [Trash/Read]=run [Trash/Empty]=destroy
     [VolumeTransfers/Export]=run [VolumeTransfers/Import]=run
     [Deploys/Start]=run [Deploys/Upload]=run [Deploys/Get]="read run" [Deploys/Cancel]=run [Deploys/GetHook]=run
@@ -102,7 +103,7 @@ declare -A roles_of=([Council/Carry]=peer [Council/Sit]=peer [Council/Copy]=peer
     [Work/Plans]=peer [Notifications/Exchange]="edge peer"
     [Slice/Present]="edge peer" [Slice/Call]="edge peer" [Slice/Run]=edge [Slice/Logs]=edge
     [Slice/Layer]=peer [Slice/Dial]="edge peer" [Slice/Images]=edge [Slice/Volumes]=edge [Slice/Releases]=edge
-    [Slice/BuildCaches]=edge
+    [Slice/BuildCaches]=edge [UpgradeNodes/OldProcesses]=edge
     [Slice/Stage]=edge [Slice/CopyRelease]=peer [Slice/Folder]=peer [TrashNodes/Ask]=edge
     [AppNodes/Exchange]="edge peer" [AppNodes/Sync]="edge peer" [AppNodes/Commit]=edge
     [BackupNodes/Exchange]="edge peer" [CredentialNodes/Exchange]="edge peer"

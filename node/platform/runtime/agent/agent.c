@@ -125,6 +125,8 @@ static void answer(struct agent *a, const struct job *job)
         build_caches_answer(a, job->upload.bytes, job->question != AGENT_BUILD_CACHES, job->ticket);
     } else if (job->question == AGENT_LINKS) {
         store_answer_links(a, &job->upload.digest, job->ticket);
+    } else if (job->question == AGENT_OLD_PROCESSES) {
+        old_processes_answer(a, job->ticket);
     } else if (job->question == AGENT_STAGE) {
         stage_answer(a, job->upload.bytes, job->ticket);
     } else if (job->question == AGENT_FOLDER_GET) {

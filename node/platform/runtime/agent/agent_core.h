@@ -72,17 +72,19 @@ struct agent_vm {
 /* Its folder, as it is now. */
 struct agent_folder {
     bool there;
-    bool held;            /* its keeper lives */
-    bool outdated;        /* that keeper is from an older version */
-    bool remove;          /* the VM is to go when it has ended for good … */
-    uint32_t ttl_s;       /* … or is so old; 0: never */
-    bool once;            /* never start it a second time */
-    bool awaits_boot;     /* it depends on other services, and the host is shutting down */
-    bool lease_ended;     /* the last keeper killed the program at the end of a lease */
-    bool restart_ordered; /* the last keeper was ended for the standby of a volume */
-    bool past;            /* what follows was stored before the host's last start */
-    uint32_t turn;        /* 0: no want's */
-    enum vm_state state;  /* 0: none is stored */
+    bool held;               /* its keeper lives */
+    bool outdated;           /* that keeper is of another release */
+    bool needs_relay;        /* it does not let the proxy connect through the router */
+    bool remove;             /* the VM is to go when it has ended for good … */
+    uint32_t ttl_s;          /* … or is so old; 0: never */
+    bool once;               /* never start it a second time */
+    bool awaits_boot;        /* it depends on other services, and the host is shutting down */
+    bool lease_ended;        /* the last keeper killed the program at the end of a lease */
+    bool restart_ordered;    /* the last keeper was ended for the standby of a volume */
+    bool past;               /* what follows was stored before the host's last start */
+    uint32_t keeper_release; /* 0: it has recorded none */
+    uint32_t turn;           /* 0: no want's */
+    enum vm_state state;     /* 0: none is stored */
     struct vm_seen seen;
     char text[AGENT_TEXT_SIZE]; /* the reason, for people */
 };

@@ -428,8 +428,8 @@ void trash_start(struct agent *a);
 void trash_stop(struct agent *a);
 /* lan_limit.c: AGENT_LAN_LIMIT. */
 void lan_limit_answer(struct agent *a, struct fly_bytes text, uint64_t ticket);
-/* Whether the host has the limit, and the VM's keeper is too old to obey it. */
-bool lan_limit_needs_new_keeper(const struct local *l);
+/* old_processes.c: AGENT_OLD_PROCESSES. */
+void old_processes_answer(struct agent *a, uint64_t ticket);
 
 /* AGENT_NETWORK. The answer comes once the rules are in force. */
 void network_answer(struct agent *a, struct fly_bytes question, uint64_t ticket);

@@ -10,11 +10,6 @@ static bool has_old_keeper(const struct local *l)
     return l->found.held && l->file.host_port != 0 && !l->file.obeys_lan_limit;
 }
 
-bool lan_limit_needs_new_keeper(const struct local *l)
-{
-    return has_old_keeper(l) && folder_has(&l->agent->vms, LAN_LIMIT_FILE);
-}
-
 void lan_limit_answer(struct agent *a, struct fly_bytes text, uint64_t ticket)
 {
     const size_t size = AGENT_VMS_MAX * sizeof(uint64_t);

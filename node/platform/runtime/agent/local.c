@@ -140,7 +140,7 @@ static void read_file(struct local *l, const struct folder *dir)
     free(text);
 }
 
-/* A keeper outlives its node, and so the address in vm.json. Keepers before 0.17.0 refuse this. */
+/* A keeper outlives its node, and so the address in vm.json. */
 static void tell_address(const struct agent *a, const struct folder *dir)
 {
     const int fd = a->config.bind != NULL ? dial(dir) : -1;
@@ -491,11 +491,7 @@ void local_obey(struct agent *a, const struct agent_step *step)
         command(l, "stop", "turn", step->vm.turn);
         return;
     case AGENT_RESTART:
-        if (lan_limit_needs_new_keeper(l)) { /* the core starts one when this one has ended */
-            command(l, "end", "turn", 0);
-        } else {
-            command(l, "restart", "turn", step->vm.turn);
-        }
+        command(l, "restart", "turn", step->vm.turn);
         return;
     case AGENT_END:
         command(l, "end", "turn", 0);

@@ -7,7 +7,9 @@
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
+#include "proto/base/json_member.h"
 #include "proto/base/start_script.h"
+#include "proto/model/cluster_version.h"
 #include "proto/model/compat/sentences.h"
 #include "proto/model/container/untracked.h"
 #include "proto/model/mounts.h"
@@ -337,7 +339,7 @@ static enum vm_state state_parse(const char *name)
     return VM_CREATING;
 }
 
-/* `name` is NULL if the keeper is older than 0.16.0. */
+/* `name` is NULL in a state.json from before 0.16.0. */
 static Fly__V1__VmReason find_limit(const char *name, const char *reason)
 {
     static const Fly__V1__VmReason reasons[] = {
@@ -375,6 +377,15 @@ static uint8_t find_reason(const struct agent_folder *f, const json_t *state, bo
     return FLY__V1__VM_REASON__VM_REASON_NONE;
 }
 
+static void read_keeper(const json_t *state, struct agent_folder *out)
+{
+    const char *release = fly_json_text(state, "release");
+
+    out->keeper_release = software_parse(release);
+    out->outdated = strcmp(release, FLY_VERSION) != 0;
+    out->needs_relay = json_integer_value(json_object_get(state, "keeper")) < STATE_KEEPER_REVISION;
+}
+
 bool vm_state_decode(const char *text, const struct vm_file *file, const char *boot_id,
                      struct agent_folder *out)
 {
@@ -394,7 +405,7 @@ bool vm_state_decode(const char *text, const struct vm_file *file, const char *b
     if (ok) {
         out->turn = (uint32_t)turn;
         out->state = state_parse(state);
-        out->outdated = json_integer_value(json_object_get(all, "keeper")) < STATE_KEEPER_REVISION;
+        read_keeper(all, out);
         out->past = strcmp(boot, boot_id) != 0;
         out->seen = (struct vm_seen){.restarts = (uint32_t)restarts +
                                                  (out->turn == file->turn ? file->restarts : 0),

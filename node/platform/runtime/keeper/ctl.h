@@ -24,9 +24,9 @@
  *                                                    This is a scheduled run. If a stop reaches
  *                                                    it, its answer has "stopped" and "timed_out"
  *   {"do":"exec_with",…}                             exec with any of "user", "env" (a list) and
- *                                                    "directory", which older keepers would ignore.
- *                                                    "copy":true replaces the command with
- * flyinit's end of `flyrpc cp` (guest/helper.h)
+ *                                                    "directory". "copy":true replaces the command
+ *                                                    with flyinit's end of `flyrpc cp`
+ *                                                    (guest/helper.h)
  *   {"do":"size","rows":24,"columns":80}             of that terminal, from now on
  *   {"do":"signal","signal":2}                       for that program and its group
  *   {"do":"stats"}                                   what the VM takes, and took lately (stats.h)

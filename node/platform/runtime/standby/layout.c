@@ -5,12 +5,14 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "proto/base/disk_space.h"
 #include "proto/base/id.h"
+#include "proto/model/cluster_version.h"
 #include "proto/model/mounts.h"
 
 enum { STATE_MAX = 32768 };
@@ -95,6 +97,31 @@ uint64_t layout_spare_bytes(int dir)
     const uint64_t kept =
         disk_space_reserve((uint64_t)fs.f_blocks * fs.f_frsize) + DISK_SPACE_RESERVE_MIN;
     return free_bytes > kept ? free_bytes - kept : 0;
+}
+
+/* A symbolic link needs no free block on the disk. */
+void layout_record_release(const char *lock)
+{
+    char name[LAYOUT_NAME_SIZE];
+    char text[LAYOUT_NAME_SIZE];
+
+    (void)snprintf(name, sizeof name, "%s-release", lock);
+    (void)snprintf(text, sizeof text, "%d " FLY_VERSION, (int)getpid());
+    (void)unlink(name);
+    (void)!symlink(text, name);
+}
+
+uint32_t layout_release_of(int dir, const char *lock, pid_t pid)
+{
+    char name[LAYOUT_NAME_SIZE];
+    char text[LAYOUT_NAME_SIZE] = "";
+    char *release = NULL;
+
+    (void)snprintf(name, sizeof name, "%s-release", lock);
+    return readlinkat(dir, name, text, sizeof text - 1) > 0 && strtol(text, &release, 10) == pid &&
+                   *release == ' '
+               ? software_parse(release + 1)
+               : 0;
 }
 
 bool layout_is_tracked(int dir)

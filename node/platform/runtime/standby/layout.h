@@ -12,6 +12,7 @@
  *   relay, disks      the relay's sockets, with a synchronous standby
  *   stream            a link to the status of the relay or the receiver
  *   receiver          the receiver's process id and lock
+ *   NAME-release      a link to "PID RELEASE" of the tracker or the receiver
  *   out-ROUND         for the other host: a round's changes, or the hashes of a standby
  *   in-ROUND          the same from the other host
  *   round             the round that `state` names, until the images have it
@@ -23,8 +24,12 @@
 #ifndef FLY_NODE_RUNTIME_STANDBY_LAYOUT_H
 #define FLY_NODE_RUNTIME_STANDBY_LAYOUT_H
 
+#include <sys/types.h>
+
 #include "node/platform/standby/core/copy.h"
 
+#define LAYOUT_TRACKER "tracker"
+#define LAYOUT_RECEIVER "receiver"
 #define LAYOUT_OLD "old-"
 #define LAYOUT_GONE ".gone-"
 #define LAYOUT_IN "in-"
@@ -47,6 +52,12 @@ void layout_remove(int dir, const char *prefix);
 /* The free bytes on the disk of `dir` that copies and rounds may take. They leave the host's
  * reserve and a margin, in which thin volumes can still write. */
 uint64_t layout_spare_bytes(int dir);
+
+/* Records that the calling process, which holds `lock` in the working directory, is of this
+ * release. */
+void layout_record_release(const char *lock);
+/* The release that the process `pid` has recorded; 0: none. */
+uint32_t layout_release_of(int dir, const char *lock, pid_t pid);
 
 bool layout_is_tracked(int dir);
 /* Tells the tracker when its lease ends. False: there is no tracker. */

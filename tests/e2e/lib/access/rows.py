@@ -103,7 +103,7 @@ rpc("""AppLogs/HostRetained AppMetrics/NodeRead AppNodes/Exchange AppNodes/Sync 
     Notifications/Exchange StandbyNodes/Exchange StandbyNodes/Copies TrashNodes/Ask Work/At Work/Keep Work/Cron
     Work/Plans Slice/Present Slice/Call Slice/Run Slice/Upload Slice/Layer Slice/Images Slice/Volumes Slice/Releases
     Slice/Stage Slice/CopyRelease Slice/Folder Slice/Logs Slice/DeleteLog Slice/Stats Slice/Exec Slice/Dial
-    Slice/Ledger
+    Slice/Ledger UpgradeNodes/OldProcesses
     Slice/Replay Slice/Machines Slice/Host Slice/List Slice/Seen Slice/Forget Slice/Cordon Slice/Lead Slice/Trace
     Slice/BuildCaches Slice/Past Slice/Uses Slice/TokenNotes Slice/Successor Slice/Gossip""", NODES)
 
@@ -130,6 +130,7 @@ http("GET /v1/machines/file", ADMIN)
 http("PUT /v1/machines/file", ADMIN, "/v1/machines/file?plan=true", b"name,region,cores,memory\nm1,SIN,4,8GB\n")
 
 # --- administration ---
+rpc("Upgrade/OldProcesses", ADMIN)
 rpc("Admin/ListJoinTokens Edge/PruneImages Edge/Tokens Notifications/Get Notifications/Set Notifications/SetHeartbeat",
     ADMIN)
 rpc("Admin/Reach Edge/Users", ADMIN)

@@ -9,12 +9,14 @@
 #include <cmocka.h>
 
 #include "client/machines/node_name.h"
+#include "client/machines/old_programs.h"
 #include "client/machines/preflight.h"
 #include "client/machines/release.h"
 #include "client/machines/ssh.h"
 #include "client/machines/upgrade_plan.h"
 #include "proto/base/check.h"
 #include "proto/base/json_member.h"
+#include "proto/model/cluster_version.h"
 #include "proto/model/ports/firewall.h"
 
 #define TEXT(literal) ((char[]){literal})
@@ -354,14 +356,79 @@ static void test_may_restart(void **state)
     assert_false(upgrade_has_harmed("", "starting"));
 }
 
+static void test_no_release_is_skipped(void **state)
+{
+    char text[SOFTWARE_TEXT_SIZE];
+    Fly__V1__MembersReply all = FLY__V1__MEMBERS_REPLY__INIT;
+    struct fly_error error;
+
+    (void)state;
+    assert_int_equal(upgrade_refuse_skip("a", FLY_VERSION, &error), FLY_OK);
+    assert_int_equal(upgrade_refuse_skip("a", software_format(SOFTWARE_PREVIOUS, text), &error),
+                     FLY_OK);
+    assert_int_equal(upgrade_refuse_skip("a", "0.18.9", &error), FLY_FAILED_PRECONDITION);
+    assert_non_null(strstr(error.text, "a runs 0.18.9"));
+
+    assert_int_equal(upgrade_await_version(&all, SOFTWARE_PREVIOUS, &error), FLY_OK);
+    assert_int_equal(upgrade_await_version(&all, SOFTWARE_CURRENT, &error), FLY_UNAVAILABLE);
+    all.cluster_version = TEXT("0.18.0");
+    all.version_awaits = TEXT("c");
+    assert_int_equal(upgrade_await_version(&all, SOFTWARE_PREVIOUS, &error), FLY_UNAVAILABLE);
+    assert_non_null(strstr(error.text, "the node c"));
+    (void)software_format(SOFTWARE_CURRENT, text);
+    all.cluster_version = text;
+    assert_int_equal(upgrade_await_version(&all, SOFTWARE_CURRENT, &error), FLY_OK);
+}
+
+static void test_old_programs(void **state)
+{
+    static struct {
+        char vm[8], volume[8], owner[8], app[8];
+        const char *command; /* NULL: an earlier row has named it */
+    } rows[] = {
+        {"v1", "", "ada", "shop", "flyrpc restart shop"},
+        {"v2", "", "ada", "shop", NULL},
+        {"v3", "", "bob", "shop", "flyrpc restart shop"},
+        {"v4", "", "", "", "flyrpc restart v4"},
+        {"", "rows", "ada", "shop", "flyrpc volume move rows --subject ada"},
+        {"", "rows", "ada", "shop", NULL},
+    };
+    Fly__V1__OldProcess processes[FLY_ARRAY_COUNT(rows)];
+    Fly__V1__OldProcess *pointers[FLY_ARRAY_COUNT(rows)];
+    const Fly__V1__OldProcessesReply reply = {.processes = pointers,
+                                              .n_processes = FLY_ARRAY_COUNT(rows)};
+    char machine[] = "alpha";
+    size_t named = 0;
+
+    (void)state;
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(rows); i++) {
+        processes[i] = (Fly__V1__OldProcess){.vm = rows[i].vm,
+                                             .volume = rows[i].volume,
+                                             .owner = rows[i].owner,
+                                             .app = rows[i].app,
+                                             .machine = machine};
+        pointers[i] = &processes[i];
+    }
+    json_t *programs = old_programs_describe(&reply);
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(rows); i++) {
+        if (rows[i].command != NULL) {
+            assert_string_equal(fly_json_text(json_array_get(programs, named++), "command"),
+                                rows[i].command);
+        }
+    }
+    assert_int_equal(json_array_size(programs), named);
+    json_decref(programs);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_machine),     cmocka_unit_test(test_clock),
-        cmocka_unit_test(test_path),        cmocka_unit_test(test_profiles),
-        cmocka_unit_test(test_release),     cmocka_unit_test(test_destinations),
-        cmocka_unit_test(test_names),       cmocka_unit_test(test_order),
-        cmocka_unit_test(test_may_restart), cmocka_unit_test(test_logins),
+        cmocka_unit_test(test_machine),      cmocka_unit_test(test_clock),
+        cmocka_unit_test(test_path),         cmocka_unit_test(test_profiles),
+        cmocka_unit_test(test_release),      cmocka_unit_test(test_destinations),
+        cmocka_unit_test(test_names),        cmocka_unit_test(test_order),
+        cmocka_unit_test(test_may_restart),  cmocka_unit_test(test_no_release_is_skipped),
+        cmocka_unit_test(test_old_programs), cmocka_unit_test(test_logins),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

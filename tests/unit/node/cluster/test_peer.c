@@ -194,6 +194,8 @@ static const struct {
     {"fly.v1.Trash/Read", SOME, TOKEN_SCOPE_RUN, 0},
     {"fly.v1.Trash/Empty", SOME, TOKEN_SCOPE_DESTROY, 0},
     {"fly.v1.TrashNodes/Ask", SOME, 0, NODE_ROLE_EDGE},
+    {"fly.v1.Upgrade/OldProcesses", SOME, TOKEN_SCOPE_ADMIN, 0},
+    {"fly.v1.UpgradeNodes/OldProcesses", SOME, 0, NODE_ROLE_EDGE},
     {"fly.v1.VolumeTransfers/Export", SOME, TOKEN_SCOPE_RUN, NODE_ROLE_EDGE},
     {"fly.v1.VolumeTransfers/Import", SOME, TOKEN_SCOPE_RUN, NODE_ROLE_EDGE},
     {"fly.v1.Deploys/Start", SOME, TOKEN_SCOPE_RUN, 0},

@@ -375,7 +375,8 @@ static void test_state(void **state)
     state_encode(&what, line);
     assert_string_equal(line, "{\"turn\":3,\"state\":\"started\",\"healthy\":true,\"restarts\":0,"
                               "\"reason\":\"no limits\",\"since_ms\":5,\"boot_id\":\"b\","
-                              "\"keeper\":3,\"limit\":\"none\",\"pid\":9}");
+                              "\"keeper\":3,\"release\":\"" FLY_VERSION
+                              "\",\"limit\":\"none\",\"pid\":9}");
     (void)life_ended(&life, (struct life_end){.known = true, .signal = 9}, "killed \xff\x01", 5);
     state_encode(&what, line);
     assert_non_null(strstr(line, "\"reason\":\"killed ?\\u0001; starts again in 1 s\""));

@@ -56,7 +56,7 @@ static size_t list_old_keepers(const struct agent *a, uint32_t **out)
     *out = NULL;
     for (const struct fly_list *at = a->locals.next; at != &a->locals; at = at->next) {
         const struct local *l = FLY_CONTAINER(at, struct local, link);
-        if (l->found.held && l->found.outdated) {
+        if (l->found.held && l->found.needs_relay) {
             *out = reallocarray(*out, count + 1, sizeof **out);
             FLY_CHECK(*out != NULL);
             (*out)[count++] = private_address(l->id);

@@ -54,6 +54,7 @@ void state_encode(const struct state *state, char out[static STATE_SIZE])
                             "since_ms", (json_int_t)state->since_ms, "boot_id", state->boot_id);
     FLY_CHECK(all != NULL);
     (void)json_object_set_new(all, "keeper", json_integer(STATE_KEEPER_REVISION));
+    (void)json_object_set_new(all, "release", json_string(FLY_VERSION));
     const enum life_limit limit = state->limit > life->limit ? state->limit : life->limit;
     (void)json_object_set_new(all, "limit", json_string(state_limit_name(limit)));
     if (life->end.known) {

@@ -6,7 +6,8 @@
  *
  * "exit_code" or "signal" tell how the program ended last, if it ever did. `pid` is the VM's
  * process 1, if there is one. Another boot_id than the host's: this was before its last start.
- * "limit" is the one that "reason" describes, or "none"; keepers before 0.16.0 omit it.
+ * "limit" is the one that "reason" describes, or "none". "release" is the keeper's own: the agent
+ * replaces a keeper of another release when its VM restarts.
  * "sleeping":true stands beside "started" and "healthy" while the program sleeps (sleep.h).
  * A keeper that is told to end, as all are when the host is, does not store that its VM ended with
  * it: the next one is to start it again.
@@ -22,7 +23,7 @@
 
 enum { STATE_SIZE = 4096, STATE_REASON_SIZE = LIFE_REASON_SIZE + 128, STATE_BOOT_SIZE = 40 };
 
-/* The state's "keeper". The agent replaces a keeper of a lower revision when its VM restarts. */
+/* The state's "keeper". The proxy reaches a keeper of a lower revision only through its relay. */
 enum { STATE_KEEPER_REVISION = 3 };
 
 /* These stand in the reason when a VM wanted more than it has. */

@@ -211,13 +211,11 @@ static void on_answer(struct loop_watch *watch, uint32_t events)
         note_addresses(dial, link_names_find(&dial->ask.asker->names, dial->ask.name), answer);
         refuse(dial, error);
     } else {
-        /* An older keeper does not say, but a start is its usual cause. */
-        const json_t *starting = json_object_get(answer, "starting");
         retry(dial,
               again != NULL      ? again
               : dial->ask.direct ? "the VM has stopped"
                                  : "this host's node is down or at its connection limit",
-              starting != NULL ? json_is_true(starting) : dial->ask.direct && again != NULL);
+              json_is_true(json_object_get(answer, "starting")));
     }
     json_decref(answer);
 }
@@ -247,7 +245,6 @@ static void ask_node(struct dial *dial)
     const char *name = link_target_parse(dial->ask.name, &to) ? to.app : dial->ask.name;
 
     dial->ask.direct = false;
-    /* An older node takes every request with "name" for a TCP connection. */
     json_t *request =
         json_pack("{s:s, s:s*, s:s, s:s, s:i, s:b, s:O*, s:O*}", "vm", asker->vm->id, "do",
                   verbs[dial->ask.kind], dial->ask.kind == TCP ? "name" : "host", name, "process",

@@ -19,8 +19,8 @@
  *
  * If the line carries a socket, the keeper serves it and answers {"ok":true}. Otherwise the answer
  * carries a socket. Every request may fail with {"error":"…"}, or with {"again":"…"} if a retry may
- * succeed. Since 0.16.0, "starting" says whether the program is starting: callers then wait longer.
- * Since 0.18.0, a line with a socket may add "reuse":true. If the answer repeats that, the keeper
+ * succeed. "starting" says whether the program is starting: callers then wait longer.
+ * A line with a socket may add "reuse":true. If the answer repeats that, the keeper
  * takes further requests on the same connection.
  */
 #ifndef FLY_NODE_RUNTIME_KEEPER_PRIVATE_NET_LINK_WIRE_H
@@ -29,7 +29,7 @@
 /* Relative to a keeper's directory. The agent listens there for the node. */
 #define LINKS_SOCKET "../../links"
 
-/* Ends the text of an "again" with "starting", because keepers before 0.16.0 search for it. */
+/* Ends the text of an "again" with "starting". */
 #define LINK_STARTING "the program is still starting"
 
 enum { LINKS_PACKET_MAX = 4096, LINK_ADDRESSES_MAX = 16 };

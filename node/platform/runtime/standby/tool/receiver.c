@@ -20,8 +20,6 @@
 #include "proto/base/file.h"
 #include "proto/model/takeover.h"
 
-#define LOCK_FILE "receiver"
-
 enum { KEY_AND_ROUND_FD = 3, LISTENER_FD, LOCK_FD };
 enum {
     BATCHES = 2,
@@ -341,6 +339,7 @@ void receiver_run(void)
     const ssize_t size = pread(KEY_AND_ROUND_FD, bytes, sizeof bytes, 0);
 
     require(size > PSK_KEY_SIZE && dprintf(LOCK_FD, "%d\n", getpid()) > 0, "start the receiver");
+    layout_record_release(LAYOUT_RECEIVER);
     (void)close(KEY_AND_ROUND_FD);
     memcpy(receiver.key, bytes, PSK_KEY_SIZE);
     receiver.round =
@@ -392,7 +391,7 @@ void receiver_start(const struct group *g, const Fly__V1__StandbyRound *round,
     memcpy(bytes, key, PSK_KEY_SIZE);
     const size_t size = PSK_KEY_SIZE + fly__v1__standby_round__pack(round, bytes + PSK_KEY_SIZE);
     const int input = memfd_create("stream", MFD_CLOEXEC);
-    const int lock = open(LOCK_FILE, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    const int lock = open(LAYOUT_RECEIVER, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     require(input >= 0 && fly_write_all(input, bytes, size) && lock >= 0 && lock_within(lock, 0),
             "start the receiver");
     struct fly_process process = {.argv = (const char *const[]){"--receive", g->state_dir, NULL}};
@@ -423,7 +422,7 @@ static void kill_process(int lock)
 void receiver_end(struct group *g)
 {
     char path[PATH_MAX];
-    const int lock = open(LOCK_FILE, O_RDONLY | O_CLOEXEC);
+    const int lock = open(LAYOUT_RECEIVER, O_RDONLY | O_CLOEXEC);
 
     if (lock < 0) {
         require(errno == ENOENT, "find the stream's receiver");
@@ -444,5 +443,5 @@ void receiver_end(struct group *g)
         (void)unlink("round");
     }
     (void)unlink(STREAM_STATUS_LINK);
-    (void)unlink(LOCK_FILE);
+    (void)unlink(LAYOUT_RECEIVER);
 }

@@ -248,7 +248,7 @@ void supervisor_run(const char *state_dir, int64_t until_ms, const char *relayed
 {
     static struct supervisor s;
     struct group g = {.state_dir = state_dir, .copy = layout_read(AT_FDCWD)};
-    const int lock = open("tracker", O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    const int lock = open(LAYOUT_TRACKER, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     const pid_t self = getpid();
 
     (void)unlink("lease");
@@ -257,6 +257,7 @@ void supervisor_run(const char *state_dir, int64_t until_ms, const char *relayed
         dprintf(lock, "%d\n", self) < 0 || mkfifo("lease", 0600) != 0 || !loop_init(&s.loop)) {
         give_up("flyvolume");
     }
+    layout_record_release(LAYOUT_TRACKER);
     resolve_images(&g);
     const pid_t relay_pid = relayed_images != NULL ? start_relay(&s, &g, relayed_images) : 0;
     s.lease = (struct lease){.loop = &s.loop, .over = on_over};

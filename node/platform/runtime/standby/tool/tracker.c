@@ -84,7 +84,7 @@ static bool unmount_all(const struct group *g)
 
 static void end_daemon(const struct group *g)
 {
-    const int lock = open("tracker", O_RDONLY | O_CLOEXEC);
+    const int lock = open(LAYOUT_TRACKER, O_RDONLY | O_CLOEXEC);
 
     (void)layout_set_lease(AT_FDCWD, 1);
     if (lock >= 0) {
@@ -321,7 +321,7 @@ void tracker_release(const struct group *g)
     if (layout_is_tracked(AT_FDCWD)) {
         tracker_seal(g);
     }
-    if (access("tracker", F_OK) == 0) {
+    if (access(LAYOUT_TRACKER, F_OK) == 0) {
         tracker_stop(g);
     }
     group_put(g, PLACE_LIVE);
