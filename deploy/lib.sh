@@ -267,3 +267,5 @@ debian_mirror() {
     apt-get indextargets --format '$(REPO_URI) $(LABEL) $(COMPONENT)' 'Created-By: Packages' |
         awk '$2 == "Debian" && $3 == "main" && !found++ { print $1 }'
 }
+
+project_version() { sed -n 's/^project(flylight VERSION \([0-9.]*\).*/\1/p' "$root/CMakeLists.txt"; }

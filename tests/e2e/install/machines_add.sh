@@ -163,6 +163,15 @@ expect_exit 0 upgrade --release "$tmp/two" --plan
 expect_states "alpha pending, pi pending, pi-2 pending"
 expect_equal "$(packages)" "1-1 1-1 1-1 " "the packages"
 
+step "neither the installer nor apt lets a running node skip a release"
+set_package() { on 2 sed -i "s/^Version: .*/Version: $1/" /var/lib/dpkg/status; }
+set_package 0.13.0+1-1
+expect_exit 1 on 2 bash "$tmp/two/install"
+expect_text "$err" "cannot skip a release"
+expect_exit 1 on 2 dpkg --install "$tmp/two"/flylight_*.deb
+expect_text "$err" "cannot skip a release"
+set_package "$version+1-1"
+
 step "a release whose node does not start is rolled back, and reaches no second machine"
 make_release "$tmp/broken" 3 /bin/false
 expect_exit 1 upgrade --release "$tmp/broken"
@@ -174,6 +183,7 @@ step "a good release reaches all machines, also from a computer that did not add
 expect_exit 0 laptop env XDG_CONFIG_HOME="$tmp/other-laptop" flyrpc machines upgrade root@10.74.0.1 --user ada --json \
     --release "$tmp/two"
 expect_states "alpha upgraded, pi upgraded, pi-2 upgraded"
+expect_json '.restart == []'
 expect_equal "$(packages)" "2-1 2-1 2-1 " "the packages"
 expect_equal "$(pgrep -x flysite)" "$replica" "the site's process"
 expect_exit 0 upgrade --release "$tmp/two"

@@ -1,6 +1,6 @@
 #!/bin/bash
-# Which release a node that upgrades itself takes: the newest that a key of its own signed, and no older one
-# than it has. tests/e2e/system/guest installs one.
+# Which release a machine that upgrades itself takes: the newest that a key of its own signed, and no older one
+# than it has. A node skips no release. tests/e2e/system/guest installs one.
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 
 case "$FLY_BIN" in
@@ -9,7 +9,7 @@ case "$FLY_BIN" in
 esac
 needs ssh-keygen gpg gpgconf gpg-agent
 upgrade=$root/deploy/debian/upgrade
-export CONFIGURATION_DIRECTORY=$tmp/settings CACHE_DIRECTORY=$tmp/cache DPKG_ADMINDIR=$tmp/dpkg
+export CONFIGURATION_DIRECTORY=$tmp/settings CACHE_DIRECTORY=$tmp/cache DPKG_ADMINDIR=$tmp/dpkg STATE_DIRECTORY=$tmp/state
 export GNUPGHOME=$tmp/gnupg GIT_CONFIG_GLOBAL=$tmp/gitconfig
 git config --global user.name ada
 git config --global user.email ada@example.org
@@ -81,6 +81,51 @@ expect_exit 0 "$upgrade" --check
 expect_text "$out" "no signed release"
 installed 0.10.0+20200101000000-1
 takes v0.10.0 "the release of what was installed before it was one"
+
+step "a node takes one minor release at a time, once its cluster has the present one"
+mkdir "$tmp/state" "$tmp/stubs"
+touch "$tmp/state/cluster.json"
+printf '#!/bin/sh\ncat %s\n' "$tmp/cluster-version" >"$tmp/stubs/flynode"
+printf '#!/bin/sh\ntest -e %s\n' "$tmp/runs" >"$tmp/stubs/systemctl"
+chmod +x "$tmp/stubs"/*
+PATH=$tmp/stubs:$PATH
+for tag in v0.9.1 v1.0.0; do release "$tag" "${by_ada[@]}"; done
+installed 0.8.0+20200101000000-1
+echo 0.7.0 >"$tmp/cluster-version"
+takes "v0.9.1 waits until all nodes have served with 0.8" "the wait"
+expect_exit 0 "$upgrade"
+expect_text "$out" "v0.9.1 waits"
+echo 0.8.0 >"$tmp/cluster-version"
+takes v0.9.1 "the last patch of the next release"
+installed 0.9.0+20200101000000-1
+takes v0.9.1 "a patch, which does not wait"
+echo 0.9.0 >"$tmp/cluster-version"
+takes v0.10.0 "the next release"
+installed 0.10.1+20200101000000-1
+echo 0.10.0 >"$tmp/cluster-version"
+takes v1.0.0 "the next major release"
+rm "$tmp/cluster-version"
+expect_exit 1 "$upgrade" --check
+expect_text "$err" "cannot read the cluster's version"
+installed 0.7.0+20200101000000-1
+expect_exit 1 "$upgrade" --check
+expect_text "$err" "v0.9.1 would skip a release after 0.7"
+
+step "neither the package nor deploy/install lets a running node skip a release"
+preinst() { sh "$root/deploy/debian/flylight.preinst" upgrade "$1+1-1" "$2+1-1"; }
+expect_exit 0 preinst 0.7.0 0.9.0
+touch "$tmp/runs"
+expect_exit 1 preinst 0.7.0 0.9.0
+expect_text "$err" "cannot skip a release to 0.9.0"
+expect_exit 1 "$root/deploy/install"
+expect_text "$err" "This node runs Flylight 0.7.0"
+for version in 0.8.0 0.9.0 0.10.0; do expect_exit 0 preinst "$version" 0.9.1; done
+echo 0.7.0 >"$tmp/cluster-version"
+expect_exit 1 preinst 0.8.0 0.9.0
+expect_text "$err" "upgrade all nodes to 0.8.0"
+expect_exit 0 preinst 0.8.0 0.8.1
+rm -r "$tmp/state"
+git -C "$tmp/repo" tag -d v1.0.0 >/dev/null
 
 step "a release whose sources have another version is not built; that is said once"
 echo 'project(flylight VERSION 0.1.0 LANGUAGES C)' >"$tmp/repo/CMakeLists.txt"

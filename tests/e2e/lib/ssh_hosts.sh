@@ -42,6 +42,7 @@ make_release() {
     printf '%s\n' "Package: flylight" "Version: $version+$2-1" "Architecture: $arch" "Maintainer: tests" \
         "Description: the built programs" >"$tree/DEBIAN/control"
     printf '{"state": "/var/lib/flylight", "members": %d}\n' "$etcd_members" >"$tree/etc/flylight/flynode.json"
+    install -m 755 "$root/deploy/debian/flylight.preinst" "$tree/DEBIAN/preinst"
     install -m 755 "$root/deploy/debian/flylight.postrm" "$tree/DEBIAN/postrm"
     wrapper "$tree/usr/bin/flyrpc" "$FLY_BIN/flyrpc"
     wrapper "$tree/usr/bin/flynode" "${3:-$FLY_BIN/flynode}"
