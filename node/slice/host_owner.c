@@ -270,7 +270,7 @@ static void *on_view(void *user)
 {
     struct host *h = user;
 
-    return h->allows_formats || host_founded(h) ? picture_take(&h->picture, h->owner) : NULL;
+    return h->allows_formats || h->founded ? picture_take(&h->picture, h->owner) : NULL;
 }
 
 static enum fly_status on_encode(void *user, void *view, uint8_t **data, size_t *size)

@@ -7,13 +7,15 @@ void node_cluster_turn(struct node *n, struct owner_now now)
 {
     atomic_fetch_add(&n->beat, 1);
     if (n->run == NULL) {
-        node_version_turn(n, true, now);
+        (void)node_version_turn(n, true);
         return;
     }
     streams_tick(n->streams, now.boot_ms);
     node_publish(n, now);
     node_forget_turn(n, now.boot_ms);
-    node_version_turn(n, now.boot_ms >= n->look_ms, now);
+    if (node_version_turn(n, now.boot_ms >= n->look_ms) && n->gossip != NULL) {
+        node_members(n, now); /* further members may be too old now */
+    }
     /* a slice that somebody told of may have any machine, until its owner has answered */
     if (now.boot_ms >= n->look_ms || n->streams_judged != streams_version(n->streams)) {
         n->streams_judged = streams_version(n->streams);

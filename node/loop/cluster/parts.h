@@ -17,8 +17,8 @@ void node_publish(struct node *n, struct owner_now now);
 void node_judge_slices(struct node *n, struct owner_now now);
 
 /* version.c */
-/* `looks`: the periodic look at the members is due. */
-void node_version_turn(struct node *n, bool looks, struct owner_now now);
+/* `looks`: the periodic look at the members is due. True: the version has risen. */
+bool node_version_turn(struct node *n, bool looks);
 /* Lists the live members that are too old as dead. */
 void node_version_review(const struct node *n, struct gossip_member *members, uint32_t count);
 

@@ -80,7 +80,7 @@ static void raise_if_due(struct node *n)
     }
 }
 
-void node_version_turn(struct node *n, bool looks, struct owner_now now)
+bool node_version_turn(struct node *n, bool looks)
 {
     struct directory *d = &n->directory;
     const uint64_t settings = token_book_settings_version(front_tokens_book(n->front));
@@ -88,7 +88,7 @@ void node_version_turn(struct node *n, bool looks, struct owner_now now)
 
     if (n->version_settings == settings && d->version != 0 &&
         (d->version >= SOFTWARE_CURRENT || !looks)) {
-        return;
+        return false;
     }
     n->version_settings = settings;
     if (stored_version_get(n->front) < SOFTWARE_CURRENT) {
@@ -96,7 +96,7 @@ void node_version_turn(struct node *n, bool looks, struct owner_now now)
     }
     const uint32_t version = stored_version_get(n->front);
     if (version == d->version) {
-        return;
+        return false;
     }
     d->version = version;
     fly_log_info("cluster.version", F_STR("version", software_format(version, text)));
@@ -104,7 +104,5 @@ void node_version_turn(struct node *n, bool looks, struct owner_now now)
         d->version_awaits[0] = '\0';
         n->meta.version_ready = false;
     }
-    if (n->gossip != NULL) { /* further members may be too old now */
-        node_members(n, now);
-    }
+    return true;
 }
