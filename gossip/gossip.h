@@ -63,14 +63,13 @@ struct gossip_keys {
 };
 
 enum {
-    GOSSIP_STORE_HANDOVER_CHOSEN = 1 << 0, /* by `flynode init`, or by an admin */
-    GOSSIP_STORE_HAS_FILE = 1 << 1,        /* this peer has the cluster's machines file */
-    GOSSIP_STORE_HANDS_OVER = 1 << 2,      /* its stop will be an announced crash */
-    GOSSIP_STORE_IN_TRANSIT = 1 << 3,      /* such a peer is stopping or starting */
-    GOSSIP_STORE_NEEDS_RESCUE = 1 << 4,    /* it finds no working store, and may not create one */
-    GOSSIP_STORE_ONE_VOTER = 1 << 5,       /* the chair: etcd has a single voter, which runs */
-    GOSSIP_STORE_SUPERSEDED = 1 << 6,      /* this peer keeps data of a store that was given up */
-    GOSSIP_STORE_PROVEN = 1 << 7,          /* the rescued store that it names has kept serving */
+    /* 0.19.0 uses the two lowest bits. */
+    GOSSIP_STORE_HANDS_OVER = 1 << 2,   /* its stop will be an announced crash */
+    GOSSIP_STORE_IN_TRANSIT = 1 << 3,   /* such a peer is stopping or starting */
+    GOSSIP_STORE_NEEDS_RESCUE = 1 << 4, /* it finds no working store, and may not create one */
+    GOSSIP_STORE_VOTERS_RUN = 1 << 5,   /* the chair: no absent member has a vote */
+    GOSSIP_STORE_SUPERSEDED = 1 << 6,   /* this peer keeps data of a store that was given up */
+    GOSSIP_STORE_PROVEN = 1 << 7,       /* the rescued store that it names has kept serving */
 };
 
 /* What a member says of itself beside its credential. Changes rarely: no loads, no counters. */
@@ -111,6 +110,7 @@ struct gossip_meta {
     bool member_learns; /* or is not known to have its vote yet */
     bool log_at_home;   /* though it says that it shares: the log will move, or it only stands in */
     bool suspends;      /* failover is to be suspended: the root slice's leader decides */
+    bool holds_lease;   /* it is the primary of a volume, and needs etcd to go on serving it */
     bool etcd_too_old;  /* the other members have refused its etcd's version */
     bool disk_failed;   /* its disk returns I/O errors, so it runs no replicas */
     bool disk_full;     /* its state directory has no room, so it cannot store a record */

@@ -27,6 +27,7 @@ enum {
     META_MEMBER_LEARNS = 1 << 3,
     META_SUSPENDS = 1 << 4,
     META_ETCD_TOO_OLD = 1 << 5,
+    META_HOLDS_LEASE = 1 << 6,
     META_SERVES_ROUTES = 1 << 7, /* counts without a seat, too */
     META_KEYS_SIZE = 9,
 };
@@ -145,7 +146,8 @@ void packet_meta_put(struct fly_writer *w, const struct gossip_meta *m)
     const int passing =
         (m->member_fails ? META_MEMBER_FAILS : 0) | (m->hands_over ? META_HANDS_OVER : 0) |
         (m->log_at_home ? META_LOG_AT_HOME : 0) | (m->member_learns ? META_MEMBER_LEARNS : 0) |
-        (m->suspends ? META_SUSPENDS : 0) | (m->etcd_too_old ? META_ETCD_TOO_OLD : 0);
+        (m->suspends ? META_SUSPENDS : 0) | (m->etcd_too_old ? META_ETCD_TOO_OLD : 0) |
+        (m->holds_lease ? META_HOLDS_LEASE : 0);
     if (has_keys || m->serves_routes || (has_seat(m) && passing != 0)) {
         fly_put_u8(w, (uint8_t)((has_seat(m) ? passing : 0) |
                                 (m->serves_routes ? META_SERVES_ROUTES : 0)));
@@ -225,6 +227,7 @@ bool packet_meta_get(struct fly_reader *r, struct gossip_meta *m)
         m->log_at_home = (bits & META_LOG_AT_HOME) != 0;
         m->member_learns = (bits & META_MEMBER_LEARNS) != 0;
         m->suspends = (bits & META_SUSPENDS) != 0;
+        m->holds_lease = (bits & META_HOLDS_LEASE) != 0;
         m->etcd_too_old = (bits & META_ETCD_TOO_OLD) != 0;
     }
     if (fly_reader_left(r) >= META_KEYS_SIZE) {

@@ -24,16 +24,6 @@ bool front_ledger_is_retired(const struct front *f, uint32_t slice)
     return front_ledger_retirement(f, slice) != NULL && lacks_node(f, slice);
 }
 
-bool front_ledger_has_retired(const struct front *f)
-{
-    for (uint32_t i = 0; i < streams_count(f->config.streams); i++) {
-        if (front_ledger_is_retired(f, streams_at(f->config.streams, i)->tag)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 bool front_ledger_is_left_behind(const struct front *f, uint32_t slice, bool is_expected)
 {
     const bool is_retired = front_ledger_retirement(f, slice) != NULL;

@@ -14,7 +14,6 @@
 const struct ledger_entry *front_ledger_retirement(const struct front *f, uint32_t slice);
 /* False once the slice is forgotten. */
 bool front_ledger_is_retired(const struct front *f, uint32_t slice);
-bool front_ledger_has_retired(const struct front *f);
 /* Whether the slice's node is neither a member nor expected back, and no removal has finished with
  * the slice. `is_expected`: that node may be a missing member. */
 bool front_ledger_is_left_behind(const struct front *f, uint32_t slice, bool is_expected);

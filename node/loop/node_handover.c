@@ -1,17 +1,12 @@
 #include "node/loop/node_handover.h"
 
-#include <stdio.h>
 #include <string.h>
 
-#include "fly/v1/council.pb-c.h"
 #include "fly/v1/edge.rpc.h"
 #include "node/admin/ledger_sync.h"
-#include "node/cluster/managed_etcd/choice.h"
-#include "node/cluster_file/cluster_file.h"
 #include "node/loop/node_parts.h"
 #include "node/server/handler.h"
 #include "proto/base/log.h"
-#include "proto/model/software.h"
 
 enum {
     HANDOVER_MS = 15000, /* calls wait at most so long for one stop or start */
@@ -28,83 +23,12 @@ static bool has_flag(const struct gossip_member *m, unsigned flag)
     return (m->meta.store_flags & flag) != 0;
 }
 
-static bool has_file(const struct node *n)
-{
-    return cluster_file_get(n->front).count > 0;
-}
-
-/* --- the choice --- */
-
-static void follow_choice(struct node *n)
-{
-    struct node_handover *h = &n->handover;
-    struct fly_error error;
-
-    if (!h->is_read) {
-        h->is_read = true;
-        h->is_chosen = folder_has(&n->identity.folder, HANDOVER_FILE);
-    }
-    for (uint32_t i = 0; i < n->directory.member_count && !h->is_chosen; i++) {
-        h->is_chosen = has_flag(&n->directory.members[i], GOSSIP_STORE_HANDOVER_CHOSEN);
-        if (h->is_chosen &&
-            folder_write(&n->identity.folder, HANDOVER_FILE, "", 0, &error) != FLY_OK) {
-            fly_log_warn("council.refused", F_STR("error", error.text));
-        }
-    }
-    h->announces = h->is_chosen && n->seating != NULL && has_file(n) &&
-                   front_older_than(n->front, SOFTWARE_ANNOUNCED_STOPS) == NULL;
-    if (n->seating != NULL) {
-        seating_announce_stops(n->seating, h->announces);
-    }
-}
-
 void node_handover_tell(const struct node *n, struct gossip_meta *meta)
 {
-    const bool hands_over = n->handover.announces && meta->logs_together;
-
-    meta->store_flags |= (n->handover.is_chosen ? GOSSIP_STORE_HANDOVER_CHOSEN : 0) |
-                         (has_file(n) ? GOSSIP_STORE_HAS_FILE : 0) |
-                         (hands_over ? GOSSIP_STORE_HANDS_OVER : 0) |
-                         (hands_over && n->phase != SERVING ? GOSSIP_STORE_IN_TRANSIT : 0);
-}
-
-static void name_condition(const struct node *n, char out[static REFUSAL_TEXT_SIZE])
-{
-    const struct gossip_member *older = front_older_than(n->front, SOFTWARE_ANNOUNCED_STOPS);
-    bool file = false;
-    bool store = false;
-
-    for (uint32_t i = 0; i < n->directory.member_count; i++) {
-        file |= has_flag(&n->directory.members[i], GOSSIP_STORE_HAS_FILE);
-        store |= n->directory.members[i].meta.logs_together;
+    if (meta->logs_together) {
+        meta->store_flags |=
+            GOSSIP_STORE_HANDS_OVER | (n->phase != SERVING ? GOSSIP_STORE_IN_TRANSIT : 0);
     }
-    if (older != NULL) {
-        (void)snprintf(out, REFUSAL_TEXT_SIZE, "%s is upgraded", older->credential.name);
-    } else {
-        (void)fly_copy_string(out, REFUSAL_TEXT_SIZE,
-                              !file    ? "the cluster has a machines file"
-                              : !store ? "the peers replicate their slices in their own etcd"
-                                       : "");
-    }
-}
-
-void node_handover_choose(struct front *f, const struct front_request *in)
-{
-    struct node *n = f->config.agent_user;
-    Fly__V1__HandoverReply reply = FLY__V1__HANDOVER_REPLY__INIT;
-    char awaits[REFUSAL_TEXT_SIZE];
-    struct fly_error error;
-
-    if (folder_write(&n->identity.folder, HANDOVER_FILE, "", 0, &error) != FLY_OK) {
-        front_turn_away(in->call, error.status, FLY__V1__REASON__REASON_NONE, true,
-                        "send the command to another node with --addr", "%s", error.text);
-        return;
-    }
-    n->handover.is_read = n->handover.is_chosen = true;
-    n->look_ms = 0;
-    name_condition(n, awaits);
-    reply.awaits = awaits;
-    rpc_call_reply(in->call, &reply.base);
 }
 
 /* --- a peer that waits --- */
@@ -149,7 +73,6 @@ static void watch_transits(struct node *n, int64_t now_ms)
 
 void node_handover_look(struct node *n, int64_t now_ms)
 {
-    follow_choice(n);
     watch_transits(n, now_ms);
     warn_of_wait(n, now_ms);
 }

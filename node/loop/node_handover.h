@@ -1,9 +1,6 @@
 /*
- * node_handover - orderly stops as announced crashes: whether this cluster has them, and which of
- * the users' calls wait at an edge while a slice changes its leader.
- *
- * `flynode init` or an admin chooses such stops. Gossip spreads the choice, and every node stores
- * it. A peer acts on it once it has a machines file and no member is too old.
+ * node_handover - an orderly stop is an announced crash: which of the users' calls wait at an edge
+ * while a slice changes its leader.
  */
 #ifndef FLY_NODE_LOOP_NODE_HANDOVER_H
 #define FLY_NODE_LOOP_NODE_HANDOVER_H
@@ -14,9 +11,6 @@
 struct node;
 
 struct node_handover {
-    bool is_read; /* the stored choice */
-    bool is_chosen;
-    bool announces;
     uint64_t transits;      /* a digest of the peers that are stopping or starting; 0: none is */
     int64_t until_ms;       /* no call waits for the latest of them beyond this time */
     int64_t doubt_until_ms; /* failed calls are repeated until then, in case gossip is late */
@@ -27,8 +21,6 @@ struct node_handover {
 void node_handover_look(struct node *n, int64_t now_ms);
 /* After seating_tell. */
 void node_handover_tell(const struct node *n, struct gossip_meta *meta);
-/* Council.Handover. */
-void node_handover_choose(struct front *f, const struct front_request *in);
 
 /* Whether a call that has just arrived should wait. */
 bool node_handover_delays(const struct node *n, const struct rpc_call *call, int64_t now_ms);

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/admin/ledger_sync.h"
 #include "node/admin/retired.h"
 #include "node/cluster/managed_etcd/council.h"
 #include "node/loop/node_parts.h"
@@ -58,13 +59,6 @@ static void read_again(void *user, enum host_successor why)
     }
 }
 
-static bool all_know(void *user, uint32_t software)
-{
-    const struct node *n = user;
-
-    return front_older_than(n->front, software) == NULL;
-}
-
 static bool knows_members(void *user)
 {
     const struct node *n = user;
@@ -72,11 +66,16 @@ static bool knows_members(void *user)
     return n->await_until_ms != 0;
 }
 
-static bool has_retired(void *user)
+/* The first node's slice outlasts its node even if it could not retire. */
+static bool is_homeless(void *user, uint32_t slice)
 {
     const struct node *n = user;
+    const struct stream *st = streams_find(n->streams, slice);
 
-    return front_ledger_has_retired(n->front);
+    return front_ledger_is_retired(n->front, slice) ||
+           (slice == n->identity.record.root_tag && st != NULL && !st->forgotten &&
+            directory_host(&n->directory, slice) == NULL &&
+            ledger_find(front_ledger(n->front), LEDGER_PEER_GONE, slice, "") != NULL);
 }
 
 static const struct successor *successor(void *user)
@@ -113,9 +112,8 @@ enum fly_status node_make_seating(struct node *n, struct fly_error *error)
                                           .is_missing = is_missing,
                                           .is_revoked = is_revoked,
                                           .read_again = read_again,
-                                          .all_know = all_know,
                                           .knows_members = knows_members,
-                                          .has_retired = has_retired,
+                                          .is_homeless = is_homeless,
                                           .successor = successor,
                                           .ring = on_ring,
                                           .user = n};

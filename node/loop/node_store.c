@@ -1,10 +1,8 @@
 /* node_store - the RPC methods of the managed etcd. */
 #include "fly/v1/council.rpc.h"
-#include "node/loop/node_handover.h"
 #include "node/loop/node_parts.h"
 #include "node/server/handler.h"
 #include "node/successor/key_home.h"
-#include "proto/model/software.h"
 
 static void store(struct front *f, const struct front_request *in)
 {
@@ -15,8 +13,7 @@ static void store(struct front *f, const struct front_request *in)
                                             .leases = n->hooks->leases,
                                             .user = n,
                                             .missing = missing,
-                                            .successor = key_home_successor(f),
-                                            .older = front_older_than(f, SOFTWARE_SECOND_FOUNDER)};
+                                            .successor = key_home_successor(f)};
 
     if (n->gossip != NULL) {
         missing_text(&n->forgotten_members, n->peers, &n->directory, n->keys.store, missing);
@@ -28,7 +25,6 @@ const struct front_method store_methods[] = {
     {&rpc_council_replicas, .scope = TOKEN_SCOPE_READ, .handle = store},
     {&rpc_council_settle, .scope = TOKEN_SCOPE_ADMIN, .handle = store},
     {&rpc_council_rescue, .scope = TOKEN_SCOPE_ADMIN, .handle = store},
-    {&rpc_council_handover, .scope = TOKEN_SCOPE_ADMIN, .handle = node_handover_choose},
     {&rpc_council_copy, .roles = NODE_ROLE_PEER, .handle = store},
     {&rpc_council_carry, .roles = NODE_ROLE_PEER, .while_stopping = true, .handle = store},
     {&rpc_council_sit, .roles = NODE_ROLE_PEER, .handle = store},

@@ -15,9 +15,11 @@ static struct leases_held find_held(void *user)
 
     if (p->leases_version != apps_version(n->front) + 1) {
         p->leases_version = apps_version(n->front) + 1;
-        p->leases = (struct leases_held){false, false};
+        p->leases = (struct leases_held){.volumes = false};
         for (size_t i = 0; i < apps_count(n->front); i++) {
             p->leases.volumes = p->leases.volumes || leases_on_volumes(apps_at(n->front, i));
+            p->leases.is_primary =
+                p->leases.is_primary || leases_on_primary(apps_at(n->front, i), n->tag);
             p->leases.replicas = p->leases.replicas || leases_on_replicas(apps_at(n->front, i));
         }
     }

@@ -6,6 +6,8 @@
 #include <string.h>
 
 #include "node/cluster/keys/contacts.h"
+#include "node/cluster/managed_etcd/seating.h"
+#include "proto/base/append.h"
 #include "proto/base/check.h"
 
 /* After a restart, gossip lists no node that has been down since. The stored contacts do. */
@@ -21,6 +23,30 @@ static void recall_name(const struct front *f, uint32_t slice, char out[static F
         }
     }
     free(contacts);
+}
+
+bool absence_of_quorum(const struct front *f, char hint[static ABSENCE_HINT_SIZE])
+{
+    uint32_t count = 0;
+    struct contact *contacts =
+        f->config.contacts != NULL ? contacts_copy(f->config.contacts, &count) : NULL;
+    char missing[SEATING_NAMES_SIZE] = "";
+    char awaited[SEATING_NAMES_SIZE];
+    size_t size = 0;
+
+    for (uint32_t i = 0; i < count; i++) {
+        const struct credential *c = &contacts[i].credential;
+        const struct stream *st = streams_find(f->config.streams, c->slice_tag);
+        if (st != NULL && !st->forgotten && directory_host(f->config.directory, st->tag) == NULL) {
+            fly_text_append(missing, sizeof missing, &size, "%s%s", size > 0 ? ", " : "", c->name);
+        }
+    }
+    free(contacts);
+    if (!seating_awaited(f->config.directory, missing, awaited)) {
+        return false;
+    }
+    (void)snprintf(hint, ABSENCE_HINT_SIZE, "etcd has no quorum: start %s", awaited);
+    return true;
 }
 
 /* Advice to remove a lost node must not lead to a replacement that has taken its name. */
@@ -66,6 +92,12 @@ struct absence absence_of(const struct front *f, uint32_t slice)
     }
     (void)snprintf(a.text, sizeof a.text, "%s %s", a.who,
                    is_unready ? "is running, but its slice is unavailable" : "is unreachable");
+    const struct gossip_member *host = directory_host(f->config.directory, slice);
+    if ((host == NULL || directory_shares_slice(host)) && absence_of_quorum(f, a.hint)) {
+        size_t size = strlen(a.text); /* a doubtful launch has a hint of its own */
+        fly_text_append(a.text, sizeof a.text, &size, " (%s)", a.hint);
+        return a;
+    }
     if (is_unready) {
         (void)fly_copy_string(a.hint, sizeof a.hint,
                               "try again; the node may be starting or lack a quorum, and `flyrpc "

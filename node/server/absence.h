@@ -9,15 +9,19 @@
 
 #include "node/server/handler.h"
 
+enum { ABSENCE_HINT_SIZE = 240 };
+
 struct absence {
-    char node[FLY_NAME_SIZE];      /* "": this node has never met that peer */
-    char who[FLY_NAME_SIZE];       /* `node`, or else "the node of slice 0a1b2c" */
-    char text[FLY_NAME_SIZE + 64]; /* "beta is unreachable" */
-    char hint[2 * FLY_NAME_SIZE + 96];
+    char node[FLY_NAME_SIZE];       /* "": this node has never met that peer */
+    char who[FLY_NAME_SIZE];        /* `node`, or else "the node of slice 0a1b2c" */
+    char text[FLY_NAME_SIZE + 128]; /* "beta is unreachable" */
+    char hint[ABSENCE_HINT_SIZE];
 };
 
 /* Describes the peer, given that its slice could not be asked. */
 struct absence absence_of(const struct front *f, uint32_t slice);
+/* Whether the nodes' own etcd waits for absent peers. Only then is `hint` set, and names them. */
+bool absence_of_quorum(const struct front *f, char hint[static ABSENCE_HINT_SIZE]);
 /* Fills a temporary refusal, whose message is the formatted text followed by the absence. */
 __attribute__((format(printf, 4, 5))) void
 absence_refusal(const struct front *f, uint32_t slice, struct refusal *r, const char *format, ...);

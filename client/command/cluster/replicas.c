@@ -12,8 +12,11 @@
 #include "client/lib/output/text.h"
 #include "fly/v1/council.rpc.h"
 #include "proto/base/check.h"
+#include "proto/base/clock.h"
 #include "proto/base/time.h"
+#include "proto/model/store_health.h"
 
+enum { LOCAL_MS = 60000, LOCAL_POLL_MS = 250, LOCAL_QUIET_POLLS = 12 };
 enum { KEY_YES = 1, RESCUE_MS = 60000 };
 
 static void put_table(const Fly__V1__ReplicasReply *reply)
@@ -46,8 +49,10 @@ static void put_table(const Fly__V1__ReplicasReply *reply)
     }
     if (reply->n_suspended_apps > 0) {
         suspension_names(reply->suspended_apps, reply->n_suspended_apps, line);
-        (void)printf("The failover of %s is suspended until three nodes replicate their slices.\n",
-                     line);
+        (void)printf("The failover of %s is suspended until %s.\n", line,
+                     reply->store != NULL && reply->store->state == STORE_STATE(UNAVAILABLE)
+                         ? "etcd has a quorum again"
+                         : "three nodes replicate their slices");
     }
 }
 
@@ -77,7 +82,8 @@ static int list(int argc, char **argv)
     return command_end(&command, code);
 }
 
-static void put_settled(const struct command *command, const Fly__V1__SettleReply *reply, bool home)
+static void warn_of_choice(const struct command *command, const Fly__V1__SettleReply *reply,
+                           bool home)
 {
     char names[SUSPENSION_NAMES_SIZE];
 
@@ -92,6 +98,56 @@ static void put_settled(const struct command *command, const Fly__V1__SettleRepl
     if (reply->warning[0] != '\0') {
         command_say(command, "%s", reply->warning);
     }
+}
+
+/* A running node whose slice is in etcd; NULL: there is none. */
+static const char *find_mover(const Fly__V1__ReplicasReply *store)
+{
+    for (size_t i = 0; i < store->n_slices; i++) {
+        if (store->slices[i]->together && store->slices[i]->node_runs) {
+            return store->slices[i]->node;
+        }
+    }
+    return NULL;
+}
+
+/* A node that stops does not finish the move, so a shutdown must not follow the command too soon.
+ * A token without the scope read cannot follow the move. */
+static int await_local(struct command *command)
+{
+    const Fly__V1__ReplicasRequest request = FLY__V1__REPLICAS_REQUEST__INIT;
+    const int64_t until_ms = fly_clock_boot_ms() + LOCAL_MS;
+    struct failure failure = {0};
+    enum fly_status status = FLY_OK;
+    char late[RPC_TEXT_SIZE];
+
+    for (unsigned polls = 1; status == FLY_OK; polls++) {
+        struct rpc_reply reply = {0};
+        status = command_try(command, &rpc_council_replicas, &request.base, &reply, &failure);
+        const char *mover =
+            status == FLY_OK ? find_mover((const Fly__V1__ReplicasReply *)reply.message) : NULL;
+        if (mover != NULL && fly_clock_boot_ms() >= until_ms) {
+            (void)snprintf(late, sizeof late,
+                           "the slice of %.63s is still in etcd; `flyrpc doctor` shows why", mover);
+            status = failure_set(&failure, FLY_UNAVAILABLE, late);
+        } else if (mover != NULL && polls == LOCAL_QUIET_POLLS) {
+            command_say(command, "waiting for the slice of %.63s to move", mover);
+        }
+        rpc_reply_fini(&reply);
+        if (mover == NULL) {
+            break;
+        }
+        (void)usleep(LOCAL_POLL_MS * 1000);
+    }
+    const int code = status == FLY_OK || status == FLY_PERMISSION_DENIED
+                         ? EXIT_DONE
+                         : command_fail_as(command, &failure, EXIT_TRY_AGAIN);
+    failure_fini(&failure);
+    return code;
+}
+
+static void put_settled(const struct command *command, bool home)
+{
     if (command->json) {
         command_put_json(json_pack("{s:b}", "together", !home));
     } else {
@@ -105,7 +161,8 @@ static int settle(int argc, char **argv, bool home)
     const struct command_spec spec = {
         .name = home ? "flyrpc cluster store local" : "flyrpc cluster store together",
         .doc = home ? "Moves each slice back to its own node, regardless of cluster size.\v"
-                      "Launches continue during the move. The failover of apps is suspended until "
+                      "Waits for the move, during which launches continue, and names the slices "
+                      "that stay in etcd. The failover of apps is suspended until "
                       "`flyrpc cluster store together`. Needs a token with scope admin."
                     : "Replicates slices in etcd again when the cluster has three or more nodes.\v"
                       "Needs a token with scope admin.",
@@ -119,38 +176,10 @@ static int settle(int argc, char **argv, bool home)
     request.home = home;
     if (command_call(&command, &rpc_council_settle, &request.base, true, &reply, &code) == FLY_OK) {
         command_did(&command, home ? "replication was turned off" : "replication was turned on");
-        put_settled(&command, (const Fly__V1__SettleReply *)reply.message, home);
-    }
-    rpc_reply_fini(&reply);
-    return command_end(&command, code);
-}
-
-static int handover(int argc, char **argv)
-{
-    const struct command_spec spec = {
-        .name = "flyrpc cluster store handover",
-        .doc = "Makes a peer that shuts down hand its machines to another peer.\v"
-               "All machines of the cluster's file then take launches while one of three peers is "
-               "off. In return, a peer that stopped earlier may have to wait for the others when "
-               "it starts; `flyrpc cluster store local` avoids that. A cluster that 0.19.0 or "
-               "later has created needs no such command. Needs a token with scope admin.",
-    };
-    Fly__V1__HandoverRequest request = FLY__V1__HANDOVER_REQUEST__INIT;
-    struct rpc_reply reply = {0};
-    struct command command;
-    int code = EXIT_DONE;
-
-    command_begin(&command, &spec, argc, argv);
-    if (command_call(&command, &rpc_council_handover, &request.base, true, &reply, &code) ==
-        FLY_OK) {
-        const char *awaits = ((const Fly__V1__HandoverReply *)reply.message)->awaits;
-        command_did(&command, "the handover was turned on");
-        if (command.json) {
-            command_put_json(json_pack("{s:b,s:o}", "handover", awaits[0] == '\0', "awaits",
-                                       awaits[0] != '\0' ? shape_text(awaits) : json_null()));
-        } else {
-            (void)printf("a peer that shuts down hands its machines to another peer%s%s\n",
-                         awaits[0] != '\0' ? ", once " : "", awaits);
+        warn_of_choice(&command, (const Fly__V1__SettleReply *)reply.message, home);
+        code = home ? await_local(&command) : EXIT_DONE;
+        if (code == EXIT_DONE) {
+            put_settled(&command, home);
         }
     }
     rpc_reply_fini(&reply);
@@ -267,7 +296,6 @@ COMMAND_MAIN(command_replicas)
         {"list", list, "Show the etcd members, and which nodes may fail", NULL},
         {"local", local, "Move each slice back to its own node", NULL},
         {"together", together, "Replicate the slices in etcd again", NULL},
-        {"handover", handover, "Keep a peer's machines in service while it is shut down", NULL},
         {"rescue", rescue, "Continue from one member when the quorum is lost", NULL},
     };
 

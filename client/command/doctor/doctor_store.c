@@ -6,14 +6,15 @@ enum { LOOK_MS = 4000 };
 
 static void report_superseded(struct doctor *d, const char *node)
 {
-    doctor_put(d, FINDING_STORE_SUPERSEDED, node,
-               doctor_text(d,
-                           "%.63s has set aside data of a store that a rescue replaced; launches "
-                           "and other changes that only this data has are not in effect",
-                           node),
-               "in that node's state directory, compare slices/*.superseded-*/vms with `flyrpc "
-               "list`; if there is no such file, ask your users whether VMs are missing. Then "
-               "delete those directories, and each one in etcd/ with a file `superseded`");
+    doctor_put(
+        d, FINDING_STORE_SUPERSEDED, node,
+        doctor_text(d,
+                    "%.63s has set aside data of a store that another one replaced; launches "
+                    "and other changes that only this data has are not in effect",
+                    node),
+        "in that node's state directory, compare slices/*.superseded-*/vms with `flyrpc "
+        "list`; if there is no such file, ask your users whether VMs are missing. Then "
+        "delete those directories, and each one in etcd/ with a file `superseded`");
 }
 
 void doctor_check_store(struct doctor *d)
@@ -30,11 +31,14 @@ void doctor_check_store(struct doctor *d)
         for (size_t i = 0; i < store->n_superseded; i++) {
             report_superseded(d, store->superseded[i]);
         }
-        if (store->handover_advised) {
-            doctor_put(d, FINDING_HANDOVER_OFF, NULL,
-                       "while one of three peers is shut down, its machines take no launches, and "
-                       "text keys may not work",
-                       "flyrpc cluster store handover");
+        if (store->n_interdependent == 2) {
+            doctor_put(d, FINDING_PEERS_INTERDEPENDENT, NULL,
+                       doctor_text(d,
+                                   "%.63s and %.63s need each other for text keys, invites or "
+                                   "other contents of a removed peer's slice, which only etcd can "
+                                   "store: its quorum needs both",
+                                   store->interdependent[0], store->interdependent[1]),
+                       "add a third peer: flyrpc machines add");
         }
     }
     rpc_reply_fini(&reply);

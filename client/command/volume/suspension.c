@@ -59,19 +59,17 @@ void suspension_warn(struct command *command, const char *node_or_slice)
     rpc_reply_fini(&reply);
 }
 
-/* NULL: besides `leaver`, no member or several members are up. */
-static const char *last_member(const Fly__V1__ReplicasReply *store, const char *leaver)
+/* Whether the members have a majority now, and none without `leaver`. */
+static bool ends_quorum(const Fly__V1__ReplicasReply *store, const char *leaver)
 {
-    const char *last = NULL;
-    size_t count = 0;
+    size_t up = 0;
+    size_t staying = 0;
 
     for (size_t i = 0; i < store->n_replicas; i++) {
-        if (store->replicas[i]->up && strcmp(store->replicas[i]->node, leaver) != 0) {
-            last = store->replicas[i]->node;
-            count++;
-        }
+        up += store->replicas[i]->up != 0;
+        staying += store->replicas[i]->up && strcmp(store->replicas[i]->node, leaver) != 0;
     }
-    return count == 1 ? last : NULL;
+    return up > store->n_replicas / 2 && staying <= store->n_replicas / 2;
 }
 
 void suspension_warn_of_shutdown(struct command *command, const char *slice)
@@ -85,12 +83,11 @@ void suspension_warn_of_shutdown(struct command *command, const char *slice)
 
     for (size_t i = 0; store != NULL && store->n_failover_apps > 0 && i < store->n_slices; i++) {
         const char *node = store->slices[i]->node;
-        const char *last = last_member(store, node);
-        if (strcmp(store->slices[i]->slice, slice) == 0 && last != NULL) {
+        if (strcmp(store->slices[i]->slice, slice) == 0 && ends_quorum(store, node)) {
             command_say(command,
-                        "once %s is off, only %s stores the slices: if %s stops too, no other node "
-                        "serves until it is back",
-                        node, last, last);
+                        "once %s is off, etcd has no quorum: changes wait, nothing fails over, and "
+                        "replicas with a failover time stop",
+                        node);
         }
     }
     rpc_reply_fini(&reply);

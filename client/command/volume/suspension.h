@@ -12,7 +12,7 @@ enum { SUSPENSION_NAMES_SIZE = 256 };
 void suspension_names(char *const *apps, size_t count, char out[static SUSPENSION_NAMES_SIZE]);
 /* After a node or slice was removed: warns if too few nodes are left for the apps' failover. */
 void suspension_warn(struct command *command, const char *node_or_slice);
-/* Says so if a shutdown of this slice's node would leave etcd with one member. */
+/* Says so if a shutdown of this slice's node would end etcd's quorum. */
 void suspension_warn_of_shutdown(struct command *command, const char *slice);
 
 #endif

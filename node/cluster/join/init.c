@@ -13,7 +13,6 @@
 #include "node/cluster/join/founding.h"
 #include "node/cluster/join/founding_parts.h"
 #include "node/cluster/keys/import.h"
-#include "node/cluster/managed_etcd/choice.h"
 #include "node/cluster/peers/own_name.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -198,13 +197,6 @@ static enum fly_status found(struct init_args *args, int64_t now_ms, struct iden
         status = import != NULL
                      ? key_import_found(import, node->state, &node->settings, now_ms, out, error)
                      : identity_found(node->state, &node->settings, now_ms, out, error);
-    }
-    /* Nobody relies yet on how the peers of a new cluster stop. */
-    if (status == FLY_OK) {
-        status = folder_write(&out->folder, HANDOVER_FILE, "", 0, error);
-        if (status != FLY_OK) {
-            identity_close(out);
-        }
     }
     key_import_free(import);
     return status;

@@ -3,7 +3,6 @@
 #include "node/cluster/managed_etcd/seating_parts.h"
 #include "node/cluster/managed_etcd/superseded.h"
 #include "node/cluster/managed_etcd/wal.h"
-#include "proto/model/software.h"
 
 enum { ANSWER_MS = 5000 };
 
@@ -81,8 +80,7 @@ static void add_slice(struct seating *s, struct canvass *c, uint32_t slice, int6
     const size_t place = c->count++;
     c->copies[place] = (struct council_copy){.answered = false};
     c->peers[place] = (struct canvass_peer){.slice = slice};
-    if (c->count == SEATING_NODES_MAX || m == NULL || m->state != GOSSIP_ALIVE || !seats_count(m) ||
-        m->meta.software < SOFTWARE_SECOND_FOUNDER) {
+    if (c->count == SEATING_NODES_MAX || m == NULL || m->state != GOSSIP_ALIVE || !seats_count(m)) {
         return;
     }
     c->peers[place].node = m->credential.id;

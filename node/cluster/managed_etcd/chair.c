@@ -5,24 +5,26 @@
 #include "node/cluster/managed_etcd/roster.h"
 #include "node/cluster/managed_etcd/seating_parts.h"
 #include "proto/base/log.h"
-#include "proto/model/note_kind.h"
 
 enum {
-    LIST_MS = 10000,  /* when nothing is to be done */
-    DOUBT_MS = 1000,  /* the same while the list shows no majority */
-    LEAVE_MS = 10000, /* etcd loses what is proposed while its leader goes, and says so after 6 s */
+    LIST_MS = 10000,     /* when nothing is to be done */
+    DOUBT_MS = 1000,     /* the same while the list shows no majority */
+    LEAVE_MS = 10000,    /* the longest that a node which stops keeps its member running */
     HAND_OVER_MS = 2000, /* of that, for another node to lead its slice */
     HEARD_MS = 300,      /* until the other members know that a change counts: three heartbeats */
+    OUTDATED_MS = 20000,
     FIRST_ERA = 1,
 };
 
-static size_t absent(const struct directory *d)
+static size_t absent(const struct seating *s)
 {
+    const struct directory *d = s->config.directory;
     size_t count = 0;
 
     for (uint32_t i = 0; i < d->slice_count; i++) {
         count += directory_host(d, d->slices[i].tag) == NULL &&
-                 directory_leader(d, d->slices[i].tag) != NULL;
+                 directory_leader(d, d->slices[i].tag) != NULL &&
+                 !s->config.is_homeless(s->config.user, d->slices[i].tag);
     }
     return count;
 }
@@ -39,19 +41,10 @@ static size_t missing(const struct seating *s)
     }
     for (uint32_t i = 0; members > 0 && i < seen_count(s->config.seen); i++) {
         const struct seen_slice *slice = seen_at(s->config.seen, i);
-        slices += !slice->forgotten && directory_host(s->config.directory, slice->tag) == NULL;
+        slices += !slice->forgotten && directory_host(s->config.directory, slice->tag) == NULL &&
+                  !s->config.is_homeless(s->config.user, slice->tag);
     }
     return members < slices ? members : slices;
-}
-
-static bool root_is_orphan(const struct seating *s)
-{
-    const struct gossip_member *host = directory_host(s->config.directory, s->config.root_tag);
-    const struct gossip_member *leader = directory_owner(s->config.directory, s->config.root_tag);
-    const bool is_gone = host == NULL || host->state == GOSSIP_DEAD ||
-                         (host->state == GOSSIP_LEFT && host->meta.note_kind == NOTE_KIND(REMOVED));
-
-    return !seats_lack_root(s) && is_gone && leader != NULL && leader != host;
 }
 
 struct council_view chair_look(struct seating *s, int64_t now_ms)
@@ -61,22 +54,16 @@ struct council_view chair_look(struct seating *s, int64_t now_ms)
                              .members = s->members,
                              .member_count = s->member_count,
                              .wanted = council_is_local(s->choice) ? 0 : s->config.members,
-                             .absent = absent(s->config.directory),
+                             .absent = absent(s),
                              .missing = missing(s),
                              .now_ms = now_ms,
                              .began_ms = s->began_ms,
                              .strange_ms = s->strange_ms,
                              .leases = seats_leases(s),
-                             .announces = s->announces && s->together,
-                             .founding = seats_founding(),
-                             .root_is_orphan = root_is_orphan(s)};
+                             .founding = seats_founding()};
 
     for (size_t i = 0; i < s->member_count; i++) {
         v.revoked[i] = s->config.is_revoked(s->config.user, &s->members[i].node);
-    }
-    if (s->leaves_for_good) { /* it keeps no seat for a return */
-        v.leases = COUNCIL_NO_LEASES;
-        v.announces = false;
     }
     return v;
 }
@@ -110,12 +97,11 @@ static void found(struct seating *s)
     }
 }
 
-/* Never given before to this node: a second is shorter than the life of a seat. */
-static uint32_t next_seat(const struct seating *s)
+static uint32_t next_seat(struct seating *s, int64_t now_ms)
 {
-    const uint32_t second = (uint32_t)(host_now().wall_ms / 1000) & ((1U << COUNCIL_ERA_SHIFT) - 1);
+    const struct council_view v = chair_look(s, now_ms);
 
-    return seats_era(s->config.directory) << COUNCIL_ERA_SHIFT | second;
+    return council_next_seat(&v, seats_era(s->config.directory), host_now().wall_ms / 1000);
 }
 
 static void act(struct seating *s, struct council_step step, int64_t now_ms)
@@ -126,7 +112,7 @@ static void act(struct seating *s, struct council_step step, int64_t now_ms)
         found(s);
         return;
     case COUNCIL_ADDS:
-        ask_change(s, ROSTER_ADD, roster_add(&step.node->id, next_seat(s)), now_ms);
+        ask_change(s, ROSTER_ADD, roster_add(&step.node->id, next_seat(s, now_ms)), now_ms);
         return;
     case COUNCIL_SEATS:
         ask_sit(s, step.node, step.member->seat, now_ms);
@@ -146,6 +132,23 @@ static void act(struct seating *s, struct council_step step, int64_t now_ms)
     }
 }
 
+/* A removed member fails within seconds, so only a longer doubt is news. */
+static void warn_of_later_node(struct seating *s, const struct council_view *v)
+{
+    const struct council_node *later = council_later_node(v);
+
+    if (later == NULL || s->outdated_ms == 0) {
+        s->outdated_ms = later != NULL ? v->now_ms + OUTDATED_MS : 0;
+    } else if (v->now_ms >= s->outdated_ms) {
+        s->outdated_ms = INT64_MAX;
+        fly_log_warn(
+            "council.outdated",
+            F_STR("node", directory_member(s->config.directory, &later->id)->credential.name),
+            F_STR("effect", "that node's etcd member may belong to a later state of the "
+                            "store, so this node changes no members"));
+    }
+}
+
 static void decide(struct seating *s, int64_t now_ms)
 {
     const struct council_view v = chair_look(s, now_ms);
@@ -157,6 +160,7 @@ static void decide(struct seating *s, int64_t now_ms)
     }
     s->together = together;
     s->suspends = council_suspends(&v);
+    warn_of_later_node(s, &v);
     if (next.act == COUNCIL_UNSEATS && !s->list_is_fresh) { /* that node would lose its data */
         s->listed_ms = INT64_MIN;
         return;
@@ -165,10 +169,12 @@ static void decide(struct seating *s, int64_t now_ms)
     act(s, next, now_ms);
 }
 
-void chair_inherit(struct seating *s, int64_t now_ms)
+/* Without a root slice, a node may be the chair from the moment at which it serves. */
+void chair_inherit(struct seating *s, bool serving, int64_t now_ms)
 {
     if (!s->together && !s->leaves &&
-        (s->config.tag == s->config.root_tag || (seats_lack_root(s) && seats_is_chair(s)))) {
+        (s->config.tag == s->config.root_tag ||
+         (seats_lack_root(s) && (!serving || seats_is_chair(s))))) {
         const struct council_view v = chair_look(s, now_ms);
         s->together = council_inherits(&v);
     }
@@ -231,7 +237,7 @@ static void watch_store(struct seating *s, int64_t now_ms)
     }
 }
 
-/* A node that stops may have removed the absent members since the last list. */
+/* A node of 0.19.0 that stops may have removed the absent members since the last list. */
 static bool is_list_due(struct seating *s, int64_t now_ms)
 {
     if (s->listed_ms == INT64_MIN) {
@@ -243,6 +249,9 @@ static bool is_list_due(struct seating *s, int64_t now_ms)
 
 void chair_decide(struct seating *s, int64_t now_ms)
 {
+    const struct council_view v = chair_look(s, now_ms);
+
+    s->voters_stay = s->together && s->listed_ms != INT64_MIN && council_voters_stay(&v);
     watch_store(s, now_ms);
     if (s->asks != SEATING_IDLE || now_ms < s->next_ms) {
         return;
@@ -256,63 +265,80 @@ void chair_decide(struct seating *s, int64_t now_ms)
 
 /* --- the end --- */
 
-static void warn_of_last_member(const struct seating *s)
+static bool is_listed(const struct seating *s)
 {
-    const struct directory *d = s->config.directory;
-
-    for (uint32_t i = 0; i < d->member_count && s->member_count == 1 && s->hands_over; i++) {
-        if (council_is_node(&s->members[0].node, &d->members[i].credential.id)) {
-            fly_log_warn("council.last_member", F_STR("node", d->members[i].credential.name),
-                         F_STR("effect", "only that node stores the slices in etcd now: if it "
-                                         "stops too, those slices wait until it is back"));
-        }
-    }
-}
-
-/* Whether its member is still one, or was the last: that waits for this node's return. */
-static bool gives_up(struct seating *s, int64_t now_ms)
-{
-    const struct council_view v = chair_look(s, now_ms);
-    const struct council_step next = council_leave(&v, &s->config.node);
-    struct fly_error error;
-
-    if (next.act == COUNCIL_REMOVES) {
-        act(s, next, now_ms);
-        return true;
-    }
     for (size_t i = 0; i < s->member_count; i++) {
         if (council_is_node(&s->members[i].node, &s->config.node)) {
-            s->keeps_seat = council_keeps_quorum(&v);
-            return s->keeps_seat && member_stop(s->member);
-        }
-    }
-    s->left_ms = s->left_ms == 0 ? now_ms : s->left_ms;
-    if (now_ms < s->left_ms + HEARD_MS + s->config.directory->store_distance_ms) {
-        return true;
-    }
-    warn_of_last_member(s);
-    (void)member_retire(s->member, &error);
-    return false;
-}
-
-static bool has_heir(const struct council_view *v, const struct node_id *self)
-{
-    for (size_t i = 0; i < v->node_count; i++) {
-        if (v->nodes[i].lives && !node_id_equal(&v->nodes[i].id, self)) {
             return true;
         }
     }
     return false;
 }
 
-/* With too few others its slice comes home first, and is there when this node returns alone; else
- * another node takes it. Then its member leaves those of the others, or stops while they can still
- * reach it, so that it can hand etcd's leadership over. */
+/* Returns whether the removal of this node's member is still under way. */
+static bool gives_up_seat(struct seating *s, const struct council_view *v, int64_t now_ms)
+{
+    const struct council_member *own = council_leave(v, &s->config.node);
+    struct fly_error error;
+
+    if (own != NULL) {
+        ask_change(s, ROSTER_REMOVE, roster_change(own->id), now_ms);
+        return true;
+    }
+    if (is_listed(s)) {
+        return false;
+    }
+    s->left_ms = s->left_ms == 0 ? now_ms : s->left_ms;
+    if (now_ms < s->left_ms + HEARD_MS + s->config.directory->store_distance_ms) {
+        return true;
+    }
+    (void)member_retire(s->member, &error);
+    return false;
+}
+
+/* Returns whether etcd has yet to answer, or to be asked. It refuses a removal for 5 s after a
+ * member has come back. */
+static bool awaits_list(struct seating *s, int64_t now_ms)
+{
+    ask_give_up(s, now_ms);
+    if (s->asks == SEATING_IDLE && s->listed_ms == INT64_MIN && now_ms >= s->next_ms) {
+        ask_list(s, now_ms);
+    }
+    return s->asks != SEATING_IDLE || s->listed_ms == INT64_MIN;
+}
+
+/* Whether the others still need something of this node. A member that has started without a quorum
+ * lists nobody, so an ordinary stop waits for the list no longer than for a new leader. */
+static bool is_needed(struct seating *s, int64_t now_ms)
+{
+    const struct directory *d = s->config.directory;
+    const struct council_view v = chair_look(s, now_ms);
+    const bool is_early =
+        now_ms < s->leave_until_ms - LEAVE_MS + HAND_OVER_MS + directory_peer_allowance_ms(d);
+
+    if (!council_has_heir(&v, &s->config.node) || seats_at(d, 0) == NULL) {
+        return false;
+    }
+    if (is_early && host_shares(*s->config.host) && !directory_led_by_another(d, s->config.tag)) {
+        return true;
+    }
+    if (member_seat(s->member) == 0) {
+        return false;
+    }
+    if (awaits_list(s, now_ms)) {
+        return is_early || s->leaves_for_good;
+    }
+    return council_awaits_suspension(&v, &s->config.node) ||
+           (s->leaves_for_good && gives_up_seat(s, &v, now_ms));
+}
+
+/* Another node takes its slice. Then its member stops while the others can still reach it, so that
+ * it can hand etcd's leadership over. */
 bool seating_leaving(struct seating *s, bool for_good, int64_t now_ms)
 {
     struct host *host = s != NULL ? *s->config.host : NULL;
 
-    if (host == NULL || (member_seat(s->member) == 0 && !host_shares(host))) {
+    if (host == NULL || (!s->leaves && member_seat(s->member) == 0 && !host_shares(host))) {
         return false;
     }
     if (!s->leaves) {
@@ -321,36 +347,11 @@ bool seating_leaving(struct seating *s, bool for_good, int64_t now_ms)
         s->leave_until_ms = now_ms + LEAVE_MS;
         s->listed_ms = INT64_MIN;
         s->next_ms = now_ms;
+        host_want(host, false);
     }
-    if (now_ms >= s->leave_until_ms || seats_at(s->config.directory, 0) == NULL) {
+    if (now_ms >= s->leave_until_ms) {
         return false;
     }
-    if (s->keeps_seat) {
-        return member_stop(s->member);
-    }
-    const struct council_view v = chair_look(s, now_ms);
-    s->hands_over =
-        council_hands_over(&v, &s->config.node) || (for_good && s->together && host_shares(host));
-    host_want(host, !s->hands_over);
-    if (!s->hands_over && (host_shares(host) || host_owner(host) == NULL)) {
-        host_share(host, false);
-        return true;
-    }
-    if (s->hands_over && host_shares(host) && has_heir(&v, &s->config.node) &&
-        now_ms < s->leave_until_ms - LEAVE_MS + HAND_OVER_MS +
-                     directory_peer_allowance_ms(s->config.directory) &&
-        !directory_led_by_another(s->config.directory, s->config.tag)) {
-        return true;
-    }
-    ask_give_up(s, now_ms);
-    if (member_seat(s->member) == 0) {
-        return false;
-    }
-    if (now_ms < s->next_ms) { /* etcd refuses for 5 s after a member has come back */
-        return true;
-    }
-    if (s->asks == SEATING_IDLE && s->listed_ms == INT64_MIN) {
-        ask_list(s, now_ms);
-    }
-    return s->asks != SEATING_IDLE || gives_up(s, now_ms);
+    s->is_released = s->is_released || !is_needed(s, now_ms);
+    return !s->is_released || member_stop(s->member);
 }

@@ -8,10 +8,8 @@
 #define CHOICE_FILE "choice"
 #define HOME_FILE "home"
 
-/* HOME_FILE decides: it is written first, and an older version may have changed it since. */
 uint16_t choice_read(const struct folder *etcd)
 {
-    const bool local = folder_has(etcd, HOME_FILE);
     char text[16] = "";
     ssize_t size = -1;
     struct fly_error error;
@@ -20,16 +18,16 @@ uint16_t choice_read(const struct folder *etcd)
     if (folder_read(etcd, CHOICE_FILE, text, sizeof text - 1, &size, &error) == FLY_OK) {
         choice = (uint16_t)strtoul(text, NULL, 10);
     }
-    return council_is_local(choice) == local ? choice : council_choose(choice, local);
+    return !council_is_local(choice) && folder_has(etcd, HOME_FILE) ? council_choose(choice, true)
+                                                                    : choice;
 }
 
 enum fly_status choice_write(const struct folder *etcd, uint16_t choice, struct fly_error *error)
 {
     char text[16];
     const int size = snprintf(text, sizeof text, "%u\n", choice);
-    const enum fly_status status = council_is_local(choice)
-                                       ? folder_write(etcd, HOME_FILE, "", 0, error)
-                                       : folder_remove(etcd, HOME_FILE, error);
+    const enum fly_status status =
+        council_is_local(choice) ? FLY_OK : folder_remove(etcd, HOME_FILE, error);
 
     return status == FLY_OK ? folder_write(etcd, CHOICE_FILE, text, (size_t)size, error) : status;
 }

@@ -2,7 +2,7 @@
  * choice - this node's copy of the latest `flyrpc store local` or `flyrpc store together`.
  *
  *   STATE/etcd/choice   its number, as in council.h
- *              home     exists while slices are to be local; versions before 0.14.0 know only this
+ *              home     left by earlier releases: slices are to be local, whatever `choice` says
  *
  * Shell; the loop's thread.
  */
@@ -12,9 +12,6 @@
 #include <stdint.h>
 
 #include "node/statedir/folder.h"
-
-/* In STATE itself, on any node: exists once peers are to hand their slices over when they stop. */
-#define HANDOVER_FILE "handover"
 
 /* 0: no admin has chosen. */
 uint16_t choice_read(const struct folder *etcd);

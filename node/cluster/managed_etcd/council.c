@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { HALF = NODE_ID_SIZE / 2 };
+enum { SEATS_OF_ERA = 1 << COUNCIL_ERA_SHIFT, HALF = NODE_ID_SIZE / 2 };
 
 /* --- names --- */
 
@@ -81,7 +81,7 @@ static bool for_long(const struct council_view *v, int64_t since_ms, int64_t tim
     return v->now_ms >= since_ms + time_ms;
 }
 
-/* Nobody waits for it any more: its node stopped in order, is dead for long, or cannot run it. */
+/* Nobody waits for it any more: its node is absent for long, or cannot run it. */
 static bool is_lost(const struct council_view *v, const struct council_member *m)
 {
     const struct council_node *n = node_of(v, m);
@@ -89,9 +89,9 @@ static bool is_lost(const struct council_view *v, const struct council_member *m
     if (n == NULL) { /* gossip has forgotten it */
         return for_long(v, v->strange_ms, COUNCIL_GONE_MS);
     }
-    return n->left || (n->lives ? !runs(v, m) && for_long(v, n->since_ms, COUNCIL_BACK_MS) &&
-                                      for_long(v, v->strange_ms, COUNCIL_STRANGE_MS)
-                                : for_long(v, n->since_ms, COUNCIL_GONE_MS));
+    return n->lives ? !runs(v, m) && for_long(v, n->since_ms, COUNCIL_BACK_MS) &&
+                          for_long(v, v->strange_ms, COUNCIL_STRANGE_MS)
+                    : for_long(v, n->since_ms, COUNCIL_GONE_MS);
 }
 
 static size_t voters(const struct council_view *v, bool running)
@@ -109,10 +109,35 @@ bool council_has_majority(const struct council_view *v)
     return voters(v, true) > voters(v, false) / 2;
 }
 
-/* Two votes of three survive no more failures than two of two, but the third is back sooner. */
-static bool keeps_seats(const struct council_view *v)
+/* The votes that remain after all announced stops, and after that of `leaver`, which may be NULL.
+ */
+static size_t staying_voters(const struct council_view *v, const struct node_id *leaver)
 {
-    return council_keeps_quorum(v) && voters(v, false) == COUNCIL_LEAST;
+    size_t count = 0;
+
+    for (size_t i = 0; i < v->member_count; i++) {
+        const struct council_member *m = &v->members[i];
+        count += !m->learns && runs(v, m) && !node_of(v, m)->stops &&
+                 (leaver == NULL || !council_is_node(&m->node, leaver));
+    }
+    return count;
+}
+
+bool council_voters_stay(const struct council_view *v)
+{
+    return v->member_count > 0 && staying_voters(v, NULL) == voters(v, false);
+}
+
+/* `only_running`: the stop is not over yet. */
+static bool has_stopping_voter(const struct council_view *v, bool only_running)
+{
+    for (size_t i = 0; i < v->member_count; i++) {
+        const struct council_node *n = node_of(v, &v->members[i]);
+        if (!v->members[i].learns && n != NULL && n->stops && (n->lives || !only_running)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* The quickest disk is given a seat first, then who lives longest. */
@@ -131,7 +156,7 @@ static const struct council_node *candidate(const struct council_view *v)
 
     for (size_t i = 0; i < v->node_count; i++) {
         const struct council_node *n = &v->nodes[i];
-        if (n->lives && n->may_sit && n->seat == 0 && member_of(v, n) == NULL &&
+        if (n->lives && !n->stops && n->may_sit && n->seat == 0 && member_of(v, n) == NULL &&
             for_long(v, n->since_ms, COUNCIL_BACK_MS) && (best == NULL || comes_before(n, best))) {
             best = n;
         }
@@ -139,17 +164,13 @@ static const struct council_node *candidate(const struct council_view *v)
     return best;
 }
 
-/* Nodes that are there, or will be again. With leases or announced stops, only an admin can say
- * that one will not. */
+/* Nodes that are there, or will be again. Only an admin can say that one will not. */
 static size_t nodes(const struct council_view *v)
 {
     size_t count = 0;
 
     for (size_t i = 0; i < v->node_count; i++) {
-        const struct council_node *n = &v->nodes[i];
-        const bool awaited = !n->left || v->leases != COUNCIL_NO_LEASES || v->announces ||
-                             !for_long(v, n->since_ms, COUNCIL_HOME_MS);
-        count += n->lives || (awaited && !n->forgotten);
+        count += v->nodes[i].lives || !v->nodes[i].forgotten;
     }
     return count;
 }
@@ -196,13 +217,56 @@ static struct council_step teach(const struct council_view *v, const struct coun
     return step(n->seat == 0 ? COUNCIL_SEATS : COUNCIL_UNSEATS, n, m);
 }
 
+/* It runs a member that the list lacks. */
+static bool is_stranger(const struct council_view *v, const struct council_node *n)
+{
+    const struct council_member *m = member_of(v, n);
+
+    return n->lives && n->seat != 0 && (m == NULL || m->seat != n->seat);
+}
+
 static const struct council_node *stranger(const struct council_view *v)
 {
     for (size_t i = 0; i < v->node_count; i++) {
+        if (is_stranger(v, &v->nodes[i]) && for_long(v, v->strange_ms, COUNCIL_STRANGE_MS)) {
+            return &v->nodes[i];
+        }
+    }
+    return NULL;
+}
+
+static uint32_t latest_seat(const struct council_view *v)
+{
+    uint32_t seat = 0;
+
+    for (size_t i = 0; i < v->member_count; i++) {
+        seat = v->members[i].seat > seat ? v->members[i].seat : seat;
+    }
+    return seat;
+}
+
+/* The clock only makes it unlikely that a node gets the number of a removed member again. */
+uint32_t council_next_seat(const struct council_view *v, uint32_t era, int64_t second)
+{
+    const uint32_t by_clock = era << COUNCIL_ERA_SHIFT | (uint32_t)(second % SEATS_OF_ERA);
+    const uint32_t next = latest_seat(v) + 1;
+
+    return council_era(next) == era && next > by_clock ? next : by_clock;
+}
+
+/* A seat below that of a listed member was given before, so etcd has removed its member. If etcd
+ * has removed that of a higher seat, the listed members tell it so, and it fails. The seats of
+ * 0.19.0 follow a clock that wraps around, so a single member does not outvote two either. */
+const struct council_node *council_later_node(const struct council_view *v)
+{
+    const uint32_t latest = latest_seat(v);
+    size_t working = 0;
+
+    for (size_t i = 0; i < v->node_count; i++) {
         const struct council_node *n = &v->nodes[i];
-        const struct council_member *m = member_of(v, n);
-        if (n->lives && n->seat != 0 && (m == NULL || m->seat != n->seat) &&
-            for_long(v, v->strange_ms, COUNCIL_STRANGE_MS)) {
+        if (is_stranger(v, n) && !n->fails && !n->forgotten &&
+            council_era(n->seat) == council_era(latest) &&
+            (n->seat > latest || (v->member_count == 1 && ++working > 1))) {
             return n;
         }
     }
@@ -245,17 +309,12 @@ static bool is_abandoned(const struct council_view *v)
 /* A rescued member keeps its former name in the list for a moment. It is no stranger. */
 static bool is_outdated(const struct council_view *v)
 {
-    uint32_t era = 0;
-
-    for (size_t i = 0; i < v->member_count; i++) {
-        era = council_era(v->members[i].seat) > era ? council_era(v->members[i].seat) : era;
-    }
     for (size_t i = 0; i < v->node_count; i++) {
-        if (council_era(v->nodes[i].seat) > era) {
+        if (council_era(v->nodes[i].seat) > council_era(latest_seat(v))) {
             return true;
         }
     }
-    return false;
+    return council_later_node(v) != NULL;
 }
 
 struct council_step council_next(const struct council_view *v)
@@ -266,7 +325,7 @@ struct council_step council_next(const struct council_view *v)
     if (v->member_count == 0) {
         return step(council_may_found(v) ? COUNCIL_FOUNDS : COUNCIL_WAITS, NULL, NULL);
     }
-    if (is_abandoned(v) || is_outdated(v)) {
+    if (is_abandoned(v) || is_outdated(v) || has_stopping_voter(v, true)) {
         return step(COUNCIL_WAITS, NULL, NULL);
     }
     for (size_t i = 0; i < v->member_count; i++) {
@@ -281,7 +340,7 @@ struct council_step council_next(const struct council_view *v)
     }
     /* a node that may return with its member is waited for, unless another can follow it */
     const struct council_node *loser = lost != NULL ? node_of(v, lost) : NULL;
-    const bool final = loser != NULL && (loser->lives || (loser->left && !keeps_seats(v)));
+    const bool final = loser != NULL && loser->lives;
     if (lost != NULL && council_has_majority(v) && (next != NULL || final)) {
         return step(COUNCIL_REMOVES, loser, lost);
     }
@@ -300,43 +359,46 @@ struct council_step council_next(const struct council_view *v)
     return step(COUNCIL_WAITS, NULL, NULL);
 }
 
-struct council_step council_leave(const struct council_view *v, const struct node_id *leaver)
-{
-    const bool needed = council_keeps_quorum(v);
-    const struct council_member *own = NULL;
-    const struct council_member *silent = NULL;
-    size_t votes = 0; /* that stay */
+/* --- a node that stops --- */
 
+const struct council_member *council_leave(const struct council_view *v,
+                                           const struct node_id *leaver)
+{
     for (size_t i = 0; i < v->member_count; i++) {
         const struct council_member *m = &v->members[i];
         if (council_is_node(&m->node, leaver)) {
-            own = m;
-        } else if (!runs(v, m) || (needed && node_of(v, m)->stops)) {
-            silent = m;
-        } else {
-            votes += !m->learns;
+            return staying_voters(v, leaver) > (voters(v, false) - !m->learns) / 2 ? m : NULL;
         }
     }
-    if (own == NULL || (!own->learns && voters(v, false) == 1)) { /* the last vote */
-        return step(COUNCIL_WAITS, NULL, NULL);
-    }
-    if (needed && !own->learns &&
-        (votes == 0 || !council_has_majority(v) || (keeps_seats(v) && votes > COUNCIL_LEAST / 2))) {
-        return step(COUNCIL_WAITS, NULL, NULL);
-    }
-    /* without this node's vote the others must still be more than half */
-    const bool stays = votes > (voters(v, false) - !own->learns) / 2;
-    return step(COUNCIL_REMOVES, NULL, stays || silent == NULL ? own : silent);
+    return NULL;
 }
 
-bool council_hands_over(const struct council_view *v, const struct node_id *leaver)
+static bool is_heir(const struct council_node *n, const struct node_id *leaver)
 {
-    size_t staying = 0;
+    return n->lives && !n->stops && !node_id_equal(&n->id, leaver);
+}
+
+bool council_has_heir(const struct council_view *v, const struct node_id *leaver)
+{
+    for (size_t i = 0; i < v->node_count; i++) {
+        if (is_heir(&v->nodes[i], leaver)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Only a node that stays can suspend failover, and only with a quorum. The leaver's records show
+ * the commit, and each primary tells when it has seen it. */
+bool council_awaits_suspension(const struct council_view *v, const struct node_id *leaver)
+{
+    bool has_leases = v->leases == COUNCIL_VOLUME_LEASES;
 
     for (size_t i = 0; i < v->node_count; i++) {
-        staying += !v->nodes[i].left && !council_is_node(&v->nodes[i].id, leaver);
+        has_leases = has_leases || (is_heir(&v->nodes[i], leaver) && v->nodes[i].holds_lease);
     }
-    return staying >= COUNCIL_LEAST || council_keeps_quorum(v) || v->root_is_orphan;
+    return has_leases && council_has_heir(v, leaver) && council_has_majority(v) &&
+           staying_voters(v, leaver) <= voters(v, false) / 2;
 }
 
 /* --- where logs belong --- */
@@ -354,19 +416,18 @@ static bool are_few(const struct council_view *v, size_t count)
     return count < COUNCIL_LEAST && for_long(v, v->began_ms, COUNCIL_HOME_MS);
 }
 
+/* A missing member's slice is not led at once, and a node without a member is never missing. */
 static bool wants_home(const struct council_view *v)
 {
-    return v->wanted == 0 || (are_few(v, nodes(v) + v->absent) && !v->root_is_orphan);
+    return v->wanted == 0 ||
+           are_few(v, nodes(v) + (v->absent > v->missing ? v->absent : v->missing));
 }
 
-bool council_keeps_quorum(const struct council_view *v)
-{
-    return v->leases != COUNCIL_NO_LEASES || (v->announces && !wants_home(v));
-}
-
+/* Gossip may be wrong about deaths, so those alone suspend nothing. */
 bool council_suspends(const struct council_view *v)
 {
-    return v->wanted == 0 || are_few(v, nodes(v) + v->missing);
+    return v->wanted == 0 || are_few(v, nodes(v) + v->missing) ||
+           (has_stopping_voter(v, false) && staying_voters(v, NULL) <= voters(v, false) / 2);
 }
 
 bool council_inherits(const struct council_view *v)
@@ -414,17 +475,6 @@ uint16_t council_choose(uint16_t previous, bool local)
 uint16_t council_later_choice(uint16_t own, uint16_t heard)
 {
     return own == 0 || (heard != 0 && (uint16_t)(heard - own) <= INT16_MAX) ? heard : own;
-}
-
-enum council_verdict council_judge(const struct council_request *q)
-{
-    if (q->all_upgraded) {
-        return q->root_is_led ? COUNCIL_ACCEPTS : COUNCIL_NEEDS_LEADER;
-    }
-    if (q->local && q->leases == COUNCIL_VOLUME_LEASES) {
-        return COUNCIL_CANNOT_SUSPEND;
-    }
-    return q->is_first ? COUNCIL_ACCEPTS : COUNCIL_NEEDS_FIRST;
 }
 
 /* After `store together` too: the root slice's leader brings the logs together again. */

@@ -4,23 +4,23 @@
  *
  *   1 or 2 nodes ─ each log in its own folder
  *   3 of them, for a minute ─▶ a member ─▶ a second one learns, votes ─▶ a third ─▶ logs move there
- *   a member's node is dead for a minute, and another could have one ─▶ it goes, and one is added
+ *   a member's node is absent for a minute, and another could have one ─▶ it goes, one is added
  *   a member fails, or its node is back without it ─▶ the same, and that node may have the new one
  *   a member's node is revoked ─▶ it goes at once
  *   a member's disk is slow, and a node with a quick one has none ─▶ the same
- *   2 nodes are left, the others stopped in order ─▶ logs go home
+ *   2 nodes are left, an admin has given up the others ─▶ logs go home
  *
- * While an app has failover, its hosts need etcd to keep running it. A node that stops then leaves
- * its slice in etcd and keeps its member, and logs go home only after failover is suspended. Nodes
- * stop in the same way if they announce their stops, so that others serve the listed machines.
+ * A node that stops keeps its member, and leaves its slice in etcd for another node to lead. While
+ * a volume has failover, its primary needs etcd to keep running. Failover is therefore suspended
+ * before logs go home, and before a stop ends the quorum.
  *
  * An admin can choose to keep logs at home. Any peer takes that choice, and gossip spreads it. If
  * the root slice's own node is away then, that slice stays in etcd, and the other peers lead it
  * there.
  *
- * A seat is a node's right to have a member. Its number is never given twice, and begins with an
- * era: a cluster that had to begin anew has a higher one, and nobody asks members of older eras.
- * Pure.
+ * A seat is a node's right to have a member. Its number is above those of all other members, and
+ * begins with an era: a cluster that had to begin anew has a higher one, and nobody asks members of
+ * older eras. Pure.
  */
 #ifndef FLY_NODE_CLUSTER_MANAGED_ETCD_COUNCIL_H
 #define FLY_NODE_CLUSTER_MANAGED_ETCD_COUNCIL_H
@@ -56,7 +56,8 @@ struct council_node {
     bool fails;       /* that member keeps ending, or is stopped */
     int64_t since_ms; /* … all this is so, the seat apart: it lives, it is dead */
     uint32_t sync_ms; /* of its disk; 0: quick */
-    bool stops;       /* it lives, but has begun to stop and hands its slices over */
+    bool stops;       /* it has announced its stop, which may be over */
+    bool holds_lease; /* as the primary of a volume */
     bool together;    /* it says that logs belong together */
     bool forgotten;   /* an admin declared its slice lost */
 };
@@ -91,18 +92,15 @@ struct council_view {
     size_t node_count;
     const struct council_member *members; /* none: nobody has founded it */
     size_t member_count;
-    size_t absent;   /* slices that are led for a node of which gossip knows nothing */
+    size_t
+        absent; /* slices that are led for a node that gossip does not list, and that may return */
     size_t missing;  /* members whose node gossip does not list, and that no admin has given up */
     uint32_t wanted; /* members, odd; 0: none, and logs stay at home */
     int64_t now_ms;
     int64_t began_ms;   /* who decides has run since then */
     int64_t strange_ms; /* the members are as they are since then */
     enum council_leases leases;
-    bool announces; /* a stop is an announced crash */
     enum council_founding founding;
-    /* The root slice is in etcd, and its own node is dead or gone. Only a node whose slice is there
-     * too can lead it, and without that leader nobody decides. */
-    bool root_is_orphan;
     bool revoked[COUNCIL_SEATS_MAX + 1]; /* the node of each member */
 };
 
@@ -123,26 +121,35 @@ struct council_step {
 };
 
 struct council_step council_next(const struct council_view *v);
-/* What must be done before `leaver` can stop without those who stay losing their majority. WAITS:
- * nothing more. */
-struct council_step council_leave(const struct council_view *v, const struct node_id *leaver);
-/* Whether a node that stops keeps its seat, as long as the others have a majority without it. */
-bool council_keeps_quorum(const struct council_view *v);
-/* Whether `leaver` leaves its slice in etcd for another node to lead. Otherwise it goes home. */
-bool council_hands_over(const struct council_view *v, const struct node_id *leaver);
-/* Whether failover is to be suspended: an admin wants logs at home, or too few nodes are left. */
+/* The seat for the next member of `era`. `second`: of the wall clock. */
+uint32_t council_next_seat(const struct council_view *v, uint32_t era, int64_t second);
+/* A running node with a seat that may have been given after the list of members was current; NULL:
+ * there is none. That list may be of a restored copy, so nothing is decided on it. */
+const struct council_node *council_later_node(const struct council_view *v);
+/* The member of `leaver`, if that node leaves for good and the others have a majority without it.
+ * NULL: there is nothing to remove. */
+const struct council_member *council_leave(const struct council_view *v,
+                                           const struct node_id *leaver);
+/* Whether another node runs, and is not stopping too. */
+bool council_has_heir(const struct council_view *v, const struct node_id *leaver);
+/* Whether `leaver`, which stops, keeps its member running so that failover can be suspended. */
+bool council_awaits_suspension(const struct council_view *v, const struct node_id *leaver);
+/* Whether failover is to be suspended: an admin wants logs at home, too few nodes are left, or
+ * announced stops end the quorum. */
 bool council_suspends(const struct council_view *v);
 /* Whether logs belong together; `was`: they do. */
 bool council_together(const struct council_view *v, bool was);
 /* Whether they do because other nodes say so. The root slice's own node may start with its log at
  * home, and must not take the others there. Needs no members in the view. */
 bool council_inherits(const struct council_view *v);
-/* The same for a node that hears what the root slice's leader has decided. A leader before 0.14.0
- * knows nothing of leases, and never says `suspends`. */
+/* The same for a node that hears what the root slice's leader has decided. A leader that has
+ * just started with its log at home does not take a holder of leases there. */
 bool council_follows(bool was, enum council_leases leases, bool together, bool suspends);
 
 /* Whether enough nodes have been there for long enough to have a store. */
 bool council_may_found(const struct council_view *v);
+/* Whether every member with a vote runs, and is not stopping. */
+bool council_voters_stay(const struct council_view *v);
 /* Whether the members that run can decide alone. */
 bool council_has_majority(const struct council_view *v);
 
@@ -154,23 +161,6 @@ uint16_t council_choose(uint16_t previous, bool local);
 uint16_t council_later_choice(uint16_t own, uint16_t heard);
 bool council_is_local(uint16_t choice);
 
-struct council_request {
-    bool local;
-    enum council_leases leases;
-    bool all_upgraded; /* every node runs 0.14.0 or later */
-    bool is_first;     /* this is the root slice's own node, and leads that slice */
-    bool root_is_led;
-};
-
-enum council_verdict {
-    COUNCIL_ACCEPTS,
-    COUNCIL_CANNOT_SUSPEND, /* an older node would lose a lease */
-    COUNCIL_NEEDS_FIRST,    /* an older node would not hear of the choice */
-    COUNCIL_NEEDS_LEADER,   /* no node would carry the choice out */
-};
-
-/* Whether this node takes an admin's choice. */
-enum council_verdict council_judge(const struct council_request *q);
 /* Whether a node offers to lead the root slice even while its own log is at home. `root_is_away`:
  * that slice's own node is down, and is not known to have its log at home. It also offers to lead
  * a retired slice, which has no home. */

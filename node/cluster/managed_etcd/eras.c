@@ -180,7 +180,7 @@ void eras_turn(struct seating *s, int64_t now_ms)
         fly_log_warn("council.refused", F_STR("error", error.text));
         s->enter_ms = now_ms + SEATING_UNFIT_MS;
     }
-    if (s->store.era > 1 && now_ms >= s->scan_ms) {
+    if ((s->store.era > 1 || s->keeps_superseded || s->scan_ms == 0) && now_ms >= s->scan_ms) {
         s->scan_ms = now_ms + SCAN_MS;
         s->keeps_superseded = superseded_exists(s->config.state);
     }

@@ -3,7 +3,6 @@
 
 #include "node/cluster/managed_etcd/seating_parts.h"
 #include "proto/base/log.h"
-#include "proto/model/software.h"
 
 enum { SEARCH_PAUSE_MS = 2000, TRACES_PAUSE_MS = 30000 };
 
@@ -11,8 +10,7 @@ static bool is_due(struct seating *s, int64_t now_ms)
 {
     if (!seats_lack_root(s) || !s->may_sit || s->together ||
         seats_remain(s->config.directory, s->config.seen) ||
-        successor_home(s->config.successor(s->config.user)) != s->config.tag ||
-        !s->config.all_know(s->config.user, SOFTWARE_SECOND_FOUNDER)) {
+        successor_home(s->config.successor(s->config.user)) != s->config.tag) {
         return false;
     }
     const struct council_view v = chair_look(s, now_ms);
@@ -107,12 +105,6 @@ static bool explain_successor(const struct seating_cluster *cluster, struct refu
     const struct gossip_member *successor =
         directory_host(cluster->directory, successor_home(cluster->successor));
 
-    if (cluster->older != NULL) {
-        EXPLAIN(r, "flyrpc machines upgrade",
-                "the first node is gone, and %s is too old to accept a store from another peer",
-                cluster->older->credential.name);
-        return true;
-    }
     for (uint32_t i = 0; i < seen_count(seen); i++) {
         if (!seen_at(seen, i)->forgotten && is_absent(cluster->directory, seen_at(seen, i)->tag)) {
             explain_absence(cluster->directory, seen_at(seen, i)->tag, "it may have a store", r);

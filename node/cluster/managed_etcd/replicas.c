@@ -30,7 +30,8 @@ struct replicas_message {
     char unready[NAMES_SIZE]; /* living nodes whose members have no vote yet */
     char off[NAMES_SIZE];     /* nodes that are shut down or missing */
     bool has_guest;           /* a node whose own slice is local leads another one */
-    bool has_one_voter;       /* the silent members have no vote */
+    char awaited[NAMES_SIZE]; /* those, and dead nodes with a member */
+    bool voters_run;          /* the silent members have no vote */
     char summary[SEATING_SUMMARY_SIZE];
     struct store_health health;
 };
@@ -50,11 +51,10 @@ static void add_member(struct replicas_message *m, const struct gossip_member *f
     if (seats_count(from) && up && !from->meta.may_sit) {
         replicas_add_name(m->without, from->credential.name);
     }
-    m->has_one_voter |= seats_lives(from) && (from->meta.store_flags & GOSSIP_STORE_ONE_VOTER) != 0;
     if (seats_lives(from) && from->meta.etcd_too_old) {
         replicas_add_name(m->refused, from->credential.name);
     }
-    if (!seats_sits_in(from, store) || from->state == GOSSIP_LEFT ||
+    if (!seats_sits_in(from, store) || (from->state == GOSSIP_LEFT && m->voters_run) ||
         m->pb.n_replicas > COUNCIL_SEATS_MAX) {
         return;
     }
@@ -62,9 +62,13 @@ static void add_member(struct replicas_message *m, const struct gossip_member *f
     *r = (Fly__V1__Replica)FLY__V1__REPLICA__INIT;
     r->node = (char *)from->credential.name;
     r->seat = from->meta.seat;
-    r->up = up;
+    /* A learner is no copy yet. Without a quorum, no member can tell whether it has a vote. */
+    r->up = up && !(from->meta.member_learns && m->led > 0);
     m->up += up;
     m->replica_pointers[m->pb.n_replicas++] = r;
+    if (from->state == GOSSIP_DEAD) {
+        replicas_add_name(m->awaited, from->credential.name);
+    }
     if (!up) {
         replicas_add_name(m->silent, from->credential.name);
     } else if (from->meta.member_learns) {
@@ -89,12 +93,14 @@ static void add_slice(struct replicas_message *m, const struct gossip_member *fr
     s->slice = m->tags[at];
     s->node = (char *)from->credential.name;
     s->together = slice_has_copies(from);
+    s->node_runs = seats_lives(from);
     m->together += slice_has_copies(from);
     if (!s->together && seats_lives(from)) {
         replicas_add_name(m->alone, from->credential.name);
     }
     if (from->state == GOSSIP_LEFT) {
         replicas_add_name(m->off, from->credential.name);
+        replicas_add_name(m->awaited, from->credential.name);
     }
     m->has_guest =
         m->has_guest || (!s->together && seats_lives(from) && from->meta.slice_count > 1);
@@ -102,9 +108,17 @@ static void add_slice(struct replicas_message *m, const struct gossip_member *fr
     m->slice_pointers[m->pb.n_slices++] = s;
 }
 
+/* A member that was replaced in its absence still announces its seat. With more seats than three,
+ * only slices without a leader show that the silent ones have votes. */
+static bool lacks_quorum(const struct replicas_message *m)
+{
+    return m->up <= m->pb.n_replicas / 2 && (m->up == 0 || !m->voters_run) &&
+           (m->pb.n_replicas <= COUNCIL_LEAST || m->up < 2 || m->led == 0);
+}
+
 static void sum_up(struct replicas_message *m)
 {
-    const size_t all = m->pb.n_replicas;
+    const size_t all = m->voters_run && m->up > 0 ? m->up : m->pb.n_replicas;
 
     m->health.state = STORE_STATE(FRAGILE);
     if (m->together == 0) {
@@ -130,7 +144,7 @@ static void sum_up(struct replicas_message *m)
             m->summary, sizeof m->summary,
             "Slices are unavailable: more etcd members must come back, because only %zu %s up.",
             m->up, m->up == 1 ? "is" : "are");
-    } else if (m->up <= all / 2 && (m->up == 0 || !m->has_one_voter)) {
+    } else if (lacks_quorum(m)) {
         m->health.state = STORE_STATE(UNAVAILABLE);
         (void)snprintf(m->summary, sizeof m->summary,
                        "Slices are unavailable: %s must come back, because only %zu of %zu etcd "
@@ -158,8 +172,8 @@ static void sum_up(struct replicas_message *m)
     }
 }
 
-/* Nodes that stop in turn leave etcd to the last one, so that its apps keep their leases. */
-static void name_last_member(struct replicas_message *m)
+/* Nodes of 0.19.0 that stop in turn leave etcd to the last one. */
+static void name_needed_nodes(struct replicas_message *m)
 {
     const size_t used = strlen(m->summary);
     char *end = m->summary + used;
@@ -167,9 +181,8 @@ static void name_last_member(struct replicas_message *m)
 
     if (m->together == 0 && m->has_guest) {
         (void)snprintf(end, room, " A peer is gone, so its slice stays in etcd.");
-    } else if (m->together > 0 && m->led == 0 && m->off[0] != '\0') {
-        (void)snprintf(end, room, " Start %s: the node that stopped last has the current slices.",
-                       m->off);
+    } else if (m->health.state == STORE_STATE(UNAVAILABLE) && m->off[0] != '\0') {
+        (void)snprintf(end, room, " Start %s.", m->awaited);
     } else if (m->together > 0 && m->pb.n_replicas == 1 && m->up == 1 && m->led > 1) {
         (void)fly_copy_string(m->health.last_member, sizeof m->health.last_member,
                               m->replicas[0].node);
@@ -193,6 +206,18 @@ static void name_refused(struct replicas_message *m)
     }
 }
 
+/* Whether a running peer says so. */
+static bool any_peer_has(const struct directory *d, unsigned store_flag)
+{
+    for (uint32_t i = 0; i < d->member_count; i++) {
+        const struct gossip_member *m = &d->members[i];
+        if (seats_count(m) && seats_lives(m) && (m->meta.store_flags & store_flag) != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* To be freed. */
 static struct replicas_message *gather(const struct directory *directory, const char *missing)
 {
@@ -201,14 +226,18 @@ static struct replicas_message *gather(const struct directory *directory, const 
     FLY_CHECK(m != NULL);
     m->pb = (Fly__V1__ReplicasReply)FLY__V1__REPLICAS_REPLY__INIT;
     (void)fly_copy_string(m->off, sizeof m->off, missing);
+    (void)fly_copy_string(m->awaited, sizeof m->awaited, missing);
+    m->voters_run = any_peer_has(directory, GOSSIP_STORE_VOTERS_RUN);
     m->pb.replicas = m->replica_pointers;
     m->pb.slices = m->slice_pointers;
     for (uint32_t i = 0; i < directory->member_count; i++) {
-        add_member(m, &directory->members[i], seats_store(directory));
         add_slice(m, &directory->members[i]);
     }
+    for (uint32_t i = 0; i < directory->member_count; i++) {
+        add_member(m, &directory->members[i], seats_store(directory));
+    }
     sum_up(m);
-    name_last_member(m);
+    name_needed_nodes(m);
     name_refused(m);
     m->pb.summary = m->summary;
     return m;
@@ -228,18 +257,6 @@ size_t replicas_name_apps(const struct seating_cluster *cluster,
     return name_apps(cluster, true, LEASE_ACTIVE | LEASE_SUSPENDED, out);
 }
 
-/* Whether a running peer says so. */
-static bool any_peer_has(const struct directory *d, unsigned store_flag)
-{
-    for (uint32_t i = 0; i < d->member_count; i++) {
-        const struct gossip_member *m = &d->members[i];
-        if (seats_count(m) && seats_lives(m) && (m->meta.store_flags & store_flag) != 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static size_t name_keepers(const struct directory *d, char *out[static SEATING_NODES_MAX])
 {
     size_t count = 0;
@@ -253,12 +270,33 @@ static size_t name_keepers(const struct directory *d, char *out[static SEATING_N
     return count;
 }
 
+/* Two peers keep their own slices at home, but a slice without a node can only be in etcd. */
+static size_t name_interdependent(const struct seating_cluster *cluster,
+                                  const struct replicas_message *m, char *out[static 2])
+{
+    const struct directory *d = cluster->directory;
+
+    if (m->pb.n_slices != 2 || m->pb.n_replicas != 2 || cluster->missing[0] != '\0') {
+        return 0;
+    }
+    for (uint32_t i = 0; i < d->slice_count; i++) {
+        if (directory_host(d, d->slices[i].tag) == NULL &&
+            directory_leader(d, d->slices[i].tag) != NULL) {
+            out[0] = m->slices[0].node;
+            out[1] = m->slices[1].node;
+            return 2;
+        }
+    }
+    return 0;
+}
+
 void replicas_show(const struct seating_cluster *cluster, struct rpc_call *call)
 {
     struct replicas_message *m = gather(cluster->directory, cluster->missing);
     char *active[APPS_MAX];
     char *suspended[APPS_MAX];
     char *keepers[SEATING_NODES_MAX];
+    char *pair[2];
     Fly__V1__StoreHealth store = store_health_message(&m->health);
     struct refusal obstacle;
 
@@ -266,10 +304,8 @@ void replicas_show(const struct seating_cluster *cluster, struct rpc_call *call)
         m->pb.obstacle = obstacle.message;
         m->pb.obstacle_hint = obstacle.hint;
     }
-    m->pb.handover = any_peer_has(cluster->directory, GOSSIP_STORE_HANDS_OVER);
-    m->pb.handover_advised = m->together > 0 && m->pb.n_replicas > 0 && cluster->older == NULL &&
-                             any_peer_has(cluster->directory, GOSSIP_STORE_HAS_FILE) &&
-                             !any_peer_has(cluster->directory, GOSSIP_STORE_HANDOVER_CHOSEN);
+    m->pb.interdependent = pair;
+    m->pb.n_interdependent = name_interdependent(cluster, m, pair);
     m->pb.superseded = keepers;
     m->pb.n_superseded = name_keepers(cluster->directory, keepers);
     m->pb.store = &store;
@@ -291,6 +327,19 @@ struct store_health seating_summary(const struct directory *directory, const cha
     (void)fly_copy_string(out, SEATING_SUMMARY_SIZE, has_others ? m->summary : "");
     free(m);
     return health;
+}
+
+bool seating_awaited(const struct directory *directory, const char *missing,
+                     char out[static SEATING_NAMES_SIZE])
+{
+    struct replicas_message *m = gather(directory, missing);
+    const bool has_guests_only = m->together == 0 && m->pb.n_replicas > 0 && lacks_quorum(m);
+    const bool awaits =
+        (m->health.state == STORE_STATE(UNAVAILABLE) || has_guests_only) && m->awaited[0] != '\0';
+
+    (void)fly_copy_string(out, SEATING_NAMES_SIZE, m->awaited);
+    free(m);
+    return awaits;
 }
 
 const char *seating_note(const struct gossip_member *m)

@@ -14,7 +14,6 @@
 #include "node/cluster/peers/peer.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
-#include "proto/model/software.h"
 
 enum {
     TELL_MS = 2000,      /* until all have heard what a node says of itself */
@@ -178,6 +177,16 @@ static void hear(struct seating *s)
     }
 }
 
+static bool has_homeless_slice(const struct seating *s)
+{
+    for (uint32_t i = 0; i < seen_count(s->config.seen); i++) {
+        if (s->config.is_homeless(s->config.user, seen_at(s->config.seen, i)->tag)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void follow_choice(struct seating *s)
 {
     const struct directory *d = s->config.directory;
@@ -196,9 +205,7 @@ static void follow_choice(struct seating *s)
         choice_write(member_folder(s->member), s->choice, &error) != FLY_OK) {
         fly_log_warn("council.refused", F_STR("error", error.text));
     }
-    s->stands_in = council_stands_in(s->choice, is_away, s->config.has_retired(s->config.user),
-                                     seats_era(d) != 0) &&
-                   s->config.all_know(s->config.user, SOFTWARE_PROTECTION);
+    s->stands_in = council_stands_in(s->choice, is_away, has_homeless_slice(s), seats_era(d) != 0);
 }
 
 /* As etcd has last listed it. */
@@ -214,11 +221,11 @@ static bool member_learns(const struct seating *s)
     return seat != 0;
 }
 
-/* Who is not the chair lists the members only until its own has a vote. Should it become the chair,
- * it lists them anew. */
+/* Who is not the chair lists the members only until its own has a vote, and is not the only one.
+ * Should it become the chair, it lists them anew. */
 static void await_vote(struct seating *s, int64_t now_ms)
 {
-    if (!member_learns(s)) {
+    if (!member_learns(s) && (s->member_count != 1 || member_seat(s->member) == 0)) {
         s->listed_ms = INT64_MIN;
     } else if (s->asks == SEATING_IDLE && now_ms >= s->next_ms &&
                now_ms >= s->listed_ms + SEATING_STEP_MS) {
@@ -261,7 +268,8 @@ void seating_turn(struct seating *s, bool serving, int64_t now_ms)
     ask_give_up(s, now_ms);
     rescue_turn(s, now_ms);
     eras_turn(s, now_ms);
-    chair_inherit(s, now_ms);
+    chair_inherit(s, serving, now_ms);
+    s->voters_stay = false;
     if (s->leaves || chair_settles(s, now_ms) || !serving) {
         return;
     }
@@ -286,40 +294,10 @@ bool seating_sits(const struct seating *s)
     return s != NULL && s->member != NULL && member_seat(s->member) != 0;
 }
 
-void seating_announce_stops(struct seating *s, bool announces)
-{
-    s->announces = announces;
-}
-
 static bool needs_rescue(const struct seating *s)
 {
     return s->found_traces ||
            (s->stalled_ms != 0 && host_now().boot_ms - s->stalled_ms >= STALLED_MS);
-}
-
-/* A member that etcd has removed in its absence still announces its seat. */
-static bool has_one_voter(const struct seating *s)
-{
-    const struct directory *d = s->config.directory;
-    const struct council_member *voter = NULL;
-    size_t count = 0;
-
-    for (size_t i = 0; i < s->member_count; i++) {
-        if (!s->members[i].learns) {
-            voter = &s->members[i];
-            count++;
-        }
-    }
-    if (count != 1 || s->listed_ms == INT64_MIN || !seats_is_chair(s)) {
-        return false;
-    }
-    for (uint32_t i = 0; i < d->member_count; i++) {
-        const struct gossip_member *m = &d->members[i];
-        if (council_is_node(&voter->node, &m->credential.id)) {
-            return m->meta.seat == voter->seat && seats_lives(m) && !m->meta.member_fails;
-        }
-    }
-    return false;
 }
 
 void seating_tell(const struct seating *s, struct gossip_meta *meta)
@@ -331,7 +309,8 @@ void seating_tell(const struct seating *s, struct gossip_meta *meta)
         meta->member_fails = member_fails(s->member);
         meta->etcd_too_old = member_is_too_old(s->member);
         meta->member_learns = member_learns(s);
-        meta->hands_over = s->hands_over;
+        meta->hands_over = s->leaves;
+        meta->holds_lease = seats_held(s).is_primary;
         meta->sync_ms = (uint16_t)member_sync_ms(s->member);
         meta->seat = member_seat(s->member);
         meta->logs_together = s->together;
@@ -343,7 +322,7 @@ void seating_tell(const struct seating *s, struct gossip_meta *meta)
         meta->store_flags |= s->keeps_superseded ? GOSSIP_STORE_SUPERSEDED : 0;
         meta->store_flags |= s->is_proven ? GOSSIP_STORE_PROVEN : 0;
         meta->store_flags |= needs_rescue(s) ? GOSSIP_STORE_NEEDS_RESCUE : 0;
-        meta->store_flags |= s->together && has_one_voter(s) ? GOSSIP_STORE_ONE_VOTER : 0;
+        meta->store_flags |= s->voters_stay ? GOSSIP_STORE_VOTERS_RUN : 0;
         meta->log_at_home = (s->together || s->stands_in) && host != NULL && !host_shares(host);
     }
 }
@@ -359,13 +338,28 @@ static void refuse(struct rpc_call *call, enum fly_status status, const char *te
     refusal_turn_away(call, &r);
 }
 
-/* A node before 0.19.0 does not name its store. */
-static struct council_store store_of_request(const struct seating *s, const Fly__V1__SitRequest *q)
+/* A restored copy of a store's only member has a quorum by itself, and may have served. Its logs
+ * are then no part of the store that takes its seat. */
+static enum fly_status take_seat(struct seating *s, const Fly__V1__SitRequest *q,
+                                 struct fly_error *error)
 {
-    if (q->store != 0) {
-        return council_store_of_rank(q->store);
+    const uint32_t seat = member_seat(s->member);
+    const bool was_alone = seat != 0 && council_era(seat) == s->store.era && s->member_count == 1 &&
+                           s->members[0].seat == seat &&
+                           council_is_node(&s->members[0].node, &s->config.node);
+
+    if ((was_alone && member_supersede(s->member, error) != FLY_OK) ||
+        member_sit(s->member, q->seat, q->members, false, error) != FLY_OK) {
+        return error->status;
     }
-    return q->seat != 0 ? (struct council_store){.era = council_era(q->seat)} : s->store;
+    if (was_alone) {
+        s->member_count = 0;
+        s->listed_ms = INT64_MIN;
+        s->scan_ms = 0;
+        s->config.read_again(s->config.user, HOST_RIVAL_THAT_SERVED);
+        etcd_move_on(s->etcd);
+    }
+    return FLY_OK;
 }
 
 static void sit(struct seating *s, struct rpc_call *call)
@@ -373,7 +367,7 @@ static void sit(struct seating *s, struct rpc_call *call)
     const Fly__V1__SitRequest *q = (const Fly__V1__SitRequest *)rpc_call_request(call);
     const Fly__V1__SitReply reply = FLY__V1__SIT_REPLY__INIT;
     const struct peer *chair = rpc_call_peer(call);
-    const struct council_store store = store_of_request(s, q);
+    const struct council_store store = council_store_of_rank(q->store);
     const bool is_given_up =
         !council_is_same(store, s->store) && council_rank(store) < council_rank(s->store);
     struct fly_error error;
@@ -398,8 +392,7 @@ static void sit(struct seating *s, struct rpc_call *call)
         refuse(call, error.status, error.text);
     } else if (member_rescued(s->member) && council_era(member_seat(s->member)) >= s->store.era) {
         refuse(call, FLY_UNAVAILABLE, "this node has the only copy of a rescued store");
-    } else if (q->seat == member_seat(s->member) ||
-               member_sit(s->member, q->seat, q->members, false, &error) == FLY_OK) {
+    } else if (q->seat == member_seat(s->member) || take_seat(s, q, &error) == FLY_OK) {
         rpc_call_reply(call, &reply.base);
     } else {
         s->unfit_ms = host_now().boot_ms + SEATING_UNFIT_MS;

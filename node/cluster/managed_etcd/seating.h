@@ -22,6 +22,7 @@ enum { LEASE_ACTIVE = 1, LEASE_SUSPENDED = 2 };
 struct leases_held {
     bool volumes;
     bool replicas;
+    bool is_primary; /* this node, of one of those volumes */
 };
 
 /* Who holds leases in etcd, and thus depends on it. */
@@ -55,12 +56,10 @@ struct seating_config {
     bool (*is_revoked)(void *user, const struct node_id *half);
     /* The members began anew: logs there may end earlier than they did. */
     void (*read_again)(void *user, enum host_successor why);
-    /* All nodes run at least this version. */
-    bool (*all_know)(void *user, uint32_t software);
     /* Gossip has told this node of the others, or has found none. */
     bool (*knows_members)(void *user);
-    /* A removed peer's slice is still served, and only etcd can hold it. */
-    bool (*has_retired)(void *user);
+    /* The slice's peer was removed. The slice is still served, and only etcd can hold it. */
+    bool (*is_homeless)(void *user, uint32_t slice);
     const struct successor *(*successor)(void *user);
     /* Any thread: has seating_rung called soon, on the loop's. */
     void (*ring)(void *user);
@@ -83,25 +82,26 @@ struct seating_cluster {
     void *user;
     const char *missing; /* the names of former members that gossip no longer lists */
     const struct successor *successor;
-    const struct gossip_member *older; /* than SOFTWARE_SECOND_FOUNDER; NULL: no member is */
 };
 
 /* NULL: this node has no part in it. False: not one of its methods. */
 bool seating_call(struct seating *s, const struct seating_cluster *cluster, struct rpc_call *call);
-/* Whether this node's stops are announced crashes, as long as its slice is in the store. */
-void seating_announce_stops(struct seating *s, bool announces);
 /* What it says of itself. */
 void seating_tell(const struct seating *s, struct gossip_meta *meta);
 /* For people: what may die, and what is in the way; empty with only one peer. */
-enum { SEATING_SUMMARY_SIZE = 512 };
+enum { SEATING_SUMMARY_SIZE = 512, SEATING_NAMES_SIZE = 200 };
 struct store_health seating_summary(const struct directory *directory, const char *missing,
                                     char out[static SEATING_SUMMARY_SIZE]);
-/* The same of one node. */
+/* If the store has no quorum, names the peers of which enough must start. False: it has one, or
+ * no peer is absent. */
+bool seating_awaited(const struct directory *directory, const char *missing,
+                     char out[static SEATING_NAMES_SIZE]);
+/* The note for people about one node. */
 const char *seating_note(const struct gossip_member *m);
 /* It has a member. NULL is fine. */
 bool seating_sits(const struct seating *s);
 /* The node stops: true until it can do so without harm to the others. `for_good`: it never
- * returns, so it leaves its slice in etcd and keeps no seat. NULL is fine. */
+ * returns, so it keeps no seat. NULL is fine. */
 bool seating_leaving(struct seating *s, bool for_good, int64_t now_ms);
 /* closed() follows from the loop. */
 void seating_close(struct seating *s, void (*closed)(void *user), void *user);

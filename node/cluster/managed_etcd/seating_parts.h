@@ -13,7 +13,7 @@
 #include "node/cluster/peers/answer.h"
 
 enum { SEATING_NODES_MAX = 256, SEATING_STEP_MS = 1000, SEATING_UNFIT_MS = 10000 };
-enum { REPLICAS_NAMES_SIZE = 200, REPLICAS_APPS_MAX = 64 };
+enum { REPLICAS_NAMES_SIZE = SEATING_NAMES_SIZE, REPLICAS_APPS_MAX = 64 };
 
 /* What is under way; one thing at a time. */
 enum seating_asks { SEATING_IDLE, SEATING_LISTS, SEATING_CHANGES, SEATING_TELLS };
@@ -59,7 +59,6 @@ struct seating {
     bool suspends;       /* failover is to be suspended: decided here, or heard */
     uint16_t choice;     /* the latest that this node knows */
     bool stands_in;      /* as council_stands_in says */
-    bool announces;      /* its stops */
     /* eras.c */
     struct council_store store; /* as council_next_store says */
     struct council_asked asked;
@@ -90,11 +89,12 @@ struct seating {
     int64_t amiss_ms;      /* its member has the wrong timeout since then; 0: it has not */
     /* chair.c */
     struct council_node nodes[SEATING_NODES_MAX];
-    int64_t stalled_ms; /* the chair has found no working store since then; 0: it needs none */
-    bool leaves;
+    int64_t stalled_ms;  /* the chair has found no working store since then; 0: it needs none */
+    bool voters_stay;    /* as council_voters_stay says, if this node is the chair */
+    int64_t outdated_ms; /* of the warning that the list may be outdated; 0: it is not */
+    bool leaves;         /* and hands its slices to others */
     bool leaves_for_good;
-    bool hands_over; /* its slices, to others */
-    bool keeps_seat; /* its member stops, and is one again when the node returns */
+    bool is_released; /* the others need its member no more */
     int64_t leave_until_ms;
     int64_t left_ms; /* its member is none any more since then; 0: it is one */
 };
@@ -126,6 +126,7 @@ bool seats_is_chair(const struct seating *s);
 /* All that may have a seat, into s->nodes. */
 size_t seats_gather(struct seating *s);
 /* By this node's app records. */
+struct leases_held seats_held(const struct seating *s);
 enum council_leases seats_leases(struct seating *s);
 enum council_founding seats_founding(void);
 
@@ -178,7 +179,7 @@ enum fly_status chair_found(struct seating *s, uint32_t seat, struct fly_error *
 /* A member that went on alone learns its new name; true while that is under way. */
 bool chair_settles(struct seating *s, int64_t now_ms);
 /* The root slice's own node learns from the others that logs belong together. */
-void chair_inherit(struct seating *s, int64_t now_ms);
+void chair_inherit(struct seating *s, bool serving, int64_t now_ms);
 /* The next step for all. */
 void chair_decide(struct seating *s, int64_t now_ms);
 

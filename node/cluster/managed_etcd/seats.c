@@ -142,6 +142,7 @@ size_t seats_gather(struct seating *s)
                                                       .since_ms = m->since_ms,
                                                       .sync_ms = m->meta.sync_ms,
                                                       .stops = m->meta.hands_over,
+                                                      .holds_lease = m->meta.holds_lease,
                                                       .together = m->meta.logs_together,
                                                       .forgotten = forgotten};
         }
@@ -149,11 +150,15 @@ size_t seats_gather(struct seating *s)
     return count;
 }
 
+struct leases_held seats_held(const struct seating *s)
+{
+    return s->config.leases != NULL ? s->config.leases->held(s->config.user)
+                                    : (struct leases_held){.volumes = false};
+}
+
 enum council_leases seats_leases(struct seating *s)
 {
-    const struct leases_held held = s->config.leases != NULL
-                                        ? s->config.leases->held(s->config.user)
-                                        : (struct leases_held){false, false};
+    const struct leases_held held = seats_held(s);
 
     return council_leases(held.volumes, held.replicas, s->together);
 }

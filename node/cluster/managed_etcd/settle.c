@@ -5,7 +5,6 @@
 #include "node/cluster/managed_etcd/choice.h"
 #include "node/cluster/managed_etcd/seating_parts.h"
 #include "node/cluster/peers/answer.h"
-#include "proto/model/software.h"
 
 enum { WARNING_SIZE = 512 };
 
@@ -14,20 +13,25 @@ static void name_stayers(const struct seating *s, char out[static WARNING_SIZE])
 {
     const struct directory *d = s->config.directory;
     char names[REPLICAS_NAMES_SIZE] = "";
+    char name[FLY_NAME_SIZE + sizeof " (slice 0a1b2c)"];
 
-    for (uint32_t i = 0; i < d->member_count; i++) {
-        const struct gossip_member *m = &d->members[i];
-        if (seats_count(m) && !seats_lives(m) && directory_shares_slice(m)) {
-            replicas_add_name(names, m->credential.name);
+    for (uint32_t i = 0; i < d->slice_count; i++) {
+        const uint32_t slice = d->slices[i].tag;
+        const struct gossip_member *m = directory_host(d, slice);
+        if (!seats_is_lost(s, slice) &&
+            (m == NULL || (!seats_lives(m) && directory_shares_slice(m)))) {
+            (void)snprintf(name, sizeof name, "%s (slice %06x)",
+                           m != NULL                                      ? m->credential.name
+                           : s->config.is_homeless(s->config.user, slice) ? "a removed peer"
+                                                                          : "an absent peer",
+                           slice);
+            replicas_add_name(names, name);
         }
-    }
-    if (directory_host(d, s->config.root_tag) == NULL && !seats_lack_root(s)) {
-        replicas_add_name(names, "the first node");
     }
     if (names[0] != '\0') {
         (void)snprintf(out, WARNING_SIZE,
-                       "the slice of a node that is down or gone stays in etcd: %s; after a "
-                       "shutdown of all nodes, such a slice waits for the node that stopped last",
+                       "the slice of a node that is down or gone stays in etcd: %s; such a slice "
+                       "still needs a quorum, which is two of three peers",
                        names);
     }
 }
@@ -52,32 +56,18 @@ static void refer_to(const struct gossip_member *node, struct refusal *r)
 {
     char url[DIRECTORY_URL_SIZE] = "";
 
-    if (node == NULL || !seats_lives(node)) {
-        refusal_set(r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false,
-                    "start the first node, or upgrade all nodes",
-                    "the first node is down, and nodes before 0.14.0 need it for this command");
-        return;
-    }
     directory_rpc_url(node, url);
     refusal_set(r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false,
                 "run the command again with --addr set to that node's address",
                 "node %s manages the etcd members, at %s", node->credential.name, url);
 }
 
-static enum council_verdict judge(struct seating *s, const struct seating_cluster *cluster,
-                                  bool local)
+/* Whether a node would carry the choice out. */
+static bool has_chair(const struct seating *s)
 {
-    const bool is_led = seats_lack_root(s)
-                            ? seats_chair(s) != NULL
-                            : directory_leader(cluster->directory, cluster->root_tag) != NULL;
-    const bool leads = s->config.leads_root(s->config.user);
-
-    return council_judge(&(struct council_request){
-        .local = local,
-        .leases = seats_leases(s),
-        .all_upgraded = s->config.all_know(s->config.user, SOFTWARE_PROTECTION),
-        .is_first = leads && s->config.tag == s->config.root_tag,
-        .root_is_led = leads || is_led});
+    return s->config.leads_root(s->config.user) ||
+           (seats_lack_root(s) ? seats_chair(s)
+                               : directory_leader(s->config.directory, s->config.root_tag)) != NULL;
 }
 
 static bool lacks_managed_etcd(const struct directory *d)
@@ -124,8 +114,6 @@ void settle_choose(struct seating *s, const struct seating_cluster *cluster, str
     const struct gossip_member *leader = directory_leader(cluster->directory, cluster->root_tag);
     const struct gossip_member *peer = directory_acting_chair(cluster->directory);
     const bool is_peer = s != NULL && s->member != NULL;
-    const enum council_verdict verdict =
-        is_peer ? judge(s, cluster, q->home) : COUNCIL_NEEDS_LEADER;
     struct refusal r;
 
     if (!is_peer && lacks_managed_etcd(cluster->directory)) {
@@ -134,20 +122,7 @@ void settle_choose(struct seating *s, const struct seating_cluster *cluster, str
                     "no node of this cluster runs an etcd member");
     } else if (!is_peer && (leader != NULL || peer != NULL)) {
         refer_to(leader != NULL ? leader : peer, &r);
-    } else if (is_peer && !q->home && seats_lack_root(s) && seats_era(cluster->directory) == 0 &&
-               cluster->older != NULL) {
-        refusal_set(&r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false,
-                    "start a node that has an etcd member, or upgrade all nodes",
-                    "no node has an etcd member, and before 0.19.0 only the first node could "
-                    "create one");
-    } else if (verdict == COUNCIL_CANNOT_SUSPEND) {
-        refusal_set(&r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, false,
-                    "upgrade all nodes, or run `flyrpc volume standby NAME --no-failover`",
-                    "a volume has failover, which needs etcd; nodes before 0.14.0 cannot "
-                    "suspend it");
-    } else if (verdict == COUNCIL_NEEDS_FIRST) {
-        refer_to(first, &r);
-    } else if (verdict == COUNCIL_NEEDS_LEADER || !is_peer) {
+    } else if (!is_peer || !has_chair(s)) {
         refuse_without_leader(first, cluster->root_tag, &r);
     } else {
         take(s, cluster, q->home, call);

@@ -89,7 +89,6 @@ declare -A scope_of=([Edge/Regions]=regions [Edge/Launch]=launch [Edge/Cancel]="
     [Admin/RevokeJoinToken]=admin [Admin/Reach]=admin [Keys/List]="read admin" [Keys/Change]=admin
     [Edge/Renew]="regions launch run exec read destroy watch admin" [Edge/Invite]=admin [Edge/CreateToken]="regions launch run exec read destroy watch admin"
     [Council/Replicas]=read [Council/Settle]=admin [Council/Rescue]=admin [Work/Change]=run [Work/Read]=read
-    [Council/Handover]=admin
     [Upgrade/OldProcesses]=admin
     [Trash/List]=read [Trash/Restore]=run [Trash/Read]=run [Trash/Empty]=destroy
     [VolumeTransfers/Export]=run [VolumeTransfers/Import]=run

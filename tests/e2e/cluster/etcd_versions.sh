@@ -42,7 +42,7 @@ wait_for 200 "three members" store_says "Any one node may die."
 expect_text "$tmp/p2/log" "member.packaged"
 refuse_text "$tmp/p1/log" "member.packaged"
 
-step "the member survives a crash, and a restart that takes its seat"
+step "the member survives a crash, and a restart"
 kill9_node p2
 peer start_member 2
 wait_for 100 "three members" store_says "Any one node may die."

@@ -1,6 +1,6 @@
 #!/bin/bash
-# An orderly stop is an announced crash: no call fails while each of three peers restarts, the last peer to stop still
-# serves, and a peer that waits says so. A cluster of an earlier release needs one command for that.
+# An orderly stop is an announced crash: no call fails while each of three peers restarts. While two are off, changes
+# wait and name them, unless `store local` came first.
 # Labels: slow cost=100 no-asan
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/listed_peers.sh"
@@ -11,18 +11,7 @@ mkdir "$tmp/stubs"
 expect_exit 0 protoc -I "$root/proto" --python_out "$tmp/stubs" "$root"/proto/fly/v1/*.proto
 has_seat() { ! grep -q '^seat 0 ' "$tmp/$1/state/etcd/seat"; }
 
-step "a cluster of an earlier release stops as before, and doctor advises the command"
-listed_peers 3 older
-wait_for 20 "the advice" has_finding handover_off
-expect_text "$out" "flyrpc cluster store handover"
-stop_node p3
-shared 2 || fail "p3 has left its slice in etcd"
-start_peers 3
-await_replication
-expect_exit 0 flyrpc cluster store handover --json
-expect_json '.handover and .awaits == null'
-wait_for 20 "all peers to store the choice" test -e "$tmp/p1/state/handover" -a -e "$tmp/p2/state/handover" -a -e "$tmp/p3/state/handover"
-wait_for 20 "the advice to end" lacks_finding handover_off
+listed_peers 3
 
 step "no call fails while each peer restarts"
 free_port
@@ -46,30 +35,43 @@ touch "$tmp/enough"
 wait "$caller" || fail "calls have failed: $(cat "$tmp/calls")"
 tail -n 1 "$tmp/calls"
 
-step "the last peer to stop still serves, also after its own restart"
+step "while two peers are off, changes wait and name them"
+expect_exit 0 launch --key before
+before=$(json_get .id)
 stop_node p1
 stop_node p2
-expect_exit 0 launch --key alone
-alone=$(json_get .id)
-stop_node p3
-start_member p3 --roles peer
-wait_for 30 "its VM" holds ".id == \"$alone\"" status "$alone"
-stop_node p3
-
-step "peers that stopped earlier wait, and say for whom"
-start_peers 1 2
-for n in 1 2; do
-    wait_for 60 "p$n to say that it waits" grep -q 'store.waiting.*Start .*p3' "$tmp/p$n/log"
+names_both() { grep -qE '[Ss]tart (p1, p2|p2, p1)' "$1"; }
+for key in "" --key=alone; do
+    expect_exit 75 launch ${key:+"$key"} --timeout 5s
+    names_both "$err" || fail "the refusal does not name the peers: $(cat "$err")"
 done
-wait_for 20 "doctor to say so" has_finding quorum_lost
+wait_for 30 "doctor to say so" has_finding quorum_lost
+names_both "$out" || fail "doctor does not name the peers"
+
+step "a peer that starts alone waits, and says for whom"
+stop_node p3
+stop_node e
 start_peers 3
-await_replication
+launch_member e --roles edge
+wait_for 60 "p3 to say that it waits" grep -q store.waiting "$tmp/p3/log"
+grep store.waiting "$tmp/p3/log" >"$out"
+names_both "$out" || fail "p3 does not name the peers"
+expect_exit 75 launch --timeout 5s
+names_both "$err" || fail "the refusal does not name the peers: $(cat "$err")"
+start_peers 1
+wait_for 60 "the VM" holds ".id == \"$before\"" status "$before"
 expect_exit 0 launch --key alone
-expect_json ".replayed and .id == \"$alone\""
+
+step "\`store local\` names the slice of a peer that is off"
+expect_exit 0 at_peer 1 cluster store local
+expect_text "$err" "slice $(basename "$tmp"/p2/state/slices/??????)"
+shared 1 || fail "the command has not waited for the move"
+expect_exit 0 at_peer 1 cluster store together
+start_peers 2
+await_replication
 
 step "after \`store local\`, the peer that stopped first serves alone"
 expect_exit 0 at_peer 1 cluster store local
-wait_for 60 "the slices to be local" shared 0
 for n in 1 2 3; do stop_node "p$n"; done
 start_member p1 --roles peer
 wait_for 30 "a launch" holds .id launch --region SIN --memory 1 --cores 1 --key local

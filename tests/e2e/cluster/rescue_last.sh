@@ -1,10 +1,11 @@
 #!/bin/bash
-# The last of three peers to stop is lost. The rescue takes the newest copy whichever peer is asked, says what is lost,
+# The only member of a shrunk store is lost. The rescue takes the newest copy whichever peer is asked, says what is lost,
 # reuses no VM id, and ignores the lost peer's store when that peer returns.
 # Labels: slow cost=100 no-asan
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/listed_peers.sh"
 . "$root/tests/e2e/lib/last_is_lost.sh"
+. "$root/tests/e2e/lib/shrunk_store.sh"
 
 step "three peers stop in turn, with launches in between"
 listed_peers 3
@@ -13,7 +14,7 @@ stop_node p1
 keep_some late
 expect_exit 1 at_peer 2 cluster store rescue --yes
 expect_text "$err" "no rescue is needed"
-stop_node p2
+leave_store p2 p3 p1
 expect_exit 0 launch --key doomed
 doomed=$(json_get .id) machine=$(json_get .machine)
 stop_node p3

@@ -1,17 +1,18 @@
 #!/bin/bash
-# The last peer to stop has a quorum by itself. After a rescue elsewhere, it returns while it reaches no peer, and takes
+# A shrunk store's peer has a quorum by itself. After a rescue elsewhere, it returns while it reaches no peer, and takes
 # launches. When the sides meet, its own slice keeps those, and the stand-in's log of that slice is set aside.
 # Labels: slow cost=70 no-asan
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/listed_peers.sh"
 . "$root/tests/e2e/lib/last_is_lost.sh"
+. "$root/tests/e2e/lib/shrunk_store.sh"
 . "$root/tests/e2e/lib/two_sides.sh"
 
 step "three peers stop in turn, and the first two are rescued"
 listed_peers 3
 add_second_edge
 keep_some early
-for name in p1 p2 p3; do stop_node "$name"; done
+shrink_and_stop
 start_peers 1 2
 wait_for 60 "both to be members" members_are stalled p1 p2
 wait_for 60 "the peers to wait" is_waiting

@@ -5,11 +5,12 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/listed_peers.sh"
 . "$root/tests/e2e/lib/last_is_lost.sh"
+. "$root/tests/e2e/lib/shrunk_store.sh"
 
 step "three peers stop in turn"
 listed_peers 3
 keep_some early
-for n in 1 2 3; do stop_node "p$n"; done
+shrink_and_stop
 
 step "the first peer died after a rescue had renamed its data"
 data=$(echo "$tmp"/p1/state/etcd/*-1000001)
@@ -26,8 +27,8 @@ wait_for 60 "all VMs" all_listed
 for n in 1 2; do wait_for 60 "p$n to have a seat of the new era" is_in_era "$n" 2; done
 wait_for 60 "two members" holds '.replicas | map(select(.up)) | length == 2' cluster store
 keep_some rescued
-for name in p1 p2 e; do stop_node "$name"; done
-grep -q '^seat 0 ' "$tmp/p1/state/etcd/seat" || fail "p1 has kept its seat"
+leave_store p1 p2
+for name in p2 e; do stop_node "$name"; done
 
 step "the lost peer meets the peer without a seat"
 start_peers 1

@@ -1,6 +1,6 @@
 #!/bin/bash
 # Three peers found an etcd of their own after a minute, and move their slices' logs into it while launches
-# go on; one that is killed is stood in for, and when two stop in order the last one goes on.
+# go on; one that is killed is stood in for, and when two stop in order the last one names them.
 # Labels: slow cost=100 no-asan
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/three_peers.sh"
@@ -98,17 +98,19 @@ do_large while
 
 serves() { launch --timeout 5s >"$out" 2>"$err" </dev/null; }
 
-step "two are switched off, one after the other: the last one goes on"
+step "two are switched off, one after the other: the last one waits"
 stop_node p3
+shared 3 || fail "p3 has taken its slice home"
 wait_for "$ready_s" "a launch" serves
 # its member starts anew while it stops: the other one must reach it again
 pkill -KILL -P "${node_pid[p2]}" -x etcd || fail "p2 has no member"
 stop_node p2
-wait_for "$ready_s" "a launch" serves
+expect_exit 75 launch --timeout 5s
+grep -qE 'start (p2, p3|p3, p2)' "$err" || fail "the refusal does not name the peers: $(cat "$err")"
 
 step "all are off, and come back"
 stop_node p1
 for i in 1 2 3; do
-    peer start_member "$i"
+    peer launch_member "$i"
 done
 wait_for "$ready_s" "a launch" serves

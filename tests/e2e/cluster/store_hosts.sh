@@ -62,25 +62,38 @@ wait_for 300 "a quorum" store_is '.summary == "Any one node may die."'
 expect_exit 0 fly protect shop
 await_protection
 
-step "the hosts shut down in turn, and the commands name the host that keeps the slices"
+step "the hosts shut down in turn, and the app on the last one keeps serving"
 expect_exit 0 fly drain host1
-refuse_text "$err" "stores the slices"
+refuse_text "$err" "etcd has no quorum"
 shut_down 1
 wait_for 60 "two members" store_is '.replicas | map(select(.up)) | length == 2'
 await_current
 run fly drain host2 # a standby may have nowhere to go
-expect_text "$err" "once host2 is off, only host3 stores the slices"
+expect_text "$err" "once host2 is off, etcd has no quorum"
 shut_down 2
-expect_text "$tmp/h2/log" "council.last_member node=host3"
-wait_for 60 "the finding" doctor_says "Only host3 stores the slices"
-wait_for 60 "the app on the last host" shop_serves 3
-shut_down 3
+wait_for 60 "the finding" doctor_says "Start host[12], host[12]"
+store_is '.suspended_apps == ["shop"]' || fail "failover is not suspended"
+expect_exit 75 fly apps stop shop --timeout 20s
+expect_text "$err" "etcd has no quorum: start host"
+for _ in $(seq 20); do # longer than a lease
+    shop_serves 3 || fail "the app on the last host has stopped"
+    sleep 1
+done
 
-step "the first two hosts return, and name the one that they wait for"
+step "failover resumes with the quorum, and is suspended again"
+boot 2
+wait_for 60 "failover to resume" store_is '.failover_apps == ["shop"]'
+shop_serves 3 || fail "the app has stopped"
+stop_host_node 2
+store_is '.suspended_apps == ["shop"]' || fail "failover is not suspended"
+power_off 2
+shut_down 3
+refuse_text "$tmp/h3/log" "not replaced in time"
+
+step "the first two hosts return, and the app waits for the writes of the third"
 boot 1
 boot 2
-wait_for 60 "the finding" doctor_says "Start host3: the node that stopped last"
-wait_for 120 "the app's outage" doctor_says "shop is down"
+wait_for 120 "the app's outage" doctor_says "host host3 is unreachable, and has the volume"
 boot 3
 wait_for 120 "three hosts" has_hosts 3
 for i in 1 2; do wait_for 60 "host $i to serve" fly uncordon "host$i" >"$out" 2>"$err"; done

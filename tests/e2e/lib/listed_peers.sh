@@ -19,12 +19,11 @@ await_replication() {
     wait_for 60 "all machines" all_reachable
 }
 
-# listed_peers COUNT [older] - `older`: as if a release before 0.19.0 had created the cluster
+# listed_peers COUNT
 listed_peers() {
     local i
     own_etcd
     cluster_init p1 --region SIN
-    [ -z "${2:-}" ] || rm "$tmp/p1/state/handover"
     start_member p1 --roles peer
     for ((i = 2; i <= $1; i++)); do
         cluster_join "p$i" --roles peer --region SIN

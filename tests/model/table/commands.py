@@ -28,7 +28,7 @@ REASONS = {
     "it changes a setting or a cache that no running app uses": names("""notify set, notify test, notify heartbeat,
         notify off, regions add, backup setup, backup off, images cache"""),
     "it moves the cluster's log, which is the same for all apps: see tests/e2e/cluster": names("""cluster store local,
-        cluster store rescue, cluster store together, cluster store handover, cluster slice move"""),
+        cluster store rescue, cluster store together, cluster slice move"""),
     "it gives up a lost or stolen machine: see tests/e2e/cluster": names("""cluster slice forget, members revoke"""),
     "it concerns listed machines, which run no app: see tests/e2e/placement": names("machines apply, machines export"),
     "it needs ssh and systemd: see tests/e2e/system/fleet": names("machines add, machines upgrade"),

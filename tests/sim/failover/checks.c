@@ -18,14 +18,21 @@ static bool is_sick(const struct cluster *c, int host)
     return c->w.hosts[host].ailments.disk_failed || c->peers[host].stall_ms != 0;
 }
 
+/* A replica with a lease stops with the quorum, which only a second event may end. */
 void check_leases(struct cluster *c)
 {
+    size_t running = 0;
+
+    for (size_t i = 0; i < c->member_count; i++) {
+        running += member_runs(c, &c->members[i]) && is_healthy(c, c->members[i].node.bytes[0]);
+    }
+    c->lost_quorum = c->overlapped && (c->lost_quorum || running <= c->member_count / 2);
     for (int i = 0; i < HOSTS_MAX && !c->excused; i++) {
         const struct machine *m = &c->w.hosts[i].machine;
         const int64_t replica_ms = c->peers[i].proved_ms + failover_lease_ms(FAILOVER_S);
-        const bool ends =
-            (m->tracked && m->vm_runs && m->lease_ms <= c->w.now_ms) ||
-            (replicas_serve(c, i, WORKER, MAIN) && replica_ms <= c->w.now_ms + TICK_MS);
+        const bool ends = (m->tracked && m->vm_runs && m->lease_ms <= c->w.now_ms) ||
+                          (replicas_serve(c, i, WORKER, MAIN) && !c->lost_quorum &&
+                           replica_ms <= c->w.now_ms + TICK_MS);
         /* a fence takes a read to lift, and the lease another one */
         const bool could_renew = c->w.now_ms >= c->peers[i].recovered_ms + 2 * (int64_t)SECOND;
         check(&c->w, !ends || !is_healthy(c, i) || is_sick(c, i) || !could_renew,
@@ -124,7 +131,8 @@ static bool shop_is_owed(const struct cluster *c)
     return false;
 }
 
-/* A host with a quorum can run the worker, or take over from every host that might. */
+/* A host with a quorum can run the worker, or take over from every host that might. If the quorum
+ * ends while the worker moves, only its former host can prove that it has ended. */
 static bool worker_is_owed(const struct cluster *c)
 {
     for (int i = 0; i < HOSTS_MAX; i++) {
@@ -132,7 +140,9 @@ static bool worker_is_owed(const struct cluster *c)
         bool owed = app != NULL && may_serve(c, i);
         for (size_t k = 0; owed && k < app->n_slots; k++) {
             const int host = (int)app->slots[k]->slice - 1;
-            owed = host == i || (c->peers[host].shares && c->peers[i].shares);
+            const bool lacks_proof = c->lost_quorum && c->peers[host].m.phase == OFF &&
+                                     app_slot_in(app->slots[k], SLOTS_LOST);
+            owed = host == i || (c->peers[host].shares && c->peers[i].shares && !lacks_proof);
         }
         if (owed) {
             return true;

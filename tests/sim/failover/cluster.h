@@ -54,7 +54,7 @@ struct memory {
     bool suspends;
     bool stands_in;
     int64_t step_ms; /* of the council's next step */
-    bool is_old;     /* it stops as 0.13.0 does, which knows nothing of leases */
+    bool is_old;     /* it stops as 0.19.0 does, which shrinks the store */
     bool hands_over;
     int64_t leaving_ms;
     int64_t evacuating_ms; /* 0: its host is not shutting down */
@@ -123,7 +123,8 @@ struct tally {
     uint64_t episodes, kept, shrunk, inherited, homes, suspensions, successions, stand_ins,
         roots_lost, replacements, waits, sick_failovers, survivals, refusals, firewalls, late_boots,
         unsteady_primaries, unfit_standbys, failbacks, dead_links, withdrawals, handovers,
-        lone_peers, rescues, former_members, returns, second_foundings, stores_found, retirements;
+        lone_peers, pairs, awaited_suspensions, rescues, former_members, returns, second_foundings,
+        stores_found, retirements;
 };
 
 /* What a rescue or a second founder has left behind. Nodes that know no later era still use it. */
@@ -160,7 +161,8 @@ struct cluster {
     uint64_t commit;
     struct former_store former;
     bool plays_stops;
-    bool announces; /* stops are announced crashes */
+    bool announces;   /* the stops of 0.19.0 are announced crashes */
+    bool may_go_home; /* an admin or a node of 0.19.0 has given the logs a reason */
     bool has[APPS];
     const Fly__V1__App *stored[APPS];           /* in etcd */
     const Fly__V1__App *versions[VERSIONS_MAX]; /* of the shop, by the id of a struct record */
@@ -168,6 +170,7 @@ struct cluster {
     int64_t event_ms;      /* of the latest event */
     bool excused;          /* the events so far may cost a healthy host its quorum */
     bool overlapped;       /* more than one event has happened since the apps were protected */
+    bool lost_quorum;      /* through those events */
     bool sudden;           /* one of these was neither planned nor a full or slow disk */
     uint32_t max_loss_ms;  /* as the user has set it; 0: the default */
     int64_t owed_ms[APPS]; /* since when the app could have served, and has not */
@@ -269,6 +272,8 @@ void tick(struct cluster *c);
 void stop_node(struct cluster *c, int node, bool halts);
 /* An orderly shutdown, which has ended when this returns. */
 void shut_down(struct cluster *c, int node);
+/* The same, but it has only begun. */
+void begin_shutdown(struct cluster *c, int node);
 void wait_ms(struct cluster *c, int64_t ms);
 /* One to four events, which may overlap, and then the recovery from them. */
 void play_episode(struct cluster *c);
@@ -298,8 +303,10 @@ void play_doubtful_takeover(struct cluster *c);
 void join_spare(struct cluster *c);
 /* Each node is off for a while, one after the other. */
 void play_rolling_stops(struct cluster *c);
-/* All nodes stop. If `loses_last`, the others start without the last one, which returns later. */
-void play_full_stop(struct cluster *c, bool loses_last);
+/* All nodes stop in turn, at once, or with a power cut among them. Two members start first. */
+void play_full_stop(struct cluster *c);
+/* All nodes stop as 0.19.0 does. The others start without the last one, which returns later. */
+void play_lost_last(struct cluster *c);
 /* The first node is lost at about the time when it founds the store. Begins with a new cluster. */
 void play_lost_founder(struct cluster *c);
 

@@ -70,6 +70,17 @@ static void begin_leaving(struct cluster *c, int node)
     c->peers[node].m.leaving_ms = c->w.now_ms;
 }
 
+/* As absence_of_quorum. */
+static bool misses_quorum(const struct cluster *c, int node)
+{
+    size_t running = 0;
+
+    for (size_t i = 0; i < c->member_count; i++) {
+        running += c->peers[node].m.rumors[c->members[i].node.bytes[0]].node.lives;
+    }
+    return c->peers[node].shares && running <= c->member_count / 2;
+}
+
 /* As apps_evacuated. */
 static bool is_evacuated(const struct cluster *c, int node)
 {
@@ -79,6 +90,9 @@ static bool is_evacuated(const struct cluster *c, int node)
     const uint32_t slice = (uint32_t)node + 1;
     const Fly__V1__App *worker = p->records[WORKER];
 
+    if (misses_quorum(c, node)) {
+        return true;
+    }
     if (p->records[SHOP] != NULL && groups_miss_shutdown(p->records[SHOP], slice) &&
         waited_ms < RECORD_MS) {
         return false;
@@ -173,10 +187,12 @@ static void remove_host(struct cluster *c, int node)
             return;
         }
     }
-    if (!has_volume(c, node) && (p->shares ? c->member_count > 1 : node == 0 && p->seat == 0)) {
+    if (!has_volume(c, node) && c->member_count > 1 && (p->shares || node == 0)) {
         trace(c, "== n%d is revoked", node);
         p->member = false;
         p->forgotten = node != 0 || !p->shares;
+        p->retired = !p->forgotten && chance(c, 500); /* removed, and not only revoked */
+        c->may_go_home = true;
         c->tally->roots_lost += node == 0 && p->forgotten;
         c->event_ms = c->w.now_ms;
     }
@@ -243,9 +259,14 @@ static void happen(struct cluster *c, enum event event, int node)
     }
 }
 
-void shut_down(struct cluster *c, int node)
+void begin_shutdown(struct cluster *c, int node)
 {
     happen(c, SHUT_DOWN, node);
+}
+
+void shut_down(struct cluster *c, int node)
+{
+    begin_shutdown(c, node);
     while (c->peers[node].m.phase != OFF) {
         tick(c);
     }
@@ -318,7 +339,7 @@ void await_protection(struct cluster *c)
         since_ms = is_protected(c) ? since_ms : c->w.now_ms;
         check(&c->w, c->w.now_ms < until_ms, "protection does not come back");
     }
-    c->excused = c->overlapped = c->sudden = false;
+    c->excused = c->overlapped = c->sudden = c->may_go_home = false;
 }
 
 /* --- episodes --- */
@@ -376,8 +397,8 @@ static bool shop_waits(const struct cluster *c)
            (e->shutting_down || e->standby_shut_down || e->excess_lag_ms != 0);
 }
 
-/* No single event may cost a healthy host its lease. Neither may a planned one while other hosts
- * are down, once the cluster has noticed that. Only a sudden second failure may. */
+/* No single event may cost a healthy host a volume's lease. Neither may a planned one while other
+ * hosts are down, once the cluster has noticed that. Only a sudden second failure may. */
 void play_episode(struct cluster *c)
 {
     static const enum event orderly[] = {SHUT_DOWN, SHUT_DOWN, SHUT_DOWN,

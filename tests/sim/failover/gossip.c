@@ -1,19 +1,39 @@
 /* gossip - what each node knows of the others. News is late, and a death is noticed in seconds. */
+#include "node/platform/apps/core/leases.h"
 #include "tests/sim/failover/cluster.h"
+
+/* A member that etcd has removed keeps ending, once a member that it knows has told it so. */
+static bool member_fails(const struct cluster *c, int node)
+{
+    const uint32_t seat = c->peers[node].seat;
+    bool is_told = false;
+
+    for (size_t i = 0; i < c->member_count; i++) {
+        const struct council_member *m = &c->members[i];
+        if (m->seat == seat) {
+            return false;
+        }
+        is_told = is_told || (m->seat < seat && council_era(m->seat) == council_era(seat) &&
+                              member_runs(c, m) && connected(c, node, m->node.bytes[0]));
+    }
+    return is_told;
+}
 
 static void hear(struct cluster *c, struct rumor *r, int node)
 {
     const struct peer *p = &c->peers[node];
     const int64_t now_ms = c->w.now_ms;
 
-    r->node =
-        (struct council_node){.id = id_of(node),
-                              .lives = true,
-                              .may_sit = true,
-                              .seat = p->seat,
-                              .since_ms = r->known && r->node.lives ? r->node.since_ms : now_ms,
-                              .stops = p->m.hands_over,
-                              .together = p->m.together};
+    r->node = (struct council_node){
+        .id = id_of(node),
+        .lives = true,
+        .may_sit = true,
+        .seat = p->seat,
+        .fails = member_fails(c, node),
+        .since_ms = r->known && r->node.lives ? r->node.since_ms : now_ms,
+        .stops = p->m.hands_over,
+        .holds_lease = leases_on_primary(p->records[SHOP], (uint32_t)node + 1),
+        .together = p->m.together};
     r->served_ms = r->known ? r->served_ms : now_ms;
     r->known = true;
     r->serving = p->m.phase == SERVING && p->leader == node;
@@ -46,6 +66,7 @@ static void miss(struct cluster *c, int node, int absent)
     if (r->node.lives && (left || c->w.now_ms >= r->heard_ms + p->silence_ms)) {
         r->node.lives = r->serving = r->leads_root = false;
         r->node.left = left;
+        r->node.stops = r->node.stops || left;
         r->node.seat = left ? p->seat : r->node.seat;
         r->node.since_ms = c->w.now_ms;
     }

@@ -13,9 +13,10 @@
  *
  * With --sync, the shop's standby is synchronous, and no failover loses a synced write.
  *
- * With --stops, a stop is an announced crash, the last node to stop is lost, and so is the first
- * node before it has a store. The remaining nodes never have two stores, and no slice has two
- * leaders. The slice of a removed peer is served through all of this, and through `store local`.
+ * With --stops, all nodes stop, which changes no member, and any two members then serve. The last
+ * node of 0.19.0 to stop is lost, and so is the first node before it has a store. The remaining
+ * nodes never have two stores, and no slice has two leaders. The slice of a removed peer is served
+ * through all of this, and through `store local`.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -124,12 +125,12 @@ static void play_stops(struct cluster *c)
     if (c->w.seed % 16 == 0 || c->w.seed % 16 == 2) {
         play_retirement(c);
     }
+    c->announces = c->w.seed % 3 != 0;
     play_rolling_stops(c);
     play_episode(c);
-    play_full_stop(c, false);
+    play_full_stop(c);
     if (c->era == 1) { /* the model has one former store */
-        c->announces = c->w.seed % 3 != 0;
-        play_full_stop(c, true);
+        play_lost_last(c);
         play_episode(c);
     }
 }
@@ -153,11 +154,11 @@ static void run(struct cluster *c)
     for (int i = 0; i < (int)c->w.count; i++) {
         start_node(c, i);
     }
-    if (c->announces && c->w.seed % 2 == 1) {
+    if (c->plays_stops && c->w.seed % 2 == 1) {
         play_lost_founder(c);
     }
     await_protection(c);
-    if (c->announces && c->w.seed % 8 != 6) {
+    if (c->plays_stops && c->w.seed % 8 != 6) {
         play_stops(c);
         return;
     }
@@ -212,21 +213,22 @@ static bool report(uint64_t seeds, const struct counts *n, const struct tally *t
            t->firewalls > 0 && t->late_boots > 0 && t->unsteady_primaries > 0 &&
            t->sick_failovers > 0 && t->waits > 0 && t->survivals > 0 && t->refusals > 0 &&
            n->moves > 0 && n->failovers > 0 && t->successions > 0 && t->kept > 0 && t->shrunk > 0 &&
-           t->inherited > 0 && t->suspensions > 0 && t->homes > 0 && t->stand_ins > 0 &&
+           t->awaited_suspensions > 0 && t->suspensions > 0 && t->homes > 0 && t->stand_ins > 0 &&
            t->replacements > 0 && t->roots_lost > 0;
 }
 
 static bool report_stops(uint64_t seeds, const struct tally *t)
 {
-    (void)printf("%" PRIu64 " seeds: %" PRIu64 " handovers, %" PRIu64
+    (void)printf("%" PRIu64 " seeds: %" PRIu64 " handovers, %" PRIu64 " pairs and %" PRIu64
                  " last peers that served, %" PRIu64 " rescues, %" PRIu64
                  " of them from a former member, %" PRIu64 " returns with a store, %" PRIu64
                  " second foundings, %" PRIu64 " searches that found a store, %" PRIu64
                  " retirements\n",
-                 seeds, t->handovers, t->lone_peers, t->rescues, t->former_members, t->returns,
-                 t->second_foundings, t->stores_found, t->retirements);
-    return t->handovers > 0 && t->lone_peers > 0 && t->former_members > 0 && t->returns > 0 &&
-           t->second_foundings > 0 && t->stores_found > 0 && t->retirements > 0;
+                 seeds, t->handovers, t->pairs, t->lone_peers, t->rescues, t->former_members,
+                 t->returns, t->second_foundings, t->stores_found, t->retirements);
+    return t->handovers > 0 && t->pairs > 0 && t->inherited > 0 && t->lone_peers > 0 &&
+           t->former_members > 0 && t->returns > 0 && t->second_foundings > 0 &&
+           t->stores_found > 0 && t->retirements > 0;
 }
 
 int main(int argc, char **argv)
@@ -264,7 +266,7 @@ int main(int argc, char **argv)
         cluster.w.seed = first + i;
         cluster.w.counts = &counts;
         cluster.w.wants_sync = sync;
-        cluster.plays_stops = cluster.announces = stops;
+        cluster.plays_stops = stops;
         cluster.verbose = verbose;
         cluster.arena = fly_arena_over(memory, ARENA_BYTES);
         cluster.tally = &tally;

@@ -17,10 +17,8 @@ static enum council_leases leases_of(const struct cluster *c, int node)
     const struct peer *p = &c->peers[node];
     const Fly__V1__App *worker = p->records[WORKER];
 
-    return p->m.is_old
-               ? COUNCIL_NO_LEASES
-               : council_leases(leases_on_volumes(p->records[SHOP]),
-                                worker != NULL && leases_on_replicas(worker), p->m.together);
+    return council_leases(leases_on_volumes(p->records[SHOP]),
+                          worker != NULL && leases_on_replicas(worker), p->m.together);
 }
 
 static bool has_member(const struct cluster *c, int node)
@@ -48,19 +46,18 @@ static struct council_view look(const struct cluster *c, int node)
                              .began_ms = m->began_ms,
                              .strange_ms =
                                  c->members_ms > m->began_ms ? c->members_ms : m->began_ms,
-                             .leases = leases_of(c, node),
-                             .announces = c->announces && m->together && !m->is_old};
+                             .leases = leases_of(c, node)};
 
-    v.root_is_orphan =
-        c->peers[0].shares && !m->is_old && node != 0 &&
-        (!m->rumors[0].known || (!m->rumors[0].node.lives && !m->rumors[0].node.left));
     for (int i = 0; i < HOSTS_MAX; i++) {
         if (m->rumors[i].known) {
             nodes[v.node_count++] = m->rumors[i].node;
-        } else {
+        } else if (!c->peers[i].retired) {
             v.absent += c->peers[i].leader != NOBODY && connected(c, node, c->peers[i].leader);
             v.missing += c->peers[i].member && !c->peers[i].forgotten && has_member(c, i);
         }
+    }
+    for (size_t i = 0; i < c->member_count; i++) {
+        v.revoked[i] = !c->peers[c->members[i].node.bytes[0]].member;
     }
     return v;
 }
@@ -183,8 +180,9 @@ static void share(struct cluster *c, int node, bool together)
 
     if (p->shares != together && p->leader == node && quorate(c, node) && chance(c, 300)) {
         trace(c, "n%d moves its slice %s", node, together ? "to etcd" : "home");
-        check(&c->w,
-              together || p->m.is_old || p->m.suspends || !leases_on_volumes(p->records[SHOP]),
+        check(&c->w, together || p->m.is_old || c->may_go_home,
+              "n%d takes its slice home without a reason", node);
+        check(&c->w, together || p->m.suspends || !leases_on_volumes(p->records[SHOP]),
               "n%d takes its slice out of etcd while a volume has failover", node);
         p->shares = together;
         c->tally->stand_ins += !together && node != 0 && c->peers[0].leader == node;
@@ -212,14 +210,11 @@ static void follow_choice(struct cluster *c, int node)
 bool seats_choose(struct cluster *c, int node, bool local)
 {
     struct peer *p = &c->peers[node];
-    const struct council_request q = {.local = local,
-                                      .leases = leases_of(c, node),
-                                      .all_upgraded = true,
-                                      .root_is_led = gossip_root(c, node) != NULL};
 
-    if (council_judge(&q) != COUNCIL_ACCEPTS) {
+    if (gossip_root(c, node) == NULL) {
         return false;
     }
+    c->may_go_home = true;
     p->choice = council_choose(p->choice, local);
     return true;
 }
@@ -234,7 +229,8 @@ void seats_turn(struct cluster *c, int node)
     eras_turn(c, node, council_may_found(&view));
     const bool acts = c->peers[0].forgotten && root == &m->rumors[node] && knows_losses(c, node);
     const bool is_unaware = node == 0 && c->peers[0].forgotten && !knows_losses(c, node);
-    if ((node == 0 || acts) && !m->together && m->phase != LEAVING) {
+    const bool may_act = c->peers[0].forgotten && knows_losses(c, node) && m->phase == STARTING;
+    if ((node == 0 || acts || may_act) && !m->together && m->phase != LEAVING) {
         const struct council_view v = look(c, node);
         m->together = council_inherits(&v);
         c->tally->inherited += m->together;
@@ -257,6 +253,65 @@ void seats_turn(struct cluster *c, int node)
     }
 }
 
+/* The member that a node of 0.19.0 removes next; NULL: none. If it `keeps` the quorum, the first of
+ * three keeps its seat. Otherwise it removes the absent members that would cost the majority. */
+static const struct council_member *old_removal(const struct cluster *c, int node, bool keeps)
+{
+    const struct council_member *own = NULL;
+    const struct council_member *silent = NULL;
+    size_t voters = 0;
+    size_t staying = 0;
+
+    for (size_t i = 0; i < c->member_count; i++) {
+        const struct council_member *m = &c->members[i];
+        const struct council_node *n = &c->peers[node].m.rumors[m->node.bytes[0]].node;
+        voters += !m->learns;
+        if (m->node.bytes[0] == node) {
+            own = m;
+        } else if (!n->lives || n->seat != m->seat || (keeps && n->stops)) {
+            silent = m;
+        } else {
+            staying += !m->learns;
+        }
+    }
+    if (own == NULL ||
+        (!own->learns &&
+         (voters == 1 || (keeps && staying != 1 && (staying == 0 || voters == COUNCIL_LEAST))))) {
+        return NULL;
+    }
+    return staying > (voters - !own->learns) / 2 || silent == NULL ? own : silent;
+}
+
+static bool old_leaving(struct cluster *c, int node, const struct council_view *v, bool is_early)
+{
+    struct peer *p = &c->peers[node];
+    const bool keeps = v->leases != COUNCIL_NO_LEASES || (c->announces && p->m.together);
+    size_t staying = 0;
+
+    for (size_t i = 0; i < v->node_count; i++) {
+        staying += !v->nodes[i].left && v->nodes[i].id.bytes[0] != node;
+    }
+    p->m.hands_over =
+        keeps || staying >= COUNCIL_LEAST || (!c->peers[0].member && c->peers[0].shares);
+    if (p->shares && !p->m.hands_over) {
+        share(c, node, false);
+        return true;
+    }
+    if (p->shares && is_early && (p->leader == node || p->leader == NOBODY)) {
+        return true;
+    }
+    const struct council_member *next = old_removal(c, node, keeps);
+    if (next != NULL) {
+        act(c, node, (struct council_step){.act = COUNCIL_REMOVES, .member = next});
+        return true;
+    }
+    if (!has_member(c, node)) {
+        c->tally->shrunk += c->member_count == 1;
+        sit(c, node, 0);
+    }
+    return false;
+}
+
 bool seats_leaving(struct cluster *c, int node)
 {
     struct peer *p = &c->peers[node];
@@ -267,27 +322,19 @@ bool seats_leaving(struct cluster *c, int node)
     if ((p->seat == 0 && !p->shares) || waited_ms >= LEAVE_MS) {
         return false;
     }
-    p->m.hands_over = council_hands_over(&v, &id);
-    if (p->shares && !p->m.hands_over) {
-        share(c, node, false);
+    if (p->m.is_old) {
+        return old_leaving(c, node, &v, waited_ms < HAND_OVER_MS);
+    }
+    p->m.hands_over = true;
+    if (council_has_heir(&v, &id) && p->shares && waited_ms < HAND_OVER_MS &&
+        (p->leader == node || p->leader == NOBODY)) {
         return true;
     }
-    if (p->shares && waited_ms < HAND_OVER_MS && (p->leader == node || p->leader == NOBODY)) {
+    if (p->seat != 0 && council_awaits_suspension(&v, &id)) {
+        c->tally->awaited_suspensions++;
         return true;
     }
-    const struct council_step next = council_leave(&v, &id);
-    if (next.act == COUNCIL_REMOVES) {
-        act(c, node, next);
-        return true;
-    }
-    for (size_t i = 0; i < c->member_count; i++) {
-        if (council_is_node(&c->members[i].node, &id)) {
-            c->tally->kept += c->member_count > 1;
-            return false;
-        }
-    }
-    c->tally->shrunk += c->member_count == 1 && v.leases != COUNCIL_NO_LEASES;
-    sit(c, node, 0);
+    c->tally->kept += has_member(c, node);
     return false;
 }
 

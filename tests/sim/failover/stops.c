@@ -2,6 +2,7 @@
 #include "tests/sim/failover/cluster.h"
 
 enum { HANDED_OVER_MS = 8000, STEADY_MS = 12000, FOUNDING_MS = 60000, PATIENCE_MS = 150000 };
+enum { LAST_STOP_MS = 3000 }; /* without apps */
 
 void play_rolling_stops(struct cluster *c)
 {
@@ -25,11 +26,9 @@ void play_rolling_stops(struct cluster *c)
     }
 }
 
-/* Returns the last node. It must serve if the others have given etcd time between their stops. */
-static int stop_all(struct cluster *c)
+/* Returns how many nodes there are. */
+static int shuffle(struct cluster *c, int order[static HOSTS_MAX])
 {
-    const bool is_hasty = chance(c, 300);
-    int order[HOSTS_MAX] = {0};
     int count = 0;
 
     for (int i = 0; i < (int)c->w.count; i++) {
@@ -39,7 +38,67 @@ static int stop_all(struct cluster *c)
             order[place] = i;
         }
     }
+    return count;
+}
+
+static void check_pair(struct cluster *c)
+{
+    const size_t absent = (size_t)between(c, 0, COUNCIL_LEAST - 1);
+
+    for (size_t i = 0; i < c->member_count; i++) {
+        if (i != absent) {
+            start_node(c, c->members[i].node.bytes[0]);
+            wait_ms(c, chance(c, 500) ? 0 : between(c, 0, 50 * SECOND));
+        }
+    }
+    wait_ms(c, STEADY_MS);
+    for (const int64_t until_ms = c->w.now_ms + FOUNDING_MS; c->w.now_ms < until_ms; tick(c)) {
+        for (int i = 0; i < (int)c->w.count; i++) {
+            check(&c->w, !c->peers[i].member || is_led(c, i),
+                  "two members run, and nobody serves the slice of n%d", i);
+        }
+        check(&c->w, serves_retired(c), "two members run, and nobody serves the retired slice");
+    }
+    c->tally->pairs++;
+}
+
+void play_full_stop(struct cluster *c)
+{
+    const int64_t members_ms = c->members_ms;
+    const int pause_max_ms = chance(c, 300) ? 0 : chance(c, 500) ? 2 * SECOND : STEADY_MS;
+    int order[HOSTS_MAX] = {0};
+    const int count = shuffle(c, order);
+    const int unplugged = chance(c, 300) ? between(c, 0, count - 1) : NOBODY;
+
+    for (int i = 0; i < count; i++) {
+        if (i == unplugged) {
+            stop_node(c, order[i], true);
+        } else {
+            begin_shutdown(c, order[i]);
+        }
+        wait_ms(c, between(c, 0, pause_max_ms));
+    }
+    wait_ms(c, LAST_STOP_MS);
+    for (int i = 0; i < count; i++) {
+        check(&c->w, c->peers[order[i]].m.phase == OFF, "n%d waits with its shutdown", order[i]);
+    }
+    check(&c->w, c->members_ms == members_ms, "a stop has changed etcd's members");
+    check_pair(c);
+    await_protection(c);
+}
+
+/* Returns the last node. It must serve if the others have given etcd time between their stops. */
+static int stop_all_as_old(struct cluster *c)
+{
+    const bool is_hasty = chance(c, 300);
+    int order[HOSTS_MAX] = {0};
+    const int count = shuffle(c, order);
     const int last = order[count - 1];
+
+    c->may_go_home = true;
+    for (int i = 0; i < count; i++) {
+        c->peers[order[i]].m.is_old = true;
+    }
     for (int i = 0; i < count - 1; i++) {
         shut_down(c, order[i]);
         wait_ms(c, is_hasty ? between(c, 0, 2 * SECOND) : between(c, STEADY_MS, 50 * SECOND));
@@ -63,32 +122,30 @@ static bool any_is_quorate(const struct cluster *c)
     return false;
 }
 
-void play_full_stop(struct cluster *c, bool loses_last)
+void play_lost_last(struct cluster *c)
 {
-    const int last = stop_all(c);
+    const int last = stop_all_as_old(c);
     int survivor = NOBODY;
 
-    for (int i = 0; i < (int)c->w.count && loses_last; i++) {
+    for (int i = 0; i < (int)c->w.count; i++) {
         if (i != last && c->peers[i].member) {
             start_node(c, i);
             survivor = survivor == NOBODY || chance(c, 500) ? i : survivor;
         }
     }
-    if (loses_last) {
-        wait_ms(c, 20 * SECOND);
-        if (!any_is_quorate(c)) {
-            rescue_store(c, survivor);
-        }
-        wait_ms(c, 30 * SECOND);
-        for (int i = 0; i < (int)c->w.count; i++) {
-            check(&c->w, i == last || !c->peers[i].member || c->peers[i].leader == i,
-                  "n%d does not serve after the rescue", i);
-        }
-        check(&c->w, serves_retired(c), "nobody serves the retired slice after the rescue");
-        start_node(c, last);
-        c->peers[last].isolated = chance(c, 500);
-        wait_ms(c, between(c, 2, 20) * (int64_t)SECOND);
+    wait_ms(c, 20 * SECOND);
+    if (!any_is_quorate(c)) {
+        rescue_store(c, survivor);
     }
+    wait_ms(c, 30 * SECOND);
+    for (int i = 0; i < (int)c->w.count; i++) {
+        check(&c->w, i == last || !c->peers[i].member || c->peers[i].leader == i,
+              "n%d does not serve after the rescue", i);
+    }
+    check(&c->w, serves_retired(c), "nobody serves the retired slice after the rescue");
+    start_node(c, last);
+    c->peers[last].isolated = chance(c, 500);
+    wait_ms(c, between(c, 2, 20) * (int64_t)SECOND);
     await_protection(c);
 }
 
@@ -107,7 +164,7 @@ void play_lost_founder(struct cluster *c)
         return;
     }
     trace(c, "== n0 is cut off, and its slice is forgotten");
-    first->isolated = true;
+    first->isolated = c->may_go_home = true;
     wait_ms(c, 10 * SECOND);
     first->forgotten = true;
     first->told_ms = INT64_MAX;

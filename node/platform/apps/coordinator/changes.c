@@ -15,6 +15,7 @@
 #include "node/platform/apps/records/members.h"
 #include "node/platform/apps/records/shared_state.h"
 #include "node/platform/storage/storage.h"
+#include "node/server/absence.h"
 #include "node/server/forward.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -180,8 +181,10 @@ static void try_submit(struct front *f, struct front_timer *timer)
             return;
         }
         if (!continues_without_change(f, call)) {
+            char hint[ABSENCE_HINT_SIZE] = "try again; `flyrpc doctor` shows why";
+            (void)absence_of_quorum(f, hint);
             front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
-                            "try again; `flyrpc doctor` shows why",
+                            hint,
                             "no peer can change apps, perhaps because etcd lacks a quorum: nothing "
                             "was changed");
         }

@@ -18,6 +18,7 @@
 #include "node/platform/apps/records/store.h"
 #include "node/platform/apps/status/gather.h"
 #include "node/platform/apps/status/summaries.h"
+#include "node/server/absence.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
@@ -111,13 +112,15 @@ static void finish(struct operation *op, const struct refusal *refusal)
 
 static void fail(struct operation *op, bool in_doubt, const char *text)
 {
+    char hint[ABSENCE_HINT_SIZE] = "try again; `flyrpc doctor` shows why";
     struct refusal refusal;
 
+    (void)absence_of_quorum(op->r->f, hint);
     refusal_set(&refusal, FLY_UNAVAILABLE,
                 in_doubt ? FLY__V1__REASON__REASON_OUTCOME_UNKNOWN
                          : FLY__V1__REASON__REASON_OWNER_UNREACHABLE,
-                true, "try again; `flyrpc doctor` shows why", "%s: %s",
-                in_doubt ? "the outcome is not known" : "nothing was changed", text);
+                true, hint, "%s: %s", in_doubt ? "the outcome is not known" : "nothing was changed",
+                text);
     finish(op, &refusal);
 }
 

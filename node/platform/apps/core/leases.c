@@ -12,6 +12,16 @@ bool leases_on_volumes(const Fly__V1__App *app)
     return false;
 }
 
+bool leases_on_primary(const Fly__V1__App *app, uint32_t slice)
+{
+    for (size_t i = 0; app != NULL && i < app->n_standbys; i++) {
+        if (app->standbys[i]->primary == slice && entry_failover_s(app->standbys[i]) != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool is_leased(const Fly__V1__AppRelease *release)
 {
     return release != NULL && release->failover == FLY__V1__APP_FAILOVER__APP_FAILOVER_LEASE;

@@ -12,6 +12,8 @@
 bool leases_on_volumes(const Fly__V1__App *app);
 /* Whether a release has `--failover TIME`. */
 bool leases_on_replicas(const Fly__V1__App *app);
+/* Whether the host of `slice` is the primary of such a volume. */
+bool leases_on_primary(const Fly__V1__App *app, uint32_t slice);
 /* Whether the coordinator has suspended the failover of a volume. */
 bool leases_are_suspended(const Fly__V1__App *app);
 

@@ -8,6 +8,8 @@
 #include "node/platform/apps/host/host.h"
 #include "node/platform/apps/records/local.h"
 #include "node/platform/apps/records/shared_state.h"
+#include "node/platform/apps/records/store.h"
+#include "node/server/absence.h"
 #include "proto/base/clock.h"
 
 enum {
@@ -78,7 +80,12 @@ bool apps_evacuated(const struct front *f)
         state->records_ms > state->evacuating_ms ? state->records_ms : state->evacuating_ms;
     const struct led_slice *own = NULL;
     bool others = false;
+    char hint[ABSENCE_HINT_SIZE];
 
+    if (store_is_used(r) &&
+        absence_of_quorum(f, hint)) { /* nothing can be recorded, and nothing can move */
+        return true;
+    }
     if (awaits_record(f)) {
         return false;
     }

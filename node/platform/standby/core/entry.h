@@ -12,8 +12,8 @@
  * A synchronous standby that has ended its stream needs no fence, because the primary can
  * acknowledge no sync without it (synchrony.h).
  *
- * Leases need etcd, so the coordinator suspends failover before the cluster leaves etcd. That
- * change goes through etcd too, and therefore no promotion can follow it.
+ * Leases need etcd, so the coordinator suspends failover before the cluster leaves etcd, and
+ * before a stop ends the quorum. That change goes through etcd too, so no promotion can follow it.
  */
 #ifndef FLY_NODE_STANDBY_CORE_ENTRY_H
 #define FLY_NODE_STANDBY_CORE_ENTRY_H

@@ -146,7 +146,6 @@ rpc("Edge/Set", ADMIN, {"quota": {"subject": "somebody", "max": {"vms": 1}}})
 rpc("""Admin/ForgetSlice Admin/ForgetMember Admin/RevokeJoinToken BackupNodes/ReadFile BackupNodes/RestoreDomain
     Backups/Start Backups/Job Council/Rescue Edge/MoveSlice Keys/Change Notifications/Test""", ADMIN, unmet="")
 rpc("Admin/Leave Admin/ClearSlice", ADMIN, unmet="")
-rpc("Council/Handover", ADMIN)
 rpc("Council/Settle", ADMIN, {"home": True})
 http("GET /v1/webhook", ADMIN)
 http("PUT /v1/audience", ADMIN, body={"automatic_ports": "everyone"})

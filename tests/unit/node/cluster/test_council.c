@@ -60,7 +60,6 @@ static struct world {
     uint32_t seats; /* given */
     bool together;
     enum council_leases leases;
-    bool announces;
     size_t most;
 } w;
 
@@ -73,8 +72,7 @@ static struct council_view view(void)
                                  .wanted = 3,
                                  .now_ms = w.now_ms,
                                  .strange_ms = w.strange_ms,
-                                 .leases = w.leases,
-                                 .announces = w.announces};
+                                 .leases = w.leases};
 }
 
 static struct council_node *node_at(const struct council_member *m)
@@ -112,6 +110,7 @@ static void drop(const struct council_member *m)
 {
     size_t at = (size_t)(m - w.members);
 
+    node_at(m)->fails = node_at(m)->seat == m->seat; /* the others tell it of its removal */
     w.members[at] = w.members[--w.member_count];
 }
 
@@ -149,20 +148,13 @@ static void act(struct council_step step)
 static void change(struct council_node *n, bool lives, bool left)
 {
     n->lives = lives;
-    n->left = left;
+    n->left = n->stops = left;
     n->since_ms = w.now_ms;
 }
 
 static void switch_off(struct council_node *n)
 {
-    for (unsigned tries = 0; tries < 4; tries++) {
-        const struct council_view v = view();
-        act(council_leave(&v, &n->id));
-    }
     change(n, false, true);
-    if (w.member_count > 1 && has_majority()) {
-        n->seat = 0; /* its member was removed */
-    }
 }
 
 /* One thing at a time goes wrong: as long as no majority dies at once, none may be lost. */
@@ -172,11 +164,12 @@ static void trouble(void)
     unsigned dead = 0;
 
     for (unsigned i = 0; i < NODES; i++) {
-        dead += !w.nodes[i].lives && !w.nodes[i].left;
+        dead += !w.nodes[i].lives;
     }
     if (!n->lives) {
         if (w.member_count >= 3 && has_majority() && fly_rng_chance(&w.rng, 200)) {
             n->seat = 0; /* a new disk */
+            n->fails = false;
         }
         change(n, true, false);
     } else if (fly_rng_chance(&w.rng, 500) && dead == 0) {
@@ -209,7 +202,7 @@ static void three_nodes(void)
 {
     memset(&w, 0, sizeof w);
     for (unsigned i = 0; i < NODES; i++) {
-        w.nodes[i] = (struct council_node){.id = id_of(i), .left = i >= 3};
+        w.nodes[i] = (struct council_node){.id = id_of(i), .forgotten = i >= 3};
         w.nodes[i].lives = w.nodes[i].may_sit = i < 3;
     }
 }
@@ -257,7 +250,7 @@ static void test_clusters(void **state)
     }
 }
 
-/* Three nodes, one after the other switched off: the last one decides alone, and logs go home. */
+/* Three nodes, one after the other switched off: the members stay, and so do the logs. */
 static void test_switched_off(void **state)
 {
     (void)state;
@@ -265,22 +258,41 @@ static void test_switched_off(void **state)
     seconds(59);
     assert_int_equal(w.member_count, 0);
     seconds(20);
-    assert_int_equal(w.member_count, 3);
-    assert_true(w.together);
-    switch_off(&w.nodes[1]);
-    second();
-    assert_int_equal(w.member_count, 2);
-    switch_off(&w.nodes[0]);
-    assert_int_equal(w.member_count, 1);
-    assert_true(has_majority());
-    assert_true(w.together);
-    seconds(31);
-    assert_false(w.together);
+    const int64_t changed_ms = w.strange_ms;
+    for (unsigned i = 0; i < 3; i++) {
+        assert_true(w.together);
+        switch_off(&w.nodes[i]);
+        seconds(500);
+    }
     change(&w.nodes[0], true, false);
     change(&w.nodes[1], true, false);
-    seconds(80);
+    seconds(500);
+    assert_true(w.together && has_majority());
     assert_int_equal(w.member_count, 3);
-    assert_true(w.together);
+    assert_int_equal(w.strange_ms, changed_ms);
+
+    w.nodes[2].forgotten = true;
+    second();
+    assert_false(w.together);
+}
+
+static void test_a_spare_waits_a_minute_for_a_stopped_node(void **state)
+{
+    (void)state;
+    three_nodes();
+    seconds(80);
+    w.nodes[3] = (struct council_node){.id = id_of(3), .lives = true, .may_sit = true};
+    switch_off(&w.nodes[1]);
+    seconds(59);
+    assert_int_equal(w.nodes[3].seat, 0);
+    w.nodes[2].stops = true;
+    seconds(10);
+    assert_int_equal(w.member_count, 3);
+    assert_int_equal(w.nodes[3].seat, 0);
+    change(&w.nodes[2], true, false);
+    seconds(10);
+    assert_int_not_equal(w.nodes[3].seat, 0);
+    assert_int_equal(w.member_count, 3);
 }
 
 /* No replacement is awaited, and no minute. */
@@ -300,37 +312,65 @@ static void test_revoked(void **state)
     assert_int_equal(council_next(&v).act, COUNCIL_WAITS);
 }
 
-/* The first node to stop keeps its seat. The second leaves the store to the last one. */
-static void test_announced_stops(void **state)
+static void test_only_a_removed_node_gives_up_its_seat(void **state)
 {
     (void)state;
     three_nodes();
     seconds(80);
-    w.announces = true;
-    const struct council_view before = view();
-    assert_true(council_hands_over(&before, &w.nodes[1].id));
-    assert_int_equal(council_leave(&before, &w.nodes[1].id).act, COUNCIL_WAITS);
-    struct council_view local = before;
-    local.wanted = 0;
-    assert_false(council_keeps_quorum(&local));
-
-    change(&w.nodes[1], false, true);
-    for (unsigned i = 3; i < NODES; i++) {
-        w.nodes[i].forgotten = true;
-    }
-    seconds(500);
-    assert_int_equal(w.member_count, 3);
-    const struct council_view off = view();
-    assert_true(council_together(&off, true));
-
+    const struct council_view v = view();
+    assert_ptr_equal(node_at(council_leave(&v, &w.nodes[1].id)), &w.nodes[1]);
     switch_off(&w.nodes[2]);
-    assert_int_equal(w.member_count, 1);
-    assert_true(has_majority());
+    assert_null(council_leave(&v, &w.nodes[1].id));
+}
 
-    w.nodes[1].forgotten = true;
-    const struct council_view two = view();
-    assert_false(council_together(&two, true));
-    assert_false(council_keeps_quorum(&two));
+/* The list has only the first node's member. A fourth node could have one. */
+static void test_an_outdated_list_unseats_nobody(void **state)
+{
+    static const struct {
+        const char *what;
+        uint32_t seats[2];
+        bool fail;
+        enum council_act act;
+    } rows[] = {
+        {"a later seat", {51, 0}, false, COUNCIL_WAITS},
+        {"a later and an earlier seat", {49, 51}, false, COUNCIL_WAITS},
+        {"two members, whose clock has wrapped around", {7, 8}, false, COUNCIL_WAITS},
+        {"an earlier seat", {49, 0}, false, COUNCIL_UNSEATS},
+        {"later members that etcd has removed", {51, 52}, true, COUNCIL_UNSEATS},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        three_nodes();
+        w.seats = 49;
+        add(&w.nodes[0], false);
+        w.nodes[0].seat = w.seats;
+        for (unsigned k = 0; k < 2; k++) {
+            w.nodes[k + 1].seat = rows[i].seats[k];
+            w.nodes[k + 1].fails = rows[i].fail;
+            w.nodes[k + 1].may_sit = false;
+        }
+        w.nodes[3].lives = true;
+        w.nodes[3].may_sit = rows[i].act == COUNCIL_WAITS;
+        w.now_ms = (int64_t)100 * SECOND;
+        const struct council_view v = view();
+        if (council_next(&v).act != rows[i].act) {
+            fail_msg("%s", rows[i].what);
+        }
+    }
+}
+
+static void test_a_new_seat_is_above_all_listed_ones(void **state)
+{
+    const uint32_t era = 1U << COUNCIL_ERA_SHIFT;
+
+    (void)state;
+    three_nodes();
+    w.seats = era | 499;
+    add(&w.nodes[0], false);
+    const struct council_view v = view();
+    assert_int_equal(council_next_seat(&v, 1, 900), era | 900);
+    assert_int_equal(council_next_seat(&v, 1, (int64_t)era + 3), era | 501);
 }
 
 static void test_a_store_of_lost_nodes_does_not_grow(void **state)
@@ -588,13 +628,7 @@ static void test_switched_off_with_leases(void **state)
     three_nodes();
     seconds(80);
     w.leases = COUNCIL_VOLUME_LEASES;
-    const struct council_view before = view();
-    assert_true(council_hands_over(&before, &w.nodes[1].id));
-    assert_int_equal(council_leave(&before, &w.nodes[1].id).act, COUNCIL_WAITS);
-    change(&w.nodes[1], false, true);
-    for (unsigned i = 3; i < NODES; i++) {
-        w.nodes[i].forgotten = true;
-    }
+    switch_off(&w.nodes[2]);
     seconds(500);
     assert_int_equal(w.member_count, 3);
     const struct council_view off = view();
@@ -604,14 +638,50 @@ static void test_switched_off_with_leases(void **state)
     assert_true(council_suspends(&restarted));
     restarted.missing = 1;
     assert_false(council_suspends(&restarted));
-    assert_int_equal(council_leave(&off, &w.nodes[2].id).act, COUNCIL_REMOVES);
-    w.nodes[1].forgotten = true;
+    w.nodes[2].forgotten = true;
     assert_true(council_suspends(&off));
     seconds(60);
     assert_true(w.together);
     w.leases = COUNCIL_NO_LEASES;
     second();
     assert_false(w.together);
+}
+
+static void test_failover_is_suspended_before_the_quorum_ends(void **state)
+{
+    const struct node_id *second_id = &w.nodes[1].id;
+
+    (void)state;
+    three_nodes();
+    seconds(80);
+    w.leases = COUNCIL_VOLUME_LEASES;
+    struct council_view v = view();
+    w.nodes[0].stops = true;
+    assert_false(council_suspends(&v) || council_awaits_suspension(&v, &w.nodes[0].id));
+    assert_true(council_awaits_suspension(&v, second_id)); /* the first still runs its member */
+    switch_off(&w.nodes[0]);
+    w.nodes[1].stops = true;
+    assert_true(council_suspends(&v) && council_awaits_suspension(&v, second_id));
+
+    v.leases = COUNCIL_NO_LEASES; /* the commit has reached the second node */
+    w.nodes[2].holds_lease = true;
+    assert_true(council_awaits_suspension(&v, second_id));
+    w.nodes[2].holds_lease = false;
+    assert_false(council_awaits_suspension(&v, second_id));
+
+    v.leases = COUNCIL_VOLUME_LEASES;
+    w.nodes[2].stops = true;
+    assert_false(council_awaits_suspension(&v, second_id)); /* nobody stays */
+    switch_off(&w.nodes[1]);
+    assert_true(council_suspends(&v));
+    assert_false(council_awaits_suspension(&v, &w.nodes[2].id));
+
+    change(&w.nodes[1], true, false);
+    change(&w.nodes[2], true, false);
+    assert_false(council_suspends(&v));
+    change(&w.nodes[0], false, false);
+    change(&w.nodes[1], false, false);
+    assert_false(council_suspends(&v)); /* deaths are no announcement */
 }
 
 static void test_who_follows_home(void **state)
@@ -623,7 +693,7 @@ static void test_who_follows_home(void **state)
         bool stays;
     } rows[] = {
         {"no leases", COUNCIL_NO_LEASES, false, false},
-        {"a first node that knows nothing of leases", COUNCIL_VOLUME_LEASES, false, true},
+        {"a leader that has started with its log at home", COUNCIL_VOLUME_LEASES, false, true},
         {"one that has suspended failover", COUNCIL_REPLICA_LEASES, true, false},
     };
 
@@ -633,21 +703,6 @@ static void test_who_follows_home(void **state)
             fail_msg("%s", rows[i].what);
         }
     }
-}
-
-/* One of three is dead: it is waited for, and the next one that stops takes it along. */
-static void test_dead_then_off(void **state)
-{
-    (void)state;
-    three_nodes();
-    seconds(80);
-    change(&w.nodes[2], false, false);
-    seconds(500);
-    assert_int_equal(w.member_count, 3);
-    assert_true(w.together);
-    switch_off(&w.nodes[1]);
-    assert_int_equal(w.member_count, 1);
-    assert_true(has_majority());
 }
 
 /* Of only three nodes one has lost its member's data, or all of its seat: it gets a new one. */
@@ -703,6 +758,9 @@ static void test_back_without_the_third(void **state)
     assert_false(council_together(&v, true));
     v.absent = 1;
     assert_true(council_together(&v, true));
+    v.absent = 0; /* nobody leads it yet */
+    v.missing = 1;
+    assert_true(council_together(&v, true));
 }
 
 static void test_what_an_entry_waits_for(void **state)
@@ -738,40 +796,6 @@ static void test_the_later_choice_wins(void **state)
         assert_int_equal(council_later_choice(0, next), next);
         assert_int_equal(council_later_choice(next, 0), next);
         choice = next;
-    }
-}
-
-static void test_who_takes_a_choice(void **state)
-{
-    static const struct {
-        const char *what;
-        struct council_request request;
-        enum council_verdict verdict;
-    } rows[] = {
-        {"any peer", {true, COUNCIL_VOLUME_LEASES, true, false, true}, COUNCIL_ACCEPTS},
-        {"no leader", {true, COUNCIL_NO_LEASES, true, false, false}, COUNCIL_NEEDS_LEADER},
-        {"a protected app and an older node",
-         {true, COUNCIL_VOLUME_LEASES, false, true, true},
-         COUNCIL_CANNOT_SUSPEND},
-        {"the same, and the first node may be the older one",
-         {true, COUNCIL_VOLUME_LEASES, false, false, true},
-         COUNCIL_CANNOT_SUSPEND},
-        {"`together` suspends nothing",
-         {false, COUNCIL_VOLUME_LEASES, false, true, true},
-         COUNCIL_ACCEPTS},
-        {"an older node, at the first node",
-         {true, COUNCIL_REPLICA_LEASES, false, true, true},
-         COUNCIL_ACCEPTS},
-        {"an older node, at another one",
-         {true, COUNCIL_NO_LEASES, false, false, true},
-         COUNCIL_NEEDS_FIRST},
-    };
-
-    (void)state;
-    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        if (council_judge(&rows[i].request) != rows[i].verdict) {
-            fail_msg("%s", rows[i].what);
-        }
     }
 }
 
@@ -820,7 +844,11 @@ int main(void)
         cmocka_unit_test(test_switched_off),
         cmocka_unit_test(test_revoked),
         cmocka_unit_test(test_switched_off_with_leases),
-        cmocka_unit_test(test_announced_stops),
+        cmocka_unit_test(test_a_spare_waits_a_minute_for_a_stopped_node),
+        cmocka_unit_test(test_only_a_removed_node_gives_up_its_seat),
+        cmocka_unit_test(test_failover_is_suspended_before_the_quorum_ends),
+        cmocka_unit_test(test_an_outdated_list_unseats_nobody),
+        cmocka_unit_test(test_a_new_seat_is_above_all_listed_ones),
         cmocka_unit_test(test_a_store_of_lost_nodes_does_not_grow),
         cmocka_unit_test(test_a_rescued_member_is_no_stranger),
         cmocka_unit_test(test_who_may_found_again),
@@ -837,8 +865,6 @@ int main(void)
         cmocka_unit_test(test_a_rescue_does_not_pass_over_an_older_member),
         cmocka_unit_test(test_who_follows_home),
         cmocka_unit_test(test_the_later_choice_wins),
-        cmocka_unit_test(test_who_takes_a_choice),
-        cmocka_unit_test(test_dead_then_off),
         cmocka_unit_test(test_clusters),
         cmocka_unit_test(test_alive_without_a_member),
         cmocka_unit_test(test_full_disk),

@@ -133,7 +133,6 @@ static const struct {
     {"fly.v1.Council/Replicas", SOME, TOKEN_SCOPE_READ, 0},
     {"fly.v1.Council/Settle", SOME, TOKEN_SCOPE_ADMIN, 0},
     {"fly.v1.Council/Rescue", SOME, TOKEN_SCOPE_ADMIN, 0},
-    {"fly.v1.Council/Handover", SOME, TOKEN_SCOPE_ADMIN, 0},
     {"fly.v1.Council/Copy", SOME, 0, NODE_ROLE_PEER},
     {"fly.v1.Council/Carry", SOME, 0, NODE_ROLE_PEER},
     {"fly.v1.Council/Sit", SOME, 0, NODE_ROLE_PEER},

@@ -88,7 +88,7 @@ static void a_removed_member_costs_no_quorum(void **state)
     members[2].meta.member_fails = true;
     expect_summary("Slices are unavailable: n2, n3 must come back, because only 1 of 3 etcd "
                    "members are up.");
-    members[0].meta.store_flags = GOSSIP_STORE_ONE_VOTER;
+    members[0].meta.store_flags = GOSSIP_STORE_VOTERS_RUN;
     expect_summary("If one more etcd member dies, slices are unavailable until one is back; "
                    "unreachable: n2, n3.");
     members[0].state = GOSSIP_DEAD;
@@ -117,9 +117,38 @@ static void a_log_at_home_has_no_copy(void **state)
         "These nodes' slices are not replicated, and are unavailable if the node dies: n3.");
 }
 
+static void the_stopped_peers_are_named(void **state)
+{
+    char names[SEATING_NAMES_SIZE];
+
+    (void)state;
+    members[0].state = GOSSIP_LEFT;
+    assert_false(seating_awaited(&directory, missing, names));
+    members[1].state = GOSSIP_LEFT;
+    expect_summary("Slices are unavailable: n1, n2 must come back, because only 1 of 3 etcd "
+                   "members are up. Start n1, n2.");
+    assert_true(seating_awaited(&directory, missing, names));
+    assert_string_equal(names, "n1, n2");
+}
+
+static void a_replaced_member_counts_no_more(void **state)
+{
+    (void)state;
+    directory.member_count = 4;
+    members[3].state = GOSSIP_LEFT;
+    members[0].meta.store_flags = GOSSIP_STORE_VOTERS_RUN;
+    expect_summary("Any one node may die.");
+    members[2].state = GOSSIP_LEFT;
+    members[0].meta.store_flags = 0;
+    expect_summary("If one more etcd member dies, slices are unavailable until one is back; "
+                   "unreachable: n3, n4.");
+}
+
+/* Nodes of 0.19.0 have shrunk the store. */
 static void the_last_member_is_named(void **state)
 {
     (void)state;
+    members[2].meta.store_flags = GOSSIP_STORE_VOTERS_RUN;
     members[0].state = members[1].state = GOSSIP_LEFT;
     members[2].meta.slice_count = 3;
     expect_summary(
@@ -130,14 +159,14 @@ static void the_last_member_is_named(void **state)
 static void the_others_name_the_node_that_they_wait_for(void **state)
 {
     static const char waits[] =
-        "Slices are unavailable: more etcd members must come back, because only 1 is up. Start n3: "
-        "the node that stopped last has the current slices.";
+        "Slices are unavailable: more etcd members must come back, because only 1 is up. Start n3.";
 
     (void)state;
     members[0].meta.slice_count = members[1].meta.slice_count = 0;
     members[1].meta.seat = 0;
     members[2].state = GOSSIP_LEFT;
-    expect_summary(waits);
+    expect_summary("Slices are unavailable: n3 must come back, because only 1 of 2 etcd members "
+                   "are up. Start n3.");
     directory.member_count = 2;
     missing = "n3";
     expect_summary(waits);
@@ -192,6 +221,8 @@ int main(void)
         cmocka_unit_test_setup(a_removed_member_costs_no_quorum, three_copies),
         cmocka_unit_test_setup(an_etcd_that_cannot_join_is_named, three_copies),
         cmocka_unit_test_setup(a_log_at_home_has_no_copy, three_copies),
+        cmocka_unit_test_setup(the_stopped_peers_are_named, three_copies),
+        cmocka_unit_test_setup(a_replaced_member_counts_no_more, three_copies),
         cmocka_unit_test_setup(the_last_member_is_named, three_copies),
         cmocka_unit_test_setup(the_others_name_the_node_that_they_wait_for, three_copies),
         cmocka_unit_test_setup(a_lost_first_node_leaves_its_slice_in_etcd, three_copies),

@@ -217,11 +217,12 @@ static void plan_entry(struct app_draft *d, const struct app_view *v, Fly__V1__A
                           "began to move volume %s, because %s %s", entry->volumes[0], former->name,
                           former->up->evacuating ? "is shutting down" : "keeps losing its lease");
     } else if (change == ENTRY_SUSPENDED || change == ENTRY_RESUMED) {
-        (void)draft_event(d, FLY__V1__APP_EVENT_KIND__APP_EVENT_SETTINGS, v->wall_ms, "",
-                          change == ENTRY_RESUMED
-                              ? "resumed the failover of volume %s"
-                              : "suspended the failover of volume %s, until three nodes use etcd",
-                          entry->volumes[0]);
+        (void)draft_event(
+            d, FLY__V1__APP_EVENT_KIND__APP_EVENT_SETTINGS, v->wall_ms, "",
+            change == ENTRY_RESUMED
+                ? "resumed the failover of volume %s"
+                : "suspended the failover of volume %s, until it can rely on etcd again",
+            entry->volumes[0]);
     } else if (change == ENTRY_UNCHANGED && app_has_release(&d->app) &&
                needs_new_standby(v, entry) && !view_host(v, entry->standby)->is_expected) {
         replace_standby(d, v, entry);
