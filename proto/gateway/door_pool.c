@@ -97,6 +97,11 @@ static void on_going_away(void *user)
     settle(token);
 }
 
+uint64_t door_pool_holder(const struct door_lease *lease)
+{
+    return lease->token->holder;
+}
+
 void door_pool_release(struct door_lease *lease)
 {
     struct door_token *token = lease->token;

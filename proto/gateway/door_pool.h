@@ -49,6 +49,8 @@ struct door_pool *door_pool_create(const struct door_pool_config *config);
  */
 enum fly_status door_pool_acquire(struct door_pool *pool, struct door_client *client,
                                   struct door_lease *lease, struct fly_error *error);
+/* Whom the lease's token counts for (reserve_holder). It is proven once the channel is open. */
+uint64_t door_pool_holder(const struct door_lease *lease);
 /* Close the lease's stream first, if it has one. */
 void door_pool_release(struct door_lease *lease);
 /* Cancels all unary calls, waits until every lease is released, and frees the pool. All streams

@@ -434,8 +434,8 @@ static void take_events(struct grpc_call *call, unsigned events)
     call->pending &= ~events;
     if ((events & GRPC_LEASED) != 0) {
         c->opening_calls -= call->opening ? 1 : 0;
-        call->verified = call->reply.status == FLY_OK && !call->anonymous;
-        if (call->verified) {
+        if (call->reply.status == FLY_OK && !call->anonymous) {
+            call->holder = door_pool_holder(&call->lease) | 1;
             atomic_store_explicit(&c->authenticated, true, memory_order_relaxed);
         }
     }

@@ -115,6 +115,7 @@ static void release(struct grpc_listener *listener)
     grpc_reflection_destroy(listener->reflection);
     nghttp2_session_callbacks_del(listener->callbacks);
     nghttp2_option_del(listener->options);
+    (void)pthread_mutex_destroy(&listener->memory_lock);
     (void)pthread_mutex_destroy(&listener->lock);
     (void)pthread_cond_destroy(&listener->changed);
     free(listener);
@@ -152,6 +153,8 @@ static struct grpc_listener *make(const struct grpc_listener_config *config)
     listener->patience_ms = config->patience_ms > 0 ? config->patience_ms : PATIENCE_MS;
     grpc_connection_configure(listener);
     fly_list_init(&listener->connections);
+    fly_list_init(&listener->shares);
+    (void)pthread_mutex_init(&listener->memory_lock, NULL);
     (void)pthread_mutex_init(&listener->lock, NULL);
     (void)pthread_cond_init(&listener->changed, NULL);
     return listener;

@@ -33,8 +33,11 @@ struct grpc_listener {
     nghttp2_option *options;
     uint32_t connections_max;
     int64_t patience_ms;
-    atomic_size_t memory;    /* of message buffers */
     atomic_uint watch_round; /* counts the calls of grpc_listener_end_watches */
+
+    pthread_mutex_t memory_lock; /* these two */
+    size_t memory;               /* of message buffers */
+    struct fly_list shares;      /* that have any of it */
 
     pthread_mutex_t lock; /* all below */
     pthread_cond_t changed;
@@ -84,6 +87,7 @@ struct grpc_buffer {
     size_t start;
     size_t size;
     size_t capacity;
+    struct grpc_share *share; /* that it is charged to; NULL: it is too small to count */
 };
 
 /* Each of the first three events reports the end of an operation that refers to the call. */
@@ -105,7 +109,7 @@ struct grpc_call {
     int64_t patience_ms;  /* when more of the request must have arrived; INT64_MAX: no limit */
     unsigned watch_round; /* the listener's, when the call began */
     bool anonymous;
-    bool verified; /* the server has accepted its token */
+    uint64_t holder; /* its user, once the server has accepted its token; else 0 */
 
     /* toward the client: */
     struct grpc_buffer in;

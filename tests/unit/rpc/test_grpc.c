@@ -9,6 +9,7 @@
 #include <stdatomic.h>
 
 #include "fly/v1/work.rpc.h"
+#include "proto/auth/token_claims.h"
 #include "proto/base/clock.h"
 #include "tests/unit/support/grpc_world.h"
 #include "tests/unit/support/h2_client.h"
@@ -246,6 +247,67 @@ static void test_stalled_readers(void **state)
     UNTIL(&c, logs_cancelled == 1);
     close_world(&w, &c);
     assert_int_equal(logs_cancelled, READERS - 1);
+}
+
+static void make_token(const char *subject, const char *id, char out[static TOKEN_TEXT_MAX + 1])
+{
+    static const uint8_t seed[32] = {1};
+    struct token_claims claims = {.issued_ms = 1800000000000,
+                                  .not_before_ms = 1800000000000,
+                                  .expires_ms = 1900000000000,
+                                  .scopes = TOKEN_SCOPE_READ};
+    struct token_secret_key key;
+
+    (void)fly_copy_string(claims.subject, sizeof claims.subject, subject);
+    (void)fly_copy_string(claims.id, sizeof claims.id, id);
+    token_secret_key_from_seed(seed, &key);
+    assert_int_equal(
+        token_claims_sign(&claims, &key, "00000000000000000000000000000000", out, NULL), FLY_OK);
+}
+
+/* Whether a large echo begins to arrive. Nobody reads the rest. */
+static bool gets_unread_reply(struct h2_client *c, struct h2_call *call, const char *token)
+{
+    *call = (struct h2_call){
+        .path = ECHO, .token = token, .body = put_message(large, 1, MIB - 100), .stalled = true};
+    h2_start(c, call);
+    UNTIL(c, call->received > 0 || call->closed);
+    return call->received > 0;
+}
+
+/* More tokens and connections give a user no more room. */
+static void test_unread_replies_fail_only_their_user(void **state)
+{
+    enum { OF_CONNECTION = 55, OF_USER = 96 };
+    static struct h2_call calls[2 * OF_CONNECTION + 1];
+    static char tokens[3][TOKEN_TEXT_MAX + 1];
+    struct grpc_world w = {0};
+    struct h2_client c[3];
+    size_t unread = 0;
+
+    (void)state;
+    make_token("careless", "one", tokens[0]);
+    make_token("careless", "two", tokens[1]);
+    make_token("other", "three", tokens[2]);
+    open_world(&w, &c[0]);
+    h2_open(&c[1], grpc_world_dial(&w));
+    h2_open(&c[2], grpc_world_dial(&w));
+    for (size_t i = 0; i < 2 * OF_CONNECTION; i++) {
+        unread += gets_unread_reply(&c[i % 2], &calls[i], tokens[i % 2]);
+    }
+    assert_in_range(unread, OF_USER - 2, OF_USER);
+    assert_non_null(strstr(calls[2 * OF_CONNECTION - 1].headers, "grpc-status: 8"));
+    if (!gets_unread_reply(&c[2], &calls[2 * OF_CONNECTION], tokens[2])) {
+        fail_msg("the other user: %s", calls[2 * OF_CONNECTION].headers);
+    }
+    for (size_t i = 0; i < 6; i += 2) {
+        h2_resume(&c[0], &calls[i]);
+        assert_int_equal(h2_wait(&c[0], &calls[i]), FLY_OK);
+    }
+    assert_true(gets_unread_reply(&c[0], &calls[0], tokens[0]));
+    h2_close(&c[1]);
+    h2_close(&c[2]);
+    close_world(&w, &c[0]);
 }
 
 static void test_stalled_server(void **state)
@@ -489,6 +551,7 @@ int main(void)
         cmocka_unit_test(test_statuses),
         cmocka_unit_test(test_large_messages),
         cmocka_unit_test(test_stalled_readers),
+        cmocka_unit_test(test_unread_replies_fail_only_their_user),
         cmocka_unit_test(test_stalled_server),
         cmocka_unit_test(test_deadlines),
         cmocka_unit_test(test_silent_clients),

@@ -137,7 +137,7 @@ static inline void h2_close(struct h2_client *c)
 
 static inline void h2_start(struct h2_client *c, struct h2_call *call)
 {
-    char bearer[256];
+    char bearer[1024];
     const char *pairs[][2] = {{":method", "POST"},
                               {":scheme", "http"},
                               {":authority", "edge"},
