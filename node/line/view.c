@@ -125,7 +125,8 @@ static void copy_slice(struct view *v, const struct front *f, uint32_t slice,
             region = catalog_region_find(c, m.machine.region);
         }
         m.host = host != NULL && strcmp(host->name, m.machine.name) == 0 ? host : NULL;
-        m.closed = !reachable || m.machine.cordoned || m.machine.withheld;
+        m.closed = !reachable || m.machine.cordoned || m.machine.withheld ||
+                   (m.host == NULL && catalog_region_offline(region));
         m.region_open = region != NULL && catalog_region_open(region);
         add_machine(v, &m);
     }

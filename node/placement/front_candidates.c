@@ -164,7 +164,9 @@ static uint32_t region_order(const struct catalog *catalog, const struct lookup 
 {
     for (uint32_t i = 0; i < lookup->region_count; i++) {
         if (strcmp(lookup->regions[i], code) == 0) {
-            return i;
+            const bool is_closed = !lookup->search.spec.runs &&
+                                   catalog_region_offline(catalog_region_find(catalog, code));
+            return is_closed ? UINT32_MAX : i;
         }
     }
     return lookup->any && catalog_region_open(catalog_region_find(catalog, code))

@@ -28,7 +28,7 @@ bool front_launch_avoids_itself(const char *labels, const char *not_with)
 
 static bool is_wanted(const struct launch_spec *spec, const struct catalog_machine *m)
 {
-    for (uint32_t i = 0; i < spec->region_count; i++) {
+    for (uint32_t i = 0; i < spec->region_count && !spec->offline; i++) {
         const struct launch_region *r = &spec->regions[i];
         if (strcmp(r->code, m->region) == 0 &&
             (!launch_named(spec) || strcmp(r->machine, m->name) == 0)) {

@@ -231,7 +231,7 @@ void front_launch_again(struct front *f, struct launch_slot *slot, struct launch
         spec->count = spec->allowed;
     }
     /* Home alone knows whether this key has a VM. */
-    if (spec->only_existing || (spec->bounded && spec->allowed == 0)) {
+    if (spec->only_existing || spec->offline || (spec->bounded && spec->allowed == 0)) {
         spec->only = LAUNCH_NOWHERE;
         spec->region_count = 1;
         spec->regions[0].candidate_count = 0;

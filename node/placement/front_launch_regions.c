@@ -90,6 +90,22 @@ static void add_all_matching(const struct front *f, struct launch_spec *spec,
     }
 }
 
+/* All seem full, but the key may have its VM. An offline region would hide why there is no room. */
+static void add_last_resort(const struct catalog *c, struct launch_spec *spec)
+{
+    const struct catalog_region *best = NULL;
+
+    for (uint32_t i = 0; i < catalog_region_count(c); i++) {
+        const struct catalog_region *r = catalog_region_at(c, i);
+        if (r->machines > 0 && (best == NULL || catalog_region_offline(best))) {
+            best = r;
+        }
+    }
+    if (best != NULL) {
+        add(spec, best->code);
+    }
+}
+
 /* Every region: one of the first slice, then the nearest ones. */
 static void add_any(struct front *f, struct launch_spec *spec)
 {
@@ -103,7 +119,7 @@ static void add_any(struct front *f, struct launch_spec *spec)
                        : f->config.region != NULL ? f->config.region
                                                   : "";
 
-    if (home != NULL) {
+    if (home != NULL && !catalog_region_offline(home)) {
         add_if_matching(f, spec, home, CATALOG_MATCH_FITS);
     }
     uint32_t count = catalog_near(c, from, launch_cores(spec), launch_memory(spec), near, NEAR_MAX);
@@ -116,10 +132,8 @@ static void add_any(struct front *f, struct launch_spec *spec)
     } else if (spec->region_count == named) {
         add_unlikely(f, spec);
     }
-    for (uint32_t i = 0; spec->region_count == 0 && i < catalog_region_count(c); i++) {
-        if (catalog_region_at(c, i)->machines > 0) { /* full as it seems; the key may have its VM */
-            add(spec, catalog_region_at(c, i)->code);
-        }
+    if (spec->region_count == 0) {
+        add_last_resort(c, spec);
     }
 }
 

@@ -87,15 +87,36 @@ static bool take_candidates(const struct front *f, struct rpc_call *call,
     return true;
 }
 
+/* If no region is left, the launch only asks whether its key already has a VM. */
+static void drop_offline(const struct front *f, struct launch_spec *spec)
+{
+    uint32_t kept = 0;
+
+    for (uint32_t i = 0; i < spec->region_count; i++) {
+        const struct launch_region r = spec->regions[i];
+        const bool is_unknown = launch_named(spec) && r.candidate_count == 0;
+        if (is_unknown || !catalog_region_offline(catalog_region_find(f->config.catalog, r.code))) {
+            spec->regions[kept++] = r;
+        }
+    }
+    spec->offline = kept == 0;
+    spec->region_count = kept > 0 ? kept : 1;
+}
+
 bool front_launch_places(struct front *f, struct rpc_call *call, const Fly__V1__LaunchRequest *q,
                          struct launch_spec *spec)
 {
-    if (q->n_candidates == 0) {
-        return front_launch_regions(f, call, q->region, spec);
+    const bool valid =
+        q->n_candidates == 0
+            ? front_launch_regions(f, call, q->region, spec)
+            : check_request(call, q) &&
+                  front_launch_regions(f, call, q->region[0] != '\0' ? q->region : "any", spec) &&
+                  take_candidates(f, call, q, spec);
+
+    if (valid && !workload_given(&spec->workload)) {
+        drop_offline(f, spec);
     }
-    return check_request(call, q) &&
-           front_launch_regions(f, call, q->region[0] != '\0' ? q->region : "any", spec) &&
-           take_candidates(f, call, q, spec);
+    return valid;
 }
 
 /* --- refusals --- */

@@ -171,6 +171,11 @@ static void serve(struct front *f, struct rpc_call *call, const Fly__V1__SliceCa
                    : !user_agrees(f, call, owner, &c, needs.scopes, q->token_hash, now)) {
         return;
     }
+    /* The edge may have another regions file. The key may still have its VM. */
+    if (run == NULL && !c.succeeds && (c.kind == OWNER_OPEN || c.kind == OWNER_HOLD) &&
+        catalog_region_offline(catalog_region_find(f->config.catalog, c.region))) {
+        c.cores = PLACEMENT_KEY_ONLY;
+    }
     c.ticket = front_slot_take(&f->served, call);
     if (c.ticket == 0) {
         front_turn_away(call, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_OVERLOADED, true,

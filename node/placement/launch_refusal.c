@@ -42,24 +42,34 @@ static bool exceeds_quota(const struct launch *l)
     return exceeds;
 }
 
+/* No owner has taken the VM, or none was asked to. */
+static void say_nowhere(const struct front *f, const struct launch *l, struct refusal *r)
+{
+    if (l->spec.name_of[0] != '\0') {
+        refusal_set(r, FLY_ALREADY_EXISTS, FLY__V1__REASON__REASON_NAME_TAKEN, false,
+                    "launch the VM with another --name", "the name %s belongs to %s", l->spec.name,
+                    l->spec.name_of);
+    } else if (l->spec.bounded && (l->spec.allowed == 0 || exceeds_quota(l))) {
+        front_quota_say(FLY_CONTAINER(l, struct launch_slot, launch)->quota, &l->spec, r);
+    } else if (l->spec.only_existing) {
+        refusal_set(r, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_REGION_FULL, true,
+                    "launch without only_existing", "this key has no VM");
+    } else if (l->spec.offline) {
+        refusal_set(r, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_CORDONED, true,
+                    "choose another region; see `flyrpc regions`",
+                    "region %s is offline and accepts no new allocations", l->spec.regions[0].code);
+    } else {
+        front_no_room_say(f, l, r);
+    }
+}
+
 void front_launch_say(struct front *f, const struct launch *l, struct refusal *r)
 {
     const struct launch_result *result = &l->result;
 
     switch (result->code) {
     case OWNER_ELSEWHERE:
-        if (l->spec.name_of[0] != '\0') {
-            refusal_set(r, FLY_ALREADY_EXISTS, FLY__V1__REASON__REASON_NAME_TAKEN, false,
-                        "launch the VM with another --name", "the name %s belongs to %s",
-                        l->spec.name, l->spec.name_of);
-        } else if (l->spec.bounded && (l->spec.allowed == 0 || exceeds_quota(l))) {
-            front_quota_say(FLY_CONTAINER(l, struct launch_slot, launch)->quota, &l->spec, r);
-        } else if (l->spec.only_existing) {
-            refusal_set(r, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_REGION_FULL, true,
-                        "launch without only_existing", "this key has no VM");
-        } else {
-            front_no_room_say(f, l, r);
-        }
+        say_nowhere(f, l, r);
         return;
     case OWNER_KEY_REUSED:
         refusal_set(r, FLY_ALREADY_EXISTS, FLY__V1__REASON__REASON_KEY_REUSED, false,

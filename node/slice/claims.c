@@ -130,7 +130,7 @@ static void review_slot(struct claims_pass *pass, struct reconcile *r, uint32_t 
         .present = true,
         .cordoned = there->cordoned,
         .has_vms = there->vm_count > 0,
-        .dropped = mark == RECONCILE_DROPPED || mark == RECONCILE_DELETED || retires || moves,
+        .dropped = mark == RECONCILE_DELETED || retires || moves,
         .wanted_open = (mark == RECONCILE_OPEN || mark == RECONCILE_KEPT ||
                         (mark == RECONCILE_UNMARKED && was_open)) &&
                        !must_close,

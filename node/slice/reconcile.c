@@ -75,7 +75,7 @@ static enum reconcile_mark judge_unlisted(struct reconcile *r, uint32_t slot, co
     if ((ledger_flags(r->terms.ledger, r->slice, name) & LEDGER_OF_CLUSTER) != 0) {
         return RECONCILE_DELETED;
     }
-    return r->inventory->untold && successor == SLICE_NONE ? RECONCILE_KEPT : RECONCILE_DROPPED;
+    return r->inventory->untold && successor == SLICE_NONE ? RECONCILE_KEPT : RECONCILE_DELETED;
 }
 
 /* Before the first call, because the match has relied on which machines have VMs. */
@@ -87,7 +87,7 @@ static void mark_unlisted(struct reconcile *r, const struct slice_state *s)
             continue;
         }
         r->marks[slot] = judge_unlisted(r, slot, m->name);
-        if (r->marks[slot] < RECONCILE_DROPPED || m->vm_count == 0) {
+        if (r->marks[slot] < RECONCILE_DELETED || m->vm_count == 0) {
             continue;
         }
         r->refused++;
@@ -419,7 +419,7 @@ static void compare_slot(struct reconcile *r, struct owner_now now, uint32_t slo
                                   .memory_bytes = there->memory_used_bytes};
 
     (void)fly_copy_string(m.name, sizeof m.name, there->name);
-    if (r->marks[slot] >= RECONCILE_DROPPED &&
+    if (r->marks[slot] >= RECONCILE_DELETED &&
         (there->vm_count == 0 || inventory_match_successor(r->match, slot) != SLICE_NONE)) {
         change(r, now, OWNER_MACHINE_REMOVE, TICKET_MACHINE, slot, &m);
         return;

@@ -29,8 +29,7 @@ enum reconcile_mark {
     RECONCILE_UNMARKED, /* this leader cannot judge it, and neither opens nor removes it */
     RECONCILE_OPEN,
     RECONCILE_KEPT,        /* it has no row, but the peer has no options that could drop it */
-    RECONCILE_DROPPED,     /* the peer's own file has dropped it, so it stays only for its VMs */
-    RECONCILE_DELETED,     /* the same for the cluster's file */
+    RECONCILE_DELETED,     /* its file has dropped it, so it stays only for its VMs */
     RECONCILE_UNAVAILABLE, /* by its status */
     RECONCILE_EXCEEDED,    /* its VMs need more than its row offers */
 };

@@ -11,7 +11,7 @@
 struct line_machine {
     struct catalog_machine machine;
     const struct catalog_host *host; /* NULL: it is a listed machine */
-    bool closed;                     /* it is cordoned or unreachable */
+    bool closed;                     /* cordoned, unreachable, or listed in an offline region */
     bool region_open;                /* `any` includes its region */
 };
 

@@ -140,6 +140,7 @@ struct launch_spec {
     bool cancel;         /* not a launch: settle this key for good (Cancel instead of Open) */
     int64_t deadline_ms; /* boot clock */
     bool only_existing;  /* home is asked about the key alone. It is not in the digest */
+    bool offline;        /* so it is if all the regions are offline */
     struct vm_terms terms;
     uint64_t holder;           /* tells two holders with one key apart */
     char by[FLY_SUBJECT_SIZE]; /* the admin who launches for `subject`; "": the subject does */

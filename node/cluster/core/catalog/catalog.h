@@ -225,6 +225,8 @@ struct catalog_sizes catalog_wish_sizes(const struct catalog *c, const char *reg
                                         const struct catalog_wish *wish);
 /* Its status is operational or degraded. */
 bool catalog_region_open(const struct catalog_region *region);
+/* Such a region takes no new allocation, even if a launch names it. NULL is fine. */
+bool catalog_region_offline(const struct catalog_region *region);
 /* The region nearest to this one that is open and where some machine seems to have room for the
  * spec; NULL: none. O(regions + shards). */
 const struct catalog_region *catalog_nearest_fit(const struct catalog *c, const char *region,

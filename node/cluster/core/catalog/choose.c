@@ -130,12 +130,15 @@ struct catalog_sizes catalog_wish_sizes(const struct catalog *c, const char *reg
     return out;
 }
 
-/* A word for people, by this node's own file: hints leave other regions out, but who names one is
- * placed there. What may not be placed on is told of machines: a key that has its VM already must
- * be answered with it, so an edge cannot refuse. */
+bool catalog_region_offline(const struct catalog_region *region)
+{
+    return region != NULL && strcmp(region->status, "offline") == 0;
+}
+
+/* `any` and hints leave other regions out. */
 bool catalog_region_open(const struct catalog_region *region)
 {
-    return strcmp(region->status, "maintenance") != 0 && strcmp(region->status, "offline") != 0;
+    return strcmp(region->status, "maintenance") != 0 && !catalog_region_offline(region);
 }
 
 /* The open machine with the most free cores, and then memory; NULL: there is none. */
