@@ -42,7 +42,9 @@ static void tell_job(struct ask *ask, struct http_call *call)
     if (fresh && job != NULL) {
         (void)snprintf(headers, sizeof headers, "Location: /v1/work/%.16s\r\n", job->id);
     }
-    api_reply(call, fresh ? 201 : 200, headers, job != NULL ? shape_job(job) : NULL);
+    const bool is_whole = ask->q.kind == FLY__V1__WORK_KIND__WORK_KIND_GET;
+    api_reply(call, fresh ? 201 : 200, headers,
+              job != NULL ? (is_whole ? shape_whole_job : shape_job)(job) : NULL);
 }
 
 /* --- those who put jobs --- */

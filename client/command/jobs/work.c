@@ -77,7 +77,7 @@ static int show_end(const struct command *command, const Fly__V1__WorkJob *job)
     const bool worked = job->state == FLY__V1__WORK_STATE__WORK_STATE_WORKED;
 
     if (command->json) {
-        command_put_json(shape_job(job));
+        command_put_json(shape_whole_job(job));
     } else if (worked) {
         (void)fwrite(job->result.data, 1, job->result.len, stdout);
     } else if (has_ended(job)) {

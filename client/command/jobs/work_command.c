@@ -63,7 +63,8 @@ static int about_job(int argc, char **argv, const struct about *about)
         if (job == NULL) {
             code = command_fail_text(&command, "the edge returned no job");
         } else if (command.json) {
-            command_put_json(shape_job(job));
+            const bool is_whole = q.kind == FLY__V1__WORK_KIND__WORK_KIND_GET;
+            command_put_json(is_whole ? shape_whole_job(job) : shape_job(job));
         } else if (about->did != NULL) {
             command_did(&command, "%s  %s", about->did, job->id);
             (void)printf("%s  %s\n", about->did, job->id);

@@ -58,6 +58,14 @@ static void keep_omitted(struct input *in, const Fly__V1__WorkSettings *stored)
     set->failed_s = set->failed_s != 0 ? set->failed_s : stored->failed_s;
 }
 
+static bool gives_all(const struct input *in)
+{
+    const Fly__V1__WorkSettings *set = &in->settings;
+
+    return in->has_attempts && in->has_max && set->lease_s != 0 && set->results_s != 0 &&
+           set->failed_s != 0;
+}
+
 /* Completes the input with the queue's present settings. Returns the exit code. */
 static int read_settings(struct command *command, struct input *in)
 {
@@ -69,10 +77,10 @@ static int read_settings(struct command *command, struct input *in)
     q.kind = FLY__V1__WORK_KIND__WORK_KIND_QUEUES;
     const enum fly_status status = command_try(command, &rpc_work_read, &q.base, &reply, &failure);
     if (status == FLY_PERMISSION_DENIED) {
-        command_say(
-            command,
-            "warning: without the scope read, the settings that you omit return to their defaults");
-    } else if (status != FLY_OK) {
+        (void)snprintf(failure.hint, sizeof failure.hint,
+                       "to keep the settings that you omit, the token needs the scope read");
+    }
+    if (status != FLY_OK) {
         code = command_fail(command, &failure);
     } else {
         const Fly__V1__WorkReply *told = (const Fly__V1__WorkReply *)reply.message;
@@ -118,7 +126,7 @@ int work_set(int argc, char **argv)
     struct command command;
 
     command_begin(&command, &spec, argc, argv);
-    int code = read_settings(&command, &in);
+    int code = gives_all(&in) ? EXIT_DONE : read_settings(&command, &in);
     q.kind = FLY__V1__WORK_KIND__WORK_KIND_SET;
     q.queue = (char *)(uintptr_t)command.words[0];
     q.settings = &in.settings;

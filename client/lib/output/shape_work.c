@@ -60,8 +60,18 @@ json_t *shape_job(const Fly__V1__WorkJob *job)
     if (job->data.len > 0) {
         set_bytes(object, "data", job->data);
     }
-    if (job->state == FLY__V1__WORK_STATE__WORK_STATE_WORKED) {
+    if (job->result.len > 0) {
         set_bytes(object, "result", job->result);
+    }
+    return object;
+}
+
+json_t *shape_whole_job(const Fly__V1__WorkJob *job)
+{
+    json_t *object = shape_job(job);
+
+    if (job->state == FLY__V1__WORK_STATE__WORK_STATE_WORKED && job->result.len == 0) {
+        FLY_CHECK(json_object_set_new(object, "result", json_string("")) == 0);
     }
     return object;
 }

@@ -12,6 +12,8 @@
 
 /* Bytes that are no text stand in hexadecimal digits under "data_hex" or "result_hex". */
 json_t *shape_job(const Fly__V1__WorkJob *job);
+/* For the answer to GET. Only there does a missing result mean an empty one. */
+json_t *shape_whole_job(const Fly__V1__WorkJob *job);
 json_t *shape_queue(const Fly__V1__WorkQueue *queue);
 json_t *shape_worker(const Fly__V1__WorkWorker *worker);
 /* "pending"; "unknown" for numbers of a newer server. */

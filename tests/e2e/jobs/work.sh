@@ -24,6 +24,14 @@ status_is worked
 expect_exit 0 flyrpc work result "$id"
 [ "$(cat "$out")" = HELLO ] || fail "another result"
 
+step "a list has no results, and an empty result is a text"
+put up ignored
+expect_exit 0 flyrpc work run up --once -- true
+status_is worked
+expect_json '.result == "" and .result_hex == null'
+expect_exit 0 flyrpc work list up --status worked --json
+expect_json 'length == 2 and all(.[]; .result == null and .result_hex == null)'
+
 step "whoever put it can wait for its end"
 flyrpc work run waited --once -- tr a-z A-Z 2>"$tmp/worker" &
 expect_exit 0 flyrpc work put waited --data now --wait=2m
@@ -99,6 +107,8 @@ expect_exit 75 flyrpc work put tight --data two
 expect_text "$err" 'the queue is full'
 
 step "the settings that a change omits stay"
+FLYRPC_TOKEN=$(token_of a run) expect_exit 77 flyrpc work set tight --dead 90d
+FLYRPC_TOKEN=$(token_of a run) expect_exit 0 flyrpc work set other --attempts 2 --max 0 --lease 1m --results 1h --dead 1d
 expect_exit 0 flyrpc work set tight --dead 90d
 expect_exit 0 flyrpc work stats --json
 expect_json '.[] | select(.queue == "tight").settings | [.jobs_max, .attempts, .failed_s] == [1, 2, 90 * 86400]'
