@@ -276,11 +276,12 @@ static bool restore_limit(const struct restoring *r)
            backup_call(r->job, &rpc_edge_set, &set.base) != NULL;
 }
 
-/* Only a new cluster takes the limit. In the backup's own cluster, today's decision stays. */
-static bool limits_destroy(const struct restoring *r)
+/* Only a new cluster takes the policy. In the backup's own cluster, today's decision stays. */
+static bool takes_destroy_policy(const struct restoring *r)
 {
     return is_whole(r->job->request) &&
-           strcmp(r->manifest->destroy_policy, DESTROY_POLICY_OWNER) == 0 &&
+           (strcmp(r->manifest->destroy_policy, DESTROY_POLICY_OWNER) == 0 ||
+            r->manifest->everyone_was_chosen) &&
            strcmp(r->manifest->cluster, r->job->order->cluster) != 0;
 }
 
@@ -289,7 +290,7 @@ static void restore_destroy_policy(struct restoring *r)
     Fly__V1__SetRequest set = FLY__V1__SET_REQUEST__INIT;
 
     set.destroy_policy = r->manifest->destroy_policy;
-    if (limits_destroy(r) && backup_call(r->job, &rpc_edge_set, &set.base) == NULL) {
+    if (takes_destroy_policy(r) && backup_call(r->job, &rpc_edge_set, &set.base) == NULL) {
         (void)restore_problem(r, "the destroy policy", set.destroy_policy, "");
     }
 }
@@ -381,7 +382,7 @@ bool backup_restore(struct backup_job *job)
                     : "the backup's cluster limited automatic ports to the LAN, but this cluster "
                       "does not: see `flyrpc cluster audience`");
     }
-    if (limits_destroy(&r)) {
+    if (takes_destroy_policy(&r)) {
         restore_note(
             &r, "the restore limits destroy to an allocation's owner, as the backup's cluster did");
     }

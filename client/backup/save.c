@@ -12,6 +12,7 @@
 #include "client/lib/output/shape_backup.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
+#include "proto/model/destroy_policy.h"
 #include "proto/model/ports/proxy_options.h"
 
 enum { READ_ALL_BYTES = 1 << 30, ALWAYS_READ_BYTES = 32 << 20, SUBSETS = 7 };
@@ -117,6 +118,10 @@ static bool save_settings(struct saving *s)
     m->quotas = quotas->quotas;
     m->n_quotas = quotas->n_quotas;
     m->destroy_policy = quotas->destroy_policy;
+    const Fly__V1__HelloReply *hello = s->job->command->session.hello;
+    m->everyone_was_chosen = strcmp(m->destroy_policy, DESTROY_POLICY_EVERYONE) == 0 &&
+                             hello != NULL &&
+                             cluster_version_has(hello->cluster_version, CHANGE_OWNERS_DESTROY);
     m->regions = regions->regions;
     m->n_regions = regions->n_regions;
     take_domains(s->job, m);

@@ -481,6 +481,10 @@ static void put_holding(const Fly__V1__Vm *vm)
         fly_time_format(vm->destroyed_at_ms, time);
         command_put_line("destroyed", time);
     }
+    if (vm->end_reason[0] != '\0') {
+        (void)snprintf(words, sizeof words, "by %s: %s", vm->revoked_by, vm->end_reason);
+        command_put_line("ended", words);
+    }
     if (vm->replaced_by[0] != '\0') {
         (void)snprintf(words, sizeof words, "by %s, in a drain", vm->replaced_by);
         command_put_line("replaced", words);

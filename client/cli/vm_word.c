@@ -39,6 +39,7 @@ struct search {
     uint32_t own_count;         /* of the caller's VMs that have the name */
     char ended[VMID_TEXT_SIZE]; /* the caller's VM of that name that has ended last */
     int64_t ended_ms;
+    char passed_over[VMID_TEXT_SIZE]; /* for that one: the only living VM of the name */
     struct vm_search listing;
     struct failure failure;
 };
@@ -186,10 +187,8 @@ static enum fly_status look_for_own_first(struct command *command, struct search
     if (status != FLY_OK || !(has_ended || is_shared)) {
         return status;
     }
-    if (has_ended && search->count == 1 && search->found[0] != '\0') {
-        command_say(command,
-                    "your VM %.63s has ended; another user's VM has that name now, and stays: %s",
-                    search->name, search->found);
+    if (has_ended && search->count == 1) {
+        memcpy(own.passed_over, search->found, sizeof own.passed_over);
     }
     own.only_own = true;
     if (has_ended) {
@@ -279,7 +278,7 @@ bool command_word_may_be_vm(struct command *command, int index)
 }
 
 static const char *resolve(struct command *command, int index, bool name_wins,
-                           char out[static VMID_TEXT_SIZE])
+                           char out[static VMID_TEXT_SIZE], char passed_over[static VMID_TEXT_SIZE])
 {
     const int64_t begun_ms = fly_clock_boot_ms();
     const bool no_app = strncmp(command->words[index], "vm/", 3) == 0;
@@ -318,6 +317,7 @@ static const char *resolve(struct command *command, int index, bool name_wins,
         exit(command_end(command, command_fail(command, &failure)));
     }
     failure_fini(&failure);
+    memcpy(passed_over, search.passed_over, VMID_TEXT_SIZE);
     if (command->takes_copies && search.copy_count > 0) { /* an app's name comes first */
         search.count = (uint32_t)search.copy_count;
         (void)memcpy(search.found, search.copies[0], sizeof search.found);
@@ -345,11 +345,15 @@ static const char *resolve(struct command *command, int index, bool name_wins,
 
 const char *command_vm_word(struct command *command, int index, char out[static VMID_TEXT_SIZE])
 {
-    return resolve(command, index, true, out);
+    char passed_over[VMID_TEXT_SIZE];
+
+    return resolve(command, index, true, out, passed_over);
 }
 
 const char *command_vm_word_strict(struct command *command, int index,
-                                   char out[static VMID_TEXT_SIZE])
+                                   char out[static VMID_TEXT_SIZE],
+                                   char passed_over[static VMID_TEXT_SIZE])
 {
-    return resolve(command, index, false, out);
+    passed_over[0] = '\0';
+    return resolve(command, index, false, out, passed_over);
 }

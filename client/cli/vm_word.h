@@ -12,9 +12,11 @@
 const char *command_vm_word(struct command *command, int index, char out[static VMID_TEXT_SIZE]);
 /* The same, but a name that also begins another VM's id means several VMs, and the caller's
  * own VM comes first even if it has ended. As a command's only word, the name of
- * an ended VM counts only if it would otherwise mean another VM. */
+ * an ended VM counts only if it would otherwise mean another VM. If that is the only living VM of
+ * the name, `passed_over` gets its id, and else "". */
 const char *command_vm_word_strict(struct command *command, int index,
-                                   char out[static VMID_TEXT_SIZE]);
+                                   char out[static VMID_TEXT_SIZE],
+                                   char passed_over[static VMID_TEXT_SIZE]);
 /* Whether that word is, or may be, the name of a VM or the beginning of its id. */
 bool command_word_may_be_vm(struct command *command, int index);
 /* Whether that word is the full id of a VM, and therefore not a name. */

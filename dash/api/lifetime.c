@@ -1,7 +1,9 @@
 #include "dash/api/lifetime.h"
 
+#include "dash/api/api_key.h"
 #include "dash/api/task.h"
 #include "fly/v1/edge.rpc.h"
+#include "proto/base/check.h"
 #include "proto/base/time.h"
 #include "proto/model/workload.h"
 
@@ -36,16 +38,27 @@ bool api_take_flag(struct http_call *call, const char *name, const json_t *value
     return json_is_boolean(value);
 }
 
-/* Reads a body whose only field is a time. */
-static bool take_body(struct http_call *call, const char *name, uint32_t max_s, uint32_t *out)
+struct time_field {
+    const char *name;
+    uint32_t *out;
+};
+
+/* Reads a body whose only field is one of these times, which `names` lists for people. */
+static bool take_body(struct http_call *call, const struct time_field *fields, size_t count,
+                      const char *names, uint32_t max_s)
 {
     const struct fly_bytes body = http_body(call);
     json_t *object = json_loadb((const char *)body.data, body.size, JSON_REJECT_DUPLICATES, NULL);
-    const json_t *value = json_object_size(object) == 1 ? json_object_get(object, name) : NULL;
-    const bool good = value != NULL && api_take_seconds(call, name, value, max_s, out);
+    const struct time_field *field = NULL;
 
-    if (value == NULL) {
-        api_refuse_input(call, "", "the body must be a JSON object with only the field %s", name);
+    for (size_t i = 0; i < count && json_object_size(object) == 1; i++) {
+        field = json_object_get(object, fields[i].name) != NULL ? &fields[i] : field;
+    }
+    const bool good =
+        field != NULL && api_take_seconds(call, field->name, json_object_get(object, field->name),
+                                          max_s, field->out);
+    if (field == NULL) {
+        api_refuse_input(call, "", "the body must be a JSON object with only the field %s", names);
     }
     json_decref(object);
     return good;
@@ -55,7 +68,9 @@ static json_t *extended_json(const ProtobufCMessage *message)
 {
     const Fly__V1__ExtendReply *reply = (const Fly__V1__ExtendReply *)message;
 
-    return reply->vm != NULL ? api_vm(reply->vm) : NULL;
+    return reply->vm != NULL ? api_merge(api_vm(reply->vm),
+                                         json_pack("{s:b}", "unchanged", (int)reply->unchanged))
+                             : NULL;
 }
 
 static json_t *lease_json(const ProtobufCMessage *message)
@@ -70,13 +85,28 @@ static json_t *lease_json(const ProtobufCMessage *message)
 void api_extend_vm(struct api *api, struct http_call *call, const char *id)
 {
     Fly__V1__ExtendRequest request = FLY__V1__EXTEND_REQUEST__INIT;
+    const struct time_field times[] = {
+        {"ttl", &request.ttl_s}, {"at_least", &request.at_least_s}, {"add", &request.add_s}};
     char vm[API_VM_SIZE];
+    struct keytext key;
+    bool has_key = false;
 
-    if (api_params(call, NULL, 0) && api_take_vm(call, id, vm) &&
-        take_body(call, "ttl", WORKLOAD_TTL_MAX_S, &request.ttl_s)) {
-        request.vm = vm;
-        api_forward(api, call, &rpc_edge_extend, &request.base, extended_json);
+    if (!api_params(call, NULL, 0) || !api_take_vm(call, id, vm) ||
+        !take_body(call, times, FLY_ARRAY_COUNT(times), "ttl, at_least or add",
+                   WORKLOAD_TTL_MAX_S) ||
+        (request.add_s != 0 && !api_key_take(call, &key, &has_key))) {
+        return;
     }
+    if (request.add_s != 0 && !has_key) {
+        api_refuse_input(call, "use a new text, such as a UUID, and repeat it with each retry",
+                         "add needs the header Idempotency-Key");
+        return;
+    }
+    request.vm = vm;
+    if (has_key) {
+        request.key = key.text;
+    }
+    api_forward(api, call, &rpc_edge_extend, &request.base, extended_json);
 }
 
 void api_renew_lease(struct api *api, struct http_call *call, const char *id)
@@ -85,7 +115,8 @@ void api_renew_lease(struct api *api, struct http_call *call, const char *id)
     char vm[API_VM_SIZE];
 
     if (api_params(call, NULL, 0) && api_take_vm(call, id, vm) &&
-        take_body(call, "lease", FLY_LEASE_MAX_S, &request.lease_s)) {
+        take_body(call, &(struct time_field){"lease", &request.lease_s}, 1, "lease",
+                  FLY_LEASE_MAX_S)) {
         request.vm = vm;
         api_forward(api, call, &rpc_edge_lease, &request.base, lease_json);
     }

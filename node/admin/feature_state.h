@@ -6,10 +6,9 @@
 
 struct admin_state {
     struct front_cordons *cordons;
-    uint64_t settings_taken;       /* version of the book's settings that the catalog has */
-    bool remembers_lan_only;       /* the state directory says so, in case the book is lost */
-    bool remembers_owners_destroy; /* likewise */
-    uint64_t machines_nonce;       /* of this run: places in its pages of machines are its own */
+    uint64_t settings_taken; /* version of the book's settings that the catalog has */
+    bool remembers_lan_only; /* the state directory says so, in case the book is lost */
+    uint64_t machines_nonce; /* of this run: places in its pages of machines are its own */
     uint64_t regions_version;
 };
 

@@ -70,7 +70,6 @@ bool front_quota_of(const struct front *f, const char *subject, struct slice_use
 #define AUDIENCE_SUBJECT "automatic-ports"
 #define LAN_ONLY_FILE "lan-only"
 #define DESTROY_SUBJECT "destroy"
-#define OWNERS_DESTROY_FILE "owners-destroy"
 
 static const struct token_note *find_audience(const struct front *f, const char *subject)
 {
@@ -90,10 +89,10 @@ static void note_audience(const char *subject, const char *name, struct token_no
 }
 
 /* A value from a later version counts as a limit. */
-static bool is_limited(const struct token_note *note, const char *open, bool remembered)
+static bool is_limited(const struct token_note *note, const char *open, bool if_unset)
 {
     if (note == NULL) {
-        return remembered;
+        return if_unset;
     }
     return note->setting_size != strlen(open) ||
            memcmp(note->setting, open, note->setting_size) != 0;
@@ -107,8 +106,12 @@ bool front_lan_only(const struct front *f)
 
 bool front_only_owners_destroy(const struct front *f)
 {
-    return is_limited(find_audience(f, DESTROY_SUBJECT), DESTROY_POLICY_EVERYONE,
-                      admin_state(f)->remembers_owners_destroy);
+    return is_limited(find_audience(f, DESTROY_SUBJECT), DESTROY_POLICY_EVERYONE, true);
+}
+
+bool front_destroy_policy_is_default(const struct front *f)
+{
+    return find_audience(f, DESTROY_SUBJECT) == NULL;
 }
 
 Fly__V1__AudienceSetting *front_audience_tell(const struct front *f, Fly__V1__AudienceSetting *out)
@@ -145,22 +148,21 @@ void front_settings_load(struct front *f)
 {
     admin_state(f)->remembers_lan_only =
         state_directory(f) != NULL && folder_has(state_directory(f), LAN_ONLY_FILE);
-    admin_state(f)->remembers_owners_destroy =
-        state_directory(f) != NULL && folder_has(state_directory(f), OWNERS_DESTROY_FILE);
 }
 
-/* A node starts without a book that it cannot read, which must not end any limit. */
-static void remember_limit(struct front *f, const char *file, bool limited, bool *remembered)
+/* A node starts without a book that it cannot read, which must not end the limit. */
+static void remember_lan_only(struct front *f)
 {
     const struct folder *directory = state_directory(f);
+    const bool limited = front_lan_only(f);
     struct fly_error error;
 
-    if (directory == NULL || limited == *remembered) {
+    if (directory == NULL || limited == admin_state(f)->remembers_lan_only) {
         return;
     }
-    if ((limited ? folder_write(directory, file, "", 0, &error)
-                 : folder_remove(directory, file, &error)) == FLY_OK) {
-        *remembered = limited;
+    if ((limited ? folder_write(directory, LAN_ONLY_FILE, "", 0, &error)
+                 : folder_remove(directory, LAN_ONLY_FILE, &error)) == FLY_OK) {
+        admin_state(f)->remembers_lan_only = limited;
     } else {
         fly_log_warn("audience.not_stored", F_STR("error", error.text));
     }
@@ -214,9 +216,7 @@ void front_settings_turn(struct front *f)
         return;
     }
     admin_state(f)->settings_taken = token_book_settings_version(book);
-    remember_limit(f, LAN_ONLY_FILE, front_lan_only(f), &admin_state(f)->remembers_lan_only);
-    remember_limit(f, OWNERS_DESTROY_FILE, front_only_owners_destroy(f),
-                   &admin_state(f)->remembers_owners_destroy);
+    remember_lan_only(f);
     front_put_custom_regions(f);
 }
 

@@ -20,6 +20,8 @@ uint32_t front_quota_ttl_s(const struct front *f, const char *subject);
 
 /* Whether only its owner or an admin may destroy an allocation. */
 bool front_only_owners_destroy(const struct front *f);
+/* Whether this node knows of no admin's choice. */
+bool front_destroy_policy_is_default(const struct front *f);
 
 /* Whether the cluster limits automatic ports to the LAN. */
 bool front_lan_only(const struct front *f);

@@ -8,9 +8,11 @@
 #include "node/server/forward.h"
 #include "node/server/handler.h"
 #include "node/server/steps.h"
+#include "node/server/version_gate.h"
 #include "node/vms/replacement.h"
 #include "node/vms/vm.h"
 #include "proto/base/bytes.h"
+#include "proto/model/cordon_note.h"
 #include "proto/model/vmid.h"
 
 static void refuse_unreached(const struct front *f, struct rpc_call *call, uint32_t slice)
@@ -61,7 +63,8 @@ bool front_may_destroy(const struct front *f, struct rpc_call *call, struct owne
 static void front_destroy_begin(struct front *f, struct rpc_call *call, uint64_t vm,
                                 struct owner_now now)
 {
-    struct owner_call destroy = {.kind = OWNER_DESTROY, .vm = vm};
+    const Fly__V1__DestroyRequest *q = (const Fly__V1__DestroyRequest *)rpc_call_request(call);
+    struct owner_call destroy = {.kind = OWNER_DESTROY, .vm = vm, .note = q->reason};
     struct owner *owner = router_owner(f->config.router, vmid_tag(vm));
 
     /* If another node leads the slice, that node checks the ownership. */
@@ -78,13 +81,28 @@ static void destroy_found(struct front *f, const struct front_request *in, const
     }
 }
 
+/* No slice leader checks a token's region, and a leader may not know an admin's latest policy. */
+static bool leader_can_judge(const struct front *f, const struct gate_peer *user)
+{
+    return user->region[0] == '\0' &&
+           ((user->scopes & TOKEN_SCOPE_ADMIN) != 0 || !front_only_owners_destroy(f) ||
+            (front_destroy_policy_is_default(f) && front_allows(f, CHANGE_OWNERS_DESTROY)));
+}
+
 static void front_destroy_vm(struct front *f, const struct front_request *in)
 {
     const Fly__V1__DestroyRequest *q = in->message;
     uint64_t id = 0;
 
-    /* No slice leader checks a token's region, and a new leader may not know the policy yet. */
-    if (vmid_parse(q->vm, &id) && in->user->region[0] == '\0' && !front_only_owners_destroy(f) &&
+    if (!cordon_reason_ok(q->reason)) {
+        front_turn_away(in->call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false,
+                        NULL, CORDON_REASON_RULE);
+        return;
+    }
+    if (q->reason[0] != '\0' && !front_requires(f, in->call, CHANGE_END_REASON)) {
+        return;
+    }
+    if (vmid_parse(q->vm, &id) && leader_can_judge(f, in->user) &&
         streams_find(f->config.streams, vmid_tag(id)) != NULL) {
         front_destroy_begin(f, in->call, id, in->now);
     } else {

@@ -2,11 +2,14 @@
  * front_extend - Extend and Lease at the edge: one call to the VM's slice, whose leader checks the
  * user again.
  */
+#include <sodium.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "fly/v1/edge.rpc.h"
 #include "node/admin/front_settings.h"
 #include "node/server/handler.h"
+#include "node/server/version_gate.h"
 #include "node/vms/replacement.h"
 #include "node/vms/vm.h"
 #include "proto/base/time.h"
@@ -18,13 +21,35 @@ static uint32_t max_ttl_of(const struct front *f, const struct gate_peer *user)
     return (user->scopes & TOKEN_SCOPE_ADMIN) != 0 ? 0 : front_quota_ttl_s(f, user->subject);
 }
 
+/* Of a valid request, which has only one. */
+static uint32_t time_of(const Fly__V1__ExtendRequest *q)
+{
+    return q->ttl_s | q->at_least_s | q->add_s;
+}
+
+/* Never 0. Slices store it, so the formula must stay. */
+static uint64_t addition_of(const Fly__V1__ExtendRequest *q)
+{
+    uint8_t input[4 + FLY_KEY_TEXT_MAX];
+    uint8_t hash[crypto_generichash_BYTES_MIN];
+    const size_t size = strnlen(q->key, FLY_KEY_TEXT_MAX);
+
+    fly_store_u32(input, q->add_s);
+    memcpy(input + 4, q->key, size);
+    (void)crypto_generichash(hash, sizeof hash, input, 4 + size, NULL, 0);
+    return fly_load_u64(hash) | 1;
+}
+
 static void begin(struct front *f, struct rpc_call *call, uint64_t vm, struct owner_now now)
 {
     struct owner *owner = router_owner(f->config.router, vmid_tag(vm));
     struct owner_call c = {.kind = OWNER_EXTEND, .vm = vm};
 
     if (rpc_call_method(call) == &rpc_edge_extend) {
-        c.ttl_s = ((const Fly__V1__ExtendRequest *)rpc_call_request(call))->ttl_s;
+        const Fly__V1__ExtendRequest *q = (const Fly__V1__ExtendRequest *)rpc_call_request(call);
+        c.ttl_s = time_of(q);
+        c.keeps_later = q->ttl_s == 0;
+        c.addition = q->add_s != 0 ? addition_of(q) : 0;
         c.max_ttl_s = max_ttl_of(f, front_user(call));
     } else {
         const Fly__V1__LeaseRequest *q = (const Fly__V1__LeaseRequest *)rpc_call_request(call);
@@ -67,9 +92,13 @@ static void extend(struct front *f, const struct front_request *in)
 {
     const Fly__V1__ExtendRequest *q = in->message;
 
-    if (q->ttl_s == 0 || q->ttl_s > WORKLOAD_TTL_MAX_S) {
+    if ((q->ttl_s != 0) + (q->at_least_s != 0) + (q->add_s != 0) > 1) {
+        refuse_invalid(in->call, "set only one of ttl_s, at_least_s and add_s");
+    } else if (time_of(q) == 0 || time_of(q) > WORKLOAD_TTL_MAX_S) {
         refuse_invalid(in->call, "the time must be from 1 second to 366 days");
-    } else {
+    } else if ((q->add_s != 0) != (q->key[0] != '\0') || strlen(q->key) > FLY_KEY_TEXT_MAX) {
+        refuse_invalid(in->call, "add_s needs a key of 1 to 256 bytes, and nothing else takes one");
+    } else if (q->ttl_s != 0 || front_requires(f, in->call, CHANGE_PROLONG)) {
         find(f, in, q->vm);
     }
 }
@@ -104,6 +133,10 @@ static void refuse_too_long(const struct front *f, struct rpc_call *call, uint64
     char left[FLY_TIME_TEXT_SIZE];
     char hint[REFUSAL_TEXT_SIZE] = "ask an admin to extend it";
 
+    if (max_ttl_of(f, user) == 0) {
+        refuse_invalid(call, "the end must be at most 366 days from now");
+        return;
+    }
     fly_duration_format(max_ttl_of(f, user), limit);
     fly_duration_format((uint32_t)(left_ms / 1000), left);
     if (left_ms >= 1000) {
@@ -120,8 +153,9 @@ static void refuse_ended(struct front *f, struct rpc_call *call, const struct vm
 
     vmid_format(vm->id, id);
     refusal_set(&r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_VM_ENDED, false,
-                "reserve a machine again", "VM %s %s%s, so it cannot be extended", id,
-                vm->revoked_by[0] != '\0' ? "was destroyed by " : "has ended", vm->revoked_by);
+                "reserve a machine again", "VM %s %s%s, so it cannot be extended%s%s", id,
+                vm->revoked_by[0] != '\0' ? "was destroyed by " : "has ended", vm->revoked_by,
+                vm->end_reason[0] != '\0' ? "; reason: " : "", vm->end_reason);
     replacement_refuse(f, call, &r, vm->id, vm->subject);
 }
 
@@ -143,6 +177,7 @@ static void answered(struct front *f, struct rpc_call *call, const struct owner_
     } else {
         front_vm_fill(f, &vm, &a->vm);
         extended.vm = leased.vm = &vm.pb;
+        extended.unchanged = a->replayed;
         leased.left_ms = a->left_ms;
         rpc_call_reply(call, extends ? &extended.base : &leased.base);
     }

@@ -27,6 +27,9 @@ enum {
 #define CLUSTER_CHANGES(ALLOWS, MIGRATES)                                                          \
     ALLOWS(CHANGE_LONGER_LEASES, 20, "an event for a longer lease")                                \
     ALLOWS(CHANGE_OLD_PROCESSES, 20, "the list of old keepers")                                    \
+    ALLOWS(CHANGE_OWNERS_DESTROY, 20, "the default destroy policy `owner`")                        \
+    ALLOWS(CHANGE_END_REASON, 20, "a reason for a destroy")                                        \
+    ALLOWS(CHANGE_PROLONG, 20, "an extension that depends on the present end")                     \
     MIGRATES(CHANGE_CORDONS_FILE, 19, "the ledger replaces the file `cordons`")
 
 enum cluster_change {

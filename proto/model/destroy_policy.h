@@ -8,8 +8,8 @@
 #include <stdbool.h>
 #include <string.h>
 
-#define DESTROY_POLICY_EVERYONE "everyone" /* who has the scope destroy; the default */
-#define DESTROY_POLICY_OWNER "owner"
+#define DESTROY_POLICY_EVERYONE "everyone" /* who has the scope destroy */
+#define DESTROY_POLICY_OWNER "owner"       /* the default */
 
 static inline bool destroy_policy_valid(const char *text)
 {

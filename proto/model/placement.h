@@ -156,7 +156,8 @@ struct vm {
     bool reserved;
     bool held;                         /* `ends_ms` is then the end of its lease */
     int64_t limit_ms;                  /* held: wall time beyond which no renewal reaches; or 0 */
-    char revoked_by[FLY_SUBJECT_SIZE]; /* held: who has destroyed it before its holder stopped */
+    char revoked_by[FLY_SUBJECT_SIZE]; /* who has destroyed it, if it is held or has a reason */
+    char end_reason[FLY_NOTE_SIZE];
     struct devices devices;
 };
 
@@ -294,8 +295,10 @@ struct owner_call {
     char by[FLY_SUBJECT_SIZE]; /* the admin who launches for `subject`; "": the subject does */
     uint32_t max_ttl_s;        /* EXTEND: the longest life that the quota allows; 0: any */
     bool releases;             /* DESTROY of a held VM: its holder has stopped */
-    const char *note;          /* MACHINE cordon: why; borrowed, may be NULL */
-    uint32_t skip; /* LOSS: numbers to skip beyond the least margin; 0: a random count */
+    const char *note;          /* MACHINE cordon, DESTROY: why; borrowed, may be NULL */
+    bool keeps_later;          /* EXTEND: a later end stays */
+    uint64_t addition; /* with `keeps_later`; not 0: `ttl_s` is added, once for this number */
+    uint32_t skip;     /* LOSS: numbers to skip beyond the least margin; 0: a random count */
 };
 
 enum owner_code {
@@ -355,7 +358,7 @@ struct owner_answer {
     enum fly_status status;  /* OWNER_REFUSED */
     const char *text;        /* OWNER_REFUSED: static */
     /* RENEW: for how long the holder may go on. EXTEND, refused as OUT_OF_RANGE: the longest time
-     * that the quota allows from now. */
+     * that the quota allows from now, or as an addition. */
     uint64_t left_ms;
 };
 

@@ -12,7 +12,7 @@ COMMAND_MAIN(command_cluster)
         {"join-token join-tokens", command_join_token, "Manage the tokens that let new nodes join",
          NULL},
         {"audience", command_audience, "Limit the automatic ports of apps to the LAN", NULL},
-        {"destroy-policy", command_destroy_policy, "Let users destroy only their own allocations",
+        {"destroy-policy", command_destroy_policy, "Show or set who may destroy an allocation",
          NULL},
         {"store stores", command_replicas, "Show the etcd members, and which nodes may fail", NULL},
         {"slice slices", command_slice, "List, move or forget slices (shards of cluster state)",

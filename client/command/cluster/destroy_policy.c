@@ -36,7 +36,12 @@ static int show(struct command *command)
     int code = EXIT_DONE;
 
     if (command_call(command, &rpc_edge_quotas, &request.base, false, &reply, &code) == FLY_OK) {
+        const Fly__V1__HelloReply *hello = command->session.hello;
         put(command, ((const Fly__V1__QuotasReply *)reply.message)->destroy_policy);
+        if (hello != NULL && !cluster_version_has(hello->cluster_version, CHANGE_OWNERS_DESTROY)) {
+            command_say(command, "until every node is upgraded, their defaults differ: set the "
+                                 "policy, so that all obey the same one");
+        }
     }
     rpc_reply_fini(&reply);
     return code;
@@ -48,8 +53,9 @@ COMMAND_MAIN(command_destroy_policy)
         .name = "flyrpc cluster destroy-policy",
         .args_doc = "[owner|everyone]",
         .doc = "Shows or sets who may destroy an allocation, which is a VM without a program.\v"
-               "By default, everyone with the scope destroy may. With owner, only the user who "
-               "launched the VM and admins may. Setting it needs a token with scope admin.",
+               "With owner, the default, only the user who launched the VM and admins may. With "
+               "everyone, any user with the scope destroy may. Setting it needs a token with scope "
+               "admin.",
         .words_max = 1,
     };
     struct command command;

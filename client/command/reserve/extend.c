@@ -1,62 +1,200 @@
 /* flyrpc extend - gives an allocation a new end. */
+#include <sodium.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "client/cli/arguments.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
 #include "client/cli/vm_word.h"
 #include "client/command/reserve/reserved_text.h"
+#include "client/lib/output/holding.h"
+#include "client/lib/output/shape.h"
 #include "fly/v1/edge.rpc.h"
+#include "proto/base/id.h"
 #include "proto/base/time.h"
 #include "proto/model/workload.h"
 
-static uint32_t read_time_s(const char *word)
-{
-    int64_t ms = 0;
+enum { KEY_SHORTEN = 0x200, KEY_KEY, RANDOM_SIZE = 8 };
 
-    if (!fly_duration_parse(command_plain(word), &ms) || ms < 1000 ||
-        ms / 1000 > WORKLOAD_TTL_MAX_S) {
-        command_usage("invalid duration '%.40s': must be 1s to %dd, such as 10m or 2h", word,
-                      WORKLOAD_TTL_MAX_S / 86400);
+struct extend {
+    struct command command;
+    Fly__V1__ExtendRequest request;
+    bool shortens;
+    const char *key; /* of --key; NULL: none */
+    char random_key[2 * RANDOM_SIZE + 1];
+};
+
+static void take(int key, const char *value, void *user)
+{
+    struct extend *e = user;
+
+    if (key == KEY_SHORTEN) {
+        e->shortens = true;
+    } else if (value[0] == '\0' || strlen(value) > FLY_KEY_TEXT_MAX) {
+        command_usage("--key: a key has 1 to %d bytes", FLY_KEY_TEXT_MAX);
+    } else {
+        e->key = value;
     }
-    return (uint32_t)(ms / 1000);
 }
 
-COMMAND_MAIN(command_extend)
+static void read_time(struct extend *e)
 {
-    const struct command_spec spec = {
-        .name = "flyrpc extend",
-        .args_doc = "VM TIME",
-        .doc = "Sets the end of a reservation to this time from now, such as 30m or 4h.\v"
-               "The new end may be earlier than the old one. For a reservation that a command "
-               "holds, this changes the limit of the total time. Only the owner or an admin may "
-               "extend a VM, and a VM that has ended stays ended. Exit code 75 means that the "
-               "response was lost: run the command again.",
-        .words_min = 2,
-        .words_max = 2,
-    };
-    Fly__V1__ExtendRequest request = FLY__V1__EXTEND_REQUEST__INIT;
+    const char *word = command_plain(e->command.words[1]);
+    const bool adds = word[0] == '+';
+    uint8_t random[RANDOM_SIZE];
+    int64_t ms = 0;
+
+    if (!fly_duration_parse(word + adds, &ms) || ms < 1000 || ms / 1000 > WORKLOAD_TTL_MAX_S) {
+        command_usage("invalid duration '%.40s': must be 1s to %dd, such as 10m or +2h", word,
+                      WORKLOAD_TTL_MAX_S / 86400);
+    }
+    if (adds && e->shortens) {
+        command_usage("--shorten takes a time from now, without +");
+    }
+    if (!adds && e->key != NULL) {
+        command_usage("--key is only for a time with +: any other is safe to repeat");
+    }
+    if (adds) {
+        randombytes_buf(random, sizeof random);
+        fly_hex_encode(random, sizeof random, e->random_key);
+        e->request.key = e->key != NULL ? (char *)(uintptr_t)e->key : e->random_key;
+        e->request.add_s = (uint32_t)(ms / 1000);
+    } else {
+        *(e->shortens ? &e->request.ttl_s : &e->request.at_least_s) = (uint32_t)(ms / 1000);
+    }
+}
+
+static int put_answer(const struct extend *e, const Fly__V1__Vm *vm, bool unchanged)
+{
+    const struct command *command = &e->command;
+
+    if (vm == NULL) {
+        return command_show_vm(command, vm);
+    }
+    if (command->json) {
+        json_t *object = shape_vm(vm);
+        (void)json_object_set_new(object, "unchanged", json_boolean(unchanged));
+        command_put_json(object);
+    } else {
+        reserved_put(stdout, command, vm);
+        (void)fflush(stdout);
+    }
+    if (unchanged && holding_end_ms(vm) == 0) {
+        command_say(command, "it has no end, and stays so: to give it one, use --shorten");
+    } else if (unchanged && e->request.add_s == 0) {
+        command_say(command,
+                    "its end is already later, and stays: to add to the end, write +%s; "
+                    "to end it earlier, use --shorten",
+                    command_plain(command->words[1]));
+    } else if (unchanged && e->key != NULL) {
+        command_say(command, "this key had already added the time");
+    }
+    return EXIT_DONE;
+}
+
+static int send_request(struct extend *e)
+{
+    struct command *command = &e->command;
     struct rpc_reply reply = {0};
     struct failure failure = {0};
-    struct command command;
-    char id[VMID_TEXT_SIZE];
     int code = EXIT_DONE;
 
-    command_begin(&command, &spec, argc, argv);
-    request.ttl_s = read_time_s(command.words[1]);
-    request.vm = (char *)(uintptr_t)command_vm_word_strict(&command, 0, id);
-    if (command_try(&command, &rpc_edge_extend, &request.base, &reply, &failure) != FLY_OK) {
-        code = command_fail_vm(&command, &failure, true);
+    if (command_try(command, &rpc_edge_extend, &e->request.base, &reply, &failure) == FLY_OK) {
+        const Fly__V1__ExtendReply *answer = (const Fly__V1__ExtendReply *)reply.message;
+        command_did(command, answer->unchanged ? "VM %s keeps its end" : "VM %s has a new end",
+                    e->request.vm);
+        code = put_answer(e, answer->vm, answer->unchanged);
     } else {
-        const Fly__V1__Vm *vm = ((const Fly__V1__ExtendReply *)reply.message)->vm;
-        command_did(&command, "VM %s has a new end", request.vm);
-        if (command.json || vm == NULL) {
-            code = command_show_vm(&command, vm);
-        } else {
-            reserved_put(stdout, &command, vm);
+        code = command_fail_vm(command, &failure, true);
+        if (e->request.key == e->random_key && (code == EXIT_TRY_AGAIN || session_interrupted())) {
+            command_say(command, "to add the time only once, repeat the command with --key %s",
+                        e->random_key);
         }
     }
     rpc_reply_fini(&reply);
     failure_fini(&failure);
-    return command_end(&command, code);
+    return code;
+}
+
+/* Reservations must not run out during an upgrade, so the command compares the ends itself. */
+static int compare_and_send(struct extend *e)
+{
+    Fly__V1__StatusRequest request = FLY__V1__STATUS_REQUEST__INIT;
+    struct command *command = &e->command;
+    struct rpc_reply reply = {0};
+    struct failure failure = {0};
+    int code = EXIT_DONE;
+
+    request.vm = e->request.vm;
+    if (command_try(command, &rpc_edge_status, &request.base, &reply, &failure) != FLY_OK) {
+        if (failure.status == FLY_PERMISSION_DENIED) {
+            (void)snprintf(
+                failure.hint, sizeof failure.hint,
+                "until every node is upgraded, extend needs the scope read or --shorten");
+        }
+        code = command_fail_vm(command, &failure, false);
+    } else {
+        const Fly__V1__Vm *vm = ((const Fly__V1__StatusReply *)reply.message)->vm;
+        const int64_t wanted_ms =
+            session_wall_ms(&command->session) + e->request.at_least_s * INT64_C(1000);
+        const bool may_extend = vm != NULL && vm->workload.len == 0 && vm->revoked_by[0] == '\0' &&
+                                vm->state != FLY__V1__VM_STATE__VM_STATE_DESTROYED;
+        if (may_extend && (holding_end_ms(vm) == 0 || holding_end_ms(vm) >= wanted_ms)) {
+            code = put_answer(e, vm, true);
+        } else {
+            e->request.ttl_s = e->request.at_least_s;
+            e->request.at_least_s = 0;
+            code = send_request(e);
+        }
+    }
+    rpc_reply_fini(&reply);
+    failure_fini(&failure);
+    return code;
+}
+
+static int run(struct extend *e)
+{
+    struct command *command = &e->command;
+    int code = EXIT_DONE;
+
+    if (e->request.add_s != 0 ? !command_requires(command, CHANGE_PROLONG, &code)
+                              : !command_connect(command, &code)) {
+        return code;
+    }
+    const bool compares =
+        e->request.at_least_s != 0 &&
+        !cluster_version_has(command->session.hello->cluster_version, CHANGE_PROLONG);
+    return compares ? compare_and_send(e) : send_request(e);
+}
+
+COMMAND_MAIN(command_extend)
+{
+    static const struct argp_option options[] = {
+        {"shorten", KEY_SHORTEN, NULL, 0, "Set the end even if that makes it earlier", 0},
+        {"key", KEY_KEY, "TEXT", 0, "With +TIME: add the time only once for this key", 0},
+        {0}};
+    static struct extend e = {.request = FLY__V1__EXTEND_REQUEST__INIT};
+    const struct command_spec spec = {
+        .name = "flyrpc extend",
+        .args_doc = "VM TIME",
+        .doc = "Lets a reservation last at least this time from now, such as 4h, or adds to its "
+               "end, as with +2h.\v"
+               "A later end stays, unless you pass --shorten. For a reservation that a command "
+               "holds, this changes the limit of the total time. Only the owner or an admin may "
+               "extend a VM, and a VM that has ended stays ended. Exit code 75 means that the "
+               "response was lost: run the command again, with the --key that it names.",
+        .words_min = 2,
+        .words_max = 2,
+        .options = options,
+        .take = take,
+        .user = &e,
+    };
+    char id[VMID_TEXT_SIZE];
+    char passed_over[VMID_TEXT_SIZE];
+
+    command_begin(&e.command, &spec, argc, argv);
+    read_time(&e);
+    e.request.vm = (char *)(uintptr_t)command_vm_word_strict(&e.command, 0, id, passed_over);
+    return command_end(&e.command, run(&e));
 }

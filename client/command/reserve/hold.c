@@ -124,8 +124,9 @@ static void explain(struct hold *hold, enum hold_cause cause, const char *result
         command_say(command, "%s: the reservation's time is up", result);
         command_say(command, "hint: --ttl, 'flyrpc extend' and your quota set that time");
     } else if (cause == HOLD_DESTROYED) {
-        command_say(command, "%s: %s has destroyed the reservation", result,
-                    hold->leases.revoked_by);
+        command_say(command, "%s: %s has destroyed the reservation%s%s", result,
+                    hold->leases.revoked_by, hold->leases.end_reason[0] != '\0' ? ": " : "",
+                    hold->leases.end_reason);
     } else if (cause == HOLD_ENDED) {
         command_say(command, "%s: the reservation has ended", result);
     } else if (cause == HOLD_UNRENEWED) {

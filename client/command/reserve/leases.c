@@ -92,6 +92,7 @@ static void take_answer(struct leases *leases, struct lease *lease, struct rpc_r
     } else if (leases->cause == HOLD_RUNNING) {
         leases->cause = vm->revoked_by[0] != '\0' ? HOLD_DESTROYED : HOLD_TIME_UP;
         (void)fly_copy_string(leases->revoked_by, sizeof leases->revoked_by, vm->revoked_by);
+        (void)fly_copy_string(leases->end_reason, sizeof leases->end_reason, vm->end_reason);
     }
 }
 

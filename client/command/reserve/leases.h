@@ -23,6 +23,7 @@ struct leases {
     bool releases;
     enum hold_cause cause;             /* why an owner wants the command stopped */
     char revoked_by[FLY_SUBJECT_SIZE]; /* HOLD_DESTROYED */
+    char end_reason[FLY_NOTE_SIZE];    /* likewise; may be empty */
     struct failure failure;            /* of the last pass; FLY_OK: all its calls succeeded */
 };
 

@@ -18,15 +18,17 @@
 #include "fly/v1/edge.rpc.h"
 #include "proto/auth/token_chain.h"
 #include "proto/base/check.h"
+#include "proto/model/cordon_note.h"
 #include "proto/model/placement.h"
 
-enum { KEY_YES = 0x200, KEY_LABEL, WORDS_MAX = 1024, LABELLED_SHOWN = 10 };
+enum { KEY_YES = 0x200, KEY_LABEL, KEY_REASON, WORDS_MAX = 1024, LABELLED_SHOWN = 10 };
 _Static_assert((int)WORDS_MAX <= (int)COMMAND_VARIABLE_WORDS_MAX,
                "a command has room for the words");
 
 struct target {
-    const char *word;        /* NULL: it has the label */
-    char id[VMID_TEXT_SIZE]; /* or a prefix */
+    const char *word;                 /* NULL: it has the label */
+    char id[VMID_TEXT_SIZE];          /* or a prefix */
+    char passed_over[VMID_TEXT_SIZE]; /* as command_vm_word_strict sets it */
     /* As the VM was before the destroy: */
     char about[HOLDING_TEXT_SIZE]; /* empty: unknown */
     int64_t end_ms;
@@ -37,6 +39,7 @@ struct target {
 struct destroy {
     struct command command;
     const char *label;
+    const char *reason; /* "": none */
     bool yes;
     struct target *targets;
     size_t count;
@@ -128,13 +131,16 @@ static int choose_by_words(struct destroy *d)
 
     for (int i = 0; i < command->word_count && code == EXIT_DONE; i++) {
         char id[VMID_TEXT_SIZE];
+        char passed_over[VMID_TEXT_SIZE];
         if (i > 0) {
             renew_limit(command);
         }
         command->words[0] = command->words[i];
         code = refuse_app(command);
         if (code == EXIT_DONE) {
-            (void)add_target(d, command->words[0], command_vm_word_strict(command, 0, id));
+            (void)command_vm_word_strict(command, 0, id, passed_over);
+            struct target *target = add_target(d, command->words[0], id);
+            memcpy(target->passed_over, passed_over, sizeof passed_over);
             code = command->word_count > 1 ? check_prefix(command, id) : EXIT_DONE;
         }
     }
@@ -250,19 +256,43 @@ static bool is_revoked(const Fly__V1__Vm *vm)
            vm->state != FLY__V1__VM_STATE__VM_STATE_DESTROYED;
 }
 
-static int destroy_one(struct destroy *d)
+/* The caller may have meant the living VM, so this is no success. */
+static int refuse_passed_over(const struct command *command, const struct target *target,
+                              struct failure *failure)
+{
+    *failure = (struct failure){
+        .status = FLY_NOT_FOUND, .reason = FLY__V1__REASON__REASON_NOT_FOUND, .connected = true};
+    (void)snprintf(failure->message, sizeof failure->message,
+                   "your VM %.63s has ended; another user's VM has that name now, and stays: %s",
+                   target->word, target->passed_over);
+    (void)snprintf(failure->hint, sizeof failure->hint, "to destroy that VM, give its id");
+    return command_fail_as(command, failure, EXIT_ERROR);
+}
+
+static Fly__V1__DestroyRequest request_of(const struct destroy *d, struct target *target)
 {
     Fly__V1__DestroyRequest request = FLY__V1__DESTROY_REQUEST__INIT;
+
+    request.vm = target->id;
+    request.reason = (char *)(uintptr_t)d->reason;
+    return request;
+}
+
+static int destroy_one(struct destroy *d)
+{
     struct command *command = &d->command;
     struct target *target = &d->targets[0];
+    const Fly__V1__DestroyRequest request = request_of(d, target);
     struct rpc_reply reply = {0};
     struct failure failure = {0};
     int code = EXIT_DONE;
 
+    if (target->passed_over[0] != '\0') {
+        return refuse_passed_over(command, target, &failure);
+    }
     if (!command->json) {
         describe(command, target);
     }
-    request.vm = target->id;
     if (!d->yes && !confirm_one(command, target)) {
         code = EXIT_ERROR;
     } else if (command_try(command, &rpc_edge_destroy, &request.base, &reply, &failure) != FLY_OK) {
@@ -316,9 +346,12 @@ static json_t *put_destroyed(struct command *command, const struct target *targe
 }
 
 /* Adds the VM or the error to `results`. */
-static int destroy_next(struct command *command, struct target *target, json_t *results)
+static int destroy_next(struct destroy *d, struct target *target, json_t *results)
 {
-    Fly__V1__DestroyRequest request = FLY__V1__DESTROY_REQUEST__INIT;
+    const Fly__V1__DestroyRequest request = request_of(d, target);
+    struct command *command = &d->command;
+    const bool json = command->json;
+    const bool is_passed_over = target->passed_over[0] != '\0';
     struct rpc_reply reply = {0};
     struct failure failure = {0};
     json_t *result = NULL;
@@ -328,19 +361,22 @@ static int destroy_next(struct command *command, struct target *target, json_t *
     if (!command->json) {
         describe(command, target);
     }
-    request.vm = target->id;
-    if (command_try(command, &rpc_edge_destroy, &request.base, &reply, &failure) == FLY_OK &&
+    if (!is_passed_over &&
+        command_try(command, &rpc_edge_destroy, &request.base, &reply, &failure) == FLY_OK &&
         ((const Fly__V1__DestroyReply *)reply.message)->vm == NULL) {
         (void)failure_set(&failure, FLY_INTERNAL, "the edge reported success but returned no VM");
     }
-    if (failure.status == FLY_OK) {
+    if (!is_passed_over && failure.status == FLY_OK) {
         result = put_destroyed(command, target, (const Fly__V1__DestroyReply *)reply.message);
     } else {
-        const bool json = command->json;
         command->json = false; /* the error becomes an element of the array */
-        command->words[0] = target->word != NULL ? target->word : target->id;
-        command_say(command, "cannot confirm the end of %s:", target->id);
-        code = command_fail_vm(command, &failure, true);
+        if (is_passed_over) {
+            code = refuse_passed_over(command, target, &failure);
+        } else {
+            command->words[0] = target->word != NULL ? target->word : target->id;
+            command_say(command, "cannot confirm the end of %s:", target->id);
+            code = command_fail_vm(command, &failure, true);
+        }
         command->json = json;
         result = shape_error(&failure);
         (void)json_object_set_new(result, "id", json_string(target->id));
@@ -365,7 +401,7 @@ static int destroy_several(struct destroy *d)
     }
     json_t *results = json_array();
     for (; done < d->count && last != EXIT_NO_EDGE && !session_interrupted(); done++) {
-        last = destroy_next(command, &d->targets[done], results);
+        last = destroy_next(d, &d->targets[done], results);
         code = code == EXIT_DONE || last == EXIT_TRY_AGAIN ? last : code;
     }
     if (done < d->count) {
@@ -394,6 +430,13 @@ static void take(int key, const char *value, void *user)
         d->yes = true;
         return;
     }
+    if (key == KEY_REASON) {
+        if (!cordon_reason_ok(value)) {
+            command_usage("--reason: " CORDON_REASON_RULE);
+        }
+        d->reason = value;
+        return;
+    }
     const char *label = command_plain(value);
     if (d->label != NULL || strchr(label, ',') != NULL) {
         command_usage("--label: give one label");
@@ -408,15 +451,17 @@ COMMAND_MAIN(command_destroy)
 {
     static const struct argp_option options[] = {
         {"label", KEY_LABEL, "WORD", 0, "Destroy all of your own VMs that have this label", 0},
+        {"reason", KEY_REASON, "TEXT", 0, "Tell the owner why, in one line", 0},
         CONFIRM_OPTION(KEY_YES),
         {0}};
-    static struct destroy d;
+    static struct destroy d = {.reason = ""};
     const struct command_spec spec = {
         .name = "flyrpc destroy",
         .args_doc = "VM...",
         .doc = "Permanently destroys VMs or releases reservations, given their names, ids or id "
                "prefixes.\v"
-               "A name means your own VM first, even one that has ended recently. "
+               "By default, only its owner or an admin may destroy a VM. A name means your own VM "
+               "first, even one that has ended recently. "
                "The name of an app is refused: use 'flyrpc apps destroy'. The cluster replaces a "
                "replica that you destroy by its id. "
                "Destroying a VM twice is not an error. Exit code 75 means that the response was "
@@ -432,7 +477,8 @@ COMMAND_MAIN(command_destroy)
         command_usage(d.label != NULL ? "give either VMs or --label" : "VM is missing");
     }
     int code = d.label != NULL ? choose_by_label(&d) : choose_by_words(&d);
-    if (code == EXIT_DONE) {
+    if (code == EXIT_DONE &&
+        (d.reason[0] == '\0' || command_requires(&d.command, CHANGE_END_REASON, &code))) {
         code = d.command.word_count == 1 ? destroy_one(&d) : destroy_several(&d);
     }
     free(d.targets);

@@ -216,9 +216,10 @@ static void add_event(struct history *h, const Fly__V1__Event *event)
     FLY_CHECK(table_add(h->table, (const char *const[]){time, by, what, event->vm, event->name,
                                                         event->machine, size}));
     add_tenure_note(h, event);
-    if (event->cordon_reason[0] != '\0') {
+    const char *why = event->vm[0] != '\0' ? event->end_reason : event->cordon_reason;
+    if (why[0] != '\0') {
         char reason[sizeof "  reason: " + CORDON_REASON_SIZE];
-        (void)snprintf(reason, sizeof reason, "  reason: %s", event->cordon_reason);
+        (void)snprintf(reason, sizeof reason, "  reason: %s", why);
         FLY_CHECK(table_add_note(h->table, reason));
     }
     FLY_CHECK(json_array_append_new(h->array, object) == 0);

@@ -492,13 +492,17 @@ json_t *shape_words(const char *list)
     return array;
 }
 
+static json_t *text_if_any(const char *text)
+{
+    return text != NULL && text[0] != '\0' ? shape_text(text) : NULL;
+}
+
 static void put_tenure(json_t **object, const Fly__V1__Vm *vm)
 {
     put(object, "reserved", json_true());
     put(object, "whole_machine", json_boolean(vm->whole_machine));
     put(object, "held", json_boolean(vm->held));
     put_if_any(object, "limit_at", vm->limit_at_ms != 0 ? time_of(vm->limit_at_ms) : NULL);
-    put_if_any(object, "revoked_by", vm->revoked_by[0] != '\0' ? shape_text(vm->revoked_by) : NULL);
     put_if_any(object, "devices", shape_device_numbers(vm->devices));
 }
 
@@ -534,6 +538,8 @@ json_t *shape_vm(const Fly__V1__Vm *vm)
     if (vm->reserved) {
         put_tenure(&object, vm);
     }
+    put_if_any(&object, "revoked_by", text_if_any(vm->revoked_by));
+    put_if_any(&object, "end_reason", text_if_any(vm->end_reason));
     check(&object, running_put_vm_json(vm, object));
     return object;
 }
@@ -570,12 +576,9 @@ json_t *shape_event(const Fly__V1__Event *event, const char *cursor)
     put_if_any(&object, "revoked", event->revoked ? json_true() : NULL);
     put_if_any(&object, "lease_s", event->lease_s != 0 ? number(event->lease_s) : NULL);
     check(&object, running_put_json(&running, object));
-    if (event->by != NULL && event->by[0] != '\0') {
-        put(&object, "by", shape_text(event->by));
-    }
-    if (event->cordon_reason != NULL && event->cordon_reason[0] != '\0') {
-        put(&object, "cordon_reason", shape_text(event->cordon_reason));
-    }
+    put_if_any(&object, "by", text_if_any(event->by));
+    put_if_any(&object, "cordon_reason", text_if_any(event->cordon_reason));
+    put_if_any(&object, "end_reason", text_if_any(event->end_reason));
     if (cursor != NULL) {
         put(&object, "cursor", shape_cursor(cursor));
     }

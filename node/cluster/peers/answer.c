@@ -68,12 +68,13 @@ void vm_message_fill(struct vm_message *m, const struct vm *vm)
     m->pb.machine_address = m->vm.machine_address;
     m->pb.where = m->vm.conditions.where;
     m->pb.not_with = m->vm.conditions.not_with;
+    m->pb.revoked_by = m->vm.revoked_by;
+    m->pb.end_reason = m->vm.end_reason;
     if (vm->reserved) {
         m->pb.whole_machine = vm->whole;
         m->pb.reserved = true;
         m->pb.held = vm->held;
         m->pb.limit_at_ms = vm->limit_ms;
-        m->pb.revoked_by = m->vm.revoked_by;
         (void)devices_format_numbers(&vm->devices, m->devices);
         m->pb.devices = m->devices;
     }
@@ -149,7 +150,7 @@ void event_message_fill(struct event_message_pb *m, const struct event *event)
     m->pb.ends_at_ms = event->ends_ms;
     m->pb.revoked = event->revoked;
     m->pb.lease_s = event->lease_s;
-    m->pb.cordon_reason = m->event.note;
+    *(event->vm != 0 ? &m->pb.end_reason : &m->pb.cordon_reason) = m->event.note;
     device_texts_fill(&m->devices, &event->machine_devices);
     m->pb.machine_devices = m->devices.all;
     m->pb.machine_devices_free = m->devices.free;

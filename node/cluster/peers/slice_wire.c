@@ -62,6 +62,11 @@ static void terms_fill(struct slice_call_message *m, const struct owner_call *ca
     m->pb.max_memory_bytes = call->largest.memory_bytes;
     m->pb.max_ttl_s = call->max_ttl_s;
     m->pb.releases = call->releases;
+    if (call->note != NULL) {
+        m->pb.reason = (char *)call->note;
+    }
+    m->pb.keeps_later = call->keeps_later;
+    m->pb.addition = call->addition;
 }
 
 void slice_call_fill(struct slice_call_message *m, uint32_t slice, const struct owner_call *call,
@@ -142,7 +147,10 @@ static bool terms_read(const Fly__V1__SliceCallRequest *pb, struct owner_call *c
     c->largest = (struct size_limit){pb->max_millicores, pb->max_memory_bytes};
     c->max_ttl_s = pb->max_ttl_s;
     c->releases = pb->releases;
-    return pb->lease_s <= FLY_LEASE_MAX_S &&
+    c->note = pb->reason;
+    c->keeps_later = pb->keeps_later;
+    c->addition = pb->addition;
+    return pb->lease_s <= FLY_LEASE_MAX_S && note_ok(pb->reason) &&
            devices_add_text(&c->terms.devices, pb->devices, &error) == FLY_OK &&
            (pb->by[0] == '\0' || fly_name_ok(pb->by)) &&
            fly_copy_string(c->by, sizeof c->by, pb->by);
@@ -313,6 +321,7 @@ enum fly_status vm_read(const Fly__V1__Vm *pb, struct vm *out, struct fly_error 
         !fly_copy_string(vm.machine_address, sizeof vm.machine_address, pb->machine_address) ||
         !fly_copy_string(vm.conditions.where, sizeof vm.conditions.where, pb->where) ||
         !fly_copy_string(vm.revoked_by, sizeof vm.revoked_by, pb->revoked_by) ||
+        !fly_copy_string(vm.end_reason, sizeof vm.end_reason, pb->end_reason) ||
         !devices_parse_numbers(pb->devices, &vm.devices) ||
         !labels_read(pb->not_with, vm.conditions.not_with) || !labels_read(pb->labels, vm.labels)) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT, "the slice owner returned an invalid VM");

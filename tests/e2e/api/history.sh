@@ -17,7 +17,7 @@ history() {
 step "who launched, and who destroyed"
 expect_exit 0 flyrpc launch --region SIN --memory 1 --cores 1 --json
 id=$(json_get .id)
-ada=$(flyrpc token create --state "$tmp/a/state" --sub ada --scope destroy,read </dev/null)
+ada=$(flyrpc token create --state "$tmp/a/state" --sub ada --scope destroy,read,admin </dev/null)
 FLYRPC_TOKEN=$ada expect_exit 0 flyrpc destroy "$id"
 history "vm=$id"
 expect_json '[.changes[] | [.type, .by]] == [["vm_destroyed", "ada"], ["vm_started", "admin"]] and .next == null'

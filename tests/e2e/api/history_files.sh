@@ -15,7 +15,7 @@ launch() { flyrpc launch --region SIN --memory 1MB --cores 1 --json "$@"; }
 step "one VM, a kill, and 70,000 changes"
 FLYRPC_TOKEN=$(flyrpc token create --state "$tmp/a/state" --sub ada --scope launch) expect_exit 0 launch
 vm=$(json_get .id)
-expect_exit 0 flyrpc destroy "$vm"
+FLYRPC_TOKEN=$(token_of a destroy,admin) expect_exit 0 flyrpc destroy "$vm"
 kill9_node a
 start_member a --machines "$tmp/machines.csv"
 for _ in {1..35}; do

@@ -1,5 +1,5 @@
 #!/bin/bash
-# An admin limits destroy to an allocation's owner: at every edge, over HTTP, and across restarts.
+# Only its owner destroys an allocation, unless an admin lets everyone: at every edge, over HTTP, and across restarts.
 # Labels: slow
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/dash.sh"
@@ -27,13 +27,24 @@ use_edges regions,read,destroy,admin b
 wait_for 30 "the machines" adds_up "$root/data/machines.csv"
 ada=$(token ada) bob=$(token bob)
 
-step "by default, every user may destroy an allocation"
+step "by default, only the owner may destroy an allocation"
 FLYRPC_TOKEN=$bob expect_exit 77 flyrpc cluster destroy-policy owner
 expect_exit 64 flyrpc cluster destroy-policy nobody
 run flyrpc rpc call fly.v1.Edge/Set '{"destroy_policy": "nobody"}'
 expect_text "$err" "must be owner or everyone"
-expect_exit 0 policy_is everyone
 launch_for_ada
+for edge in a b; do
+    at "$edge"
+    expect_exit 0 policy_is owner
+    bob_is_refused "$vm"
+    bob_is_refused adas-db
+done
+
+step "an admin lets everyone"
+expect_exit 0 flyrpc cluster destroy-policy everyone
+at a
+wait_for 30 "the policy at the leader" policy_is everyone
+at b
 FLYRPC_TOKEN=$bob expect_exit 0 flyrpc destroy "$vm"
 
 step "the limit also protects a VM that exists"
@@ -56,10 +67,10 @@ http_is 403
 expect_exit 0 flyrpc cluster audience --json
 expect_json '.automatic_ports == "everyone"'
 
-step "the leader keeps the limit without its file of settings, behind an edge that does not know it"
+step "the limit holds without the files of settings"
 stop_node b
 stop_node a
-expect_exit 0 rm "$tmp"/{a,b}/state/tokens "$tmp/b/state/owners-destroy"
+expect_exit 0 rm "$tmp"/{a,b}/state/tokens
 start_a
 start_member b --roles edge
 at b

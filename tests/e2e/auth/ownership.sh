@@ -33,10 +33,11 @@ start_member edge --http "127.0.0.1:$port" --nng "$nng"
 use_edges read,destroy,admin edge
 admin=$FLYRPC_TOKEN ada=$(user_token ada) bob=$(user_token bob)
 
-step "any user destroys a plain allocation, and the owner destroys a program"
+step "only the owner destroys a plain allocation, or a program"
 FLYRPC_TOKEN=$ada
 wait_for 30 "an allocation" launch --key plain
-FLYRPC_TOKEN=$bob expect_exit 0 flyrpc destroy "$vm"
+FLYRPC_TOKEN=$bob expect_exit 77 flyrpc destroy "$vm"
+expect_exit 0 flyrpc destroy "$vm"
 wait_for 30 "a program" launch --key first -- sleep 1000
 expect_exit 0 flyrpc destroy "$vm"
 

@@ -19,6 +19,7 @@ expect_exit 0 flyrpc machines apply machines.csv --detach
 saved=$(flyrpc machines export)
 python3 "$root/tests/e2e/lib/quick_repository.py" "$tmp/repository" "$RESTIC_PASSWORD"
 expect_exit 0 flyrpc backup setup "$tmp/repository" --every 365d
+expect_exit 0 flyrpc cluster destroy-policy everyone
 expect_exit 0 flyrpc backup now
 
 step "a later file is replaced only with --yes"
@@ -33,9 +34,11 @@ expect_text "$err" "removes 1 of today's machines"
 names_are m1
 stop_node a
 
-step "a new cluster gets the file"
+step "a new cluster gets the file, and the destroy policy that an admin has chosen"
 cluster_init b --region SIN
 start_member b
 use_edges run,read,admin b
 expect_exit 0 flyrpc backup restore "$tmp/repository"
+expect_exit 0 flyrpc cluster destroy-policy --json
+expect_json '.destroy_policy == "everyone"'
 expect_equal "$(flyrpc machines export)" "$saved" "the restored file"

@@ -23,7 +23,7 @@ wait_for 30 "it to be well again" well
 step "who did what"
 expect_exit 0 flyrpc launch --region SIN --memory 1 --cores 1 --json
 id=$(json_get .id)
-expect_exit 0 flyrpc token create --sub ada --scope read,destroy
+expect_exit 0 flyrpc token create --sub ada --scope read,destroy,admin
 ada=$(cat "$out")
 FLYRPC_TOKEN=$ada expect_exit 0 flyrpc destroy "$id"
 expect_exit 0 flyrpc history "$id" --json

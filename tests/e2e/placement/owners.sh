@@ -56,16 +56,19 @@ FLYRPC_TOKEN=$ana expect_exit 0 flyrpc destroy board
 expect_text "$out" "owner      ana"
 expect_text "$out" "was until  ${ends:0:13}"
 has_ended "$anas"
-FLYRPC_TOKEN=$ana expect_exit 0 flyrpc destroy board
-expect_text "$err" "already destroyed"
+FLYRPC_TOKEN=$ana expect_exit 1 flyrpc destroy board
+expect_text "$err" "your VM board has ended"
 expect_text "$err" "$bens"
+launch "$ana" --name spare
+FLYRPC_TOKEN=$ana expect_exit 1 flyrpc destroy board spare --json
+expect_json 'map(.state // .error.code) == ["NOT_FOUND", "destroyed"]'
 lives "$bens"
 launch "$ana" --name board
 FLYRPC_TOKEN=$ana expect_exit 0 flyrpc destroy board
 has_ended "$id"
 lives "$bens"
 
-step "the name of an ended VM is an error, unless a colleague's VM has it"
+step "the name of an ended VM is an error"
 launch "$ana" --name unique
 FLYRPC_TOKEN=$ana expect_exit 0 flyrpc destroy unique
 FLYRPC_TOKEN=$ana expect_exit 1 flyrpc destroy unique --json

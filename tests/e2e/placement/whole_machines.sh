@@ -50,8 +50,8 @@ expect_exit 2 as ada launch --region AMS --cores shared --memory 1MB
 
 step "only the owner or an admin extends, repeats make one event, and nothing revives a VM"
 expect_exit 77 as ada extend "$big" 1h
-for _ in 1 2 3; do expect_exit 0 as bob extend "$big" 1h; done
-expect_exit 0 flyrpc extend "$big" 1s
+for _ in 1 2 3; do expect_exit 0 as bob extend "$big" 1h --shorten; done
+expect_exit 0 flyrpc extend "$big" 1s --shorten
 wait_for 30 "the shortened VM to end" has_ended "$big"
 wait_for 30 "two events" history_has "$big" vm_changed 'map(.by == "bob") == [false, true] and all(.[]; .ends_at != null)'
 expect_exit 1 as bob extend "$big" 1h --json
@@ -63,15 +63,16 @@ held=$(json_get .vm.id)
 expect_exit 0 edge bob Lease "{\"vm\": \"$held\", \"lease_s\": 600}"
 expect_json '(.leftMs | tonumber) == 600000'
 expect_exit 77 edge ada Lease "{\"vm\": \"$held\", \"release\": true}"
-expect_exit 0 edge ada Destroy "{\"vm\": \"$held\"}"
+expect_exit 77 edge ada Destroy "{\"vm\": \"$held\"}"
+expect_exit 0 flyrpc rpc call fly.v1.Edge/Destroy "{\"vm\": \"$held\"}"
 expect_exit 2 whole ada --region AMS
 stop_node b
 start_member b --roles peer --machines "$tmp/rows.csv"
 wait_for 60 "the peer" shows 'all(.[]; .state != "unreachable")'
 expect_exit 0 edge bob Lease "{\"vm\": \"$held\", \"lease_s\": 600}"
-expect_json '.vm.revokedBy == "ada" and (.leftMs // 0 | tonumber) == 0'
+expect_json '.vm.revokedBy == "admin" and (.leftMs // 0 | tonumber) == 0'
 expect_exit 0 edge bob Lease "{\"vm\": \"$held\", \"release\": true}"
-wait_for 30 "the end by ada" history_has "$held" vm_destroyed '.[0].by == "ada"'
+wait_for 30 "the end by the admin" history_has "$held" vm_destroyed '.[0].by == "admin"'
 expect_exit 1 edge ada Lease "{\"vm\": \"$small\", \"release\": true}"
 
 step "a quota limits the time, and the size of a whole machine"
@@ -96,6 +97,7 @@ expect_json '.machine == "small" and .ends_at != null'
 limited=$(json_get .id)
 expect_exit 0 as bob extend "$limited" 1h
 expect_exit 2 as bob extend "$limited" 3h
+expect_exit 2 as bob extend "$limited" +10m
 expect_exit 0 flyrpc extend "$limited" 3h
 
 step "an admin launches for a user, beyond the quota, and the history says who did"

@@ -973,6 +973,8 @@ static enum slice_code run(struct oracle *o, const struct command *c, struct ora
     case COMMAND_MACHINE_DESCRIBE:
     case COMMAND_MACHINE_ADD_DESCRIBED:
     case COMMAND_TERMED:
+    case COMMAND_EXPLAINED:
+    case COMMAND_PROLONG:
     case COMMAND_MACHINE_CORDON_NOTED: /* see test_sharing.c */
     case COMMAND_CLOCK: /* only a node with a timeline proposes it: see test_slice_clock.c */
     default:

@@ -63,6 +63,8 @@ export interface Change {
   readonly by: string
   /** What a "vm_changed" has done to an allocation. */
   readonly deed?: 'extended' | 'revoked'
+  /** Why `by` has destroyed the VM. Only the history tells it. */
+  readonly endReason?: string
 }
 
 export interface MemberSlice {
@@ -135,6 +137,8 @@ export interface Terms {
   readonly held: boolean
   readonly limitMs: number
   readonly revokedBy: string
+  /** Why that user has destroyed it. */
+  readonly endReason: string
   readonly replacedBy: string
 }
 

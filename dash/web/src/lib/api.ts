@@ -214,6 +214,7 @@ function termsOf(from: Json): Terms {
     held: from['held'] === true,
     limitMs: time(from, 'limit_at'),
     revokedBy: text(from, 'revoked_by'),
+    endReason: text(from, 'end_reason'),
     replacedBy: text(from, 'replaced_by'),
   }
 }
@@ -292,6 +293,7 @@ function changeOf(from: Json): Change {
     state: text(from, 'state'),
     by: text(from, 'by'),
     ...(from['type'] === 'vm_changed' && from['want'] === undefined ? { deed: from['revoked'] === true ? 'revoked' : 'extended' } : {}),
+    ...(from['end_reason'] === undefined ? {} : { endReason: text(from, 'end_reason') }),
   }
 }
 
@@ -464,15 +466,16 @@ export function isLost(thrown: unknown): boolean {
   return thrown instanceof ApiError && /^(NO_ANSWER|NO_JSON|OUTCOME_UNKNOWN|HTTP_5\d\d)$/.test(thrown.code)
 }
 
-export async function destroyVm(id: string): Promise<Vm> {
-  const answer = await ask('DELETE', `/v1/vms/${encodeURIComponent(id)}`)
+export async function destroyVm(id: string, reason: string): Promise<Vm> {
+  const answer = await ask('DELETE', `/v1/vms/${encodeURIComponent(id)}${reason && `?reason=${encodeURIComponent(reason)}`}`)
   return vmOf(isObject(answer['vm']) ? answer['vm'] : {})
 }
 
-/** `ttl` is the time from now, such as "4h". */
-export async function extendVm(id: string, ttl: string): Promise<Vm> {
-  const answer = await ask('POST', `/v1/vms/${encodeURIComponent(id)}/extend`, { ttl })
-  return vmOf(isObject(answer['vm']) ? answer['vm'] : answer)
+/** `time` counts from now, as "4h" does, or from the end, as "+2h" does, once for each `key`. */
+export async function extendVm(id: string, time: string, shortens: boolean, key: string): Promise<{ vm: Vm; unchanged: boolean }> {
+  const body = time.startsWith('+') ? { add: time.slice(1) } : shortens ? { ttl: time } : { at_least: time }
+  const answer = await ask('POST', `/v1/vms/${encodeURIComponent(id)}/extend`, body, { 'Idempotency-Key': key })
+  return { vm: vmOf(answer), unchanged: answer['unchanged'] === true }
 }
 
 export interface Limits {

@@ -80,7 +80,8 @@ export function lifeOf(vm: Vm, said: readonly Said[], changes: readonly Change[]
   }
   if (goneMs > 0) {
     const by = own.find((change) => change.type === 'vm_destroyed')?.by ?? ''
-    steps.push({ timeMs: goneMs, tone: 'idle', words: by === '' ? 'destroyed' : `destroyed by ${by}` })
+    const reason = own.find((change) => change.endReason !== undefined)?.endReason ?? ''
+    steps.push({ timeMs: goneMs, tone: 'idle', words: `destroyed${by && ` by ${by}`}${reason && `: ${reason}`}` })
   }
   // what was asked for comes before what it led to in the same moment
   return steps.sort((a, b) => a.timeMs - b.timeMs).reverse()

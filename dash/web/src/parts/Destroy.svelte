@@ -15,6 +15,7 @@
   let dialog: HTMLDialogElement
   let vm = $state.raw<Vm | null>(null)
   let busy = $state(false)
+  let reason = $state('')
   let error = $state.raw<ApiError | null>(null)
 
   /** The VM that a drain has launched in place of the destroyed one. */
@@ -25,6 +26,7 @@
     vm = of
     error = null
     replacedBy = ''
+    reason = ''
     dialog.showModal()
   }
 
@@ -36,7 +38,7 @@
     busy = true
     error = null
     try {
-      const now = await destroyVm(id)
+      const now = await destroyVm(id, reason.trim())
       replacedBy = now.terms?.replacedBy ?? ''
       if (replacedBy !== '') {
         return
@@ -64,6 +66,9 @@
       {vm.program === null ? 'is' : 'runs'} on {vm.machine} in {vm.region}{vm.program === null && vm.terms ? `, ${untilText(vm, live.now)}` : ''}.
       {vm.terms?.held ? 'The machine becomes free when that command has stopped. This' : 'This frees its cores and memory, and'} cannot be undone.
     </p>
+    {#if vm.subject !== live.who?.subject}
+      <label>Reason, which its owner and other users see<input class="field" maxlength="200" autocomplete="off" bind:value={reason} /></label>
+    {/if}
     <div aria-live="assertive">
       {#if replacedBy !== ''}
         <p class="note warn">This VM is destroyed, but a drain has replaced it with <a href="/vm/{replacedBy}" onclick={() => dialog.close()}>{replacedBy}</a>.</p>
@@ -84,6 +89,11 @@
     overflow-wrap: anywhere;
   }
   p {
+    margin-top: 0.7rem;
+  }
+  label {
+    display: grid;
+    gap: var(--s1);
     margin-top: 0.7rem;
   }
   .buttons {

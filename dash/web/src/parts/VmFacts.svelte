@@ -34,6 +34,7 @@
   {/if}
   {#if lives && terms?.revokedBy}<div><dt>Revoked</dt><dd>by {terms.revokedBy}. The machine stays taken until the command has stopped.</dd></div>{/if}
   {#if gone > 0}<div><dt>Destroyed</dt><dd class="numbers" title={stamp(gone)}>{dayClock(gone)}</dd></div>{/if}
+  {#if terms?.endReason}<div><dt>Reason</dt><dd>{terms.revokedBy}: {terms.endReason}</dd></div>{/if}
   {#if terms?.replacedBy}<div><dt>Replaced</dt><dd>by <a href="/vm/{terms.replacedBy}">{terms.replacedBy}</a>, in a drain</dd></div>{/if}
   {#if lives && vm.program === null && terms?.address}<div><dt>Address</dt><dd class="address"><Command text={terms.address} /></dd></div>{/if}
   {#each lists.filter((list) => list.words.length > 0) as { title, words } (title)}

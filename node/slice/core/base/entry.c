@@ -181,7 +181,8 @@ bool command_is_asked(enum command_type type)
 {
     return type == COMMAND_DESTROY || type == COMMAND_WANT || type == COMMAND_EXTEND ||
            type == COMMAND_REVOKE || type == COMMAND_MACHINE_CORDON ||
-           type == COMMAND_MACHINE_CORDON_NOTED || type == COMMAND_MACHINE_UNCORDON;
+           type == COMMAND_MACHINE_CORDON_NOTED || type == COMMAND_MACHINE_UNCORDON ||
+           type == COMMAND_PROLONG;
 }
 
 /* What stands before the body of a launch that has labels. */
@@ -233,11 +234,27 @@ static void termed_get(struct fly_reader *r, struct command *c)
                 (c->by[0] != '\0' && !fly_name_ok(c->by));
 }
 
+static bool is_explained(const struct command *c)
+{
+    return (c->type == COMMAND_DESTROY || c->type == COMMAND_REVOKE) && c->note[0] != '\0';
+}
+
+/* What stands before the body of a destroy that has a reason. */
+static void explained_get(struct fly_reader *r, struct command *c)
+{
+    *c = (struct command){.type = (enum command_type)fly_get_u8(r)};
+    fly_get_string8(r, c->note, sizeof c->note);
+    r->failed = r->failed || !is_explained(c) || !note_ok(c->note);
+}
+
 /* The type under which the command stands in a batch. */
 static enum command_type wire_type(const struct command *c)
 {
     if (c->follows) {
         return COMMAND_LAUNCH_NEXT;
+    }
+    if (is_explained(c)) {
+        return COMMAND_EXPLAINED;
     }
     if (has_terms(c)) {
         return COMMAND_TERMED;
@@ -248,21 +265,35 @@ static enum command_type wire_type(const struct command *c)
     return c->labels[0] != '\0' ? COMMAND_LABELLED : c->type;
 }
 
+static bool has_seconds(enum command_type type)
+{
+    return type == COMMAND_EXTEND || type == COMMAND_PROLONG || type == COMMAND_RENEW ||
+           type == COMMAND_LENGTHEN;
+}
+
 /* Of an allocation's end. */
 static void lifetime_put(struct fly_writer *w, const struct command *c)
 {
     fly_put_u64(w, c->vm);
-    if (c->type == COMMAND_EXTEND || c->type == COMMAND_RENEW || c->type == COMMAND_LENGTHEN) {
+    if (has_seconds(c->type)) {
         fly_put_u32(w, c->ttl_s);
+    }
+    if (c->type == COMMAND_PROLONG) {
+        fly_put_u64(w, c->addition);
+        fly_put_u32(w, c->most_s);
     }
 }
 
 static void lifetime_get(struct fly_reader *r, struct command *c)
 {
     c->vm = fly_get_u64(r);
-    if (c->type == COMMAND_EXTEND || c->type == COMMAND_RENEW || c->type == COMMAND_LENGTHEN) {
+    if (has_seconds(c->type)) {
         c->ttl_s = fly_get_u32(r);
         r->failed = r->failed || c->ttl_s == 0;
+    }
+    if (c->type == COMMAND_PROLONG) {
+        c->addition = fly_get_u64(r);
+        c->most_s = fly_get_u32(r);
     }
 }
 
@@ -390,6 +421,7 @@ static void body_put(struct fly_writer *w, const struct command *c)
         break;
     case COMMAND_DESTROY:
     case COMMAND_EXTEND:
+    case COMMAND_PROLONG:
     case COMMAND_RENEW:
     case COMMAND_LENGTHEN:
     case COMMAND_REVOKE:
@@ -404,6 +436,7 @@ static void body_put(struct fly_writer *w, const struct command *c)
     case COMMAND_LABELLED:
     case COMMAND_CONDITIONAL:
     case COMMAND_TERMED:
+    case COMMAND_EXPLAINED:
     default:
         FLY_UNREACHABLE();
     }
@@ -463,6 +496,7 @@ static bool body_get(struct fly_reader *r, struct command *c)
         return true;
     case COMMAND_DESTROY:
     case COMMAND_EXTEND:
+    case COMMAND_PROLONG:
     case COMMAND_RENEW:
     case COMMAND_LENGTHEN:
     case COMMAND_REVOKE:
@@ -477,6 +511,7 @@ static bool body_get(struct fly_reader *r, struct command *c)
     case COMMAND_LABELLED:
     case COMMAND_CONDITIONAL:
     case COMMAND_TERMED:
+    case COMMAND_EXPLAINED:
     default:
         return false;
     }
@@ -514,7 +549,7 @@ bool entry_put(struct fly_writer *w, const struct command *command)
     } else {
         if (type != command->type) {
             fly_put_u8(&b, (uint8_t)command->type);
-            fly_put_string8(&b, command->labels);
+            fly_put_string8(&b, type == COMMAND_EXPLAINED ? command->note : command->labels);
         }
         if (type == COMMAND_CONDITIONAL || type == COMMAND_TERMED) {
             conditions_put(&b, &command->conditions);
@@ -627,6 +662,8 @@ static enum fly_status command_get(struct fly_reader *r, struct command *out,
         conditional_get(&b, out);
     } else if (type == COMMAND_TERMED) {
         termed_get(&b, out);
+    } else if (type == COMMAND_EXPLAINED) {
+        explained_get(&b, out);
     } else {
         *out = (struct command){.type = (enum command_type)type};
     }

@@ -66,8 +66,10 @@ enum command_type {
     COMMAND_EXPIRE = 31, /* DESTROY, but only if the VM's time is up */
     COMMAND_MACHINE_EQUIP = 32,        /* replaces a machine's devices */
     COMMAND_MACHINE_CORDON_NOTED = 33, /* MACHINE_CORDON with a reason, which its event carries */
-    COMMAND_LENGTHEN = 34, /* RENEW with a longer lease than before, which its event carries */
-    COMMAND_LAST = COMMAND_LENGTHEN
+    COMMAND_LENGTHEN = 34,  /* RENEW with a longer lease than before, which its event carries */
+    COMMAND_EXPLAINED = 35, /* a DESTROY or REVOKE with a reason: only on the wire */
+    COMMAND_PROLONG = 36,   /* EXTEND that keeps a later end, or adds to the end */
+    COMMAND_LAST = COMMAND_PROLONG
 };
 
 /* Time that slice time has omitted. It counts for the VMs and jobs up to these numbers. */
@@ -125,7 +127,11 @@ struct command {
     struct skipped_time skipped; /* CLOCK */
     union {
         struct machine_details details; /* MACHINE_DESCRIBE MACHINE_ADD_DESCRIBED */
-        char note[FLY_NOTE_SIZE];       /* MACHINE_CORDON_NOTED */
+        char note[FLY_NOTE_SIZE];       /* MACHINE_CORDON_NOTED DESTROY REVOKE */
+        struct {                        /* PROLONG */
+            uint64_t addition; /* not 0: `ttl_s` is added to the end, once for this number */
+            uint32_t most_s;   /* refused if it moves the end further from now than this */
+        };
         struct {
             struct vm_conditions conditions; /* LAUNCH LAUNCH_FOR RUN */
             struct vm_terms terms;           /* LAUNCH LAUNCH_FOR; MACHINE_EQUIP: the devices */

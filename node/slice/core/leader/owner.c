@@ -339,6 +339,8 @@ static void land(struct owner *o, struct flight *f, const struct slice_result *r
             (void)owner_answer_new(o, w->ticket, w->kind, OWNER_DONE_OK);
         } else if (w->kind == OWNER_CLOSE && !became_vm(o, r)) {
             (void)owner_answer_new(o, w->ticket, w->kind, OWNER_DEAD);
+        } else if (w->kind == OWNER_EXTEND && r->code == SLICE_NO_ROOM) {
+            owner_refuse_prolong(o, w->ticket, &f->command, r->record);
         } else if (w->before > 0) {
             land_several(o, f, w, r);
         } else {

@@ -39,6 +39,9 @@ struct command owner_command_of(const struct owner_call *c, enum command_type ty
         out.terms = c->terms;
         memcpy(out.by, c->by, sizeof out.by);
     }
+    if ((type == COMMAND_DESTROY || type == COMMAND_REVOKE) && c->note != NULL) {
+        (void)fly_copy_string(out.note, sizeof out.note, c->note);
+    }
     return out;
 }
 
@@ -95,6 +98,7 @@ static void tell_tenure(const struct slice_state *s, const struct slice_record *
     out->held = tenure->held;
     out->limit_ms = tenure->limit_ms == 0 ? 0 : tenure->limit_ms - sum->slice_ms + sum->wall_ms;
     memcpy(out->revoked_by, tenure->revoked_by, sizeof out->revoked_by);
+    memcpy(out->end_reason, tenure->end_reason, sizeof out->end_reason);
     out->devices = tenure->devices;
     if (tenure->whole && r->state != VM_DESTROYED) {
         slice_machine_devices(s, r->machine, &out->devices);
@@ -134,7 +138,7 @@ static void vm_from_record(const struct slice_state *s, const struct slice_recor
         memcpy(out->machine_address, slice_machine_details(s, r->machine)->address,
                sizeof out->machine_address);
     }
-    if (r->tenure.reserved) {
+    if (vm_tenure_given(&r->tenure)) {
         tell_tenure(s, r, out);
     }
 }

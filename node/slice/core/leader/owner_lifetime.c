@@ -2,6 +2,7 @@
  * owner_lifetime - Extend and Renew, and whether the log may have the formats for sharing machines.
  */
 #include "node/slice/core/leader/owner_parts.h"
+#include "proto/model/workload.h"
 
 /* A renewal that gains less is answered from the lease that the log already has. */
 enum { RENEWAL_GAIN_MIN_MS = 100 };
@@ -11,35 +12,55 @@ bool owner_stores_sharing(const struct owner *o)
     return o->formats_allowed || slice_totals(o->state)->sharing;
 }
 
-/* An end that comes no later than the present one is always allowed. False: answered. */
-static bool quota_allows(struct owner *o, const struct owner_call *c, const struct slice_record *r,
-                         struct owner_now now)
+/* The longest time from now that the call may grant. */
+static int64_t allowed_ms(const struct owner_call *c, const struct slice_record *r,
+                          struct owner_now now)
 {
-    const int64_t wanted_ms = (int64_t)c->ttl_s * 1000;
     const int64_t age_ms = now.wall_ms > r->created_ms ? now.wall_ms - r->created_ms : 0;
     const int64_t left_ms = (int64_t)c->max_ttl_s * 1000 - age_ms;
-    const int64_t end_ms = r->tenure.held ? r->tenure.limit_ms : r->ends_ms;
 
-    if (c->max_ttl_s == 0 || wanted_ms <= left_ms || end_ms == 0 ||
-        owner_slice_ms(o, now) + wanted_ms <= end_ms) {
-        return true;
-    }
-    struct owner_answer *a = owner_answer_new(o, c->ticket, c->kind, OWNER_REFUSED);
+    return c->max_ttl_s == 0 ? WORKLOAD_TTL_MAX_S * INT64_C(1000) : left_ms > 0 ? left_ms : 0;
+}
+
+static void refuse_too_long(struct owner *o, uint64_t ticket, int64_t left_ms)
+{
+    struct owner_answer *a = owner_answer_new(o, ticket, OWNER_EXTEND, OWNER_REFUSED);
+
     a->status = FLY_OUT_OF_RANGE;
     a->text = "the time exceeds the quota";
     a->left_ms = left_ms > 0 ? (uint64_t)left_ms : 0;
-    return false;
 }
 
+void owner_refuse_prolong(struct owner *o, uint64_t ticket, const struct command *c, uint32_t slot)
+{
+    const int64_t end_ms = slice_record_end(slice_record_at(o->state, slot));
+    const int64_t taken_ms = c->addition != 0 ? end_ms - slice_totals(o->state)->slice_ms : 0;
+
+    refuse_too_long(o, ticket, (int64_t)c->most_s * 1000 - taken_ms);
+}
+
+/* An end that comes no later than the present one is always allowed. */
 static void extend(struct owner *o, const struct owner_call *c, const struct slice_record *r,
                    struct owner_now now)
 {
+    const int64_t wanted_ms = (int64_t)c->ttl_s * 1000;
+    const int64_t end_ms = slice_record_end(r);
+    const int64_t most_ms = allowed_ms(c, r, now);
+    struct command command = owner_command_of(c, c->keeps_later ? COMMAND_PROLONG : COMMAND_EXTEND);
+
     if (!owner_stores_sharing(o)) {
         owner_answer_refused(o, c->ticket, c->kind, FLY_UNAVAILABLE, OWNER_STARTS);
-    } else if (quota_allows(o, c, r, now)) {
-        const struct command command = owner_command_of(c, COMMAND_EXTEND);
-        o->has_extended |= owner_propose(o, c, &command, NULL) != NULL;
+        return;
     }
+    if (c->keeps_later) {
+        command.addition = c->addition;
+        /* Rounded up, or a quota of 8h would refuse 4h more for a launch of 4h. */
+        command.most_s = (uint32_t)((most_ms + 999) / 1000);
+    } else if (wanted_ms > most_ms && end_ms != 0 && owner_slice_ms(o, now) + wanted_ms > end_ms) {
+        refuse_too_long(o, c->ticket, most_ms);
+        return;
+    }
+    o->has_extended |= owner_propose(o, c, &command, NULL) != NULL;
 }
 
 static void renew(struct owner *o, const struct owner_call *c, uint32_t slot, struct owner_now now)

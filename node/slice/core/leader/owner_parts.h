@@ -77,6 +77,8 @@ bool owner_awaits_fences(const struct owner *o);
 
 /* owner_lifetime.c. EXTEND and RENEW. */
 void owner_call_lifetime(struct owner *o, const struct owner_call *c, struct owner_now now);
+/* The log has refused this PROLONG of the VM in `slot` as too long. */
+void owner_refuse_prolong(struct owner *o, uint64_t ticket, const struct command *c, uint32_t slot);
 /* owner_answer.c. For how long the holder of this VM may go on. */
 uint64_t owner_lease_left_ms(const struct slice_record *r, int64_t slice_ms);
 

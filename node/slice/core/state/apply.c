@@ -341,9 +341,7 @@ static enum slice_code apply_destroy(struct step *t, const struct command *c)
         devices_give_back(state_devices_write(t->s, r->machine), &r->tenure.devices);
         memset(&r->tenure.devices, 0, sizeof r->tenure.devices);
     }
-    if (r->tenure.revoked_by[0] != '\0') {
-        t->by = r->tenure.revoked_by;
-    }
+    apply_end_cause(t, c, r);
     r->state = VM_DESTROYED;
     r->ends_ms = 0;
     r->tenure.limit_ms = 0;
@@ -492,6 +490,7 @@ static enum slice_code apply_command(struct step *t, const struct command *c)
     case COMMAND_DESTROY:
     case COMMAND_EXPIRE:
         return apply_destroy(t, c);
+    case COMMAND_PROLONG:
     case COMMAND_EXTEND:
     case COMMAND_RENEW:
     case COMMAND_LENGTHEN:
@@ -505,6 +504,7 @@ static enum slice_code apply_command(struct step *t, const struct command *c)
     case COMMAND_LABELLED:
     case COMMAND_CONDITIONAL:
     case COMMAND_TERMED:
+    case COMMAND_EXPLAINED:
     default:
         FLY_UNREACHABLE();
     }

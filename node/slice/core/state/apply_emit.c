@@ -45,7 +45,10 @@ uint64_t step_emit_vm(struct step *t, enum event_type type, const struct slice_r
     e->seen = r->seen;
     e->process = type == EVENT_VM_STARTED ? process_key(r->labels) : 0;
     (void)fly_copy_string(e->by, sizeof e->by, t->by);
-    const int64_t ends_ms = r->tenure.held ? r->tenure.limit_ms : r->ends_ms;
+    if (t->reason != NULL) {
+        (void)fly_copy_string(e->note, sizeof e->note, t->reason);
+    }
+    const int64_t ends_ms = slice_record_end(r);
     if (ends_ms != 0) {
         e->ends_ms = ends_ms - t->s->core.totals.slice_ms + t->head->wall_ms;
     }

@@ -19,16 +19,84 @@ static int64_t now_of(const struct step *t)
     return t->s->core.totals.slice_ms;
 }
 
+static void set_end(struct slice_record *r, int64_t end_ms)
+{
+    *(r->tenure.held ? &r->tenure.limit_ms : &r->ends_ms) = end_ms;
+}
+
 static void extend(struct step *t, struct slice_record *r, uint32_t ttl_s)
 {
-    const bool repeats =
-        ttl_s == r->tenure.extended_s && now_of(t) - r->tenure.announced_ms < ANNOUNCE_EVERY_MS;
+    const int64_t end_ms = now_of(t) + (int64_t)ttl_s * 1000;
+    const bool repeats = ttl_s == r->tenure.extended_s && end_ms >= slice_record_end(r) &&
+                         now_of(t) - r->tenure.announced_ms < ANNOUNCE_EVERY_MS;
 
-    *(r->tenure.held ? &r->tenure.limit_ms : &r->ends_ms) = now_of(t) + (int64_t)ttl_s * 1000;
+    set_end(r, end_ms);
     r->tenure.extended_s = ttl_s;
     if (!repeats) {
         r->tenure.announced_ms = now_of(t);
         r->seq = step_emit_vm(t, EVENT_VM_CHANGED, r);
+    }
+}
+
+static bool has_added(const struct vm_tenure *tenure, uint64_t addition)
+{
+    for (size_t i = 0; addition != 0 && i < SLICE_ADDITIONS_MAX; i++) {
+        if (tenure->additions[i] == addition) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The leader cannot judge this, because other extensions may be on their way into the log. */
+static enum slice_code prolong(struct step *t, const struct command *c, uint32_t slot)
+{
+    const struct slice_record *r = slice_record_at(t->s, slot);
+    const int64_t end_ms =
+        (c->addition != 0 ? slice_record_end(r) : now_of(t)) + (int64_t)c->ttl_s * 1000;
+
+    if (slice_record_end(r) == 0 || end_ms <= slice_record_end(r) ||
+        has_added(&r->tenure, c->addition)) {
+        return SLICE_REPLAYED;
+    }
+    if (end_ms - now_of(t) > (int64_t)c->most_s * 1000) {
+        return SLICE_NO_ROOM;
+    }
+    if (c->addition == 0) {
+        extend(t, state_record_write(t->s, slot), c->ttl_s);
+        return SLICE_OK;
+    }
+    if (r->tenure.additions[0] == 0 && !state_has_room_for_remarks(t->s)) {
+        return SLICE_TABLE_FULL;
+    }
+    struct slice_record *w = state_record_write(t->s, slot);
+    uint64_t *additions = w->tenure.additions;
+    memmove(additions + 1, additions, (SLICE_ADDITIONS_MAX - 1) * sizeof *additions);
+    additions[0] = c->addition;
+    set_end(w, end_ms);
+    w->seq = step_emit_vm(t, EVENT_VM_CHANGED, w);
+    return SLICE_OK;
+}
+
+/* A full slice must still destroy, so only the event has the reason then. */
+void apply_end_cause(struct step *t, const struct command *c, struct slice_record *r)
+{
+    struct vm_tenure *tenure = &r->tenure;
+
+    if (tenure->revoked_by[0] != '\0') {
+        t->by = tenure->revoked_by;
+        t->reason = tenure->end_reason;
+        return;
+    }
+    const bool keeps =
+        c->note[0] != '\0' && !workload_given(&r->workload) && state_has_room_for_remarks(t->s);
+    t->reason = c->note;
+    if (keeps) {
+        (void)fly_copy_string(tenure->end_reason, sizeof tenure->end_reason, c->note);
+    }
+    if (keeps || c->type == COMMAND_REVOKE) {
+        (void)fly_copy_string(tenure->revoked_by, sizeof tenure->revoked_by,
+                              t->by[0] != '\0' ? t->by : "unknown");
     }
 }
 
@@ -51,8 +119,11 @@ enum slice_code apply_lifetime(struct step *t, const struct command *c)
     }
     t->result->record = slot;
     if (r->state == VM_DESTROYED || r->tenure.revoked_by[0] != '\0' ||
-        (c->type != COMMAND_EXTEND && !r->tenure.held)) {
+        (c->type != COMMAND_EXTEND && c->type != COMMAND_PROLONG && !r->tenure.held)) {
         return SLICE_REPLAYED;
+    }
+    if (c->type == COMMAND_PROLONG) {
+        return prolong(t, c, slot);
     }
     if (c->type == COMMAND_REVOKE && !state_has_room_for_tenure(t->s)) {
         return SLICE_TABLE_FULL;
@@ -67,8 +138,7 @@ enum slice_code apply_lifetime(struct step *t, const struct command *c)
         machine_note_lease(state_machine_write(t->s, w->machine), c->ttl_s);
         w->seq = step_emit_lease(t, EVENT_VM_CHANGED, w, c->ttl_s);
     } else {
-        (void)fly_copy_string(w->tenure.revoked_by, sizeof w->tenure.revoked_by,
-                              t->by[0] != '\0' ? t->by : "unknown");
+        apply_end_cause(t, c, w);
         w->seq = step_emit_vm(t, EVENT_VM_CHANGED, w);
     }
     return SLICE_OK;

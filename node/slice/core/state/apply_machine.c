@@ -218,6 +218,8 @@ enum slice_code apply_machine(struct step *t, const struct command *c)
     case COMMAND_MEMORY:
     case COMMAND_SERIES:
     case COMMAND_CLOCK:
+    case COMMAND_EXPLAINED:
+    case COMMAND_PROLONG:
     case COMMAND_TERMED:
     case COMMAND_EXTEND:
     case COMMAND_RENEW:

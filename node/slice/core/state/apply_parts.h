@@ -15,6 +15,7 @@ struct step {
     struct slice_effects *out;
     struct slice_result *result;
     const char *by;          /* who asked for it; "": not known */
+    const char *reason;      /* for which that user ends a VM; NULL: none */
     int64_t before_slice_ms; /* these two: of the entry before this one */
     int64_t before_wall_ms;
 };
@@ -34,7 +35,9 @@ enum fly_status apply_work(struct slice_state *s, const uint8_t *data, size_t si
 /* An entry of this time is applied. */
 void apply_time(struct slice_state *s, const struct batch_head *head);
 enum slice_code apply_clock(struct step *t, const struct command *c);
-/* EXTEND, RENEW, REVOKE. */
+/* Settles who ends the VM and why, for the step's event and the record. The first to ask counts. */
+void apply_end_cause(struct step *t, const struct command *c, struct slice_record *r);
+/* EXTEND, PROLONG, RENEW, REVOKE. */
 enum slice_code apply_lifetime(struct step *t, const struct command *c);
 /* A new leader's first entry is applied. O(records), once the log has used tenures. */
 void apply_lead_lifetimes(struct step *t);

@@ -174,6 +174,36 @@ static void open_conditions(const struct slice_state *s, const struct packed_run
 
 _Static_assert(DEVICES_BYTES_MAX <= 2 * SHARED_BYTES, "two strings hold the devices");
 
+_Static_assert(FLY_NOTE_SIZE <= REASON_STRINGS * SHARED_BYTES, "the strings hold a reason");
+_Static_assert(SLICE_ADDITIONS_MAX * sizeof(uint64_t) <= SHARED_BYTES, "one holds the additions");
+
+static void take_remarks(struct slice_state *s, const struct vm_tenure *tenure,
+                         uint32_t out[static REMARK_STRINGS])
+{
+    const char *rest = tenure->end_reason;
+
+    for (size_t i = 0; i < REASON_STRINGS; i++) {
+        const size_t size = strnlen(rest, SHARED_BYTES);
+        out[i] = shared_take(&s->strings, rest, size);
+        rest += size;
+    }
+    out[REASON_STRINGS] = shared_take(&s->strings, tenure->additions,
+                                      tenure->additions[0] != 0 ? sizeof tenure->additions : 0);
+    s->core.totals.remarks = true;
+}
+
+static void open_remarks(const struct slice_state *s, const uint32_t strings[static REMARK_STRINGS],
+                         bool pictured, struct vm_tenure *out)
+{
+    for (size_t i = 0; i < REASON_STRINGS && strings[i] != 0; i++) {
+        copy_string(s, strings[i], pictured, out->end_reason + strlen(out->end_reason));
+    }
+    if (strings[REASON_STRINGS] != 0) {
+        memcpy(out->additions, shared_at(&s->strings, strings[REASON_STRINGS], pictured)->bytes,
+               sizeof out->additions);
+    }
+}
+
 static void take_tenure(struct slice_state *s, const struct slice_record *r, struct packed_run *run)
 {
     const struct vm_tenure *tenure = &r->tenure;
@@ -194,6 +224,9 @@ static void take_tenure(struct slice_state *s, const struct slice_record *r, str
     run->tenure.strings[1] = shared_take(&s->strings, devices + head, w.size - head);
     run->tenure.strings[2] =
         shared_take(&s->strings, tenure->revoked_by, strlen(tenure->revoked_by));
+    if (vm_tenure_has_remarks(tenure)) {
+        take_remarks(s, tenure, run->tenure.strings + TENURE_STRINGS);
+    }
     s->core.totals.sharing = true;
 }
 
@@ -207,6 +240,7 @@ static void open_tenure(const struct slice_state *s, const struct packed_run *ru
     out->limit_ms = run->tenure.limit_ms;
     out->extended_s = run->tenure.extended_s;
     copy_string(s, run->tenure.strings[2], pictured, out->revoked_by);
+    open_remarks(s, run->tenure.strings + TENURE_STRINGS, pictured, out);
     if (run->tenure.strings[0] != 0) {
         const struct shared_string *head = shared_at(&s->strings, run->tenure.strings[0], pictured);
         const struct shared_string *rest = shared_at(&s->strings, run->tenure.strings[1], pictured);
@@ -220,7 +254,7 @@ static void open_tenure(const struct slice_state *s, const struct packed_run *ru
 
 static void release_tenure(struct slice_state *s, struct packed_run *run)
 {
-    for (size_t i = 0; run->want == 0 && i < TENURE_STRINGS; i++) {
+    for (size_t i = 0; run->want == 0 && i < FLY_ARRAY_COUNT(run->tenure.strings); i++) {
         shared_give_back(&s->strings, run->tenure.strings[i]);
         run->tenure.strings[i] = 0;
     }

@@ -14,6 +14,8 @@ enum {
     /* A record has a user, a name and a leader, and either conditions or a former machine. */
     RECORD_STRINGS_MAX = 3 + CONDITION_STRINGS,
     TENURE_STRINGS = 3, /* further ones: two parts of the devices, and who has revoked it */
+    REASON_STRINGS = 3,
+    REMARK_STRINGS = REASON_STRINGS + 1, /* and the additions */
 };
 
 /* Times are of 48 bits: they last for 8,900 years. Numbers of strings are shared.h's. */
@@ -43,7 +45,7 @@ struct packed_tenure {
     int64_t announced_ms;
     int64_t limit_ms;
     uint32_t extended_s;
-    uint32_t strings[TENURE_STRINGS];
+    uint32_t strings[TENURE_STRINGS + REMARK_STRINGS];
 };
 
 /* What runs in a VM, its partial reservation, its conditions and its tenure; by the slots of the

@@ -17,12 +17,13 @@
 #define TTL_MAX_MS (INT64_C(1000) * UINT32_MAX)
 
 enum {
-    VERSION = SNAPSHOT_SHARING,
+    VERSION = SNAPSHOT_REMARKS,
     VERSION_FIRST = 1,
     HEAD_BYTES = 192,
     MACHINE_BYTES_MAX = 128 + sizeof(struct machine_details) + DEVICES_BYTES_MAX,
     RECORD_BYTES_MAX = 576,
     TENURE_BYTES_MAX = 21 + FLY_SUBJECT_SIZE + DEVICES_BYTES_MAX,
+    REMARKS_BYTES_MAX = FLY_NOTE_SIZE + 8 * SLICE_ADDITIONS_MAX,
     FINISHED_BYTES_MIN = 1 + FLY_KEY_RANDOM_SIZE,
     FINISHED_BYTES_MAX = 32 + FLY_SUBJECT_SIZE,
 };
@@ -34,7 +35,9 @@ static const struct slice_machine *machine_in(const struct slice_view *view, uin
 
 size_t snapshot_size_max(const struct slice_view *view)
 {
-    const size_t record = RECORD_BYTES_MAX + (view->core.totals.sharing ? TENURE_BYTES_MAX : 1);
+    const size_t record = RECORD_BYTES_MAX +
+                          (view->core.totals.sharing ? (size_t)TENURE_BYTES_MAX : 1) +
+                          (view->core.totals.remarks ? (size_t)REMARKS_BYTES_MAX : 0);
 
     return HEAD_BYTES + (size_t)view->core.machines_used * MACHINE_BYTES_MAX +
            (size_t)view->core.totals.records * record +
@@ -52,7 +55,8 @@ static void put_head(struct fly_writer *w, const struct slice_core *core)
     const struct slice_totals *sum = &core->totals;
 
     fly_put_u32(w, MAGIC);
-    fly_put_u16(w, VERSION);
+    /* A log has remarks only once the cluster's version allows them. */
+    fly_put_u16(w, sum->remarks ? SNAPSHOT_REMARKS : SNAPSHOT_SHARING);
     fly_put_u32(w, sum->tag);
     fly_put_u64(w, sum->incarnation);
     fly_put_u32(w, sum->machines_max);
@@ -288,7 +292,10 @@ static bool tenure_possible(const struct slice_record *r)
     return slice_time_possible(t->announced_ms) && t->limit_ms >= 0 &&
            t->limit_ms <= SLICE_TIME_END + TTL_MAX_MS &&
            (t->reserved || !(t->whole || t->held || has_devices)) &&
-           (t->held ? !lives || r->ends_ms != 0 : t->limit_ms == 0 && t->revoked_by[0] == '\0') &&
+           (t->held ? !lives || r->ends_ms != 0
+                    : t->limit_ms == 0 &&
+                          (t->revoked_by[0] == '\0' || (!lives && t->end_reason[0] != '\0'))) &&
+           (t->end_reason[0] == '\0' || t->revoked_by[0] != '\0') &&
            (!has_devices || (lives && !t->whole));
 }
 
@@ -366,7 +373,8 @@ static bool queue_in_order(const struct slice_state *s, const struct slice_recor
 /* The tables have room for what any log makes; only a damaged snapshot has more. */
 static bool strings_fit(const struct slice_state *s)
 {
-    return s->strings.count + RECORD_STRINGS_MAX + TENURE_STRINGS <= s->strings.max;
+    return s->strings.count + RECORD_STRINGS_MAX + TENURE_STRINGS + REMARK_STRINGS <=
+           s->strings.max;
 }
 
 /* Looking for each key and VM would take half of the time. Snapshots of many are read that way only

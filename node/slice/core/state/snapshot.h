@@ -1,6 +1,6 @@
 /*
- * snapshot - a slice's state as bytes, and back. The newest version is written, every
- * earlier one is read, and an unknown one is refused.
+ * snapshot - a slice's state as bytes, and back. A version is written only once the
+ * cluster's version allows it. Every earlier one is read, and an unknown one is refused.
  *
  * Encoding reads an immutable view and may run on another thread than apply. Layout: FORMATS.md.
  * A snapshot that decodes is internally consistent: sums, uniqueness and bounds are checked, so a

@@ -109,7 +109,13 @@ static void get_subject(struct fly_reader *r, bool same, struct snapshot_before 
     memcpy(out, before->subject, sizeof before->subject);
 }
 
-enum { TENURE_GIVEN = 1, TENURE_WHOLE = 2, TENURE_RESERVED = 4, TENURE_HELD = 8, TENURE_END = 16 };
+enum {
+    TENURE_GIVEN = 1,
+    TENURE_WHOLE = 2,
+    TENURE_RESERVED = 4,
+    TENURE_HELD = 8,
+    TENURE_REMARKS = 16,
+};
 
 static void put_tenure(struct fly_writer *w, const struct vm_tenure *tenure)
 {
@@ -118,15 +124,31 @@ static void put_tenure(struct fly_writer *w, const struct vm_tenure *tenure)
         return;
     }
     fly_put_u8(w, TENURE_GIVEN | (tenure->whole ? TENURE_WHOLE : 0) |
-                      (tenure->reserved ? TENURE_RESERVED : 0) | (tenure->held ? TENURE_HELD : 0));
+                      (tenure->reserved ? TENURE_RESERVED : 0) | (tenure->held ? TENURE_HELD : 0) |
+                      (vm_tenure_has_remarks(tenure) ? TENURE_REMARKS : 0));
     fly_put_u32(w, tenure->extended_s);
     fly_put_u64(w, (uint64_t)tenure->announced_ms);
     fly_put_u64(w, (uint64_t)tenure->limit_ms);
     fly_put_string8(w, tenure->revoked_by);
     devices_put(w, &tenure->devices);
+    if (vm_tenure_has_remarks(tenure)) {
+        fly_put_string8(w, tenure->end_reason);
+        for (size_t i = 0; i < SLICE_ADDITIONS_MAX; i++) {
+            fly_put_u64(w, tenure->additions[i]);
+        }
+    }
 }
 
-static void get_tenure(struct fly_reader *r, struct vm_tenure *out)
+static void get_remarks(struct fly_reader *r, struct vm_tenure *out)
+{
+    fly_get_string8(r, out->end_reason, sizeof out->end_reason);
+    for (size_t i = 0; i < SLICE_ADDITIONS_MAX; i++) {
+        out->additions[i] = fly_get_u64(r);
+    }
+    r->failed = r->failed || !note_ok(out->end_reason) || !vm_tenure_has_remarks(out);
+}
+
+static void get_tenure(struct fly_reader *r, unsigned version, struct vm_tenure *out)
 {
     const unsigned flags = fly_get_u8(r);
 
@@ -141,8 +163,12 @@ static void get_tenure(struct fly_reader *r, struct vm_tenure *out)
     out->limit_ms = (int64_t)fly_get_u64(r);
     fly_get_string8(r, out->revoked_by, sizeof out->revoked_by);
     devices_get(r, &out->devices);
+    if ((flags & TENURE_REMARKS) != 0) {
+        get_remarks(r, out);
+    }
+    const unsigned unknown = version >= SNAPSHOT_REMARKS ? 2 * TENURE_REMARKS : TENURE_REMARKS;
     r->failed =
-        r->failed || flags >= TENURE_END || (flags & TENURE_GIVEN) == 0 || !vm_tenure_given(out);
+        r->failed || flags >= unknown || (flags & TENURE_GIVEN) == 0 || !vm_tenure_given(out);
 }
 
 static void put_vm(struct fly_writer *w, const struct slice_record *r)
@@ -198,7 +224,7 @@ static void get_vm(struct fly_reader *r, unsigned version, bool runs, struct sli
     if (runs) {
         get_run(r, out);
     } else if (version >= SNAPSHOT_SHARING) {
-        get_tenure(r, &out->tenure);
+        get_tenure(r, version, &out->tenure);
     }
 }
 

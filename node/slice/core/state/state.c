@@ -35,8 +35,9 @@ static struct table_sizes sizes_of(const struct slice_config *config)
 {
     uint64_t by_memory = config->memory_max / SLICE_RECORD_BYTES;
     uint32_t records = by_memory > config->records_max ? (uint32_t)by_memory : config->records_max;
-    uint64_t strings = (RECORD_STRINGS_MAX + TENURE_STRINGS) * (uint64_t)config->records_max +
-                       2 * (uint64_t)config->machines_max + config->memory_max / SLICE_STRING_BYTES;
+    uint64_t strings =
+        (RECORD_STRINGS_MAX + TENURE_STRINGS + REMARK_STRINGS) * (uint64_t)config->records_max +
+        2 * (uint64_t)config->machines_max + config->memory_max / SLICE_STRING_BYTES;
 
     return (struct table_sizes){
         .records = records,
@@ -431,6 +432,16 @@ bool state_has_room_for_tenure(const struct slice_state *s)
 {
     return s->strings.count + s->core.totals.machines_max + RECORD_STRINGS_MAX + TENURE_STRINGS <=
            SHARED_MAX;
+}
+
+bool state_has_room_for_remarks(const struct slice_state *s)
+{
+    const struct slice_totals *sum = &s->core.totals;
+    const uint32_t strings = TENURE_STRINGS + REMARK_STRINGS;
+
+    return s->strings.count + sum->machines_max + RECORD_STRINGS_MAX + strings <= SHARED_MAX &&
+           (sum->memory_max == 0 ||
+            slice_memory_used(s) + (uint64_t)strings * SLICE_STRING_BYTES <= sum->memory_max);
 }
 
 void state_expect(struct slice_state *s, uint32_t records, bool unseen)

@@ -43,7 +43,7 @@ struct slice_state;
 
 #define SLICE_NONE UINT32_MAX /* no slot */
 
-enum { SLICE_OPEN_MAX = 4 };
+enum { SLICE_OPEN_MAX = 4, SLICE_ADDITIONS_MAX = 9 };
 
 /* The memory of one replica; at least what the slice was founded with. */
 struct slice_config {
@@ -81,13 +81,21 @@ struct vm_tenure {
     uint32_t extended_s;               /* the time of its last extension; 0: it has had none */
     int64_t announced_ms;              /* slice time of the last extension that had an event */
     int64_t limit_ms;                  /* held: slice time beyond which no renewal reaches; or 0 */
-    char revoked_by[FLY_SUBJECT_SIZE]; /* held: who has destroyed it; "": nobody */
+    char revoked_by[FLY_SUBJECT_SIZE]; /* who has destroyed it, if it is held or has a reason */
     struct devices devices;            /* until it is destroyed; none for a whole machine */
+    /* Its remarks: */
+    char end_reason[FLY_NOTE_SIZE];
+    uint64_t additions[SLICE_ADDITIONS_MAX]; /* of its last PROLONGs, newest first; then zeros */
 };
+
+static inline bool vm_tenure_has_remarks(const struct vm_tenure *tenure)
+{
+    return tenure->end_reason[0] != '\0' || tenure->additions[0] != 0;
+}
 
 static inline bool vm_tenure_given(const struct vm_tenure *tenure)
 {
-    return tenure->reserved || tenure->announced_ms != 0;
+    return tenure->reserved || tenure->announced_ms != 0 || vm_tenure_has_remarks(tenure);
 }
 
 enum record_kind { RECORD_FREE = 0, RECORD_VM, RECORD_BOUND, RECORD_DONE, RECORD_CANCELLED };
@@ -130,6 +138,12 @@ struct slice_record {
     /* last life */
     int64_t expires_ms; /* slice time; 0: lives */
 };
+
+/* The slice time that extensions move: of a held VM its limit. 0: it has none. */
+static inline int64_t slice_record_end(const struct slice_record *r)
+{
+    return r->tenure.held ? r->tenure.limit_ms : r->ends_ms;
+}
 
 /* What became of one command. */
 enum slice_code {
@@ -180,6 +194,7 @@ struct slice_totals {
     bool series;          /* the log said SERIES */
     bool conditions;      /* the log has stored a machine's details or a VM's conditions */
     bool sharing;         /* likewise a machine's devices or a VM's tenure */
+    bool remarks;         /* likewise the remarks of a tenure */
     uint32_t machines;
     uint32_t records;     /* whole ones */
     uint32_t finished;    /* brief ones; a series is one */

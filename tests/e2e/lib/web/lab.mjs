@@ -111,6 +111,19 @@ try {
   await shows(ana, '[data-own]', '7 h 59 min left')
   await until('the new end', async () => (await free()) !== before)
 
+  now = 'an extension shortens only on request, and + adds'
+  await press(ana, 'Extend training')
+  await press(ana, '1h')
+  await dialogOf(ana).locator('[data-submit]').click()
+  await shows(ana, 'dialog[open]', /already later, and stays/)
+  await dialogOf(ana).getByLabel('Allow an earlier end').check()
+  await submit(ana)
+  await shows(ana, '[data-own]', /\b59 min left/)
+  await press(ana, 'Extend training')
+  await fill(ana, { 'New end, from now': '+7h' })
+  await submit(ana)
+  await shows(ana, '[data-own]', /7 h 5\d min left/)
+
   now = 'devices and conditions'
   for (const [one, name, ttl] of [[ben, 'render', '3h'], [ana, 'eval', '90m']]) {
     await press(one, 'Reserve a machine…')
@@ -162,6 +175,9 @@ try {
   await lookAtBoth(ben, 'reservation')
   await press(ben, 'Release…')
   await shows(ben, 'dialog[open]', /belongs to ana.*until/s)
+  await dialogOf(ben).getByLabel('Reason').fill('I need it')
+  await press(ben, 'Release')
+  await shows(ben, 'dialog[open] .note.bad', /belongs to ana/)
   await press(ben, 'Cancel')
 
   now = 'a release goes to the first waiter'

@@ -237,6 +237,24 @@ static void test_a_gate_of_the_previous_release_is_open(void **state)
     edge_stop(&edge);
 }
 
+static void test_a_gate_of_this_release_is_closed(void **state)
+{
+    struct failure failure = {0};
+    struct session session;
+    static struct edge edge;
+
+    (void)state;
+    edge_start(&edge, &(struct act){.kind = ACT_OK}, 1);
+    session_init(&session, edge.url, "");
+    assert_int_equal(session_requires(&session, CHANGE_END_REASON, ALL_THE_TIME, &failure),
+                     FLY_UNAVAILABLE);
+    assert_int_equal(failure.reason, FLY__V1__REASON__REASON_OLDER_NODE);
+    assert_string_equal(failure.message,
+                        "a reason for a destroy needs Flylight 0.20.0 on every node");
+    session_fini(&session);
+    edge_stop(&edge);
+}
+
 static void test_nobody_listens(void **state)
 {
     struct launching_spec spec = {
@@ -434,6 +452,7 @@ int main(void)
         cmocka_unit_test(test_pick_tag_of_several_regions),
         cmocka_unit_test(test_old_edge),
         cmocka_unit_test(test_a_gate_of_the_previous_release_is_open),
+        cmocka_unit_test(test_a_gate_of_this_release_is_closed),
         cmocka_unit_test(test_nobody_listens),
         cmocka_unit_test(test_stories),
         cmocka_unit_test(test_settle),

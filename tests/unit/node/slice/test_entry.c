@@ -88,6 +88,16 @@ static struct command some_command(enum command_type type)
                "fter",
                8);
         return c;
+    case COMMAND_EXPLAINED:
+        c = some_command(COMMAND_REVOKE);
+        memcpy(c.note, "new fans", 9);
+        return c;
+    case COMMAND_PROLONG:
+        c.vm = 1234567;
+        c.ttl_s = 60;
+        c.addition = 0xadd;
+        c.most_s = 3600;
+        return c;
     case COMMAND_REVOKE:
     case COMMAND_EXPIRE:
     case COMMAND_DESTROY:

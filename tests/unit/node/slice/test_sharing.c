@@ -19,6 +19,7 @@ enum { TAG = 7, HOUR_S = 3600 };
 static struct owner_now now;
 static struct owner *owner;
 static uint64_t term;
+static unsigned snapshot_version; /* of the last takeover */
 
 static void commit(void)
 {
@@ -57,6 +58,7 @@ static void take_over(void)
         assert_int_equal(snapshot_decode(owner_state(next), bytes, size, NULL), FLY_OK);
         assert_int_equal(slice_memory_used(owner_state(next)),
                          slice_memory_used(owner_state(owner)));
+        snapshot_version = bytes[4];
         free(bytes);
         free(owner);
     }
@@ -261,6 +263,161 @@ static void test_the_most_devices_survive_a_takeover(void **state)
     assert_int_equal(ask(launch_of("one", "fffffffffffffff")).code, OWNER_VM);
 }
 
+static struct owner_call prolong_call(uint64_t vm, uint32_t ttl_s, uint64_t addition)
+{
+    return (struct owner_call){.kind = OWNER_EXTEND,
+                               .subject = "ada",
+                               .vm = vm,
+                               .ttl_s = ttl_s,
+                               .keeps_later = true,
+                               .addition = addition};
+}
+
+static uint64_t launch_for(const char *key, uint32_t ttl_s, uint32_t lease_s)
+{
+    struct owner_call launch = launch_of(key, "");
+
+    owner_allow_formats(owner);
+    launch.ttl_s = ttl_s;
+    launch.terms.lease_s = lease_s;
+    return ask(launch).vm.id;
+}
+
+static void test_a_prolongation_never_shortens(void **state)
+{
+    static const struct {
+        const char *what;
+        uint32_t launched_s;
+        uint32_t lease_s;
+        uint32_t asked_s;
+        uint64_t addition;
+        int64_t left_s; /* 0: it has no end */
+    } rows[] = {
+        {"a later end stays", 26 * HOUR_S, 0, HOUR_S, 0, 26 * HOUR_S},
+        {"an earlier end moves", HOUR_S, 0, 4 * HOUR_S, 0, 4 * HOUR_S},
+        {"no end stays", 0, 0, HOUR_S, 0, 0},
+        {"an addition", 26 * HOUR_S, 0, HOUR_S, 7, 27 * HOUR_S},
+        {"an addition to no end", 0, 0, HOUR_S, 7, 0},
+        {"a later limit stays", 2 * HOUR_S, 60, HOUR_S, 0, 2 * HOUR_S},
+        {"an addition to a limit", 2 * HOUR_S, 60, HOUR_S, 7, 3 * HOUR_S},
+        {"no limit stays", 0, 60, HOUR_S, 0, 0},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(rows); i++) {
+        const uint64_t vm = launch_for(rows[i].what, rows[i].launched_s, rows[i].lease_s);
+        const uint64_t seq = last_event().seq;
+        const struct owner_answer a = ask(prolong_call(vm, rows[i].asked_s, rows[i].addition));
+        const bool stays = rows[i].left_s == rows[i].launched_s;
+        if ((a.vm.held ? a.vm.limit_ms : a.vm.ends_ms) !=
+                (rows[i].left_s != 0 ? now.wall_ms + rows[i].left_s * 1000 : 0) ||
+            a.replayed != stays || last_event().seq != seq + !stays) {
+            fail_msg("%s", rows[i].what);
+        }
+    }
+}
+
+static void test_an_addition_counts_once(void **state)
+{
+    const uint64_t vm = launch_for("first", HOUR_S, 0);
+    const int64_t end_ms = now.wall_ms + (1 + SLICE_ADDITIONS_MAX) * HOUR_S * INT64_C(1000);
+
+    (void)state;
+    for (uint64_t addition = 1; addition <= SLICE_ADDITIONS_MAX; addition++) {
+        assert_false(ask(prolong_call(vm, HOUR_S, addition)).replayed);
+    }
+    take_over();
+    for (uint64_t addition = 1; addition <= SLICE_ADDITIONS_MAX; addition++) {
+        assert_true(ask(prolong_call(vm, HOUR_S, addition)).replayed);
+    }
+    assert_int_equal(stored(vm).ends_ms, end_ms);
+    assert_false(ask(prolong_call(vm, HOUR_S, 100)).replayed);
+    pass((1 + SLICE_ADDITIONS_MAX) * HOUR_S + 1);
+    assert_int_equal(stored(vm).state, VM_STARTED);
+    pass(HOUR_S);
+    assert_int_equal(stored(vm).state, VM_DESTROYED);
+}
+
+static void test_additions_in_one_entry_keep_the_quota(void **state)
+{
+    const uint64_t vm = launch_for("first", HOUR_S, 0);
+    const uint64_t additions[] = {1, 1, 2};
+    struct owner_answer answers[FLY_ARRAY_COUNT(additions)];
+
+    (void)state;
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(additions); i++) {
+        struct owner_call call = prolong_call(vm, 2 * HOUR_S, additions[i]);
+        call.max_ttl_s = 4 * HOUR_S;
+        owner_call(owner, &call, now);
+    }
+    commit();
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(additions); i++) {
+        assert_true(owner_next_answer(owner, &answers[i]));
+    }
+    assert_false(answers[0].replayed);
+    assert_true(answers[1].code == OWNER_VM && answers[1].replayed);
+    assert_int_equal(answers[2].status, FLY_OUT_OF_RANGE);
+    assert_int_equal(answers[2].left_ms, HOUR_S * 1000);
+    assert_int_equal(stored(vm).ends_ms, now.wall_ms + 3 * HOUR_S * 1000);
+    assert_int_equal(ask(prolong_call(vm, 366 * 24 * HOUR_S, 3)).status, FLY_OUT_OF_RANGE);
+}
+
+static void test_shortening_after_an_addition_has_an_event(void **state)
+{
+    const uint64_t vm = launch_for("first", HOUR_S, 0);
+
+    (void)state;
+    (void)extend(vm, HOUR_S, 0);
+    (void)ask(prolong_call(vm, HOUR_S, 1));
+    (void)extend(vm, HOUR_S, 0);
+    assert_int_equal(last_event().ends_ms, now.wall_ms + HOUR_S * 1000);
+}
+
+static void expect_cause(uint64_t vm, enum event_type type, const char *reason)
+{
+    const struct event event = last_event();
+
+    assert_int_equal(event.type, type);
+    assert_string_equal(event.by, "root");
+    assert_string_equal(event.note, reason);
+    take_over();
+    const struct vm kept = stored(vm);
+    assert_string_equal(kept.revoked_by, "root");
+    assert_string_equal(kept.end_reason, reason);
+}
+
+static void test_the_last_event_has_the_first_reason(void **state)
+{
+    char longest[FLY_NOTE_SIZE] = "";
+    const uint64_t plain = launch_for("plain", 0, 0);
+    const uint64_t held = launch_for("held", 0, 60);
+    struct owner_call destroy = {.kind = OWNER_DESTROY, .subject = "root", .note = ""};
+
+    (void)state;
+    destroy.vm = launch_for("unexplained", 0, 0);
+    assert_int_equal(ask(destroy).vm.state, VM_DESTROYED);
+    take_over();
+    assert_int_equal(snapshot_version, 10); /* which the previous release reads */
+
+    for (size_t i = 0; i < sizeof longest - 1; i++) {
+        longest[i] = (char)('a' + i % 26);
+    }
+    destroy.vm = plain;
+    destroy.note = longest;
+    assert_int_equal(ask(destroy).vm.state, VM_DESTROYED);
+    expect_cause(plain, EVENT_VM_DESTROYED, longest);
+    assert_int_equal(snapshot_version, 11);
+
+    destroy.vm = held;
+    destroy.note = "L\u00fcfter";
+    assert_int_equal(ask(destroy).vm.state, VM_STARTED);
+    expect_cause(held, EVENT_VM_CHANGED, "L\u00fcfter");
+    destroy.note = "another";
+    assert_true(ask(destroy).replayed);
+    pass(61);
+    expect_cause(held, EVENT_VM_DESTROYED, "L\u00fcfter");
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -271,6 +428,11 @@ int main(void)
         TEST(test_a_heartbeat_of_extensions_makes_few_events),
         TEST(test_downtime_spares_leases_and_later_extensions),
         TEST(test_the_most_devices_survive_a_takeover),
+        TEST(test_a_prolongation_never_shortens),
+        TEST(test_an_addition_counts_once),
+        TEST(test_additions_in_one_entry_keep_the_quota),
+        TEST(test_shortening_after_an_addition_has_an_event),
+        TEST(test_the_last_event_has_the_first_reason),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
