@@ -90,6 +90,22 @@ static void adopt_known(struct ledger *l, const struct reconcile *r, int64_t wal
     }
 }
 
+/* A lost ledger takes the admins' cordons with it, and a cluster's only peer has nobody to ask. The
+ * log still has each cordon, and one that no row explains was an admin's. */
+static void adopt_cordons(struct ledger *l, const struct reconcile *r, int64_t wall_ms)
+{
+    const struct slice_state *s = reconcile_state(r);
+
+    for (uint32_t slot = 0; r->terms.alone && slot < slice_machine_slots(s); slot++) {
+        const struct slice_machine *m = slice_machine_at(s, slot);
+        if (m->cordoned && (r->marks[slot] == RECONCILE_OPEN || r->marks[slot] == RECONCILE_KEPT) &&
+            m->name[0] != '\0' && ledger_find(l, LEDGER_MACHINE, r->slice, m->name) == NULL &&
+            !cordons_hold(l, r->slice, assign_locate(l, s, slot))) {
+            cordons_inherit(l, r->slice, m->name, wall_ms);
+        }
+    }
+}
+
 /* States a row that has no machine of its name in this slice. One that has left for another peer
  * stays until that peer has it, or an edge would call the machine missing meanwhile. */
 static void publish_row(struct ledger *l, const struct reconcile *r, size_t place,
@@ -126,6 +142,7 @@ void publish_machines(struct ledger *l, const struct reconcile *r, const struct 
 {
     const struct slice_state *s = reconcile_state(r);
 
+    adopt_cordons(l, r, wall_ms);
     adopt_known(l, r, wall_ms);
     for (uint32_t slot = 0; slot < slice_machine_slots(s); slot++) {
         const char *name = slice_machine_at(s, slot)->name;
