@@ -7,6 +7,7 @@
 #include <sodium.h>
 #include <string.h>
 
+#include "node/cluster/peers/refusal_cause.h"
 #include "node/placement/front_key.h"
 #include "node/placement/launch.h"
 #include "node/server/handler.h"
@@ -51,8 +52,7 @@ bool front_env_take_out(const struct front *f, struct rpc_call *call, struct fly
     if (take_out(f, call, workload, &env, &error) == FLY_OK) {
         return true;
     }
-    front_turn_away(call, error.status, FLY__V1__REASON__REASON_INVALID_SPEC, false, NULL, "%s",
-                    error.text);
+    refuse_spec(call, &error, error.status == FLY_UNIMPLEMENTED);
     return false;
 }
 

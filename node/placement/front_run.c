@@ -2,6 +2,7 @@
  * front_run - checks the request of a launch with a program, for the edge and for the slice's
  * owner. node/platform/programs/front_place.c then chooses the host.
  */
+#include "node/cluster/peers/refusal_cause.h"
 #include "node/placement/launch.h"
 #include "node/server/handler.h"
 #include "proto/model/app_volumes.h"
@@ -25,8 +26,7 @@ bool front_workload(struct rpc_call *call, struct fly_bytes packed, struct fly_w
             workload->n_command > 0 && workload->image == NULL ? workload->command[0] : NULL;
         return true;
     }
-    front_turn_away(call, error.status, FLY__V1__REASON__REASON_INVALID_SPEC, false, NULL, "%s",
-                    error.text);
+    refuse_spec(call, &error, error.status == FLY_UNIMPLEMENTED);
     return false;
 }
 

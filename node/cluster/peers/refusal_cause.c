@@ -16,6 +16,16 @@ void refuse_until_upgrade(struct rpc_call *call, const char *hint, const char *f
     refusal_turn_away(call, &r);
 }
 
+void refuse_spec(struct rpc_call *call, const struct fly_error *error, bool is_newer)
+{
+    struct refusal r;
+
+    refusal_set(&r, error->status, FLY__V1__REASON__REASON_INVALID_SPEC, false, NULL, "%s",
+                error->text);
+    r.cause = is_newer ? CAUSE(NEEDS_UPGRADE) : CAUSE(UNSTATED);
+    refusal_turn_away(call, &r);
+}
+
 Fly__V1__Cause refusal_stated_cause(struct fly_bytes detail)
 {
     Fly__V1__Refusal *refusal =

@@ -42,6 +42,16 @@ fixes=("flyrpc restart shop" "flyrpc restart $plain" "flyrpc volume move rows --
 wait_for 30 "the findings" has_fixes "${fixes[@]}"
 expect_equal "$code" 1 "the exit code of doctor"
 
+step "a request that such a keeper does not know names the restart"
+patch_program flykeeper "$own_release" 0.18.0 exec_with exec_lost
+expect_exit 0 fly launch --region SIN --cores shared --memory 32MB --stop-timeout 1s --wait --json -- sleep 100000
+lacking=$(json_get .id)
+patch_program flykeeper
+run fly exec -u root "$lacking" -- true
+expect_text "$err" "the VM's keeper is too old: replace it with 'flyrpc restart'"
+expect_exit 0 fly exec "$lacking" -- true
+expect_exit 0 fly destroy "$lacking"
+
 step "only an admin sees them"
 expect_exit 77 fly rpc call fly.v1.Upgrade/OldProcesses '{}'
 run fly doctor

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "fly/v1/deploys.rpc.h"
+#include "node/cluster/peers/refusal_cause.h"
 #include "node/platform/apps/deploys/jobs.h"
 #include "node/platform/apps/records/app_access.h"
 #include "node/server/forward.h"
@@ -33,7 +34,7 @@ static void start(struct front *f, const struct front_request *in)
     struct fly_error error;
 
     if (deploy_request_check(q, &error) != FLY_OK) {
-        refuse_input(in->call, error.text);
+        refuse_spec(in->call, &error, q->base.n_unknown_fields != 0);
         return;
     }
     if (!has_scopes(f, in, deploy_request_scopes(q))) {

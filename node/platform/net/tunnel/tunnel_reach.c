@@ -24,7 +24,12 @@ static void take_connection(struct tunnel *t, int fd)
 {
     Fly__V1__SliceDial stands = FLY__V1__SLICE_DIAL__INIT;
 
-    if (t->call == NULL) {
+    if (t->call == NULL && t->carried >= 0) { /* it should have served the carried socket */
+        (void)close(fd);
+        tunnel_fail_with(
+            t, FLY_FAILED_PRECONDITION,
+            "the VM's keeper is too old for this port: replace it with 'flyrpc restart'");
+    } else if (t->call == NULL) {
         tunnel_confirm(t, fd);
         (void)close(fd);
         tunnel_finish(t);

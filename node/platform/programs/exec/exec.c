@@ -6,7 +6,9 @@
 #include <unistd.h>
 
 #include "fly/v1/slice.pb-c.h"
+#include "node/cluster/peers/refusal_cause.h"
 #include "node/platform/programs/exec/exec_parts.h"
+#include "node/platform/programs/exec/exec_pipes.h"
 #include "proto/base/check.h"
 #include "proto/rpc/widening.h"
 
@@ -208,6 +210,27 @@ bool exec_wants_port(const struct rpc_reply *first)
     return start != NULL && start->port != 0;
 }
 
+bool exec_may_start(struct exec *x)
+{
+    struct fly_error error;
+
+    if (exec_check(x->said->start, &error) == FLY_OK) {
+        return true;
+    }
+    refuse_spec(x->call, &error, error.status == FLY_FAILED_PRECONDITION);
+    exec_over(x);
+    return false;
+}
+
+void exec_fail_at_keeper(struct exec *x, const char *error)
+{
+    exec_fail(x, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, "%s%s",
+              x->has_old_keeper ? "the VM's keeper is too old: replace it with 'flyrpc restart', "
+                                  "and try again. It answered: "
+                                : "",
+              error);
+}
+
 void exec_open_keeper(struct exec *x, uint64_t vm)
 {
     if (!x->all->config.open(x->all->config.user, vm, x->id)) {
@@ -239,6 +262,7 @@ void execs_opened(struct execs *e, uint64_t ticket, int fd, const struct fly_err
     for (struct fly_list *at = e->live.next; at != &e->live; at = at->next) {
         struct exec *x = FLY_CONTAINER(at, struct exec, link);
         if (x->id == ticket) {
+            x->has_old_keeper = error->status == FLY_UNIMPLEMENTED;
             x->way->opened(x, fd, error);
             return;
         }

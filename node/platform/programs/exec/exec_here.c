@@ -199,7 +199,7 @@ static void give(struct exec *x)
         return;
     }
     if (h->fault[0] != '\0') {
-        exec_fail(x, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, "%s", h->fault);
+        exec_fail_at_keeper(x, h->fault);
     } else if (tell(h, true)) {
         rpc_call_reply(x->call, NULL);
         exec_over(x);
@@ -258,7 +258,6 @@ static void begin_program(struct execs *e, struct rpc_call *call, uint64_t vm,
     static const struct exec_way way = {
         .take = take, .give = give, .opened = on_opened, .end = end};
     struct exec_here *h = calloc(1, sizeof *h);
-    struct fly_error error;
 
     FLY_CHECK(h != NULL);
     for (enum which which = KEEPER; which < ENDS; which++) {
@@ -268,9 +267,7 @@ static void begin_program(struct execs *e, struct rpc_call *call, uint64_t vm,
     h->x.way = &way;
     if (!exec_begin(e, &h->x, call, first)) {
         free(h);
-    } else if (exec_check(h->x.said->start, &error) != FLY_OK) {
-        exec_fail(&h->x, error.status, FLY__V1__REASON__REASON_INVALID_SPEC, "%s", error.text);
-    } else {
+    } else if (exec_may_start(&h->x)) {
         exec_open_keeper(&h->x, vm);
     }
 }

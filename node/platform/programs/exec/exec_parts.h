@@ -33,6 +33,7 @@ struct exec {
     const Fly__V1__ExecRequest *said; /* in it; NULL: nothing is held */
     bool silent;                      /* the caller says no more */
     bool begun;                       /* the program may run, or have run */
+    bool has_old_keeper;              /* which may not know the request */
     bool forwards;                    /* it is a connection to a port */
 };
 
@@ -42,6 +43,10 @@ const struct execs_config *exec_config(const struct exec *x);
 bool exec_begin(struct execs *e, struct exec *x, struct rpc_call *call, struct rpc_reply *first);
 /* Whether the first message of a call asks for a connection to a port. */
 bool exec_wants_port(const struct rpc_reply *first);
+/* Whether the first message is valid. False: refused here. */
+bool exec_may_start(struct exec *x);
+/* Fails the call with the error of the VM's keeper. */
+void exec_fail_at_keeper(struct exec *x, const char *error);
 /* Asks for a connection to the VM's keeper, which `opened` gets, or else fails the call. */
 void exec_open_keeper(struct exec *x, uint64_t vm);
 /* exec_port.c: execs_begin_here for such a call. */

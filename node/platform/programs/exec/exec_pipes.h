@@ -18,6 +18,7 @@ struct exec_pipes {
 };
 
 /* INVALID_ARGUMENT: what is wrong with the command, in words. */
+/* FAILED_PRECONDITION: the request has an option of a later release. */
 enum fly_status exec_check(const Fly__V1__ExecStart *start, struct fly_error *error);
 /* Makes them and asks the keeper at `ctl` to run the program on their other ends. False: errno. */
 bool exec_pipes_open(struct exec_pipes *pipes, int ctl, const Fly__V1__ExecRequest *request);

@@ -11,7 +11,6 @@
 
 #include "node/cluster/peers/ends.h"
 #include "node/platform/programs/exec/exec_parts.h"
-#include "node/platform/programs/exec/exec_pipes.h"
 #include "node/platform/runtime/keeper/base/packet.h"
 #include "node/platform/runtime/keeper/net/relay.h"
 #include "node/platform/runtime/keeper/private_net/link_wire.h"
@@ -70,7 +69,7 @@ static void on_keeper(struct end *end)
     const char *error = json_string_value(json_object_get(all, "error"));
     const char *again = json_string_value(json_object_get(all, "again"));
     if (error != NULL) {
-        exec_fail(&p->x, FLY_FAILED_PRECONDITION, NO_REASON, "%s", error);
+        exec_fail_at_keeper(&p->x, error);
     } else {
         exec_fail(&p->x, FLY_UNAVAILABLE, NO_REASON, "%s",
                   again != NULL ? again : "the VM has stopped");
@@ -186,7 +185,6 @@ void exec_port_begin(struct execs *e, struct rpc_call *call, uint64_t vm, struct
     static const struct exec_way way = {
         .take = take, .give = give, .opened = on_opened, .end = end};
     struct exec_port *p = calloc(1, sizeof *p);
-    struct fly_error error;
 
     FLY_CHECK(p != NULL);
     p->keeper = (struct end){.of = &p->all, .ready = on_keeper, .fd = -1};
@@ -198,9 +196,7 @@ void exec_port_begin(struct execs *e, struct rpc_call *call, uint64_t vm, struct
         return;
     }
     p->port = p->x.said->start->port;
-    if (exec_check(p->x.said->start, &error) != FLY_OK) {
-        exec_fail(&p->x, error.status, FLY__V1__REASON__REASON_INVALID_SPEC, "%s", error.text);
-    } else {
+    if (exec_may_start(&p->x)) {
         exec_open_keeper(&p->x, vm);
     }
 }

@@ -158,6 +158,8 @@ static void do_job(struct agent *a, const struct job *job)
         if (fd < 0) {
             (void)fly_error_set(&error, FLY_UNAVAILABLE,
                                 "this VM has no running keeper on its host: %s", strerror(errno));
+        } else if (local_has_old_keeper(a, job->vm)) {
+            (void)fly_error_set(&error, FLY_UNIMPLEMENTED, "the keeper is too old");
         }
         a->hooks.opened(a->hooks.user, job->ticket, fd, &error);
     }

@@ -132,7 +132,8 @@ struct agent_hooks {
     void (*told)(void *user, uint64_t ticket, const struct agent_told *told);
     /* A connection to the VM's keeper (ctl.h), the receiver's to close; or -1, in words. With the
      * ticket AGENT_LINK: one that a keeper has made, to ask for a link. With AGENT_PACKETS: the
-     * device that a NetworkPlan has asked for. */
+     * device that a NetworkPlan has asked for. UNIMPLEMENTED beside a connection: the keeper is too
+     * old, and may not know a request. */
     void (*opened)(void *user, uint64_t ticket, int fd, const struct fly_error *error);
     /* agent_phase says something else. */
     void (*changed)(void *user);

@@ -201,6 +201,8 @@ void local_scan(struct agent *a);
 void local_obey(struct agent *a, const struct agent_step *step);
 /* A connection to the VM's keeper, which does not wait; -1: errno. */
 int local_dial(struct agent *a, uint64_t id);
+/* Whether the keeper's state shows that it is older than the previous release. */
+bool local_has_old_keeper(struct agent *a, uint64_t id);
 void local_free(struct local *l);
 
 /* --- run_keeper.c --- */

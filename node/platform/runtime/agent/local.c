@@ -22,6 +22,7 @@
 #include "node/platform/runtime/keeper/oci/cgroup.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
+#include "proto/model/cluster_version.h"
 #include "proto/model/extra_server.h"
 #include "proto/model/workload.h"
 
@@ -470,6 +471,15 @@ int local_dial(struct agent *a, uint64_t id)
     folder_close(&dir);
     errno = kept;
     return fd;
+}
+
+bool local_has_old_keeper(struct agent *a, uint64_t id)
+{
+    const struct local *l = find(a, id);
+
+    return l != NULL &&
+           (l->found.keeper_release != 0 ? software_is_too_old(l->found.keeper_release, 0)
+                                         : l->found.needs_relay);
 }
 
 void local_obey(struct agent *a, const struct agent_step *step)
