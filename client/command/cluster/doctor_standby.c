@@ -121,6 +121,11 @@ static void check_lag(struct doctor *d, const Fly__V1__App *app,
         return;
     }
     const bool is_stale = survival->sync == FLY__V1__STANDBY_SYNC__STANDBY_SYNC_STALE;
+    char replace_host[DOCTOR_TEXT_SIZE];
+    (void)snprintf(replace_host, sizeof replace_host,
+                   "the standby's host does not answer: start it, or choose another host: "
+                   "flyrpc volume standby %.63s --to MACHINE",
+                   survival->behind);
     doctor_put(
         d, FINDING_STANDBY_BEHIND, app->name,
         doctor_text(d,
@@ -131,10 +136,7 @@ static void check_lag(struct doctor *d, const Fly__V1__App *app,
             ? "a standby is synchronous and fails over only with a quorum of three machines: add "
               "one with flyrpc machines add, or see flyrpc cluster store"
         : survival->behind_is_absent
-            ? doctor_text(d,
-                          "the standby's host does not answer: start it, or choose another host: "
-                          "flyrpc volume standby %.63s --to MACHINE",
-                          survival->behind)
+            ? replace_host
             : "keep that host running until the standby has caught up: see flyrpc volume list");
     doctor_alert(d, BEHIND_KEY, app->owner, app->name);
     if (!is_stale) { /* a stale copy often catches up within seconds */
