@@ -187,9 +187,9 @@ static void fill_member(struct member_message *m, const struct gossip_member *fr
     m->pb.unconfined = from->meta.unconfined;
     m->pb.runtime_obstacle = (char *)runtime_obstacle_text(from->meta.runtime_obstacle);
     m->pb.clock_jump = node_clock_jump(from, &m->clock_jump);
-    m->pb.note_kind = from->meta.note[0] != '\0' ? from->meta.note_kind : NOTE_KIND(OTHER);
-    add_note(m,
-             from->too_old ? "its release is too old, so the others refuse it" : from->meta.note);
+    m->pb.note_kind =
+        from->meta.note[0] != '\0' && !from->too_old ? from->meta.note_kind : NOTE_KIND(OTHER);
+    add_note(m, releases_observed_note(from));
     fill_foreign(m, from);
     fill_disk(m, from);
     fill_roles(m, from->credential.roles & (from->meta.roles | NODE_ROLE_ADMIT));
@@ -363,7 +363,7 @@ void node_refuse_admission(struct node *n, struct rpc_call *call)
 static void admission(struct node *n, struct rpc_call *call)
 {
     if (n->admitting != NULL && n->phase < DRAINING) {
-        admitting_call(n->admitting, call);
+        admitting_call(n->admitting, call, n->directory.version);
     } else {
         node_refuse_admission(n, call);
     }

@@ -364,7 +364,7 @@ static void fill_member(const struct node_dash *d, const struct gossip_member *m
     directory_http_url(m, url);
     (void)fly_copy_string(out->http, sizeof out->http, url);
     (void)software_format(m->meta.software, out->version);
-    (void)fly_copy_string(out->note, sizeof out->note, m->meta.note);
+    (void)fly_copy_string(out->note, sizeof out->note, releases_observed_note(m));
     if (out->note[0] == '\0' && m->meta.serving && m->meta.address.port != 0) { /* not `dev` */
         (void)fly_copy_string(out->note, sizeof out->note, seating_note(m));
     }

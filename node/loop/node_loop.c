@@ -184,7 +184,8 @@ static void turn(struct node *n)
     rpc_batch_begin();
     host_step(n, now);
     bool more = node_take_mail(n, now);
-    if (node_keys_turn(n) || n->leaves_for_good || address_watch_turn(n, now.boot_ms)) {
+    if (node_keys_turn(n) || node_meets_old_cluster(n) || n->leaves_for_good ||
+        address_watch_turn(n, now.boot_ms)) {
         node_begin_drain(n);
     }
     node_cluster_turn(n, now);

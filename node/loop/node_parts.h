@@ -270,6 +270,8 @@ enum fly_status node_open_feed(struct node *n, struct fly_error *error);
 enum fly_status node_open_peers(struct node *n, struct fly_error *error);
 /* Refuses a cluster with which this release cannot work. It writes nothing. */
 enum fly_status node_check_version(const struct node *n, struct fly_error *error);
+/* The same for peers that have answered only after that check. True: the node must stop. */
+bool node_meets_old_cluster(struct node *n);
 enum fly_status node_open_gossip(struct node *n, struct fly_error *error);
 enum fly_status node_open_admission(struct node *n, struct fly_error *error);
 /* A letter of the gossip thread. */

@@ -239,7 +239,8 @@ static void look_at_life(struct doctor *d, const Fly__V1__MembersReply *all)
             doctor_put(d, FINDING_NODE_DOWN, m->name, doctor_text(d, "%s is shut down", m->name),
                        fix);
             doctor_alert(d, "host:%s", m->name);
-        } else if (lives(m) && !m->serving && !m->disk_failed && !doctor_lacks_quorum(all)) {
+        } else if (lives(m) && !m->serving && !m->too_old && !m->disk_failed &&
+                   !doctor_lacks_quorum(all)) {
             (void)snprintf(fix, sizeof fix, "on %s: journalctl -u flynode", m->name);
             doctor_put(d, FINDING_NODE_NOT_SERVING, m->name,
                        doctor_text(d, "%s is alive but does not serve requests", m->name), fix);
@@ -247,7 +248,7 @@ static void look_at_life(struct doctor *d, const Fly__V1__MembersReply *all)
         if (lives(m) ? !m->serving : !has_successor(all, m)) {
             leave_node_unknown(d, m->name);
         }
-        for (size_t j = 0; j < m->n_notes && !(lives(m) && m->disk_failed); j++) {
+        for (size_t j = 0; j < m->n_notes && !m->too_old && !(lives(m) && m->disk_failed); j++) {
             if (j > 0 || !doctor_report_inventory_note(d, m)) {
                 report_note(d, m, j);
             }
@@ -346,7 +347,7 @@ static void look_at_ports(struct doctor *d, const Fly__V1__MembersReply *all)
         for (size_t j = 0; j < m->n_roles; j++) {
             edge = edge || strcmp(m->roles[j], "edge") == 0;
         }
-        if (!edge || !lives(m) || m->rpc[0] == '\0') {
+        if (!edge || !lives(m) || m->too_old || m->rpc[0] == '\0') {
             continue;
         }
         edges++;
@@ -491,6 +492,22 @@ static void look_at_ca_copies(struct doctor *d, int64_t expires_ms, int64_t now_
     doctor_alert(d, "certificate:ca");
 }
 
+static void report_too_old(struct doctor *d, const Fly__V1__MembersReply *all,
+                           const Fly__V1__Member *m)
+{
+    const struct old_refusal refusal = old_member_refusal(m->name, software_parse(m->version_text),
+                                                          software_parse(all->cluster_version));
+
+    doctor_put(d, FINDING_NODE_TOO_OLD, m->name, doctor_text(d, "%s", refusal.text),
+               OLD_MEMBER_STEPS);
+    /* The others refuse its links, but it still answers the clients of its own release. */
+    doctor_put(d, FINDING_LIMIT_NOT_ENFORCED, m->name,
+               doctor_text(
+                   d, "%s may still serve clients, but learns of no revoked token, quota or policy",
+                   m->name),
+               "stop that node until it is upgraded");
+}
+
 void doctor_check_versions(struct doctor *d, const Fly__V1__MembersReply *all)
 {
     size_t before = d->wrong;
@@ -508,12 +525,7 @@ void doctor_check_versions(struct doctor *d, const Fly__V1__MembersReply *all)
     for (size_t i = 0; i < all->n_members; i++) {
         const Fly__V1__Member *m = all->members[i];
         if (lives(m) && (m->too_old || old_member_is(m->version_text, 0))) {
-            doctor_put(d, FINDING_NODE_TOO_OLD, m->name,
-                       doctor_text(d, "%s",
-                                   old_member_refusal(m->name, software_parse(m->version_text),
-                                                      software_parse(all->cluster_version))
-                                       .text),
-                       OLD_MEMBER_STEPS);
+            report_too_old(d, all, m);
         } else if (lives(m) && strcmp(m->version_text, newest) != 0) {
             (void)snprintf(fix, sizeof fix, "flyrpc machines upgrade, or on %s: ./deploy/install",
                            m->name);
@@ -529,11 +541,12 @@ void doctor_check_versions(struct doctor *d, const Fly__V1__MembersReply *all)
                    "download the client from the dashboard, or on this machine: ./deploy/install");
     }
     if (d->wrong == before && all->version_awaits[0] != '\0') {
+        (void)snprintf(fix, sizeof fix, "upgrade and start that node, or flyrpc machines remove %s",
+                       all->version_awaits);
         doctor_put(d, FINDING_VERSION_HELD_BACK, all->version_awaits,
                    doctor_text(d, "the cluster keeps its version %s while %s is off",
                                all->cluster_version, all->version_awaits),
-                   doctor_text(d, "upgrade and start that node, or flyrpc machines remove %s",
-                               all->version_awaits));
+                   fix);
     } else if (d->wrong == before) {
         doctor_pass(d, "versions", doctor_text(d, "all nodes run %s", newest));
     }

@@ -425,6 +425,7 @@ json_t *shape_member(const Fly__V1__Member *member)
     put(&object, "generation", number(member->generation));
     put(&object, "version", number(member->version));
     put(&object, "software", shape_text_or_null(member->version_text));
+    put(&object, "too_old", json_boolean(member->too_old));
     put(&object, "self", json_boolean(member->self));
     put(&object, "notes", texts(member->notes, member->n_notes));
     put(&object, "credential_expires_at",

@@ -1,5 +1,6 @@
 #include "node/cluster/join/admitting.h"
 
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -33,6 +34,7 @@ struct admitting {
     struct worker *worker;
     int64_t refusal_log_ms; /* no line about a refused one before; the thread's */
     uint64_t refusals_unlogged;
+    _Atomic uint32_t version; /* the cluster's */
 };
 
 /* --- what the join server asks --- */
@@ -253,6 +255,7 @@ static void admit(struct admitting *a, struct rpc_call *call)
 
     FLY_CHECK(answer != NULL);
     at.remote = rpc_call_remote(call);
+    at.version = atomic_load(&a->version);
     look(a);
     if (join_server_admit(a->server, (const Fly__V1__JoinAdmitRequest *)rpc_call_request(call), at,
                           answer, &error) != FLY_OK) {
@@ -435,8 +438,9 @@ static void run_call(void *user, struct rpc_call *call, const void *job)
     key_store_unlock(a->config.store);
 }
 
-void admitting_call(struct admitting *a, struct rpc_call *call)
+void admitting_call(struct admitting *a, struct rpc_call *call, uint32_t version)
 {
+    atomic_store(&a->version, version);
     worker_call(a->worker, call, NULL);
 }
 

@@ -29,7 +29,7 @@ struct admitting *admitting_create(const struct admitting_config *config);
 /* Turns away what waits, ends the thread. NULL is fine. */
 void admitting_destroy(struct admitting *a);
 /* Takes a call of Join, or of Admin's join tokens, that may be made; answers it later, or now when
- * too many wait. */
-void admitting_call(struct admitting *a, struct rpc_call *call);
+ * too many wait. `version` is the cluster's. */
+void admitting_call(struct admitting *a, struct rpc_call *call, uint32_t version);
 
 #endif

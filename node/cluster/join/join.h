@@ -50,6 +50,7 @@ struct join_now {
      * certificate is good for that address: nodes have some that all others reach without
      * translation, and no node gets another's by asking for it. */
     const char *remote;
+    uint32_t version; /* the cluster's; 0: it has stored none */
 };
 
 /* --- addresses of a token --- */

@@ -10,6 +10,7 @@
 #include "node/statedir/renewal.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"
+#include "proto/model/cluster_version.h"
 #include "proto/wire/validate.h"
 
 enum { WELCOME_ARENA = 64 * 1024 };
@@ -133,6 +134,7 @@ static enum fly_status seal_secret(struct join_client *c, const uint8_t *box, si
     secret.node_signature = binary(signature, sizeof signature);
     secret.reply_box = binary(c->reply_box, sizeof c->reply_box);
     secret.name = c->name;
+    secret.software = software_parse(FLY_VERSION);
     secret.tls_key = binary(tls.bytes, tls.size);
     if (c->again) {
         secret.credential = binary(held, credential_encode(&c->held, held));

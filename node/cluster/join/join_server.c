@@ -2,6 +2,7 @@
  * join_server - join.h's admitting side.
  */
 #include <arpa/inet.h>
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,6 +14,7 @@
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/base/timeline.h"
+#include "proto/model/cluster_version.h"
 #include "proto/wire/validate.h"
 
 enum { ARENA_SIZE = 8192 };
@@ -195,6 +197,7 @@ struct wish {
     struct x509_spki tls_issuer;
     bool probes; /* it asks only for `probe` */
     struct join_probe probe;
+    uint32_t software;
 };
 
 static bool take(const ProtobufCBinaryData *from, void *out, size_t size)
@@ -281,6 +284,7 @@ static enum fly_status take_wish(struct join_server *s, const struct box *box,
                      signature)) {
         return malformed(error, "the node key's signature");
     }
+    out->software = secret->software;
     out->probes = secret->probe != NULL;
     if (out->probes && (s->hooks.probe == NULL || !join_probe_read(secret->probe, &out->probe))) {
         return malformed(error, "the probe");
@@ -500,6 +504,22 @@ static enum fly_status probe(struct join_server *s, const struct wish *wish, int
     return answer->message.sealed.len > 0 ? FLY_OK : malformed(error, "the response key");
 }
 
+/* Such a peer would never answer, but its slice and its vote would count. A member may renew. */
+static enum fly_status check_release(const struct wish *wish, uint32_t version,
+                                     struct fly_error *error)
+{
+    static_assert(SOFTWARE_PREVIOUS == 19 << 8, "a joiner that states no release is now too old");
+    const uint32_t software = wish->software != 0 ? wish->software : SOFTWARE_PREVIOUS;
+    char needed[SOFTWARE_TEXT_SIZE];
+
+    return wish->member || !software_is_too_old(software, version)
+               ? FLY_OK
+               : fly_error_set(error, FLY_FAILED_PRECONDITION,
+                               "this cluster admits only nodes of Flylight %s or later: install "
+                               "that release, and join with the same token",
+                               software_format(cluster_version_effective(version), needed));
+}
+
 static enum fly_status admit(struct join_server *s, struct wish *wish, struct join_now now,
                              struct join_admit_answer *answer, struct fly_error *error)
 {
@@ -510,6 +530,7 @@ static enum fly_status admit(struct join_server *s, struct wish *wish, struct jo
                                                   wish->grant.name, tokenless, &granted, error)
                                  : FLY_OK;
 
+    status = status == FLY_OK ? check_release(wish, now.version, error) : status;
     status = status == FLY_OK ? may_give(s, wish, now.wall_ms, error) : status;
     answer->probed = wish->probes;
     if (status == FLY_OK && wish->probes) {

@@ -23,6 +23,24 @@ enum gossip_state releases_observed_state(const struct gossip_member *m)
     return m->too_old ? GOSSIP_ALIVE : m->state;
 }
 
+const char *releases_observed_note(const struct gossip_member *m)
+{
+    return m->too_old ? "its release is too old, so the others refuse it" : m->meta.note;
+}
+
+const struct gossip_member *releases_old_cluster(const struct directory *d)
+{
+    const struct gossip_member *old = NULL;
+
+    for (const struct gossip_member *m = d->members; m < d->members + d->member_count; m++) {
+        if (!m->self && lives(m)) {
+            return NULL;
+        }
+        old = m->too_old && (m->credential.roles & NODE_ROLE_PEER) != 0 ? m : old;
+    }
+    return old;
+}
+
 static bool counts(const struct directory *d, const struct gossip_member *m)
 {
     return !m->self && !software_is_too_old(m->meta.software, d->version);

@@ -1,4 +1,6 @@
 /* version - follows and raises the cluster's version. node/cluster/peers/releases.h decides. */
+#include <sysexits.h>
+
 #include "node/auth/auth.h"
 #include "node/auth/stored_version.h"
 #include "node/cluster/peers/releases.h"
@@ -25,6 +27,22 @@ enum fly_status node_check_version(const struct node *n, struct fly_error *error
                              old_cluster_refusal(old->name, old->software).text);
     }
     return FLY_OK;
+}
+
+bool node_meets_old_cluster(struct node *n)
+{
+    const struct gossip_member *old =
+        n->phase == STARTING && n->directory.version < SOFTWARE_PREVIOUS && atomic_load(&n->settled)
+            ? releases_old_cluster(&n->directory)
+            : NULL;
+
+    if (old != NULL) {
+        fly_log_error(
+            "node.refused",
+            F_STR("error", old_cluster_refusal(old->credential.name, old->meta.software).text));
+        n->exit_code = EX_CONFIG;
+    }
+    return old != NULL;
 }
 
 void node_version_review(const struct node *n, struct gossip_member *members, uint32_t count)

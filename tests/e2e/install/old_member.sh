@@ -26,6 +26,7 @@ END
 launch() { flyrpc launch --memory 1 --cores 1 "$@"; }
 version_is() { flyrpc version --json | jq -e --arg v "$1" '.cluster_version == $v' >/dev/null; }
 finds() { run flyrpc doctor --json && jq -e --arg c "$1" '[.. | objects | select(.code == $c)] != []' "$out" >/dev/null; }
+listens() { (exec 3<>"/dev/tcp/127.0.0.1/${node_port[$1]}") 2>/dev/null; }
 start() { start_member "$1" --machines "$tmp/$1.csv"; }
 # A start takes the lock and counts itself before it asks the other nodes.
 digest() { (cd "$tmp/$1/state" && find . -type f ! -name lock ! -name generation -print0 | sort -z | xargs -0 sha256sum); }
@@ -50,6 +51,18 @@ expect_exit 0 "$tmp/$previous/flyrpc" members
 expect_exit 1 "$tmp/$ancient/flyrpc" members
 expect_text "$err" "this flyrpc is $ancient, but the node runs $current and needs $previous or later"
 
+step "a workload with a field of a later release waits for the upgrade"
+refuses_field() { # 9999
+    run flyrpc rpc call fly.v1.Edge/Run '{"workload":"+PAEAQ==","launch":{"region":"NRT"}}'
+    grep -q "upgrade this node" "$err"
+}
+wait_for 30 "the edge to read the workload" refuses_field
+expect_equal "$code" 75 "the exit code"
+
+step "a node of an older release cannot join"
+PATH=$tmp/$previous:$PATH expect_exit 1 flynode join --state "$tmp/late" --name late "$join_token"
+expect_text "$err" "admits only nodes of Flylight $version or later"
+
 step "a node that is too old stops nobody else, and doctor names it"
 kill9_node b
 PATH=$tmp/$ancient:$PATH start b
@@ -61,6 +74,9 @@ expect_exit 75 launch --region SIN --timeout 2s
 expect_exit 1 flyrpc doctor --json
 expect_json '[.. | objects | select(.code == "node_too_old")] | length == 1'
 expect_text "$out" "$refusal"
+expect_json '[.. | objects | select(.subject?.name? == "b") | .code] | sort == ["limit_not_enforced", "node_too_old"]'
+expect_exit 0 flyrpc members --json
+expect_json 'map(select(.too_old) | .name) == ["b"]'
 expect_exit 75 flyrpc machines --addr "127.0.0.1:${node_port[b]}"
 expect_text "$err" "node b runs Flylight $ancient"
 expect_exit 0 flyrpc members --addr "127.0.0.1:${node_port[b]},127.0.0.1:${node_port[a]}"
@@ -76,11 +92,22 @@ expect_exit 78 flynode run --state "$tmp/a/state" --rpc "127.0.0.1:${node_port[a
 expect_text "$err" "node b runs Flylight $ancient, which $current cannot work with"
 [ "$(digest a)" = "$before" ] || fail "the state directory has changed: $(diff <(digest a) - <<<"$before")"
 
+step "it also refuses a cluster that answers late"
+freeze b
+launch_member a --machines "$tmp/a.csv"
+wait_for 30 "the start to pass its first check" listens a
+thaw b
+wait_for 60 "the node to stop" node_stopped a
+node_ended a
+expect_equal "$code" 78 "the node's exit code"
+[ ! -s "$tmp/a/state/tokens" ] || refuse_text "$tmp/a/state/tokens" cluster-version
+
 step "once that cluster is stopped, the node serves, and waits for the other before the version rises"
 stop_node b
 rm "$tmp/b/state/tokens"
 start a
 wait_for 30 "the finding" finds version_held_back
+expect_text "$out" "upgrade and start that node"
 version_is "$previous" || fail "the version has risen while a member is off"
 
 step "a node that has never met the absent member does not raise it either"
