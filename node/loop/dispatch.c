@@ -168,18 +168,22 @@ static void route_to_key(struct front *f, const struct front_method *row,
     }
 }
 
-static bool forwarded_by_edge(const struct front *f, const struct front_method *row,
-                              const struct front_request *in)
+/* By an edge, or with a user's token by a key holder, which need not be an edge. */
+static bool is_forwarded(const struct front *f, const struct front_method *row,
+                         const struct front_request *in)
 {
     const struct peer *peer = rpc_call_peer(in->call);
+    struct fly_bytes token;
 
     return row != NULL && (row->route == ROUTE_ISSUER || row->route == ROUTE_ADMITTER) &&
-           peer != NULL && peer->kind == PEER_NODE && (peer->node.roles & NODE_ROLE_EDGE) != 0 &&
+           peer != NULL && peer->kind == PEER_NODE &&
+           ((peer->node.roles & NODE_ROLE_EDGE) != 0 ||
+            metadata_find(rpc_call_metadata(in->call), KEY_HOLDER_TOKEN, &token)) &&
            peer->node.expires_ms > front_wall_ms(f, in->now);
 }
 
-/* The call has the permissions of the token that it carries: the edge's credential adds none. A
- * forwarded call is never forwarded again. */
+/* The call has the permissions of the token that it carries: the node's credential adds none.
+ * Only its handler may forward it again, with `in.token`. */
 static void serve_forwarded(struct front *f, const struct front_method *row,
                             struct front_request in)
 {
@@ -220,7 +224,7 @@ void front_call(struct front *f, struct rpc_call *call, struct owner_now now)
     const struct peer *peer = rpc_call_peer(call);
     struct front_request in = front_request_of(call, now);
 
-    if (forwarded_by_edge(f, row, &in)) {
+    if (is_forwarded(f, row, &in)) {
         serve_forwarded(f, row, in);
         return;
     }
