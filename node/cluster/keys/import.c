@@ -16,6 +16,7 @@
 #include "proto/auth/keyfile.h"
 #include "proto/base/check.h"
 #include "proto/base/file.h"
+#include "proto/model/key.h"
 #include "proto/rpc/tls_ca.h"
 
 enum { FILE_BYTES_MAX = 4 << 20 };
@@ -212,6 +213,9 @@ enum fly_status key_import_found(struct key_import *import, const char *state,
         }
     }
     status = status == FLY_OK ? write_node(import, &folder, error) : status;
+    /* The ids of VMs and jobs begin anew, and must differ from those of the earlier cluster. */
+    import->record.root_tag =
+        (import->record.root_tag + randombytes_uniform(FLY_TAG_MAX - 1)) % FLY_TAG_MAX + 1;
     folder_close(&folder);
     return status == FLY_OK
                ? identity_found_as(state, settings, &import->record, now_ms, out, error)

@@ -2,7 +2,8 @@
  * import - founds an earlier cluster again from a copy of its key files: `flynode init --keys`.
  *
  * The cluster keeps its id, its two CAs, its token keys and its token registry, so users' tokens
- * and CA files stay valid. It gets a new gossip key, and refuses the earlier cluster's nodes.
+ * and CA files stay valid. It gets a new gossip key and a new first slice, and refuses the earlier
+ * cluster's nodes.
  */
 #ifndef FLY_NODE_CLUSTER_KEYS_IMPORT_H
 #define FLY_NODE_CLUSTER_KEYS_IMPORT_H

@@ -121,8 +121,8 @@ differences() {
 
 # left ID - what is still there of a VM in which nothing runs
 left() {
-    grep -E "fly-$1(\.scope)?(/vm)?( |$)" "$tmp/ps" | sed "s/^/$1 has a process: /"
-    find /sys/fs/cgroup -regex ".*/fly-$1\(\.scope\)?" ! -exec test -d {}/keeper \; -print -o -path "*/fly-$1*/vm" -print | sed "s/^/$1 has a cgroup: /"
+    grep -E "fly-$1-[-0-9a-f]+(\.scope)?(/vm)?( |$)" "$tmp/ps" | sed "s/^/$1 has a process: /"
+    find /sys/fs/cgroup -regex ".*/fly-$1-[^/]*" ! -exec test -d {}/keeper \; -print -o -path "*/fly-$1*/vm" -print | sed "s/^/$1 has a cgroup: /"
     find "$vms/$1/run" -mindepth 1 -maxdepth 1 2>/dev/null | sed "s/^/$1 has notes of its runtime: /"
     grep -F "$vms/$1" /proc/self/mountinfo | sed "s/^/$1 has a mount: /"
 }

@@ -49,7 +49,7 @@ nothing_left() {
     wait_for 30 "the keeper to end" keeper_ended
     ! vm_processes | grep . || fail "processes are left"
     ! grep -F "$vm/" /proc/self/mountinfo || fail "mounts are left"
-    ! find /sys/fs/cgroup -name "fly-$id" | grep . || fail "cgroups are left"
+    ! find /sys/fs/cgroup -name "fly-$id-*" | grep . || fail "cgroups are left"
     [ ! -s "$vm/keeper.err" ] || fail "the keeper said: $(cat "$vm/keeper.err")"
 }
 

@@ -245,8 +245,9 @@ if [ -d /sys/fs/cgroup/unified ]; then
         sh -c 'mount --bind /sys/fs/cgroup/unified /sys/fs/cgroup; exec "$@"' -
     settles '.state == "started"'
     expect_text "$vm/state.json" "not limited: cores, memory, processes"
-    expect_text "/proc/$(cat "$vm/lock")/cgroup" "0::/fly-$id/keeper"
-    [ -d "/sys/fs/cgroup/unified/fly-$id/vm" ] || fail "the VM has no cgroup"
+    cgroup=fly-$id-$(stat -c %D-%i "$vm")
+    expect_text "/proc/$(cat "$vm/lock")/cgroup" "0::/$cgroup/keeper"
+    [ -d "/sys/fs/cgroup/unified/$cgroup/vm" ] || fail "the VM has no cgroup"
     end_keeper
 fi
 

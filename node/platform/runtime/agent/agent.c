@@ -345,7 +345,7 @@ static enum fly_status create_here(struct agent **out, const struct agent_config
         release(a);
         return status;
     }
-    a->pressure = pressure_create(a->dir);
+    a->pressure = pressure_create(a->vms.fd);
     *out = a;
     return FLY_OK;
 }

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "node/platform/runtime/agent/agent_parts.h"
+#include "node/platform/runtime/keeper/oci/cgroup_name.h"
 #include "node/platform/runtime/keeper/oci/shares.h"
 
 enum { WORDS_MAX = 15, PATH_SIZE = PATH_MAX + 64 };
@@ -33,7 +34,7 @@ bool run_keeper(struct local *l, const struct agent_vm *vm, bool volumes)
     char words[PATH_SIZE];
     char all[PATH_SIZE];
     char tool[PATH_MAX];
-    char unit[64];
+    char unit[CGROUP_NAME_SIZE];
     char weight[16];
     const bool scoped = geteuid() == 0 && access("/run/systemd/system", F_OK) == 0;
     const bool builds = l->file.builds_for[0] != '\0';
@@ -64,6 +65,6 @@ bool run_keeper(struct local *l, const struct agent_vm *vm, bool volumes)
     (void)snprintf(dir, sizeof dir, "%s/vms/%s", a->dir, l->name);
     (void)snprintf(words, sizeof words, "%s/start.err", dir);
     (void)snprintf(all, sizeof all, "%s/%s", a->dir, builds ? BUILD_CACHES_DIRECTORY : "volumes");
-    (void)snprintf(unit, sizeof unit, "fly-%s", l->name);
+    cgroup_name(a->vms.fd, l->name, l->name, unit);
     return child_run(&l->child, argv, words);
 }

@@ -31,8 +31,8 @@ static struct fly_writer measure_resources(int vms_dir, struct fly_bytes ids, si
     for (size_t i = 0; i < count; i++) {
         char id[VMID_TEXT_SIZE];
         vmid_format(fly_get_u64(&in), id);
-        fly_put_u64(&out, cgroup_cpu_used_us(layout, id));
-        fly_put_u64(&out, cgroup_memory_used(layout, id));
+        fly_put_u64(&out, cgroup_cpu_used_us(layout, vms_dir, id));
+        fly_put_u64(&out, cgroup_memory_used(layout, vms_dir, id));
         fly_put_u64(&out,
                     stored_bytes(vms_dir, id, "disk") + stored_bytes(vms_dir, id, TMP_DISK_IMAGE));
     }

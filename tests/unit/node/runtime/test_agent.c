@@ -256,10 +256,10 @@ static void wait_removed(const struct log *log)
         globfree(&clear);
         (void)poll(NULL, 0, 20);
     }
-    (void)snprintf(cgroup, sizeof cgroup, "/sys/fs/cgroup/fly-%s", id);
-    assert_int_equal(stat(cgroup, &info), -1);
-    (void)snprintf(cgroup, sizeof cgroup, "/sys/fs/cgroup/pids/fly-%s", id);
-    assert_int_equal(stat(cgroup, &info), -1);
+    (void)snprintf(cgroup, sizeof cgroup, "/sys/fs/cgroup/fly-%s-*", id);
+    assert_int_equal(glob(cgroup, 0, NULL, &clear), GLOB_NOMATCH);
+    (void)snprintf(cgroup, sizeof cgroup, "/sys/fs/cgroup/pids/fly-%s-*", id);
+    assert_int_equal(glob(cgroup, 0, NULL, &clear), GLOB_NOMATCH);
 }
 
 /* Whatever became of a test, nothing of it runs on. */

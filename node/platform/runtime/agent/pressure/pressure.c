@@ -28,7 +28,7 @@ struct vms {
 };
 
 struct pressure {
-    char dir[PATH_MAX];
+    int vms;
     pthread_t thread;
     bool started;
     struct vms measured; /* the thread's own */
@@ -133,14 +133,13 @@ static int64_t thread_cpu_us(void)
 static void evict(const struct pressure *p, enum cgroup_layout layout, const struct victim_vm *vm)
 {
     char id[VMID_TEXT_SIZE];
-    char dir[PATH_MAX + 64];
 
     vmid_format(vm->id, id);
-    (void)snprintf(dir, sizeof dir, "%s/vms/%s", p->dir, id);
     fly_log_warn("vm.evicted", F_STR("vm", id), F_STR("reason", "the host is short of memory"),
                  F_U64("used_bytes", vm->used_bytes), F_U64("reserved_bytes", vm->reserved_bytes));
-    cgroup_memory_evict(layout, id, dir);
-    for (int turn = 0; turn < RELEASE_TURNS && cgroup_memory_used(layout, id) > vm->reserved_bytes;
+    cgroup_memory_evict(layout, p->vms, id);
+    for (int turn = 0;
+         turn < RELEASE_TURNS && cgroup_memory_used(layout, p->vms, id) > vm->reserved_bytes;
          turn++) {
         (void)poll(NULL, 0, RELEASE_PAUSE_MS);
     }
@@ -158,7 +157,7 @@ static int64_t look(struct pressure *p, uint64_t offered_bytes)
     for (size_t i = 0; i < p->measured.count; i++) {
         struct victim_vm *vm = &p->measured.list[i];
         vmid_format(vm->id, id);
-        victim_measure(vm, cgroup_memory_used(layout, id), now_ms - p->measured_ms);
+        victim_measure(vm, cgroup_memory_used(layout, p->vms, id), now_ms - p->measured_ms);
     }
     p->measured_ms = now_ms;
     read_meminfo(&host);
@@ -199,12 +198,13 @@ static void *watch(void *user)
 
 /* --- other threads --- */
 
-struct pressure *pressure_create(const char *dir)
+struct pressure *pressure_create(int vms)
 {
     struct pressure *p = calloc(1, sizeof *p);
     pthread_condattr_t monotonic;
 
-    FLY_CHECK(p != NULL && fly_copy_string(p->dir, sizeof p->dir, dir));
+    FLY_CHECK(p != NULL);
+    p->vms = vms;
     FLY_CHECK(pthread_mutex_init(&p->mutex, NULL) == 0 && pthread_condattr_init(&monotonic) == 0 &&
               pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC) == 0 &&
               pthread_cond_init(&p->changed, &monotonic) == 0);

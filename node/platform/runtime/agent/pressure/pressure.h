@@ -12,9 +12,9 @@
 
 struct pressure;
 
-/* `dir` is the agent's state directory, and is copied. The thread starts with the first VM that
+/* `vms` holds the VMs' directories, and is borrowed. The thread starts with the first VM that
  * shares memory. Any thread may call the other functions. */
-struct pressure *pressure_create(const char *dir);
+struct pressure *pressure_create(int vms);
 /* NULL is allowed. */
 void pressure_destroy(struct pressure *p);
 /* `offered_bytes` is the capacity of the VM's machine; 0: unknown. */

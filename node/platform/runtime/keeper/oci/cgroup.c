@@ -17,6 +17,7 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
+#include "node/platform/runtime/keeper/oci/cgroup_name.h"
 #include "proto/base/append.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
@@ -112,7 +113,7 @@ static void enable(const char *folder)
     (void)put("+pids", TOP "%s/cgroup.subtree_control", folder);
 }
 
-static void enter_v2(struct cgroup *c, const char *id)
+static void enter_v2(struct cgroup *c, const char *name)
 {
     char path[PATH_MAX + 64];
     char text[4096];
@@ -128,7 +129,7 @@ static void enter_v2(struct cgroup *c, const char *id)
     if (c->scope) {
         (void)fly_copy_string(c->base, sizeof c->base, c->home);
     } else {
-        (void)snprintf(c->base, sizeof c->base, "/fly-%s", id);
+        (void)snprintf(c->base, sizeof c->base, "/%s", name);
         enable("");
     }
     (void)snprintf(path, sizeof path, TOP "%s", c->base);
@@ -153,13 +154,16 @@ static void enter_v2(struct cgroup *c, const char *id)
 
 void cgroup_enter(struct cgroup *c, const char *id)
 {
+    char name[CGROUP_NAME_SIZE];
+
     *c = (struct cgroup){.v2 = is_v2(TOP)};
+    cgroup_name(AT_FDCWD, ".", id, name);
     if (c->v2) {
-        enter_v2(c, id);
+        enter_v2(c, name);
         return;
     }
     c->hybrid = is_v2(TOP "/unified");
-    (void)snprintf(c->base, sizeof c->base, "/fly-%s", id);
+    (void)snprintf(c->base, sizeof c->base, "/%s", name);
     (void)fly_copy_string(c->path, sizeof c->path, c->base);
     c->limits =
         (struct cgroup_limits){.cores = access(TOP "/cpu/cpu.cfs_quota_us", F_OK) == 0 ||
@@ -357,6 +361,44 @@ void cgroup_sweep(const struct cgroup *c)
     }
     if (top != NULL) {
         (void)closedir(top);
+    }
+}
+
+/* False: it still has processes. */
+static bool remove_if_empty(const char *hierarchy, const char *name, const char *below)
+{
+    char path[PATH_MAX];
+
+    (void)snprintf(path, sizeof path, TOP "/%s/%s%s", hierarchy, name, below);
+    return rmdir(path) == 0 || errno != EBUSY;
+}
+
+static bool remove_legacy(const struct cgroup *c, const char *name)
+{
+    DIR *top = c->v2 ? NULL : opendir(TOP);
+    bool gone = true;
+
+    if (c->v2) {
+        gone = remove_if_empty("flylight.slice", name, ".scope/vm") &&
+               remove_if_empty(".", name, "/vm") && remove_if_empty(".", name, "/keeper") &&
+               remove_if_empty(".", name, "");
+    }
+    for (struct dirent *at = NULL; gone && top != NULL && (at = readdir(top)) != NULL;) {
+        gone = at->d_name[0] == '.' || remove_if_empty(at->d_name, name, "");
+    }
+    if (top != NULL) {
+        (void)closedir(top);
+    }
+    return gone;
+}
+
+void cgroup_await_legacy(const struct cgroup *c, const char *id)
+{
+    char name[CGROUP_NAME_SIZE];
+
+    cgroup_name_legacy(id, name);
+    for (int turn = 0; turn < SWEEP_TURNS && !remove_legacy(c, name); turn++) {
+        (void)poll(NULL, 0, SWEEP_WAIT_MS);
     }
 }
 

@@ -28,13 +28,13 @@ struct cgroup {
     bool v2;
     bool hybrid;         /* v1, with v2 at /sys/fs/cgroup/unified */
     bool scope;          /* the base is systemd's, which removes it */
-    char base[PATH_MAX]; /* from the mount point down: "/fly-ID"; v2: the keeper's and the VM's are
-                            in it */
+    char base[PATH_MAX]; /* from the mount point down: "/NAME" (cgroup_name.h); v2: the keeper's and
+                            the VM's are in it */
     char path[PATH_MAX]; /* the VM's */
     char home[PATH_MAX]; /* v2: where the keeper came from */
 };
 
-/* Looks, and on v2 moves this process into its folder. */
+/* Looks, and on v2 moves this process into its folder. The current directory is the VM's. */
 void cgroup_enter(struct cgroup *c, const char *id);
 /* Before the kernel moves a process to another cgroup it waits for all processors, about 10 ms; for
  * some 20 ms it need not do so again. This has it wait from now on, moves nothing, and returns at
@@ -63,6 +63,9 @@ uint64_t cgroup_forks_refused(const struct cgroup *c);
 /* Ends what runs in the VM's folders and removes them: what a runtime that was killed left behind.
  */
 void cgroup_sweep(const struct cgroup *c);
+/* Gives the program of a killed keeper a moment to end with it, and removes its cgroups of the
+ * legacy name. It kills nothing, because this directory may be a copy of a running VM's. */
+void cgroup_await_legacy(const struct cgroup *c, const char *id);
 /* The keeper's own too; the last thing it does. */
 void cgroup_leave(const struct cgroup *c);
 

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "node/platform/runtime/keeper/oci/cgroup_name.h"
 #include "proto/base/file.h"
 
 #define TOP "/sys/fs/cgroup"
@@ -23,31 +24,38 @@ enum cgroup_layout cgroup_memory_layout(void)
     return access(TOP "/flylight.slice", F_OK) == 0 ? CGROUP_V2_SCOPES : CGROUP_V2;
 }
 
-static int open_file(enum cgroup_layout layout, const char *id, const char *name)
+static int open_file(enum cgroup_layout layout, const char *group, const char *name)
 {
     char path[256];
     int fd = -1;
 
     if (layout == CGROUP_V2_SCOPES) {
-        (void)snprintf(path, sizeof path, TOP "/flylight.slice/fly-%s.scope/vm/%s", id, name);
+        (void)snprintf(path, sizeof path, TOP "/flylight.slice/%s.scope/vm/%s", group, name);
         fd = open(path, O_RDONLY | O_CLOEXEC);
     }
     if (fd < 0) { /* a keeper that could not use its scope has this layout too */
         if (layout == CGROUP_V1) {
-            (void)snprintf(path, sizeof path, TOP "/%s/fly-%s/%s",
-                           strncmp(name, "cpu", 3) == 0 ? "cpuacct" : "memory", id, name);
+            (void)snprintf(path, sizeof path, TOP "/%s/%s/%s",
+                           strncmp(name, "cpu", 3) == 0 ? "cpuacct" : "memory", group, name);
         } else {
-            (void)snprintf(path, sizeof path, TOP "/fly-%s/vm/%s", id, name);
+            (void)snprintf(path, sizeof path, TOP "/%s/vm/%s", group, name);
         }
         fd = open(path, O_RDONLY | O_CLOEXEC);
     }
     return fd;
 }
 
-static void read_file(enum cgroup_layout layout, const char *id, const char *name, char *out,
-                      size_t max)
+static void read_file(enum cgroup_layout layout, int vms, const char *id, const char *name,
+                      char *out, size_t max)
 {
-    const int fd = open_file(layout, id, name);
+    char group[CGROUP_NAME_SIZE];
+
+    cgroup_name(vms, id, id, group);
+    int fd = open_file(layout, group, name);
+    if (fd < 0) {
+        cgroup_name_of_program(vms, id, id, group);
+        fd = open_file(layout, group, name);
+    }
     const ssize_t size = fd >= 0 ? fly_read_all(fd, out, max - 1) : 0;
 
     out[size > 0 ? size : 0] = '\0';
@@ -74,35 +82,36 @@ uint64_t cgroup_memory_parse(enum cgroup_layout layout, const char *stat)
     return sum;
 }
 
-uint64_t cgroup_memory_used(enum cgroup_layout layout, const char *id)
+uint64_t cgroup_memory_used(enum cgroup_layout layout, int vms, const char *id)
 {
     char stat[STAT_SIZE];
 
-    read_file(layout, id, "memory.stat", stat, sizeof stat);
+    read_file(layout, vms, id, "memory.stat", stat, sizeof stat);
     return cgroup_memory_parse(layout, stat);
 }
 
-uint64_t cgroup_cpu_used_us(enum cgroup_layout layout, const char *id)
+uint64_t cgroup_cpu_used_us(enum cgroup_layout layout, int vms, const char *id)
 {
     char text[64]; /* the first line of cpu.stat is "usage_usec N" */
 
-    read_file(layout, id, layout == CGROUP_V1 ? "cpuacct.usage" : "cpu.stat", text, sizeof text);
+    read_file(layout, vms, id, layout == CGROUP_V1 ? "cpuacct.usage" : "cpu.stat", text,
+              sizeof text);
     const uint64_t used = strtoull(text + strcspn(text, "0123456789"), NULL, 10);
     return layout == CGROUP_V1 ? used / 1000 : used;
 }
 
 /* The VM's process 1 is among them, and its end also ends any that are forked meanwhile. */
-void cgroup_memory_evict(enum cgroup_layout layout, const char *id, const char *dir)
+void cgroup_memory_evict(enum cgroup_layout layout, int vms, const char *id)
 {
-    char path[PATH_MAX + sizeof MARK];
+    char path[NAME_MAX + 1 + sizeof MARK];
     char pids[PROCS_SIZE];
 
-    (void)snprintf(path, sizeof path, "%s/" MARK, dir);
-    const int mark = open(path, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+    (void)snprintf(path, sizeof path, "%s/" MARK, id);
+    const int mark = openat(vms, path, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
     if (mark >= 0) {
         (void)close(mark);
     }
-    read_file(layout, id, "cgroup.procs", pids, sizeof pids);
+    read_file(layout, vms, id, "cgroup.procs", pids, sizeof pids);
     for (char *at = pids, *end = NULL; (end = strchr(at, '\n')) != NULL; at = end + 1) {
         const long pid = strtol(at, NULL, 10);
         if (pid > 1) {

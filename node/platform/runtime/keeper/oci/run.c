@@ -87,15 +87,15 @@ static void sweep(const struct run *run)
 }
 
 /* Removes everything that is left of it; then the verdict is told. */
-static void dispose(struct run *run, enum run_stage stage)
+static void dispose(struct run *run)
 {
     const char *const arguments[] = {"delete", "--force", run->vm->id, NULL};
     const int fds[CHILD_FDS] = {0};
 
-    if (stage == RUN_CLEAN || run->is_refused) {
+    if (run->is_refused) {
         orphans_end(run->root);
     }
-    if (!tool(run, stage, arguments, fds)) {
+    if (!tool(run, RUN_DELETE, arguments, fds)) {
         run->tool.ended(&run->tool, 0); /* sweep does what matters */
     }
 }
@@ -108,7 +108,7 @@ static void refuse(struct run *run, const char *words)
         (void)kill(run->first.pid, SIGKILL); /* then it is deleted */
         return;
     }
-    dispose(run, RUN_DELETE);
+    dispose(run);
 }
 
 /* What the runtime printed last on stderr; the program has not begun yet. */
@@ -306,7 +306,7 @@ static void on_first_ended(struct child *child, int status)
     localhost_shut(&run->localhost);
     ethernet_detach(&run->ethernet);
     if (run->tool.pid == 0) {
-        dispose(run, RUN_DELETE);
+        dispose(run);
     } else { /* the runtime ends first; crun waits for ever if it came too late */
         loop_set(run->loop, &run->late, TOOL_ALONE_MS);
     }
@@ -365,7 +365,7 @@ static void on_started(struct run *run, int status)
         let_go(run);
     }
     if (run->first.pid == 0) { /* a short life */
-        dispose(run, RUN_DELETE);
+        dispose(run);
     }
 }
 
@@ -375,11 +375,6 @@ static void on_tool_ended(struct child *child, int status)
 
     loop_unset(&run->late);
     switch (run->stage) {
-    case RUN_CLEAN:
-        sweep(run);
-        run->stage = RUN_NONE;
-        run->cleaned(run);
-        return;
     case RUN_CREATE:
         if (status != 0 || !child_adopt(run->children, &run->first, read_pid(run))) {
             output_close(run->output);
@@ -441,11 +436,13 @@ bool run_init(struct run *run)
 
 void run_clean(struct run *run)
 {
-    if (access(run->root, F_OK) != 0) { /* no runtime was at work here */
-        run->cleaned(run);
-        return;
+    /* The runtime is not asked: in a copied directory, its notes name the original's processes. */
+    if (access(run->root, F_OK) == 0) {
+        orphans_end(run->root);
+        cgroup_await_legacy(run->cgroup, run->vm->id);
+        sweep(run);
     }
-    dispose(run, RUN_CLEAN);
+    run->cleaned(run);
 }
 
 enum fly_status run_claim_network(struct run *run, struct fly_error *error)

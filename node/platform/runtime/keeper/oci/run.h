@@ -33,7 +33,6 @@ enum { RUN_WORDS_SIZE = 300 };
 
 enum run_stage {
     RUN_NONE,
-    RUN_CLEAN, /* what an earlier keeper left */
     RUN_CREATE,
     RUN_START,
     RUN_NETWORK,

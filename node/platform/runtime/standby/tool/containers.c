@@ -11,6 +11,7 @@
 #include <sys/pidfd.h>
 #include <unistd.h>
 
+#include "node/platform/runtime/keeper/oci/cgroup_name.h"
 #include "proto/base/check.h"
 
 /* `out` stays as it is if the file cannot be opened. */
@@ -27,7 +28,7 @@ static void read_text(int dir, const char *path, char *out, size_t max)
 
 /* `process` is a directory in /proc. node/platform/runtime/keeper/oci/cgroup.c chooses the cgroups.
  */
-static bool is_in_vm(int process, const char *vm)
+static bool is_in_vm(int process, const char *name)
 {
     static const char *const endings[] = {"\n", "/vm", ".scope/vm"};
     char cgroups[4096] = "";
@@ -35,7 +36,7 @@ static bool is_in_vm(int process, const char *vm)
 
     read_text(process, "cgroup", cgroups, sizeof cgroups);
     for (size_t i = 0; i < FLY_ARRAY_COUNT(endings); i++) {
-        (void)snprintf(wanted, sizeof wanted, "/fly-%s%s", vm, endings[i]);
+        (void)snprintf(wanted, sizeof wanted, "/%s%s", name, endings[i]);
         if (strstr(cgroups, wanted) != NULL) {
             return true;
         }
@@ -46,11 +47,11 @@ static bool is_in_vm(int process, const char *vm)
 static bool is_in_any_vm(int process)
 {
     char cgroups[4096] = "";
-    char vm[NAME_MAX + 1];
+    char name[NAME_MAX + 1];
 
     read_text(process, "cgroup", cgroups, sizeof cgroups);
     for (const char *at = strstr(cgroups, "/fly-"); at != NULL; at = strstr(at + 1, "/fly-")) {
-        if (sscanf(at, "/fly-%255[^./\n]", vm) == 1 && is_in_vm(process, vm)) {
+        if (sscanf(at, "/%255[^./\n]", name) == 1 && is_in_vm(process, name)) {
             return true;
         }
     }
@@ -127,9 +128,12 @@ static void signal_matching(bool (*matches)(int process, const char *name), cons
     globfree(&processes);
 }
 
-void containers_kill(const char *vm)
+void containers_kill(int dir, const char *vm)
 {
-    signal_matching(is_in_vm, vm, SIGKILL);
+    char name[CGROUP_NAME_SIZE];
+
+    cgroup_name_of_program(dir, ".", vm, name);
+    signal_matching(is_in_vm, name, SIGKILL);
 }
 
 void containers_signal_users(const char *image, int number)

@@ -251,7 +251,7 @@ static void kill_programs(const struct keeper *all, size_t count, bool lease_end
     }
     for (size_t i = 0; i < count; i++) {
         if (!exits_by(&all[i], until_ms)) {
-            containers_kill(all[i].vm);
+            containers_kill(all[i].dir, all[i].vm);
         }
     }
 }
