@@ -12,19 +12,6 @@
 
 enum { FILE_BYTES_MAX = 64 << 20, MAGIC_SIZE = sizeof ENV_SEALED_MAGIC - 1 };
 
-/* The keeper decrypts a file while it copies it, which it does only for a mount with a mode. */
-static bool is_copied(const struct stack_service *service, const char *name)
-{
-    const Fly__V1__Workload *w = stack_workload(service);
-
-    for (size_t i = 0; i < w->n_files; i++) {
-        if (w->files[i]->mode == 0 && strcmp(w->files[i]->source, name) == 0) {
-            return false;
-        }
-    }
-    return true;
-}
-
 /* Without data: the deploy is refused. */
 static struct fly_bytes read_content(const struct stack_service *service,
                                      const struct stack_source *source)
@@ -83,7 +70,7 @@ void seal_sources(struct stack_service *service)
     (void)crypto_generichash_init(&state, NULL, 0, sizeof key);
     for (size_t i = 0; i < service->source_count; i++) {
         const struct stack_source *source = &service->sources[i];
-        if (source->is_secret && is_copied(service, source->part.name)) {
+        if (source->is_secret) {
             plain[i] = read_content(service, source);
         }
         if (plain[i].data != NULL) {

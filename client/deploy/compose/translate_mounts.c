@@ -414,16 +414,21 @@ static void mount_secret(struct stack_service *service, const char *section, con
     file->uid = (uint32_t)uid;
     file->gid = (uint32_t)gid;
     local.is_secret = strcmp(section, "secrets") == 0 || local.part.path == NULL;
-    if (local.is_secret && is_directory && mount_each_file(service, &local, *file)) {
-        return;
+    if (local.is_secret && is_directory) {
+        if (!mount_each_file(service, &local, *file)) {
+            stack_refuse(
+                key,
+                "%.80s cannot be encrypted: a directory must be in /run/secrets, and have "
+                "1 to %d regular files, %d MiB at most, and no links or empty directories; "
+                "make each file a secret, or pack them into one archive",
+                source, SECRET_FILES_MAX, SECRET_DIRECTORY_BYTES_MAX >> 20);
+        }
+    } else if (local.is_secret && file->mode == 0) { /* the keeper decrypts only what it copies */
+        stack_refuse(key, "%.80s cannot be encrypted with the mode 0: give it a mode such as 0400",
+                     source);
+    } else {
+        add_source(service, local);
     }
-    if (local.is_secret && file->mode == 0) {
-        stack_note(key, "hosts store %.80s unencrypted, because %s", source,
-                   is_directory ? "it is not a small directory of regular files in /run/secrets: "
-                                  "make each file a secret"
-                                : "its mode is 0");
-    }
-    add_source(service, local);
 }
 
 /* The workload has neither its image nor its files yet. */

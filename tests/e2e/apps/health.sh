@@ -43,6 +43,8 @@ step "invalid settings are refused"
 for option in --health-{interval=1ms,timeout=soon,start-period=25h,retries=0,cmd=,header=Name} $'--health-header=A: b\r\nC: d'; do
     deploy 64 "$option"
 done
+deploy 64 --health-header 'Authorization: Bearer hush'
+expect_text "$err" "would be stored unencrypted"
 deploy 64 --no-healthcheck --health-cmd true
 deploy 64 --health tcp --health-header 'A: b'
 

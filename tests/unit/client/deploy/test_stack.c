@@ -458,11 +458,20 @@ static void test_secret_directories(void **state)
     assert_true(stack->services[0].sources[1].is_secret);
 
     stack = translate_web(stack_format("secrets: [{source: s, target: /etc/ssl}]%s", definition));
-    assert_true(contains(stack->notes, "hosts store s unencrypted"));
+    assert_true(contains(stack->unsupported, "s cannot be encrypted"));
+    stack = translate_web("secrets: [{source: s, mode: 0}]\nsecrets: {s: {file: certs/key}}");
+    assert_true(contains(stack->unsupported, "s cannot be encrypted with the mode 0"));
+    for (int count = 3; count <= 65; count++) {
+        write_file(stack_format("certs/%d", count), "secret");
+        stack = translate_web(stack_format("secrets: [s]%s", definition));
+        assert_int_equal(contains(stack->unsupported, "s cannot be encrypted"), count == 65);
+    }
+    assert_int_equal(unlink(stack_format("%s/certs/64", directory)), 0);
+    assert_int_equal(unlink(stack_format("%s/certs/65", directory)), 0);
     assert_int_equal(symlink("key", stack_format("%s/certs/link", directory)), 0);
     stack = translate_web(stack_format("secrets: [s]%s", definition));
-    assert_true(contains(stack->notes, "hosts store s unencrypted"));
-    assert_string_equal(stack_workload(&stack->services[0])->files[0]->path, "/run/secrets/s");
+    assert_true(contains(stack->unsupported, "s cannot be encrypted"));
+    assert_int_equal(stack->services[0].source_count, 0);
 }
 
 static void test_confinement(void **state)
