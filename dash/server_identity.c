@@ -16,7 +16,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/time.h"
 
-/* The cookie's value; its size, 0: there is none. Of several the first: paths are all "/". */
+/* The cookie's value; its size, 0: there is none. Of several the first, whose path is longest. */
 static size_t cookie_find(const char *cookies, const char *name, const char **value)
 {
     size_t name_size = strlen(name);
@@ -95,6 +95,13 @@ static bool identify_bearer(struct http_call *call, const char *value)
     return true;
 }
 
+static size_t page_cookie_find(const struct http_call *call, const char **value)
+{
+    return call->arrival.request.prefix[0] != '\0'
+               ? cookie_find(http_call_field(call, REQUEST_COOKIE), HTTP_PAGE_COOKIE_NAME, value)
+               : 0;
+}
+
 /* Whose session it is. False: the call was answered. */
 static bool identify_session(struct http_call *call, const struct signin_session *session)
 {
@@ -107,7 +114,10 @@ static bool identify_session(struct http_call *call, const struct signin_session
     }
     struct server_identity *identity =
         identity_new(call, session->token, session->token_size, &who);
+    const char *cookie = NULL;
     identity->by_cookie = true;
+    identity->exposed =
+        call->arrival.request.prefix[0] != '\0' && page_cookie_find(call, &cookie) == 0;
     identity->continued = session->continued;
     identity->remembered = session->remembered;
     memcpy(identity->session, session->id, sizeof identity->session);
@@ -120,7 +130,10 @@ static bool find_session(const struct http_call *call, struct signin_session *se
     const char *cookies = http_call_field(call, REQUEST_COOKIE);
     const char *cookie = NULL;
     http_call_cookie_name(call, name);
-    size_t size = cookie_find(cookies, name, &cookie);
+    size_t size = page_cookie_find(call, &cookie);
+    if (size == 0) {
+        size = cookie_find(cookies, name, &cookie);
+    }
     if (size == 0) { /* a program that gives it the name of the first releases */
         size = cookie_find(cookies, REQUEST_COOKIE_NAME, &cookie);
     }
@@ -222,9 +235,9 @@ static void reply_cookie(struct http_call *call, const uint8_t *id, bool remembe
     uint8_t random[SIGNIN_RANDOM_SIZE + SIGNIN_NONCE_SIZE];
     uint8_t new_id[SIGNIN_ID_SIZE];
     char cookie[SIGNIN_COOKIE_SIZE];
-    char name[HTTP_COOKIE_NAME_SIZE];
     char age[32] = "";
-    char header[SIGNIN_COOKIE_SIZE + 160];
+    char attributes[48];
+    char header[SIGNIN_COOKIE_SIZE + HTTP_COOKIE_FRAME_SIZE];
 
     randombytes_buf(random, sizeof random);
     if (id == NULL && !remembered) {
@@ -239,9 +252,8 @@ static void reply_cookie(struct http_call *call, const uint8_t *id, bool remembe
     }
     const bool secure = call->server->tls != NULL || /* or a proxy has ended TLS */
                         strncmp(http_call_field(call, REQUEST_ORIGIN), "https://", 8) == 0;
-    http_call_cookie_name(call, name);
-    snprintf(header, sizeof header, "Set-Cookie: %s=%s; HttpOnly; SameSite=Strict; Path=/%s%s\r\n",
-             name, cookie, age, secure ? "; Secure" : "");
+    snprintf(attributes, sizeof attributes, "%s%s", age, secure ? "; Secure" : "");
+    http_call_set_cookie(call, cookie, attributes, header, sizeof header);
     reply_who(call, who, remembered ? token : NULL, header);
     explicit_bzero(header, sizeof header);
     explicit_bzero(cookie, sizeof cookie);
@@ -359,6 +371,9 @@ void server_session(struct http_call *call)
                    "POST /v1/session with a token, or send Authorization: Bearer", false);
     } else if (http_method(call) == HTTP_DELETE) {
         server_sign_out(call);
+    } else if (call->identity->exposed) {
+        reply_cookie(call, call->identity->session, call->identity->remembered,
+                     call->identity->token, &call->identity->who);
     } else {
         reply_who(call, &call->identity->who,
                   call->identity->remembered ? call->identity->token : NULL, NULL);

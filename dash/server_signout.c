@@ -38,11 +38,8 @@ struct signouts *server_signouts_create(struct server *server)
 
 static void answer(struct http_call *call)
 {
-    char name[HTTP_COOKIE_NAME_SIZE];
-    char header[128];
-    http_call_cookie_name(call, name);
-    (void)snprintf(header, sizeof header,
-                   "Set-Cookie: %s=; HttpOnly; SameSite=Strict; Path=/; Max-Age=0\r\n", name);
+    char header[HTTP_COOKIE_FRAME_SIZE];
+    http_call_set_cookie(call, "", "; Max-Age=0", header, sizeof header);
     http_reply(call, 204, NULL, header, (struct fly_bytes){0});
 }
 

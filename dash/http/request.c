@@ -164,10 +164,24 @@ static void straighten(char *path)
     *to = '\0';
 }
 
+/* 0: the target has no prefix. */
+static size_t prefix_size(const char *target)
+{
+    const size_t start = strlen(REQUEST_PREFIX_START);
+    const size_t size = REQUEST_PREFIX_SIZE - 1;
+
+    return strncmp(target, REQUEST_PREFIX_START, start) == 0 &&
+                   start + strspn(target + start, "0123456789abcdef") == size && target[size] == '/'
+               ? size
+               : 0;
+}
+
 static bool take_path(struct request *out, char *path, struct request_fault *fault)
 {
-    size_t size = 0;
+    size_t size = prefix_size(path);
 
+    (void)snprintf(out->prefix, sizeof out->prefix, "%.*s", (int)size, path);
+    path += size;
     if (path[0] != '/') {
         return refuse_text(fault, "the path does not begin with /");
     }
@@ -376,13 +390,21 @@ size_t request_head_size(const char *bytes, size_t size)
     return 0;
 }
 
+static bool begins(const char *head, const char *method, const char *path)
+{
+    const size_t size = strlen(method);
+
+    return strncmp(head, method, size) == 0 &&
+           strncmp(head + size + prefix_size(head + size), path, strlen(path)) == 0;
+}
+
 size_t request_body_max(const char *head)
 {
-    if (strncmp(head, "POST " HTTP_HOOKS_PATH, strlen("POST " HTTP_HOOKS_PATH)) == 0) {
+    if (begins(head, "POST ", HTTP_HOOKS_PATH)) {
         return HTTP_HOOK_MAX;
     }
-    return strncmp(head, "POST /v1/work/", 14) == 0 || strncmp(head, "PUT /v1/work/", 13) == 0 ||
-                   strncmp(head, "POST /v1/apps", 13) == 0
+    return begins(head, "POST ", "/v1/work/") || begins(head, "PUT ", "/v1/work/") ||
+                   begins(head, "POST ", "/v1/apps")
                ? HTTP_LARGE_MAX
                : HTTP_BODY_MAX;
 }

@@ -20,6 +20,11 @@ enum {
 
 /* The session's cookie has this name, or one that begins so. */
 #define REQUEST_COOKIE_NAME "flylight"
+/* The dashboard's page puts this and a secret of 32 hex digits before the paths of the API. That
+ * prefix is then the path of its cookie, which browsers therefore send to no app on another port.
+ */
+#define REQUEST_PREFIX_START "/s/"
+enum { REQUEST_PREFIX_SIZE = sizeof REQUEST_PREFIX_START + 32 };
 
 /* The lines that anybody here reads. */
 enum request_field {
@@ -69,7 +74,8 @@ struct request {
     /* The client has asked to keep the connection. HTTP/1.1 implies that, but a client of a release
      * before 0.19.0 may read until the connection ends, or not expect an idle one to be closed. */
     bool keep_alive;
-    const char *path; /* decoded, without empty parts, "." and ".." */
+    const char *path;                 /* decoded, without empty parts, "." and ".." */
+    char prefix[REQUEST_PREFIX_SIZE]; /* it is not part of `path`; "": none */
     struct target_query query;
     const char *fields[REQUEST_FIELDS]; /* "" when it did not come */
     size_t body_max;                    /* 0: HTTP_BODY_MAX */

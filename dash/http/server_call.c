@@ -80,6 +80,22 @@ void http_call_cookie_name(const struct http_call *call, char out[static HTTP_CO
              named ? port + 1 : "");
 }
 
+void http_call_set_cookie(const struct http_call *call, const char *value, const char *attributes,
+                          char *out, size_t max)
+{
+#define SET_COOKIE "Set-Cookie: %s=%s; HttpOnly; SameSite=Strict; Path=%s/%s\r\n"
+    const char *prefix = call->arrival.request.prefix;
+    char name[HTTP_COOKIE_NAME_SIZE];
+
+    http_call_cookie_name(call, name);
+    if (prefix[0] == '\0') {
+        (void)snprintf(out, max, SET_COOKIE, name, value, "", attributes);
+    } else {
+        (void)snprintf(out, max, SET_COOKIE SET_COOKIE, HTTP_PAGE_COOKIE_NAME, value, prefix,
+                       attributes, name, "", "", "; Max-Age=0");
+    }
+}
+
 /* Host with port must be the same. Not the scheme: a proxy before us may have ended TLS, and may
  * name the port that browsers leave out. */
 bool http_call_same_origin(const struct http_call *call)

@@ -26,12 +26,13 @@ struct writer;
 
 enum {
     SERVER_CHUNK_BYTES = 16 * 1024, /* of one write */
-    SERVER_HEAD_BYTES_MAX = 4096,   /* of an answer */
+    SERVER_HEAD_BYTES_MAX = 4608,   /* of an answer */
     SERVER_REQUEST_MS = 10000,
     SERVER_ANSWER_MS = 30000, /* for the client to take more of a response */
     /* Between requests. Proxies keep a connection for up to a minute, and should close it first. */
     SERVER_IDLE_MS = 75000,
     HTTP_COOKIE_NAME_SIZE = sizeof REQUEST_COOKIE_NAME + 6,
+    HTTP_COOKIE_FRAME_SIZE = 256, /* of the lines that set a cookie, without its value */
 };
 
 /* libwebsockets has a kind of write for close frames and does not name it: the hole in its enum. */
@@ -104,6 +105,7 @@ struct server {
 /* Who asks, and how it was told. */
 struct server_identity {
     bool by_cookie;
+    bool exposed;      /* the cookie is for the path "/", although the request has a prefix */
     bool continued;    /* as in struct signin_session */
     bool remembered;   /* likewise */
     const char *ended; /* why access has ended since; NULL: it has not */
@@ -200,8 +202,13 @@ const char *http_call_field(const struct http_call *call, enum request_field fie
 bool http_call_same_origin(const struct http_call *call);
 bool http_call_has_origin(const struct http_call *call);
 bool http_call_takes_gzip(const struct http_call *call);
-/* Of the session's cookie. */
+/* Of the session's cookie for the path "/". */
 void http_call_cookie_name(const struct http_call *call, char out[static HTTP_COOKIE_NAME_SIZE]);
+/* Of the session's cookie for the request's prefix. */
+#define HTTP_PAGE_COOKIE_NAME REQUEST_COOKIE_NAME "-page"
+/* The header lines that set the session's cookie. With a prefix, they also delete that for "/". */
+void http_call_set_cookie(const struct http_call *call, const char *value, const char *attributes,
+                          char *out, size_t max);
 /* Why a token that was accepted earlier no longer is; NULL: it still is. */
 const char *server_token_ended(const struct server *server, const char *token,
                                const struct dash_who *who, int64_t wall_ms);

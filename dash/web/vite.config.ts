@@ -49,7 +49,7 @@ export default defineConfig({
     rolldownOptions: { output: { codeSplitting: { groups: [{ name: 'first', tags: ['$initial'] }] } } },
   },
   server: {
-    proxy: { '/v1': { target: 'http://127.0.0.1:7403', ws: true, changeOrigin: false } },
+    proxy: { '^/s/': { target: 'http://127.0.0.1:7403', ws: true, changeOrigin: false } },
   },
   test: { include: ['tests/**/*.test.ts'], environment: 'node', testTimeout: 60_000 },
 })

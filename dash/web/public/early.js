@@ -4,9 +4,22 @@
  * src/core/early.ts takes the answers; what is not there by then is waited for.
  */
 const LOOK_MAX = 512
-const socket = new WebSocket(`${location.protocol === 'https:' ? 'wss' : 'ws'}://${location.host}/v1/live`)
+
+// Browsers send a cookie to all ports of a host, but keep storage for each port. So the session's cookie has a path
+// that only this storage knows, and no app on another port can ask for it.
+function choosePrefix() {
+  const digits = Array.from(crypto.getRandomValues(new Uint8Array(16)), (byte) => byte.toString(16).padStart(2, '0'))
+  const fresh = `/s/${digits.join('')}`
+  try {
+    return (localStorage['flylight.prefix'] ??= fresh)
+  } catch {
+    return fresh // the session then ends with the page
+  }
+}
+const prefix = choosePrefix()
+const socket = new WebSocket(`${location.protocol === 'https:' ? 'wss' : 'ws'}://${location.host}${prefix}/v1/live`)
 const heard = []
-const ask = (path) => [path, fetch(path, { cache: 'no-store', signal: AbortSignal.timeout(15000) })]
+const ask = (path) => [path, fetch(prefix + path, { cache: 'no-store', signal: AbortSignal.timeout(15000) })]
 const answers = new Map([ask('/v1/vms?limit=500'), ask('/v1/apps?events=12&all=true'), ask('/v1/checks')])
 socket.binaryType = 'arraybuffer'
 socket.onmessage = ({ data }) => {
@@ -16,4 +29,4 @@ socket.onmessage = ({ data }) => {
     socket.send(JSON.stringify({ t: 'look', machines: Array.from({ length: LOOK_MAX }, (_, i) => i) }))
   }
 }
-window.early = { socket, heard, answers }
+window.early = { prefix, socket, heard, answers }

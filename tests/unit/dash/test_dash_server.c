@@ -331,6 +331,39 @@ static void test_signed_out_socket(void **state)
     browser_hang_up(&b);
 }
 
+#define PREFIX "/s/0123456789abcdef0123456789abcdef"
+
+/* A browser sends a cookie for "/" to the apps on other ports, too. */
+static void test_cookie_of_a_page_has_a_secret_path(void **state)
+{
+    static const char deleted[] = "flylight=; HttpOnly; SameSite=Strict; Path=/; Max-Age=0\r\n";
+    char plain[256];
+    char cookie[256];
+    char headers[512];
+    struct answer a;
+
+    (void)state;
+    dash_sign_in(dash, "good", plain, sizeof plain);
+    for (int moves = 0; moves <= 1; moves++) {
+        assert_int_equal(dash_ask(dash, moves ? "GET" : "POST", PREFIX "/v1/session",
+                                  moves ? plain : "", moves ? NULL : "{\"token\":\"good\"}", &a),
+                         200);
+        answer_header(&a, "Set-Cookie", cookie, sizeof cookie);
+        assert_int_equal(strncmp(cookie, "flylight-page=", 14), 0);
+        assert_string_equal(strchr(cookie, ';'), "; HttpOnly; SameSite=Strict; Path=" PREFIX "/");
+        assert_non_null(strstr(a.head, deleted));
+        free(a.body);
+    }
+    snprintf(headers, sizeof headers, "Cookie: %.*s\r\nOrigin: http://dash.test:7403\r\n",
+             (int)strcspn(cookie, ";"), cookie);
+    assert_int_equal(dash_ask(dash, "GET", PREFIX "/v1/fleet", headers, NULL, NULL), 200);
+    assert_int_equal(dash_ask(dash, "DELETE", PREFIX "/v1/session", headers, NULL, &a), 204);
+    assert_non_null(strstr(a.head, "Path=" PREFIX "/; Max-Age=0"));
+    free(a.body);
+    assert_int_equal(dash_ask(dash, "GET", PREFIX "/v1/fleet", headers, NULL, NULL), 401);
+    assert_int_equal(dash_ask(dash, "GET", "/v1/fleet", plain, NULL, NULL), 401);
+}
+
 /* A browser sends the cookies of one dash to all others of its host. */
 static void test_cookie_of_each_port(void **state)
 {
@@ -963,6 +996,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_signout_waits_for_no_edge, setup, teardown),
         cmocka_unit_test_setup_teardown(test_longest_cookie, setup, teardown),
         cmocka_unit_test_setup_teardown(test_signed_out_socket, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_cookie_of_a_page_has_a_secret_path, setup, teardown),
         cmocka_unit_test_setup_teardown(test_cookie_of_each_port, setup, teardown),
         cmocka_unit_test_setup_teardown(test_all_regions, setup, teardown),
         cmocka_unit_test_setup_teardown(test_bearer, setup, teardown),

@@ -2,6 +2,8 @@
  * early - takes over what public/early.js has asked for, each thing once. A page without it asks itself.
  */
 interface Early {
+  /** The path of the session's cookie. */
+  readonly prefix: string
   readonly socket: WebSocket
   /** What it has said so far. */
   readonly heard: readonly unknown[]
@@ -14,8 +16,13 @@ declare global {
   }
 }
 
+/** The address of a path of the API. The browser sends the session's cookie to no other. */
+export function apiUrl(path: string): string {
+  return (window.early?.prefix ?? '') + path
+}
+
 /** The live socket; the caller listens to it from now on. */
-export function takeSocket(): Omit<Early, 'answers'> | undefined {
+export function takeSocket(): Pick<Early, 'socket' | 'heard'> | undefined {
   const { early } = window
   if (early === undefined || taken) {
     return undefined

@@ -6,7 +6,7 @@
  * animation frame runs, and nobody is called. Everything from outside the page comes in through
  * `deps`; `browserDeps` are the real ones.
  */
-import { takeAnswer, takeSocket } from './early'
+import { apiUrl, takeAnswer, takeSocket } from './early'
 import { Link } from './link'
 import type { LinkDeps, LinkSink } from './link'
 import type { Change, Detail, Dirty, Fleet, FleetPart, LinkState, Member, Region, Who } from './types'
@@ -434,7 +434,7 @@ export function browserDeps(): FleetDeps {
   return {
     open(events) {
       const early = takeSocket()
-      const url = `${location.protocol === 'https:' ? 'wss' : 'ws'}://${location.host}/v1/live`
+      const url = `${location.protocol === 'https:' ? 'wss' : 'ws'}://${location.host}${apiUrl('/v1/live')}`
       const socket = early?.socket ?? new WebSocket(url)
       socket.binaryType = 'arraybuffer'
       socket.onmessage = (event: MessageEvent<unknown>) => events.message(event.data)
@@ -461,7 +461,7 @@ export function browserDeps(): FleetDeps {
     },
     async get(path, timeoutMs) {
       const answer = await (takeAnswer(path) ??
-        fetch(path, {
+        fetch(apiUrl(path), {
           signal: AbortSignal.timeout(timeoutMs),
           cache: 'no-store',
           credentials: 'same-origin',

@@ -2,7 +2,7 @@
  * api - what the page asks of its own dash over HTTP (docs/reference/HTTP.md). Only same-origin requests with
  * the session's cookie; every failure becomes one ApiError with the server's own words.
  */
-import { takeAnswer } from '../core/early'
+import { apiUrl, takeAnswer } from '../core/early'
 import type { Change, Program, Terms, Vm, Who } from '../core/types'
 import type { Page } from './history'
 import { plain, type Notice } from './progress'
@@ -63,7 +63,7 @@ export async function ask(method: string, path: string, body?: Json, headers?: R
   let response: Response
   try {
     response = await ((method === 'GET' ? takeAnswer(path) : undefined) ??
-      fetch(path, {
+      fetch(apiUrl(path), {
         method,
         credentials: 'same-origin',
         cache: 'no-store',
@@ -83,7 +83,7 @@ function upload(path: string, archive: Blob, sent: (fraction: number) => void): 
     request.upload.onprogress = (event) => sent(event.loaded / archive.size)
     request.onload = () => resolve(new Response(request.responseText, { status: request.status }))
     request.onerror = () => reject(noAnswer())
-    request.open('PUT', path)
+    request.open('PUT', apiUrl(path))
     request.send(archive)
   }).then(answerOf)
 }
@@ -126,7 +126,7 @@ export async function sendFile<T>(path: string, file: Blob): Promise<T> {
 
 /** For a route that answers with a text. */
 export async function fetchText(path: string): Promise<string> {
-  const response = await fetch(path, { cache: 'no-store' }).catch(() => {
+  const response = await fetch(apiUrl(path), { cache: 'no-store' }).catch(() => {
     throw noAnswer()
   })
   if (!response.ok) {
@@ -353,7 +353,7 @@ export async function vmStats(id: string, limit: number): Promise<Stats> {
 /** What Flylight itself wrote into a VM's log, line by line; nothing if the log cannot be read. */
 export async function vmSaid(id: string): Promise<string[]> {
   try {
-    const response = await fetch(`/v1/vms/${encodeURIComponent(id)}/logs?from=fly`, { cache: 'no-store' })
+    const response = await fetch(apiUrl(`/v1/vms/${encodeURIComponent(id)}/logs?from=fly`), { cache: 'no-store' })
     return response.ok ? (await response.text()).split('\n') : []
   } catch {
     return []

@@ -4,6 +4,7 @@
 -->
 <script lang="ts">
   import { onMount } from 'svelte'
+  import { apiUrl } from '../core/early'
   import { ask, get, reasonOf, text, time } from '../lib/api'
   import { bytes, dayClock, word } from '../lib/format'
   import { live } from '../lib/live.svelte'
@@ -84,12 +85,12 @@
     {#if files.length > 0}
       <p class="muted small">
         The command installs the release that is beside <code>flyrpc</code>. Download and unpack the
-        <a href="/v1/release.tar" download data-release>whole release</a> ({bytes(total)}), which includes the client.
+        <a href={apiUrl('/v1/release.tar')} download data-release>whole release</a> ({bytes(total)}), which includes the client.
       </p>
       {#if clients.length > 0}
         <p class="muted small">
           To deploy apps, the client alone is enough. Make it executable with <code>chmod +x</code>:
-          {#each clients as client, i (client.name)}{i > 0 ? ', ' : ''}<a href="/v1/release/{client.name}" download data-client>{client.name}</a>{/each}.
+          {#each clients as client, i (client.name)}{i > 0 ? ', ' : ''}<a href={apiUrl(`/v1/release/${client.name}`)} download data-client>{client.name}</a>{/each}.
         </p>
       {/if}
     {/if}

@@ -1,6 +1,7 @@
 <!-- GitDeploy - the steps to deploy an app with git push, and the webhook of a followed branch. -->
 <script lang="ts">
   import { tick } from 'svelte'
+  import { apiUrl } from '../core/early'
   import { ask, changeApp, failureOf, get, reasonOf, text, time } from '../lib/api'
   import { dayClock } from '../lib/format'
   import { live } from '../lib/live.svelte'
@@ -53,7 +54,7 @@
     token = hook = undefined
     error = ''
     if (open && origin.startsWith('https:')) {
-      hasCa = await fetch('/v1/ca.pem', { method: 'HEAD' }).then((response) => response.ok, () => false)
+      hasCa = await fetch(apiUrl('/v1/ca.pem'), { method: 'HEAD' }).then((response) => response.ok, () => false)
     }
     if (open && app !== '') {
       const detail = await get<{ follow?: { branch: string | null } | null }>(`/v1/apps/${app}`).catch(() => null)
@@ -107,7 +108,7 @@
       <p class="muted small" role="status">The token can change and destroy all your apps until {dayClock(token.expiresMs)}. It is not shown again.</p>
     {/if}
     {#if hasCa}
-      <p>If git rejects the certificate, <a href="/v1/ca.pem" download>download the cluster's CA</a> and trust it for this address:</p>
+      <p>If git rejects the certificate, <a href={apiUrl('/v1/ca.pem')} download>download the cluster's CA</a> and trust it for this address:</p>
       <Command text="git config http.{origin}/.sslCAInfo ~/Downloads/flylight-ca.pem" />
     {/if}
     {#if branch !== ''}

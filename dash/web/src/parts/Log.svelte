@@ -1,6 +1,7 @@
 <!-- Log - what the program in a VM prints, line by line as it comes; the last thousand lines of it. -->
 <script lang="ts">
   import { onMount, tick, untrack } from 'svelte'
+  import { apiUrl } from '../core/early'
   import { clockMs, logText } from '../lib/format'
   import type { Said } from '../lib/life'
   import { live } from '../lib/live.svelte'
@@ -49,7 +50,7 @@
   let ended = false
   function open(): void {
     lines = []
-    source = new EventSource(`/v1/vms/${encodeURIComponent(vm)}/logs?follow=true&lines=${LINES}`)
+    source = new EventSource(apiUrl(`/v1/vms/${encodeURIComponent(vm)}/logs?follow=true&lines=${LINES}`))
     source.onopen = () => (says = '')
     source.onerror = () => {
       says = source?.readyState === EventSource.CLOSED ? 'The log cannot be read.' : 'Connection lost. Reconnecting…'

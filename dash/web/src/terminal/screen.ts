@@ -5,6 +5,7 @@ import { FitAddon } from '@xterm/addon-fit'
 import { Terminal, type ITheme } from '@xterm/xterm'
 import '@xterm/xterm/css/xterm.css'
 import './adopted-style'
+import { apiUrl } from '../core/early'
 import { Shell, type Ending } from './shell'
 
 const CELLS_MAX = 1000
@@ -55,7 +56,7 @@ export function openScreen(parent: HTMLElement, vm: string, label: string, start
   fitter.fit()
 
   const [rows, columns] = cells()
-  const socket = new WebSocket(`${location.origin.replace(/^http/, 'ws')}/v1/vms/${encodeURIComponent(vm)}/terminal?rows=${rows}&columns=${columns}`)
+  const socket = new WebSocket(`${location.origin.replace(/^http/, 'ws')}${apiUrl('/v1/vms')}/${encodeURIComponent(vm)}/terminal?rows=${rows}&columns=${columns}`)
   const shell = new Shell({
     send: (message) => (socket.readyState === WebSocket.OPEN ? socket.send(message) : undefined),
     show: (output, shown) => terminal.write(output, shown),

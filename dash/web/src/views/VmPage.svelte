@@ -4,6 +4,7 @@
 -->
 <script lang="ts">
   import { untrack } from 'svelte'
+  import { apiUrl } from '../core/early'
   import type { Change, Vm } from '../core/types'
   import { ApiError, deleteLog, history, oneVm, vmSaid } from '../lib/api'
   import { age, bytes, stamp } from '../lib/format'
@@ -187,7 +188,7 @@
     <section class="sect" aria-labelledby="log-title">
       <div class="bar">
         <h2 id="log-title">Log</h2>
-        <a href="/v1/vms/{vm.id}/logs" download="{vm.name || 'vm'}-{vm.id}.log" target="_self" data-download>Download the log</a>
+        <a href={apiUrl(`/v1/vms/${vm.id}/logs`)} download="{vm.name || 'vm'}-{vm.id}.log" target="_self" data-download>Download the log</a>
         <button class="button slim" onclick={() => deleting.open()}>Delete the log…</button>
       </div>
       {#key deleted}<Log vm={vm.id} onsaid={(one) => hear([one])} />{/key}

@@ -122,7 +122,7 @@ try {
   await press('[data-confirm]')
   await release(5)
   await idle()
-  const config = await one.evaluate(async () => (await fetch('/v1/apps/shop/config')).json())
+  const config = await one.evaluate(async () => (await fetch(window.early.prefix + '/v1/apps/shop/config')).json())
   check(config.processes[0].env.some((variable) => variable.name === 'MODE'), "the redeploy has dropped the release's variable")
   check(config.processes[0].options['stop-timeout'] === '2s', "the app lacks the form's further setting")
   check((await one.locator('[data-failed]').count()) === 0, 'the page says that something failed')

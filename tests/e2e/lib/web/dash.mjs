@@ -127,7 +127,7 @@ try {
   await one.locator(`[data-vm="${vm}"]`).waitFor()
   check(await one.locator('[data-launch]').isEnabled(), 'there is a cooldown')
   const launched = await other.evaluate(async () => {
-    const answer = await fetch('/v1/vms', {
+    const answer = await fetch(window.early.prefix + '/v1/vms', {
       method: 'POST',
       headers: { 'Content-Type': 'application/json' },
       body: JSON.stringify({ region: 'DEN', cores: 2, memory: 2e9 }),

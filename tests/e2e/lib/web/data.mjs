@@ -9,7 +9,7 @@ try {
   const one = await page(chrome, { width: Number(process.env.DASH_WIDTH ?? 390), height: 900 })
   const shows = (selector, hasText) => one.locator(selector, { hasText }).first().waitFor()
   const press = (selector) => one.locator(`${selector}:not([aria-disabled="true"])`).click()
-  const protection = () => one.evaluate(async () => (await (await fetch('/v1/apps/notes')).json()).protection)
+  const protection = () => one.evaluate(async () => (await (await fetch(window.early.prefix + '/v1/apps/notes')).json()).protection)
   async function submit() {
     await pressAt(one, 'dialog[open] [data-submit]')
     await one.locator('dialog[open]').waitFor({ state: 'detached' })

@@ -141,7 +141,7 @@ try {
     await route.fetch()
     await route.fulfill({ status: 504, contentType: 'text/html', body: 'Gateway Timeout' })
   }
-  await admin.route(`${url}/v1/vms`, loseAnswer, { times: 1 })
+  await admin.route('**/v1/vms', loseAnswer, { times: 1 })
   await submit(admin)
   check((await api('/v1/vms')).vms.filter((vm) => vm.name === 'nightly').length === 1, "a proxy's timeout has not led to one reservation")
   check((await admin.locator('[data-request]').count()) === 0, 'a request waits for the machine that it already has')

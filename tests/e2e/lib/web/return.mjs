@@ -1,11 +1,13 @@
 /* This is the browser's part of dashboard/web_return.sh. DASH_TOKEN is an invite, and PROFILE a new directory. */
 import { execFileSync } from 'node:child_process'
+import { once } from 'node:events'
+import { createServer } from 'node:http'
 import { browser, check, lookAt, page, profile, signIn, until, url } from './lib.mjs'
 
 const LIVE = '[data-link="live"]'
 const session = (one) =>
   one.evaluate(async () => {
-    const response = await fetch('/v1/session')
+    const response = await fetch(window.early.prefix + '/v1/session')
     return { status: response.status, ...(await response.json()) }
   })
 
@@ -16,6 +18,17 @@ try {
   let first = laptop.pages()[0]
   await signIn(first)
   const invited = await session(first)
+
+  // Browsers ignore the port of a cookie, so this server stands for an app beside the dashboard.
+  const received = []
+  const app = createServer((request, response) => response.end(String(received.push(request.headers.cookie ?? ''))))
+  await once(app.listen(0, '127.0.0.1'), 'listening')
+  const visitor = await laptop.newPage()
+  for (const path of ['/', '/v1/session', '/s/']) {
+    await visitor.goto(`http://${new URL(url).hostname}:${app.address().port}${path}`)
+  }
+  app.close()
+  check(received.length >= 3 && received.join('') === '', `an app has received the cookies [${received}]`)
   await laptop.close()
 
   laptop = await profile(process.env.PROFILE)

@@ -33,7 +33,7 @@ try {
       await one.locator('#token').waitFor()
       await shot('signin')
       await signIn(one)
-      const vms = await one.evaluate(async () => (await (await fetch('/v1/vms?limit=1')).json()).vms)
+      const vms = await one.evaluate(async () => (await (await fetch(window.early.prefix + '/v1/vms?limit=1')).json()).vms)
       const views = [
         ['overview', '/'],
         ...['apps', 'deploy', 'backups', 'trash', 'users', 'settings', 'work', 'vms'].map((name) => [name, `/${name}`]),

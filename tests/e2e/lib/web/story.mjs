@@ -45,7 +45,7 @@ try {
   check((await one.innerText('main')).split('Cannot find module').length === 2, 'the error is repeated')
 
   step('the settings come from the table, and one is set and removed')
-  const option = async () => (await one.evaluate(async () => (await fetch('/v1/apps/shop/config')).json())).processes[0].options['stop-timeout']
+  const option = async () => (await one.evaluate(async () => (await fetch(window.early.prefix + '/v1/apps/shop/config')).json())).processes[0].options['stop-timeout']
   async function set(name, text, release) {
     await one.locator(`[data-option="${name}"] [data-edit]:not([aria-disabled="true"])`).click()
     await one.locator(`[data-setting="${name}"]`).fill(text)

@@ -26,7 +26,7 @@ try {
   const responses = { reused: 0, fresh: 0 }
   await network.send('Network.enable')
   network.on('Network.responseReceived', ({ response }) => {
-    if (response.url.startsWith(`${url}/v1/`)) {
+    if (response.url.includes('/v1/')) {
       responses[response.connectionReused ? 'reused' : 'fresh']++
     }
   })
