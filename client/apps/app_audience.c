@@ -70,8 +70,9 @@ bool app_is_exposed(const Fly__V1__AppStatus *status)
 }
 
 /* Whether other machines reach the route's port without a domain. */
-static bool has_other_way(const Fly__V1__AppRelease *release, const Fly__V1__AppRoute *route)
+static bool has_other_way(const Fly__V1__AppStatus *status, const Fly__V1__AppRoute *route)
 {
+    const Fly__V1__AppRelease *release = status->app->current;
     bool found = false;
 
     for (size_t i = 0; release != NULL && i < release->n_processes; i++) {
@@ -80,7 +81,8 @@ static bool has_other_way(const Fly__V1__AppRelease *release, const Fly__V1__App
             continue;
         }
         found = p->host_network ||
-                (p->web && !p->unpublished && (route->port == 0 || route->port == p->port));
+                (p->web && !p->unpublished && (route->port == 0 || route->port == p->port) &&
+                 (i == 0 ? !status->address->guarded : status->app->public_ports));
         for (size_t k = 0; k < p->n_publish; k++) {
             const Fly__V1__PublishedPort *port = p->publish[k];
             found = found || (!port->udp && !port->loopback && port->target == route->port);
@@ -94,7 +96,7 @@ static void say_passwords(const struct command *command, const Fly__V1__AppStatu
 {
     for (size_t i = 0; status->address != NULL && i < status->address->n_routes; i++) {
         const Fly__V1__AppRoute *route = status->address->routes[i];
-        if (route->user[0] != '\0' && has_other_way(status->app->current, route)) {
+        if (route->user[0] != '\0' && has_other_way(status, route)) {
             command_say(command,
                         "warning: the password of %s%s does not protect the app's other "
                         "addresses: see `flyrpc domains show %s`",
@@ -103,11 +105,34 @@ static void say_passwords(const struct command *command, const Fly__V1__AppStatu
     }
 }
 
+void app_say_guard(const struct command *command, const Fly__V1__AppStatus *status)
+{
+    const char *name = status->app->name;
+    bool has_old_keeper = false;
+
+    if (status->address != NULL && status->address->guarded) {
+        command_say(command,
+                    "%s has a password, so its own names and automatic ports are closed: `flyrpc "
+                    "apps set %s --public` opens them without the password",
+                    name, name);
+    }
+    for (size_t i = 0; i < status->n_replicas; i++) {
+        has_old_keeper = has_old_keeper || status->replicas[i]->ignores_guard;
+    }
+    if (has_old_keeper) {
+        command_say(command,
+                    "warning: a host port of %s needs no password, because its replica is older "
+                    "than this release: run `flyrpc restart %s`",
+                    name, name);
+    }
+}
+
 void app_say_audience(const struct command *command, const Fly__V1__AppStatus *status)
 {
     const char *name = status->app->name;
 
     say_passwords(command, status);
+    app_say_guard(command, status);
     if (app_is_exposed(status)) {
         command_say(
             command,

@@ -21,6 +21,8 @@ json_t *app_say_entrances(const struct command *command, const Fly__V1__AppStatu
 /* Whether an automatic port accepts everyone at a public address, although the app is not public.
  */
 bool app_is_exposed(const Fly__V1__AppStatus *status);
+/* Says what the app's passwords have closed, and warns of a host port that they could not close. */
+void app_say_guard(const struct command *command, const Fly__V1__AppStatus *status);
 /* After a deploy: warns of such a port, or says that the automatic ports accept only the LAN.
  * Also warns of a password that the app's other addresses avoid. */
 void app_say_audience(const struct command *command, const Fly__V1__AppStatus *status);

@@ -284,7 +284,9 @@ PROGRAM_SETTING(take_private, NULL, .name = "private", .label = "Private",
                 .not_for_compose = "a service without ports is private")
 DEPLOY_SETTING(
     take_public, show_public, .name = "public", .label = "Public", .group = SETTING_GROUP_NETWORK,
-    .help = "Keep the automatic ports open to everyone, even if the cluster limits them to the LAN",
+    .help =
+        "Keep the automatic ports open to everyone, even if the cluster limits them to the LAN. "
+        "A domain's password then closes no name or port",
     .type = SETTING_FLAG, .scope = SETTING_OF_APP, .in_copy = SETTING_COPY_LACKS,
     .kept = SETTING_KEPT_BY_APP, .toml_key = "public", .has_field = true)
 PROGRAM_SETTING(

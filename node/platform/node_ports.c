@@ -1,5 +1,6 @@
 /* node_ports - sets up the listeners for the ports of apps. */
 #include "node/admin/front_settings.h"
+#include "node/platform/apps/records/app_guard.h"
 #include "node/platform/apps/records/apps.h"
 #include "node/platform/parts.h"
 
@@ -10,7 +11,8 @@ struct app_source node_app_source(const struct node *n)
                                .at = apps_at,
                                .find = apps_find,
                                .version = apps_version,
-                               .lan_only = front_lan_only};
+                               .lan_only = front_lan_only,
+                               .is_guarded = app_guard_closes_address};
 }
 
 void node_make_ports(struct node *n, const struct config_names *names)

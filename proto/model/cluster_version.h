@@ -30,6 +30,7 @@ enum {
     ALLOWS(CHANGE_OWNERS_DESTROY, 20, "the default destroy policy `owner`")                        \
     ALLOWS(CHANGE_END_REASON, 20, "a reason for a destroy")                                        \
     ALLOWS(CHANGE_PROLONG, 20, "an extension that depends on the present end")                     \
+    ALLOWS(CHANGE_PASSWORD_GUARDS, 20, "closing the addresses of an app with a password")          \
     MIGRATES(CHANGE_CORDONS_FILE, 19, "the ledger replaces the file `cordons`")
 
 enum cluster_change {

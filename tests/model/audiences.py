@@ -47,7 +47,17 @@ def listeners():
     return found
 
 
-def predict(model, app, entry):
+def is_closed(model, app, entry, first_process):
+    """The password of a route closes all host ports, and the app's address if that leads to the same service."""
+    if app.name not in model.apps or not app.route or app.public:
+        return False
+    is_address = entry["kind"] in ("name", "stable_port")
+    return entry["kind"] == "host_port" or is_address and app.route.service == first_process
+
+
+def predict(model, app, entry, first_process):
+    if is_closed(model, app, entry, first_process):
+        return "nobody"
     if entry["kind"] in ("stable_port", "host_port"):
         return "lan" if model.lan_only and not app.public else "everyone"
     if entry["kind"] == "published_port":
@@ -99,7 +109,7 @@ class Prober:
             shown = self.driver.get(app.owner, f"apps/{name}")
             running = {each["name"] for each in shown["processes"] if each["desired"]}
             for entry in for_visitors(shown):
-                if entry["audience"] != predict(model, app, entry):
+                if entry["audience"] != predict(model, app, entry, shown["processes"][0]["name"]):
                     raise NotYet("an app states another audience than the model", f"{name}: {entry}")
                 if ROUTED not in entry["address"]:
                     process = entry["process"] or shown["processes"][0]["name"]
@@ -117,7 +127,10 @@ class Prober:
             name, entry, runs = stated.get(target, (None, None, False))
             if name is None and any(answers):
                 raise NotYet("an app answers where it states no audience", f"{target}: {answers}")
-            reach = PLACES.index(entry["audience"]) + 1 if runs else 0
+            is_open = runs and entry["audience"] != "nobody"
+            if runs and not is_open and entry["kind"] == "host_port" and answers[0] == name:
+                answers[0] = None  # this process may have the user ID of the proxy, which the port accepts
+            reach = PLACES.index(entry["audience"]) + 1 if is_open else 0
             if answers != [name] * reach + [None] * (len(PLACES) - reach):
                 raise NotYet("a name or port has another audience than its app states", f"{name}: {entry}",
                              *(f"from {place}: {answer}" for place, answer in zip(PLACES, answers)))

@@ -5,17 +5,22 @@ import json
 import threading
 import time
 
+from audiences import ROUTED
+
 PROXY = ("127.0.0.1", 7480)
 WEBHOOK = ("127.0.0.1", 5001)
 PATIENCE_S = 3  # of a visitor
 
 
-def visit(app, path="/", patience=PATIENCE_S):
-    """Returns None if the app answers a request for its name, and otherwise what the visitor gets."""
+def visit(app, path="/", patience=PATIENCE_S, suffix=".localhost"):
+    """Returns None if the app answers a request for its name, and otherwise what the visitor gets. If a password has
+    closed the name, the visitor takes the exempt path of the app's route."""
     connection = http.client.HTTPConnection(*PROXY, timeout=patience)
     try:
-        connection.request("GET", path, headers={"Host": f"{app}.localhost"})
+        connection.request("GET", path, headers={"Host": app + suffix})
         response = connection.getresponse()
+        if response.status == 403 and suffix != ROUTED:
+            return visit(app, "/in/open" + path, patience, ROUTED)
         is_right = response.status == 200 and response.read().startswith(f"{app}/".encode())
         return None if is_right else f"status {response.status}"
     except (OSError, http.client.HTTPException) as error:

@@ -53,7 +53,7 @@ static void survey_app(struct survey *s, const Fly__V1__AppStatus *status)
             continue;
         }
         has_port = true;
-        if (audience_of(shape_audience_host(replica)) != wanted) {
+        if (!replica->guarded && audience_of(shape_audience_host(replica)) != wanted) {
             s->may_settle = true;
             doubt(s, json_sprintf("host %s has not confirmed the audience of port %u of %s; a "
                                   "replica from before 0.14.0 needs `flyrpc restart %s`",

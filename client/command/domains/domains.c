@@ -208,6 +208,20 @@ static void warn_of_routes(struct command *command, const Fly__V1__Domain *chang
     domain_list_fini(&list);
 }
 
+static void say_guard(struct command *command, const Fly__V1__Domain *changed)
+{
+    struct app_view view = {0};
+    struct failure failure = {0};
+
+    if (app_try_get(command, changed->owner, changed->app, &view, &failure) == FLY_OK) {
+        app_say_guard(command, view.status);
+    } else {
+        command_say(command, "warning: cannot check the app's host ports: %s", failure.message);
+    }
+    failure_fini(&failure);
+    app_view_fini(&view);
+}
+
 static int put_result(struct command *command, const struct options *o, const Fly__V1__Domain *d)
 {
     const Fly__V1__DomainChange what = o->request.change;
@@ -220,6 +234,9 @@ static int put_result(struct command *command, const struct options *o, const Fl
                 d->dashboard ? "the dashboard" : d->app);
     if (d->n_routes > 0 && !d->dashboard && what != CHANGE(RENEW)) {
         warn_of_routes(command, d);
+    }
+    if (o->asks_password && !d->dashboard) {
+        say_guard(command, d);
     }
     if (o->request.port != 0 ||
         o->request.method == FLY__V1__DOMAIN_METHOD__DOMAIN_METHOD_PASSTHROUGH) {

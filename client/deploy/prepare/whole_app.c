@@ -257,7 +257,9 @@ static void add_audiences(const struct deploy *d, json_t *summary)
     const Fly__V1__AppAddress *address = t->view.status != NULL ? t->view.status->address : NULL;
     struct entrance automatic = {.kind = ENTRANCE_STABLE_PORT,
                                  .lan_only = app_is_lan_only(t->view.status),
-                                 .is_public = deploy_target_is_public(t)};
+                                 .is_public = deploy_target_is_public(t),
+                                 .guarded = address != NULL && address->guarded &&
+                                            !deploy_target_is_public(t)};
     json_t *list = json_array();
 
     if (plans_address(d)) {

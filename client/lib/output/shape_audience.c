@@ -81,12 +81,14 @@ struct entrance shape_audience_stable(const Fly__V1__AppStatus *status)
 {
     return (struct entrance){.kind = ENTRANCE_STABLE_PORT,
                              .lan_only = status->address != NULL && status->address->lan_only,
-                             .is_public = status->app->public_ports};
+                             .is_public = status->app->public_ports,
+                             .guarded = status->address != NULL && status->address->guarded};
 }
 
 struct entrance shape_audience_host(const Fly__V1__AppReplica *replica)
 {
-    return (struct entrance){.kind = ENTRANCE_HOST_PORT, .lan_only = replica->lan_only};
+    return (struct entrance){
+        .kind = ENTRANCE_HOST_PORT, .lan_only = replica->lan_only, .guarded = replica->guarded};
 }
 
 bool shape_audience_has_host_port(const Fly__V1__AppReplica *replica)

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "node/admin/front_settings.h"
+#include "node/platform/apps/records/app_guard.h"
 #include "node/platform/apps/records/apps.h"
 #include "node/platform/domains/core/target.h"
 #include "proto/model/ports/audience.h"
@@ -127,7 +128,8 @@ static void find_open_addresses(struct search *s)
 
     s->port = target_port(s->app, s->process, s->route->service, s->route->port);
     s->out->open_addresses = (char **)pool_take(s->pool, OPEN_MAX, sizeof(char *));
-    if (s->process->web && !s->process->unpublished && s->process->port == s->port) {
+    if (s->process->web && !s->process->unpublished && s->process->port == s->port &&
+        !app_guard_closes_address(s->d->f, s->app)) {
         note_address(s);
     }
     note_ports(s);

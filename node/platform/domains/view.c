@@ -6,9 +6,11 @@
 #include <string.h>
 
 #include "node/platform/apps/core/ports.h"
+#include "node/platform/apps/records/app_guard.h"
 #include "node/platform/apps/records/apps.h"
 #include "node/platform/domains/core/target.h"
 #include "node/platform/domains/domains.h"
+#include "node/server/version_gate.h"
 #include "proto/base/check.h"
 
 enum { ROUTES_MS = 10000 }; /* nodes may have joined */
@@ -127,7 +129,8 @@ static bool passes_http(const struct domains *d, const Fly__V1__DomainRecord *r)
 static uint64_t hash_route(const struct domains *d, const struct domain_entry *entry)
 {
     const Fly__V1__DomainRecord *r = entry->record;
-    uint64_t numbers[] = {entry->hash, entry->follows != NULL, 0, passes_http(d, r)};
+    uint64_t numbers[] = {entry->hash, entry->follows != NULL, 0, passes_http(d, r),
+                          app_guard_of_claim(d->f, entry)};
     struct proxy_target target;
 
     for (size_t i = 0; i < r->n_routes; i++) {
@@ -206,6 +209,7 @@ static void fill_route(const struct domains *d, const struct domain_entry *entry
     (void)fly_copy_string(out->thumbprint, sizeof out->thumbprint, lead->thumbprint);
     out->wants_https = lead->method != FLY__V1__DOMAIN_METHOD__DOMAIN_METHOD_NONE;
     out->dashboard = domain_is_dashboard(r);
+    out->guards_name = app_guard_of_claim(d->f, entry) == GUARD_ADDRESS;
     out->claimed_ms = r->claimed_ms;
     out->id = domains_route_id(entry);
     out->certificate = certificate_id(lead);
@@ -263,10 +267,14 @@ static void update_routes(struct domains *d)
 
 const struct domain_set *domains_view(struct domains *d)
 {
-    if (d->resolved_table != d->table.version || d->resolved_apps != apps_version(d->f)) {
+    /* Both terms only grow. */
+    const uint64_t apps = apps_version(d->f) + front_allows(d->f, CHANGE_PASSWORD_GUARDS);
+
+    if (d->resolved_table != d->table.version || d->resolved_apps != apps) {
         d->resolved_table = d->table.version;
-        d->resolved_apps = apps_version(d->f);
+        d->resolved_apps = apps;
         domain_resolve(&d->table.set, find_app, d->f);
+        d->table.set.version++;
         if (d->proxy != NULL) {
             update_routes(d);
         }

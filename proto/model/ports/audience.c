@@ -4,6 +4,9 @@
 
 enum audience audience_of(struct entrance entrance)
 {
+    if (entrance.guarded) {
+        return AUDIENCE_NOBODY;
+    }
     switch (entrance.kind) {
     case ENTRANCE_NAME:
         return AUDIENCE_LAN;

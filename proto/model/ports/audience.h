@@ -34,6 +34,7 @@ struct entrance {
     bool loopback;  /* a published port on 127.0.0.1 */
     bool lan_only;  /* the cluster limits automatic ports, which are the stable and host ports */
     bool is_public; /* the app is exempt from that limit */
+    bool guarded;   /* a domain's password has closed the name or the automatic port */
     bool inbound;   /* the other end of a link or network reaches the app */
 };
 

@@ -62,6 +62,9 @@ ask_about_requests() {
     run_line "" 'echo open-sesame | flyrpc domains add shop shop.example.org --password --user ada'
     wait_for 60 "the password" has_status 401 https://shop.example.org
     expect_visit '.bytes == 0' -u ada:open-sesame https://shop.example.org
+    wait_for 60 "the name to close" has_status 403 shop.local
+    expect_exit 0 fly apps set shop --public
+    wait_for 60 "the name to open" has_status 200 shop.local
     wait "$slow" || fail "the slow request failed: $(cat "$tmp/slow")"
 }
 

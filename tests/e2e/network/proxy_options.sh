@@ -131,6 +131,8 @@ replicas_of() {
     done | sort -u | wc -l
 }
 spreads() { [ "$(replicas_of "$@")" = 2 ]; }
+expect_status 403 http://shop.localhost/
+expect_exit 0 flyrpc apps set shop --public
 expect_exit 0 flyrpc scale shop 2
 wait_for 60 "two replicas to answer" spreads http://shop.localhost/
 refuse_text "$tmp/headers" "set-cookie"
@@ -165,7 +167,7 @@ expect_answer ".vm != \"$first\"" http://shop.localhost/ "${moved[@]}" "${second
 expect_text "$tmp/headers" "set-cookie: flylight-replica="
 expect_status 200 http://example.org/a/b/
 expect_text "$tmp/headers" "; Path=/a/b;"
-expect_status 200 http://docs.localhost/
+expect_status 200 http://example.org/docs/
 refuse_text "$tmp/headers" "set-cookie"
 
 step "passthrough waits while the node is down, other domains work, and everything returns with it"

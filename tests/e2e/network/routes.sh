@@ -60,8 +60,8 @@ expect_exit 0 fly deploy "$tmp/bobs" --token "$bob_token"
 
 step "a password protects the first route, and the challenge still passes"
 protect shop example.org/admin --user ada
-expect_text "$err" "does not protect shop.local (lan)"
-expect_text "$err" "does not protect the stable port"
+expect_text "$err" "its own names and automatic ports are closed"
+refuse_text "$err" "does not protect"
 wait_for 60 "the protected route" answers 1 https://example.org/admin 200 "${login[@]}"
 refuse_text "$out" "uthorization"
 expect_status 401 /admin/x -u ada:wrong-password
@@ -214,7 +214,7 @@ wait_for 30 "the slow response to begin" grep -q "api on" "$tmp/slow"
 procfile backend
 expect_exit 0 ada deploy "$tmp/shop"
 expect_text "$err" "a domain leads nowhere, because the app has no service api"
-expect_text "$err" "the password of example.org/admin does not protect"
+expect_text "$err" "its own names and automatic ports are closed"
 wait "$request" || fail "the rollout broke a request"
 expect_text "$tmp/slow" "the end"
 wait_for 60 "the route to fail" answers 1 https://example.org/api 503

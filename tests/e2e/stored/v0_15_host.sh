@@ -23,6 +23,8 @@ content() { # what the host's apps serve, on the host itself and after a restore
     admin same 'domains list' "$domains"
     same 'apps show shop' "$entrances"
     is "the kept directory and the linked file" "kept ada" pages wiki $cwd/pages/home $cwd/users.json
+    is "the name of shop, which has a password" 403 http_status get shop /app/serve
+    does apps set shop --public
     is "shop" photo pages shop /uploads/note
     is "its database" "$numbers" rows shop
     is "its URL" "$(stored url .)" get shop /env/DATABASE_URL

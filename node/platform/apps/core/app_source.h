@@ -19,6 +19,8 @@ struct app_source {
     const Fly__V1__App *(*find)(const struct front *f, const char *owner, const char *name);
     uint64_t (*version)(const struct front *f);
     bool (*lan_only)(const struct front *f); /* front_lan_only */
+    bool (*is_guarded)(const struct front *f,
+                       const Fly__V1__App *app); /* app_guard_closes_address */
 };
 
 #endif

@@ -3,13 +3,17 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "node/admin/front_settings.h"
 #include "node/config/config.h"
 #include "node/platform/apps/host/feature_state.h"
+#include "node/platform/apps/records/app_guard.h"
 #include "node/platform/apps/records/apps.h"
 #include "node/platform/images/fetch.h"
+#include "node/platform/net/proxy/ingress.h"
 #include "node/platform/platform_base/handler.h"
+#include "node/platform/runtime/keeper/net/port_guard.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
 #include "proto/model/archive.h"
@@ -19,18 +23,25 @@
 enum {
     LOOK_MS = 2000, /* addresses change, old keepers end, and failed writes are repeated */
     LINE_SIZE = FLY_SUBJECT_SIZE + FLY_NAME_SIZE + 2,
-    TEXT_MAX = ARCHIVE_PIECE_MAX - LINE_SIZE, /* the host ports of further apps stay limited */
+    TEXT_MAX = ARCHIVE_PIECE_MAX - 2 * LINE_SIZE, /* the host ports of further apps stay limited */
 };
 
-struct host_ports {
+/* One of the agent's files for keepers. */
+struct port_file {
     char *sent;      /* the text that the agent is storing; NULL: none */
-    char *confirmed; /* the text that the agent has; "": no limit; NULL: not known */
+    char *confirmed; /* the text that the agent has; "": no file; NULL: not known */
     uint8_t *old_keepers;
     size_t old_keeper_count;
     uint64_t version; /* of the inputs of the last text */
     int64_t look_ms;
     bool warned;
-    bool destroyed; /* the agent's answer frees it */
+};
+
+enum { LAN_LIMIT, GUARD, FILES };
+
+struct host_ports {
+    struct port_file files[FILES];
+    bool destroyed; /* the agent's last answer frees it */
 };
 
 void host_ports_create(struct front *f)
@@ -41,9 +52,11 @@ void host_ports_create(struct front *f)
 
 static void release(struct host_ports *h)
 {
-    if (h->destroyed && h->sent == NULL) {
-        free(h->confirmed);
-        free(h->old_keepers);
+    if (h->destroyed && h->files[LAN_LIMIT].sent == NULL && h->files[GUARD].sent == NULL) {
+        for (size_t i = 0; i < FILES; i++) {
+            free(h->files[i].confirmed);
+            free(h->files[i].old_keepers);
+        }
         free(h);
     }
 }
@@ -55,34 +68,28 @@ void host_ports_destroy(struct front *f)
     app_host_state(f)->host_ports = NULL;
 }
 
-/* The proxies of other edges may connect to host ports, so members count as part of the LAN. */
-static void put_networks(const struct front *f, FILE *out)
+/* The proxies of other edges may connect to host ports. */
+static void put_members(const struct front *f, FILE *out)
 {
     const struct directory *d = f->config.directory;
     char host[64];
 
-    (void)fputs(f->config.settings != NULL ? f->config.settings->lan_networks : "", out);
     for (uint32_t i = 0; i < d->member_count && ftell(out) < TEXT_MAX / 2; i++) {
         directory_host_text(&d->members[i], host, sizeof host);
         const char *address = host + (host[0] == '[');
         (void)fprintf(out, ",%.*s", (int)strcspn(address, "]"), address);
     }
-    (void)fputc('\n', out);
 }
 
-/* The contents of LAN_LIMIT_FILE, from malloc. */
-static char *compose(const struct front *f)
+static void put_lan_limit(const struct front *f, FILE *out)
 {
-    char *text = NULL;
-    size_t size = 0;
-    FILE *out = open_memstream(&text, &size);
-    const bool lan_only = front_lan_only(f);
-
-    FLY_CHECK(out != NULL);
-    if (lan_only) {
-        put_networks(f, out);
+    if (!front_lan_only(f)) {
+        return;
     }
-    for (size_t i = 0; lan_only && i < apps_count(f) && ftell(out) < TEXT_MAX; i++) {
+    (void)fputs(f->config.settings != NULL ? f->config.settings->lan_networks : "", out);
+    put_members(f, out);
+    (void)fputc('\n', out);
+    for (size_t i = 0; i < apps_count(f) && ftell(out) < TEXT_MAX; i++) {
         const Fly__V1__App *app = apps_at(f, i);
         const struct entrance port = {
             .kind = ENTRANCE_HOST_PORT, .lan_only = true, .is_public = app->public_ports};
@@ -90,72 +97,129 @@ static char *compose(const struct front *f)
             (void)fprintf(out, "%s/%s\n", app->owner, app->name);
         }
     }
+}
+
+struct guard_list {
+    const struct front *f;
+    FILE *out;
+};
+
+static void put_guarded(void *user, const Fly__V1__DomainRecord *r)
+{
+    const struct guard_list *list = user;
+
+    if (ftell(list->out) >= TEXT_MAX) {
+        return;
+    }
+    if (ftell(list->out) == 0) {
+        (void)fprintf(list->out, "%u", geteuid());
+        if (ingress_hosts_port(list->f->config.platform->ingress) == 0) {
+            put_members(list->f, list->out);
+        }
+        (void)fputc('\n', list->out);
+    }
+    (void)fprintf(list->out, "%s/%s\n", r->owner, r->app);
+    if (ftell(list->out) >= TEXT_MAX) {
+        (void)fputs(PORT_GUARD_ALL "\n", list->out);
+    }
+}
+
+/* The contents of LAN_LIMIT_FILE or PORT_GUARD_FILE, from malloc. */
+static char *compose(const struct front *f, size_t which)
+{
+    char *text = NULL;
+    size_t size = 0;
+    FILE *out = open_memstream(&text, &size);
+
+    FLY_CHECK(out != NULL);
+    if (which == LAN_LIMIT) {
+        put_lan_limit(f, out);
+    } else {
+        app_guard_each(f, put_guarded, &(struct guard_list){f, out});
+    }
     FLY_CHECK(fclose(out) == 0);
     return text;
 }
 
-static void on_told(void *user, uint64_t ticket, const struct agent_told *told)
+static void on_told(void *user, uint64_t which, const struct agent_told *told)
 {
     struct host_ports *h = user;
+    struct port_file *file = &h->files[which];
     const bool stored = told->error.status == FLY_OK;
 
-    (void)ticket;
-    free(h->confirmed);
-    free(h->old_keepers);
-    h->confirmed = stored ? h->sent : NULL;
-    h->old_keeper_count = told->bytes.size / sizeof(uint64_t);
-    h->old_keepers = malloc(told->bytes.size + 1);
-    FLY_CHECK(h->old_keepers != NULL);
+    free(file->confirmed);
+    free(file->old_keepers);
+    file->confirmed = stored ? file->sent : NULL;
+    file->old_keeper_count = told->bytes.size / sizeof(uint64_t);
+    file->old_keepers = malloc(told->bytes.size + 1);
+    FLY_CHECK(file->old_keepers != NULL);
     if (told->bytes.size > 0) {
-        memcpy(h->old_keepers, told->bytes.data, told->bytes.size);
+        memcpy(file->old_keepers, told->bytes.data, told->bytes.size);
     }
     if (!stored) {
-        free(h->sent);
+        free(file->sent);
     }
-    if (!stored && !h->warned && !h->destroyed) {
+    if (!stored && !file->warned && !h->destroyed) {
         fly_log_warn("audience.not_applied", F_STR("error", told->error.text));
     }
-    h->warned = !stored;
-    h->sent = NULL;
+    file->warned = !stored;
+    file->sent = NULL;
     release(h);
 }
 
-void host_ports_turn(struct front *f, int64_t now_ms)
+static void update(struct front *f, size_t which, uint64_t version, int64_t now_ms)
 {
     struct host_ports *h = app_host_state(f)->host_ports;
-    const uint64_t version = apps_version(f) + token_book_settings_version(f->config.gate.book) +
-                             ((uint64_t)f->config.directory->member_count << 48);
-    Fly__V1__AudienceSetting setting;
+    struct port_file *file = &h->files[which];
 
-    /* A node that has not heard of the setting leaves the agent's file as it is. */
-    if (f->config.platform->fetch == NULL || f->config.platform->logs == NULL || f->stopping ||
-        h->sent != NULL || (version == h->version && now_ms < h->look_ms) ||
-        (front_audience_tell(f, &setting) == NULL && !front_lan_only(f))) {
+    if (file->sent != NULL || (version == file->version && now_ms < file->look_ms)) {
         return;
     }
-    char *text = compose(f);
+    char *text = compose(f, which);
     const struct agent_upload about = {.bytes = {(const uint8_t *)text, strlen(text)}};
-    const bool is_current = h->confirmed != NULL && strcmp(text, h->confirmed) == 0 &&
-                            (h->old_keeper_count == 0 || text[0] == '\0');
+    const bool is_current = file->confirmed != NULL && strcmp(text, file->confirmed) == 0 &&
+                            (file->old_keeper_count == 0 || text[0] == '\0');
     if (is_current ||
-        fetch_ask(f->config.platform->fetch, AGENT_LAN_LIMIT, &about, on_told, h, 0)) {
-        h->version = version;
-        h->look_ms = now_ms + LOOK_MS;
-        h->sent = is_current ? NULL : text;
+        fetch_ask(f->config.platform->fetch, which == GUARD ? AGENT_PORT_GUARD : AGENT_LAN_LIMIT,
+                  &about, on_told, h, which)) {
+        file->version = version;
+        file->look_ms = now_ms + LOOK_MS;
+        file->sent = is_current ? NULL : text;
     }
-    if (h->sent == NULL) {
+    if (file->sent == NULL) {
         free(text);
     }
 }
 
-static bool has_old_keeper(const struct host_ports *h, uint64_t vm)
+void host_ports_turn(struct front *f, int64_t now_ms)
 {
-    for (size_t i = 0; i < h->old_keeper_count; i++) {
-        if (fly_load_u64(h->old_keepers + i * sizeof vm) == vm) {
+    const uint64_t version = apps_version(f) + token_book_settings_version(f->config.gate.book) +
+                             ((uint64_t)f->config.directory->member_count << 48);
+    Fly__V1__AudienceSetting setting;
+
+    if (f->config.platform->fetch == NULL || f->config.platform->logs == NULL || f->stopping) {
+        return;
+    }
+    /* A node that has not heard of the setting leaves the agent's file as it is. */
+    if (front_audience_tell(f, &setting) != NULL || front_lan_only(f)) {
+        update(f, LAN_LIMIT, version, now_ms);
+    }
+    update(f, GUARD, version + app_guard_version(f), now_ms);
+}
+
+static bool has_old_keeper(const struct port_file *file, uint64_t vm)
+{
+    for (size_t i = 0; i < file->old_keeper_count; i++) {
+        if (fly_load_u64(file->old_keepers + i * sizeof vm) == vm) {
             return true;
         }
     }
     return false;
+}
+
+static bool has_line(const struct port_file *file, const char *line)
+{
+    return file->confirmed != NULL && strstr(file->confirmed, line) != NULL;
 }
 
 void host_ports_report(const struct front *f, Fly__V1__AppReport *report)
@@ -164,14 +228,20 @@ void host_ports_report(const struct front *f, Fly__V1__AppReport *report)
     char line[LINE_SIZE + 1];
     uint64_t vm = 0;
 
-    if (h == NULL || h->confirmed == NULL || h->confirmed[0] == '\0') {
+    if (h == NULL) {
         return;
     }
+    const struct port_file *limit = &h->files[LAN_LIMIT];
+    const struct port_file *guard = &h->files[GUARD];
     (void)snprintf(line, sizeof line, "\n%s/%s\n", report->owner, report->name);
-    const bool limited = strstr(h->confirmed, line) == NULL;
-    for (size_t i = 0; limited && i < report->n_replicas; i++) {
+    const bool limited = has_line(limit, "\n") && !has_line(limit, line);
+    const bool guarded = has_line(guard, line) || has_line(guard, "\n" PORT_GUARD_ALL "\n");
+    for (size_t i = 0; i < report->n_replicas; i++) {
         Fly__V1__AppReplica *replica = report->replicas[i];
-        replica->lan_only = vmid_parse(replica->vm->id, &vm) && vmid_tag(vm) == f->config.tag &&
-                            !has_old_keeper(h, vm);
+        if (vmid_parse(replica->vm->id, &vm) && vmid_tag(vm) == f->config.tag) {
+            replica->lan_only = limited && !has_old_keeper(limit, vm);
+            replica->ignores_guard = guarded && has_old_keeper(guard, vm);
+            replica->guarded = guarded && !replica->ignores_guard;
+        }
     }
 }

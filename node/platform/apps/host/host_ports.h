@@ -12,7 +12,7 @@ struct front;
 void host_ports_create(struct front *f);
 void host_ports_destroy(struct front *f);
 void host_ports_turn(struct front *f, int64_t now_ms);
-/* Sets `lan_only` in the report's replicas. */
+/* Sets `lan_only`, `guarded` and `ignores_guard` in the report's replicas. */
 void host_ports_report(const struct front *f, Fly__V1__AppReport *report);
 
 #endif

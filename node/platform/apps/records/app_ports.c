@@ -7,10 +7,12 @@
 #include "node/admin/front_settings.h"
 #include "node/platform/apps/core/addresses.h"
 #include "node/platform/apps/core/volume_guard.h"
+#include "node/platform/apps/records/app_guard.h"
 #include "node/platform/apps/records/apps.h"
 #include "node/platform/apps/records/shared_state.h"
 #include "node/platform/domains/core/target.h"
 #include "node/platform/net/ports/ports.h"
+#include "node/platform/net/proxy/domain_proxy.h"
 #include "node/platform/platform_base/handler.h"
 #include "node/platform/runtime/keeper/net/lan_clients.h"
 #include "proto/base/check.h"
@@ -118,7 +120,13 @@ static void add_urls(const struct front *f, const Fly__V1__App *app, Fly__V1__Ap
 {
     struct ingress_urls urls;
 
-    ingress_urls(f->config.platform->ingress, app->name, app->owner, &urls);
+    if (address->guarded) {
+        urls = (struct ingress_urls){.url = ""};
+        (void)domain_proxy_url(ingress_domains(f->config.platform->ingress), app->name, app->owner,
+                               urls.url, sizeof urls.url);
+    } else {
+        ingress_urls(f->config.platform->ingress, app->name, app->owner, &urls);
+    }
     address->url = pool_text(pool, urls.url);
     address->lan_url = pool_text(pool, urls.lan_url);
     address->lan_waits = urls.lan_waits;
@@ -137,13 +145,14 @@ Fly__V1__AppAddress *app_ports_address(const struct front *f, const Fly__V1__App
 
     address->warnings = (char **)pool_take(pool, WARNINGS_MAX, sizeof(char *));
     address->host = pool_text(pool, ports_host(f->config.platform->ports));
+    address->guarded = app_guard_closes_address(f, app);
     if (app_release_is_public(release) && !release->processes[0]->tcp) {
         add_urls(f, app, address, pool);
     }
     for (size_t i = 0; i < count; i++) {
         const bool served = ports_serves(f->config.platform->ports, app, claims[i], cause);
         if (served && claims[i].stable && app_release_is_public(release)) {
-            address->port = claims[i].port;
+            address->port = address->guarded ? 0 : claims[i].port;
         } else if (cause[0] != '\0') {
             (void)snprintf(text, sizeof text, "port %u/%s does not lead to the app: %s",
                            claims[i].port, published_protocol(claims[i].udp), cause);
@@ -243,7 +252,12 @@ void app_ports_add_audience(const struct front *f, Fly__V1__AppStatus *status, s
 
     address->lan_only = front_lan_only(f);
     address->names = (char **)pool_take(pool, NAMES_MAX, sizeof(char *));
-    ingress_names(f->config.platform->ingress, app->name, app->owner, add_name, &names);
+    if (address->guarded) {
+        domain_proxy_each(ingress_domains(f->config.platform->ingress), app->name, app->owner,
+                          add_name, &names);
+    } else {
+        ingress_names(f->config.platform->ingress, app->name, app->owner, add_name, &names);
+    }
     warn(address, add_routes(f, app, address, pool), pool);
     if (!app_is_public(app)) {
         return;

@@ -45,6 +45,7 @@ struct domain_entry {
 struct domain_set {
     struct domain_entry *entries;
     size_t count;
+    uint64_t version; /* the caller's: it grows whenever the set is resolved */
 };
 
 /* Whether a record from a file or another node is within the limits. */

@@ -233,6 +233,25 @@ bool target_is_address(const Fly__V1__App *app, const Fly__V1__StoredRoute *rout
            (is_address_in(serving_release(app), route) && is_address_in(next_release(app), route));
 }
 
+enum target_guard target_guard_of(const Fly__V1__App *app, const Fly__V1__DomainRecord *r)
+{
+    enum target_guard guard = GUARD_NONE;
+
+    for (size_t i = 0; !app->public_ports && i < r->n_routes; i++) {
+        const Fly__V1__StoredRoute *route = r->routes[i];
+        if (!route_has_password(route) || route->redirect[0] != '\0') {
+            continue;
+        }
+        /* During a rollout, either release may answer at the address. */
+        if (route_is_default(route) || is_address_in(serving_release(app), route) ||
+            is_address_in(next_release(app), route)) {
+            return GUARD_ADDRESS;
+        }
+        guard = GUARD_HOST_PORTS;
+    }
+    return guard;
+}
+
 uint16_t target_port(const Fly__V1__App *app, const Fly__V1__AppProcess *process,
                      const char *service, uint32_t port)
 {

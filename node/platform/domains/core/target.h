@@ -31,4 +31,14 @@ const Fly__V1__AppProcess *target_process(const Fly__V1__App *app,
 bool target_is_missing(const Fly__V1__App *app, const Fly__V1__StoredRoute *route,
                        char out[static DOMAIN_TEXT_SIZE]);
 
+/* What an app's passwords close, so that no visitor gets around them. Each includes the previous.
+ */
+enum target_guard {
+    GUARD_NONE, /* it has no password, or its owner has made it public */
+    GUARD_HOST_PORTS,
+    GUARD_ADDRESS, /* its names and its stable port, which lead to a port with a password */
+};
+/* For one of the app's claims. */
+enum target_guard target_guard_of(const Fly__V1__App *app, const Fly__V1__DomainRecord *r);
+
 #endif

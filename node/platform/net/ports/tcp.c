@@ -124,10 +124,13 @@ static bool stable_port_admits(const struct service *service, int fd)
     const Fly__V1__App *app = apps->find(*apps->front, service->owner, service->name);
     const struct entrance port = {.kind = ENTRANCE_STABLE_PORT,
                                   .lan_only = apps->lan_only(*apps->front),
-                                  .is_public = app != NULL && app->public_ports};
+                                  .is_public = app != NULL && app->public_ports,
+                                  .guarded = apps->is_guarded(*apps->front, app)};
+    const enum audience audience = audience_of(port);
 
-    return !has_dashboard_address(fd) && (audience_of(port) == AUDIENCE_EVERYONE ||
-                                          lan_has_client(fd, service->config->lan_networks));
+    return !has_dashboard_address(fd) &&
+           (audience == AUDIENCE_EVERYONE ||
+            (audience == AUDIENCE_LAN && lan_has_client(fd, service->config->lan_networks)));
 }
 
 static void pause_accepting(struct listener *listener)

@@ -46,6 +46,7 @@ struct domain_route {
     uint64_t certificate; /* identifies `pem`; 0: there is none */
     char *pem;
     bool dashboard;
+    bool guards_name;          /* a password closes the app's own names */
     struct domain_path *paths; /* none: "/" leads to the app's name */
     size_t path_count;
     /* With TLS passthrough, which has no paths: */

@@ -2,7 +2,8 @@
  * domain_proxy_map - the map that leads from a host name and a path to a backend.
  *
  * A domain's line is `KEY BACKEND:SCHEME:THUMBPRINT`. The key is a host name, `ZONE/ANY` for a
- * wildcard, or `LABEL/NODE` for a first label that no wildcard matches.
+ * wildcard, `LABEL/NODE` for a first label that no wildcard matches, or `APP/GUARD` for an app
+ * whose own names a password closes.
  *
  * A domain with routes has the backend `nobody`, and two more fields: its name, and "paths" if it
  * has a route below "/". Each route then has this value under two keys:
@@ -161,6 +162,11 @@ char *domain_proxy_map(const struct domain_proxy *d, const struct plan *plan)
         if (end == r->count || domain_proxy_is_first(r, end)) {
             put_domain(out, d, plan, &r->routes[first], end - first);
             first = end;
+        }
+    }
+    for (size_t i = 0; i < r->count; i++) {
+        if (r->routes[i].guards_name) {
+            (void)fprintf(out, "%s/GUARD -\n", r->routes[i].app);
         }
     }
     for (size_t i = 0; i < r->node_count; i++) {

@@ -55,6 +55,11 @@ static const char exempt_rules[] =
     "  http-request del-header x-original-url if" HAS("exempt") "\n"
     "  http-request del-header x-rewrite-url if" HAS("exempt") "\n";
 
+static const char guarded_name_rule[] =
+    REFUSE(403, "This app has a password, so it answers only at its domains.")
+    " if !" HAS_DOMAIN HAS("pool")
+    " { var(txn.host),field(1,.),concat(/GUARD),map(" DOMAIN_MAP ") -m found }\n";
+
 /* A browser may reuse another domain's connection, if that certificate has this name too. */
 static const char passthrough_rules[] =
     REFUSE(421, "This domain needs a connection of its own.")
@@ -142,6 +147,7 @@ static void put_loose_search(FILE *file)
 
 static void put_route_guards(FILE *file)
 {
+    (void)fputs(guarded_name_rule, file);
     put_loose_search(file);
     (void)fputs(ambiguity_rules, file);
     (void)fputs(exempt_rules, file);

@@ -117,8 +117,8 @@ static void answer(struct agent *a, const struct job *job)
         standbys_answer(a, job->upload.bytes, job->ticket);
     } else if (job->question == AGENT_TRASH) {
         trash_answer(a, &job->upload, job->ticket);
-    } else if (job->question == AGENT_LAN_LIMIT) {
-        lan_limit_answer(a, job->upload.bytes, job->ticket);
+    } else if (job->question == AGENT_LAN_LIMIT || job->question == AGENT_PORT_GUARD) {
+        port_files_answer(a, job->question, job->upload.bytes, job->ticket);
     } else if (job->question == AGENT_NETWORK) {
         network_answer(a, job->upload.bytes, job->ticket);
     } else if (job->question == AGENT_BUILD_CACHES || job->question == AGENT_BUILD_CACHES_DELETE) {

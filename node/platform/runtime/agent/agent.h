@@ -96,9 +96,10 @@ enum agent_question {
     AGENT_DISK_ERROR, /* `have` in the answer is disk_monitor_error() of the agent's disk */
     AGENT_LINKS, /* `digest`: a workload. The answer is a fly.v1.Workload with only its links */
     AGENT_OLD_PROCESSES, /* the answer is a fly.v1.OldProcessesReply */
+    AGENT_PORT_GUARD,    /* as AGENT_LAN_LIMIT, for PORT_GUARD_FILE */
 };
 enum {
-    AGENT_QUESTION_LAST = AGENT_OLD_PROCESSES,
+    AGENT_QUESTION_LAST = AGENT_PORT_GUARD,
     AGENT_USAGE_MAX = 3072, /* VMs in one question */
     /* Of a question or an answer: a workload with its variables, and the fields around them. */
     AGENT_BYTES_MAX = WORKLOAD_BYTES_MAX + ENV_SEALED_MAX + 2048,

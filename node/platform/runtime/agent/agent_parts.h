@@ -428,8 +428,9 @@ void volumes_answer(struct agent *a, enum agent_question question, const struct 
 void trash_start(struct agent *a);
 /* Restores that are in progress go on. */
 void trash_stop(struct agent *a);
-/* lan_limit.c: AGENT_LAN_LIMIT. */
-void lan_limit_answer(struct agent *a, struct fly_bytes text, uint64_t ticket);
+/* port_files.c: AGENT_LAN_LIMIT and AGENT_PORT_GUARD. */
+void port_files_answer(struct agent *a, enum agent_question question, struct fly_bytes text,
+                       uint64_t ticket);
 /* old_processes.c: AGENT_OLD_PROCESSES. */
 void old_processes_answer(struct agent *a, uint64_t ticket);
 

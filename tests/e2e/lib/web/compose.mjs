@@ -192,7 +192,8 @@ try {
   await one.keyboard.press('End')
   await fill('[data-password]', 'open sesame')
   await submit()
-  await shows('[data-route="shop.example.org/"]', 'does not protect')
+  await until('the stable port to close', () => one.locator('[data-list="audiences"] [data-audience="nobody"]', { hasText: 'stable port' }).count())
+  execFileSync('flyrpc', ['domains', 'add', 'shop', 'shop.example.org', '--no-password'])
 
   step('an admin limits the cluster to the LAN, and opens one app again')
   const stablePort = (audience) => until(`the stable port to accept ${audience}`, async () => {

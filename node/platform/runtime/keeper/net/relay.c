@@ -15,6 +15,7 @@
 
 #include "node/platform/runtime/keeper/log/output.h"
 #include "node/platform/runtime/keeper/net/lan_clients.h"
+#include "node/platform/runtime/keeper/net/port_guard.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/descriptors.h"
@@ -355,7 +356,8 @@ static void on_connection(struct loop_watch *watch, uint32_t events)
         }
         return;
     }
-    if (relay->app != NULL && !lan_limit_admits("../" LAN_LIMIT_FILE, relay->app, fd)) {
+    if (relay->app != NULL && (!lan_limit_admits("../" LAN_LIMIT_FILE, relay->app, fd) ||
+                               !port_guard_admits("../" PORT_GUARD_FILE, relay->app, fd))) {
         relay_spoil(fd);
         (void)close(fd);
         return;
