@@ -26,8 +26,7 @@ static bool contradicts(const Fly__V1__AppRelease *known, const Fly__V1__Release
     return true;
 }
 
-/* A host may still have a release that failed, or that a client staged and never deployed. */
-static bool is_valid(const Fly__V1__App *record, const Fly__V1__Release *of)
+bool deploy_release_is_valid(const Fly__V1__App *record, const Fly__V1__Release *of)
 {
     const bool project = record != NULL && app_service_is_project(record->current);
 
@@ -109,7 +108,7 @@ int deploy_releases_find(struct deploy_releases *out, struct command *command, c
         const Fly__V1__ReleasesReply *told = (const Fly__V1__ReleasesReply *)reply.message;
         for (size_t i = 0; i < told->n_releases; i++) {
             const Fly__V1__HostRelease *host = told->releases[i];
-            if (!is_valid(record, host->release)) {
+            if (!deploy_release_is_valid(record, host->release)) {
                 continue;
             }
             if (host->release->process[0] == '\0') {

@@ -51,6 +51,8 @@ struct deploy_releases {
  * The exit code; a failure was shown. */
 int deploy_releases_find(struct deploy_releases *out, struct command *command, const char *owner,
                          const char *app, const Fly__V1__App *record);
+/* A host may still have a release that failed, or that a client staged and never deployed. */
+bool deploy_release_is_valid(const Fly__V1__App *record, const Fly__V1__Release *of);
 /* NULL: there is none of this number. */
 const struct deploy_release *deploy_releases_at(const struct deploy_releases *of, uint32_t number);
 /* Whether `other` was deployed together with the main process `release`. */

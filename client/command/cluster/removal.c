@@ -11,6 +11,7 @@
 #include "client/command/cluster/successor.h"
 #include "client/command/machines_file/file_doubt.h"
 #include "client/lib/config/context_edges.h"
+#include "client/machines/removal_releases.h"
 #include "fly/v1/admin.rpc.h"
 #include "proto/base/clock.h"
 
@@ -293,6 +294,10 @@ static enum fly_status check_losses(struct removal *r, struct fly_error *error)
                    "whatever the disk of %s has: the node is revoked, so it cannot list its data",
                    r->node.name);
     }
+    for (size_t i = 0; i < r->uncopied.count; i++) {
+        losses_add(&r->losses, r->uncopied.items[i].name, NULL, NULL, "%s",
+                   r->uncopied.items[i].text);
+    }
     for (size_t i = 0; i < r->losses.count; i++) {
         count += removal_accepts(r, &r->losses.items[i]) ? 0 : 1;
     }
@@ -363,6 +368,15 @@ static enum fly_status drain(struct removal *r, struct fly_error *error)
         }
     }
     return FLY_OK;
+}
+
+static enum fly_status copy_releases(struct removal *r, struct fly_error *error)
+{
+    if (runs(r) &&
+        removal_releases_copy(r->command, &r->survey, &r->node, &r->uncopied, error) != FLY_OK) {
+        return error->status;
+    }
+    return r->uncopied.count > 0 ? check_losses(r, error) : FLY_OK;
 }
 
 static enum fly_status check_stopped(struct removal *r, struct fly_error *error)
@@ -602,7 +616,8 @@ enum fly_status removal_run(struct removal *r, struct fly_error *error)
     const bool was_to_retire = will_retire(r);
 
     if (drain(r, error) != FLY_OK ||
-        (runs(r) && (removal_await_holders(r, error) != FLY_OK || stop(r, error) != FLY_OK))) {
+        (runs(r) && (removal_await_holders(r, error) != FLY_OK ||
+                     copy_releases(r, error) != FLY_OK || stop(r, error) != FLY_OK))) {
         return error->status;
     }
     /* A queue may have arrived, and a person may have taken long to confirm. */
@@ -632,5 +647,6 @@ void removal_fini(struct removal *r)
     }
     survey_fini(&r->survey);
     free(r->losses.items);
+    free(r->uncopied.items);
     json_decref(r->accepted);
 }

@@ -1,9 +1,9 @@
 /*
  * removal - the steps of `flyrpc machines remove`.
  *
- *   check ─▶ drain ─▶ check ─▶ await the holders ─▶ stop the node ─▶ check ─▶ forget its slice
- *         ─▶ revoke ─▶ retire or clear its slice, unless forgotten ─▶ rotate the token key
- *         ─▶ uninstall
+ *   check ─▶ drain ─▶ check ─▶ await the holders ─▶ copy its releases ─▶ stop the node ─▶ check
+ *         ─▶ forget its slice ─▶ revoke ─▶ retire or clear its slice, unless forgotten
+ *         ─▶ rotate the token key ─▶ uninstall
  *
  * The cluster's state says which steps are done, so the command can be repeated.
  */
@@ -22,7 +22,8 @@ struct removal {
     struct target target; /* with an empty destination, the machine stays as it is */
 
     struct removal_node node;
-    struct losses losses; /* of the last check */
+    struct losses losses;   /* of the last check */
+    struct losses uncopied; /* releases that no other host has taken */
     bool has_warned_of_file;
     bool has_unaccepted; /* … which failed for that reason */
     bool has_changed;    /* the cluster */

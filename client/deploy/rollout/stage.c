@@ -29,6 +29,29 @@ int deploy_fail(struct command *command, struct failure *failure)
     return app_fail(command, failure);
 }
 
+enum fly_status deploy_stage_call(struct command *command, const Fly__V1__StageRequest *request,
+                                  struct failure *failure)
+{
+    const int64_t since_ms = fly_clock_boot_ms();
+
+    for (;;) {
+        struct rpc_reply reply = {0};
+        const enum fly_status status =
+            session_call_again(&command->session, &rpc_apps_stage, &request->base,
+                               request->runs ? CALL_MS : command->timeout_ms, &reply, failure);
+        const bool fetching =
+            status == FLY_OK && ((const Fly__V1__StageReply *)reply.message)->fetching;
+        const int64_t pause_ms = 2 + (fly_clock_boot_ms() - since_ms) / 8;
+        rpc_reply_fini(&reply);
+        if (!fetching) {
+            return status;
+        }
+        if (!session_pause(pause_ms < PAUSE_MAX_MS ? pause_ms : PAUSE_MAX_MS)) {
+            return failure_set(failure, FLY_CANCELLED, "interrupted");
+        }
+    }
+}
+
 static enum fly_status stage_process(struct deploy_target *t, struct deploy_process *p,
                                      uint32_t slice, bool runs, struct failure *failure)
 {
@@ -36,7 +59,6 @@ static enum fly_status stage_process(struct deploy_target *t, struct deploy_proc
     const struct fly_bytes workload = program_bytes(p->program);
     /* During the first upload, a full host may delete an unused layer that it had reported. */
     int uploads_left = p->files->image.layer_count > 0 ? 2 : p->files->dir.archive != NULL;
-    const int64_t since_ms = fly_clock_boot_ms();
 
     request.slice = slice;
     request.owner = t->owner;
@@ -44,24 +66,13 @@ static enum fly_status stage_process(struct deploy_target *t, struct deploy_proc
     request.runs = runs;
     request.arch = p->program->workload.release->arch;
     for (;;) {
-        struct rpc_reply reply = {0};
-        enum fly_status status =
-            session_call_again(&t->command->session, &rpc_apps_stage, &request.base,
-                               runs ? CALL_MS : t->command->timeout_ms, &reply, failure);
-        const bool fetching =
-            status == FLY_OK && ((const Fly__V1__StageReply *)reply.message)->fetching;
-        const int64_t pause_ms = 2 + (fly_clock_boot_ms() - since_ms) / 8;
-        rpc_reply_fini(&reply);
-        if (status != FLY_OK && uploads_left > 0 &&
-            failure->reason == FLY__V1__REASON__REASON_FOLDER_MISSING) {
-            uploads_left--;
-            failure_fini(failure);
-            status = program_send(p->files, t->command, slice, failure);
-        } else if (!fetching) {
+        enum fly_status status = deploy_stage_call(t->command, &request, failure);
+        if (status == FLY_OK || uploads_left-- == 0 ||
+            failure->reason != FLY__V1__REASON__REASON_FOLDER_MISSING) {
             return status;
-        } else if (!session_pause(pause_ms < PAUSE_MAX_MS ? pause_ms : PAUSE_MAX_MS)) {
-            status = failure_set(failure, FLY_CANCELLED, "interrupted");
         }
+        failure_fini(failure);
+        status = program_send(p->files, t->command, slice, failure);
         if (status != FLY_OK) {
             return status;
         }

@@ -19,6 +19,9 @@ struct deploy_staged {
  * repeat the dry run and this call. */
 int deploy_stage(struct deploy_target *t, const Fly__V1__ChangeAppReply *plan,
                  struct deploy_staged *staged);
+/* Stores one workload on one host, and waits while that host fetches its files from others. */
+enum fly_status deploy_stage_call(struct command *command, const Fly__V1__StageRequest *request,
+                                  struct failure *failure);
 /* Removes the release from the hosts, after the cluster has refused it. */
 void deploy_stage_undo(struct deploy_target *t);
 /* Shows a refusal with a hint that suits this command. The exit code. */
