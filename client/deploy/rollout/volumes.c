@@ -297,14 +297,29 @@ static void find_declared(const struct deploy_target *t, const struct deploy_pro
     }
 }
 
-/* The paths that have a volume, whether it is mounted or not. Only a new app gets new ones. */
+/* A path that the live process has without a volume stays so: the user may have unmounted it. */
+static void find_added(const struct deploy_target *t, const struct deploy_process *p,
+                       struct image_paths *added)
+{
+    const Fly__V1__Workload *w = &p->program->workload;
+    const Fly__V1__AppProcess *live = live_of(t, p);
+    const bool may_add = p->count <= 1 && t->failover != FLY__V1__APP_FAILOVER__APP_FAILOVER_LEASE;
+
+    for (size_t i = 0; may_add && i < p->image_paths->count; i++) {
+        char *path = p->image_paths->list[i];
+        if ((live == NULL || !deploy_has_name(live->image_paths, live->n_image_paths, path)) &&
+            image_volume_covering(w, path) == NULL && image_volume_suits(w, path)) {
+            image_paths_add(added, path);
+        }
+    }
+}
+
+/* Adds the paths that have a volume already, whether it is mounted or not. */
 static void find_owned(const struct deploy_target *t, const struct deploy_process *p,
                        struct image_paths *owned)
 {
     const Fly__V1__Workload *w = &p->program->workload;
     const Fly__V1__AppProcess *live = live_of(t, p);
-    const bool is_new = t->live == NULL && t->current == NULL && p->count <= 1 &&
-                        t->failover != FLY__V1__APP_FAILOVER__APP_FAILOVER_LEASE;
     /* A deploy or a rollback carries over only the main process's volumes by itself. */
     const bool inherits =
         t->live != NULL && p != &t->processes[0] && t->of.number != t->live->number;
@@ -321,16 +336,11 @@ static void find_owned(const struct deploy_target *t, const struct deploy_proces
             image_paths_add(owned, path);
         }
     }
-    for (size_t i = 0; is_new && i < p->image_paths->count; i++) {
-        char *path = p->image_paths->list[i];
-        if (image_volume_covering(w, path) == NULL && image_volume_suits(w, path)) {
-            image_paths_add(owned, path);
-        }
-    }
 }
 
+/* The cluster refuses an added volume to a collaborator, whose deploy would otherwise lose data. */
 static void mount_owned(const struct deploy_target *t, struct deploy_process *p,
-                        const struct image_paths *owned)
+                        const struct image_paths *owned, const struct image_paths *added)
 {
     Fly__V1__Workload *w = &p->program->workload;
     const Fly__V1__AppProcess *live = live_of(t, p);
@@ -350,7 +360,8 @@ static void mount_owned(const struct deploy_target *t, struct deploy_process *p,
         if (other != NULL && strcmp(other->path, volume->path) == 0) {
             command_say(t->command, "volume '%s' replaces volume '%s' at %s, whose data stays",
                         other->name, volume->name, volume->path);
-        } else if (p->count > 1 || !(was_mounted || may_mount(t))) {
+        } else if (p->count > 1 ||
+                   !(was_mounted || may_mount(t) || image_paths_have(added, volume->path))) {
             image_paths_add(p->detached_paths, volume->path);
         } else {
             image_volumes_add(w, room, volume);
@@ -410,7 +421,7 @@ void deploy_volumes_say_plan(const struct deploy_target *t)
 static void fit_process(const struct deploy_target *t, struct deploy_process *p)
 {
     const Fly__V1__Workload *w = &p->program->workload;
-    struct image_paths owned = {.count = 0};
+    struct image_paths added = {.count = 0};
 
     p->image_paths = deploy_allocate(sizeof *p->image_paths);
     p->detached_paths = deploy_allocate(sizeof *p->detached_paths);
@@ -424,8 +435,10 @@ static void fit_process(const struct deploy_target *t, struct deploy_process *p)
         return;
     }
     find_declared(t, p);
+    find_added(t, p, &added);
+    struct image_paths owned = added;
     find_owned(t, p, &owned);
-    mount_owned(t, p, &owned);
+    mount_owned(t, p, &owned, &added);
     for (size_t i = 0; i < p->image_paths->count; i++) {
         const char *path = p->image_paths->list[i];
         if (image_volume_covering(w, path) == NULL && image_volume_suits(w, path)) {

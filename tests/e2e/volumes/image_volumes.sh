@@ -87,6 +87,19 @@ deploy many --volume own:/data:2GB
 [ ! -w /sys/dev/block ] || expect_text "$err" "stays thin"
 says many 'cat /data/file' own
 
+step "a later image's further VOLUME gets a volume too, and an unmounted one does not return"
+rm -r "$image.oci"
+mkdir -m 777 "$image.root/uploads"
+pack_image "$image" --config.cmd sleep --config.cmd 100000 --config.volume /data --config.volume /uploads
+deploy store
+expect_text "$err" "the image keeps data in /uploads, so volume 'store-uploads-"
+says store 'echo photo >/uploads/file; cat /data/orders' order
+expect_exit 0 flyrpc env set store TZ=GMT
+says store 'cat /uploads/file' photo
+deploy store --unmount /uploads
+deploy store
+process_is store '(.volumes | length) == 1'
+
 step "an app that is deployed again is told that it has the earlier data"
 expect_exit 0 flyrpc apps destroy store
 deploy store
