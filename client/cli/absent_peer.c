@@ -3,6 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "proto/model/cluster_version.h"
+
 const char *absent_peer_text(const char *slice, Fly__V1__AbsentPeer *const *absent, size_t count,
                              char out[static ABSENT_PEER_TEXT_SIZE])
 {
@@ -32,6 +34,11 @@ int command_say_unheard(const struct command *command, char *const *slices, size
 void command_warn_of_unasked_hosts(const struct command *command,
                                    const Fly__V1__VolumesReply *reply, const char *volume)
 {
+    const Fly__V1__HelloReply *hello = command->session.hello;
+
+    if (hello != NULL && cluster_version_has(hello->cluster_version, CHANGE_VOLUME_REFUSALS)) {
+        return; /* the edge refuses */
+    }
     for (size_t i = 0; i < reply->n_absent; i++) {
         const Fly__V1__AbsentPeer *host = reply->absent[i];
         const bool is_named = host->node[0] != '\0';

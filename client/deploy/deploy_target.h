@@ -64,7 +64,7 @@ struct deploy_target {
     bool detaches;          /* the command returns once the cluster has accepted the change */
     bool allow_single_host; /* waives the rule that two hosts store changed secrets */
     bool allow_downtime;    /* see AppRollout */
-    bool requires_snapshot; /* before a new image, whatever the data's size */
+    bool skips_snapshot;    /* before a new image */
     bool only_new;          /* the command refuses an app that exists */
     bool hides_result;      /* a success prints nothing on stdout */
     bool stays_stopped;     /* the change starts no stopped app or service */
@@ -141,6 +141,10 @@ struct deploy_target {
     {                                                                                              \
         "allow-downtime", key, NULL, 0,                                                            \
             "On a full cluster, stop the last old replica before a new one starts", 0              \
+    }
+#define DEPLOY_SKIP_SNAPSHOT_OPTION(key)                                                           \
+    {                                                                                              \
+        "skip-snapshot", key, NULL, 0, "Start a new image without a snapshot of its volumes", 0    \
     }
 #define DEPLOY_DETACH_OPTION(key)                                                                  \
     {                                                                                              \

@@ -482,8 +482,12 @@ DEPLOY_SETTING(take_downtime, NULL, .name = "allow-downtime", .label = "Allow do
                .type = SETTING_FLAG, .has_field = true)
 DEPLOY_SETTING(take_required_snapshot, NULL, .name = "require-snapshot",
                .label = "Require a snapshot", .group = SETTING_GROUP_ROLLOUT,
-               .help = "Start a new image only after a snapshot of its volumes, however large",
+               .help = "Start a new image only after a snapshot of its volumes (the default)",
                .type = SETTING_FLAG, .not_in_apps_set = "the command changes no image")
+DEPLOY_SETTING(take_skipped_snapshot, NULL, .name = "skip-snapshot", .label = "Skip the snapshot",
+               .group = SETTING_GROUP_ROLLOUT,
+               .help = "Start a new image without a snapshot of its volumes", .type = SETTING_FLAG,
+               .not_in_apps_set = "the command changes no image")
 DEPLOY_SETTING(take_detach, NULL, .name = "detach", .label = "Do not wait",
                .group = SETTING_GROUP_ROLLOUT,
                .help = "Return as soon as the cluster has accepted the change",

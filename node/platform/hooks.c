@@ -91,6 +91,7 @@ static void configure_front(struct node *n, struct front_config *config)
                                    .upload = p->agent.logs != NULL ? node_agent_upload : NULL,
                                    .fetch = p->fetch,
                                    .host_machine = node_agent_machine,
+                                   .trash_is_full = node_disk_trash_is_full,
                                    .disk_failed = &p->disk.failed,
                                    .disk_verdict_is_due = &p->disk.verdict_is_due};
     config->platform = &p->services;

@@ -7,6 +7,7 @@
 #include "node/platform/parts.h"
 #include "node/platform/runtime/agent/disk/monitor.h"
 #include "node/platform/runtime/keeper/fs/host_space.h"
+#include "node/platform/runtime/trash/policy.h"
 #include "proto/base/log.h"
 
 enum { ASK_MS = 2000 };
@@ -69,13 +70,26 @@ void node_disk_turn(struct node *n, int64_t now_ms)
     reconciler_wake(n->front);
 }
 
+static bool read_space(const struct node *n, struct host_space *out)
+{
+    return host_space_read(has_separate_agent() ? AGENT_STATE : n->config->state, out) &&
+           out->total_bytes != 0;
+}
+
+bool node_disk_trash_is_full(void *node)
+{
+    struct host_space space;
+
+    return read_space(node, &space) &&
+           (space.lacks_inodes || trash_shortfall(space.total_bytes, space.spare_bytes) > 0);
+}
+
 void node_disk_describe(struct node *n, struct host_facts *out)
 {
     const uint64_t trash_bytes = trash_gauge_read(&n->platform->agent.trash, n->platform->fetch);
     struct host_space space;
 
-    if (!host_space_read(has_separate_agent() ? AGENT_STATE : n->config->state, &space) ||
-        space.total_bytes == 0) {
+    if (!read_space(n, &space)) {
         return;
     }
     const uint64_t free_bytes = space.free_bytes + trash_bytes;

@@ -28,6 +28,9 @@ struct node_disk {
 void node_disk_turn(struct node *n, int64_t now_ms);
 /* Adds the size, the free space and the verdict on the file system that stores VMs. */
 void node_disk_describe(struct node *n, struct host_facts *out);
+/* The agent evicts entries until the disk has room, so a lack that lasts leaves none in the trash.
+ */
+bool node_disk_trash_is_full(void *node);
 void node_disk_fini(struct node *n);
 
 #endif

@@ -31,6 +31,8 @@ enum {
     ALLOWS(CHANGE_END_REASON, 20, "a reason for a destroy")                                        \
     ALLOWS(CHANGE_PROLONG, 20, "an extension that depends on the present end")                     \
     ALLOWS(CHANGE_PASSWORD_GUARDS, 20, "closing the addresses of an app with a password")          \
+    ALLOWS(CHANGE_SNAPSHOT_WAIVER, 20, "a new image without a snapshot")                           \
+    ALLOWS(CHANGE_VOLUME_REFUSALS, 20, "the refusal of an empty volume in place of a missing one") \
     MIGRATES(CHANGE_CORDONS_FILE, 19, "the ledger replaces the file `cordons`")
 
 enum cluster_change {

@@ -12,8 +12,6 @@ enum {
     SNAPSHOT_UNDO_OFFSET = SNAPSHOT_VOLUMES_MAX,
     SNAPSHOT_ID_STEP = 2 * SNAPSHOT_VOLUMES_MAX, /* between the snapshots of one rollout */
     SNAPSHOT_ENTRY_SIZE = 13,
-    /* An upgrade copies no more data than this unasked, because its service is down meanwhile. */
-    SNAPSHOT_COPY_BYTES_MAX = 500000000,
 };
 
 /* The id of the entry that has the snapshot's volume `index`. */

@@ -63,25 +63,26 @@ void server_care_offer_tls(const struct database *d)
     }
 }
 
-void server_care_repair_collations(const struct deploy_target *database,
-                                   const struct database_kind *kind, bool is_running)
+int server_care_repair_collations(const struct deploy_target *database,
+                                  const struct database_kind *kind, bool is_running)
 {
     const char *name = database->name;
 
     if (kind->collation_script == NULL) {
-        return;
+        return EXIT_DONE;
     }
     const int code =
         is_running ? database_run_script(database, kind->collation_script) : EXIT_ERROR;
     if (code == MISMATCH_REMAINS) {
         command_say(database->command,
-                    "warning: %s may have a collation mismatch, so its indexes may miss rows: fix "
-                    "the error above, and run `flyrpc databases update %s`",
+                    "%s runs its new image, but may have a collation mismatch, so its indexes may "
+                    "miss rows: fix the error above, and run `flyrpc databases update %s`",
                     name, name);
     } else if (code != EXIT_DONE) {
         command_say(database->command,
-                    "warning: cannot ask %s whether its image sorts text differently: run `flyrpc "
+                    "%scannot ask %s whether its image sorts text differently: run `flyrpc "
                     "databases update %s` while the server runs, to compare the collation versions",
-                    name, name);
+                    is_running ? "" : "warning: ", name, name);
     }
+    return code == EXIT_DONE || !is_running ? EXIT_DONE : EXIT_ERROR;
 }

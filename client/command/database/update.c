@@ -8,7 +8,7 @@
 #include "client/command/database/server_care.h"
 #include "client/deploy/compose/stack.h"
 
-enum { KEY_TO = 0x200, KEY_IMAGE, KEY_SNAPSHOT, KEY_DOWNTIME };
+enum { KEY_TO = 0x200, KEY_IMAGE, KEY_SNAPSHOT, KEY_SKIP, KEY_DOWNTIME };
 
 struct update {
     struct command command;
@@ -84,10 +84,9 @@ static int update(struct update *u)
     u->request.stays_stopped = true;
     request_add(&u->request, app_setting_named("pull"), stack_format("always"));
     code = database_redeploy(d, text, &u->request);
-    if (code == EXIT_DONE) {
-        server_care_repair_collations(&d->app, d->kind, !database_is_stopped(&d->app));
-    }
-    return code;
+    return code == EXIT_DONE
+               ? server_care_repair_collations(&d->app, d->kind, !database_is_stopped(&d->app))
+               : code;
 }
 
 static void take(int key, const char *value, void *user)
@@ -100,7 +99,9 @@ static void take(int key, const char *value, void *user)
         u->image = command_plain(value);
     } else {
         request_add(&u->request,
-                    app_setting_named(key == KEY_SNAPSHOT ? "require-snapshot" : "allow-downtime"),
+                    app_setting_named(key == KEY_SNAPSHOT ? "require-snapshot"
+                                      : key == KEY_SKIP   ? "skip-snapshot"
+                                                          : "allow-downtime"),
                     NULL);
     }
 }
@@ -111,7 +112,8 @@ int database_update_command(int argc, char **argv)
     static const struct argp_option options[] = {
         {"to", KEY_TO, "VERSION", 0, "Put this version into the image's tag, such as 11.8", 0},
         {"image", KEY_IMAGE, "IMAGE", 0, "Use this tag of the same image", 0},
-        {"require-snapshot", KEY_SNAPSHOT, NULL, 0, "Take a snapshot first, however large", 0},
+        {"require-snapshot", KEY_SNAPSHOT, NULL, 0, "Take a snapshot first (the default)", 0},
+        DEPLOY_SKIP_SNAPSHOT_OPTION(KEY_SKIP),
         DEPLOY_DOWNTIME_OPTION(KEY_DOWNTIME),
         {0}};
     const struct command_spec spec = {
@@ -121,7 +123,8 @@ int database_update_command(int argc, char **argv)
             "Updates a database to the newest image of its tag, or to another version.\v"
             "The database keeps its variant and its settings. The command refuses an older "
             "version. If the new image sorts text differently, the command rebuilds PostgreSQL's "
-            "indexes. For a new major version of PostgreSQL, use 'flyrpc databases upgrade'.",
+            "indexes, and exits 1 if that fails. For a new major version of PostgreSQL, use "
+            "'flyrpc databases upgrade'.",
         .words_min = 1,
         .words_max = 1,
         .options = options,

@@ -82,13 +82,13 @@ static void keep_password(const struct deploy_target *t, const struct database_k
                 now, t->name);
 }
 
-void upgrade_undo_finish(const struct deploy_target *t)
+int upgrade_undo_finish(const struct deploy_target *t)
 {
     const struct database_kind *kind = find_kind(t);
     const struct program *server = t->processes[0].program;
 
     if (kind == NULL || server == NULL) {
-        return;
+        return EXIT_DONE;
     }
     const Fly__V1__Variable *version = variables_get(&server->variables, "NEW_VERSION");
     if (version != NULL &&
@@ -97,10 +97,11 @@ void upgrade_undo_finish(const struct deploy_target *t)
                     "the upgrade is unfinished: run `flyrpc databases upgrade %s --to %s`", t->name,
                     version->value);
         keep_password(t, kind);
-        return;
+        return EXIT_DONE;
     }
     keep_password(t, kind);
     if (strcmp(t->live->processes[0]->image, deploy_spec_image(server->workload.image)) != 0) {
-        server_care_repair_collations(t, kind, !t->detaches);
+        return server_care_repair_collations(t, kind, !t->detaches);
     }
+    return EXIT_DONE;
 }

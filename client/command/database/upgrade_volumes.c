@@ -73,8 +73,9 @@ static const Fly__V1__HostVolume *find(const Fly__V1__VolumesReply *all, const c
     return NULL;
 }
 
+/* Writes the host's refusal into `why`, if there is one. */
 static void ask_removal(const struct database *d, const Fly__V1__HostVolume *volume,
-                        struct deletion *deletion)
+                        struct deletion *deletion, char why[static RPC_TEXT_SIZE])
 {
     Fly__V1__ChangeVolumeRequest request = FLY__V1__CHANGE_VOLUME_REQUEST__INIT;
     struct rpc_reply reply = {0};
@@ -85,7 +86,13 @@ static void ask_removal(const struct database *d, const Fly__V1__HostVolume *vol
     request.change = FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_REMOVE;
     request.purge = deletion->purge;
     (void)deletion_confirm_volume(d->app.command, deletion, volume, &request);
-    (void)command_try(d->app.command, &rpc_edge_change_volume, &request.base, &reply, NULL);
+    if (command_try(d->app.command, &rpc_edge_change_volume, &request.base, &reply, NULL) ==
+        FLY_OK) {
+        const Fly__V1__VolumesReply *told = (const Fly__V1__VolumesReply *)reply.message;
+        if (told->n_volumes > 0 && told->volumes[0]->failed[0] != '\0') {
+            (void)fly_copy_string(why, RPC_TEXT_SIZE, told->volumes[0]->failed);
+        }
+    }
     rpc_reply_fini(&reply);
 }
 
@@ -96,13 +103,15 @@ static int remove_volume(const struct database *d, const char *name, struct dele
     struct rpc_reply reply = {0};
     int code = EXIT_DONE;
     bool announced = deletion->purge;
+    char why[RPC_TEXT_SIZE] = "it is still in use";
 
     deletion->yes = true;
     for (const Fly__V1__HostVolume *volume = find(list(d, &reply, &code), name); volume != NULL;
          volume = find(list(d, &reply, &code), name)) {
         if (fly_clock_boot_ms() >= until_ms) {
             code = deploy_refuse(d->app.command, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_BUSY,
-                                 "the volume %s is still in use: repeat this command later", name);
+                                 "`flyrpc volume remove %s` fails (%s): repeat this command later",
+                                 name, why);
             break;
         }
         if (!announced) {
@@ -110,7 +119,7 @@ static int remove_volume(const struct database *d, const char *name, struct dele
             announced = true;
         }
         if (!volume->busy) {
-            ask_removal(d, volume, deletion);
+            ask_removal(d, volume, deletion, why);
         }
         if (!session_pause(LOOK_MS)) {
             code = EXIT_INTERRUPTED;

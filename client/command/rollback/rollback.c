@@ -384,12 +384,12 @@ static int run(struct deploy_target *t)
         code = deploy_rollout_change(t, restore, t->command);
     }
     if (code == EXIT_DONE && !done) {
-        upgrade_undo_finish(t);
+        code = upgrade_undo_finish(t);
     }
     return command_end(t->command, code);
 }
 
-enum { KEY_DETACH = 1, KEY_DOWNTIME, KEY_RESTORE_ENV, KEY_WITH_DATA, KEY_YES };
+enum { KEY_DETACH = 1, KEY_DOWNTIME, KEY_RESTORE_ENV, KEY_WITH_DATA, KEY_YES, KEY_SKIP };
 
 static void take_rollback_option(int key, const char *value, void *user)
 {
@@ -398,6 +398,7 @@ static void take_rollback_option(int key, const char *value, void *user)
     (void)value;
     *(key == KEY_DETACH      ? &t->detaches
       : key == KEY_DOWNTIME  ? &t->allow_downtime
+      : key == KEY_SKIP      ? &t->skips_snapshot
       : key == KEY_WITH_DATA ? &data.wanted
       : key == KEY_YES       ? &data.yes
                              : &restores_env) = true;
@@ -412,6 +413,7 @@ COMMAND_MAIN(command_rollback)
         {"with-data", KEY_WITH_DATA, NULL, 0,
          "Also restore the volumes as they were before the image changed", 0},
         CONFIRM_OPTION(KEY_YES),
+        DEPLOY_SKIP_SNAPSHOT_OPTION(KEY_SKIP),
         DEPLOY_DOWNTIME_OPTION(KEY_DOWNTIME),
         DEPLOY_DETACH_OPTION(KEY_DETACH),
         {0}};
@@ -449,6 +451,7 @@ int rollback_order_main(const Fly__V1__StartDeployRequest *order)
 
     command_begin_for_node(&command, "flyrpc rollback", order->app);
     target.allow_downtime = order->allow_downtime;
+    target.skips_snapshot = order->skip_snapshot;
     restores_env = order->restore_env;
     data.wanted = order->with_data;
     (void)snprintf(number, sizeof number, "%u", order->release);

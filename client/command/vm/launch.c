@@ -301,7 +301,7 @@ static void choose_link_owners(struct command *command, struct vm_links *links)
     }
 }
 
-/* The edge refuses a new volume while a host is unreachable, but not while one is shut down.
+/* Without CHANGE_VOLUME_REFUSALS, an edge may create a volume while a host is shut down.
  * Takes at most half of `timeout_ms`, and returns what is left of it for the launch. */
 static int64_t warn_of_new_volumes(struct command *command, const struct vm_volumes *volumes,
                                    int64_t timeout_ms)
@@ -312,6 +312,12 @@ static int64_t warn_of_new_volumes(struct command *command, const struct vm_volu
     for (size_t i = 0; i < volumes->count; i++) {
         struct rpc_reply reply = {0};
         struct failure failure = {0};
+        if (session_requires(&command->session, CHANGE_VOLUME_REFUSALS, timeout_ms / 4, &failure) ==
+            FLY_OK) {
+            break;
+        }
+        failure_fini(&failure);
+        failure = (struct failure){0};
         request.name = volumes->list[i]->name;
         if (session_call_again(&command->session, &rpc_edge_volumes, &request.base,
                                until_ms - timeout_ms / 2 - fly_clock_boot_ms(), &reply,

@@ -245,7 +245,13 @@ static void take_downtime(struct deploy *d, const struct request_value *value)
 static void take_required_snapshot(struct deploy *d, const struct request_value *value)
 {
     (void)value;
-    d->target.requires_snapshot = true;
+    (void)d; /* it is the default */
+}
+
+static void take_skipped_snapshot(struct deploy *d, const struct request_value *value)
+{
+    (void)value;
+    d->target.skips_snapshot = true;
 }
 
 static void take_detach(struct deploy *d, const struct request_value *value)
@@ -324,8 +330,8 @@ static void refuse_conflicts(const struct deploy *d)
     if (d->follows && d->target.allow_downtime) {
         command_usage("--follow cannot be combined with --allow-downtime");
     }
-    if (d->follows && d->target.requires_snapshot) {
-        command_usage("--follow cannot be combined with --require-snapshot");
+    if (d->target.skips_snapshot && (d->follows || request_has(d->request, "require-snapshot"))) {
+        command_usage("--skip-snapshot cannot be combined with --follow or --require-snapshot");
     }
     if (d->follows &&
         (request_has(d->request, "expect-commit") || request_has(d->request, "expect-image"))) {

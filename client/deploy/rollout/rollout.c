@@ -17,7 +17,6 @@
 #include "client/deploy/rollout/preset.h"
 #include "client/deploy/rollout/report.h"
 #include "client/deploy/rollout/signals.h"
-#include "client/deploy/rollout/snapshots.h"
 #include "client/deploy/rollout/spec.h"
 #include "client/deploy/rollout/stage.h"
 #include "client/deploy/rollout/volumes.h"
@@ -335,14 +334,17 @@ static int deploy(struct deploy_target *t)
     Fly__V1__ChangeAppRequest request = new_request(t, FLY__V1__APP_CHANGE__APP_CHANGE_DEPLOY);
     struct rpc_reply written = {0};
     struct rpc_reply reply = {0};
-    int code = deploy_volumes_locate(t);
+    int code = EXIT_DONE;
 
+    if (t->skips_snapshot && !command_requires(t->command, CHANGE_SNAPSHOT_WAIVER, &code)) {
+        return code;
+    }
+    code = deploy_volumes_locate(t);
     code = code == EXIT_DONE && t->build != NULL ? t->build(t->user) : code;
     code = code == EXIT_DONE && t->approve != NULL ? t->approve(t, t->approver) : code;
     if (code == EXIT_DONE) {
         const struct merges_target merges = deploy_target_merges(t);
         request.rollout = deploy_spec_rollout(t);
-        deploy_snapshots_decide(t, request.rollout);
         request.recreate = t->recreates;
         request.stays_stopped = spares_stopped(t);
         request.preset = t->view.app->preset;

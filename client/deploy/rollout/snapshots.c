@@ -4,17 +4,13 @@
 
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/time.h"
-#include "proto/model/snapshot.h"
-
-#define RULE(name) FLY__V1__APP_SNAPSHOT_RULE__APP_SNAPSHOT_RULE_##name
 
 /* The volumes that one process writes to. */
 struct data {
     char *volumes[WORKLOAD_VOLUMES_MAX];
     size_t count;
     uint64_t bytes;
-    uint64_t copied_bytes; /* without the volumes that have reflinks */
-    bool is_unknown;       /* a volume's host has not answered */
+    bool is_unknown; /* a volume's host has not answered */
 };
 
 static bool has_volumes(const Fly__V1__AppRelease *live)
@@ -61,76 +57,19 @@ static struct data measure(const Fly__V1__AppProcess *p, const Fly__V1__VolumesR
             data.is_unknown = true;
         } else {
             data.bytes += found->used_bytes;
-            data.copied_bytes += found->reflinks ? 0 : found->used_bytes;
         }
     }
     return data;
 }
 
-static bool gets_snapshot(const struct deploy_target *t, const struct data *data)
-{
-    return t->requires_snapshot || data->copied_bytes <= SNAPSHOT_COPY_BYTES_MAX;
-}
-
 static json_t *explain(const struct deploy_target *t, const char *process, const struct data *data)
 {
     char size[FLY_TIME_TEXT_SIZE];
-    char limit[FLY_TIME_TEXT_SIZE];
 
     fly_size_format(data->bytes, size);
-    fly_size_format(SNAPSHOT_COPY_BYTES_MAX, limit);
-    if (data->is_unknown) {
-        return json_sprintf("the size of the data of %s is not known, so its host decides",
-                            process);
-    }
-    if (gets_snapshot(t, data)) {
-        return json_sprintf("a new image of %s starts after a snapshot of its data (%s)", process,
-                            size);
-    }
-    return json_sprintf("a new image of %s starts without a snapshot, because its data (%s) "
-                        "exceeds %s: `flyrpc deploy --require-snapshot` takes one while %s is down",
-                        process, size, limit, process);
-}
-
-static bool changes_image(const Fly__V1__AppProcess *live, const Fly__V1__AppRelease *next)
-{
-    for (size_t i = 0; i < next->n_processes; i++) {
-        if (strcmp(next->processes[i]->name, live->name) == 0) {
-            return strcmp(next->processes[i]->image, live->image) != 0;
-        }
-    }
-    return false;
-}
-
-void deploy_snapshots_decide(const struct deploy_target *t, Fly__V1__AppRollout *rollout)
-{
-    struct rpc_reply reply = {0};
-
-    if (t->requires_snapshot) {
-        rollout->snapshot_rule = RULE(REQUIRED);
-        return;
-    }
-    const Fly__V1__VolumesReply *all = list_volumes(t, &reply);
-    if (all != NULL) {
-        rollout->snapshot_rule = RULE(DECIDED);
-        rollout->large_volumes =
-            (char **)deploy_allocate(t->live->n_processes * WORKLOAD_VOLUMES_MAX * sizeof(char *));
-    }
-    for (size_t i = 0; all != NULL && i < t->live->n_processes; i++) {
-        const Fly__V1__AppProcess *p = t->live->processes[i];
-        const struct data data = measure(p, all);
-        if (data.is_unknown) {
-            rollout->snapshot_rule = RULE(HOST);
-        } else if (!gets_snapshot(t, &data) && changes_image(p, rollout->release)) {
-            json_t *text = explain(t, p->name, &data);
-            command_say(t->command, "warning: %s", json_string_value(text));
-            json_decref(text);
-        }
-        for (size_t k = 0; !gets_snapshot(t, &data) && k < data.count; k++) {
-            rollout->large_volumes[rollout->n_large_volumes++] = data.volumes[k];
-        }
-    }
-    rpc_reply_fini(&reply);
+    return json_sprintf("a new image of %s starts %s a snapshot of its data (%s)", process,
+                        t->skips_snapshot ? "without" : "after",
+                        data->is_unknown ? "size unknown" : size);
 }
 
 json_t *deploy_snapshots_describe(const struct deploy_target *t)
@@ -153,8 +92,7 @@ json_t *deploy_snapshots_describe(const struct deploy_target *t)
             decisions,
             json_pack("{s:s,s:o,s:o,s:o,s:o}", "process", p->name, "volumes", volumes, "bytes",
                       data.is_unknown ? json_null() : json_integer((json_int_t)data.bytes),
-                      "snapshot",
-                      data.is_unknown ? json_null() : json_boolean(gets_snapshot(t, &data)), "text",
+                      "snapshot", json_boolean(!t->skips_snapshot), "text",
                       explain(t, p->name, &data)));
     }
     rpc_reply_fini(&reply);

@@ -412,6 +412,8 @@ Fly__V1__AppRollout *deploy_spec_rollout(struct deploy_target *t)
     out->rollback_release = t->rollback_release;
     out->rollback_service = t->rollback_service;
     out->allow_downtime = t->allow_downtime;
+    out->snapshot_rule = t->skips_snapshot ? FLY__V1__APP_SNAPSHOT_RULE__APP_SNAPSHOT_RULE_WAIVED
+                                           : FLY__V1__APP_SNAPSHOT_RULE__APP_SNAPSHOT_RULE_REQUIRED;
     out->restores = t->restores;
     out->n_restores = t->restore_count;
     out->baseline = t->first_answer;

@@ -150,6 +150,7 @@ static void delete_volume(struct task *task, struct session *session)
     (void)fly_copy_string(machine, sizeof machine, volume->machine);
     request.machine = machine;
     request.change = FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_REMOVE;
+    request.purge = json_is_true(json_object_get(reading->body, "purge"));
     task->once = true;
     volume = ask_host(task, session, &request);
     if (volume != NULL && volume->failed[0] != '\0') {
@@ -162,7 +163,8 @@ static void delete_volume(struct task *task, struct session *session)
 void api_delete_volume(struct api *api, struct http_call *call, const char *rest)
 {
     static const struct input_field fields[] = {{"owner", .type = INPUT_TEXT},
-                                                {"machine", .type = INPUT_TEXT}};
+                                                {"machine", .type = INPUT_TEXT},
+                                                {"purge", .type = INPUT_BOOLEAN}};
     json_t *body =
         api_params(call, NULL, 0) ? input_body(call, fields, FLY_ARRAY_COUNT(fields)) : NULL;
 

@@ -219,6 +219,7 @@ static void act(struct api *api, struct http_call *call, const char *app,
         request.app = (char *)(uintptr_t)app;
         request.restore_env = json_is_true(json_object_get(body, "restore_env"));
         request.with_data = json_is_true(json_object_get(body, "with_data"));
+        request.skip_snapshot = json_is_true(json_object_get(body, "skip_snapshot"));
         request.release = (uint32_t)input_number(body, "release");
         request.allow_downtime = json_is_true(json_object_get(body, "allow_downtime"));
         deploys_start(api, call, &request);
@@ -231,6 +232,7 @@ void api_rollback_app(struct api *api, struct http_call *call, const char *rest)
     static const struct input_field fields[] = {{"release", INPUT_NUMBER, 1, UINT32_MAX},
                                                 {"restore_env", .type = INPUT_BOOLEAN},
                                                 {"with_data", .type = INPUT_BOOLEAN},
+                                                {"skip_snapshot", .type = INPUT_BOOLEAN},
                                                 {"allow_downtime", .type = INPUT_BOOLEAN}};
 
     act(api, call, rest, FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_ROLLBACK, fields,

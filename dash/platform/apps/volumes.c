@@ -299,6 +299,7 @@ static void change_volume(struct task *task, struct session *session)
                                        "no reachable host reports this volume");
         } else {
             request.machine = volume->machine;
+            request.purge = json_is_true(json_object_get(reading->body, "purge"));
             if (strcmp(r.app->owner, reading->subject) != 0) {
                 request.subject = r.app->owner;
             }
@@ -359,6 +360,7 @@ void api_change_volume(struct api *api, struct http_call *call, const char *rest
         {"volume", .type = INPUT_TEXT},
         {"action", .type = INPUT_TEXT},
         {"snapshot", INPUT_NUMBER, 1, UINT32_MAX},
+        {"purge", .type = INPUT_BOOLEAN},
         {"size_mb", INPUT_NUMBER, SIZE_MB_MIN, SIZE_MB_MAX}};
     json_t *body = take_body(call, rest, fields, FLY_ARRAY_COUNT(fields));
     const int action = action_of(body, volume_actions);
@@ -377,6 +379,8 @@ void api_change_volume(struct api *api, struct http_call *call, const char *rest
     } else if ((action == FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_GROW) !=
                input_has(body, "size_mb")) {
         api_refuse_input(call, "", "grow, and only grow, needs size_mb");
+    } else if (action != FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_REMOVE && input_has(body, "purge")) {
+        api_refuse_input(call, "", "only delete_snapshot takes purge");
     } else {
         reading_start(api, call, rest, &(struct reading){.body = json_incref(body)}, change_volume);
     }

@@ -12,19 +12,10 @@ enum {
     SETTLE_MS = 15000, /* a node that has just started first finds the other nodes and hosts */
 };
 
-static bool knows_backups(const struct front *f, bool *on)
-{
-    const struct backups *b = backups_of(f);
-
-    *on = b->settings != NULL && b->settings->repository != NULL;
-    return b->awake_ms != 0 && backup_holders_view(b, host_now().boot_ms).informed;
-}
-
 static void backups_create(struct front *f)
 {
     struct backups *b = backups_of(f);
 
-    f->config.platform->knows_backups = knows_backups;
     b->f = f;
     fly_list_init(&b->jobs);
     backup_holders_init(b);

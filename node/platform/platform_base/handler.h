@@ -46,11 +46,11 @@ struct platform_services {
     const char *(*host_machine)(void *user, const char **arch);
     const bool *disk_failed; /* the node's verdict, which changes */
     const bool *disk_verdict_is_due;
+    /* Whether the host would evict a new entry of its trash at once. */
+    bool (*trash_is_full)(void *user);
 
     /* Questions to features of a higher layer, which set these hooks. */
     const struct front_sharing *sharing;
-    /* False: this node does not know whether backups are on. */
-    bool (*knows_backups)(const struct front *f, bool *on);
 };
 
 #endif

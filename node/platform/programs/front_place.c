@@ -8,6 +8,7 @@
 #include "fly/v1/edge.rpc.h"
 #include "node/placement/core/place.h"
 #include "node/placement/launch.h"
+#include "node/platform/apps/records/new_volumes.h"
 #include "node/platform/platform_base/front_round.h"
 #include "node/platform/programs/programs.h"
 #include "node/platform/storage/storage.h"
@@ -106,7 +107,8 @@ static void on_volumes(struct front *f, struct rpc_call *call, const ProtobufCMe
     struct fly_error error = {0};
 
     if (call == NULL || !front_env_take_out(f, call, &workload) ||
-        !front_workload(call, workload, &spec->workload, &needs)) {
+        !front_workload(call, workload, &spec->workload, &needs) ||
+        !new_volumes_allow_launch(f, call, needs.workload, (const Fly__V1__VolumesReply *)all)) {
         free(spec);
         return;
     }

@@ -76,6 +76,7 @@ expect_json '.started == 0'
 step "a password changes only for the owner, and only if the server can take it"
 expect_exit 0 flyrpc exec db -- sh -c ': >/tmp/broken'
 refuses "nothing was changed" password db
+refuses "cannot ask db whether its image sorts text differently" update db
 expect_equal "$(url_of_db)" "$first" "the URL"
 expect_exit 0 flyrpc apps share db bob
 FLYRPC_TOKEN=$(flyrpc token create --state "$tmp/a/state" --subject bob --scope "$scopes") \

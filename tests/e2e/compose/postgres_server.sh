@@ -85,7 +85,7 @@ kill "$client"
 step "an update rebuilds the indexes, and shows the server's error where it cannot"
 sql "create table words (word text primary key); insert into words select md5(n::text) from generate_series(1, 999) n"
 sql 'create database closed allow_connections false'
-expect_exit 0 fly database update db --to "$old.2"
+expect_exit 1 fly database update db --to "$old.2"
 expect_text "$err" 'database "closed" is not currently accepting connections'
 expect_text "$err" "collation mismatch"
 expect_sql "select count(*) from words where word = md5('1') and 'b' < 'a'::text" 1

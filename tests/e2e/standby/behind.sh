@@ -26,7 +26,6 @@ record_is() {
     fly rpc call --json fly.v1.Apps/Get '{"name":"db"}' >"$out" 2>"$err" </dev/null &&
         jq -e ".status.app.standbys[0] | $1" "$out" >/dev/null
 }
-is_evicted() { fly trash list --json >"$out" 2>"$err" </dev/null && grep -qF "$1" "$err"; }
 
 step "a protected app on host2, with its standby on host3"
 with_etcd
@@ -96,12 +95,12 @@ fallocate -l "$(($(df --output=avail -m "$tmp/home2" | tail -n 1) - 300))M" "$tm
 wait_for 120 "a later alert" heard disk_low firing host2
 ! heard old_copy_ahead resolved || fail "the alert has ended before the copy was removed"
 
-step "the nearly full host evicts a later entry of its trash, but keeps the old copy for the rescue"
+step "the nearly full host takes no later entry into its trash, but keeps the old copy for the rescue"
 expect_exit 0 fly volume remove db --old --machine host2 --json
 expect_text "$err" "keeps that entry even if it needs the disk space"
 entry=$(json_get '.[0].trash_ids[0]')
-expect_exit 0 fly volume remove loose
-wait_for 60 "the eviction" is_evicted loose
+expect_exit 1 fly volume remove loose
+expect_text "$err" "--purge"
 expect_exit 0 fly trash restore "$entry" --name rescued
 rm "$tmp/home2/filler"
 expect_exit 0 fly volume export rescued "$tmp/rescued.tar"

@@ -1,5 +1,6 @@
 #!/bin/bash
-# A deploy names the absent host that may have a volume, and doctor names the two volumes once that host is back.
+# No volume starts empty while an absent host may have it, unless the user imports one. doctor names the two volumes once
+# that host is back.
 # Labels: slow no-asan
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/run.sh"
@@ -25,21 +26,28 @@ expect_exit 0 flyrpc volume import shop "$tmp/empty.tar" --size 20MB --machine "
 step "a host that was shut down"
 stop_node beta
 wait_for 30 "beta to have left" members_are left beta
-expect_exit 0 deploy shop
+expect_exit 75 deploy shop
 expect_text "$err" "host beta is not running and may have volume 'shop'"
-expect_exit 0 flyrpc volume list
+expect_exit 0 flyrpc volume list --json
 expect_text "$err" "beta (slice"
-expect_exit 0 flyrpc launch --region SIN --cores 0.1 --memory 64MB --timeout 60s --volume job:/v:20MB -- true
+expect_json 'length == 0'
+FLYRPC_TOKEN=$(token_of alpha launch,run) expect_exit 75 flyrpc launch --region SIN --cores 0.1 --memory 64MB \
+    --timeout 3s --volume job:/v:20MB -- true
 expect_text "$err" "host beta is not running and may have volume 'job'"
-FLYRPC_TOKEN=$(token_of alpha launch,run) expect_exit 0 flyrpc launch --region SIN --cores 0.1 --memory 64MB \
-    --timeout 60s --volume unseen:/v:20MB -- true
-expect_text "$err" "cannot check whether a stopped host has volume 'unseen'"
+run flyrpc rpc call fly.v1.Apps/Change '{"name": "shop", "change": "APP_CHANGE_DEPLOY", "id": "7", "rollout": {"release":
+    {"number": 1, "region": "any", "processes": [{"name": "web", "release": 1, "digest": "ab", "count": 1, "cores": 1,
+    "memory_bytes": "64000000", "volumes": ["shop"]}]}}}'
+expect_text "$err" "host beta is not running and may have volume 'shop'"
+
+step "the user asks for an empty volume"
+expect_exit 0 flyrpc volume import shop "$tmp/empty.tar" --size 20MB
+expect_exit 0 deploy shop
 
 step "a host that gossip has not listed since the edge's start"
 stop_node alpha
 start_member alpha --host --vm-ports "$alpha_ports"
-expect_exit 0 deploy blog
-expect_text "$err" "host beta is not running and may have volume 'blog'"
+expect_exit 75 deploy blog
+expect_text "$err" "is not running and may have volume 'blog'"
 
 step "doctor names both volumes, until the unused one is removed"
 start_member beta --host --vm-ports "$vm_ports"

@@ -15,7 +15,9 @@ expect_exit 0 flyrpc list --json
 vm=$(json_get '.[0].id')
 
 fill_disk "$tmp/one" || true
-expect_exit 0 flyrpc apps destroy hog
+expect_exit 1 flyrpc apps destroy hog
+expect_text "$err" "--purge"
+expect_exit 0 flyrpc apps destroy hog --purge
 wait_for 60 "the replica's disk to be deleted" nothing_left one
 
 step "the record has reached the disk"

@@ -57,8 +57,9 @@ expect_exit 0 flyrpc start shop
 expect_exit 0 flyrpc scale shop 0
 wait_for 60 "the replica to end" volumes_are 'map(.vm) == [""]'
 
-step "while backups are on, the cluster refuses to replace a lost volume"
-expect_exit 0 flyrpc backup setup "$tmp/repository"
+step "the cluster refuses to replace a lost volume, whoever asks"
+expect_exit 0 deploy gone --stop-timeout 1s
+expect_exit 0 flyrpc apps destroy gone
 expect_exit 0 flyrpc slice list --json
 slice=$(json_get '.[] | select(.owner == "b") | .slice')
 stop_node b
@@ -70,11 +71,22 @@ request=$(json_get '.status.app | {name, revision, change: "APP_CHANGE_DEPLOY", 
     rollout: {release: (.current | .number = 9 | .processes[0] |= (.release = 9 | .slice = 0 | .count = 1))}}')
 run flyrpc rpc call fly.v1.Apps/Change "$request"
 expect_text "$err" "volume 'shop' was lost with its host"
+expect_exit 64 flyrpc launch --region SIN --cores 0.1 --memory 64MB --volume shop:/v:20MB -- true
+expect_text "$err" "volume 'shop' was lost with its host"
+expect_exit 64 flyrpc trash restore gone
+expect_text "$err" "no host has volume 'gone', which may have been lost"
+
+step "also while backups are on"
+expect_exit 0 flyrpc backup setup "$tmp/repository"
+expect_exit 64 deploy shop --count 1
+expect_text "$err" "volume 'shop' was lost with its host"
 volumes_are 'length == 0' || fail "a volume was created"
 
 step "an imported volume takes its place"
 expect_exit 0 flyrpc volume import shop "$tmp/empty.tar" --size 20MB
 expect_exit 1 flyrpc volume remove shop
+run flyrpc rpc call fly.v1.Apps/Change "$request" # it does not name the volume's host
+expect_text "$err" "volume 'shop' was lost with its host"
 expect_exit 0 deploy shop --count 1
 expect_exit 0 flyrpc apps destroy shop
 wait_for 60 "the replica to end" volumes_are 'map([.vm, .apps]) == [["", []]]'

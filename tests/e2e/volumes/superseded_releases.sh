@@ -57,5 +57,5 @@ expect_exit 0 flyrpc exec model -- head -n 1 weights
 expect_equal "$(cat "$out")" 15 "the release's file"
 expect_exit 0 flyrpc trash restore old
 expect_exit 0 flyrpc exec old -- cat /notes/a
-for app in old model; do expect_exit 0 flyrpc apps destroy "$app" --yes; done
+for app in old model; do expect_exit 0 flyrpc apps destroy "$app" --purge; done
 stop_node one

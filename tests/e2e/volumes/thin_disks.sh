@@ -62,7 +62,7 @@ spare_mb=$(($(free_mb) - reserve_mb)) # what the large disks have left for the s
 [ "$spare_mb" -le 0 ] || fallocate -l "${spare_mb}M" "$host/rest"
 expect_exit 2 flyrpc deploy "$tmp/app" --name late --memory 100MB
 expect_text "$err" "not enough disk space on the host"
-expect_exit 0 flyrpc apps destroy hog2
+expect_exit 0 flyrpc apps destroy hog2 --purge
 refuse_text "$host/log" journal.failed
 rm -f "$host/rest"
 
@@ -86,7 +86,7 @@ expect_exit 0 inside db 'cksum /v/table'
 expect_equal "$(cat "$out")" "$table" "the volume's file"
 
 for name in db hog1 hog3; do
-    expect_exit 0 flyrpc apps destroy "$name"
+    expect_exit 0 flyrpc apps destroy "$name" --purge
 done
 wait_for 60 "the VMs to be deleted" nothing_left one
 expect_exit 0 e2fsck -fn "$host"/state/volumes/*/data/disk

@@ -23,6 +23,8 @@ start_one() {
     wait_for 60 "the host" has_hosts 1
 }
 has_hosts() { flyrpc machines --json 2>/dev/null | jq -e "map(select(.host != null)) | length >= $1" >/dev/null; }
+# leave_mb SIZE - of the disk free, if it has more
+leave_mb() { fallocate -l "$(($(df --output=avail -m "$tmp/one" | tail -n 1) - $1))M" "$tmp/one/filler0" 2>/dev/null; }
 shop_is_whole() {
     # shellcheck disable=SC2016
     expect_exit 0 flyrpc exec shop -- sh -c 'echo "$KEY $(cat /v/note)"'
@@ -154,12 +156,33 @@ wait_for 60 "the directories of the replicas, which keep their workloads, to be 
 expect_exit 0 flyrpc trash empty shop
 dropped_are 0 || fail "the workloads outlive their entry"
 
-step "a volume that fits only without the trash takes its space, and is deleted although it cannot be kept"
+step "a volume that fits only without the trash takes its space"
 new_volume large 380MB
 expect_trash 'length == 0'
+
+step "what the trash would drop at once, or cannot even record, is deleted only by a purge"
+leave_mb 400
+expect_exit 1 flyrpc volume remove large
+expect_text "$err" "--purge"
+dash DELETE /v1/volumes/large
+http_is 409
 fill_disk "$tmp/one" || true
-expect_exit 0 flyrpc volume remove large
-expect_text "$err" "the volume cannot be restored"
+expect_exit 1 flyrpc volume remove large
+expect_exit 0 flyrpc volume list --json
+expect_json 'map(.name) == ["large"]'
+dash DELETE /v1/volumes/large --json '{"purge":true}'
+http_is 200
+has_no_volume() { flyrpc volume list --json | jq -e 'length == 0' >/dev/null; }
+wait_for 60 "the volume to be deleted" has_no_volume
+rm "$tmp/one"/filler*
+expect_exit 0 flyrpc deploy "$tmp/shop" --memory 64MB --stop-timeout 1s --machine "$machine"
+leave_mb 400
+expect_exit 1 flyrpc apps destroy shop
+expect_text "$err" "--purge"
+dash DELETE "/v1/apps/shop?wait=2m"
+http_is 422
+expect_exit 0 flyrpc exec shop -- true
+expect_exit 0 flyrpc apps destroy shop --purge
 rm "$tmp/one"/filler*
 
 step "an entry expires after seven days"

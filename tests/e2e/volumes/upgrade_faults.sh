@@ -98,16 +98,16 @@ expect_equal "$(cat "$out")" "start 1" "what the other service sees"
 project 1
 expect_exit 0 flyrpc deploy "$shop"
 
-step "a required snapshot that does not fit keeps the old image, and an ordinary one of that size is skipped"
+step "a snapshot that does not fit keeps the old image, until the user waives it"
 expect_exit 0 flyrpc exec shop/db -- busybox dd if=/dev/urandom of=/data/large bs=1M count=650 conv=fsync
 project 2
-run flyrpc deploy "$shop" --require-snapshot
+run flyrpc deploy "$shop"
 [ "$code" -ne 0 ] || fail "the new image has started without its snapshot"
 expect_text "$err" "too little free disk space"
 await_rollout
 expect_exit 0 flyrpc exec shop/db -- cat /version
 expect_equal "$(cat "$out")" 1 "the image"
-expect_exit 0 flyrpc deploy "$shop"
+expect_exit 0 flyrpc deploy "$shop" --skip-snapshot
 expect_text "$err" "no snapshot of volumes shop_data, shop_wal was taken"
 expect_exit 0 flyrpc exec shop/db -- busybox rm /data/large
 

@@ -52,12 +52,12 @@ expect_exit 0 flyrpc exec shop/db -- busybox fallocate -l 510000000 /data/large
 is_large() { flyrpc volume list --json | jq -e '.[] | select(.name == "shop_data") | .used_bytes > 5e8' >/dev/null; }
 wait_for 120 "the size of the data" is_large
 expect_exit 0 flyrpc deploy "$shop" --plan --json
-expect_json '.snapshots | map([.process, .snapshot]) == [["db", false]]'
-expect_exit 0 flyrpc deploy "$shop" --plan --require-snapshot
-expect_text "$out" "a new image of db starts after a snapshot"
-expect_exit 0 flyrpc rollback shop
+expect_json '.snapshots | map([.process, .snapshot]) == [["db", true]]'
+expect_exit 0 flyrpc deploy "$shop" --plan --skip-snapshot
+expect_text "$out" "a new image of db starts without a snapshot"
+expect_exit 0 flyrpc rollback shop --skip-snapshot
 expect_text "$err" "flyrpc rollback shop 4 --with-data"
-expect_text "$err" "too large to copy"
+expect_text "$err" "the user has waived it"
 expect_logs "1 first 1 1 2 second 1" "1 1 1 2 1"
 dash POST /v1/apps/shop/rollback -H 'Content-Type: application/json' -d '{"release":4,"with_data":true}'
 http_is 202
@@ -86,6 +86,14 @@ expect_exit 0 flyrpc trash restore "$replaced" --name copy3
 for volume in copy1 copy3; do expect_exit 0 flyrpc volume export "$volume" "$tmp/now-$volume.tar"; done
 expect_equal "$(tar -xOf "$tmp/now-copy1.tar" --wildcards '*log' | xargs)" "1 first crash" "the restored snapshot"
 expect_equal "$(tar -xOf "$tmp/now-copy3.tar" --wildcards '*log' | xargs)" "1 first 1 served order 1" "the replaced data"
+
+step "a service that has never run has no data, so its new image needs no snapshot"
+for version in 1 2; do
+    project 1
+    sed -i "s|^services:|&\n  idle: {image: '$registry/db:$version', command: [sh], scale: 0, volumes: ['/idle']}|" "$shop/compose.yaml"
+    expect_exit 0 flyrpc deploy "$shop"
+done
+expect_text "$err" "it does not exist on the host"
 
 expect_exit 0 flyrpc apps destroy shop
 stop_node a

@@ -190,6 +190,7 @@ static void check_failed(struct world *w, const Fly__V1__App *made, const struct
     }
     REQUIRE(w, event != NULL, "the history of %s lacks the failure of a rollout", made->name);
     const bool explained = event->failure == expected[b->flaw].failure;
+    const bool lacks_snapshot = b->lacks_snapshot && event->failure == FAILURE(HOST);
     const bool lacks_hosts =
         event->failure == FAILURE(HOST) || event->failure == FAILURE(PLACEMENT);
     /* Old replicas may have become healthy since the deploy was accepted without downtime. */
@@ -197,7 +198,7 @@ static void check_failed(struct world *w, const Fly__V1__App *made, const struct
         (strstr(event->text, "needs downtime") != NULL && !b->rollout.allow_downtime) ||
         (event->failure == FAILURE(PLACEMENT) && intent->took_room);
     REQUIRE(w,
-            explained || lacks_room || (w->faults & HARMFUL_FAULTS) != 0 ||
+            explained || lacks_room || lacks_snapshot || (w->faults & HARMFUL_FAULTS) != 0 ||
                 (!w->etcd && w->apps[b->app].forked) ||
                 (w->faults != 0 && (lacks_hosts || event->failure == FAILURE(TIMEOUT) ||
                                     event->failure == FAILURE(COMMAND))),

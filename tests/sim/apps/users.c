@@ -48,6 +48,9 @@ static void add_image(struct world *w, struct build *b, const struct version *re
         b->processes[i].image = b->digests[0];
     }
     b->serves = chance(w, 400);
+    if (w->build_count % 8 == 0) {
+        b->rollout.snapshot_rule = FLY__V1__APP_SNAPSHOT_RULE__APP_SNAPSHOT_RULE_WAIVED;
+    }
     if (read != NULL && read->app->n_snapshots > 0 && b->rollout.command == NULL &&
         chance(w, 700)) {
         b->restores = read->app->snapshots[pick(w, (int)read->app->n_snapshots)]->id;

@@ -88,17 +88,18 @@ static Fly__V1__AppSnapshotResult take(struct world *w, int host, int app,
     const struct sim_vm *user = find_user(w, host, app);
     const Fly__V1__App *record = w->nodes[host].m.records[app].version->app;
 
-    volume->attempted = s->next;
     if (find_saved(volume, s->id) != NULL) {
         cover(COVER_SNAPSHOT_REPEATED);
         return SNAPSHOT_RESULT(DONE);
     }
     if (order->late || chance(w, 100)) {
+        build_of(w, record->rollout->release->processes[0]->digest)->lacks_snapshot = true;
         return SNAPSHOT_RESULT(FAILED);
     }
     REQUIRE(w, user == NULL || record->rollout->command != NULL || !is_orderly(w, app),
             "the snapshot of %s misses the last writes of %s", record->name, user->id);
     save(volume, s->id);
+    volume->taken = s->next;
     mark_unserved(volume, s, user == NULL);
     cover(COVER_SNAPSHOT);
     return SNAPSHOT_RESULT(DONE);
@@ -195,9 +196,10 @@ void check_snapshot_precedes(struct world *w, int host, const struct version *re
     if (b->restores != 0) {
         REQUIRE(w, volume->restored == record->app->rollout->snapshots[0]->id,
                 "%s starts before its data is restored", record->app->name);
-    } else if (find_upgraded(record->app) != NULL) {
-        REQUIRE(w, volume->attempted == b->release.number,
-                "%s starts a new image before its snapshot", record->app->name);
+    } else if (find_upgraded(record->app) != NULL &&
+               b->rollout.snapshot_rule != SNAPSHOT_RULE(WAIVED)) {
+        REQUIRE(w, volume->taken == b->release.number, "%s starts a new image before its snapshot",
+                record->app->name);
     }
 }
 

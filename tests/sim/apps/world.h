@@ -51,6 +51,7 @@ struct build {
     uint64_t restores; /* the snapshot that its rollout asks for; 0: none */
     unsigned stored;   /* a bit for each host that has it */
     unsigned command_runs;
+    bool lacks_snapshot;         /* a host has failed to take it */
     uint32_t ceiling[PROCESSES]; /* the highest count that a host may still act on */
     Fly__V1__AppRollout rollout;
     Fly__V1__AppRelease release;
@@ -144,7 +145,7 @@ struct sim_volume {
     uint32_t unserved_release;
     bool served;
     uint64_t restored;
-    uint32_t attempted;             /* the release for which a snapshot was last taken or skipped */
+    uint32_t taken;                 /* the release for which a snapshot was last taken */
     Fly__V1__AppSnapshotReport job; /* in the agent's memory */
     int64_t job_ms;                 /* when its script runs */
 };

@@ -24,6 +24,7 @@
   let question: Question
   let target = $state(0)
   let restoreEnv = $state(false)
+  let skipSnapshot = $state(false)
 
   $effect(() => {
     void [current, rolling]
@@ -35,7 +36,7 @@
 
   function ask(release: number): void {
     target = release
-    restoreEnv = false
+    restoreEnv = skipSnapshot = false
     question.open()
   }
   /** What a rollback leaves as it is now. */
@@ -92,11 +93,12 @@
   title="Roll back to release {target}?"
   verb="Roll back to {target}"
   cause={page.cause}
-  submit={(more) => page.change(`Rolling back to release ${target}…`, 'POST', `${page.path}/rollback`, { release: target, restore_env: restoreEnv, ...more })}
+  submit={(more) => page.change(`Rolling back to release ${target}…`, 'POST', `${page.path}/rollback`, { release: target, restore_env: restoreEnv, ...(skipSnapshot ? { skip_snapshot: true } : {}), ...more })}
 >
   <p>A new release gets the files and settings of release {target}:</p>
   <Differences {page} from={current} to={target} omit={stays} />
   <label class="check"><input type="checkbox" bind:checked={restoreEnv} /> Also restore variables and schedules that were set after the deploy</label>
+  <label class="check"><input type="checkbox" bind:checked={skipSnapshot} /> Skip the snapshot that volumes get before another image starts</label>
   <p class="muted small">Secrets, sizes, replica counts and the data in volumes stay as they are.</p>
 </Question>
 

@@ -38,6 +38,7 @@
   let deleting: Question
   let sizeGb = $state<number | null>(null)
   let snapshot = $state(0)
+  let purge = $state(false)
   let machine = $state('')
   let keep = $state(true)
   let failover = $state(false)
@@ -56,6 +57,7 @@
   }
   function ask(question: Question, number = 0): void {
     snapshot = number
+    purge = false
     sizeGb = null
     machine = ''
     keep = true
@@ -178,8 +180,9 @@
   <Question bind:this={restoring} title="Restore snapshot {snapshot}?" verb="Restore the snapshot" danger submit={() => send('volumes', { action: 'restore', snapshot })}>
     <p>The present data of {name} goes to the trash for up to 7 days.</p>
   </Question>
-  <Question bind:this={deleting} title="Delete snapshot {snapshot}?" verb="Delete the snapshot" danger submit={() => send('volumes', { action: 'delete_snapshot', snapshot })}>
+  <Question bind:this={deleting} title="Delete snapshot {snapshot}?" verb="Delete the snapshot" danger submit={() => send('volumes', { action: 'delete_snapshot', snapshot, purge })}>
     <p>The volume {name} itself does not change.</p>
+    <label class="check"><input type="checkbox" bind:checked={purge} data-purge /> Purge: delete it at once, and keep nothing in the trash</label>
   </Question>
 </li>
 

@@ -39,6 +39,7 @@
   const others = $derived(all.filter((one) => one.apps.length === 0 || isSpare(one) || (apps.loaded && !stateful.some((app) => one.apps.includes(app.name)))))
   let question: Question
   let chosen = $state.raw<Listed | null>(null)
+  let purge = $state(false)
 
   onMount(() => listing.watch(CALM_MS))
 
@@ -49,7 +50,7 @@
     return one.vm !== null ? 'Destroy the VM that has the volume first.' : one.disk.busy ? 'The volume is busy.' : ''
   }
   async function remove(): Promise<string> {
-    const error = await ask('DELETE', `/v1/volumes/${chosen?.name}`, { owner: chosen?.owner, machine: chosen?.disk.machine }).then(() => '', reasonOf)
+    const error = await ask('DELETE', `/v1/volumes/${chosen?.name}`, { owner: chosen?.owner, machine: chosen?.disk.machine, purge }).then(() => '', reasonOf)
     await listing.refresh()
     return error
   }
@@ -87,7 +88,7 @@
           </span>
           {#if one.disk.error !== null}<span class="note bad">{one.disk.error}</span>{/if}
         </div>
-        <div class="acts"><Act class="slim danger" denied={denial(live.who, 'run') || obstacle(one)} onpress={() => ((chosen = one), question.open())} aria-label="Delete {one.name}" data-delete>Delete…</Act></div>
+        <div class="acts"><Act class="slim danger" denied={denial(live.who, 'run') || obstacle(one)} onpress={() => ((chosen = one), (purge = false), question.open())} aria-label="Delete {one.name}" data-delete>Delete…</Act></div>
       </li>
     {/each}
     {#each oldCopies as copy, i (i)}
@@ -111,6 +112,7 @@
 
 <Question bind:this={question} title="Delete the volume {chosen?.name}?" verb="Delete the volume" danger submit={remove}>
   <p>It holds {bytes(chosen?.disk.used_bytes ?? 0)} on {chosen?.disk.machine}, and belongs to {chosen?.owner}. The trash keeps it for up to 7 days, unless that machine needs the space.</p>
+  <label class="check"><input type="checkbox" bind:checked={purge} data-purge /> Purge: delete it at once, and keep nothing in the trash</label>
 </Question>
 
 <style>

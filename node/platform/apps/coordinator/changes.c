@@ -13,10 +13,12 @@
 #include "node/platform/apps/core/volume_guard.h"
 #include "node/platform/apps/records/apps.h"
 #include "node/platform/apps/records/members.h"
+#include "node/platform/apps/records/new_volumes.h"
 #include "node/platform/apps/records/shared_state.h"
 #include "node/platform/storage/storage.h"
 #include "node/server/absence.h"
 #include "node/server/forward.h"
+#include "node/server/version_gate.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/model/app_life.h"
@@ -210,10 +212,11 @@ static void submit(struct front *f, struct rpc_call *call, const Fly__V1__Change
     front_timer_set(f, &s->timer, 0, try_submit);
 }
 
-static bool is_listed(const Fly__V1__VolumesReply *told, const char *name)
+/* On any other host than that of the volume, the process would get an empty one. */
+static bool is_listed(const Fly__V1__VolumesReply *told, const char *name, uint32_t slice)
 {
     for (size_t i = 0; i < told->n_volumes; i++) {
-        if (strcmp(told->volumes[i]->name, name) == 0) {
+        if (strcmp(told->volumes[i]->name, name) == 0 && told->volumes[i]->slice == slice) {
             return true;
         }
     }
@@ -229,11 +232,17 @@ static void note_found(Fly__V1__ChangeAppRequest *q, const Fly__V1__AppRelease *
     for (size_t i = 0; told != NULL && i < release->n_processes; i++) {
         const Fly__V1__AppProcess *p = release->processes[i];
         for (size_t k = 0; k < p->n_volumes; k++) {
-            if (is_listed(told, p->volumes[k])) {
+            if (is_listed(told, p->volumes[k], p->slice)) {
                 q->found_volumes[q->n_found_volumes++] = p->volumes[k];
             }
         }
     }
+}
+
+static const char *owner_of(const Fly__V1__App *app, const Fly__V1__ChangeAppRequest *q,
+                            const struct gate_peer *user)
+{
+    return app != NULL ? app->owner : q->owner[0] != '\0' ? q->owner : user->subject;
 }
 
 /* `volumes` lists the owner's volumes; NULL: the hosts were not asked. */
@@ -249,12 +258,17 @@ static void submit_deploy(struct front *f, struct rpc_call *call, const Protobuf
     Fly__V1__AppRelease release = *rollout.release;
     char regions[REGION_LIST_SIZE];
     struct pool pool = {0};
+    const Fly__V1__VolumesReply *told = (const Fly__V1__VolumesReply *)volumes;
+    const Fly__V1__App *app = apps_resolve(f, front_user(call), q.owner, q.name);
+    const bool checks = told != NULL && (app == NULL || !app_has_change(app, q.id));
 
-    if (resolve_regions(f, call, release.region, regions)) {
+    if (resolve_regions(f, call, release.region, regions) &&
+        (!checks || new_volumes_allow_deploy(f, call, owner_of(app, &q, front_user(call)), app,
+                                             &rollout, told))) {
         release.region = regions;
         rollout.release = &release;
         q.rollout = &rollout;
-        note_found(&q, &release, (const Fly__V1__VolumesReply *)volumes, &pool);
+        note_found(&q, &release, told, &pool);
         submit(f, call, &q);
     }
     pool_free(&pool);
@@ -306,10 +320,17 @@ static void change(struct front *f, const struct front_request *in)
         submit(f, in->call, q);
         return;
     }
+    if (q->rollout->snapshot_rule == FLY__V1__APP_SNAPSHOT_RULE__APP_SNAPSHOT_RULE_WAIVED &&
+        !front_requires(f, in->call, CHANGE_SNAPSHOT_WAIVER)) {
+        return;
+    }
     const Fly__V1__App *app = apps_resolve(f, in->user, q->owner, q->name);
-    if (q->restore == NULL && volume_guard_relocates(app, q->rollout->release) &&
-        apps_may_change(app, in->user)) {
-        front_volumes_of(f, in->call, app->owner, submit_deploy, NULL);
+    const char *owner = owner_of(app, q, in->user);
+    const bool may_change = app != NULL ? apps_may_change(app, in->user)
+                                        : strcmp(owner, in->user->subject) == 0 ||
+                                              (in->user->scopes & TOKEN_SCOPE_ADMIN) != 0;
+    if (q->restore == NULL && may_change && volume_guard_relocates(app, q->rollout->release)) {
+        front_volumes_of(f, in->call, owner, submit_deploy, NULL);
     } else {
         submit_deploy(f, in->call, NULL, NULL);
     }

@@ -122,7 +122,7 @@ static bool spares_volumes(const struct app_draft *d, const struct app_view *vie
     const Fly__V1__ChangeAppRequest *q = decision->request;
 
     return q->change != FLY__V1__APP_CHANGE__APP_CHANGE_DEPLOY || !d->changed ||
-           (volume_guard_losses(view, decision->backups, &d->app, q, why) &&
+           (volume_guard_losses(view, &d->app, q, why) &&
             volume_guard_sharing(&decision->records, &d->app, q, why));
 }
 

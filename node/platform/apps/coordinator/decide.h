@@ -13,8 +13,7 @@ struct decision {
     const struct gate_peer *user;
     struct slice_use quota; /* of the app's owner */
     struct slice_use used;
-    struct app_records records; /* these two: only for a deploy */
-    enum backup_use backups;
+    struct app_records records; /* only for a deploy */
 };
 
 /* Returns the reply, for message_free. NULL: refused. */

@@ -268,7 +268,6 @@ static void ask_about_ports(struct operation *op)
     empty.owner = q->owner[0] != '\0' ? q->owner : op->caller.subject;
     op->gather.ports = app_ports_to_probe(op->r->f, app != NULL ? app : &empty, q->rollout->release,
                                           &op->gather.port_count, &op->gather.pool);
-    op->gather.with_edges = volume_guard_relocates(app, q->rollout->release);
 }
 
 /* Changes of other apps run concurrently, so the records that they are committing count too. */
@@ -396,7 +395,6 @@ static void decide_change(struct operation *op)
     if (deploys(op)) {
         const struct ports_view all = all_records(op);
         decision.records = (struct app_records){all.apps, all.app_count, apps_synced(r->f)};
-        decision.backups = gather_backups(&op->gather);
     }
     message_free(op->reply);
     op->reply = decide(r, &view, &decision, &refusal);
@@ -411,8 +409,14 @@ static void decide_change(struct operation *op)
         finish(op, op->reply == NULL ? &refusal : NULL);
     } else if (r->draft->changed) {
         const struct app_entry *stored = table_find(&r->table, op->name, op->owner);
-        destroyed_note(&view, r->domains, stored != NULL ? stored->app : NULL, &r->draft->app,
-                       q->purge, &op->gather.pool);
+        if (!destroyed_note(&view, r->domains, stored != NULL ? stored->app : NULL, &r->draft->app,
+                            q->purge, &op->gather.pool)) {
+            refusal_set(&refusal, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false,
+                        "delete the app permanently with --purge",
+                        "%s was not destroyed: its record is too large for the trash", op->name);
+            finish(op, &refusal);
+            return;
+        }
         summaries_note(r->f, stored != NULL ? stored->app : NULL, r->draft, q, &op->gather.pool);
         commit(op, r->draft);
     } else {

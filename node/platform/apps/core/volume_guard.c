@@ -121,13 +121,18 @@ bool volume_guard_sharing(const struct app_records *records, const Fly__V1__App 
 
 /* --- losses --- */
 
+const Fly__V1__AppProcess *volume_guard_live_user(const Fly__V1__App *app, const char *volume)
+{
+    return app != NULL ? user_in(app->current, volume) : NULL;
+}
+
 bool volume_guard_relocates(const Fly__V1__App *app, const Fly__V1__AppRelease *next)
 {
-    for (size_t i = 0; app != NULL && i < next->n_processes; i++) {
+    for (size_t i = 0; i < next->n_processes; i++) {
         const Fly__V1__AppProcess *p = next->processes[i];
         for (size_t k = 0; k < p->n_volumes; k++) {
-            const Fly__V1__AppProcess *old = user_in(app->current, p->volumes[k]);
-            if (old != NULL && old->slice != 0 && old->slice != p->slice) {
+            const Fly__V1__AppProcess *old = volume_guard_live_user(app, p->volumes[k]);
+            if (old == NULL || (old->slice != 0 && old->slice != p->slice)) {
                 return true;
             }
         }
@@ -135,32 +140,32 @@ bool volume_guard_relocates(const Fly__V1__App *app, const Fly__V1__AppRelease *
     return false;
 }
 
-/* An empty replacement would hide the loss from a restore, and the next backup would store it as
- * the newest copy. */
-static bool refuse_loss(const Fly__V1__App *app, const char *volume, enum backup_use backups,
-                        struct app_refusal *refusal)
+/* An app without its data often lets any visitor create the first account. An empty replacement
+ * would also hide the loss from a restore, and the next backup would store it as the newest copy.
+ */
+bool volume_guard_refuse_loss(const Fly__V1__App *app, const char *volume,
+                              struct app_refusal *refusal)
 {
-    return app_refuse(
-        refusal, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_INVALID_SPEC,
-        backups == BACKUPS_UNKNOWN ? "no key holder has said whether backups are on" : NULL,
-        "volume '%s' was lost with its host: run `flyrpc backup restore --app %s "
-        "--skip-existing`, or start empty with `tar -c -T /dev/null | flyrpc volume import %s`",
-        volume, app->name, volume);
+    return app_refuse(refusal, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_INVALID_SPEC, NULL,
+                      "volume '%s' was lost with its host: if it has a backup, run `flyrpc backup "
+                      "restore --app %s --skip-existing`, or start empty with `tar -c -T /dev/null "
+                      "| flyrpc volume import %s`",
+                      volume, app->name, volume);
 }
 
-bool volume_guard_losses(const struct app_view *v, enum backup_use backups, const Fly__V1__App *app,
+bool volume_guard_losses(const struct app_view *v, const Fly__V1__App *app,
                          const Fly__V1__ChangeAppRequest *q, struct app_refusal *refusal)
 {
     const Fly__V1__AppRelease *next = q->rollout->release;
 
-    for (size_t i = 0; q->restore == NULL && backups != BACKUPS_OFF && i < next->n_processes; i++) {
+    for (size_t i = 0; q->restore == NULL && i < next->n_processes; i++) {
         const Fly__V1__AppProcess *p = next->processes[i];
         for (size_t k = 0; k < p->n_volumes; k++) {
             const Fly__V1__AppProcess *old = user_in(app->current, p->volumes[k]);
             /* A deploy keeps a volume on any host whose slice was not forgotten. */
             if (old != NULL && view_host(v, old->slice)->forgotten &&
                 !app_names_include(q->found_volumes, q->n_found_volumes, p->volumes[k])) {
-                return refuse_loss(app, p->volumes[k], backups, refusal);
+                return volume_guard_refuse_loss(app, p->volumes[k], refusal);
             }
         }
     }

@@ -15,8 +15,6 @@ struct app_records {
     bool complete; /* the node has compared its records with those of the peers */
 };
 
-enum backup_use { BACKUPS_UNKNOWN, BACKUPS_OFF, BACKUPS_ON };
-
 /* A process of the current release or of the rollout that mounts the volume; NULL: none does. */
 const Fly__V1__AppProcess *volume_guard_user(const Fly__V1__App *app, const char *owner,
                                              const char *volume);
@@ -30,17 +28,22 @@ const Fly__V1__App *volume_guard_removal(const struct app_records *records,
                                          const Fly__V1__VolumesReply *all,
                                          const Fly__V1__HostVolume *copy);
 
-/* Whether `next` would look for a volume of the current release on another host, or on none. Only
- * then does volume_guard_losses need `found_volumes` and the use of backups. */
+/* Whether `next` adds a volume, or would look for one of the current release on another host or on
+ * none. Only then must the hosts be asked for their volumes. `app` may be NULL. */
 bool volume_guard_relocates(const Fly__V1__App *app, const Fly__V1__AppRelease *next);
+/* The process of the current release that mounts the volume; NULL: none does, or `app` is NULL. */
+const Fly__V1__AppProcess *volume_guard_live_user(const Fly__V1__App *app, const char *volume);
+/* Explains how to go on without a volume of `app` whose host is gone for good. Returns false. */
+bool volume_guard_refuse_loss(const Fly__V1__App *app, const char *volume,
+                              struct app_refusal *refusal);
 
 /* These check a deploy against the current release of `app`. False: refused. */
 
 /* Refuses to add a volume of another app, unless one of the two apps marks it as external. */
 bool volume_guard_sharing(const struct app_records *records, const Fly__V1__App *app,
                           const Fly__V1__ChangeAppRequest *q, struct app_refusal *refusal);
-/* Refuses to replace a lost volume with an empty one, unless backups are known to be off. */
-bool volume_guard_losses(const struct app_view *v, enum backup_use backups, const Fly__V1__App *app,
+/* Refuses to replace a lost volume with an empty one. */
+bool volume_guard_losses(const struct app_view *v, const Fly__V1__App *app,
                          const Fly__V1__ChangeAppRequest *q, struct app_refusal *refusal);
 
 #endif

@@ -34,7 +34,7 @@ static const struct action {
     [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_DEPLOY] = {SETTINGS "follow git_push ", NULL},
     [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_PLAN] = {SETTINGS, NULL},
     [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_ROLLBACK] =
-        {" release restore_env with_data allow_downtime ", NULL},
+        {" release restore_env with_data skip_snapshot allow_downtime ", NULL},
     [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_SCALE] =
         {" count cores millicores memory_bytes region process allow_downtime ", NULL},
     [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_SET_ENV] = {" env process allow_downtime ", "variables"},

@@ -48,12 +48,12 @@ static void choose_keepers(const struct app_view *view, Fly__V1__TrashedApp *out
     }
 }
 
-void destroyed_note(const struct app_view *view, const struct domain_set *domains,
+bool destroyed_note(const struct app_view *view, const struct domain_set *domains,
                     const Fly__V1__App *before, Fly__V1__App *after, bool purge, struct pool *pool)
 {
     if (before == NULL || after->generation == before->generation ||
         (!app_has_release(before) && !app_is_pending(before))) {
-        return;
+        return true;
     }
     Fly__V1__TrashedApp *note = pool_message(pool, &fly__v1__trashed_app__descriptor);
     note->destroyed_ms = after->destroyed_ms;
@@ -84,7 +84,8 @@ void destroyed_note(const struct app_view *view, const struct domain_set *domain
     while (note->n_routes > 0 && fly__v1__trashed_app__get_packed_size(note) > NOTE_BYTES_MAX) {
         note->n_routes--; /* they are only reminders, and must not keep the app out of the trash */
     }
-    after->trashed = fly__v1__trashed_app__get_packed_size(note) <= NOTE_BYTES_MAX ? note : NULL;
+    after->trashed = note;
+    return fly__v1__trashed_app__get_packed_size(note) <= NOTE_BYTES_MAX;
 }
 
 bool destroyed_trim(struct app_draft *d, uint64_t step_id)

@@ -16,8 +16,8 @@
 struct front;
 
 /* Sets after->trashed if the change from `before`, which may be NULL, destroys an app. The result
- * borrows from `before` and `pool`. */
-void destroyed_note(const struct app_view *view, const struct domain_set *domains,
+ * borrows from `before` and `pool`. False: it is too large for the trash. */
+bool destroyed_note(const struct app_view *view, const struct domain_set *domains,
                     const Fly__V1__App *before, Fly__V1__App *after, bool purge, struct pool *pool);
 /* tombstone_trim, by this node's clock. */
 bool destroyed_trim(struct app_draft *d, uint64_t step_id);

@@ -388,6 +388,8 @@ Fly__V1__AppExchangeReply *report_build(struct reconciler *r, const Fly__V1__App
     local_refresh(r, b.now_ms);
     b.reply->host = local_host(r, pool);
     if (b.reply->host != NULL) {
+        b.reply->host->trash_is_full =
+            r->f->config.platform->trash_is_full(r->f->config.agent_user);
         runtime_needs_report_host(app_host_state(r->f)->runtime_needs, pool, b.reply->host);
     }
     b.reply->reports = pool_take(pool, q->n_apps * OWNERS_MAX, sizeof(void *));
@@ -402,10 +404,6 @@ Fly__V1__AppExchangeReply *report_build(struct reconciler *r, const Fly__V1__App
     }
     app_ports_probe(r->f, q, b.reply, pool);
     b.reply->audience = front_audience_tell(r->f, pool_take(pool, 1, sizeof *b.reply->audience));
-    bool backups_on = false;
-    b.reply->knows_backups = r->f->config.platform->knows_backups != NULL &&
-                             r->f->config.platform->knows_backups(r->f, &backups_on);
-    b.reply->backups_on = backups_on;
     *durable = b.durable;
     *ready = *r->f->config.platform->disk_failed || /* waiting would only delay every change */
              (b.durable && b.described && (b.reply->host != NULL || !is_starting(r, b.now_ms)));

@@ -231,20 +231,6 @@ void gather_begin(struct reconciler *r, struct gather *g, gather_done *done)
     front_timer_set(r->f, &g->timer, 0, step);
 }
 
-enum backup_use gather_backups(const struct gather *g)
-{
-    enum backup_use use = BACKUPS_UNKNOWN;
-
-    for (size_t i = 0; i < g->target_count; i++) {
-        const Fly__V1__AppExchangeReply *reply = g->targets[i].reply;
-        if (reply != NULL && reply->backups_on) {
-            return BACKUPS_ON;
-        }
-        use = reply != NULL && reply->knows_backups ? BACKUPS_OFF : use;
-    }
-    return use;
-}
-
 bool gather_is_contested(const struct reconciler *r, struct gather *g)
 {
     struct mandate_vote *votes = pool_take(&g->pool, g->target_count, sizeof *votes);

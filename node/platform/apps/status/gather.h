@@ -58,8 +58,6 @@ void gather_free(struct gather *g);
 
 /* What the replies say about one app. `app` may be the empty record of a draft. */
 struct app_view gather_view(struct reconciler *r, struct gather *g, const Fly__V1__App *app);
-/* What the key holders among the nodes say about backups. */
-enum backup_use gather_backups(const struct gather *g);
 /* Whether another node that answered may be changing these records. */
 bool gather_is_contested(const struct reconciler *r, struct gather *g);
 

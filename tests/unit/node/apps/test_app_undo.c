@@ -142,7 +142,7 @@ static void test_outcomes_of_a_failure(void **state)
         {"an evicted snapshot", SNAPSHOT_RESULT(DONE), SNAPSHOT_RESULT(ABSENT),
          .warning =
              "may have changed the data of worker (volumes data, wal); there is no snapshot"},
-        {"a skipped snapshot", SNAPSHOT_RESULT(FAILED),
+        {"volumes that were never created", SNAPSHOT_RESULT(ABSENT),
          .warning = "there is no snapshot of volumes data, wal: why"},
         {"host access", SNAPSHOT_RESULT(DONE), .host_bound = true, .kept = 1,
          .warning = "the network of its host"},
@@ -226,27 +226,46 @@ static void test_rollback_with_data(void **state)
 
 static void test_rules(void **state)
 {
+    static const struct {
+        const char *what;
+        Fly__V1__AppSnapshotRule rule;
+        Fly__V1__AppSnapshotResult result;
+        uint32_t live;
+    } cases[] = {
+        {"no rule", SNAPSHOT_RULE(HOST), SNAPSHOT_RESULT(FAILED), 1},
+        {"a client's own verdict on the size", SNAPSHOT_RULE(DECIDED), SNAPSHOT_RESULT(FAILED), 1},
+        {"a required snapshot", SNAPSHOT_RULE(REQUIRED), SNAPSHOT_RESULT(FAILED), 1},
+        {"a large snapshot", SNAPSHOT_RULE(DECIDED), SNAPSHOT_RESULT(DONE), 2},
+        {"volumes that were never created", SNAPSHOT_RULE(REQUIRED), SNAPSHOT_RESULT(ABSENT), 2},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(cases); i++) {
+        prepare_upgrade(false);
+        x.rollout.snapshot_rule = cases[i].rule;
+        x.rollout.large_volumes = both_volumes + 1;
+        x.rollout.n_large_volumes = 1;
+        start_rollout();
+        assert_int_equal(x.app->rollout->snapshots[0]->state, SNAPSHOT_STATE(WANTED));
+        report(cases[i].result, "no space");
+        pass_seconds(WRITERS_FIRST_MS / 1000 + 2);
+        const char *text = x.app->history[0]->text;
+        if (x.app->rollout != NULL || x.app->current->number != cases[i].live ||
+            (cases[i].live == 1 && strstr(text, "has failed: no space; --skip-snapshot") == NULL)) {
+            fail_msg("%s: %s", cases[i].what, text);
+        }
+    }
+}
+
+static void test_a_waiver(void **state)
+{
     (void)state;
     prepare_upgrade(false);
-    x.rollout.snapshot_rule = SNAPSHOT_RULE(DECIDED);
-    x.rollout.large_volumes = both_volumes + 1;
-    x.rollout.n_large_volumes = 1;
+    x.rollout.snapshot_rule = SNAPSHOT_RULE(WAIVED);
     start_rollout();
     pass_seconds(10);
-    expect_warning("a large volume", "no snapshot of volumes data, wal was taken");
-    expect_warning("a large volume", "--require-snapshot");
-
-    for (int required = 0; required <= 1; required++) {
-        prepare_upgrade(false);
-        x.rollout.snapshot_rule = required ? SNAPSHOT_RULE(REQUIRED) : SNAPSHOT_RULE(DECIDED);
-        start_rollout();
-        report(SNAPSHOT_RESULT(FAILED), "no space");
-        pass_seconds(WRITERS_FIRST_MS / 1000 + 2);
-        assert_null(x.app->rollout);
-        assert_int_equal(x.app->current->number, required ? 1 : 2);
-    }
-    assert_non_null(
-        strstr(x.app->history[0]->text, "snapshot of volume data has failed: no space"));
+    expect_warning("a waiver", "no snapshot of volumes data, wal was taken");
+    assert_int_equal(x.app->current->number, 2);
 }
 
 int main(void)
@@ -258,6 +277,7 @@ int main(void)
         cmocka_unit_test(test_an_undo_waits_for_its_host_but_not_for_ever),
         cmocka_unit_test(test_rollback_with_data),
         cmocka_unit_test(test_rules),
+        cmocka_unit_test(test_a_waiver),
     };
 
     return cmocka_run_group_tests(tests, NULL, free_fixture);

@@ -107,16 +107,14 @@ static void test_losses(void **state)
 {
     static const struct {
         const char *what;
-        enum backup_use backups;
         enum mount wanted;
         bool forgotten, found, allowed;
     } cases[] = {
-        {"backups are on", BACKUPS_ON, PROGRAM, .forgotten = true},
-        {"no key holder answers", BACKUPS_UNKNOWN, SERVICE, .forgotten = true},
-        {"backups are off", BACKUPS_OFF, PROGRAM, .forgotten = true, .allowed = true},
-        {"it was imported", BACKUPS_ON, PROGRAM, .forgotten = true, .found = true, .allowed = true},
-        {"it is unmounted", BACKUPS_ON, NOT_MOUNTED, .forgotten = true, .allowed = true},
-        {"its host may return", BACKUPS_ON, PROGRAM, .allowed = true},
+        {"a program's volume", PROGRAM, .forgotten = true},
+        {"a service's volume", SERVICE, .forgotten = true},
+        {"it was imported", PROGRAM, .forgotten = true, .found = true, .allowed = true},
+        {"it is unmounted", NOT_MOUNTED, .forgotten = true, .allowed = true},
+        {"its host may return", PROGRAM, .allowed = true},
     };
 
     (void)state;
@@ -130,12 +128,13 @@ static void test_losses(void **state)
         q.rollout = &own.rollout;
         q.found_volumes = data_volume;
         q.n_found_volumes = cases[i].found;
-        if (volume_guard_losses(&view, cases[i].backups, app, &q, &refusal) != cases[i].allowed) {
+        if (volume_guard_losses(&view, app, &q, &refusal) != cases[i].allowed) {
             fail_msg("%s", cases[i].what);
         }
         assert_int_equal(volume_guard_relocates(app, own.rollout.release),
                          cases[i].wanted != NOT_MOUNTED);
         assert_false(volume_guard_relocates(app, app->current));
+        assert_true(volume_guard_relocates(NULL, app->current));
     }
 }
 

@@ -34,13 +34,47 @@ static bool cancel(const struct change *c)
     return true;
 }
 
+/* A host whose trash would drop what the app leaves; NULL: there is none. Any host that stores the
+ * release can keep the app, but only a replica's own host can keep the files that it has written.
+ */
+static const struct app_host *find_full_trash(const struct change *c)
+{
+    const Fly__V1__App *app = &c->d->app;
+    const struct app_host *full = NULL;
+    bool is_kept = false;
+
+    for (size_t i = 0; i < c->v->host_count; i++) {
+        const struct app_host *host = &c->v->hosts[i];
+        const bool runs = app_slots(app, NULL, host->slice, SLOTS_RUNNING) > 0;
+        if (host->up == NULL || !(runs || app_is_keeper(app, host->slice))) {
+            continue;
+        }
+        if (host->up->trash_is_full && runs) {
+            return host;
+        }
+        full = host->up->trash_is_full ? host : full;
+        is_kept = is_kept || !host->up->trash_is_full;
+    }
+    return is_kept ? NULL : full;
+}
+
 static bool destroy(const struct change *c)
 {
     Fly__V1__App *app = &c->d->app;
     const bool existed = app_has_release(app);
     const bool fills_trash = existed || app_is_pending(app);
     const bool keeps_name = app_holds_name(app) && !c->q->purge;
+    const struct app_host *full = fills_trash && !c->q->purge ? find_full_trash(c) : NULL;
 
+    if (full != NULL) {
+        (void)app_refuse(c->refusal, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE,
+                         "free disk space there, or delete the app permanently with --purge",
+                         "%s was not destroyed: host %s has too little disk space to keep it in "
+                         "its trash",
+                         app->name, full->name);
+        c->refusal->cause = CAUSE(NO_SPACE);
+        return false;
+    }
     if (existed) {
         app->ending = app->current != NULL ? app->current : app->rollout->release;
     }

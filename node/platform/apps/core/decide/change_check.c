@@ -188,7 +188,7 @@ static bool check_deploy(const Fly__V1__ChangeAppRequest *q, struct app_refusal 
                        APP_SNAPSHOTS_MAX);
     }
     if ((unsigned)q->rollout->snapshot_rule >
-        FLY__V1__APP_SNAPSHOT_RULE__APP_SNAPSHOT_RULE_REQUIRED) {
+        FLY__V1__APP_SNAPSHOT_RULE__APP_SNAPSHOT_RULE_WAIVED) {
         return INVALID(refusal, "unknown snapshot rule");
     }
     if (q->rollout->min_uptime_ms != 0 && (q->rollout->min_uptime_ms < MIN_UPTIME_SHORTEST_MS ||

@@ -151,13 +151,6 @@ static bool add_volumes(struct app_draft *d, Fly__V1__AppSnapshot *snapshot,
             snapshot->cause = (char *)(uintptr_t) "too many volumes belong together";
             break;
         }
-        if (snapshot->rule == SNAPSHOT_RULE(DECIDED) &&
-            app_names_include(d->rollout.large_volumes, d->rollout.n_large_volumes,
-                              p->volumes[i])) {
-            snapshot->state = SNAPSHOT_STATE(SKIPPED);
-            snapshot->cause = (char *)(uintptr_t) "the data is too large to copy while the service "
-                                                  "is down, unless --require-snapshot is given";
-        }
         snapshot->volumes[snapshot->n_volumes++] = p->volumes[i];
     }
     return snapshot->n_volumes > before;
@@ -178,23 +171,44 @@ static void plan_upgrade(const struct change *c, const Fly__V1__AppProcess *firs
                 (snapshot_precedes(&d->app, snapshot, p) && add_volumes(d, snapshot, p)) || grows;
         }
     }
-    d->rollout.n_snapshots -= snapshot->n_volumes == 0;
+    if (snapshot->rule == SNAPSHOT_RULE(WAIVED)) {
+        snapshot->state = SNAPSHOT_STATE(SKIPPED);
+        snapshot->cause = (char *)(uintptr_t) "the user has waived it";
+    }
+}
+
+static bool lacks_snapshot(const struct app_draft *d, const Fly__V1__AppProcess *p)
+{
+    for (size_t i = 0; i < p->n_volumes; i++) {
+        if (needs_snapshot(d, p, p->volumes[i])) {
+            return true;
+        }
+    }
+    return false;
 }
 
 bool change_plan_snapshots(const struct change *c)
 {
     struct app_draft *d = c->d;
+    const bool is_waived = d->rollout.snapshot_rule == SNAPSHOT_RULE(WAIVED);
 
+    d->rollout.snapshot_rule = is_waived ? SNAPSHOT_RULE(WAIVED) : SNAPSHOT_RULE(REQUIRED);
+    d->rollout.n_large_volumes = 0;
     if (d->rollout.n_restores > 0 && !plan_restores(c)) {
         return false;
     }
     for (size_t i = 0; i < d->next.pb.n_processes; i++) {
         const Fly__V1__AppProcess *p = &d->next.processes[i];
         const Fly__V1__AppProcess *old = snapshots_upgraded(&d->app, p);
-        if (old != NULL && d->rollout.n_snapshots < APP_SNAPSHOTS_MAX) {
+        if (old == NULL || !lacks_snapshot(d, p)) {
+            continue;
+        }
+        if (d->rollout.n_snapshots < APP_SNAPSHOTS_MAX) {
             plan_upgrade(c, p, old);
+        } else if (!is_waived) {
+            return REFUSE(c, "change fewer images at once, or add --skip-snapshot",
+                          "a rollout takes at most %d snapshots", APP_SNAPSHOTS_MAX);
         }
     }
-    d->rollout.n_large_volumes = 0; /* the snapshots have the result */
     return true;
 }

@@ -219,11 +219,8 @@ static bool awaits_snapshot(const struct app_share *s, const Fly__V1__AppProcess
     }
     for (size_t i = 0; i < s->app->rollout->n_snapshots; i++) {
         const Fly__V1__AppSnapshot *snapshot = s->app->rollout->snapshots[i];
-        const Fly__V1__AppSnapshotResult result = result_of(s, snapshot);
-        const bool needed = snapshot->source != 0 || snapshot->rule == SNAPSHOT_RULE(REQUIRED);
         if (snapshot->slice == s->slice && snapshot_is_mounted_by(snapshot, p) &&
-            snapshot_is_due(s->app, snapshot) &&
-            (needed ? result != SNAPSHOT_RESULT(DONE) : result == SNAPSHOT_RESULT(WORKING))) {
+            snapshot_is_due(s->app, snapshot) && result_of(s, snapshot) != SNAPSHOT_RESULT(DONE)) {
             return true;
         }
     }

@@ -66,6 +66,10 @@ static void take_result(struct app_draft *d, const struct app_view *v,
     const char *cause = done ? "" : report->cause[0] != '\0' ? report->cause : "its host failed";
 
     snapshot->time_ms = snapshot->time_ms != 0 ? snapshot->time_ms : v->wall_ms;
+    if (!report->undo && report->result == SNAPSHOT_RESULT(ABSENT)) {
+        snapshot->rule =
+            SNAPSHOT_RULE(WAIVED); /* no replica has ever started, so nothing is at risk */
+    }
     if (!report->undo) {
         set_state(d, snapshot, done ? SNAPSHOT_STATE(TAKEN) : SNAPSHOT_STATE(SKIPPED), cause);
     } else if (report->result == SNAPSHOT_RESULT(ABSENT)) {
@@ -105,7 +109,7 @@ bool undo_take_reports(struct app_draft *d, const struct app_view *v)
         } else if (snapshot->state == SNAPSHOT_STATE(WANTED) && snapshot->source == 0) {
             skip_unreachable(d, v, snapshot);
         }
-        copies = copies || (report != NULL && report->result == SNAPSHOT_RESULT(WORKING));
+        copies = copies || (report != NULL && report->result <= SNAPSHOT_RESULT(COPIED));
     }
     return copies;
 }
@@ -143,8 +147,11 @@ bool undo_explain_missing(const Fly__V1__App *app, char *cause, size_t size)
         const Fly__V1__AppSnapshot *snapshot = app->rollout->snapshots[i];
         if (snapshot->source == 0 && snapshot->rule == SNAPSHOT_RULE(REQUIRED) &&
             snapshot->state == SNAPSHOT_STATE(SKIPPED)) {
-            (void)snprintf(cause, size, "the required snapshot of volume %.63s has failed: %.160s",
-                           snapshot->volumes[0], snapshot->cause);
+            (void)snprintf(
+                cause, size,
+                "the snapshot of volume %.63s has failed: %.120s; --skip-snapshot starts "
+                "the new image without one",
+                snapshot->volumes[0], snapshot->cause);
             return true;
         }
     }

@@ -72,6 +72,14 @@ static int64_t measure_shortfall(const struct agent *a)
            (int64_t)overdrawn;
 }
 
+/* Eviction takes the oldest entries first. */
+bool trash_has_room(struct agent *a)
+{
+    const int64_t shortfall = measure_shortfall(a);
+
+    return shortfall <= 0 || (uint64_t)shortfall <= trash_bytes(trash_dir(a));
+}
+
 /* Returns the time until the next check. */
 static int64_t relieve_disk(struct agent *a, int64_t now_ms)
 {

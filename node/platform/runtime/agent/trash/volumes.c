@@ -13,7 +13,7 @@
 
 #define WORDS "words"
 
-void trash_begin_volume(struct agent *a, const struct volume *v, char id[static TRASH_ID_SIZE])
+bool trash_begin_volume(struct agent *a, const struct volume *v, char id[static TRASH_ID_SIZE])
 {
     struct trash_entry entry = {
         .kind = TRASH_VOLUME, .bytes = v->stored_bytes, .deleted_ms = fly_clock_wall_ms()};
@@ -29,9 +29,10 @@ void trash_begin_volume(struct agent *a, const struct volume *v, char id[static 
     }
     if (!trash_begin(trash_dir(a), &entry)) {
         fly_log_warn("trash.not_kept", F_STR("name", v->name), F_STR("reason", strerror(errno)));
-        return;
+        return false;
     }
     memcpy(id, entry.id, TRASH_ID_SIZE);
+    return true;
 }
 
 void trash_end_volume(struct agent *a, const char *id)

@@ -10,6 +10,8 @@
 #include "proto/base/time.h"
 #include "proto/model/workload.h"
 
+#define NO_TRASH "the host cannot keep it in its trash: free disk space there, or add --purge"
+
 /* The arguments for volumes.sh. */
 struct order {
     const char *verb;
@@ -127,11 +129,13 @@ static bool may_change(struct agent *a, struct volume *v, const Fly__V1__ChangeV
                           .number = q->snapshot,
                           .purges = q->snapshot == 0 && q->purge,
                           .trashes = q->snapshot == 0 && !q->purge && v->pb.size_bytes != 0};
-    if (q->snapshot != 0) {
-        return has_snapshot(v, q->snapshot);
+    if (q->snapshot != 0 && !has_snapshot(v, q->snapshot)) {
+        return false;
     }
-    return v->holder.vm == 0 ||
-           refuse(v, "attached to VM %s: destroy the VM first", v->holder.name);
+    if (q->snapshot == 0 && v->holder.vm != 0) {
+        return refuse(v, "attached to VM %s: destroy the VM first", v->holder.name);
+    }
+    return q->purge || v->pb.size_bytes == 0 || trash_has_room(a) || refuse(v, NO_TRASH);
 }
 
 /* --- changes --- */
@@ -163,8 +167,10 @@ static void begin(struct agent *a, struct volume *v, struct order order)
 
     FLY_CHECK(c != NULL);
     const char *const more[] = {number, c->trash_id, NULL};
-    if (order.trashes) {
-        trash_begin_volume(a, v, c->trash_id);
+    if (order.trashes && !trash_begin_volume(a, v, c->trash_id)) {
+        (void)refuse(v, NO_TRASH);
+        free(c);
+        return;
     }
     if (strcmp(order.verb, "remove") == 0 && order.number == 0) {
         volume_witness_drop(a, v->owner, v->name);

@@ -19,8 +19,6 @@
 #include "proto/model/snapshot.h"
 
 #define RESULT(name) FLY__V1__APP_SNAPSHOT_RESULT__APP_SNAPSHOT_RESULT_##name
-#define RULE(name) FLY__V1__APP_SNAPSHOT_RULE__APP_SNAPSHOT_RULE_##name
-#define COPIED "copied\n"
 
 enum {
     UNMOUNT_MS = 20000, /* for the keepers of stopped VMs to end */
@@ -63,26 +61,13 @@ static void destroy(struct upgrade *u)
     free(u);
 }
 
-/* Returns whether the volumes are free again. The text then lacks that line. */
-static bool read_words(const struct upgrade *u, char out[static TEXT_SIZE])
-{
-    const ssize_t size = pread(u->words, out, TEXT_SIZE - 1, 0);
-
-    out[size > 0 ? size : 0] = '\0';
-    if (strncmp(out, COPIED, strlen(COPIED)) != 0) {
-        return false;
-    }
-    memmove(out, out + strlen(COPIED), strlen(out) - strlen(COPIED) + 1);
-    return true;
-}
-
 static void on_script_ended(struct child_run *child, int status)
 {
     struct upgrade *u = FLY_CONTAINER(child, struct upgrade, child);
     const int code = WIFEXITED(status) ? WEXITSTATUS(status) : -1;
-    char words[TEXT_SIZE];
+    char words[TEXT_SIZE] = "";
 
-    (void)read_words(u, words);
+    (void)!pread(u->words, words, sizeof words - 1, 0);
     close_words(u);
     volume_script_error(words, u->cause);
     if (code != 0) {
@@ -112,20 +97,6 @@ static void list_volumes(const Fly__V1__AppSnapshot *s, bool undo, char out[stat
     }
 }
 
-/* For a rollout whose client has not decided. */
-static bool is_too_large(struct agent *a, const Fly__V1__TrashQuestion *q)
-{
-    uint64_t bytes = 0;
-    struct volume v;
-
-    for (size_t i = 0; i < q->snapshot->n_volumes; i++) {
-        if (volume_read(a, q->subject, q->snapshot->volumes[i], &v) && !v.pb.reflinks) {
-            bytes += v.pb.used_bytes;
-        }
-    }
-    return bytes > SNAPSHOT_COPY_BYTES_MAX;
-}
-
 /* False: errno. */
 static bool start_script(struct upgrade *u, const Fly__V1__TrashQuestion *q, bool shared)
 {
@@ -143,10 +114,8 @@ static bool start_script(struct upgrade *u, const Fly__V1__TrashQuestion *q, boo
     }
     list_volumes(s, u->report.undo, list);
     (void)snprintf(stamp, sizeof stamp, "%016" PRIx64 " %s %u", s->id, q->name, s->next);
-    (void)snprintf(flags, sizeof flags, "%s%s%s%s%s", q->late ? "late " : "",
-                   shared ? "shared " : "", s->source != 0 ? "rollback " : "",
-                   s->rule == RULE(REQUIRED) ? "required " : "",
-                   s->rule == RULE(HOST) && is_too_large(u->agent, q) ? "large " : "");
+    (void)snprintf(flags, sizeof flags, "%s%s%s", q->late ? "late " : "", shared ? "shared " : "",
+                   s->source != 0 ? "rollback " : "");
     (void)snprintf(words, sizeof words, "/proc/self/fd/%d", u->words);
     return volume_script_run(u->agent, &u->child, verb, q->subject, more, words, -1);
 }
@@ -172,12 +141,12 @@ static bool release_volumes(struct agent *a, const Fly__V1__TrashQuestion *q, bo
 
 static void advance(struct upgrade *u, const Fly__V1__TrashQuestion *q)
 {
-    char words[TEXT_SIZE];
     bool shared = false;
 
     if (u->words >= 0) {
-        u->report.result = read_words(u, words) ? RESULT(COPIED) : RESULT(WORKING);
-    } else if (u->report.result == RESULT(DONE) && !u->restores && !u->tidied) {
+        return;
+    }
+    if (u->report.result == RESULT(DONE) && !u->restores && !u->tidied) {
         for (size_t i = 0; i < q->snapshot->n_volumes; i++) {
             char entry[TRASH_ID_SIZE];
             snapshot_entry(q->snapshot->id, i, entry);

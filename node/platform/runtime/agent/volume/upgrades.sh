@@ -1,7 +1,7 @@
 # upgrades.sh - the functions of volumes.sh that take and restore the snapshots of a rollout.
 #
 # Each operation acts on several volumes together, and may be repeated after a crash at any point.
-# It exits 1 if it has changed no volume, 4 if there is nothing to undo, and 3 if it must be repeated.
+# It exits 1 if it has changed no volume, 4 if there is nothing to save or undo, and 3 if it must be repeated.
 #
 # An undo needs proof that it drops no acknowledged write. `unserved` is written while no VM has the
 # volume mounted, and the agent removes it before a VM of another release starts. A VM of the new
@@ -42,10 +42,8 @@ holding() {
 
 # --- a snapshot ---
 
-lock_briefly() {
-    patience=1
-    if has_flag late || has_flag required; then patience=600; fi
-    enter . "$patience"
+lock_for_copy() {
+    enter . 600
     trap 'rm -f new sums' EXIT
 }
 
@@ -76,15 +74,23 @@ copy_all() { each copy_disk; }
 is_saved() { has_entry "$entry"; }
 save_copy() { "$tool" volume trash new upgrade "before release $release of $app" "$entry"; }
 
+# drop_uncreated - a process that has never had a replica has no volume yet
+drop_uncreated() {
+    created=
+    for item in $volumes; do
+        [ ! -e "$owner/${item%%:*}/disk" ] && [ ! -e "$owner/${item%%:*}/standby" ] || created="$created $item"
+    done
+    volumes=$created
+    [ -n "$volumes" ] || { echo "volume: it does not exist on the host" >&2 && exit 4; }
+}
+
 take_snapshots() {
     (each is_saved) && return
     ! has_flag late || fail "the host was interrupted"
-    ! has_flag large || fail "the data is too large to copy while the service is down"
     total=0
     each check_room
     # shellcheck disable=SC2086
     holding pause_writes copy_all $volumes || exit 1
-    echo copied >&2 # the new replicas need not wait until the copies are durable
     each save_copy
 }
 
@@ -190,7 +196,8 @@ change_data() {
     id=$2 app=$3 release=$4
     case $1 in
     upgrade)
-        holding lock_briefly take_snapshots $volumes
+        drop_uncreated
+        holding lock_for_copy take_snapshots $volumes
         return
         ;;
     roll-back) order=$id detail="before release $release of $app" ;;

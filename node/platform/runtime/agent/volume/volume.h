@@ -137,8 +137,10 @@ void volume_usage_close(struct agent *a);
 
 /* --- ../trash/volumes.c --- */
 
-/* Creates the pending entry into which volumes.sh moves the volume. `id` stays "" on failure. */
-void trash_begin_volume(struct agent *a, const struct volume *v, char id[static TRASH_ID_SIZE]);
+/* Creates the pending entry into which volumes.sh moves the volume. False: it cannot. */
+bool trash_begin_volume(struct agent *a, const struct volume *v, char id[static TRASH_ID_SIZE]);
+/* False: the disk is so full that a new entry would be evicted at once (../trash/upkeep.c). */
+bool trash_has_room(struct agent *a);
 /* The script has ended, and may not have moved the volume. */
 void trash_end_volume(struct agent *a, const char *id);
 

@@ -13,6 +13,8 @@ fail() {
     exit 1
 }
 
+no_trash() { fail "the host cannot keep it in its trash: free disk space there, or add --purge"; }
+
 # flush FILE... - to the disk
 flush() { "$tool" volume flush "$@"; }
 
@@ -44,10 +46,11 @@ keep() {
     flush new && mv new "$1" && flush . || fail "cannot write to the host's disk"
 }
 
-# replace_disk DETAIL - with `new`. The trash gets the replaced data, if it can.
+# replace_disk DETAIL - with `new`. The trash gets the replaced data.
 replace_disk() {
     flush new && rm -f unserved || fail "cannot write to the host's disk"
-    [ ! -e disk ] || "$tool" volume trash disk snapshot "$1" "" 2>/dev/null
+    [ ! -e disk ] || "$tool" volume trash disk snapshot "$1" "" 2>/dev/null ||
+        fail "the host cannot keep the present data in its trash: free disk space there"
     keep disk
     rm -f grow
 }
@@ -440,7 +443,7 @@ import) # FOLDER tar|image SIZE REPLACE ID - the agent creates commit-ID when th
     ;;
 trash-snapshot) # FOLDER NUMBER
     enter "$1"
-    "$tool" volume trash "snapshot-$2" snapshot "snapshot $2" "" 2>/dev/null
+    "$tool" volume trash "snapshot-$2" snapshot "snapshot $2" "" 2>/dev/null || no_trash
     rm -f "snapshot-$2"
     ;;
 upgrade | roll-back | undo) change_data "$what" "$@" ;;
@@ -451,7 +454,7 @@ remove) # FOLDER [NUMBER [ID]] - without a number all of it, into the pending en
     else
         no_standby
         [ ! -e disk ] || alone 20
-        { [ -n "$3" ] && move_to_trash "$1" "$3"; } || remove_directory "$1"
+        if [ -n "$3" ]; then move_to_trash "$1" "$3" || no_trash; else remove_directory "$1"; fi
     fi
     ;;
 recover) # FOLDER - stdin is an archive from the trash, whose files return to the volume
