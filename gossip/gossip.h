@@ -72,6 +72,13 @@ enum {
     GOSSIP_STORE_PROVEN = 1 << 7,       /* the rescued store that it names has kept serving */
 };
 
+enum {
+    GOSSIP_ETCD_EXTERNAL = 1 << 0,  /* this peer runs with --etcd */
+    GOSSIP_ETCD_FULL = 1 << 1,      /* etcd refuses its writes for lack of space */
+    GOSSIP_ETCD_DISK_FULL = 1 << 2, /* its member cannot run for lack of disk space */
+    GOSSIP_ETCD_TOO_NEW = 1 << 3,   /* its etcd program would stop the other members */
+};
+
 /* What a member says of itself beside its credential. Changes rarely: no loads, no counters. */
 struct gossip_meta {
     struct gossip_address address; /* where it is reached; all its ports are on this ip */
@@ -124,6 +131,7 @@ struct gossip_meta {
     uint8_t store_flags;    /* GOSSIP_STORE_* */
     uint8_t store_era;      /* the highest that this peer has heard of, from the second on */
     uint16_t store_mark;    /* tells stores of that era apart; 0: unknown */
+    uint8_t etcd_flags;     /* GOSSIP_ETCD_* */
 };
 
 enum gossip_state {
@@ -146,7 +154,8 @@ struct gossip_member {
     bool told_clock;  /* false until its first CLOCK record */
     int64_t clock_ms; /* its wall clock, less our boot clock: setting our own changes nothing */
     bool self;
-    bool too_old; /* never set by gossip: the node lists such a live member as dead */
+    bool too_old;        /* never set by gossip: the node lists such a live member as dead */
+    bool in_other_store; /* likewise, while two stores wait for an admin's choice */
 };
 
 enum gossip_event_kind {

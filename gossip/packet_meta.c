@@ -66,12 +66,13 @@ static bool has_seat(const struct gossip_meta *m)
 static bool has_tail(const struct gossip_meta *m)
 {
     return m->store_choice != 0 || m->runtime_obstacle != 0 || m->note_kind != 0 ||
-           m->database_guard != 0 || m->store_flags != 0 || m->store_era != 0;
+           m->database_guard != 0 || m->store_flags != 0 || m->store_era != 0 || m->etcd_flags != 0;
 }
 
 static void put_tail(struct fly_writer *w, const struct gossip_meta *m)
 {
-    const bool has_flags = m->store_flags != 0 || m->store_era != 0;
+    const bool has_era = m->store_era != 0 || m->etcd_flags != 0;
+    const bool has_flags = m->store_flags != 0 || has_era;
     const bool has_guard = m->database_guard != 0 || has_flags;
     const bool has_kind = m->note_kind != 0 || has_guard;
     const bool has_obstacle = m->runtime_obstacle != 0 || has_kind;
@@ -91,9 +92,12 @@ static void put_tail(struct fly_writer *w, const struct gossip_meta *m)
     if (has_flags) {
         fly_put_u8(w, m->store_flags);
     }
-    if (m->store_era != 0) {
+    if (has_era) {
         fly_put_u8(w, m->store_era);
         fly_put_u16(w, m->store_mark);
+    }
+    if (m->etcd_flags != 0) {
+        fly_put_u8(w, m->etcd_flags);
     }
 }
 
@@ -172,6 +176,18 @@ bool packet_meta_same(const struct gossip_meta *a, const struct gossip_meta *b)
     return wa.size == wb.size && memcmp(bytes_a, bytes_b, wa.size) == 0;
 }
 
+static void get_tail(struct fly_reader *r, struct gossip_meta *m)
+{
+    m->store_choice = fly_reader_left(r) >= 2 ? fly_get_u16(r) : 0;
+    m->runtime_obstacle = fly_reader_left(r) >= 1 ? fly_get_u8(r) : 0;
+    m->note_kind = fly_reader_left(r) >= 1 ? fly_get_u8(r) : 0;
+    m->database_guard = fly_reader_left(r) >= 1 ? fly_get_u8(r) : 0;
+    m->store_flags = fly_reader_left(r) >= 1 ? fly_get_u8(r) : 0;
+    m->store_era = fly_reader_left(r) >= 1 ? fly_get_u8(r) : 0;
+    m->store_mark = fly_reader_left(r) >= 2 ? fly_get_u16(r) : 0;
+    m->etcd_flags = fly_reader_left(r) >= 1 ? fly_get_u8(r) : 0;
+}
+
 bool packet_meta_get(struct fly_reader *r, struct gossip_meta *m)
 {
     fly_get_copy(r, m->address.ip, sizeof m->address.ip);
@@ -235,13 +251,7 @@ bool packet_meta_get(struct fly_reader *r, struct gossip_meta *m)
         const uint32_t secrets = fly_get_u32(r);
         const uint8_t held = fly_get_u8(r);
         m->keys = trust != 0 ? (struct gossip_keys){trust, secrets, held} : (struct gossip_keys){0};
-        m->store_choice = fly_reader_left(r) >= 2 ? fly_get_u16(r) : 0;
-        m->runtime_obstacle = fly_reader_left(r) >= 1 ? fly_get_u8(r) : 0;
-        m->note_kind = fly_reader_left(r) >= 1 ? fly_get_u8(r) : 0;
-        m->database_guard = fly_reader_left(r) >= 1 ? fly_get_u8(r) : 0;
-        m->store_flags = fly_reader_left(r) >= 1 ? fly_get_u8(r) : 0;
-        m->store_era = fly_reader_left(r) >= 1 ? fly_get_u8(r) : 0;
-        m->store_mark = fly_reader_left(r) >= 2 ? fly_get_u16(r) : 0;
+        get_tail(r, m);
     }
     return packet_meta_ok(m);
 }

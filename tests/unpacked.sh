@@ -47,6 +47,13 @@ unpack_once() {
     ) || fail "cannot unpack $*"
 }
 
+# with_etcd_tool - a rescue finds its tool in PATH
+with_etcd_tool() {
+    ! command -v etcdutl >/dev/null || return 0
+    unpacked etcdctl etcd-client
+    PATH=$PATH:${program%/*}
+}
+
 unpacked() { # PROGRAM PACKAGE...
     local library
     program=$(command -v "$1") && return 0

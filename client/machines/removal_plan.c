@@ -401,6 +401,11 @@ static enum fly_status check_quorum(const struct removal_cluster *cluster,
                              "start or remove that node first",
                              node->name, down);
     }
+    const struct store_health health = store_health_read(store->store);
+    const bool is_full = health.full || health.full_nodes[0] != '\0';
+    if (health.other_side[0] != '\0' || (health.state == STORE_STATE(UNAVAILABLE) && is_full)) {
+        return fly_error_set(error, FLY_UNAVAILABLE, "%.200s See 'flyrpc doctor'.", store->summary);
+    }
     if (removal_lacks_quorum(cluster)) {
         return fly_error_set(error, FLY_UNAVAILABLE,
                              "etcd has no quorum: start its members, or if they are lost, first "

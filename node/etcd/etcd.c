@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "kv.pb-c.h"
 #include "node/etcd/h2.h"
@@ -12,6 +13,10 @@
 #include "proto/base/log.h"
 
 enum { PAUSE_MS = 100, COPIES_MAX = 8, TROUBLE_SIZE = 256, CAUSES_MAX = 8, SEEK_ANSWERS = 128 };
+enum { FULL_MS = 30000 }; /* longer than a slice pauses before it writes again */
+
+/* etcd's errors share their status codes, so its own clients compare this text too. */
+#define NO_SPACE "etcdserver: mvcc: database space exceeded"
 
 struct request {
     struct fly_list node; /* of etcd.requests: first */
@@ -20,6 +25,7 @@ struct request {
     int64_t sent_ms;
     struct fly_bytes packed;
     bool copy; /* of one that is late */
+    bool lacked_space;
     uint64_t id;
     void (*answered)(void *user, uint64_t id, struct fly_bytes reply);
     const char *path;
@@ -54,6 +60,8 @@ struct etcd {
     bool seeking;             /* the connection is closed for the sake of another server */
     char cause[TROUBLE_SIZE]; /* the last one that was logged */
     unsigned logged_causes;   /* since etcd last answered */
+    int64_t full_until_ms;
+    bool is_disputed;
     bool closing;
     void (*closed)(void *user);
     void *closed_user;
@@ -245,6 +253,23 @@ static void measure(struct etcd *e, const struct request *r)
     e->silences = 0;
 }
 
+/* A full etcd still answers reads, so only a write that it has refused can show that it has room.
+ */
+static void note_space(struct etcd *e, struct request *r, enum fly_status status, const char *text)
+{
+    if (status == FLY_RESOURCE_EXHAUSTED && strcmp(text, NO_SPACE) == 0) {
+        r->lacked_space = true;
+        e->full_until_ms = (int64_t)uv_now(e->loop) + FULL_MS;
+    } else if (status == FLY_OK && r->lacked_space) {
+        e->full_until_ms = 0;
+    }
+}
+
+bool etcd_is_full(const struct etcd *e)
+{
+    return (int64_t)uv_now(e->loop) < e->full_until_ms;
+}
+
 static void on_answered(void *user, uint64_t number, enum fly_status status, const char *text,
                         struct fly_bytes reply)
 {
@@ -259,6 +284,7 @@ static void on_answered(void *user, uint64_t number, enum fly_status status, con
             request_end(r, status, text, reply);
             return;
         }
+        note_space(e, r, status, text);
         if (status != FLY_OK && r->answered != NULL) {
             trouble(e, text[0] != '\0' ? text : "no answer");
             r->sent = false;
@@ -394,6 +420,16 @@ void etcd_set_later_skip(struct etcd *e, uint64_t from_term, uint32_t numbers)
 uint32_t etcd_skip(const struct etcd *e, uint64_t term)
 {
     return e->later_skip != 0 && term >= e->later_skip_term ? e->later_skip : e->skip;
+}
+
+void etcd_set_disputed(struct etcd *e, bool is_disputed)
+{
+    e->is_disputed = is_disputed;
+}
+
+bool etcd_is_disputed(const struct etcd *e)
+{
+    return e->is_disputed;
 }
 
 void etcd_be_patient(struct etcd *e, int64_t disks_ms, int64_t distance_ms)

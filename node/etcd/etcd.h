@@ -61,6 +61,11 @@ void etcd_set_skip(struct etcd *e, uint32_t numbers);
 /* A log that has reached `from_term` skips these instead; 0: it does not. */
 void etcd_set_later_skip(struct etcd *e, uint64_t from_term, uint32_t numbers);
 uint32_t etcd_skip(const struct etcd *e, uint64_t term);
+/* While two stores wait for an admin's choice, no slice takes a launch. */
+void etcd_set_disputed(struct etcd *e, bool is_disputed);
+bool etcd_is_disputed(const struct etcd *e);
+/* It has lately refused a write because of its quota. */
+bool etcd_is_full(const struct etcd *e);
 /* Its disks are slow, or its members are distant: it may be silent for longer. `distance_ms` is
  * the round trip to the farthest managed member. */
 void etcd_be_patient(struct etcd *e, int64_t disks_ms, int64_t distance_ms);

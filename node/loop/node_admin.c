@@ -25,7 +25,7 @@
 #include "proto/model/note_kind.h"
 #include "proto/model/store_health.h"
 
-enum { ROLES_MAX = 4, NOTES_MAX = 6, ADDRESS_SIZE = DIRECTORY_URL_SIZE };
+enum { ROLES_MAX = 4, NOTES_MAX = 7, ADDRESS_SIZE = DIRECTORY_URL_SIZE };
 
 /* --- Members --- */
 
@@ -147,11 +147,16 @@ static void fill_disk(struct member_message *m, const struct gossip_member *from
         add_note(m, "its disk has failed");
         return;
     }
+    m->pb.disk_full = seating_disk_is_full(from);
+    if (m->pb.disk_full) {
+        add_note(m, "its disk is full");
+        return;
+    }
     if (from->meta.sync_ms != 0) {
         (void)snprintf(m->disk, sizeof m->disk, "its disk is slow: a sync takes %u ms or more",
                        from->meta.sync_ms);
     }
-    add_note(m, from->meta.member_fails
+    add_note(m, from->meta.member_fails && (from->meta.etcd_flags & GOSSIP_ETCD_TOO_NEW) == 0
                     ? "etcd fails to start: see etcd/log in the node's state directory"
                     : m->disk);
 }
@@ -190,6 +195,8 @@ static void fill_member(struct member_message *m, const struct gossip_member *fr
     m->pb.note_kind =
         from->meta.note[0] != '\0' && !from->too_old ? from->meta.note_kind : NOTE_KIND(OTHER);
     add_note(m, releases_observed_note(from));
+    m->pb.in_other_store = from->in_other_store;
+    add_note(m, from->in_other_store ? "it uses another store" : "");
     fill_foreign(m, from);
     fill_disk(m, from);
     fill_roles(m, from->credential.roles & (from->meta.roles | NODE_ROLE_ADMIT));

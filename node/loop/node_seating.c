@@ -85,6 +85,27 @@ static const struct successor *successor(void *user)
     return key_home_successor(n->front);
 }
 
+static const struct catalog *catalog(void *user)
+{
+    const struct node *n = user;
+
+    return n->catalog;
+}
+
+static const struct ledger *ledger(void *user)
+{
+    const struct node *n = user;
+
+    return front_ledger(n->front);
+}
+
+static bool is_retired(void *user, uint32_t slice)
+{
+    const struct node *n = user;
+
+    return front_ledger_is_retired(n->front, slice);
+}
+
 static void on_ring(void *user)
 {
     struct node *n = user;
@@ -115,6 +136,9 @@ enum fly_status node_make_seating(struct node *n, struct fly_error *error)
                                           .knows_members = knows_members,
                                           .is_homeless = is_homeless,
                                           .successor = successor,
+                                          .catalog = catalog,
+                                          .ledger = ledger,
+                                          .is_retired = is_retired,
                                           .ring = on_ring,
                                           .user = n};
 

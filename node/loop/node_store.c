@@ -22,7 +22,7 @@ static void store(struct front *f, const struct front_request *in)
 }
 
 const struct front_method store_methods[] = {
-    {&rpc_council_replicas, .scope = TOKEN_SCOPE_READ, .handle = store},
+    {&rpc_council_replicas, .scope = TOKEN_SCOPE_READ | TOKEN_SCOPE_ADMIN, .handle = store},
     {&rpc_council_settle, .scope = TOKEN_SCOPE_ADMIN, .handle = store},
     {&rpc_council_rescue, .scope = TOKEN_SCOPE_ADMIN, .handle = store},
     {&rpc_council_copy, .roles = NODE_ROLE_PEER, .handle = store},

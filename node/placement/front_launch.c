@@ -20,6 +20,7 @@
 #include "node/server/steps.h"
 #include "node/slice/core/base/limits.h"
 #include "node/slice/failpoint.h"
+#include "node/slice/host.h"
 #include "node/successor/key_home.h"
 #include "node/vms/replacement.h"
 #include "proto/base/check.h"
@@ -37,6 +38,15 @@ static void refuse_invalid(struct rpc_call *call, const char *what, const char *
 }
 
 /* How many VMs a LaunchMany wants; 0: it is another method. */
+static void refuse_in_dispute(struct rpc_call *call)
+{
+    struct refusal r;
+
+    refusal_set(&r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_NONE, true,
+                "`flyrpc doctor` names the two sides", HOST_DISPUTED);
+    refusal_send(call, &r);
+}
+
 static uint32_t count_of(const struct rpc_call *call)
 {
     return rpc_call_method(call) == &rpc_edge_launch_many
@@ -292,6 +302,10 @@ bool front_launch_read(struct front *f, struct rpc_call *call, const Fly__V1__La
     if (strlen(q->labels) + strlen(q->name) > FLY_NAMED_MAX) {
         refuse_invalid(call, "name and labels are limited to 78 characters together",
                        "shorten the name or the labels");
+        return false;
+    }
+    if (f->config.directory->store_disputed) {
+        refuse_in_dispute(call);
         return false;
     }
     spec->ttl_s = q->ttl_s;

@@ -408,7 +408,7 @@ void host_read_again(struct host *h, enum host_successor why, const char *state)
     struct fly_error error;
 
     if (why != HOST_RESCUED) {
-        host_meet_rival(h, why == HOST_RIVAL_OF_SAME_ERA, state);
+        host_meet_rival(h, state);
     }
     if (why == HOST_RIVAL_THAT_SERVED && !h->standby) {
         h->rival.yields = h->rival.contends || !host_shares(h);
@@ -436,7 +436,10 @@ void host_want(struct host *h, bool wanted)
 
 void host_call(struct host *h, const struct owner_call *call, struct owner_now now)
 {
-    if (h->owner != NULL) {
+    const bool is_disputed = (call->kind == OWNER_OPEN || call->kind == OWNER_HOLD) &&
+                             h->config.etcd != NULL && etcd_is_disputed(h->config.etcd);
+
+    if (h->owner != NULL && !is_disputed) {
         h->gather.calls++;
         owner_call(h->owner, call, now);
         return;
@@ -445,7 +448,7 @@ void host_call(struct host *h, const struct owner_call *call, struct owner_now n
                                          .kind = call->kind,
                                          .code = OWNER_REFUSED,
                                          .status = FLY_UNAVAILABLE,
-                                         .text = recovers(h)};
+                                         .text = is_disputed ? HOST_DISPUTED : recovers(h)};
     h->config.hooks.answer(h->config.user, &refused);
 }
 

@@ -26,13 +26,13 @@ struct host;
 
 #define HOST_MEMBERS "members" /* as `etcd_servers`: those that the nodes run */
 #define HOST_VMS_FILE "vms"    /* in a log that was set aside for a rival's */
+#define HOST_DISPUTED "two stores have met, and no launch works until an admin chooses one"
 
 /* What has replaced the store. A rival began without this node, which may have written on. */
 enum host_successor {
     HOST_RESCUED,
-    HOST_RIVAL_OF_SAME_ERA,
-    HOST_RIVAL_OF_LATER_ERA,
-    HOST_RIVAL_THAT_SERVED, /* of the same era, while this node's store was off */
+    HOST_RIVAL_OF_LATER_ERA, /* this node has missed a rescue */
+    HOST_RIVAL_THAT_SERVED,  /* it alone is proven, or an admin has chosen it */
 };
 
 struct host_hooks {

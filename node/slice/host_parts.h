@@ -44,7 +44,6 @@ struct host_rival {
     bool saves;    /* the open log is of the store that was given up */
     bool contends; /* the folder's log has not been compared with the remaining store's yet */
     bool yields;   /* any log in the remaining store is later than the folder's */
-    bool same_era;
     bool served;
     struct host_vms folder;
     struct host_vms stored;
@@ -135,7 +134,7 @@ bool host_adopts(struct host *h);
 /* In the thread pool: writes the state that etcd had beside the folder. */
 enum fly_status host_keep_stored(const struct host *h, struct fly_error *error);
 /* host_rival.c. The store was replaced by a rival. */
-void host_meet_rival(struct host *h, bool same_era, const char *state);
+void host_meet_rival(struct host *h, const char *state);
 /* Creates the directory `DIR.superseded-TIME`. */
 enum fly_status host_make_aside(const char *dir, char path[static JOURNAL_DIR_MAX],
                                 struct fly_error *error);

@@ -60,13 +60,12 @@ enum fly_status host_write_vms(const struct host_vms *vms, const char *dir, stru
     return status;
 }
 
-void host_meet_rival(struct host *h, bool same_era, const char *state)
+void host_meet_rival(struct host *h, const char *state)
 {
     if (host_ready_owner(h) == NULL || h->log_closing || h->dead || h->closing) {
         return;
     }
     h->rival.state = state;
-    h->rival.same_era = same_era;
     h->rival.served = h->log.etcd == NULL || etcd_log_leads(h->log.etcd);
     h->rival.saves = h->log.etcd != NULL;
     h->rival.contends = !h->standby;
@@ -115,7 +114,7 @@ void host_rival_closed(struct host *h)
 bool host_rival_keeps_own(struct host *h)
 {
     struct host_rival *r = &h->rival;
-    struct rival_logs logs = {.same_era = r->same_era, .served = r->served};
+    struct rival_logs logs = {.served = r->served};
 
     if (!r->contends) {
         return false;
@@ -126,7 +125,6 @@ bool host_rival_keeps_own(struct host *h)
     }
     for (size_t i = 0; i < r->folder.count; i++) {
         if (slice_vm_find(host_state(h), r->folder.all[i].id) == SLICE_NONE) {
-            logs.own++;
             logs.own_recent += r->folder.all[i].number > r->first_number;
         }
     }

@@ -11,6 +11,12 @@ struct store_health {
     Fly__V1__StoreState state;
     char last_member[FLY_NAME_SIZE];
     char outdated_nodes[4 * FLY_NAME_SIZE];
+    char newer_nodes[4 * FLY_NAME_SIZE];
+    bool full;
+    char full_nodes[4 * FLY_NAME_SIZE];
+    bool external;
+    char own_side[4 * FLY_NAME_SIZE];
+    char other_side[4 * FLY_NAME_SIZE];
 };
 
 /* The message borrows the texts. */
@@ -21,6 +27,12 @@ static inline Fly__V1__StoreHealth store_health_message(struct store_health *hea
     message.state = health->state;
     message.last_member = health->last_member;
     message.outdated_nodes = health->outdated_nodes;
+    message.newer_nodes = health->newer_nodes;
+    message.full = health->full;
+    message.full_nodes = health->full_nodes;
+    message.external = health->external;
+    message.own_side = health->own_side;
+    message.other_side = health->other_side;
     return message;
 }
 
@@ -34,6 +46,12 @@ static inline struct store_health store_health_read(const Fly__V1__StoreHealth *
         (void)fly_copy_string(health.last_member, sizeof health.last_member, message->last_member);
         (void)fly_copy_string(health.outdated_nodes, sizeof health.outdated_nodes,
                               message->outdated_nodes);
+        (void)fly_copy_string(health.newer_nodes, sizeof health.newer_nodes, message->newer_nodes);
+        health.full = message->full;
+        (void)fly_copy_string(health.full_nodes, sizeof health.full_nodes, message->full_nodes);
+        health.external = message->external;
+        (void)fly_copy_string(health.own_side, sizeof health.own_side, message->own_side);
+        (void)fly_copy_string(health.other_side, sizeof health.other_side, message->other_side);
     }
     return health;
 }

@@ -79,6 +79,9 @@ static void look_at_quorum(struct doctor *d, const Fly__V1__MembersReply *all)
 {
     const struct store_health store = store_health_read(all->store);
 
+    if (doctor_explains_store(d, all)) {
+        return;
+    }
     if (doctor_lacks_quorum(all)) {
         doctor_put(
             d, FINDING_QUORUM_LOST, NULL, doctor_text(d, "etcd has no quorum. %s", all->copies),
@@ -223,6 +226,13 @@ static void look_at_life(struct doctor *d, const Fly__V1__MembersReply *all)
 
     for (size_t i = 0; i < all->n_members; i++) {
         const Fly__V1__Member *m = all->members[i];
+        if (lives(m) && m->disk_full && !m->disk_failed) {
+            doctor_report_full_disk(d, m->name);
+        }
+        if (m->in_other_store || (lives(m) && m->disk_full && !m->disk_failed)) {
+            leave_node_unknown(d, m->name); /* its other symptoms have that cause */
+            continue;
+        }
         if (!has_successor(all, m) && report_stray(d, all, m->name)) {
             continue;
         }

@@ -1,11 +1,10 @@
 /* flyrpc store (also: replicas) - the etcd members, and which nodes may fail. */
 #include <stdio.h>
-#include <string.h>
-#include <unistd.h>
 
 #include "client/cli/command.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
+#include "client/command/store/rescue.h"
 #include "client/command/volume/suspension.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/shape_reply.h"
@@ -13,11 +12,9 @@
 #include "fly/v1/council.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
-#include "proto/base/time.h"
 #include "proto/model/store_health.h"
 
 enum { LOCAL_MS = 60000, LOCAL_POLL_MS = 250, LOCAL_QUIET_POLLS = 12 };
-enum { KEY_YES = 1, RESCUE_MS = 60000 };
 
 static void put_table(const Fly__V1__ReplicasReply *reply)
 {
@@ -137,7 +134,7 @@ static int await_local(struct command *command)
         if (mover == NULL) {
             break;
         }
-        (void)usleep(LOCAL_POLL_MS * 1000);
+        (void)session_pause(LOCAL_POLL_MS);
     }
     const int code = status == FLY_OK || status == FLY_PERMISSION_DENIED
                          ? EXIT_DONE
@@ -186,100 +183,6 @@ static int settle(int argc, char **argv, bool home)
     return command_end(&command, code);
 }
 
-static void put_rescued(const struct command *command, const Fly__V1__RescueReply *reply,
-                        const char *lost)
-{
-    char time[FLY_TIME_TEXT_SIZE];
-
-    if (command->json) {
-        command_put_json(json_pack("{s:o,s:o,s:o}", "lost", shape_text(reply->lost), "node",
-                                   reply->node[0] != '\0' ? shape_text(reply->node) : json_null(),
-                                   "copy_time", shape_time_or_null(reply->written_at_ms)));
-    } else {
-        (void)printf("one etcd member remains; the members on %s were permanently removed\n", lost);
-    }
-    if (reply->written_at_ms != 0) {
-        fly_time_format(reply->written_at_ms, time);
-        command_say(command,
-                    "the store continues from the copy on %s, which last changed at %s; any later "
-                    "launch, destroy or other change is lost",
-                    reply->node, time);
-    } else if (reply->node[0] != '\0') {
-        command_say(command, "all slices are on their own nodes, so nothing of them is lost");
-    }
-    if (reply->lost[0] != '\0') {
-        command_say(command, "if a node is permanently lost: flyrpc machines remove NAME");
-    }
-}
-
-/* A person types the word. */
-static bool confirmed(struct command *command)
-{
-    char line[64] = "";
-
-    command_say(command, "this permanently removes the etcd members that are unreachable now");
-    (void)fputs("Changes that only those members have are lost: their last writes, or all\n"
-                "since the remaining peers stopped, if those stopped first. Apps with failover\n"
-                "then continue from the copies on the remaining hosts, which may be as old.\n"
-                "If one of those members may come back, wait for it instead. If it is only cut\n"
-                "off, both sides may give out the same machines and run the same apps. When they\n"
-                "meet, each slice keeps the changes of one side, and the others are set aside.\n"
-                "Type rescue to continue: ",
-                stderr);
-    if (fgets(line, sizeof line, stdin) == NULL) {
-        (void)fputc('\n', stderr);
-        return false;
-    }
-    line[strcspn(line, "\r\n")] = '\0';
-    command->session.limits = (struct session_limits){0}; /* a person's time is not the calls' */
-    return strcmp(line, "rescue") == 0;
-}
-
-static int rescue(int argc, char **argv)
-{
-    static const struct argp_option options[] = {
-        {"yes", KEY_YES, NULL, 0, "Do not ask for confirmation", 0},
-        {0},
-    };
-    bool yes = false;
-    const struct command_spec spec = {
-        .name = "flyrpc cluster store rescue",
-        .doc = "Restarts the store from one etcd member when the quorum is permanently lost.\v"
-               "Start all peers that are left, and select any of them with --addr. The store "
-               "continues from their newest copy, and later changes are lost. If the other peers "
-               "are only cut off, there may be two stores until they meet; each slice then keeps "
-               "the changes of one side. Needs a token with scope admin.",
-        .options = options,
-        .take = command_take_flag,
-        .user = &yes,
-    };
-    Fly__V1__RescueRequest request = FLY__V1__RESCUE_REQUEST__INIT;
-    struct rpc_reply reply = {0};
-    struct command command;
-    int code = EXIT_DONE;
-
-    command_begin(&command, &spec, argc, argv);
-    if (!yes && isatty(STDIN_FILENO) == 0) {
-        command_usage("cannot ask for confirmation: if the other etcd members are permanently "
-                      "lost, use --yes");
-    }
-    if (!yes && !confirmed(&command)) {
-        command_say(&command, "nothing was changed");
-        return command_end(&command, session_interrupted() ? EXIT_INTERRUPTED : EXIT_ERROR);
-    }
-    if (command.timeout_given_ms == 0) { /* the node first asks the store and every peer */
-        command.timeout_ms = RESCUE_MS;
-    }
-    if (command_call(&command, &rpc_council_rescue, &request.base, true, &reply, &code) == FLY_OK) {
-        const Fly__V1__RescueReply *message = (const Fly__V1__RescueReply *)reply.message;
-        const char *lost = message->lost[0] != '\0' ? message->lost : "other nodes";
-        command_did(&command, "one etcd member remains; the members on %s were removed", lost);
-        put_rescued(&command, message, lost);
-    }
-    rpc_reply_fini(&reply);
-    return command_end(&command, code);
-}
-
 static int local(int argc, char **argv)
 {
     return settle(argc, argv, true);
@@ -296,7 +199,7 @@ COMMAND_MAIN(command_replicas)
         {"list", list, "Show the etcd members, and which nodes may fail", NULL},
         {"local", local, "Move each slice back to its own node", NULL},
         {"together", together, "Replicate the slices in etcd again", NULL},
-        {"rescue", rescue, "Continue from one member when the quorum is lost", NULL},
+        {"rescue", store_rescue, "Continue from one member when the quorum is lost", NULL},
     };
 
     return command_dispatch("flyrpc cluster store",

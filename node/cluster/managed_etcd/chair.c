@@ -180,47 +180,6 @@ void chair_inherit(struct seating *s, bool serving, int64_t now_ms)
     }
 }
 
-static const struct council_member *learner(const struct seating *s)
-{
-    for (size_t i = 0; i < s->member_count; i++) {
-        if (s->members[i].learns) {
-            return &s->members[i];
-        }
-    }
-    return NULL;
-}
-
-bool chair_settles(struct seating *s, int64_t now_ms)
-{
-    const uint32_t seat = member_seat(s->member);
-    struct fly_error error;
-
-    if (!member_rescued(s->member)) {
-        if (s->member_count > 0) {
-            (void)member_settled(s->member, &error); /* else once more */
-        }
-        return false;
-    }
-    if (s->asks != SEATING_IDLE || now_ms < s->next_ms) {
-        return true;
-    }
-    if (s->listed_ms == INT64_MIN) {
-        ask_list(s, now_ms);
-    } else if (learner(s) != NULL) { /* etcd drops only those that vote */
-        ask_change(s, ROSTER_REMOVE, roster_change(learner(s)->id), now_ms);
-    } else if (s->member_count == 1 && s->members[0].seat != seat) {
-        ask_change(s, ROSTER_UPDATE, roster_update(s->members[0].id, &s->config.node, seat),
-                   now_ms);
-    } else if (s->member_count == 1) {
-        (void)member_settled(s->member, &error); /* else once more */
-        return false;
-    } else {
-        s->listed_ms = INT64_MIN; /* those of before */
-        s->next_ms = now_ms + SEATING_STEP_MS;
-    }
-    return true;
-}
-
 /* Slices that stay local cause no other symptom. */
 static void watch_store(struct seating *s, int64_t now_ms)
 {

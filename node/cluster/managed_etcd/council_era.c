@@ -36,18 +36,22 @@ uint32_t council_first_seat(const struct council_copy *copies, size_t count, uin
     return era < ERA_MAX ? (era + 1) << COUNCIL_ERA_SHIFT | 1 : 0;
 }
 
+/* Of two peers whose rescues have failed, the one with the earlier era was tried longer ago. */
 static bool is_newer(const struct council_copy *a, const struct council_copy *b)
 {
     if (a->doubtful != b->doubtful) {
         return b->doubtful;
     }
     if (council_era(a->seat) != council_era(b->seat)) {
-        return council_era(a->seat) > council_era(b->seat);
+        return (council_era(a->seat) > council_era(b->seat)) != a->doubtful;
     }
     if (a->superseded != b->superseded) {
         return b->superseded;
     }
-    return a->commit != b->commit ? a->commit > b->commit : a->slice < b->slice;
+    if (a->learner != b->learner) {
+        return b->learner;
+    }
+    return a->revision != b->revision ? a->revision > b->revision : a->slice < b->slice;
 }
 
 size_t council_newest_copy(const struct council_copy *copies, size_t count)
@@ -55,24 +59,11 @@ size_t council_newest_copy(const struct council_copy *copies, size_t count)
     size_t best = count;
 
     for (size_t i = 0; i < count; i++) {
-        if (copies[i].commit != 0 && (best == count || is_newer(&copies[i], &copies[best]))) {
+        if (copies[i].revision != 0 && (best == count || is_newer(&copies[i], &copies[best]))) {
             best = i;
         }
     }
     return best;
-}
-
-size_t council_unasked_member(const struct council_copy *copies, size_t count, size_t chosen)
-{
-    if (chosen < count && copies[chosen].is_member) {
-        return count;
-    }
-    for (size_t i = 0; i < count; i++) {
-        if (copies[i].is_member && !copies[i].answered) {
-            return i;
-        }
-    }
-    return count;
 }
 
 /* Of two failing peers, the one with the earlier era was tried longer ago. */
@@ -199,42 +190,70 @@ static struct council_store higher(struct council_store a, struct council_store 
     return council_rank(b) > council_rank(a) ? b : a;
 }
 
+static void note_highest(struct council_store *highest, bool *has_rival, struct council_store store)
+{
+    *has_rival = store.era <= highest->era && (*has_rival || council_is_rival(*highest, store));
+    *highest = higher(*highest, store);
+}
+
+/* Only a proven store rises. */
 void council_note_store(struct council_stores *all, struct council_store store, bool is_proven)
 {
-    all->highest = higher(all->highest, store);
-    all->proven = is_proven ? higher(all->proven, store) : all->proven;
+    note_highest(&all->highest, &all->has_rival, store);
+    if (is_proven || is_raised(store)) {
+        note_highest(&all->proven, &all->has_proven_rival, store);
+    }
 }
 
-/* No store rises above a raised one, whose rival's peers may already have given up their seats. */
-static bool must_rise(const struct council_stores *all)
+bool council_is_disputed(const struct council_stores *all)
 {
-    return council_is_rival(all->proven, all->highest) && !is_raised(all->highest);
+    return all->has_rival && (all->has_proven_rival || !council_is_same(all->proven, all->highest));
 }
 
-struct council_store council_remaining(const struct council_stores *all)
+struct council_store council_followed(const struct council_stores *all, struct council_store had)
 {
-    return must_rise(all) ? all->proven : all->highest;
+    return council_is_disputed(all) && had.era == all->highest.era && had.mark != 0 ? had
+                                                                                    : all->highest;
 }
 
-/* The other store cannot simply yield: nodes may have seen its higher terms and numbers. */
-struct council_store council_next_store(const struct council_stores *all,
-                                        const struct council_user *own)
+static struct council_stores with_own(const struct council_stores *all,
+                                      const struct council_user *own)
 {
     struct council_stores known = *all;
 
     council_note_store(&known, own->store, own->is_proven);
-    struct council_store next = council_remaining(&known);
-    if (must_rise(&known) && own->is_proven && council_is_same(own->store, next)) {
-        next.mark |= COUNCIL_RAISED;
-    }
-    /* A peer that it has not heard yet may call its store proven. */
-    return !own->has_heard && council_is_rival(own->store, next) ? own->store
-                                                                 : higher(own->store, next);
+    return known;
 }
 
-bool council_was_off(const struct council_stores *all, const struct council_user *own,
-                     struct council_store next)
+/* A peer takes the others' word. Time beside a rival does not count, or the first store to reach
+ * it would win. */
+bool council_is_proven(const struct council_stores *all, const struct council_user *own,
+                       int64_t served_ms)
 {
-    return council_is_rival(own->store, next) && !own->is_proven &&
-           (is_raised(next) || council_is_same(all->proven, next));
+    const struct council_stores known = with_own(all, own);
+
+    return own->is_proven ||
+           (own->store.mark != 0 && own->store.era == known.highest.era &&
+            (council_is_same(known.proven, own->store) ||
+             (own->has_heard && !known.has_rival && served_ms >= COUNCIL_PROVEN_MS)));
+}
+
+/* The higher store cannot simply yield to a proven lower one: nodes may have seen its higher terms
+ * and numbers. */
+struct council_store council_next_store(const struct council_stores *all,
+                                        const struct council_user *own)
+{
+    const struct council_stores known = with_own(all, own);
+
+    /* A peer that it has not heard yet may call either store proven. */
+    if (known.has_rival && own->store.era == known.highest.era && !own->has_heard) {
+        return own->store;
+    }
+    if (!council_is_disputed(&known)) {
+        return known.highest;
+    }
+    const bool rises =
+        own->is_proven && own->store.era == known.highest.era && !known.has_proven_rival;
+    return (struct council_store){.era = own->store.era,
+                                  .mark = own->store.mark | (rises ? COUNCIL_RAISED : 0)};
 }

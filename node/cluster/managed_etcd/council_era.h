@@ -2,8 +2,8 @@
  * council_era - the rules for rescues, and for two stores that meet.
  *
  * A rescue begins an era, and so does the root slice's successor if no store can exist. Peers that
- * cannot reach each other may begin the same era, so each store also has a random mark. A store
- * that has kept serving raises its mark above that of a store that was off.
+ * cannot reach each other may begin the same era, so each store also has a random mark. Of two
+ * stores of one era, the one remains that alone is proven. Otherwise an admin chooses.
  * Pure.
  */
 #ifndef FLY_NODE_CLUSTER_MANAGED_ETCD_COUNCIL_ERA_H
@@ -16,14 +16,14 @@ struct council_copy {
     uint32_t slice;
     bool answered;
     bool may_sit;
-    uint32_t seat;   /* that it has, or under which it wrote its copy; 0: neither */
-    uint64_t commit; /* the copy's last committed Raft index; 0: it has no readable copy */
-    bool doubtful;   /* its member keeps failing, or its rescue has not finished */
-    bool shares;     /* its slice is in the store, or about to move there */
-    uint32_t era;    /* the highest that it has heard of */
+    uint32_t seat;     /* that it has, or under which it wrote its copy; 0: neither */
+    uint64_t revision; /* of the copy; 0: it has no readable copy */
+    bool doubtful;     /* a rescue has begun with its member, which keeps failing */
+    bool learner;      /* its member has never had a vote */
+    bool shares;       /* its slice is in the store, or about to move there */
+    uint32_t era;      /* the highest that it has heard of */
     uint32_t key_home;
     bool superseded; /* another store has replaced the one of this copy */
-    bool is_member;  /* by gossip, the peer runs a member of the store in use */
 };
 
 enum council_finding { COUNCIL_CANNOT_TELL, COUNCIL_STORE_MAY_EXIST, COUNCIL_NO_STORE };
@@ -37,9 +37,6 @@ uint32_t council_first_seat(const struct council_copy *copies, size_t count, uin
 /* The copy that loses least; `count`: there is none. Of equal ones it is that of the lowest slice,
  * so that two rescues at once meet at one peer, which refuses the second. */
 size_t council_newest_copy(const struct council_copy *copies, size_t count);
-/* A running member that cannot be asked, because its release is older. It probably has a newer copy
- * than a peer that is no member. `count`: there is none, or the `chosen` peer is a member too. */
-size_t council_unasked_member(const struct council_copy *copies, size_t count, size_t chosen);
 /* As council_newest_copy, the peer on which an empty store begins. A repeated rescue passes over a
  * peer whose member keeps failing. */
 size_t council_empty_heir(const struct council_copy *copies, size_t count);
@@ -58,7 +55,7 @@ bool council_has_heard(size_t unheard, bool has_witness, int64_t age_ms);
 
 struct council_store {
     uint32_t era;  /* 0: there is none */
-    uint16_t mark; /* 0: the first era, or only nodes before 0.19.0 have told of it */
+    uint16_t mark; /* 0: the first era, or not known */
 };
 
 /* A rescue draws a mark below this bit. With the bit, a mark still names the same store. */
@@ -101,16 +98,17 @@ struct council_rise council_rise_of(struct council_store store);
 /* What peers announce. All zero: nothing. */
 struct council_stores {
     struct council_store highest;
-    struct council_store proven; /* the highest of those that a live peer calls proven */
+    struct council_store proven; /* the highest of those that a peer calls proven */
+    bool has_rival;              /* `highest` has one */
+    bool has_proven_rival;       /* `proven` has one that is proven too */
 };
 
-/* A store is proven once a running peer has served with it for so long. A shorter time would favour
- * whichever machine boots first after a power failure. */
-enum { COUNCIL_PROVEN_MS = 300000 };
-
 void council_note_store(struct council_stores *all, struct council_store store, bool is_proven);
-/* The highest store, unless a proven one is about to rise above it. */
-struct council_store council_remaining(const struct council_stores *all);
+/* Whether the latest era has several stores, and none may take the others' nodes: both are proven,
+ * or neither is, or the proven one has yet to rise. */
+bool council_is_disputed(const struct council_stores *all);
+/* The store whose leaders a node follows: the highest, or in a dispute the one that it has had. */
+struct council_store council_followed(const struct council_stores *all, struct council_store had);
 
 struct council_user {
     struct council_store store;
@@ -118,12 +116,15 @@ struct council_user {
     bool has_heard; /* as council_has_heard says */
 };
 
+/* A store is proven once a running peer has served with it for so long. A shorter time would favour
+ * whichever machine boots first after a power failure. */
+enum { COUNCIL_PROVEN_MS = 300000 };
+
+/* `served_ms`: for how long this process has served with its store. */
+bool council_is_proven(const struct council_stores *all, const struct council_user *own,
+                       int64_t served_ms);
 /* The store that this node is to use from now on. It is never lower than the present one. */
 struct council_store council_next_store(const struct council_stores *all,
                                         const struct council_user *own);
-/* Whether `next` displaces this node's store as one that was off. The node's logs may then be weeks
- * old, whatever their numbers and VMs suggest. */
-bool council_was_off(const struct council_stores *all, const struct council_user *own,
-                     struct council_store next);
 
 #endif

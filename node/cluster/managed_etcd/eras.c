@@ -18,26 +18,18 @@ static void set_store(struct seating *s, struct council_store store)
     etcd_set_later_skip(s->etcd, rise.from_term, rise.skip);
 }
 
-/* A rescue from superseded data may have been interrupted. An admin would then be told to delete
- * the data of the store in use. */
-static void unmark_current_data(struct seating *s)
-{
-    const struct folder *etcd = member_folder(s->member);
-    const uint32_t seat = member_seat(s->member);
-    char data[COUNCIL_NAME_SIZE];
-    struct fly_error error;
-
-    council_name(&s->config.node, seat, data);
-    if (council_era(seat) > 1 && council_era(seat) >= s->store.era && superseded_is(etcd, data) &&
-        superseded_set(etcd, data, false, &error) != FLY_OK) {
-        fly_log_warn("council.refused", F_STR("error", error.text));
-    }
-}
-
 void eras_open(struct seating *s)
 {
-    set_store(s, era_file_read(member_folder(s->member)));
-    unmark_current_data(s);
+    set_store(s, era_file_read(member_folder(s->member), &s->is_proven));
+}
+
+static void write_store(const struct seating *s)
+{
+    struct fly_error error;
+
+    if (era_file_write(member_folder(s->member), s->store, s->is_proven, &error) != FLY_OK) {
+        fly_log_warn("council.refused", F_STR("error", error.text));
+    }
 }
 
 uint16_t eras_draw_mark(void)
@@ -73,17 +65,6 @@ static struct council_user as_user(const struct seating *s)
         .store = s->store, .is_proven = s->is_proven, .has_heard = s->has_heard};
 }
 
-static enum host_successor rival_kind(const struct seating *s, struct council_store next)
-{
-    const struct council_stores all = seats_stores(s->config.directory);
-    const struct council_user own = as_user(s);
-
-    if (council_was_off(&all, &own, next)) {
-        return HOST_RIVAL_THAT_SERVED;
-    }
-    return s->store.era == next.era ? HOST_RIVAL_OF_SAME_ERA : HOST_RIVAL_OF_LATER_ERA;
-}
-
 enum fly_status eras_enter(struct seating *s, struct council_store next, struct fly_error *error)
 {
     const struct council_store before = s->store;
@@ -93,7 +74,10 @@ enum fly_status eras_enter(struct seating *s, struct council_store next, struct 
     }
     const bool is_other = before.era != 0 && !council_is_same(before, next);
     const bool rises = !is_other && before.mark != 0;
-    const enum host_successor rival = rival_kind(s, next);
+    /* A later era that ends a dispute is an admin's choice. */
+    const enum host_successor rival = before.era == next.era || s->was_disputed
+                                          ? HOST_RIVAL_THAT_SERVED
+                                          : HOST_RIVAL_OF_LATER_ERA;
     const bool has_other_data =
         council_era(member_last_seat(s->member)) < next.era || (is_other && before.era == next.era);
     /* A rescue that has asked this node has chosen the newest copy. */
@@ -102,16 +86,17 @@ enum fly_status eras_enter(struct seating *s, struct council_store next, struct 
         (void)member_stop(s->member); /* nobody must write to its store any more */
         return error->status;
     }
-    if (era_file_write(member_folder(s->member), next, error) != FLY_OK) {
-        fly_log_warn("council.refused", F_STR("error", error->text));
-    }
     set_store(s, next);
+    /* Unproven for even a moment, it would seem to be in dispute with its former partners. */
+    s->is_proven =
+        (s->is_proven && !is_other) ||
+        (next.mark != 0 && council_is_same(seats_stores(s->config.directory).proven, next));
+    write_store(s);
     s->scan_ms = 0;
     if (is_other) {
         s->asked = (struct council_asked){.next = 0};
         s->served_ms = 0;
-        /* Unproven for even a moment, it would make this node's former partners rise. */
-        s->is_proven = council_is_same(seats_stores(s->config.directory).proven, next);
+        s->was_disputed = false;
         forget_members(s);
         s->config.read_again(s->config.user, was_asked ? HOST_RESCUED : rival);
         etcd_move_on(s->etcd);
@@ -151,21 +136,19 @@ static bool has_heard(const struct seating *s, int64_t now_ms)
            council_has_heard(unheard, has_witness, now_ms - s->began_ms);
 }
 
-/* A peer takes the others' word, so that a store stays proven while its peers restart in turn. */
 static void prove(struct seating *s, const struct council_stores *all, int64_t now_ms)
 {
+    const struct council_user own = as_user(s);
     struct host *host = *s->config.host;
 
-    if (s->is_proven || s->store.mark == 0 || host == NULL || !s->has_heard ||
-        !council_is_same(council_remaining(all), s->store)) {
-        return;
-    }
-    if (s->served_ms == 0 && host_ready_owner(host) != NULL) {
+    if (s->served_ms == 0 && s->has_heard && host != NULL && host_ready_owner(host) != NULL) {
         s->served_ms = now_ms;
     }
-    s->is_proven = council_is_same(all->proven, s->store) ||
-                   (s->served_ms != 0 && (now_ms - s->served_ms >= COUNCIL_PROVEN_MS ||
-                                          seats_founding() == COUNCIL_FOUNDS_NOW));
+    if (!s->is_proven &&
+        council_is_proven(all, &own, s->served_ms != 0 ? now_ms - s->served_ms : 0)) {
+        s->is_proven = true;
+        write_store(s);
+    }
 }
 
 void eras_turn(struct seating *s, int64_t now_ms)
@@ -174,6 +157,10 @@ void eras_turn(struct seating *s, int64_t now_ms)
     struct fly_error error;
 
     s->has_heard = s->has_heard || has_heard(s, now_ms);
+    if (s->store.era == all.highest.era) {
+        s->was_disputed = s->config.directory->store_disputed;
+    }
+    etcd_set_disputed(s->etcd, s->config.directory->store_disputed);
     prove(s, &all, now_ms);
     const struct council_user own = as_user(s);
     if (now_ms >= s->enter_ms && eras_enter(s, council_next_store(&all, &own), &error) != FLY_OK) {

@@ -20,20 +20,27 @@
 #include "node/cluster/managed_etcd/seat_file.h"
 #include "node/cluster/managed_etcd/superseded.h"
 #include "node/cluster/managed_etcd/sync_probe.h"
-#include "node/cluster/managed_etcd/wal.h"
+#include "node/cluster/managed_etcd/version_probe.h"
 #include "node/statedir/folder.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
 
 #define FOUNDED_FILE "founded"
+#define LEARNER_FILE "learner"
+#define TOO_NEW_TEXT "78"
 
 enum {
     PAUSE_MIN_MS = 200, /* before it is started again; then twice as long */
     PAUSE_MAX_MS = 10000,
-    END_MS = 3000,     /* for it to end when it is told to */
-    GOOD_MS = 30000,   /* pauses begin anew, and so does the count of ends */
-    FAILS = 4,         /* ends in a row, until a process outlives the last one … */
-    STARTED_MS = 3000, /* … by so much */
+    END_MS = 3000,           /* for it to end when it is told to */
+    GOOD_MS = 30000,         /* pauses begin anew, and so does the count of ends */
+    FAILS = 4,               /* ends in a row, until a process outlives the last one … */
+    STARTED_MS = 3000,       /* … by so much */
+    TOO_NEW = 78,            /* the script's exit code; etcd has none like it */
+    UNFIT_MS = 60000,        /* after that, until the program is tried again */
+    VERSION_MS = 60000,      /* between two questions for the cluster's version */
+    FIRST_VERSION_MS = 5000, /* the same while it is not known */
+    COPY_KEPT_MS = 120000,
 };
 
 struct member {
@@ -56,6 +63,16 @@ struct member {
     bool founds_slowly; /* it has led from the beginning, with a slow disk */
     off_t log_from;     /* where the output of the last process begins */
     bool too_old;       /* the cluster refused that process, and there is no newer program */
+    bool is_learner;
+    int64_t too_new_ms;  /* when the program was last found too new; 0: it was not */
+    uint32_t minor;      /* of the cluster's version; 0: not known */
+    bool awaits_version; /* before its first start */
+    struct version_probe version;
+    uint32_t version_seat; /* for which that probe runs */
+    unsigned version_attempts;
+    int64_t version_ms; /* of the last attempt */
+    struct member_copy copy;
+    int64_t copy_until_ms; /* it is deleted then; 0: there is none */
     struct sync_probe probe;
     struct doors *doors;
     unsigned open; /* handles */
@@ -164,9 +181,16 @@ static void on_ended(uv_process_t *process, int64_t status, int signal)
         m->lived_ms = (int64_t)uv_now(m->config.loop) - m->began_ms;
         m->ends = m->lived_ms < GOOD_MS ? m->ends + 1 : 0;
         m->too_old = member_program_was_refused(m->folder.fd, m->log_from);
-        if (m->too_old && member_program_use_packaged(&m->folder)) {
+        m->too_new_ms = 0;
+        if ((m->too_old || status == TOO_NEW) && member_program_use_packaged(&m->folder)) {
+            fly_log_info("member.packaged",
+                         F_STR("cause", m->too_old ? "the system's etcd is too old"
+                                                   : "the system's etcd is too new"));
             m->too_old = false;
-            fly_log_info("member.packaged", F_STR("cause", "the system's etcd is too old"));
+        } else if (status == TOO_NEW) {
+            m->too_new_ms = (int64_t)uv_now(m->config.loop);
+            m->ends = FAILS;
+            fly_log_warn("member.refused", F_STR("error", "this etcd is too new for the others"));
         } else {
             fly_log_warn("member.ended", F_I64("status", status), F_I64("signal", signal),
                          F_STR("log", m->dir));
@@ -175,7 +199,8 @@ static void on_ended(uv_process_t *process, int64_t status, int signal)
     uv_close((uv_handle_t *)process, on_process_closed);
 }
 
-/* What other seats have left goes first. A member ends at once with its node, which must still run:
+/* What other seats have left goes first. The program must not be newer than 3.$3, if that is given.
+ * A member ends at once with its node, which must still run:
  * a slow one would remove the sockets of the next. etcd would obey ETCD_NAME and http_proxy. GOGC
  * limits garbage to half of the live heap. Go's scheduler polls after each heartbeat; one processor
  * and a timer slack of 1 ms save two thirds of an idle member's wake-ups. */
@@ -183,7 +208,13 @@ static const char script[] =
     "for old in *-*/; do old=${old%/}\n"
     "    [ \"$old\" = \"$1\" ] || [ -e \"$old/" SUPERSEDED_FILE "\" ] ||\n"
     "        rm -rf -- \"$old\" \"$old:1\" \"client-$old:1\"; done\n"
-    "node=$2; shift 2\n"
+    "node=$2 newest=$3; shift 3\n"
+    "[ $# -eq 0 ] || [ -z \"$newest\" ] || {\n"
+    "    minor=$(env -i PATH=\"$PATH\" \"$1\" --version |\n"
+    "        sed -n 's/^etcd Version: \\([0-9]*\\)\\.\\([0-9]*\\).*/\\1 \\2/p')\n"
+    "    [ -n \"$minor\" ] || exit 1\n"
+    "    [ \"${minor% *}\" = 3 ] && [ \"${minor#* }\" -le \"$newest\" ] || exit " TOO_NEW_TEXT
+    "; }\n"
     "echo 1000000 2>/dev/null >/proc/self/timerslack_ns\n"
     "[ $# -eq 0 ] || exec env -i PATH=\"$PATH\" GOGC=50 GOMAXPROCS=1 setpriv --pdeathsig KILL \\\n"
     "    sh -c '[ \"$PPID\" = \"$0\" ] && exec \"$@\"' \"$node\" \"$@\"\n";
@@ -196,11 +227,15 @@ static int run(struct member *m, int log)
     char client[ROSTER_URL_SIZE + 8];
     char election[16];
     char node[16];
+    char newest[16] = "";
     char program[PATH_MAX];
 
     (void)snprintf(node, sizeof node, "%d", (int)getpid());
     m->running_election_ms = m->election_ms;
     (void)snprintf(election, sizeof election, "%" PRIu32, m->election_ms);
+    if (m->minor != 0) {
+        (void)snprintf(newest, sizeof newest, "%" PRIu32, m->minor + 1);
+    }
     if (m->seat != 0) {
         council_name(&m->config.node, m->seat, name);
         roster_url(&m->config.node, m->seat, url);
@@ -208,7 +243,7 @@ static int run(struct member *m, int log)
     (void)snprintf(client, sizeof client, "unix://client-%s:1", name);
     /* clang-format off */
     const char *const arguments[] = {
-        "sh", "-c", script, "flylight-member", name, node,
+        "sh", "-c", script, "flylight-member", name, node, newest,
         m->seat != 0 ? member_program(&m->folder, program) : NULL,
         "--name", name, "--data-dir", name,
         "--listen-peer-urls", url, "--initial-advertise-peer-urls", url,
@@ -218,8 +253,7 @@ static int run(struct member *m, int log)
         "--pre-vote", "--heartbeat-interval", "100", "--election-timeout", election,
         "--snapshot-count", "1000", "--quota-backend-bytes", "-1",
         "--auto-compaction-mode", "periodic", "--auto-compaction-retention", "5m",
-        "--logger", "zap", "--log-level", "warn",
-        m->way == RESCUED ? "--force-new-cluster" : NULL, NULL};
+        "--logger", "zap", "--log-level", "warn", NULL};
     /* clang-format on */
     uv_stdio_container_t files[] = {{.flags = UV_IGNORE},
                                     {.flags = UV_INHERIT_FD, .data.fd = log},
@@ -235,16 +269,40 @@ static int run(struct member *m, int log)
     return uv_spawn(m->config.loop, &m->process, &options);
 }
 
-/* Only now is it certain that no etcd writes to the log. */
-static enum fly_status prepare_log(const struct member *m, struct fly_error *error)
+static bool has_data(const struct member *m)
 {
     char data[COUNCIL_NAME_SIZE];
 
-    if (m->seat == 0 || m->way != RESCUED) {
-        return FLY_OK;
-    }
     council_name(&m->config.node, m->seat, data);
-    return wal_commit_all(m->folder.fd, data, error);
+    return folder_has(&m->folder, data);
+}
+
+static void ask_version(struct member *m)
+{
+    const int fd = m->version.runs ? -1 : m->config.dial(m->config.user, m->version_attempts++);
+
+    m->version_ms = (int64_t)uv_now(m->config.loop);
+    if (fd >= 0) {
+        m->open++;
+        m->version_seat = m->seat;
+        version_probe_begin(&m->version, fd);
+    }
+}
+
+static void on_version(struct version_probe *probe)
+{
+    struct member *m = FLY_CONTAINER(probe, struct member, version);
+    struct fly_error error;
+
+    if (!m->closing && m->version_seat == m->seat && probe->minor > m->minor) {
+        m->minor = probe->minor;
+        (void)member_program_write_version(&m->folder, m->minor, &error); /* else at a restart */
+        if (m->awaits_version && !m->stopped) {
+            start(m);
+        }
+    }
+    m->open--;
+    finish(m);
 }
 
 static void note_refusal(struct member *m, const char *why)
@@ -257,13 +315,16 @@ static void note_refusal(struct member *m, const char *why)
 static void start(struct member *m)
 {
     char socket[DOORS_NAME_SIZE];
-    struct fly_error error;
 
     m->began_ms = (int64_t)uv_now(m->config.loop);
     m->stopped = false;
-    if (prepare_log(m, &error) != FLY_OK) {
-        note_refusal(m, error.text);
-        start_later(m);
+    m->awaits_version = m->seat != 0 && m->way == JOINS && m->minor == 0 && !has_data(m);
+    if (m->awaits_version) {
+        ask_version(m);
+        return;
+    }
+    if (m->copy.runs) { /* which may be reading the data */
+        FLY_CHECK(uv_timer_start(&m->again, on_again, PAUSE_MIN_MS, 0) == 0);
         return;
     }
     const int log = member_disk_open_log(m->folder.fd);
@@ -360,7 +421,10 @@ bool member_fails(const struct member *m)
     const int only_look = WSTOPPED | WNOHANG | WNOWAIT;
     siginfo_t stopped = {0};
 
-    if (m->runs && waitid(P_PID, (id_t)m->process.pid, &stopped, only_look) == 0 &&
+    if (m->awaits_version) {
+        return m->ends >= FAILS || (int64_t)uv_now(m->config.loop) - m->began_ms >= GOOD_MS;
+    }
+    if (m->runs && !m->copy.runs && waitid(P_PID, (id_t)m->process.pid, &stopped, only_look) == 0 &&
         stopped.si_pid != 0) {
         return true;
     }
@@ -371,6 +435,29 @@ bool member_fails(const struct member *m)
 bool member_is_too_old(const struct member *m)
 {
     return m->too_old && (!m->runs || (int64_t)uv_now(m->config.loop) - m->began_ms < GOOD_MS);
+}
+
+bool member_is_too_new(const struct member *m)
+{
+    return m->too_new_ms != 0 &&
+           (!m->runs || (int64_t)uv_now(m->config.loop) - m->began_ms < STARTED_MS);
+}
+
+bool member_is_unfit(const struct member *m)
+{
+    return member_is_too_new(m) && (int64_t)uv_now(m->config.loop) - m->too_new_ms < UNFIT_MS;
+}
+
+bool member_is_learner(const struct member *m)
+{
+    return m->is_learner;
+}
+
+void member_note_vote(struct member *m)
+{
+    struct fly_error error;
+
+    m->is_learner = m->is_learner && folder_remove(&m->folder, LEARNER_FILE, &error) != FLY_OK;
 }
 
 bool member_founded(const struct member *m)
@@ -391,14 +478,25 @@ static enum fly_status write_seat(struct member *m, uint32_t seat, const char *m
     return status;
 }
 
-static void begin_anew(struct member *m)
+/* The new seat may be of another cluster, whose version is not known yet. */
+static void begin_anew(struct member *m, bool is_learner)
 {
+    struct fly_error error;
+
     fly_log_info("member.seat", F_U64("seat", m->seat), F_STR("members", m->members));
+    m->minor = 0;
+    (void)member_program_write_version(&m->folder, 0, &error);
+    if (is_learner) {
+        m->is_learner = folder_write(&m->folder, LEARNER_FILE, "", 0, &error) == FLY_OK;
+    } else {
+        member_note_vote(m);
+    }
     m->pause_ms = 0;
     m->ends = 0;
     if (m->runs) { /* what runs has another seat */
         end(m);
     } else {
+        (void)uv_timer_stop(&m->again);
         start(m);
     }
 }
@@ -414,7 +512,7 @@ enum fly_status member_sit(struct member *m, uint32_t seat, const char *members,
     if (status == FLY_OK) {
         member_program_use_system(&m->folder);
         m->founds_slowly = founds && m->probe.sync_ms != 0;
-        begin_anew(m);
+        begin_anew(m, seat != 0 && !founds);
     }
     return status;
 }
@@ -425,6 +523,7 @@ enum fly_status member_retire(struct member *m, struct fly_error *error)
 
     if (status == FLY_OK) {
         fly_log_info("member.seat", F_U64("seat", 0), F_STR("members", ""));
+        m->awaits_version = false;
         if (!member_stop(m)) {
             (void)uv_timer_stop(&m->again); /* a start without a seat deletes the data */
         }
@@ -477,38 +576,79 @@ enum fly_status member_supersede(struct member *m, struct fly_error *error)
     return status;
 }
 
-/* Its data is called like the seat. etcd never runs a removed member again under the same id. */
+/* --- rescues --- */
+
+static void on_copy_done(struct member_copy *copy)
+{
+    struct member *m = FLY_CONTAINER(copy, struct member, copy);
+
+    m->open--;
+    if (m->closing) {
+        finish(m);
+    } else {
+        m->config.copied(m->config.user);
+    }
+}
+
+const struct copy_report *member_copy_report(const struct member *m)
+{
+    return m->copy.runs ? NULL : &m->copy.report;
+}
+
+void member_prepare_copy(struct member *m)
+{
+    const bool has_process = m->runs && !uv_is_closing((uv_handle_t *)&m->process);
+    char data[COUNCIL_NAME_SIZE];
+
+    council_name(&m->config.node, member_last_seat(m), data);
+    m->open++;
+    m->copy_until_ms = (int64_t)uv_now(m->config.loop) + COPY_KEPT_MS;
+    member_copy_prepare(&m->copy, data, has_process ? m->process.pid : 0, m->seat != 0);
+}
+
+void member_restore(struct member *m, uint32_t seat)
+{
+    m->open++;
+    member_copy_restore(&m->copy, &m->config.node, seat);
+}
+
+/* The seat comes first: a start with the former one would delete the restored data. */
 enum fly_status member_rescue(struct member *m, uint32_t seat, struct fly_error *error)
 {
     const struct council_member self = {.node = m->config.node, .seat = seat};
-    char before[COUNCIL_NAME_SIZE];
-    char after[COUNCIL_NAME_SIZE];
+    char data[COUNCIL_NAME_SIZE];
     char text[ROSTER_TEXT_SIZE];
 
-    council_name(&m->config.node, member_last_seat(m), before);
-    council_name(&m->config.node, seat, after);
+    council_name(&m->config.node, seat, data);
     roster_text(&self, 1, text);
-    if ((m->seat == 0 || member_fails(m)) &&
-        wal_change_member_id(m->folder.fd, before, error) != FLY_OK) {
-        return error->status;
-    }
-    if (renameat(m->folder.fd, before, m->folder.fd, after) != 0) {
-        return fly_error_set(error, FLY_FAILED_PRECONDITION, "this node is not an etcd member");
-    }
-    enum fly_status status = write_seat(m, seat, text, RESCUED, error);
+    const enum fly_status status = write_seat(m, seat, text, JOINS, error);
     if (status == FLY_OK) {
-        (void)superseded_set(&m->folder, after, false, error); /* else at the next start */
-        begin_anew(m);
-    } else {
-        (void)renameat(m->folder.fd, after, m->folder.fd, before);
+        member_copy_install(&m->folder, data);
+        m->copy_until_ms = (int64_t)uv_now(m->config.loop) + STARTED_MS;
+        begin_anew(m, false);
     }
     return status;
 }
 
-bool member_rescued(const struct member *m)
+void member_turn(struct member *m)
 {
-    return m->way == RESCUED;
+    const int64_t now_ms = (int64_t)uv_now(m->config.loop);
+    const int64_t pause_ms = m->awaits_version ? 0 : m->minor == 0 ? FIRST_VERSION_MS : VERSION_MS;
+
+    if (m->seat != 0 && !m->stopped && now_ms - m->version_ms >= pause_ms) {
+        ask_version(m);
+    }
+    if (m->seat != 0 && m->runs && now_ms - m->began_ms >= STARTED_MS) {
+        m->too_new_ms = 0;
+    }
+    if (m->copy_until_ms != 0 && now_ms >= m->copy_until_ms && !m->copy.runs) {
+        m->copy_until_ms = 0;
+        m->open++;
+        member_copy_discard(&m->copy);
+    }
 }
+
+/* --- its life --- */
 
 enum fly_status member_settled(struct member *m, struct fly_error *error)
 {
@@ -518,16 +658,23 @@ enum fly_status member_settled(struct member *m, struct fly_error *error)
     return m->way == JOINS ? FLY_OK : write_seat(m, m->seat, members, JOINS, error);
 }
 
-/* The node may have died between a rescue's renaming of the data and its writing of the seat. A
- * start would then delete that data, which may be the only copy. */
-static void undo_interrupted_rescue(const struct member *m, const char *data)
+static void resume(struct member *m)
 {
-    const uint32_t stored = find_stored_seat(m);
-    char renamed[COUNCIL_NAME_SIZE];
+    char data[COUNCIL_NAME_SIZE];
+    struct fly_error error;
 
-    if (council_era(stored) > council_era(m->seat) && !folder_has(&m->folder, data)) {
-        council_name(&m->config.node, stored, renamed);
-        (void)renameat(m->folder.fd, renamed, m->folder.fd, data);
+    m->minor = member_program_read_version(&m->folder);
+    m->is_learner = folder_has(&m->folder, LEARNER_FILE);
+    m->copy_until_ms =
+        member_copy_exists(&m->folder) ? (int64_t)uv_now(m->config.loop) + STARTED_MS : 0;
+    if (m->way == RESCUED && member_retire(m, &error) != FLY_OK) { /* it is a copy for the next */
+        note_refusal(m, error.text);
+    } else if (m->seat != 0) {
+        council_name(&m->config.node, m->seat, data);
+        member_copy_install(&m->folder, data); /* the node may have died in member_rescue */
+        /* without its data it is no copy, unless it turns out to run */
+        m->ends = has_data(m) ? 0 : FAILS;
+        start(m);
     }
 }
 
@@ -556,18 +703,12 @@ enum fly_status member_create(struct member **out, const struct member_config *c
     m->again.data = m;
     m->election_ms = COUNCIL_ELECTION_MS;
     m->probe = (struct sync_probe){.loop = config->loop, .dir = m->folder.fd, .done = on_measured};
+    m->version = (struct version_probe){.loop = config->loop, .done = on_version};
+    m->copy = (struct member_copy){.loop = config->loop, .etcd = &m->folder, .done = on_copy_done};
     m->open = 2; /* this and the doors */
     m->doors = doors_create(&(struct doors_config){
         .loop = config->loop, .dir = m->folder.fd, .wanted = config->wanted, .user = config->user});
-    if (m->seat != 0) {
-        char data[COUNCIL_NAME_SIZE];
-
-        council_name(&config->node, m->seat, data);
-        undo_interrupted_rescue(m, data);
-        /* without its data it is no copy, unless it turns out to run */
-        m->ends = folder_has(&m->folder, data) ? 0 : FAILS;
-        start(m);
-    }
+    resume(m);
     *out = m;
     return FLY_OK;
 }
@@ -585,6 +726,8 @@ void member_close(struct member *m, void (*closed)(void *user), void *user)
     m->closing = true;
     m->closed = closed;
     m->closed_user = user;
+    version_probe_cancel(&m->version);
+    member_copy_cancel(&m->copy);
     doors_close(m->doors, on_doors_closed, m);
     if (!member_stop(m)) {
         uv_close((uv_handle_t *)&m->again, on_timer_closed);

@@ -6,6 +6,7 @@
  *              NAME/       data, which stays until the next seat, or longer (superseded.h)
  *              NAME:1      where it listens for other members; client-NAME:1 for nodes
  *              OTHER:1     one for each other member, where this node listens for it
+ *              learner     exists until the member is known to have a vote
  *              log, log.1  what it says
  *
  * Shell; the loop's thread.
@@ -15,6 +16,7 @@
 
 #include <uv.h>
 
+#include "node/cluster/managed_etcd/member_copy.h"
 #include "node/cluster/managed_etcd/wires.h"
 #include "node/statedir/folder.h"
 #include "proto/base/status.h"
@@ -30,6 +32,11 @@ struct member_config {
     struct node_id node;
     /* The member here wants to speak to another one: takes the socket over. */
     void (*wanted)(void *user, const struct node_id *node, uint32_t seat, int fd);
+    /* A socket to the client port of a member of the store in use; -1: none. `attempt` counts up.
+     */
+    int (*dial)(void *user, unsigned attempt);
+    /* A job of member_prepare_copy or member_restore has ended. */
+    void (*copied)(void *user);
     void *user;
 };
 
@@ -46,6 +53,15 @@ bool member_fails(const struct member *m);
 /* The cluster has refused its etcd's version. This stays true after the member has lost its seat.
  */
 bool member_is_too_old(const struct member *m);
+/* Its etcd is too new for the cluster, and was not started. This stays true likewise. */
+bool member_is_too_new(const struct member *m);
+/* That was found so recently that another seat would be of no use. */
+bool member_is_unfit(const struct member *m);
+/* Often: follows the cluster's version, and deletes a copy that no rescue has used. */
+void member_turn(struct member *m);
+/* Its data is that of a member which has not been seen with a vote. */
+bool member_is_learner(const struct member *m);
+void member_note_vote(struct member *m);
 /* This node founds the etcd, or did so ever: only once. */
 bool member_founded(const struct member *m);
 /* Begins anew with this seat; `members`: roster_text. `founds`: it is the only one. 0: its data
@@ -58,10 +74,14 @@ enum fly_status member_retire(struct member *m, struct fly_error *error);
 enum fly_status member_supersede(struct member *m, struct fly_error *error);
 /* The seat that it has, or else the latest whose data is still there; 0: neither. */
 uint32_t member_last_seat(const struct member *m);
-/* The others are lost for good: with this seat, of a new era, its member goes on alone from the
- * data of member_last_seat. Until member_settled it may begin so again. */
+/* The result of the last job on the copy; NULL: one is running, and no other may begin. */
+const struct copy_report *member_copy_report(const struct member *m);
+/* A job: copies the data of member_last_seat, and finds its revision. */
+void member_prepare_copy(struct member *m);
+/* A job: makes that copy the data of this seat, of a new era. */
+void member_restore(struct member *m, uint32_t seat);
+/* After that job: the member takes the seat, and goes on alone. */
 enum fly_status member_rescue(struct member *m, uint32_t seat, struct fly_error *error);
-bool member_rescued(const struct member *m);
 /* Its etcd answers: from now on a start without data founds none. */
 enum fly_status member_settled(struct member *m, struct fly_error *error);
 /* The descriptor of STATE/etcd; borrowed. */

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 enum { LOG_MAX = 4 << 20, LOG_KEPT = 1 << 20 };
+enum { NEEDED_BYTES = 128 << 20, NEEDED_FILES = 16 }; /* etcd allocates two logs of 64 MB */
 
 int member_disk_open_log(int dir)
 {
@@ -39,4 +40,12 @@ int64_t member_disk_free(int dir)
     struct statvfs s;
 
     return fstatvfs(dir, &s) == 0 ? (int64_t)s.f_bavail * (int64_t)s.f_frsize : 0;
+}
+
+bool member_disk_is_full(int dir)
+{
+    struct statvfs s;
+
+    return fstatvfs(dir, &s) == 0 && (s.f_bavail * s.f_frsize < NEEDED_BYTES ||
+                                      (s.f_files != 0 && s.f_favail < NEEDED_FILES));
 }

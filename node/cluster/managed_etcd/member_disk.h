@@ -2,6 +2,7 @@
 #ifndef FLY_NODE_CLUSTER_MANAGED_ETCD_MEMBER_DISK_H
 #define FLY_NODE_CLUSTER_MANAGED_ETCD_MEMBER_DISK_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 /* Opens `log` for appending; -1 on failure. */
@@ -11,5 +12,7 @@ int member_disk_open_log(int dir);
 void member_disk_rotate_log(int dir);
 /* In bytes; 0 if unknown. */
 int64_t member_disk_free(int dir);
+/* Whether etcd may lack the room for its log files. */
+bool member_disk_is_full(int dir);
 
 #endif

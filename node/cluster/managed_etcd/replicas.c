@@ -34,21 +34,16 @@ struct replicas_message {
     bool voters_run;          /* the silent members have no vote */
     char summary[SEATING_SUMMARY_SIZE];
     struct store_health health;
+    char urls[SEATING_NODES_MAX][DIRECTORY_URL_SIZE];
+    char *addresses[SEATING_NODES_MAX];
 };
-
-void replicas_add_name(char list[static REPLICAS_NAMES_SIZE], const char *name)
-{
-    const size_t used = strlen(list);
-
-    (void)snprintf(list + used, NAMES_SIZE - used, "%s%s", used > 0 ? ", " : "", name);
-}
 
 static void add_member(struct replicas_message *m, const struct gossip_member *from,
                        struct council_store store)
 {
     const bool up = seats_lives(from) && !from->meta.member_fails && !from->meta.etcd_too_old;
 
-    if (seats_count(from) && up && !from->meta.may_sit) {
+    if (seats_count(from) && up && !from->meta.may_sit && from->meta.etcd_flags == 0) {
         replicas_add_name(m->without, from->credential.name);
     }
     if (seats_lives(from) && from->meta.etcd_too_old) {
@@ -138,7 +133,7 @@ static void sum_up(struct replicas_message *m)
         (void)snprintf(m->summary, sizeof m->summary,
                        "Slices are stored in an external etcd: any peer may die as long as etcd is "
                        "available.");
-    } else if (m->silent[0] == '\0' && m->led == 0) {
+    } else if ((m->silent[0] == '\0' || m->up > all / 2) && m->led == 0) {
         m->health.state = STORE_STATE(UNAVAILABLE);
         (void)snprintf(
             m->summary, sizeof m->summary,
@@ -239,6 +234,7 @@ static struct replicas_message *gather(const struct directory *directory, const 
     sum_up(m);
     name_needed_nodes(m);
     name_refused(m);
+    store_trouble_add(directory, &m->health, m->summary);
     m->pb.summary = m->summary;
     return m;
 }
@@ -290,6 +286,22 @@ static size_t name_interdependent(const struct seating_cluster *cluster,
     return 0;
 }
 
+/* A client asks all of them before a rescue, because this node may only be cut off from them. */
+static size_t list_addresses(const struct directory *d, char urls[][DIRECTORY_URL_SIZE], char **out)
+{
+    size_t count = 0;
+
+    for (uint32_t i = 0; i < d->member_count && count < SEATING_NODES_MAX; i++) {
+        const struct gossip_member *m = &d->members[i];
+        if (!m->self && (m->meta.roles & (NODE_ROLE_PEER | NODE_ROLE_EDGE)) != 0) {
+            directory_rpc_url(m, urls[count]);
+            out[count] = urls[count];
+            count++;
+        }
+    }
+    return count;
+}
+
 void replicas_show(const struct seating_cluster *cluster, struct rpc_call *call)
 {
     struct replicas_message *m = gather(cluster->directory, cluster->missing);
@@ -309,6 +321,9 @@ void replicas_show(const struct seating_cluster *cluster, struct rpc_call *call)
     m->pb.superseded = keepers;
     m->pb.n_superseded = name_keepers(cluster->directory, keepers);
     m->pb.store = &store;
+    m->pb.store_id = cluster->directory->store_rank;
+    m->pb.addresses = m->addresses;
+    m->pb.n_addresses = list_addresses(cluster->directory, m->urls, m->addresses);
     m->pb.failover_apps = active;
     m->pb.n_failover_apps = name_apps(cluster, m->together > 0, LEASE_ACTIVE, active);
     m->pb.suspended_apps = suspended;

@@ -64,29 +64,12 @@ struct fly_bytes roster_change(uint64_t member)
     return pack(&change.base);
 }
 
-struct fly_bytes roster_update(uint64_t member, const struct node_id *node, uint32_t seat)
-{
-    Etcdserverpb__MemberUpdateRequest update = ETCDSERVERPB__MEMBER_UPDATE_REQUEST__INIT;
-    char url[ROSTER_URL_SIZE];
-    char *urls[] = {url};
-
-    roster_url(node, seat, url);
-    update.id = member;
-    update.n_peerurls = 1;
-    update.peerurls = urls;
-    return pack(&update.base);
-}
-
-/* One that was not started yet has no name, but the URL that it was added with. A member that
- * was rescued under a new id has etcd's default URL at first, and so neither node nor seat. */
+/* One that was not started yet has no name, but the URL that it was added with. */
 static bool read_member(const Etcdserverpb__Member *m, struct council_member *out)
 {
     char name[COUNCIL_NAME_SIZE];
 
     *out = (struct council_member){.id = m->id, .learns = m->islearner};
-    if (m->n_peerurls == 1 && strcmp(m->peerurls[0], "http://localhost:2380") == 0) {
-        return true;
-    }
     return m->n_peerurls == 1 && sscanf(m->peerurls[0], "unix://%25[^:]:1", name) == 1 &&
            council_name_read(name, &out->node, &out->seat);
 }

@@ -14,14 +14,12 @@
 #define ROSTER_ADD "/etcdserverpb.Cluster/MemberAdd"
 #define ROSTER_REMOVE "/etcdserverpb.Cluster/MemberRemove"
 #define ROSTER_PROMOTE "/etcdserverpb.Cluster/MemberPromote"
-#define ROSTER_UPDATE "/etcdserverpb.Cluster/MemberUpdate"
 
 enum { ROSTER_URL_SIZE = COUNCIL_NAME_SIZE + 16, ROSTER_TEXT_SIZE = 512 };
 
 /* Requests, from malloc. */
 struct fly_bytes roster_add(const struct node_id *node, uint32_t seat);
 struct fly_bytes roster_change(uint64_t member);
-struct fly_bytes roster_update(uint64_t member, const struct node_id *node, uint32_t seat);
 
 /* The members of an answer to LIST; false: they are not ours, or too many. */
 bool roster_read(struct fly_bytes reply, struct council_member out[static COUNCIL_SEATS_MAX + 1],

@@ -7,6 +7,7 @@
 #include "node/cluster/managed_etcd/roster.h"
 #include "node/statedir/folder.h"
 
+/* Only 0.19.0 and earlier wrote RESCUED, for data whose rescue they had not finished. */
 enum member_way { JOINS, FOUNDS, RESCUED };
 
 enum fly_status seat_file_write(const struct folder *etcd, uint32_t seat, enum member_way way,

@@ -8,6 +8,8 @@
 
 #include "fly/v1/council.rpc.h"
 #include "node/cluster/managed_etcd/choice.h"
+#include "node/cluster/managed_etcd/member_disk.h"
+#include "node/cluster/managed_etcd/member_program.h"
 #include "node/cluster/managed_etcd/seating_parts.h"
 #include "node/cluster/managed_etcd/upkeep.h"
 #include "node/cluster/peers/answer.h"
@@ -23,18 +25,9 @@ enum {
 
 static bool etcd_is_installed(void)
 {
-    const char *path = getenv("PATH");
-    char file[512];
+    char path[PATH_MAX];
 
-    while (path != NULL && *path != '\0') {
-        const size_t size = strcspn(path, ":");
-        (void)snprintf(file, sizeof file, "%.*s/etcd", (int)(size < 400 ? size : 0), path);
-        if (access(file, X_OK) == 0) {
-            return true;
-        }
-        path += size + (path[size] == ':');
-    }
-    return false;
+    return member_program_find("etcd", path);
 }
 
 /* --- connections --- */
@@ -69,6 +62,19 @@ static int dial(void *user, unsigned at)
     return ends[0];
 }
 
+static int dial_any(void *user, unsigned attempt)
+{
+    const struct seating *s = user;
+    const unsigned count = s->member != NULL ? count_servers(user) : 0;
+
+    return count > 0 ? dial(user, attempt % count) : -1;
+}
+
+static void on_copied(void *user)
+{
+    rescue_turn(user, host_now().boot_ms);
+}
+
 /* The member here dials another one. */
 static void on_wanted(void *user, const struct node_id *node, uint32_t seat, int fd)
 {
@@ -99,6 +105,8 @@ enum fly_status seating_create(struct seating **out, const struct seating_config
                                          .state = config->state,
                                          .node = config->node,
                                          .wanted = on_wanted,
+                                         .dial = dial_any,
+                                         .copied = on_copied,
                                          .user = s};
     const struct wires_config wires = {.loop = config->loop,
                                        .links = config->links,
@@ -137,6 +145,7 @@ void seating_close(struct seating *s, void (*closed)(void *user), void *user)
     struct member *member = s->member;
 
     rescue_abandon(s);
+    canvass_abandon(s);
     s->member = NULL;
     s->etcd = NULL;
     upkeep_stop(s->upkeep);
@@ -221,6 +230,19 @@ static bool member_learns(const struct seating *s)
     return seat != 0;
 }
 
+/* Once etcd has listed the member, it never founds a store again, and its copy may be a voter's. */
+static void settle_member(struct seating *s)
+{
+    struct fly_error error;
+
+    if (s->member_count > 0) {
+        (void)member_settled(s->member, &error); /* else once more */
+    }
+    if (member_seat(s->member) != 0 && !member_learns(s)) {
+        member_note_vote(s->member);
+    }
+}
+
 /* Who is not the chair lists the members only until its own has a vote, and is not the only one.
  * Should it become the chair, it lists them anew. */
 static void await_vote(struct seating *s, int64_t now_ms)
@@ -270,7 +292,9 @@ void seating_turn(struct seating *s, bool serving, int64_t now_ms)
     eras_turn(s, now_ms);
     chair_inherit(s, serving, now_ms);
     s->voters_stay = false;
-    if (s->leaves || chair_settles(s, now_ms) || !serving) {
+    settle_member(s);
+    member_turn(s->member);
+    if (s->leaves || !serving) {
         return;
     }
     founder_turn(s, now_ms);
@@ -304,9 +328,14 @@ void seating_tell(const struct seating *s, struct gossip_meta *meta)
 {
     if (s->member != NULL) {
         const struct host *host = *s->config.host;
+        const bool is_unfit = host_now().boot_ms < s->unfit_ms;
 
-        meta->may_sit = s->may_sit && (s->unfit_ms == 0 || host_now().boot_ms >= s->unfit_ms);
+        meta->may_sit = s->may_sit && !is_unfit && !member_is_unfit(s->member);
         meta->member_fails = member_fails(s->member);
+        meta->etcd_flags |= member_is_too_new(s->member) ? GOSSIP_ETCD_TOO_NEW : 0;
+        if ((is_unfit || meta->member_fails) && member_disk_is_full(member_dir(s->member))) {
+            meta->etcd_flags |= GOSSIP_ETCD_DISK_FULL;
+        }
         meta->etcd_too_old = member_is_too_old(s->member);
         meta->member_learns = member_learns(s);
         meta->hands_over = s->leaves;
@@ -380,18 +409,11 @@ static void sit(struct seating *s, struct rpc_call *call)
                !council_obeys(s->store.era, q->seat, seats_is_lost(s, chair->node.slice_tag))) {
         refuse(call, FLY_FAILED_PRECONDITION, "the caller manages a store that was given up");
     } else if (q->rescue != FLY__V1__RESCUE_FROM__RESCUE_FROM_NONE) {
-        if (rescue_here(s, q->seat, store.mark,
-                        q->rescue == FLY__V1__RESCUE_FROM__RESCUE_FROM_NOTHING, &error) == FLY_OK) {
-            rpc_call_reply(call, &reply.base);
-        } else {
-            refuse(call, error.status, error.text);
-        }
+        rescue_serve(s, call);
     } else if (council_is_rival(s->store, store)) { /* only gossip tells which is proven */
         refuse(call, FLY_UNAVAILABLE, "this node still uses another store");
     } else if (eras_enter(s, store, &error) != FLY_OK) {
         refuse(call, error.status, error.text);
-    } else if (member_rescued(s->member) && council_era(member_seat(s->member)) >= s->store.era) {
-        refuse(call, FLY_UNAVAILABLE, "this node has the only copy of a rescued store");
     } else if (q->seat == member_seat(s->member) || take_seat(s, q, &error) == FLY_OK) {
         rpc_call_reply(call, &reply.base);
     } else {

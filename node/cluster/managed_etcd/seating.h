@@ -33,6 +33,8 @@ struct lease_source {
     size_t (*name)(void *user, bool together, unsigned states, char **out, size_t max);
 };
 
+struct catalog;
+struct ledger;
 struct seating;
 
 /* Pointers are borrowed for its life. */
@@ -61,6 +63,9 @@ struct seating_config {
     /* The slice's peer was removed. The slice is still served, and only etcd can hold it. */
     bool (*is_homeless)(void *user, uint32_t slice);
     const struct successor *(*successor)(void *user);
+    const struct catalog *(*catalog)(void *user);
+    const struct ledger *(*ledger)(void *user);
+    bool (*is_retired)(void *user, uint32_t slice);
     /* Any thread: has seating_rung called soon, on the loop's. */
     void (*ring)(void *user);
     void *user;
@@ -98,6 +103,8 @@ bool seating_awaited(const struct directory *directory, const char *missing,
                      char out[static SEATING_NAMES_SIZE]);
 /* The note for people about one node. */
 const char *seating_note(const struct gossip_member *m);
+/* The peer says so, for its etcd member or for its other files. */
+bool seating_disk_is_full(const struct gossip_member *m);
 /* It has a member. NULL is fine. */
 bool seating_sits(const struct seating *s);
 /* The node stops: true until it can do so without harm to the others. `for_good`: it never

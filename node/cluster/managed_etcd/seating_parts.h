@@ -26,20 +26,46 @@ struct canvass {
         struct node_id node;
         bool may_sit;
         bool is_silent; /* it seems to run, and has not answered */
+        bool is_older;  /* it has a copy, whose revision its release cannot report */
         int64_t written_ms;
     } peers[SEATING_NODES_MAX];
     size_t count;
     size_t pending;
-    uint16_t mark; /* of the store that may begin from the answers */
+    uint16_t mark;                    /* of the store that may begin from the answers */
+    bool is_rescue;                   /* the peers prepare their copies */
+    size_t hindered;                  /* the peer that `obstacle` is about */
+    char obstacle[REFUSAL_TEXT_SIZE]; /* why a peer could not do so; empty: all could */
 };
 
-/* An admin's call that waits for the peers, for the store, or for the node with the newest copy. */
+/* The canvasses that wait for this node's copy. */
+struct copy_waiters {
+    struct rpc_call *calls[COUNCIL_ASKED_MAX];
+    size_t count;
+    struct canvass *own; /* NULL: none of this node's */
+    bool has_begun;
+};
+
+/* This node's copy is being restored. */
+struct restoring {
+    uint32_t seat; /* 0: it is not */
+    uint16_t mark;
+    struct rpc_call *call; /* NULL: for this node's own rescue */
+};
+
+enum rescue_phase { RESCUE_PROBES, RESCUE_CANVASSES, RESCUE_RESTORES, RESCUE_AWAITS_SLICES };
+
+/* An admin's call. */
 struct rescue {
     struct rpc_call *call; /* NULL: none is under way */
+    enum rescue_phase phase;
+    int64_t until_ms; /* of the first and the last phase */
     struct canvass canvass;
-    int64_t probe_until_ms;
+    uint32_t era;      /* the highest that was known at the beginning */
+    int64_t served_ms; /* since when all slices serve; 0: they do not */
+    bool has_asked;    /* the new store */
     bool store_answers;
-    size_t chosen; /* in the canvass, once that peer has been told; else SIZE_MAX */
+    size_t chosen;              /* in the canvass */
+    struct council_store store; /* that begins there */
     bool is_empty;
     char lost[REPLICAS_NAMES_SIZE];
 };
@@ -65,7 +91,8 @@ struct seating {
     bool has_heard;    /* as council_has_heard says */
     int64_t served_ms; /* when this process first served with that store; 0: it has not */
     bool is_proven;
-    int64_t enter_ms; /* of the next attempt, after the disk has refused */
+    bool was_disputed; /* when that store was last of the latest era */
+    int64_t enter_ms;  /* of the next attempt, after the disk has refused */
     bool keeps_superseded;
     int64_t scan_ms; /* of the next look for such data */
     /* founder.c */
@@ -73,7 +100,10 @@ struct seating {
     bool searches;
     int64_t search_ms; /* of the next search */
     bool found_traces; /* of a store, in the last search */
+    /* canvass.c and rescue.c */
+    struct copy_waiters waiters;
     struct rescue rescue;
+    struct restoring restoring;
     /* ask.c */
     enum seating_asks asks;
     int64_t asks_until_ms;
@@ -102,9 +132,10 @@ struct seating {
 /* seats.c. It has a slice of its own. */
 bool seats_count(const struct gossip_member *m);
 bool seats_lives(const struct gossip_member *m);
+void seats_note_store(struct council_stores *all, const struct gossip_member *m);
 /* Those that any peer has a seat in, or has heard of. */
 struct council_stores seats_stores(const struct directory *d);
-/* Of those, the one that remains. */
+/* Of those, the one that this node follows. */
 struct council_store seats_store(const struct directory *d);
 /* Its era; 0: there is none. */
 uint32_t seats_era(const struct directory *d);
@@ -144,6 +175,9 @@ void ask_give_up(struct seating *s, int64_t now_ms);
 /* canvass.c. The answers are complete when nothing is pending. */
 void canvass_begin(struct seating *s, struct canvass *c, int64_t now_ms);
 void canvass_serve(struct seating *s, struct rpc_call *call);
+void canvass_turn(struct seating *s);
+/* The node is closing. */
+void canvass_abandon(struct seating *s);
 
 /* eras.c */
 void eras_open(struct seating *s);
@@ -165,19 +199,20 @@ bool founder_explain(const struct seating_cluster *cluster, struct refusal *r);
 /* rescue.c */
 void rescue_begin(struct seating *s, const struct seating_cluster *cluster, struct rpc_call *call);
 void rescue_turn(struct seating *s, int64_t now_ms);
-/* Begins the era of `seat` on this node, from its copy or empty. */
-enum fly_status rescue_here(struct seating *s, uint32_t seat, uint16_t mark, bool is_empty,
-                            struct fly_error *error);
+/* Another peer's rescue has chosen this node, with a SitRequest. */
+void rescue_serve(struct seating *s, struct rpc_call *call);
 /* The node is closing. */
 void rescue_abandon(struct seating *s);
+
+/* rescue_outcome.c. Answers the admin's call once the slices serve, or the time is over; false
+ * until then. */
+bool rescue_report(struct seating *s, int64_t now_ms);
 
 /* chair.c */
 /* The cluster as this node sees it. The view lasts until the next one. */
 struct council_view chair_look(struct seating *s, int64_t now_ms);
 /* Begins a store whose only member is this node's. */
 enum fly_status chair_found(struct seating *s, uint32_t seat, struct fly_error *error);
-/* A member that went on alone learns its new name; true while that is under way. */
-bool chair_settles(struct seating *s, int64_t now_ms);
 /* The root slice's own node learns from the others that logs belong together. */
 void chair_inherit(struct seating *s, bool serving, int64_t now_ms);
 /* The next step for all. */
@@ -188,6 +223,9 @@ void replicas_add_name(char list[static REPLICAS_NAMES_SIZE], const char *name);
 /* Names the apps that have failover, whether or not it is suspended. */
 size_t replicas_name_apps(const struct seating_cluster *cluster,
                           char *out[static REPLICAS_APPS_MAX]);
+/* store_trouble.c. Adds a dispute, full disks and unfit programs to the state of the members. */
+void store_trouble_add(const struct directory *d, struct store_health *health,
+                       char summary[static SEATING_SUMMARY_SIZE]);
 void replicas_show(const struct seating_cluster *cluster, struct rpc_call *call);
 void settle_choose(struct seating *s, const struct seating_cluster *cluster, struct rpc_call *call);
 

@@ -29,18 +29,22 @@ static struct council_store store_of_seat(const struct gossip_member *m)
         .era = era, .mark = era != 0 && era == m->meta.store_era ? m->meta.store_mark : 0};
 }
 
+void seats_note_store(struct council_stores *all, const struct gossip_member *m)
+{
+    const struct council_store heard = {.era = m->meta.store_era, .mark = m->meta.store_mark};
+
+    council_note_store(all, store_of_seat(m), false);
+    if (seats_count(m)) {
+        council_note_store(all, heard, (m->meta.store_flags & GOSSIP_STORE_PROVEN) != 0);
+    }
+}
+
 struct council_stores seats_stores(const struct directory *d)
 {
     struct council_stores all = {.highest.era = 0};
 
     for (uint32_t i = 0; i < d->member_count; i++) {
-        const struct gossip_member *m = &d->members[i];
-        const struct council_store heard = {.era = m->meta.store_era, .mark = m->meta.store_mark};
-        council_note_store(&all, store_of_seat(m), false);
-        if (seats_count(m)) {
-            council_note_store(&all, heard,
-                               seats_lives(m) && (m->meta.store_flags & GOSSIP_STORE_PROVEN) != 0);
-        }
+        seats_note_store(&all, &d->members[i]);
     }
     return all;
 }
@@ -49,7 +53,7 @@ struct council_store seats_store(const struct directory *d)
 {
     const struct council_stores all = seats_stores(d);
 
-    return council_remaining(&all);
+    return council_followed(&all, council_store_of_rank(d->store_rank));
 }
 
 uint32_t seats_era(const struct directory *d)
@@ -163,8 +167,7 @@ enum council_leases seats_leases(struct seating *s)
     return council_leases(held.volumes, held.replicas, s->together);
 }
 
-/* A test names a file in this variable, and creates the file when the slices are to move. A
- * rescued store is then also proven as soon as it serves. */
+/* A test names a file in this variable, and creates the file when the slices are to move. */
 enum council_founding seats_founding(void)
 {
     const char *trigger = getenv("FLYNODE_STORE_TRIGGER");

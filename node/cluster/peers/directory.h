@@ -46,6 +46,10 @@ struct directory {
     /* The cluster uses etcd, and gossip shows this node only a minority of the running peers. The
      * node then performs no shared duty (node/cluster/core/mandate.h). */
     bool in_minority;
+    /* The managed store that this node follows, and whether it waits for an admin's choice between
+     * that one and another (node/cluster/managed_etcd/dispute.h). */
+    uint32_t store_rank;
+    bool store_disputed;
     int64_t store_distance_ms; /* to the farthest live member of the managed etcd */
     int64_t peer_distance_ms;  /* to the farthest live peer */
     uint32_t version; /* the cluster's (proto/model/cluster_version.h); 0: none is stored */

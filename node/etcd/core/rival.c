@@ -4,8 +4,5 @@
  * log must not undo those weeks, so only its new launches count. */
 bool rival_keeps_own(const struct rival_logs *logs)
 {
-    if (logs->same_era) {
-        return logs->own > 0 || logs->stored == 0;
-    }
     return logs->served && logs->own_recent > 0 && logs->own_recent >= logs->stored;
 }

@@ -1,5 +1,5 @@
 /*
- * rival - which of two logs of a slice continues, after two stores have led it at the same time.
+ * rival - which of two logs of a slice continues, after its peer has missed a rescue.
  *
  * The slice's own peer has one of them, from the store that was given up. The other is in the store
  * that remains, where a stand-in may have led it. Pure.
@@ -12,10 +12,8 @@
 
 /* The counts are of live VMs that the other log does not know. */
 struct rival_logs {
-    bool same_era; /* an admin has rescued both stores */
-    bool served;   /* the peer's log took writes until the stores met */
-    size_t own;
-    size_t own_recent; /* of those: launched since the peer's start */
+    bool served;       /* the peer's log took writes until the stores met */
+    size_t own_recent; /* launched since the peer's start */
     size_t stored;
 };
 

@@ -1,6 +1,7 @@
 /* members - passes the changes that gossip reports on to the rest of the node. */
 #include <string.h>
 
+#include "node/cluster/managed_etcd/dispute.h"
 #include "node/cluster/peers/hearsay.h"
 #include "node/loop/cluster/parts.h"
 #include "node/loop/node_fallback.h"
@@ -59,6 +60,7 @@ void node_members(struct node *n, struct owner_now now)
     uint32_t count = gossip_thread_members(n->gossip, fresh, DIRECTORY_MEMBERS_MAX);
     count = count < DIRECTORY_MEMBERS_MAX ? count : DIRECTORY_MEMBERS_MAX;
     node_version_review(n, fresh, count);
+    dispute_separate(&n->directory, fresh, count);
     for (uint32_t i = 0; i < count; i++) {
         if (!fresh[i].self) {
             note_change(n, &fresh[i]);

@@ -99,6 +99,10 @@ void node_tell(struct node *n)
     meta.clock_jump = (uint8_t)node_clock_last_jump();
     PLATFORM_CALL(n->hooks, describe_member, n, &meta);
     meta.shares = n->seating != NULL ? n->host != NULL && host_shares(n->host) : n->etcd != NULL;
+    if (n->etcd != NULL) {
+        meta.etcd_flags = (n->seating == NULL ? GOSSIP_ETCD_EXTERNAL : 0) |
+                          (etcd_is_full(n->etcd) ? GOSSIP_ETCD_FULL : 0);
+    }
     if (n->seating != NULL) {
         seating_tell(n->seating, &meta);
     }

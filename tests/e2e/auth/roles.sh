@@ -88,7 +88,7 @@ declare -A scope_of=([Edge/Regions]=regions [Edge/Launch]=launch [Edge/Cancel]="
     [Admin/ForgetSlice]=admin [Admin/ForgetMember]=admin [Admin/CreateJoinToken]=admin [Admin/ListJoinTokens]=admin
     [Admin/RevokeJoinToken]=admin [Admin/Reach]=admin [Keys/List]="read admin" [Keys/Change]=admin
     [Edge/Renew]="regions launch run exec read destroy watch admin" [Edge/Invite]=admin [Edge/CreateToken]="regions launch run exec read destroy watch admin"
-    [Council/Replicas]=read [Council/Settle]=admin [Council/Rescue]=admin [Work/Change]=run [Work/Read]=read
+    [Council/Replicas]="read admin" [Council/Settle]=admin [Council/Rescue]=admin [Work/Change]=run [Work/Read]=read
     [Upgrade/OldProcesses]=admin
     [Trash/List]=read [Trash/Restore]=run [Trash/Read]=run [Trash/Empty]=destroy
     [VolumeTransfers/Export]=run [VolumeTransfers/Import]=run

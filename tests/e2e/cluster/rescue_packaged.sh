@@ -1,6 +1,5 @@
 #!/bin/bash
-# A rescue from a removed member changes etcd's write-ahead log. This runs rescue_older.sh with the etcd that the
-# package contains, which is newer than Debian 12's.
+# Rescues with the etcd and the etcdutl that the package contains, which are newer than Debian 12's.
 # Labels: long
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)
 arch=$(dpkg --print-architecture)
@@ -13,4 +12,5 @@ if [ ! -x "$packaged/etcd" ]; then
     echo "${0##*/}: skipped: needs a Debian mirror"
     exit 77
 fi
-PATH=$packaged:$PATH exec bash "$root/tests/e2e/cluster/rescue_older.sh"
+PATH=$packaged:$PATH
+bash "$root/tests/e2e/cluster/rescue_crash.sh" && exec bash "$root/tests/e2e/cluster/rescue_older.sh"

@@ -44,10 +44,3 @@ wait_for 30 "doctor's warning" has_finding store_superseded
 expect_json '[.. | objects | select(.code? == "store_superseded") | .subject.name] == ["p3"]'
 compgen -G "$tmp/p3/state/etcd/*-1??????/member/wal" >/dev/null || fail "the old store's data is gone"
 launch_in together p1 p2 p3
-
-step "the data in use loses the mark that an interrupted rescue has left on it"
-kill9_node p1
-in_use=$(compgen -G "$tmp/p1/state/etcd/*-2??????/member")
-touch "${in_use%/*}/superseded"
-start_member p1 --roles peer
-[ ! -e "${in_use%/*}/superseded" ] || fail "doctor would advise deleting the data in use"

@@ -13,7 +13,7 @@ rescue_both_sides
 
 step "the first peer returns, and reaches nobody"
 for name in p2 p3 f; do freeze "$name"; done
-FLYNODE_STORE_TRIGGER='' start_peers 1 # with the trigger, its store would count as proven at once
+start_peers 1
 launch_member e --roles edge
 use_edge e
 launch_in alone p1

@@ -1,6 +1,6 @@
 #!/bin/bash
-# A rescue that a crash has interrupted keeps its copy. After the rescue, the lost peer returns and meets only a peer
-# that has no seat. It learns from that peer that its store was given up, and acknowledges nothing.
+# After a rescue, the lost peer returns and meets only a peer that has no seat. It learns from that peer that its store
+# was given up, and acknowledges nothing.
 # Labels: slow cost=70 no-asan
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/listed_peers.sh"
@@ -12,14 +12,9 @@ listed_peers 3
 keep_some early
 shrink_and_stop
 
-step "the first peer died after a rescue had renamed its data"
-data=$(echo "$tmp"/p1/state/etcd/*-1000001)
-touch "$data/kept"
-mv "$data" "${data%-*}-2000001"
 start_peers 1 2
 wait_for 60 "both to be members" members_are stalled p1 p2
 wait_for 60 "the peers to wait" is_waiting
-[ -e "$data/kept" ] || fail "the copy was deleted"
 
 step "the rescued peers stop in turn"
 expect_exit 0 at_peer 1 cluster store rescue --yes

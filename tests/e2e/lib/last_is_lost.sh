@@ -15,3 +15,6 @@ keep_some() {
     done
     sort -o "$tmp/kept" "$tmp/kept"
 }
+
+# A rescue may lose the last write before a crash. etcd writes its database every 100 ms, and shows no sign of that.
+await_databases() { sleep 1; }

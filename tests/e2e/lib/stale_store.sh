@@ -8,6 +8,7 @@ rescue_both_sides() {
     listed_peers 3
     add_second_edge
     keep_some early
+    await_databases
     for name in p2 p3; do kill9_node "$name"; done
     wait_for 40 "p1 to wait" is_waiting
     expect_exit 0 at_peer 1 cluster store rescue --yes
@@ -20,10 +21,18 @@ rescue_both_sides() {
     use_edge f
     wait_for 40 "p2 to be a member" members_are stalled p2
     expect_exit 0 at_peer 2 cluster store rescue --yes
+    wait_for 30 "the early VMs" all_listed
     start_peers 3
     wait_for 60 "two members" holds '.replicas | map(select(.up)) | length == 2' cluster store
     launch_in served p1 p2 p3
     for name in p1 p2 p3; do expect_listed served "$name"; done
+
+    step "their store is proven, and stays so while both are off"
+    make_proven p2
+    wait_for 30 "p3 to take the word of p2" grep -qx proven "$tmp/p3/state/etcd/era"
+    for name in p2 p3; do kill9_node "$name"; done
+    start_peers 2 3
+    wait_for 60 "their VMs" all_listed
 }
 
 keeps_data() { compgen -G "$tmp/$1/state/etcd/*/superseded" >/dev/null; }

@@ -14,6 +14,7 @@ own_etcd() {
     . "$root/tests/unpacked.sh"
     unpacked etcd etcd-server
     PATH=$PATH:${program%/*}
+    with_etcd_tool
     export FLYNODE_MEMBERS=3 FLYNODE_STORE_TRIGGER=$store_trigger
 }
 

@@ -12,8 +12,15 @@ add_second_edge() {
 
 use_edge() { export FLYRPC_ADDR=127.0.0.1:${node_port[$1]}; }
 slice_of() { basename "$tmp/$1"/state/slices/??????; }
-has_one_store() { [ "$(for name; do xargs <"$tmp/$name/state/etcd/era"; done | sort -u | wc -l)" -eq 1 ]; }
+has_one_store() { [ "$(for name; do head -n 2 "$tmp/$name/state/etcd/era" | xargs; done | sort -u | wc -l)" -eq 1 ]; }
 leads_own() { holds "any(.slice == \"$(slice_of "$1")\" and .owner == \"$1\" and .state == \"serving\")" slice list; }
+
+# make_proven PEER - as if the peer had served with its store for five minutes, and had then restarted
+make_proven() {
+    kill9_node "$1"
+    echo proven >>"$tmp/$1/state/etcd/era"
+    start_member "$1" --roles peer
+}
 
 has_machine() { holds "any(.slice == \"$1\" and .state != \"unreachable\")" machines; }
 

@@ -222,6 +222,8 @@ void eras_turn(struct cluster *c, int node, bool may_found);
 /* `flyrpc cluster store rescue`. */
 void rescue_store(struct cluster *c, int node);
 void check_stores(struct cluster *c);
+/* two_rescues.c */
+void play_two_rescues(struct cluster *c);
 
 /* --- seats.c --- */
 

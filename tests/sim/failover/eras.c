@@ -45,7 +45,7 @@ static struct council_copy copy_of(const struct cluster *c, int node)
                                  .answered = true,
                                  .may_sit = true,
                                  .seat = p->last_seat,
-                                 .commit = p->commit,
+                                 .revision = p->commit,
                                  .shares = p->shares || p->m.together,
                                  .era = p->era,
                                  .key_home = has_successor ? SUCCESSOR + 1 : 1};
@@ -120,7 +120,7 @@ void rescue_store(struct cluster *c, int node)
     for (int i = 0; i < (int)c->w.count; i++) {
         if (!c->peers[i].forgotten) {
             copies[count] = connected(c, node, i) ? copy_of(c, i) : copies[count];
-            commit = copies[count].commit > commit ? copies[count].commit : commit;
+            commit = copies[count].revision > commit ? copies[count].revision : commit;
             nodes[count++] = i;
         }
     }

@@ -160,6 +160,7 @@ static void run(struct cluster *c)
     await_protection(c);
     if (c->plays_stops && c->w.seed % 8 != 6) {
         play_stops(c);
+        play_two_rescues(c);
         return;
     }
     if (c->w.seed % 5 != 0 || c->w.wants_sync) {

@@ -252,7 +252,13 @@ static void test_seat(void **state)
         assert_int_equal(back.meta.store_flags, 0);
         assert_int_equal(back.meta.store_era, 7);
         assert_int_equal(back.meta.store_mark, 0xfedc);
+        assert_int_equal(back.meta.etcd_flags, 0);
         claim.meta.store_era = 0;
+        claim.meta.etcd_flags = GOSSIP_ETCD_FULL;
+        size = packet_claim_encode(&claim, &f.peers[1].keys, CLUSTER, bytes);
+        assert_true(packet_claim_decode((struct fly_bytes){bytes, size}, &back));
+        assert_int_equal(back.meta.etcd_flags, GOSSIP_ETCD_FULL);
+        claim.meta.etcd_flags = 0;
     }
 }
 

@@ -14,16 +14,11 @@ static void test_which_log_continues(void **state)
         struct rival_logs logs;
         bool keeps_own;
     } rows[] = {
-        {"two rescues, launches on both sides", {.same_era = true, .own = 1, .stored = 9}, true},
-        {"two rescues, no launches", {.same_era = true}, true},
-        {"two rescues, only the stand-in has launched", {.same_era = true, .stored = 1}, false},
-        {"a lost peer has launched", {.served = true, .own = 1, .own_recent = 1}, true},
-        {"as often as the stand-in",
-         {.served = true, .own = 2, .own_recent = 2, .stored = 2},
-         true},
-        {"less than the stand-in", {.served = true, .own = 9, .own_recent = 1, .stored = 2}, false},
-        {"a lost peer has only old VMs", {.served = true, .own = 9}, false},
-        {"a lost peer has had no quorum", {.own = 9, .own_recent = 9}, false},
+        {"a lost peer has launched", {.served = true, .own_recent = 1}, true},
+        {"as often as the stand-in", {.served = true, .own_recent = 2, .stored = 2}, true},
+        {"less than the stand-in", {.served = true, .own_recent = 1, .stored = 2}, false},
+        {"a lost peer has only old VMs", {.served = true}, false},
+        {"a lost peer has had no quorum", {.own_recent = 9}, false},
     };
 
     (void)state;
