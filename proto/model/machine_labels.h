@@ -13,7 +13,6 @@
 #include "proto/base/status.h"
 #include "proto/model/placement.h"
 
-
 /* Reads labels as people write them, separated by spaces, commas or semicolons. It returns NULL,
  * or the reason why it has left a label out. `out` has the other labels in either case. */
 const char *machine_labels_parse(const char *text, char out[static FLY_MACHINE_LABELS_SIZE]);

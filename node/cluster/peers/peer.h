@@ -30,8 +30,8 @@ struct peer {
     struct gate_peer user; /* USER */
     char *token;           /* USER: to be shown to owners; owned */
     uint8_t token_hash[TOKEN_HASH_SIZE];
-    bool over_grpc;         /* USER: the node's own gRPC listener relays the calls */
-    struct credential node; /* NODE */
+    bool over_grpc;                   /* USER: the node's own gRPC listener relays the calls */
+    struct credential node;           /* NODE */
     struct peer_presented *presented; /* NODE: PEER_PRESENTED_MAX, made when first used; owned */
     uint64_t turn;
 };
