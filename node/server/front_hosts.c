@@ -15,8 +15,6 @@
 #include "proto/model/cause.h"
 #include "proto/model/container/host_access.h"
 #include "proto/model/machine.h"
-#include "proto/model/old_member.h"
-#include "proto/model/software.h"
 
 /* The slice that the i-th member runs programs for; 0: none. */
 static uint32_t tag_of(const struct front *f, uint32_t i)
@@ -434,43 +432,6 @@ const char *front_host_name(const struct front *f, uint32_t slice, char out[stat
         (void)snprintf(out, FLY_NAME_SIZE, "of slice %06x", slice);
     }
     return out;
-}
-
-/* A node that was shut down may return, and could not read newer records. Releases before 0.15.0
- * allowed their features meanwhile, so those stay allowed. */
-static bool holds_back(const struct front *f, const struct gossip_member *m, uint32_t needed)
-{
-    if (m->state == GOSSIP_LEFT) {
-        return needed >= SOFTWARE_PROXY_OPTIONS && m->meta.software >= SOFTWARE_OLDEST_MEMBER;
-    }
-    return !front_host_is_gone(f, m);
-}
-
-const struct gossip_member *front_older_than(const struct front *f, uint32_t needed)
-{
-    const struct directory *d = f->config.directory;
-
-    for (uint32_t i = 0; i < d->member_count; i++) {
-        if (d->members[i].meta.software < needed && holds_back(f, &d->members[i], needed)) {
-            return &d->members[i];
-        }
-    }
-    return NULL;
-}
-
-bool front_hosts_agree(const struct front *f, struct rpc_call *call, uint32_t needed)
-{
-    const struct gossip_member *m = front_older_than(f, needed);
-    char version[16];
-
-    if (m == NULL) {
-        return true;
-    }
-    (void)snprintf(version, sizeof version, "%u.%u.%u", m->meta.software >> 16,
-                   m->meta.software >> 8 & 0xff, m->meta.software & 0xff);
-    refuse_until_upgrade(call, "this feature is available once all nodes are upgraded",
-                         "node %s runs Flylight %s: upgrade it first", m->credential.name, version);
-    return false;
 }
 
 bool front_take_where(struct rpc_call *call, const char *text, char out[static FLY_WHERE_SIZE])

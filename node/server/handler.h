@@ -192,10 +192,6 @@ void front_hosts_say_lack(const struct front *f, const struct host_lack *lack, c
 bool front_host_is_gone(const struct front *f, const struct gossip_member *m);
 /* The name of the slice's host, for a message. Returns `out`. */
 const char *front_host_name(const struct front *f, uint32_t slice, char out[static FLY_NAME_SIZE]);
-/* A node that is older, and that may come back; NULL: there is none. */
-const struct gossip_member *front_older_than(const struct front *f, uint32_t software);
-/* Whether all nodes are of this version; else refused here. */
-bool front_hosts_agree(const struct front *f, struct rpc_call *call, uint32_t software);
 
 /* The cluster's time, by which tokens are judged: this node's clock may be wrong, or be set. */
 static inline int64_t front_wall_ms(const struct front *f, struct owner_now now)

@@ -1,21 +1,5 @@
 #include "node/cluster/peers/refusal_cause.h"
 
-#include <stdarg.h>
-#include <stdio.h>
-
-void refuse_until_upgrade(struct rpc_call *call, const char *hint, const char *format, ...)
-{
-    struct refusal r;
-    va_list arguments;
-
-    refusal_set(&r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false, hint, "%s", "");
-    r.cause = CAUSE(NEEDS_UPGRADE);
-    va_start(arguments, format);
-    (void)vsnprintf(r.message, sizeof r.message, format, arguments);
-    va_end(arguments);
-    refusal_turn_away(call, &r);
-}
-
 void refuse_spec(struct rpc_call *call, const struct fly_error *error, bool is_newer)
 {
     struct refusal r;

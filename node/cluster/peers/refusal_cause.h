@@ -5,9 +5,6 @@
 #include "node/cluster/peers/answer.h"
 #include "proto/model/cause.h"
 
-/* Turns the call away because a node is too old. `hint` may be NULL. */
-__attribute__((format(printf, 3, 4))) void
-refuse_until_upgrade(struct rpc_call *call, const char *hint, const char *format, ...);
 /* Turns a request away as invalid. `is_newer`: it has a field that this release does not know. */
 void refuse_spec(struct rpc_call *call, const struct fly_error *error, bool is_newer);
 /* `detail` is that of a failed reply, and may be empty. */
