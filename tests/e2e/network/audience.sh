@@ -112,6 +112,8 @@ step "a replica from an older version is not reported as limited"
 stop_node one
 for file in "$tmp"/one/state/vms/*/vm.json; do
     jq 'del(.app)' "$file" >"$tmp/vm.json" && cat "$tmp/vm.json" >"$file"
+    state=${file%/*}/state.json # such a keeper records no release
+    jq 'del(.release)' "$state" >"$tmp/state.json" && cat "$tmp/state.json" >"$state"
 done
 start one $host --host
 wait_for 30 "the stable port" reaches $lan "$stable"
