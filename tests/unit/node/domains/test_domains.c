@@ -183,7 +183,7 @@ static void another_user_cannot_add_a_related_name(void **state)
                 {"blog.example.org", false, true},    {"myshop.example.org", false, true}};
     Fly__V1__DomainRecord adas = record_of("shop.example.org", "ada");
     struct domain_entry entry = {.record = &adas, .live = true};
-    const struct domain_set set = {&entry, 1};
+    const struct domain_set set = {.entries = &entry, .count = 1};
     Fly__V1__App app = web_app();
     Fly__V1__ChangeDomainRequest q = FLY__V1__CHANGE_DOMAIN_REQUEST__INIT;
     Fly__V1__DomainRecord next;
@@ -236,7 +236,7 @@ static void the_older_claim_wins_after_a_partition(void **state)
         struct domain_entry entries[] = {{.record = &records[0]}, {.record = &records[1]}};
         const size_t newer = i % 2;
         records[newer].claimed_ms = 1;
-        domain_resolve(&(struct domain_set){entries, 2}, no_app, NULL);
+        domain_resolve(&(struct domain_set){.entries = entries, .count = 2}, no_app, NULL);
         assert_true(domain_in_effect(&entries[1 - newer]));
         assert_ptr_equal(entries[newer].overruled_by, &records[1 - newer]);
     }
