@@ -420,7 +420,7 @@ static void test_old_edge(void **state)
     world.old = true;
     edge.version = "0.12.0";
     for (size_t i = 0; i < FLY_ARRAY_COUNT(commands); i++) {
-        expect(&edge, 75, commands[i], "runs Flylight 0.12.0, but nodes work together only from");
+        expect(&edge, 75, commands[i], "runs Flylight 0.12.0, and must run");
     }
     stop(&edge);
 }

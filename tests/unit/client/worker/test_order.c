@@ -112,8 +112,9 @@ static void test_no_field_of_a_request_is_ignored(void **state)
 {
     /* `follow` makes a second order, `git_push` counts only beside `branch`, and `options` has its
      * own test. The commands of the other actions read the rest themselves. */
-    static const char others[] = " follow git_push options release restore_env with_data names "
-                                 "process database new_app trash_id trash_name fetch ";
+    static const char others[] =
+        " follow git_push options release restore_env with_data names "
+        "process database new_app trash_id trash_name fetch skip_snapshot ";
     const ProtobufCMessageDescriptor *type = &fly__v1__start_deploy_request__descriptor;
     char word[64];
 

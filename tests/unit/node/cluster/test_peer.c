@@ -130,7 +130,7 @@ static const struct {
     {"fly.v1.Admin/ListJoinTokens", SOME, TOKEN_SCOPE_ADMIN, 0},
     {"fly.v1.Admin/RevokeJoinToken", SOME, TOKEN_SCOPE_ADMIN, 0},
     {"fly.v1.Admin/Reach", SOME, TOKEN_SCOPE_ADMIN, NODE_ROLE_EDGE},
-    {"fly.v1.Council/Replicas", SOME, TOKEN_SCOPE_READ, 0},
+    {"fly.v1.Council/Replicas", SOME, TOKEN_SCOPE_READ | TOKEN_SCOPE_ADMIN, 0},
     {"fly.v1.Council/Settle", SOME, TOKEN_SCOPE_ADMIN, 0},
     {"fly.v1.Council/Rescue", SOME, TOKEN_SCOPE_ADMIN, 0},
     {"fly.v1.Council/Copy", SOME, 0, NODE_ROLE_PEER},

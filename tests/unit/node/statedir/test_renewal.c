@@ -153,7 +153,7 @@ static void test_worse_ones(void **state)
         client.again = true;
         assert_int_equal(join_client_welcome(&client, &admitted.message, began_ms, &error),
                          FLY_UNAUTHENTICATED);
-        assert_non_null(strstr(error.text, older == 0 ? "no later" : "older version"));
+        assert_non_null(strstr(error.text, older == 0 ? "no later" : "wrong slice"));
     }
     identity_close(&member);
     world_close(&world);
