@@ -173,11 +173,27 @@ void eras_turn(struct seating *s, int64_t now_ms)
     }
 }
 
+/* A seat that the last list lacks was removed if it is below a listed one. Its member may still
+ * answer, from a restored copy in which it is the only one. */
+static bool was_removed(const struct seating *s, const struct gossip_member *m)
+{
+    bool has_later = false;
+
+    for (size_t i = 0; i < s->member_count; i++) {
+        if (s->members[i].seat == m->meta.seat) {
+            return false;
+        }
+        has_later |= s->members[i].seat > m->meta.seat;
+    }
+    return has_later && !m->self;
+}
+
 bool eras_may_use(const struct seating *s, const struct gossip_member *m)
 {
     const struct council_store remaining = seats_store(s->config.directory);
 
     return council_may_use(s->store.era, m->meta.seat, s->has_heard) &&
            council_rank(remaining) <= council_rank(s->store) &&
-           !council_is_rival(remaining, s->store) && seats_sits_in(m, s->store);
+           !council_is_rival(remaining, s->store) && seats_sits_in(m, s->store) &&
+           !was_removed(s, m);
 }
