@@ -13,6 +13,7 @@
 #include "client/cli/vm_search.h"
 #include "client/cli/vm_word.h"
 #include "client/lib/app_groups.h"
+#include "client/lib/input/keytext.h"
 #include "client/lib/output/holding.h"
 #include "client/lib/output/shape.h"
 #include "fly/v1/edge.rpc.h"
@@ -123,6 +124,45 @@ static int check_prefix(struct command *command, char id[static VMID_TEXT_SIZE])
     return code;
 }
 
+/* No policy stops an admin, so a script's clean-up would end a colleague's VM that has the name of
+ * its own. A question names the owner, and a reason shows that another user's VM is meant. */
+static int check_owner(struct destroy *d, struct target *target)
+{
+    Fly__V1__StatusRequest request = FLY__V1__STATUS_REQUEST__INIT;
+    struct command *command = &d->command;
+    struct token_claims claims;
+    struct rpc_reply reply = {0};
+    struct failure failure = {0};
+    char id[VMID_TEXT_SIZE];
+    int code = EXIT_DONE;
+
+    if ((!d->yes && command_asks(command)) || d->reason[0] != '\0' ||
+        (keytext_vm(target->word, id) && strcmp(id, target->id) == 0) ||
+        !token_claims_peek(command->settings.token, &claims) ||
+        (claims.scopes & TOKEN_SCOPE_ADMIN) == 0) {
+        return EXIT_DONE;
+    }
+    request.vm = target->id;
+    if (command_try(command, &rpc_edge_status, &request.base, &reply, &failure) != FLY_OK) {
+        code = command_fail_vm(command, &failure, false);
+    }
+    const Fly__V1__Vm *vm =
+        code == EXIT_DONE ? ((const Fly__V1__StatusReply *)reply.message)->vm : NULL;
+    if (vm != NULL && strcmp(vm->subject, claims.subject) != 0) {
+        struct failure refusal = {.status = FLY_FAILED_PRECONDITION, .connected = true};
+        (void)snprintf(refusal.message, sizeof refusal.message,
+                       "the VM %.63s belongs to %.63s, so nothing was destroyed", target->word,
+                       vm->subject);
+        (void)snprintf(refusal.hint, sizeof refusal.hint,
+                       "to destroy it, give its id %s, or tell its owner why with --reason",
+                       target->id);
+        code = command_fail_as(command, &refusal, EXIT_ERROR);
+    }
+    rpc_reply_fini(&reply);
+    failure_fini(&failure);
+    return code;
+}
+
 /* Resolves every word before anything is destroyed. The functions for words read the first one. */
 static int choose_by_words(struct destroy *d)
 {
@@ -142,6 +182,7 @@ static int choose_by_words(struct destroy *d)
             struct target *target = add_target(d, command->words[0], id);
             memcpy(target->passed_over, passed_over, sizeof passed_over);
             code = command->word_count > 1 ? check_prefix(command, id) : EXIT_DONE;
+            code = code == EXIT_DONE ? check_owner(d, target) : code;
         }
     }
     return code;

@@ -45,6 +45,24 @@ expect_text "$tmp/asked" "ana's allocation other"
 expect_text "$tmp/asked" "destroy 2 VMs?"
 lives "$anas"
 
+step "an admin's script ends another user's VM only by its id, or with a reason"
+for options in "" --yes --json "vm/other"; do
+    read -ra words <<<"$options"
+    expect_exit 1 flyrpc destroy board "${words[@]}"
+    expect_text <(cat "$out" "$err") "board belongs to ana"
+done
+expect_exit 1 script -qec "flyrpc destroy board --yes" /dev/null
+decline "flyrpc destroy board"
+expect_text "$tmp/asked" "Destroy ana's allocation board"
+lives "$anas"
+launch "$ana" --name meant
+expect_exit 0 flyrpc destroy "$id"
+launch "$ana" --name meant
+expect_exit 0 flyrpc destroy meant --reason "new fans"
+has_ended "$id"
+launch "$FLYRPC_TOKEN" --name own
+expect_exit 0 flyrpc destroy own
+
 step "a name means the caller's own VM, also after its end"
 launch "$ben" --name board
 bens=$id
