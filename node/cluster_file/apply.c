@@ -105,6 +105,7 @@ static void await_decision(struct front *f, struct front_timer *timer)
 static bool needs_decision(const struct applying *x, const struct file_content *content)
 {
     const Fly__V1__ApplyMachinesReply *plan = &x->reply;
+    const bool erases = plan->erases_addresses || plan->erases_labels || plan->erases_devices;
 
     if (content->count == 0) {
         front_turn_away(x->call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_NONE, false, NULL,
@@ -113,11 +114,13 @@ static bool needs_decision(const struct applying *x, const struct file_content *
         rpc_call_reply(x->call, &plan->base);
     } else if (x->request->replaces != plan->version) {
         refuse_version(x);
-    } else if (!x->request->confirmed && (plan->removed > 0 || plan->damaged)) {
+    } else if (!x->request->confirmed && (plan->removed > 0 || plan->damaged || erases)) {
         front_turn_away(x->call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false,
                         "look at the plan, and then confirm it",
                         "this file %s, which needs a confirmation",
-                        plan->damaged ? "replaces a damaged one" : "removes machines");
+                        plan->damaged       ? "replaces a damaged one"
+                        : plan->removed > 0 ? "removes machines"
+                                            : "erases a whole column");
     } else {
         return true;
     }

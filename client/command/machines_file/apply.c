@@ -276,13 +276,13 @@ static void put_result(struct command *command, const Fly__V1__ApplyMachinesRepl
 
 /* --- the steps --- */
 
+#define UNCONFIRMED_HINT "nothing was changed: --plan shows the changes, and --yes confirms them"
+
 /* A script is refused rather than trusted, because a failed export may have cut its file short. */
 static int confirm(struct command *command, const Fly__V1__ApplyMachinesReply *plan)
 {
     struct failure refusal = {
-        .status = FLY_FAILED_PRECONDITION,
-        .connected = true,
-        .hint = "nothing was changed: --plan shows the changes, and --yes confirms them"};
+        .status = FLY_FAILED_PRECONDITION, .connected = true, .hint = UNCONFIRMED_HINT};
     char *text = refusal.message;
     const size_t max = sizeof refusal.message;
     size_t used = 0;
@@ -311,8 +311,7 @@ static int confirm(struct command *command, const Fly__V1__ApplyMachinesReply *p
     return session_interrupted() ? EXIT_INTERRUPTED : EXIT_ERROR;
 }
 
-/* A script only gets the plan's warning, because applying the earlier file restores these values.
- */
+/* A spreadsheet with other titles erases these columns, and launches depend on them. */
 static int confirm_erasure(struct command *command, const Fly__V1__ApplyMachinesReply *plan)
 {
     static const char *const columns[] = {"",
@@ -326,6 +325,12 @@ static int confirm_erasure(struct command *command, const Fly__V1__ApplyMachines
     const char *what = columns[(plan->erases_addresses ? 1 : 0) + (plan->erases_labels ? 2 : 0) +
                                (plan->erases_devices ? 4 : 0)];
 
+    if (!command_asks(command)) {
+        struct failure refusal = {
+            .status = FLY_FAILED_PRECONDITION, .connected = true, .hint = UNCONFIRMED_HINT};
+        (void)snprintf(refusal.message, sizeof refusal.message, "the file erases all %s", what);
+        return command_fail(command, &refusal);
+    }
     if (command_confirm(command, "Apply the file, and erase all %s?", what)) {
         return EXIT_DONE;
     }
@@ -346,6 +351,7 @@ static int store(struct command *command, struct input *input, Fly__V1__ApplyMac
     } else if (!request->confirmed &&
                (plan->erases_addresses || plan->erases_labels || plan->erases_devices)) {
         code = confirm_erasure(command, plan);
+        request->confirmed = true;
     }
     if (code == EXIT_DONE && (count_changes(plan) > 0 || plan->damaged)) {
         code = send_file(command, request, &reply);

@@ -58,7 +58,7 @@ apply 0 first.csv --yes
 step "--region serves a file without regions, and a machine that is down keeps its size"
 printf 'name,cores,memory,status\none,4,8GB,up\nconsumer,4,8GB,up\nm2,,,down\nnew,0,0,down\nTotal,8,16GB,\n' >plain.csv
 apply 64 plain.csv
-apply 0 plain.csv --region sin
+apply 0 plain.csv --region sin --yes
 expect_text "$err" "machine new is down and has no size"
 stored '.version == 4 and (.rows | map([.name, .region, .cores, .status])) ==
     [["consumer", "SIN", 4, "available"], ["m2", "SIN", 4, "unavailable"], ["one", "SIN", 4, "available"]]'
@@ -115,8 +115,12 @@ dash PUT '/v1/machines/file?plan=true' -T titles.csv
 expect_json '.erases_addresses and .erases_labels and (.warnings | length) == 4'
 expect_exit 1 sh -c 'echo n | script -qec "flyrpc machines apply titles.csv" /dev/null'
 expect_text "$out" "erase all addresses and labels? [y/N]"
+apply 1 titles.csv
+expect_text "$err" "--yes confirms"
+dash PUT "/v1/machines/file?replaces=$(flyrpc machines export --json | jq .version)" -T titles.csv
+expect_text "$out" "erases a whole column"
 stored '.rows[0].labels == ["-old"]'
-apply 0 titles.csv
+apply 0 titles.csv --yes
 expect_text "$err" "warning: the file erases all labels"
 stored '.rows[0].labels == []'
 stop_node a
