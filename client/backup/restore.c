@@ -383,8 +383,11 @@ bool backup_restore(struct backup_job *job)
                       "does not: see `flyrpc cluster audience`");
     }
     if (takes_destroy_policy(&r)) {
-        restore_note(
-            &r, "the restore limits destroy to an allocation's owner, as the backup's cluster did");
+        restore_note(&r, r.manifest->everyone_was_chosen
+                             ? "the restore lets everyone destroy an allocation, as the backup's "
+                               "cluster did"
+                             : "the restore limits destroy to an allocation's owner, as the "
+                               "backup's cluster did");
     }
     describe_plan(&r);
     restore_summarise(&r);

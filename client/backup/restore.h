@@ -147,6 +147,10 @@ void restore_note_settings(struct restoring *r, const Fly__V1__App *saved,
 /* restore_domains.c. The first names the domains that return, and those that cannot. */
 void restore_note_domains(struct restoring *r);
 void restore_domains(struct restoring *r);
+/* Whether a password in the backup closes the app's own addresses, which are open without it. */
+bool restore_has_password(const struct restoring *r, const Fly__V1__App *app);
+/* Restores the app's domains that have a password. False: the job's error says why not. */
+bool restore_passwords(struct restoring *r, const Fly__V1__App *app);
 
 /* restore_plan.c: chooses the backup and fills in `plan`. Changes nothing. */
 bool restore_plan(struct restoring *r);

@@ -22,7 +22,8 @@ struct app_restore {
     const char *lost;                    /* a volume that neither the backup nor the cluster has */
     const Fly__V1__ChangeAppReply *plan; /* of the dry run */
     bool existed;
-    bool is_pending; /* the app had no release */
+    bool is_pending;      /* the app had no release */
+    bool awaits_password; /* it returns stopped, and starts once its domains close it */
     Fly__V1__Workload **workloads;
     size_t n_workloads;
     Fly__V1__ChangeAppRequest request;
@@ -183,7 +184,7 @@ static const Fly__V1__ChangeAppReply *submit(struct app_restore *a, bool dry_run
         return NULL;
     }
     Fly__V1__App settings = restore_settings(a->r, a->app, live);
-    settings.stopped = settings.stopped || a->lost != NULL;
+    settings.stopped = settings.stopped || a->lost != NULL || a->awaits_password;
     a->rollout.release = a->app->current;
     a->rollout.what = backup_text(a->r->job, "restored from backup %s", a->r->backup->id);
     a->rollout.summary = restore_summary_of(a->r, a->saved);
@@ -336,11 +337,44 @@ static bool replace_release(struct app_restore *a)
     return accepted != NULL;
 }
 
+static bool start_with_password(const struct app_restore *a)
+{
+    struct backup_job *job = a->r->job;
+    Fly__V1__ChangeAppRequest request = FLY__V1__CHANGE_APP_REQUEST__INIT;
+    const Fly__V1__AppRelease *release = a->app->current;
+
+    if (!restore_passwords(a->r, a->app)) {
+        return backup_fail(job, FLY_FAILED_PRECONDITION,
+                           "it stays stopped, because its domain with a password has not returned: "
+                           "add one with `flyrpc domains add`, and run `flyrpc start %s`",
+                           a->app->name);
+    }
+    request.name = a->app->name;
+    request.owner = a->app->owner;
+    request.any_revision = true;
+    request.change = FLY__V1__APP_CHANGE__APP_CHANGE_START;
+    request.id = fly_rng_next(&job->command->session.rng) | 1;
+    if (backup_call(job, &rpc_apps_change, &request.base) == NULL) {
+        return false;
+    }
+    /* A start also starts the services that a user had stopped. */
+    for (size_t i = 0; i < release->n_processes; i++) {
+        if (release->processes[i]->stopped) {
+            BACKUP_APPEND(job, &request, services, release->processes[i]->name);
+        }
+    }
+    request.change = FLY__V1__APP_CHANGE__APP_CHANGE_STOP;
+    request.id = fly_rng_next(&job->command->session.rng) | 1;
+    return request.n_services == 0 || backup_call(job, &rpc_apps_change, &request.base) != NULL;
+}
+
 static bool restore_record(struct app_restore *a)
 {
     struct backup_job *job = a->r->job;
 
     a->lost = lost_volume(a);
+    a->awaits_password = !a->existed && !a->is_pending && !a->app->stopped && a->lost == NULL &&
+                         restore_has_password(a->r, a->app);
     const bool is_empty = a->is_pending && a->n_workloads == 0;
     if ((!is_empty && !stage(a, a->plan)) || !replace_release(a)) {
         return false;
@@ -355,6 +389,9 @@ static bool restore_record(struct app_restore *a)
             command_say(job->command, "to have a standby again, run `flyrpc volume standby %s`",
                         entry->volumes[0]);
         }
+    }
+    if (a->awaits_password) {
+        return start_with_password(a);
     }
     return a->lost == NULL ||
            backup_fail(

@@ -259,6 +259,15 @@ static Fly__V1__App *copy_record(struct copying *c)
             leave_out(c, backup_text(job, "the domain %s", m->domains[i]->name));
         }
     }
+    record->stopped = !record->created && restore_has_password(c->r, c->app);
+    if (record->stopped) {
+        restore_note(c->r,
+                     backup_text(job,
+                                 "the copy is stopped, because it lacks the app's password: "
+                                 "give it one with `flyrpc domains add %s DOMAIN --password`, "
+                                 "and run `flyrpc start %s`",
+                                 c->name, c->name));
+    }
     for (size_t i = 0; i < c->app->n_collaborators; i++) {
         leave_out(c, backup_text(job, "the collaborator %s", c->app->collaborators[i]));
     }

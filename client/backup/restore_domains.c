@@ -103,20 +103,57 @@ static bool stays_removed(const struct restoring *r, Fly__V1__DomainRecord *doma
     return reply != NULL && reply->was_removed;
 }
 
+static bool restore_domain(struct restoring *r, Fly__V1__DomainRecord *domain)
+{
+    Fly__V1__RestoreDomainRequest request = FLY__V1__RESTORE_DOMAIN_REQUEST__INIT;
+
+    request.record = domain;
+    const Fly__V1__RestoreDomainReply *reply =
+        backup_call(r->job, &rpc_backup_nodes_restore_domain, &request.base);
+    if (reply != NULL && !reply->existed) {
+        restore_done(r, "domain", domain->name, "");
+    }
+    return reply != NULL;
+}
+
 void restore_domains(struct restoring *r)
 {
     for (size_t i = 0; i < r->manifest->n_domains && !session_interrupted(); i++) {
-        Fly__V1__RestoreDomainRequest request = FLY__V1__RESTORE_DOMAIN_REQUEST__INIT;
-        request.record = r->manifest->domains[i];
-        if (!is_requested(r, request.record) || stays_removed(r, request.record)) {
-            continue;
-        }
-        const Fly__V1__RestoreDomainReply *reply =
-            backup_call(r->job, &rpc_backup_nodes_restore_domain, &request.base);
-        if (reply == NULL) {
-            (void)restore_problem(r, "domain", request.record->name, "");
-        } else if (!reply->existed) {
-            restore_done(r, "domain", request.record->name, "");
+        Fly__V1__DomainRecord *domain = r->manifest->domains[i];
+        if (is_requested(r, domain) && !stays_removed(r, domain) && !restore_domain(r, domain)) {
+            (void)restore_problem(r, "domain", domain->name, "");
         }
     }
+}
+
+static bool guards(const Fly__V1__DomainRecord *domain, const Fly__V1__App *app)
+{
+    bool has_password = false;
+
+    for (size_t i = 0; i < domain->n_routes; i++) {
+        const Fly__V1__StoredRoute *route = domain->routes[i];
+        has_password = has_password || (route->user[0] != '\0' && route->redirect[0] == '\0');
+    }
+    return has_password && !app->public_ports && strcmp(domain->app, app->name) == 0 &&
+           strcmp(domain->owner, app->owner) == 0;
+}
+
+bool restore_has_password(const struct restoring *r, const Fly__V1__App *app)
+{
+    for (size_t i = 0; i < r->manifest->n_domains; i++) {
+        if (guards(r->manifest->domains[i], app)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool restore_passwords(struct restoring *r, const Fly__V1__App *app)
+{
+    for (size_t i = 0; i < r->manifest->n_domains; i++) {
+        if (guards(r->manifest->domains[i], app) && !restore_domain(r, r->manifest->domains[i])) {
+            return false;
+        }
+    }
+    return true;
 }
