@@ -1,6 +1,9 @@
 #include "node/platform/runtime/keeper/net/port_guard.h"
 
 #include <errno.h>
+#include <fcntl.h>
+#include <glob.h>
+#include <limits.h>
 #include <linux/inet_diag.h>
 #include <linux/netlink.h>
 #include <linux/sock_diag.h>
@@ -8,9 +11,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "node/platform/runtime/keeper/net/source.h"
+#include "proto/base/file.h"
 
 static void put_end(const union ip_address *end, uint32_t address[static 4], uint16_t *port)
 {
@@ -23,8 +28,10 @@ static void put_end(const union ip_address *end, uint32_t address[static 4], uin
     }
 }
 
-/* The user who owns the other end of the connection; -1: it is not on this host, or has closed. */
-static int64_t user_of_peer(const union ip_address *peer, const union ip_address *own)
+/* The user who owns the other end of the connection, whose inode it sets; -1: that end is not on
+ * this host, or has closed. */
+static int64_t user_of_peer(const union ip_address *peer, const union ip_address *own,
+                            uint32_t *inode)
 {
     struct {
         struct nlmsghdr head;
@@ -52,7 +59,50 @@ static int64_t user_of_peer(const union ip_address *peer, const union ip_address
                        reply.head.nlmsg_type == SOCK_DIAG_BY_FAMILY &&
                        reply.body.idiag_state != TCP_LISTEN && reply.body.idiag_inode != 0;
     (void)close(diag);
+    *inode = found ? reply.body.idiag_inode : 0;
     return found ? (int64_t)reply.body.idiag_uid : -1;
+}
+
+static bool has_socket(const char *process, uint32_t inode)
+{
+    char pattern[PATH_MAX];
+    glob_t fds = {0};
+    struct stat file;
+    bool found = false;
+
+    (void)snprintf(pattern, sizeof pattern, "%s/fd/*", process);
+    (void)glob(pattern, GLOB_NOSORT, NULL, &fds);
+    for (size_t i = 0; i < fds.gl_pathc && !found; i++) {
+        found = stat(fds.gl_pathv[i], &file) == 0 && S_ISSOCK(file.st_mode) && file.st_ino == inode;
+    }
+    globfree(&fds);
+    return found;
+}
+
+/* Each slirp4netns connects as root on behalf of its VM. */
+static bool may_be_from_vm(uint32_t inode)
+{
+    char path[PATH_MAX];
+    char name[32];
+    glob_t processes = {0};
+    bool found = glob("/proc/[0-9]*", GLOB_NOSORT, NULL, &processes) != 0;
+
+    for (size_t i = 0; i < processes.gl_pathc && !found; i++) {
+        (void)snprintf(path, sizeof path, "%s/comm", processes.gl_pathv[i]);
+        (void)fly_file_read_text(AT_FDCWD, path, FILE_FOLLOW, name, sizeof name);
+        found = strcmp(name, "slirp4netns\n") == 0 && has_socket(processes.gl_pathv[i], inode);
+    }
+    globfree(&processes);
+    return found;
+}
+
+static bool is_users_own(const union ip_address *peer, const union ip_address *own, int64_t user)
+{
+    uint32_t inode = 0;
+
+    /* The second look rules out that the socket was closed before the search came to it. */
+    return user_of_peer(peer, own, &inode) == user &&
+           (user != 0 || (!may_be_from_vm(inode) && user_of_peer(peer, own, &inode) == user));
 }
 
 /* `proxies` is the file's first line. */
@@ -68,7 +118,7 @@ static bool is_proxy(const char *proxies, int fd)
     if (getpeername(fd, &peer.any, &peer_size) != 0 || getsockname(fd, &own.any, &own_size) != 0) {
         return false;
     }
-    return user_of_peer(&peer, &own) == user ||
+    return is_users_own(&peer, &own, user) ||
            (!source_same_host(&peer, &own) && lan_networks_contain(addresses, &peer));
 }
 
