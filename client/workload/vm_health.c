@@ -38,26 +38,12 @@ static uint32_t parse_time(enum vm_health_option option, const char *value)
     return (uint32_t)ms;
 }
 
-static bool is_credential(const char *header)
-{
-    static const char *const signs[] = {"authorization", "cookie",  "token", "secret",
-                                        "password",      "api-key", "apikey"};
-
-    for (size_t i = 0; i < FLY_ARRAY_COUNT(signs); i++) {
-        const char *at = strcasestr(header, signs[i]);
-        if (at != NULL && at < header + strcspn(header, ":")) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static void add_header(struct vm_health *h, const char *header)
 {
     if (!health_settings_header_ok(header)) {
         command_usage("--health-header must be 'Name: value' in printable ASCII");
     }
-    if (is_credential(header)) {
+    if (health_settings_is_credential(header)) {
         command_usage("the health check's header %.*s would be stored unencrypted: remove it (%s "
                       "if the app has it), and check a path that needs no login, or let %s read a "
                       "secret from its environment",

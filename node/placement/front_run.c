@@ -7,6 +7,7 @@
 #include "node/server/handler.h"
 #include "proto/model/app_volumes.h"
 #include "proto/model/failover.h"
+#include "proto/model/health_settings.h"
 #include "proto/model/workload.h"
 
 bool front_workload(struct rpc_call *call, struct fly_bytes packed, struct fly_workload *digest,
@@ -54,6 +55,20 @@ static bool is_relayed(struct rpc_call *call, const Fly__V1__Workload *workload)
     return workload->subnet == 0;
 }
 
+/* A stored release must still run its commands, whatever it has. False: refused here. */
+static bool has_no_credential(struct rpc_call *call, const Fly__V1__Workload *w)
+{
+    for (size_t i = 0; w->release == NULL && w->check != NULL && i < w->check->n_headers; i++) {
+        if (health_settings_is_credential(w->check->headers[i])) {
+            front_turn_away(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false,
+                            "check a path that needs no login, or use a command",
+                            "a credential in a health check's header would be stored unencrypted");
+            return false;
+        }
+    }
+    return true;
+}
+
 bool front_run_read(struct front *f, struct rpc_call *call, struct launch_spec *spec,
                     struct front_needs *needs, struct owner_now now)
 {
@@ -63,7 +78,7 @@ bool front_run_read(struct front *f, struct rpc_call *call, struct launch_spec *
 
     return front_env_take_out(f, call, &workload) &&
            front_workload(call, workload, &spec->workload, needs) &&
-           is_relayed(call, needs->workload) &&
+           is_relayed(call, needs->workload) && has_no_credential(call, needs->workload) &&
            front_scope(f, call, front_user(call), needs->scopes, now) &&
            /* only those who can build a Dockerfile get a builder's sandbox */
            (!needs->workload->builder ||

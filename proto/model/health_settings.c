@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "proto/base/check.h"
+
 bool health_settings_header_ok(const char *header)
 {
     const size_t name = strspn(header, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
@@ -13,6 +15,20 @@ bool health_settings_header_ok(const char *header)
         }
     }
     return name > 0 && header[name] == ':';
+}
+
+bool health_settings_is_credential(const char *header)
+{
+    static const char *const signs[] = {"authorization", "cookie",  "token", "secret",
+                                        "password",      "api-key", "apikey"};
+
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(signs); i++) {
+        const char *at = strcasestr(header, signs[i]);
+        if (at != NULL && at < header + strcspn(header, ":")) {
+            return true;
+        }
+    }
+    return false;
 }
 
 enum fly_status health_settings_check(const Fly__V1__HealthSettings *s, struct fly_error *error)

@@ -18,6 +18,8 @@ enum {
 
 /* Whether the text is one HTTP header: "Name: value". */
 bool health_settings_header_ok(const char *header);
+/* Whether the header's name suggests a secret. Hosts store headers unencrypted. */
+bool health_settings_is_credential(const char *header);
 /* INVALID_ARGUMENT: `error` names the setting. */
 enum fly_status health_settings_check(const Fly__V1__HealthSettings *s, struct fly_error *error);
 

@@ -62,6 +62,11 @@ FLYRPC_TOKEN=$(flyrpc token create --state "$tmp/a/state" --scope launch </dev/n
     run flyrpc rpc call --json fly.v1.Edge/Run "{\"launch\":$launch,\"workload\":\"$workload\"}"
 expect_text "$err" "lacks scope run"
 
+step "a raw call stores no credential in a health check"
+checked=$(pack 18903f22012fa2010b1209436f6f6b69653a2061 sleep 1000) # a port, the path "/" and the header "Cookie: a"
+run flyrpc rpc call --json fly.v1.Edge/Run "{\"launch\":$(jq -c --arg key "$(new_key)" '.key = $key' <<<"$launch"),\"workload\":\"$checked\"}"
+expect_text "$err" "would be stored unencrypted"
+
 step "where nothing can run, the refusal names a region that can"
 elsewhere=$(jq -c --arg key "$(new_key)" '.region = "NRT" | .key = $key' <<<"$launch")
 run flyrpc rpc call --json fly.v1.Edge/Run "{\"launch\":$elsewhere,\"workload\":\"$workload\"}"
