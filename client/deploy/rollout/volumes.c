@@ -158,8 +158,9 @@ static int locate(struct deploy_target *t, struct deploy_process *p, Fly__V1__Vo
             code = deploy_refuse(
                 t->command, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE,
                 "host %s is unreachable and may have volume '%s': try again when the host is "
-                "back, or run `flyrpc machines remove %s` if the host is lost",
-                host, wanted->name, host);
+                "back, or run `flyrpc machines remove %s` if the host is lost; for a new, empty "
+                "volume, run `tar -c -T /dev/null | flyrpc volume import %s --machine NAME`",
+                host, wanted->name, host, wanted->name);
         } else {
             code = missing_volume_check(t, p, wanted);
             if (code == EXIT_DONE) {

@@ -28,6 +28,7 @@ stop_node beta
 wait_for 30 "beta to have left" members_are left beta
 expect_exit 75 deploy shop
 expect_text "$err" "host beta is not running and may have volume 'shop'"
+expect_text "$err" 'tar -c -T /dev/null | flyrpc volume import shop`'
 expect_exit 0 flyrpc volume list --json
 expect_text "$err" "beta (slice"
 expect_json 'length == 0'
@@ -66,3 +67,8 @@ wait_for 60 "beta to be dead" members_are dead beta
 expect_exit 75 deploy wiki
 expect_text "$err" "may have volume 'wiki'"
 expect_text "$err" "flyrpc machines remove beta"
+expect_text "$err" "flyrpc volume import wiki --machine NAME"
+expect_exit 0 flyrpc machines --json
+tar -c -T /dev/null | flyrpc volume import wiki --machine "$(json_get '.[] | select(.region == "SIN").name')" ||
+    fail "the advised import has failed"
+expect_exit 0 deploy wiki

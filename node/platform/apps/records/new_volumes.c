@@ -1,5 +1,6 @@
 #include "node/platform/apps/records/new_volumes.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "node/platform/apps/core/volume_guard.h"
@@ -41,14 +42,17 @@ static bool all_hosts_answered(const struct front *f, struct rpc_call *call, con
 {
     uint32_t slices[STREAMS_MAX];
     char host[FLY_NAME_SIZE];
+    char hint[REFUSAL_TEXT_SIZE];
     const bool is_silent = told->n_unreachable > 0;
 
     if (!is_silent && front_volumes_unasked(f, slices) == 0) {
         return true;
     }
-    front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
-                    "start the host, or run `flyrpc machines remove` if it is lost; to start "
-                    "empty, run `tar -c -T /dev/null | flyrpc volume import VOLUME --machine NAME`",
+    (void)snprintf(hint, sizeof hint,
+                   "start or remove the host; for a new, empty volume, run `tar -c -T /dev/null | "
+                   "flyrpc volume import %s%s`",
+                   name, is_silent ? " --machine NAME" : "");
+    front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true, hint,
                     "host %s is %s and may have volume '%s'",
                     is_silent ? told->unreachable[0] : front_host_name(f, slices[0], host),
                     is_silent ? "unreachable" : "not running", name);
