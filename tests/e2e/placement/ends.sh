@@ -5,6 +5,8 @@
 . "$root/tests/e2e/lib/dash.sh"
 . "$root/tests/e2e/lib/rows.sh"
 . "$root/tests/e2e/lib/held.sh"
+. "$root/tests/e2e/lib/grpc.sh"
+needs nngcat
 
 printf '%s\n' name,region,cores,memory_gb m1,SIN,8,64 m2,FRA,8,64 >"$file"
 cluster_init p1 --roles-for-join peer,edge,dash
@@ -12,7 +14,11 @@ start_member p1 --machines "$file"
 cluster_join edge --roles edge,dash
 free_port
 dash_url=http://127.0.0.1:$port
-start_member edge --http "${dash_url#*//}"
+free_port
+nng=127.0.0.1:$port
+free_port
+grpc=127.0.0.1:$port
+start_member edge --http "${dash_url#*//}" --grpc "$grpc" --nng "$nng"
 use_edges regions,launch,read,destroy,watch,admin edge
 admin=$FLYRPC_TOKEN ben=$(user_token ben)
 FLYRPC_TOKEN=$(user_token ana)
@@ -115,5 +121,30 @@ for time in 1h +1h; do
 done
 expect_exit 0 flyrpc extend "$vm" 1h --shorten --json
 expect_json '.ends_at != null'
+
+step "gRPC and nng have the same fields, and a key still counts after its leader's crash"
+mkdir "$tmp/stubs"
+expect_exit 0 env -C "$tmp/stubs" PROTO="$root/proto" bash "$clients/generate.sh"
+over() { python3 "$root/tests/e2e/lib/edge_call.py" "$1" "${!1}" "$2" "{\"vm\": \"$vm\", $3}"; }
+end=$(end_s)
+for protocol in grpc nng; do
+    expect_exit 0 over "$protocol" Extend '"at_least_s": 60'
+    expect_json .unchanged
+    expect_exit 0 over "$protocol" Extend "\"add_s\": 3600, \"key\": \"$protocol\""
+    expect_json '.unchanged | not'
+done
+kill9_node p1
+start_member p1 --machines "$file"
+expect_exit 0 flyrpc extend "$vm" +1h --key grpc --timeout 60s
+expect_exit 0 over grpc Extend '"add_s": 3600, "key": "nng"'
+expect_json .unchanged
+has_gained 2
+for protocol in grpc nng; do
+    FLYRPC_TOKEN=$ben expect_exit 1 over "$protocol" Destroy '"reason": "mine"'
+    expect_text "$err" ana
+done
+FLYRPC_TOKEN=$admin expect_exit 0 over nng Destroy '"reason": "new fans"'
+expect_exit 0 over grpc Destroy '"reason": "another"'
+expect_json '.already and .vm.endReason == "new fans" and .vm.revokedBy == "admin"'
 stop_node edge
 stop_node p1

@@ -360,7 +360,7 @@ void check_entry(struct sim_world *w, struct sim_slice *s, const struct oracle_e
         if (c->type == COMMAND_LOSS) {
             restore_accepted(w, s);
         } else if (c->type == COMMAND_EXTEND || c->type == COMMAND_RENEW ||
-                   c->type == COMMAND_LENGTHEN) {
+                   c->type == COMMAND_LENGTHEN || c->type == COMMAND_PROLONG) {
             find_vm(w, c->vm)->ends_ms = r->record.ends_ms;
         } else if (command_destroys(c->type)) {
             struct sim_vm *vm = find_vm(w, c->vm);

@@ -183,6 +183,10 @@ static void destroy_some(struct sim_world *w)
     }
     raw.call.kind = OWNER_DESTROY;
     raw.call.vm = vm->id;
+    if (w->shares && sim_chance(w, 300)) {
+        raw.call.note = "new fans";
+        memcpy(raw.call.subject, w->keys[vm->key].subject, sizeof raw.call.subject);
+    }
     const bool held =
         w->keys[vm->key].terms.lease_s != 0; /* then only its holder ends it at once */
     raw.call.releases = held && sim_chance(w, 500);

@@ -51,6 +51,7 @@ static const char *const type_names[TYPES] = {
     [COMMAND_EXPIRE] = "EXPIRE",
     [COMMAND_MACHINE_EQUIP] = "MACHINE_EQUIP",
     [COMMAND_LENGTHEN] = "LENGTHEN",
+    [COMMAND_PROLONG] = "PROLONG",
 };
 static const char *const result_names[RESULTS] = {
     "OK",         "REPLAYED",    "BOUND",      "DONE_ELSEWHERE", "CANCELLED",
@@ -107,6 +108,8 @@ static const struct {
     {COMMAND_LAUNCH_FOR, SLICE_OK},
     {COMMAND_SERIES, SLICE_OK},
     {COMMAND_EXTEND, SLICE_OK},
+    {COMMAND_PROLONG, SLICE_OK},
+    {COMMAND_PROLONG, SLICE_REPLAYED},
     {COMMAND_RENEW, SLICE_OK},
     {COMMAND_RENEW, SLICE_REPLAYED},
     {COMMAND_REVOKE, SLICE_OK},

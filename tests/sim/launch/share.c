@@ -82,6 +82,8 @@ static void renew(struct sim_world *w, struct sim_vm *vm)
     } else {
         raw.call.kind = OWNER_EXTEND;
         raw.call.ttl_s = (uint32_t)sim_between(w, 1, 3);
+        raw.call.keeps_later = sim_chance(w, 500);
+        raw.call.addition = raw.call.keeps_later ? sim_below(w, 3) : 0; /* few, so they repeat */
     }
     if (!workload_given(&k->workload)) {
         (void)edge_raw(w, &w->edges[sim_below(w, w->edge_count)], &raw);

@@ -40,6 +40,7 @@ const char *oracle_compare_event(const struct event *a, const struct event *b)
         return "seen";
     }
     DIFFER_TEXT(by);
+    DIFFER_TEXT(note);
     DIFFER(ends_ms);
     DIFFER(revoked);
     return NULL;
@@ -106,6 +107,10 @@ const char *oracle_compare_record(const struct slice_record *a, const struct sli
     DIFFER(tenure.announced_ms);
     DIFFER(tenure.limit_ms);
     DIFFER_TEXT(tenure.revoked_by);
+    DIFFER_TEXT(tenure.end_reason);
+    for (int i = 0; i < SLICE_ADDITIONS_MAX; i++) {
+        DIFFER(tenure.additions[i]);
+    }
     for (int i = 0; i < FLY_DEVICE_KINDS_MAX; i++) {
         DIFFER_TEXT(tenure.devices.kinds[i].name);
         DIFFER(tenure.devices.kinds[i].numbers);

@@ -207,7 +207,7 @@ static int by_text(const void *a, const void *b)
 
 static uint64_t memory_used(const struct oracle *o)
 {
-    struct names names = {.at = calloc(6 * (size_t)o->count + 1, sizeof *names.at)};
+    struct names names = {.at = calloc(8 * (size_t)o->count + 1, sizeof *names.at)};
     uint64_t different = 0;
 
     FLY_CHECK(names.at != NULL);
@@ -238,6 +238,13 @@ static uint64_t memory_used(const struct oracle *o)
                        (unsigned long long)held[1].numbers);
         add_name(&names, held[0].count != 0 ? labelled : "", "devices");
         add_name(&names, r->tenure.revoked_by, "");
+        add_name(&names, r->tenure.end_reason, ""); /* a short one fits one string */
+        labelled[0] = '\0';
+        for (size_t k = 0; k < SLICE_ADDITIONS_MAX && r->tenure.additions[k] != 0; k++) {
+            (void)snprintf(labelled + strlen(labelled), sizeof labelled - strlen(labelled), "%llx,",
+                           (unsigned long long)r->tenure.additions[k]);
+        }
+        add_name(&names, labelled, "additions");
     }
     qsort(names.at, names.count, sizeof *names.at, by_text);
     for (size_t i = 0; i < names.count; i++) {
@@ -254,6 +261,12 @@ static bool has_room(const struct oracle *o)
                ? o->totals.records < o->config.records_max
                : memory_used(o) + SLICE_RECORD_BYTES + 4 * SLICE_STRING_BYTES <=
                      o->totals.memory_max;
+}
+
+static bool has_room_for_remarks(const struct oracle *o)
+{
+    return o->totals.memory_max == 0 ||
+           memory_used(o) + 7 * SLICE_STRING_BYTES <= o->totals.memory_max;
 }
 
 static struct event *put_event(struct oracle *o, struct oracle_effects *out,
@@ -699,6 +712,16 @@ static enum slice_code release(struct oracle *o, const struct command *c, struct
     return SLICE_OK;
 }
 
+static const char *asker_at(const struct oracle_effects *out, const struct command *c);
+
+static void note_revoker(const struct oracle_effects *out, const struct command *c,
+                         struct vm_tenure *t)
+{
+    const char *by = asker_at(out, c);
+
+    (void)fly_copy_string(t->revoked_by, sizeof t->revoked_by, by[0] != '\0' ? by : "unknown");
+}
+
 static enum slice_code destroy(struct oracle *o, const struct command *c,
                                struct oracle_effects *out, struct oracle_result *result,
                                struct oracle_record **x)
@@ -713,6 +736,11 @@ static enum slice_code destroy(struct oracle *o, const struct command *c,
         return SLICE_REPLAYED;
     }
     struct slice_machine *m = &o->machines[r->machine];
+    const bool was_revoked = r->tenure.revoked_by[0] != '\0';
+    if (!was_revoked && c->note[0] != '\0' && r->turn == 0 && has_room_for_remarks(o)) {
+        memcpy(r->tenure.end_reason, c->note, sizeof c->note);
+        note_revoker(out, c, &r->tenure);
+    }
     m->millicores_used -= m->whole ? m->millicores_used : RESERVED(r).millicores;
     m->cores_used = (m->millicores_used + 999) / 1000;
     m->memory_used_bytes -= m->whole ? m->memory_used_bytes : RESERVED(r).memory_bytes;
@@ -724,7 +752,9 @@ static enum slice_code destroy(struct oracle *o, const struct command *c,
     r->state = VM_DESTROYED;
     r->ends_ms = 0;
     r->destroyed_ms = out->head.wall_ms;
-    vm_event(o, put_event(o, out, result, EVENT_VM_DESTROYED), r);
+    struct event *e = put_event(o, out, result, EVENT_VM_DESTROYED);
+    vm_event(o, e, r);
+    memcpy(e->note, was_revoked ? r->tenure.end_reason : c->note, sizeof e->note);
     r->machine = SLICE_NONE;
     r->seq = o->totals.seq;
     last_life(o, *x);
@@ -800,6 +830,26 @@ static const char *asker_at(const struct oracle_effects *out, const struct comma
     return c->subject;
 }
 
+static enum slice_code judge_prolong(const struct oracle *o, const struct command *c,
+                                     const struct vm_tenure *t, int64_t present_ms)
+{
+    const int64_t left_ms = present_ms - o->totals.slice_ms;
+    const int64_t wanted_ms = c->ttl_s * INT64_C(1000) + (c->addition != 0 ? left_ms : 0);
+    bool repeats = false;
+
+    for (size_t i = 0; i < SLICE_ADDITIONS_MAX; i++) {
+        repeats = repeats || (c->addition != 0 && t->additions[i] == c->addition);
+    }
+    if (present_ms == 0 || repeats || wanted_ms <= left_ms) {
+        return SLICE_REPLAYED;
+    }
+    if (wanted_ms > c->most_s * INT64_C(1000)) {
+        return SLICE_NO_ROOM;
+    }
+    return c->addition == 0 || t->additions[0] != 0 || has_room_for_remarks(o) ? SLICE_OK
+                                                                               : SLICE_TABLE_FULL;
+}
+
 static enum slice_code lifetime(struct oracle *o, const struct command *c,
                                 struct oracle_effects *out, struct oracle_result *result,
                                 struct oracle_record **x)
@@ -815,8 +865,14 @@ static enum slice_code lifetime(struct oracle *o, const struct command *c,
     struct slice_record *r = &(*x)->r;
     struct vm_tenure *t = &r->tenure;
     if (r->state == VM_DESTROYED || t->revoked_by[0] != '\0' ||
-        (!t->held && c->type != COMMAND_EXTEND)) {
+        (!t->held && c->type != COMMAND_EXTEND && c->type != COMMAND_PROLONG)) {
         return SLICE_REPLAYED;
+    }
+    int64_t *present_ms = t->held ? &t->limit_ms : &r->ends_ms;
+    const enum slice_code code =
+        c->type == COMMAND_PROLONG ? judge_prolong(o, c, t, *present_ms) : SLICE_OK;
+    if (code != SLICE_OK) {
+        return code;
     }
     if (c->type == COMMAND_RENEW || c->type == COMMAND_LENGTHEN) {
         end_ms = t->limit_ms != 0 && end_ms > t->limit_ms ? t->limit_ms : end_ms;
@@ -825,17 +881,28 @@ static enum slice_code lifetime(struct oracle *o, const struct command *c,
             return SLICE_OK;
         }
     } else if (c->type == COMMAND_REVOKE) {
-        const char *by = asker_at(out, c);
-        (void)fly_copy_string(t->revoked_by, sizeof t->revoked_by, by[0] != '\0' ? by : "unknown");
+        if (has_room_for_remarks(o)) {
+            memcpy(t->end_reason, c->note, sizeof c->note);
+        }
+        note_revoker(out, c, t);
+    } else if (c->type == COMMAND_PROLONG && c->addition != 0) {
+        memmove(t->additions + 1, t->additions, sizeof t->additions - sizeof t->additions[0]);
+        t->additions[0] = c->addition;
+        *present_ms += c->ttl_s * INT64_C(1000);
     } else {
-        *(t->held ? &t->limit_ms : &r->ends_ms) = end_ms;
-        if (t->extended_s == c->ttl_s && now_ms < t->announced_ms + 60000) {
+        const bool shortens = end_ms < *present_ms;
+        *present_ms = end_ms;
+        if (!shortens && t->extended_s == c->ttl_s && now_ms < t->announced_ms + 60000) {
             return SLICE_OK;
         }
         t->extended_s = c->ttl_s;
         t->announced_ms = now_ms;
     }
-    vm_event(o, put_event(o, out, result, EVENT_VM_CHANGED), r);
+    struct event *e = put_event(o, out, result, EVENT_VM_CHANGED);
+    vm_event(o, e, r);
+    if (c->type == COMMAND_REVOKE) {
+        memcpy(e->note, c->note, sizeof e->note);
+    }
     r->seq = o->totals.seq;
     return SLICE_OK;
 }
@@ -959,6 +1026,7 @@ static enum slice_code run(struct oracle *o, const struct command *c, struct ora
     case COMMAND_EXPIRE:
         return destroy(o, c, out, result, x);
     case COMMAND_EXTEND:
+    case COMMAND_PROLONG:
     case COMMAND_RENEW:
     case COMMAND_LENGTHEN:
     case COMMAND_REVOKE:
@@ -974,7 +1042,6 @@ static enum slice_code run(struct oracle *o, const struct command *c, struct ora
     case COMMAND_MACHINE_ADD_DESCRIBED:
     case COMMAND_TERMED:
     case COMMAND_EXPLAINED:
-    case COMMAND_PROLONG:
     case COMMAND_MACHINE_CORDON_NOTED: /* see test_sharing.c */
     case COMMAND_CLOCK: /* only a node with a timeline proposes it: see test_slice_clock.c */
     default:
@@ -992,8 +1059,8 @@ static void tell_asker(const struct oracle_effects *out, uint32_t at, const stru
     if (e->type == EVENT_VM_DESTROYED && x->r.tenure.revoked_by[0] != '\0') {
         by = x->r.tenure.revoked_by;
     } else if (c->type == COMMAND_WANT || c->type == COMMAND_DESTROY || c->type == COMMAND_EXTEND ||
-               c->type == COMMAND_REVOKE || c->type == COMMAND_MACHINE_CORDON ||
-               c->type == COMMAND_MACHINE_UNCORDON) {
+               c->type == COMMAND_PROLONG || c->type == COMMAND_REVOKE ||
+               c->type == COMMAND_MACHINE_CORDON || c->type == COMMAND_MACHINE_UNCORDON) {
         by = asker_at(out, c);
     } else if (e->type == EVENT_VM_STARTED) {
         by = c->subject;
