@@ -436,6 +436,7 @@ void host_want(struct host *h, bool wanted)
 
 void host_call(struct host *h, const struct owner_call *call, struct owner_now now)
 {
+    static const char doubts[] = "the slice's store may be an outdated copy: start all peers";
     const bool is_disputed = (call->kind == OWNER_OPEN || call->kind == OWNER_HOLD) &&
                              h->config.etcd != NULL && etcd_is_disputed(h->config.etcd);
 
@@ -448,7 +449,7 @@ void host_call(struct host *h, const struct owner_call *call, struct owner_now n
                                          .kind = call->kind,
                                          .code = OWNER_REFUSED,
                                          .status = FLY_UNAVAILABLE,
-                                         .text = is_disputed ? HOST_DISPUTED : recovers(h)};
+                                         .text = is_disputed ? doubts : recovers(h)};
     h->config.hooks.answer(h->config.user, &refused);
 }
 

@@ -160,7 +160,6 @@ void eras_turn(struct seating *s, int64_t now_ms)
     if (s->store.era == all.highest.era) {
         s->was_disputed = s->config.directory->store_disputed;
     }
-    etcd_set_disputed(s->etcd, s->config.directory->store_disputed);
     prove(s, &all, now_ms);
     const struct council_user own = as_user(s);
     if (now_ms >= s->enter_ms && eras_enter(s, council_next_store(&all, &own), &error) != FLY_OK) {

@@ -83,11 +83,51 @@ static void on_wanted(void *user, const struct node_id *node, uint32_t seat, int
     wires_join(s->wires, node, seat, WIRE_MEMBER, fd);
 }
 
-static int on_reach(void *user, uint32_t seat, enum wire_for who)
+/* As etcd has last listed it. */
+static bool member_learns(const struct seating *s)
 {
-    const struct seating *s = user;
+    const uint32_t seat = member_seat(s->member);
 
-    return s->member != NULL ? member_reach(s->member, seat, who) : -1;
+    for (size_t i = 0; i < s->member_count; i++) {
+        if (council_is_node(&s->members[i].node, &s->config.node) && s->members[i].seat == seat) {
+            return s->members[i].learns;
+        }
+    }
+    return seat != 0;
+}
+
+static bool member_is_alone(const struct seating *s)
+{
+    return s->member_count == 1 && member_seat(s->member) != 0 && !member_learns(s);
+}
+
+/* Whether this node's member would be an outdated copy, if it were its store's only one. `caller`
+ * may be NULL. It runs, whatever gossip has told so far. */
+static bool is_outdated_if_alone(struct seating *s, const struct node_id *caller)
+{
+    const struct council_member own = {.node = s->config.node, .seat = member_seat(s->member)};
+    const struct council_view v = {
+        .nodes = s->nodes, .node_count = seats_gather(s), .members = &own, .member_count = 1};
+    bool knows_caller = caller == NULL;
+
+    for (size_t i = 0; i < v.node_count && !knows_caller; i++) {
+        knows_caller = node_id_equal(&s->nodes[i].id, caller);
+        s->nodes[i].lives |= knows_caller;
+    }
+    return !knows_caller || council_later_node(&v) != NULL;
+}
+
+/* A peer whose own store lacks a quorum tries every member, and would continue its slice from an
+ * outdated copy. Members still get through, because that is how a removed one learns of it. */
+static int on_reach(void *user, const struct node_id *caller, uint32_t seat, enum wire_for who)
+{
+    struct seating *s = user;
+
+    if (s->member == NULL || (who == WIRE_CLIENT && (member_learns(s) || member_is_alone(s)) &&
+                              is_outdated_if_alone(s, caller))) {
+        return -1;
+    }
+    return member_reach(s->member, seat, who);
 }
 
 static void on_ring(void *user)
@@ -217,19 +257,6 @@ static void follow_choice(struct seating *s)
     s->stands_in = council_stands_in(s->choice, is_away, has_homeless_slice(s), seats_era(d) != 0);
 }
 
-/* As etcd has last listed it. */
-static bool member_learns(const struct seating *s)
-{
-    const uint32_t seat = member_seat(s->member);
-
-    for (size_t i = 0; i < s->member_count; i++) {
-        if (council_is_node(&s->members[i].node, &s->config.node) && s->members[i].seat == seat) {
-            return s->members[i].learns;
-        }
-    }
-    return seat != 0;
-}
-
 /* Once etcd has listed the member, it never founds a store again, and its copy may be a voter's. */
 static void settle_member(struct seating *s)
 {
@@ -270,6 +297,64 @@ static void know_members(struct seating *s)
     }
 }
 
+/* A restored copy of a store's only member has a quorum by itself, and may have served. Its logs
+ * are then no part of the store that takes its seat. */
+static enum fly_status take_seat(struct seating *s, uint32_t seat, const char *members,
+                                 struct fly_error *error)
+{
+    const bool was_alone =
+        member_is_alone(s) && council_era(member_seat(s->member)) == s->store.era;
+
+    if ((was_alone && member_supersede(s->member, error) != FLY_OK) ||
+        member_sit(s->member, seat, members, false, error) != FLY_OK) {
+        return error->status;
+    }
+    if (was_alone) {
+        s->member_count = 0;
+        s->listed_ms = INT64_MIN;
+        s->scan_ms = 0;
+        s->config.read_again(s->config.user, HOST_RIVAL_THAT_SERVED);
+        etcd_move_on(s->etcd);
+    }
+    return FLY_OK;
+}
+
+/* Whether two peers serve their slices as voters. This node's list, which lacks them, is then not
+ * that of their store. */
+static bool others_have_quorum(const struct seating *s)
+{
+    const struct directory *d = s->config.directory;
+    size_t voters = 0;
+
+    for (uint32_t i = 0; i < d->member_count; i++) {
+        const struct gossip_member *m = &d->members[i];
+        voters += !m->self && seats_count(m) && seats_sits_in(m, s->store) && directory_serves(m) &&
+                  !m->meta.member_fails && !m->meta.member_learns && m->meta.shares &&
+                  !m->meta.log_at_home && !seats_is_lost(s, m->credential.slice_tag);
+    }
+    return voters > COUNCIL_LEAST / 2;
+}
+
+/* No chair unseats an outdated copy if the current store still lists its seat, or if the copy's own
+ * node leads the root slice. */
+static void doubt_store(struct seating *s, int64_t now_ms)
+{
+    const bool is_outdated = member_is_alone(s) && is_outdated_if_alone(s, NULL);
+    struct fly_error error;
+
+    etcd_set_disputed(s->etcd, s->config.directory->store_disputed || is_outdated);
+    if (!is_outdated || !others_have_quorum(s)) {
+        s->yield_ms = 0;
+    } else if (s->yield_ms == 0) {
+        s->yield_ms = now_ms + COUNCIL_STRANGE_MS;
+    } else if (s->listed_ms >= s->yield_ms) {
+        s->yield_ms = 0;
+        if (take_seat(s, 0, "", &error) != FLY_OK) {
+            fly_log_warn("council.refused", F_STR("error", error.text));
+        }
+    }
+}
+
 void seating_turn(struct seating *s, bool serving, int64_t now_ms)
 {
     struct host *host = *s->config.host;
@@ -290,6 +375,7 @@ void seating_turn(struct seating *s, bool serving, int64_t now_ms)
     ask_give_up(s, now_ms);
     rescue_turn(s, now_ms);
     eras_turn(s, now_ms);
+    doubt_store(s, now_ms);
     chair_inherit(s, serving, now_ms);
     s->voters_stay = false;
     settle_member(s);
@@ -367,30 +453,6 @@ static void refuse(struct rpc_call *call, enum fly_status status, const char *te
     refusal_turn_away(call, &r);
 }
 
-/* A restored copy of a store's only member has a quorum by itself, and may have served. Its logs
- * are then no part of the store that takes its seat. */
-static enum fly_status take_seat(struct seating *s, const Fly__V1__SitRequest *q,
-                                 struct fly_error *error)
-{
-    const uint32_t seat = member_seat(s->member);
-    const bool was_alone = seat != 0 && council_era(seat) == s->store.era && s->member_count == 1 &&
-                           s->members[0].seat == seat &&
-                           council_is_node(&s->members[0].node, &s->config.node);
-
-    if ((was_alone && member_supersede(s->member, error) != FLY_OK) ||
-        member_sit(s->member, q->seat, q->members, false, error) != FLY_OK) {
-        return error->status;
-    }
-    if (was_alone) {
-        s->member_count = 0;
-        s->listed_ms = INT64_MIN;
-        s->scan_ms = 0;
-        s->config.read_again(s->config.user, HOST_RIVAL_THAT_SERVED);
-        etcd_move_on(s->etcd);
-    }
-    return FLY_OK;
-}
-
 static void sit(struct seating *s, struct rpc_call *call)
 {
     const Fly__V1__SitRequest *q = (const Fly__V1__SitRequest *)rpc_call_request(call);
@@ -414,7 +476,8 @@ static void sit(struct seating *s, struct rpc_call *call)
         refuse(call, FLY_UNAVAILABLE, "this node still uses another store");
     } else if (eras_enter(s, store, &error) != FLY_OK) {
         refuse(call, error.status, error.text);
-    } else if (q->seat == member_seat(s->member) || take_seat(s, q, &error) == FLY_OK) {
+    } else if (q->seat == member_seat(s->member) ||
+               take_seat(s, q->seat, q->members, &error) == FLY_OK) {
         rpc_call_reply(call, &reply.base);
     } else {
         s->unfit_ms = host_now().boot_ms + SEATING_UNFIT_MS;

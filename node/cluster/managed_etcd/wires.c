@@ -7,6 +7,7 @@
 #include "node/cluster/peers/answer.h"
 #include "node/cluster/peers/bells.h"
 #include "node/cluster/peers/ends.h"
+#include "node/cluster/peers/peer.h"
 #include "node/cluster/peers/pump.h"
 #include "proto/base/check.h"
 #include "proto/base/list.h"
@@ -178,7 +179,9 @@ static void hear_call(struct wire *w)
 
     if (next == RPC_NEXT_MESSAGE) {
         const Fly__V1__SliceDial *first = (const Fly__V1__SliceDial *)got.message;
-        const int fd = config->reach(config->user, first->port, (enum wire_for)first->vm);
+        const struct peer *caller = rpc_call_peer(w->call);
+        const int fd =
+            config->reach(config->user, &caller->node.id, first->port, (enum wire_for)first->vm);
         if (fd < 0) {
             cut(w, "no such etcd member on this node");
         } else {

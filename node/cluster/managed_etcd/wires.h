@@ -22,7 +22,7 @@ struct wires_config {
     uv_loop_t *loop;
     struct links *links;
     /* A connected socket to this node's own member; -1: it has none with this seat. */
-    int (*reach)(void *user, uint32_t seat, enum wire_for who);
+    int (*reach)(void *user, const struct node_id *caller, uint32_t seat, enum wire_for who);
     /* Any thread: has wires_turn called soon, on the loop's. */
     void (*ring)(void *user);
     void *user;
