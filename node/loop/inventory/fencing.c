@@ -16,7 +16,7 @@ enum {
     CALL_MS = 3000,
     AGAIN_MS = 100,
     LOOK_MS = 10,
-    PATIENCE_MS = 10000, /* for a node that gossips, but does not answer */
+    PATIENCE_MS = 60000, /* for a silent node; a default lease has ended by then */
 };
 
 /* --- answering --- */
@@ -193,6 +193,15 @@ static void ask(struct node *n, struct fencing_state *s, const struct gossip_mem
                            (uint64_t)s->round << 32 | (uint64_t)(w - s->witnesses));
 }
 
+/* A suspect may only be slow. Nobody waits for one that an admin has given up. */
+static bool may_answer(const struct node *n, const struct gossip_member *m)
+{
+    const struct stream *st = streams_find(n->streams, m->credential.slice_tag);
+
+    return !m->self && (m->state == GOSSIP_ALIVE ||
+                        (m->state == GOSSIP_SUSPECT && (st == NULL || !st->forgotten)));
+}
+
 /* Returns the name of a living node that has not answered yet, or NULL. */
 static const char *ask_all(struct node *n, struct fencing_state *s, int64_t now_ms)
 {
@@ -200,8 +209,7 @@ static const char *ask_all(struct node *n, struct fencing_state *s, int64_t now_
 
     for (uint32_t i = 0; i < n->directory.member_count; i++) {
         const struct gossip_member *m = &n->directory.members[i];
-        struct witness *w =
-            !m->self && m->state == GOSSIP_ALIVE ? witness_of(s, &m->credential.id) : NULL;
+        struct witness *w = may_answer(n, m) ? witness_of(s, &m->credential.id) : NULL;
         if (w == NULL || w->has_answered) {
             continue;
         }

@@ -23,8 +23,9 @@ wait_for 60 "the command to start" test -e "$tmp/started"
 wait_for 60 "the edge to know" state_is "$machine" full
 kill9_node p1
 kill9_node p2
-start_peers 3
 wait_for 60 "p1 and p2 to be dead" members_are dead p1 p2
+start_peers 3
+wait_for 60 "p3 to be back" members_are stalled p3
 
 step "a plan does not wait for a quorum"
 FLYRPC_TOKEN=$(token_of p1 regions,launch,run,exec,read,destroy,watch,admin) run timeout 15 flyrpc machines remove p2 --plan
