@@ -141,8 +141,9 @@ static bool allow(struct front_quota *q, struct waiting *w)
     spec->too_long = is_too_long(q, spec);
     spec->max_ttl_s = workload_given(&spec->workload) ? 0 : q->max_ttl_s;
     if (spec->terms.whole) {
-        spec->largest = (struct size_limit){left_of(q->max.millicores, q->used.millicores),
-                                            left_of(q->max.memory_bytes, q->used.memory_bytes)};
+        spec->largest =
+            (struct size_limit){.millicores = left_of(q->max.millicores, q->used.millicores),
+                                .memory_bytes = left_of(q->max.memory_bytes, q->used.memory_bytes)};
     }
     const bool partial =
         spec->together != 0 && ((const Fly__V1__RunRequest *)rpc_call_request(w->call))->partial;

@@ -33,6 +33,8 @@ enum {
     ALLOWS(CHANGE_PASSWORD_GUARDS, 20, "closing the addresses of an app with a password")          \
     ALLOWS(CHANGE_SNAPSHOT_WAIVER, 20, "a new image without a snapshot")                           \
     ALLOWS(CHANGE_VOLUME_REFUSALS, 20, "the refusal of an empty volume in place of a missing one") \
+    ALLOWS(CHANGE_WIDER_QUOTAS, 20, "a default quota, or a quota for devices")                     \
+    ALLOWS(CHANGE_INVITE_NOTES, 20, "the list of open invites")                                    \
     MIGRATES(CHANGE_CORDONS_FILE, 19, "the ledger replaces the file `cordons`")
 
 enum cluster_change {

@@ -83,8 +83,9 @@ static uint64_t limit_after(uint64_t limit, uint64_t used)
 
 struct size_limit size_limit_after(struct size_limit limit, uint32_t cores, uint64_t memory_bytes)
 {
-    return (struct size_limit){limit_after(limit.millicores, (uint64_t)cores * MILLICORES),
-                               limit_after(limit.memory_bytes, memory_bytes)};
+    limit.millicores = limit_after(limit.millicores, (uint64_t)cores * MILLICORES);
+    limit.memory_bytes = limit_after(limit.memory_bytes, memory_bytes);
+    return limit;
 }
 
 bool note_ok(const char *text)

@@ -70,10 +70,20 @@ struct vm_terms {
     struct devices devices;
 };
 
+/* Devices by kind, as a quota limits or counts them (quota.h). Here a count may be 0. */
+struct device_counts {
+    uint32_t kind_count;
+    struct device_count {
+        char name[FLY_DEVICE_KIND_SIZE];
+        uint32_t count;
+    } kinds[FLY_DEVICE_KINDS_MAX];
+};
+
 /* The largest whole machine that a user's quota allows. 0: any. */
 struct size_limit {
     uint64_t millicores;
     uint64_t memory_bytes;
+    struct device_counts devices;
 };
 
 bool size_limit_allows(struct size_limit limit, uint32_t cores, uint64_t memory_bytes);

@@ -78,6 +78,8 @@ bool token_note_ok(const struct token_note *note)
         return value;
     case TOKEN_NOTE_ID:
         return value && (note->subject[0] == '\0' || fly_name_ok(note->subject));
+    case TOKEN_NOTE_INVITE: /* no node notes one yet */
+        return false;
     case TOKEN_NOTE_SUBJECT:
         return fly_name_ok(note->value) && note->revoked_ms > 0;
     case TOKEN_NOTE_KEY:

@@ -36,6 +36,7 @@ enum token_note_kind {
     TOKEN_NOTE_KEY = 3,        /* all that an issuer's key signed: k4.pid.… */
     TOKEN_NOTE_QUOTA = 4,      /* a setting for a subject */
     TOKEN_NOTE_REGION = 5,     /* one about a region */
+    TOKEN_NOTE_INVITE = 6,     /* by its id; `revoked_ms`: when it was used */
     TOKEN_NOTE_AUDIENCE = 395, /* a setting of the whole cluster, such as who reaches ports */
 };
 

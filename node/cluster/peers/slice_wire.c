@@ -144,7 +144,8 @@ static bool terms_read(const Fly__V1__SliceCallRequest *pb, struct owner_call *c
     c->terms.whole = pb->whole_machine;
     c->terms.reserved = pb->reserved;
     c->terms.lease_s = pb->lease_s;
-    c->largest = (struct size_limit){pb->max_millicores, pb->max_memory_bytes};
+    c->largest =
+        (struct size_limit){.millicores = pb->max_millicores, .memory_bytes = pb->max_memory_bytes};
     c->max_ttl_s = pb->max_ttl_s;
     c->releases = pb->releases;
     c->note = pb->reason;

@@ -148,6 +148,7 @@ struct launch_spec {
     struct size_limit largest;
     uint32_t max_ttl_s; /* the time of a launch without `ttl_s`; 0: any */
     bool too_long;      /* `allowed` is 0 because of that limit */
+    bool uncounted;     /* … or because a slice's use is unknown */
 };
 
 /* What the catalog, which counts whole cores, must show free. Its owner decides on a fraction. */

@@ -221,6 +221,12 @@ bool slice_is_ahead(const struct slice_state *s, int64_t wall_ms);
 
 /* Those of one subject. O(1). */
 struct slice_use slice_use_of(const struct slice_state *s, const char *subject);
+/* Adds the subject's devices of the kinds that `counts` has. O(its VMs with devices, or whole). */
+void slice_count_devices(const struct slice_state *s, const char *subject,
+                         struct device_counts *counts);
+/* Walks the subjects that have VMs. `at` begins as 0. False: there is no further one. */
+bool slice_next_subject(const struct slice_state *s, uint32_t *at,
+                        char out[static FLY_SUBJECT_SIZE]);
 
 /* Of a VM; "": none, and of what is no VM. Cheaper than the record. */
 void slice_vm_labels(const struct slice_state *s, uint32_t slot, char out[static FLY_LABELS_SIZE]);
