@@ -30,7 +30,7 @@ static bool look_up(struct command *command, char *label)
     bool goes_on = command_try_once(command, &rpc_edge_machines, &request.base, &reply);
     if (goes_on) {
         const Fly__V1__ListMachinesReply *list = (const Fly__V1__ListMachinesReply *)reply.message;
-        if (list->n_machines > 0 && where_matches(label, list->machines[0]->labels)) {
+        if (list->n_machines > 0 && where_matches_labels(label, list->machines[0]->labels)) {
             command_say(command,
                         "note: --label only labels the VM; to get a machine that has %s, such as "
                         "%s, use --where %s",

@@ -76,7 +76,8 @@ static void look_at(const struct picture *p, uint32_t index, const struct api_ne
     }
     if (picture_machine(p, index, &m) && !m.unreachable && m.cores_free >= need->cores &&
         m.memory_free_bytes >= need->memory_bytes &&
-        (need->where == NULL || where_matches(need->where, picture_details(p, index)->labels))) {
+        (need->where == NULL ||
+         where_matches(need->where, picture_details(p, index)->labels, m.name))) {
         w->all[region].fits = true;
         w->undecided--;
     }

@@ -98,7 +98,7 @@ static bool wanted(const struct scan *scan, const struct picture *p, uint32_t in
         return false;
     }
     return picture_machine(p, index, out) &&
-           where_matches(scan->where, picture_details(p, index)->labels) &&
+           where_matches(scan->where, picture_details(p, index)->labels, out->name) &&
            (scan->part[0] == '\0' || strcasestr(out->name, scan->part) != NULL) &&
            (strcasestr(out->name, scan->search) != NULL ||
             strcasestr(picture_details(p, index)->labels, scan->search) != NULL);

@@ -130,7 +130,7 @@ static bool matches(const struct page *page, const struct catalog_machine *m)
 {
     return (page->region == NULL || strcmp(page->region, m->region) == 0) &&
            strncasecmp(m->name, page->prefix, page->prefix_size) == 0 &&
-           where_matches(page->where, m->labels);
+           where_matches(page->where, m->labels, m->name);
 }
 
 static struct cordon_note note_of(const struct page *page, uint32_t slice,

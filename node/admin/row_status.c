@@ -66,7 +66,7 @@ static bool matches(void *user, const struct ledger_entry *e)
                               : may_be_closed || (e->flags & LEDGER_CLOSED) == 0) &&
            e->cores >= q.cores && e->memory_bytes >= q.memory_bytes &&
            (q.region == NULL || strcasecmp(q.region, e->machine.region) == 0) &&
-           (q.where == NULL || where_matches(q.where, e->labels));
+           (q.where == NULL || where_matches(q.where, e->labels, e->machine.name));
 }
 
 /* A renamed row has its machine. A twin's row gets none until an admin corrects a file, which

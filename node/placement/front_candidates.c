@@ -273,7 +273,7 @@ static bool has_absent_room(const struct front *f, const struct lookup *lookup, 
             m.memory_free_bytes >= (lookup->terms.whole ? m.memory_bytes : needs.memory_bytes) &&
             devices_fits(&m.devices, &lookup->terms.devices) > 0 &&
             region_order(catalog, lookup, m.region) != UINT32_MAX &&
-            where_matches(lookup->search.where, m.labels)) {
+            where_matches(lookup->search.where, m.labels, m.name)) {
             return true;
         }
     }

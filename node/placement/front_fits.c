@@ -32,7 +32,7 @@ static bool is_wanted(const struct launch_spec *spec, const struct catalog_machi
         const struct launch_region *r = &spec->regions[i];
         if (strcmp(r->code, m->region) == 0 &&
             (!launch_named(spec) || strcmp(r->machine, m->name) == 0)) {
-            return !m->cordoned && !m->withheld && where_matches(spec->where, m->labels);
+            return !m->cordoned && !m->withheld && where_matches(spec->where, m->labels, m->name);
         }
     }
     return false;

@@ -16,7 +16,6 @@
 #include "node/placement/front_where.h"
 #include "node/placement/launch.h"
 #include "node/server/handler.h"
-#include "node/server/machine_details.h"
 #include "node/server/steps.h"
 #include "node/slice/core/base/limits.h"
 #include "node/slice/failpoint.h"
@@ -296,7 +295,7 @@ bool front_launch_read(struct front *f, struct rpc_call *call, const Fly__V1__La
     }
     if (!take_labels(call, q->labels, spec->labels) ||
         !take_labels(call, q->not_with, spec->not_with) ||
-        !front_take_where(call, q->where, spec->where)) {
+        !front_where_read(f, call, q->where, spec)) {
         return false;
     }
     if (strlen(q->labels) + strlen(q->name) > FLY_NAMED_MAX) {

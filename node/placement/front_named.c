@@ -168,7 +168,7 @@ static struct obstacle obstacle_of(const struct front *f, const struct launch *l
     if (catalog_machine_lookup(f->config.catalog, entry->machine, &machine) == 0) {
         return (struct obstacle){PROSPECT_NEVER, "was removed"};
     }
-    if (!where_matches(spec->where, machine.labels)) {
+    if (!where_matches(spec->where, machine.labels, machine.name)) {
         return (struct obstacle){PROSPECT_NO_MATCH, "does not match the conditions"};
     }
     if (machine.cores < cores_rounded_up(RESERVED(spec).millicores) ||

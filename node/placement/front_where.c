@@ -2,8 +2,20 @@
 
 #include <string.h>
 
+#include "node/server/machine_details.h"
+#include "node/server/version_gate.h"
 #include "node/slice/core/base/limits.h"
 #include "proto/model/machine_labels.h"
+
+/* An older owner would ignore name!=VALUE, and hand out that very machine. */
+bool front_where_read(const struct front *f, struct rpc_call *call, const char *where,
+                      struct launch_spec *spec)
+{
+    return front_take_where(call, where, spec->where) &&
+           (!where_compares_name(spec->where) || front_allows(f, CHANGE_NAME_CONDITIONS) ||
+            catalog_has_label_key(f->config.catalog, "name") ||
+            front_requires(f, call, CHANGE_NAME_CONDITIONS));
+}
 
 const char *front_where_host(const void *front, uint32_t slice)
 {
@@ -86,7 +98,7 @@ static enum where_prospect host_prospect(const struct front *f, const struct lau
         struct catalog_machine m;
         if (hosts[i].slice == 0 || !front_slice_runs(f, hosts[i].slice) ||
             catalog_machine_lookup(f->config.catalog, hosts[i].machine, &m) == 0 ||
-            strcmp(m.region, region) != 0 || !where_matches(spec->where, m.labels)) {
+            strcmp(m.region, region) != 0 || !where_matches(spec->where, m.labels, m.name)) {
             continue;
         }
         const bool small = m.cores < launch_cores(spec) || m.memory_bytes < launch_memory(spec);

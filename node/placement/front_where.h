@@ -19,6 +19,9 @@ enum where_prospect {
     PROSPECT_OF_UNREACHABLE
 };
 
+/* Reads the conditions of a launch. False: refused here. */
+bool front_where_read(const struct front *f, struct rpc_call *call, const char *where,
+                      struct launch_spec *spec);
 /* The name of the slice's host, as a wish's `host_of` with the front; NULL: none has reported. */
 const char *front_where_host(const void *front, uint32_t slice);
 enum where_prospect front_where_prospect(const struct front *f, const struct launch *l);

@@ -60,7 +60,7 @@ static int64_t rank(const struct front *f, const struct catalog_candidate *slice
 
     if (spec->where[0] != '\0' && facts != NULL &&
         catalog_machine_lookup(f->config.catalog, facts->machine, &machine) == tag &&
-        !where_matches(spec->where, machine.labels)) {
+        !where_matches(spec->where, machine.labels, machine.name)) {
         return -1;
     }
     for (uint32_t i = 0; i < count; i++) {

@@ -31,12 +31,12 @@ uint8_t machine_filter_limit(const char *filter, const struct filtered_machine *
     struct devices wish;
 
     if (terms == NULL) {
-        return where_matches(filter, machine->labels) ? ROOMS_UNLIMITED : 0;
+        return where_matches(filter, machine->labels, machine->name) ? ROOMS_UNLIMITED : 0;
     }
     const bool whole = terms[1] == '*';
     memcpy(where, filter, (size_t)(terms - filter));
     if ((whole && !machine->empty) || (terms[2] != '\0' && !devices_given(machine->devices)) ||
-        !where_matches(where, machine->labels)) {
+        !where_matches(where, machine->labels, machine->name)) {
         return 0;
     }
     FLY_CHECK(devices_parse(terms + 2, &wish, &error) == FLY_OK);

@@ -15,6 +15,7 @@ struct filtered_machine {
     const char *labels;
     bool empty;
     const struct devices *devices;
+    const char *name;
 };
 
 /* Returns `out`. `terms` may be NULL. */

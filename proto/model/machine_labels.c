@@ -1,6 +1,7 @@
 #include "proto/model/machine_labels.h"
 
 #include <string.h>
+#include <strings.h>
 
 static const char word_characters[] =
     "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._/:+-";
@@ -146,12 +147,73 @@ static bool meets(const char *condition, const char *labels)
     return negated;
 }
 
-bool where_matches(const char *where, const char *labels)
+/* The value that a condition compares the key `name` with; NULL: it is another condition. */
+static const char *compared_name(const char *condition)
+{
+    return strncmp(condition, "name=", 5) == 0    ? condition + 5
+           : strncmp(condition, "name!=", 6) == 0 ? condition + 6
+                                                  : NULL;
+}
+
+static bool meets_with_name(const char *condition, const char *labels, const char *name)
+{
+    const char *value = compared_name(condition);
+
+    if (value == NULL || meets("name", labels)) {
+        return meets(condition, labels);
+    }
+    const size_t size = item_size(value);
+    const bool is_equal = strncasecmp(value, name, size) == 0 && name[size] == '\0';
+    return is_equal != (value[-2] == '!');
+}
+
+bool where_matches(const char *where, const char *labels, const char *name)
+{
+    while (*where != '\0' && meets_with_name(where, labels, name)) {
+        where = next_item(where);
+    }
+    return *where == '\0';
+}
+
+bool where_matches_labels(const char *where, const char *labels)
 {
     while (*where != '\0' && meets(where, labels)) {
         where = next_item(where);
     }
     return *where == '\0';
+}
+
+void where_for_log(const char *where, const char *labels, char out[static FLY_WHERE_SIZE])
+{
+    out[0] = '\0';
+    for (; *where != '\0'; where = next_item(where)) {
+        if (compared_name(where) == NULL || meets(where, labels)) {
+            (void)insert(out, FLY_WHERE_SIZE, where, item_size(where));
+        }
+    }
+}
+
+bool where_compares_name(const char *where)
+{
+    while (*where != '\0' && compared_name(where) == NULL) {
+        where = next_item(where);
+    }
+    return *where != '\0';
+}
+
+const char *where_unknown_keys(const char *where, where_key_test *is_known, const void *user,
+                               char out[static FLY_WHERE_SIZE])
+{
+    out[0] = '\0';
+    for (; *where != '\0'; where = next_item(where)) {
+        char key[FLY_WHERE_SIZE] = "";
+        const size_t size = strcspn(where, "!=,");
+        memcpy(key, where, size);
+        if (compared_name(where) == NULL && !is_known(user, key)) {
+            (void)insert(out, FLY_WHERE_SIZE, key, size);
+        }
+    }
+    return out;
 }
 
 bool vm_conditions_ok(const struct vm_conditions *conditions)

@@ -3,7 +3,8 @@
  *
  * A label is KEY or KEY=VALUE, and a key may occur with several values. A condition is KEY,
  * KEY=VALUE or KEY!=VALUE. The last form also holds for a machine without that key. Both kinds of
- * list have commas between their items. Clients, edges and owners share these rules. Pure.
+ * list have commas between their items. A machine without a label `name` has its own name as the
+ * value of that key. Clients, edges and owners share these rules. Pure.
  */
 #ifndef FLY_PROTO_MODEL_MACHINE_LABELS_H
 #define FLY_PROTO_MODEL_MACHINE_LABELS_H
@@ -33,8 +34,20 @@ enum fly_status where_add_conditions(char where[static FLY_WHERE_SIZE], const ch
 /* Reads a field of a message, which may be empty. */
 enum fly_status where_parse(const char *text, char out[static FLY_WHERE_SIZE],
                             struct fly_error *error);
-/* Whether a machine with these labels meets every condition. */
-bool where_matches(const char *where, const char *labels);
+/* Whether a machine with these labels and this name meets every condition. */
+bool where_matches(const char *where, const char *labels, const char *name);
+/* The same by labels alone, which is how a slice's log judges its entries. */
+bool where_matches_labels(const char *where, const char *labels);
+/* For such an entry: `where` without the conditions that only the machine's name meets. */
+void where_for_log(const char *where, const char *labels, char out[static FLY_WHERE_SIZE]);
+/* Whether a condition compares the key `name` with a value. */
+bool where_compares_name(const char *where);
+
+/* Whether any machine has a label with this key. */
+typedef bool where_key_test(const void *user, const char *key);
+/* The keys of `where` that no machine has, each once, with commas between them. Returns `out`. */
+const char *where_unknown_keys(const char *where, where_key_test *is_known, const void *user,
+                               char out[static FLY_WHERE_SIZE]);
 
 bool vm_conditions_ok(const struct vm_conditions *conditions);
 

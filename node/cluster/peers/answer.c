@@ -208,6 +208,10 @@ void refusal_set(struct refusal *r, enum fly_status status, Fly__V1__Reason reas
     r->tags = NULL;
     r->leader[0] = '\0';
     r->replaced_by[0] = '\0';
+    r->unknown_keys = NULL;
+    r->obstacles = NULL;
+    r->obstacles_shown = 0;
+    r->obstacle_count = 0;
     r->slice = 0;
     r->settled = false;
     r->cause = CAUSE(UNSTATED);
@@ -230,6 +234,10 @@ size_t refusal_pack(const struct refusal *r, uint8_t *out, size_t max)
     pb.settled = r->settled;
     pb.cause = r->cause;
     pb.replaced_by = (char *)r->replaced_by;
+    pb.unknown_keys = (char *)r->unknown_keys;
+    pb.obstacles = r->obstacles;
+    pb.n_obstacles = r->obstacles_shown;
+    pb.obstacle_count = r->obstacle_count;
     if (r->advice.setting != NULL) {
         advice.setting = (char *)r->advice.setting;
         advice.value = (char *)r->advice.value;

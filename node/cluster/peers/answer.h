@@ -63,6 +63,11 @@ struct refusal {
     bool settled;                   /* of a launch: nothing will ever come of its key */
     Fly__V1__Cause cause;
     char replaced_by[VMID_TEXT_SIZE]; /* the VM that a drain has launched instead; or empty */
+    /* Borrowed, and as in fly.v1.Refusal; each may be NULL. */
+    const char *unknown_keys;
+    Fly__V1__Obstacle **obstacles;
+    size_t obstacles_shown;
+    uint32_t obstacle_count;
 };
 
 /* Writes a line about a call (NULL: about none) into the log, with the trace that it belongs to, if

@@ -40,7 +40,8 @@ static uint64_t fits_on(const struct line_demand *d, const struct catalog_machin
 
 uint64_t demand_capacity(const struct line_demand *d, const struct line_machine *m)
 {
-    if (order_of(d, m) == UNWANTED || !where_matches(d->where, m->machine.labels)) {
+    if (order_of(d, m) == UNWANTED ||
+        !where_matches(d->where, m->machine.labels, m->machine.name)) {
         return 0;
     }
     struct catalog_machine empty = m->machine;

@@ -203,6 +203,8 @@ bool catalog_search_address(const struct catalog *c, const char *address, catalo
  * cordoned is preferred. O(1). */
 uint32_t catalog_machine_lookup(const struct catalog *c, const char *name,
                                 struct catalog_machine *out);
+/* Whether any machine has a label with this key. O(different sets of labels) if none has. */
+bool catalog_has_label_key(const struct catalog *c, const char *key);
 /* Moves on whenever a machine comes, goes, is cordoned or uncordoned, or a slice goes, or tells
  * another time of founding. */
 uint64_t catalog_version(const struct catalog *c);
@@ -223,6 +225,11 @@ struct catalog_sizes catalog_matching_sizes(const struct catalog *c, const char 
 /* The same of the machines that could meet the whole wish if they were empty. */
 struct catalog_sizes catalog_wish_sizes(const struct catalog *c, const char *region,
                                         const struct catalog_wish *wish);
+/* Those of them that are large enough, up to `max`: the cordoned ones last. Returns how many there
+ * are in all. O(machines of the region). */
+uint32_t catalog_wish_machines(const struct catalog *c, const char *region,
+                               const struct catalog_wish *wish, char (*names)[EVENT_NAME_SIZE],
+                               uint32_t max);
 /* Its status is operational or degraded. */
 bool catalog_region_open(const struct catalog_region *region);
 /* Such a region takes no new allocation, even if a launch names it. NULL is fine. */

@@ -68,20 +68,37 @@ static const struct machine *barred_host(const struct catalog *c, const struct s
     return name != NULL ? catalog_machine_find(c, tag, name) : NULL;
 }
 
+static uint32_t first_shard(const struct catalog *c, const char *region)
+{
+    const uint32_t place = catalog_region_place(c, region);
+
+    return place < c->region_count ? c->region_shards[place] : CATALOG_NONE;
+}
+
+static bool suits(const struct catalog *c, const struct machine *m, const struct catalog_wish *wish)
+{
+    return catalog_machine_matches(c, m, wish->where) &&
+           (wish->terms == NULL || !devices_given(&wish->terms->devices) ||
+            devices_suffice(catalog_devices(c, m), &wish->terms->devices));
+}
+
+static bool is_large_enough(const struct machine *m, const struct catalog_wish *wish)
+{
+    return m->cores >= wish->cores && m->memory_bytes >= wish->memory_bytes;
+}
+
 static void add_sizes(const struct catalog *c, const struct shard *shard,
                       const struct catalog_wish *wish, struct catalog_sizes *out)
 {
     const struct slice *s = &c->slices[shard->slice];
     const struct machine *host = barred_host(c, shard, wish);
-    const bool wants_devices = wish->terms != NULL && devices_given(&wish->terms->devices);
 
     for (uint32_t i = shard->machines; i != CATALOG_NONE; i = c->machines[i].next) {
         const struct machine *m = &c->machines[i];
-        if (m == host || !catalog_machine_matches(c, m, wish->where) ||
-            (wants_devices && !devices_suffice(catalog_devices(c, m), &wish->terms->devices))) {
+        if (m == host || !suits(c, m, wish)) {
             continue;
         }
-        bool fits = m->cores >= wish->cores && m->memory_bytes >= wish->memory_bytes;
+        bool fits = is_large_enough(m, wish);
         out->machines++;
         out->cores_max = m->cores > out->cores_max ? m->cores : out->cores_max;
         out->memory_max_bytes =
@@ -128,6 +145,27 @@ struct catalog_sizes catalog_wish_sizes(const struct catalog *c, const char *reg
         }
     }
     return out;
+}
+
+uint32_t catalog_wish_machines(const struct catalog *c, const char *region,
+                               const struct catalog_wish *wish, char (*names)[EVENT_NAME_SIZE],
+                               uint32_t max)
+{
+    uint32_t count = 0;
+
+    for (int cordoned = 0; cordoned <= 1; cordoned++) {
+        for (uint32_t s = first_shard(c, region); s != CATALOG_NONE; s = c->shards[s].region_next) {
+            const struct machine *host = barred_host(c, &c->shards[s], wish);
+            for (uint32_t i = c->shards[s].machines; i != CATALOG_NONE; i = c->machines[i].next) {
+                const struct machine *m = &c->machines[i];
+                if (m->cordoned == cordoned && m != host && is_large_enough(m, wish) &&
+                    suits(c, m, wish) && count++ < max) {
+                    memcpy(names[count - 1], m->name, EVENT_NAME_SIZE);
+                }
+            }
+        }
+    }
+    return count;
 }
 
 bool catalog_region_offline(const struct catalog_region *region)
@@ -441,13 +479,6 @@ static enum catalog_match shard_match(const struct catalog *c, const struct shar
         }
     }
     return CATALOG_NO_MATCH;
-}
-
-static uint32_t first_shard(const struct catalog *c, const char *region)
-{
-    const uint32_t place = catalog_region_place(c, region);
-
-    return place < c->region_count ? c->region_shards[place] : CATALOG_NONE;
 }
 
 enum catalog_match catalog_region_match(const struct catalog *c, const char *region,

@@ -112,10 +112,20 @@ uint8_t catalog_machine_limit(const struct catalog *c, const struct machine *m, 
     return machine_filter_limit(filter,
                                 &(struct filtered_machine){c->label_sets[m->label_set].text,
                                                            m->memory_free_bytes == m->memory_bytes,
-                                                           catalog_devices(c, m)});
+                                                           catalog_devices(c, m), m->name});
 }
 
 bool catalog_machine_matches(const struct catalog *c, const struct machine *m, const char *where)
 {
-    return where_matches(where, c->label_sets[m->label_set].text);
+    return where_matches(where, c->label_sets[m->label_set].text, m->name);
+}
+
+bool catalog_has_label_key(const struct catalog *c, const char *key)
+{
+    for (uint32_t set = 1; set <= c->label_set_last; set++) {
+        if (c->label_sets[set].machines > 0 && where_matches_labels(key, c->label_sets[set].text)) {
+            return true;
+        }
+    }
+    return false;
 }

@@ -58,7 +58,8 @@ static uint8_t limit(const void *book, uint32_t machine, const char *filter)
     devices_free(b, machine, &devices);
     return machine_filter_limit(
         filter, &(struct filtered_machine){slice_machine_details(b->state, machine)->labels,
-                                           book_is_empty(b, machine), &devices});
+                                           book_is_empty(b, machine), &devices,
+                                           slice_machine_at(b->state, machine)->name});
 }
 
 static bool precedes(const void *book, uint32_t a, uint32_t b)

@@ -12,6 +12,7 @@
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/model/devices.h"
+#include "proto/model/machine_labels.h"
 #include "proto/model/vmid.h"
 
 static void answer(struct owner *o, const struct owner_call *c, enum owner_code code)
@@ -218,7 +219,9 @@ static struct flight *place(struct owner *o, const struct owner_call *c, enum fl
         launch.by[0] = '\0';
     }
     if (owner_stores_conditions(o)) {
-        memcpy(launch.conditions.where, c->where, sizeof c->where);
+        /* The log judges only labels, so a condition that the machine's name meets stays out. */
+        where_for_log(c->where, slice_machine_details(o->state, launch.machine)->labels,
+                      launch.conditions.where);
         memcpy(launch.conditions.not_with, c->not_with, sizeof c->not_with);
     }
     struct flight *f = book_add(&o->book, &launch, state, &reserve);

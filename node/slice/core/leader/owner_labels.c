@@ -92,7 +92,8 @@ static bool takes(const void *user, uint32_t slot)
     const struct owner_call *c = ((const struct choice *)user)->call;
 
     return slot != SLICE_NONE && book_fits(&o->book, o->state, slot, c->region, RESERVED(c)) &&
-           where_matches(c->where, slice_machine_details(o->state, slot)->labels) &&
+           where_matches(c->where, slice_machine_details(o->state, slot)->labels,
+                         slice_machine_at(o->state, slot)->name) &&
            (!vm_terms_select(&c->terms) || meets_terms(o, c, slot)) &&
            (c->not_with[0] == '\0' || !labels_on(&o->book.labels, c->subject, c->not_with, slot));
 }

@@ -236,7 +236,7 @@ static void survey(const struct owner *o, const char *region, struct reservation
         const struct slice_machine *m = slice_machine_at(o->state, slot);
         if (m->name[0] == '\0' || strcmp(m->region, region) != 0 ||
             book_withholds(&o->book, slot) || (runs && strcmp(m->name, o->host) != 0) ||
-            !where_matches(where, slice_machine_details(o->state, slot)->labels) ||
+            !where_matches(where, slice_machine_details(o->state, slot)->labels, m->name) ||
             (termed != NULL && !owner_machine_suits(o, slot, &termed->terms))) {
             continue;
         }

@@ -133,7 +133,7 @@ static uint32_t claim_record(struct step *t, const struct command *c, uint32_t s
 /* The machine's labels may have changed since the leader chose it. */
 static enum slice_code judge_conditions(const struct slice_state *s, const struct command *c)
 {
-    if (!where_matches(c->conditions.where, slice_machine_details(s, c->machine)->labels)) {
+    if (!where_matches_labels(c->conditions.where, slice_machine_details(s, c->machine)->labels)) {
         return SLICE_NO_ROOM;
     }
     return s->strings.count + s->core.totals.machines_max + RECORD_STRINGS_MAX <= SHARED_MAX

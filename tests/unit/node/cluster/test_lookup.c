@@ -116,7 +116,7 @@ static uint64_t scan(const struct catalog *c, uint32_t slice, const struct catal
         machine.programs = machine.host != NULL && host->runs;
         const uint64_t fits = placing_fits(&machine, &lookup->spec);
         if (fits > 0 && !m.withheld && enters(out, m.region) &&
-            where_matches(lookup->where, m.labels)) {
+            where_matches(lookup->where, m.labels, m.name)) {
             offer(out, &m, placing_rank(&machine, &lookup->spec), fits);
             sum += fits;
         }
