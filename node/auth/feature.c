@@ -7,7 +7,7 @@
 #include "node/server/open_calls.h"
 
 extern const struct front_method sign_in_code_methods[], sign_in_methods[], token_methods[],
-    revocation_methods[];
+    revocation_methods[], hello_methods[];
 
 static void create(struct front *f)
 {
@@ -39,8 +39,8 @@ static void destroy(struct front *f)
 }
 
 const struct feature auth_feature = {
-    .methods =
-        FEATURE_METHODS(sign_in_code_methods, sign_in_methods, token_methods, revocation_methods),
+    .methods = FEATURE_METHODS(sign_in_code_methods, sign_in_methods, token_methods,
+                               revocation_methods, hello_methods),
     .state_size = sizeof(struct auth_state),
     .create = create,
     .turn = turn,

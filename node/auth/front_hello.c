@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "fly/v1/edge.pb-c.h"
+#include "fly/v1/edge.rpc.h"
 #include "node/auth/auth.h"
 #include "node/auth/connection_share.h"
 #include "node/auth/feature_state.h"
@@ -223,6 +223,17 @@ static size_t living_edges(const struct front *f, char urls[static EDGES_MAX][DI
     return count;
 }
 
+static void tell_edges(struct front *f, const struct front_request *in)
+{
+    char urls[EDGES_MAX][DIRECTORY_URL_SIZE];
+    char *edges[EDGES_MAX];
+    Fly__V1__EdgesReply reply = FLY__V1__EDGES_REPLY__INIT;
+
+    reply.n_edges = living_edges(f, urls, edges);
+    reply.edges = edges;
+    rpc_call_reply(in->call, &reply.base);
+}
+
 static void accept_hello(struct front *f, struct rpc_hello *hello, struct peer *peer,
                          struct owner_now now)
 {
@@ -297,3 +308,10 @@ void front_peer_gone(struct front *f, void *peer)
     (void)f;
     peer_destroy(peer);
 }
+
+const struct front_method hello_methods[] = {
+    /* Clients call this by themselves, so it must not use up a user's rate. */
+    {&rpc_edge_edges, .scope = TOKEN_SCOPE_ALL, .route = ROUTE_EDGE, .unmetered = true,
+     .handle = tell_edges},
+    {.method = NULL},
+};

@@ -60,11 +60,12 @@ bool front_may_destroy(const struct front *f, struct rpc_call *call, struct owne
            front_owns_vm(call, owner, user, vm);
 }
 
-static void front_destroy_begin(struct front *f, struct rpc_call *call, uint64_t vm,
+static void front_destroy_begin(struct front *f, struct rpc_call *call, uint64_t vm, bool releases,
                                 struct owner_now now)
 {
     const Fly__V1__DestroyRequest *q = (const Fly__V1__DestroyRequest *)rpc_call_request(call);
-    struct owner_call destroy = {.kind = OWNER_DESTROY, .vm = vm, .note = q->reason};
+    struct owner_call destroy = {
+        .kind = OWNER_DESTROY, .vm = vm, .note = q->reason, .releases = releases};
     struct owner *owner = router_owner(f->config.router, vmid_tag(vm));
 
     /* If another node leads the slice, that node checks the ownership. */
@@ -75,9 +76,13 @@ static void front_destroy_begin(struct front *f, struct rpc_call *call, uint64_t
 
 static void destroy_found(struct front *f, const struct front_request *in, const struct vm *vm)
 {
-    if (needs_ownership(f, &vm->workload) ? front_may_use(in, vm)
-                                          : front_may_be_in(in->call, in->user, vm->region)) {
-        front_destroy_begin(f, in->call, vm->id, in->now);
+    const Fly__V1__DestroyRequest *q = (const Fly__V1__DestroyRequest *)rpc_call_request(in->call);
+    const bool releases = q->force && vm->held;
+
+    if (releases || needs_ownership(f, &vm->workload)
+            ? front_may_use(in, vm)
+            : front_may_be_in(in->call, in->user, vm->region)) {
+        front_destroy_begin(f, in->call, vm->id, releases, in->now);
     }
 }
 
@@ -102,9 +107,13 @@ static void front_destroy_vm(struct front *f, const struct front_request *in)
     if (q->reason[0] != '\0' && !front_requires(f, in->call, CHANGE_END_REASON)) {
         return;
     }
-    if (vmid_parse(q->vm, &id) && leader_can_judge(f, in->user) &&
+    if (q->force && !front_requires(f, in->call, CHANGE_FORCED_DESTROY)) {
+        return;
+    }
+    /* Only a held VM can be released, so `force` needs the look-up. */
+    if (!q->force && vmid_parse(q->vm, &id) && leader_can_judge(f, in->user) &&
         streams_find(f->config.streams, vmid_tag(id)) != NULL) {
-        front_destroy_begin(f, in->call, id, in->now);
+        front_destroy_begin(f, in->call, id, false, in->now);
     } else {
         front_look_up(f, in->call, destroy_found, q->vm, NULL, in->now);
     }

@@ -53,8 +53,10 @@ static void begin(struct front *f, struct rpc_call *call, uint64_t vm, struct ow
         c.max_ttl_s = max_ttl_of(f, front_user(call));
     } else {
         const Fly__V1__LeaseRequest *q = (const Fly__V1__LeaseRequest *)rpc_call_request(call);
-        c.kind = q->release ? OWNER_DESTROY : OWNER_RENEW;
-        c.releases = q->release;
+        c.releases = q->lease_s == 0;
+        c.kind = c.releases ? OWNER_DESTROY : OWNER_RENEW;
+        c.ttl_s = q->keep_s;
+        c.max_ttl_s = q->keep_s != 0 ? max_ttl_of(f, front_user(call)) : 0;
         c.terms.lease_s = q->lease_s;
     }
     if (owner == NULL || front_owns_vm(call, owner, front_user(call), vm)) {
@@ -116,12 +118,15 @@ static void lease(struct front *f, const struct front_request *in)
 {
     const Fly__V1__LeaseRequest *q = in->message;
 
-    if (q->release ? q->lease_s != 0 : q->lease_s == 0 || q->lease_s > FLY_LEASE_MAX_S) {
+    if (q->keep_s != 0 && (q->release || q->lease_s != 0 || q->keep_s > WORKLOAD_TTL_MAX_S)) {
+        refuse_invalid(in->call, "keep_s must be at most 366 days, and excludes the other fields");
+    } else if ((q->release || q->keep_s != 0) == (q->lease_s != 0) ||
+               q->lease_s > FLY_LEASE_MAX_S) {
         refuse_invalid(in->call, "ask either for a lease of 1 second to a day, or for a release");
     } else if (may_miss_slice(f, q->vm)) {
         front_turn_away(in->call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
                         "try again", "this node has not heard of the VM's slice yet");
-    } else {
+    } else if (q->keep_s == 0 || front_requires(f, in->call, CHANGE_KEEP)) {
         find(f, in, q->vm);
     }
 }
@@ -174,6 +179,10 @@ static void answered(struct front *f, struct rpc_call *call, const struct owner_
         front_change_refuse(f, call, a);
     } else if (extends && (a->vm.state == VM_DESTROYED || a->vm.revoked_by[0] != '\0')) {
         refuse_ended(f, call, &a->vm);
+    } else if (a->kind == OWNER_DESTROY && a->vm.held && a->vm.state != VM_DESTROYED) {
+        front_refuse(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_NONE, true,
+                     "repeat the request, which then releases the VM",
+                     "the VM was revoked just before it could be kept");
     } else {
         front_vm_fill(f, &vm, &a->vm);
         extended.vm = leased.vm = &vm.pb;

@@ -29,6 +29,8 @@ enum {
     ALLOWS(CHANGE_OLD_PROCESSES, 20, "the list of old keepers")                                    \
     ALLOWS(CHANGE_OWNERS_DESTROY, 20, "the default destroy policy `owner`")                        \
     ALLOWS(CHANGE_END_REASON, 20, "a reason for a destroy")                                        \
+    ALLOWS(CHANGE_FORCED_DESTROY, 20, "a forced destroy")                                          \
+    ALLOWS(CHANGE_KEEP, 20, "keeping a held machine after its command")                            \
     ALLOWS(CHANGE_PROLONG, 20, "an extension that depends on the present end")                     \
     ALLOWS(CHANGE_PASSWORD_GUARDS, 20, "closing the addresses of an app with a password")          \
     ALLOWS(CHANGE_SNAPSHOT_WAIVER, 20, "a new image without a snapshot")                           \

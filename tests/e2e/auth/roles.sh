@@ -70,7 +70,7 @@ declare -A scope_of=([Edge/Regions]=regions [Edge/Launch]=launch [Edge/Cancel]="
     [Edge/Machines]=read [Edge/Run]="launch run" [Edge/LaunchMany]="launch run" [Edge/Want]=run
     [Edge/Logs]=run [Edge/DeleteLog]=run [AppMetrics/Read]=read [AppLogs/Retained]=run [Edge/Exec]=exec
     [Edge/Stats]=read [Edge/Upload]=run [Edge/Images]=read [Edge/PruneImages]=admin
-    [Edge/Extend]=launch [Edge/Lease]=launch
+    [Edge/Extend]=launch [Edge/Lease]=launch [Edge/Edges]="regions launch run exec read destroy watch admin"
     [Edge/BuildCaches]=read [Edge/DeleteBuildCaches]=run
     [Edge/Volumes]=read [Edge/ChangeVolume]=run
     [Edge/Releases]=read [Edge/DropReleases]="run destroy" [Edge/KeepRelease]=run

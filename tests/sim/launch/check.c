@@ -362,6 +362,9 @@ void check_entry(struct sim_world *w, struct sim_slice *s, const struct oracle_e
         } else if (c->type == COMMAND_EXTEND || c->type == COMMAND_RENEW ||
                    c->type == COMMAND_LENGTHEN || c->type == COMMAND_PROLONG) {
             find_vm(w, c->vm)->ends_ms = r->record.ends_ms;
+        } else if (c->type == COMMAND_KEEP) {
+            find_vm(w, c->vm)->ends_ms = r->record.ends_ms;
+            find_vm(w, c->vm)->leased_until_ms = 0;
         } else if (command_destroys(c->type)) {
             struct sim_vm *vm = find_vm(w, c->vm);
             FLY_CHECK(vm != NULL);

@@ -52,6 +52,7 @@ static const char *const type_names[TYPES] = {
     [COMMAND_MACHINE_EQUIP] = "MACHINE_EQUIP",
     [COMMAND_LENGTHEN] = "LENGTHEN",
     [COMMAND_PROLONG] = "PROLONG",
+    [COMMAND_KEEP] = "KEEP",
 };
 static const char *const result_names[RESULTS] = {
     "OK",         "REPLAYED",    "BOUND",      "DONE_ELSEWHERE", "CANCELLED",
@@ -102,6 +103,7 @@ static const struct {
     {COMMAND_LENGTHEN, SLICE_OK},       {COMMAND_REVOKE, SLICE_OK},
     {COMMAND_EXPIRE, SLICE_OK},         {COMMAND_EXPIRE, SLICE_REPLAYED},
     {COMMAND_MACHINE_EQUIP, SLICE_OK},  {COMMAND_MACHINE_EQUIP, SLICE_IN_USE},
+    {COMMAND_KEEP, SLICE_OK},
 };
 
 void cover_hit(enum cover what)

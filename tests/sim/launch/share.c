@@ -76,7 +76,11 @@ static void renew(struct sim_world *w, struct sim_vm *vm)
     struct sim_raw raw = {.kind = SIM_RAW_OTHER, .slice = vm->slice, .call.vm = vm->id};
 
     memcpy(raw.call.subject, k->subject, sizeof raw.call.subject);
-    if (k->terms.lease_s != 0 && sim_chance(w, 800)) {
+    if (k->terms.lease_s != 0 && sim_chance(w, 100)) {
+        raw.call.kind = OWNER_DESTROY; /* the holder stops, and keeps the machine */
+        raw.call.releases = true;
+        raw.call.ttl_s = (uint32_t)sim_between(w, 1, 3);
+    } else if (k->terms.lease_s != 0 && sim_chance(w, 800)) {
         raw.call.kind = OWNER_RENEW;
         raw.call.terms.lease_s = (uint32_t)sim_between(w, 1, 3);
     } else {

@@ -885,6 +885,12 @@ static enum slice_code lifetime(struct oracle *o, const struct command *c,
             memcpy(t->end_reason, c->note, sizeof c->note);
         }
         note_revoker(out, c, t);
+    } else if (c->type == COMMAND_KEEP) {
+        t->held = false;
+        t->limit_ms = 0;
+        r->ends_ms = end_ms;
+        t->extended_s = c->ttl_s;
+        t->announced_ms = now_ms;
     } else if (c->type == COMMAND_PROLONG && c->addition != 0) {
         memmove(t->additions + 1, t->additions, sizeof t->additions - sizeof t->additions[0]);
         t->additions[0] = c->addition;
@@ -1029,6 +1035,7 @@ static enum slice_code run(struct oracle *o, const struct command *c, struct ora
     case COMMAND_PROLONG:
     case COMMAND_RENEW:
     case COMMAND_LENGTHEN:
+    case COMMAND_KEEP:
     case COMMAND_REVOKE:
         return lifetime(o, c, out, result, x);
     case COMMAND_RELEASE:
@@ -1059,7 +1066,7 @@ static void tell_asker(const struct oracle_effects *out, uint32_t at, const stru
     if (e->type == EVENT_VM_DESTROYED && x->r.tenure.revoked_by[0] != '\0') {
         by = x->r.tenure.revoked_by;
     } else if (c->type == COMMAND_WANT || c->type == COMMAND_DESTROY || c->type == COMMAND_EXTEND ||
-               c->type == COMMAND_PROLONG || c->type == COMMAND_REVOKE ||
+               c->type == COMMAND_PROLONG || c->type == COMMAND_REVOKE || c->type == COMMAND_KEEP ||
                c->type == COMMAND_MACHINE_CORDON || c->type == COMMAND_MACHINE_UNCORDON) {
         by = asker_at(out, c);
     } else if (e->type == EVENT_VM_STARTED) {

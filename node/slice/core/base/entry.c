@@ -182,7 +182,7 @@ bool command_is_asked(enum command_type type)
     return type == COMMAND_DESTROY || type == COMMAND_WANT || type == COMMAND_EXTEND ||
            type == COMMAND_REVOKE || type == COMMAND_MACHINE_CORDON ||
            type == COMMAND_MACHINE_CORDON_NOTED || type == COMMAND_MACHINE_UNCORDON ||
-           type == COMMAND_PROLONG;
+           type == COMMAND_PROLONG || type == COMMAND_KEEP;
 }
 
 /* What stands before the body of a launch that has labels. */
@@ -268,7 +268,7 @@ static enum command_type wire_type(const struct command *c)
 static bool has_seconds(enum command_type type)
 {
     return type == COMMAND_EXTEND || type == COMMAND_PROLONG || type == COMMAND_RENEW ||
-           type == COMMAND_LENGTHEN;
+           type == COMMAND_LENGTHEN || type == COMMAND_KEEP;
 }
 
 /* Of an allocation's end. */
@@ -424,6 +424,7 @@ static void body_put(struct fly_writer *w, const struct command *c)
     case COMMAND_PROLONG:
     case COMMAND_RENEW:
     case COMMAND_LENGTHEN:
+    case COMMAND_KEEP:
     case COMMAND_REVOKE:
     case COMMAND_EXPIRE:
         lifetime_put(w, c);
@@ -499,6 +500,7 @@ static bool body_get(struct fly_reader *r, struct command *c)
     case COMMAND_PROLONG:
     case COMMAND_RENEW:
     case COMMAND_LENGTHEN:
+    case COMMAND_KEEP:
     case COMMAND_REVOKE:
     case COMMAND_EXPIRE:
         lifetime_get(r, c);

@@ -69,7 +69,8 @@ enum command_type {
     COMMAND_LENGTHEN = 34,  /* RENEW with a longer lease than before, which its event carries */
     COMMAND_EXPLAINED = 35, /* a DESTROY or REVOKE with a reason: only on the wire */
     COMMAND_PROLONG = 36,   /* EXTEND that keeps a later end, or adds to the end */
-    COMMAND_LAST = COMMAND_PROLONG
+    COMMAND_KEEP = 37,      /* a held VM loses its lease, and ends `ttl_s` from now */
+    COMMAND_LAST = COMMAND_KEEP
 };
 
 /* Time that slice time has omitted. It counts for the VMs and jobs up to these numbers. */

@@ -548,7 +548,9 @@ void owner_call(struct owner *o, const struct owner_call *c, struct owner_now no
         call_cancel(o, c, now);
         break;
     case OWNER_DESTROY:
-        owner_call_destroy(o, c);
+        if (!owner_keeps(o, c, now)) {
+            owner_call_destroy(o, c);
+        }
         break;
     case OWNER_RELEASE:
         call_release(o, c);

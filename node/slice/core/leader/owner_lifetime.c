@@ -12,9 +12,8 @@ bool owner_stores_sharing(const struct owner *o)
     return o->formats_allowed || slice_totals(o->state)->sharing;
 }
 
-/* The longest time from now that the call may grant. */
-static int64_t allowed_ms(const struct owner_call *c, const struct slice_record *r,
-                          struct owner_now now)
+int64_t owner_allowed_ms(const struct owner_call *c, const struct slice_record *r,
+                         struct owner_now now)
 {
     const int64_t age_ms = now.wall_ms > r->created_ms ? now.wall_ms - r->created_ms : 0;
     const int64_t left_ms = (int64_t)c->max_ttl_s * 1000 - age_ms;
@@ -45,7 +44,7 @@ static void extend(struct owner *o, const struct owner_call *c, const struct sli
 {
     const int64_t wanted_ms = (int64_t)c->ttl_s * 1000;
     const int64_t end_ms = slice_record_end(r);
-    const int64_t most_ms = allowed_ms(c, r, now);
+    const int64_t most_ms = owner_allowed_ms(c, r, now);
     struct command command = owner_command_of(c, c->keeps_later ? COMMAND_PROLONG : COMMAND_EXTEND);
 
     if (!owner_stores_sharing(o)) {

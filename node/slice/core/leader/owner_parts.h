@@ -75,6 +75,11 @@ void owner_ending_tick(struct owner *o, int64_t boot_ms, int64_t slice_ms);
 /* owner_fences.c. Whether it must place no VM now. */
 bool owner_awaits_fences(const struct owner *o);
 
+/* owner_keep.c. Answers a DESTROY that `releases` with a `ttl_s`. False: the VM is to end. */
+bool owner_keeps(struct owner *o, const struct owner_call *c, struct owner_now now);
+/* The longest time from now that the call may grant. */
+int64_t owner_allowed_ms(const struct owner_call *c, const struct slice_record *r,
+                         struct owner_now now);
 /* owner_lifetime.c. EXTEND and RENEW. */
 void owner_call_lifetime(struct owner *o, const struct owner_call *c, struct owner_now now);
 /* The log has refused this PROLONG of the VM in `slot` as too long. */

@@ -490,6 +490,8 @@ static enum slice_code apply_command(struct step *t, const struct command *c)
     case COMMAND_DESTROY:
     case COMMAND_EXPIRE:
         return apply_destroy(t, c);
+    case COMMAND_KEEP:
+        return apply_keep(t, c);
     case COMMAND_PROLONG:
     case COMMAND_EXTEND:
     case COMMAND_RENEW:

@@ -39,6 +39,7 @@ enum slice_code apply_clock(struct step *t, const struct command *c);
 void apply_end_cause(struct step *t, const struct command *c, struct slice_record *r);
 /* EXTEND, PROLONG, RENEW, REVOKE. */
 enum slice_code apply_lifetime(struct step *t, const struct command *c);
+enum slice_code apply_keep(struct step *t, const struct command *c);
 /* A new leader's first entry is applied. O(records), once the log has used tenures. */
 void apply_lead_lifetimes(struct step *t);
 /* WANT, OBSERVE. */

@@ -168,7 +168,7 @@ for method in "GET", "DELETE":
 # --- the cluster, and the lists that every user may read ---
 rpc("""Admin/Members Admin/Slices Apps/List Backups/Status Council/Replicas Edge/History Edge/Images Edge/List
     Edge/Machines Edge/Quotas Edge/Regions Health/Echo Keys/List Metrics/Read Reflection/List
-    SignInCodes/Create""", USERS)
+    Edge/Edges SignInCodes/Create""", USERS)
 rpc("Reflection/Describe", USERS, {"symbol": "fly.v1.Edge"})
 rpc("Edge/Candidates", USERS, {"cores": 1, "memory_bytes": 10**7})
 rpc("Edge/Status", USERS, {"vm": "{vm}"})

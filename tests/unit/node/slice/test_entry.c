@@ -68,6 +68,7 @@ static struct command some_command(enum command_type type)
     case COMMAND_EXTEND:
     case COMMAND_RENEW:
     case COMMAND_LENGTHEN:
+    case COMMAND_KEEP:
         c.vm = 1234567;
         c.ttl_s = 60;
         return c;

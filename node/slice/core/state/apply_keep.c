@@ -1,0 +1,29 @@
+/* apply_keep - a held VM whose holder has stopped stays as a reservation with a fixed end. */
+#include "node/slice/core/state/apply_parts.h"
+#include "node/slice/core/state/machine_room.h"
+#include "node/slice/core/state/record.h"
+#include "proto/model/workload.h"
+
+enum slice_code apply_keep(struct step *t, const struct command *c)
+{
+    const uint32_t slot = slice_vm_find(t->s, c->vm);
+    const struct slice_record *r = slice_record_at(t->s, slot);
+    const int64_t now_ms = t->s->core.totals.slice_ms;
+
+    if (slot == SLICE_NONE || workload_given(&r->workload)) {
+        return SLICE_NOT_FOUND;
+    }
+    t->result->record = slot;
+    if (r->state == VM_DESTROYED || !r->tenure.held || r->tenure.revoked_by[0] != '\0') {
+        return SLICE_REPLAYED;
+    }
+    struct slice_record *w = state_record_write(t->s, slot);
+    machine_drop_lease(state_machine_write(t->s, w->machine));
+    w->tenure.held = false;
+    w->tenure.limit_ms = 0;
+    w->ends_ms = now_ms + (int64_t)c->ttl_s * 1000;
+    w->tenure.extended_s = c->ttl_s; /* COMMAND_CLOCK treats the new end like an extension's */
+    w->tenure.announced_ms = now_ms;
+    w->seq = step_emit_vm(t, EVENT_VM_CHANGED, w);
+    return SLICE_OK;
+}
