@@ -31,6 +31,8 @@
 #include "fly/v1/slice.rpc.h"
 #include "fly/v1/standby.rpc.h"
 #include "fly/v1/standby_nodes.rpc.h"
+#include "fly/v1/tending.rpc.h"
+#include "fly/v1/tending_nodes.rpc.h"
 #include "fly/v1/trash.rpc.h"
 #include "fly/v1/upgrade.rpc.h"
 #include "fly/v1/volume_transfers.rpc.h"
@@ -79,6 +81,8 @@ enum fly_status node_builtin_make(struct node *n, struct fly_error *error)
     describe(b, rpc_machines_file_nodes_serve(NULL, NULL));
     describe(b, rpc_line_serve(NULL, NULL));
     describe(b, rpc_line_nodes_serve(NULL, NULL));
+    describe(b, rpc_tending_serve(NULL, NULL));
+    describe(b, rpc_tending_nodes_serve(NULL, NULL));
     describe(b, rpc_work_serve(NULL, NULL));
     describe(b, rpc_apps_serve(NULL, NULL));
     describe(b, rpc_app_nodes_serve(NULL, NULL));

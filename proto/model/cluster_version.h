@@ -38,6 +38,7 @@ enum {
     ALLOWS(CHANGE_WIDER_QUOTAS, 20, "a default quota, or a quota for devices")                     \
     ALLOWS(CHANGE_INVITE_NOTES, 20, "the list of open invites")                                    \
     ALLOWS(CHANGE_NAME_CONDITIONS, 20, "a condition on the name of a machine")                     \
+    ALLOWS(CHANGE_TENDING, 20, "cleaning and checking machines")                                   \
     MIGRATES(CHANGE_CORDONS_FILE, 19, "the ledger replaces the file `cordons`")
 
 enum cluster_change {

@@ -31,6 +31,8 @@
 #include "fly/v1/slice.rpc.h"
 #include "fly/v1/standby.rpc.h"
 #include "fly/v1/standby_nodes.rpc.h"
+#include "fly/v1/tending.rpc.h"
+#include "fly/v1/tending_nodes.rpc.h"
 #include "fly/v1/trash.rpc.h"
 #include "fly/v1/upgrade.rpc.h"
 #include "fly/v1/volume_transfers.rpc.h"
@@ -56,6 +58,7 @@ const struct rpc_method *const rpc_methods[] = {
     RPC_CREDENTIALS_METHODS,   RPC_CREDENTIAL_NODES_METHODS,
     RPC_MACHINES_FILE_METHODS, RPC_MACHINES_FILE_NODES_METHODS,
     RPC_LINE_METHODS,          RPC_LINE_NODES_METHODS,
+    RPC_TENDING_METHODS,       RPC_TENDING_NODES_METHODS,
 };
 const size_t rpc_method_count = FLY_ARRAY_COUNT(rpc_methods);
 
@@ -95,6 +98,8 @@ static const struct rpc_method *const known[] = {
     RPC_MACHINES_FILE_NODES_METHODS,
     RPC_LINE_METHODS,
     RPC_LINE_NODES_METHODS,
+    RPC_TENDING_METHODS,
+    RPC_TENDING_NODES_METHODS,
 };
 
 const struct rpc_method *const *rpc_methods_known(size_t *count)
