@@ -4,9 +4,8 @@
 -->
 <script lang="ts">
   import { onMount, tick, untrack, type Component } from 'svelte'
-  import Help from './parts/Help.svelte'
   import Mark from './parts/Mark.svelte'
-  import More from './parts/More.svelte'
+  import type Dialogs from './parts/Dialogs.svelte'
   import NavIcon from './parts/NavIcon.svelte'
   import Shape from './parts/Shape.svelte'
   import { apps } from './lib/apps.svelte'
@@ -24,8 +23,8 @@
   import { watchVms } from './lib/watch.svelte'
   import Overview from './views/Overview.svelte'
 
-  let help: Help
-  let more: More | undefined = $state()
+  let Lazy = $state.raw<typeof Dialogs>()
+  let dialogs: Dialogs | undefined = $state()
   let main: HTMLElement | undefined = $state()
 
   /** After the picture came, until there is time for the other views. */
@@ -60,7 +59,14 @@
     }
     return undefined
   })
+  async function loadDialogs(): Promise<Dialogs | undefined> {
+    Lazy ??= (await import('./parts/Dialogs.svelte').catch(() => undefined))?.default
+    await tick()
+    return dialogs
+  }
+  const open = (dialog: 'more' | 'help'): void => void loadDialogs().then((loaded) => loaded?.[dialog]())
   async function loadAll(): Promise<void> {
+    await loadDialogs()
     for (const view of Object.keys(later) as View[]) {
       await load(view)
     }
@@ -109,7 +115,7 @@
 
   onMount(() => fleet.subscribe(['changes', 'state'], () => vms.take(fleet.changes, fleet.resyncs)))
   watchVms()
-  onMount(() => listen({ find, help: () => help.open() }))
+  onMount(() => listen({ find, help: () => open('help') }))
 
   const signedOut = $derived(live.link === 'signedout' || link.invite !== '')
   const many = $derived<Partial<Record<View, number>>>({
@@ -167,7 +173,7 @@
           <NavIcon icon="colours" />{theme.resolved === 'dark' ? 'Light' : 'Dark'} theme
         </button>
         <div class="who">
-          <button class="go" data-who onclick={() => more?.open()}>
+          <button class="go" data-who onclick={() => open('more')}>
             <NavIcon icon="who" /><span class="cut">{live.who?.subject ?? 'Account'}</span>
           </button>
         </div>
@@ -198,14 +204,13 @@
           >{@render entry(place.view, place.view === 'backups' ? 'Data' : place.title, true)}</a
         >
       {/each}
-      <button aria-current={TABS.includes(here) ? undefined : 'page'} onclick={() => more?.open()}>
+      <button aria-current={TABS.includes(here) ? undefined : 'page'} onclick={() => open('more')}>
         <NavIcon icon="more" /><span>More</span><span class="count">{@render mark(worst(trouble.all, 'members') ?? worst(trouble.all, 'vms') ?? worst(trouble.all, 'settings'))}</span>
       </button>
     </nav>
-    <More bind:this={more} {here} onhelp={() => help.open()} />
+    {#if Lazy !== undefined}<Lazy bind:this={dialogs} {here} />{/if}
   {/if}
 </div>
-<Help bind:this={help} />
 
 <style>
   .frame {
