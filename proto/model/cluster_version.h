@@ -39,6 +39,7 @@ enum {
     ALLOWS(CHANGE_INVITE_NOTES, 20, "the list of open invites")                                    \
     ALLOWS(CHANGE_NAME_CONDITIONS, 20, "a condition on the name of a machine")                     \
     ALLOWS(CHANGE_TENDING, 20, "cleaning and checking machines")                                   \
+    ALLOWS(CHANGE_LINE_RULES, 20, "an urgent request, or one with several parts")                  \
     MIGRATES(CHANGE_CORDONS_FILE, 19, "the ledger replaces the file `cordons`")
 
 enum cluster_change {

@@ -49,6 +49,8 @@ enum {
     FLY_DEVICE_KIND_SIZE = 16, /* with the NUL */
     FLY_NOTE_SIZE = 201,       /* likewise */
     FLY_LEASE_MAX_S = 24 * 3600,
+    FLY_PARTS_MAX = 8,      /* of one request */
+    FLY_PARTS_VMS_MAX = 64, /* of a request with several parts */
 };
 
 struct device_kind {
@@ -66,6 +68,7 @@ struct devices {
 struct vm_terms {
     bool whole;       /* a listed machine for itself; the launch then has no size */
     bool reserved;    /* a drain leaves it. The other terms imply this */
+    bool fixed_end;   /* it passes a waiter, so nothing moves its end later */
     uint32_t lease_s; /* not 0: it is held, and ends unless its holder renews it */
     struct devices devices;
 };
@@ -164,6 +167,7 @@ struct vm {
     char machine_address[FLY_MACHINE_ADDRESS_SIZE];
     bool whole;
     bool reserved;
+    bool fixed_end;
     bool held;                         /* `ends_ms` is then the end of its lease */
     int64_t limit_ms;                  /* held: wall time beyond which no renewal reaches; or 0 */
     char revoked_by[FLY_SUBJECT_SIZE]; /* who has destroyed it, if it is held or has a reason */

@@ -144,6 +144,10 @@ struct launch_spec {
     struct vm_terms terms;
     uint64_t holder;           /* tells two holders with one key apart */
     char by[FLY_SUBJECT_SIZE]; /* the admin who launches for `subject`; "": the subject does */
+    uint64_t parts_hash;       /* stands for all parts of its request; 0: it has only one */
+    /* For the edge alone, and not in the digest. */
+    struct request_parts *parts; /* NULL: one part. Whoever answers the call frees it */
+    uint32_t ahead;              /* earlier waiters that keep it off some or all machines */
     /* The quota sets these, so they are not in the digest. */
     struct size_limit largest;
     uint32_t max_ttl_s; /* the time of a launch without `ttl_s`; 0: any */
