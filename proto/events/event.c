@@ -42,6 +42,14 @@ enum {
     FIELD_NOTE = 32,
     FIELD_LEASE = 33,
     FIELD_MACHINE_LEASES = 34,
+    FIELD_OWNER = 40,
+    FIELD_END_CAUSE = 41,
+    FIELD_RESERVED = 42,
+    FIELD_WHOLE = 43,
+    FIELD_HELD_DEVICES = 44,
+    FIELD_LABELS = 45,
+    FIELD_STARTED = 46,
+    FIELD_WAITED = 47,
 };
 
 /* --- writing: msgpack-c into the caller's bytes --- */
@@ -153,6 +161,69 @@ __attribute__((noinline)) static void pack_rare(msgpack_packer *packer, const st
     pack_numbers(packer, leases, FLY_ARRAY_COUNT(leases));
 }
 
+static size_t count_tenure(const struct event_tenure *t)
+{
+    return !t->reserved ? 0
+                        : 1 + (size_t)t->whole + devices_given(&t->devices) +
+                              (t->labels[0] != '\0') + (t->started_ms > 0) + (t->waited_ms != 0);
+}
+
+/* The kinds are not named again, so that no body outgrows the buffers of earlier releases. */
+static void pack_held_devices(msgpack_packer *packer, const struct event *event)
+{
+    const struct device_kind *kinds = event->machine_devices.kinds;
+    size_t count = 0;
+
+    while (count < FLY_DEVICE_KINDS_MAX && kinds[count].count != 0) {
+        count++;
+    }
+    (void)msgpack_pack_unsigned_int(packer, FIELD_HELD_DEVICES);
+    (void)msgpack_pack_array(packer, count);
+    for (size_t i = 0; i < count; i++) {
+        const struct device_kind *held = devices_find(&event->tenure.devices, kinds[i].name);
+        (void)msgpack_pack_uint64(packer, held != NULL ? held->numbers : 0);
+    }
+}
+
+__attribute__((noinline)) static void pack_tenure(msgpack_packer *packer, const struct event *event)
+{
+    const struct event_tenure *t = &event->tenure;
+    const struct number_field kind[] = {{FIELD_RESERVED, 1}, {FIELD_WHOLE, t->whole}};
+    const struct text_field labels = {FIELD_LABELS, t->labels, sizeof t->labels};
+    const struct number_field times[] = {
+        {FIELD_STARTED, t->started_ms > 0 ? (uint64_t)t->started_ms : 0},
+        {FIELD_WAITED, t->waited_ms},
+    };
+
+    (void)count_texts(&labels, 1);
+    pack_numbers(packer, kind, FLY_ARRAY_COUNT(kind));
+    if (devices_given(&t->devices)) {
+        pack_held_devices(packer, event);
+    }
+    pack_texts(packer, &labels, 1);
+    pack_numbers(packer, times, FLY_ARRAY_COUNT(times));
+}
+
+/* The pairs from FIELD_OWNER on. */
+static size_t count_ownership(const struct event *event)
+{
+    const struct text_field owner = {FIELD_OWNER, event->owner, sizeof event->owner};
+
+    return count_texts(&owner, 1) + (event->end_cause != 0) + count_tenure(&event->tenure);
+}
+
+static void pack_ownership(msgpack_packer *packer, const struct event *event)
+{
+    const struct text_field owner = {FIELD_OWNER, event->owner, sizeof event->owner};
+    const struct number_field cause = {FIELD_END_CAUSE, event->end_cause};
+
+    pack_texts(packer, &owner, 1);
+    pack_numbers(packer, &cause, 1);
+    if (event->tenure.reserved) {
+        pack_tenure(packer, event);
+    }
+}
+
 /* Flattened: the compiler then sees through the packer's callback. */
 __attribute__((flatten)) size_t event_encode(const struct event *event,
                                              uint8_t out[static EVENT_BODY_BYTES_MAX])
@@ -198,7 +269,8 @@ __attribute__((flatten)) size_t event_encode(const struct event *event,
                         count_numbers(numbers, FLY_ARRAY_COUNT(numbers)) + count_texts(&by, 1) +
                         count_numbers(&process, 1) +
                         count_numbers(reserved, FLY_ARRAY_COUNT(reserved)) +
-                        count_texts(details, FLY_ARRAY_COUNT(details)) + count_rare(event));
+                        count_texts(details, FLY_ARRAY_COUNT(details)) + count_rare(event) +
+                        count_ownership(event));
     event_pack_pair(&packer, FIELD_SEQ, event->seq);
     event_pack_pair(&packer, FIELD_TYPE, event->type);
     if (event->time_ms != 0) {
@@ -217,6 +289,7 @@ __attribute__((flatten)) size_t event_encode(const struct event *event,
     if (count_rare(event) > 0) {
         pack_rare(&packer, event);
     }
+    pack_ownership(&packer, event);
     FLY_CHECK(!w.failed);
     return w.size;
 }
@@ -272,6 +345,48 @@ static void get_devices(struct fly_reader *r, bool free, struct devices *out)
     }
 }
 
+static void get_held_devices(struct fly_reader *r, struct event *event)
+{
+    const size_t count = mp_get_array(r);
+    struct device_kind *held = event->tenure.devices.kinds;
+
+    r->failed = r->failed || count > FLY_DEVICE_KINDS_MAX;
+    for (size_t i = 0; i < count && !r->failed; i++) {
+        const struct device_kind *kind = &event->machine_devices.kinds[i];
+        const uint64_t all = kind->count < 64 ? (UINT64_C(1) << kind->count) - 1 : UINT64_MAX;
+        const uint64_t numbers = mp_get_uint_max(r, all);
+        if (numbers != 0) {
+            *held = *kind;
+            held->numbers = numbers;
+            held->count = (uint32_t)__builtin_popcountll(numbers);
+            held++;
+        }
+    }
+}
+
+static void get_tenure(struct fly_reader *r, unsigned key, struct event *event)
+{
+    struct event_tenure *t = &event->tenure;
+
+    r->failed = r->failed || !t->reserved;
+    switch (key) {
+    case FIELD_WHOLE:
+        t->whole = mp_get_uint_max(r, 1) == 1;
+        break;
+    case FIELD_HELD_DEVICES:
+        get_held_devices(r, event);
+        break;
+    case FIELD_LABELS:
+        mp_get_text(r, t->labels, sizeof t->labels);
+        break;
+    case FIELD_STARTED:
+        t->started_ms = (int64_t)mp_get_uint_max(r, INT64_MAX);
+        break;
+    default:
+        t->waited_ms = (uint32_t)mp_get_uint_max(r, UINT32_MAX);
+    }
+}
+
 static void get_rare(struct fly_reader *r, unsigned key, struct event *event)
 {
     switch (key) {
@@ -294,6 +409,22 @@ static void get_rare(struct fly_reader *r, unsigned key, struct event *event)
         break;
     case FIELD_MACHINE_LEASES:
         event->machine_leases = (uint32_t)mp_get_uint_max(r, UINT32_MAX);
+        break;
+    case FIELD_OWNER:
+        mp_get_text(r, event->owner, sizeof event->owner);
+        break;
+    case FIELD_END_CAUSE:
+        event->end_cause = (uint8_t)mp_get_uint_max(r, UINT8_MAX);
+        break;
+    case FIELD_RESERVED:
+        event->tenure.reserved = mp_get_uint_max(r, 1) == 1;
+        break;
+    case FIELD_WHOLE:
+    case FIELD_HELD_DEVICES:
+    case FIELD_LABELS:
+    case FIELD_STARTED:
+    case FIELD_WAITED:
+        get_tenure(r, key, event);
         break;
     default:
         get_seen(r, key, &event->seen);

@@ -12,7 +12,9 @@
  *               20 want, 21 by, 22 process, 23 reserved_millicores, 24 reserved_memory_bytes,
  *               25 machine_extra_millicores_free, 26 machine_labels, 27 machine_address,
  *               28 ends_ms, 29 revoked, 30 machine_devices, 31 machine_devices_free, 32 note,
- *               33 lease_s, 34 machine_leases}
+ *               33 lease_s, 34 machine_leases, 40 owner, 41 end_cause, 42 reserved, 43 whole,
+ *               44 [a bit for each held device, for each kind of 30], 45 labels, 46 started_ms,
+ *               47 waited_ms}
  *   EVENTS     {0: 1, 1 slice, 2 incarnation, 3 from, 4 to, 5 [body, ...]}   to - from + 1 bodies
  *   HEARTBEAT  {0: 3, 1 slice, 2 incarnation, 4 to}
  *
@@ -53,6 +55,19 @@ enum event_type {
     EVENT_MACHINE_CHANGED = 9, /* it has other labels or devices, or another address */
 };
 
+/* Values equal fly.v1.EndCause; 0: not known. */
+enum end_cause { END_EXPIRED = 1, END_RELEASED, END_LEASE_LOST, END_DESTROYED };
+
+/* What each event of a reservation tells of it, so that its last event alone gives its usage. */
+struct event_tenure {
+    bool reserved; /* false: the rest is zero too */
+    bool whole;
+    uint32_t waited_ms;     /* EVENT_VM_STARTED */
+    int64_t started_ms;     /* wall */
+    struct devices devices; /* with their numbers; of a whole machine, all */
+    char labels[FLY_LABELS_SIZE];
+};
+
 /* One change of a slice. Values are absolute, never differences; what does not apply is 0 or "". */
 struct event {
     uint32_t slice; /* tag, 24 bits */
@@ -83,7 +98,18 @@ struct event {
     char note[FLY_NOTE_SIZE];       /* why `by` has cordoned, revoked or destroyed it; UTF-8 */
     uint32_t lease_s;        /* a held VM has started with this lease, or has got this longer one */
     uint32_t machine_leases; /* of VM events: the machine's held VMs after the change */
+    char owner[EVENT_NAME_SIZE]; /* of VM events, unless an earlier release has made them */
+    uint8_t end_cause;           /* EVENT_VM_DESTROYED: enum end_cause */
+    struct event_tenure tenure;
 };
+
+/* Slices cordon a machine for a moment while they settle which of them has it. Every other cordon
+ * and uncordon has an author. */
+static inline bool event_is_internal(const struct event *e)
+{
+    return (e->type == EVENT_MACHINE_CORDONED || e->type == EVENT_MACHINE_UNCORDONED) &&
+           e->by[0] == '\0';
+}
 
 /* Encodes the body; returns its size in bytes. Own mistakes are FLY_CHECKed: seq and type 0, text
  * that is not terminated or not printable ASCII. */

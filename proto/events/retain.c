@@ -82,6 +82,7 @@ static size_t encode(const struct retain *r, const struct event *event,
     }
     struct event plain = *event;
     plain.details = (struct machine_details){.labels = ""};
+    plain.owner[0] = '\0';
     return event_encode(&plain, out);
 }
 

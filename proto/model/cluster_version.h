@@ -40,6 +40,8 @@ enum {
     ALLOWS(CHANGE_NAME_CONDITIONS, 20, "a condition on the name of a machine")                     \
     ALLOWS(CHANGE_TENDING, 20, "cleaning and checking machines")                                   \
     ALLOWS(CHANGE_LINE_RULES, 20, "an urgent request, or one with several parts")                  \
+    ALLOWS(CHANGE_USAGE, 20, "usage, and a history by owner or machine")                           \
+    ALLOWS(CHANGE_ROW_AUTHORS, 20, "the authors of a machines file's rows")                        \
     MIGRATES(CHANGE_CORDONS_FILE, 19, "the ledger replaces the file `cordons`")
 
 enum cluster_change {

@@ -545,6 +545,31 @@ json_t *shape_vm(const Fly__V1__Vm *vm)
     return object;
 }
 
+const char *shape_end_cause(Fly__V1__EndCause cause)
+{
+    static const char *const names[] = {
+        [FLY__V1__END_CAUSE__END_CAUSE_UNKNOWN] = "",
+        [FLY__V1__END_CAUSE__END_CAUSE_EXPIRED] = "expired",
+        [FLY__V1__END_CAUSE__END_CAUSE_RELEASED] = "released",
+        [FLY__V1__END_CAUSE__END_CAUSE_LEASE_LOST] = "lease_lost",
+        [FLY__V1__END_CAUSE__END_CAUSE_DESTROYED] = "destroyed",
+    };
+
+    return (size_t)cause < FLY_ARRAY_COUNT(names) ? names[cause] : "";
+}
+
+static void put_event_tenure(json_t **object, const Fly__V1__Event *event)
+{
+    put(object, "reserved", json_true());
+    put(object, "whole_machine", json_boolean(event->whole_machine));
+    put_if_any(object, "devices", shape_device_numbers(event->devices));
+    put_labels_if_any(object, "labels", event->labels);
+    put(object, "started_at", time_of(event->started_at_ms));
+    if (event->type == FLY__V1__EVENT_TYPE__EVENT_VM_STARTED) {
+        put(object, "waited_ms", number(event->waited_ms));
+    }
+}
+
 json_t *shape_event(const Fly__V1__Event *event, const char *cursor)
 {
     const struct running running = running_of_event(event);
@@ -580,6 +605,11 @@ json_t *shape_event(const Fly__V1__Event *event, const char *cursor)
     put_if_any(&object, "by", text_if_any(event->by));
     put_if_any(&object, "cordon_reason", text_if_any(event->cordon_reason));
     put_if_any(&object, "end_reason", text_if_any(event->end_reason));
+    put_if_any(&object, "end_cause", text_if_any(shape_end_cause(event->end_cause)));
+    put_if_any(&object, "owner", text_if_any(event->owner));
+    if (event->reserved) {
+        put_event_tenure(&object, event);
+    }
     if (cursor != NULL) {
         put(&object, "cursor", shape_cursor(cursor));
     }

@@ -154,6 +154,17 @@ void event_message_fill(struct event_message_pb *m, const struct event *event)
     device_texts_fill(&m->devices, &event->machine_devices);
     m->pb.machine_devices = m->devices.all;
     m->pb.machine_devices_free = m->devices.free;
+    m->pb.owner = m->event.owner;
+    m->pb.end_cause = (Fly__V1__EndCause)event->end_cause;
+    if (event->tenure.reserved) {
+        (void)devices_format_numbers(&event->tenure.devices, m->held_devices);
+        m->pb.reserved = true;
+        m->pb.whole_machine = event->tenure.whole;
+        m->pb.devices = m->held_devices;
+        m->pb.labels = m->event.tenure.labels;
+        m->pb.started_at_ms = event->tenure.started_ms;
+        m->pb.waited_ms = event->tenure.waited_ms;
+    }
 }
 
 static void add_tags(struct region_tags *out, const struct catalog *c,

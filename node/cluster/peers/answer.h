@@ -38,6 +38,7 @@ struct event_message_pb {
     char id[VMID_TEXT_SIZE];
     char slice[SLICE_TEXT_SIZE];
     struct device_texts devices;
+    char held_devices[DEVICE_NUMBERS_SIZE];
     struct event event;
 };
 

@@ -53,6 +53,7 @@ static void terms_fill(struct slice_call_message *m, const struct owner_call *ca
     m->pb.whole_machine = call->terms.whole;
     m->pb.reserved = call->terms.reserved;
     m->pb.lease_s = call->terms.lease_s;
+    m->pb.waited_ms = call->terms.waited_ms;
     if (devices_given(&call->terms.devices)) {
         (void)devices_format(&call->terms.devices, m->devices);
         m->pb.devices = m->devices;
@@ -144,6 +145,7 @@ static bool terms_read(const Fly__V1__SliceCallRequest *pb, struct owner_call *c
     c->terms.whole = pb->whole_machine;
     c->terms.reserved = pb->reserved;
     c->terms.lease_s = pb->lease_s;
+    c->terms.waited_ms = pb->waited_ms;
     c->largest =
         (struct size_limit){.millicores = pb->max_millicores, .memory_bytes = pb->max_memory_bytes};
     c->max_ttl_s = pb->max_ttl_s;

@@ -83,7 +83,7 @@ declare -A scope_of=([Edge/Regions]=regions [Edge/Launch]=launch [Edge/Cancel]="
     [CredentialNodes/Store]=run [CredentialNodes/Restore]=admin
     [Domains/List]="read run" [Domains/Change]=run
     [Standby/List]="read run" [Standby/RemoveOld]=run
-    [Edge/Status]=read [Edge/Destroy]=destroy [Edge/Watch]=watch [Edge/History]=watch
+    [Edge/Status]=read [Edge/Destroy]=destroy [Edge/Watch]=watch [Edge/History]=watch [Edge/Usage]=watch
     [Admin/Members]=read [Admin/Slices]=read [Admin/Leave]=admin [Admin/ClearSlice]=admin
     [Admin/ForgetSlice]=admin [Admin/ForgetMember]=admin [Admin/CreateJoinToken]=admin [Admin/ListJoinTokens]=admin
     [Admin/RevokeJoinToken]=admin [Admin/Reach]=admin [Keys/List]="read admin" [Keys/Change]=admin

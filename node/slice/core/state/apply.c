@@ -245,7 +245,7 @@ static enum slice_code apply_launch(struct step *t, const struct command *c)
     memcpy(r->region, w->region, sizeof r->region);
     r->created_ms = t->head->wall_ms;
     totals(t)->vms_started++;
-    r->seq = step_emit_lease(t, EVENT_VM_STARTED, r, c->terms.lease_s);
+    r->seq = step_emit_start(t, r, &c->terms);
     state_vm_index(t->s, slot);
     return SLICE_OK;
 }
@@ -339,15 +339,15 @@ static enum slice_code apply_destroy(struct step *t, const struct command *c)
     }
     if (devices_given(&r->tenure.devices)) {
         devices_give_back(state_devices_write(t->s, r->machine), &r->tenure.devices);
-        memset(&r->tenure.devices, 0, sizeof r->tenure.devices);
     }
     apply_end_cause(t, c, r);
     r->state = VM_DESTROYED;
+    r->seq = step_emit_end(t, r);
+    memset(&r->tenure.devices, 0, sizeof r->tenure.devices);
     r->ends_ms = 0;
     r->tenure.limit_ms = 0;
     r->destroyed_ms = t->head->wall_ms;
     totals(t)->vms_started--;
-    r->seq = step_emit_vm(t, EVENT_VM_DESTROYED, r);
     start_last_life(t, slot);
     return SLICE_OK;
 }

@@ -6,6 +6,7 @@
 #include "node/slice/core/state/apply_parts.h"
 #include "node/slice/core/state/machine_room.h"
 #include "proto/base/bytes.h"
+#include "proto/model/devices.h"
 #include "proto/model/ports/process_key.h"
 
 struct event *step_emit(struct step *t, enum event_type type)
@@ -22,6 +23,19 @@ struct event *step_emit(struct step *t, enum event_type type)
         .time_ms = t->head->wall_ms,
     };
     return e;
+}
+
+/* The event already has the machine's devices. */
+static void tell_tenure(const struct slice_record *r, struct event *e)
+{
+    e->tenure.reserved = true;
+    e->tenure.whole = r->tenure.whole;
+    e->tenure.started_ms = r->created_ms;
+    memcpy(e->tenure.labels, r->labels, sizeof e->tenure.labels);
+    e->tenure.devices = r->tenure.whole ? e->machine_devices : r->tenure.devices;
+    if (r->tenure.whole) {
+        devices_set_free(&e->tenure.devices, true);
+    }
 }
 
 uint64_t step_emit_vm(struct step *t, enum event_type type, const struct slice_record *r)
@@ -57,7 +71,42 @@ uint64_t step_emit_vm(struct step *t, enum event_type type, const struct slice_r
     if (m->has_devices) {
         slice_machine_devices(t->s, r->machine, &e->machine_devices);
     }
+    memcpy(e->owner, r->subject, sizeof e->owner);
+    if (r->tenure.reserved) {
+        tell_tenure(r, e);
+    }
     return e->seq;
+}
+
+/* A slice that has no leases destroys an expired VM with a plain DESTROY. */
+static enum end_cause end_cause_of(const struct step *t, const struct slice_record *r)
+{
+    if (t->by[0] != '\0') {
+        return strcmp(t->by, r->subject) == 0 ? END_RELEASED : END_DESTROYED;
+    }
+    if (r->ends_ms == 0 || r->ends_ms > t->s->core.totals.slice_ms) {
+        return 0;
+    }
+    const bool has_time_left = r->tenure.limit_ms == 0 || r->ends_ms < r->tenure.limit_ms;
+    return r->tenure.held && has_time_left ? END_LEASE_LOST : END_EXPIRED;
+}
+
+uint64_t step_emit_end(struct step *t, const struct slice_record *r)
+{
+    const uint64_t seq = step_emit_vm(t, EVENT_VM_DESTROYED, r);
+    struct event *e = &t->out->events[t->result->event];
+
+    e->ends_ms = 0;
+    e->end_cause = (uint8_t)end_cause_of(t, r);
+    return seq;
+}
+
+uint64_t step_emit_start(struct step *t, const struct slice_record *r, const struct vm_terms *terms)
+{
+    const uint64_t seq = step_emit_lease(t, EVENT_VM_STARTED, r, terms->lease_s);
+
+    t->out->events[t->result->event].tenure.waited_ms = r->tenure.reserved ? terms->waited_ms : 0;
+    return seq;
 }
 
 uint64_t step_emit_lease(struct step *t, enum event_type type, const struct slice_record *r,

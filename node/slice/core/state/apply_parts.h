@@ -27,6 +27,10 @@ uint64_t step_emit_vm(struct step *t, enum event_type type, const struct slice_r
 /* The same with the length of the VM's lease, which may be 0. */
 uint64_t step_emit_lease(struct step *t, enum event_type type, const struct slice_record *r,
                          uint32_t lease_s);
+uint64_t step_emit_start(struct step *t, const struct slice_record *r,
+                         const struct vm_terms *terms);
+/* The record of the destroyed VM still has its devices and its ends. */
+uint64_t step_emit_end(struct step *t, const struct slice_record *r);
 /* MACHINE_*. */
 enum slice_code apply_machine(struct step *t, const struct command *c);
 /* apply_work.c: an entry for queues; what it did is in work_effects. */

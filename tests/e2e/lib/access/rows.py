@@ -173,6 +173,7 @@ rpc("Reflection/Describe", USERS, {"symbol": "fly.v1.Edge"})
 rpc("Edge/Candidates", USERS, {"cores": 1, "memory_bytes": 10**7})
 rpc("Edge/Status", USERS, {"vm": "{vm}"})
 rpc("Edge/Trace", USERS, {"vm": "{vm}"})
+rpc("Edge/Usage", USERS)
 rpc("Edge/Watch", USERS, holds={})
 rpc("Edge/Events", USERS, holds={"since": lambda w: w.ask("Edge/Events")["cursor"], "wait_ms": 120000,
                                  "types": ["EVENT_MACHINE_REMOVED"]})

@@ -103,6 +103,7 @@ static const struct {
     {"fly.v1.Edge/Candidates", SOME, TOKEN_SCOPE_READ, 0},
     {"fly.v1.Edge/Events", SOME, TOKEN_SCOPE_WATCH, 0},
     {"fly.v1.Edge/History", SOME, TOKEN_SCOPE_WATCH, 0},
+    {"fly.v1.Edge/Usage", SOME, TOKEN_SCOPE_WATCH, 0},
     {"fly.v1.Edge/Authority", ANYBODY, 0, 0},
     {"fly.v1.Edge/Login", ANYBODY, 0, 0},
     {"fly.v1.Edge/Renew", SOME, TOKEN_SCOPE_ALL, 0},
