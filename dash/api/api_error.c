@@ -117,6 +117,7 @@ void api_refuse_failure(struct http_call *call, const struct failure *failure, b
                    .retry_after_ms = again && (status == 429 || status == 503) ? 1000 : 0,
                    .key = key,
                    .region = region,
+                   .told = failure->refusal,
                    .replaced_by = failure->refusal != NULL ? failure->refusal->replaced_by : NULL,
                });
 }

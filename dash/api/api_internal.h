@@ -56,10 +56,12 @@ struct api_refusal {
     const char *message;
     const char *hint; /* NULL: none */
     bool retryable;
-    int64_t retry_after_ms;  /* 0: not said */
-    const char *allow;       /* NULL: not said */
-    const char *key;         /* of the launch that it is about; NULL: none */
-    const char *region;      /* that the launch was for; NULL: not said */
+    int64_t retry_after_ms;       /* 0: not said */
+    const char *allow;            /* NULL: not said */
+    const char *key;              /* of the launch that it is about; NULL: none */
+    const char *region;           /* that the launch was for; NULL: not said */
+    const char *field;            /* of the request, whose value is invalid; NULL: not said */
+    const Fly__V1__Refusal *told; /* as the edge sent it; may be NULL */
     const char *replaced_by; /* the VM that a drain has launched instead; may be NULL or empty */
 };
 

@@ -13,6 +13,8 @@
 #include "dash/api/api_internal.h"
 #include "dash/api/conditions.h"
 #include "dash/api/machine_holders.h"
+#include "dash/api/machine_search.h"
+#include "dash/api/task.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/time.h"
@@ -74,16 +76,19 @@ struct row {
     struct picture_machine machine;
     struct machine_details details;
     struct devices devices;
+    bool is_host;
     struct dash_cordon cordon; /* if the machine is cordoned */
     char region[EVENT_REGION_SIZE];
 };
 
 struct scan {
     uint32_t region; /* PICTURE_NONE: all */
-    const char *part;
+    char part[EVENT_NAME_SIZE];
     char where[FLY_WHERE_SIZE];
-    char search[FLY_MACHINE_LABELS_SIZE]; /* a part of the name or of the labels */
-    uint32_t at;                          /* next index to look at */
+    struct machine_search search;
+    bool omits_holders;
+    bool omits_hosts;
+    uint32_t at; /* next index to look at */
     uint32_t limit;
     struct row *rows;
     uint32_t count;
@@ -100,8 +105,28 @@ static bool wanted(const struct scan *scan, const struct picture *p, uint32_t in
     return picture_machine(p, index, out) &&
            where_matches(scan->where, picture_details(p, index)->labels, out->name) &&
            (scan->part[0] == '\0' || strcasestr(out->name, scan->part) != NULL) &&
-           (strcasestr(out->name, scan->search) != NULL ||
-            strcasestr(picture_details(p, index)->labels, scan->search) != NULL);
+           machine_search_matches(&scan->search, p, index, out);
+}
+
+/* A host's machine has the name of its node, with its slice if a row has taken that name. The
+ * host's facts would tell the same, but only some time after a start, and not while it is down. */
+static bool is_host(const struct dash_state *state, const struct picture_machine *m)
+{
+    char name[FLY_NAME_SIZE];
+
+    for (size_t i = 0; i < state->member_count; i++) {
+        const struct dash_member *node = &state->members[i];
+        for (uint32_t k = 0; node->is_host && k < node->slice_count; k++) {
+            if (node->slices[k].tag != m->slice) {
+                continue;
+            }
+            (void)snprintf(name, sizeof name, "%.56s-%06x", node->name, m->slice & 0xffffff);
+            if (strcmp(m->name, node->name) == 0 || strcmp(m->name, name) == 0) {
+                return true;
+            }
+        }
+    }
+    return false;
 }
 
 /* Fills the page; `at` is then where the next one begins. */
@@ -117,7 +142,9 @@ static void scan_run(struct scan *scan, struct dash_state *state)
         for (uint32_t n = 0; n < API_SCAN_PIECE && scan->at < end && scan->count < scan->limit;
              n++) {
             struct row *row = &scan->rows[scan->count];
-            if (wanted(scan, p, scan->at, &row->machine)) {
+            const bool matches = wanted(scan, p, scan->at, &row->machine);
+            row->is_host = matches && is_host(state, &row->machine);
+            if (matches && !(row->is_host && scan->omits_hosts)) {
                 row->index = scan->at;
                 row->details = *picture_details(p, scan->at);
                 row->devices = *picture_devices(p, scan->at);
@@ -202,62 +229,126 @@ static json_t *unheard_of(struct dash_state *state)
     return array;
 }
 
+static void reply_machines(struct api *api, struct http_call *call, struct scan *scan)
+{
+    json_t *array = json_array();
+    uint32_t host_count = 0;
+    char next[24];
+
+    scan->rows = calloc(scan->limit, sizeof *scan->rows);
+    FLY_CHECK(scan->rows != NULL);
+    scan_run(scan, api->state);
+    struct host_facts *hosts = copy_hosts(api->state, &host_count);
+    for (uint32_t i = 0; i < scan->count; i++) {
+        const struct row *row = &scan->rows[i];
+        const struct host_facts *facts =
+            host_facts_find(hosts, host_count, row->machine.slice, row->machine.name);
+        json_t *machine = machine_of(row, facts);
+        (void)json_object_set_new(machine, "is_host", json_boolean(row->is_host || facts != NULL));
+        api_append(&array, machine);
+    }
+    free(hosts);
+    free(scan->rows);
+    (void)snprintf(next, sizeof next, "%u", scan->at - 1);
+    json_t *page = json_pack("{s:o,s:o,s:o,s:o*}", "machines", array, "next",
+                             scan->more ? json_string(next) : json_null(), "unheard",
+                             unheard_of(api->state), "search_where",
+                             scan->search.word_count == 0 && scan->search.where[0] != '\0'
+                                 ? shape_text(scan->search.where)
+                                 : NULL);
+    if (scan->omits_holders) {
+        api_reply(call, 200, NULL, page);
+    } else {
+        api_reply_with_holders(api, call, page);
+    }
+}
+
+/* Runs on a thread of the pool. */
+static void find_holders(struct task *task, struct session *session)
+{
+    struct scan *scan = task->user;
+
+    holders_fetch(&scan->search.holders, session, "", "", HOLDERS_PAGE_MS);
+}
+
+/* Without the holders, a search still finds everything else. */
+static void on_holders(struct task *task)
+{
+    struct http_call *call = http_find(task->api->server, task->call);
+    struct scan *scan = task->user;
+
+    if (call != NULL) {
+        reply_machines(task->api, call, scan);
+    }
+    holders_fini(&scan->search.holders);
+    free(scan);
+    task_destroy(task);
+}
+
+static void search_holders_first(struct api *api, struct http_call *call, const struct scan *scan)
+{
+    struct task *task = task_create_launch(api, http_token(call), on_holders);
+    struct scan *copy = malloc(sizeof *copy);
+
+    FLY_CHECK(copy != NULL);
+    *copy = *scan;
+    task->run = find_holders;
+    task->user = copy;
+    task->action.until_ms = fly_clock_boot_ms() + HOLDERS_PAGE_MS;
+    task->call = http_defer(call);
+    if (!task_submit(task)) {
+        on_holders(task);
+    }
+}
+
+/* Reads a parameter whose default is true. False: the call has its response. */
+static bool take_omission(struct http_call *call, const char *name, const char *text, bool *omits)
+{
+    *omits = strcmp(text, "false") == 0;
+    if (!*omits && text[0] != '\0' && strcmp(text, "true") != 0) {
+        api_refuse_input(call, NULL, "%s must be true or false", name);
+        return false;
+    }
+    return true;
+}
+
 void api_get_machines(struct api *api, struct http_call *call, const char *rest)
 {
     char region[API_CODE_SIZE] = "";
-    char part[EVENT_NAME_SIZE] = "";
+    char search[MACHINE_SEARCH_SIZE] = "";
     char after[24] = "";
     char limit[24] = "";
     char reservations[8] = "";
-    struct scan scan = {.region = PICTURE_NONE, .part = part};
+    char hosts[8] = "";
+    struct scan scan = {.region = PICTURE_NONE};
     const struct api_param params[] = {{"region", region, sizeof region},
-                                       {"q", part, sizeof part},
-                                       {"search", scan.search, sizeof scan.search},
+                                       {"q", scan.part, sizeof scan.part},
+                                       {"search", search, sizeof search},
                                        {"where", scan.where, sizeof scan.where},
                                        {"reservations", reservations, sizeof reservations},
+                                       {"hosts", hosts, sizeof hosts},
                                        {"after", after, sizeof after},
                                        {"limit", limit, sizeof limit}};
     uint64_t number = API_PAGE_DEFAULT;
     uint64_t last = UINT64_MAX;
-    struct host_facts *hosts = NULL;
-    uint32_t host_count = 0;
-    json_t *array = NULL;
 
     (void)rest;
     if (!api_params(call, params, FLY_ARRAY_COUNT(params)) ||
         !api_param_number(call, "limit", limit, 1, API_PAGE_MAX, &number) ||
         !api_param_number(call, "after", after, 0, PICTURE_MACHINES_MAX - 1, &last) ||
         !api_region(call, region) || !api_check_where(call, scan.where) ||
-        (region[0] != '\0' && !api_region_find(api, call, region, &scan.region))) {
-        return;
-    }
-    const bool omits_holders = strcmp(reservations, "false") == 0;
-    if (!omits_holders && reservations[0] != '\0' && strcmp(reservations, "true") != 0) {
-        api_refuse_input(call, NULL, "reservations must be true or false");
+        (region[0] != '\0' && !api_region_find(api, call, region, &scan.region)) ||
+        !take_omission(call, "reservations", reservations, &scan.omits_holders) ||
+        !take_omission(call, "hosts", hosts, &scan.omits_hosts)) {
         return;
     }
     scan.limit = (uint32_t)number;
     scan.at = last == UINT64_MAX ? 0 : (uint32_t)last + 1;
-    scan.rows = calloc(scan.limit, sizeof *scan.rows);
-    FLY_CHECK(scan.rows != NULL);
-    scan_run(&scan, api->state);
-    array = json_array();
-    hosts = copy_hosts(api->state, &host_count);
-    for (uint32_t i = 0; i < scan.count; i++) {
-        const struct picture_machine *m = &scan.rows[i].machine;
-        api_append(&array, machine_of(&scan.rows[i],
-                                      host_facts_find(hosts, host_count, m->slice, m->name)));
-    }
-    free(hosts);
-    free(scan.rows);
-    (void)snprintf(after, sizeof after, "%u", scan.at - 1);
-    json_t *page =
-        json_pack("{s:o,s:o,s:o}", "machines", array, "next",
-                  scan.more ? json_string(after) : json_null(), "unheard", unheard_of(api->state));
-    if (omits_holders) {
-        api_reply(call, 200, NULL, page);
+    machine_search_parse(&scan.search, search);
+    if (scan.search.word_count > 0) {
+        search_holders_first(api, call, &scan);
     } else {
-        api_reply_with_holders(api, call, page);
+        reply_machines(api, call, &scan);
     }
 }
 
@@ -306,6 +397,25 @@ static json_t *member_of(const struct dash_member *m)
         "slices", slices_of(m), "http", shape_text_or_null(m->http));
 }
 
+/* Newest first. */
+static json_t *node_changes_of(struct dash_state *state)
+{
+    struct dash_node_change changes[DASH_NODE_CHANGES_MAX];
+    json_t *array = json_array();
+
+    (void)pthread_mutex_lock(&state->lock);
+    const uint64_t count = state->node_change_count;
+    memcpy(changes, state->node_changes, sizeof changes);
+    (void)pthread_mutex_unlock(&state->lock);
+    for (uint64_t age = 1; age <= count && age <= DASH_NODE_CHANGES_MAX; age++) {
+        const struct dash_node_change *c = &changes[(count - age) % DASH_NODE_CHANGES_MAX];
+        api_append(&array,
+                   json_pack("{s:o,s:s,s:o}", "name", shape_text(c->name), "state",
+                             c->died ? "dead" : "alive", "time", shape_time_or_null(c->time_ms)));
+    }
+    return array;
+}
+
 void api_get_members(struct api *api, struct http_call *call, const char *rest)
 {
     struct dash_state *state = api->state;
@@ -330,7 +440,8 @@ void api_get_members(struct api *api, struct http_call *call, const char *rest)
         api_append(&array, member_of(&copies[i]));
     }
     free(copies);
-    api_reply(call, 200, NULL, json_pack("{s:o}", "members", array));
+    api_reply(call, 200, NULL,
+              json_pack("{s:o,s:o}", "members", array, "changes", node_changes_of(state)));
 }
 
 void api_get_limits(struct api *api, struct http_call *call, const char *rest)

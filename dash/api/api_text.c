@@ -7,6 +7,7 @@
 
 #include "client/lib/output/exits.h"
 #include "client/lib/output/shape.h"
+#include "client/lib/output/shape_machines_file.h"
 #include "dash/api/api_internal.h"
 #include "proto/base/append.h"
 #include "proto/base/check.h"
@@ -100,6 +101,12 @@ void api_refuse(struct http_call *call, const struct api_refusal *refusal)
     }
     if (error != NULL && refusal->replaced_by != NULL && refusal->replaced_by[0] != '\0') {
         (void)json_object_set_new(error, "replaced_by", shape_text(refusal->replaced_by));
+    }
+    if (error != NULL && refusal->field != NULL) {
+        (void)json_object_set_new(error, "field", shape_text(refusal->field));
+    }
+    if (error != NULL && refusal->told != NULL && refusal->told->n_bad_rows > 0) {
+        (void)json_object_set_new(error, "bad_rows", shape_bad_rows(refusal->told));
     }
     if (refusal->retry_after_ms > 0) {
         fly_text_append(headers, sizeof headers, &at, "Retry-After: %lld\r\n",

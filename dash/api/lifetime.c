@@ -1,5 +1,7 @@
 #include "dash/api/lifetime.h"
 
+#include <stdio.h>
+
 #include "dash/api/api_key.h"
 #include "dash/api/task.h"
 #include "fly/v1/edge.rpc.h"
@@ -20,9 +22,15 @@ bool api_take_seconds(struct http_call *call, const char *name, const json_t *va
         seconds = ms / 1000;
     }
     if (seconds < 1 || seconds > max_s) {
-        api_refuse_input(call, "for example, 600 or \"10m\"",
-                         "%s must be whole seconds, from 1 second to %u day%s", name, max_s / DAY_S,
-                         max_s == DAY_S ? "" : "s");
+        char message[128];
+        (void)snprintf(message, sizeof message,
+                       "%s must be whole seconds, from 1 second to %u day%s", name, max_s / DAY_S,
+                       max_s == DAY_S ? "" : "s");
+        api_refuse(call, &(struct api_refusal){.status = 400,
+                                               .code = "INVALID_ARGUMENT",
+                                               .message = message,
+                                               .hint = "for example, 600 or \"10m\"",
+                                               .field = name});
         return false;
     }
     *out = (uint32_t)seconds;

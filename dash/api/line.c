@@ -162,6 +162,8 @@ static void send_wait(struct api *api, struct http_call *call, Fly__V1__WaitRequ
         .reservation = {.memory_bytes = shares_cpu ? order->need.memory_bytes : 0},
         .memory_bytes = order->need.memory_bytes,
         .name = order->name,
+        .ttl_s = order->choices.ttl_s,
+        .reserves = order->choices.reserved,
         .packing = order->packing,
         .candidates = &order->candidates,
         .labels = order->choices.labels,

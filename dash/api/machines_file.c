@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/lib/machines_division.h"
 #include "client/lib/output/shape_machines_file.h"
 #include "dash/api/task.h"
 #include "dash/http/upload.h"
@@ -18,6 +19,7 @@ struct applying {
     struct api *api;
     Fly__V1__ApplyMachinesRequest request;
     char region[API_CODE_SIZE];
+    protobuf_c_boolean waits;
 };
 
 static void on_part_sent(struct task *task);
@@ -37,6 +39,52 @@ static void on_part(struct http_call *call, uint64_t offset, struct fly_bytes pa
     api_submit(call, task);
 }
 
+/* Runs on a thread of the pool, and adds to the response in task->user. */
+static void await_division(struct task *task, struct session *session)
+{
+    const struct session_limits limits = session->limits;
+    struct machines_division division;
+
+    machines_division_await(session, API_TIMEOUT_MS,
+                            (const Fly__V1__ApplyMachinesReply *)task->reply.message, &division);
+    session->limits = limits; /* the session serves other requests next */
+    machines_division_add_json(task->user, &division);
+    machines_division_fini(&division);
+}
+
+/* The file is stored, so the request has succeeded even if nothing more was observed. */
+static void on_divided(struct task *task)
+{
+    struct http_call *call = http_find(task->api->server, task->call);
+
+    if (call != NULL) {
+        api_reply(call, 200, NULL, json_incref(task->user));
+    }
+    json_decref(task->user);
+    task_destroy(task);
+}
+
+static void reply_applied(struct task *sent, struct http_call *call, bool plan)
+{
+    const struct applying *x = http_upload_state(call);
+    json_t *result =
+        shape_machines_applied((const Fly__V1__ApplyMachinesReply *)sent->reply.message, plan);
+
+    if (plan || !x->waits) {
+        api_reply(call, 200, NULL, result);
+        return;
+    }
+    struct task *task = task_create_launch(sent->api, http_token(call), on_divided);
+    machines_division_add_json(result, &(struct machines_division){.peers = NULL});
+    rpc_reply_move(&task->reply, &sent->reply);
+    task->run = await_division;
+    task->user = result;
+    task->call = sent->call;
+    if (!task_submit(task)) {
+        on_divided(task);
+    }
+}
+
 static void on_part_sent(struct task *task)
 {
     struct http_call *call = http_find(task->api->server, task->call);
@@ -48,9 +96,7 @@ static void on_part_sent(struct task *task)
     } else if (call != NULL && q->more) {
         http_upload_read(call, on_part);
     } else if (call != NULL) {
-        api_reply(call, 200, NULL,
-                  shape_machines_applied((const Fly__V1__ApplyMachinesReply *)task->reply.message,
-                                         q->plan));
+        reply_applied(task, call, q->plan);
     }
     task_destroy(task);
 }
@@ -76,9 +122,11 @@ void api_apply_machines_file(struct api *api, struct http_call *call, const char
     char replaces[24] = "";
     char plan[8] = "";
     char confirm[8] = "";
+    char wait[8] = "";
     const struct api_param params[] = {{"replaces", replaces, sizeof replaces},
                                        {"plan", plan, sizeof plan},
                                        {"confirm", confirm, sizeof confirm},
+                                       {"wait", wait, sizeof wait},
                                        {"region", given.region, sizeof given.region}};
 
     (void)rest;
@@ -86,6 +134,7 @@ void api_apply_machines_file(struct api *api, struct http_call *call, const char
         !api_param_number(call, "replaces", replaces, 0, INT64_MAX, &given.request.replaces) ||
         !take_flag(call, "plan", plan, &given.request.plan) ||
         !take_flag(call, "confirm", confirm, &given.request.confirmed) ||
+        !take_flag(call, "wait", wait, &given.waits) ||
         (given.region[0] != '\0' && !api_region(call, given.region))) {
         return;
     }

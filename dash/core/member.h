@@ -25,6 +25,7 @@ struct dash_member {
     char note[96];
     bool serving;
     bool self;
+    bool is_host;     /* it has a machine for programs, even if it is down */
     bool runs;        /* programs in VMs, now */
     uint64_t rtt_us;  /* 0: not measured */
     int64_t since_ms; /* in this state, wall time */

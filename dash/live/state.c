@@ -75,14 +75,40 @@ static bool member_same(const struct dash_member *told, const struct dash_member
                 strcmp(told->address, now->address) == 0 &&
                 strcmp(told->version, now->version) == 0 && strcmp(told->note, now->note) == 0 &&
                 told->serving == now->serving && told->self == now->self &&
-                told->runs == now->runs && told->since_ms == now->since_ms &&
-                told->generation == now->generation && told->slice_count == now->slice_count &&
-                !rtt_is_news(told->rtt_us, now->rtt_us);
+                told->runs == now->runs && told->is_host == now->is_host &&
+                told->since_ms == now->since_ms && told->generation == now->generation &&
+                told->slice_count == now->slice_count && !rtt_is_news(told->rtt_us, now->rtt_us);
     for (uint32_t i = 0; same && i < now->slice_count; i++) {
         same = told->slices[i].tag == now->slices[i].tag &&
                told->slices[i].epoch == now->slices[i].epoch;
     }
     return same;
+}
+
+static bool is_dead(const struct dash_member *m)
+{
+    return strcmp(m->state, "dead") == 0;
+}
+
+/* Both lists are sorted by name. */
+static void note_deaths(struct dash_state *state, const struct dash_member *members, size_t count)
+{
+    for (size_t i = 0, k = 0; i < count; i++) {
+        const struct dash_member *now = &members[i];
+        while (k < state->member_count && strcmp(state->members[k].name, now->name) < 0) {
+            k++;
+        }
+        const bool is_known =
+            k < state->member_count && strcmp(state->members[k].name, now->name) == 0;
+        const bool was_dead = is_known && is_dead(&state->members[k]);
+        k += is_known;
+        if (was_dead ? strcmp(now->state, "alive") == 0 : is_dead(now)) {
+            struct dash_node_change *change =
+                &state->node_changes[state->node_change_count++ % DASH_NODE_CHANGES_MAX];
+            *change = (struct dash_node_change){.died = !was_dead, .time_ms = now->since_ms};
+            (void)fly_copy_string(change->name, sizeof change->name, now->name);
+        }
+    }
 }
 
 bool dash_state_members(struct dash_state *state, const struct dash_member *members, size_t count)
@@ -97,6 +123,7 @@ bool dash_state_members(struct dash_state *state, const struct dash_member *memb
     if (same) {
         return false;
     }
+    note_deaths(state, members, count);
     if (count > 0) {
         memcpy(state->members, members, count * sizeof *members);
     }

@@ -194,9 +194,10 @@ static void await_confirmation(struct front *f, struct front_timer *timer)
     }
 }
 
-static void refuse_file(const struct applying *x)
+static void refuse_file(struct applying *x)
 {
-    const struct inventory *inventory = &x->inventory;
+    struct inventory *inventory = &x->inventory;
+    Fly__V1__Refusal refusal = FLY__V1__REFUSAL__INIT;
     char hint[REFUSAL_TEXT_SIZE] = "";
     size_t used = 0;
 
@@ -207,8 +208,15 @@ static void refuse_file(const struct applying *x)
     if (inventory->bad_line_count > INVENTORY_BAD_LINES_MAX) {
         fly_text_append(hint, sizeof hint, &used, " and more");
     }
-    front_turn_away(x->call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_NONE, false, hint, "%s",
-                    x->error.text);
+    refusal.message = x->error.text;
+    refusal.hint = hint;
+    refusal.bad_rows = inventory->bad_rows;
+    refusal.n_bad_rows = inventory->bad_line_count < INVENTORY_BAD_LINES_MAX
+                             ? inventory->bad_line_count
+                             : INVENTORY_BAD_LINES_MAX;
+    uint8_t *detail = pool_take(&x->pool, fly__v1__refusal__get_packed_size(&refusal) + 1, 1);
+    rpc_call_turn_away(x->call, FLY_INVALID_ARGUMENT, x->error.text,
+                       (struct fly_bytes){detail, fly__v1__refusal__pack(&refusal, detail)});
 }
 
 static void await_reader(struct front *f, struct front_timer *timer)

@@ -199,6 +199,18 @@ static void add_warnings(const struct pairing *p, const struct inventory *next,
     check_erasures(p, next, reply, pool);
 }
 
+static void mark_in_use(const struct catalog *catalog, const Fly__V1__ApplyMachinesReply *reply)
+{
+    struct catalog_machine m;
+
+    for (size_t i = 0; i < reply->n_changes; i++) {
+        Fly__V1__MachineRowChange *c = reply->changes[i];
+        c->in_use = c->before != NULL &&
+                    catalog_machine_lookup(catalog, c->before->name, &m) != 0 &&
+                    m.memory_free_bytes < m.memory_bytes;
+    }
+}
+
 void file_plan(const struct cluster_file *stored, const struct catalog *catalog,
                struct inventory *next, Fly__V1__ApplyMachinesReply *reply, struct pool *pool)
 {
@@ -236,5 +248,6 @@ void file_plan(const struct cluster_file *stored, const struct catalog *catalog,
             add_change(reply, NULL, &rows[i], pool);
         }
     }
+    mark_in_use(catalog, reply);
     add_warnings(&p, next, reply, pool);
 }

@@ -102,6 +102,7 @@ struct inventory {
      * others too. The count is one more than the maximum if the list is incomplete. */
     bool for_cluster;
     uint32_t bad_lines[INVENTORY_BAD_LINES_MAX];
+    char *bad_rows[INVENTORY_BAD_LINES_MAX]; /* "file:line: text" for each of those */
     size_t bad_line_count;
     char default_region[16]; /* for rows without a region; may be empty */
 };

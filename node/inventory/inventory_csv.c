@@ -351,6 +351,8 @@ static void note_bad_row(struct parse *parse)
     }
     if (inventory->bad_line_count++ < INVENTORY_BAD_LINES_MAX) {
         inventory->bad_lines[inventory->bad_line_count - 1] = parse->table->line;
+        inventory->bad_rows[inventory->bad_line_count - 1] = strdup(parse->table->error->text);
+        FLY_CHECK(inventory->bad_rows[inventory->bad_line_count - 1] != NULL);
         parse->status = FLY_OK;
     }
 }

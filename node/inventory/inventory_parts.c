@@ -21,6 +21,9 @@ void inventory_fini(struct inventory *inventory)
     for (size_t i = 0; i < inventory->warning_count; i++) {
         free(inventory->warnings[i]);
     }
+    for (size_t i = 0; i < INVENTORY_BAD_LINES_MAX; i++) {
+        free(inventory->bad_rows[i]);
+    }
     *inventory = (struct inventory){0};
 }
 

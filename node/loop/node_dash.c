@@ -349,6 +349,7 @@ static void fill_member(const struct node_dash *d, const struct gossip_member *m
 
     *out = (struct dash_member){.serving = m->meta.serving,
                                 .self = m->self,
+                                .is_host = m->meta.runs,
                                 .runs = m->meta.runs && directory_serves(m),
                                 .rtt_us = m->rtt_us,
                                 .since_ms = m->since_ms + d->wall_offset_ms,

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/command/machines_file/waiting_rows.h"
+#include "client/lib/output/waiting_rows.h"
 #include "fly/v1/admin.rpc.h"
 #include "proto/base/append.h"
 #include "proto/model/machine.h"

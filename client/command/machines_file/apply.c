@@ -13,12 +13,11 @@
 #include "client/cli/confirm.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
-#include "client/command/machines_file/division.h"
-#include "client/command/machines_file/waiting_rows.h"
+#include "client/lib/machines_division.h"
 #include "client/lib/machines_file.h"
 #include "client/lib/output/shape_machines_file.h"
 #include "client/lib/output/text.h"
-#include "fly/v1/admin.rpc.h"
+#include "client/lib/output/waiting_rows.h"
 #include "proto/base/append.h"
 #include "proto/base/check.h"
 #include "proto/base/file.h"
@@ -101,6 +100,9 @@ static int send_file(struct command *command, const Fly__V1__ApplyMachinesReques
         code = !session_interrupted() && doubtful
                    ? command_fail_as(command, &failure, EXIT_TRY_AGAIN)
                    : command_fail(command, &failure);
+        for (size_t i = 1; failure.refusal != NULL && i < failure.refusal->n_bad_rows; i++) {
+            command_say(command, "%s", failure.refusal->bad_rows[i]);
+        }
     }
     failure_fini(&failure);
     return code;
@@ -227,41 +229,24 @@ static void say_waiting(const struct command *command, const Fly__V1__SlicesRepl
     }
 }
 
-static json_t *shape_waiting(const Fly__V1__SlicesReply *told)
-{
-    json_t *rows = told != NULL ? json_array() : json_null();
-
-    for (size_t i = 0; told != NULL && i < told->n_waiting_rows; i++) {
-        (void)json_array_append_new(rows, waiting_row_json(told->waiting_rows[i]));
-    }
-    return rows;
-}
-
 static void put_result(struct command *command, const Fly__V1__ApplyMachinesReply *applied,
                        bool detach)
 {
-    size_t waiting = 0;
-    json_t *peers = detach ? NULL : machines_division_await(command, applied, &waiting);
+    struct machines_division division = {.peers = NULL};
     const char *separator = ": ";
     char name[FLY_NAME_SIZE];
-    const Fly__V1__SlicesRequest ask = FLY__V1__SLICES_REQUEST__INIT;
-    struct rpc_reply slices = {0};
-    const Fly__V1__SlicesReply *told =
-        peers != NULL && command_try(command, &rpc_admin_slices, &ask.base, &slices, NULL) == FLY_OK
-            ? (const Fly__V1__SlicesReply *)slices.message
-            : NULL;
 
+    if (!detach) {
+        machines_division_await(&command->session, command->timeout_ms, applied, &division);
+    }
     if (command->json) {
         json_t *result = shape_machines_applied(applied, false);
-        (void)json_object_set(result, "peers", peers != NULL ? peers : json_null());
-        (void)json_object_set_new(result, "waiting",
-                                  peers != NULL ? json_integer((json_int_t)waiting) : json_null());
-        (void)json_object_set_new(result, "waiting_rows", shape_waiting(told));
+        machines_division_add_json(result, &division);
         command_put_json(result);
     } else {
         put_counts(applied, "");
-        for (void *at = json_object_iter(peers); at != NULL;
-             at = json_object_iter_next(peers, at)) {
+        for (void *at = json_object_iter(division.peers); at != NULL;
+             at = json_object_iter_next(division.peers, at)) {
             text_clean(json_object_iter_key(at), name, sizeof name);
             (void)printf("%s%s has %lld", separator, name,
                          json_integer_value(json_object_iter_value(at)));
@@ -269,9 +254,27 @@ static void put_result(struct command *command, const Fly__V1__ApplyMachinesRepl
         }
         (void)putchar('\n');
     }
-    say_waiting(command, told, peers != NULL ? waiting : 0);
-    rpc_reply_fini(&slices);
-    json_decref(peers);
+    say_waiting(command, division.told, division.waiting);
+    machines_division_fini(&division);
+}
+
+static void say_in_use(const struct command *command, const Fly__V1__ApplyMachinesReply *plan)
+{
+    char names[TEXT_SIZE] = "";
+    size_t used = 0;
+    size_t count = 0;
+
+    for (size_t i = 0; i < plan->n_changes; i++) {
+        const Fly__V1__MachineRowChange *c = plan->changes[i];
+        if (c->in_use && c->before != NULL && count++ < NAMES_SHOWN) {
+            fly_text_append(names, sizeof names, &used, "%s%s", used > 0 ? ", " : "",
+                            c->before->name);
+        }
+    }
+    if (count > 0) {
+        command_say(command, "these machines are in use, and keep their VMs: %s%s", names,
+                    count > NAMES_SHOWN ? " and more" : "");
+    }
 }
 
 /* --- the steps --- */
@@ -390,6 +393,7 @@ static int follow_plan(struct command *command, struct input *input,
     }
     if (input->plan) {
         put_plan(command, &plan);
+        say_in_use(command, &plan);
         return EXIT_DONE;
     }
     return store(command, input, &plan);

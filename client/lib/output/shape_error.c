@@ -2,6 +2,7 @@
 #include "client/lib/output/exits.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/shape_cause.h"
+#include "client/lib/output/shape_machines_file.h"
 
 static json_t *action_of(const struct failure *failure)
 {
@@ -23,6 +24,9 @@ json_t *shape_error(const struct failure *failure)
     shape_add_cause(error, failure_cause(failure));
     if (failure->refusal != NULL && failure->refusal->replaced_by[0] != '\0') {
         (void)json_object_set_new(error, "replaced_by", shape_text(failure->refusal->replaced_by));
+    }
+    if (failure->refusal != NULL && failure->refusal->n_bad_rows > 0) {
+        (void)json_object_set_new(error, "bad_rows", shape_bad_rows(failure->refusal));
     }
     return json_pack("{s:o}", "error", error);
 }

@@ -54,8 +54,9 @@ json_t *shape_machines_applied(const Fly__V1__ApplyMachinesReply *reply, bool pl
     for (size_t i = 0; i < reply->n_changes; i++) {
         const Fly__V1__MachineRowChange *c = reply->changes[i];
         (void)json_array_append_new(
-            changes, json_pack("{s:s,s:o,s:o}", "action", shape_machine_action(c), "before",
-                               shape_machine_row(c->before), "after", shape_machine_row(c->after)));
+            changes, json_pack("{s:s,s:o,s:o,s:b}", "action", shape_machine_action(c), "before",
+                               shape_machine_row(c->before), "after", shape_machine_row(c->after),
+                               "in_use", c->in_use));
     }
     for (size_t i = 0; i < reply->n_warnings; i++) {
         (void)json_array_append_new(warnings, shape_text(reply->warnings[i]));
@@ -68,6 +69,16 @@ json_t *shape_machines_applied(const Fly__V1__ApplyMachinesReply *reply, bool pl
                      "numeric_addresses", (json_int_t)reply->numeric_addresses, "erases_addresses",
                      reply->erases_addresses, "erases_labels", reply->erases_labels,
                      "erases_devices", reply->erases_devices);
+}
+
+json_t *shape_bad_rows(const Fly__V1__Refusal *refusal)
+{
+    json_t *rows = json_array();
+
+    for (size_t i = 0; i < refusal->n_bad_rows; i++) {
+        (void)json_array_append_new(rows, shape_text(refusal->bad_rows[i]));
+    }
+    return rows;
 }
 
 /* A leading apostrophe makes a cell text, for the reader as for a spreadsheet. */

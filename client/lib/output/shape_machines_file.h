@@ -5,6 +5,7 @@
 #include <jansson.h>
 #include <stdbool.h>
 
+#include "fly/v1/common.pb-c.h"
 #include "fly/v1/machines_file.pb-c.h"
 
 json_t *shape_machine_row(const Fly__V1__MachineRow *row);
@@ -12,6 +13,8 @@ json_t *shape_machines_file(const Fly__V1__ExportMachinesReply *file);
 /* "add", "change", "rename" or "remove" */
 const char *shape_machine_action(const Fly__V1__MachineRowChange *change);
 json_t *shape_machines_applied(const Fly__V1__ApplyMachinesReply *reply, bool plan);
+/* The reasons for which a file was refused, one for each of its first bad rows. */
+json_t *shape_bad_rows(const Fly__V1__Refusal *refusal);
 /* Returns a text that gives the same rows when it is applied. The caller frees it. */
 char *shape_machines_csv(const Fly__V1__ExportMachinesReply *file);
 

@@ -40,6 +40,7 @@ printf 'name,region,cores,memory\nm1,SIN,x,8GB\nm2,SIN,4,8GB\nm3,SIN,4\nm2,SIN,4
 apply 64 bad.csv --yes
 expect_text "$err" "bad.csv:2: cores"
 expect_text "$err" "other bad lines: 4, 5"
+expect_text "$err" "bad.csv:4: 3 fields, the header has 4"
 head -n 1 first.csv >header.csv
 apply 64 header.csv --yes
 apply 64 missing.csv

@@ -1,6 +1,6 @@
 /* waiting_rows - the words of `doctor` and `apply` for a row that has no machine of its name. */
-#ifndef FLY_CLIENT_COMMAND_MACHINES_FILE_WAITING_ROWS_H
-#define FLY_CLIENT_COMMAND_MACHINES_FILE_WAITING_ROWS_H
+#ifndef FLY_CLIENT_LIB_OUTPUT_WAITING_ROWS_H
+#define FLY_CLIENT_LIB_OUTPUT_WAITING_ROWS_H
 
 #include <jansson.h>
 

@@ -1,4 +1,4 @@
-#include "client/command/machines_file/waiting_rows.h"
+#include "client/lib/output/waiting_rows.h"
 
 #include "client/lib/output/shape.h"
 #include "proto/base/append.h"

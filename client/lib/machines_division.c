@@ -1,9 +1,10 @@
-#include "client/command/machines_file/division.h"
+#include "client/lib/machines_division.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 #include "client/lib/machines_file.h"
+#include "client/lib/output/waiting_rows.h"
 #include "fly/v1/admin.rpc.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
@@ -26,7 +27,8 @@ struct sighting {
 };
 
 struct watch {
-    struct command *command;
+    struct session *session;
+    int64_t timeout_ms;
     struct machines_export export;
     json_t *rows;     /* a row's index, by its name and by its place */
     json_t *changes;  /* by name: true for an added or changed row, false for a removed one */
@@ -34,6 +36,12 @@ struct watch {
     struct sighting *sightings;
     size_t still_open; /* machines of removed rows that take VMs */
 };
+
+static bool call(const struct watch *w, const struct rpc_method *method,
+                 const ProtobufCMessage *request, struct rpc_reply *reply)
+{
+    return session_call_again(w->session, method, request, w->timeout_ms, reply, NULL) == FLY_OK;
+}
 
 static const char *place_key(const char *region, const char *address, char out[static KEY_SIZE])
 {
@@ -100,11 +108,10 @@ static bool look(struct watch *w)
     w->still_open = 0;
     request.limit = PAGE_SIZE;
     request.after = after;
-    session_limit(&w->command->session, w->command->timeout_ms, LOOK_BYTES);
+    session_limit(w->session, w->timeout_ms, LOOK_BYTES);
     do {
         struct rpc_reply reply = {0};
-        answered =
-            command_try(w->command, &rpc_edge_machines, &request.base, &reply, NULL) == FLY_OK;
+        answered = call(w, &rpc_edge_machines, &request.base, &reply);
         const Fly__V1__ListMachinesReply *page = (const Fly__V1__ListMachinesReply *)reply.message;
         for (size_t i = 0; answered && i < page->n_machines; i++) {
             note_machine(w, page->machines[i]);
@@ -156,7 +163,7 @@ static void await_reports(const struct watch *w)
     }
     while (is_behind) {
         struct rpc_reply reply = {0};
-        is_behind = command_try(w->command, &rpc_admin_slices, &ask.base, &reply, NULL) == FLY_OK &&
+        is_behind = call(w, &rpc_admin_slices, &ask.base, &reply) &&
                     ((const Fly__V1__SlicesReply *)reply.message)->waiting_row_count < renamed &&
                     fly_clock_boot_ms() < until_ms && session_pause(PAUSE_MS);
         rpc_reply_fini(&reply);
@@ -191,27 +198,35 @@ static json_t *count_by_peer(const struct watch *w, const Fly__V1__SlicesReply *
     return peers;
 }
 
-json_t *machines_division_await(struct command *command, const Fly__V1__ApplyMachinesReply *applied,
-                                size_t *waiting)
+void machines_division_await(struct session *session, int64_t timeout_ms,
+                             const Fly__V1__ApplyMachinesReply *applied,
+                             struct machines_division *out)
 {
     const Fly__V1__SlicesRequest ask = FLY__V1__SLICES_REQUEST__INIT;
-    struct watch w = {.command = command, .rows = json_object(), .changes = json_object()};
+    struct watch w = {.session = session,
+                      .timeout_ms = timeout_ms,
+                      .rows = json_object(),
+                      .changes = json_object()};
     struct rpc_reply slices = {0};
     struct failure failure = {0};
-    json_t *peers = NULL;
+    size_t waiting = 0;
 
-    session_limit(&command->session, command->timeout_ms, LOOK_BYTES);
-    if (command_try(command, &rpc_admin_slices, &ask.base, &slices, NULL) == FLY_OK &&
-        machines_file_export(&command->session, command->timeout_ms, &w.export, &failure) ==
-            FLY_OK &&
+    *out = (struct machines_division){.peers = NULL};
+    session_limit(session, timeout_ms, LOOK_BYTES);
+    if (call(&w, &rpc_admin_slices, &ask.base, &slices) &&
+        machines_file_export(session, timeout_ms, &w.export, &failure) == FLY_OK &&
         w.export.file.version == applied->version) {
         w.sightings = calloc(w.export.file.n_rows + 1, sizeof w.sightings[0]);
         FLY_CHECK(w.sightings != NULL);
         index_rows(&w, applied);
-        if (await_machines(&w, waiting)) {
+        if (await_machines(&w, &waiting)) {
             await_reports(&w);
-            peers = count_by_peer(&w, (const Fly__V1__SlicesReply *)slices.message);
+            out->peers = count_by_peer(&w, (const Fly__V1__SlicesReply *)slices.message);
+            out->waiting = waiting;
         }
+    }
+    if (out->peers != NULL && call(&w, &rpc_admin_slices, &ask.base, &out->reply)) {
+        out->told = (const Fly__V1__SlicesReply *)out->reply.message;
     }
     free(w.sightings);
     json_decref(w.rows);
@@ -219,5 +234,25 @@ json_t *machines_division_await(struct command *command, const Fly__V1__ApplyMac
     machines_export_fini(&w.export);
     rpc_reply_fini(&slices);
     failure_fini(&failure);
-    return peers;
+}
+
+void machines_division_add_json(json_t *result, const struct machines_division *division)
+{
+    const Fly__V1__SlicesReply *told = division->told;
+    const bool observed = division->peers != NULL;
+    json_t *rows = told != NULL ? json_array() : json_null();
+
+    for (size_t i = 0; told != NULL && i < told->n_waiting_rows; i++) {
+        (void)json_array_append_new(rows, waiting_row_json(told->waiting_rows[i]));
+    }
+    (void)json_object_set(result, "peers", observed ? division->peers : json_null());
+    (void)json_object_set_new(result, "waiting",
+                              observed ? json_integer((json_int_t)division->waiting) : json_null());
+    (void)json_object_set_new(result, "waiting_rows", rows);
+}
+
+void machines_division_fini(struct machines_division *division)
+{
+    json_decref(division->peers);
+    rpc_reply_fini(&division->reply);
 }
