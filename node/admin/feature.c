@@ -2,6 +2,7 @@
 #include "node/admin/admin.h"
 #include "node/admin/feature_state.h"
 #include "node/admin/front_settings.h"
+#include "node/admin/known_uses.h"
 #include "node/server/handler.h"
 
 extern const struct front_method cordon_methods[], machine_methods[], move_methods[],
@@ -19,6 +20,18 @@ static void turn(struct front *f, struct owner_now now)
 {
     front_settings_turn(f);
     front_cordons_turn(f, now);
+    known_uses_turn(f, now.boot_ms);
+}
+
+static int64_t deadline(const struct front *f)
+{
+    return earlier_ms(front_cordons_deadline(f), known_uses_deadline(f));
+}
+
+static void destroy(struct front *f)
+{
+    known_uses_destroy(f);
+    front_cordons_destroy(f);
 }
 
 static void abandon(struct front *f, struct owner_now now)
@@ -33,8 +46,8 @@ const struct feature admin_feature = {
     .state_size = sizeof(struct admin_state),
     .create = create,
     .turn = turn,
-    .deadline = front_cordons_deadline,
+    .deadline = deadline,
     .idle = front_cordons_idle,
     .abandon = abandon,
-    .destroy = front_cordons_destroy,
+    .destroy = destroy,
 };

@@ -10,6 +10,8 @@ struct admin_state {
     bool remembers_lan_only; /* the state directory says so, in case the book is lost */
     uint64_t machines_nonce; /* of this run: places in its pages of machines are its own */
     uint64_t regions_version;
+    bool has_quotas;
+    struct known_uses *known_uses; /* NULL: this node keeps none */
 };
 
 extern const struct feature admin_feature;

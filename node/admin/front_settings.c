@@ -8,6 +8,7 @@
 #include "node/admin/feature_state.h"
 #include "node/auth/auth.h"
 #include "node/config/config.h"
+#include "node/server/version_gate.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/base/log.h"
@@ -47,22 +48,47 @@ static const Fly__V1__Use *find_quota(const struct front *f, const char *subject
                                               &fly__v1__use__descriptor);
 }
 
-uint32_t front_quota_ttl_s(const struct front *f, const char *subject)
+bool front_own_quota(const struct front *f, const char *subject, struct quota *out)
 {
     const Fly__V1__Use *use = find_quota(f, subject);
+    struct fly_error error;
 
-    return use != NULL ? use->ttl_s : 0;
-}
-
-bool front_quota_of(const struct front *f, const char *subject, struct slice_use *max)
-{
-    const Fly__V1__Use *use = find_quota(f, subject);
-
+    *out = (struct quota){.ttl_s = 0};
     if (use != NULL) {
-        const uint64_t cores = use->cores < UINT32_MAX ? use->cores : UINT32_MAX;
-        *max = (struct slice_use){use->vms, cores * MILLICORES, use->memory_bytes};
+        out->max.vms = use->vms;
+        out->max.millicores = (use->cores < UINT32_MAX ? use->cores : UINT32_MAX) * MILLICORES;
+        out->max.memory_bytes = use->memory_bytes;
+        (void)device_counts_read(&out->max.devices, use->devices, &error);
+        out->ttl_s = use->ttl_s;
     }
     return use != NULL;
+}
+
+/* The cluster's own backups are no user, so the default does not cover them. */
+bool front_quota_of(const struct front *f, const char *subject, struct quota *out)
+{
+    if (!front_own_quota(f, subject, out) && strcmp(subject, TOKEN_BACKUP_SUBJECT) != 0) {
+        out->inherited = front_own_quota(f, TOKEN_DEFAULT_QUOTA, out);
+    }
+    return out->max.vms != 0 || out->ttl_s != 0 || quota_limits_sizes(out);
+}
+
+uint32_t front_quota_ttl_s(const struct front *f, const char *subject)
+{
+    struct quota quota;
+
+    return front_quota_of(f, subject, &quota) ? quota.ttl_s : 0;
+}
+
+static bool has_quotas(const struct token_book *book)
+{
+    for (size_t i = 0; i < token_book_count(book); i++) {
+        const struct token_note *note = token_book_at(book, i);
+        if (note->kind == TOKEN_NOTE_QUOTA && note->setting_size > 0) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* --- audiences: who reaches automatic ports, and who destroys allocations --- */
@@ -216,6 +242,7 @@ void front_settings_turn(struct front *f)
         return;
     }
     admin_state(f)->settings_taken = token_book_settings_version(book);
+    admin_state(f)->has_quotas = has_quotas(book);
     remember_lan_only(f);
     front_put_custom_regions(f);
 }
@@ -251,30 +278,59 @@ static void pack(struct token_note *note, const char *value, const ProtobufCMess
     note->setting_size = (uint8_t)protobuf_c_message_pack(setting, note->setting);
 }
 
-static const char *note_quota(const struct front *f, const Fly__V1__SetRequest *request,
-                              struct token_note *note)
+static bool has_size(const Fly__V1__Use *max)
 {
-    const Fly__V1__Quota *q = request->quota;
-    Fly__V1__Use max = FLY__V1__USE__INIT;
+    return max->vms != 0 || max->cores != 0 || max->memory_bytes != 0;
+}
 
-    if (!fly_name_ok(q->subject)) {
-        return "a subject must be 1 to 63 characters from a-z, 0-9 and -";
+/* A client that does not know a limit leaves it as it is, unless it removes the whole quota. */
+static const char *note_quota(const struct front *f, const Fly__V1__SetRequest *request,
+                              struct token_note *note, struct fly_error *error)
+{
+    static const Fly__V1__Use none = FLY__V1__USE__INIT;
+    const Fly__V1__Quota *q = request->quota;
+    const Fly__V1__Use *asked = q->max != NULL ? q->max : &none;
+    const char *subject = q->is_default ? TOKEN_DEFAULT_QUOTA : q->subject;
+    const bool limits = has_size(asked) || asked->devices[0] != '\0' || q->max_ttl_s != 0;
+    Fly__V1__Use max = FLY__V1__USE__INIT;
+    char devices[QUOTA_DEVICES_TEXT_SIZE];
+    struct quota quota;
+
+    if (q->is_default && (q->subject[0] != '\0' || q->unlimited)) {
+        return "the default quota has no subject, and cannot be unlimited";
     }
-    if (q->max != NULL) {
-        max.vms = q->max->vms;
-        max.cores = q->max->cores;
-        max.memory_bytes = q->max->memory_bytes;
+    if (!q->is_default && !fly_name_ok(q->subject)) {
+        return "a subject must be 1 to 63 characters from a-z, 0-9 and -";
     }
     if (q->max_ttl_s > WORKLOAD_TTL_MAX_S) {
         return "the longest time of a reservation is at most 366 days";
     }
-    const bool removes = max.vms == 0 && max.cores == 0 && max.memory_bytes == 0;
-    max.ttl_s = request->sets_ttl || q->max_ttl_s != 0 || removes
-                    ? q->max_ttl_s
-                    : front_quota_ttl_s(f, q->subject);
+    if (q->unlimited && limits) {
+        return "an unlimited quota cannot have a limit";
+    }
+    (void)front_own_quota(f, subject, &quota);
+    if (request->sets_devices || asked->devices[0] != '\0' || !limits) {
+        quota.max.devices.kind_count = 0;
+    }
+    if (device_counts_read(&quota.max.devices, asked->devices, error) != FLY_OK) {
+        return error->text;
+    }
+    (void)device_counts_format(&quota.max.devices, devices);
+    max.vms = asked->vms;
+    max.cores = asked->cores;
+    max.memory_bytes = asked->memory_bytes;
+    max.devices = devices;
+    max.ttl_s = request->sets_ttl || q->max_ttl_s != 0 || !limits ? q->max_ttl_s : quota.ttl_s;
+    max.unlimited = q->unlimited;
     note->kind = TOKEN_NOTE_QUOTA;
-    pack(note, q->subject, &max.base);
+    pack(note, subject, &max.base);
     return NULL;
+}
+
+static bool is_wider(const Fly__V1__Quota *q)
+{
+    return q != NULL &&
+           (q->is_default || q->unlimited || (q->max != NULL && q->max->devices[0] != '\0'));
 }
 
 static const char *note_region(const Fly__V1__Region *r, struct token_note *note)
@@ -298,7 +354,7 @@ static const char *note_region(const Fly__V1__Region *r, struct token_note *note
 }
 
 static const char *note_request(const struct front *f, const Fly__V1__SetRequest *q,
-                                struct token_note *note)
+                                struct token_note *note, struct fly_error *error)
 {
     const bool sets_ports = q->automatic_ports[0] != '\0';
     const bool sets_policy = q->destroy_policy[0] != '\0';
@@ -315,7 +371,7 @@ static const char *note_request(const struct front *f, const Fly__V1__SetRequest
         return NULL;
     }
     if (q->quota != NULL || q->region != NULL) {
-        return q->quota != NULL ? note_quota(f, q, note) : note_region(q->region, note);
+        return q->quota != NULL ? note_quota(f, q, note, error) : note_region(q->region, note);
     }
     for (enum audience audience = AUDIENCE_LAN; audience <= AUDIENCE_EVERYONE; audience++) {
         if (strcmp(q->automatic_ports, audience_name(audience)) == 0) {
@@ -331,13 +387,17 @@ static void front_set(struct front *f, const struct front_request *in)
     const Fly__V1__SetRequest *q = in->message;
     const struct gate_peer by = *in->user;
     struct token_note note = {.set_ms = front_wall_ms(f, in->now)};
-    const char *wrong = note_request(f, q, &note);
+    struct fly_error error;
+    const char *wrong = note_request(f, q, &note, &error);
     const bool sets_audience = note.kind == TOKEN_NOTE_AUDIENCE;
     const bool sets_policy = q->destroy_policy[0] != '\0';
 
     if (wrong != NULL) {
         front_turn_away(in->call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false,
                         NULL, "%s", wrong);
+        return;
+    }
+    if (is_wider(q->quota) && !front_requires(f, in->call, CHANGE_WIDER_QUOTAS)) {
         return;
     }
     const struct token_note *before = token_book_find(f->config.gate.book, note.kind, note.value);

@@ -8,13 +8,16 @@
 
 #include "fly/v1/app_nodes.pb-c.h"
 #include "node/server/handler.h"
+#include "proto/model/quota/quota.h"
 
 /* Call it once, before the other functions. */
 void front_settings_load(struct front *f);
 /* Regions that were set come into the catalog. */
 void front_settings_turn(struct front *f);
-/* A subject's limits, 0 for any. False: it has none. */
-bool front_quota_of(const struct front *f, const char *subject, struct slice_use *max);
+/* The subject's own quota, or else the default. False: it has no limit, and `out` is zero. */
+bool front_quota_of(const struct front *f, const char *subject, struct quota *out);
+/* What an admin has set for this subject, or for TOKEN_DEFAULT_QUOTA. It may have no limit. */
+bool front_own_quota(const struct front *f, const char *subject, struct quota *out);
 /* The longest life of an allocation of this user; 0: any. */
 uint32_t front_quota_ttl_s(const struct front *f, const char *subject);
 

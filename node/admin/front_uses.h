@@ -1,24 +1,33 @@
 /*
- * front_uses - what subjects have in the whole cluster, as the slices' owners count it.
+ * front_uses - what subjects have in the whole cluster, as the slices' owners count it. A slice
+ * that does not answer counts as it was last known (known_uses.h).
  */
 #ifndef FLY_NODE_ADMIN_FRONT_USES_H
 #define FLY_NODE_ADMIN_FRONT_USES_H
 
 #include "node/server/forward.h"
 #include "node/server/handler.h"
+#include "proto/model/quota/quota.h"
 
 struct uses {
     struct front *front;
     void (*done)(struct uses *u); /* once, maybe at once */
     char **subjects;              /* until `done`, like the next one */
-    struct slice_use *used;       /* of each */
+    struct quota_use *used;       /* of each, with the kinds that its quota limits */
     size_t count;
-    uint32_t silent[STREAMS_MAX]; /* slices that are not counted */
+    uint32_t silent[STREAMS_MAX]; /* slices that did not answer */
     uint32_t silent_count;
+    uint32_t uncounted; /* one of those whose use is unknown, so that `used` may be too low; or 0 */
     struct fanout fan;
 };
 
 /* The first five members are set. */
 void front_uses_count(struct uses *u);
+/* What the subject had about a second ago, without a call. O(slices). False: a slice is missing. */
+bool front_uses_recent(const struct front *f, const char *subject, const struct quota *quota,
+                       struct quota_use *out);
+/* Whether a request that adds to the use must be refused, because the count is incomplete. */
+bool front_uses_undecided(const struct uses *u);
+void front_uses_say_undecided(const struct uses *u, struct refusal *r);
 
 #endif

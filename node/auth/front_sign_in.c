@@ -2,7 +2,7 @@
  * front_sign_in - Authority, Invite, Login and Renew: how people come to a token without a shell on
  * the node that can make one.
  *
- * An invite is judged by its seal alone, so nobody keeps it. That it is used once is decided in the
+ * An invite is judged by its seal alone, and its note only lists it. A single use is decided in the
  * root slice: using it settles a key there as CANCEL does, and who finds it settled comes too late
  * (decision 0021). After the loss of that slice, the seal names its successor.
  */
@@ -12,6 +12,7 @@
 
 #include "fly/v1/edge.rpc.h"
 #include "node/auth/auth.h"
+#include "node/auth/front_tokens_parts.h"
 #include "node/auth/key_holder.h"
 #include "node/server/absence.h"
 #include "node/server/handler.h"
@@ -227,6 +228,7 @@ static void make_invite(struct front *f, const struct front_request *in)
     invite_seal_for(&invite, &f->issuer, successor_in_seal(f, router_key_home(f->config.router)));
     (void)invite_encode(&invite, word);
     invite_id_format(&invite, id);
+    front_invite_note(f, &invite, 0);
     fly_log_info("node.invited", F_STR("subject", invite.subject), F_STR("id", id),
                  F_STR("by", in->user->subject));
     reply.invite = word;
@@ -378,6 +380,7 @@ static void front_login_answer(struct front *f, struct rpc_call *call, const str
         claims_for(f, invite.subject, invite.scopes, wall_ms, invite.session_s * INT64_C(1000));
     claims.renew_s = invite.session_s;
     invite_id_format(&invite, id);
+    front_invite_note(f, &invite, wall_ms);
     fly_log_info("node.signed_in", F_STR("subject", claims.subject), F_STR("token", claims.id),
                  F_STR("invite", id));
     reply_token(f, call, &claims);

@@ -12,8 +12,10 @@
 #include "node/auth/auth.h"
 #include "node/auth/feature_state.h"
 #include "node/auth/front_tokens_parts.h"
+#include "node/server/version_gate.h"
 #include "proto/base/check.h"
 #include "proto/base/clock_watch.h"
+#include "proto/model/invite.h"
 
 enum {
     EXPIRE_MS = 60000,
@@ -77,6 +79,21 @@ bool front_token_made(struct front *f, const struct token_claims *claims)
     (void)fly_copy_string(note.value, sizeof note.value, claims->id);
     (void)fly_copy_string(note.subject, sizeof note.subject, claims->subject);
     return token_note_down(auth_state(f)->tokens, &note);
+}
+
+void front_invite_note(struct front *f, const struct invite *invite, int64_t used_ms)
+{
+    struct token_note note = {.kind = TOKEN_NOTE_INVITE,
+                              .scopes = invite->scopes,
+                              .expires_ms = (int64_t)invite->expires_s * 1000,
+                              .issued_ms = invite_issued_ms(invite),
+                              .revoked_ms = used_ms};
+
+    invite_id_format(invite, note.value);
+    (void)fly_copy_string(note.subject, sizeof note.subject, invite->subject);
+    if (front_allows(f, CHANGE_INVITE_NOTES) && token_note_ok(&note)) {
+        (void)token_note_down(auth_state(f)->tokens, &note);
+    }
 }
 
 void token_note_use(struct front *f, const struct gate_peer *user, int64_t wall_ms)
@@ -249,7 +266,8 @@ static void list(struct front *f, const struct front_request *in)
     reply.tokens = token_notes_all(book, &messages);
     for (size_t i = 0; i < token_book_count(book); i++) {
         Fly__V1__TokenNote *note = reply.tokens[i];
-        if (note->set_at_ms != 0 || (note->revoked_at_ms == 0 && note->expires_at_ms <= wall_ms)) {
+        if (note->set_at_ms != 0 || note->kind == FLY__V1__TOKEN_NOTE_KIND__TOKEN_NOTE_INVITE ||
+            (note->revoked_at_ms == 0 && note->expires_at_ms <= wall_ms)) {
             continue;
         }
         if (note->revoked_at_ms == 0) { /* with the token from which it was made */

@@ -80,4 +80,8 @@ bool token_notes_others(const struct front *f);
 /* Since when no other node was heard; 0: there is none. */
 int64_t token_unheard_ms(const struct front *f, int64_t now_ms);
 
+struct invite;
+/* For the list of open invites. `used_ms`: 0 for a new one. */
+void front_invite_note(struct front *f, const struct invite *invite, int64_t used_ms);
+
 #endif

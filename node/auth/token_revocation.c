@@ -74,6 +74,17 @@ static void revoke_tokens(struct front *f, const struct front_request *in)
                               .expires_ms = latest_ms + GATE_LIFETIME_MAX_MS,
                               .revoked_ms = latest_ms};
 
+    if (note.kind == TOKEN_NOTE_INVITE) {
+        const struct token_book *book = front_tokens_book(f);
+        if (!token_book_invites(book, token_book_find(book, note.kind, q->value),
+                                front_wall_ms(f, in->now))) {
+            front_turn_away(in->call, FLY_NOT_FOUND, FLY__V1__REASON__REASON_NOT_FOUND, false,
+                            "`flyrpc users` shows whether the user has signed in",
+                            "no open invite has this id: it may be used, withdrawn or expired");
+            return;
+        }
+        note.kind = TOKEN_NOTE_ID;
+    }
     if (!fly_copy_string(note.value, sizeof note.value, q->value) || !token_note_ok(&note)) {
         front_turn_away(in->call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false,
                         NULL, "invalid token id, subject or issuer key");

@@ -7,11 +7,9 @@
 #include "node/admin/front_settings.h"
 #include "node/admin/front_uses.h"
 #include "node/placement/feature_state.h"
-#include "proto/base/append.h"
+#include "node/placement/front_where.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"
-
-enum { USE_TEXT_SIZE = 96 };
 
 struct waiting {
     struct fly_list link;
@@ -28,9 +26,9 @@ struct front_quota {
     enum { STALE, COUNTING, COUNTED } state;
     bool gave;       /* since it was counted: `used` has what may still fail */
     bool gave_whole; /* … and lacks a whole machine, whose size only its owner knows */
-    uint32_t max_ttl_s;
-    struct slice_use max;
-    struct slice_use used;
+    struct quota quota;
+    struct quota_use counted;
+    struct quota_use used; /* that, and what was allowed since */
     struct uses uses;
 };
 
@@ -39,11 +37,8 @@ static void on_counted(struct uses *u)
     struct front_quota *q = FLY_CONTAINER(u, struct front_quota, uses);
 
     q->state = COUNTED;
+    q->counted = q->used;
     q->gave = q->gave_whole = false;
-    q->max_ttl_s = front_quota_ttl_s(u->front, q->subject);
-    if (!front_quota_of(u->front, q->subject, &q->max)) {
-        q->max = (struct slice_use){.vms = 0};
-    }
     placement_state(u->front)->next_due_ms = 0;
 }
 
@@ -69,10 +64,10 @@ static struct front_quota *quota_of(struct front *f, const char *subject)
 bool front_quota_holds(struct front *f, struct rpc_call *call, const struct launch_spec *spec)
 {
     const char *subject = front_user(call)->subject;
-    struct slice_use max;
+    struct quota quota;
 
     if (spec->cancel || spec->cores == PLACEMENT_NO_VM || spec->by[0] != '\0' ||
-        !front_quota_of(f, subject, &max)) {
+        !front_quota_of(f, subject, &quota)) {
         return false;
     }
     if (placement_state(f)->quota_waiting == FRONT_LAUNCHES_MAX) {
@@ -90,14 +85,6 @@ bool front_quota_holds(struct front *f, struct rpc_call *call, const struct laun
 
 /* --- who goes on --- */
 
-/* How many of `count` fit, of which each takes `size`. */
-static uint32_t fitting(uint32_t count, uint64_t size, uint64_t used, uint64_t max)
-{
-    const uint64_t room = max == 0 || size == 0 ? count : used < max ? (max - used) / size : 0;
-
-    return room < count ? (uint32_t)room : count;
-}
-
 static struct waiting *first_of(const struct front_quota *q)
 {
     return FLY_CONTAINER(q->waiting.next, struct waiting, link);
@@ -110,51 +97,68 @@ static void drop(struct front *f, struct waiting *w)
     free(w);
 }
 
-/* A reservation without a time gets the longest one, and its answer says so. Any other launch
- * without a time means "for good". */
-static bool is_too_long(const struct front_quota *q, const struct launch_spec *spec)
+static bool is_too_long(const struct quota *quota, const struct launch_spec *spec)
 {
-    return q->max_ttl_s != 0 && !workload_given(&spec->workload) &&
-           (spec->ttl_s != 0 ? spec->ttl_s > q->max_ttl_s : !vm_terms_given(&spec->terms));
+    return !workload_given(&spec->workload) && quota_is_too_long(quota, spec->ttl_s, &spec->terms);
 }
 
-/* 1 is less than any machine has, and 0 means that there is no limit. */
-static uint64_t left_of(uint64_t max, uint64_t used)
+static void add_vms(struct quota_use *sum, const struct launch_spec *spec, uint32_t count)
 {
-    return max == 0 ? 0 : max > used ? max - used : 1;
+    const struct reservation amount = RESERVED(spec);
+
+    quota_add_vms(sum, count, amount.millicores, amount.memory_bytes, &spec->terms.devices);
+}
+
+static uint32_t count_of(const struct launch_spec *spec)
+{
+    return spec->together != 0 ? spec->together : 1;
+}
+
+static bool is_partial(struct rpc_call *call, const struct launch_spec *spec)
+{
+    return spec->together != 0 && ((const Fly__V1__RunRequest *)rpc_call_request(call))->partial;
 }
 
 /* False: it does not fit beside those before it, and waits for what comes of them. */
 static bool allow(struct front_quota *q, struct waiting *w)
 {
     struct launch_spec *spec = &w->spec;
-    const uint32_t wanted = spec->together != 0 ? spec->together : 1;
-    const struct reservation amount = RESERVED(spec);
-    uint32_t count = fitting(wanted, 1, q->used.vms, q->max.vms);
+    const uint32_t wanted = count_of(spec);
+    const bool sizes_count = quota_limits_sizes(&q->quota);
+    struct quota_use each = quota_nothing(&q->quota);
 
-    count = fitting(count, amount.millicores, q->used.millicores, q->max.millicores);
-    count = fitting(count, amount.memory_bytes, q->used.memory_bytes, q->max.memory_bytes);
-    const bool sizes_count = q->max.millicores != 0 || q->max.memory_bytes != 0;
+    add_vms(&each, spec, 1);
+    const uint32_t count = quota_fitting(&q->quota, &q->used, &each, wanted);
     if (q->gave && (count < wanted || (sizes_count && (spec->terms.whole || q->gave_whole)))) {
         return false;
     }
-    spec->too_long = is_too_long(q, spec);
-    spec->max_ttl_s = workload_given(&spec->workload) ? 0 : q->max_ttl_s;
+    spec->too_long = is_too_long(&q->quota, spec);
+    spec->uncounted = (sizes_count || q->quota.max.vms != 0) && front_uses_undecided(&q->uses);
+    spec->max_ttl_s = workload_given(&spec->workload) ? 0 : q->quota.ttl_s;
     if (spec->terms.whole) {
-        spec->largest =
-            (struct size_limit){.millicores = left_of(q->max.millicores, q->used.millicores),
-                                .memory_bytes = left_of(q->max.memory_bytes, q->used.memory_bytes)};
+        spec->largest = quota_largest(&q->quota, &q->used);
     }
-    const bool partial =
-        spec->together != 0 && ((const Fly__V1__RunRequest *)rpc_call_request(w->call))->partial;
+    const bool fits = count == wanted || is_partial(w->call, spec);
     spec->bounded = true;
-    spec->allowed = (count == wanted || partial) && !spec->too_long ? count : 0;
-    q->used.vms += spec->allowed;
-    q->used.millicores += (uint64_t)spec->allowed * amount.millicores;
-    q->used.memory_bytes += spec->allowed * amount.memory_bytes;
+    spec->allowed = fits && !spec->too_long && !spec->uncounted ? count : 0;
+    add_vms(&q->used, spec, spec->allowed);
     q->gave = q->gave || spec->allowed > 0;
     q->gave_whole = q->gave_whole || (spec->allowed > 0 && spec->terms.whole);
     return true;
+}
+
+void front_quota_spend(const struct front *f, struct launch_spec *spec, const struct vm *vm)
+{
+    struct catalog_machine m;
+
+    if (!spec->bounded || !spec->terms.whole) {
+        return;
+    }
+    const bool known = catalog_machine_lookup(f->config.catalog, vm->machine, &m) != 0;
+    size_limit_spend(&spec->largest, vm->cores, vm->memory_bytes, known ? &m.devices : NULL);
+    for (uint32_t i = 0; !known && i < spec->largest.devices.kind_count; i++) {
+        spec->largest.devices.kinds[i].count = 0; /* it may have had them all */
+    }
 }
 
 struct front_quota *front_quota_next(struct front *f, struct rpc_call **call,
@@ -175,6 +179,7 @@ struct front_quota *front_quota_next(struct front *f, struct rpc_call **call,
         q->state = q->state == COUNTED ? STALE : q->state;
         if (q->state == STALE && q->running == 0 && waits) {
             q->state = COUNTING;
+            (void)front_quota_of(f, q->subject, &q->quota);
             front_uses_count(&q->uses);
         } else if (q->state == STALE && q->running == 0) {
             fly_list_drop(at);
@@ -191,36 +196,66 @@ void front_quota_over(struct front_quota *q)
     }
 }
 
-/* --- in words --- */
+/* --- what a launch needs --- */
 
-/* "3 VMs, 8 cores, 16 GB", of what has a limit. */
-static void use_text(struct slice_use use, struct slice_use max, char out[static USE_TEXT_SIZE])
+struct whole_survey {
+    const struct quota *quota;
+    const char *machine; /* only this one; "": any */
+    uint32_t machines;
+    uint32_t allowed;       /* of these, each alone */
+    struct quota_use least; /* of those */
+};
+
+static void survey_machine(void *visitor, const char *name, uint32_t cores, uint64_t memory_bytes,
+                           const struct devices *devices)
 {
-    char memory[FLY_TIME_TEXT_SIZE];
-    char cores[CORES_TEXT_SIZE];
-    size_t size = 0;
+    struct whole_survey *s = visitor;
+    const struct quota_use nothing = quota_nothing(s->quota);
+    struct quota_use one = nothing;
 
-    out[0] = '\0';
-    if (max.vms != 0) {
-        fly_text_append(out, USE_TEXT_SIZE, &size, "%llu VM%s", (unsigned long long)use.vms,
-                        use.vms == 1 ? "" : "s");
+    if (s->machine[0] != '\0' && strcmp(s->machine, name) != 0) {
+        return;
     }
-    if (max.millicores != 0) {
-        fly_text_append(out, USE_TEXT_SIZE, &size, "%s%s core%s", size > 0 ? ", " : "",
-                        millicores_format(use.millicores, cores),
-                        use.millicores == MILLICORES ? "" : "s");
-    }
-    if (max.memory_bytes != 0) {
-        fly_size_format(use.memory_bytes, memory);
-        fly_text_append(out, USE_TEXT_SIZE, &size, "%s%s", size > 0 ? ", " : "", memory);
+    s->machines++;
+    quota_add_vms(&one, 1, (uint64_t)cores * MILLICORES, memory_bytes, devices);
+    if (quota_judge(s->quota, &nothing, &one) == QUOTA_FITS) {
+        quota_lower(&one, s->allowed++ > 0 ? &s->least : &one);
+        s->least = one;
     }
 }
+
+bool front_quota_want(const struct front *f, const struct quota *quota,
+                      const struct launch_spec *spec, uint32_t count, struct quota_use *sum)
+{
+    const struct catalog *catalog = f->config.catalog;
+    struct catalog_wish wish = front_where_wish(f, spec);
+    struct whole_survey survey = {.quota = quota};
+    const uint32_t regions = spec->any ? catalog_region_count(catalog) : spec->region_count;
+
+    wish.visit = survey_machine;
+    wish.visitor = &survey;
+    for (uint32_t i = 0; spec->terms.whole && quota_limits_sizes(quota) && i < regions; i++) {
+        survey.machine = spec->any ? "" : spec->regions[i].machine;
+        (void)catalog_wish_sizes(
+            catalog, spec->any ? catalog_region_at(catalog, i)->code : spec->regions[i].code,
+            &wish);
+    }
+    if (survey.allowed == 0) {
+        add_vms(sum, spec, count);
+    }
+    for (uint32_t i = 0; survey.allowed > 0 && i < count; i++) {
+        (void)quota_add(sum, &survey.least);
+    }
+    return !is_too_long(quota, spec) && (survey.machines == 0 || survey.allowed > 0);
+}
+
+/* --- in words --- */
 
 static void say_too_long(const struct front_quota *q, const struct launch_spec *spec,
                          struct refusal *r)
 {
     char limit[FLY_TIME_TEXT_SIZE];
-    char hint[USE_TEXT_SIZE + FLY_TIME_TEXT_SIZE];
+    char hint[REFUSAL_TEXT_SIZE];
 
     fly_duration_format(spec->max_ttl_s, limit);
     (void)snprintf(hint, sizeof hint,
@@ -229,24 +264,36 @@ static void say_too_long(const struct front_quota *q, const struct launch_spec *
                 "%s's quota limits a reservation to %s", q->subject, limit);
 }
 
-void front_quota_say(const struct front_quota *q, const struct launch_spec *spec, struct refusal *r)
+void front_quota_say(const struct front_quota *q, struct rpc_call *call,
+                     const struct launch_spec *spec, struct refusal *r)
 {
-    struct slice_use in_use = q->used;
-    char max[USE_TEXT_SIZE];
-    char used[USE_TEXT_SIZE];
+    const struct quota_use nothing = quota_nothing(&q->quota);
+    struct quota_use wanted = nothing;
+    char max[QUOTA_TEXT_SIZE];
+    char used[QUOTA_TEXT_SIZE];
 
     if (spec->too_long) {
         say_too_long(q, spec, r);
         return;
     }
-    in_use.vms -= spec->allowed; /* those of a whole launch that found only larger machines */
-    use_text(q->max, q->max, max);
-    use_text(in_use, q->max, used);
+    const bool never = !front_quota_want(q->uses.front, &q->quota, spec,
+                                         is_partial(call, spec) ? 1 : count_of(spec), &wanted) ||
+                       quota_judge(&q->quota, &nothing, &wanted) == QUOTA_NEVER;
+    if (spec->uncounted && !never) {
+        front_uses_say_undecided(&q->uses, r);
+        return;
+    }
     refusal_set(r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_QUOTA, false,
-                "destroy a VM, or ask an admin to raise the quota: `flyrpc users quota`",
+                never ? "ask for less, or ask an admin to raise the quota: `flyrpc users quota`"
+                      : "destroy a VM, or ask an admin to raise the quota: `flyrpc users quota`",
                 "%s exceeds %s's quota of %s; in use: %s",
-                spec->allowed > 0 ? "each suitable whole machine" : "the launch", q->subject, max,
-                used);
+                spec->allowed > 0 ? "each suitable whole machine" : "the launch", q->subject,
+                quota_format(&q->quota, &q->quota.max, max),
+                quota_format(&q->quota, spec->allowed > 0 ? &q->counted : &q->used, used));
+    /* With nothing in use, the catalog has missed why the machines do not fit together. */
+    if (!never && (spec->allowed > 0 ? q->counted.vms : q->used.vms) > 0) {
+        r->cause = FLY__V1__CAUSE__CAUSE_QUOTA_IN_USE;
+    }
 }
 
 /* --- the end --- */

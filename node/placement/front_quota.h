@@ -11,6 +11,13 @@
 #define FLY_NODE_PLACEMENT_FRONT_QUOTA_H
 
 #include "node/server/handler.h"
+#include "proto/model/quota/quota.h"
+
+/* Adds the least that `count` VMs of the launch count against the quota. For whole machines, that
+ * visits the catalog's machines of the launch's regions. False: the launch is too long, or each
+ * machine that could take it exceeds the quota alone. */
+bool front_quota_want(const struct front *f, const struct quota *quota,
+                      const struct launch_spec *spec, uint32_t count, struct quota_use *sum);
 
 /* True: the call waits here, or was refused. */
 bool front_quota_holds(struct front *f, struct rpc_call *call, const struct launch_spec *spec);
@@ -19,9 +26,11 @@ struct front_quota *front_quota_next(struct front *f, struct rpc_call **call,
                                      struct launch_spec *spec);
 /* One of those has ended. NULL is fine. */
 void front_quota_over(struct front_quota *q);
-/* Why it was allowed no more. */
-void front_quota_say(const struct front_quota *q, const struct launch_spec *spec,
-                     struct refusal *r);
+/* Counts a new VM against what is left for the launch's further whole machines. */
+void front_quota_spend(const struct front *f, struct launch_spec *spec, const struct vm *vm);
+/* Why it was allowed no more. The cause QUOTA_IN_USE says that it will fit later. */
+void front_quota_say(const struct front_quota *q, struct rpc_call *call,
+                     const struct launch_spec *spec, struct refusal *r);
 /* Turns away all that wait. */
 void front_quota_abandon(struct front *f);
 /* No owner is being asked any more. */

@@ -10,6 +10,7 @@
 #include "node/placement/core/together.h"
 #include "node/placement/feature_state.h"
 #include "node/placement/front_key.h"
+#include "node/placement/front_quota.h"
 #include "node/placement/launch.h"
 #include "node/server/handler.h"
 #include "node/server/steps.h"
@@ -276,8 +277,7 @@ static void ended(struct front *f, struct launch_slot *slot)
             run->spec.allowed -= 1 + result->more;
         }
         for (uint32_t i = 0; i <= result->more && !result->replayed; i++) {
-            const struct vm *vm = &run->vms[run->t.made + i];
-            run->spec.largest = size_limit_after(run->spec.largest, vm->cores, vm->memory_bytes);
+            front_quota_spend(f, &run->spec, &run->vms[run->t.made + i]);
         }
         const bool stays = run->spec.spreads && run->spec.packing == PACKING_NONE &&
                            result->slice == launch_region(&slot->launch)->candidates[0];

@@ -50,7 +50,8 @@ static void say_nowhere(const struct front *f, const struct launch *l, struct re
                     "launch the VM with another --name", "the name %s belongs to %s", l->spec.name,
                     l->spec.name_of);
     } else if (l->spec.bounded && (l->spec.allowed == 0 || exceeds_quota(l))) {
-        front_quota_say(FLY_CONTAINER(l, struct launch_slot, launch)->quota, &l->spec, r);
+        const struct launch_slot *slot = FLY_CONTAINER(l, struct launch_slot, launch);
+        front_quota_say(slot->quota, slot->call, &l->spec, r);
     } else if (l->spec.only_existing) {
         refusal_set(r, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_REGION_FULL, true,
                     "launch without only_existing", "this key has no VM");

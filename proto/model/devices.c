@@ -62,7 +62,7 @@ static uint32_t total_of(const struct devices *d)
 }
 
 /* A kind becomes a part of a variable's name, so it has no other characters. */
-static bool name_ok(const char *name, size_t size)
+bool device_kind_ok(const char *name, size_t size)
 {
     return size < FLY_DEVICE_KIND_SIZE && name[0] >= 'a' && name[0] <= 'z' &&
            strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789_") >= size;
@@ -100,7 +100,7 @@ static bool take_name(const char **text, struct device_kind *out)
     const size_t size = strcspn(*text, "= ,;");
 
     *out = (struct device_kind){.count = 0};
-    if (!name_ok(*text, size)) {
+    if (!device_kind_ok(*text, size)) {
         return false;
     }
     memcpy(out->name, *text, size);
@@ -297,8 +297,8 @@ void devices_get(struct fly_reader *r, struct devices *out)
         fly_get_string8(r, kind->name, sizeof kind->name);
         kind->count = fly_get_u8(r);
         kind->numbers = fly_get_u64(r);
-        r->failed = r->failed || !name_ok(kind->name, strlen(kind->name)) || kind->count == 0 ||
-                    kind->count != bits(kind->numbers) ||
+        r->failed = r->failed || !device_kind_ok(kind->name, strlen(kind->name)) ||
+                    kind->count == 0 || kind->count != bits(kind->numbers) ||
                     (i > 0 && strcmp(kind[-1].name, kind->name) >= 0);
     }
     r->failed = r->failed || total_of(out) > DEVICES_MAX;

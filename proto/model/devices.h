@@ -50,6 +50,8 @@ static inline void vm_tell_terms(struct vm *vm, const struct vm_terms *terms)
 
 /* --- text --- */
 
+/* Whether the first `size` bytes are the name of a kind. */
+bool device_kind_ok(const char *name, size_t size);
 /* Adds "gpu=2 fpga" to `d`. Spaces, commas and semicolons separate the items, and a kind without a
  * count means one. It changes nothing if it fails, as it does for a kind that `d` already has. */
 enum fly_status devices_add_text(struct devices *d, const char *text, struct fly_error *error);

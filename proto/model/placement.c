@@ -69,25 +69,6 @@ bool vm_state_follows(enum vm_want want, enum vm_state state)
     return want == VM_WANT_RUN ? state == VM_CREATING || state == VM_STARTED : state == VM_STOPPING;
 }
 
-bool size_limit_allows(struct size_limit limit, uint32_t cores, uint64_t memory_bytes)
-{
-    return (limit.millicores == 0 || (uint64_t)cores * MILLICORES <= limit.millicores) &&
-           (limit.memory_bytes == 0 || memory_bytes <= limit.memory_bytes);
-}
-
-/* A spent limit becomes 1, which no machine meets, because 0 means that there is none. */
-static uint64_t limit_after(uint64_t limit, uint64_t used)
-{
-    return limit == 0 ? 0 : limit > used ? limit - used : 1;
-}
-
-struct size_limit size_limit_after(struct size_limit limit, uint32_t cores, uint64_t memory_bytes)
-{
-    limit.millicores = limit_after(limit.millicores, (uint64_t)cores * MILLICORES);
-    limit.memory_bytes = limit_after(limit.memory_bytes, memory_bytes);
-    return limit;
-}
-
 bool note_ok(const char *text)
 {
     const size_t length = strnlen(text, FLY_NOTE_SIZE);

@@ -90,10 +90,6 @@ struct size_limit {
     struct device_counts devices;
 };
 
-bool size_limit_allows(struct size_limit limit, uint32_t cores, uint64_t memory_bytes);
-/* What is left of the limit after a machine of this size. */
-struct size_limit size_limit_after(struct size_limit limit, uint32_t cores, uint64_t memory_bytes);
-
 /* Whether the text is one line of UTF-8 without control characters, and fits FLY_NOTE_SIZE.
  * Logs and events are read by this rule, so it must not become stricter. */
 bool note_ok(const char *text);

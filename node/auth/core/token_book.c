@@ -72,14 +72,14 @@ bool token_note_ok(const struct token_note *note)
     }
     switch (note->kind) {
     case TOKEN_NOTE_QUOTA:
-        return fly_name_ok(note->value);
+        return fly_name_ok(note->value) || strcmp(note->value, TOKEN_DEFAULT_QUOTA) == 0;
     case TOKEN_NOTE_REGION:
     case TOKEN_NOTE_AUDIENCE:
         return value;
     case TOKEN_NOTE_ID:
         return value && (note->subject[0] == '\0' || fly_name_ok(note->subject));
-    case TOKEN_NOTE_INVITE: /* no node notes one yet */
-        return false;
+    case TOKEN_NOTE_INVITE:
+        return value && fly_name_ok(note->subject);
     case TOKEN_NOTE_SUBJECT:
         return fly_name_ok(note->value) && note->revoked_ms > 0;
     case TOKEN_NOTE_KEY:
@@ -117,9 +117,15 @@ static uint64_t digest_of(const struct token_note *note)
     return fly_load_u64(hash);
 }
 
+/* The note of a used invite is no revocation: the slice that recorded the use refuses the next. */
+static bool is_revocation(const struct token_note *note)
+{
+    return note->revoked_ms != 0 && note->kind != TOKEN_NOTE_INVITE;
+}
+
 static bool is_made(const struct token_note *note)
 {
-    return note->kind == TOKEN_NOTE_ID && note->revoked_ms == 0;
+    return note->set_ms == 0 && !is_revocation(note);
 }
 
 static uint32_t slot_of(const struct token_book *book, enum token_note_kind kind, const char *value)
@@ -265,7 +271,7 @@ static void drop(struct token_book *book, uint32_t i)
 /* In whole steps, so that all nodes arrive at the same time. */
 static void extend(struct token_book *book, uint32_t i, int64_t passed_ms)
 {
-    if (i == UINT32_MAX || book->notes[i].revoked_ms == 0 ||
+    if (i == UINT32_MAX || !is_revocation(&book->notes[i]) ||
         book->notes[i].expires_ms > passed_ms + EXTENSION_MS) {
         return;
     }
@@ -294,7 +300,7 @@ bool token_book_wants(const struct token_book *book, const struct token_note *no
                       int64_t passed_ms)
 {
     return note->expires_ms > passed_ms ||
-           (note->revoked_ms != 0 && rivals(book, note->kind) < TOKEN_BOOK_LASTING_MAX);
+           (is_revocation(note) && rivals(book, note->kind) < TOKEN_BOOK_LASTING_MAX);
 }
 
 /* The revocation of this id, or of one from which the token was made; UINT32_MAX: there is none. */
@@ -389,4 +395,12 @@ int64_t token_book_revoked(const struct token_book *book, const char *id, const 
         return 0;
     }
     return known.subject_ms != 0 && issued_ms <= known.subject_ms ? known.subject_ms : known.key_ms;
+}
+
+bool token_book_invites(const struct token_book *book, const struct token_note *note,
+                        int64_t wall_ms)
+{
+    return note != NULL && note->kind == TOKEN_NOTE_INVITE && note->revoked_ms == 0 &&
+           note->expires_ms > wall_ms &&
+           token_book_revoked(book, note->value, note->subject, "", note->issued_ms) == 0;
 }

@@ -29,6 +29,9 @@ enum {
     TOKEN_SETTING_MAX = 208,
 };
 
+/* The value of the default quota's note. No subject has this name. */
+#define TOKEN_DEFAULT_QUOTA "*"
+
 /* Values equal fly.v1.TokenNoteKind. */
 enum token_note_kind {
     TOKEN_NOTE_ID = 1,         /* a jti */
@@ -99,5 +102,8 @@ struct token_revocations token_book_revocations(const struct token_book *book, c
  * subject and key, and one with an earlier subject mark is older. O(points). */
 int64_t token_book_revoked(const struct token_book *book, const char *id, const char *subject,
                            const char *kid, int64_t issued_ms);
+/* Whether the note is of an invite that is neither used, revoked nor expired. NULL is fine. */
+bool token_book_invites(const struct token_book *book, const struct token_note *note,
+                        int64_t wall_ms);
 
 #endif

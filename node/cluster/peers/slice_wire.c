@@ -61,6 +61,10 @@ static void terms_fill(struct slice_call_message *m, const struct owner_call *ca
     m->pb.by = (char *)call->by;
     m->pb.max_millicores = call->largest.millicores;
     m->pb.max_memory_bytes = call->largest.memory_bytes;
+    if (call->largest.devices.kind_count > 0) {
+        (void)device_counts_format(&call->largest.devices, m->max_devices);
+        m->pb.max_devices = m->max_devices;
+    }
     m->pb.max_ttl_s = call->max_ttl_s;
     m->pb.releases = call->releases;
     if (call->note != NULL) {
@@ -155,6 +159,7 @@ static bool terms_read(const Fly__V1__SliceCallRequest *pb, struct owner_call *c
     c->addition = pb->addition;
     return pb->lease_s <= FLY_LEASE_MAX_S && note_ok(pb->reason) &&
            devices_add_text(&c->terms.devices, pb->devices, &error) == FLY_OK &&
+           device_counts_read(&c->largest.devices, pb->max_devices, &error) == FLY_OK &&
            (pb->by[0] == '\0' || fly_name_ok(pb->by)) &&
            fly_copy_string(c->by, sizeof c->by, pb->by);
 }

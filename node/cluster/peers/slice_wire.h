@@ -13,12 +13,14 @@
 #include "proto/auth/token.h"
 #include "proto/base/status.h"
 #include "proto/model/placement.h"
+#include "proto/model/quota/quota.h"
 
 struct slice_call_message {
     Fly__V1__SliceCallRequest pb;
     Fly__V1__HoldId hold;
     Fly__V1__HoldId replaces;
     char devices[DEVICE_COUNTS_SIZE];
+    char max_devices[QUOTA_DEVICES_TEXT_SIZE];
 };
 
 struct slice_answer_message {

@@ -112,6 +112,10 @@ struct catalog_wish {
     /* For a whole machine: the name of the slice's host, or NULL. */
     const char *(*host_of)(const void *user, uint32_t slice);
     const void *user;
+    /* catalog_wish_sizes shows it each machine that it counts. May be NULL. */
+    void (*visit)(void *visitor, const char *name, uint32_t cores, uint64_t memory_bytes,
+                  const struct devices *devices);
+    void *visitor;
 };
 
 enum catalog_match { CATALOG_NO_MATCH, CATALOG_MATCH_FULL, CATALOG_MATCH_FITS };

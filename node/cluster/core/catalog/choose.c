@@ -99,6 +99,9 @@ static void add_sizes(const struct catalog *c, const struct shard *shard,
             continue;
         }
         bool fits = is_large_enough(m, wish);
+        if (wish->visit != NULL) {
+            wish->visit(wish->visitor, m->name, m->cores, m->memory_bytes, catalog_devices(c, m));
+        }
         out->machines++;
         out->cores_max = m->cores > out->cores_max ? m->cores : out->cores_max;
         out->memory_max_bytes =

@@ -7,12 +7,13 @@
 
 #include "node/platform/apps/core/volume_guard.h"
 #include "node/platform/apps/records/shared_state.h"
+#include "proto/model/quota/quota.h"
 
 struct decision {
     const Fly__V1__ChangeAppRequest *request;
     const struct gate_peer *user;
-    struct slice_use quota; /* of the app's owner */
-    struct slice_use used;
+    struct quota_use quota; /* of the app's owner */
+    struct quota_use used;
     struct app_records records; /* only for a deploy */
 };
 

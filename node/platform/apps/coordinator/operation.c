@@ -59,7 +59,7 @@ struct operation {
     bool counted;
     struct uses *uses;
     char *subject;
-    struct slice_use used;
+    struct quota_use used;
     Fly__V1__ChangeAppReply *reply; /* with the hosts */
 };
 
@@ -382,14 +382,20 @@ static void decide_change(struct operation *op)
     const Fly__V1__App *app = apps_resolve(r->f, &op->caller, q->owner, q->name);
     struct decision decision = {.request = q, .user = &op->caller, .used = op->used};
     struct refusal refusal;
+    struct quota quota;
 
     (void)fly_copy_string(op->owner, sizeof op->owner,
                           app != NULL           ? app->owner
                           : q->owner[0] != '\0' ? q->owner
                                                 : op->caller.subject);
-    if (front_quota_of(r->f, op->owner, &decision.quota) && !op->counted) {
+    if (front_quota_of(r->f, op->owner, &quota) && !op->counted) {
         count_uses(op);
         return;
+    }
+    decision.quota = quota.max;
+    const bool undecided = op->counted && op->uses != NULL && front_uses_undecided(op->uses);
+    if (undecided) { /* only a change that adds nothing can go on */
+        (void)quota_add(&decision.used, &quota.max);
     }
     const struct app_view view = begin_draft(op);
     if (deploys(op)) {
@@ -398,6 +404,9 @@ static void decide_change(struct operation *op)
     }
     message_free(op->reply);
     op->reply = decide(r, &view, &decision, &refusal);
+    if (op->reply == NULL && undecided && refusal.reason == FLY__V1__REASON__REASON_QUOTA) {
+        front_uses_say_undecided(op->uses, &refusal);
+    }
     struct app_refusal why;
     if (op->reply != NULL && !claim_ports(op, &why)) {
         refusal_set(&refusal, why.status, why.reason, false, why.hint, "%s", why.text);

@@ -14,7 +14,14 @@
 
 enum { PAGE_BYTES = 256 << 10, FACT_BYTES = 256 };
 
-enum fact_kind { FACT_APP, FACT_SHARED_APP, FACT_TRASHED_APP, FACT_TOKEN, FACT_REVOCATION };
+enum fact_kind {
+    FACT_APP,
+    FACT_SHARED_APP,
+    FACT_TRASHED_APP,
+    FACT_TOKEN,
+    FACT_INVITE,
+    FACT_REVOCATION
+};
 
 /* One thing that is known of a user. */
 struct fact {
@@ -69,6 +76,8 @@ static void add_tokens(const struct token_book *book, int64_t wall_ms, struct fa
         } else if (note->kind == TOKEN_NOTE_ID && note->expires_ms > wall_ms &&
                    token_book_revoked(book, note->value, "", "", INT64_MAX) == 0) {
             add(all, (struct fact){note->subject, FACT_TOKEN, note->value, NULL, note});
+        } else if (token_book_invites(book, note, wall_ms)) {
+            add(all, (struct fact){note->subject, FACT_INVITE, note->value, NULL, note});
         }
     }
 }
@@ -86,7 +95,7 @@ static Fly__V1__TokenNote *describe_token(const struct token_note *note, struct 
 {
     Fly__V1__TokenNote *out = pool_message(pool, &fly__v1__token_note__descriptor);
 
-    out->kind = FLY__V1__TOKEN_NOTE_KIND__TOKEN_NOTE_ID;
+    out->kind = (Fly__V1__TokenNoteKind)note->kind;
     out->value = pool_text(pool, note->value);
     out->subject = pool_text(pool, note->subject);
     out->scope = pool_take(pool, TOKEN_SCOPES_TEXT_SIZE, 1);
@@ -106,6 +115,7 @@ static Fly__V1__User *describe_user(const struct fact *facts, size_t count, stru
     user->shared_apps = (char **)pool_take(pool, count, sizeof(char *));
     user->trashed_apps = (char **)pool_take(pool, count, sizeof(char *));
     user->tokens = (Fly__V1__TokenNote **)pool_take(pool, count, sizeof(void *));
+    user->invites = (Fly__V1__TokenNote **)pool_take(pool, count, sizeof(void *));
     for (const struct fact *fact = facts; fact < facts + count; fact++) {
         switch (fact->kind) {
         case FACT_APP:
@@ -120,6 +130,9 @@ static Fly__V1__User *describe_user(const struct fact *facts, size_t count, stru
             break;
         case FACT_TOKEN:
             user->tokens[user->n_tokens++] = describe_token(fact->note, pool);
+            break;
+        case FACT_INVITE:
+            user->invites[user->n_invites++] = describe_token(fact->note, pool);
             break;
         case FACT_REVOCATION:
             user->revoked_at_ms = fact->note->revoked_ms;

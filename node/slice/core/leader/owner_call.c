@@ -13,6 +13,7 @@
 #include "proto/base/check.h"
 #include "proto/model/devices.h"
 #include "proto/model/machine_labels.h"
+#include "proto/model/quota/quota.h"
 #include "proto/model/vmid.h"
 
 static void answer(struct owner *o, const struct owner_call *c, enum owner_code code)
@@ -252,7 +253,11 @@ static void launch_behind(struct owner *o, const struct owner_call *c, struct fl
     next.hold = next.replaces = (struct hold_id){.slice = 0};
     for (first->behind = 0; first->behind + 1 < max; first->behind++) {
         next.key = key_next(&next.key, 1);
-        rest.largest = size_limit_after(rest.largest, next.cores, next.memory_bytes);
+        if (c->terms.whole) {
+            struct devices devices;
+            slice_machine_devices(o->state, next.machine, &devices);
+            size_limit_spend(&rest.largest, next.cores, next.memory_bytes, &devices);
+        }
         if (slice_record_find(o->state, c->subject, &next.key) != SLICE_NONE ||
             book_find(&o->book, c->subject, &next.key) != NULL ||
             (next.machine = choose(o, &rest)) == SLICE_NONE) {

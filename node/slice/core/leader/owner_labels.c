@@ -6,6 +6,7 @@
 #include "node/slice/core/leader/owner_parts.h"
 #include "proto/model/machine_filter.h"
 #include "proto/model/machine_labels.h"
+#include "proto/model/quota/quota.h"
 
 void owner_allow_formats(struct owner *o)
 {
@@ -76,14 +77,20 @@ bool owner_machine_suits(const struct owner *o, uint32_t slot, const struct vm_t
            !(terms->whole && (strcmp(name, o->own_machine) == 0 || strcmp(name, o->host) == 0));
 }
 
-static bool meets_terms(const struct owner *o, const struct owner_call *c, uint32_t slot)
+bool owner_quota_allows(const struct owner *o, const struct owner_call *c, uint32_t slot)
 {
     const struct slice_machine *m = slice_machine_at(o->state, slot);
+    struct devices devices;
 
+    slice_machine_devices(o->state, slot, &devices);
+    return size_limit_allows(&c->largest, m->cores, m->memory_bytes, &devices);
+}
+
+static bool meets_terms(const struct owner *o, const struct owner_call *c, uint32_t slot)
+{
     return owner_machine_suits(o, slot, &c->terms) &&
            book_has_devices(&o->book, slot, &c->terms.devices) &&
-           (!c->terms.whole || (book_is_empty(&o->book, slot) &&
-                                size_limit_allows(c->largest, m->cores, m->memory_bytes)));
+           (!c->terms.whole || (book_is_empty(&o->book, slot) && owner_quota_allows(o, c, slot)));
 }
 
 static bool takes(const void *user, uint32_t slot)

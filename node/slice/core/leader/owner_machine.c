@@ -216,10 +216,8 @@ void owner_offer(struct owner *o, uint32_t slot, bool offered)
 static void add_obstacles(const struct owner *o, const struct owner_call *c, uint32_t slot,
                           struct owner_room *out)
 {
-    const struct slice_machine *m = slice_machine_at(o->state, slot);
-
     if (c->terms.whole) {
-        out->over_quota = !size_limit_allows(c->largest, m->cores, m->memory_bytes);
+        out->over_quota = !owner_quota_allows(o, c, slot);
         out->fits_empty = !out->over_quota;
     } else {
         out->devices_taken = book_fits(&o->book, o->state, slot, c->region, RESERVED(c)) &&

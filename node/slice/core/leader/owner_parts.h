@@ -89,6 +89,8 @@ uint64_t owner_lease_left_ms(const struct slice_record *r, int64_t slice_ms);
 
 /* owner_labels.c. Whether the machine could meet the terms if it were empty. */
 bool owner_machine_suits(const struct owner *o, uint32_t slot, const struct vm_terms *terms);
+/* Whether the whole machine is within what is left of the caller's quota. */
+bool owner_quota_allows(const struct owner *o, const struct owner_call *c, uint32_t slot);
 /* owner_machine.c. owner_room of a launch, among the machines that suit its terms. */
 void owner_room_for(const struct owner *o, const struct owner_call *c, struct owner_room *out);
 

@@ -7,6 +7,7 @@
 #include "proto/base/check.h"
 #include "proto/model/devices.h"
 #include "proto/model/machine_labels.h"
+#include "proto/model/quota/quota.h"
 #include "proto/model/vmid.h"
 
 enum { LEADER_SIZE = 20 };
@@ -262,24 +263,49 @@ static void release_tenure(struct slice_state *s, struct packed_run *run)
 
 /* --- what its user has in all --- */
 
-/* `by`: 1, or UINT64_MAX for one less. */
-static void count_use(struct slice_state *s, uint32_t slot, const struct packed_record *p,
-                      uint64_t by)
+static void count_use(struct slice_state *s, uint32_t slot, const struct packed_record *p, bool in)
 {
     if (p->kind == RECORD_VM && p->state != VM_DESTROYED) {
-        const struct packed_run *run = p->partial ? item_at(&s->runs, slot, false) : NULL;
+        const struct packed_run *run = item_at(&s->runs, slot, false);
         const struct reservation amount = reservation_amount(
-            p->cores, p->memory_bytes, run != NULL ? run->reservation : (struct reservation){0, 0});
-        struct slice_use *use = &s->uses[p->subject];
-        use->vms += by;
-        use->millicores += by * amount.millicores;
-        use->memory_bytes += by * amount.memory_bytes;
+            p->cores, p->memory_bytes,
+            run != NULL && p->partial ? run->reservation : (struct reservation){0, 0});
+        const bool holds =
+            run != NULL && run->want == 0 && (run->whole || run->tenure.strings[0] != 0);
+        uses_count(&s->uses, p->subject, slot, amount, holds, in);
     }
 }
 
 struct slice_use slice_use_of(const struct slice_state *s, const char *subject)
 {
-    return s->uses[shared_find(&s->strings, subject, strlen(subject))];
+    return s->uses.sums[shared_find(&s->strings, subject, strlen(subject))];
+}
+
+void slice_count_devices(const struct slice_state *s, const char *subject,
+                         struct device_counts *counts)
+{
+    uint32_t at = s->uses.first_holding[shared_find(&s->strings, subject, strlen(subject))];
+
+    for (; at != 0 && counts->kind_count > 0; at = s->uses.holding_links[at].next) {
+        const struct packed_record *p = item_at(&s->records, at - 1, false);
+        struct vm_tenure tenure = {.whole = false};
+        open_tenure(s, item_at(&s->runs, at - 1, false), false, &tenure);
+        if (tenure.whole) {
+            slice_machine_devices(s, p->machine, &tenure.devices);
+        }
+        device_counts_add(counts, &tenure.devices, 1);
+    }
+}
+
+bool slice_next_subject(const struct slice_state *s, uint32_t *at,
+                        char out[static FLY_SUBJECT_SIZE])
+{
+    *at = *at == 0 ? s->uses.first_subject : s->uses.subject_links[*at].next;
+    if (*at != 0) {
+        memset(out, 0, FLY_SUBJECT_SIZE);
+        copy_string(s, *at, false, out);
+    }
+    return *at != 0;
 }
 
 /* --- all of it --- */
@@ -400,7 +426,7 @@ void record_pack(struct slice_state *s, uint32_t slot, const struct slice_record
     if (s->core.totals.labelled > 0) {
         count_labels(s, p, UINT32_MAX);
     }
-    count_use(s, slot, p, UINT64_MAX);
+    count_use(s, slot, p, false);
     p->digest = r->digest;
     p->vm = r->vm;
     p->hold_counter = r->hold.counter;
@@ -424,7 +450,7 @@ void record_pack(struct slice_state *s, uint32_t slot, const struct slice_record
     if (vm) {
         pack_run(s, slot, r);
     }
-    count_use(s, slot, p, 1);
+    count_use(s, slot, p, true);
 }
 
 void record_release(struct slice_state *s, uint32_t slot)
@@ -433,7 +459,7 @@ void record_release(struct slice_state *s, uint32_t slot)
     const struct held_strings held = held_by(p);
 
     count_labels(s, p, UINT32_MAX);
-    count_use(s, slot, p, UINT64_MAX);
+    count_use(s, slot, p, false);
     give_back(s, &held);
     if (s->core.totals.sharing && chunks_at(&s->runs, slot) != NULL) {
         release_tenure(s, chunks_write(&s->runs, slot));

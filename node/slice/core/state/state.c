@@ -58,7 +58,7 @@ size_t slice_state_size(const struct slice_config *config)
            aligned(chunks_size(sizeof(struct packed_record), max.records)) +
            aligned(chunks_size(sizeof(struct packed_run), max.records)) +
            aligned(finished_size(max.finished)) + aligned(shared_size(max.strings)) +
-           aligned((max.strings + (size_t)1) * sizeof(struct slice_use)) +
+           aligned(uses_size(max.strings, max.records)) +
            aligned(index_size(config->machines_max)) +
            aligned(buckets_size(max.records, KEY_LOAD)) +
            aligned(buckets_size(max.records, NUMBER_LOAD)) + aligned(work_size(config->jobs_max));
@@ -99,7 +99,7 @@ struct slice_state *slice_state_init(void *memory, const struct slice_config *co
     finished_init(&s->finished, carve(&at, finished_size(max.finished)), max.finished, max.records);
     key_hash_init(&s->key_hash, config->hash_seed);
     shared_init(&s->strings, carve(&at, shared_size(max.strings)), max.strings, config->hash_seed);
-    s->uses = carve(&at, (max.strings + (size_t)1) * sizeof *s->uses);
+    uses_init(&s->uses, carve(&at, uses_size(max.strings, max.records)), max.strings, max.records);
     index_init(&s->machine_by_name, carve(&at, index_size(config->machines_max)),
                config->machines_max);
     buckets_init(&s->record_by_key, carve(&at, buckets_size(max.records, KEY_LOAD)), max.records,

@@ -11,6 +11,7 @@
 #include "node/slice/core/queue/work_parts.h"
 #include "node/slice/core/state/finished.h"
 #include "node/slice/core/state/state.h"
+#include "node/slice/core/state/uses.h"
 #include "proto/base/index.h"
 
 /* Records in their last life, the first to be forgotten at the head; slots, SLICE_NONE: empty. */
@@ -59,7 +60,7 @@ struct slice_state {
     struct chunks runs;            /* packed_run of the same slots */
     struct finished_ring finished; /* its slots are behind those of the records */
     struct shared strings;
-    struct slice_use *uses; /* by the string of their subject */
+    struct slice_uses uses;
     struct index machine_by_name;
     struct key_hash key_hash;
     struct buckets record_by_key;
