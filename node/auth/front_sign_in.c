@@ -168,6 +168,14 @@ static bool edge_url(const struct front *f, const struct peer *caller, const cha
            fly_copy_string(out, INVITE_EDGES_SIZE, told);
 }
 
+/* An admin may do all that the scope tend allows, and few admins' tokens have that scope. */
+static bool may_grant(const struct gate_peer *user, uint32_t scopes)
+{
+    const uint32_t implied = (user->scopes & TOKEN_SCOPE_ADMIN) != 0 ? TOKEN_SCOPE_TEND : 0;
+
+    return (scopes & ~(user->scopes | implied)) == 0;
+}
+
 /* False: refused here. */
 static bool read_invite_request(const struct front *f, struct rpc_call *call,
                                 const struct gate_peer *user, int64_t wall_ms, struct invite *out)
@@ -193,7 +201,7 @@ static bool read_invite_request(const struct front *f, struct rpc_call *call,
         refuse(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, wrong, NULL);
         return false;
     }
-    if ((out->scopes & ~user->scopes) != 0) {
+    if (!may_grant(user, out->scopes)) {
         refuse(call, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_SCOPE_MISSING,
                "cannot grant scopes that your own token lacks", NULL);
         return false;
@@ -446,7 +454,7 @@ static void create_token(struct front *f, const struct front_request *in)
                "a token needs a subject (a-z, 0-9 and -), valid scopes, and a lifetime of at most "
                "365 days",
                NULL);
-    } else if ((scopes & ~own->scopes) != 0) {
+    } else if (!may_grant(own, scopes)) {
         refuse(in->call, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_SCOPE_MISSING,
                "cannot grant scopes that your own token lacks", NULL);
     } else if ((own->scopes & TOKEN_SCOPE_ADMIN) == 0 && strcmp(own->subject, q->subject) != 0) {

@@ -10,8 +10,8 @@
 
 enum { SCOPE_TEXT_MAX = 256 };
 
-static const char *const scope_names[] = {"regions", "launch", "read", "destroy",
-                                          "watch",   "admin",  "run",  "exec"};
+static const char *const scope_names[] = {"regions", "launch", "read", "destroy", "watch",
+                                          "admin",   "run",    "exec", "tend"};
 
 _Static_assert(TOKEN_SCOPE_ALL == (1U << sizeof scope_names / sizeof scope_names[0]) - 1, "scopes");
 

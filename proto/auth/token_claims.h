@@ -38,7 +38,8 @@ enum token_scope {
     TOKEN_SCOPE_ADMIN = 1 << 5,
     TOKEN_SCOPE_RUN = 1 << 6,
     TOKEN_SCOPE_EXEC = 1 << 7,
-    TOKEN_SCOPE_ALL = (1 << 8) - 1,
+    TOKEN_SCOPE_TEND = 1 << 8, /* its methods also accept admin, and an admin may grant it */
+    TOKEN_SCOPE_ALL = (1 << 9) - 1,
 };
 
 struct token_claims {

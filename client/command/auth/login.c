@@ -25,8 +25,8 @@ enum { KEY_SCOPE = 1, KEY_LIFE, KEY_SESSION, KEY_NAME, LOGIN_MS = 10000 };
 
 static const struct argp_option invite_options[] = {
     {"scope", KEY_SCOPE, "LIST", 0,
-     "Comma-separated scopes: regions, launch, run, exec, read, destroy, watch, admin (default: "
-     "your scopes except admin)",
+     "Comma-separated scopes: regions, launch, run, exec, read, destroy, watch, admin, tend "
+     "(default: your scopes except admin and tend)",
      0},
     {"ttl", KEY_LIFE, "TIME", 0, "Invite lifetime, at most 23h (default 23h)", 0},
     {"life", KEY_LIFE, NULL, OPTION_ALIAS, NULL, 0},
@@ -63,7 +63,7 @@ static uint32_t own_scopes(const char *text)
     struct token_claims claims = {.scopes = TOKEN_SCOPE_ALL};
 
     (void)token_claims_peek(text, &claims);
-    return claims.scopes & ~(uint32_t)TOKEN_SCOPE_ADMIN;
+    return claims.scopes & ~(uint32_t)(TOKEN_SCOPE_ADMIN | TOKEN_SCOPE_TEND);
 }
 
 static void put_invite(const struct command *command, const char *scope,

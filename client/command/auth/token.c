@@ -23,7 +23,7 @@ static const struct argp_option create_options[] = {
     {"state", KEY_STATE, "DIR", 0,
      "Sign the token locally, using the state directory of a key holder", 0},
     {"scope", KEY_SCOPE, "LIST", 0,
-     "Comma-separated scopes: regions, launch, run, exec, read, destroy, watch, admin", 0},
+     "Comma-separated scopes: regions, launch, run, exec, read, destroy, watch, admin, tend", 0},
     {"ttl", KEY_TTL, "TIME", 0, "Token lifetime, such as 30m, 1h or 7d (default 1h)", 0},
     {"subject", KEY_SUB, "NAME", 0,
      "Token owner, from a-z, 0-9 and - (default: you; with --state, " SUBJECT_DEFAULT ")", 0},
@@ -64,7 +64,7 @@ uint32_t command_scopes(const char *value)
 
     if (!read_scopes(value, &scopes)) {
         command_usage("--scope: invalid list '%.80s': valid scopes are "
-                      "regions,launch,run,exec,read,destroy,watch,admin",
+                      "regions,launch,run,exec,read,destroy,watch,admin,tend",
                       value);
     }
     return scopes;

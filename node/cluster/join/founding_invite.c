@@ -9,7 +9,7 @@ enum fly_status founding_invite(const struct identity *identity, const char *edg
                                 char out[static INVITE_TEXT_MAX], struct fly_error *error)
 {
     struct invite invite = {
-        .scopes = TOKEN_SCOPE_ALL,
+        .scopes = TOKEN_SCOPE_ALL & ~TOKEN_SCOPE_TEND,
         .expires_s = (uint32_t)((now_ms + INVITE_LIFE_MAX_MS) / 1000),
         .session_s = INVITE_SESSION_DEFAULT_MS / 1000,
         .subject = "admin",

@@ -191,7 +191,7 @@ static void test_scopes(void **state)
     assert_true(token_scopes_parse("launch,read", ',', &scopes));
     assert_int_equal(scopes, TOKEN_SCOPE_LAUNCH | TOKEN_SCOPE_READ);
     token_scopes_format(TOKEN_SCOPE_ALL, ',', text);
-    assert_string_equal(text, "regions,launch,read,destroy,watch,admin,run,exec");
+    assert_string_equal(text, "regions,launch,read,destroy,watch,admin,run,exec,tend");
     assert_true(token_scopes_parse(text, ',', &scopes));
     assert_int_equal(scopes, TOKEN_SCOPE_ALL);
     token_scopes_format(0, ',', text);
