@@ -77,6 +77,7 @@ struct row {
     struct machine_details details;
     struct devices devices;
     bool is_host;
+    struct machine_care care;
     struct dash_cordon cordon; /* if the machine is cordoned */
     char region[EVENT_REGION_SIZE];
 };
@@ -148,6 +149,8 @@ static void scan_run(struct scan *scan, struct dash_state *state)
                 row->index = scan->at;
                 row->details = *picture_details(p, scan->at);
                 row->devices = *picture_devices(p, scan->at);
+                row->care = *row->machine.care;
+                row->machine.care = &row->care;
                 if (row->machine.cordoned) {
                     row->cordon =
                         dash_cordons_find(&state->cordons, row->machine.slice, row->machine.name);

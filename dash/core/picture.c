@@ -33,6 +33,7 @@ static size_t lay_out(struct picture *p, uint8_t *memory, uint32_t machines_max)
     p->rows = take(memory, &offset, machines_max * sizeof *p->rows);
     p->details = take(memory, &offset, machines_max * sizeof *p->details);
     p->devices = take(memory, &offset, machines_max * sizeof *p->devices);
+    p->cares = take(memory, &offset, machines_max * sizeof *p->cares);
     p->cells = take(memory, &offset, machines_max);
     p->region_of = take(memory, &offset, machines_max * sizeof *p->region_of);
     p->queue = take(memory, &offset, machines_max * sizeof *p->queue);
@@ -110,6 +111,16 @@ const struct devices *picture_devices(const struct picture *p, uint32_t index)
     return &p->devices[index];
 }
 
+/* Like equip. */
+static void set_care(struct picture *p, uint32_t i, const struct machine_care *care)
+{
+    static const struct machine_care none;
+
+    if (machine_care_given(care) || machine_care_given(&p->cares[i])) {
+        p->cares[i] = care != NULL ? *care : none;
+    }
+}
+
 /* An event of a machine that is there and stays. */
 static void fold(struct picture *p, uint32_t i, const struct event *e)
 {
@@ -128,6 +139,7 @@ static void fold(struct picture *p, uint32_t i, const struct event *e)
         describe(p, i, &e->details);
     }
     equip(p, i, &e->machine_devices);
+    set_care(p, i, &e->care);
     n.cores_free = e->machine_cores_free;
     n.extra_millicores_free = e->machine_extra_millicores_free;
     n.memory_free_bytes = e->machine_memory_free_bytes;
@@ -207,6 +219,7 @@ enum fly_status picture_snapshot_put(struct picture *p, uint32_t slice,
     p->rows[i].generation = s->generation;
     describe(p, i, m->details);
     equip(p, i, m->devices);
+    set_care(p, i, m->care);
     const struct picture_numbers n = {.memory_bytes = m->memory_bytes,
                                       .memory_free_bytes = m->memory_free_bytes,
                                       .cores = m->cores,
@@ -294,6 +307,7 @@ bool picture_machine(const struct picture *p, uint32_t index, struct picture_mac
                                     .memory_bytes = n.memory_bytes,
                                     .memory_free_bytes = n.memory_free_bytes,
                                     .cordoned = n.cordoned,
+                                    .care = &p->cares[index],
                                     .unreachable =
                                         p->rows[index].withheld ||
                                         picture_slice_silent(&p->slices[p->rows[index].slice])};

@@ -60,6 +60,7 @@ struct picture_machine {
     bool unreachable; /* told by picture_machine, by picture_hear of its slice */
     const struct machine_details *details; /* only for picture_snapshot_put; may be NULL */
     const struct devices *devices;         /* likewise */
+    const struct machine_care *care; /* may be NULL; picture_machine lends it until a change */
 };
 
 struct picture_region {

@@ -14,6 +14,7 @@
 #include "node/cluster_file/plan.h"
 #include "node/config/config.h"
 #include "node/server/front_timers.h"
+#include "node/server/version_gate.h"
 #include "proto/base/append.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -127,6 +128,17 @@ static bool needs_decision(const struct applying *x, const struct file_content *
     return false;
 }
 
+/* A peer of an earlier release would not clean its machines. False: the call is refused. */
+static bool may_clean(const struct applying *x)
+{
+    for (size_t i = 0; i < x->inventory.machine_count; i++) {
+        if (x->inventory.machines[i].clean_s != 0) {
+            return front_requires(x->replica->f, x->call, CHANGE_TENDING);
+        }
+    }
+    return true;
+}
+
 static void compare(struct applying *x, bool damaged)
 {
     struct file_replica *r = x->replica;
@@ -136,7 +148,7 @@ static void compare(struct applying *x, bool damaged)
     x->reply.damaged = damaged;
     file_plan(&r->shown, r->f->config.catalog, &x->inventory, &x->reply, &x->pool);
     struct file_content *content = file_content_pack(&x->inventory);
-    if (!needs_decision(x, content)) {
+    if (!may_clean(x) || !needs_decision(x, content)) {
         file_content_free(content);
         finish(x);
         return;

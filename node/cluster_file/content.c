@@ -7,6 +7,7 @@
 #include "fly/v1/machines_file_nodes.pb-c.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
+#include "proto/model/care.h"
 
 Fly__V1__MachineRow *file_row_message(const struct inventory_machine *row, struct pool *pool)
 {
@@ -22,6 +23,7 @@ Fly__V1__MachineRow *file_row_message(const struct inventory_machine *row, struc
     m->memory_bytes = row->memory_bytes + row->memory_reserved_bytes;
     m->memory_allocated_bytes = row->memory_reserved_bytes;
     m->unavailable = row->cordoned;
+    m->clean_s = row->clean_s;
     return m;
 }
 
@@ -32,8 +34,10 @@ static bool read_row(const Fly__V1__MachineRow *m, struct inventory_machine *row
     row->memory_bytes = m->memory_bytes - m->memory_allocated_bytes;
     row->memory_reserved_bytes = m->memory_allocated_bytes;
     row->cordoned = m->unavailable;
+    row->clean_s = m->clean_s;
     return m->cores > m->cores_allocated && m->memory_bytes > m->memory_allocated_bytes &&
-           fly_name_ok(m->name) && fly_copy_string(row->name, sizeof row->name, m->name) &&
+           m->clean_s <= CARE_CLEAN_MAX_S && fly_name_ok(m->name) &&
+           fly_copy_string(row->name, sizeof row->name, m->name) &&
            fly_copy_string(row->region, sizeof row->region, m->region) &&
            fly_copy_string(row->address, sizeof row->address, m->address) &&
            fly_copy_string(row->labels, sizeof row->labels, m->labels) &&

@@ -90,8 +90,8 @@ static bool differs(row_pointer a, row_pointer b)
 {
     return strcmp(a->region, b->region) != 0 || strcmp(a->address, b->address) != 0 ||
            strcmp(a->labels, b->labels) != 0 || strcmp(a->devices, b->devices) != 0 ||
-           a->cores != b->cores || a->cores_reserved != b->cores_reserved ||
-           a->memory_bytes != b->memory_bytes ||
+           a->clean_s != b->clean_s || a->cores != b->cores ||
+           a->cores_reserved != b->cores_reserved || a->memory_bytes != b->memory_bytes ||
            a->memory_reserved_bytes != b->memory_reserved_bytes || a->cordoned != b->cordoned;
 }
 

@@ -59,6 +59,7 @@ struct inventory_machine {
     char address[128];                    /* may be empty in our own form */
     char labels[FLY_MACHINE_LABELS_SIZE]; /* as machine_labels_parse writes them */
     char devices[DEVICE_COUNTS_SIZE];     /* as devices_format writes them */
+    uint32_t clean_s;                     /* how long a cleaning may take; 0: it gets none */
     uint32_t cores;
     uint32_t cores_reserved;
     uint64_t memory_bytes;

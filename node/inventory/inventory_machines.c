@@ -2,9 +2,9 @@
  * inventory_machines - rows of a machines file.
  *
  * Ours: name,region,cores,memory_bytes, and optional address, cores_allocated, memory_allocated,
- * status, labels, devices, gpus. A hostname is a name where there is none. The ancestor's has
- * neither: the name is made from region and address, so that it stays the same when rows are moved,
- * added or taken out.
+ * status, labels, devices, gpus, clean. A hostname is a name where there is none. The ancestor's
+ * has neither: the name is made from region and address, so that it stays the same when rows are
+ * moved, added or taken out.
  */
 #include <ctype.h>
 #include <stdio.h>
@@ -12,6 +12,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "node/inventory/inventory_clean.h"
 #include "node/inventory/inventory_csv.h"
 #include "node/inventory/inventory_devices.h"
 #include "node/inventory/inventory_parts.h"
@@ -70,6 +71,7 @@ static const struct csv_column columns[] = {
     {"labels", LABELS | CSV_SPARE | CSV_LENIENT | CSV_LIST},
     {"devices", DEVICES | CSV_SPARE | CSV_LENIENT | CSV_LIST},
     {"gpus", GPUS | CSV_SPARE | CSV_LENIENT},
+    {"clean", CLEAN | CSV_SPARE | CSV_LENIENT},
     /* the ancestor's, of no use here */
     {"scheme", CSV_DROPPED},
     {"datacenter", CSV_DROPPED},
@@ -446,6 +448,7 @@ static enum fly_status keep_spare(struct inventory *inventory, struct csv_table 
     }
     take_status(table, machine);
     inventory_take_devices(table, machine);
+    inventory_take_clean(table, machine);
     inventory_unwarn(inventory, warnings);
     inventory->warnings_lost = lost;
     inventory->spare[inventory->spare_count++] = *machine;
@@ -507,6 +510,7 @@ static enum fly_status take_row(void *user, struct csv_table *table)
     take_status(table, &machine);
     take_labels(table, &machine);
     inventory_take_devices(table, &machine);
+    inventory_take_clean(table, &machine);
     if (!inventory_reserve((void **)&rows->machines, &rows->room, rows->count, sizeof machine)) {
         return no_memory(table);
     }

@@ -24,6 +24,7 @@ enum {
     LABELS,
     DEVICES,
     GPUS,
+    CLEAN,
 };
 
 /* MEMORY_WITH_UNIT if the file has none. */

@@ -277,6 +277,7 @@ static void on_snapshot_put(void *user, uint32_t tag, const struct catalog_machi
         (void)fly_copy_string(details.address, sizeof details.address, m->address);
         to.details = &details;
         to.devices = &m->devices;
+        to.care = m->care;
         dash_snapshot_put(n->dash->dash, tag, &to, m->region);
     }
 }

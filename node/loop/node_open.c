@@ -16,6 +16,7 @@
 #include "node/loop/features.h"
 #include "node/loop/node_gateways.h"
 #include "node/loop/node_parts.h"
+#include "node/slice/core/state/cleanings.h"
 #include "node/slice/core/state/machine_room.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
@@ -103,15 +104,18 @@ void node_put_machines(struct node *n, const struct slice_state *s)
     for (uint32_t slot = 0; slot < slice_machine_slots(s); slot++) {
         const struct slice_machine *m = slice_machine_at(s, slot);
         struct catalog_machine to = {.cores = m->cores,
-                                     .cores_free = m->cores - m->cores_used,
+                                     .cores_free = machine_cores_free(m),
                                      .extra_millicores_free = machine_extra_millicores(m),
                                      .memory_bytes = m->memory_bytes,
-                                     .memory_free_bytes = m->memory_bytes - m->memory_used_bytes,
+                                     .memory_free_bytes = machine_memory_free(m),
                                      .cordoned = m->cordoned,
                                      .lease_s = m->lease_s,
                                      .labels = slice_machine_details(s, slot)->labels,
                                      .address = slice_machine_details(s, slot)->address};
         slice_machine_devices(s, slot, &to.devices);
+        struct machine_care care;
+        slice_machine_care(s, slot, &care);
+        to.care = &care;
         (void)fly_copy_string(to.name, sizeof to.name, m->name);
         (void)fly_copy_string(to.region, sizeof to.region, m->region);
         if (m->name[0] != '\0' && streams_snapshot_put(n->streams, sum->tag, &to) != FLY_OK) {

@@ -341,7 +341,7 @@ void front_launch_choose(struct front *f, struct launch_spec *spec)
 {
     uint32_t left = LAUNCH_CANDIDATES_MAX;
 
-    if (launch_selects(spec) && !launch_named(spec)) {
+    if ((launch_selects(spec) || vm_terms_given(&spec->terms)) && !launch_named(spec)) {
         front_where_choose(f, spec);
         return;
     }

@@ -11,6 +11,7 @@
 #include "node/cluster/peers/slice_wire.h"
 #include "node/placement/launch.h"
 #include "node/server/handler.h"
+#include "node/slice/core/state/cleanings.h"
 #include "node/slice/core/state/machine_room.h"
 #include "node/vms/vm.h"
 #include "proto/base/check.h"
@@ -362,7 +363,11 @@ static void front_machines(struct front *f, const struct front_request *in)
     const struct slice_state *s = owner_state(owner);
     Fly__V1__SliceMachine *machines = calloc(MACHINES_PAGE, sizeof *machines);
     Fly__V1__SliceMachine **pointers = calloc(MACHINES_PAGE, sizeof *pointers);
-    struct device_texts *texts = calloc(MACHINES_PAGE, sizeof *texts);
+    struct {
+        struct device_texts devices;
+        struct machine_care care;
+        struct care_message message;
+    } *texts = calloc(MACHINES_PAGE, sizeof *texts);
     FLY_CHECK(machines != NULL && pointers != NULL && texts != NULL);
     uint32_t slot = q->after;
     for (; slot < slice_machine_slots(s) && reply.n_machines < MACHINES_PAGE; slot++) {
@@ -375,17 +380,21 @@ static void front_machines(struct front *f, const struct front_request *in)
         to->name = (char *)m->name;
         to->region = (char *)m->region;
         to->cores = m->cores;
-        to->cores_free = m->cores - m->cores_used;
+        to->cores_free = machine_cores_free(m);
         to->extra_millicores_free = machine_extra_millicores(m);
         to->memory_bytes = m->memory_bytes;
-        to->memory_free_bytes = m->memory_bytes - m->memory_used_bytes;
+        to->memory_free_bytes = machine_memory_free(m);
         to->cordoned = m->cordoned;
         to->lease_s = m->lease_s;
         to->labels = (char *)slice_machine_details(s, slot)->labels;
         to->address = (char *)slice_machine_details(s, slot)->address;
         struct devices devices;
         slice_machine_devices(s, slot, &devices);
-        DEVICE_TEXTS_SET(to, &texts[reply.n_machines], &devices);
+        DEVICE_TEXTS_SET(to, &texts[reply.n_machines].devices, &devices);
+        slice_machine_care(s, slot, &texts[reply.n_machines].care);
+        to->clean_s = m->clean_s;
+        to->care =
+            care_message_fill(&texts[reply.n_machines].message, &texts[reply.n_machines].care);
         pointers[reply.n_machines++] = to;
     }
     reply.incarnation = slice_totals(s)->incarnation;

@@ -241,9 +241,21 @@ bool reconcile_devices_fit(const struct reconcile *r, uint32_t slot)
     return devices_resize(&has, &wanted);
 }
 
+/* Whether the log lacks the row's `clean`, and can take it now. The ledger has no such column. */
+static bool review_clean(struct reconcile *r, const struct inventory_machine *m, uint32_t slot)
+{
+    if (m->source == INVENTORY_OTHER_PEER ||
+        m->clean_s == slice_machine_at(reconcile_state(r), slot)->clean_s) {
+        return false;
+    }
+    r->clean_due |= !owner_stores_care(owner_of(r));
+    return owner_stores_care(owner_of(r));
+}
+
 bool reconcile_details_due(const struct reconcile *r)
 {
     return state_of(r) != NULL && ((r->details_due && owner_stores_conditions(owner_of(r))) ||
+                                   (r->clean_due && owner_stores_care(owner_of(r))) ||
                                    (r->devices_due && owner_stores_sharing(owner_of(r))));
 }
 
@@ -265,7 +277,9 @@ static void change(struct reconcile *r, struct owner_now now, enum owner_machine
 {
     const struct ticket ticket = {.kind = kind, .place = (uint32_t)place, .step = what};
     const struct machine_details details = details_of(r, m);
+    const struct care_step care = {.action = CARE_SET_TIME, .seconds = m->clean_s};
     struct owner_call call = {.kind = OWNER_MACHINE,
+                              .care = &care,
                               .details = &details,
                               .ticket = ticket_encode(ticket),
                               .machine_change = what,
@@ -369,6 +383,7 @@ static void compare_machine(struct reconcile *r, struct owner_now now, size_t pl
     if (slot == SLICE_NONE) {
         (void)review_details(r, &m, slot);
         (void)review_devices(r, &m, slot);
+        (void)review_clean(r, &m, slot);
         add_unclaimed(r, now, place, &m);
         return;
     }
@@ -395,6 +410,9 @@ static void compare_machine(struct reconcile *r, struct owner_now now, size_t pl
     }
     if (review_devices(r, &m, slot)) {
         change(r, now, OWNER_MACHINE_EQUIP, TICKET_LISTED, place, &m);
+    }
+    if (review_clean(r, &m, slot)) {
+        change(r, now, OWNER_MACHINE_CARE, TICKET_LISTED, place, &m);
     }
     if (m.cordoned && !there->cordoned && !has_applied_status(r, &m)) {
         change(r, now, OWNER_MACHINE_CORDON, TICKET_LISTED, place, &m);
@@ -490,6 +508,7 @@ void reconcile_claim(struct reconcile *r, size_t place, struct owner_now now)
 {
     (void)review_details(r, &r->inventory->machines[place], SLICE_NONE);
     (void)review_devices(r, &r->inventory->machines[place], SLICE_NONE);
+    (void)review_clean(r, &r->inventory->machines[place], SLICE_NONE);
     change(r, now, OWNER_MACHINE_ADD_CORDONED, TICKET_LISTED, place,
            &r->inventory->machines[place]);
 }
@@ -523,7 +542,8 @@ void reconcile_answer(struct reconcile *r, const struct owner_answer *answer)
         [OWNER_MACHINE_ADD] = "add",           [OWNER_MACHINE_RESIZE] = "resize",
         [OWNER_MACHINE_REMOVE] = "remove",     [OWNER_MACHINE_CORDON] = "cordon",
         [OWNER_MACHINE_UNCORDON] = "uncordon", [OWNER_MACHINE_ADD_CORDONED] = "add",
-        [OWNER_MACHINE_DESCRIBE] = "label",    [OWNER_MACHINE_EQUIP] = "devices"};
+        [OWNER_MACHINE_DESCRIBE] = "label",    [OWNER_MACHINE_EQUIP] = "devices",
+        [OWNER_MACHINE_CARE] = "clean"};
     const struct ticket ticket = ticket_decode(answer->ticket);
     const enum owner_machine_change what = (enum owner_machine_change)ticket.step;
     const bool adds = what == OWNER_MACHINE_ADD || what == OWNER_MACHINE_ADD_CORDONED;

@@ -10,6 +10,7 @@ enum { DEPTH_MAX = 256, INSIDE = 1 << LOW | 1 << HIGH };
 
 struct view {
     char filter[ROOMS_FILTER_SIZE];
+    unsigned order;
     uint64_t since; /* older summaries belong to another filter */
     uint64_t used;
 };
@@ -53,17 +54,18 @@ struct rooms_search *rooms_search_init(void *memory, const struct rooms_search_c
 
 /* --- summaries --- */
 
-static size_t choose_view(struct rooms_search *s, const char *filter)
+static size_t choose_view(struct rooms_search *s, const struct rooms_query *q)
 {
     size_t oldest = 1;
 
     for (size_t i = 0; i <= ROOMS_FILTERS; i++) {
-        if (strcmp(s->views[i].filter, filter) == 0) {
+        if (s->views[i].order == q->order && strcmp(s->views[i].filter, q->filter) == 0) {
             return i;
         }
         oldest = i > 0 && s->views[i].used < s->views[oldest].used ? i : oldest;
     }
-    FLY_CHECK(fly_copy_string(s->views[oldest].filter, ROOMS_FILTER_SIZE, filter));
+    FLY_CHECK(fly_copy_string(s->views[oldest].filter, ROOMS_FILTER_SIZE, q->filter));
+    s->views[oldest].order = q->order;
     s->views[oldest].since = s->config.rooms->clock;
     return oldest;
 }
@@ -81,12 +83,18 @@ static bool is_current(const struct walk *w, uint32_t at)
     return at == 0 || (made >= w->nodes[at].changed && made >= w->view->since);
 }
 
+static bool precedes(const struct walk *w, uint32_t a, uint32_t b)
+{
+    return w->q->order != 0 ? w->config->ranks_before(w->config->user, w->q->order, a, b)
+                            : w->config->precedes(w->config->user, a, b);
+}
+
 static void merge(const struct walk *w, struct rooms_summary *sum, const struct rooms_summary *part)
 {
     if (part->count == 0) {
         return;
     }
-    if (sum->count == 0 || w->config->precedes(w->config->user, part->first, sum->first)) {
+    if (sum->count == 0 || precedes(w, part->first, sum->first)) {
         sum->first = part->first;
     }
     for (unsigned side = LOW; side <= HIGH; side++) {
@@ -144,7 +152,7 @@ static void push(struct walk *w, uint32_t at, unsigned inside)
 
 static void begin(struct walk *w, struct rooms_search *s, const struct rooms_query *q)
 {
-    const size_t view = choose_view(s, q->filter);
+    const size_t view = choose_view(s, q);
 
     s->views[view].used = s->config.rooms->clock++;
     w->config = &s->config;
@@ -246,8 +254,8 @@ struct rank {
 
 static bool beats(const struct walk *w, struct rank a, struct rank b)
 {
-    return a.cores != b.cores ? (a.cores < b.cores) == w->q->least
-                              : w->config->precedes(w->config->user, a.machine, b.machine);
+    return a.cores != b.cores && w->q->order == 0 ? (a.cores < b.cores) == w->q->least
+                                                  : precedes(w, a.machine, b.machine);
 }
 
 static struct rank rank_of(const struct walk *w, uint32_t machine)

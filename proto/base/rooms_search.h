@@ -26,13 +26,17 @@ struct rooms_search_config {
      * answers for a machine may change only with a rooms_put of it. */
     uint8_t (*limit)(const void *user, uint32_t machine, const char *filter);
     bool (*precedes)(const void *user, uint32_t a, uint32_t b); /* among equally free machines */
+    /* Ranks all machines for a query with an `order`. As with `limit`, the answer may change only
+     * with a rooms_put. */
+    bool (*ranks_before)(const void *user, unsigned order, uint32_t a, uint32_t b);
 };
 
 struct rooms_query {
     struct room wanted;
     const char *filter; /* empty: every machine passes */
     /* The rest is for rooms_rank. */
-    bool least; /* the fewest free cores come first */
+    bool least;     /* the fewest free cores come first */
+    unsigned order; /* not 0: `ranks_before` alone decides */
     bool (*accepts)(const void *user,
                     uint32_t machine); /* NULL: all. It is asked anew each time. */
     const void *user;

@@ -50,6 +50,15 @@ enum {
     FIELD_LABELS = 45,
     FIELD_STARTED = 46,
     FIELD_WAITED = 47,
+    FIELD_CLEAN = 50,
+    FIELD_CARE_STATE = 51,
+    FIELD_CARE_PHASE = 52,
+    FIELD_CARE_SINCE = 53,
+    FIELD_CARE_FAILURES = 54,
+    FIELD_CARE_LAST_VM = 55,
+    FIELD_CARE_CHANGE = 56,
+    FIELD_CARE_LAST_OWNER = 57,
+    FIELD_CARE_OUTPUT = 58,
 };
 
 /* --- writing: msgpack-c into the caller's bytes --- */
@@ -224,6 +233,33 @@ static void pack_ownership(msgpack_packer *packer, const struct event *event)
     }
 }
 
+/* Returns the number of pairs, and only counts them if `packer` is NULL. */
+__attribute__((noinline)) static size_t pack_care(msgpack_packer *packer, const struct event *event)
+{
+    const struct machine_care *care = &event->care;
+    const struct number_field numbers[] = {
+        {FIELD_CLEAN, care->clean_s},
+        {FIELD_CARE_STATE, care->state},
+        {FIELD_CARE_PHASE, care->phase},
+        {FIELD_CARE_SINCE, (uint64_t)care->since_ms},
+        {FIELD_CARE_FAILURES, care->failures},
+        {FIELD_CARE_LAST_VM, care->last_vm},
+        {FIELD_CARE_CHANGE, event->care_change},
+    };
+    const struct text_field texts[] = {
+        {FIELD_CARE_LAST_OWNER, care->last_owner, sizeof care->last_owner},
+        {FIELD_CARE_OUTPUT, care->output, sizeof care->output},
+    };
+
+    FLY_CHECK(note_ok(care->output));
+    if (packer != NULL) {
+        pack_numbers(packer, numbers, FLY_ARRAY_COUNT(numbers));
+        pack_texts(packer, texts, FLY_ARRAY_COUNT(texts));
+    }
+    return count_numbers(numbers, FLY_ARRAY_COUNT(numbers)) + count_texts(texts, 1) +
+           (care->output[0] != '\0');
+}
+
 /* Flattened: the compiler then sees through the packer's callback. */
 __attribute__((flatten)) size_t event_encode(const struct event *event,
                                              uint8_t out[static EVENT_BODY_BYTES_MAX])
@@ -259,6 +295,7 @@ __attribute__((flatten)) size_t event_encode(const struct event *event,
         {FIELD_MACHINE_LABELS, event->details.labels, sizeof event->details.labels},
         {FIELD_MACHINE_ADDRESS, event->details.address, sizeof event->details.address},
     };
+    const bool has_care = machine_care_given(&event->care) || event->care_change != 0;
     struct fly_writer w = fly_writer_over(out, EVENT_BODY_BYTES_MAX);
     msgpack_packer packer;
 
@@ -270,7 +307,7 @@ __attribute__((flatten)) size_t event_encode(const struct event *event,
                         count_numbers(&process, 1) +
                         count_numbers(reserved, FLY_ARRAY_COUNT(reserved)) +
                         count_texts(details, FLY_ARRAY_COUNT(details)) + count_rare(event) +
-                        count_ownership(event));
+                        count_ownership(event) + (has_care ? pack_care(NULL, event) : 0));
     event_pack_pair(&packer, FIELD_SEQ, event->seq);
     event_pack_pair(&packer, FIELD_TYPE, event->type);
     if (event->time_ms != 0) {
@@ -290,6 +327,9 @@ __attribute__((flatten)) size_t event_encode(const struct event *event,
         pack_rare(&packer, event);
     }
     pack_ownership(&packer, event);
+    if (has_care) {
+        (void)pack_care(&packer, event);
+    }
     FLY_CHECK(!w.failed);
     return w.size;
 }
@@ -387,6 +427,44 @@ static void get_tenure(struct fly_reader *r, unsigned key, struct event *event)
     }
 }
 
+static void get_care(struct fly_reader *r, unsigned key, struct event *event)
+{
+    struct machine_care *care = &event->care;
+
+    switch (key) {
+    case FIELD_CLEAN:
+        care->clean_s = (uint32_t)mp_get_uint_max(r, UINT32_MAX);
+        break;
+    case FIELD_CARE_STATE:
+        care->state = (uint8_t)mp_get_uint_max(r, UINT8_MAX);
+        break;
+    case FIELD_CARE_PHASE:
+        care->phase = (uint8_t)mp_get_uint_max(r, UINT8_MAX);
+        break;
+    case FIELD_CARE_SINCE:
+        care->since_ms = (int64_t)mp_get_uint_max(r, INT64_MAX);
+        break;
+    case FIELD_CARE_FAILURES:
+        care->failures = (uint32_t)mp_get_uint_max(r, UINT32_MAX);
+        break;
+    case FIELD_CARE_LAST_VM:
+        care->last_vm = mp_get_uint_max(r, (UINT64_C(1) << 60) - 1);
+        break;
+    case FIELD_CARE_CHANGE:
+        event->care_change = (uint8_t)mp_get_uint_max(r, UINT8_MAX);
+        break;
+    case FIELD_CARE_LAST_OWNER:
+        mp_get_text(r, care->last_owner, sizeof care->last_owner);
+        break;
+    case FIELD_CARE_OUTPUT:
+        mp_get_string(r, care->output, sizeof care->output);
+        r->failed = r->failed || !note_ok(care->output);
+        break;
+    default:
+        get_tenure(r, key, event);
+    }
+}
+
 static void get_rare(struct fly_reader *r, unsigned key, struct event *event)
 {
     switch (key) {
@@ -424,7 +502,7 @@ static void get_rare(struct fly_reader *r, unsigned key, struct event *event)
     case FIELD_LABELS:
     case FIELD_STARTED:
     case FIELD_WAITED:
-        get_tenure(r, key, event);
+        get_care(r, key, event);
         break;
     default:
         get_seen(r, key, &event->seen);
@@ -513,6 +591,9 @@ void event_get_body(struct fly_reader *r, uint32_t slice, uint64_t incarnation, 
         if (!r->failed) {
             get_field(r, key, &event);
         }
+    }
+    if (!machine_care_given(&event.care)) {
+        event.care = (struct machine_care){.clean_s = 0};
     }
     r->failed = r->failed || event.seq == 0 || event.type == 0;
     if (!r->failed) {

@@ -14,7 +14,9 @@
  *               28 ends_ms, 29 revoked, 30 machine_devices, 31 machine_devices_free, 32 note,
  *               33 lease_s, 34 machine_leases, 40 owner, 41 end_cause, 42 reserved, 43 whole,
  *               44 [a bit for each held device, for each kind of 30], 45 labels, 46 started_ms,
- *               47 waited_ms}
+ *               47 waited_ms, 50 clean_s,
+ *               51 care_state, 52 care_phase, 53 care_since_ms, 54 care_failures, 55 care_last_vm,
+ *               56 care_change, 57 care_last_owner, 58 care_output}
  *   EVENTS     {0: 1, 1 slice, 2 incarnation, 3 from, 4 to, 5 [body, ...]}   to - from + 1 bodies
  *   HEARTBEAT  {0: 3, 1 slice, 2 incarnation, 4 to}
  *
@@ -30,12 +32,13 @@
 
 #include "proto/base/bytes.h"
 #include "proto/base/status.h"
+#include "proto/model/care.h"
 #include "proto/model/placement.h"
 
 enum {
     EVENT_NAME_SIZE = 64,        /* with the NUL */
     EVENT_REGION_SIZE = 16,      /* with the NUL */
-    EVENT_BODY_BYTES_MAX = 1216, /* no encoded body is larger */
+    EVENT_BODY_BYTES_MAX = 1536, /* no encoded body is larger */
     EVENT_HEAD_BYTES_MAX = 48,   /* head of EVENTS, or a whole HEARTBEAT */
     EVENT_RANGE_MAX = 65536,     /* events in one message */
     EVENT_MESSAGE_BYTES_MAX = 1 << 20,
@@ -52,7 +55,7 @@ enum event_type {
     EVENT_MACHINE_CORDONED = 6,   /* takes no new VMs; those it has stay. The type says it all: */
     EVENT_MACHINE_UNCORDONED = 7, /* `state` is 0, cores and memory are the machine's, free too */
     EVENT_VM_CHANGED = 8,      /* its program's want or state has changed, or an allocation's end */
-    EVENT_MACHINE_CHANGED = 9, /* it has other labels or devices, or another address */
+    EVENT_MACHINE_CHANGED = 9, /* its row or its care has changed */
 };
 
 /* Values equal fly.v1.EndCause; 0: not known. */
@@ -101,6 +104,8 @@ struct event {
     char owner[EVENT_NAME_SIZE]; /* of VM events, unless an earlier release has made them */
     uint8_t end_cause;           /* EVENT_VM_DESTROYED: enum end_cause */
     struct event_tenure tenure;
+    uint8_t care_change;      /* EVENT_MACHINE_CHANGED: enum care_change, or 0 */
+    struct machine_care care; /* after the change */
 };
 
 /* Slices cordon a machine for a moment while they settle which of them has it. Every other cordon

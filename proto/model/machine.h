@@ -9,11 +9,14 @@
 #include <stdint.h>
 
 #include "proto/base/reservation.h"
+#include "proto/model/care.h"
 
 /* "unreachable": its slice's owner cannot be asked, and what else is said of it was true when the
- * owner was last heard; "cordoned": takes no new VMs; "full": no memory is free; "free". The first
- * that is so. Cores do not count, because a VM that shares the CPU needs no free core. */
-const char *machine_state(bool reachable, bool cordoned, uint64_t memory_free_bytes);
+ * owner was last heard; "cordoned": takes no new VMs; "cleaning" and "down": care.h; "full": no
+ * memory is free; "free". The first that is so. Cores do not count, because a VM that shares the
+ * CPU needs no free core. */
+const char *machine_state(bool reachable, bool cordoned, enum care_state care,
+                          uint64_t memory_free_bytes);
 
 /* Messages carry free CPU time as whole cores, which every release reads, and the rest. */
 static inline uint64_t machine_millicores(uint64_t cores, uint64_t extra_millicores)
@@ -32,15 +35,17 @@ struct machine_status {
 
 /* `reachable` must come from catalog_slice_reachable: a slice that another peer has taken over
  * answers, although its machines are down. */
-static inline struct machine_status
-machine_status(bool reachable, bool cordoned, uint64_t millicores_free, uint64_t memory_free_bytes)
+static inline struct machine_status machine_status(bool reachable, bool cordoned,
+                                                   enum care_state care, uint64_t millicores_free,
+                                                   uint64_t memory_free_bytes)
 {
-    return (struct machine_status){machine_state(reachable, cordoned, memory_free_bytes),
+    return (struct machine_status){machine_state(reachable, cordoned, care, memory_free_bytes),
                                    millicores_free, memory_free_bytes};
 }
 
 #define MACHINE_STATUS(m, reachable)                                                               \
-    machine_status(reachable, (m)->cordoned, MILLICORES_FREE(m), (m)->memory_free_bytes)
+    machine_status(reachable, (m)->cordoned, machine_care_state((m)->care), MILLICORES_FREE(m),    \
+                   (m)->memory_free_bytes)
 
 /* If several slices have a machine, totals count only the copy with the highest rank. */
 static inline uint32_t machine_copy_rank(bool has_vms, bool cordoned, uint32_t slice)

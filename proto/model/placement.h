@@ -228,6 +228,7 @@ enum owner_machine_change {
     OWNER_MACHINE_ADD_CORDONED, /* both in one entry of the log, so that no VM comes between */
     OWNER_MACHINE_DESCRIBE,     /* replaces its labels and its address */
     OWNER_MACHINE_EQUIP,        /* replaces its devices; refused if a held one would go */
+    OWNER_MACHINE_CARE,         /* the call's `care`; `replayed`: it has changed nothing */
 };
 
 enum owner_call_kind {
@@ -257,6 +258,8 @@ enum owner_call_kind {
 /* That of a HOLD that brings a host a description to keep, and wants no VM. The answer ELSEWHERE
  * tells what the host lacks of it, if it does. */
 #define PLACEMENT_NO_VM (UINT32_MAX - 1)
+
+struct care_step;
 
 struct owner_call {
     enum owner_call_kind kind;
@@ -301,6 +304,7 @@ struct owner_call {
     struct vm_seen seen; /* OBSERVE */
     char where[FLY_WHERE_SIZE];            /* OPEN HOLD: conditions on the machine's labels */
     const struct machine_details *details; /* MACHINE add and describe; borrowed, may be NULL */
+    const struct care_step *care;          /* MACHINE add and care; likewise */
     struct vm_terms terms;     /* OPEN HOLD RENEW; MACHINE add and equip: the row's devices */
     struct size_limit largest; /* OPEN HOLD of a whole machine */
     char by[FLY_SUBJECT_SIZE]; /* the admin who launches for `subject`; "": the subject does */

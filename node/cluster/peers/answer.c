@@ -154,6 +154,9 @@ void event_message_fill(struct event_message_pb *m, const struct event *event)
     device_texts_fill(&m->devices, &event->machine_devices);
     m->pb.machine_devices = m->devices.all;
     m->pb.machine_devices_free = m->devices.free;
+    m->pb.machine_clean_s = event->care.clean_s;
+    m->pb.machine_care = care_message_fill(&m->care, &m->event.care);
+    m->pb.care_change = (Fly__V1__CareChange)event->care_change;
     m->pb.owner = m->event.owner;
     m->pb.end_cause = (Fly__V1__EndCause)event->end_cause;
     if (event->tenure.reserved) {

@@ -15,6 +15,7 @@
 #include "node/cluster/peers/directory.h"
 #include "proto/base/log.h"
 #include "proto/events/event.h"
+#include "proto/model/care_wire.h"
 #include "proto/model/devices.h"
 #include "proto/model/placement.h"
 #include "proto/model/setting_advice.h"
@@ -39,6 +40,7 @@ struct event_message_pb {
     char slice[SLICE_TEXT_SIZE];
     struct device_texts devices;
     char held_devices[DEVICE_NUMBERS_SIZE];
+    struct care_message care;
     struct event event;
 };
 

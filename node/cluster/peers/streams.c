@@ -9,6 +9,7 @@
 #include "node/cluster/peers/hearsay.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
+#include "proto/model/care_wire.h"
 #include "proto/model/devices.h"
 
 enum { REPLAY_LIMIT = 1024, REPAIR_MS = 1500 };
@@ -412,7 +413,9 @@ static void put_machines(struct streams *s, struct stream *st, const Fly__V1__Ma
 {
     for (size_t i = 0; i < r->n_machines; i++) {
         const Fly__V1__SliceMachine *m = r->machines[i];
+        struct machine_care care;
         struct catalog_machine machine = {.cores = m->cores,
+                                          .care = &care,
                                           .cores_free = m->cores_free,
                                           .extra_millicores_free =
                                               m->extra_millicores_free % MILLICORES,
@@ -422,7 +425,8 @@ static void put_machines(struct streams *s, struct stream *st, const Fly__V1__Ma
                                           .lease_s = m->lease_s,
                                           .labels = m->labels,
                                           .address = m->address};
-        if (!devices_parse_machine(m->devices, m->devices_free, &machine.devices) ||
+        if (!care_message_read(m->care, m->clean_s, &care) ||
+            !devices_parse_machine(m->devices, m->devices_free, &machine.devices) ||
             !fly_copy_string(machine.name, sizeof machine.name, m->name) ||
             !fly_copy_string(machine.region, sizeof machine.region, m->region) ||
             streams_snapshot_put(s, st->tag, &machine) != FLY_OK) {

@@ -24,6 +24,7 @@ size_t catalog_size(const struct catalog_config *config)
            aligned(index_size(config->machines_max + 1)) +
            aligned((size_t)config->machines_max * FLY_MACHINE_ADDRESS_SIZE) +
            aligned(config->machines_max * sizeof(struct devices)) +
+           aligned((config->machines_max + (size_t)1) * sizeof(struct listed_care)) +
            aligned(rooms_size(config->machines_max)) +
            aligned(rooms_search_size(config->machines_max)) +
            aligned(index_size(CATALOG_SLICES_MAX)) + 2 * aligned(index_size(config->machines_max));
@@ -41,6 +42,20 @@ static bool precedes(const void *user, uint32_t a, uint32_t b)
     const struct catalog *c = user;
 
     return strcmp(c->machines[a].name, c->machines[b].name) < 0;
+}
+
+static bool ranks_before(const void *user, unsigned order, uint32_t a, uint32_t b)
+{
+    const struct catalog *c = user;
+    const struct machine *x = &c->machines[a];
+    const struct machine *y = &c->machines[b];
+    const uint64_t merits[] = {catalog_machine_merit(c, x, order),
+                               catalog_machine_merit(c, y, order)};
+
+    if (merits[0] != merits[1]) {
+        return merits[0] > merits[1];
+    }
+    return x->used != y->used ? x->used < y->used : a < b;
 }
 
 struct catalog *catalog_init(void *memory, const struct catalog_config *config)
@@ -68,6 +83,8 @@ struct catalog *catalog_init(void *memory, const struct catalog_config *config)
     p += aligned((size_t)config->machines_max * FLY_MACHINE_ADDRESS_SIZE);
     c->devices = (void *)p;
     p += aligned(config->machines_max * sizeof(struct devices));
+    c->cares = (void *)p;
+    p += aligned((config->machines_max + (size_t)1) * sizeof(struct listed_care));
     c->order = (void *)p;
     p += aligned(sizeof *c->order);
     rooms_init(&c->order->rooms, p, config->hash_seed);
@@ -75,7 +92,7 @@ struct catalog *catalog_init(void *memory, const struct catalog_config *config)
     p += aligned(rooms_size(config->machines_max));
     c->search =
         rooms_search_init(p, &(struct rooms_search_config){&c->order->rooms, config->machines_max,
-                                                           c, limit, precedes});
+                                                           c, limit, precedes, ranks_before});
     p += aligned(rooms_search_size(config->machines_max));
     index_init(&c->by_tag, p, CATALOG_SLICES_MAX);
     p += aligned(index_size(CATALOG_SLICES_MAX));
@@ -295,6 +312,8 @@ static void fold(struct catalog *c, struct machine *m, const struct event *e)
     m->extra_millicores_free = e->machine_extra_millicores_free;
     m->memory_free_bytes = e->machine_memory_free_bytes;
     catalog_equip(c, m, &e->machine_devices);
+    catalog_set_care(c, m, &e->care);
+    m->used = e->vm != 0 ? ++c->uses : m->used;
     catalog_count(c, m, true);
 }
 
@@ -367,6 +386,7 @@ enum fly_status catalog_snapshot_put(struct catalog *c, uint32_t slice,
     m->lease_s = from->lease_s < FLY_LEASE_MAX_S ? from->lease_s : FLY_LEASE_MAX_S;
     catalog_describe(c, m, from->labels, from->address);
     catalog_equip(c, m, &from->devices);
+    catalog_set_care(c, m, from->care);
     catalog_count(c, m, true);
     return FLY_OK;
 }

@@ -98,6 +98,8 @@ struct catalog_machine {
     /* The catalog lends these until it changes. A caller who puts a machine may leave them NULL. */
     const char *labels;
     const char *address;
+    const struct machine_care *care;
+    uint64_t seq;           /* no later event has changed it; ignored in a put */
     struct devices devices; /* only how many are free is known, not which */
 };
 
@@ -109,7 +111,7 @@ struct catalog_wish {
     enum vm_packing packing;
     uint32_t home;                /* the slice that wins among equals; 0: chance decides */
     const struct vm_terms *terms; /* may be NULL */
-    /* For a whole machine: the name of the slice's host, or NULL. */
+    /* For a reservation: the name of the slice's host, or NULL. */
     const char *(*host_of)(const void *user, uint32_t slice);
     const void *user;
     /* catalog_wish_sizes shows it each machine that it counts. May be NULL. */
@@ -196,6 +198,11 @@ bool catalog_machine_next(const struct catalog *c, uint32_t slice, uint64_t *cur
 /* The held machines of all slices; *cursor starts at 0, and stays below 2^32. Returns the machine's
  * slice, or 0 at the end. No machine that stays is missed. */
 uint32_t catalog_held_next(const struct catalog *c, uint64_t *cursor, struct catalog_machine *out);
+/* The machines that are cleaning or down, in the order in which they became so; *cursor starts at
+ * 0. Returns the machine's slice, or 0 at the end. The catalog must not change meanwhile. */
+uint32_t catalog_care_next(const struct catalog *c, uint32_t *cursor, struct catalog_machine *out);
+/* Moves on whenever a cleaning may have begun to wait for a claim. */
+uint64_t catalog_cleanings_version(const struct catalog *c);
 /* Slices, at most `max`, that have a machine of this name. */
 uint32_t catalog_machine_slices(const struct catalog *c, const char *name, uint32_t *out,
                                 uint32_t max);

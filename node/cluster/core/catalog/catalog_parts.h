@@ -18,6 +18,7 @@ struct machine {
     uint32_t prev;
     uint32_t generation; /* snapshot of its slice that last had it */
     uint64_t seq;        /* newest event folded in */
+    uint64_t used;       /* the catalog's `uses` when a VM of it last began or ended */
     uint32_t cores;
     uint32_t cores_free;
     uint32_t extra_millicores_free;
@@ -28,10 +29,17 @@ struct machine {
     bool cordoned;
     bool withheld;
     bool has_devices;
+    bool has_care;
     bool unsorted;   /* the tree has its former values, or none */
     bool has_copies; /* another slice has a machine of this name */
     bool uncounted;  /* another copy stands for the machine in the regions' sums */
     char name[EVENT_NAME_SIZE];
+};
+
+struct listed_care {
+    uint32_t next; /* these two: places in `cares`, while the care has a state */
+    uint32_t prev;
+    struct machine_care care;
 };
 
 /* Machines with the same labels share one of these. */
@@ -93,6 +101,9 @@ struct catalog {
     struct index by_labels;
     char (*addresses)[FLY_MACHINE_ADDRESS_SIZE]; /* by machine; apart, so that scans stay fast */
     struct devices *devices;                     /* likewise */
+    struct listed_care *cares;                   /* by machine + 1; the first heads the list */
+    uint64_t cleanings_version;
+    uint64_t uses;
     struct catalog_order *order;
     struct rooms_search *search;
     uint64_t version;
@@ -114,7 +125,15 @@ void catalog_equip(struct catalog *c, struct machine *m, const struct devices *d
 const struct devices *catalog_devices(const struct catalog *c, const struct machine *m);
 /* Its machine_filter_limit. */
 uint8_t catalog_machine_limit(const struct catalog *c, const struct machine *m, const char *filter);
+uint64_t catalog_machine_merit(const struct catalog *c, const struct machine *m, unsigned order);
 bool catalog_machine_matches(const struct catalog *c, const struct machine *m, const char *where);
+
+/* cares.c */
+
+/* Never NULL. */
+const struct machine_care *catalog_care(const struct catalog *c, const struct machine *m);
+/* `care` may be NULL. */
+void catalog_set_care(struct catalog *c, struct machine *m, const struct machine_care *care);
 
 /* leases.c */
 

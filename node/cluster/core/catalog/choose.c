@@ -7,6 +7,7 @@
 #include "node/cluster/core/catalog/catalog_parts.h"
 #include "proto/base/check.h"
 #include "proto/model/machine_filter.h"
+#include "proto/model/preference.h"
 
 /* How far a slice's owner may be relied on. */
 enum trust { NOT_PLACED, DOUBTFUL, LIVE };
@@ -57,15 +58,20 @@ uint32_t catalog_region_unreachable(const struct catalog *c, uint32_t i)
     return machines;
 }
 
+static const struct machine *host_of(const struct catalog *c, const struct shard *shard,
+                                     const struct catalog_wish *wish)
+{
+    const uint32_t tag = c->slices[shard->slice].tag;
+    const char *name = wish->host_of != NULL ? wish->host_of(wish->user, tag) : NULL;
+
+    return name != NULL ? catalog_machine_find(c, tag, name) : NULL;
+}
+
 /* The machine that the wish cannot have because it is a host; NULL: none. */
 static const struct machine *barred_host(const struct catalog *c, const struct shard *shard,
                                          const struct catalog_wish *wish)
 {
-    const uint32_t tag = c->slices[shard->slice].tag;
-    const bool whole = wish->terms != NULL && wish->terms->whole && wish->host_of != NULL;
-    const char *name = whole ? wish->host_of(wish->user, tag) : NULL;
-
-    return name != NULL ? catalog_machine_find(c, tag, name) : NULL;
+    return wish->terms != NULL && wish->terms->whole ? host_of(c, shard, wish) : NULL;
 }
 
 static uint32_t first_shard(const struct catalog *c, const char *region)
@@ -447,12 +453,25 @@ static bool is_other_machine(const void *user, uint32_t machine)
     return machine != *(const uint32_t *)user;
 }
 
+enum { AGE_BITS = 22, CHANCE_BITS = 6 };
+_Static_assert(2 + PREFERENCE_MERIT_BITS + AGE_BITS + 1 + CHANCE_BITS <= 64, "a rank fits");
+
+/* Equal machines of different slices take turns too. */
+static uint64_t reservation_merit(const struct catalog *c, const struct machine *m, unsigned order)
+{
+    const uint64_t oldest = (UINT64_C(1) << AGE_BITS) - 1;
+    const uint64_t age = m->used != 0 && c->uses - m->used < oldest ? c->uses - m->used : oldest;
+
+    return catalog_machine_merit(c, m, order) << AGE_BITS | age;
+}
+
 /* *merit is higher for a shard whose best matching machine suits the packing better. */
 static enum catalog_match shard_match(const struct catalog *c, const struct shard *shard,
-                                      const struct catalog_wish *wish, uint16_t *merit)
+                                      const struct catalog_wish *wish, uint64_t *merit)
 {
     const bool placeable = slice_trust(&c->slices[shard->slice]) != NOT_PLACED;
-    const struct machine *host = barred_host(c, shard, wish);
+    const unsigned order = preference_order(wish->terms, wish->packing);
+    const struct machine *host = order != 0 ? host_of(c, shard, wish) : NULL;
     const uint32_t barred = host != NULL ? (uint32_t)(host - c->machines) : CATALOG_NONE;
     char filter[ROOMS_FILTER_SIZE];
     struct rooms_query q = {
@@ -460,6 +479,7 @@ static enum catalog_match shard_match(const struct catalog *c, const struct shar
             catalog_room(c, shard, false, (uint64_t)wish->cores * MILLICORES, wish->memory_bytes),
         .filter = machine_filter_format(wish->where, wish->terms, filter),
         .least = packing_takes_least(wish->packing, wish->terms != NULL && wish->terms->whole),
+        .order = order,
         .accepts = host != NULL ? is_other_machine : NULL,
         .user = &barred};
     uint32_t best = 0;
@@ -469,11 +489,18 @@ static enum catalog_match shard_match(const struct catalog *c, const struct shar
     if (placeable && rooms_rank(c->search, &q, &best, 1) > 0) {
         const uint32_t free = c->machines[best].cores_free;
         const uint32_t cores = free < UINT16_MAX ? free : UINT16_MAX;
-        if (wish->packing != PACKING_NONE || q.least) {
-            *merit = (uint16_t)(q.least ? UINT16_MAX - cores : cores);
+        if (order != 0) {
+            *merit = reservation_merit(c, &c->machines[best], order);
+        } else if (wish->packing != PACKING_NONE) {
+            *merit = q.least ? UINT16_MAX - cores : cores;
         }
         return CATALOG_MATCH_FITS;
     }
+    q.accepts = barred_host(c, shard, wish) != NULL ? is_other_machine : NULL;
+    if (placeable && host != NULL && q.accepts == NULL && rooms_rank(c->search, &q, &best, 1) > 0) {
+        return CATALOG_MATCH_FITS; /* a share gets a host only for want of other machines */
+    }
+    q.order = 0;
     q.filter = wish->where;
     for (int closed = 0; closed <= 1; closed++) {
         q.wanted = catalog_room(c, shard, closed, 0, 0);
@@ -488,7 +515,7 @@ enum catalog_match catalog_region_match(const struct catalog *c, const char *reg
                                         const struct catalog_wish *wish)
 {
     enum catalog_match best = CATALOG_NO_MATCH;
-    uint16_t merit = 0;
+    uint64_t merit = 0;
 
     for (uint32_t i = first_shard(c, region); i != CATALOG_NONE && best != CATALOG_MATCH_FITS;
          i = c->shards[i].region_next) {
@@ -510,13 +537,14 @@ uint32_t catalog_choose_matching(const struct catalog *c, const char *region,
     for (uint32_t i = first_shard(c, region); i != CATALOG_NONE; i = c->shards[i].region_next) {
         const struct slice *s = &c->slices[c->shards[i].slice];
         const bool live = slice_trust(s) == LIVE;
-        uint16_t merit = 0;
+        uint64_t merit = 0;
         const enum catalog_match match = shard_match(c, &c->shards[i], wish, &merit);
         const bool fits = match == CATALOG_MATCH_FITS;
         if (fits || (match == CATALOG_MATCH_FULL && live)) {
             const uint64_t rank = (uint64_t)fits << 63 | (uint64_t)live << 62 |
-                                  (uint64_t)merit << 31 | (uint64_t)(s->tag == wish->home) << 30 |
-                                  fly_rng_below(rng, 1 << 30);
+                                  merit << (CHANCE_BITS + 1) |
+                                  (uint64_t)(s->tag == wish->home) << CHANCE_BITS |
+                                  fly_rng_below(rng, 1 << CHANCE_BITS);
             chosen = insert_ranked(ranks, out, chosen, max, rank, s->tag);
             *likely += fits && *likely < max;
         }

@@ -8,8 +8,10 @@
 
 #include "node/cluster/core/catalog/catalog_parts.h"
 #include "proto/base/bytes.h"
+#include "proto/model/machine.h"
 #include "proto/model/machine_filter.h"
 #include "proto/model/machine_labels.h"
+#include "proto/model/preference.h"
 
 /* FNV-1a over name and seed. Names and labels come from inventories, not from users. */
 uint32_t catalog_hash_name(const struct catalog *c, const char *name)
@@ -101,6 +103,8 @@ void catalog_machine_read(const struct catalog *c, const struct machine *m,
                                     .withheld = m->withheld,
                                     .labels = c->label_sets[m->label_set].text,
                                     .address = c->addresses[m - c->machines],
+                                    .care = catalog_care(c, m),
+                                    .seq = m->seq,
                                     .devices = *catalog_devices(c, m)};
     memcpy(out->name, m->name, sizeof out->name);
     memcpy(out->region, c->regions[c->shards[m->shard].region].code, sizeof out->region);
@@ -113,6 +117,11 @@ uint8_t catalog_machine_limit(const struct catalog *c, const struct machine *m, 
                                 &(struct filtered_machine){c->label_sets[m->label_set].text,
                                                            m->memory_free_bytes == m->memory_bytes,
                                                            catalog_devices(c, m), m->name});
+}
+
+uint64_t catalog_machine_merit(const struct catalog *c, const struct machine *m, unsigned order)
+{
+    return preference_merit(order, catalog_devices(c, m), MILLICORES_FREE(m));
 }
 
 bool catalog_machine_matches(const struct catalog *c, const struct machine *m, const char *where)

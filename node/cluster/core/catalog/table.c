@@ -275,6 +275,7 @@ void catalog_machine_drop(struct catalog *c, struct machine *m)
 
     catalog_doubt_lease(c, m);
     catalog_describe(c, m, NULL, NULL);
+    catalog_set_care(c, m, NULL);
     index_drop(&c->by_name, catalog_hash_name(c, m->name), place);
     if (m->next != CATALOG_NONE) {
         c->machines[m->next].prev = m->prev;

@@ -90,6 +90,23 @@ void conditions_get(struct fly_reader *r, struct vm_conditions *out)
     r->failed = r->failed || !vm_conditions_ok(out);
 }
 
+static void care_put(struct fly_writer *w, const struct care_step *step)
+{
+    fly_put_u8(w, (uint8_t)step->action);
+    fly_put_u32(w, step->seconds);
+    fly_put_u64(w, step->claim);
+    fly_put_string8(w, step->output);
+}
+
+static void care_get(struct fly_reader *r, struct care_step *step)
+{
+    step->action = (enum care_action)fly_get_u8(r);
+    step->seconds = fly_get_u32(r);
+    step->claim = fly_get_u64(r);
+    fly_get_string8(r, step->output, sizeof step->output);
+    r->failed = r->failed || !care_step_ok(step);
+}
+
 static void machine_put(struct fly_writer *w, const struct command *c)
 {
     fly_put_string8(w, c->name);
@@ -104,6 +121,8 @@ static void machine_put(struct fly_writer *w, const struct command *c)
         details_put(w, &c->details);
     } else if (c->type == COMMAND_MACHINE_EQUIP) {
         devices_put(w, &c->terms.devices);
+    } else if (c->type == COMMAND_CARE) {
+        care_put(w, &c->care);
     } else if (c->type == COMMAND_MACHINE_CORDON_NOTED) {
         fly_put_string8(w, c->note);
     }
@@ -123,6 +142,8 @@ static void machine_get(struct fly_reader *r, struct command *c)
         details_get(r, &c->details);
     } else if (c->type == COMMAND_MACHINE_EQUIP) {
         devices_get(r, &c->terms.devices);
+    } else if (c->type == COMMAND_CARE) {
+        care_get(r, &c->care);
     } else if (c->type == COMMAND_MACHINE_CORDON_NOTED) {
         fly_get_string8(r, c->note, sizeof c->note);
         r->failed = r->failed || !note_ok(c->note);
@@ -182,7 +203,7 @@ bool command_is_asked(enum command_type type)
     return type == COMMAND_DESTROY || type == COMMAND_WANT || type == COMMAND_EXTEND ||
            type == COMMAND_REVOKE || type == COMMAND_MACHINE_CORDON ||
            type == COMMAND_MACHINE_CORDON_NOTED || type == COMMAND_MACHINE_UNCORDON ||
-           type == COMMAND_PROLONG || type == COMMAND_KEEP;
+           type == COMMAND_CARE || type == COMMAND_PROLONG || type == COMMAND_KEEP;
 }
 
 /* What stands before the body of a launch that has labels. */
@@ -394,6 +415,7 @@ static void body_put(struct fly_writer *w, const struct command *c)
     case COMMAND_MACHINE_ADD_DESCRIBED:
     case COMMAND_MACHINE_EQUIP:
     case COMMAND_MACHINE_CORDON_NOTED:
+    case COMMAND_CARE:
         machine_put(w, c);
         break;
     case COMMAND_SERIES:
@@ -470,6 +492,7 @@ static bool body_get(struct fly_reader *r, struct command *c)
     case COMMAND_MACHINE_ADD_DESCRIBED:
     case COMMAND_MACHINE_EQUIP:
     case COMMAND_MACHINE_CORDON_NOTED:
+    case COMMAND_CARE:
         machine_get(r, c);
         return true;
     case COMMAND_SERIES:

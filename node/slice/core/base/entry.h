@@ -20,6 +20,7 @@
 #include "node/slice/core/base/limits.h"
 #include "proto/base/bytes.h"
 #include "proto/base/status.h"
+#include "proto/model/care.h"
 #include "proto/model/key.h"
 #include "proto/model/placement.h"
 
@@ -70,7 +71,8 @@ enum command_type {
     COMMAND_EXPLAINED = 35, /* a DESTROY or REVOKE with a reason: only on the wire */
     COMMAND_PROLONG = 36,   /* EXTEND that keeps a later end, or adds to the end */
     COMMAND_KEEP = 37,      /* a held VM loses its lease, and ends `ttl_s` from now */
-    COMMAND_LAST = COMMAND_KEEP
+    COMMAND_CARE = 38,      /* a step in cleaning or checking a machine */
+    COMMAND_LAST = COMMAND_CARE
 };
 
 /* Time that slice time has omitted. It counts for the VMs and jobs up to these numbers. */
@@ -129,6 +131,7 @@ struct command {
     union {
         struct machine_details details; /* MACHINE_DESCRIBE MACHINE_ADD_DESCRIBED */
         char note[FLY_NOTE_SIZE];       /* MACHINE_CORDON_NOTED DESTROY REVOKE */
+        struct care_step care;          /* CARE */
         struct {                        /* PROLONG */
             uint64_t addition; /* not 0: `ttl_s` is added to the end, once for this number */
             uint32_t most_s;   /* refused if it moves the end further from now than this */

@@ -14,6 +14,7 @@ enum {
     SLICE_BATCH_BYTES_MAX = 128 * 1024,
     SLICE_LOST_MAX = 4,    /* other incarnations whose loss is remembered */
     SLICE_PURGE_MAX = 512, /* records forgotten by one entry */
+    SLICE_SHARE_CLEANINGS_MAX = 4096,
     SLICE_WHOLE_MAX =
         131072, /* destroyed VMs of which all is remembered, at most for their key's life */
 

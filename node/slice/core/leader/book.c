@@ -2,9 +2,11 @@
 
 #include <string.h>
 
+#include "node/slice/core/state/machine_room.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/model/machine_filter.h"
+#include "proto/model/preference.h"
 
 enum { SLOT_BITS = 16 };
 
@@ -68,6 +70,27 @@ static bool precedes(const void *book, uint32_t a, uint32_t b)
     return a < b;
 }
 
+static uint64_t merit_of(const struct book *b, unsigned order, uint32_t machine)
+{
+    struct devices devices;
+
+    devices_free(b, machine, &devices);
+    return preference_merit(order, &devices, book_millicores_free(b, b->state, machine));
+}
+
+static bool ranks_before(const void *book, unsigned order, uint32_t x, uint32_t y)
+{
+    const struct book *b = book;
+    const uint64_t merits[] = {merit_of(b, order, x), merit_of(b, order, y)};
+    const uint64_t uses[] = {slice_machine_at(b->state, x)->used_seq,
+                             slice_machine_at(b->state, y)->used_seq};
+
+    if (merits[0] != merits[1]) {
+        return merits[0] > merits[1];
+    }
+    return uses[0] != uses[1] ? uses[0] < uses[1] : x < y;
+}
+
 void book_init(struct book *b, void *memory, const struct slice_state *state, const char *apart,
                uint32_t flights_max, uint32_t machines_max, uint64_t hash_seed)
 {
@@ -92,8 +115,8 @@ void book_init(struct book *b, void *memory, const struct slice_state *state, co
     p += aligned(machines_max * sizeof(struct devices));
     rooms_init(&b->rooms, p, hash_seed);
     p += aligned(rooms_size(machines_max));
-    b->search = rooms_search_init(
-        p, &(struct rooms_search_config){&b->rooms, machines_max, b, limit, precedes});
+    b->search = rooms_search_init(p, &(struct rooms_search_config){&b->rooms, machines_max, b,
+                                                                   limit, precedes, ranks_before});
     p += aligned(rooms_search_size(machines_max));
     labels_init(&b->labels, p, hash_seed);
     for (unsigned i = 0; i < FLY_ARRAY_COUNT(b->lists); i++) {
@@ -259,7 +282,8 @@ uint64_t book_memory_free(const struct book *b, const struct slice_state *s, uin
 
 static bool serves(const struct slice_machine *m, const char *region)
 {
-    return m->name[0] != '\0' && !m->cordoned && strcmp(m->region, region) == 0;
+    return m->name[0] != '\0' && !m->cordoned && !machine_is_shut(m) &&
+           strcmp(m->region, region) == 0;
 }
 
 bool book_fits(const struct book *b, const struct slice_state *s, uint32_t machine,
@@ -285,8 +309,8 @@ void book_look(struct book *b, uint32_t machine)
     const struct slice_machine *m = slice_machine_at(b->state, machine);
     const struct room room =
         room_of(m->region, millicores_free(b, m, machine), memory_free(b, m, machine));
-    bool takes = m->name[0] != '\0' && !m->cordoned && strcmp(m->name, b->apart) != 0 &&
-                 !book_withholds(b, machine);
+    bool takes = m->name[0] != '\0' && !m->cordoned && !machine_is_shut(m) &&
+                 strcmp(m->name, b->apart) != 0 && !book_withholds(b, machine);
 
     rooms_put(&b->rooms, machine, takes ? &room : NULL);
 }

@@ -122,7 +122,7 @@ uint32_t book_choose(const struct book *b, const char *region, struct reservatio
                      bool least);
 
 /* Like book_choose, among the machines that pass the query's machine_filter and that it accepts. Of
- * equally free machines, it takes the lowest slot. */
+ * equally free machines, it takes the lowest slot, unless the query has an order. */
 uint32_t book_choose_matching(const struct book *b, const char *region, struct reservation amount,
                               struct rooms_query query);
 

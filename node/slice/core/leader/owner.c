@@ -23,7 +23,7 @@ size_t owner_size(const struct owner_config *config)
            book_size(config->flights_max, config->slice.machines_max) +
            retain_size(config->events_max, config->events_bytes_max) +
            aligned(ending_size(slice_records_max(&config->slice))) +
-           desk_size(config->slice.jobs_max) +
+           aligned(ending_size(config->slice.machines_max)) + desk_size(config->slice.jobs_max) +
            aligned(SLICE_BATCH_COMMANDS_MAX * sizeof(struct vm)) +
            aligned(answers_max(config) * sizeof(struct owner_answer));
 }
@@ -46,6 +46,8 @@ struct owner *owner_init(void *memory, const struct owner_config *config)
     p += retain_size(config->events_max, config->events_bytes_max);
     ending_init(&o->ending, p, slice_records_max(&config->slice));
     p += aligned(ending_size(slice_records_max(&config->slice)));
+    ending_init(&o->lapses, p, config->slice.machines_max);
+    p += aligned(ending_size(config->slice.machines_max));
     desk_init(&o->desk, p, slice_work(o->state), config->slice.jobs_max, config->seed);
     p += desk_size(config->slice.jobs_max);
     o->others = (struct vm *)(void *)p;
@@ -238,6 +240,7 @@ void owner_lead(struct owner *o, uint64_t term, uint64_t found_incarnation, stru
     const struct command lead = {.type = COMMAND_LEAD, .term = term};
     FLY_CHECK(book_add(&o->book, &lead, FLIGHT_WAITING, NULL) != NULL);
     owner_ending_lead(o);
+    owner_care_lead(o);
     owner_labels_lead(o);
     desk_lead(&o->desk, now.boot_ms, o->lead_slice_ms);
     for (uint32_t slot = 0; slot < slice_machine_slots(o->state); slot++) {
@@ -388,6 +391,7 @@ static enum fly_status apply(struct owner *o, const uint8_t *data, size_t size,
         retain_add(&o->retain, &e->events[i]);
     }
     owner_ending_applied(o);
+    owner_care_applied(o);
     owner_labels_applied(o);
     if (e->head.boot != o->config.boot || o->stopped) {
         look_at_machines(o);
@@ -433,6 +437,7 @@ void owner_tick(struct owner *o, struct owner_now now)
     }
     if (owner_may_speak(o)) {
         owner_ending_tick(o, now.boot_ms, owner_slice_ms(o, now));
+        owner_care_tick(o, now.boot_ms, owner_slice_ms(o, now));
         desk_tick(&o->desk, now.boot_ms, owner_slice_ms(o, now));
     }
 }
@@ -442,6 +447,9 @@ int64_t owner_deadline(const struct owner *o)
     const struct flight *f = book_first(&o->book, FLIGHT_HELD);
     int64_t due_ms = owner_may_speak(o) ? o->ending_due_ms : INT64_MAX;
 
+    if (owner_may_speak(o) && o->lapses_due_ms < due_ms) {
+        due_ms = o->lapses_due_ms;
+    }
     if (owner_may_speak(o) && desk_deadline(&o->desk) < due_ms) {
         due_ms = desk_deadline(&o->desk);
     }

@@ -129,7 +129,7 @@ static uint32_t choose(struct owner *o, const struct owner_call *c)
     uint32_t other = SLICE_NONE;
 
     if (c->not_with[0] != '\0' || c->where[0] != '\0' || c->machine[0] != '\0' ||
-        vm_terms_select(&c->terms)) {
+        vm_terms_given(&c->terms)) {
         return owner_choose_apart(o, c);
     }
     if (!workload_given(&c->workload)) {

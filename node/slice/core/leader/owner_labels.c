@@ -6,6 +6,7 @@
 #include "node/slice/core/leader/owner_parts.h"
 #include "proto/model/machine_filter.h"
 #include "proto/model/machine_labels.h"
+#include "proto/model/preference.h"
 #include "proto/model/quota/quota.h"
 
 void owner_allow_formats(struct owner *o)
@@ -113,6 +114,7 @@ uint32_t owner_choose_apart(const struct owner *o, const struct owner_call *c)
     char filter[ROOMS_FILTER_SIZE];
     const struct rooms_query query = {.filter = machine_filter_format(c->where, &c->terms, filter),
                                       .least = packing_takes_least(c->packing, c->terms.whole),
+                                      .order = preference_order(&c->terms, c->packing),
                                       .accepts = takes,
                                       .user = &choice};
     const uint32_t host = slice_machine_find(o->state, o->host);

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "node/slice/core/leader/owner_parts.h"
+#include "node/slice/core/state/machine_room.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/model/devices.h"
@@ -74,16 +75,22 @@ static struct command machine_command(const struct owner *o, const struct owner_
     return command;
 }
 
-/* The machine, its devices and its cordon go into one entry, so that no VM comes between. */
+/* The machine, its devices, its care and its cordon go into one entry, so that no VM comes between.
+ */
 static void add_machine(struct owner *o, const struct owner_call *c)
 {
-    enum { CORDON_ROOM = 32, EQUIP_ROOM = 80 }; /* `behind` counts commands of a few bytes */
+    enum {
+        CORDON_ROOM = 32,
+        CARE_ROOM = 32,
+        EQUIP_ROOM = 80
+    }; /* `behind` counts commands of a few bytes */
     const bool equips = devices_given(&c->terms.devices) && owner_stores_sharing(o);
+    const bool cleans = c->care != NULL && c->care->seconds != 0 && owner_stores_care(o);
     const bool cordons = c->machine_change == OWNER_MACHINE_ADD_CORDONED;
     const struct command add = machine_command(o, c, COMMAND_MACHINE_ADD);
     const struct command cordon = owner_command_of(c, COMMAND_MACHINE_CORDON);
 
-    if (o->book.flights_max - o->book.flight_count < 1U + equips + cordons) {
+    if (o->book.flights_max - o->book.flight_count < 1U + equips + cleans + cordons) {
         owner_answer_refused(o, c->ticket, c->kind,
                              o->book.flight_count == o->book.flights_max ? FLY_RESOURCE_EXHAUSTED
                                                                          : FLY_UNAVAILABLE,
@@ -91,10 +98,15 @@ static void add_machine(struct owner *o, const struct owner_call *c)
         return;
     }
     struct flight *first = owner_propose(o, c, &add, NULL);
-    first->behind = (equips ? EQUIP_ROOM : 0U) + (cordons ? CORDON_ROOM : 0U);
+    first->behind =
+        (equips ? EQUIP_ROOM : 0U) + (cleans ? CARE_ROOM : 0U) + (cordons ? CORDON_ROOM : 0U);
     if (equips) {
         const struct command equip = machine_command(o, c, COMMAND_MACHINE_EQUIP);
         (void)book_add(&o->book, &equip, FLIGHT_WAITING, NULL);
+    }
+    if (cleans) {
+        const struct command care = owner_care_command(c);
+        (void)book_add(&o->book, &care, FLIGHT_WAITING, NULL);
     }
     if (cordons) {
         (void)book_add(&o->book, &cordon, FLIGHT_WAITING, NULL);
@@ -128,6 +140,10 @@ void owner_call_machine(struct owner *o, const struct owner_call *c)
         add_machine(o, c);
         return;
     }
+    if (c->machine_change == OWNER_MACHINE_CARE) {
+        owner_call_care(o, c);
+        return;
+    }
     FLY_CHECK(c->machine_change >= OWNER_MACHINE_ADD && c->machine_change <= OWNER_MACHINE_EQUIP);
     const struct command change = machine_command(o, c, types[c->machine_change]);
     if (c->machine_change != OWNER_MACHINE_RESIZE && c->machine_change != OWNER_MACHINE_REMOVE) {
@@ -147,7 +163,7 @@ void owner_answer_machine(struct owner *o, const struct waiter *w, enum slice_co
     switch (code) {
     case SLICE_OK:
     case SLICE_REPLAYED:
-        (void)owner_answer_new(o, w->ticket, w->kind, OWNER_DONE_OK);
+        owner_answer_new(o, w->ticket, w->kind, OWNER_DONE_OK)->replayed = code == SLICE_REPLAYED;
         return;
     case SLICE_NOT_FOUND:
         (void)owner_answer_new(o, w->ticket, w->kind, OWNER_NOT_FOUND);
@@ -243,13 +259,14 @@ static void survey(const struct owner *o, const char *region, struct reservation
             out->cordoned++;
             continue;
         }
-        const uint32_t millicores = book_millicores_free(&o->book, o->state, slot);
+        const bool is_shut = machine_is_shut(m);
+        const uint32_t millicores = is_shut ? 0 : book_millicores_free(&o->book, o->state, slot);
         struct owner_room one = {
             .cores_max = m->cores,
             .memory_max_bytes = m->memory_bytes,
             .cores_free_max = millicores / MILLICORES,
             .extra_millicores_free = millicores % MILLICORES,
-            .memory_free_max_bytes = book_memory_free(&o->book, o->state, slot),
+            .memory_free_max_bytes = is_shut ? 0 : book_memory_free(&o->book, o->state, slot),
             .fits_empty = m->cores * MILLICORES >= amount.millicores &&
                           m->memory_bytes >= amount.memory_bytes,
         };

@@ -28,9 +28,12 @@ struct owner {
     const char *stop_text;
     enum fly_status quarantine_status; /* OK: none */
     const char *quarantine_text;
-    struct desk desk;         /* the slice's queues */
-    struct ending ending;     /* VMs whose time is up some day */
-    int64_t ending_due_ms;    /* boot clock */
+    struct desk desk;      /* the slice's queues */
+    struct ending ending;  /* VMs whose time is up some day */
+    int64_t ending_due_ms; /* boot clock */
+    struct ending lapses;  /* machines whose cleaning is claimed or paused */
+    int64_t lapses_due_ms; /* boot clock */
+    bool may_tend;
     bool upkeep_asked;        /* a MEMORY, SERIES or CLOCK is under way */
     char host[FLY_NAME_SIZE]; /* machine that runs workloads; "": none */
     bool formats_allowed;
@@ -71,6 +74,13 @@ int64_t owner_time_at_lead(const struct owner *o, int64_t wall_ms);
 void owner_ending_lead(struct owner *o);
 void owner_ending_applied(struct owner *o);
 void owner_ending_tick(struct owner *o, int64_t boot_ms, int64_t slice_ms);
+
+/* owner_care.c. The first three: as for owner_ending.c. */
+void owner_care_lead(struct owner *o);
+void owner_care_applied(struct owner *o);
+void owner_care_tick(struct owner *o, int64_t boot_ms, int64_t slice_ms);
+void owner_call_care(struct owner *o, const struct owner_call *c);
+struct command owner_care_command(const struct owner_call *c);
 
 /* owner_fences.c. Whether it must place no VM now. */
 bool owner_awaits_fences(const struct owner *o);

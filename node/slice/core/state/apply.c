@@ -162,7 +162,7 @@ static enum slice_code judge_machine(const struct slice_state *s, const struct c
     const struct slice_machine *m = slice_machine_at(s, c->machine);
 
     if (strlen(c->name) + strlen(c->labels) > FLY_NAMED_MAX || m->name[0] == '\0' || c->cores < 1 ||
-        c->memory_bytes < 1 || c->cores > SLICE_MACHINE_CORES_MAX ||
+        c->memory_bytes < 1 || c->cores > SLICE_MACHINE_CORES_MAX || machine_is_shut(m) ||
         (!c->terms.whole && !machine_has_room(m, RESERVED(c)))) {
         return SLICE_NO_ROOM;
     }
@@ -246,6 +246,7 @@ static enum slice_code apply_launch(struct step *t, const struct command *c)
     r->created_ms = t->head->wall_ms;
     totals(t)->vms_started++;
     r->seq = step_emit_start(t, r, &c->terms);
+    w->used_seq = r->seq;
     state_vm_index(t->s, slot);
     return SLICE_OK;
 }
@@ -340,9 +341,11 @@ static enum slice_code apply_destroy(struct step *t, const struct command *c)
     if (devices_given(&r->tenure.devices)) {
         devices_give_back(state_devices_write(t->s, r->machine), &r->tenure.devices);
     }
+    apply_care_after(t, r);
     apply_end_cause(t, c, r);
     r->state = VM_DESTROYED;
     r->seq = step_emit_end(t, r);
+    m->used_seq = r->seq;
     memset(&r->tenure.devices, 0, sizeof r->tenure.devices);
     r->ends_ms = 0;
     r->tenure.limit_ms = 0;
@@ -401,6 +404,7 @@ static enum slice_code apply_lead(struct step *t, const struct command *c)
     totals(t)->term = c->term;
     totals(t)->boot = t->head->boot;
     apply_lead_lifetimes(t);
+    apply_lead_cares(t);
     return SLICE_OK;
 }
 
@@ -464,6 +468,7 @@ static enum slice_code apply_command(struct step *t, const struct command *c)
     case COMMAND_MACHINE_ADD_DESCRIBED:
     case COMMAND_MACHINE_EQUIP:
     case COMMAND_MACHINE_CORDON_NOTED:
+    case COMMAND_CARE:
         return apply_machine(t, c);
     case COMMAND_LOSS:
         return apply_loss(t, c);

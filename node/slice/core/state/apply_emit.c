@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "node/slice/core/state/apply_parts.h"
+#include "node/slice/core/state/cleanings.h"
 #include "node/slice/core/state/machine_room.h"
 #include "proto/base/bytes.h"
 #include "proto/model/devices.h"
@@ -51,9 +52,9 @@ uint64_t step_emit_vm(struct step *t, enum event_type type, const struct slice_r
     e->cores = r->cores;
     e->memory_bytes = r->memory_bytes;
     e->reservation = r->reservation;
-    e->machine_cores_free = m->cores - m->cores_used;
+    e->machine_cores_free = machine_cores_free(m);
     e->machine_extra_millicores_free = machine_extra_millicores(m);
-    e->machine_memory_free_bytes = m->memory_bytes - m->memory_used_bytes;
+    e->machine_memory_free_bytes = machine_memory_free(m);
     e->want = (uint8_t)r->want;
     e->turn = r->turn;
     e->seen = r->seen;
@@ -70,6 +71,9 @@ uint64_t step_emit_vm(struct step *t, enum event_type type, const struct slice_r
     e->machine_leases = m->leases;
     if (m->has_devices) {
         slice_machine_devices(t->s, r->machine, &e->machine_devices);
+    }
+    if (m->clean_s != 0 || machine_needs_care(m)) {
+        slice_machine_care(t->s, r->machine, &e->care);
     }
     memcpy(e->owner, r->subject, sizeof e->owner);
     if (r->tenure.reserved) {

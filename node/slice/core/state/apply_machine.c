@@ -8,13 +8,13 @@
 #include <string.h>
 
 #include "node/slice/core/state/apply_parts.h"
+#include "node/slice/core/state/cleanings.h"
 #include "node/slice/core/state/machine_room.h"
 #include "proto/base/check.h"
 #include "proto/model/devices.h"
 #include "proto/model/machine_labels.h"
 
-static struct event *emit_machine(struct step *t, enum event_type type,
-                                  const struct slice_machine *m)
+struct event *step_emit_machine(struct step *t, enum event_type type, const struct slice_machine *m)
 {
     struct event *e = step_emit(t, type);
 
@@ -22,13 +22,14 @@ static struct event *emit_machine(struct step *t, enum event_type type,
     memcpy(e->region, m->region, sizeof e->region);
     e->cores = m->cores;
     e->memory_bytes = m->memory_bytes;
-    e->machine_cores_free = m->cores - m->cores_used;
+    e->machine_cores_free = machine_cores_free(m);
     e->machine_extra_millicores_free = machine_extra_millicores(m);
-    e->machine_memory_free_bytes = m->memory_bytes - m->memory_used_bytes;
+    e->machine_memory_free_bytes = machine_memory_free(m);
     if (type == EVENT_MACHINE_ADDED || type == EVENT_MACHINE_CHANGED) {
         e->details = *slice_machine_details(t->s, t->result->machine);
     }
     slice_machine_devices(t->s, t->result->machine, &e->machine_devices);
+    slice_machine_care(t->s, t->result->machine, &e->care);
     (void)fly_copy_string(e->by, sizeof e->by, t->by);
     return e;
 }
@@ -68,7 +69,7 @@ static enum slice_code add(struct step *t, const struct command *c)
     state_machine_put(t->s, slot, &m);
     state_machine_describe(t->s, slot, &c->details);
     t->result->machine = slot;
-    emit_machine(t, EVENT_MACHINE_ADDED, &m);
+    step_emit_machine(t, EVENT_MACHINE_ADDED, &m);
     return SLICE_OK;
 }
 
@@ -96,7 +97,7 @@ static enum slice_code resize(struct step *t, const struct command *c)
     if (w->whole) {
         machine_fill(w);
     }
-    emit_machine(t, EVENT_MACHINE_RESIZED, w);
+    step_emit_machine(t, EVENT_MACHINE_RESIZED, w);
     return SLICE_OK;
 }
 
@@ -112,7 +113,7 @@ static enum slice_code describe(struct step *t, const struct command *c)
     }
     state_machine_describe(t->s, slot, &c->details);
     t->result->machine = slot;
-    emit_machine(t, EVENT_MACHINE_CHANGED, slice_machine_at(t->s, slot));
+    step_emit_machine(t, EVENT_MACHINE_CHANGED, slice_machine_at(t->s, slot));
     return SLICE_OK;
 }
 
@@ -136,7 +137,7 @@ static enum slice_code equip(struct step *t, const struct command *c)
     }
     state_machine_equip(t->s, slot, &devices);
     t->result->machine = slot;
-    emit_machine(t, EVENT_MACHINE_CHANGED, slice_machine_at(t->s, slot));
+    step_emit_machine(t, EVENT_MACHINE_CHANGED, slice_machine_at(t->s, slot));
     return SLICE_OK;
 }
 
@@ -155,7 +156,7 @@ static enum slice_code take_away(struct step *t, const struct command *c)
     t->result->machine = slot;
     m.cores = 0;
     m.memory_bytes = 0;
-    emit_machine(t, EVENT_MACHINE_REMOVED, &m);
+    step_emit_machine(t, EVENT_MACHINE_REMOVED, &m);
     return SLICE_OK;
 }
 
@@ -174,7 +175,7 @@ static enum slice_code cordon(struct step *t, const struct command *c, bool cord
     w->cordoned = cordoned;
     t->result->machine = slot;
     struct event *e =
-        emit_machine(t, cordoned ? EVENT_MACHINE_CORDONED : EVENT_MACHINE_UNCORDONED, w);
+        step_emit_machine(t, cordoned ? EVENT_MACHINE_CORDONED : EVENT_MACHINE_UNCORDONED, w);
     if (noted) {
         memcpy(e->note, c->note, sizeof e->note);
     }
@@ -199,6 +200,8 @@ enum slice_code apply_machine(struct step *t, const struct command *c)
         return cordon(t, c, c->type != COMMAND_MACHINE_UNCORDON);
     case COMMAND_MACHINE_EQUIP:
         return equip(t, c);
+    case COMMAND_CARE:
+        return apply_care(t, c);
     case COMMAND_FOUND:
     case COMMAND_LEAD:
     case COMMAND_LAUNCH:

@@ -31,6 +31,14 @@ uint64_t step_emit_start(struct step *t, const struct slice_record *r,
                          const struct vm_terms *terms);
 /* The record of the destroyed VM still has its devices and its ends. */
 uint64_t step_emit_end(struct step *t, const struct slice_record *r);
+/* The event of the machine in the step's result. */
+struct event *step_emit_machine(struct step *t, enum event_type type,
+                                const struct slice_machine *m);
+enum slice_code apply_care(struct step *t, const struct command *c);
+/* The VM has just given its room back, which a cleaning may now take. */
+void apply_care_after(struct step *t, const struct slice_record *r);
+/* Like apply_lead_lifetimes, for the claims of cleanings. */
+void apply_lead_cares(struct step *t);
 /* MACHINE_*. */
 enum slice_code apply_machine(struct step *t, const struct command *c);
 /* apply_work.c: an entry for queues; what it did is in work_effects. */

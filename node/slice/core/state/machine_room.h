@@ -63,10 +63,32 @@ static inline void machine_drop_lease(struct slice_machine *m)
     m->lease_s = m->leases > 0 ? m->lease_s : 0;
 }
 
+/* Whether it takes no VM, although nothing may use its room. */
+static inline bool machine_is_shut(const struct slice_machine *m)
+{
+    return m->down || m->sealed;
+}
+
+static inline bool machine_needs_care(const struct slice_machine *m)
+{
+    return m->cleanings > 0 || machine_is_shut(m);
+}
+
+/* These three are what the slice tells others. */
+static inline uint32_t machine_cores_free(const struct slice_machine *m)
+{
+    return machine_is_shut(m) ? 0 : m->cores - m->cores_used;
+}
+
+static inline uint64_t machine_memory_free(const struct slice_machine *m)
+{
+    return machine_is_shut(m) ? 0 : m->memory_bytes - m->memory_used_bytes;
+}
+
 /* The free part of the core that `cores_used` has rounded up. */
 static inline uint16_t machine_extra_millicores(const struct slice_machine *m)
 {
-    return (uint16_t)(m->cores_used * MILLICORES - m->millicores_used);
+    return machine_is_shut(m) ? 0 : (uint16_t)(m->cores_used * MILLICORES - m->millicores_used);
 }
 
 #endif

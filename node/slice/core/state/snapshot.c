@@ -5,6 +5,7 @@
 #include "node/slice/core/base/slice_time.h"
 #include "node/slice/core/state/machine_room.h"
 #include "node/slice/core/state/record.h"
+#include "node/slice/core/state/snapshot_care.h"
 #include "node/slice/core/state/snapshot_record.h"
 #include "node/slice/core/state/state_parts.h"
 #include "proto/base/check.h"
@@ -19,6 +20,8 @@
 enum {
     VERSION = SNAPSHOT_REMARKS,
     VERSION_FIRST = 1,
+    HEAD_SERIES = 1 << 0,
+    HEAD_TENDING = 1 << 1,
     HEAD_BYTES = 192,
     MACHINE_BYTES_MAX = 128 + sizeof(struct machine_details) + DEVICES_BYTES_MAX,
     RECORD_BYTES_MAX = 576,
@@ -42,6 +45,7 @@ size_t snapshot_size_max(const struct slice_view *view)
     return HEAD_BYTES + (size_t)view->core.machines_used * MACHINE_BYTES_MAX +
            (size_t)view->core.totals.records * record +
            (size_t)view->core.totals.finished * FINISHED_BYTES_MAX +
+           (view->core.totals.tending ? snapshot_cares_size_max(view) : 0) +
            work_snapshot_size_max(&view->state->work);
 }
 
@@ -55,8 +59,8 @@ static void put_head(struct fly_writer *w, const struct slice_core *core)
     const struct slice_totals *sum = &core->totals;
 
     fly_put_u32(w, MAGIC);
-    /* A log has remarks only once the cluster's version allows them. */
-    fly_put_u16(w, sum->remarks ? SNAPSHOT_REMARKS : SNAPSHOT_SHARING);
+    /* A log has remarks and cares only once the cluster's version allows them. */
+    fly_put_u16(w, sum->remarks || sum->tending ? SNAPSHOT_REMARKS : SNAPSHOT_SHARING);
     fly_put_u32(w, sum->tag);
     fly_put_u64(w, sum->incarnation);
     fly_put_u32(w, sum->machines_max);
@@ -78,7 +82,7 @@ static void put_head(struct fly_writer *w, const struct slice_core *core)
     fly_put_u64(w, sum->memory_max);
     fly_put_u32(w, sum->whole_max);
     fly_put_u32(w, sum->finished);
-    fly_put_u8(w, sum->series);
+    fly_put_u8(w, (sum->series ? HEAD_SERIES : 0) | (sum->tending ? HEAD_TENDING : 0));
 }
 
 /* Which of them are free follows from the VMs. */
@@ -169,6 +173,9 @@ size_t snapshot_encode(const struct slice_view *view, uint8_t *out, size_t max)
     if (work_viewed(&view->state->work)) {
         work_snapshot_put(&view->state->work, &w);
     }
+    if (view->core.totals.tending) {
+        snapshot_cares_put(&w, view);
+    }
     FLY_CHECK(!w.failed);
     return w.size;
 }
@@ -226,12 +233,14 @@ static enum fly_status get_head(struct fly_reader *r, unsigned *version, struct 
         sum->whole_max = fly_get_u32(r);
         sum->finished = fly_get_u32(r);
     }
-    const unsigned series =
+    const unsigned flags =
         *version >= SNAPSHOT_CONDITIONS ? fly_get_u8(r) : *version >= SNAPSHOT_SERIES;
-    sum->series = series == 1;
-    if (r->failed || series > 1 || sum->tag > FLY_TAG_MAX || sum->vms_created > VMID_NUMBER_MAX ||
-        sum->seq > SLICE_SEQ_MAX || !slice_time_possible(sum->slice_ms) ||
-        !time_possible(sum->wall_ms) ||
+    const unsigned known = *version >= SNAPSHOT_REMARKS ? HEAD_SERIES | HEAD_TENDING : HEAD_SERIES;
+    sum->series = (flags & HEAD_SERIES) != 0;
+    sum->tending = (flags & HEAD_TENDING) != 0;
+    if (r->failed || flags > known || sum->tag > FLY_TAG_MAX ||
+        sum->vms_created > VMID_NUMBER_MAX || sum->seq > SLICE_SEQ_MAX ||
+        !slice_time_possible(sum->slice_ms) || !time_possible(sum->wall_ms) ||
         (sum->memory_max != 0 && sum->memory_max < SLICE_MEMORY_MIN)) {
         return damaged(error, "head");
     }
@@ -507,6 +516,9 @@ enum fly_status snapshot_decode(struct slice_state *s, const uint8_t *data, size
     }
     if (status == FLY_OK) {
         status = get_work(s, &r, version, error);
+    }
+    if (status == FLY_OK && sum.tending && !snapshot_cares_get(s, &r)) {
+        status = damaged(error, "cleaning");
     }
     if (status == FLY_OK && !fly_reader_done(&r)) {
         status = damaged(error, "trailing bytes after the last record");

@@ -3,6 +3,7 @@
 #include <sodium.h>
 #include <string.h>
 
+#include "node/slice/core/state/cleanings.h"
 #include "node/slice/core/state/record.h"
 #include "node/slice/core/state/state_parts.h"
 #include "node/slice/core/state/timeless_key.h"
@@ -55,6 +56,8 @@ size_t slice_state_size(const struct slice_config *config)
            aligned(chunks_size(sizeof(struct slice_machine), config->machines_max)) +
            aligned(chunks_size(sizeof(struct machine_details), config->machines_max)) +
            aligned(chunks_size(sizeof(struct devices), config->machines_max)) +
+           aligned(chunks_size(sizeof(struct slice_care), config->machines_max)) +
+           aligned(chunks_size(sizeof(struct cleaning), cleanings_max(config->records_max))) +
            aligned(chunks_size(sizeof(struct packed_record), max.records)) +
            aligned(chunks_size(sizeof(struct packed_run), max.records)) +
            aligned(finished_size(max.finished)) + aligned(shared_size(max.strings)) +
@@ -94,6 +97,8 @@ struct slice_state *slice_state_init(void *memory, const struct slice_config *co
     init_chunks(&s->machines, &at, sizeof(struct slice_machine), config->machines_max);
     init_chunks(&s->details, &at, sizeof(struct machine_details), config->machines_max);
     init_chunks(&s->devices, &at, sizeof(struct devices), config->machines_max);
+    init_chunks(&s->cares, &at, sizeof(struct slice_care), config->machines_max);
+    init_chunks(&s->shares, &at, sizeof(struct cleaning), cleanings_max(config->records_max));
     init_chunks(&s->records, &at, sizeof(struct packed_record), max.records);
     init_chunks(&s->runs, &at, sizeof(struct packed_run), max.records);
     finished_init(&s->finished, carve(&at, finished_size(max.finished)), max.finished, max.records);
@@ -318,6 +323,8 @@ struct slice_view *slice_view_take(struct slice_state *s)
     chunks_picture_take(&s->machines);
     chunks_picture_take(&s->details);
     chunks_picture_take(&s->devices);
+    chunks_picture_take(&s->cares);
+    chunks_picture_take(&s->shares);
     chunks_picture_take(&s->records);
     chunks_picture_take(&s->runs);
     chunks_picture_take(&s->finished.items);
@@ -334,6 +341,8 @@ void slice_view_drop(struct slice_state *s, struct slice_view *view)
     chunks_picture_drop(&s->machines);
     chunks_picture_drop(&s->details);
     chunks_picture_drop(&s->devices);
+    chunks_picture_drop(&s->cares);
+    chunks_picture_drop(&s->shares);
     chunks_picture_drop(&s->records);
     chunks_picture_drop(&s->runs);
     chunks_picture_drop(&s->finished.items);
@@ -544,6 +553,9 @@ void state_machine_drop(struct slice_state *s, uint32_t slot)
     struct slice_machine *m = state_machine_write(s, slot);
 
     index_drop(&s->machine_by_name, hash_bytes(s, m->name, strlen(m->name)), slot);
+    if (s->core.totals.tending) {
+        *state_care_write(s, slot) = (struct slice_care){.phase = CARE_IDLE};
+    }
     *m = (struct slice_machine){.name = ""};
     state_machine_describe(s, slot, &no_details);
     s->core.totals.machines--;

@@ -62,8 +62,10 @@ struct slice_machine {
     uint32_t millicores_used;
     uint64_t memory_bytes;
     uint64_t memory_used_bytes;
-    uint32_t vm_count;
-    uint32_t leases; /* its held VMs */
+    uint32_t vm_count;  /* with its cleanings, which keep it in its slice just as VMs do */
+    uint32_t cleanings; /* cleanings.h */
+    uint32_t clean_s;   /* how long one may take; 0: it gets none */
+    uint32_t leases;    /* its held VMs */
     /* The longest lease that events have told of since it last had none. A snapshot keeps only what
      * is left of each lease, so replicas may differ in this, and no result of apply depends on it.
      */
@@ -71,6 +73,12 @@ struct slice_machine {
     bool cordoned; /* gets no new VM; what it has stays */
     bool whole;    /* its one VM has all of it: everything counts as used, also after a resize */
     bool has_devices;
+    bool down;   /* it has failed a check, and takes no VM */
+    bool soiled; /* a reservation has ended since its last whole cleaning */
+    bool sealed; /* the slice had no room for a share's cleaning, so it takes no VM until then */
+    /* The last event of one of its VMs or of its care. A snapshot lacks it, so no result of apply
+     * depends on it. */
+    uint64_t used_seq;
 };
 
 /* How an allocation has its place, beyond its size. All zero for an ordinary one. */
@@ -195,6 +203,8 @@ struct slice_totals {
     bool conditions;      /* the log has stored a machine's details or a VM's conditions */
     bool sharing;         /* likewise a machine's devices or a VM's tenure */
     bool remarks;         /* likewise the remarks of a tenure */
+    bool tending;         /* likewise the care of a machine */
+    uint32_t share_cleanings;
     uint32_t machines;
     uint32_t records;     /* whole ones */
     uint32_t finished;    /* brief ones; a series is one */

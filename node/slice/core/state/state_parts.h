@@ -56,6 +56,10 @@ struct slice_state {
     struct chunks machines;
     struct chunks details;         /* machine_details of the same slots */
     struct chunks devices;         /* likewise, for those that have any */
+    struct chunks cares;           /* slice_care, likewise */
+    struct chunks shares;          /* the cleanings of shares */
+    uint32_t shares_used;          /* places ever used */
+    uint32_t free_share;           /* + 1, and on through `next` */
     struct chunks records;         /* packed_record */
     struct chunks runs;            /* packed_run of the same slots */
     struct finished_ring finished; /* its slots are behind those of the records */

@@ -1,0 +1,26 @@
+#include "node/inventory/inventory_clean.h"
+
+#include <string.h>
+
+#include "node/inventory/inventory_sizes.h"
+#include "proto/base/time.h"
+#include "proto/model/care.h"
+
+void inventory_take_clean(struct csv_table *table, struct inventory_machine *machine)
+{
+    const struct csv_field *field = &table->fields[CLEAN];
+    int64_t ms = 0;
+
+    if (field->fault == NULL && (field->text[0] == '\0' || strcmp(field->text, "-") == 0)) {
+        return;
+    }
+    if (field->fault != NULL || !fly_duration_parse(field->text, &ms) ||
+        ms > CARE_CLEAN_MAX_S * INT64_C(1000)) {
+        csv_warn(table,
+                 "machine %s is not cleaned: 'clean' must be the time that a cleaning may take, "
+                 "such as 10m, and at most 24h",
+                 machine->name);
+        return;
+    }
+    machine->clean_s = (uint32_t)((ms + 999) / 1000);
+}

@@ -1,0 +1,161 @@
+#include "node/slice/core/state/cleanings.h"
+
+#include <string.h>
+
+#include "node/slice/core/state/machine_room.h"
+#include "node/slice/core/state/state_parts.h"
+#include "proto/model/devices.h"
+
+uint32_t cleanings_max(uint32_t records_max)
+{
+    return records_max < SLICE_SHARE_CLEANINGS_MAX ? records_max : SLICE_SHARE_CLEANINGS_MAX;
+}
+
+const struct slice_care *slice_care_at(const struct slice_state *s, uint32_t machine)
+{
+    static const struct slice_care none;
+    const void *care = machine < s->core.machines_used ? chunks_at(&s->cares, machine) : NULL;
+
+    return care != NULL ? care : &none;
+}
+
+struct slice_care *state_care_write(struct slice_state *s, uint32_t machine)
+{
+    s->core.totals.tending = true;
+    return chunks_write(&s->cares, machine);
+}
+
+const struct cleaning *slice_next_cleaning(const struct slice_state *s, uint32_t machine)
+{
+    const struct slice_care *care = slice_care_at(s, machine);
+
+    if (machine_cleans_whole(slice_machine_at(s, machine))) {
+        return &care->last;
+    }
+    return care->first_share != 0 ? chunks_at(&s->shares, care->first_share - 1) : NULL;
+}
+
+/* A claimed share stays the first one until its claim ends. */
+const struct cleaning *slice_claimed_cleaning(const struct slice_state *s, uint32_t machine)
+{
+    const struct slice_care *care = slice_care_at(s, machine);
+    const struct cleaning *next = slice_next_cleaning(s, machine);
+
+    return care->claim != 0 && next != NULL && next->vm == care->claimed_vm &&
+                   care->claimed_whole == machine_cleans_whole(slice_machine_at(s, machine))
+               ? next
+               : NULL;
+}
+
+void slice_machine_care(const struct slice_state *s, uint32_t machine, struct machine_care *out)
+{
+    const struct slice_machine *m = slice_machine_at(s, machine);
+
+    *out = (struct machine_care){.clean_s = m->clean_s};
+    if (!machine_needs_care(m)) {
+        return;
+    }
+    const struct slice_care *care = slice_care_at(s, machine);
+    const bool of_shares = !m->down && !m->sealed && !machine_cleans_whole(m);
+    const struct cleaning *cause = of_shares ? slice_next_cleaning(s, machine) : &care->last;
+
+    out->state = m->down ? CARE_DOWN : of_shares ? CARE_CLEANING_SHARES : CARE_CLEANING;
+    out->phase = (uint8_t)care->phase;
+    out->failures = care->failures;
+    out->since_ms = of_shares ? cause->ended_ms : care->since_ms;
+    memcpy(out->output, care->output, sizeof out->output);
+    if (!m->down) {
+        out->last_vm = cause->vm;
+        memcpy(out->last_owner, cause->subject, sizeof out->last_owner);
+    }
+}
+
+bool slice_care_moves(const struct slice_state *s, uint32_t machine, const struct care_step *step)
+{
+    const struct slice_machine *m = slice_machine_at(s, machine);
+    const struct slice_care *care = slice_care_at(s, machine);
+    const bool is_claimant = care->claim != 0 && care->claim == step->claim;
+
+    switch (step->action) {
+    case CARE_SET_TIME:
+        return m->clean_s != step->seconds;
+    case CARE_CLAIM:
+        return care->phase == CARE_WAITING || (is_claimant && care->phase == CARE_RUNNING);
+    case CARE_RENEW:
+        return is_claimant && care->phase == CARE_RUNNING;
+    case CARE_SUCCEED:
+    case CARE_FAIL:
+    case CARE_GIVE_UP:
+    case CARE_LEAVE_DOWN:
+        return is_claimant;
+    case CARE_LAPSE:
+        return care->until_ms != 0;
+    case CARE_DECLARE:
+        return machine_needs_care(m);
+    case CARE_FAIL_CHECK:
+        return m->vm_count == 0 && !m->down;
+    case CARE_PASS_CHECK:
+        return m->down;
+    default:
+        return false;
+    }
+}
+
+static struct cleaning *share_write(struct slice_state *s, uint32_t link)
+{
+    return chunks_write(&s->shares, link - 1);
+}
+
+bool state_share_add(struct slice_state *s, uint32_t machine, const struct cleaning *share)
+{
+    struct slice_machine *m = state_machine_write(s, machine);
+
+    if (s->core.totals.share_cleanings == cleanings_max(s->core.totals.records_max) ||
+        !machine_has_room(m, RESERVED(share)) ||
+        (devices_given(&share->devices) &&
+         !(m->has_devices && devices_claim(state_devices_write(s, machine), &share->devices)))) {
+        return false;
+    }
+    const uint32_t link = s->free_share != 0 ? s->free_share : ++s->shares_used;
+    s->free_share = share_write(s, link)->next;
+    *share_write(s, link) = *share;
+    share_write(s, link)->next = 0;
+    uint32_t *end = &state_care_write(s, machine)->first_share;
+    while (*end != 0) {
+        end = &share_write(s, *end)->next;
+    }
+    *end = link;
+    machine_charge(m, RESERVED(share));
+    m->cleanings++;
+    s->core.totals.share_cleanings++;
+    return true;
+}
+
+struct cleaning state_share_pop(struct slice_state *s, uint32_t machine)
+{
+    struct slice_machine *m = state_machine_write(s, machine);
+    struct slice_care *care = state_care_write(s, machine);
+    const uint32_t link = care->first_share;
+    const struct cleaning share = *share_write(s, link);
+
+    care->first_share = share.next;
+    share_write(s, link)->next = s->free_share;
+    s->free_share = link;
+    machine_refund(m, RESERVED(&share));
+    if (devices_given(&share.devices)) {
+        devices_give_back(state_devices_write(s, machine), &share.devices);
+    }
+    m->cleanings--;
+    s->core.totals.share_cleanings--;
+    return share;
+}
+
+void state_clean_whole(struct slice_state *s, uint32_t machine)
+{
+    struct slice_machine *m = state_machine_write(s, machine);
+
+    FLY_CHECK(m->vm_count == 0);
+    m->vm_count = 1;
+    m->cleanings = 1;
+    machine_fill(m);
+}
