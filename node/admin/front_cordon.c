@@ -210,9 +210,9 @@ static void open_machine(const struct front *f, const struct slice_machine *m, c
 
     /* A command cannot name a machine apart from the peer whose name it has. */
     if (!whole_peer || strcmp(m->name, peer) == 0) {
-        cordons_end(l, c->slice, m->name, wall_ms);
+        cordons_end(l, c->slice, m->name, c->author, wall_ms);
     } else {
-        cordons_end_with_peer(l, c->slice, m->name, wall_ms);
+        cordons_end_with_peer(l, c->slice, m->name, c->author, wall_ms);
     }
     c->is_retired = !closed && front_ledger_is_retired(f, c->slice);
     if (!whole_peer && (closed || c->is_retired)) {

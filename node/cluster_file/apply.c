@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/cluster_file/authors.h"
 #include "node/cluster_file/calls.h"
 #include "node/cluster_file/plan.h"
 #include "node/config/config.h"
@@ -147,7 +148,9 @@ static void compare(struct applying *x, bool damaged)
     x->reply.version = r->shown.version;
     x->reply.damaged = damaged;
     file_plan(&r->shown, r->f->config.catalog, &x->inventory, &x->reply, &x->pool);
-    struct file_content *content = file_content_pack(&x->inventory);
+    const char *by = front_allows(r->f, CHANGE_ROW_AUTHORS) ? x->by : "";
+    struct file_content *content =
+        file_content_pack(&x->inventory, file_authors_derive(&r->shown, &x->inventory, by));
     if (!may_clean(x) || !needs_decision(x, content)) {
         file_content_free(content);
         finish(x);

@@ -9,6 +9,7 @@
 #define FLY_NODE_CLUSTER_FILE_CLUSTER_FILE_H
 
 #include "node/inventory/inventory.h"
+#include "node/inventory/row_authors.h"
 
 struct front;
 
@@ -16,6 +17,7 @@ struct cluster_file {
     uint64_t version;                     /* 0: this peer has no copy */
     const struct inventory_machine *rows; /* sorted by name, and borrowed for this turn */
     size_t count;
+    struct row_authors authors; /* likewise */
     /* Enough peers have confirmed that no later version exists. Version 0 then means that nobody
      * has applied a file. Without this flag, the absence of a row proves nothing. */
     bool current;

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "fly/v1/machines_file_nodes.pb-c.h"
+#include "node/cluster_file/authors.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/model/care.h"
@@ -59,7 +60,7 @@ static void set_digest(struct file_content *content)
                              content->packed.len, NULL, 0);
 }
 
-struct file_content *file_content_pack(struct inventory *inventory)
+struct file_content *file_content_pack(struct inventory *inventory, struct row_authors authors)
 {
     Fly__V1__FileRows all = FLY__V1__FILE_ROWS__INIT;
     struct pool pool = {0};
@@ -70,9 +71,11 @@ struct file_content *file_content_pack(struct inventory *inventory)
         inventory->machines[i].line = 0;
         all.rows[i] = file_row_message(&inventory->machines[i], &pool);
     }
+    file_authors_put(&authors, &all, &pool);
     struct file_content *content = allocate(fly__v1__file_rows__get_packed_size(&all));
     (void)fly__v1__file_rows__pack(&all, content->packed.data);
     set_digest(content);
+    content->authors = authors;
     content->rows = inventory->machines;
     content->count = inventory->machine_count;
     inventory->machines = NULL;
@@ -90,6 +93,7 @@ struct file_content *file_content_unpack(ProtobufCBinaryData packed)
     if (valid) {
         memcpy(content->packed.data, packed.data, packed.len);
         set_digest(content);
+        content->authors = file_authors_get(all);
         content->count = all->n_rows;
         content->rows = calloc(content->count, sizeof *content->rows);
         FLY_CHECK(content->rows != NULL);
@@ -109,6 +113,7 @@ struct file_content *file_content_unpack(ProtobufCBinaryData packed)
 void file_content_free(struct file_content *content)
 {
     if (content != NULL) {
+        free(content->authors.all);
         free(content->rows);
         free(content);
     }

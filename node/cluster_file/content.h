@@ -10,6 +10,7 @@
 #include "fly/v1/machines_file.pb-c.h"
 #include "node/cluster_file/core/agreement.h"
 #include "node/inventory/inventory.h"
+#include "node/inventory/row_authors.h"
 #include "node/server/pool.h"
 
 struct file_content {
@@ -18,10 +19,11 @@ struct file_content {
     ProtobufCBinaryData packed; /* a FileRows */
     struct inventory_machine *rows;
     size_t count;
+    struct row_authors authors;
 };
 
-/* Takes the inventory's machines away. They must be sorted by name. */
-struct file_content *file_content_pack(struct inventory *inventory);
+/* Takes the inventory's machines away, which must be sorted by name, and the authors. */
+struct file_content *file_content_pack(struct inventory *inventory, struct row_authors authors);
 /* Copies the bytes. NULL: they are not valid rows. */
 struct file_content *file_content_unpack(ProtobufCBinaryData packed);
 /* Frees one content, which may be NULL. */

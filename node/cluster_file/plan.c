@@ -86,7 +86,7 @@ static bool take_size(struct inventory_machine *row, row_pointer old, const stru
     return row->cores > 0 && row->memory_bytes > 0;
 }
 
-static bool differs(row_pointer a, row_pointer b)
+bool file_rows_differ(row_pointer a, row_pointer b)
 {
     return strcmp(a->region, b->region) != 0 || strcmp(a->address, b->address) != 0 ||
            strcmp(a->labels, b->labels) != 0 || strcmp(a->devices, b->devices) != 0 ||
@@ -236,7 +236,7 @@ void file_plan(const struct cluster_file *stored, const struct catalog *catalog,
     }
     for (size_t i = 0; i < count; i++) {
         const bool renamed = p.before[i] != NULL && strcmp(p.before[i]->name, rows[i].name) != 0;
-        if (renamed || (p.before[i] != NULL && differs(p.before[i], &rows[i]))) {
+        if (renamed || (p.before[i] != NULL && file_rows_differ(p.before[i], &rows[i]))) {
             reply->renamed += renamed;
             reply->changed += !renamed;
             add_change(reply, p.before[i], &rows[i], pool);

@@ -33,6 +33,8 @@ static void show(struct file_replica *r, bool current)
     const struct cluster_file now = {.version = decided->version,
                                      .rows = content != NULL ? content->rows : NULL,
                                      .count = content != NULL ? content->count : 0,
+                                     .authors = content != NULL ? content->authors
+                                                                : (struct row_authors){.count = 0},
                                      .current = current,
                                      .changes = r->shown.changes + 1};
 

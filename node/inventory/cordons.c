@@ -176,10 +176,13 @@ static void end_entry(struct ledger *l, struct ledger_entry e, int64_t wall_ms)
 }
 
 static void end_kind(struct ledger *l, enum ledger_kind kind, uint32_t slice, const char *name,
-                     int64_t wall_ms)
+                     const char *by, int64_t wall_ms)
 {
-    const struct ledger_entry e = {
-        .kind = kind, .slice = slice, .machine = ledger_locate(l, slice, name), .ended = true};
+    const struct ledger_entry e = {.kind = kind,
+                                   .slice = slice,
+                                   .machine = ledger_locate(l, slice, name),
+                                   .note = {by, ""},
+                                   .ended = true};
     struct decisions d = decisions_about(l, kind, slice, e.machine);
 
     if (in_force(d) == NULL) {
@@ -193,14 +196,27 @@ static void end_kind(struct ledger *l, enum ledger_kind kind, uint32_t slice, co
     (void)decide(l, e, wall_ms);
 }
 
-void cordons_end(struct ledger *l, uint32_t slice, const char *name, int64_t wall_ms)
+void cordons_end(struct ledger *l, uint32_t slice, const char *name, const char *by,
+                 int64_t wall_ms)
 {
     for (const struct ledger_entry *fence;
          (fence = cordons_fence(l, slice, ledger_locate(l, slice, name))) != NULL;) {
         end_entry(l, *fence, wall_ms);
     }
-    end_kind(l, LEDGER_CORDON, slice, name, wall_ms);
-    end_kind(l, LEDGER_PEER_CORDON, slice, name, wall_ms);
+    end_kind(l, LEDGER_CORDON, slice, name, by, wall_ms);
+    end_kind(l, LEDGER_PEER_CORDON, slice, name, by, wall_ms);
+}
+
+const char *cordons_ended_by(const struct ledger *l, uint32_t slice, const char *name,
+                             int64_t since_ms)
+{
+    const struct ledger_machine machine = ledger_locate(l, slice, name);
+    const struct ledger_entry *own = decisions_about(l, LEDGER_CORDON, slice, machine).latest;
+    const struct ledger_entry *peers =
+        decisions_about(l, LEDGER_PEER_CORDON, slice, machine).latest;
+    const struct ledger_entry *e = peers != NULL ? later(own, peers) : own;
+
+    return e != NULL && e->ended && e->stamp >= since_ms ? e->note.author : "";
 }
 
 struct origin_search {
@@ -218,7 +234,8 @@ static void find_origin(void *user, const struct ledger_entry *e, bool by_addres
     search->found |= (e->flags & CORDON_INHERITED) != 0 && e->stamp == search->cordon->stamp + 1;
 }
 
-void cordons_end_with_peer(struct ledger *l, uint32_t slice, const char *name, int64_t wall_ms)
+void cordons_end_with_peer(struct ledger *l, uint32_t slice, const char *name, const char *by,
+                           int64_t wall_ms)
 {
     const struct ledger_machine m = ledger_locate(l, slice, name);
     struct origin_search search = {.cordon = in_force(decisions_about(l, LEDGER_CORDON, slice, m))};
@@ -227,9 +244,9 @@ void cordons_end_with_peer(struct ledger *l, uint32_t slice, const char *name, i
         ledger_search(l, LEDGER_PEER_CORDON, m, find_origin, &search);
     }
     if (search.found) {
-        end_kind(l, LEDGER_CORDON, slice, name, wall_ms);
+        end_kind(l, LEDGER_CORDON, slice, name, by, wall_ms);
     }
-    end_kind(l, LEDGER_PEER_CORDON, slice, name, wall_ms);
+    end_kind(l, LEDGER_PEER_CORDON, slice, name, by, wall_ms);
 }
 
 void cordons_end_peer(struct ledger *l, uint32_t slice, int64_t wall_ms)

@@ -33,10 +33,15 @@ bool cordons_begin_with_peer(struct ledger *l, uint32_t slice, const char *name,
  * left and were open elsewhere, so it holds only in this slice until cordons_follow finds it. */
 void cordons_inherit(struct ledger *l, uint32_t slice, const char *name, int64_t wall_ms);
 /* Ends both kinds, and the machine's fences. */
-void cordons_end(struct ledger *l, uint32_t slice, const char *name, int64_t wall_ms);
+void cordons_end(struct ledger *l, uint32_t slice, const char *name, const char *by,
+                 int64_t wall_ms);
 /* Ends the machine's part of its peer's cordon. That includes an inherited cordon, because earlier
  * releases did not record whether an admin had named the peer or the machine. */
-void cordons_end_with_peer(struct ledger *l, uint32_t slice, const char *name, int64_t wall_ms);
+void cordons_end_with_peer(struct ledger *l, uint32_t slice, const char *name, const char *by,
+                           int64_t wall_ms);
+/* The admin who has ended the machine's cordon since this time; "": none. Borrowed as a note is. */
+const char *cordons_ended_by(const struct ledger *l, uint32_t slice, const char *name,
+                             int64_t since_ms);
 /* Ends what remains of a peer's cordon, also for machines that have left the slice. */
 void cordons_end_peer(struct ledger *l, uint32_t slice, int64_t wall_ms);
 /* Repeats a cordon under the machine's present name and address, either of which may change next.

@@ -9,7 +9,7 @@
 
 enum { LEASE_MAX_MS = FLY_LEASE_MAX_S * 1000 };
 
-static const struct cordon_note note = {"flylight",
+static const struct cordon_note note = {CORDON_BY_CLUSTER,
                                         "a lost reservation's lease may not have ended yet"};
 
 void fences_fini(struct fences *f)

@@ -5,6 +5,7 @@
 #include "node/inventory/assign.h"
 #include "node/inventory/cordons.h"
 #include "node/inventory/row_identity.h"
+#include "node/slice/credit.h"
 #include "proto/base/bytes.h"
 #include "proto/base/log.h"
 
@@ -121,8 +122,9 @@ static void review_slot(struct claims_pass *pass, struct reconcile *r, uint32_t 
     const bool was_open = (flags & LEDGER_WAS_OPEN) != 0;
     /* The round has cordoned such a machine, so it is open only if an admin has opened it. */
     const bool may_stay_open = mark == RECONCILE_UNAVAILABLE && (flags & LEDGER_UNAVAILABLE) != 0;
-    const bool must_close = (reconcile_closes(mark) && !may_stay_open) || r->terms.retired ||
-                            cordons_hold(r->terms.ledger, r->slice, identity);
+    const bool is_held = cordons_hold(r->terms.ledger, r->slice, identity);
+    const bool must_close =
+        (reconcile_closes(mark) && !may_stay_open) || r->terms.retired || is_held;
     const bool retires = r->terms.retired && pass->view.heard;
     const bool moves = leaves(pass, reconcile_row(r, slot));
     const struct duplicate_machine m = {
@@ -141,6 +143,12 @@ static void review_slot(struct claims_pass *pass, struct reconcile *r, uint32_t 
     };
     const enum duplicate_action action = decide(pass, r, identity, m, false);
 
+    if (must_close || !there->cordoned) {
+        credit_note_closure(r, slot,
+                            is_held                  ? CLOSURE_LEDGER
+                            : reconcile_closes(mark) ? CLOSURE_ROW
+                                                     : CLOSURE_UNKNOWN);
+    }
     review_delays(pass, r, slot);
     if (action == DUPLICATE_OPEN && has_logged_twin(pass, r, slot)) {
         return;

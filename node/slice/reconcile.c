@@ -5,6 +5,7 @@
 
 #include "node/inventory/assign.h"
 #include "node/inventory/cordons.h"
+#include "node/slice/credit.h"
 #include "node/slice/ticket.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
@@ -260,18 +261,6 @@ bool reconcile_details_due(const struct reconcile *r)
 }
 
 /* `kind` says whether `place` is one of the inventory or a slot of the slice. */
-/* A pass may find an admin's cordon in the ledger before that admin's call has logged it. */
-static void credit_admin(const struct reconcile *r, struct owner_call *call)
-{
-    const struct ledger *l = r->terms.ledger;
-
-    if (cordons_hold(l, r->slice, ledger_locate(l, r->slice, call->name))) {
-        const struct cordon_note note = cordons_note(l, r->slice, call->name);
-        (void)fly_copy_string(call->subject, sizeof call->subject, note.author);
-        call->note = note.reason;
-    }
-}
-
 static void change(struct reconcile *r, struct owner_now now, enum owner_machine_change what,
                    enum ticket_kind kind, size_t place, const struct inventory_machine *m)
 {
@@ -290,9 +279,8 @@ static void change(struct reconcile *r, struct owner_now now, enum owner_machine
     (void)devices_parse(m->devices, &call.terms.devices, &error);
     (void)fly_copy_string(call.name, sizeof call.name, m->name);
     (void)fly_copy_string(call.region, sizeof call.region, m->region);
-    if (what == OWNER_MACHINE_CORDON) {
-        credit_admin(r, &call);
-    }
+    credit_change(r, kind == TICKET_LISTED ? m : reconcile_row(r, (uint32_t)place), now.wall_ms,
+                  &call);
     r->waiting++;
     r->access.call(r->access.user, &call, now);
 }
@@ -403,6 +391,9 @@ static void compare_machine(struct reconcile *r, struct owner_now now, size_t pl
     mark_listed(r, place, &m, false);
     if (must_claim_address(r, &m, slot)) {
         r->has_claimed = true;
+        if (!there->cordoned) {
+            credit_note_closure(r, slot, CLOSURE_CLAIM);
+        }
         change(r, now, OWNER_MACHINE_CORDON, TICKET_LISTED, place, &m);
     }
     if (review_details(r, &m, slot)) {
@@ -563,6 +554,8 @@ void reconcile_answer(struct reconcile *r, const struct owner_answer *answer)
     if (answer->code == OWNER_DONE_OK) {
         if (adds) {
             mark_listed(r, ticket.place, &m, false);
+            credit_note_closure(r, slice_machine_find(state_of(r), m.name),
+                                what == OWNER_MACHINE_ADD ? CLOSURE_UNKNOWN : CLOSURE_CLAIM);
         }
         r->changes++;
         r->counts.added += adds;

@@ -60,6 +60,11 @@ struct reconcile_terms {
     bool has_file;  /* this node has a copy */
     bool current;   /* that copy, or its absence, and the ledger are up to date */
     bool repeats;   /* an earlier round has logged the warnings about these files */
+    /* These three may be NULL. The first answers as row_authors_find does for the cluster's file.
+     */
+    const char *(*row_author)(void *user, const char *name);
+    void *user;
+    uint8_t *closures; /* by slot: credit.h's enum closure, which outlasts a round */
 };
 
 struct reconcile_counts {

@@ -88,6 +88,14 @@ static struct inventory_known select_rows(struct rounds *a)
     return known;
 }
 
+static const char *find_row_author(void *user, const char *name)
+{
+    const struct rounds *a = user;
+    const struct rounds_file file = a->node->hooks->file(a->node->user);
+
+    return row_authors_find(&file.authors, name);
+}
+
 static void begin_round(struct rounds *a, int64_t now_ms)
 {
     const struct row_versions versions = read_versions(a, now_ms);
@@ -100,7 +108,10 @@ static void begin_round(struct rounds *a, int64_t now_ms)
         .retired = tenure_of(a) == SLICE_RETIRED,
         .has_file = versions.file != 0,
         .current = versions.current != 0,
-        .repeats = a->repeats && versions.file == a->sources.file && !r->undecided};
+        .repeats = a->repeats && versions.file == a->sources.file && !r->undecided,
+        .row_author = find_row_author,
+        .user = a,
+        .closures = a->closures};
 
     a->pass.claimed |= r->has_claimed; /* of a round that was interrupted */
     reconcile_end(r);

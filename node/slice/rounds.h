@@ -14,6 +14,7 @@
 #include "gossip/gossip.h"
 #include "node/inventory/assign.h"
 #include "node/inventory/ledger_exchange.h"
+#include "node/inventory/row_authors.h"
 #include "node/slice/claims.h"
 
 /* This node's copy of the cluster's file, as node/cluster_file/cluster_file.h describes it. */
@@ -22,6 +23,7 @@ struct rounds_file {
     const struct inventory_machine *rows;
     size_t count;
     bool current;
+    struct row_authors authors;
 };
 
 struct other_slices {
@@ -91,6 +93,7 @@ struct rounds {
     uint64_t published;  /* the ledger's version when the pass began; 0: it follows a round */
     int64_t look_ms;     /* when `sources` are compared again */
     uint64_t looked;     /* the ledger's version when they were compared last */
+    uint8_t closures[SLICE_MACHINES_MAX]; /* for reconcile_terms */
 
     enum { ROUNDS_DUE, ROUNDS_ROUND, ROUNDS_PAUSE, ROUNDS_PASS } state;
     int64_t due_ms;    /* of the next round or pass */

@@ -8,6 +8,8 @@
 
 enum { CORDON_AUTHOR_SIZE = 64, CORDON_REASON_SIZE = FLY_NOTE_SIZE }; /* with the NUL */
 
+/* The author of what no user has asked for. */
+#define CORDON_BY_CLUSTER "flylight"
 #define CORDON_REASON_RULE "a reason is one line of text, of at most 200 bytes"
 
 /* Both texts are borrowed, and may be empty. */

@@ -55,7 +55,7 @@ static struct rounds_file read_file(void *node)
 {
     const struct cluster_file file = cluster_file_get(front_of(node));
 
-    return (struct rounds_file){file.version, file.rows, file.count, file.current};
+    return (struct rounds_file){file.version, file.rows, file.count, file.current, file.authors};
 }
 
 static bool has_host_data(void *node)

@@ -252,7 +252,7 @@ void admin_uncordon(uint32_t slice, uint32_t slot)
         release_promises(name, machine.address[0] != '\0'
                                    ? machine.address
                                    : slice_machine_details(slice_truth(slice), slot)->address);
-        cordons_end(ledger, slice + 1, name, peer_now(l->peer).wall_ms);
+        cordons_end(ledger, slice + 1, name, "ana", peer_now(l->peer).wall_ms);
     }
 }
 
@@ -273,7 +273,7 @@ void admin_cordon_peer(uint32_t slice, bool cordon)
         if (name[0] != '\0' && cordon) {
             FLY_CHECK(cordons_begin_with_peer(ledger, slice + 1, name, wall_ms));
         } else if (name[0] != '\0') {
-            cordons_end_with_peer(ledger, slice + 1, name, wall_ms);
+            cordons_end_with_peer(ledger, slice + 1, name, "ana", wall_ms);
         }
     }
     if (cordon) {

@@ -65,7 +65,10 @@ struct rounds_file file_get(void *peer)
     const struct file_edition *decided = &p->disk.votes.decided;
     const struct file *file = &world.files[decided->digest.bytes[0]];
 
-    return (struct rounds_file){decided->version, file->rows, file->count, p->m.is_current};
+    return (struct rounds_file){.version = decided->version,
+                                .rows = file->rows,
+                                .count = file->count,
+                                .current = p->m.is_current};
 }
 
 void file_apply(struct peer *p, const struct file *file)

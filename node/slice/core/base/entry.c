@@ -206,6 +206,13 @@ bool command_is_asked(enum command_type type)
            type == COMMAND_CARE || type == COMMAND_PROLONG || type == COMMAND_KEEP;
 }
 
+bool command_follows_row(enum command_type type)
+{
+    return type == COMMAND_MACHINE_ADD || type == COMMAND_MACHINE_ADD_DESCRIBED ||
+           type == COMMAND_MACHINE_RESIZE || type == COMMAND_MACHINE_REMOVE ||
+           type == COMMAND_MACHINE_DESCRIBE || type == COMMAND_MACHINE_EQUIP;
+}
+
 /* What stands before the body of a launch that has labels. */
 static void labelled_get(struct fly_reader *r, struct command *c)
 {
@@ -624,14 +631,21 @@ bool entry_asker(const struct command *c)
 bool entry_put_asked(struct fly_writer *w, char asker[static FLY_SUBJECT_SIZE],
                      const struct command *command)
 {
-    if (!command_is_asked(command->type) || strcmp(asker, command->subject) == 0) {
+    const bool tells =
+        command_follows_row(command->type)
+            ? command->subject[0] != '\0'
+            : command_is_asked(command->type) && strcmp(asker, command->subject) != 0;
+
+    if (!tells) {
         const bool fits = entry_put(w, command);
         if (fits && entry_asker(command)) { /* a user's own key may be that of zeros */
             memcpy(asker, command->subject, FLY_SUBJECT_SIZE);
         }
         return fits;
     }
-    struct command teller = {.type = COMMAND_RELEASE, .vm = command->vm};
+    struct command teller = {.type = COMMAND_RELEASE,
+                             .vm = command_follows_row(command->type) ? ENTRY_ROW_AUTHOR
+                                                                      : command->vm};
     unsigned count = batch_count(w);
     size_t size = w->size;
     memcpy(teller.subject, command->subject, sizeof teller.subject);

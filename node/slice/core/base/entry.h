@@ -88,6 +88,10 @@ bool command_launches(enum command_type type);
 bool command_destroys(enum command_type type);
 /* Who asks for it stands before it (entry_asker), and its event names that user. */
 bool command_is_asked(enum command_type type);
+/* It changes a machine as its row says. Earlier releases wrote no asker for it, so only one counts
+ * that stands right before it, and has ENTRY_ROW_AUTHOR as its VM. */
+bool command_follows_row(enum command_type type);
+enum { ENTRY_ROW_AUTHOR = 1 }; /* no VM has this id */
 
 /* One command; which fields count is told by the type. */
 struct command {

@@ -88,8 +88,9 @@ static void add_machine(struct owner *o, const struct owner_call *c)
     const bool cleans = c->care != NULL && c->care->seconds != 0 && owner_stores_care(o);
     const bool cordons = c->machine_change == OWNER_MACHINE_ADD_CORDONED;
     const struct command add = machine_command(o, c, COMMAND_MACHINE_ADD);
-    const struct command cordon = owner_command_of(c, COMMAND_MACHINE_CORDON);
+    struct command cordon = owner_command_of(c, COMMAND_MACHINE_CORDON);
 
+    memcpy(cordon.subject, c->by, sizeof cordon.subject); /* a claim's cordon has no author */
     if (o->book.flights_max - o->book.flight_count < 1U + equips + cleans + cordons) {
         owner_answer_refused(o, c->ticket, c->kind,
                              o->book.flight_count == o->book.flights_max ? FLY_RESOURCE_EXHAUSTED

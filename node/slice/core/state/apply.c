@@ -544,7 +544,8 @@ static enum fly_status batch_check(struct slice_state *s, const uint8_t *data, s
 }
 
 /* Whoever launches says so in the command; who asks for others stands before them. */
-static const char *asker_of(const struct command *c, char asker[static FLY_SUBJECT_SIZE])
+static const char *asker_of(const struct command *c, bool has_row_author,
+                            char asker[static FLY_SUBJECT_SIZE])
 {
     if (entry_asker(c)) {
         memcpy(asker, c->subject, FLY_SUBJECT_SIZE);
@@ -552,7 +553,8 @@ static const char *asker_of(const struct command *c, char asker[static FLY_SUBJE
     if (c->type == COMMAND_LAUNCH || c->type == COMMAND_LAUNCH_FOR || c->type == COMMAND_RUN) {
         return c->by[0] != '\0' ? c->by : c->subject;
     }
-    return command_is_asked(c->type) ? asker : "";
+    return command_is_asked(c->type) || (has_row_author && command_follows_row(c->type)) ? asker
+                                                                                         : "";
 }
 
 /* Of VMs that are launched together each is there only if the one before it is. */
@@ -588,8 +590,9 @@ enum fly_status slice_apply(struct slice_state *s, const uint8_t *data, size_t s
     for (unsigned i = 0; i < out->head.count; i++) {
         struct step t = first;
         t.result = &out->results[i];
+        const bool has_row_author = c.vm == ENTRY_ROW_AUTHOR && entry_asker(&c);
         entry_command_read(&r, &c);
-        t.by = asker_of(&c, asker);
+        t.by = asker_of(&c, has_row_author, asker);
         *t.result =
             (struct slice_result){.record = SLICE_NONE, .event = SLICE_NONE, .machine = SLICE_NONE};
         t.result->code = c.follows && !launched(&out->results[i - 1]) ? out->results[i - 1].code

@@ -424,7 +424,7 @@ static void test_an_admin_ends_a_fence_but_no_fence_ends_a_cordon(void **state)
     (void)launch(1, 60);
     ask_edge();
     assert_string_equal(cordons_note(w.peer.ledger, HEIR, "m0").author, "flylight");
-    cordons_end(w.peer.ledger, HEIR, "m0", w.now.wall_ms);
+    cordons_end(w.peer.ledger, HEIR, "m0", "ana", w.now.wall_ms);
     assert_false(is_closed(&w.peer, HEIR, 0));
     pass(60000);
     assert_null(cordons_fence(w.peer.ledger, HEIR, machine));

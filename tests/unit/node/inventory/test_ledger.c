@@ -70,7 +70,7 @@ static void change(struct ledger **copies, struct machine *m, struct fly_rng *rn
         break;
     case 1:
         m->cordoned = false;
-        cordons_end(copies[m->peer], m->peer + 1, m->name, wall_ms);
+        cordons_end(copies[m->peer], m->peer + 1, m->name, "ana", wall_ms);
         break;
     case 2:
         (void)snprintf(m->name, sizeof m->name, "n%u", step);
@@ -143,7 +143,7 @@ static void test_swapped_name_opens_nothing(void **state)
     hold(l, 1, "two", "b", 0);
     assert_true(cordon(l, 1, "one", by_ada, 10));
     assert_true(cordon(l, 1, "two", by_ada, 20));
-    cordons_end(l, 1, "two", 30);
+    cordons_end(l, 1, "two", "ana", 30);
     hold(l, 1, "two", "a", 0);
     assert_true(is_cordoned(l, 1, "two"));
     ledger_destroy(l);
@@ -158,7 +158,7 @@ static void test_open_address_opens_no_name(void **state)
     hold(l, 1, "two", "b", 0);
     assert_true(cordon(l, 1, "one", by_ada, 10));
     assert_true(cordon(l, 1, "two", by_ada, 20));
-    cordons_end(l, 1, "two", 30);
+    cordons_end(l, 1, "two", "ana", 30);
     hold(l, 1, "one", "b", 0);
     assert_true(is_cordoned(l, 1, "one"));
     ledger_destroy(l);
@@ -219,7 +219,7 @@ static void test_twins_have_their_own_cordons(void **state)
     assert_true(cordon(l, 1, "one", by_ada, 10));
     assert_false(is_cordoned(l, 2, "two"));
     assert_true(cordon(l, 2, "two", by_ada, 20));
-    cordons_end(l, 2, "two", 30);
+    cordons_end(l, 2, "two", "ana", 30);
     assert_true(is_cordoned(l, 1, "one"));
     hold(l, 2, "two", "a", LEDGER_UNLISTED);
     hold(l, 1, "renamed", "a", LEDGER_ESTABLISHED);
@@ -265,7 +265,7 @@ static void test_open_peer_ends_only_its_cordon(void **state)
         assert_true(cordons_begin_with_peer(l, 1, names[i], 20));
     }
     for (size_t i = 0; i < 4; i++) {
-        cordons_end_with_peer(l, 1, names[i], 30);
+        cordons_end_with_peer(l, 1, names[i], "ana", 30);
         assert_int_equal(is_cordoned(l, 1, names[i]), i % 2 == 0);
     }
     ledger_destroy(l);

@@ -42,7 +42,7 @@ static struct world {
 static struct rounds_file read_file(void *user)
 {
     (void)user;
-    return (struct rounds_file){1, world.rows, ROWS, true};
+    return (struct rounds_file){.version = 1, .rows = world.rows, .count = ROWS, .current = true};
 }
 
 static bool yes(void *user)
