@@ -72,6 +72,7 @@ COMMAND("why", command_why, "Explain why machines cannot take a VM",
 HEADING("Monitoring:")
 COMMAND("top", command_top, "Show a live view of regions, machines and members", NULL)
 COMMAND("history", command_history, "List past events and who caused them", "--since 24h")
+COMMAND("usage", command_usage_report, "Sum who has used which machines and devices", "--since 30d")
 COMMAND("trace", command_trace, "Show the calls that a request caused on each node", "web")
 COMMAND("notify", command_notify, "Manage the webhook that hears of failures and recoveries", NULL)
 COMMAND("rpc", command_rpc, "List, describe and call RPC methods; show metrics and health", NULL)

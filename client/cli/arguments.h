@@ -11,6 +11,8 @@
 uint32_t command_number(const char *text, size_t digits);
 /* fly_text_plain of an argument, where it stands. */
 const char *command_plain(const char *value);
+/* The same for a name that selects. Usage error if it is empty, as an unset variable makes it. */
+const char *command_filter(const char *option, const char *value);
 /* The code of a --region, in upper-case, into out[max]; usage error when it cannot be one. White
  * space, line ends and quotes around it do not count. */
 void command_region(const char *value, char *out, size_t max);

@@ -341,6 +341,14 @@ void command_begin(struct command *command, const struct command_spec *spec, int
     }
 }
 
+const char *command_filter(const char *option, const char *value)
+{
+    if (command_plain(value)[0] == '\0' || strlen(value) >= FLY_NAME_SIZE) {
+        command_usage("%s: a name has 1 to %d characters", option, FLY_NAME_SIZE - 1);
+    }
+    return value;
+}
+
 const char *command_plain(const char *value)
 {
     fly_text_plain((char *)(uintptr_t)value);

@@ -100,6 +100,8 @@ bool api_param_number(struct http_call *call, const char *name, const char *text
                       uint64_t max, uint64_t *out);
 /* A duration of a parameter that came: "30s", "5m", or seconds alone. False: answered. */
 bool api_param_time(struct http_call *call, const char *name, const char *text, uint64_t *ms);
+/* The same for a point in the past, as client/lib/moment.h reads it. */
+bool api_param_moment(struct http_call *call, const char *name, const char *text, int64_t *out);
 /* Makes upper-case. False: it is no region code; answered. */
 bool api_region(struct http_call *call, char *code);
 /* An id or the beginning of one, made lower-case. False: it is none; answered. */
@@ -117,6 +119,7 @@ void api_get_members(struct api *api, struct http_call *call, const char *rest);
 void api_revoke_user(struct api *api, struct http_call *call, const char *name);
 void api_cordon_machine(struct api *api, struct http_call *call, const char *name);
 void api_uncordon_machine(struct api *api, struct http_call *call, const char *name);
+void api_get_usage(struct api *api, struct http_call *call, const char *rest);
 void api_get_limits(struct api *api, struct http_call *call, const char *rest);
 void api_get_release(struct api *api, struct http_call *call, const char *rest);
 void api_get_release_file(struct api *api, struct http_call *call, const char *name);

@@ -5,12 +5,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/lib/moment.h"
 #include "client/lib/output/exits.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/shape_machines_file.h"
 #include "dash/api/api_internal.h"
 #include "proto/base/append.h"
 #include "proto/base/check.h"
+#include "proto/base/clock.h"
 #include "proto/base/time.h"
 
 enum { HEADERS_SIZE = 256, WORDS_SIZE = 320, REAL_DIGITS = 10 };
@@ -161,7 +163,8 @@ static void refuse_unknown(struct http_call *call, const struct api_param *param
 /* Without a value it would mean all: a script whose variable is not set destroys what it lists. */
 static bool narrows(const char *name)
 {
-    return strcmp(name, "region") == 0 || strcmp(name, "state") == 0 || strcmp(name, "type") == 0;
+    return strcmp(name, "region") == 0 || strcmp(name, "state") == 0 || strcmp(name, "type") == 0 ||
+           strcmp(name, "owner") == 0;
 }
 
 bool api_params(struct http_call *call, const struct api_param *params, size_t count)
@@ -235,6 +238,16 @@ bool api_param_time(struct http_call *call, const char *name, const char *text, 
         return false;
     }
     *ms = (uint64_t)parsed;
+    return true;
+}
+
+bool api_param_moment(struct http_call *call, const char *name, const char *text, int64_t *out)
+{
+    if (text[0] != '\0' && !moment_parse(text, fly_clock_wall_ms(), MOMENT_UTC, out)) {
+        api_refuse_input(call, "use a value such as " MOMENT_EXAMPLES ", and encode + as %2B",
+                         "invalid time for %s: '%.40s'", name, text);
+        return false;
+    }
     return true;
 }
 

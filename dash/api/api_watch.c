@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/lib/moment.h"
 #include "client/lib/output/shape.h"
 #include "dash/api/api_internal.h"
 #include "dash/api/sse.h"
@@ -40,6 +41,17 @@ static bool take_types(struct http_call *call, const char *text, struct sse_quer
     return true;
 }
 
+/* False: answered. */
+static bool take_members(struct http_call *call, const char *text, bool *out)
+{
+    *out = strcmp(text, "true") == 0;
+    if (!*out && text[0] != '\0' && strcmp(text, "false") != 0) {
+        api_refuse_input(call, "", "members must be true or false");
+        return false;
+    }
+    return true;
+}
+
 void api_watch(struct api *api, struct http_call *call, const char *rest)
 {
     char since[CURSORS_TEXT_SIZE] = "";
@@ -55,13 +67,8 @@ void api_watch(struct api *api, struct http_call *call, const char *rest)
 
     (void)rest;
     if (!api_params(call, params, FLY_ARRAY_COUNT(params)) || !api_region(call, region) ||
-        !take_types(call, types, &query) ||
+        !take_types(call, types, &query) || !take_members(call, members, &query.members) ||
         (region[0] != '\0' && !api_region_find(api, call, region, &ignored))) {
-        return;
-    }
-    query.members = strcmp(members, "true") == 0;
-    if (!query.members && members[0] != '\0' && strcmp(members, "false") != 0) {
-        api_refuse_input(call, "", "members must be true or false");
         return;
     }
     /* a browser that comes back knows better than the address that it was given once */
@@ -78,11 +85,21 @@ void api_get_history(struct api *api, struct http_call *call, const char *rest)
     char region[API_CODE_SIZE] = "";
     char types[TYPES_SIZE] = "";
     char limit[24] = "";
-    const struct api_param params[] = {{"before", before, sizeof before},
-                                       {"vm", vm, sizeof vm},
-                                       {"region", region, sizeof region},
-                                       {"type", types, sizeof types},
-                                       {"limit", limit, sizeof limit}};
+    char machine[FLY_NAME_SIZE] = "";
+    char owner[FLY_NAME_SIZE] = "";
+    char name[FLY_NAME_SIZE] = "";
+    char search[FLY_NOTE_SIZE] = "";
+    char members[8] = "";
+    char since[MOMENT_TEXT_SIZE] = "";
+    int64_t since_ms = 0;
+    bool wants_members = false;
+    const struct api_param params[] = {
+        {"before", before, sizeof before},   {"vm", vm, sizeof vm},
+        {"region", region, sizeof region},   {"type", types, sizeof types},
+        {"limit", limit, sizeof limit},      {"machine", machine, sizeof machine},
+        {"owner", owner, sizeof owner},      {"name", name, sizeof name},
+        {"search", search, sizeof search},   {"since", since, sizeof since},
+        {"members", members, sizeof members}};
     struct sse_query query = {.type_count = 0};
     uint64_t number = HISTORY_DEFAULT;
     uint32_t ignored = 0;
@@ -90,7 +107,8 @@ void api_get_history(struct api *api, struct http_call *call, const char *rest)
     (void)rest;
     if (!api_params(call, params, FLY_ARRAY_COUNT(params)) || !api_region(call, region) ||
         !api_param_number(call, "limit", limit, 1, HISTORY_MAX, &number) ||
-        !take_types(call, types, &query) ||
+        !take_members(call, members, &wants_members) ||
+        !api_param_moment(call, "since", since, &since_ms) || !take_types(call, types, &query) ||
         (region[0] != '\0' && !api_region_find(api, call, region, &ignored))) {
         return;
     }
@@ -104,5 +122,11 @@ void api_get_history(struct api *api, struct http_call *call, const char *rest)
     request.region = region;
     request.limit = (uint32_t)number;
     request.before = before;
+    request.machine = machine;
+    request.owner = owner;
+    request.name = name;
+    request.search = search;
+    request.since_ms = since_ms;
+    request.members = wants_members;
     api_forward(api, call, &rpc_edge_history, &request.base, shape_history);
 }

@@ -123,6 +123,7 @@ const struct api_route api_routes[] = {
     {HTTP_GET, "/v1/ca.pem", 0, "downloadCa", get_ca},
     {HTTP_GET, "/v1/events", TOKEN_SCOPE_WATCH, "watchEvents", api_watch},
     {HTTP_GET, "/v1/history", TOKEN_SCOPE_WATCH, "listHistory", api_get_history},
+    {HTTP_GET, "/v1/usage", TOKEN_SCOPE_WATCH, "getUsage", api_get_usage},
     {HTTP_GET, "/v1/members", TOKEN_SCOPE_READ, "listMembers", api_get_members},
     {HTTP_POST, "/v1/users/{name}/revoke", TOKEN_SCOPE_ADMIN, "revokeUser", api_revoke_user},
     {HTTP_GET, "/v1/limits", 0, "getLimits", api_get_limits},

@@ -3,12 +3,13 @@
 
 #include "node/events/feature_state.h"
 #include "node/events/front_watch_parts.h"
+#include "node/events/stored_events.h"
 #include "node/events/watch.h"
 #include "node/server/handler.h"
 #include "node/slice/history/history_store.h"
 #include "proto/base/clock.h"
 
-extern const struct front_method history_methods[], watch_methods[];
+extern const struct front_method history_methods[], usage_methods[], watch_methods[];
 
 static void create(struct front *f)
 {
@@ -64,7 +65,8 @@ static void destroy(struct front *f)
 }
 
 const struct feature events_feature = {
-    .methods = FEATURE_METHODS(history_methods, watch_methods),
+    .methods =
+        FEATURE_METHODS(history_methods, stored_events_methods, usage_methods, watch_methods),
     .state_size = sizeof(struct events_state),
     .create = create,
     .turn = turn,

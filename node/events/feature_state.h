@@ -10,8 +10,9 @@ struct events_state {
     uint32_t watcher_count;
     uint64_t watcher_next_id;
     struct watch_batches *batches;
-    struct watch_members *members; /* NULL: nobody has asked for them yet */
+    struct watch_members *members; /* NULL before the first turn */
     int64_t watch_due_ms;          /* an owner is asked again */
+    uint32_t usage_count;          /* calls of Edge.Usage under way */
     struct history_store *history; /* of the slice here; NULL: there is none */
 };
 

@@ -7,11 +7,12 @@
 #include "node/events/core/member_log.h"
 #include "node/events/feature_state.h"
 #include "node/events/front_watch_parts.h"
+#include "node/events/history_query.h"
 #include "node/events/watch_poll.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 
-enum { ROLES_MAX = 4 };
+enum { ROLES_MAX = 4, PAST_MAX = 200 };
 
 _Static_assert((int)MEMBER_LOG_MEMBERS_MAX == (int)DIRECTORY_MEMBERS_MAX, "every member fits");
 _Static_assert((int)MEMBER_IS_ALIVE == (int)GOSSIP_ALIVE &&
@@ -63,9 +64,14 @@ static void read_directory(struct front *f, struct owner_now now)
 
 void watch_members_turn(struct front *f, struct owner_now now)
 {
-    const struct watch_members *s = events_state(f)->members;
+    struct events_state *s = events_state(f);
 
-    if (s != NULL && s->updates != f->config.directory->updates) {
+    if (s->members == NULL) {
+        s->members = calloc(1, sizeof *s->members);
+        FLY_CHECK(s->members != NULL);
+        s->members->id = fly_rng_next(&f->rng) | 1;
+        read_directory(f, now);
+    } else if (s->members->updates != f->config.directory->updates) {
         read_directory(f, now);
     }
 }
@@ -83,7 +89,6 @@ void watch_members_format(const struct members_place *place, char out[static MEM
 bool watch_members_admit(struct front *f, const struct front_request *in, bool is_wanted,
                          const char *since, struct members_place *out)
 {
-    struct events_state *s = events_state(f);
     uint8_t bytes[MEMBERS_CURSOR_SIZE / 2] = {0};
     struct fly_reader r = fly_reader_over(bytes, sizeof bytes);
 
@@ -99,12 +104,7 @@ bool watch_members_admit(struct front *f, const struct front_request *in, bool i
     out->is_wanted = is_wanted;
     out->log = fly_get_u64(&r);
     out->next = fly_get_u64(&r);
-    if (is_wanted && s->members == NULL) {
-        s->members = calloc(1, sizeof *s->members);
-        FLY_CHECK(s->members != NULL);
-        s->members->id = fly_rng_next(&f->rng) | 1;
-        read_directory(f, in->now);
-    }
+    watch_members_turn(f, in->now);
     return true;
 }
 
@@ -161,10 +161,11 @@ void watch_members_feed(struct front *f, struct watcher *w, members_send *delive
     FLY_CHECK(reply.members != NULL && messages != NULL);
     for (size_t i = 0; i < reply.n_members; i++) {
         reply.members[i] =
-            fill(&messages[i],
-                 reply.members_reset
-                     ? (struct member_change){MEMBER_EVENT(PRESENT), now.wall_ms, s->log.members[i]}
-                     : *member_log_at(&s->log, place->next + i));
+            fill(&messages[i], reply.members_reset
+                                   ? (struct member_change){.type = MEMBER_EVENT(PRESENT),
+                                                            .time_ms = now.wall_ms,
+                                                            .member = s->log.members[i]}
+                                   : *member_log_at(&s->log, place->next + i));
     }
     if (reply.members_reset) {
         qsort((void *)reply.members, reply.n_members, sizeof(void *), by_name);
@@ -175,4 +176,21 @@ void watch_members_feed(struct front *f, struct watcher *w, members_send *delive
     }
     free((void *)reply.members);
     free(messages);
+}
+
+void watch_members_tell_past(const struct front *f, const Fly__V1__HistoryRequest *q,
+                             Fly__V1__HistoryReply *reply, struct pool *pool)
+{
+    const struct watch_members *s = events_state(f)->members;
+
+    reply->members = (Fly__V1__MemberEvent **)pool_take(pool, PAST_MAX, sizeof(void *));
+    for (uint64_t n = s != NULL ? s->log.next : 0;
+         n > 0 && member_log_reaches(&s->log, n - 1) && reply->n_members < PAST_MAX; n--) {
+        const struct member_change *change = member_log_at(&s->log, n - 1);
+        if (change->is_turn && change->time_ms >= q->since_ms &&
+            history_query_matches_node(q, change->member.name)) {
+            reply->members[reply->n_members++] =
+                fill(pool_take(pool, 1, sizeof(struct change_message)), *change);
+        }
+    }
 }

@@ -1,12 +1,13 @@
 /*
  * watch_members - tells watchers of the members, as this edge's gossip sees them.
  *
- * The edge starts its log of changes (core/member_log.h) when the first watcher asks for it.
+ * The edge keeps its log of changes (core/member_log.h) in memory, from its start.
  */
 #ifndef FLY_NODE_EVENTS_WATCH_MEMBERS_H
 #define FLY_NODE_EVENTS_WATCH_MEMBERS_H
 
 #include "node/server/handler.h"
+#include "node/server/pool.h"
 
 enum { MEMBERS_CURSOR_SIZE = 33 };
 
@@ -29,5 +30,8 @@ void watch_members_turn(struct front *f, struct owner_now now);
 typedef bool members_send(struct watcher *w, const Fly__V1__WatchReply *members);
 void watch_members_feed(struct front *f, struct watcher *w, members_send *deliver,
                         struct owner_now now);
+/* Fills in the field `members` of a page of the history. */
+void watch_members_tell_past(const struct front *f, const Fly__V1__HistoryRequest *q,
+                             Fly__V1__HistoryReply *reply, struct pool *pool);
 
 #endif

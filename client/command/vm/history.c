@@ -10,26 +10,33 @@
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
 #include "client/cli/vm_word.h"
+#include "client/lib/output/event_words.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/shape_app.h"
+#include "client/lib/output/shape_member_event.h"
 #include "client/lib/output/shape_summary.h"
 #include "client/lib/output/text.h"
 #include "fly/v1/edge.rpc.h"
+#include "proto/base/append.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"
 #include "proto/base/timeline.h"
 #include "proto/events/cursors.h"
 #include "proto/model/cordon_note.h"
+#include "proto/model/devices.h"
 
-enum { KEY_REGION = 1, KEY_TYPE, KEY_BY, KEY_SINCE, KEY_LIMIT = 'n' };
+enum { KEY_REGION = 1, KEY_TYPE, KEY_BY, KEY_SINCE, KEY_MACHINE, KEY_OWNER, KEY_LIMIT = 'n' };
 enum { TYPES_MAX = 16, PAGE_SIZE = 500, LIMIT_DEFAULT = 50, LIMIT_MAX = 1000000 };
-/* Edges cannot filter by name, so the search for the events of an app's replicas is limited. */
+/* An edge looks at every event, so the search for those of an app's replicas is limited. */
 enum { APP_PAGES_MAX = 40 };
 
 static const struct argp_option options[] = {
     {"region", KEY_REGION, "CODE", 0, "Filter by region", 0},
     {"type", KEY_TYPE, "TYPE", 0,
      "Filter by event type, such as vm_destroyed or app_deployed (repeatable)", 0},
+    {"machine", KEY_MACHINE, "NAME", 0, "Filter by machine, with the events of its VMs", 0},
+    {"owner", KEY_OWNER, "USER", 0, "Filter by the user whose VM it is, whoever caused the event",
+     0},
     {"subject", KEY_BY, "NAME", 0, "Filter by the user who made the request", 0},
     {"by", KEY_BY, NULL, OPTION_ALIAS, NULL, 0},
     {"since", KEY_SINCE, "TIME", 0, "Show only events newer than this, such as 10m, 24h or 7d", 0},
@@ -44,6 +51,8 @@ struct input {
     size_t type_count;
     uint32_t app_kinds; /* the bit 1 << kind for each app event type that was given */
     const char *by;
+    const char *machine; /* "": any; likewise the next */
+    const char *owner;
     int64_t since_ms;
     size_t limit;
 };
@@ -83,6 +92,12 @@ static void take(int key, const char *value, void *user)
     case KEY_BY:
         input->by = command_plain(value);
         break;
+    case KEY_MACHINE:
+        input->machine = command_filter("--machine", value);
+        break;
+    case KEY_OWNER:
+        input->owner = command_filter("--owner", value);
+        break;
     case KEY_SINCE:
         if (!fly_duration_parse(value, &input->since_ms)) {
             command_usage("--since: invalid duration '%.40s': use a value such as 10m, 24h or 7d",
@@ -104,6 +119,8 @@ struct history {
     const struct input *input;
     struct app_events apps;
     size_t apps_taken;
+    struct rpc_reply first; /* the page that has the events of nodes */
+    size_t members_taken;
     int64_t from_ms;
     struct table *table;
     json_t *array;
@@ -121,8 +138,8 @@ static bool wants_app_event(const struct history *h, const Fly__V1__AppEvent *ev
     const bool any_type = input->type_count == 0 && input->app_kinds == 0;
     const unsigned kind = (unsigned)event->kind;
 
-    return event->time_ms >= h->from_ms && input->region[0] == '\0' &&
-           (input->by == NULL || strcmp(event->by, input->by) == 0) &&
+    return event->time_ms >= h->from_ms && input->region[0] == '\0' && input->machine[0] == '\0' &&
+           input->owner[0] == '\0' && (input->by == NULL || strcmp(event->by, input->by) == 0) &&
            (any_type || (kind < 32 && (input->app_kinds & 1U << kind) != 0));
 }
 
@@ -165,6 +182,27 @@ static void add_app_events_after(struct history *h, int64_t time_ms)
     }
 }
 
+/* Adds the events of nodes and of apps that came after this time. */
+static void add_others_after(struct history *h, int64_t time_ms)
+{
+    const Fly__V1__HistoryReply *first = (const Fly__V1__HistoryReply *)h->first.message;
+    char time[FLY_TIME_TEXT_SIZE];
+
+    while (first != NULL && h->members_taken < first->n_members &&
+           first->members[h->members_taken]->time_ms > time_ms) {
+        const Fly__V1__MemberEvent *event = first->members[h->members_taken++];
+        add_app_events_after(h, event->time_ms);
+        if (!is_full(h)) {
+            fly_time_format(event->time_ms, time);
+            FLY_CHECK(
+                table_add(h->table, (const char *const[]){time, "", shape_member_event_type(event),
+                                                          "", event->name, "", ""}));
+            FLY_CHECK(json_array_append_new(h->array, shape_member_event(event)) == 0);
+        }
+    }
+    add_app_events_after(h, time_ms);
+}
+
 static void describe_replica(const Fly__V1__Event *event, char *out, size_t max)
 {
     const struct running running = running_of_event(event);
@@ -195,6 +233,27 @@ static void add_tenure_note(struct history *h, const Fly__V1__Event *event)
     }
 }
 
+/* "  reservation of ana with gpu=0,1: expired" */
+static void add_reservation_note(struct history *h, const Fly__V1__Event *event)
+{
+    char note[2 * DEVICE_NUMBERS_SIZE];
+    char text[END_WORDS_SIZE];
+    size_t size = 0;
+
+    fly_text_append(note, sizeof note, &size, "  reservation of %s", event->owner);
+    if (event->devices[0] != '\0') {
+        fly_text_append(note, sizeof note, &size, " with %s", event->devices);
+    }
+    if (event->waited_ms >= 1000) {
+        fly_duration_format(event->waited_ms / 1000, text);
+        fly_text_append(note, sizeof note, &size, ": waited %s", text);
+    }
+    if (end_words(event, text)[0] != '\0') {
+        fly_text_append(note, sizeof note, &size, ": %s", text);
+    }
+    FLY_CHECK(table_add_note(h->table, note));
+}
+
 static void add_event(struct history *h, const Fly__V1__Event *event)
 {
     char time[FLY_TIME_TEXT_SIZE];
@@ -215,6 +274,9 @@ static void add_event(struct history *h, const Fly__V1__Event *event)
     }
     FLY_CHECK(table_add(h->table, (const char *const[]){time, by, what, event->vm, event->name,
                                                         event->machine, size}));
+    if (event->reserved) {
+        add_reservation_note(h, event);
+    }
     add_tenure_note(h, event);
     const char *why = event->vm[0] != '\0' ? event->end_reason : event->cordon_reason;
     if (why[0] != '\0') {
@@ -236,7 +298,7 @@ static bool take_page(struct history *h, const Fly__V1__HistoryReply *page)
     }
     for (size_t i = 0; i < page->n_events; i++) {
         const Fly__V1__Event *event = page->events[i];
-        add_app_events_after(h, event->time_ms);
+        add_others_after(h, event->time_ms);
         /* an event from a boot in 1970 may be followed by older events that are in range */
         if ((event->time_ms < h->from_ms && timeline_is_possible(event->time_ms)) || is_full(h)) {
             return false;
@@ -266,7 +328,13 @@ static int read_pages(struct history *h, Fly__V1__HistoryRequest *request)
         if (command_try(h->command, &rpc_edge_history, &request->base, &reply, &failure) ==
             FLY_OK) {
             const Fly__V1__HistoryReply *page = (const Fly__V1__HistoryReply *)reply.message;
+            if (h->first.message == NULL) {
+                h->first = reply;
+                reply = (struct rpc_reply){0};
+            }
             more = take_page(h, page) && fly_copy_string(next, sizeof next, page->next);
+        } else if (failure.reason == FLY__V1__REASON__REASON_SCOPE_MISSING && request->members) {
+            request->members = false; /* they need the scope read too */
         } else if (failure.reason == FLY__V1__REASON__REASON_SCOPE_MISSING && h->apps.count > 0 &&
                    h->apps.name != NULL) {
             command_say(h->command,
@@ -289,7 +357,8 @@ static int read_history(struct history *h, struct input *input)
     char vm[VMID_TEXT_SIZE] = "";
     int code = app_events_read(command, &h->apps);
 
-    if (code != EXIT_DONE) {
+    if (code != EXIT_DONE || ((input->machine[0] != '\0' || input->owner[0] != '\0') &&
+                              !command_requires(command, CHANGE_USAGE, &code))) {
         return code;
     }
     if (command->word_count > 0 && h->apps.name == NULL) {
@@ -306,10 +375,14 @@ static int read_history(struct history *h, struct input *input)
     request.types = input->types;
     request.n_types = input->type_count;
     request.limit = PAGE_SIZE;
+    request.since_ms = h->from_ms > 0 ? h->from_ms : 0;
+    request.machine = (char *)input->machine;
+    request.owner = (char *)input->owner;
+    request.members = command->word_count == 0 && input->by == NULL && input->app_kinds == 0;
     if (input->app_kinds == 0 || input->type_count > 0) {
         code = read_pages(h, &request);
     }
-    add_app_events_after(h, INT64_MIN);
+    add_others_after(h, INT64_MIN);
     return code;
 }
 
@@ -318,12 +391,13 @@ COMMAND_MAIN(command_history)
     static const struct table_column columns[] = {
         {"TIME", false}, {"BY", false},      {"WHAT", false}, {"VM", false},
         {"NAME", false}, {"MACHINE", false}, {"SIZE", false}};
-    struct input input = {.by = NULL};
+    struct input input = {.machine = "", .owner = ""};
     const struct command_spec spec = {
         .name = "flyrpc history",
         .args_doc = "[VM|APP]",
         .app = &app_argument_explicit,
-        .doc = "Lists past events of apps, VMs and machines and who caused them, newest first.\v"
+        .doc = "Lists past events of apps, VMs, machines and nodes and who caused them, newest "
+               "first.\v"
                "History survives restarts. Events of VMs and machines are kept for 90 days, up to "
                "1 GB per slice, and an app keeps its latest events. The events of VMs and "
                "machines need scope watch, and those of apps need scope read.",
@@ -363,6 +437,7 @@ COMMAND_MAIN(command_history)
     }
     table_destroy(h.table);
     json_decref(h.array);
+    rpc_reply_fini(&h.first);
     app_events_fini(&h.apps);
     return command_end(&command, code == EXIT_DONE && h.incomplete ? EXIT_TRY_AGAIN : code);
 }

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/lib/output/csv.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/shape_devices.h"
 #include "proto/base/check.h"
@@ -81,21 +82,6 @@ json_t *shape_bad_rows(const Fly__V1__Refusal *refusal)
     return rows;
 }
 
-/* A leading apostrophe makes a cell text, for the reader as for a spreadsheet. */
-static void put_cell(FILE *out, const char *text, char comma)
-{
-    const char *quote = strpbrk(text, comma == ',' ? ",\"" : "\"") != NULL ? "\"" : "";
-
-    (void)fprintf(out, "%s%s", quote, strspn(text, "'=+-@") > 0 ? "'" : "");
-    for (; *text != '\0'; text++) {
-        if (*text == '"') {
-            (void)fputc('"', out);
-        }
-        (void)fputc(*text == ',' ? comma : *text < ' ' || *text > '~' ? '?' : *text, out);
-    }
-    (void)fputs(quote, out);
-}
-
 char *shape_machines_csv(const Fly__V1__ExportMachinesReply *file)
 {
     char *text = NULL;
@@ -115,15 +101,15 @@ char *shape_machines_csv(const Fly__V1__ExportMachinesReply *file)
         const Fly__V1__MachineRow *row = file->rows[i];
         const char *const cells[] = {row->name, row->region, row->address};
         for (size_t k = 0; k < FLY_ARRAY_COUNT(cells); k++) {
-            put_cell(out, cells[k], ',');
+            csv_put_cell(out, cells[k], ',');
             (void)fputc(',', out);
         }
         (void)fprintf(out, "%u,%" PRIu64 ",%s,%u,%" PRIu64 ",", row->cores, row->memory_bytes,
                       status_of(row), row->cores_allocated, row->memory_allocated_bytes);
-        put_cell(out, row->labels, ' ');
+        csv_put_cell(out, row->labels, ' ');
         if (has_devices) {
             (void)fputc(',', out);
-            put_cell(out, row->devices, ' ');
+            csv_put_cell(out, row->devices, ' ');
         }
         (void)fputc('\n', out);
     }

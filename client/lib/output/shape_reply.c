@@ -2,6 +2,7 @@
 
 #include "client/lib/output/shape.h"
 #include "client/lib/output/shape_devices.h"
+#include "client/lib/output/shape_member_event.h"
 #include "fly/v1/council.pb-c.h"
 #include "fly/v1/deploys.pb-c.h"
 #include "proto/base/time.h"
@@ -70,6 +71,15 @@ json_t *shape_deleted_log(const ProtobufCMessage *message)
     return json_pack("{s:o}", "next", number(((const Fly__V1__LogsReply *)message)->next));
 }
 
+/* Takes the array. */
+static void set_if_any(json_t *object, const char *key, json_t *array)
+{
+    if (json_array_size(array) > 0) {
+        (void)json_object_set(object, key, array);
+    }
+    json_decref(array);
+}
+
 json_t *shape_history(const ProtobufCMessage *message)
 {
     const Fly__V1__HistoryReply *page = (const Fly__V1__HistoryReply *)message;
@@ -78,8 +88,19 @@ json_t *shape_history(const ProtobufCMessage *message)
     for (size_t i = 0; i < page->n_events; i++) {
         append(&changes, shape_event(page->events[i], NULL));
     }
-    return json_pack("{s:o,s:o}", "changes", changes, "next",
-                     page->next[0] != '\0' ? shape_cursor(page->next) : json_null());
+    json_t *object = json_pack("{s:o,s:o}", "changes", changes, "next",
+                               page->next[0] != '\0' ? shape_cursor(page->next) : json_null());
+    json_t *members = json_array();
+    json_t *unreachable = json_array();
+    for (size_t i = 0; i < page->n_members; i++) {
+        append(&members, shape_member_event(page->members[i]));
+    }
+    for (size_t i = 0; i < page->n_unreachable; i++) {
+        append(&unreachable, shape_text(page->unreachable[i]));
+    }
+    set_if_any(object, "members", members);
+    set_if_any(object, "unreachable", unreachable);
+    return object;
 }
 
 json_t *shape_stats(const ProtobufCMessage *message)

@@ -17,11 +17,18 @@ static const struct member_entry *find(const struct member_entry *members, uint3
     return NULL;
 }
 
-static void add(struct member_log *log, Fly__V1__MemberEventType type, const struct member_entry *m,
-                int64_t time_ms)
+static bool is_gone(const struct member_entry *m)
 {
-    log->changes[log->next++ % MEMBER_LOG_CHANGES_MAX] =
-        (struct member_change){.type = type, .time_ms = time_ms, .member = *m};
+    return m->life == MEMBER_IS_DEAD || m->life == MEMBER_HAS_LEFT;
+}
+
+static struct member_change *add(struct member_log *log, Fly__V1__MemberEventType type,
+                                 const struct member_entry *m, int64_t time_ms)
+{
+    struct member_change *change = &log->changes[log->next++ % MEMBER_LOG_CHANGES_MAX];
+
+    *change = (struct member_change){.type = type, .time_ms = time_ms, .member = *m};
+    return change;
 }
 
 void member_log_update(struct member_log *log, const struct member_entry *members, uint32_t count,
@@ -44,7 +51,8 @@ void member_log_update(struct member_log *log, const struct member_entry *member
         if (was == NULL && m->life == MEMBER_IS_ALIVE) {
             add(log, MEMBER_EVENT(JOINED), m, time_ms);
         } else if (was == NULL || was->life != m->life || was->generation != m->generation) {
-            add(log, types[m->life], m, time_ms);
+            add(log, types[m->life], m, time_ms)->is_turn =
+                was != NULL && is_gone(was) != is_gone(m);
         }
     }
     memcpy(log->members, members, count * sizeof *members);

@@ -29,6 +29,7 @@ struct member_change {
     Fly__V1__MemberEventType type;
     int64_t time_ms;
     struct member_entry member;
+    bool is_turn; /* this node has seen it go or come back, and not only found it so */
 };
 
 /* Starts zeroed. */

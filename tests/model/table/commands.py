@@ -13,8 +13,8 @@ READS = names("""apps list, apps outdated, apps remote, apps settings, apps show
     domains list, domains show, backup check, backup keys, backup list, backup status, machines list, regions list,
     watch, ps, releases, env list, open, stats, proxy, follow status, volume list, trash list, images list,
     work status, work result, work list, work dead, work workers, work stats, list, candidates, place, why,
-    users quota list, top, dash, history, trace, notify show, rpc list, rpc describe, rpc metrics, rpc health, version,
-    doctor, members list, cluster store list, cluster slice list, cluster keys list, context list, users list,
+    users quota list, top, dash, history, usage, trace, notify show, rpc list, rpc describe, rpc metrics, rpc health,
+    version, doctor, members list, cluster store list, cluster slice list, cluster keys list, context list, users list,
     token list, token inspect, credentials list, cluster join-token list, databases list""")
 REASONS = {
     "it only reads": READS,

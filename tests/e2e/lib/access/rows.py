@@ -188,7 +188,7 @@ http("POST /v1/sign-in-codes", USERS)
 http("GET /v1/release", USERS)
 http("GET /v1/release.tar", USERS, unmet="no release")
 http("GET /v1/release/{name}", USERS, "/v1/release/SHA256SUMS", unmet="no release")
-for path in "app-settings apps audience backups checks fleet history limits machines members regions session vms".split():
+for path in "app-settings apps audience backups checks fleet history limits machines members regions session usage vms".split():
     http("GET /v1/" + path, USERS)
 http("GET /v1/apps", USERS, "/v1/apps?events=20")
 http("GET /v1/candidates", USERS, "/v1/candidates?cores=1&memory=10000000")

@@ -1,0 +1,13 @@
+/* event_words - why a VM has ended, for people. */
+#ifndef FLY_CLIENT_LIB_OUTPUT_EVENT_WORDS_H
+#define FLY_CLIENT_LIB_OUTPUT_EVENT_WORDS_H
+
+#include "fly/v1/common.pb-c.h"
+
+enum { END_WORDS_SIZE = 96 };
+
+/* "expired", "released by ana", "lease lost" or "destroyed by ben", of a VM's last event. Empty if
+ * the event has no cause. Returns `out`. */
+const char *end_words(const Fly__V1__Event *event, char out[static END_WORDS_SIZE]);
+
+#endif

@@ -1,0 +1,417 @@
+/*
+ * front_usage - Edge.Usage: gathers the reservations of a period from every slice.
+ *
+ * A slice's owner first lists the running ones. The slice's events are then read backwards from the
+ * end of that list to the start of the period, because the last event of a reservation has all that
+ * its usage needs. One turn of the loop handles one page of each slice.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "fly/v1/edge.rpc.h"
+#include "fly/v1/slice.rpc.h"
+#include "node/cluster/peers/slice_wire.h"
+#include "node/events/feature_state.h"
+#include "node/events/front_watch_parts.h"
+#include "node/events/history_query.h"
+#include "node/events/stored_events.h"
+#include "node/events/usage_tally.h"
+#include "node/server/forward.h"
+#include "node/server/front_timers.h"
+#include "node/server/version_gate.h"
+#include "proto/base/check.h"
+#include "proto/base/clock.h"
+#include "proto/base/timeline.h"
+
+enum { USAGE_CALLS_MAX = 4, DEFAULT_DAYS = 30, LIST_MS = 3000, CATCH_UP_MS = 2000, PAUSE_MS = 20 };
+
+enum stage { STAGE_LIST, STAGE_EVENTS };
+
+struct part {
+    struct report *report;
+    struct front_timer timer;
+    enum stage stage;
+    bool unreachable;
+    uint64_t after;    /* the list's next page */
+    uint64_t *running; /* the ids that it had, ascending */
+    size_t running_count;
+    int64_t catch_up_ms;         /* until then, the edge's ring may still reach the list's end */
+    int64_t oldest_ms;           /* of the last event that was read */
+    struct stored_events stored; /* `upto` is the next event to read; 0: there is none */
+};
+
+struct report {
+    struct front *front;
+    uint64_t ticket;
+    char owner[FLY_NAME_SIZE];
+    char machine[FLY_NAME_SIZE];
+    struct usage_tally tally;
+    int64_t uncovered_ms;
+    uint32_t pending;
+    uint32_t count;
+    struct part parts[STREAMS_MAX];
+};
+
+static void step(struct front *f, struct front_timer *timer);
+
+static void go_on(struct part *p, int64_t delay_ms)
+{
+    front_timer_set(p->report->front, &p->timer, delay_ms, step);
+}
+
+static const struct stream *stream_of(const struct part *p)
+{
+    return streams_find(p->report->front->config.streams, p->stored.tag);
+}
+
+/* False: the request leaves it out. */
+static bool complete_item(const struct report *r, struct usage_item *item)
+{
+    struct catalog_machine m;
+    const bool has_labels =
+        r->tally.by == FLY__V1__USAGE_GROUP__USAGE_GROUP_MACHINE_LABEL &&
+        catalog_machine_lookup(r->front->config.catalog, item->machine, &m) != 0 &&
+        m.labels != NULL;
+
+    item->machine_labels = has_labels ? m.labels : "";
+    return history_query_is(r->owner, item->owner) && history_query_is(r->machine, item->machine);
+}
+
+/* --- running reservations --- */
+
+static void count_running(struct part *p, const struct vm *vm)
+{
+    struct usage_item item = {.owner = vm->subject,
+                              .machine = vm->machine,
+                              .labels = vm->labels,
+                              .whole = vm->whole,
+                              .millicores = RESERVED(vm).millicores,
+                              .devices = &vm->devices,
+                              .started_ms = vm->created_ms,
+                              .ended_ms = INT64_MAX};
+
+    if (p->running_count % FRONT_LIST_MAX == 0) {
+        uint64_t *grown = realloc(p->running, (p->running_count + FRONT_LIST_MAX) * sizeof *grown);
+        FLY_CHECK(grown != NULL);
+        p->running = grown;
+    }
+    p->running[p->running_count++] = vm->id;
+    if (complete_item(p->report, &item)) {
+        usage_tally_add(&p->report->tally, &item);
+    }
+}
+
+static void begin_events(struct part *p, uint64_t incarnation, uint64_t last)
+{
+    p->stage = STAGE_EVENTS;
+    p->stored.incarnation = incarnation;
+    p->stored.upto = last;
+    p->catch_up_ms = fly_clock_boot_ms() + CATCH_UP_MS;
+}
+
+static void skip_list(struct part *p)
+{
+    p->unreachable = !stream_of(p)->forgotten;
+    begin_events(p, stream_of(p)->incarnation, stream_of(p)->retain.last);
+}
+
+static void on_listed(void *user, uint64_t context, struct rpc_reply *reply)
+{
+    struct part *p = user;
+    const Fly__V1__SliceListReply *page = (const Fly__V1__SliceListReply *)reply->message;
+    bool good = reply->status == FLY_OK;
+    struct fly_error error;
+    struct vm vm;
+
+    (void)context;
+    for (size_t i = 0; good && i < page->n_vms; i++) {
+        good = vm_read(page->vms[i], &vm, &error) == FLY_OK;
+        if (good) {
+            count_running(p, &vm);
+        }
+    }
+    if (!good) {
+        skip_list(p);
+    } else if (page->next == 0) {
+        begin_events(p, page->incarnation, page->seq);
+    } else {
+        p->after = page->next;
+    }
+    rpc_reply_fini(reply);
+    step(p->report->front, &p->timer);
+}
+
+static void list_here(struct part *p, struct owner *owner)
+{
+    const struct slice_state *s = owner_state(owner);
+    const struct vm_query query = {.reserved = true, .after = p->after};
+    struct found_vm *found = NULL;
+    const size_t count = front_find_vms(s, &query, FRONT_LIST_MAX, &found);
+    struct vm vm;
+
+    for (size_t i = 0; i < count; i++) {
+        FLY_CHECK(owner_vm_at(owner, found[i].slot, &vm));
+        count_running(p, &vm);
+        p->after = found[i].number;
+    }
+    free(found);
+    if (count < FRONT_LIST_MAX) {
+        begin_events(p, slice_totals(s)->incarnation, slice_totals(s)->seq);
+    }
+}
+
+static void list_page(struct front *f, struct part *p)
+{
+    struct owner *owner = router_owner(f->config.router, p->stored.tag);
+    Fly__V1__SliceListRequest q = FLY__V1__SLICE_LIST_REQUEST__INIT;
+    const struct remote_call remote = {.to = directory_owner(f->config.directory, p->stored.tag),
+                                       .method = &rpc_slice_list,
+                                       .request = &q.base,
+                                       .timeout_ms = LIST_MS};
+
+    q.slice = p->stored.tag;
+    q.reserved = true;
+    q.after = p->after;
+    if (owner != NULL) {
+        list_here(p, owner);
+    } else if (!stream_of(p)->forgotten && remote.to != NULL && remote.to->meta.serving &&
+               front_send(f, &remote, on_listed, p, 0)) {
+        return;
+    } else {
+        skip_list(p);
+    }
+    go_on(p, 0);
+}
+
+/* --- events --- */
+
+static void note_uncovered(struct report *r, int64_t until_ms)
+{
+    r->uncovered_ms = until_ms > r->uncovered_ms ? until_ms : r->uncovered_ms;
+}
+
+static int compare_ids(const void *a, const void *b)
+{
+    return (*(const uint64_t *)a > *(const uint64_t *)b) -
+           (*(const uint64_t *)a < *(const uint64_t *)b);
+}
+
+/* A reservation may end between two pages of the list. */
+static bool was_listed(const struct part *p, uint64_t vm)
+{
+    return p->running_count > 0 &&
+           bsearch(&vm, p->running, p->running_count, sizeof vm, compare_ids) != NULL;
+}
+
+static void count_event(struct part *p, const struct event *e)
+{
+    struct report *r = p->report;
+    struct usage_item item = {.owner = e->owner,
+                              .machine = e->machine,
+                              .labels = e->tenure.labels,
+                              .whole = e->tenure.whole,
+                              .millicores = RESERVED(e).millicores,
+                              .devices = &e->tenure.devices,
+                              .started_ms = e->tenure.started_ms,
+                              .ended_ms = e->time_ms};
+
+    if (e->type == EVENT_VM_DESTROYED && e->want == 0 && e->owner[0] == '\0') {
+        note_uncovered(r, e->time_ms); /* an earlier release did not say whose it was */
+    } else if (!e->tenure.reserved || !complete_item(r, &item)) {
+        return;
+    } else if (e->type == EVENT_VM_STARTED) {
+        usage_tally_add_wait(&r->tally, &item, e->tenure.waited_ms);
+    } else if (e->type == EVENT_VM_DESTROYED && !was_listed(p, e->vm)) {
+        usage_tally_add(&r->tally, &item);
+    }
+}
+
+/* The ring has events up to `upto`, or ends before it. */
+static void read_ring(struct part *p, const struct retain *ring)
+{
+    struct stored_events *s = &p->stored;
+    struct event e;
+
+    if (ring->last < s->upto) {
+        note_uncovered(p->report, p->oldest_ms);
+        s->upto = ring->last;
+    }
+    for (uint32_t i = 0; i < STORED_EVENTS_MAX && s->upto >= retain_first(ring); i++, s->upto--) {
+        const struct fly_bytes body = retain_at(ring, s->upto);
+        FLY_CHECK(event_decode(body.data, body.size, s->tag, s->incarnation, &e, NULL) == FLY_OK);
+        if (history_query_is_before(&e, p->report->tally.since_ms)) {
+            s->upto = 0;
+            return;
+        }
+        p->oldest_ms = timeline_is_possible(e.time_ms) ? e.time_ms : p->oldest_ms;
+        count_event(p, &e);
+    }
+}
+
+static void give_up(struct part *p)
+{
+    note_uncovered(p->report, p->oldest_ms);
+    p->stored.upto = 0;
+}
+
+static void on_stored(struct stored_events *s)
+{
+    struct part *p = FLY_CONTAINER(s, struct part, stored);
+
+    p->unreachable |= s->silent;
+    if (s->ring.count > 0) {
+        read_ring(p, &s->ring);
+    } else {
+        give_up(p);
+    }
+    stored_events_drop(s);
+    step(p->report->front, &p->timer);
+}
+
+static void read_page(struct front *f, struct part *p)
+{
+    const struct stream *st = stream_of(p);
+    const bool is_same = st->incarnation == p->stored.incarnation;
+
+    if ((!is_same || st->retain.last < p->stored.upto) && fly_clock_boot_ms() < p->catch_up_ms) {
+        go_on(p, PAUSE_MS);
+        return;
+    }
+    if (is_same && st->retain.count > 0 && p->stored.upto >= retain_first(&st->retain)) {
+        read_ring(p, &st->retain);
+    } else if (st->retired || st->forgotten) { /* the files have gone with the slice's node */
+        give_up(p);
+    } else if (stored_events_ask(f, &p->stored)) {
+        return;
+    } else {
+        p->unreachable = true;
+        give_up(p);
+    }
+    go_on(p, 0);
+}
+
+/* --- the call --- */
+
+static void answer(struct report *r, struct rpc_call *call)
+{
+    Fly__V1__UsageReply reply = FLY__V1__USAGE_REPLY__INIT;
+    struct slice_texts silent;
+
+    usage_tally_tell(&r->tally, &reply);
+    if (r->uncovered_ms > reply.since_ms) {
+        reply.uncovered_until_ms =
+            r->uncovered_ms < reply.until_ms ? r->uncovered_ms : reply.until_ms;
+    }
+    reply.unreachable = silent.pointers;
+    for (const struct part *p = r->parts; p < r->parts + r->count; p++) {
+        if (p->unreachable) {
+            slice_format(p->stored.tag, silent.texts[reply.n_unreachable]);
+            silent.pointers[reply.n_unreachable] = silent.texts[reply.n_unreachable];
+            reply.n_unreachable++;
+        }
+    }
+    rpc_call_reply(call, &reply.base);
+}
+
+static void release(struct report *r)
+{
+    if (--r->pending > 0) {
+        return;
+    }
+    struct rpc_call *call = front_slot_give(&r->front->served, r->ticket);
+    if (call != NULL && (r->front->stopping || rpc_call_cancelled(call))) {
+        front_refuse(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_STOPPING, true, NULL,
+                     "the report was interrupted");
+    } else if (call != NULL) {
+        answer(r, call);
+    }
+    for (uint32_t i = 0; i < r->count; i++) {
+        free(r->parts[i].running);
+    }
+    events_state(r->front)->usage_count--;
+    usage_tally_fini(&r->tally);
+    free(r);
+}
+
+static void step(struct front *f, struct front_timer *timer)
+{
+    struct part *p = FLY_CONTAINER(timer, struct part, timer);
+    const struct rpc_call *call = front_slot_peek(&f->served, p->report->ticket);
+
+    if (call == NULL || f->stopping || rpc_call_cancelled(call) ||
+        (p->stage == STAGE_EVENTS && p->stored.upto == 0)) {
+        release(p->report);
+    } else if (p->stage == STAGE_LIST) {
+        list_page(f, p);
+    } else {
+        read_page(f, p);
+    }
+}
+
+/* False: refused here. */
+static bool read_period(const struct front_request *in, struct usage_tally *out)
+{
+    const Fly__V1__UsageRequest *q = in->message;
+    const char *fault = NULL;
+
+    out->by = q->by;
+    out->until_ms =
+        q->until_ms != 0 && q->until_ms < in->now.wall_ms ? q->until_ms : in->now.wall_ms;
+    if (q->since_ms < 0 || q->until_ms < 0) {
+        fault = "the period must not begin or end before 1970";
+    } else if (q->since_ms >= out->until_ms) {
+        fault = "the period must begin before its end, and before now";
+    } else if ((unsigned)q->by > FLY__V1__USAGE_GROUP__USAGE_GROUP_MACHINE_LABEL) {
+        fault = "usage is summed by user, machine, label or machine label";
+    }
+    if (fault != NULL) {
+        front_refuse(in->call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false,
+                     NULL, "%s", fault);
+        return false;
+    }
+    out->since_ms =
+        q->since_ms != 0 ? q->since_ms : out->until_ms - DEFAULT_DAYS * INT64_C(86400000);
+    return true;
+}
+
+static void front_usage(struct front *f, const struct front_request *in)
+{
+    const Fly__V1__UsageRequest *q = in->message;
+    struct usage_tally tally = {.count = 0};
+
+    if (!front_requires(f, in->call, CHANGE_USAGE) || !read_period(in, &tally) ||
+        !history_query_check_name(in->call, "owner", q->owner) ||
+        !history_query_check_name(in->call, "machine", q->machine)) {
+        return;
+    }
+    const uint64_t ticket =
+        events_state(f)->usage_count < USAGE_CALLS_MAX ? front_slot_take(&f->served, in->call) : 0;
+    if (ticket == 0) {
+        front_refuse_overloaded(in->call, "usage reports");
+        return;
+    }
+    struct report *r = malloc(sizeof *r);
+    FLY_CHECK(r != NULL);
+    *r = (struct report){.front = f, .ticket = ticket, .tally = tally, .pending = 1};
+    (void)fly_copy_string(r->owner, sizeof r->owner, q->owner);
+    (void)fly_copy_string(r->machine, sizeof r->machine, q->machine);
+    events_state(f)->usage_count++;
+    for (uint32_t i = 0; i < streams_count(f->config.streams); i++) {
+        const struct stream *st = streams_at(f->config.streams, i);
+        if (st->forgotten && st->retain.count == 0) {
+            continue; /* nothing tells when it was lost */
+        }
+        struct part *p = &r->parts[r->count++];
+        *p = (struct part){.report = r,
+                           .oldest_ms = in->now.wall_ms,
+                           .stored = {.tag = st->tag, .done = on_stored}};
+        r->pending++;
+        go_on(p, 0);
+    }
+    release(r);
+}
+
+const struct front_method usage_methods[] = {
+    {&rpc_edge_usage, .scope = TOKEN_SCOPE_WATCH, .route = ROUTE_EDGE, .handle = front_usage},
+    {.method = NULL},
+};
