@@ -55,3 +55,13 @@ void label_note_say(struct command *command, const char *labels, const char *whe
         }
     }
 }
+
+void label_note_unknown_keys(const struct command *command, const char *keys)
+{
+    if (keys[0] != '\0') {
+        command_say(command,
+                    "note: no machine has a label with the key%s %s; 'flyrpc machines' shows the "
+                    "labels",
+                    strchr(keys, ',') != NULL ? "s" : "", keys);
+    }
+}

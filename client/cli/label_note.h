@@ -7,5 +7,7 @@
 /* Prints a note if a machine has one of the VM's labels, and no condition names its key. Says
  * nothing if the edge does not answer soon. */
 void label_note_say(struct command *command, const char *labels, const char *where);
+/* Says that no machine has these keys of the conditions. Says nothing if `keys` is empty. */
+void label_note_unknown_keys(const struct command *command, const char *keys);
 
 #endif

@@ -7,6 +7,7 @@
 
 #include "client/cli/absent_peer.h"
 #include "client/cli/arguments.h"
+#include "client/cli/label_note.h"
 #include "client/cli/print.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
@@ -94,24 +95,6 @@ void machine_take_where(const char *value, char where[static FLY_WHERE_SIZE])
     }
 }
 
-bool machine_shows_details(const char *where)
-{
-    return where[0] != '\0' || isatty(STDOUT_FILENO) == 1;
-}
-
-bool machine_list_shows_cordons(const struct machine_list *list)
-{
-    const bool is_terminal = isatty(STDOUT_FILENO) == 1;
-
-    for (size_t i = 0; i < list->count; i++) {
-        const Fly__V1__Machine *m = list->machines[i];
-        if (m->cordon_reason[0] != '\0' || (is_terminal && m->cordoned_by[0] != '\0')) {
-            return true;
-        }
-    }
-    return false;
-}
-
 const char *machine_cordon_text(const Fly__V1__Machine *machine,
                                 char out[static MACHINE_CORDON_TEXT_SIZE])
 {
@@ -169,6 +152,7 @@ int machine_list_end(const struct command *command, const struct machine_list *l
     const Fly__V1__ListMachinesReply *last =
         (const Fly__V1__ListMachinesReply *)list->pages[list->page_count - 1].message;
 
+    label_note_unknown_keys(command, last->unknown_keys);
     return command_say_unheard(command, last->unheard, last->n_unheard, last->absent,
                                last->n_absent);
 }

@@ -29,15 +29,9 @@ struct machine_list {
 int machine_list_fetch(struct command *command, const char *region, const char *prefix,
                        uint32_t limit, struct machine_list *list);
 #define MACHINE_WHERE_HELP                                                                         \
-    "Only machines whose labels match KEY, KEY=VALUE or KEY!=VALUE (repeatable)"
+    "Only machines whose labels match KEY, KEY=VALUE or KEY!=VALUE, as in name!=pi-1 (repeatable)"
 /* Adds the value of --where to the conditions, or calls command_usage. */
 void machine_take_where(const char *value, char where[static FLY_WHERE_SIZE]);
-/* Whether a table may have the columns ADDRESS and LABELS. A pipe keeps its released columns,
- * unless the command has conditions. */
-bool machine_shows_details(const char *where);
-/* Whether a table gets the last column CORDON. A pipe keeps its released columns, unless a cordon
- * has a reason. */
-bool machine_list_shows_cordons(const struct machine_list *list);
 /* "ada: bad disk", "ada" or "". Returns `out`. */
 enum { MACHINE_CORDON_TEXT_SIZE = CORDON_AUTHOR_SIZE + CORDON_REASON_SIZE + 2 };
 const char *machine_cordon_text(const Fly__V1__Machine *machine,

@@ -3,7 +3,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "client/cli/print.h"
 #include "client/lib/output/holding.h"
@@ -31,7 +30,7 @@ static void put_about(const Fly__V1__Vm *vm, char out[static ABOUT_SIZE])
     }
 }
 
-static void add_row(struct table *table, const Fly__V1__Vm *vm, bool has_about)
+static void add_row(struct table *table, const Fly__V1__Vm *vm)
 {
     const struct running running = running_of_vm(vm);
     char about[ABOUT_SIZE];
@@ -47,10 +46,10 @@ static void add_row(struct table *table, const Fly__V1__Vm *vm, bool has_about)
     }
     put_about(vm, about);
     (void)holding_end(vm, end);
-    FLY_CHECK(table_add(table, (const char *const[]){vm->id, vm->name, vm->region, vm->machine,
-                                                     cores, memory, shape_vm_word(&running),
-                                                     created, has_about ? about : vm->subject,
-                                                     has_about ? vm->subject : end, end}));
+    FLY_CHECK(
+        table_add(table, (const char *const[]){vm->id, vm->name, vm->region, vm->machine, cores,
+                                               memory, shape_vm_word(&running), created, about,
+                                               vm->subject, end, vm->devices}));
 }
 
 static int by_age(const void *a, const void *b)
@@ -62,9 +61,14 @@ static int by_age(const void *a, const void *b)
                                                 : strcmp(x->id, y->id);
 }
 
-void vm_table_print(const Fly__V1__Vm **vms, size_t count)
+struct table *vm_table(const Fly__V1__Vm **vms, size_t count)
 {
-    bool has_about = isatty(STDOUT_FILENO) != 1; /* so that OWNER has one place in a pipe */
+    static const struct table_column columns[] = {
+        {"ID", false},    {"NAME", false},  {"REGION", false}, {"MACHINE", false},
+        {"CORES", true},  {"MEMORY", true}, {"STATE", false},  {"CREATED", false},
+        {"ABOUT", false}, {"OWNER", false}, {"ENDS", false},   {"DEVICES", false}};
+    struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
+    bool has_about = false;
     bool has_allocations = false;
 
     for (size_t i = 0; i < count; i++) {
@@ -72,22 +76,13 @@ void vm_table_print(const Fly__V1__Vm **vms, size_t count)
         has_about = has_about || runs || vms[i]->replaced_by[0] != '\0';
         has_allocations = has_allocations || !runs;
     }
-    const struct table_column columns[] = {{"ID", false},
-                                           {"NAME", false},
-                                           {"REGION", false},
-                                           {"MACHINE", false},
-                                           {"CORES", true},
-                                           {"MEMORY", true},
-                                           {"STATE", false},
-                                           {"CREATED", false},
-                                           {has_about ? "ABOUT" : "OWNER", false},
-                                           {has_about ? "OWNER" : "ENDS", false},
-                                           {"ENDS", false}};
-    struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns) - !has_about);
-
+    TABLE_OPTIONAL(table, "DEVICES");
+    if (!has_about) {
+        table_keep_for_pipe(table, "ABOUT");
+    }
     if (has_allocations) {
-        TABLE_RANK(table, "MACHINE", "OWNER", "ENDS", "MEMORY", "CORES", "ABOUT", "REGION",
-                   "CREATED");
+        TABLE_RANK(table, "MACHINE", "OWNER", "DEVICES", "ENDS", "MEMORY", "CORES", "ABOUT",
+                   "REGION", "CREATED");
         table_rank_strictly(table);
     } else {
         TABLE_RANK(table, "MACHINE", "OWNER", "CREATED", "ABOUT", "REGION", "MEMORY", "CORES",
@@ -98,7 +93,7 @@ void vm_table_print(const Fly__V1__Vm **vms, size_t count)
     table_set_content(table, "ABOUT", TABLE_SENTENCES);
     qsort(vms, count, sizeof(const Fly__V1__Vm *), by_age);
     for (size_t i = 0; i < count; i++) {
-        add_row(table, vms[i], has_about);
+        add_row(table, vms[i]);
     }
-    table_finish(table, stdout);
+    return table;
 }

@@ -6,9 +6,10 @@
 
 #include <stddef.h>
 
+#include "client/lib/output/text.h"
 #include "fly/v1/common.pb-c.h"
 
-/* Sorts them: the oldest first, whichever slice it is of. */
-void vm_table_print(const Fly__V1__Vm **vms, size_t count);
+/* Sorts them: the oldest first, whichever slice it is of. The caller destroys the table. */
+struct table *vm_table(const Fly__V1__Vm **vms, size_t count);
 
 #endif

@@ -7,6 +7,7 @@
 #include "client/lib/output/shape.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
+#include "proto/model/machine.h"
 
 enum { PAGE_SIZE = 1000, PAGES_MAX = 250 };
 
@@ -44,7 +45,7 @@ static void keep_page(struct holders *holders, struct rpc_reply *reply)
 }
 
 void holders_fetch(struct holders *holders, struct session *session, const char *region,
-                   const char *machine, int64_t page_ms)
+                   const char *const *machines, size_t count)
 {
     Fly__V1__ListRequest request = FLY__V1__LIST_REQUEST__INIT;
     enum fly_status status = FLY_OK;
@@ -52,13 +53,20 @@ void holders_fetch(struct holders *holders, struct session *session, const char 
     *holders = (struct holders){0};
     request.reserved = true;
     request.region = (char *)(uintptr_t)region;
-    request.machine = (char *)(uintptr_t)machine;
+    if (count == 0) {
+        return;
+    }
+    if (count <= FLY_LIST_MACHINES_MAX) { /* of more, one pass over the region is cheaper */
+        request.machines = (char **)(uintptr_t)machines;
+        request.n_machines = count;
+    }
     request.limit = PAGE_SIZE;
     while (status == FLY_OK && (holders->page_count == 0 || request.after != 0)) {
         struct rpc_reply reply = {0};
         status = holders->page_count == PAGES_MAX
                      ? FLY_RESOURCE_EXHAUSTED
-                     : session_call(session, &rpc_edge_list, &request.base, page_ms, &reply, NULL);
+                     : session_call(session, &rpc_edge_list, &request.base, HOLDERS_PAGE_MS, &reply,
+                                    NULL);
         holders->has_failed = status != FLY_OK;
         if (status == FLY_OK) {
             request.after = ((const Fly__V1__ListReply *)reply.message)->next;
@@ -104,6 +112,18 @@ struct machine_holders holders_of(const struct holders *holders, const char *sli
     }
     return count > 0 ? (struct machine_holders){.vms = holders->vms + first, .count = count}
                      : (struct machine_holders){.are_unknown = is_silent(holders, slice)};
+}
+
+bool machine_is_in_use(const Fly__V1__Machine *machine)
+{
+    return machine->memory_free_bytes < machine->memory_bytes;
+}
+
+struct machine_holders holders_on_machine(const struct holders *holders,
+                                          const Fly__V1__Machine *machine)
+{
+    return machine_is_in_use(machine) ? holders_of(holders, machine->slice, machine->name)
+                                      : (struct machine_holders){0};
 }
 
 void holders_add_json(json_t *machine, struct machine_holders holders)

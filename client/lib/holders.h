@@ -29,12 +29,16 @@ struct machine_holders {
     bool are_unknown; /* the machine's slice did not answer */
 };
 
-/* `region` and `machine` narrow the request, or are empty. `page_ms` limits each call. */
+/* Fetches the reservations on these machines, which are in `region` unless that is empty. */
 void holders_fetch(struct holders *holders, struct session *session, const char *region,
-                   const char *machine, int64_t page_ms);
+                   const char *const *machines, size_t count);
 /* Borrows from `holders`. */
 struct machine_holders holders_of(const struct holders *holders, const char *slice,
                                   const char *machine);
+/* A machine that is not in use has none, whatever its slice has answered. */
+bool machine_is_in_use(const Fly__V1__Machine *machine);
+struct machine_holders holders_on_machine(const struct holders *holders,
+                                          const Fly__V1__Machine *machine);
 /* Adds `reservations` to the JSON of a machine that has any; null if they are unknown. */
 void holders_add_json(json_t *machine, struct machine_holders holders);
 void holders_fini(struct holders *holders);

@@ -1,9 +1,11 @@
 #include "dash/api/machine_holders.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "client/lib/holders.h"
 #include "dash/api/task.h"
+#include "proto/base/check.h"
 #include "proto/base/clock.h"
 
 static const char *text_of(const json_t *machine, const char *name)
@@ -50,10 +52,19 @@ static void add_holders(json_t *page, const struct holders *holders)
 /* Runs on a thread of the pool, which has the page to itself. */
 static void run(struct task *task, struct session *session)
 {
+    const json_t *machines = json_object_get(task->user, "machines");
+    const char **names = (const char **)calloc(json_array_size(machines) + 1, sizeof *names);
     struct holders holders;
+    size_t count = 0;
 
-    holders_fetch(&holders, session, common_text(task->user, "region"),
-                  common_text(task->user, "name"), HOLDERS_PAGE_MS);
+    FLY_CHECK(names != NULL);
+    for (size_t i = 0; i < json_array_size(machines); i++) {
+        if (is_in_use(json_array_get(machines, i))) {
+            names[count++] = text_of(json_array_get(machines, i), "name");
+        }
+    }
+    holders_fetch(&holders, session, common_text(task->user, "region"), names, count);
+    free((void *)names);
     add_holders(task->user, &holders);
     holders_fini(&holders);
     task->status = FLY_OK;

@@ -50,13 +50,26 @@ bool front_vm_named(const struct vm_query *q, const char *region, const char *ma
            (is_any(q->label) || has_label(labels, q->label));
 }
 
+static int by_name(const void *a, const void *b)
+{
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+/* front_find_vms has sorted the names. */
+static bool is_on_wanted_machine(const struct vm_query *q, const char *machine)
+{
+    return q->machine_count == 0 || bsearch((const void *)&machine, (const void *)q->machines,
+                                            q->machine_count, sizeof *q->machines, by_name) != NULL;
+}
+
 static bool vm_matches(const struct vm_query *q, const struct slice_record *r)
 {
     return r->kind == RECORD_VM && r->number > q->after &&
            (q->any_state || (q->state != 0 ? r->state == q->state : r->state != VM_DESTROYED)) &&
            (!q->reserved || r->tenure.reserved) && (!q->running || workload_given(&r->workload)) &&
            id_starts_with(r->vm, q->prefix_digits, q->prefix) &&
-           front_vm_named(q, r->region, r->machine_name, r->name, r->subject, r->labels);
+           front_vm_named(q, r->region, r->machine_name, r->name, r->subject, r->labels) &&
+           is_on_wanted_machine(q, r->machine_name);
 }
 
 static int by_number(const void *a, const void *b)
@@ -120,8 +133,8 @@ static size_t walk(const struct slice_state *s, struct vm_query *q, size_t max,
     return count;
 }
 
-size_t front_find_vms(const struct slice_state *s, const struct vm_query *query, size_t max,
-                      struct found_vm **out)
+static size_t find(const struct slice_state *s, const struct vm_query *query, size_t max,
+                   struct found_vm **out)
 {
     const size_t slots = slice_record_slots(s);
     struct vm_query q = *query;
@@ -138,7 +151,7 @@ size_t front_find_vms(const struct slice_state *s, const struct vm_query *query,
         **out = (struct found_vm){.number = slice_record_at(s, slot)->number, .slot = slot};
         return 1;
     }
-    if (WALK_FACTOR * max < slots) {
+    if (WALK_FACTOR * max < slots && q.machine_count == 0) {
         count = walk(s, &q, max, *out);
     }
     if (count < max && q.after < slice_totals(s)->vms_created) {
@@ -146,6 +159,33 @@ size_t front_find_vms(const struct slice_state *s, const struct vm_query *query,
         qsort(*out + count, more, sizeof **out, by_number);
         count += more;
     }
+    return count;
+}
+
+size_t front_find_vms(const struct slice_state *s, const struct vm_query *query, size_t max,
+                      struct found_vm **out)
+{
+    if (query->machine_count == 0) {
+        return find(s, query, max, out);
+    }
+    const bool wants_ended = query->any_state || query->state == VM_DESTROYED;
+    char **names = (char **)calloc(query->machine_count, sizeof *names);
+    struct vm_query q = *query;
+
+    FLY_CHECK(names != NULL);
+    q.machines = names;
+    q.machine_count = 0;
+    for (size_t i = 0; i < query->machine_count; i++) {
+        if (wants_ended || slice_machine_find(s, query->machines[i]) != SLICE_NONE) {
+            names[q.machine_count++] = query->machines[i];
+        }
+    }
+    qsort((void *)names, q.machine_count, sizeof *names, by_name);
+    const size_t count = q.machine_count > 0 ? find(s, &q, max, out) : 0;
+    if (q.machine_count == 0) {
+        *out = NULL;
+    }
+    free((void *)names);
     return count;
 }
 
@@ -182,6 +222,8 @@ void front_tell_vms(struct rpc_call *call, struct owner *owner, const Fly__V1__S
                                    .prefix = q->prefix,
                                    .after = q->after,
                                    .machine = q->machine,
+                                   .machines = q->machines,
+                                   .machine_count = q->n_machines,
                                    .name_prefix = q->name_prefix,
                                    .subject = q->subject,
                                    .label = q->label};

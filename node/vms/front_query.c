@@ -23,6 +23,7 @@
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/base/log.h"
+#include "proto/model/machine.h"
 
 enum {
     AMBIGUOUS_MAX = 4,
@@ -276,6 +277,8 @@ static bool ask_away(struct front *f, struct query *q, uint32_t tag, struct owne
     request.any_state = q->what.any_state;
     request.reserved = q->what.reserved;
     request.machine = q->machine;
+    request.machines = (char **)(uintptr_t)q->what.machines;
+    request.n_machines = q->what.machine_count;
     request.name_prefix = q->name_prefix;
     request.subject = q->subject;
     request.label = q->label;
@@ -353,6 +356,11 @@ static void front_list(struct front *f, const struct front_request *in)
                      NULL, "invalid VM id prefix '%.16s'", request->id_prefix);
         return;
     }
+    if (request->n_machines > FLY_LIST_MACHINES_MAX) {
+        front_refuse(in->call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false,
+                     NULL, "a list can name at most %d machines", FLY_LIST_MACHINES_MAX);
+        return;
+    }
     struct query *q = query_make(f, in->call, NULL, limit);
     if (q == NULL) {
         return;
@@ -369,6 +377,8 @@ static void front_list(struct front *f, const struct front_request *in)
         fly_copy_string(q->label, sizeof q->label, request->label);
     q->what.state = (enum vm_state)request->state;
     q->what.reserved = request->reserved;
+    q->what.machines = request->machines; /* the call keeps its request */
+    q->what.machine_count = request->n_machines;
     q->what.prefix_digits = digits;
     q->what.prefix = prefix;
     uint32_t from = (uint32_t)(request->after >> PLACE_BITS);

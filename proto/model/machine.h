@@ -11,6 +11,8 @@
 #include "proto/base/reservation.h"
 #include "proto/model/care.h"
 
+enum { FLY_LIST_MACHINES_MAX = 1000 }; /* names in ListRequest.machines */
+
 /* "unreachable": its slice's owner cannot be asked, and what else is said of it was true when the
  * owner was last heard; "cordoned": takes no new VMs; "cleaning" and "down": care.h; "full": no
  * memory is free; "free". The first that is so. Cores do not count, because a VM that shares the

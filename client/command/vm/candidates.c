@@ -5,7 +5,8 @@
 
 #include "client/cli/absent_peer.h"
 #include "client/cli/dispatch.h"
-#include "client/cli/machine_list.h"
+#include "client/cli/label_note.h"
+#include "client/cli/machine_table.h"
 #include "client/cli/print.h"
 #include "client/lib/output/shape_reply.h"
 #include "client/lib/output/text.h"
@@ -39,54 +40,15 @@ static void take(int key, const char *value, void *user)
     }
 }
 
-static void put_table(const Fly__V1__CandidatesReply *reply)
-{
-    static const struct table_column columns[] = {
-        {"MACHINE", false},    {"REGION", false}, {"CORES FREE", true},
-        {"MEMORY FREE", true}, {"FITS", true},    {"AGE", true},
-        {"ADDRESS", false},    {"LABELS", false}, {"DEVICES FREE", false}};
-    bool details = false;
-    bool devices = false;
-
-    for (size_t i = 0; i < reply->n_candidates; i++) {
-        details |=
-            reply->candidates[i]->address[0] != '\0' || reply->candidates[i]->labels[0] != '\0';
-        devices |= reply->candidates[i]->devices[0] != '\0';
-    }
-    details = details && machine_shows_details(reply->where);
-    struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns) - (devices   ? 0
-                                                                            : details ? 1
-                                                                                      : 3));
-    table_set_content(table, "LABELS", TABLE_SENTENCES);
-    TABLE_RANK(table, "DEVICES FREE", "CORES FREE", "MEMORY FREE", "REGION", "ADDRESS", "LABELS",
-               "AGE");
-    for (size_t i = 0; i < reply->n_candidates; i++) {
-        const Fly__V1__Candidate *c = reply->candidates[i];
-        char cores[CORES_TEXT_SIZE];
-        char memory[FLY_TIME_TEXT_SIZE];
-        char fits[24];
-        char age[32];
-        char free[DEVICE_SHARES_SIZE];
-        (void)machine_free_cores_text(c->cores_free, c->extra_millicores_free, cores);
-        fly_size_format(c->memory_free_bytes, memory);
-        (void)snprintf(fits, sizeof fits, "%llu", (unsigned long long)c->fits);
-        (void)snprintf(age, sizeof age, "%llu ms", (unsigned long long)c->age_ms);
-        FLY_CHECK(table_add(table, (const char *const[]){
-                                       c->machine, c->region, cores, memory, fits, age, c->address,
-                                       c->labels,
-                                       devices_format_shares(c->devices, c->devices_free, free)}));
-    }
-    table_finish(table, stdout);
-}
-
 static int put_reply(const struct command *command, bool whole,
                      const Fly__V1__CandidatesReply *reply)
 {
     if (command->json) {
         command_put_json(shape_candidates(&reply->base));
     } else if (reply->n_candidates > 0) {
-        put_table(reply);
+        table_finish(machine_table_of_candidates(reply), stdout);
     }
+    label_note_unknown_keys(command, reply->unknown_keys);
     const int code = command_say_unheard(command, reply->unheard, reply->n_unheard, reply->absent,
                                          reply->n_absent);
     if (reply->n_candidates > 0) {

@@ -48,7 +48,7 @@ int launch_many_put(struct command *command, const struct launch_input *input,
     if (command->json) {
         put_json(result, vms);
     } else {
-        vm_table_print(vms, many->n_vms);
+        table_finish(vm_table(vms, many->n_vms), stdout);
     }
     for (size_t i = 0; i < many->n_vms; i++) {
         int ended = launch_wait_end(&waits[i], command);

@@ -147,7 +147,7 @@ static void put_table(const struct shown *shown)
             vms[count++] = page->vms[k];
         }
     }
-    vm_table_print(vms, count);
+    table_finish(vm_table(vms, count), stdout);
     free(vms);
 }
 

@@ -9,6 +9,7 @@
 
 #include "client/cli/dispatch.h"
 #include "client/cli/machine_list.h"
+#include "client/cli/machine_table.h"
 #include "client/cli/print.h"
 #include "client/cli/vm_word.h"
 #include "client/lib/output/shape.h"
@@ -270,12 +271,6 @@ COMMAND_MAIN(command_place_vm)
 
 /* --- why --- */
 
-/* `vm`: that is on one of them; NULL: none. */
-static bool has_vm(const Fly__V1__Machine *m, const Fly__V1__Vm *vm)
-{
-    return vm != NULL && strcmp(m->name, vm->machine) == 0 && strcmp(m->slice, vm->slice) == 0;
-}
-
 static void put_why_json(const struct ask *ask, const Fly__V1__Vm *vm)
 {
     for (size_t i = 0; i < ask->list.count; i++) {
@@ -290,56 +285,24 @@ static void put_why_json(const struct ask *ask, const Fly__V1__Vm *vm)
         }
         (void)json_object_set_new(object, "fits",
                                   json_integer((json_int_t)placing_fits(m, &ask->spec)));
-        (void)json_object_set_new(object, "has_vm", json_boolean(has_vm(m, vm)));
+        (void)json_object_set_new(object, "has_vm", json_boolean(machine_has_vm(m, vm)));
         FLY_CHECK(json_object_set_new(object, "why_not", why) == 0);
         command_put_json_element(object, i);
     }
     command_end_json_elements(ask->list.count);
 }
 
-static void why_words(uint32_t lacks, uint64_t fits, char out[static PLACING_WORDS_SIZE])
-{
-    placing_words(lacks, out);
-    if (lacks == 0) {
-        (void)snprintf(out, PLACING_WORDS_SIZE, "has capacity for %llu", (unsigned long long)fits);
-    }
-}
-
-static void put_machines(struct ask *ask, const Fly__V1__Vm *vm)
-{
-    static const struct table_column columns[] = {
-        {"MACHINE", false},          {"REGION", false},  {"CORES FREE/TOTAL", true},
-        {"MEMORY FREE/TOTAL", true}, {"WHY NOT", false}, {"CORDON", false}};
-    struct table *table =
-        table_create(columns, FLY_ARRAY_COUNT(columns) - !machine_list_shows_cordons(&ask->list));
-
-    TABLE_RANK(table, "CORDON", "CORES FREE/TOTAL", "MEMORY FREE/TOTAL", "REGION");
-    table_set_content(table, "CORDON", TABLE_SENTENCES);
-    machine_list_sort(ask->list.machines, ask->list.count);
-    for (size_t i = 0; i < ask->list.count; i++) {
-        const Fly__V1__Machine *m = ask->list.machines[i];
-        const struct machine_room room = machine_room_text(m);
-        char why[PLACING_WORDS_SIZE];
-        char cordon[MACHINE_CORDON_TEXT_SIZE];
-        why_words(placing_lacks(m, &ask->spec), placing_fits(m, &ask->spec), why);
-        FLY_CHECK(
-            table_add(table, (const char *const[]){m->name, m->region, room.cores, room.memory,
-                                                   has_vm(m, vm) ? "the VM is here" : why,
-                                                   machine_cordon_text(m, cordon)}));
-    }
-    table_finish(table, stdout);
-}
-
 /* Below the groups, each different note once, with the first machine that has it. */
 static void add_cordons(struct table *table, const struct machine_list *list)
 {
+    const bool is_terminal = text_terminal_width(stdout) != SIZE_MAX;
     json_t *seen = json_object();
     char cordon[MACHINE_CORDON_TEXT_SIZE];
     char line[MACHINE_CORDON_TEXT_SIZE + 2 * FLY_NAME_SIZE];
 
     for (size_t i = 0; i < list->count && json_object_size(seen) < ROWS_MAX; i++) {
         const Fly__V1__Machine *m = list->machines[i];
-        if (m->cordoned_by[0] != '\0' &&
+        if (m->cordoned_by[0] != '\0' && (m->cordon_reason[0] != '\0' || is_terminal) &&
             json_object_get(seen, machine_cordon_text(m, cordon)) == NULL) {
             (void)json_object_set_new(seen, cordon, json_true());
             (void)snprintf(line, sizeof line, "%.63s is cordoned by %s", m->name, cordon);
@@ -365,12 +328,10 @@ static void put_groups(const struct ask *ask)
         char machines[24];
         char why[PLACING_WORDS_SIZE];
         (void)snprintf(machines, sizeof machines, "%llu", (unsigned long long)g->machines);
-        why_words(g->lacks, g->fits, why);
+        machine_why_words(g->lacks, g->fits, why);
         FLY_CHECK(table_add(table, (const char *const[]){g->region, machines, why}));
     }
-    if (machine_list_shows_cordons(&ask->list)) {
-        add_cordons(table, &ask->list);
-    }
+    add_cordons(table, &ask->list);
     table_finish(table, stdout);
     free(groups.all);
 }
@@ -438,7 +399,7 @@ COMMAND_MAIN(command_why)
         if (ask.command.json) {
             put_why_json(&ask, vm);
         } else if (ask.list.count <= ROWS_MAX) {
-            put_machines(&ask, vm);
+            table_finish(machine_table_of_lacks(&ask.list, &ask.spec, vm), stdout);
         } else {
             put_groups(&ask);
         }

@@ -18,13 +18,16 @@
 #define EMPTY_CELL "<none>"
 #define ELLIPSIS "..."
 
-enum { CELL_SIZE = 512, GAP = 2, INDENT = 4, SENTENCE_WIDTH_MIN = 16 };
+enum { CELL_SIZE = 512, NOTE_CELLS = 12, GAP = 2, INDENT = 4, SENTENCE_WIDTH_MIN = 16 };
+
+enum presence { ALWAYS, UNLESS_EMPTY, ONLY_IN_PIPE };
 
 struct table {
-    struct table_column columns[TABLE_COLUMNS_MAX];
-    enum table_content contents[TABLE_COLUMNS_MAX];
+    struct table_column *columns;
+    enum table_content *contents;
+    enum presence *presences;
     size_t column_count;
-    size_t ranked[TABLE_COLUMNS_MAX]; /* the columns that may be hidden, the most important first */
+    size_t *ranked; /* the columns that may be hidden, the most important first */
     size_t ranked_count;
     bool ranks_strictly;
     /* Each row is a block of texts with a NUL behind each: its cells, then a title, a state and an
@@ -34,14 +37,27 @@ struct table {
     size_t last_size; /* of the latest row */
     size_t row_count;
     size_t room;
+    char *scratch; /* for the row or note that is being added */
 };
+
+/* Zeroed, with room for one more, so that it is never empty. */
+static void *allocate(size_t count, size_t size)
+{
+    void *memory = calloc(count + 1, size);
+
+    FLY_CHECK(memory != NULL);
+    return memory;
+}
 
 struct table *table_create(const struct table_column *columns, size_t count)
 {
-    struct table *table = calloc(1, sizeof *table);
+    struct table *table = allocate(0, sizeof *table);
 
-    FLY_CHECK(count >= 1 && count <= TABLE_COLUMNS_MAX);
-    FLY_CHECK(table != NULL);
+    table->columns = allocate(count, sizeof *table->columns);
+    table->contents = allocate(count, sizeof *table->contents);
+    table->presences = allocate(count, sizeof *table->presences);
+    table->ranked = allocate(count, sizeof *table->ranked);
+    table->scratch = allocate(count + NOTE_CELLS, CELL_SIZE);
     table->column_count = count;
     for (size_t i = 0; i < count; i++) {
         table->columns[i] = columns[i];
@@ -72,7 +88,7 @@ static bool add_row(struct table *table, const char *row, size_t size)
 
 bool table_add(struct table *table, const char *const *cells)
 {
-    char row[TABLE_COLUMNS_MAX * CELL_SIZE + 1];
+    char *row = table->scratch;
     size_t size = 0;
 
     for (size_t i = 0; i < table->column_count; i++) {
@@ -104,29 +120,47 @@ void table_explain(struct table *table, const char *title, const char *state,
 
 bool table_add_note(struct table *table, const char *text)
 {
-    char row[TABLE_COLUMNS_MAX * CELL_SIZE] = "\n";
+    char *row = table->scratch;
 
-    text_clean(text, row + 1, sizeof row - 1);
+    row[0] = '\n';
+    text_clean(text, row + 1, NOTE_CELLS * CELL_SIZE - 1);
     return add_row(table, row, strlen(row) + 1);
+}
+
+/* `column_count` if no column has the title. Each array has a spare place for that index. */
+static size_t find_column(const struct table *table, const char *title)
+{
+    size_t i = 0;
+
+    while (i < table->column_count && strcmp(table->columns[i].title, title) != 0) {
+        i++;
+    }
+    return i;
 }
 
 void table_set_content(struct table *table, const char *title, enum table_content content)
 {
-    for (size_t i = 0; i < table->column_count; i++) {
-        if (strcmp(table->columns[i].title, title) == 0) {
-            table->contents[i] = content;
-        }
+    table->contents[find_column(table, title)] = content;
+}
+
+void table_make_optional(struct table *table, const char *const *titles)
+{
+    for (; *titles != NULL; titles++) {
+        table->presences[find_column(table, *titles)] = UNLESS_EMPTY;
     }
+}
+
+void table_keep_for_pipe(struct table *table, const char *title)
+{
+    table->presences[find_column(table, title)] = ONLY_IN_PIPE;
 }
 
 void table_rank(struct table *table, const char *const *titles)
 {
     for (; *titles != NULL; titles++) {
-        for (size_t i = 0; i < table->column_count; i++) {
-            if (strcmp(table->columns[i].title, *titles) == 0) {
-                FLY_CHECK(table->ranked_count < table->column_count);
-                table->ranked[table->ranked_count++] = i;
-            }
+        const size_t column = find_column(table, *titles);
+        if (column < table->column_count && table->ranked_count < table->column_count) {
+            table->ranked[table->ranked_count++] = column;
         }
     }
 }
@@ -138,7 +172,7 @@ void table_rank_strictly(struct table *table)
 
 /* --- layout --- */
 
-enum place { IN_ROW, HIDDEN, BELOW_TABLE };
+enum place { IN_ROW, HIDDEN, BELOW_TABLE, LEFT_OUT };
 enum variety { EMPTY, UNIFORM, VARIED };
 
 struct layout {
@@ -146,9 +180,11 @@ struct layout {
     size_t width;
     int64_t now_ms;
     bool is_narrow;
-    enum place places[TABLE_COLUMNS_MAX];
-    size_t widths[TABLE_COLUMNS_MAX];
-    size_t cell_widths[TABLE_COLUMNS_MAX]; /* without the titles, and before any cut */
+    enum place *places;
+    size_t *widths;
+    size_t *cell_widths; /* without the titles, and before any cut */
+    const char **cells;  /* of the row that is being printed */
+    char (*texts)[CELL_SIZE];
 };
 
 static bool is_note(const char *row)
@@ -311,7 +347,7 @@ static void admit_columns(struct layout *l, enum variety variety, const size_t *
 {
     for (size_t i = 0; i < l->table->ranked_count; i++) {
         const size_t column = l->table->ranked[i];
-        if (variety_of(l->table, column) == variety) {
+        if (l->places[column] == HIDDEN && variety_of(l->table, column) == variety) {
             l->places[column] = IN_ROW;
             l->places[column] = fits(l, widths) ? IN_ROW : HIDDEN;
         }
@@ -343,24 +379,29 @@ static void narrow_columns(struct layout *l, size_t sentence_width)
 static void shrink(struct layout *l)
 {
     const struct table *table = l->table;
-    size_t claims[TABLE_COLUMNS_MAX] = {0};
+    size_t *claims = allocate(table->column_count, sizeof *claims);
 
     l->is_narrow = true;
     measure(l);
     for (size_t i = 0; i < table->column_count; i++) {
-        l->places[i] = table->contents[i] == TABLE_EXPLANATIONS ? BELOW_TABLE : IN_ROW;
+        if (l->places[i] == IN_ROW && table->contents[i] == TABLE_EXPLANATIONS) {
+            l->places[i] = BELOW_TABLE;
+        }
         const size_t share =
             table->contents[i] == TABLE_PARAGRAPHS ? l->width / 3 * 2 : l->width / 2;
         claims[i] = least_width(l, i, larger(share, SENTENCE_WIDTH_MIN));
     }
     for (size_t i = 0; i < table->ranked_count; i++) {
-        l->places[table->ranked[i]] = HIDDEN;
+        if (l->places[table->ranked[i]] != LEFT_OUT) {
+            l->places[table->ranked[i]] = HIDDEN;
+        }
         claims[table->ranked[i]] = least_width(l, table->ranked[i], SENTENCE_WIDTH_MIN);
     }
     admit_columns(l, VARIED, claims);
     admit_columns(l, UNIFORM, l->widths);
     narrow_columns(l, SIZE_MAX);
     narrow_columns(l, SENTENCE_WIDTH_MIN);
+    free(claims);
 }
 
 /* --- printing --- */
@@ -415,15 +456,12 @@ static const char *cut_cell(const char *cell, size_t width, char out[static CELL
 
 static void print_row(const struct layout *l, const char *row, FILE *out)
 {
-    char texts[TABLE_COLUMNS_MAX][CELL_SIZE];
-    const char *cells[TABLE_COLUMNS_MAX];
-
     for (size_t i = 0; i < l->table->column_count; i++) {
-        cells[i] = l->table->contents[i] == TABLE_SENTENCES
-                       ? cut_cell(cell_of(row, i), l->widths[i], texts[i])
-                       : shown_cell(l, row, i, texts[i]);
+        l->cells[i] = l->table->contents[i] == TABLE_SENTENCES
+                          ? cut_cell(cell_of(row, i), l->widths[i], l->texts[i])
+                          : shown_cell(l, row, i, l->texts[i]);
     }
-    while (print_line(l, cells, out)) {
+    while (print_line(l, l->cells, out)) {
     }
 }
 
@@ -481,19 +519,33 @@ static void print_explanations(const struct layout *l, size_t column, FILE *out)
     }
 }
 
+static bool is_left_out(const struct table *table, size_t column)
+{
+    return table->presences[column] == ONLY_IN_PIPE ||
+           (table->presences[column] == UNLESS_EMPTY && variety_of(table, column) == EMPTY);
+}
+
 void table_print_within(const struct table *table, size_t width, int64_t now_ms, FILE *out)
 {
-    struct layout l = {.table = table, .width = width, .now_ms = now_ms};
-    const char *titles[TABLE_COLUMNS_MAX];
+    const size_t count = table->column_count;
+    struct layout l = {.table = table,
+                       .width = width,
+                       .now_ms = now_ms,
+                       .places = allocate(count, sizeof *l.places),
+                       .widths = allocate(count, sizeof *l.widths),
+                       .cell_widths = allocate(count, sizeof *l.cell_widths),
+                       .cells = (const char **)allocate(count, sizeof *l.cells),
+                       .texts = allocate(count, sizeof *l.texts)};
 
-    for (size_t i = 0; i < table->column_count; i++) {
-        titles[i] = table->columns[i].title;
+    for (size_t i = 0; i < count; i++) {
+        l.cells[i] = table->columns[i].title;
+        l.places[i] = width != SIZE_MAX && is_left_out(table, i) ? LEFT_OUT : IN_ROW;
     }
     measure(&l);
     if (!fits(&l, l.widths)) {
         shrink(&l);
     }
-    while (print_line(&l, titles, out)) {
+    while (print_line(&l, l.cells, out)) {
     }
     for (size_t i = 0; i < table->row_count; i++) {
         if (is_note(table->rows[i])) {
@@ -506,6 +558,11 @@ void table_print_within(const struct table *table, size_t width, int64_t now_ms,
     for (size_t i = 0; l.is_narrow && i < table->column_count; i++) {
         print_explanations(&l, i, out);
     }
+    free(l.places);
+    free(l.widths);
+    free(l.cell_widths);
+    free((void *)l.cells);
+    free(l.texts);
 }
 
 void table_print(const struct table *table, FILE *out)
@@ -522,6 +579,11 @@ void table_destroy(struct table *table)
         free(table->rows[i]);
     }
     free(table->rows);
+    free(table->columns);
+    free(table->contents);
+    free(table->presences);
+    free(table->ranked);
+    free(table->scratch);
     free(table);
 }
 

@@ -12,8 +12,6 @@
 #include <stdint.h>
 #include <stdio.h>
 
-enum { TABLE_COLUMNS_MAX = 12 };
-
 /* Copies a text into out[max], cut between characters if it must be, safe for a terminal. */
 void text_clean(const char *text, char *out, size_t max);
 /* The same of a text of several lines. */
@@ -47,7 +45,7 @@ struct table_column {
 
 struct table;
 
-/* At most TABLE_COLUMNS_MAX columns, borrowed. Never NULL. */
+/* Takes any number of columns, and borrows their titles. Never NULL. */
 struct table *table_create(const struct table_column *columns, size_t count);
 /* One text for each column, copied and cleaned; NULL or "" shows as <none>. False: no memory. */
 bool table_add(struct table *table, const char *const *cells);
@@ -71,12 +69,20 @@ void table_explain(struct table *table, const char *title, const char *state,
  * always stay, so name neither a row's name nor its state. NULL ends `titles`. */
 void table_rank(struct table *table, const char *const *titles);
 #define TABLE_RANK(table, ...) table_rank(table, (const char *const[]){__VA_ARGS__, NULL})
+/* A terminal leaves each of these columns out while all its cells are empty. A pipe always has
+ * them, so that no column moves. NULL ends `titles`. */
+void table_make_optional(struct table *table, const char *const *titles);
+#define TABLE_OPTIONAL(table, ...)                                                                 \
+    table_make_optional(table, (const char *const[]){__VA_ARGS__, NULL})
+/* A terminal leaves this column out, whatever it holds. A pipe has it. */
+void table_keep_for_pipe(struct table *table, const char *title);
 /* Gives the ranked columns room in their order, even where all cells of a column are equal. */
 void table_rank_strictly(struct table *table);
 /* Title row, then the rows; two spaces between columns, none at the end of a line. In a terminal,
  * the table is fitted to the width. */
 void table_print(const struct table *table, FILE *out);
-/* The same for this width and wall time. The columns that always stay may exceed the width. */
+/* The same for this width, which is SIZE_MAX for a pipe, and this wall time. The columns that
+ * always stay may exceed the width. */
 void table_print_within(const struct table *table, size_t width, int64_t now_ms, FILE *out);
 void table_destroy(struct table *table);
 /* Prints it, and destroys it. */
