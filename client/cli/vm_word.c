@@ -1,6 +1,7 @@
 /*
  * vm_word - the VM that a word on the command line means: its id, a beginning of the id, or its
- * name. vm/NAME is a VM that is no copy of an app.
+ * name. vm/NAME is a VM that is no copy of an app. A machine's name is the caller's reservation on
+ * that machine.
  *
  * An edge knows ids alone. Names are looked for here, and first: a short name may begin another
  * VM's id. The exact name then wins, except for `destroy`, which refuses to guess. Whole ids, which
@@ -11,6 +12,8 @@
 #include <strings.h>
 
 #include "client/cli/command.h"
+#include "client/cli/reservation_word.h"
+#include "client/cli/vm_end.h"
 #include "client/cli/vm_search.h"
 #include "client/cli/vm_word.h"
 #include "client/lib/app_groups.h"
@@ -18,10 +21,13 @@
 #include "client/lib/input/nametext.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/auth/token_chain.h"
+#include "proto/base/append.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 
 enum { SHOWN_MAX = 8 };
+
+enum meaning { MEANING_STRICT, MEANING_NAME_FIRST, MEANING_MAY_HAVE_ENDED };
 
 struct search {
     const char *name;
@@ -29,6 +35,7 @@ struct search {
     bool no_app;                    /* copies of apps do not fit */
     bool only_app;                  /* nothing else does */
     bool name_wins;                 /* over the beginning of an id */
+    bool takes_ended;               /* a reservation that has ended, if nothing else fits */
     uint32_t count;                 /* of VMs that fit */
     bool names_known;               /* those whose name begins with the word were */
     char found[VMID_TEXT_SIZE];     /* id of the one that is called so */
@@ -37,9 +44,11 @@ struct search {
     const char *caller;         /* "": unknown */
     bool only_own;              /* the names of other users' VMs do not fit */
     uint32_t own_count;         /* of the caller's VMs that have the name */
+    uint32_t named_count;       /* of all VMs that have it */
     char ended[VMID_TEXT_SIZE]; /* the caller's VM of that name that has ended last */
     int64_t ended_ms;
     char passed_over[VMID_TEXT_SIZE]; /* for that one: the only living VM of the name */
+    struct machine_word on_machine;   /* of that name */
     struct vm_search listing;
     struct failure failure;
 };
@@ -112,6 +121,7 @@ static void look_at(void *user, const Fly__V1__Vm *vm)
         hint[0] = '\0';
     }
     search->own_count += exact && is_own;
+    search->named_count += exact;
     const size_t used = strlen(hint);
     if (!begins || (search->name_wins && exact)) {
         (void)snprintf(search->found, sizeof search->found, "%s", vm->id);
@@ -164,7 +174,21 @@ static enum fly_status look_for_ended(struct command *command, struct search *se
     request.subject = (char *)(uintptr_t)search->caller;
     request.state = FLY__V1__VM_STATE__VM_STATE_DESTROYED;
     search->listing.visit = look_at_ended;
+    search->listing.user = search;
     return vm_search_run(command, &search->listing, request, failure);
+}
+
+/* The caller's reservations on the machine of this name take the place of other users' VMs of this
+ * name. `by_id` VMs have an id that begins so. */
+static void take_machine(struct search *search, uint32_t by_id)
+{
+    const struct machine_word *word = &search->on_machine;
+
+    search->count = word->own_count + (search->name_wins ? 0 : by_id);
+    search->own_count = word->own_count;
+    memcpy(search->found, word->own, sizeof search->found);
+    (void)snprintf(search->failure.hint, sizeof search->failure.hint,
+                   "use one of these ids: %.400s", word->own_list);
 }
 
 /* Like look, but the names of other users' VMs count only if the caller has no VM of that name.
@@ -175,6 +199,16 @@ static enum fly_status look_for_own_first(struct command *command, struct search
     struct search own = *search;
     enum fly_status status = look(command, search, failure);
 
+    if (status == FLY_OK && search->own_count == 0 && search->copy_count == 0 &&
+        !search->only_app && !search->listing.is_partial) {
+        search->on_machine =
+            (struct machine_word){.machine = search->name, .caller = search->caller};
+        status = machine_word_look(command, &search->on_machine, &search->listing, failure);
+        if (search->on_machine.own_count > 0) {
+            take_machine(search, search->count - search->named_count);
+            return status;
+        }
+    }
     if (status == FLY_OK && !search->name_wins && search->own_count == 0 &&
         search->caller[0] != '\0' && !search->listing.is_partial) {
         status = look_for_ended(command, search, failure);
@@ -202,6 +236,53 @@ static enum fly_status look_for_own_first(struct command *command, struct search
     return look(command, search, failure);
 }
 
+/* Adds the cause of that VM's end to the hint, if the history has it. */
+static void append_cause(struct command *command, const char *id, char hint[static RPC_TEXT_SIZE])
+{
+    char words[RPC_TEXT_SIZE];
+    struct vm_end end;
+    size_t used = strlen(hint);
+
+    if (vm_end_of_id(command, id, &end) && vm_end_words(end.event, words)[0] != '\0') {
+        fly_text_append(hint, RPC_TEXT_SIZE, &used, " (%s)", words);
+    }
+    vm_end_fini(&end);
+}
+
+static void explain_not_found(struct command *command, struct search *search)
+{
+    struct failure *failure = &search->failure;
+    const char *other = search->on_machine.other;
+    const bool has_ended = search->ended[0] != '\0';
+    const bool is_machine = !has_ended && !search->only_app &&
+                            (other[0] != '\0' || machine_word_exists(command, search->name));
+
+    (void)snprintf(failure->message, sizeof failure->message, "no VM has the name '%.63s'",
+                   search->name);
+    (void)snprintf(failure->hint, sizeof failure->hint, "run 'flyrpc list' to see the VMs");
+    if (is_machine) {
+        (void)snprintf(failure->message, sizeof failure->message,
+                       "you have no reservation on the machine %.63s", search->name);
+    } else {
+        command_explain_no_app(command, failure);
+    }
+    if (has_ended) {
+        (void)snprintf(failure->hint, sizeof failure->hint,
+                       "your VM of that name, %s, has already ended", search->ended);
+        append_cause(command, search->ended, failure->hint);
+    } else if (other[0] != '\0') {
+        (void)snprintf(failure->hint, sizeof failure->hint, "it has %s", other);
+    } else if (!search->takes_ended && !search->only_app &&
+               ended_word_find(command, search->name, search->caller, search->ended)) {
+        (void)snprintf(failure->hint, sizeof failure->hint, "the reservation %s has already ended",
+                       search->ended);
+        append_cause(command, search->ended, failure->hint);
+    } else if (is_machine) {
+        (void)snprintf(failure->hint, sizeof failure->hint,
+                       "'flyrpc machines --name %.63s' shows the machine", search->name);
+    }
+}
+
 /* Says why the word means no VM, and ends. */
 static _Noreturn void refuse(struct command *command, struct search *search)
 {
@@ -225,14 +306,7 @@ static _Noreturn void refuse(struct command *command, struct search *search)
         (void)snprintf(failure->hint, sizeof failure->hint, "use the VM's id from 'flyrpc list'");
     } else {
         failure->status = FLY_NOT_FOUND;
-        (void)snprintf(failure->message, sizeof failure->message, "no VM has the name '%.63s'",
-                       search->name);
-        (void)snprintf(failure->hint, sizeof failure->hint, "run 'flyrpc list' to see the VMs");
-        command_explain_no_app(command, failure);
-        if (search->ended[0] != '\0') {
-            (void)snprintf(failure->hint, sizeof failure->hint,
-                           "your VM of that name, %s, has already ended", search->ended);
-        }
+        explain_not_found(command, search);
     }
     exit(command_end(command, command_fail(command, failure)));
 }
@@ -277,7 +351,21 @@ bool command_word_may_be_vm(struct command *command, int index)
     return search.count > 0 || search.listing.is_partial;
 }
 
-static const char *resolve(struct command *command, int index, bool name_wins,
+bool command_word_is_reservation(struct command *command, const char *word)
+{
+    Fly__V1__ListRequest request = FLY__V1__LIST_REQUEST__INIT;
+    struct search search = {.name = word, .id = "", .caller = "", .no_app = true};
+    struct vm_search listing = {.visit = look_at, .user = &search};
+
+    request.name_prefix = (char *)(uintptr_t)word;
+    request.reserved = true;
+    (void)vm_search_run(command, &listing, request, NULL);
+    search.on_machine = (struct machine_word){.machine = word, .caller = ""};
+    (void)machine_word_look(command, &search.on_machine, &listing, NULL);
+    return search.count > 0 || search.on_machine.other[0] != '\0';
+}
+
+static const char *resolve(struct command *command, int index, enum meaning meaning,
                            char out[static VMID_TEXT_SIZE], char passed_over[static VMID_TEXT_SIZE])
 {
     const int64_t begun_ms = fly_clock_boot_ms();
@@ -288,7 +376,8 @@ static const char *resolve(struct command *command, int index, bool name_wins,
         .id = out,
         .no_app = no_app,
         .only_app = command->names_app,
-        .name_wins = name_wins,
+        .name_wins = meaning != MEANING_STRICT,
+        .takes_ended = meaning == MEANING_MAY_HAVE_ENDED,
         .caller = token_claims_peek(command->settings.token, &claims) ? claims.subject : ""};
     struct failure failure = {0};
     struct fly_error error = {0};
@@ -329,6 +418,10 @@ static const char *resolve(struct command *command, int index, bool name_wins,
         return memcpy(out, search.copies[0], VMID_TEXT_SIZE);
     }
     free(search.copies);
+    if (search.takes_ended && search.count == 0 && status == FLY_OK && !search.only_app &&
+        !search.listing.is_partial) {
+        search.count = ended_word_find(command, search.name, search.caller, search.found);
+    }
     const bool may_be_name = search.found[0] != '\0' || !sure;
     if (search.count > 1 || (search.listing.is_partial && may_be_name) ||
         (out[0] == '\0' && search.count == 0)) {
@@ -343,11 +436,19 @@ static const char *resolve(struct command *command, int index, bool name_wins,
     return out;
 }
 
+const char *command_vm_word_or_ended(struct command *command, int index,
+                                     char out[static VMID_TEXT_SIZE])
+{
+    char passed_over[VMID_TEXT_SIZE];
+
+    return resolve(command, index, MEANING_MAY_HAVE_ENDED, out, passed_over);
+}
+
 const char *command_vm_word(struct command *command, int index, char out[static VMID_TEXT_SIZE])
 {
     char passed_over[VMID_TEXT_SIZE];
 
-    return resolve(command, index, true, out, passed_over);
+    return resolve(command, index, MEANING_NAME_FIRST, out, passed_over);
 }
 
 const char *command_vm_word_strict(struct command *command, int index,
@@ -355,5 +456,5 @@ const char *command_vm_word_strict(struct command *command, int index,
                                    char passed_over[static VMID_TEXT_SIZE])
 {
     passed_over[0] = '\0';
-    return resolve(command, index, false, out, passed_over);
+    return resolve(command, index, MEANING_STRICT, out, passed_over);
 }

@@ -7,18 +7,23 @@
 #include "client/cli/command.h"
 
 /* The VM that a word of the command line means, by id, beginning of an id or name, as an edge takes
- * it. A name means the caller's own VM first. Ends the process when the word means none, or
- * several. */
+ * it. A name means the caller's own VM first, then the caller's reservation on the machine of that
+ * name, and then another user's VM. Ends the process when the word means none, or several. */
 const char *command_vm_word(struct command *command, int index, char out[static VMID_TEXT_SIZE]);
-/* The same, but a name that also begins another VM's id means several VMs, and the caller's
- * own VM comes first even if it has ended. As a command's only word, the name of
- * an ended VM counts only if it would otherwise mean another VM. If that is the only living VM of
- * the name, `passed_over` gets its id, and else "". */
+/* The same, but if no living VM fits, the word may mean a reservation that has ended. */
+const char *command_vm_word_or_ended(struct command *command, int index,
+                                     char out[static VMID_TEXT_SIZE]);
+/* Like command_vm_word, but a name that also begins another VM's id means several VMs, and the
+ * caller's own VM comes first even if it has ended. As a command's only word, the name of an ended
+ * VM counts only if it would otherwise mean another VM. If that is the only living VM of the name,
+ * `passed_over` gets its id, and else "". */
 const char *command_vm_word_strict(struct command *command, int index,
                                    char out[static VMID_TEXT_SIZE],
                                    char passed_over[static VMID_TEXT_SIZE]);
 /* Whether that word is, or may be, the name of a VM or the beginning of its id. */
 bool command_word_may_be_vm(struct command *command, int index);
+/* Whether a living reservation has this name, or is on a machine of this name. */
+bool command_word_is_reservation(struct command *command, const char *word);
 /* Whether that word is the full id of a VM, and therefore not a name. */
 bool command_word_is_id(struct command *command, int index);
 

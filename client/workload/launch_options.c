@@ -135,6 +135,18 @@ static void take_candidates(struct launch_input *input, const char *value)
     }
 }
 
+void launch_take_machine(struct launch_input *input, const char *word)
+{
+    if (strchr(word, '/') != NULL) {
+        command_usage("unexpected argument '%.80s': give the program after --, as in -- %.80s",
+                      word, word);
+    }
+    if (input->candidates.count > 0) {
+        command_usage("name the machine either as an argument or with --candidates");
+    }
+    take_candidates(input, command_plain(word));
+}
+
 static void take_device(struct launch_input *input, const char *value)
 {
     struct devices wish;

@@ -56,5 +56,7 @@ struct launching_spec launch_spec(const struct launch_input *input, const struct
                                   struct fly_bytes workload);
 /* Its memory is a number without a unit that may have been meant in MB. */
 bool launch_like_mb(const struct launch_input *input);
+/* Takes an argument as the value of --candidates, or calls command_usage. */
+void launch_take_machine(struct launch_input *input, const char *word);
 
 #endif

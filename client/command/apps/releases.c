@@ -6,6 +6,7 @@
 #include "client/cli/near_app.h"
 #include "client/cli/print.h"
 #include "client/cli/usage.h"
+#include "client/cli/vm_word.h"
 #include "client/command/apps/release_change.h"
 #include "client/deploy/deploy_target.h"
 #include "client/lib/output/text.h"
@@ -154,7 +155,15 @@ COMMAND_MAIN(command_releases)
             failure.message, sizeof failure.message,
             "no host stores a release of this app (%.63s): 'flyrpc apps' lists the running apps",
             target.name);
-        near_app_hint(&command, target.name, &failure);
+        if (command_word_is_reservation(&command, target.name)) {
+            (void)snprintf(failure.message, sizeof failure.message,
+                           "%.63s is not an app, and this command lists the releases of an app",
+                           target.name);
+            (void)snprintf(failure.hint, sizeof failure.hint,
+                           "to give a reservation back, run 'flyrpc destroy %.63s'", target.name);
+        } else {
+            near_app_hint(&command, target.name, &failure);
+        }
         code = command_fail(&command, &failure);
     } else if (code == EXIT_DONE) {
         command.json ? put_json(&target) : put_table(&target);

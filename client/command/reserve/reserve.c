@@ -13,8 +13,8 @@
 enum { KEY_LEASE = 0x400 };
 
 static const char doc[] =
-    "Reserves a whole listed machine in any region, or a share of a machine with --cores and "
-    "--memory, or --device.\v"
+    "Reserves a whole listed machine, by its name or in any region, or a share of a machine with "
+    "--cores and --memory, or --device.\v"
     "With a command after --, the reservation lasts while that command runs on this computer. The "
     "command gets FLY_VM, FLY_MACHINE and FLY_MACHINE_ADDRESS, and is stopped if the reservation "
     "is lost.\n\n"
@@ -69,6 +69,9 @@ static void complete_input(struct launch_input *input, const struct command *com
         FLY_CHECK(getrandom(&input->holder, sizeof input->holder, 0) ==
                   (ssize_t)sizeof input->holder);
     }
+    if (command->word_count > 0) {
+        launch_take_machine(input, command->words[0]);
+    }
     if (input->region[0] == '\0') {
         (void)fly_copy_string(input->region, sizeof input->region, "any");
     }
@@ -101,7 +104,8 @@ COMMAND_MAIN(command_reserve)
     const struct command_spec spec = {
         .name = "flyrpc reserve",
         .over_nng = true,
-        .args_doc = "[-- COMMAND [ARGUMENT...]]",
+        .args_doc = "[MACHINE] [-- COMMAND [ARGUMENT...]]",
+        .words_max = 1,
         .doc = doc,
         .usual = " where ttl wait-for-room device cores memory lease ",
         .options = list_options(),

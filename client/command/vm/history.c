@@ -362,7 +362,7 @@ static int read_history(struct history *h, struct input *input)
         return code;
     }
     if (command->word_count > 0 && h->apps.name == NULL) {
-        (void)command_vm_word(command, 0, vm);
+        (void)command_vm_word_or_ended(command, 0, vm);
     }
     if (vm[0] != '\0' && strlen(vm) != VMID_DIGITS) {
         command_usage("no app or VM has the name '%.63s', and it is not a full VM id",

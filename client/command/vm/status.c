@@ -20,6 +20,7 @@
 #include "client/cli/vm_word.h"
 #include "client/command/apps/orders.h"
 #include "client/command/vm/app_word.h"
+#include "client/command/vm/status_ended.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/shape_app.h"
 #include "client/workload/launch_wait.h"
@@ -278,6 +279,9 @@ static bool show_app(struct command *command, const struct command_about *about,
 static int run(struct command *command, const struct command_about *about, bool waits)
 {
     const bool asks = about->want == FLY__V1__VM_WANT__VM_WANT_NONE;
+    const bool is_status = asks && about->show == NULL;
+    const char *(*const find_vm)(struct command *, int, char[static VMID_TEXT_SIZE]) =
+        is_status ? command_vm_word_or_ended : command_vm_word;
     Fly__V1__StatusRequest status = FLY__V1__STATUS_REQUEST__INIT;
     Fly__V1__WantRequest want = FLY__V1__WANT_REQUEST__INIT;
     struct rpc_reply reply = {0};
@@ -292,7 +296,7 @@ static int run(struct command *command, const struct command_about *about, bool 
     command->takes_copies = about->copies != NULL || about->show != NULL;
     status.vm = want.vm = command->copies != NULL ? command->copies[0]
                           : vm[0] != '\0'         ? vm
-                                          : (char *)(uintptr_t)command_vm_word(command, 0, vm);
+                                                  : (char *)(uintptr_t)find_vm(command, 0, vm);
     want.want = about->want;
     if (command->copy_count > 1 && about->copies != NULL) {
         return command_end(command, about->copies(command));
@@ -302,8 +306,13 @@ static int run(struct command *command, const struct command_about *about, bool 
     }
     if (command_try(command, asks ? &rpc_edge_status : &rpc_edge_want,
                     asks ? &status.base : &want.base, &reply, &failure) != FLY_OK) {
-        code = command_fail_vm(command, &failure, !asks);
-    } else {
+        if (!is_status || failure.status != FLY_NOT_FOUND ||
+            !status_show_ended(command, status.vm, NULL)) {
+            code = command_fail_vm(command, &failure, !asks);
+        }
+    } else if (!is_status ||
+               !status_show_ended(command, status.vm,
+                                  ((const Fly__V1__StatusReply *)reply.message)->vm)) {
         const Fly__V1__Vm *told = ((const Fly__V1__StatusReply *)reply.message)->vm;
         if (!asks && told != NULL) {
             command_did(command, "VM %s was asked to %s", told->id, strrchr(about->name, ' ') + 1);
@@ -312,7 +321,7 @@ static int run(struct command *command, const struct command_about *about, bool 
         /* of an answer without a VM the latter says what is wrong */
         code = told != NULL && about->show != NULL ? about->show(command, told)
                                                    : show_changed(command, told, false);
-        if (asks && about->show == NULL && code == EXIT_DONE && !command->json) {
+        if (is_status && code == EXIT_DONE && !command->json) {
             put_app_address(command, told);
             command_put_volumes(command, told);
         }
@@ -350,7 +359,10 @@ COMMAND_MAIN(command_status)
     return command_about_vm(argc, argv,
                             &(struct command_about){
                                 .name = "flyrpc status",
-                                .doc = "Shows an app, or a VM given by its name, id or id prefix.",
+                                .doc =
+                                    "Shows an app, or a VM given by its name, id or id prefix.\v"
+                                    "A machine's name means your reservation on it. A reservation "
+                                    "that has ended is shown with the cause of its end.",
                             });
 }
 
