@@ -53,7 +53,7 @@ void holders_fetch(struct holders *holders, struct session *session, const char 
     *holders = (struct holders){0};
     request.reserved = true;
     request.region = (char *)(uintptr_t)region;
-    if (count == 0) {
+    if (machines != NULL && count == 0) {
         return;
     }
     if (count <= FLY_LIST_MACHINES_MAX) { /* of more, one pass over the region is cheaper */

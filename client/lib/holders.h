@@ -29,7 +29,8 @@ struct machine_holders {
     bool are_unknown; /* the machine's slice did not answer */
 };
 
-/* Fetches the reservations on these machines, which are in `region` unless that is empty. */
+/* Fetches the reservations on these machines, which are in `region` unless that is empty. With
+ * `machines` NULL, it fetches those of all machines. */
 void holders_fetch(struct holders *holders, struct session *session, const char *region,
                    const char *const *machines, size_t count);
 /* Borrows from `holders`. */

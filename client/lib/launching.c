@@ -465,6 +465,11 @@ bool launching_replayed(const struct launching_result *result)
                                 : result->launched != NULL && result->launched->replayed;
 }
 
+const char *launching_unknown_keys(const struct launching_result *result)
+{
+    return result->many != NULL ? result->many->unknown_keys : result->launched->unknown_keys;
+}
+
 void launching_result_fini(struct launching_result *result)
 {
     rpc_reply_fini(&result->reply);

@@ -78,6 +78,8 @@ void launching_result_fini(struct launching_result *result);
 /* The VMs of a launch, of one or of several, by their index. NULL follows the last one. */
 const Fly__V1__Vm *launching_vm(const struct launching_result *result, size_t index);
 bool launching_replayed(const struct launching_result *result);
+/* Of a launch that has succeeded: the keys of its conditions that no machine has, or "". */
+const char *launching_unknown_keys(const struct launching_result *result);
 
 /* The key by which a launch with this text goes: what older clients made of it, if they launched a
  * VM with that; it is settled for this. Else text->key. Calls nobody unless the text is open.

@@ -5,6 +5,7 @@
 
 #include "client/lib/input/nametext.h"
 #include "client/lib/output/shape.h"
+#include "client/lib/output/shape_obstacles.h"
 #include "dash/api/api_key.h"
 #include "dash/api/conditions.h"
 #include "dash/api/launch_order.h"
@@ -441,12 +442,12 @@ static void launch_ended(struct task *task)
         key_format(&result->key, key);
         (void)snprintf(location, sizeof location, "Location: /v1/vms/%.16s\r\n",
                        launching_vm(result, 0)->id);
-        api_reply(
-            call, replayed ? 200 : 201, location,
-            with_all_vms(task, json_pack("{s:o,s:s,s:b,s:I,s:I}", "vm",
-                                         api_vm(launching_vm(result, 0)), "key", key, "replayed",
-                                         (int)replayed, "tries", (json_int_t)result->tries,
-                                         "elapsed_ms", (json_int_t)result->elapsed_ms)));
+        json_t *answer =
+            json_pack("{s:o,s:s,s:b,s:I,s:I}", "vm", api_vm(launching_vm(result, 0)), "key", key,
+                      "replayed", (int)replayed, "tries", (json_int_t)result->tries, "elapsed_ms",
+                      (json_int_t)result->elapsed_ms);
+        (void)shape_add_unknown_keys(answer, launching_unknown_keys(result));
+        api_reply(call, replayed ? 200 : 201, location, with_all_vms(task, answer));
     }
     task_destroy(task);
 }

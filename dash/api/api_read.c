@@ -271,7 +271,7 @@ static void find_holders(struct task *task, struct session *session)
 {
     struct scan *scan = task->user;
 
-    holders_fetch(&scan->search.holders, session, "", "", HOLDERS_PAGE_MS);
+    holders_fetch(&scan->search.holders, session, "", NULL, 0);
 }
 
 /* Without the holders, a search still finds everything else. */

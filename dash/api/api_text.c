@@ -9,6 +9,7 @@
 #include "client/lib/output/exits.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/shape_machines_file.h"
+#include "client/lib/output/shape_obstacles.h"
 #include "dash/api/api_internal.h"
 #include "proto/base/append.h"
 #include "proto/base/check.h"
@@ -110,6 +111,7 @@ void api_refuse(struct http_call *call, const struct api_refusal *refusal)
     if (error != NULL && refusal->told != NULL && refusal->told->n_bad_rows > 0) {
         (void)json_object_set_new(error, "bad_rows", shape_bad_rows(refusal->told));
     }
+    shape_add_obstacles(error, refusal->told);
     if (refusal->retry_after_ms > 0) {
         fly_text_append(headers, sizeof headers, &at, "Retry-After: %lld\r\n",
                         (long long)((refusal->retry_after_ms + 999) / 1000));

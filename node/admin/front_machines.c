@@ -238,6 +238,7 @@ static void send_page(struct front *f, struct rpc_call *call, const struct page 
     char(*addresses)[FLY_MACHINE_ADDRESS_SIZE] = calloc(page->count + 1, sizeof *addresses);
     struct device_texts *devices = calloc(page->count + 1, sizeof *devices);
     char cursor[CURSORS_TEXT_SIZE];
+    char unknown_keys[FLY_WHERE_SIZE];
     struct slice_texts unheard;
     struct absent_peers absent;
 
@@ -281,6 +282,7 @@ static void send_page(struct front *f, struct rpc_call *call, const struct page 
     reply.next = (char *)next;
     reply.cursor = cursor;
     reply.where = (char *)page->where;
+    reply.unknown_keys = front_unknown_keys(f, page->where, unknown_keys);
     front_slices_fill(f, catalog_slice_unheard, true, &unheard);
     reply.n_unheard = unheard.count;
     reply.unheard = unheard.pointers;

@@ -341,7 +341,9 @@ static void reply(const struct front *f, struct rpc_call *call, struct lookup *l
     find_absent(f, lookup, &absent);
     message.absent = absent.pointers;
     message.n_absent = absent.count;
+    char unknown_keys[FLY_WHERE_SIZE];
     message.where = lookup->search.where;
+    message.unknown_keys = front_unknown_keys(f, lookup->search.where, unknown_keys);
     (void)devices_format(&lookup->terms.devices, devices);
     message.devices = devices;
     message.no_match = (lookup->search.where[0] != '\0' || vm_terms_select(&lookup->terms)) &&

@@ -10,6 +10,7 @@
 #include "node/placement/feature_state.h"
 #include "node/placement/front_key.h"
 #include "node/placement/front_named.h"
+#include "node/placement/front_obstacles.h"
 #include "node/placement/front_quota.h"
 #include "node/placement/front_size.h"
 #include "node/placement/front_terms.h"
@@ -56,6 +57,7 @@ static uint32_t count_of(const struct rpc_call *call)
 static void reply_vm(struct front *f, struct launch_slot *slot)
 {
     const struct launch_result *result = &slot->launch.result;
+    char keys[FLY_WHERE_SIZE];
     struct vm_place place;
     struct vm_message vm;
 
@@ -65,6 +67,7 @@ static void reply_vm(struct front *f, struct launch_slot *slot)
     reply.vm = &vm.pb;
     reply.replayed = result->replayed;
     reply.tries = result->tries;
+    reply.unknown_keys = front_where_ignored_keys(f, slot->call, &slot->launch.spec, keys);
     if (result->replayed) {
         replacement_reply(f, slot->call, &reply.base);
     } else {
@@ -85,18 +88,12 @@ static uint32_t find_failed_slice(const struct launch_result *result)
 
 void front_launch_refuse(struct front *f, struct launch_slot *slot, struct refusal *r)
 {
-    struct region_tags tags = {.count = 0};
-
     if (r->status == FLY_UNAVAILABLE && !r->settled &&
         f->config.defer(f->config.agent_user, slot->call,
                         find_failed_slice(&slot->launch.result))) {
         return;
     }
-    for (uint32_t i = 0; i < slot->launch.spec.region_count; i++) {
-        region_tags_add(&tags, f->config.catalog, slot->launch.spec.regions[i].code);
-    }
-    r->tags = &tags;
-    refusal_send(slot->call, r);
+    front_obstacles_refuse(f, slot->call, &slot->launch.spec, r);
 }
 
 static void launch_finish(struct front *f, struct launch_slot *slot)

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "node/admin/row_status.h"
+#include "node/placement/front_obstacles.h"
 #include "node/placement/launch.h"
 #include "node/server/absence.h"
 #include "proto/model/machine_labels.h"
@@ -106,12 +107,11 @@ static void drop_offline(const struct front *f, struct launch_spec *spec)
 bool front_launch_places(struct front *f, struct rpc_call *call, const Fly__V1__LaunchRequest *q,
                          struct launch_spec *spec)
 {
-    const bool valid =
-        q->n_candidates == 0
-            ? front_launch_regions(f, call, q->region, spec)
-            : check_request(call, q) &&
-                  front_launch_regions(f, call, q->region[0] != '\0' ? q->region : "any", spec) &&
-                  take_candidates(f, call, q, spec);
+    const char *regions = q->region[0] != '\0' ? q->region : "any";
+    const bool valid = q->n_candidates == 0 ? front_launch_regions(f, call, regions, spec)
+                                            : check_request(call, q) &&
+                                                  front_launch_regions(f, call, regions, spec) &&
+                                                  take_candidates(f, call, q, spec);
 
     if (valid && !workload_given(&spec->workload)) {
         drop_offline(f, spec);
@@ -212,8 +212,7 @@ static void explain_unknown(const struct front *f, const char *machine, struct r
         absence_refusal(f, unheard, r, "cannot look up machine '%s'", machine);
     } else {
         refusal_set(r, FLY_NOT_FOUND, FLY__V1__REASON__REASON_NOT_FOUND, false,
-                    "`flyrpc candidates` lists machines with capacity", "unknown machine '%s'",
-                    machine);
+                    "`flyrpc machines` lists the machines", "unknown machine '%s'", machine);
     }
 }
 
@@ -247,6 +246,13 @@ void front_named_explain(const struct front *f, const struct launch *l, struct r
     }
     if (absent != 0) {
         absence_refusal(f, absent, r, "no candidate accepted the VM (%s)", list);
+        return;
+    }
+    if (vm_terms_given(&l->spec.terms)) {
+        refusal_set(r, codes[best].status, codes[best].reason, best < PROSPECT_NEVER,
+                    best == PROSPECT_FULL ? OBSTACLES_WAIT_HINT
+                                          : "`flyrpc machines` shows the other machines",
+                    "%s", list);
         return;
     }
     refusal_set(r, codes[best].status, codes[best].reason, best < PROSPECT_NEVER,

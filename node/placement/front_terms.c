@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "node/placement/front_obstacles.h"
 #include "node/placement/front_where.h"
 #include "node/slice/host.h"
 #include "proto/base/append.h"
@@ -67,13 +68,16 @@ bool front_terms_read(struct front *f, struct rpc_call *call, const Fly__V1__Lau
 
 /* --- refusals --- */
 
-/* " with gpu=2 that matches ssd in SIN", behind "machine". */
+/* " in SIN with the devices gpu=2 that matches ssd", behind "machine". */
 static void describe_wish(const struct launch_spec *spec, char out[static REFUSAL_TEXT_SIZE])
 {
     char devices[DEVICE_COUNTS_SIZE];
     size_t size = 0;
 
     out[0] = '\0';
+    if (!spec->any) {
+        fly_text_append(out, REFUSAL_TEXT_SIZE, &size, " in %s", spec->asked);
+    }
     if (devices_given(&spec->terms.devices)) {
         fly_text_append(out, REFUSAL_TEXT_SIZE, &size, " with the devices %s",
                         devices_format(&spec->terms.devices, devices));
@@ -81,15 +85,13 @@ static void describe_wish(const struct launch_spec *spec, char out[static REFUSA
     if (spec->where[0] != '\0') {
         fly_text_append(out, REFUSAL_TEXT_SIZE, &size, " that matches %s", spec->where);
     }
-    fly_text_append(out, REFUSAL_TEXT_SIZE, &size, " in %s",
-                    spec->any ? "any region" : spec->asked);
 }
 
 static void explain_full(const struct launch *l, const char *wish, struct refusal *r)
 {
     const struct launch_spec *spec = &l->spec;
     char size[RESERVATION_TEXT_SIZE];
-    char why[REFUSAL_TEXT_SIZE] = "is in use";
+    char why[REFUSAL_TEXT_SIZE] = "is free";
     bool devices_taken = false;
     bool apart = false;
 
@@ -98,16 +100,15 @@ static void explain_full(const struct launch *l, const char *wish, struct refusa
         apart = apart || l->result.full[i].apart;
     }
     if (apart) {
-        (void)snprintf(why, sizeof why, "is in use, or has a VM labelled %s", spec->not_with);
+        (void)snprintf(why, sizeof why, "is free and has no VM labelled %s", spec->not_with);
     } else if (devices_taken) {
-        (void)snprintf(why, sizeof why, "that has room lacks free devices");
+        (void)snprintf(why, sizeof why, "has enough free devices");
     } else if (!spec->terms.whole) {
-        (void)snprintf(why, sizeof why, "is too full for those devices and %s",
+        (void)snprintf(why, sizeof why, "has room for those devices and %s",
                        reservation_format(RESERVED(spec), size));
     }
     refusal_set(r, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_REGION_FULL, true,
-                "wait with --wait-for-room; `flyrpc list` shows who has the machines",
-                "every %smachine%s %s", spec->terms.whole ? "listed " : "", wish, why);
+                OBSTACLES_WAIT_HINT, "no machine%s %s", wish, why);
 }
 
 void front_terms_explain(const struct front *f, const struct launch *l, struct refusal *r)

@@ -11,6 +11,7 @@
 #include "node/placement/feature_state.h"
 #include "node/placement/front_key.h"
 #include "node/placement/front_quota.h"
+#include "node/placement/front_where.h"
 #include "node/placement/launch.h"
 #include "node/server/handler.h"
 #include "node/server/steps.h"
@@ -156,6 +157,7 @@ static void reply(struct front *f, struct launch_slot *slot)
 {
     const struct together_run *run = slot->together;
     const size_t count = run->t.made > 0 ? run->t.made : 1;
+    char keys[FLY_WHERE_SIZE];
     Fly__V1__LaunchManyReply launched = FLY__V1__LAUNCH_MANY_REPLY__INIT;
     Fly__V1__CancelReply cancelled = FLY__V1__CANCEL_REPLY__INIT;
     struct vm_message *vms = calloc(count, sizeof *vms);
@@ -172,6 +174,7 @@ static void reply(struct front *f, struct launch_slot *slot)
     launched.n_vms = run->t.made;
     launched.replayed = run->replayed;
     launched.tries = run->tries;
+    launched.unknown_keys = front_where_ignored_keys(f, slot->call, &run->spec, keys);
     if (run->t.made < run->t.wanted) {
         launched.lack = (char *)run->why.message;
     }

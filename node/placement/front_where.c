@@ -17,6 +17,16 @@ bool front_where_read(const struct front *f, struct rpc_call *call, const char *
             front_requires(f, call, CHANGE_NAME_CONDITIONS));
 }
 
+/* The chosen machine has the key of every condition that is not negated. */
+char *front_where_ignored_keys(const struct front *f, const struct rpc_call *call,
+                               const struct launch_spec *spec, char out[static FLY_WHERE_SIZE])
+{
+    const bool asks =
+        strchr(spec->where, '!') != NULL && (front_user(call)->scopes & TOKEN_SCOPE_READ) != 0;
+
+    return front_unknown_keys(f, asks ? spec->where : "", out);
+}
+
 const char *front_where_host(const void *front, uint32_t slice)
 {
     uint32_t count = 0;

@@ -22,6 +22,9 @@ enum where_prospect {
 /* Reads the conditions of a launch. False: refused here. */
 bool front_where_read(const struct front *f, struct rpc_call *call, const char *where,
                       struct launch_spec *spec);
+/* For the reply to a launch that has succeeded: its unknown keys. Returns `out`. */
+char *front_where_ignored_keys(const struct front *f, const struct rpc_call *call,
+                               const struct launch_spec *spec, char out[static FLY_WHERE_SIZE]);
 /* The name of the slice's host, as a wish's `host_of` with the front; NULL: none has reported. */
 const char *front_where_host(const void *front, uint32_t slice);
 enum where_prospect front_where_prospect(const struct front *f, const struct launch *l);

@@ -445,3 +445,17 @@ bool front_take_where(struct rpc_call *call, const char *text, char out[static F
     }
     return true;
 }
+
+static bool is_known_key(const void *catalog, const char *key)
+{
+    return catalog_has_label_key(catalog, key);
+}
+
+char *front_unknown_keys(const struct front *f, const char *where, char out[static FLY_WHERE_SIZE])
+{
+    if (where_unknown_keys(where, is_known_key, f->config.catalog, out)[0] != '\0' &&
+        absence_unheard(f) != 0) {
+        out[0] = '\0';
+    }
+    return out;
+}

@@ -72,6 +72,26 @@ static bool vm_matches(const struct vm_query *q, const struct slice_record *r)
            is_on_wanted_machine(q, r->machine_name);
 }
 
+static bool wants_ended(const struct vm_query *q)
+{
+    return q->any_state || q->state == VM_DESTROYED;
+}
+
+/* Spares opening the record of a VM on another machine. */
+static bool is_elsewhere(const struct slice_state *s, const struct vm_query *q, uint32_t slot)
+{
+    if (q->machine_count == 0 && is_any(q->machine)) {
+        return false;
+    }
+    const uint32_t machine = slice_vm_machine(s, slot);
+    if (machine == SLICE_NONE) {
+        return !wants_ended(q);
+    }
+    const char *name = slice_machine_at(s, machine)->name;
+    return !is_on_wanted_machine(q, name) ||
+           (!is_any(q->machine) && strcasecmp(q->machine, name) != 0);
+}
+
 static int by_number(const void *a, const void *b)
 {
     const struct found_vm *x = a;
@@ -101,6 +121,9 @@ static size_t scan(const struct slice_state *s, const struct vm_query *q, size_t
     size_t count = 0;
 
     for (uint32_t slot = 0; max > 0 && slot < slice_record_slots(s); slot++) {
+        if (is_elsewhere(s, q, slot)) {
+            continue;
+        }
         const struct slice_record *r = slice_record_at(s, slot);
         if ((count == max && r->number > out[0].number) || !vm_matches(q, r)) {
             continue;
@@ -151,7 +174,7 @@ static size_t find(const struct slice_state *s, const struct vm_query *query, si
         **out = (struct found_vm){.number = slice_record_at(s, slot)->number, .slot = slot};
         return 1;
     }
-    if (WALK_FACTOR * max < slots && q.machine_count == 0) {
+    if (WALK_FACTOR * max < slots && q.machine_count == 0 && is_any(q.machine)) {
         count = walk(s, &q, max, *out);
     }
     if (count < max && q.after < slice_totals(s)->vms_created) {
@@ -168,7 +191,6 @@ size_t front_find_vms(const struct slice_state *s, const struct vm_query *query,
     if (query->machine_count == 0) {
         return find(s, query, max, out);
     }
-    const bool wants_ended = query->any_state || query->state == VM_DESTROYED;
     char **names = (char **)calloc(query->machine_count, sizeof *names);
     struct vm_query q = *query;
 
@@ -176,7 +198,7 @@ size_t front_find_vms(const struct slice_state *s, const struct vm_query *query,
     q.machines = names;
     q.machine_count = 0;
     for (size_t i = 0; i < query->machine_count; i++) {
-        if (wants_ended || slice_machine_find(s, query->machines[i]) != SLICE_NONE) {
+        if (wants_ended(query) || slice_machine_find(s, query->machines[i]) != SLICE_NONE) {
             names[q.machine_count++] = query->machines[i];
         }
     }

@@ -266,6 +266,16 @@ static int put_not_done(struct command *command, const struct launch_input *inpu
         (void)snprintf(failure->hint, sizeof failure->hint,
                        "the default unit is GB: did you mean %sMB?", input->memory);
     }
+    if (failure->reason == FLY__V1__REASON__REASON_REGION_FULL && failure->retryable &&
+        input->count <= 1 &&
+        (input->reserves || input->whole_machine || input->devices[0] != '\0')) {
+        (void)snprintf(failure->hint, sizeof failure->hint,
+                       "%s`flyrpc list --waiting` shows the line",
+                       input->wait_for_room_ms > 0 ? "" : "take a place with --wait-for-room; ");
+    }
+    if (failure->refusal != NULL) {
+        label_note_unknown_keys(command, failure->refusal->unknown_keys);
+    }
     int code = command_fail(command, failure);
 
     if (code == EXIT_TRY_AGAIN && result->has_key && input->lease_s == 0) {
@@ -375,6 +385,7 @@ int launch_perform(struct command *command, struct launch_input *input, launch_g
     launch_when_room(input, command, &launch, &result);
     if (result.end == OUTCOME_OK) {
         label_note_say(command, input->labels, input->where);
+        label_note_unknown_keys(command, launching_unknown_keys(&result));
         code = granted(command, input, &result);
     } else if (result.end == OUTCOME_UNKNOWN) {
         code = put_unknown(command, input, &result);

@@ -4,11 +4,6 @@
 
 #include "proto/base/append.h"
 
-int64_t holding_end_ms(const Fly__V1__Vm *vm)
-{
-    return vm->held && vm->revoked_by[0] == '\0' ? vm->limit_at_ms : vm->ends_at_ms;
-}
-
 const char *holding_end(const Fly__V1__Vm *vm, char out[static FLY_TIME_TEXT_SIZE])
 {
     const bool is_held = vm->held && vm->state != FLY__V1__VM_STATE__VM_STATE_DESTROYED;
@@ -16,26 +11,6 @@ const char *holding_end(const Fly__V1__Vm *vm, char out[static FLY_TIME_TEXT_SIZ
     (void)snprintf(out, FLY_TIME_TEXT_SIZE, "%s", is_held ? "held" : "");
     if (holding_end_ms(vm) != 0) {
         fly_time_format(holding_end_ms(vm), out);
-    }
-    return out;
-}
-
-const char *holding_until(const Fly__V1__Vm *vm, char out[static HOLDING_TEXT_SIZE])
-{
-    const int64_t end_ms = holding_end_ms(vm);
-    char end[FLY_TIME_TEXT_SIZE];
-    size_t used = 0;
-
-    if (vm->held) {
-        fly_text_append(out, HOLDING_TEXT_SIZE, &used, "held by a running command%s",
-                        end_ms != 0 ? ", at most " : "");
-    }
-    if (end_ms != 0) {
-        fly_time_format(end_ms, end);
-        fly_text_append(out, HOLDING_TEXT_SIZE, &used, "until %.10s %.5s UTC", end,
-                        end + sizeof "2030-01-02");
-    } else if (!vm->held) {
-        fly_text_append(out, HOLDING_TEXT_SIZE, &used, "without an end");
     }
     return out;
 }

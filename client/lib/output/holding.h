@@ -4,16 +4,10 @@
 
 #include "fly/v1/common.pb-c.h"
 #include "proto/base/time.h"
+#include "proto/model/holding_end.h"
 
-enum { HOLDING_TEXT_SIZE = 400 };
-
-/* When the VM ends at the latest, unless somebody extends it; 0: it has no end. The lease of a held
- * VM counts only once the VM is revoked, because its holder renews the lease until then. */
-int64_t holding_end_ms(const Fly__V1__Vm *vm);
 /* For a table's column of times: that time, or else "held" or nothing. Returns `out`. */
 const char *holding_end(const Fly__V1__Vm *vm, char out[static FLY_TIME_TEXT_SIZE]);
-/* "until 2030-01-02 16:05 UTC", "held by a running command" or "without an end". Returns `out`. */
-const char *holding_until(const Fly__V1__Vm *vm, char out[static HOLDING_TEXT_SIZE]);
 /* "bob's reservation training (krvnwd50h8q9) on gpu-01, until 2030-01-02 16:05 UTC" */
 const char *holding_text(const Fly__V1__Vm *vm, char out[static HOLDING_TEXT_SIZE]);
 

@@ -3,6 +3,7 @@
 #include "client/lib/output/shape.h"
 #include "client/lib/output/shape_cause.h"
 #include "client/lib/output/shape_machines_file.h"
+#include "client/lib/output/shape_obstacles.h"
 
 static json_t *action_of(const struct failure *failure)
 {
@@ -22,6 +23,7 @@ json_t *shape_error(const struct failure *failure)
                   "action", action_of(failure));
 
     shape_add_cause(error, failure_cause(failure));
+    shape_add_obstacles(error, failure->refusal);
     if (failure->refusal != NULL && failure->refusal->replaced_by[0] != '\0') {
         (void)json_object_set_new(error, "replaced_by", shape_text(failure->refusal->replaced_by));
     }

@@ -3,12 +3,14 @@
 #include "client/lib/output/shape.h"
 #include "client/lib/output/shape_devices.h"
 #include "client/lib/output/shape_member_event.h"
+#include "client/lib/output/shape_obstacles.h"
 #include "fly/v1/council.pb-c.h"
 #include "fly/v1/deploys.pb-c.h"
 #include "proto/base/time.h"
 #include "proto/model/machine.h"
 
-static json_t *number(uint64_t value)
+    static json_t *
+    number(uint64_t value)
 {
     return json_integer(value <= INT64_MAX ? (json_int_t)value : INT64_MAX);
 }
@@ -59,11 +61,12 @@ json_t *shape_candidates(const ProtobufCMessage *message)
     for (size_t i = 0; i < reply->n_unheard; i++) {
         append(&unheard, shape_text(reply->unheard[i]));
     }
-    return json_pack("{s:o,s:o,s:o,s:o,s:o,s:o*}", "candidates", candidates, "machines",
-                     number(reply->machines), "fits", number(reply->fits), "unheard", unheard,
-                     "absent", shape_absent_peers(reply->absent, reply->n_absent), "no_match",
-                     reply->where[0] != '\0' || reply->no_match ? json_boolean(reply->no_match)
-                                                                : NULL);
+    json_t *object = json_pack(
+        "{s:o,s:o,s:o,s:o,s:o,s:o*}", "candidates", candidates, "machines", number(reply->machines),
+        "fits", number(reply->fits), "unheard", unheard, "absent",
+        shape_absent_peers(reply->absent, reply->n_absent), "no_match",
+        reply->where[0] != '\0' || reply->no_match ? json_boolean(reply->no_match) : NULL);
+    return shape_add_unknown_keys(object, reply->unknown_keys);
 }
 
 json_t *shape_deleted_log(const ProtobufCMessage *message)

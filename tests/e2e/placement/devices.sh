@@ -87,7 +87,7 @@ expect_text "$out" "fpga=0/1,gpu=2/8"
 
 step "a refusal says that devices are missing"
 expect_exit 2 reserve --device gpu=3
-expect_json '.error.reason == "REGION_FULL" and (.error.message | contains("lacks free devices"))'
+expect_json '.error.reason == "REGION_FULL" and (.error.message | contains("has enough free devices: "))'
 expect_exit 2 reserve --device gpu=9 --wait-for-room 1h
 expect_json '.error.reason == "NO_MATCH" and (.error.message | contains("gpu=9"))'
 expect_exit 0 flyrpc why --region any --device gpu=2 --json

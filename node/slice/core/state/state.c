@@ -271,6 +271,13 @@ int64_t slice_vm_ends(const struct slice_state *s, uint32_t slot)
     return lives ? (int64_t)p->over_ms : 0;
 }
 
+uint32_t slice_vm_machine(const struct slice_state *s, uint32_t slot)
+{
+    const struct packed_record *p = packed_at(s, slot);
+
+    return p != NULL && p->kind == RECORD_VM && p->state != VM_DESTROYED ? p->machine : SLICE_NONE;
+}
+
 uint64_t slice_vm_id(const struct slice_state *s, uint32_t slot)
 {
     return packed_at(s, slot)->vm;

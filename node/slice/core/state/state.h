@@ -279,6 +279,8 @@ uint32_t slice_machine_find(const struct slice_state *s, const char *name);
 bool slice_vm_runs(const struct slice_state *s, uint32_t slot);
 /* When the time of the VM in this slot is up, as `ends_ms`; cheaper than to open it. */
 int64_t slice_vm_ends(const struct slice_state *s, uint32_t slot);
+/* The machine of the living VM in this slot, or else SLICE_NONE; likewise. */
+uint32_t slice_vm_machine(const struct slice_state *s, uint32_t slot);
 /* Of the VM that is in this slot; likewise. */
 uint64_t slice_vm_id(const struct slice_state *s, uint32_t slot);
 /* Slots that there can be, brief records aside. */

@@ -1,0 +1,56 @@
+#include "client/lib/output/shape_obstacles.h"
+
+#include "client/lib/output/shape.h"
+#include "client/lib/output/shape_devices.h"
+#include "proto/model/word_list.h"
+
+static json_t *shape_holder(const Fly__V1__Holder *h)
+{
+    return json_pack("{s:o,s:o,s:o,s:o,s:b,s:o*}", "id", shape_text(h->vm), "name",
+                     shape_text(h->name), "subject", shape_text(h->subject), "ends_at",
+                     shape_time_or_null(h->ends_at_ms), "held", h->held, "devices",
+                     shape_device_numbers(h->devices));
+}
+
+static json_t *shape_obstacle(const Fly__V1__Obstacle *o)
+{
+    json_t *holders = json_array();
+
+    for (size_t i = 0; i < o->n_holders; i++) {
+        (void)json_array_append_new(holders, shape_holder(o->holders[i]));
+    }
+    return json_pack("{s:o,s:o,s:o,s:o,s:o,s:b}", "machine", shape_text(o->machine), "state",
+                     shape_text(o->state), "cordoned_by", shape_text_or_null(o->cordoned_by),
+                     "cordon_reason", shape_text_or_null(o->cordon_reason), "holders", holders,
+                     "holders_incomplete", o->holders_incomplete);
+}
+
+void shape_add_obstacles(json_t *error, const Fly__V1__Refusal *refusal)
+{
+    if (refusal == NULL) {
+        return;
+    }
+    if (refusal->n_obstacles > 0) {
+        json_t *obstacles = json_array();
+        for (size_t i = 0; i < refusal->n_obstacles; i++) {
+            (void)json_array_append_new(obstacles, shape_obstacle(refusal->obstacles[i]));
+        }
+        (void)json_object_set_new(error, "obstacles", obstacles);
+        (void)json_object_set_new(error, "obstacle_count", json_integer(refusal->obstacle_count));
+    }
+    (void)shape_add_unknown_keys(error, refusal->unknown_keys);
+}
+
+json_t *shape_add_unknown_keys(json_t *object, const char *keys)
+{
+    char key[WORD_LIST_WORD_SIZE];
+
+    if (keys[0] != '\0') {
+        json_t *array = json_array();
+        for (const char *at = keys; word_list_next(&at, key);) {
+            (void)json_array_append_new(array, shape_text(key));
+        }
+        (void)json_object_set_new(object, "unknown_keys", array);
+    }
+    return object;
+}

@@ -1,0 +1,92 @@
+#include "node/placement/obstacle_words.h"
+
+#include <string.h>
+
+#include "proto/base/append.h"
+#include "proto/model/holding_end.h"
+
+enum { CLAUSE_SIZE = 512, HOLDERS_NAMED = 2, REST_SIZE = sizeof "; and 4294967295 more machines" };
+
+static bool ends_before(const Fly__V1__Holder *a, const Fly__V1__Holder *b)
+{
+    return a->ends_at_ms != 0 && (b->ends_at_ms == 0 || a->ends_at_ms < b->ends_at_ms);
+}
+
+/* The holder that ends first, other than `except`. */
+static const Fly__V1__Holder *first_to_end(const Fly__V1__Obstacle *o,
+                                           const Fly__V1__Holder *except)
+{
+    const Fly__V1__Holder *first = NULL;
+
+    for (size_t i = 0; i < o->n_holders; i++) {
+        if (o->holders[i] != except && (first == NULL || ends_before(o->holders[i], first))) {
+            first = o->holders[i];
+        }
+    }
+    return first;
+}
+
+static void add_holders(const Fly__V1__Obstacle *o, char out[static CLAUSE_SIZE], size_t *used)
+{
+    const Fly__V1__Holder *holder = NULL;
+    char until[HOLDING_TEXT_SIZE];
+
+    for (size_t i = 0; i < HOLDERS_NAMED && (holder = first_to_end(o, holder)) != NULL; i++) {
+        fly_text_append(out, CLAUSE_SIZE, used, "%s by %s %s%s%s", i > 0 ? ", and" : " is in use",
+                        holder->subject, holder->held ? "(" : "",
+                        holding_until_time(holder->held, holder->ends_at_ms, until),
+                        holder->held ? ")" : "");
+    }
+    if (o->n_holders > HOLDERS_NAMED || o->holders_incomplete) {
+        fly_text_append(out, CLAUSE_SIZE, used, ", among others");
+    }
+}
+
+/* False: nothing is known but that the machine has no room. */
+static bool describe(const Fly__V1__Obstacle *o, char out[static CLAUSE_SIZE])
+{
+    const bool is_open = strcmp(o->state, "free") == 0 || strcmp(o->state, "full") == 0;
+    size_t used = 0;
+
+    fly_text_append(out, CLAUSE_SIZE, &used, "%s", o->machine);
+    if (is_open && o->n_holders == 0) {
+        return false;
+    }
+    if (is_open) {
+        add_holders(o, out, &used);
+        return true;
+    }
+    fly_text_append(out, CLAUSE_SIZE, &used, " is %s", o->state);
+    if (strcmp(o->state, "cordoned") == 0 && o->cordoned_by[0] != '\0') {
+        fly_text_append(out, CLAUSE_SIZE, &used, " by %s", o->cordoned_by);
+    }
+    if (strcmp(o->state, "cordoned") == 0 && o->cordon_reason[0] != '\0') {
+        fly_text_append(out, CLAUSE_SIZE, &used, " (%s)", o->cordon_reason);
+    }
+    return true;
+}
+
+void obstacle_words_add(const struct obstacle_list *list, bool replaces, char *message, size_t max)
+{
+    char clause[CLAUSE_SIZE];
+    uint32_t named = 0;
+
+    for (size_t i = 0; i < list->shown_count; i++) {
+        replaces = replaces && describe(list->shown[i], clause) && strlen(clause) < max;
+    }
+    size_t used = replaces && list->shown_count > 0 ? 0 : strlen(message);
+    const char *separator = used == 0 ? "" : strchr(message, ':') != NULL ? "; " : ": ";
+    for (size_t i = 0; i < list->shown_count; i++) {
+        const size_t spare = named == 0 || named + 1 == list->count ? 0 : REST_SIZE;
+        if (describe(list->shown[i], clause) &&
+            used + strlen(separator) + strlen(clause) + spare < max) {
+            fly_text_append(message, max, &used, "%s%s", separator, clause);
+            separator = "; ";
+            named++;
+        }
+    }
+    if (named > 0 && named < list->count && used + REST_SIZE < max) {
+        fly_text_append(message, max, &used, "; and %u more machine%s", list->count - named,
+                        list->count - named > 1 ? "s" : "");
+    }
+}

@@ -1,0 +1,108 @@
+#include "node/server/machine_vms.h"
+
+#include <stdlib.h>
+
+#include "fly/v1/slice.rpc.h"
+#include "node/cluster/peers/slice_wire.h"
+#include "node/server/forward.h"
+#include "proto/base/check.h"
+
+enum { OWNER_MS = 1500 };
+
+struct search {
+    struct fanout fan;
+    uint64_t ticket; /* of the call, in front.served */
+    machine_vms_done *done;
+    void *user;
+    struct machine_vms machines[MACHINE_VMS_MACHINES];
+};
+
+static void on_listed(struct fanout *fan, uint64_t machine, const struct rpc_reply *reply)
+{
+    struct machine_vms *m = &FLY_CONTAINER(fan, struct search, fan)->machines[machine];
+    const Fly__V1__SliceListReply *page = (const Fly__V1__SliceListReply *)reply->message;
+    struct fly_error error;
+
+    m->incomplete = reply->status != FLY_OK || page->next != 0;
+    for (size_t i = 0; reply->status == FLY_OK && i < page->n_vms && i < MACHINE_VMS_MAX; i++) {
+        const bool good = vm_read(page->vms[i], &m->vms[m->count], &error) == FLY_OK;
+        m->count += good;
+        m->incomplete = m->incomplete || !good;
+    }
+}
+
+static void on_done(struct fanout *fan)
+{
+    struct search *s = FLY_CONTAINER(fan, struct search, fan);
+
+    s->done(fan->front, front_slot_give(&fan->front->served, s->ticket), s->machines, s->user);
+    free(s);
+}
+
+static void list_here(struct machine_vms *m, struct owner *owner, const char *name)
+{
+    const struct vm_query query = {.machine = name};
+    struct found_vm *found = NULL;
+    const size_t count = front_find_vms(owner_state(owner), &query, MACHINE_VMS_MAX + 1, &found);
+
+    for (; m->count < count && m->count < MACHINE_VMS_MAX; m->count++) {
+        FLY_CHECK(owner_vm_at(owner, found[m->count].slot, &m->vms[m->count]));
+    }
+    m->incomplete = count > MACHINE_VMS_MAX;
+    free(found);
+}
+
+/* Leaves the caller enough of its time for the answer to arrive. */
+static int64_t time_for_owner(const struct rpc_call *call)
+{
+    const int64_t half_ms = (rpc_call_deadline_ms(call) - host_now().boot_ms) / 2;
+
+    return rpc_call_deadline_ms(call) != 0 && half_ms < OWNER_MS ? half_ms : OWNER_MS;
+}
+
+static void list_machine(struct search *s, struct rpc_call *call, size_t index, const char *name)
+{
+    struct front *f = s->fan.front;
+    struct catalog_machine m;
+    const uint32_t slice = catalog_machine_lookup(f->config.catalog, name, &m);
+    struct owner *owner = slice != 0 ? router_owner(f->config.router, slice) : NULL;
+    Fly__V1__SliceListRequest request = FLY__V1__SLICE_LIST_REQUEST__INIT;
+    const struct remote_call remote = {.to = directory_owner(f->config.directory, slice),
+                                       .method = &rpc_slice_list,
+                                       .request = &request.base,
+                                       .parent = call,
+                                       .timeout_ms = time_for_owner(call)};
+
+    request.slice = slice;
+    request.machine = (char *)(uintptr_t)name;
+    request.limit = MACHINE_VMS_MAX;
+    if (owner != NULL) {
+        list_here(&s->machines[index], owner, name);
+    } else if (remote.timeout_ms <= 0 || !fanout_send(&s->fan, &remote, index)) {
+        s->machines[index].incomplete = true;
+    }
+}
+
+void machine_vms_fetch(struct front *f, struct rpc_call *call, const char *const *machines,
+                       size_t count, machine_vms_done *done, void *user)
+{
+    struct search *s = calloc(1, sizeof *s);
+
+    FLY_CHECK(s != NULL && count <= MACHINE_VMS_MACHINES);
+    s->ticket = front_slot_take(&f->served, call);
+    if (s->ticket == 0) {
+        for (size_t i = 0; i < count; i++) {
+            s->machines[i].incomplete = true;
+        }
+        done(f, call, s->machines, user);
+        free(s);
+        return;
+    }
+    s->fan = fanout_begin(f, on_listed, on_done);
+    s->done = done;
+    s->user = user;
+    for (size_t i = 0; i < count; i++) {
+        list_machine(s, call, i, machines[i]);
+    }
+    fanout_release(&s->fan);
+}

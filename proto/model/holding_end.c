@@ -1,0 +1,33 @@
+#include "proto/model/holding_end.h"
+
+#include "proto/base/append.h"
+#include "proto/base/time.h"
+
+int64_t holding_end_ms(const Fly__V1__Vm *vm)
+{
+    return vm->held && vm->revoked_by[0] == '\0' ? vm->limit_at_ms : vm->ends_at_ms;
+}
+
+const char *holding_until(const Fly__V1__Vm *vm, char out[static HOLDING_TEXT_SIZE])
+{
+    return holding_until_time(vm->held, holding_end_ms(vm), out);
+}
+
+const char *holding_until_time(bool held, int64_t end_ms, char out[static HOLDING_TEXT_SIZE])
+{
+    char end[FLY_TIME_TEXT_SIZE];
+    size_t used = 0;
+
+    if (held) {
+        fly_text_append(out, HOLDING_TEXT_SIZE, &used, "held by a running command%s",
+                        end_ms != 0 ? ", at most " : "");
+    }
+    if (end_ms != 0) {
+        fly_time_format(end_ms, end);
+        fly_text_append(out, HOLDING_TEXT_SIZE, &used, "until %.10s %.5s UTC", end,
+                        end + sizeof "2030-01-02");
+    } else if (!held) {
+        fly_text_append(out, HOLDING_TEXT_SIZE, &used, "without an end");
+    }
+    return out;
+}

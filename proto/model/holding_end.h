@@ -1,0 +1,19 @@
+/* holding_end - until when somebody has a VM. Clients and edges say it alike. Pure. */
+#ifndef FLY_PROTO_MODEL_HOLDING_END_H
+#define FLY_PROTO_MODEL_HOLDING_END_H
+
+#include <stdbool.h>
+
+#include "fly/v1/common.pb-c.h"
+
+enum { HOLDING_TEXT_SIZE = 400 };
+
+/* When the VM ends at the latest, unless somebody extends it; 0: it has no end. The lease of a held
+ * VM counts only once the VM is revoked, because its holder renews the lease until then. */
+int64_t holding_end_ms(const Fly__V1__Vm *vm);
+/* "until 2030-01-02 16:05 UTC", "held by a running command" or "without an end". Returns `out`. */
+const char *holding_until(const Fly__V1__Vm *vm, char out[static HOLDING_TEXT_SIZE]);
+/* The same of a VM with this holding_end_ms. */
+const char *holding_until_time(bool held, int64_t end_ms, char out[static HOLDING_TEXT_SIZE]);
+
+#endif
