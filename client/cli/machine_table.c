@@ -18,8 +18,9 @@ enum { HOST_TEXT_SIZE = 512, OWNERS_TEXT_SIZE = 256 };
  * previous release only tells of cordons. */
 static const char *state_of(const Fly__V1__Machine *m)
 {
-    const char *state =
-        m->state[0] != '\0' ? m->state : machine_state(true, m->cordoned, CARE_NONE, m->memory_free_bytes);
+    const char *state = m->state[0] != '\0'
+                            ? m->state
+                            : machine_state(true, m->cordoned, CARE_NONE, m->memory_free_bytes);
 
     return strcmp(state, "free") == 0 ? "up" : state;
 }
