@@ -3,6 +3,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "client/lib/output/event_words.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/append.h"
 #include "proto/base/clock.h"
@@ -97,14 +98,11 @@ void vm_end_fini(struct vm_end *end)
 
 const char *vm_end_words(const Fly__V1__Event *event, char out[static RPC_TEXT_SIZE])
 {
+    char cause[END_WORDS_SIZE];
     size_t used = 0;
 
-    out[0] = '\0';
-    if (event->end_cause == FLY__V1__END_CAUSE__END_CAUSE_EXPIRED) {
-        fly_text_append(out, RPC_TEXT_SIZE, &used, "expired");
-    } else if (event->end_cause == FLY__V1__END_CAUSE__END_CAUSE_LEASE_LOST) {
-        fly_text_append(out, RPC_TEXT_SIZE, &used, "lease lost");
-    } else if (event->by[0] != '\0') {
+    fly_text_append(out, RPC_TEXT_SIZE, &used, "%s", end_words(event, cause));
+    if (used == 0 && event->by[0] != '\0') { /* an earlier release has recorded the event */
         fly_text_append(out, RPC_TEXT_SIZE, &used, "destroyed by %s", event->by);
     }
     if (event->end_reason[0] != '\0') {

@@ -192,8 +192,10 @@ static enum fly_status take_header_column(struct parse *parse, const char *name,
     csv_quote(name, strlen(name), shown);
     for (const struct csv_hint *hint = table->hints; hint != NULL && hint->title != NULL; hint++) {
         if (fly_text_same_name(name, hint->title)) {
-            csv_warn(table, "column '%s' is unknown and is ignored; did you mean '%s'?", shown,
-                     hint->column);
+            csv_warn(table,
+                     hint->yields ? "column '%s' is ignored: '%s' takes precedence"
+                                  : "column '%s' is unknown and is ignored; did you mean '%s'?",
+                     shown, hint->column);
             return FLY_OK;
         }
     }

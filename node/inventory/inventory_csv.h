@@ -44,6 +44,7 @@ enum {
 struct csv_hint {
     const char *title;
     const char *column;
+    bool yields; /* the title would count in a file without that column */
 };
 
 struct csv_field {

@@ -1,36 +1,20 @@
 #include "node/inventory/inventory_devices.h"
 
-#include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "node/inventory/device_cell.h"
 #include "node/inventory/inventory_sheet.h"
 #include "node/inventory/inventory_sizes.h"
-
-/* A spreadsheet may have capitals, a dash for nothing, and counts of 0. */
-static void tidy(char *text)
-{
-    if (strcmp(text, "-") == 0) {
-        text[0] = '\0';
-    }
-    for (char *item = text; *item != '\0'; item += strspn(item, " ,;")) {
-        const size_t size = strcspn(item, " ,;");
-        const bool is_none = size > 2 && memcmp(item + size - 2, "=0", 2) == 0;
-        for (size_t i = 0; i < size; i++, item++) {
-            *item = (char)(is_none ? ' ' : tolower((unsigned char)*item));
-        }
-    }
-}
 
 static void take_list(struct csv_table *table, const char *machine, struct devices *out)
 {
     struct csv_field *field = &table->fields[DEVICES];
     struct fly_error error;
 
-    tidy(field->text);
     if (field->fault != NULL) {
         csv_warn(table, "machine %s gets no devices: the value %s", machine, field->fault);
-    } else if (devices_parse(field->text, out, &error) != FLY_OK) {
+    } else if (device_cell_read(field->text, out, &error) != FLY_OK) {
         csv_warn(table, "machine %s gets no devices: %s", machine,
                  table->secretive ? "write them as in gpu=4 fpga=1" : error.text);
     }

@@ -80,8 +80,11 @@ static const struct csv_column columns[] = {
 
 /* These are not read as our columns, because that would change the machines of existing files. */
 static const struct csv_hint hints[] = {
-    {"ip", "address"},  {"ip_address", "address"}, {"ipv4", "address"},
-    {"tags", "labels"}, {"label", "labels"},       {NULL, NULL},
+    {"ip", "address", false},     {"ip_address", "address", false}, {"ipv4", "address", false},
+    {"tags", "labels", false},    {"label", "labels", false},       {"state", "status", false},
+    {"gpu", "gpus", false},       {"gpu_count", "gpus", false},     {"gres", "devices", false},
+    {"device", "devices", false}, {"cpus", "cores", true},          {"cpu", "cores", true},
+    {"vcpus", "cores", true},     {"vcpu", "cores", true},          {NULL, NULL, false},
 };
 
 struct rows {

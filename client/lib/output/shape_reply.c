@@ -9,8 +9,7 @@
 #include "proto/base/time.h"
 #include "proto/model/machine.h"
 
-    static json_t *
-    number(uint64_t value)
+static json_t *number(uint64_t value)
 {
     return json_integer(value <= INT64_MAX ? (json_int_t)value : INT64_MAX);
 }

@@ -40,7 +40,7 @@ machine=$(json_get '.[0].name')
 # Prints the last output with | between the cells, and with placeholders for what differs between runs.
 cells() {
     sed -E "s/^ +//; s/  +/|/g; s/(^|\|)$machine(\||\$)/\1HOST\2/
-        s/\|up\|.*, load .*/|up|HARDWARE/; s/(^|\|)[0-9a-z]{12}\|/\1ID|/
+        s/\|up\|[^|]*, load [^|]*/|up|HARDWARE/; s/(^|\|)[0-9a-z]{12}\|/\1ID|/
         s/k4\.[a-z]+\.[A-Za-z0-9_-]+/ID/g; s/\b[0-9a-f]{6,}\b/ID/g
         s/[0-9.]+ [kKMGT]?B\b/BYTES/g; s/[0-9.]+ (ms|s|min|h|d)\b/AGE/g; s/[0-9]+/9/g" "$out"
 }

@@ -35,7 +35,7 @@ wait_for 30 "the catalog" machine_is lab-2 '.cores_free == 0'
 expect_json '.[0].reservations | length == 1 and .[0].id == $id and .[0].subject == "ana" and .[0].ends_at[:13] == $t[:13]' \
     --arg id "$whole" --arg t "$ends"
 expect_exit 0 flyrpc machines
-expect_equal "$(awk '{ print $1, $(NF - 1), substr($NF, 1, 13) }' "$out" | xargs)" \
+expect_equal "$(awk -F '  +' '{ print $1, $11, substr($12, 1, 13) }' "$out" | xargs)" \
     "NAME OWNER ENDS lab-1 ana <none> lab-2 ana ${ends:0:13} lab-3 <none> <none> lab-4 <none> <none>" "the table"
 http_has_owners() { dash GET /v1/machines && jq -e '[.machines[].reservations[]?.subject] == ["ana", "ana"]' "$out" >/dev/null; }
 wait_for 30 "the owners over HTTP" http_has_owners

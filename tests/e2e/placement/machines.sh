@@ -26,10 +26,10 @@ expect_json 'length == 120 and (map(.name) | unique | length == 120) and
         and (.slice | length == 6)) and map(select(.region == "DEN") | .cores) == [range(60) | 16]'
 names=$(jq -c 'map(.name)' "$out")
 
-step "a table, and what does not fit in it"
+step "a table"
 expect_exit 0 flyrpc machines
 expect_equal "$(wc -l <"$out")" 121 "lines"
-expect_equal "$(awk 'length($0) > 80' "$out")" "" "lines over 80 columns"
+expect_equal "$(awk -F '  +' '{ print NF }' "$out" | uniq | wc -l)" 1 "different numbers of cells"
 expect_exit 0 flyrpc machines --limit 7 --json
 expect_json 'map(.name) == $names[:7]' --argjson names "$names"
 

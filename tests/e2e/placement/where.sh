@@ -67,7 +67,7 @@ expect_json '.candidates | map([.machine, .address, .labels]) == [["m500", "m500
 expect_exit 0 flyrpc machines --where fpga
 expect_text "$out" far.lan:22
 expect_exit 0 flyrpc machines --name far
-refuse_text "$out" ADDRESS # a script's table keeps its columns
+expect_text "$out" far.lan:22 # a script's table has the same columns without conditions
 dash GET '/v1/machines?where=gpu,gpu!=a100'
 expect_json '.machines | map([.address, .labels]) == [["m500.lan:22", ["gpu=h100", "rack=0"]]]'
 dash GET '/v1/candidates?cores=1&memory=1000000000&where=rack=3'

@@ -292,6 +292,9 @@ static void test_warnings(void **state)
         {"IP", "10.0.0.1", "column 'IP' is unknown and is ignored; did you mean 'address'?"},
         {"IP Address", "10.0.0.1", "did you mean 'address'?"},
         {"Tags", "ssd", "did you mean 'labels'?"},
+        {"STATE", "down*", "did you mean 'status'?"},
+        {"GPU", "4", "did you mean 'gpus'?"},
+        {"CPUS", "48", "column 'CPUS' is ignored: 'cores' takes precedence"},
     };
 
     (void)state;

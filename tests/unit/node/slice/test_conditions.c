@@ -170,6 +170,48 @@ static void test_syntax(void **state)
     assert_string_equal(labels, LONG_KEY "1," LONG_KEY "2");
 }
 
+static bool is_rack(const void *user, const char *key)
+{
+    (void)user;
+    return strcmp(key, "rack") == 0;
+}
+
+static void test_name_as_key(void **state)
+{
+    static const struct {
+        const char *where;
+        const char *labels; /* of the machine pi-1 */
+        bool matches;
+        const char *logged;
+    } rows[] = {
+        {"name=pi-1,rack", "rack=1", true, "rack"},
+        {"name=PI-1", "", true, ""},
+        {"name=pi", "", false, NULL},
+        {"name=pi-10", "", false, NULL},
+        {"name!=pi-1", "", false, NULL},
+        {"name!=pi-2", "", true, "name!=pi-2"},
+        {"name", "", false, NULL},
+        {"name=pi-1", "name=left", false, NULL},
+        {"name!=pi-1,name=left", "name=left", true, "name!=pi-1,name=left"},
+    };
+    char text[FLY_WHERE_SIZE];
+
+    (void)state;
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(rows); i++) {
+        assert_int_equal(where_matches(rows[i].where, rows[i].labels, "pi-1"), rows[i].matches);
+        if (rows[i].matches) {
+            where_for_log(rows[i].where, rows[i].labels, text);
+            assert_string_equal(text, rows[i].logged);
+            assert_true(where_matches_labels(text, rows[i].labels));
+        }
+    }
+    /* An entry of an earlier release may have put such a VM on that very machine. */
+    assert_true(where_matches_labels("name!=pi-1", ""));
+    assert_false(where_matches_labels("name=pi-1", ""));
+    assert_string_equal(where_unknown_keys("a!=1,a!=2,b,name!=x,rack=3", is_rack, NULL, text),
+                        "a,b");
+}
+
 static void test_before_the_node_serves(void **state)
 {
     (void)state;
@@ -286,6 +328,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_syntax),
+        cmocka_unit_test(test_name_as_key),
         cmocka_unit_test_setup_teardown(test_before_the_node_serves, setup, teardown),
         cmocka_unit_test_setup_teardown(test_label_changes_during_a_hold, setup, teardown),
         cmocka_unit_test_setup_teardown(test_against_model, setup, teardown),
