@@ -192,7 +192,11 @@ try {
   await one.keyboard.press('End')
   await fill('[data-password]', 'open sesame')
   await submit()
-  await until('the stable port to close', () => one.locator('[data-list="audiences"] [data-audience="nobody"]', { hasText: 'stable port' }).count())
+  await shows('[data-route="shop.example.org/"]', 'does not protect the published port')
+  await until('the stable port to close', async () => {
+    const { port } = JSON.parse(execFileSync('flyrpc', ['apps', 'show', 'shop', '--json'], { encoding: 'utf8' }))
+    return (await one.locator('[data-list="audiences"]', { hasText: `port ${port}/tcp` }).count()) === 0
+  })
   execFileSync('flyrpc', ['domains', 'add', 'shop', 'shop.example.org', '--no-password'])
 
   step('an admin limits the cluster to the LAN, and opens one app again')
