@@ -286,6 +286,7 @@ change("CREATE", OWNER, unmet="exists already")
 app("PUT", USERS, "created{number}")
 change("PRESET", SHARED, {"failure": "the build failed"}, unmet="needs a revision")
 change("DESTROY", OWNER, name="{spare}")
+change("UNMANAGE", USERS, unmet="needs a known kind")
 
 VARIABLE = [{"name": "A", "value": "{number}-" + PRIVATE}]
 deploy("PLAN", SHARED, {"archive_size": lambda w: len(w.archive())}, hidden="cold")
