@@ -210,10 +210,9 @@ static const char script[] =
     "        rm -rf -- \"$old\" \"$old:1\" \"client-$old:1\"; done\n"
     "node=$2 newest=$3; shift 3\n"
     "[ $# -eq 0 ] || [ -z \"$newest\" ] || {\n"
-    "    minor=$(env -i PATH=\"$PATH\" \"$1\" --version |\n"
-    "        sed -n 's/^etcd Version: \\([0-9]*\\)\\.\\([0-9]*\\).*/\\1 \\2/p')\n"
-    "    [ -n \"$minor\" ] || exit 1\n"
-    "    [ \"${minor% *}\" = 3 ] && [ \"${minor#* }\" -le \"$newest\" ] || exit " TOO_NEW_TEXT
+    "    version=$(env -i PATH=\"$PATH\" \"$1\" --version); version=${version#*etcd Version: }\n"
+    "    case $version in [0-9]*.[0-9]*.*) minor=${version#*.} ;; *) exit 1 ;; esac\n"
+    "    [ \"${version%%.*}\" = 3 ] && [ \"${minor%%.*}\" -le \"$newest\" ] || exit " TOO_NEW_TEXT
     "; }\n"
     "echo 1000000 2>/dev/null >/proc/self/timerslack_ns\n"
     "[ $# -eq 0 ] || exec env -i PATH=\"$PATH\" GOGC=50 GOMAXPROCS=1 setpriv --pdeathsig KILL \\\n"
