@@ -29,7 +29,7 @@ expect_exit 0 at_peer 1 cluster store rescue --yes --json
 expect_json '.node == "p3"'
 wait_for 60 "the local slice of p4 to be forgotten" at_peer 1 cluster slice forget "$lost_slice" --yes >"$out" 2>"$err"
 wait_for 60 "all VMs" all_listed
-expect_exit 0 launch --key late-1
+expect_exit 0 launch --key "$kept_key"
 expect_json .replayed
 wait_for 60 "replication to resume" at_peer 1 cluster store together >"$out" 2>"$err"
 wait_for 120 "three slices in the store" shared 3
