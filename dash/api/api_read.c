@@ -9,6 +9,7 @@
 #include <strings.h>
 
 #include "client/lib/output/shape.h"
+#include "client/lib/output/shape_care.h"
 #include "client/lib/output/shape_devices.h"
 #include "dash/api/api_internal.h"
 #include "dash/api/conditions.h"
@@ -18,6 +19,7 @@
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/time.h"
+#include "proto/model/care_wire.h"
 #include "proto/model/devices.h"
 #include "proto/model/machine.h"
 
@@ -188,6 +190,7 @@ static json_t *machine_of(const struct row *row, const struct host_facts *facts)
     const struct machine_status status = MACHINE_STATUS(m, !m->unreachable);
     struct host_message host;
     struct device_texts devices;
+    struct care_message care;
     char slice[8];
 
     device_texts_fill(&devices, &row->devices);
@@ -195,19 +198,21 @@ static json_t *machine_of(const struct row *row, const struct host_facts *facts)
     if (facts != NULL) {
         host_facts_fill(&host, facts);
     }
-    return json_pack("{s:I,s:o,s:o,s:s,s:o,s:o,s:o,s:o,s:o,s:b,s:s,s:o,s:o,s:o*,s:o*,s:o*,s:o*}",
-                     "index", (json_int_t)row->index, "name", shape_text(m->name), "region",
-                     shape_text(row->region), "slice", slice, "cores", api_number(m->cores),
-                     "cores_free", api_number(m->cores_free), "millicores_free",
-                     api_number(status.millicores_free), "memory", api_number(m->memory_bytes),
-                     "memory_free", api_number(status.memory_free_bytes), "cordoned",
-                     (int)m->cordoned, "state", status.state, "labels",
-                     shape_labels(row->details.labels), "address",
-                     shape_text_or_null(facts != NULL ? facts->address : row->details.address),
-                     "host", facts != NULL ? shape_host(&host.pb) : NULL, "cordoned_by",
-                     m->cordoned ? shape_text_or_null(row->cordon.author) : NULL, "cordon_reason",
-                     m->cordoned ? shape_text_or_null(row->cordon.reason) : NULL, "devices",
-                     shape_device_shares(devices.all, devices.free));
+    return json_pack(
+        "{s:I,s:o,s:o,s:s,s:o,s:o,s:o,s:o,s:o,s:b,s:s,s:o,s:o,s:o*,s:o*,s:o*,s:o*,s:o*,s:o*}",
+        "index", (json_int_t)row->index, "name", shape_text(m->name), "region",
+        shape_text(row->region), "slice", slice, "cores", api_number(m->cores), "cores_free",
+        api_number(m->cores_free), "millicores_free", api_number(status.millicores_free), "memory",
+        api_number(m->memory_bytes), "memory_free", api_number(status.memory_free_bytes),
+        "cordoned", (int)m->cordoned, "state", status.state, "labels",
+        shape_labels(row->details.labels), "address",
+        shape_text_or_null(facts != NULL ? facts->address : row->details.address), "host",
+        facts != NULL ? shape_host(&host.pb) : NULL, "cordoned_by",
+        m->cordoned ? shape_text_or_null(row->cordon.author) : NULL, "cordon_reason",
+        m->cordoned ? shape_text_or_null(row->cordon.reason) : NULL, "devices",
+        shape_device_shares(devices.all, devices.free), "clean_s",
+        shape_clean_time(row->care.clean_s), "care",
+        shape_care(care_message_fill(&care, &row->care)));
 }
 
 /* Of what these slices have the picture holds nothing. */

@@ -139,6 +139,8 @@ static struct cordon_note note_of(const struct page *page, uint32_t slice,
     return m->cordoned ? cordons_note(page->ledger, slice, m->name) : (struct cordon_note){"", ""};
 }
 
+enum { CARE_BYTES = 16 }; /* `clean_s` and `check_stamp` */
+
 /* From `at` on, until the page is full (then true: *at is behind the last one) or the slice ends.
  */
 static bool read_slice(struct page *page, uint32_t tag, uint64_t *at)
@@ -157,6 +159,7 @@ static bool read_slice(struct page *page, uint32_t tag, uint64_t *at)
             const size_t noted = strlen(note.author) + strlen(note.reason);
             page->bytes += MACHINE_BYTES_MAX - sizeof m.name + strlen(m.name) + 1 +
                            (details > 0 ? 2 * 5 + details : 0) + (noted > 0 ? 2 * 5 + noted : 0) +
+                           CARE_BYTES + (m.care->state != CARE_NONE ? sizeof *m.care : 0) +
                            (devices_given(&m.devices) ? 2 * (5 + DEVICE_COUNTS_SIZE) : 0);
         }
     }
@@ -228,6 +231,26 @@ static struct host_message *fill_hosts(const struct front *f, const struct page 
     return hosts;
 }
 
+/* After fill_hosts. Returns what to free. */
+static struct care_message *fill_cares(const struct front *f, const struct page *page,
+                                       Fly__V1__Machine *machines)
+{
+    struct care_message *cares = calloc(page->count + 1, sizeof *cares);
+
+    FLY_CHECK(cares != NULL);
+    for (uint32_t i = 0; i < page->count; i++) {
+        const struct catalog_machine *m = &page->machines[i];
+        machines[i].clean_s = m->care->clean_s;
+        machines[i].care = care_message_fill(&cares[i], m->care);
+        if (machines[i].host == NULL && !m->withheld &&
+            (m->memory_free_bytes == m->memory_bytes || m->care->state == CARE_DOWN) &&
+            catalog_slice_reachable(f->config.catalog, page->slices[i])) {
+            machines[i].check_stamp = m->seq;
+        }
+    }
+    return cares;
+}
+
 static void send_page(struct front *f, struct rpc_call *call, const struct page *page,
                       const char *next)
 {
@@ -276,6 +299,7 @@ static void send_page(struct front *f, struct rpc_call *call, const struct page 
         pointers[i] = &machines[i];
     }
     struct host_message *hosts = fill_hosts(f, page, machines);
+    struct care_message *cares = fill_cares(f, page, machines);
     cursor_now(f, cursor);
     reply.n_machines = page->count;
     reply.machines = pointers;
@@ -291,6 +315,7 @@ static void send_page(struct front *f, struct rpc_call *call, const struct page 
     reply.absent = absent.pointers;
     rpc_call_reply(call, &reply.base);
     free(hosts);
+    free(cares);
     free(slices);
     free(addresses);
     free(devices);
@@ -340,7 +365,7 @@ static void front_list_machines(struct front *f, const struct front_request *in)
 }
 
 const struct front_method machine_methods[] = {
-    {&rpc_edge_machines, .scope = TOKEN_SCOPE_READ, .route = ROUTE_EDGE,
-     .handle = front_list_machines},
+    {&rpc_edge_machines, .scope = TOKEN_SCOPE_READ | TOKEN_SCOPE_TEND | TOKEN_SCOPE_ADMIN,
+     .route = ROUTE_EDGE, .handle = front_list_machines},
     {.method = NULL},
 };

@@ -19,6 +19,7 @@
     ROW(vms_feature)                                                                               \
     ROW(placement_feature)                                                                         \
     ROW(line_feature)                                                                              \
+    ROW(tending_feature)                                                                           \
     ROW(events_feature)                                                                            \
     ROW(monitoring_feature)
 

@@ -5,8 +5,11 @@
 #include "node/admin/ledger_sync.h"
 #include "node/admin/retired.h"
 #include "node/cluster/peers/answer.h"
+#include "node/inventory/assign.h"
+#include "node/inventory/cordons.h"
 #include "node/loop/node_parts.h"
 #include "node/server/handler.h"
+#include "node/slice/core/state/cleanings.h"
 #include "node/slice/ticket.h"
 #include "node/successor/key_home.h"
 #include "proto/base/log.h"
@@ -39,6 +42,30 @@ static bool is_cleared(const struct front *f, uint32_t tag, const char *machine,
            (!retires || (ledger_flags(front_ledger(f), tag, machine) & LEDGER_OF_CLUSTER) == 0);
 }
 
+/* The slice cannot wait for a cleaning that may never succeed, so a cordon keeps the machine closed
+ * wherever it appears next. */
+static void abandon_cleanings(struct front *f, const struct slice_state *s, uint32_t slot,
+                              struct owner_now now)
+{
+    const uint32_t tag = slice_totals(s)->tag;
+    const struct cordon_note note = {
+        .author = "flylight", .reason = "not cleaned: its peer was removed after a reservation"};
+    struct owner_call call = {.kind = OWNER_MACHINE,
+                              .machine_change = OWNER_MACHINE_CARE,
+                              .ticket = ticket_encode((struct ticket){.kind = TICKET_QUIET}),
+                              .care = &(struct care_step){.action = CARE_DECLARE}};
+
+    (void)fly_copy_string(call.name, sizeof call.name, slice_machine_at(s, slot)->name);
+    if (slice_care_at(s, slot)->phase != CARE_STOPPING &&
+        cordons_begin(front_ledger(f), tag, assign_locate(front_ledger(f), s, slot), note,
+                      now.wall_ms)) {
+        struct owner_call cordon = call;
+        cordon.machine_change = OWNER_MACHINE_CORDON;
+        router_call_here(f->config.router, tag, &cordon, now);
+        router_call_here(f->config.router, tag, &call, now);
+    }
+}
+
 /* Nobody waits for the answers, because the caller's next call reads the slice again. Returns the
  * number of machines that have yet to go. */
 static uint32_t propose_clearing(struct front *f, const struct slice_state *s, bool retires,
@@ -65,7 +92,10 @@ static uint32_t propose_clearing(struct front *f, const struct slice_state *s, b
             continue;
         }
         machines++;
-        if (m->vm_count == 0 && count < CHANGES_MAX) {
+        if (m->cleanings > 0 && m->cleanings == m->vm_count && count < CHANGES_MAX) {
+            abandon_cleanings(f, s, slot, now);
+            count++;
+        } else if (m->vm_count == 0 && count < CHANGES_MAX) {
             struct owner_call call = {
                 .kind = OWNER_MACHINE, .machine_change = OWNER_MACHINE_REMOVE, .ticket = quiet};
             (void)fly_copy_string(call.name, sizeof call.name, m->name);

@@ -26,6 +26,7 @@ enum ticket_kind {
     TICKET_FAILOVER,   /* the launch of a successor; its calls are steps */
     TICKET_LEASE,      /* whether this node still leads its slice */
     TICKET_APPS,       /* a host starts, stops or removes a replica */
+    TICKET_CARE,       /* a step in cleaning a machine */
 };
 
 enum { TICKET_PLACES_MAX = 1 << 16, TICKET_STEPS_MAX = 1 << 8 };

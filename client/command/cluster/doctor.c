@@ -24,6 +24,7 @@
 #include "client/command/cluster/doctor_nodes.h"
 #include "client/command/cluster/doctor_notify.h"
 #include "client/command/cluster/doctor_standby.h"
+#include "client/command/cluster/doctor_tending.h"
 #include "client/command/cluster/doctor_trash.h"
 #include "client/command/cluster/domain_findings.h"
 #include "client/command/cluster/key_findings.h"
@@ -109,6 +110,7 @@ static void look_at_runtimes(struct doctor *d, const Fly__V1__MembersReply *all)
     doctor_check_networks(d, &list);
     doctor_check_copies(d, &list);
     doctor_check_rows(d);
+    doctor_check_tending(d, &list);
     doctor_check_slices(d, &list);
     machine_list_fini(&list);
 }

@@ -18,7 +18,7 @@
 #include "proto/base/check.h"
 
 command_main command_cordon, command_drain, command_machines_apply, command_machines_export,
-    command_uncordon;
+    command_machines_ready, command_uncordon;
 
 enum { KEY_REGION = 1, KEY_NAME, KEY_LIMIT, KEY_WHERE };
 
@@ -142,6 +142,7 @@ COMMAND_MAIN(command_machines)
         {"export", command_machines_export, "Print the cluster's machines file", ">machines.csv"},
         {"cordon", command_cordon, "Stop placing new VMs on a node or machine", "beta"},
         {"uncordon", command_uncordon, "Allow new VMs on a node or machine again", "beta"},
+        {"ready", command_machines_ready, "Declare a machine clean and working", "pi-01"},
         {"drain", command_drain, "Cordon a node or machine and move its VMs elsewhere", "beta"},
         {"remove", command_machines_remove, "Remove a machine from the cluster", NULL},
         {"remote", machines_remote_main, NULL, NULL},

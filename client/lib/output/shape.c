@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "client/lib/output/exits.h"
+#include "client/lib/output/shape_care.h"
 #include "client/lib/output/shape_devices.h"
 #include "client/lib/output/shape_size.h"
 #include "client/lib/output/text.h"
@@ -13,6 +14,7 @@
 #include "proto/base/id.h"
 #include "proto/base/text.h"
 #include "proto/base/time.h"
+#include "proto/model/care_wire.h"
 #include "proto/model/key.h"
 #include "proto/model/machine.h"
 #include "proto/model/placement.h"
@@ -368,6 +370,8 @@ json_t *shape_machine(const Fly__V1__Machine *machine)
     put(&object, "labels", shape_labels(machine->labels));
     put(&object, "address", shape_text_or_null(machine->address));
     put_if_any(&object, "devices", shape_device_shares(machine->devices, machine->devices_free));
+    put_if_any(&object, "clean_s", shape_clean_time(machine->clean_s));
+    put_if_any(&object, "care", shape_care(machine->care));
     if (machine->host != NULL) {
         put(&object, "host", shape_host(machine->host));
         put(&object, "programs", json_boolean(machine->programs));
@@ -598,6 +602,9 @@ json_t *shape_event(const Fly__V1__Event *event, const char *cursor)
     }
     put_if_any(&object, "machine_devices",
                shape_device_shares(event->machine_devices, event->machine_devices_free));
+    put_if_any(&object, "machine_clean_s", shape_clean_time(event->machine_clean_s));
+    put_if_any(&object, "machine_care", shape_care(event->machine_care));
+    put_if_any(&object, "care_change", json_string(care_change_name(event->care_change)));
     put_if_any(&object, "ends_at", event->ends_at_ms != 0 ? time_of(event->ends_at_ms) : NULL);
     put_if_any(&object, "revoked", event->revoked ? json_true() : NULL);
     put_if_any(&object, "lease_s", event->lease_s != 0 ? number(event->lease_s) : NULL);

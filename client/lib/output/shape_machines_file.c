@@ -6,8 +6,10 @@
 
 #include "client/lib/output/csv.h"
 #include "client/lib/output/shape.h"
+#include "client/lib/output/shape_care.h"
 #include "client/lib/output/shape_devices.h"
 #include "proto/base/check.h"
+#include "proto/base/time.h"
 
 static const char *status_of(const Fly__V1__MachineRow *row)
 {
@@ -19,13 +21,14 @@ json_t *shape_machine_row(const Fly__V1__MachineRow *row)
     if (row == NULL) {
         return json_null();
     }
-    return json_pack("{s:o,s:o,s:o,s:I,s:I,s:I,s:I,s:s,s:o,s:o*}", "name", shape_text(row->name),
-                     "region", shape_text(row->region), "address",
+    return json_pack("{s:o,s:o,s:o,s:I,s:I,s:I,s:I,s:s,s:o,s:o*,s:o*}", "name",
+                     shape_text(row->name), "region", shape_text(row->region), "address",
                      row->address[0] != '\0' ? shape_text(row->address) : json_null(), "cores",
                      (json_int_t)row->cores, "memory_bytes", (json_int_t)row->memory_bytes,
                      "cores_allocated", (json_int_t)row->cores_allocated, "memory_allocated_bytes",
                      (json_int_t)row->memory_allocated_bytes, "status", status_of(row), "labels",
-                     shape_labels(row->labels), "devices", shape_device_counts(row->devices));
+                     shape_labels(row->labels), "devices", shape_device_counts(row->devices),
+                     "clean_s", shape_clean_time(row->clean_s));
 }
 
 json_t *shape_machines_file(const Fly__V1__ExportMachinesReply *file)
@@ -87,6 +90,7 @@ char *shape_machines_csv(const Fly__V1__ExportMachinesReply *file)
     char *text = NULL;
     size_t size = 0;
     bool has_devices = false;
+    bool has_clean = false;
     FILE *out = open_memstream(&text, &size);
 
     FLY_CHECK(out != NULL);
@@ -95,8 +99,9 @@ char *shape_machines_csv(const Fly__V1__ExportMachinesReply *file)
                 out);
     for (size_t i = 0; i < file->n_rows; i++) {
         has_devices = has_devices || file->rows[i]->devices[0] != '\0';
+        has_clean = has_clean || file->rows[i]->clean_s != 0;
     }
-    (void)fputs(has_devices ? ",devices\n" : "\n", out);
+    (void)fprintf(out, "%s%s\n", has_devices ? ",devices" : "", has_clean ? ",clean" : "");
     for (size_t i = 0; i < file->n_rows; i++) {
         const Fly__V1__MachineRow *row = file->rows[i];
         const char *const cells[] = {row->name, row->region, row->address};
@@ -111,7 +116,11 @@ char *shape_machines_csv(const Fly__V1__ExportMachinesReply *file)
             (void)fputc(',', out);
             csv_put_cell(out, row->devices, ' ');
         }
-        (void)fputc('\n', out);
+        char clean[FLY_TIME_TEXT_SIZE] = "";
+        if (row->clean_s != 0) {
+            fly_duration_format(row->clean_s, clean);
+        }
+        (void)fprintf(out, "%s%s\n", has_clean ? "," : "", clean);
     }
     FLY_CHECK(fclose(out) == 0);
     return text;

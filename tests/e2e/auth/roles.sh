@@ -67,7 +67,7 @@ open=(Health/Check Health/Watch Join/Begin Join/Admit Keys/Sync Edge/Authority E
     Deploys/DeliverHook)
 known=(Health/Echo Reflection/List Reflection/Describe Metrics/Read)
 declare -A scope_of=([Edge/Regions]=regions [Edge/Launch]=launch [Edge/Cancel]="launch run" [Edge/List]=read
-    [Edge/Machines]=read [Edge/Run]="launch run" [Edge/LaunchMany]="launch run" [Edge/Want]=run
+    [Edge/Machines]="read admin tend" [Edge/Run]="launch run" [Edge/LaunchMany]="launch run" [Edge/Want]=run
     [Edge/Logs]=run [Edge/DeleteLog]=run [AppMetrics/Read]=read [AppLogs/Retained]=run [Edge/Exec]=exec
     [Edge/Stats]=read [Edge/Upload]=run [Edge/Images]=read [Edge/PruneImages]=admin
     [Edge/Extend]=launch [Edge/Lease]=launch [Edge/Edges]="regions launch run exec read destroy watch admin"
@@ -94,6 +94,8 @@ declare -A scope_of=([Edge/Regions]=regions [Edge/Launch]=launch [Edge/Cancel]="
     [VolumeTransfers/Export]=run [VolumeTransfers/Import]=run
     [Deploys/Start]=run [Deploys/Upload]=run [Deploys/Get]="read run" [Deploys/Cancel]=run [Deploys/GetHook]=run
     [Edge/Tokens]=admin [Edge/Users]=admin [Edge/RevokeToken]=admin [Edge/Cordon]=admin [Edge/Trace]=read
+    [Tending/Work]="admin tend" [Tending/Claim]="admin tend" [Tending/Renew]="admin tend" [Tending/Finish]="admin tend"
+    [Tending/Report]="admin tend" [Tending/DeclareReady]=admin [Tending/Status]="read admin tend"
     [Line/Wait]="launch run" [Line/Leave]="launch run" [Line/List]="launch run read"
     [MachinesFile/Apply]=admin [MachinesFile/Export]=admin
     [Edge/MoveSlice]=admin [Edge/Quotas]=read [Edge/Set]=admin)
@@ -109,6 +111,8 @@ declare -A roles_of=([Council/Carry]=peer [Council/Sit]=peer [Council/Copy]=peer
     [Deploys/WakeFollower]="edge peer"
     [StandbyNodes/Exchange]=peer [StandbyNodes/Copies]=edge
     [MachinesFileNodes/Poll]=peer [MachinesFileNodes/Fetch]=peer
+    [TendingNodes/Claim]=edge [TendingNodes/Renew]=edge [TendingNodes/Finish]=edge [TendingNodes/Report]=edge
+    [TendingNodes/DeclareReady]=edge [TendingNodes/Tenders]=edge
     [LineNodes/Wait]=edge [LineNodes/Leave]=edge [LineNodes/List]=edge [LineNodes/Wake]=edge
     [MachinesFileNodes/Apply]=edge [MachinesFileNodes/Export]=edge
     [DomainNodes/Store]=peer [DomainNodes/Sync]="edge peer" [DomainNodes/Report]=edge [DomainNodes/Commit]=edge

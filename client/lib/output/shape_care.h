@@ -1,0 +1,17 @@
+/* shape_care - cleanings and checks of machines as JSON, for commands and for HTTP. */
+#ifndef FLY_CLIENT_LIB_OUTPUT_SHAPE_CARE_H
+#define FLY_CLIENT_LIB_OUTPUT_SHAPE_CARE_H
+
+#include <jansson.h>
+
+#include "fly/v1/common.pb-c.h"
+
+/* These two return NULL if there is nothing to tell. */
+json_t *shape_care(const Fly__V1__MachineCare *care);
+json_t *shape_clean_time(uint32_t clean_s);
+
+/* Of a DeclareReadyReply and a TendingStatusReply. */
+json_t *shape_machine_ready(const ProtobufCMessage *message);
+json_t *shape_tending(const ProtobufCMessage *message);
+
+#endif
