@@ -53,6 +53,7 @@ static const char *const type_names[TYPES] = {
     [COMMAND_LENGTHEN] = "LENGTHEN",
     [COMMAND_PROLONG] = "PROLONG",
     [COMMAND_KEEP] = "KEEP",
+    [COMMAND_CARE] = "CARE",
 };
 static const char *const result_names[RESULTS] = {
     "OK",         "REPLAYED",    "BOUND",      "DONE_ELSEWHERE", "CANCELLED",

@@ -1,11 +1,12 @@
 /*
  * sim_run - runs seeds. A violation prints the one line that replays it and exits 1.
  *
- *   sim_run [--seed S] [--seeds N] [--steps N] [--twice] [--cover] [--verbose] [--loss]
+ *   sim_run [--seed S] [--seeds N] [--steps N] [--twice] [--cover] [--verbose] [--loss |
+ * --cleaning]
  *
  * --twice runs each seed again and compares the hash of the whole trace. --cover prints how often
  * each thing happened and fails when one that must happen never did. --loss runs the scenario
- * of loss.h instead.
+ * of loss.h instead, and --cleaning that of cleaning.h.
  */
 #include <inttypes.h>
 #include <signal.h>
@@ -15,6 +16,7 @@
 #include <sys/time.h>
 #include <unistd.h>
 
+#include "tests/sim/launch/cleaning.h"
 #include "tests/sim/launch/loss.h"
 #include "tests/sim/launch/sim.h"
 
@@ -22,6 +24,7 @@ enum { STEPS_DEFAULT = 3000, SECONDS_MAX = 20 /* of the processor */ };
 
 static struct sim_world *current;
 static bool loses_slices;
+static bool cleans;
 
 /* FLY_CHECK, a sanitizer, a crash, a loop without end: all of them name the seed. */
 static void on_signal(int signal_number)
@@ -45,10 +48,10 @@ static uint64_t run_seed(uint64_t seed, uint64_t steps, bool verbose, bool quiet
     }
     w->seed = seed;
     w->verbose = verbose;
-    w->scenario = loses_slices ? " --loss" : "";
+    w->scenario = loses_slices ? " --loss" : cleans ? " --cleaning" : "";
     current = w;
     (void)setitimer(ITIMER_PROF, &most, NULL);
-    (loses_slices ? loss_run : world_run)(w, steps);
+    (loses_slices ? loss_run : cleans ? cleaning_run : world_run)(w, steps);
     (void)setitimer(ITIMER_PROF, &none, NULL);
     current = NULL;
     uint64_t hash = w->hash;
@@ -98,9 +101,11 @@ int main(int argc, char **argv)
             verbose = true;
         } else if (strcmp(argv[i], "--loss") == 0) {
             loses_slices = true;
+        } else if (strcmp(argv[i], "--cleaning") == 0) {
+            cleans = true;
         } else {
             (void)fprintf(stderr, "usage: sim_run [--seed S] [--seeds N] [--steps N] [--twice] "
-                                  "[--cover] [--verbose] [--loss]\n");
+                                  "[--cover] [--verbose] [--loss | --cleaning]\n");
             return 64;
         }
     }
@@ -122,7 +127,9 @@ int main(int argc, char **argv)
                all);
     }
     if (cover) {
-        unsigned missing = loses_slices ? !loss_covered() : cover_print(stdout);
+        unsigned missing = loses_slices ? !loss_covered()
+                           : cleans     ? !cleaning_covered()
+                                        : cover_print(stdout);
         if (missing > 0) {
             (void)fflush(stdout);
             (void)fprintf(stderr, "%u things that must happen never did\n", missing);
