@@ -7,6 +7,8 @@
 #include "client/lib/output/holding.h"
 #include "proto/base/append.h"
 #include "proto/base/check.h"
+#include "proto/base/clock.h"
+#include "proto/model/care_wire.h"
 #include "proto/model/devices.h"
 #include "proto/model/machine.h"
 
@@ -46,6 +48,11 @@ static void host_text(const Fly__V1__Host *host, char *out, size_t max)
         fly_text_append(out, max, &used, ", %s%s%s", runtime->name,
                         runtime->version[0] != '\0' ? " " : "", runtime->version);
     }
+}
+
+static const char *care_text(const Fly__V1__Machine *m, char out[static CARE_TEXT_SIZE])
+{
+    return m->care != NULL ? care_describe(m->care, fly_clock_wall_ms(), out) : "";
 }
 
 /* "ana,ben" */
@@ -90,6 +97,7 @@ static void add_machine(struct table *table, const Fly__V1__Machine *m,
     char owners[OWNERS_TEXT_SIZE];
     char end[FLY_TIME_TEXT_SIZE];
     char devices[DEVICE_SHARES_SIZE];
+    char care[CARE_TEXT_SIZE];
 
     if (m->host != NULL) {
         host_text(m->host, host, sizeof host);
@@ -98,9 +106,10 @@ static void add_machine(struct table *table, const Fly__V1__Machine *m,
     owners_text(holders, owners);
     end_text(holders, end);
     (void)devices_format_shares(m->devices, m->devices_free, devices);
-    FLY_CHECK(table_add(table, (const char *const[]){m->name, m->region, m->slice, room.cores,
-                                                     room.memory, state_of(m), host, m->address,
-                                                     m->labels, cordon, owners, end, devices}));
+    FLY_CHECK(table_add(table,
+                        (const char *const[]){m->name, m->region, m->slice, room.cores, room.memory,
+                                              state_of(m), host, m->address, m->labels, cordon,
+                                              owners, end, devices, care_text(m, care)}));
 }
 
 struct table *machine_table(const struct machine_list *list, const struct holders *holders)
@@ -117,16 +126,19 @@ struct table *machine_table(const struct machine_list *list, const struct holder
                                                   {"CORDON", false},
                                                   {"OWNER", false},
                                                   {"ENDS", false},
-                                                  {"DEVICES FREE/TOTAL", false}};
+                                                  {"DEVICES FREE/TOTAL", false},
+                                                  {"CARE", false}};
     struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
     bool has_listed_address = false;
 
-    TABLE_OPTIONAL(table, "HOST", "LABELS", "CORDON", "OWNER", "ENDS", "DEVICES FREE/TOTAL");
-    TABLE_RANK(table, "OWNER", "ENDS", "CORDON", "DEVICES FREE/TOTAL", "MEMORY FREE/TOTAL",
+    TABLE_OPTIONAL(table, "HOST", "LABELS", "CORDON", "OWNER", "ENDS", "DEVICES FREE/TOTAL",
+                   "CARE");
+    TABLE_RANK(table, "OWNER", "ENDS", "CARE", "CORDON", "DEVICES FREE/TOTAL", "MEMORY FREE/TOTAL",
                "CORES FREE/TOTAL", "REGION", "LABELS", "ADDRESS", "SLICE");
     table_set_content(table, "LABELS", TABLE_SENTENCES);
     table_set_content(table, "HOST", TABLE_EXPLANATIONS);
     table_set_content(table, "CORDON", TABLE_SENTENCES);
+    table_set_content(table, "CARE", TABLE_SENTENCES);
     table_set_content(table, "OWNER", TABLE_SENTENCES);
     table_set_content(table, "ENDS", TABLE_TIMES);
     machine_list_sort(list->machines, list->count);
@@ -134,7 +146,7 @@ struct table *machine_table(const struct machine_list *list, const struct holder
         const Fly__V1__Machine *m = list->machines[i];
         const struct machine_holders on_it = holders_on_machine(holders, m);
         has_listed_address = has_listed_address || (m->address[0] != '\0' && m->host == NULL);
-        if (on_it.count > 0) {
+        if (on_it.count > 0 || m->care != NULL) {
             table_rank_strictly(table);
         }
         add_machine(table, m, on_it);
@@ -196,25 +208,31 @@ void machine_why_words(uint32_t lacks, uint64_t fits, char out[static PLACING_WO
 struct table *machine_table_of_lacks(const struct machine_list *list,
                                      const struct placing_spec *spec, const Fly__V1__Vm *vm)
 {
-    static const struct table_column columns[] = {
-        {"MACHINE", false},          {"REGION", false},  {"CORES FREE/TOTAL", true},
-        {"MEMORY FREE/TOTAL", true}, {"WHY NOT", false}, {"CORDON", false}};
+    static const struct table_column columns[] = {{"MACHINE", false},
+                                                  {"REGION", false},
+                                                  {"CORES FREE/TOTAL", true},
+                                                  {"MEMORY FREE/TOTAL", true},
+                                                  {"WHY NOT", false},
+                                                  {"CORDON", false},
+                                                  {"CARE", false}};
     struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
 
-    TABLE_OPTIONAL(table, "CORDON");
-    TABLE_RANK(table, "CORDON", "CORES FREE/TOTAL", "MEMORY FREE/TOTAL", "REGION");
+    TABLE_OPTIONAL(table, "CORDON", "CARE");
+    TABLE_RANK(table, "CARE", "CORDON", "CORES FREE/TOTAL", "MEMORY FREE/TOTAL", "REGION");
     table_set_content(table, "CORDON", TABLE_SENTENCES);
+    table_set_content(table, "CARE", TABLE_SENTENCES);
     machine_list_sort(list->machines, list->count);
     for (size_t i = 0; i < list->count; i++) {
         const Fly__V1__Machine *m = list->machines[i];
         const struct machine_room room = machine_room_text(m);
         char why[PLACING_WORDS_SIZE];
         char cordon[MACHINE_CORDON_TEXT_SIZE];
+        char care[CARE_TEXT_SIZE];
         machine_why_words(placing_lacks(m, spec), placing_fits(m, spec), why);
-        FLY_CHECK(
-            table_add(table, (const char *const[]){m->name, m->region, room.cores, room.memory,
-                                                   machine_has_vm(m, vm) ? "the VM is here" : why,
-                                                   machine_cordon_text(m, cordon)}));
+        FLY_CHECK(table_add(
+            table, (const char *const[]){m->name, m->region, room.cores, room.memory,
+                                         machine_has_vm(m, vm) ? "the VM is here" : why,
+                                         machine_cordon_text(m, cordon), care_text(m, care)}));
     }
     return table;
 }

@@ -7,6 +7,7 @@
 #include "client/lib/output/shape.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
+#include "proto/model/care_wire.h"
 #include "proto/model/machine.h"
 
 enum { PAGE_SIZE = 1000, PAGES_MAX = 250 };
@@ -116,7 +117,7 @@ struct machine_holders holders_of(const struct holders *holders, const char *sli
 
 bool machine_is_in_use(const Fly__V1__Machine *machine)
 {
-    return machine->memory_free_bytes < machine->memory_bytes;
+    return machine->memory_free_bytes < machine->memory_bytes && !care_closes(machine->care);
 }
 
 struct machine_holders holders_on_machine(const struct holders *holders,

@@ -207,7 +207,8 @@ static void mark_in_use(const struct catalog *catalog, const Fly__V1__ApplyMachi
         Fly__V1__MachineRowChange *c = reply->changes[i];
         c->in_use = c->before != NULL &&
                     catalog_machine_lookup(catalog, c->before->name, &m) != 0 &&
-                    m.memory_free_bytes < m.memory_bytes;
+                    m.memory_free_bytes < m.memory_bytes && m.care->state != CARE_DOWN &&
+                    m.care->state != CARE_CLEANING;
     }
 }
 

@@ -32,6 +32,7 @@ struct obstacle {
     Fly__V1__Holder holders[MACHINE_VMS_MAX];
     Fly__V1__Holder *holder_pointers[MACHINE_VMS_MAX];
     struct vm_message vms[MACHINE_VMS_MAX];
+    struct care_message care;
 };
 
 static uint32_t count_shown(const struct pending *p)
@@ -122,6 +123,7 @@ static bool fill_obstacle(const struct front *f, char *name, const struct machin
     o->pb = (Fly__V1__Obstacle)FLY__V1__OBSTACLE__INIT;
     o->pb.machine = name;
     o->pb.state = (char *)(uintptr_t)MACHINE_STATUS(&m, is_reachable).state;
+    o->pb.care = care_message_fill(&o->care, m.care);
     if (m.cordoned) {
         const struct cordon_note note = cordons_note(front_ledger(f), slice, m.name);
         o->pb.cordoned_by = (char *)(uintptr_t)note.author;
@@ -130,7 +132,7 @@ static bool fill_obstacle(const struct front *f, char *name, const struct machin
     if (vms != NULL) {
         fill_holders(o, vms);
     } else {
-        o->pb.holders_incomplete = m.memory_free_bytes < m.memory_bytes;
+        o->pb.holders_incomplete = m.memory_free_bytes < m.memory_bytes && !care_closes(o->pb.care);
     }
     return true;
 }

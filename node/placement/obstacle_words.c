@@ -3,9 +3,16 @@
 #include <string.h>
 
 #include "proto/base/append.h"
+#include "proto/base/clock.h"
+#include "proto/model/care_wire.h"
 #include "proto/model/holding_end.h"
 
-enum { CLAUSE_SIZE = 512, HOLDERS_NAMED = 2, REST_SIZE = sizeof "; and 4294967295 more machines" };
+enum {
+    CLAUSE_SIZE = 512,
+    HOLDERS_NAMED = 2,
+    OUTPUT_SHOWN = 80,
+    REST_SIZE = sizeof "; and 4294967295 more machines"
+};
 
 static bool ends_before(const Fly__V1__Holder *a, const Fly__V1__Holder *b)
 {
@@ -42,6 +49,19 @@ static void add_holders(const Fly__V1__Obstacle *o, char out[static CLAUSE_SIZE]
     }
 }
 
+/* A refusal has room only for the end of a long output. */
+static void add_care(const Fly__V1__MachineCare *care, char out[static CLAUSE_SIZE], size_t *used)
+{
+    Fly__V1__MachineCare shown = *care;
+    char text[CARE_TEXT_SIZE];
+
+    while (strlen(shown.output) > OUTPUT_SHOWN || (shown.output[0] & 0xc0) == 0x80) {
+        shown.output++;
+    }
+    fly_text_append(out, CLAUSE_SIZE, used, " is %s",
+                    care_describe(&shown, fly_clock_wall_ms(), text));
+}
+
 /* False: nothing is known but that the machine has no room. */
 static bool describe(const Fly__V1__Obstacle *o, char out[static CLAUSE_SIZE])
 {
@@ -49,11 +69,19 @@ static bool describe(const Fly__V1__Obstacle *o, char out[static CLAUSE_SIZE])
     size_t used = 0;
 
     fly_text_append(out, CLAUSE_SIZE, &used, "%s", o->machine);
-    if (is_open && o->n_holders == 0) {
+    if (is_open && o->n_holders == 0 && o->care == NULL) {
         return false;
     }
-    if (is_open) {
+    if (is_open && o->n_holders > 0) {
         add_holders(o, out, &used);
+        fly_text_append(out, CLAUSE_SIZE, &used, "%s", o->care != NULL ? ", and" : "");
+    }
+    if (o->care != NULL && strcmp(o->state, "cordoned") != 0 &&
+        strcmp(o->state, "unreachable") != 0) {
+        add_care(o->care, out, &used);
+        return true;
+    }
+    if (is_open) {
         return true;
     }
     fly_text_append(out, CLAUSE_SIZE, &used, " is %s", o->state);

@@ -99,17 +99,6 @@ static bool take_order(struct rpc_call *call, struct order *out)
 
 /* --- answers --- */
 
-/* The entry's time follows the moment at which the client sent its request. */
-static uint64_t left_ms_of(const struct slice_state *s, uint32_t slot, const struct care_step *step)
-{
-    const struct slice_care *care = slice_care_at(s, slot);
-    const int64_t left_ms = care->until_ms - slice_totals(s)->slice_ms;
-
-    return care->claim == step->claim && care->phase == CARE_RUNNING && left_ms > 0
-               ? (uint64_t)earlier_ms(left_ms, (int64_t)step->seconds * 1000)
-               : 0;
-}
-
 static void fill_vm(const struct slice_state *s, uint32_t slot, const struct cleaning *c,
                     struct vm_message *out)
 {
@@ -185,7 +174,9 @@ static void reply(struct rpc_call *call, const struct slice_state *s, bool logge
 {
     const struct order order = order_of(request_of(call));
     const uint32_t slot = s != NULL ? slice_machine_find(s, order.machine) : SLICE_NONE;
-    const uint64_t left_ms = logged && s != NULL ? left_ms_of(s, slot, &order.step) : 0;
+    const uint64_t left_ms =
+        logged && s != NULL ? slice_claim_left_ms(s, slot, order.step.claim, order.step.seconds)
+                            : 0;
 
     if (order.step.action == CARE_CLAIM) {
         reply_claim(call, s, slot, left_ms);

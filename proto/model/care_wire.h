@@ -6,7 +6,7 @@
 #include "proto/model/care.h"
 #include "proto/model/vmid.h"
 
-enum { CARE_TEXT_SIZE = 96 + FLY_SUBJECT_SIZE + FLY_NOTE_SIZE };
+enum { CARE_TEXT_SIZE = 160 + FLY_SUBJECT_SIZE + FLY_NOTE_SIZE };
 
 struct care_message {
     Fly__V1__MachineCare pb;

@@ -4,8 +4,10 @@
 #include <string.h>
 
 #include "proto/base/append.h"
+#include "proto/model/care_wire.h"
 #include "proto/model/devices.h"
 #include "proto/model/machine.h"
+#include "proto/model/preference.h"
 
 static const struct {
     const char *code;
@@ -24,6 +26,8 @@ static const struct {
     [PLACING_IN_USE] = {"in_use", "in use"},
     [PLACING_DEVICES] = {"devices", "too few devices"},
     [PLACING_DEVICES_FREE] = {"devices_free", "too few devices free"},
+    [PLACING_CLEANING] = {"cleaning", "cleaning"},
+    [PLACING_DOWN] = {"down", "down"},
 };
 
 static uint32_t bit(bool lacks, enum placing_lack lack)
@@ -54,7 +58,7 @@ static uint32_t lacks_for_terms(const Fly__V1__Machine *m, const struct placing_
                         : bit(devices_fits(&has, &spec->devices) == 0, PLACING_DEVICES_FREE));
 }
 
-uint32_t placing_lacks(const Fly__V1__Machine *m, const struct placing_spec *spec)
+static uint32_t lacks_by_numbers(const Fly__V1__Machine *m, const struct placing_spec *spec)
 {
     const Fly__V1__Host *host = m->host;
     const struct reservation needs = RESERVED(spec);
@@ -74,6 +78,20 @@ uint32_t placing_lacks(const Fly__V1__Machine *m, const struct placing_spec *spe
                    host->memory_free_bytes < needs.memory_bytes,
                PLACING_HOST_MEMORY) |
            lacks_for_terms(m, spec);
+}
+
+uint32_t placing_lacks(const Fly__V1__Machine *m, const struct placing_spec *spec)
+{
+    const uint32_t passing = bit(true, PLACING_CORES_FREE) | bit(true, PLACING_MEMORY_FREE) |
+                             bit(true, PLACING_IN_USE) | bit(true, PLACING_DEVICES_FREE);
+    const uint32_t lacks = lacks_by_numbers(m, spec);
+
+    if (!care_closes(m->care)) {
+        return lacks;
+    }
+    return (lacks & ~passing) |
+           bit(true,
+               m->care->state == FLY__V1__CARE_STATE__CARE_DOWN ? PLACING_DOWN : PLACING_CLEANING);
 }
 
 uint64_t placing_fits(const Fly__V1__Machine *m, const struct placing_spec *spec)
@@ -133,12 +151,36 @@ static int compare(uint32_t most, uint32_t other, enum vm_packing packing)
     return packing == PACKING_SPREAD ? more : packing == PACKING_BINPACK ? -more : 0;
 }
 
+static size_t next_reserved(const Fly__V1__Machine **machines, size_t count,
+                            const struct placing_spec *spec)
+{
+    const struct vm_terms terms = {.whole = spec->whole, .devices = spec->devices};
+    const unsigned order = preference_order(&terms, spec->packing);
+    uint64_t best = 0;
+    size_t kept = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        const Fly__V1__Machine *m = machines[i];
+        const struct devices devices = devices_of(m);
+        const uint64_t merit = preference_merit(order, &devices, MILLICORES_FREE(m));
+        if (placing_lacks(m, spec) == 0 && merit >= best) {
+            kept = merit > best ? 0 : kept;
+            best = merit;
+            machines[kept++] = m;
+        }
+    }
+    return kept;
+}
+
 size_t placing_next(const Fly__V1__Machine **machines, size_t count,
                     const struct placing_spec *spec)
 {
     uint32_t kept_most = 0;
     size_t kept = 0;
 
+    if (spec->whole || devices_given(&spec->devices)) {
+        return next_reserved(machines, count, spec);
+    }
     for (size_t i = 0, end = 0; i < count; i = end) {
         uint64_t best = 0;
         uint32_t most = 0;

@@ -39,6 +39,8 @@ enum placing_lack {
     PLACING_IN_USE,      /* it has a VM, so it cannot be had whole */
     PLACING_DEVICES,     /* it never has so many */
     PLACING_DEVICES_FREE,
+    PLACING_CLEANING, /* these two stand for all that it lacks only now */
+    PLACING_DOWN,
     PLACING_LACKS,
 };
 uint32_t placing_lacks(const Fly__V1__Machine *machine, const struct placing_spec *spec);
@@ -57,6 +59,7 @@ void placing_words(uint32_t lacks, char out[static PLACING_WORDS_SIZE]);
 /* Leaves those of which a launch takes one, by chance, and returns how many they are: of each
  * slice, or of the one that the packing prefers, those with the most free cores, or the least for
  * BINPACK. An allocation leaves hosts alone if it can. The machines of a slice must stand together.
+ * A whole machine or devices go by preference.h instead.
  */
 size_t placing_next(const Fly__V1__Machine **machines, size_t count,
                     const struct placing_spec *spec);

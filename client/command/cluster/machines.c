@@ -104,7 +104,8 @@ static int list(int argc, char **argv)
         .name = "flyrpc machines list",
         .doc = "Lists the machines and their free capacity, as known to the edge.\v"
                "OWNER and ENDS say who has reserved a machine, and until when. "
-               "A cordoned machine accepts no new VMs, and CORDON says who closed it and why. HOST "
+               "A cordoned machine accepts no new VMs, and CORDON says who closed it and why. CARE "
+               "says since when and why a machine is cleaning or down. HOST "
                "describes a machine that runs a node; "
                "its free memory also reflects programs outside Flylight.",
         .options = options,

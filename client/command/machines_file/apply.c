@@ -139,11 +139,12 @@ static void put_counts(const Fly__V1__ApplyMachinesReply *plan, const char *tens
     }
 }
 
-enum { CELLS = 8 };
+enum { CELLS = 9 };
 
 struct cells {
     char cores[16];
     char memory[FLY_TIME_TEXT_SIZE];
+    char clean[FLY_TIME_TEXT_SIZE];
     const char *text[CELLS];
 };
 
@@ -153,7 +154,11 @@ static void fill_cells(const Fly__V1__MachineRow *row, struct cells *out)
                                    row->unavailable ? "unavailable" : "available",
                                    row->address[0] != '\0' ? row->address : "-",
                                    row->labels[0] != '\0' ? row->labels : "-",
-                                   row->devices[0] != '\0' ? row->devices : "-"}};
+                                   row->devices[0] != '\0' ? row->devices : "-",
+                                   row->clean_s != 0 ? out->clean : "-"}};
+    if (row->clean_s != 0) {
+        fly_duration_format(row->clean_s, out->clean);
+    }
     (void)snprintf(out->cores, sizeof out->cores, "%u", row->cores - row->cores_allocated);
     fly_size_format(row->memory_bytes - row->memory_allocated_bytes, out->memory);
 }
@@ -180,10 +185,11 @@ static void add_change(struct table *table, const Fly__V1__MachineRowChange *c)
 static void put_plan(const struct command *command, const Fly__V1__ApplyMachinesReply *plan)
 {
     static const struct table_column columns[1 + CELLS] = {
-        {"ACTION", false},  {"NAME", false},   {"REGION", false},
-        {"CORES", true},    {"MEMORY", true},  {"STATUS", false},
-        {"ADDRESS", false}, {"LABELS", false}, {"DEVICES", false}};
+        {"ACTION", false},  {"NAME", false},   {"REGION", false},  {"CORES", true},
+        {"MEMORY", true},   {"STATUS", false}, {"ADDRESS", false}, {"LABELS", false},
+        {"DEVICES", false}, {"CLEAN", false}};
     bool has_devices = false;
+    bool has_clean = false;
 
     if (command->json) {
         command_put_json(shape_machines_applied(plan, true));
@@ -193,9 +199,13 @@ static void put_plan(const struct command *command, const Fly__V1__ApplyMachines
         const Fly__V1__MachineRowChange *c = plan->changes[i];
         has_devices = has_devices || (c->before != NULL && c->before->devices[0] != '\0') ||
                       (c->after != NULL && c->after->devices[0] != '\0');
+        has_clean = has_clean || (c->before != NULL && c->before->clean_s != 0) ||
+                    (c->after != NULL && c->after->clean_s != 0);
     }
     if (plan->n_changes > 0) {
-        struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns) - !has_devices);
+        struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns) - (has_clean     ? 0
+                                                                                : has_devices ? 1
+                                                                                              : 2));
         for (size_t i = 0; i < plan->n_changes; i++) {
             add_change(table, plan->changes[i]);
         }

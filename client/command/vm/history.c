@@ -13,6 +13,7 @@
 #include "client/lib/output/event_words.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/shape_app.h"
+#include "client/lib/output/shape_care.h"
 #include "client/lib/output/shape_member_event.h"
 #include "client/lib/output/shape_summary.h"
 #include "client/lib/output/text.h"
@@ -254,6 +255,17 @@ static void add_reservation_note(struct history *h, const Fly__V1__Event *event)
     FLY_CHECK(table_add_note(h->table, note));
 }
 
+static void add_care_note(struct history *h, const Fly__V1__Event *event)
+{
+    char text[CARE_EVENT_TEXT_SIZE];
+    char note[sizeof "  care: " + CARE_EVENT_TEXT_SIZE];
+
+    if (care_event_text(event, text)[0] != '\0') {
+        (void)snprintf(note, sizeof note, "  care: %s", text);
+        FLY_CHECK(table_add_note(h->table, note));
+    }
+}
+
 static void add_event(struct history *h, const Fly__V1__Event *event)
 {
     char time[FLY_TIME_TEXT_SIZE];
@@ -278,6 +290,7 @@ static void add_event(struct history *h, const Fly__V1__Event *event)
         add_reservation_note(h, event);
     }
     add_tenure_note(h, event);
+    add_care_note(h, event);
     const char *why = event->vm[0] != '\0' ? event->end_reason : event->cordon_reason;
     if (why[0] != '\0') {
         char reason[sizeof "  reason: " + CORDON_REASON_SIZE];

@@ -18,6 +18,8 @@
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/append.h"
 #include "proto/base/check.h"
+#include "proto/base/clock.h"
+#include "proto/model/care_wire.h"
 #include "proto/model/placing.h"
 
 enum {
@@ -312,6 +314,22 @@ static void add_cordons(struct table *table, const struct machine_list *list)
     json_decref(seen);
 }
 
+static void add_cares(struct table *table, const struct machine_list *list)
+{
+    char care[CARE_TEXT_SIZE];
+    char line[CARE_TEXT_SIZE + 2 * FLY_NAME_SIZE];
+
+    for (size_t i = 0, shown = 0; i < list->count && shown < ROWS_MAX; i++) {
+        const Fly__V1__Machine *m = list->machines[i];
+        if (m->care != NULL) {
+            (void)snprintf(line, sizeof line, "%.63s is %s", m->name,
+                           care_describe(m->care, fly_clock_wall_ms(), care));
+            FLY_CHECK(table_add_note(table, line));
+            shown++;
+        }
+    }
+}
+
 static void put_groups(const struct ask *ask)
 {
     static const struct table_column columns[] = {
@@ -332,6 +350,7 @@ static void put_groups(const struct ask *ask)
         FLY_CHECK(table_add(table, (const char *const[]){g->region, machines, why}));
     }
     add_cordons(table, &ask->list);
+    add_cares(table, &ask->list);
     table_finish(table, stdout);
     free(groups.all);
 }

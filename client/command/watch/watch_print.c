@@ -9,6 +9,7 @@
 #include "client/cli/print.h"
 #include "client/command/watch/watch.h"
 #include "client/lib/output/shape.h"
+#include "client/lib/output/shape_care.h"
 #include "client/lib/output/shape_member_event.h"
 #include "client/lib/output/text.h"
 #include "proto/base/check.h"
@@ -91,12 +92,15 @@ void watch_put_event(const struct command *command, const struct watching *watch
         event->machine_extra_millicores_free != 0 && isatty(STDOUT_FILENO) == 1;
     command_size_text(event->machine_cores_free, event->machine_memory_free_bytes,
                       shows_fraction ? fraction : (struct reservation){0, 0}, left);
+    char care[CARE_EVENT_TEXT_SIZE];
+    const bool has_care = care_event_text(event, care)[0] != '\0';
     bool asked = event->by != NULL && event->by[0] != '\0';
-    put_text_line("%s  %s  %-12s  vm=%s  machine=%s  region=%s  size=\"%s\"  free=\"%s\"%s%s%s%s%s",
-                  time, place, shape_event_type((uint32_t)event->type), or_none(event->vm),
-                  or_none(event->machine), or_none(event->region), size, left, runs ? "  " : "",
-                  runs ? state_text(&running, state) : "", asked ? "  by=" : "",
-                  asked ? event->by : "", tenure_text(event, tenure));
+    put_text_line(
+        "%s  %s  %-12s  vm=%s  machine=%s  region=%s  size=\"%s\"  free=\"%s\"%s%s%s%s%s%s%s", time,
+        place, shape_event_type((uint32_t)event->type), or_none(event->vm), or_none(event->machine),
+        or_none(event->region), size, left, runs ? "  " : "",
+        runs ? state_text(&running, state) : "", asked ? "  by=" : "", asked ? event->by : "",
+        tenure_text(event, tenure), has_care ? "  care=" : "", care);
 }
 
 void watch_put_reset(const struct command *command, const struct watching *watching)

@@ -5,6 +5,12 @@
 #include <jansson.h>
 
 #include "fly/v1/common.pb-c.h"
+#include "proto/model/care_wire.h"
+
+enum { CARE_EVENT_TEXT_SIZE = CARE_TEXT_SIZE + 64 };
+
+/* "failed; now cleaning: after ana, …"; "" if the event says nothing of care. Returns `out`. */
+const char *care_event_text(const Fly__V1__Event *event, char out[static CARE_EVENT_TEXT_SIZE]);
 
 /* These two return NULL if there is nothing to tell. */
 json_t *shape_care(const Fly__V1__MachineCare *care);

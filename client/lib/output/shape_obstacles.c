@@ -1,6 +1,7 @@
 #include "client/lib/output/shape_obstacles.h"
 
 #include "client/lib/output/shape.h"
+#include "client/lib/output/shape_care.h"
 #include "client/lib/output/shape_devices.h"
 #include "proto/model/word_list.h"
 
@@ -19,10 +20,10 @@ static json_t *shape_obstacle(const Fly__V1__Obstacle *o)
     for (size_t i = 0; i < o->n_holders; i++) {
         (void)json_array_append_new(holders, shape_holder(o->holders[i]));
     }
-    return json_pack("{s:o,s:o,s:o,s:o,s:o,s:b}", "machine", shape_text(o->machine), "state",
+    return json_pack("{s:o,s:o,s:o,s:o,s:o,s:b,s:o*}", "machine", shape_text(o->machine), "state",
                      shape_text(o->state), "cordoned_by", shape_text_or_null(o->cordoned_by),
                      "cordon_reason", shape_text_or_null(o->cordon_reason), "holders", holders,
-                     "holders_incomplete", o->holders_incomplete);
+                     "holders_incomplete", o->holders_incomplete, "care", shape_care(o->care));
 }
 
 void shape_add_obstacles(json_t *error, const Fly__V1__Refusal *refusal)

@@ -70,7 +70,7 @@ declare -A scope_of=([Edge/Regions]=regions [Edge/Launch]=launch [Edge/Cancel]="
     [Edge/Machines]="read admin tend" [Edge/Run]="launch run" [Edge/LaunchMany]="launch run" [Edge/Want]=run
     [Edge/Logs]=run [Edge/DeleteLog]=run [AppMetrics/Read]=read [AppLogs/Retained]=run [Edge/Exec]=exec
     [Edge/Stats]=read [Edge/Upload]=run [Edge/Images]=read [Edge/PruneImages]=admin
-    [Edge/Extend]=launch [Edge/Lease]=launch [Edge/Edges]="regions launch run exec read destroy watch admin"
+    [Edge/Extend]=launch [Edge/Lease]=launch [Edge/Edges]="regions launch run exec read destroy watch admin tend"
     [Edge/BuildCaches]=read [Edge/DeleteBuildCaches]=run
     [Edge/Volumes]=read [Edge/ChangeVolume]=run
     [Edge/Releases]=read [Edge/DropReleases]="run destroy" [Edge/KeepRelease]=run
@@ -87,7 +87,7 @@ declare -A scope_of=([Edge/Regions]=regions [Edge/Launch]=launch [Edge/Cancel]="
     [Admin/Members]=read [Admin/Slices]=read [Admin/Leave]=admin [Admin/ClearSlice]=admin
     [Admin/ForgetSlice]=admin [Admin/ForgetMember]=admin [Admin/CreateJoinToken]=admin [Admin/ListJoinTokens]=admin
     [Admin/RevokeJoinToken]=admin [Admin/Reach]=admin [Keys/List]="read admin" [Keys/Change]=admin
-    [Edge/Renew]="regions launch run exec read destroy watch admin" [Edge/Invite]=admin [Edge/CreateToken]="regions launch run exec read destroy watch admin"
+    [Edge/Renew]="regions launch run exec read destroy watch admin tend" [Edge/Invite]=admin [Edge/CreateToken]="regions launch run exec read destroy watch admin tend"
     [Council/Replicas]="read admin" [Council/Settle]=admin [Council/Rescue]=admin [Work/Change]=run [Work/Read]=read
     [Upgrade/OldProcesses]=admin
     [Trash/List]=read [Trash/Restore]=run [Trash/Read]=run [Trash/Empty]=destroy
@@ -157,7 +157,7 @@ expect_text "$out" "needs a token"
 cp "$out" "$tmp/rpc"
 same_over_grpc nobody ""
 
-for scope in regions launch run exec read destroy watch admin; do
+for scope in regions launch run exec read destroy watch admin tend; do
     step "a user with $scope"
     called --token "$(token_of p1 "$scope")"
     for method in "${!scope_of[@]}"; do

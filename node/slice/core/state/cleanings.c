@@ -47,6 +47,19 @@ const struct cleaning *slice_claimed_cleaning(const struct slice_state *s, uint3
                : NULL;
 }
 
+uint64_t slice_claim_left_ms(const struct slice_state *s, uint32_t machine, uint64_t claim,
+                             uint32_t lease_s)
+{
+    const struct slice_care *care = slice_care_at(s, machine);
+    const int64_t left_ms = care->until_ms - s->core.totals.slice_ms;
+    const int64_t lease_ms = (int64_t)lease_s * 1000;
+
+    if (care->claim != claim || care->phase != CARE_RUNNING || left_ms <= 0) {
+        return 0;
+    }
+    return (uint64_t)(left_ms < lease_ms ? left_ms : lease_ms);
+}
+
 void slice_machine_care(const struct slice_state *s, uint32_t machine, struct machine_care *out)
 {
     const struct slice_machine *m = slice_machine_at(s, machine);

@@ -51,6 +51,10 @@ const struct slice_care *slice_care_at(const struct slice_state *s, uint32_t mac
 /* The cleaning that a claim would get, and the one that is claimed; NULL: there is none. */
 const struct cleaning *slice_next_cleaning(const struct slice_state *s, uint32_t machine);
 const struct cleaning *slice_claimed_cleaning(const struct slice_state *s, uint32_t machine);
+/* For how long the claimant may go on, once its claim or renewal was applied. It counts from when
+ * it sent that request, which was before the time of the last entry. */
+uint64_t slice_claim_left_ms(const struct slice_state *s, uint32_t machine, uint64_t claim,
+                             uint32_t lease_s);
 void slice_machine_care(const struct slice_state *s, uint32_t machine, struct machine_care *out);
 /* Whether the step would change the machine, if time did not matter. */
 bool slice_care_moves(const struct slice_state *s, uint32_t machine, const struct care_step *step);

@@ -126,6 +126,12 @@ rpc("MachinesFile/Apply", ADMIN, {"plan": True}, unmet="is empty")
 rpc("MachinesFile/Export", ADMIN)
 http("POST /v1/machines/{name}/cordon", ADMIN, "/v1/machines/nothing/cordon", unmet="no machine")
 http("POST /v1/machines/{name}/uncordon", ADMIN, "/v1/machines/a/uncordon")
+http("POST /v1/machines/{name}/ready", ADMIN, "/v1/machines/a/ready")
+rpc("Tending/DeclareReady", ADMIN, {"machine": "a"})
+rpc("Tending/Work", ADMIN, {"tender": {"id": 1}})
+rpc("Tending/Claim Tending/Renew", ADMIN, {"machine": "a", "claim": 1, "lease_s": 1})
+rpc("Tending/Finish", ADMIN, {"machine": "a", "claim": 1, "outcome": "CLEANING_STOPPED"})
+rpc("Tending/Report", ADMIN)
 http("GET /v1/machines/file", ADMIN)
 http("PUT /v1/machines/file", ADMIN, "/v1/machines/file?plan=true", b"name,region,cores,memory\nm1,SIN,4,8GB\n")
 
@@ -213,6 +219,10 @@ http("POST /v1/vms", USERS, body={"region": "SIN", "cores": 1, "memory": 10**7})
 
 # --- the line ---
 rpc("LineNodes/Wait LineNodes/Leave LineNodes/List LineNodes/Wake", NODES)
+rpc("""TendingNodes/Claim TendingNodes/Renew TendingNodes/Finish TendingNodes/Report TendingNodes/DeclareReady
+    TendingNodes/Tenders""", NODES)
+rpc("Tending/Status", USERS)
+http("GET /v1/tending", USERS)
 rpc("Line/List", USERS)
 rpc("Line/Wait", USERS, {"demand": {"launch": launch()}, "look": True})
 rpc("Line/Leave", USERS, {"ticket": "00"}, unmet="has not given this ticket")
