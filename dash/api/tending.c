@@ -1,6 +1,7 @@
 /* tending - the routes about cleaning and checking machines. */
 #include "client/lib/output/shape_care.h"
 #include "dash/api/api_internal.h"
+#include "dash/api/task.h"
 #include "fly/v1/tending.rpc.h"
 
 void api_declare_machine_ready(struct api *api, struct http_call *call, const char *name)

@@ -10,6 +10,7 @@
 #include "node/auth/shared_gate.h"
 #include "node/cluster/peers/releases.h"
 #include "node/inventory/cordons.h"
+#include "node/loop/node_inventory.h"
 #include "node/loop/node_parts.h"
 #include "node/server/handler.h"
 #include "node/statedir/sessions.h"
@@ -295,6 +296,7 @@ static void on_dropped(void *user, uint32_t tag)
 {
     const struct node *n = user;
 
+    node_cordon_dirty_machines(n, tag);
     if (n->dash != NULL) {
         dash_drop_slice(n->dash->dash, tag);
     }

@@ -71,6 +71,9 @@ void node_stand_in_end(struct node *n, struct standby *s);
 /* Completes the judgement of any slice, before the catalog gets it. */
 void node_stand_in_judge(struct node *n, uint32_t tag, struct catalog_slice_state *state);
 
+/* node_removal.c. The catalog is about to drop this slice, whose cleanings are lost with it. */
+void node_cordon_dirty_machines(const struct node *n, uint32_t tag);
+
 /* fencing.c. The catalog's `lease_unknown`. */
 void node_remember_lease(void *node, uint32_t slice, const struct catalog_machine *m);
 /* Adds a page of leases to the reply, which borrows them until the next call. */

@@ -7,6 +7,7 @@
 #include "node/cluster/peers/answer.h"
 #include "node/inventory/assign.h"
 #include "node/inventory/cordons.h"
+#include "node/loop/node_inventory.h"
 #include "node/loop/node_parts.h"
 #include "node/server/handler.h"
 #include "node/slice/core/state/cleanings.h"
@@ -42,14 +43,30 @@ static bool is_cleared(const struct front *f, uint32_t tag, const char *machine,
            (!retires || (ledger_flags(front_ledger(f), tag, machine) & LEDGER_OF_CLUSTER) == 0);
 }
 
+static const struct cordon_note not_cleaned = {
+    .author = "flylight", .reason = "not cleaned: its peer was removed after a reservation"};
+
+void node_cordon_dirty_machines(const struct node *n, uint32_t tag)
+{
+    struct catalog_machine m;
+
+    for (uint64_t at = 0;
+         n->front != NULL && n->tag != 0 && catalog_machine_next(n->catalog, tag, &at, &m);) {
+        const bool is_used = m.memory_free_bytes < m.memory_bytes && m.care->state != CARE_DOWN;
+        if (is_used && (m.care->clean_s != 0 || m.care->state != CARE_NONE)) {
+            (void)cordons_begin(front_ledger(n->front), tag,
+                                (struct ledger_machine){m.name, m.region, m.address}, not_cleaned,
+                                host_now().wall_ms);
+        }
+    }
+}
+
 /* The slice cannot wait for a cleaning that may never succeed, so a cordon keeps the machine closed
  * wherever it appears next. */
 static void abandon_cleanings(struct front *f, const struct slice_state *s, uint32_t slot,
                               struct owner_now now)
 {
     const uint32_t tag = slice_totals(s)->tag;
-    const struct cordon_note note = {
-        .author = "flylight", .reason = "not cleaned: its peer was removed after a reservation"};
     struct owner_call call = {.kind = OWNER_MACHINE,
                               .machine_change = OWNER_MACHINE_CARE,
                               .ticket = ticket_encode((struct ticket){.kind = TICKET_QUIET}),
@@ -57,7 +74,7 @@ static void abandon_cleanings(struct front *f, const struct slice_state *s, uint
 
     (void)fly_copy_string(call.name, sizeof call.name, slice_machine_at(s, slot)->name);
     if (slice_care_at(s, slot)->phase != CARE_STOPPING &&
-        cordons_begin(front_ledger(f), tag, assign_locate(front_ledger(f), s, slot), note,
+        cordons_begin(front_ledger(f), tag, assign_locate(front_ledger(f), s, slot), not_cleaned,
                       now.wall_ms)) {
         struct owner_call cordon = call;
         cordon.machine_change = OWNER_MACHINE_CORDON;

@@ -10,6 +10,7 @@
 #include "node/server/forward.h"
 #include "node/server/version_gate.h"
 #include "node/tending/feature_state.h"
+#include "proto/base/check.h"
 #include "proto/base/id.h"
 
 enum { RESULTS_MAX = 256 };

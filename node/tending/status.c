@@ -7,6 +7,7 @@
 #include "node/server/pool.h"
 #include "node/server/version_gate.h"
 #include "node/tending/feature_state.h"
+#include "proto/base/check.h"
 #include "proto/model/machine.h"
 #include "proto/model/machine_labels.h"
 

@@ -11,6 +11,7 @@
 #include "node/server/version_gate.h"
 #include "node/slice/core/state/cleanings.h"
 #include "node/tending/feature_state.h"
+#include "proto/base/check.h"
 #include "proto/base/id.h"
 
 /* What the four requests have in common. */

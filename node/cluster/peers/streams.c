@@ -550,9 +550,9 @@ void streams_forget(struct streams *s, uint32_t tag)
 
     if (st != NULL && !st->forgotten) {
         st->forgotten = true;
-        catalog_drop_slice(s->config.catalog, tag);
-        if (s->config.observer.dropped != NULL) {
+        if (s->config.observer.dropped != NULL) { /* it may still read the slice's machines */
             s->config.observer.dropped(s->config.observer.user, tag);
         }
+        catalog_drop_slice(s->config.catalog, tag);
     }
 }

@@ -1,4 +1,4 @@
-/* The columns `devices` and `gpus`. Releases without devices loaded all of these files. */
+/* The columns `devices`, `gpus` and `clean`. Releases without them loaded all of these files. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -78,9 +78,37 @@ static void test_columns(void **state)
     }
 }
 
+static void test_clean(void **state)
+{
+    static const struct {
+        const char *text;
+        uint32_t clean_s;
+        size_t warnings;
+    } files[] = {
+        {FILE_WITH("clean", "10m"), 600, 0},   {FILE_WITH("Clean", "1h30m"), 5400, 0},
+        {FILE_WITH("clean", "500ms"), 1, 0},   {FILE_WITH("clean", ""), 0, 0},
+        {FILE_WITH("clean", "-"), 0, 0},       {FILE_WITH("clean", "yes"), 0, 1},
+        {FILE_WITH("clean", "10"), 0, 1},      {FILE_WITH("clean", "25h"), 0, 1},
+        {FILE_WITH("clean", "caf\351"), 0, 1},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(files); i++) {
+        struct inventory inventory = {0};
+        struct fly_error error;
+        const struct fly_bytes text = {(const uint8_t *)files[i].text, strlen(files[i].text)};
+        assert_int_equal(inventory_load_regions(&inventory, "", &error), FLY_OK);
+        assert_int_equal(inventory_parse_machines(&inventory, "m.csv", text, &error), FLY_OK);
+        assert_int_equal(inventory.machines[0].clean_s, files[i].clean_s);
+        assert_int_equal(inventory.warning_count, files[i].warnings);
+        inventory_fini(&inventory);
+    }
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_columns)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_columns),
+                                       cmocka_unit_test(test_clean)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
