@@ -405,25 +405,6 @@ static json_t *member_of(const struct dash_member *m)
         "slices", slices_of(m), "http", shape_text_or_null(m->http));
 }
 
-/* Newest first. */
-static json_t *node_changes_of(struct dash_state *state)
-{
-    struct dash_node_change changes[DASH_NODE_CHANGES_MAX];
-    json_t *array = json_array();
-
-    (void)pthread_mutex_lock(&state->lock);
-    const uint64_t count = state->node_change_count;
-    memcpy(changes, state->node_changes, sizeof changes);
-    (void)pthread_mutex_unlock(&state->lock);
-    for (uint64_t age = 1; age <= count && age <= DASH_NODE_CHANGES_MAX; age++) {
-        const struct dash_node_change *c = &changes[(count - age) % DASH_NODE_CHANGES_MAX];
-        api_append(&array,
-                   json_pack("{s:o,s:s,s:o}", "name", shape_text(c->name), "state",
-                             c->died ? "dead" : "alive", "time", shape_time_or_null(c->time_ms)));
-    }
-    return array;
-}
-
 void api_get_members(struct api *api, struct http_call *call, const char *rest)
 {
     struct dash_state *state = api->state;
@@ -448,8 +429,7 @@ void api_get_members(struct api *api, struct http_call *call, const char *rest)
         api_append(&array, member_of(&copies[i]));
     }
     free(copies);
-    api_reply(call, 200, NULL,
-              json_pack("{s:o,s:o}", "members", array, "changes", node_changes_of(state)));
+    api_reply(call, 200, NULL, json_pack("{s:o}", "members", array));
 }
 
 void api_get_limits(struct api *api, struct http_call *call, const char *rest)

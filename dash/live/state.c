@@ -85,32 +85,6 @@ static bool member_same(const struct dash_member *told, const struct dash_member
     return same;
 }
 
-static bool is_dead(const struct dash_member *m)
-{
-    return strcmp(m->state, "dead") == 0;
-}
-
-/* Both lists are sorted by name. */
-static void note_deaths(struct dash_state *state, const struct dash_member *members, size_t count)
-{
-    for (size_t i = 0, k = 0; i < count; i++) {
-        const struct dash_member *now = &members[i];
-        while (k < state->member_count && strcmp(state->members[k].name, now->name) < 0) {
-            k++;
-        }
-        const bool is_known =
-            k < state->member_count && strcmp(state->members[k].name, now->name) == 0;
-        const bool was_dead = is_known && is_dead(&state->members[k]);
-        k += is_known;
-        if (was_dead ? strcmp(now->state, "alive") == 0 : is_dead(now)) {
-            struct dash_node_change *change =
-                &state->node_changes[state->node_change_count++ % DASH_NODE_CHANGES_MAX];
-            *change = (struct dash_node_change){.died = !was_dead, .time_ms = now->since_ms};
-            (void)fly_copy_string(change->name, sizeof change->name, now->name);
-        }
-    }
-}
-
 bool dash_state_members(struct dash_state *state, const struct dash_member *members, size_t count)
 {
     if (count > DASH_MEMBERS_MAX) {
@@ -123,7 +97,6 @@ bool dash_state_members(struct dash_state *state, const struct dash_member *memb
     if (same) {
         return false;
     }
-    note_deaths(state, members, count);
     if (count > 0) {
         memcpy(state->members, members, count * sizeof *members);
     }

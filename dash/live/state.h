@@ -19,15 +19,6 @@
 
 enum { DASH_EVENTS_MAX = 1024 }; /* the latest, kept for who comes */
 
-enum { DASH_NODE_CHANGES_MAX = 64 };
-
-/* A node that has died, or has returned from that. No slice has an event for either. */
-struct dash_node_change {
-    char name[FLY_NAME_SIZE];
-    bool died;
-    int64_t time_ms;
-};
-
 /* What the dash was last told of a slice's owner, and when. */
 struct dash_heard {
     uint32_t slice;
@@ -45,9 +36,7 @@ struct dash_state {
     struct dash_member *members; /* DASH_MEMBERS_MAX */
     size_t member_count;
     uint64_t members_version; /* moves on when something of a member changed */
-    struct dash_node_change node_changes[DASH_NODE_CHANGES_MAX]; /* ring */
-    uint64_t node_change_count;                                  /* ever */
-    struct host_facts *hosts;                                    /* HOST_FACTS_MAX */
+    struct host_facts *hosts; /* HOST_FACTS_MAX */
     uint32_t host_count;
     struct dash_cordons cordons;
     struct dash_heard *heard; /* PICTURE_SLICES_MAX */
