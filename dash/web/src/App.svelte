@@ -12,9 +12,11 @@
   import { checks } from './lib/checks.svelte'
   import { count } from './lib/format'
   import { listen } from './lib/keys'
+  import { lab, watchLab } from './lib/lab.svelte'
   import { fleet, live } from './lib/live.svelte'
   import { INSIDE, NUMBERED, PAGES, PLACES, route, type View } from './lib/route.svelte'
   import { keepSignedIn, link } from './lib/session.svelte'
+  import { forgetUser } from './lib/signout'
   import { theme } from './lib/theme.svelte'
   import { worst } from './lib/trouble'
   import { trouble } from './lib/unwell.svelte'
@@ -82,7 +84,18 @@
     document.title = `${title} – Flylight${live.node.name === '' ? '' : ` on ${live.node.name}`}`
   })
 
-  const Shown = $derived(loaded[route.view])
+  const isBare = $derived(apps.loaded && apps.all.length === 0)
+  /** The cluster hands out machines, and has no apps. */
+  const isLab = $derived(isBare && lab.hasMachines === true)
+  watchLab()
+  $effect.pre(() => {
+    if (route.isOpening && lab.hasMachines !== null && (apps.loaded || apps.error !== '')) {
+      untrack(() => route.open(isLab ? '/reservations' : '/'))
+    }
+  })
+  const isUndecided = $derived(route.isOpening && isBare && live.link === 'live' && live.machines > live.members.length)
+
+  const Shown = $derived(isUndecided ? undefined : loaded[route.view])
   /** "/" was pressed before the view came that has the field. */
   let finding = false
   function find(): boolean {
@@ -129,7 +142,14 @@
   $effect(() => (live.link === 'live' ? untrack(() => checks.watch()) : undefined))
   $effect(() => (live.link === 'live' && link.invite === '' ? untrack(keepSignedIn) : undefined))
   /** On a small screen these are tabs, and the others stand behind "More". */
-  const TABS: readonly View[] = ['overview', 'apps', 'backups', 'machines']
+  const tabs = $derived<readonly View[]>(
+    isLab ? ['overview', 'machines', 'reservations', 'history'] : lab.hasMachines === true ? ['overview', 'apps', 'backups', 'machines', 'reservations'] : ['overview', 'apps', 'backups', 'machines'],
+  )
+  $effect(() => {
+    if (live.link === 'signedout') {
+      untrack(forgetUser)
+    }
+  })
 </script>
 
 {#snippet mark(tone: 'bad' | 'warn' | null)}
@@ -199,12 +219,12 @@
     </main>
 
     <nav class="tabs" aria-label="Views">
-      {#each PLACES.filter((place) => TABS.includes(place.view)) as place (place.view)}
+      {#each PLACES.filter((place) => tabs.includes(place.view)) as place (place.view)}
         <a href={place.path} aria-current={here === place.view ? 'page' : undefined}
           >{@render entry(place.view, place.view === 'backups' ? 'Data' : place.title, true)}</a
         >
       {/each}
-      <button aria-current={TABS.includes(here) ? undefined : 'page'} onclick={() => open('more')}>
+      <button aria-current={tabs.includes(here) ? undefined : 'page'} onclick={() => open('more')}>
         <NavIcon icon="more" /><span>More</span><span class="count">{@render mark(worst(trouble.all, 'members') ?? worst(trouble.all, 'vms') ?? worst(trouble.all, 'settings'))}</span>
       </button>
     </nav>
@@ -374,7 +394,8 @@
       inset: auto 0 0;
       z-index: 20;
       display: grid;
-      grid-template-columns: repeat(5, 1fr);
+      grid-auto-columns: 1fr;
+      grid-auto-flow: column;
       padding-bottom: env(safe-area-inset-bottom);
       border-top: 1px solid var(--line);
       background: var(--side);

@@ -2,7 +2,6 @@
 import { expect, test } from 'vitest'
 import { vmOf } from '../src/lib/api'
 import { endOf, left, untilText } from '../src/lib/holding'
-import { searchQuery } from '../src/lib/machines'
 import { freeAt, holdersByMachine, spanFor, SPANS, ticks } from '../src/lib/timeline'
 
 const HOUR = 3_600_000
@@ -45,10 +44,4 @@ test('one long reservation does not decide the span', () => {
 
 test('the time that is left is never more than there is', () => {
   expect([-5, 59_999, 2 * HOUR - 1, 2 * HOUR, 76.5 * HOUR].map(left)).toEqual(['0 s', '59 s', '1 h 59 min', '2 h', '3 d 4 h'])
-})
-
-test('a search with = is a list of conditions', () => {
-  expect(searchQuery(' gpu,Rack!=3 ')).toEqual({ where: 'gpu,Rack!=3' })
-  expect(searchQuery('rack')).toEqual({ search: 'rack' })
-  expect(searchQuery(' ')).toEqual({})
 })

@@ -67,7 +67,7 @@ test("the user's quota ends the wait, with its reason", async () => {
   line = () => place(true)
   launch = () => refusal(429, 'QUOTA')
   await vi.advanceTimersByTimeAsync(10_000)
-  expect([keys.length, reserving.requests[0]?.error]).toEqual([1, 'QUOTA'])
+  expect([keys.length, reserving.requests[0]?.error]).toEqual([1, 'QUOTA.'])
 })
 
 test('a request that gets no place does not overtake the line', async () => {
@@ -77,4 +77,19 @@ test('a request that gets no place does not overtake the line', async () => {
   const result = reserving.reserve(SPEC, true).catch(String)
   await vi.advanceTimersByTimeAsync(30_000)
   expect([await result, keys]).toEqual(['ApiError: QUOTA', []])
+})
+
+test('a second press takes no second place', async () => {
+  const reserving = await waiting()
+  await expect(reserving.reserve(SPEC, true)).rejects.toThrow('already wait')
+  expect(reserving.requests).toHaveLength(1)
+})
+
+test("a user's request ends with the session, and launches nothing for the next user", async () => {
+  const reserving = await waiting()
+  const { forgetUser } = await import('../src/lib/signout')
+  forgetUser()
+  line = () => place(true)
+  await vi.advanceTimersByTimeAsync(30_000)
+  expect([reserving.requests, keys]).toEqual([[], []])
 })

@@ -30,7 +30,7 @@ try {
       await context.request.post(`${url}/v1/session`, { data: { token } })
       const page = await context.newPage()
       await page.addInitScript(probe, apps)
-      await page.goto(url)
+      await page.goto(`${url}/overview`)
       const ms = await (await page.waitForFunction(() => window.loadedMs, null, { polling: 200, timeout: 60_000 })).jsonValue()
       if (i >= 0) {
         times.push(ms) // the first turn warms the browser up

@@ -151,7 +151,7 @@ async function withPage(url, path, run) {
     // the browser's own start is no part of the page's, nor is a question that would be asked within the page
     await sleep(WARM_MS)
     const seen = page.waitForEvent('console', { predicate: (message) => message.text() === SEEN })
-    await page.goto(`${url}${path}`, { waitUntil: 'commit' })
+    await page.goto(`${url}${path === '/' ? '/overview' : path}`, { waitUntil: 'commit' })
     await seen
     const result = await run(page, context)
     return { ...result, errors: errors.slice(0, 5) }

@@ -13,3 +13,24 @@ browse() {
     timeout --preserve-status -k 5 "$2" node "$root/tests/e2e/lib/web/$1.mjs" >"$out" 2>"$err" || fail "the browser's part"
     cat "$out"
 }
+
+# direct SCRIPT SECONDS [PREFIX...] - the same for a script that calls order(): this shell then runs that function,
+# because it owns the nodes. PREFIX runs the browser elsewhere, such as in a network namespace.
+direct() {
+    local words orders answers browser
+    mkfifo "$tmp/orders" "$tmp/answers"
+    "${@:3}" timeout --preserve-status -k 5 "$2" node "$root/tests/e2e/lib/web/$1.mjs" \
+        >"$tmp/orders" <"$tmp/answers" 2>"$tmp/browser.err" &
+    browser=$!
+    exec {orders}<"$tmp/orders" {answers}>"$tmp/answers"
+    while read -r -u "$orders" -a words; do
+        if [ "${words[0]:-}" = order ]; then
+            "${words[@]:1}" {orders}<&- {answers}>&-
+            echo >&"$answers"
+        else
+            echo "${words[*]}"
+        fi
+    done
+    exec {orders}<&- {answers}>&-
+    wait "$browser" || fail "the browser's part: $(cat "$tmp/browser.err")"
+}

@@ -41,8 +41,21 @@ export interface Detail {
   readonly memory: number
   readonly memoryFree: number
   readonly cordoned: boolean
-  /** "free", "full" or "cordoned". Fleet.unreachable overrides it. */
+  /** "free", "full", "cleaning", "down" or "cordoned". Fleet.unreachable overrides it. */
   readonly state: string
+}
+
+/** Why a machine, or a part of it, is closed although nobody holds it. */
+export interface Care {
+  /** "cleaning", "cleaning_shares" or "down". */
+  readonly state: string
+  readonly sinceMs: number
+  /** Of a cleaning: "waiting", "running", "paused" or "stopping". */
+  readonly phase: string
+  readonly failures: number
+  /** Of the last failed cleaning, or of the failed check. */
+  readonly output: string
+  readonly lastOwner: string
 }
 
 export interface Change {

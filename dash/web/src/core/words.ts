@@ -23,6 +23,11 @@ export function isCordoned(cell: number): boolean {
   return (cell & CELL_CORDONED) !== 0
 }
 
+/** A machine in this state has no holder, but takes none until it is clean and works. */
+export function isTended(state: string): boolean {
+  return state === 'cleaning' || state === 'down'
+}
+
 /** The machine's owner cannot be asked: what is shown of it was true when it was last heard. */
 export function isUnreachable(fleet: Pick<Fleet, 'unreachable'>, index: number): boolean {
   return (((fleet.unreachable[index >> 3] ?? 0) >> (index & 7)) & 1) !== 0
@@ -56,9 +61,9 @@ export function bytesText(bytes: number): string {
 }
 
 export function detailText(detail: Detail): string {
-  const cordoned = detail.cordoned ? ', cordoned' : ''
+  const cordoned = detail.cordoned ? ', cordoned' : isTended(detail.state) ? `, ${detail.state}` : ''
   return (
-    `${detail.coresFree} of ${detail.cores} cores free, ` +
+    `${detail.coresFree} of ${detail.cores} ${detail.cores === 1 ? 'core' : 'cores'} free, ` +
     `${bytesText(detail.memoryFree)} of ${bytesText(detail.memory)} memory free${cordoned}`
   )
 }

@@ -3,7 +3,7 @@
  * the session's cookie; every failure becomes one ApiError with the server's own words.
  */
 import { apiUrl, takeAnswer } from '../core/early'
-import type { Change, Program, Terms, Vm, Who } from '../core/types'
+import type { Care, Change, Program, Terms, Vm, Who } from '../core/types'
 import type { Page } from './history'
 import { plain, type Notice } from './progress'
 import { reachable } from './reach'
@@ -17,6 +17,8 @@ export class ApiError extends Error {
   readonly retryAfterS: number
   /** The VM that a drain has launched in place of the one that was asked for. */
   replacedBy = ''
+  /** All members of the response's `error`. */
+  fields: Json = {}
 
   constructor(status: number, code: string, message: string, hint: string, retryable: boolean, retryAfterS: number) {
     super(message)
@@ -41,6 +43,10 @@ export function text(from: Json, name: string): string {
 export function texts(from: Json, name: string): string[] {
   const value = from[name]
   return Array.isArray(value) ? value.map(String) : []
+}
+export function objects(from: Json, name: string): Json[] {
+  const value = from[name]
+  return Array.isArray(value) ? value.filter(isObject) : []
 }
 export function number(from: Json, name: string): number {
   const value = from[name]
@@ -115,6 +121,7 @@ async function answerOf(response: Response): Promise<Json> {
     error['retryable'] === true,
     Number.isFinite(after) ? after : 0,
   )
+  refusal.fields = error
   refusal.replacedBy = text(error, 'replaced_by')
   throw refusal
 }
@@ -198,6 +205,13 @@ function releaseOf(from: Json): number {
 export function devicesText(machine: Json): string {
   const kinds = Object.entries(isObject(machine['devices']) ? machine['devices'] : {})
   return kinds.flatMap(([kind, share]) => (isObject(share) ? `${kind} ${number(share, 'free')}/${number(share, 'total')} free` : [])).join(', ')
+}
+
+export function careOf(machine: Json): Care | null {
+  const care = machine['care']
+  return isObject(care)
+    ? { state: text(care, 'state'), sinceMs: time(care, 'since'), phase: text(care, 'phase'), failures: number(care, 'failures'), output: text(care, 'output'), lastOwner: text(care, 'last_owner') }
+    : null
 }
 
 function termsOf(from: Json): Terms {
@@ -379,6 +393,8 @@ export interface Host {
 export interface MachineFacts {
   /** Null: no node runs on the machine, or none has reported. */
   readonly host: Host | null
+  readonly isHost: boolean
+  readonly care: Care | null
   readonly labels: readonly string[]
   readonly address: string
   readonly devices: string
@@ -395,6 +411,8 @@ export async function factsOf(index: number): Promise<MachineFacts | null> {
   }
   return {
     host: hostFrom(machine['host']),
+    isHost: machine['is_host'] === true,
+    care: careOf(machine),
     labels: texts(machine, 'labels'),
     address: text(machine, 'address'),
     devices: devicesText(machine),

@@ -33,6 +33,11 @@ export function plural(n: number, one: string, many = `${one}s`): string {
   return `${count(n)} ${n === 1 ? one : many}`
 }
 
+/** "1 of 3 machines is" or "2 of 3 machines are". */
+export function someAre(some: number, all: number, one: string): string {
+  return `${count(some)} of ${plural(all, one)} ${some === 1 || all === 1 ? 'is' : 'are'}`
+}
+
 /** One word of a command to paste, whatever stands in it. */
 export function word(text: string): string {
   return /^[\w.-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`

@@ -1,8 +1,8 @@
 /*
- * holding - who has a machine and until when, or why it is cordoned. Pure.
+ * holding - who has a machine and until when, or why it is closed. Pure.
  */
-import type { Terms, Vm } from '../core/types'
-import { dayClock } from './format'
+import type { Care, Terms, Vm } from '../core/types'
+import { dayClock, plural } from './format'
 
 /** When the VM ends at the latest. Infinity: it has no end. Null: the page does not know yet. */
 export function endOf(vm: Vm): number | null {
@@ -63,4 +63,21 @@ export function byEnd(a: Vm, b: Vm): number {
 /** "Cordoned by ada: bad disk" */
 export function cordonText(cordon: { readonly cordonedBy: string; readonly cordonReason: string }): string {
   return `Cordoned${cordon.cordonedBy && ` by ${cordon.cordonedBy}`}${cordon.cordonReason && `: ${cordon.cordonReason}`}`
+}
+
+const PHASES: Readonly<Record<string, string>> = {
+  waiting: ': no cleaner has begun yet',
+  paused: ': the next attempt follows',
+  stopping: ': it opens when its cleaner has stopped',
+}
+
+/** "Down since 14:02: its check fails with “no route to host”" */
+export function careText({ state, sinceMs, phase, failures, output, lastOwner }: Care, now: number): string {
+  const since = `since ${clock(sinceMs, now)}`
+  const said = output && ` with “${output}”`
+  if (state === 'down') {
+    return `Down ${since}: its check fails${said}`
+  }
+  const failed = failures > 0 ? `. ${plural(failures, 'attempt')} failed${said}` : ''
+  return `Cleaning ${state === 'cleaning' ? '' : 'a share '}${since}${lastOwner && `, after ${lastOwner}'s reservation`}${PHASES[phase] ?? ''}${failed}`
 }

@@ -13,7 +13,7 @@ const EVERY_MS = 10_000
 export function watchHost(machine: () => number | undefined, name?: () => string): { readonly value: Host | null | undefined; readonly facts: MachineFacts | null | undefined } {
   let facts = $state.raw<MachineFacts | null>()
   const index = $derived(machine())
-  const changed = $derived(name && live.changes.find((change) => change.machine === name() && (change.vm === '' || facts?.devices))?.seq)
+  const changed = $derived(name && live.changes.find((change) => change.machine === name() && (change.vm === '' || facts?.devices || (change.type === 'vm_destroyed' && facts?.isHost === false)))?.seq)
   let asked = 0
   $effect(() => {
     const of = index

@@ -5,6 +5,7 @@
  */
 import { ApiError, isLost, launchVm, limits, mintKey, oneVm, type Launched, type Limits, type Spec } from './api'
 import { kept, keep } from './kept'
+import { launchRefusalText } from './refusal'
 import { route } from './route.svelte'
 import { vms } from './vms.svelte'
 
@@ -108,10 +109,9 @@ class Launcher {
       }
     } catch (thrown) {
       const error = thrown instanceof ApiError ? thrown : new ApiError(0, 'ERROR', String(thrown), '', false, 0)
-      this.message = error.message
-      this.hint = error.hint
+      this.message = launchRefusalText(error, Date.now())
       if (isLost(error)) {
-        this.hint = `The launch may have succeeded. Run flyrpc cancel ${key} to find the VM or cancel the launch. ${error.hint}`
+        this.hint = `The launch may have succeeded. Run flyrpc cancel ${key} to find the VM or cancel the launch.`
       }
       this.#ended('failed', null, error.retryAfterS * 1000)
     }

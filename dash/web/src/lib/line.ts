@@ -20,12 +20,17 @@ export interface Waiter {
   readonly wants: string
 }
 
+/** What the cluster gives a reservation that asks only for devices. */
+export const MEMORY_MIN = 1e6
+
 /** "a whole machine with gpu=a100 in FRA" */
 export function demandText(spec: Spec): string {
-  const size = spec.whole_machine === true ? 'a whole machine' : `${plural(spec.cores ?? 0, 'core')} and ${bytes(spec.memory ?? 0)}`
+  const cores = spec.cores ? plural(spec.cores, 'core') : ''
+  const memory = (spec.memory ?? 0) > MEMORY_MIN || !spec.devices ? bytes(spec.memory ?? 0) : ''
+  const parts = spec.whole_machine === true ? ['a whole machine'] : memory === '' && (spec.cores ?? 0) <= 1 ? [] : [cores, memory]
+  const size = [...parts, spec.devices && `the devices ${spec.devices}`].filter((part) => part).join(' and ')
   return [
     (spec.count ?? 1) > 1 ? `${spec.count} × ${size}` : size,
-    spec.devices && `and the devices ${spec.devices}`,
     spec.where && `with ${spec.where}`,
     spec.candidates?.length && `(${spec.candidates.join(', ')})`,
     spec.region && spec.region.toLowerCase() !== 'any' && `in ${spec.region}`,

@@ -1,29 +1,50 @@
 /*
  * machines - the rows of GET /v1/machines, which have what the live picture lacks: labels, devices and cordons' reasons.
  */
-import { ask, devicesText, isObject, number, text, texts, type Json } from './api'
+import type { Care } from '../core/types'
+import { ask, careOf, isObject, number, objects, text, texts, type Json } from './api'
+import { MEMORY_MIN } from './line'
+
+export interface DeviceShare {
+  readonly kind: string
+  readonly free: number
+  readonly total: number
+}
 
 export interface MachineRow {
   readonly index: number
   readonly name: string
   readonly region: string
   readonly slice: string
-  /** "free", "full", "cordoned" or "unreachable". */
+  /** "free", "full", "cleaning", "down", "cordoned" or "unreachable". */
   readonly state: string
   readonly inUse: boolean
   readonly isHost: boolean
   readonly labels: readonly string[]
-  readonly devices: string
+  readonly address: string
+  readonly devices: readonly DeviceShare[]
+  /** Even a reservation of devices alone takes a little memory. */
+  readonly hasMemory: boolean
+  /** It is cleaned after each reservation. */
+  readonly cleans: boolean
+  readonly care: Care | null
   readonly cordonedBy: string
   readonly cordonReason: string
 }
 
 const PAGE = 1000
 
-/** A text with "=" is a list of conditions, as for --where. Any other text is a part of a name or a label. */
-export function searchQuery(search: string): Record<string, string> {
-  const trimmed = search.trim()
-  return trimmed === '' ? {} : trimmed.includes('=') ? { where: trimmed } : { search: trimmed }
+export interface Found {
+  readonly rows: MachineRow[]
+  /** There may be more. */
+  readonly more: boolean
+  /** The search as a launch's conditions. Empty: it has other words too. */
+  readonly where: string
+}
+
+function sharesOf(machine: Json): DeviceShare[] {
+  const kinds = Object.entries(isObject(machine['devices']) ? machine['devices'] : {})
+  return kinds.flatMap(([kind, share]) => (isObject(share) ? { kind, free: number(share, 'free'), total: number(share, 'total') } : []))
 }
 
 function rowOf(from: Json): MachineRow {
@@ -34,30 +55,35 @@ function rowOf(from: Json): MachineRow {
     slice: text(from, 'slice'),
     state: text(from, 'state'),
     inUse: number(from, 'memory_free') < number(from, 'memory'),
-    isHost: isObject(from['host']),
+    isHost: from['is_host'] === true,
     labels: texts(from, 'labels'),
-    devices: devicesText(from),
+    address: text(from, 'address'),
+    devices: sharesOf(from),
+    hasMemory: number(from, 'memory_free') >= MEMORY_MIN,
+    cleans: number(from, 'clean_s') > 0,
+    care: careOf(from),
     cordonedBy: text(from, 'cordoned_by'),
     cordonReason: text(from, 'cordon_reason'),
   }
 }
 
-/** The first `max` machines that match, and whether there may be more. */
-export async function listMachines(query: Record<string, string>, max: number): Promise<{ rows: MachineRow[]; more: boolean }> {
+/** The first `max` machines that match. */
+export async function listMachines(query: Record<string, string>, max: number): Promise<Found> {
   const rows: MachineRow[] = []
   const parameters = new URLSearchParams({ ...query, reservations: 'false' })
   for (;;) {
     parameters.set('limit', String(Math.min(PAGE, max - rows.length)))
     const answer = await ask('GET', `/v1/machines?${parameters}`)
-    rows.push(...(Array.isArray(answer['machines']) ? answer['machines'].filter(isObject).map(rowOf) : []))
+    rows.push(...objects(answer, 'machines').map(rowOf))
     const next = text(answer, 'next')
     if (next === '' || rows.length >= max) {
-      return { rows, more: next !== '' }
+      return { rows, more: next !== '', where: text(answer, 'search_where') }
     }
     parameters.set('after', next)
   }
 }
 
-export function searchMachines(search: string, region: string, max: number): ReturnType<typeof listMachines> {
-  return listMachines({ ...searchQuery(search), ...(region === '' ? {} : { region }) }, max)
+/** The server has the rule for `search`. */
+export function searchMachines(search: string, region: string, max: number): Promise<Found> {
+  return listMachines({ ...(search === '' ? {} : { search }), ...(region === '' ? {} : { region }) }, max)
 }

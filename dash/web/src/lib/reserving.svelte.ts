@@ -1,17 +1,18 @@
 /*
  * reserving - this page's requests for a reservation. A request respects the line, as `flyrpc reserve` does. One that
- * waits keeps its place in every view, until the page is closed.
+ * waits keeps its place in every view, until the page is closed or its user signs out.
  */
 import type { Vm } from '../core/types'
-import { ApiError, isLost, launchVm, mintKey, reasonOf, type Spec } from './api'
-import { leave, stand, type Standing } from './line'
+import { ApiError, isLost, launchVm, mintKey, type Spec } from './api'
+import { demandText, leave, stand, type Standing } from './line'
+import { isNoRoom, launchRefusalText } from './refusal'
+import { onSignOut } from './signout'
 import { vms } from './vms.svelte'
 
 const TRIES = 4
 const PAUSE_MS = 1000
 /** How long a waiter gives the line to return before each launch without a turn. */
 const BLIND_MS = 10_000
-const NO_ROOM = new Set(['REGION_FULL', 'CORDONED'])
 
 export class Request {
   /** 0: the line has not answered. */
@@ -70,6 +71,9 @@ class Reserving {
 
   /** Returns the VM, or null if the request now waits. Throws if it is refused. */
   async reserve(spec: Spec, waits: boolean): Promise<Vm | null> {
+    if (this.requests.some((one) => one.error === '' && demandText(one.spec) === demandText(spec) && one.spec.name === spec.name)) {
+      throw new Error('You already wait for this. To ask for a second one, give it another name.')
+    }
     const standing = await ask(spec, { look: true })
     const isBehind = standing?.turn === false && (waits || standing.position > 1) // a new line gives no turn yet
     if (isBehind && !waits) {
@@ -79,7 +83,7 @@ class Reserving {
       try {
         return await launch(spec, standing)
       } catch (thrown) {
-        if (!waits || !(thrown instanceof ApiError) || !NO_ROOM.has(thrown.code)) {
+        if (!waits || !isNoRoom(thrown)) {
           throw thrown
         }
       }
@@ -115,7 +119,7 @@ class Reserving {
         standing = request.cancelled ? null : await this.#stay(request, tries)
       }
     } catch (thrown) {
-      request.error = reasonOf(thrown)
+      request.error = launchRefusalText(thrown, Date.now())
     }
     if (request.ticket !== '') {
       await leave(request.ticket)
@@ -127,7 +131,7 @@ class Reserving {
       await launch(request.spec, standing, request)
       this.dismiss(request)
     } catch (thrown) {
-      if (!(thrown instanceof ApiError && (NO_ROOM.has(thrown.code) || isOutage(thrown)))) {
+      if (!isNoRoom(thrown) && !isOutage(thrown)) {
         throw thrown
       }
       await sleep(PAUSE_MS)
@@ -138,7 +142,7 @@ class Reserving {
     try {
       return await ask(request.spec, request.ticket === '' ? {} : { ticket: request.ticket, refused })
     } catch (thrown) {
-      if (!(thrown instanceof ApiError && thrown.code === 'KEY_EXPIRED')) {
+      if (request.cancelled || !(thrown instanceof ApiError && thrown.code === 'KEY_EXPIRED')) {
         throw thrown
       }
       request.ticket = '' // the place has ended, as while a laptop sleeps
@@ -148,3 +152,4 @@ class Reserving {
 }
 
 export const reserving = new Reserving()
+onSignOut(() => reserving.requests.forEach((request) => reserving.dismiss(request)))

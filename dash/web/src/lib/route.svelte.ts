@@ -57,6 +57,7 @@ export const PAGES: readonly Place[] = [
 
 /** Addresses that people have kept, and where the same is now. */
 const MOVED: Readonly<Record<string, string>> = {
+  '/overview': '/',
   '/fleet': '/machines',
   '/map': '/useless',
   '/launch': '/vms',
@@ -78,6 +79,8 @@ export function parse(path: string): { view: View; id: string } {
   return { view: PAGES.find((place) => place.path === path)?.view ?? 'missing', id: '' }
 }
 
+const CHOSEN = 'chosen'
+
 class Route {
   view = $state<View>('overview')
   /** Of /vm/ID, and the name of /app/NAME and /machine/NAME. */
@@ -86,9 +89,13 @@ class Route {
   /** Counts navigations to another path: the shell then moves the focus to the heading. */
   moves = $state(0)
 
+  /** The address names no view, so the shell may choose the first one. A reload keeps the history's state, and the view. */
+  isOpening = $state(window.location.pathname === '/' && window.location.search === '' && window.history.state === null)
+
   constructor() {
     this.#read()
     window.addEventListener('popstate', () => {
+      this.isOpening = false
       this.#read()
       this.moves++
     })
@@ -98,7 +105,7 @@ class Route {
     const { pathname, search } = window.location
     const now = address(pathname, search)
     if (now !== pathname + search) {
-      window.history.replaceState(null, '', now)
+      window.history.replaceState(CHOSEN, '', now)
     }
     const { view, id } = parse(window.location.pathname)
     this.view = view
@@ -108,12 +115,20 @@ class Route {
 
   /** `inPlace`: only a part of the view changes, so the focus and the scroll position stay. */
   go(to: string, inPlace = false): void {
-    window.history.pushState(null, '', to)
+    this.isOpening = false
+    window.history.pushState(CHOSEN, '', to)
     this.#read()
     if (!inPlace) {
       this.moves++
       window.scrollTo(0, 0)
     }
+  }
+
+  /** Ends the opening, at this path. */
+  open(path: string): void {
+    this.isOpening = false
+    window.history.replaceState(null, '', path + window.location.hash)
+    this.#read()
   }
 
   get(name: string): string {

@@ -9,6 +9,7 @@ import { fleet, live } from './live.svelte'
 import { ApiError, ask, number, reasonOf, signIn, signOut, text, time, useCode } from './api'
 import { keep } from './kept'
 import { poll } from './poll'
+import { forgetUser } from './signout'
 
 const CHECK_MS = 60_000
 const RETRY_MS = 5000
@@ -35,6 +36,7 @@ tabs.onmessage = ({ data }: MessageEvent<Told>) => {
 let leaving: Promise<unknown> = Promise.resolve()
 
 function forget(): void {
+  forgetUser()
   entered = ''
   login.expiresMs = 0
   fleet.renewBy(null)

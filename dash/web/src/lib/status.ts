@@ -4,7 +4,7 @@
 import type { Host } from './api'
 import type { Detail, Member, Region, Vm } from '../core/types'
 import { bytes, count, plural } from './format'
-import { isSilent } from '../core/words'
+import { isSilent, isTended } from '../core/words'
 
 /** Runs; needs care; is down; has ended; is on its way; takes nothing new. */
 export type Tone = 'ok' | 'warn' | 'bad' | 'idle' | 'busy' | 'shut'
@@ -41,6 +41,10 @@ type HostUse = Pick<Host, 'cores' | 'load'> | null | undefined
 /** For each core. */
 const HIGH_LOAD = 2
 
+export function careTone(state: string): Tone {
+  return state === 'down' ? 'bad' : 'busy'
+}
+
 /** The node decides the state, as for the command line (proto/model/machine.h). `host` null: no node runs on it. */
 export function machineLook(machine: Detail, unreachable: boolean, host?: HostUse): Look {
   if (unreachable) {
@@ -48,6 +52,9 @@ export function machineLook(machine: Detail, unreachable: boolean, host?: HostUs
   }
   if (machine.state === 'cordoned') {
     return { tone: 'shut', word: 'cordoned' }
+  }
+  if (isTended(machine.state)) {
+    return { tone: careTone(machine.state), word: machine.state }
   }
   if (machine.state === 'full') {
     return { tone: 'ok', word: 'full' }
@@ -136,6 +143,11 @@ export function whyText(vm: Vm): string {
     : program.exitCode !== null
       ? `exit code ${program.exitCode}`
       : ''
+}
+
+/** After a takeover, the former leader still claims the slice with a lower epoch. */
+export function leaderOf(members: readonly Member[], slice: string): Member | undefined {
+  return members.flatMap((member) => member.slices.filter((one) => one.slice === slice).map(({ epoch }) => ({ member, epoch }))).sort((a, b) => b.epoch - a.epoch)[0]?.member
 }
 
 export function memberLook(member: Member): Look {

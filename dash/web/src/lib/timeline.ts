@@ -3,8 +3,28 @@
  */
 import type { Vm } from '../core/types'
 import { byEnd, endOf, isAllocation } from './holding'
+import type { DeviceShare, MachineRow } from './machines'
 
 const HOUR_MS = 3_600_000
+
+export interface Lane {
+  readonly machine: MachineRow
+  /** The earliest end first. */
+  readonly holders: readonly Vm[]
+  /** It may have allocations that the page does not know. */
+  readonly unsure: boolean
+}
+
+/** A release reaches the page before the machine's row does, and frees the machine at once unless a cleaning follows. */
+export function isEmpty({ machine, holders, unsure }: Lane): boolean {
+  return holders.length === 0 && !unsure && machine.care === null && (machine.cleans ? machine.state === 'free' && !machine.inUse : ['free', 'full'].includes(machine.state))
+}
+
+/** The devices that somebody could reserve now, beside the holders. */
+export function freeDevices({ machine, holders, unsure }: Lane): DeviceShare[] {
+  const isOpen = !unsure && !machine.isHost && machine.hasMemory && ['free', 'full'].includes(machine.state) && !holders.some((vm) => vm.terms?.whole)
+  return isOpen ? machine.devices.filter((share) => share.free > 0) : []
+}
 
 /** The allocations of each machine, the earliest end first. */
 export function holdersByMachine(vms: readonly Vm[]): Map<string, Vm[]> {

@@ -4,7 +4,9 @@
   import { ApiError, destroyVm } from '../lib/api'
   import { untilText } from '../lib/holding'
   import { live } from '../lib/live.svelte'
+  import { refusalText } from '../lib/refusal'
   import { vms } from '../lib/vms.svelte'
+  import Reason, { excess } from './Reason.svelte'
 
   interface Props {
     ondestroyed?: (id: string) => void
@@ -60,26 +62,26 @@
 
 <dialog bind:this={dialog} aria-labelledby={titleId}>
   {#if vm !== null}
-    <h2 id={titleId}>{verb} <span class="mono">{vm.id}</span>?</h2>
+    <h2 id={titleId}>{verb} {vm.name || vm.id}?</h2>
     <p>
-      {vm.name === '' ? 'This VM' : vm.name} belongs to <strong>{vm.subject === live.who?.subject ? 'you' : vm.subject || 'an unknown user'}</strong>, and
+      <span class="mono">{vm.id}</span> belongs to <strong>{vm.subject === live.who?.subject ? 'you' : vm.subject || 'an unknown user'}</strong>, and
       {vm.program === null ? 'is' : 'runs'} on {vm.machine} in {vm.region}{vm.program === null && vm.terms ? `, ${untilText(vm, live.now)}` : ''}.
       {vm.terms?.held ? 'The machine becomes free when that command has stopped. This' : 'This frees its cores and memory, and'} cannot be undone.
     </p>
     {#if vm.subject !== live.who?.subject}
-      <label>Reason, which its owner and other users see<input class="field" maxlength="200" autocomplete="off" bind:value={reason} /></label>
+      <div class="reason"><Reason title="Reason, which its owner and other users see" bind:value={reason} /></div>
     {/if}
     <div aria-live="assertive">
       {#if replacedBy !== ''}
         <p class="note warn">This VM is destroyed, but a drain has replaced it with <a href="/vm/{replacedBy}" onclick={() => dialog.close()}>{replacedBy}</a>.</p>
       {/if}
       {#if error !== null}
-        <p class="note bad">{error.message}{#if error.hint !== ''}<br /><span class="muted">{error.hint}</span>{/if}</p>
+        <p class="note bad">{refusalText(error)}</p>
       {/if}
     </div>
     <div class="buttons">
       <button class="button" onclick={() => dialog.close()}>Cancel</button>
-      <button class="button danger solid" disabled={busy} onclick={() => void yes()}>{busy ? (verb === 'Release' ? 'Releasing…' : 'Destroying…') : verb}</button>
+      <button class="button danger solid" disabled={busy || excess(reason) > 0} onclick={() => void yes()}>{busy ? (verb === 'Release' ? 'Releasing…' : 'Destroying…') : verb}</button>
     </div>
   {/if}
 </dialog>
@@ -91,7 +93,7 @@
   p {
     margin-top: 0.7rem;
   }
-  label {
+  .reason {
     display: grid;
     gap: var(--s1);
     margin-top: 0.7rem;

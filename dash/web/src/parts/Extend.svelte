@@ -1,9 +1,10 @@
 <!-- Extend - the dialog that gives an allocation a new end. -->
 <script lang="ts">
   import type { Vm } from '../core/types'
-  import { extendVm, mintKey, reasonOf } from '../lib/api'
+  import { extendVm, mintKey } from '../lib/api'
   import { endOf, untilText } from '../lib/holding'
   import { live } from '../lib/live.svelte'
+  import { refusalText } from '../lib/refusal'
   import { vms } from '../lib/vms.svelte'
   import Duration from './Duration.svelte'
   import Question from './Question.svelte'
@@ -37,7 +38,7 @@
       }
       return unchanged && !adds ? `Its end is already later, and stays. To add to it, enter +${time.trim()}.` : ''
     } catch (thrown) {
-      return reasonOf(thrown)
+      return refusalText(thrown)
     }
   }
 </script>

@@ -3,7 +3,7 @@
 -->
 <script lang="ts">
   import { flushSync } from 'svelte'
-  import { bytes, count, plural } from '../lib/format'
+  import { bytes, plural } from '../lib/format'
   import { launcher } from '../lib/launcher.svelte'
   import { live } from '../lib/live.svelte'
   import { near } from '../lib/near.svelte'
@@ -59,7 +59,7 @@
             {#each places as region (region.index)}
               {@const full = fullWord(region, cores ?? 1, (memory ?? 1) * 1e9)}
               <option value={region.code} disabled={full !== null}>
-                {region.code} {region.city}: {full ?? `${count(region.coresFree)} cores, ${bytes(region.memoryFree)} free`}
+                {region.code} {region.city}: {full ?? `${plural(region.coresFree, 'core')}, ${bytes(region.memoryFree)} free`}
               </option>
             {/each}
           </select>

@@ -16,6 +16,18 @@
   /** The last launch was this button's. */
   const mine = $derived(launcher.useless && (busy || launcher.left > 0))
 
+  /** A node that is down may be a host, and the capacity of an unreachable machine is unknown. */
+  function lackText(): string {
+    const down = live.members.filter((member) => member.state === 'dead' || member.state === 'suspect').map((member) => member.name)
+    if (live.link !== 'live') {
+      return 'The cluster is unreachable.'
+    }
+    if (!live.members.some((member) => member.runs)) {
+      return down.length === 0 ? NO_HOST : `No node that answers can run programs, and ${down.join(', ')} ${down.length === 1 ? 'does' : 'do'} not answer.`
+    }
+    return `No ${live.regions.some((region) => region.unreachable > 0) ? 'reachable ' : ''}region has enough capacity.`
+  }
+
   const reason = $derived(
     !live.has('launch')
       ? 'This token lacks the scope "launch", so you cannot launch VMs.'
@@ -25,9 +37,7 @@
           ? ''
           : live.regions.length === 0
             ? 'No regions are known yet.'
-            : !live.members.some((member) => member.runs)
-              ? NO_HOST
-              : 'No region has enough capacity.',
+            : lackText(),
   )
 
   // what this address has left grows again with time

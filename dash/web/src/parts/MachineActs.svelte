@@ -1,13 +1,16 @@
-<!-- MachineActs - what a user can do with one machine: reserve it, extend or release it, and, as an admin, cordon it. -->
+<!-- MachineActs - what a user can do with one machine: reserve it, extend or release it, and, as an admin, cordon it or declare it ready. -->
 <script lang="ts">
   import type { Detail, Vm } from '../core/types'
-  import { ask, reasonOf } from '../lib/api'
+  import { isTended } from '../core/words'
+  import { ask } from '../lib/api'
   import { isAllocation } from '../lib/holding'
   import { live } from '../lib/live.svelte'
+  import { refusalText } from '../lib/refusal'
   import { denial } from '../lib/rights'
   import Act from './Act.svelte'
   import HolderActs from './HolderActs.svelte'
   import Question from './Question.svelte'
+  import Reason from './Reason.svelte'
 
   interface Props {
     machine: Detail
@@ -19,6 +22,7 @@
   let { machine, listed, vms, onreserve }: Props = $props()
 
   let question: Question
+  let ready: Question
   let reason = $state('')
   /** As it was when the dialog opened, so that another admin's change cannot turn the button around. */
   let opens = $state(false)
@@ -26,33 +30,43 @@
   /** With several, a button would not say which one it means. */
   const own = $derived(vms.filter((vm) => isAllocation(vm) && vm.subject === live.who?.subject))
 
+  /** A cordon takes a node's name for all machines of that node. */
+  const isNode = $derived(live.members.some((member) => member.name === machine.name && member.slices.length > 0))
+
+  function post(act: string, body?: { reason?: string }): Promise<string> {
+    return ask('POST', `/v1/machines/${encodeURIComponent(machine.name)}/${act}`, body).then(() => '', refusalText)
+  }
+
   function askCordon(): void {
     opens = machine.cordoned
     reason = ''
     question.open()
   }
 
-  async function submit(): Promise<string> {
-    const body = opens || reason.trim() === '' ? {} : { reason: reason.trim() }
-    return ask('POST', `/v1/machines/${encodeURIComponent(machine.name)}/${opens ? 'uncordon' : 'cordon'}`, body).then(() => '', reasonOf)
+  function submit(): Promise<string> {
+    return post(opens ? 'uncordon' : 'cordon', opens || reason.trim() === '' ? {} : { reason: reason.trim() })
   }
 </script>
 
 <div class="acts">
   {#if own.length === 1 && own[0] !== undefined}<HolderActs vm={own[0]} />{/if}
-  {#if listed && !own.some((vm) => vm.terms?.whole)}
+  {#if listed && !machine.cordoned && !own.some((vm) => vm.terms?.whole)}
     <Act class="slim" denied={denial(live.who, 'launch')} onpress={() => onreserve(machine.name)} aria-label="Reserve {machine.name}" data-reserve>Reserve…</Act>
   {/if}
   {#if live.has('admin')}
+    {#if isTended(machine.state)}<button class="button slim" onclick={() => ready.open()} aria-label="Declare {machine.name} ready">Declare ready…</button>{/if}
     <button class="button slim" onclick={askCordon} aria-label="{machine.cordoned ? 'Uncordon' : 'Cordon'} {machine.name}" data-cordon>{machine.cordoned ? 'Uncordon…' : 'Cordon…'}</button>
   {/if}
 </div>
 <Question bind:this={question} title="{opens ? 'Uncordon' : 'Cordon'} {machine.name}" verb={opens ? 'Uncordon' : 'Cordon'} {submit}>
   <p>
     {opens ? 'The machine takes new VMs again.' : 'The machine takes no new VMs. Those that it has stay.'}
-    {#if !listed}This also applies to the listed machines that its node serves.{/if}
+    {#if isNode}It has the name of its node, so this also applies to any listed machines that this node serves.{/if}
   </p>
-  {#if !opens}<label>Reason, which everybody sees<input class="field" maxlength="200" autocomplete="off" bind:value={reason} /></label>{/if}
+  {#if !opens}<Reason title="Reason, which everybody sees" bind:value={reason} />{/if}
+</Question>
+<Question bind:this={ready} title="Declare {machine.name} ready" verb="Declare ready" submit={() => post('ready')}>
+  <p>You vouch that the machine is clean and works, and the next user may get it. A cleaning that runs is stopped first.</p>
 </Question>
 
 <style>

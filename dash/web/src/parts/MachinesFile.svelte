@@ -1,45 +1,32 @@
 <!-- MachinesFile - exports the cluster's machines file, or uploads one. An upload changes nothing before its plan is accepted. -->
 <script lang="ts">
-  import { fetchText, reasonOf, sendFile } from '../lib/api'
-  import { bytes, count, plural } from '../lib/format'
+  import { ApiError, fetchText, sendFile, texts } from '../lib/api'
+  import { count, plural } from '../lib/format'
   import { live } from '../lib/live.svelte'
+  import { changeText, nameText, type Applied, type Plan } from '../lib/machines-file'
+  import { refusalText } from '../lib/refusal'
   import { denial } from '../lib/rights'
   import Act from './Act.svelte'
   import Question from './Question.svelte'
 
-  type Row = Readonly<Record<string, unknown>> & { readonly name: string }
-  interface Change {
-    readonly action: string
-    readonly before: Row | null
-    readonly after: Row | null
-  }
-  interface Plan {
-    readonly version: number
-    readonly machines: number
-    readonly added: number
-    readonly changed: number
-    readonly renamed: number
-    readonly removed: number
-    readonly replaces_damaged: boolean
-    readonly erases_addresses: boolean
-    readonly erases_labels: boolean
-    readonly erases_devices: boolean
-    readonly changes: readonly Change[]
-    readonly warnings: readonly string[]
-  }
+  /** `onapplied` gets null when another upload begins. */
+  let { onapplied }: { onapplied: (result: Applied | null) => void } = $props()
+
+  /** The cluster gives the reasons for so many bad rows. */
+  const BAD_ROWS_MAX = 20
 
   let question: Question
   /** A copy, so that the plan and the change have the same bytes even if the file is saved in between. */
   let file = $state.raw<Blob | null>(null)
   let region = $state('')
   let plan = $state.raw<Plan | null>(null)
-  let error = $state('')
+  let errors = $state.raw<readonly string[]>([])
   let planning = $state(false)
   let accepted = $state(false)
-  let done = $state('')
   let plans = 0
 
   const total = $derived(plan === null ? 0 : plan.added + plan.changed + plan.renamed + plan.removed)
+  const busy = $derived(plan?.changes.filter((change) => change.in_use).length ?? 0)
   const losses = $derived(
     [
       plan?.removed && `remove ${plural(plan.removed, 'machine')}`,
@@ -55,27 +42,39 @@
   export function open(): void {
     plans++
     file = plan = null
-    error = done = ''
+    errors = []
+    region = ''
     planning = false
+    onapplied(null)
     question.open()
   }
 
   async function choose(input: HTMLInputElement): Promise<void> {
     const chosen = input.files?.[0]
     file = chosen === undefined ? null : new Blob([await chosen.arrayBuffer()])
-    await makePlan()
+    await replan()
+  }
+
+  function replan(): Promise<void> {
+    question.clear()
+    return makePlan()
+  }
+
+  function errorsOf(thrown: unknown): string[] {
+    const rows = thrown instanceof ApiError ? texts(thrown.fields, 'bad_rows') : []
+    return rows.length === 0 ? [refusalText(thrown)] : rows.length < BAD_ROWS_MAX ? rows : [...rows, 'Later lines may have errors too.']
   }
 
   async function makePlan(): Promise<void> {
     const turn = ++plans
     plan = null
-    error = ''
+    errors = []
     accepted = false
     planning = file !== null
-    const answer = file === null ? null : await sendFile<Plan>(path({ plan: 'true' }), file).catch(reasonOf)
+    const answer = file === null ? null : file.size === 0 ? ['The file is empty.'] : await sendFile<Plan>(path({ plan: 'true' }), file).catch(errorsOf)
     if (turn === plans) {
-      plan = typeof answer === 'string' ? null : answer
-      error = typeof answer === 'string' ? answer : ''
+      plan = Array.isArray(answer) ? null : answer
+      errors = Array.isArray(answer) ? answer : []
       planning = false
     }
   }
@@ -85,12 +84,11 @@
       return planning ? 'The plan is not ready yet.' : 'Choose a file that has no errors.'
     }
     try {
-      const { machines } = await sendFile<Plan>(path({ replaces: String(plan.version), confirm: String(accepted) }), file)
-      done = `The machines file is stored, with ${plural(machines, 'machine')}.`
+      onapplied(await sendFile<Applied>(path({ replaces: String(plan.version), confirm: String(accepted), wait: 'true' }), file))
       return ''
     } catch (thrown) {
       await makePlan() // another admin may have changed the file
-      return reasonOf(thrown)
+      return refusalText(thrown)
     }
   }
 
@@ -102,61 +100,44 @@
       link.click()
       URL.revokeObjectURL(link.href)
     } catch (thrown) {
-      error = reasonOf(thrown)
+      errors = errorsOf(thrown)
     }
   }
 
   /** The cluster names a row as a compiler does. */
   const inWords = (message: string): string => message.replace(/\bfile:(\d+):/g, 'Line $1:')
-
-  function valueText(field: string, value: unknown): string {
-    if (typeof value === 'number' && field.includes('memory')) {
-      return bytes(value)
-    }
-    return (typeof value === 'string' ? value : Array.isArray(value) ? value.join(' ') : JSON.stringify(value ?? []).replace(/["{}[\]]/g, '')) || 'none'
-  }
-
-  function detail({ before, after }: Change): string {
-    if (before === null || after === null) {
-      return ''
-    }
-    return Object.keys({ ...before, ...after })
-      .filter((field) => JSON.stringify(before[field]) !== JSON.stringify(after[field]))
-      .map((field) => `${field.replace('_bytes', '').replaceAll('_', ' ')}: ${valueText(field, before[field])} → ${valueText(field, after[field])}`)
-      .join('; ')
-  }
 </script>
 
 <Act denied={denial(live.who, 'admin')} onpress={open} data-machines-file>Machines file…</Act>
-<span class="hidden-text" role="status">{done}</span>
 <Question bind:this={question} title="Machines file" verb={plan === null ? 'Apply' : `Apply ${plural(total, 'change')}`} danger={losses.length > 0} {submit}>
   <p class="muted">
     A CSV file lists the machines that users reserve, with columns such as <code>name,region,address,cores,memory_gb,labels</code>. An upload replaces the whole list.
-    Flylight does not check these machines.
   </p>
   <div><button type="button" class="button" onclick={() => void download()} data-export>Export the current file</button></div>
   <label>File to upload<input type="file" accept=".csv,.tsv,.txt,text/csv" required onclick={(event) => (event.currentTarget.value = '')} onchange={(event) => void choose(event.currentTarget)} /></label>
   <label>
     Region of rows that have none
-    <select class="field" bind:value={region} onchange={() => void makePlan()}>
+    <select class="field" bind:value={region} onchange={() => void replan()}>
       <option value="">Every row has a region</option>
       {#each [...live.regions].sort((a, b) => (a.code < b.code ? -1 : 1)) as one (one.index)}<option value={one.code}>{one.code} {one.city}</option>{/each}
     </select>
   </label>
   <div class="form" aria-live="polite" data-plan>
     {#if planning}<p class="muted">Making the plan…</p>{/if}
-    {#if error !== ''}<p class="note bad lines">{inWords(error)}</p>{/if}
+    {#if errors.length > 0}<p class="note bad lines">{errors.map(inWords).join('\n')}</p>{/if}
     {#if plan !== null}
       <p class="numbers">
         <strong>{plural(plan.machines, 'machine')}:</strong>
         {count(plan.added)} to add, {count(plan.changed)} to change, {count(plan.renamed)} to rename, {count(plan.removed)} to remove.
       </p>
       {#each plan.warnings as warning, i (i)}<p class="note warn">{inWords(warning)}</p>{/each}
+      {#if plan.replaces_damaged}<p class="note warn">Most peers have lost their copies of the stored file, so this file may also remove machines that the plan does not list.</p>{/if}
+      {#if busy > 0}<p class="note warn">{plural(busy, 'machine')} that this file changes {busy === 1 ? 'is' : 'are'} in use. No reservation ends, and a machine keeps its name until it has no VMs.</p>{/if}
       {#if total > 0}
         <!-- svelte-ignore a11y_no_noninteractive_tabindex -->
         <ul class="small" tabindex="0" aria-label="Changes">
           {#each plan.changes as change, i (i)}
-            <li><span class="muted">{change.action}</span> <strong>{(change.after ?? change.before)?.name}</strong> {detail(change)}</li>
+            <li><span class="muted">{change.action}</span> <strong>{nameText(change)}</strong>{change.in_use ? ' (in use)' : ''}: {changeText(change)}</li>
           {/each}
           {#if total > plan.changes.length}<li class="muted">and {count(total - plan.changes.length)} more</li>{/if}
         </ul>

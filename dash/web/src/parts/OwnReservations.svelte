@@ -1,10 +1,12 @@
-<!-- OwnReservations - the user's own reservations with their addresses, and this page's requests that wait in line. -->
+<!-- OwnReservations - the user's own reservations with their addresses, this page's requests that wait in line, and what has just ended. -->
 <script lang="ts">
+  import { dismiss, watchEnded } from '../lib/ended.svelte'
+  import { causeText } from '../lib/ends'
   import { bytes, count, stamp } from '../lib/format'
-  import { byEnd, endOf, isAllocation, left, shareText, untilText } from '../lib/holding'
-  import { demandText } from '../lib/line'
+  import { byEnd, clock, endOf, isAllocation, left, shareText, untilText } from '../lib/holding'
+  import { demandText, MEMORY_MIN } from '../lib/line'
   import { live } from '../lib/live.svelte'
-  import { reserving } from '../lib/reserving.svelte'
+  import { reserving, type Request } from '../lib/reserving.svelte'
   import { cpuText } from '../lib/status'
   import { vms } from '../lib/vms.svelte'
   import Command from './Command.svelte'
@@ -19,37 +21,62 @@
 
   const SHOWN = 10
   const own = $derived(vms.all.filter((vm) => isAllocation(vm) && vm.subject === live.who?.subject && (none !== '' || vm.terms?.reserved)).sort(byEnd))
-  const isEmpty = $derived(own.length === 0 && reserving.requests.length === 0)
+  /** The newest one is among them, so that the user sees the result of a request. */
+  const shown = $derived.by(() => {
+    const newest = Math.max(...own.map((vm) => vm.createdMs))
+    return own.filter((vm, i) => i < SHOWN || vm.createdMs === newest).slice(0, SHOWN + 1)
+  })
+  const ended = watchEnded(() => own)
+  const isEmpty = $derived(own.length === 0 && reserving.requests.length === 0 && ended.all.length === 0)
+
+  function standingText({ error, position }: Request): string {
+    if (error !== '') {
+      return 'No longer waiting'
+    }
+    return live.link !== 'live' ? 'Your place is unknown without a connection' : position > 0 ? `Number ${position} in line` : 'Waiting without the line, which does not answer'
+  }
 </script>
 
 {#if !isEmpty || none !== ''}
   <section class="sect" aria-labelledby="own-title" data-own>
     <div class="bar"><h2 id="own-title">Your reservations</h2></div>
     <ul class="items">
-      {#each own.slice(0, SHOWN) as vm (vm.id)}
+      {#each shown as vm (vm.id)}
         {@const end = endOf(vm) ?? Infinity}
-        <li data-vm={vm.id}>
+        <li tabindex="-1" data-vm={vm.id}>
           <div class="what">
             <span><a class="name" href="/vm/{vm.id}">{vm.name}</a> on <a href="/machine/{vm.machine}">{vm.machine}</a></span>
             <span class="muted small numbers" title={end === Infinity ? undefined : stamp(end)}>
-              {[vm.terms?.whole ? '' : `${cpuText(vm)}, ${bytes(vm.memory)}`, shareText(vm.terms), untilText(vm, live.now), end === Infinity ? '' : `${left(end - live.now)} left`].filter((one) => one).join(' · ')}
+              {[vm.terms?.whole || (vm.terms?.devices && vm.reservedCores === 0 && vm.memory <= MEMORY_MIN) ? '' : `${cpuText(vm)}, ${bytes(vm.memory)}`, shareText(vm.terms), untilText(vm, live.now), end === Infinity ? '' : `${left(end - live.now)} left`].filter((one) => one).join(' · ')}
             </span>
+            {#if vm.unobserved}<span class="small" data-unobserved>Its peer does not answer, so this is the last known state.</span>{/if}
           </div>
           {#if vm.terms?.address}<div class="address"><Command text={vm.terms.address} /></div>{/if}
           <div class="acts"><HolderActs {vm} /></div>
         </li>
       {/each}
       {#each reserving.requests as request (request)}
-        <li class="marked" data-request>
+        <li class="marked" tabindex="-1" data-request>
           <Shape tone={request.error === '' ? 'busy' : 'warn'} />
           <div class="what" role="status">
-            <strong>{request.error !== '' ? 'No longer waiting' : request.position > 0 ? `Number ${request.position} in line` : 'Waiting without the line, which does not answer'}</strong>
+            <strong>{standingText(request)}</strong>
             <span class="muted small">For {demandText(request.spec)}. {request.error || 'The request ends if you close or reload this page.'}</span>
           </div>
           <div class="acts"><button class="button slim" onclick={() => reserving.dismiss(request)}>{request.error === '' ? 'Leave the line' : 'Dismiss'}</button></div>
         </li>
       {/each}
-      {#if isEmpty}<li class="muted">{vms.loaded ? none : 'Loading…'}</li>{/if}
+      {#each ended.all as end (end.vm)}
+        {@const cause = causeText(end, live.who?.subject ?? '')}
+        <li class="marked" data-ended={end.vm}>
+          <Shape tone="idle" />
+          <div class="what" role="status">
+            <span><a class="name" href="/vm/{end.vm}">{end.name}</a> on <a href="/machine/{end.machine}">{end.machine}</a></span>
+            <span class="muted small numbers" title={stamp(end.timeMs)}>Ended at {clock(end.timeMs, live.now)}{cause && `, because ${cause}`}</span>
+          </div>
+          <div class="acts"><button class="button slim" aria-label="Dismiss {end.name}" onclick={() => dismiss(end)}>Dismiss</button></div>
+        </li>
+      {/each}
+      {#if isEmpty}<li class="muted">{!vms.loaded ? 'Loading…' : vms.unreachable.length > 0 ? 'None is known, but a peer does not answer.' : none}</li>{/if}
     </ul>
     {#if own.length > SHOWN}<p class="more"><a href="/vms?q={encodeURIComponent(live.who?.subject ?? '')}">All {count(own.length)} of your allocations</a></p>{/if}
   </section>

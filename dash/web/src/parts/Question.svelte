@@ -30,6 +30,11 @@
     dialog?.showModal()
   }
 
+  /** The error was about an input that the user has replaced. */
+  export function clear(): void {
+    error = ''
+  }
+
   async function onsubmit(event: SubmitEvent): Promise<void> {
     event.preventDefault()
     if (busy) {

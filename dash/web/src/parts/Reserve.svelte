@@ -1,71 +1,114 @@
 <!-- Reserve - the dialog that reserves a whole machine or a part of one, or joins the line for it. -->
+<script lang="ts" module>
+  /** What the form begins with. */
+  export interface Wish {
+    /** The reservation takes one of these. None: the cluster chooses. */
+    readonly machines?: readonly string[]
+    /** That has found those machines. */
+    readonly search?: string
+    readonly where?: string
+    readonly devices?: string
+  }
+</script>
+
 <script lang="ts">
-  import { reasonOf, type Spec } from '../lib/api'
+  import { tick } from 'svelte'
+  import type { Spec } from '../lib/api'
   import { live } from '../lib/live.svelte'
+  import { isNoRoom, launchRefusalText } from '../lib/refusal'
   import { reserving } from '../lib/reserving.svelte'
   import { route } from '../lib/route.svelte'
   import Question from './Question.svelte'
   import TermsFields, { filled, type Typed } from './TermsFields.svelte'
 
+  function formOf({ where = '', devices = '' }: Wish) {
+    return {
+      region: 'any',
+      /** Null: the user has not chosen, so the devices decide, as for `flyrpc reserve`. */
+      whole: null as boolean | null,
+      cores: null as number | null,
+      memoryGb: null as number | null,
+      followsSearch: true,
+      waits: true,
+      typed: { name: '', where, devices, labels: '', ttl: '4h' } satisfies Typed,
+    }
+  }
+
   let question: Question
-  /** Empty: the cluster chooses. */
-  let machine = $state('')
-  let region = $state('any')
-  let whole = $state(true)
-  let cores = $state<number | null>(1)
-  let memoryGb = $state<number | null>(1)
-  let waits = $state(true)
-  let typed = $state<Typed>({ name: '', where: '', devices: '', labels: '', ttl: '4h' })
+  let wish = $state.raw<Wish>({})
+  let form = $state(formOf({}))
+  /** Selects the new row of the user's reservations. */
+  let result = ''
 
   const places = $derived(live.regions.filter((one) => one.machines > 0).sort((a, b) => (a.code < b.code ? -1 : 1)))
+  const candidates = $derived(form.followsSearch ? (wish.machines ?? []) : [])
+  const named = $derived(wish.search === undefined ? (wish.machines?.[0] ?? '') : '')
+  const hasDevices = $derived(form.typed.devices.trim() !== '')
+  const whole = $derived(form.whole ?? !hasDevices)
 
-  export function open(name = '', where = ''): void {
-    machine = name
-    typed.where = name === '' ? where || typed.where : ''
+  export function open(wanted: Wish): void {
+    wish = wanted
+    form = formOf(wanted)
+    result = ''
     question.open()
   }
 
   async function submit(): Promise<string> {
+    const { cores, memoryGb, waits } = form
     const spec: Spec = {
-      ...filled(whole && machine !== '' ? { ...typed, devices: '' } : typed),
-      ...(machine === '' ? { region } : { region: 'any', candidates: [machine] }),
-      ...(whole ? { whole_machine: true } : { reserved: true, cores: cores ?? 0, memory: Math.round((memoryGb ?? 0) * 1e9) }),
+      ...filled(form.typed),
+      ...(candidates.length === 0 ? { region: form.region } : { region: 'any', candidates }),
+      ...(whole ? { whole_machine: true } : { reserved: true, ...(cores === null ? {} : { cores }), ...(memoryGb === null ? {} : { memory: Math.round(memoryGb * 1e9) }) }),
     }
     try {
-      await reserving.reserve(spec, waits)
+      const vm = await reserving.reserve(spec, waits)
+      result = vm === null ? '[data-request]' : `[data-vm="${vm.id}"]`
     } catch (thrown) {
-      return reasonOf(thrown)
+      return launchRefusalText(thrown, Date.now()) + (isNoRoom(thrown) ? ' You can wait in line.' : '')
     }
     if (route.view !== 'reservations') {
       route.go('/reservations')
     }
     return ''
   }
+
+  /** The button may be far below the user's reservations. */
+  async function showResult(): Promise<void> {
+    await tick()
+    const row = result === '' ? undefined : [...document.querySelectorAll<HTMLElement>(`[data-own] ${result}`)].at(-1)
+    row?.focus({ preventScroll: true })
+    row?.scrollIntoView({ block: 'center' })
+  }
 </script>
 
-<Question bind:this={question} title="Reserve {machine || 'a machine'}" verb="Reserve" {submit}>
+<Question bind:this={question} title="Reserve {named || 'a machine'}" verb="Reserve" {submit} onclose={() => void showResult()}>
   <fieldset>
     <legend class="hidden-text">How much</legend>
-    <label class="check"><input type="radio" value={true} bind:group={whole} /> The whole machine</label>
-    <label class="check"><input type="radio" value={false} bind:group={whole} /> Some cores, memory and devices</label>
+    <label class="check"><input type="radio" name="share" checked={whole} onchange={() => (form.whole = true)} /> The whole machine</label>
+    <label class="check"><input type="radio" name="share" checked={!whole} onchange={() => (form.whole = false)} /> Some cores, memory and devices</label>
   </fieldset>
+  {#if wish.search !== undefined}
+    <label class="check" data-candidates><input type="checkbox" bind:checked={form.followsSearch} /> <span>Only what “{wish.search}” has found: {wish.machines?.join(', ')}</span></label>
+  {/if}
+  <TermsFields bind:typed={form.typed} omit={named === '' ? [] : ['where']} />
   {#if !whole}
     <div class="two">
-      <label>Cores<input class="field numbers" type="number" min="1" max="1024" step="1" required bind:value={cores} /></label>
-      <label>Memory (GB)<input class="field numbers" type="number" min="0.001" max="64000" step="any" required bind:value={memoryGb} /></label>
+      <label>Cores<input class="field numbers" type="number" min="1" max="1024" step="1" required={!hasDevices} placeholder={hasDevices ? 'shared' : ''} bind:value={form.cores} /></label>
+      <label>Memory (GB)<input class="field numbers" type="number" min="0.001" max="64000" step="any" required={!hasDevices} placeholder={hasDevices ? 'not counted' : ''} bind:value={form.memoryGb} /></label>
     </div>
+  {:else if hasDevices}
+    <p class="note">A whole machine comes with all its devices, even if it has more than you ask for.</p>
   {/if}
-  <TermsFields bind:typed omit={machine === '' ? [] : whole ? ['where', 'devices'] : ['where']} />
-  {#if machine === '' && places.length > 1}
+  {#if candidates.length === 0 && places.length > 1}
     <label>
       Region
-      <select class="field" bind:value={region}>
+      <select class="field" bind:value={form.region}>
         <option value="any">Any region</option>
         {#each places as one (one.index)}<option value={one.code}>{one.city || one.code} ({one.code})</option>{/each}
       </select>
     </label>
   {/if}
-  <label class="check"><input type="checkbox" bind:checked={waits} /> If it is taken, wait in line while this page is open</label>
+  <label class="check"><input type="checkbox" bind:checked={form.waits} /> If it is taken, wait in line while this page is open</label>
 </Question>
 
 <style>

@@ -3,11 +3,11 @@
   import type { Snippet } from 'svelte'
   import type { Detail, Vm } from '../core/types'
   import { bytes, count, plural } from '../lib/format'
-  import { byEnd, cordonText, isAllocation, shareText, untilText } from '../lib/holding'
+  import { byEnd, careText, cordonText, isAllocation, shareText, untilText } from '../lib/holding'
   import { watchHost } from '../lib/host.svelte'
   import { live } from '../lib/live.svelte'
   import { takenOf } from '../lib/look.svelte'
-  import { machineLook } from '../lib/status'
+  import { leaderOf, machineLook } from '../lib/status'
   import { vms as list } from '../lib/vms.svelte'
   import Highlight from './Highlight.svelte'
   import Shape from './Shape.svelte'
@@ -38,17 +38,12 @@
   /** A host has the name of its node, with its slice if that name was taken. */
   const nodeAddress = $derived(live.members.find((one) => one.runs && [one.name, `${one.name}-${machine.slice}`].includes(machine.name))?.address.replace(/^\w+:\/\/|:\d+$/g, ''))
   /** Nothing measures a machine that is only a row of a file. */
-  const listed = $derived(nodeAddress === undefined && !watched.value)
+  const listed = $derived(nodeAddress === undefined && watched.facts?.isHost !== true)
   const look = $derived(machineLook(machine, unreachable, listed ? watched.facts?.host : (host ?? undefined)))
   const address = $derived(nodeAddress ?? watched.facts?.address)
   const labels = $derived(watched.facts?.labels ?? [])
   const holders = $derived(listed ? vms.filter(isAllocation).sort(byEnd) : [])
-  /** After a takeover, the former leader still claims the slice with a lower epoch. */
-  const peer = $derived(
-    live.members
-      .flatMap(({ name, slices }) => slices.filter((one) => one.slice === machine.slice).map(({ epoch }) => ({ name, epoch })))
-      .sort((a, b) => b.epoch - a.epoch)[0]?.name,
-  )
+  const peer = $derived(leaderOf(live.members, machine.slice)?.name)
 </script>
 
 {#snippet meter(title: string, used: number | undefined, total: number | undefined, words: string)}
@@ -72,6 +67,7 @@
     <p class="labels small" data-labels>{#each labels as label (label)}<code>{label}</code>{/each}</p>
   {/if}
   {#if machine.cordoned && watched.facts}<p class="says small" data-cordon-note>{cordonText(watched.facts)}</p>{/if}
+  {#if watched.facts?.care}<p class="says small" data-care>{careText(watched.facts.care, live.now)}</p>{/if}
   {#if holders.length > 0}
     <div class="says" data-holders>
       {#each holders.slice(0, HOLDERS_SHOWN) as vm (vm.id)}

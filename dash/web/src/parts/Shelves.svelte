@@ -5,7 +5,7 @@
 <script lang="ts">
   import { untrack, type Snippet } from 'svelte'
   import type { Change, Detail, Region, Vm } from '../core/types'
-  import { isUnreachable } from '../core/words'
+  import { isTended, isUnreachable } from '../core/words'
   import { fleet, live } from '../lib/live.svelte'
   import { SHELVES_MAX, takenOf } from '../lib/look.svelte'
   import { machineLook, regionLook, type Look } from '../lib/status'
@@ -48,7 +48,7 @@
   interface Cell {
     readonly index: number
     readonly name: string
-    readonly kind: 'late' | 'shut' | 'full' | ''
+    readonly kind: 'late' | 'shut' | 'tended' | 'full' | ''
     /** How much of it is taken: 0 to 1. */
     readonly part: number
     readonly word: string
@@ -68,8 +68,9 @@
     const { index, name, cordoned, coresFree } = machine
     const late = unreachable(machine, live.regions)
     const taken = takenOf([machine])
+    const tended = isTended(machine.state)
     const word = late || machine.state !== 'free' ? machineLook(machine, late).word : `${taken} %`
-    return { index, name, kind: late ? 'late' : cordoned ? 'shut' : taken === 100 ? 'full' : '', part: taken / 100, word, coresFree }
+    return { index, name, kind: late ? 'late' : cordoned ? 'shut' : tended ? 'tended' : taken === 100 ? 'full' : '', part: tended ? 0 : taken / 100, word, coresFree }
   }
 
   function siteOf(region: Region | undefined, here: readonly Detail[]): Site {
@@ -139,6 +140,7 @@
   <p class="key">
     <span>Each cell shows how much of a machine is allocated.</span>
     <span><i class="full"></i>no free core or memory</span><span><i class="late"></i>unreachable</span><span><i class="shut"></i>cordoned: no new VMs</span>
+    {#if machines.some((machine) => isTended(machine.state))}<span><i class="tended"></i>cleaning or down</span>{/if}
   </p>
 {/if}
 
@@ -269,7 +271,12 @@
   .key .taken {
     background: var(--allocated);
   }
-  .key .shut {
+  li.tended,
+  .key .tended {
+    border: 2px dotted var(--warn);
+  }
+  .key .shut,
+  .key .tended {
     background: none;
   }
   @media (max-width: 760px) {

@@ -1,23 +1,11 @@
 <!-- Timeline - a row for each machine, with a bar from now to the end of each of its allocations. -->
-<script lang="ts" module>
-  import type { Vm } from '../core/types'
-  import type { MachineRow } from '../lib/machines'
-
-  export interface Lane {
-    readonly machine: MachineRow
-    /** The earliest end first. */
-    readonly holders: readonly Vm[]
-    /** It may have allocations that the page does not know. */
-    readonly unsure: boolean
-  }
-</script>
-
 <script lang="ts">
   import { count } from '../lib/format'
-  import { clock, cordonText, endOf, shareText, untilText } from '../lib/holding'
+  import { careText, clock, cordonText, endOf, shareText, untilText } from '../lib/holding'
   import { live } from '../lib/live.svelte'
   import { denial } from '../lib/rights'
-  import { freeAt, ticks } from '../lib/timeline'
+  import { careTone } from '../lib/status'
+  import { freeAt, freeDevices, isEmpty, ticks, type Lane } from '../lib/timeline'
   import Act from './Act.svelte'
   import Shape from './Shape.svelte'
 
@@ -25,7 +13,7 @@
     lanes: readonly Lane[]
     spanMs: number
     stepMs: number
-    onreserve: (machine: string) => void
+    onreserve: (lane: Lane) => void
   }
   let { lanes, spanMs, stepMs, onreserve }: Props = $props()
 
@@ -39,15 +27,22 @@
   const marks = $derived(ticks(now, spanMs, stepMs).filter((ms) => part(ms) > 0.12 && part(ms) < 0.92))
   const markText = (ms: number): string => (stepMs >= DAY_MS ? clock(ms, 0).slice(0, -6) : clock(ms, ms))
 
-  function freeText({ machine, holders, unsure }: Lane): string {
+  const CLOSED = ['unreachable', 'cordoned', 'cleaning', 'down']
+
+  /** When the whole machine is free. */
+  function freeText(lane: Lane): string {
+    const { machine, holders, unsure } = lane
     const at = freeAt(holders)
-    if (machine.state === 'unreachable' || machine.state === 'cordoned') {
+    if (CLOSED.includes(machine.state)) {
       return machine.state
     }
     if (unsure || at === null) {
       return 'unknown'
     }
-    return at === 0 ? 'now' : at === Infinity ? 'when released' : clock(at, now)
+    if (at === 0) {
+      return isEmpty(lane) ? 'now' : 'after cleaning'
+    }
+    return at === Infinity ? 'when released' : clock(at, now)
   }
 </script>
 
@@ -70,15 +65,18 @@
     {#each lanes as lane (lane.machine.index)}
       {@const { machine, holders } = lane}
       {@const free = freeText(lane)}
+      {@const spare = isEmpty(lane) ? [] : freeDevices(lane)}
+      {@const details = [...machine.labels, ...machine.devices.map(({ kind, total }) => `${total} × ${kind}`)].join(' ')}
       <tr data-machine={machine.name}>
         <td class="machine">
           <a class="name cut" href="/machine/{machine.name}" title={machine.name}>{machine.name}</a>
-          <span class="muted small cut" title={machine.labels.join(' ')}>{[...machine.labels, machine.devices].join(' ')}</span>
+          <span class="muted small cut" title="{machine.address} {machine.region} {details}">{details}</span>
         </td>
         <td class="track">
           <div class="bars">
             {#each marks as ms (ms)}<i style:--at={part(ms)}></i>{/each}
             {#if machine.state === 'cordoned'}<p class="shut small"><Shape tone="shut" size={12} /><span class="cut" title={cordonText(machine)}>{cordonText(machine)}</span></p>{/if}
+            {#if machine.care !== null}<p class="care small" data-care><Shape tone={careTone(machine.care.state)} size={12} /><span>{careText(machine.care, now)}</span></p>{/if}
             {#each holders.slice(0, BARS) as vm (vm.id)}
               {@const end = endOf(vm) ?? now}
               <a class="small" class:own={vm.subject === live.who?.subject} class:open={end > now + spanMs} style:--part={part(end)} href="/vm/{vm.id}">
@@ -88,9 +86,16 @@
             {#if holders.length > BARS}<p class="muted small">and {count(holders.length - BARS)} more</p>{/if}
           </div>
         </td>
-        <td class="free numbers" data-free>{#if free !== machine.state}<span class="phone muted">Free:</span>{/if} {free}</td>
+        <td class="free numbers" data-free>
+          {#if free !== machine.state}<span class="phone muted">Free:</span>{/if}
+          {#if spare.length > 0}
+            {spare.map((share) => `${share.free} of ${share.total} ${share.kind}`).join(', ')} now <span class="all muted small">all: {free}</span>
+          {:else}{free}{/if}
+        </td>
         <td class="act right">
-          {#if !machine.isHost}<Act class="slim" denied={denial(live.who, 'launch')} onpress={() => onreserve(machine.name)} aria-label="Reserve {machine.name}">Reserve…</Act>{/if}
+          {#if !machine.isHost && machine.state !== 'cordoned'}
+            <Act class="slim" denied={denial(live.who, 'launch')} onpress={() => onreserve(lane)} aria-label="Reserve {machine.name}">Reserve…</Act>
+          {/if}
         </td>
       </tr>
     {/each}
@@ -105,7 +110,7 @@
     width: 22%;
   }
   th.free {
-    width: 8rem;
+    width: 9rem;
   }
   th.act {
     width: 6.25rem;
@@ -174,6 +179,16 @@
   .bars a:hover {
     text-decoration: underline;
   }
+  .care {
+    overflow-wrap: anywhere;
+    white-space: normal;
+  }
+  .rows td.free {
+    white-space: normal;
+  }
+  .all {
+    display: block;
+  }
   b {
     font-weight: 600;
   }
@@ -211,6 +226,10 @@
     }
     .bars:not(:has(a, p)) {
       display: none;
+    }
+    .rows td.free {
+      max-width: 10.5rem;
+      text-align: right;
     }
     .phone {
       display: inline;

@@ -1,6 +1,7 @@
 <!-- VmFacts - who has a VM, until when, where to connect, and what its launch asked for. -->
 <script lang="ts">
   import type { Vm } from '../core/types'
+  import { causeText, type End } from '../lib/ends'
   import { dayClock, stamp } from '../lib/format'
   import { endOf, left } from '../lib/holding'
   import { live } from '../lib/live.svelte'
@@ -10,12 +11,16 @@
     vm: Vm
     /** When it was destroyed; 0: it lives. */
     gone: number
+    /** What the history says about that. */
+    ending: End | undefined
   }
-  let { vm, gone }: Props = $props()
+  let { vm, gone, ending }: Props = $props()
 
   const terms = $derived(vm.terms)
   const lives = $derived(gone === 0 && vm.state !== 'destroyed')
   const end = $derived(lives && vm.program === null ? endOf(vm) : null)
+  const planned = $derived(lives || vm.program !== null ? 0 : (terms?.held ? terms.limitMs : terms?.endsMs) || 0)
+  const cause = $derived(vm.program !== null ? '' : causeText(ending ?? { cause: '', by: terms?.revokedBy ?? '', reason: terms?.endReason ?? '' }, live.who?.subject ?? ''))
   const lists = $derived([
     { title: 'Labels', words: terms?.labels ?? [] },
     { title: 'Conditions', words: terms?.where ?? [] },
@@ -33,8 +38,9 @@
     <div><dt>Ends</dt><dd class="numbers" title={stamp(end)}>{terms?.held ? 'by ' : ''}{dayClock(end)}, in {left(end - live.now)}</dd></div>
   {/if}
   {#if lives && terms?.revokedBy}<div><dt>Revoked</dt><dd>by {terms.revokedBy}. The machine stays taken until the command has stopped.</dd></div>{/if}
-  {#if gone > 0}<div><dt>Destroyed</dt><dd class="numbers" title={stamp(gone)}>{dayClock(gone)}</dd></div>{/if}
-  {#if terms?.endReason}<div><dt>Reason</dt><dd>{terms.revokedBy}: {terms.endReason}</dd></div>{/if}
+  {#if planned > 0}<div><dt>Planned end</dt><dd class="numbers" title={stamp(planned)}>{dayClock(planned)}</dd></div>{/if}
+  {#if gone > 0}<div><dt>{vm.program === null ? 'Ended' : 'Destroyed'}</dt><dd class="numbers" title={stamp(gone)}>{dayClock(gone)}{cause && `, because ${cause}`}</dd></div>{/if}
+  {#if terms?.endReason && (gone === 0 || cause === '')}<div><dt>Reason</dt><dd>{terms.revokedBy}: {terms.endReason}</dd></div>{/if}
   {#if terms?.replacedBy}<div><dt>Replaced</dt><dd>by <a href="/vm/{terms.replacedBy}">{terms.replacedBy}</a>, in a drain</dd></div>{/if}
   {#if lives && vm.program === null && terms?.address}<div><dt>Address</dt><dd class="address"><Command text={terms.address} /></dd></div>{/if}
   {#each lists.filter((list) => list.words.length > 0) as { title, words } (title)}

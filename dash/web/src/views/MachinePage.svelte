@@ -8,7 +8,7 @@
   import { lookAt } from '../lib/look.svelte'
   import { route } from '../lib/route.svelte'
   import { watchHost } from '../lib/host.svelte'
-  import { machineLook } from '../lib/status'
+  import { leaderOf, machineLook } from '../lib/status'
   import { vms } from '../lib/vms.svelte'
   import Host from '../parts/Host.svelte'
   import MachineActs from '../parts/MachineActs.svelte'
@@ -26,7 +26,7 @@
   const looked = lookAt('machine', () => (index === null ? [] : [index]))
   const machine = $derived(looked.all.find((one) => one.name === name))
   const region = $derived(machine === undefined ? undefined : live.regions[machine.region])
-  const owner = $derived(live.members.find((one) => one.slices.some((slice) => slice.slice === machine?.slice)))
+  const owner = $derived(leaderOf(live.members, machine?.slice ?? ''))
   const on = $derived(vms.all.filter((vm) => vm.machine === name))
   const late = $derived(machine !== undefined && live.regions.length > 0 && (live.link !== 'live' || isUnreachable(fleet, machine.index)))
   // it may leave, and its number is another one after the dash began a new life
@@ -63,14 +63,14 @@
 {#if machine !== undefined}
   <div class="split">
     <Shelf {machine} unreachable={late} vms={on} large alone>
-      {#snippet acts(shown, listed, there)}<MachineActs machine={shown} {listed} vms={there} onreserve={() => reserve.open(name)} />{/snippet}
+      {#snippet acts(shown, listed, there)}<MachineActs machine={shown} {listed} vms={there} onreserve={() => reserve.open({ machines: [name] })} />{/snippet}
     </Shelf>
     <dl class="facts">
-      <div><dt>Cores</dt><dd class="numbers">{count(machine.coresFree)} of {count(machine.cores)} free</dd></div>
-      <div><dt>Memory</dt><dd class="numbers">{bytes(machine.memoryFree)} of {bytes(machine.memory)} free</dd></div>
+      <div><dt>Cores</dt><dd class="numbers">{count(machine.coresFree)} of {count(machine.cores)} free{late ? ' when last heard' : ''}</dd></div>
+      <div><dt>Memory</dt><dd class="numbers">{bytes(machine.memoryFree)} of {bytes(machine.memory)} free{late ? ' when last heard' : ''}</dd></div>
       <div>
-        <dt>Served by</dt>
-        <dd>{#if owner !== undefined}<a href="/members?q={owner.name}">{owner.name}</a>{:else}slice <span class="mono">{machine.slice}</span>{/if}</dd>
+        <dt>{late || (owner !== undefined && owner.state !== 'alive') ? 'Last served by' : 'Served by'}</dt>
+        <dd>{#if owner !== undefined}<a href="/members?q={owner.name}">{owner.name}</a>{owner.state === 'alive' ? '' : owner.state === 'left' ? ', which has left' : `, which is ${owner.state}`}{:else}slice <span class="mono">{machine.slice}</span>{/if}</dd>
       </div>
     </dl>
   </div>

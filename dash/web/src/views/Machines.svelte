@@ -10,10 +10,12 @@
   import { live } from '../lib/live.svelte'
   import { lookAtRegion, NAMED_MAX } from '../lib/look.svelte'
   import { searchMachines } from '../lib/machines'
+  import type { Applied } from '../lib/machines-file'
   import { poll } from '../lib/poll'
   import { route } from '../lib/route.svelte'
   import { trouble } from '../lib/unwell.svelte'
   import AddMachine from '../parts/AddMachine.svelte'
+  import AppliedFile from '../parts/AppliedFile.svelte'
   import MachineActs from '../parts/MachineActs.svelte'
   import MachinesFile from '../parts/MachinesFile.svelte'
   import Needs from '../parts/Needs.svelte'
@@ -25,6 +27,7 @@
   const SEARCH_EVERY_MS = 10_000
 
   let reserve: Reserve
+  let applied = $state.raw<Applied | null>(null)
 
   const code = $derived(route.get('region').toUpperCase())
   const region = $derived(live.region(code))
@@ -49,7 +52,7 @@
   /** Too many for names. */
   const dots = $derived(sums.machines > NAMED_MAX)
   const q = $derived(route.get('q').trim())
-  /** Only the server knows the labels. */
+  /** The server has the rule. A part of a name always matches, so those machines show before its answer. */
   let found = $state.raw<{ q: string; indices: readonly number[]; error: string }>({ q: '', indices: [], error: '' })
   $effect(() => {
     const [text, within] = [q, code]
@@ -101,10 +104,11 @@
         {#each places as one (one.index)}<option value={one.code}>{one.city || one.code} ({one.code})</option>{/each}
       </select>
     {/if}
-    <MachinesFile />
+    <MachinesFile onapplied={(result) => (applied = result)} />
     <AddMachine />
   </div>
 </div>
+{#if applied !== null}<AppliedFile {applied} onclose={() => (applied = null)} />{/if}
 <Needs all={unwell} />
 <OwnReservations />
 
@@ -115,7 +119,7 @@
     <Fleet region={code} search={q} />
   {:else if shown.length > 0}
     <Shelves machines={shown} large>
-      {#snippet acts(machine, listed, vms)}<MachineActs {machine} {listed} {vms} onreserve={(name) => reserve.open(name)} />{/snippet}
+      {#snippet acts(machine, listed, vms)}<MachineActs {machine} {listed} {vms} onreserve={(name) => reserve.open({ machines: [name] })} />{/snippet}
     </Shelves>
   {:else if sums.machines === 0 && live.link !== 'connecting'}
     <p class="muted">
@@ -125,13 +129,13 @@
   {:else if q !== '' && found.error !== ''}
     <p class="muted">The search for “{route.get('q')}” has failed: {found.error}</p>
   {:else if q !== '' && found.q === q}
-    <p class="muted">No machine matches “{route.get('q')}”. {q.includes('=') ? 'A search with “=” has conditions, as --where has.' : 'The search matches any part of a name or a label.'}</p>
+    <p class="muted">No machine matches “{route.get('q')}”. A search finds names, labels, addresses, devices, regions and owners, and takes conditions such as rack=3.</p>
   {/if}
 </div>
 {#if ready}
   {#if sums.machines > 0}
     <p class="muted numbers sums" data-cores-free={sums.coresFree}>
-      {count(sums.coresFree)} of {count(sums.cores)} cores and {bytes(sums.memoryFree)} of {bytes(sums.memory)} memory are free{sums.unreachable > 0 ? ', counting unreachable machines' : ''}.
+      {count(sums.coresFree)} of {plural(sums.cores, 'core')} and {bytes(sums.memoryFree)} of {bytes(sums.memory)} memory are free{sums.unreachable > 0 ? ', counting unreachable machines' : ''}.
     </p>
   {/if}
   <p class="same">Command line: <code>flyrpc machines{region === undefined ? '' : ` --region ${word(region.code)}`}</code></p>

@@ -4,8 +4,10 @@
 -->
 <script lang="ts">
   import { onMount, type Component } from 'svelte'
+  import { CELL_CORDONED, CELL_LEVEL, CELL_MACHINE } from '../core/types'
+  import { isUnreachable } from '../core/words'
   import { age, count, plural, stamp } from '../lib/format'
-  import { live } from '../lib/live.svelte'
+  import { fleet, live } from '../lib/live.svelte'
   import { lookAtRegion, NAMED_MAX } from '../lib/look.svelte'
   import { apps } from '../lib/apps.svelte'
   import { news } from '../lib/news'
@@ -50,7 +52,9 @@
       cordoned += region.cordoned
       room ||= region.memoryFree > 0
     }
-    const left = room ? 'with free capacity' : cordoned > 0 ? 'but full or cordoned' : 'but full'
+    // The sums of a region include its unreachable machines.
+    room &&= unreachable === 0 || fleet.cells.some((cell, i) => (cell & (CELL_MACHINE | CELL_CORDONED)) === CELL_MACHINE && (cell & CELL_LEVEL) < CELL_LEVEL && !isUnreachable(fleet, i))
+    const left = unreachable >= live.machines ? '' : room ? ', with free capacity' : cordoned > 0 ? ', but full or cordoned' : ', but full'
     return { cores, coresFree, unreachable, left }
   })
   /** The VMs that are no replicas of an app. */
@@ -59,8 +63,11 @@
     return vms.all.filter((vm) => vm.release === 0 || !names.has(vm.name))
   })
   const running = $derived(apps.all.filter((app) => app.healthy > 0).length)
-  const programs = $derived(others.filter((vm) => vm.program !== null && vm.state === 'started').length)
-  const allocations = $derived(others.filter((vm) => vm.program === null && vm.state === 'started').length)
+  const started = $derived(others.filter((vm) => vm.state === 'started'))
+  const observed = $derived(started.filter((vm) => !vm.unobserved))
+  const programs = $derived(observed.filter((vm) => vm.program !== null).length)
+  const allocations = $derived(observed.length - programs)
+  const unknown = $derived(started.length - observed.length)
   /** The unwell first, then the newest. */
   const shown = $derived([...new Set([...others.filter((vm) => vmTrouble(vm) !== null).slice(0, ROWS), ...others.slice(0, ROWS)])].slice(0, ROWS))
   const latest = $derived.by(() => {
@@ -94,17 +101,18 @@
     <p class="numbers">
       {#if bare}<b>{live.node.name}</b> is running, but the cluster has no machines for VMs.
       {:else}
+        {#if live.link === 'stale'}Last known:{/if}
         {#if apps.loaded}
           <b>{apps.all.length === 0 ? 'No app' : `${running < apps.all.length ? `${count(running)} of ` : ''}${plural(apps.all.length, 'app')}`}</b>
           {apps.all.length < 2 || running === 1 ? 'is' : 'are'} running.
         {/if}
         {#if programs > 0}<b>{plural(programs, 'VM')}{vms.more ? ' and more' : ''}</b> {programs === 1 ? 'runs a program' : 'run programs'}.{/if}
         {#if allocations > 0}<b>{plural(allocations, 'allocation')}{vms.more ? ' and more' : ''}</b> {allocations === 1 ? 'reserves' : 'reserve'} capacity.{/if}
-        {#if vms.unreachable.length > 0}Some VMs cannot be listed.{/if}
+        {#if unknown > 0}The state of <b>{plural(unknown, 'VM')}</b> is unknown.{:else if vms.unreachable.length > 0}Some VMs cannot be listed.{/if}
       {/if}
       {#if live.machines > 0}
         <b>{sums.unreachable > 0 ? `${count(live.machines - sums.unreachable)} of ` : ''}{plural(live.machines, 'machine')}</b>
-        {live.machines === 1 ? 'is' : 'are'} {sums.unreachable > 0 ? 'served' : 'in the cluster'}, {sums.left}.
+        {live.machines === 1 || live.machines - sums.unreachable === 1 ? 'is' : 'are'} {sums.unreachable > 0 ? 'served' : 'in the cluster'}{sums.left}.
       {/if}
     </p>
   </div>
@@ -154,7 +162,7 @@
   <section class="sect" aria-labelledby="machines-title">
     <div class="bar">
       <h2 id="machines-title">Machines</h2>
-      <span class="muted small numbers" data-cores-free={sums.coresFree}>{count(sums.coresFree)} of {count(sums.cores)} cores free{sums.unreachable > 0 ? ', counting unreachable machines' : ''}</span>
+      <span class="muted small numbers" data-cores-free={sums.coresFree}>{count(sums.coresFree)} of {plural(sums.cores, 'core')} free{sums.unreachable > 0 ? ', counting unreachable machines' : ''}</span>
       <a href="/machines">All machines</a>
     </div>
     {#if live.machines > NAMED_MAX}

@@ -1,37 +1,47 @@
 <!-- Reservations - the user's own reservations, the line of waiters, and the timeline of all machines. -->
 <script lang="ts">
   import { onMount, untrack } from 'svelte'
-  import { reasonOf } from '../lib/api'
-  import { count, plural } from '../lib/format'
+  import { count, someAre } from '../lib/format'
   import { endOf } from '../lib/holding'
   import { live } from '../lib/live.svelte'
-  import { searchMachines, searchQuery, type MachineRow } from '../lib/machines'
+  import { searchMachines, type Found } from '../lib/machines'
   import { poll } from '../lib/poll'
+  import { refusalText } from '../lib/refusal'
   import { denial } from '../lib/rights'
   import { route } from '../lib/route.svelte'
-  import { holdersByMachine, spanFor, SPANS } from '../lib/timeline'
+  import { freeAt, freeDevices, holdersByMachine, isEmpty, spanFor, SPANS, type Lane } from '../lib/timeline'
+  import { trouble } from '../lib/unwell.svelte'
   import { vms } from '../lib/vms.svelte'
   import Act from '../parts/Act.svelte'
+  import Needs from '../parts/Needs.svelte'
   import OwnReservations from '../parts/OwnReservations.svelte'
   import Reserve from '../parts/Reserve.svelte'
-  import Timeline, { type Lane } from '../parts/Timeline.svelte'
+  import Timeline from '../parts/Timeline.svelte'
   import Waiters from '../parts/Waiters.svelte'
 
   const ROWS = 100
   const MACHINES_MAX = 20000
+  /** As many as a launch may name. */
+  const CANDIDATES_MAX = 8
   const CALM_MS = 250
+  const RETRY_MS = 3000
   const AGAIN_MS = 15_000
 
   let reserve: Reserve
   let rows = $state(ROWS)
-  let found = $state.raw<{ rows: readonly MachineRow[]; more: boolean } | null>(null)
+  let found = $state.raw<(Found & { q: string }) | null>(null)
   let error = $state('')
 
   const q = $derived(route.get('q').trim())
   const show = $derived(route.get('show'))
   const unreachable = $derived(live.regions.reduce((sum, region) => sum + region.unreachable, 0))
-  const equipped = $derived(new Set(found?.rows.filter((row) => row.devices !== '').map((row) => row.name)))
-  const deviceChange = $derived(live.changes.find((change) => equipped.has(change.machine))?.timeMs)
+  /** Machines whose rows say more about a change of their VMs than its event does. A search may be for an owner. */
+  const telling = $derived(new Set(found?.rows.filter((row) => row.devices.length > 0 || row.cleans).map((row) => row.name)))
+  const vmChange = $derived.by(() => {
+    const latest = live.changes.find((change) => telling.has(change.machine) || (q !== '' && found?.where === ''))
+    return latest && `${latest.slice}:${latest.seq}`
+  })
+  const hosts = $derived(live.members.filter((member) => member.runs).length)
   const mayRead = $derived(live.has('read'))
 
   // One request at a time, so that a stream of changes neither piles requests up nor starves the list.
@@ -50,20 +60,22 @@
   async function read(): Promise<void> {
     busy = true
     stale = false
+    const asked = q
     try {
-      const { rows: all, more } = await searchMachines(q, '', MACHINES_MAX)
+      const answer = await searchMachines(asked, '', MACHINES_MAX)
       const order = new Intl.Collator('en', { numeric: true })
-      found = { rows: all.sort((a, b) => order.compare(a.name, b.name)), more }
+      answer.rows.sort((a, b) => order.compare(a.name, b.name))
+      found = { ...answer, q: asked }
       error = ''
     } catch (thrown) {
-      found = null
-      error = reasonOf(thrown)
+      found = found?.q === asked ? found : null
+      error = refusalText(thrown)
     }
     busy = false
-    readSoon(stale ? CALM_MS : AGAIN_MS)
+    readSoon(stale ? CALM_MS : error === '' ? AGAIN_MS : RETRY_MS)
   }
   $effect(() => {
-    void [q, live.layout, live.machineChange, unreachable, deviceChange]
+    void [q, live.layout, live.machineChange, live.link, unreachable, vmChange, hosts]
     if (mayRead) {
       untrack(() => readSoon(found === null ? 0 : CALM_MS))
     }
@@ -83,41 +95,67 @@
     }),
   )
 
+  const isOutdated = $derived(live.link !== 'live' || error !== '')
   const holders = $derived(holdersByMachine(vms.all))
   const lanes = $derived(
     (found?.rows ?? []).flatMap((machine): Lane[] => {
       const there = holders.get(machine.name) ?? []
-      const unsure = machine.inUse && (!vms.loaded || vms.more || vms.unreachable.includes(machine.slice))
+      const unsure = isOutdated || (machine.inUse && (!vms.loaded || vms.more || vms.unreachable.includes(machine.slice)))
       return machine.isHost && there.length === 0 ? [] : [{ machine, holders: there, unsure }]
     }),
   )
-  const isFree = ({ machine, holders: there, unsure }: Lane): boolean => there.length === 0 && !unsure && ['free', 'full'].includes(machine.state)
+  const isFree = (lane: Lane): boolean => isEmpty(lane) || freeDevices(lane).length > 0
   const free = $derived(lanes.filter(isFree))
-  const taken = $derived(lanes.filter((lane) => !isFree(lane)))
-  const matching = $derived(show === 'free' ? free : show === 'taken' ? taken : [...taken, ...free])
+  const empty = $derived(free.filter(isEmpty))
+  const matching = $derived(show === 'free' ? free : show === 'taken' ? lanes.filter((lane) => !isFree(lane)) : [...lanes.filter((lane) => !isEmpty(lane)), ...empty])
+  const sums = $derived.by(() => {
+    const partly = free.length - empty.length
+    return `${someAre(empty.length, lanes.length, 'machine')} free${partly > 0 ? `, and ${count(partly)} ${partly === 1 ? 'has' : 'have'} free devices` : ''}`
+  })
   const shown = $derived(matching.slice(0, rows))
   const fitting = $derived(spanFor(shown.flatMap((lane) => lane.holders.map((vm) => endOf(vm) ?? Infinity)), untrack(() => live.now)))
   const span = $derived(SPANS.find((one) => one.title === route.get('span')) ?? SPANS[fitting])
+
+  /** Conditions say what a search means for any number of machines. Other words are followed by the machines that are free first. */
+  async function reserveAny(): Promise<void> {
+    if (q !== '' && found?.q !== q) {
+      found = await searchMachines(q, '', MACHINES_MAX).then((answer) => ({ ...answer, q }), () => found)
+    }
+    if (q === '' || found?.where !== '') {
+      reserve.open({ where: q === '' ? '' : (found?.where ?? '') })
+      return
+    }
+    const wait = (lane: Lane): number => (['free', 'full'].includes(lane.machine.state) ? Math.min(freeAt(lane.holders) ?? Infinity, Number.MAX_SAFE_INTEGER) : Number.MAX_VALUE)
+    const best = lanes.filter((lane) => !lane.machine.isHost).sort((a, b) => wait(a) - wait(b))
+    reserve.open(best.length === 0 ? {} : { search: q, machines: best.slice(0, CANDIDATES_MAX).map((lane) => lane.machine.name) })
+  }
+
+  /** Beside other holders, only a share can be had at once. */
+  function reserveLane(lane: Lane): void {
+    const spare = isEmpty(lane) ? undefined : freeDevices(lane)[0]
+    reserve.open({ machines: [lane.machine.name], devices: spare === undefined ? '' : `${spare.kind}=1` })
+  }
 </script>
 
 <div class="head">
   <h1 tabindex="-1">Reservations</h1>
-  <p class="muted numbers" data-sums>{#if found !== null && lanes.length > 0}{count(free.length)} of {plural(lanes.length, 'machine')} {free.length === 1 ? 'is' : 'are'} free{/if}</p>
+  <p class="muted numbers" data-sums>{#if lanes.length > 0 && !isOutdated}{sums}{/if}</p>
   <div class="tools">
-    <Act class="main" denied={denial(live.who, 'launch')} onpress={() => reserve.open('', searchQuery(q)['where'])} data-reserve-any>Reserve a machine…</Act>
+    <Act class="main" denied={denial(live.who, 'launch')} onpress={() => void reserveAny()} data-reserve-any>Reserve a machine…</Act>
   </div>
 </div>
 
 {#if live.who !== null && !mayRead}
   <p class="note warn">This token lacks the scope "read": reservations cannot be listed.</p>
 {:else}
+  <Needs all={trouble.all.filter((one) => one.view === 'machines' || one.view === 'members')} />
   <OwnReservations none="You have none. A reservation keeps a machine, or a part of one, for you until it ends." />
   {#if mayRead}<Waiters />{/if}
   <section class="sect" aria-labelledby="timeline-title">
     <div class="bar">
       <h2 id="timeline-title">Timeline</h2>
       <div class="filters end">
-        <input class="field" type="search" placeholder="Name, label or gpu=a100  /" aria-label="Find a machine" autocomplete="off" data-filter value={route.get('q')} oninput={(event) => route.set('q', event.currentTarget.value)} />
+        <input class="field" type="search" placeholder="Name, owner, gpu=a100  /" aria-label="Find a machine" autocomplete="off" data-filter value={route.get('q')} oninput={(event) => route.set('q', event.currentTarget.value)} />
         <select class="field" aria-label="Which machines" value={show} onchange={(event) => route.set('show', event.currentTarget.value)}>
           <option value="">All machines</option><option value="free">Free</option><option value="taken">Not free</option>
         </select>
@@ -126,11 +164,11 @@
         </select>
       </div>
     </div>
-    {#if error !== ''}<p class="note bad" role="alert">The machines could not be listed: {error}</p>{/if}
+    {#if error !== '' && live.link === 'live'}<p class="note bad" role="alert">The machines could not be listed: {error}</p>{/if}
     {#if vms.error !== null}<p class="note bad">The reservations could not be listed: {vms.error.message}</p>{/if}
     {#if vms.more || found?.more}<p class="note warn">The cluster has more {found?.more ? 'machines' : 'VMs'} than this page loads, so the timeline is incomplete.</p>{/if}
     {#if shown.length > 0 && span !== undefined}
-      <Timeline lanes={shown} spanMs={span.ms} stepMs={span.stepMs} onreserve={(machine) => reserve.open(machine)} />
+      <Timeline lanes={shown} spanMs={span.ms} stepMs={span.stepMs} onreserve={reserveLane} />
     {:else if found === null}
       {#if error === ''}<p class="muted" role="status">Loading the machines…</p>{/if}
     {:else if q !== '' || show !== ''}

@@ -70,7 +70,7 @@
 <div class="around" data-signin>
   <form {onsubmit} autocomplete="off">
     <Mark size={48} />
-    <h1>{isDeviceCode(link.invite) ? 'Sign in on this device' : link.invite !== '' ? 'You are invited' : who === '' ? 'Your apps, on your own machines' : `Welcome back, ${who}`}</h1>
+    <h1>{isDeviceCode(link.invite) ? 'Sign in on this device' : link.invite !== '' ? 'You are invited' : who === '' ? 'Your apps, on your own machines' : `You are signed out, ${who}`}</h1>
     <p class="muted">
       Flylight runs apps as containers on your machines, and <b>{live.node.name || window.location.host}</b> is one of its nodes.
       {#if link.invite === ''}To sign in, run <code>flyrpc dash --open</code>, or paste your token or invite code. If another browser is signed in, get a code there with <b>Add a device</b>.{/if}
@@ -83,7 +83,7 @@
       <p class="note">
         {Number(until) <= live.now
           ? `Your token expired on ${day(Number(until))}. Sign in with a new token`
-          : 'Your session was ended elsewhere, or its cookie was deleted. Sign in again'}
+          : 'Your session was ended elsewhere, its cookie was deleted, or an admin has removed you. Sign in again, or ask for a new invite,'}
         to continue.
       </p>
     {/if}

@@ -16,7 +16,7 @@
     type SortKey,
   } from '../core/pick'
   import { CELL_LEVEL, type Detail, type Fleet } from '../core/types'
-  import { bytesText, isCordoned, isUnreachable, takenPercent } from '../core/words'
+  import { bytesText, isCordoned, isTended, isUnreachable, takenPercent } from '../core/words'
   import { reasonOf } from '../lib/api'
   import { LabelCache } from '../lib/label-cache'
   import { live } from '../lib/live.svelte'
@@ -28,7 +28,7 @@
     fleet: Fleet
     /** Index of the region that is shown alone; null: all. */
     only: number | null
-    /** A part of a name or a label, or conditions. Empty: all machines. */
+    /** A search, as the server reads it. Empty: all machines. */
     query: string
     selected: number | null
     onselect: (index: number | null) => void
@@ -49,7 +49,7 @@
     readonly cell: number
     readonly region: number
     readonly detail: Detail | null
-    /** What it is instead of how much is taken: "stale", "unreachable", "cordoned"; "": neither. */
+    /** What it is instead of how much is taken: "stale", "unreachable", "cordoned", "cleaning" or "down"; "": none. */
     readonly word: string
     /** Null: they are not loaded yet. */
     readonly labels: string | null
@@ -121,7 +121,8 @@
     if (fleet.state !== 'live') {
       return 'stale'
     }
-    return isUnreachable(fleet, index) ? 'unreachable' : isCordoned(cell) ? 'cordoned' : ''
+    const state = fleet.details.get(index)?.state ?? ''
+    return isUnreachable(fleet, index) ? 'unreachable' : isCordoned(cell) ? 'cordoned' : isTended(state) ? state : ''
   }
 
   let closed = false

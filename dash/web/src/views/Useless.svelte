@@ -8,18 +8,22 @@
   import type { GeometryCollection, Topology } from 'topojson-specification'
   import land110 from 'world-atlas/land-110m.json'
   import type { Region } from '../core/types'
-  import { word } from '../lib/format'
-  import { place } from '../lib/labels'
+  import { count, word } from '../lib/format'
+  import { place, type Label } from '../lib/labels'
   import { USELESS } from '../lib/launcher.svelte'
   import { live } from '../lib/live.svelte'
   import { near } from '../lib/near.svelte'
+  import { route } from '../lib/route.svelte'
   import LaunchButton from '../parts/LaunchButton.svelte'
   import NearSelect from '../parts/NearSelect.svelte'
+  import Shape from '../parts/Shape.svelte'
 
   const WIDTH = 1000
   const HEIGHT = 440
   const LETTER = 7.6
   const LINE = 15
+  /** A phone shrinks the map, so its names are this much larger, and fewer of them fit. */
+  const PHONE = 2.5
 
   const topology = land110 as unknown as Topology<{ land: GeometryCollection }>
   const land: GeoPermissibleObjects = feature(topology, topology.objects.land)
@@ -32,7 +36,7 @@
   const sites = $derived(live.regions.filter((region) => region.machines > 0 && region.latitude !== null && region.longitude !== null))
   const key = $derived(sites.map((region) => region.code).join())
   let drawn = ''
-  let marks: readonly { region: Region; x: number; y: number; label: { x: number; y: number } | null }[] = []
+  let marks: readonly { region: Region; x: number; y: number; label: Label | null; large: Label | null }[] = []
   const lights = $derived.by(() => {
     if (drawn !== key) {
       drawn = key
@@ -42,12 +46,20 @@
         return { x, y, radius: 9, width, height: LINE, weight: 1 }
       })
       const labels = place(points, WIDTH, HEIGHT)
-      marks = sites.map((region, i) => ({ region, x: points[i]?.x ?? 0, y: points[i]?.y ?? 0, label: labels[i] ?? null }))
+      const large = place(points.map((one) => ({ ...one, radius: 14, width: one.width * PHONE, height: LINE * PHONE })), WIDTH, HEIGHT)
+      marks = sites.map((region, i) => ({ region, x: points[i]?.x ?? 0, y: points[i]?.y ?? 0, label: labels[i] ?? null, large: large[i] ?? null }))
     }
     return marks
   })
   /** Where it would go; where nothing can run, the nearest site at all. */
   const target = $derived((near.for(USELESS.cores, USELESS.memory, true) ?? near.region)?.code)
+
+  const pathOf = (region: Region): string => `/machines?region=${region.code}`
+  /** Empty: all its machines answer. A light keeps the region as it was when the map was laid out. */
+  function lackOf(code: string): string {
+    const region = live.region(code)
+    return region === undefined || live.stale(region) ? 'unreachable' : region.unreachable > 0 ? `${count(region.unreachable)} unreachable` : ''
+  }
 </script>
 
 <div class="useless">
@@ -64,10 +76,15 @@
     </defs>
     <path d={shape} />
     {#each lights as one (one.region.code)}
-      <g class:near={one.region.code === target}>
+      {@const lack = lackOf(one.region.code)}
+      <!-- The list below has the same links for the keyboard. -->
+      <!-- svelte-ignore a11y_click_events_have_key_events, a11y_no_static_element_interactions -->
+      <g class:near={one.region.code === target} class:partly={lack !== ''} class:dark={lack === 'unreachable'} data-light={one.region.code} onclick={() => route.go(pathOf(one.region))}>
+        <title>{one.region.city || one.region.code}{lack && `: ${lack}`}</title>
         <circle class="glow" cx={one.x} cy={one.y} r="18" />
         <circle class="light" cx={one.x} cy={one.y} r="5.5" />
         {#if one.label !== null}<text x={one.label.x} y={one.label.y} dy="0.35em">{one.region.city || one.region.code}</text>{/if}
+        {#if one.large !== null}<text class="large" x={one.large.x} y={one.large.y} dy="0.35em">{one.region.city || one.region.code}</text>{/if}
       </g>
     {/each}
   </svg>
@@ -75,6 +92,12 @@
     <LaunchButton />
     <NearSelect />
   </div>
+  <ul class="small" aria-label="Regions" data-regions>
+    {#each sites as region (region.code)}
+      {@const lack = lackOf(region.code)}
+      <li class="tag">{#if lack !== ''}<Shape tone="warn" size={12} />{/if}<a href={pathOf(region)}>{region.city || region.code}{lack && `: ${lack}`}</a></li>
+    {/each}
+  </ul>
 </div>
 <p class="same">
   Command line: <code>flyrpc launch --region {word(target ?? 'SIN')} --memory 100MB --cores 1 --useless --wait</code>
@@ -106,6 +129,31 @@
     fill: var(--light);
     stroke: var(--light-line);
   }
+  g {
+    cursor: pointer;
+  }
+  .partly .light {
+    stroke: var(--warn);
+    stroke-width: 3px;
+  }
+  .dark .light {
+    fill: var(--page);
+  }
+  .dark .glow {
+    fill: transparent;
+  }
+  ul {
+    display: flex;
+    flex-wrap: wrap;
+    justify-content: center;
+    gap: var(--s2) var(--s4);
+    margin-top: var(--s5);
+  }
+  text.large {
+    display: none;
+    font-size: 32px;
+    stroke-width: 8px;
+  }
   text {
     fill: var(--soft);
     font: 500 13px var(--sans);
@@ -132,6 +180,9 @@
     }
     text {
       display: none;
+    }
+    text.large {
+      display: inline;
     }
     path {
       fill: url(#large-dots);

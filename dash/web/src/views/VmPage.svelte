@@ -7,6 +7,7 @@
   import { apiUrl } from '../core/early'
   import type { Change, Vm } from '../core/types'
   import { ApiError, deleteLog, history, oneVm, vmSaid } from '../lib/api'
+  import { readEnds, type End } from '../lib/ends'
   import { age, bytes, stamp } from '../lib/format'
   import { launcher } from '../lib/launcher.svelte'
   import { lifeOf, saidOf, type Said } from '../lib/life'
@@ -107,6 +108,16 @@
       )
     }
   })
+  let ending = $state.raw<End>()
+  $effect(() => {
+    void past
+    if (known !== '' && gone > 0 && live.has('watch')) {
+      void readEnds({ vm: known }).then(
+        (ends) => (ending = ends[0] ?? ending),
+        () => undefined,
+      )
+    }
+  })
   // the log that follows begins with its last lines: what was said before them comes apart
   $effect(() => {
     if (near) {
@@ -175,11 +186,11 @@
 
 {#if vm !== null}
   {#if vm.program === null}
-    <p class="muted gap">This VM runs no program: it is an allocation that reserves {cpuText(vm)} and {bytes(vm.memory)}.</p>
+    <p class="muted gap">This VM runs no program: it is an allocation that {gone > 0 ? 'reserved' : 'reserves'} {cpuText(vm)} and {bytes(vm.memory)}.</p>
   {:else if gone === 0 && barred !== ''}
     <p class="muted gap" data-why>{barred}</p>
   {/if}
-  <VmFacts {vm} {gone} />
+  <VmFacts {vm} {gone} {ending} />
 
   {#if near}
     <section class="sect" aria-label="Resource usage">

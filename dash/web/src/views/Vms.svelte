@@ -53,7 +53,7 @@
       value={route.get('q')}
       oninput={(event) => route.set('q', event.currentTarget.value)}
     />
-    <Act denied={denial(live.who, 'launch')} onpress={() => reserve.open()}>Reserve a machine…</Act>
+    <Act denied={denial(live.who, 'launch')} onpress={() => reserve.open({})}>Reserve a machine…</Act>
     <Launch />
   </div>
 </div>

@@ -1,8 +1,8 @@
 /* lab - an admin and two users share machines, without flyrpc. With PICTURES, it writes the timeline's picture there. */
 import { readFileSync, writeFileSync } from 'node:fs'
-import { browser, check, failed, lookAt, page, signIn, token, until, url, whileStill } from './lib.mjs'
+import { choose, dialogOf, fill, lane, lookAtBoth, press, shows, submit } from './forms.mjs'
+import { browser, check, failed, page, signIn, token, until, url, whileStill } from './lib.mjs'
 
-const HEADER = 'name,region,address,cores,memory_gb,labels,devices'
 const LAB = [
   'gpu-01,FRA,10.0.1.1,24,128,gpu=a100 rack=1,gpu=4',
   'gpu-02,FRA,10.0.1.2,24,128,gpu=h100 rack=1,gpu=4',
@@ -15,33 +15,6 @@ const LAB = [
 
 /** Markup must stay text, but would look odd in the guide. */
 const REASON = process.env.PICTURES ? 'new SD card on Monday' : 'new <b>SD card</b> on Monday'
-
-const shows = (one, selector, hasText) => one.locator(selector, { hasText }).first().waitFor()
-const press = (one, name) => one.getByRole('button', { name, exact: true }).click()
-const dialogOf = (one) => one.locator('dialog[open]')
-const lane = (name) => `[data-timeline] [data-machine="${name}"]`
-
-async function submit(one) {
-  await dialogOf(one).locator('[data-submit]').click()
-  await dialogOf(one).waitFor({ state: 'detached' })
-}
-
-async function fill(one, fields) {
-  for (const [label, value] of Object.entries(fields)) {
-    await dialogOf(one).getByLabel(new RegExp(`^${label}`)).fill(value)
-  }
-}
-
-async function choose(one, rows) {
-  await dialogOf(one).getByLabel('File to upload').setInputFiles({ name: 'machines.csv', mimeType: 'text/csv', buffer: Buffer.from([HEADER, ...rows, ''].join('\n')) })
-}
-
-async function lookAtBoth(one, name) {
-  await one.setViewportSize({ width: 390, height: 800 })
-  await lookAt(one, `${name}-narrow`)
-  await one.setViewportSize({ width: 1440, height: 900 })
-  await lookAt(one, name)
-}
 
 async function api(path) {
   return (await fetch(url + path, { headers: { Authorization: `Bearer ${token}` } })).json()
@@ -94,7 +67,7 @@ try {
   await press(ana, 'Reserve gpu-01')
   await fill(ana, { 'Ends after': 'soon', Name: 'training' })
   await dialogOf(ana).locator('[data-submit]').click()
-  await shows(ana, 'dialog[open] [role="alert"]', 'ttl')
+  await shows(ana, 'dialog[open] [role="alert"]', 'such as 90m')
   await fill(ana, { 'Ends after': '2h' })
   await submit(ana)
   await shows(ana, '[data-own] [data-vm]', /training on gpu-01.*whole machine.*1 h 59 min left.*10\.0\.1\.1/s)
@@ -226,7 +199,7 @@ try {
   await admin.getByLabel('Find a machine').fill('shelf=3')
   await shows(admin, '[aria-label="Machines as a table"]', /42 machines.*node-\d+.*shelf=3/s)
   await lookAtBoth(admin, 'large-table')
-  await admin.goto(url)
+  await admin.goto(`${url}/overview`)
   await shows(admin, '[data-verdict]', '6,000 machines are in the cluster')
 
   const wrong = [admin, ana, ben].flatMap((one) => one.wrong).filter((words) => !/status of (400 .*\/v1\/(line|machines\/file)|504 .*\/v1\/vms$)/.test(words))

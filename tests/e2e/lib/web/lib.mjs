@@ -8,6 +8,7 @@
 import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
+import { createInterface } from 'node:readline'
 
 export const web = process.env.FLY_WEB ?? new URL('../../../../dash/web', import.meta.url).pathname
 const need = createRequire(`${web}/package.json`)
@@ -68,8 +69,8 @@ export async function page(from, { width = 1280, height = 900, scheme = 'dark', 
 }
 
 /** By the keyboard, as a person does. In words that both Playwright and Puppeteer know. */
-export async function signIn(one, with_ = token) {
-  await one.goto(url)
+export async function signIn(one, with_ = token, path = '/overview') {
+  await one.goto(url + path)
   await one.waitForSelector('#token')
   await one.focus('#token')
   await (one.keyboard.insertText ?? one.keyboard.type).call(one.keyboard, with_) // Puppeteer cannot paste
@@ -182,4 +183,13 @@ export async function until(words, condition) {
     check(performance.now() < limit, `waited in vain: ${words}`)
     await new Promise((resolve) => setTimeout(resolve, 20))
   }
+}
+
+/** Has the script that began `direct` (tests/e2e/lib/web.sh) run its function `name`, and waits for that. */
+export async function order(name, ...words) {
+  const lines = createInterface({ input: process.stdin })
+  const done = new Promise((resolve) => lines.once('line', resolve))
+  console.log(['order', name, ...words].join(' '))
+  await done
+  lines.close()
 }

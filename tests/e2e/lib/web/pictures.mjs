@@ -11,7 +11,7 @@ try {
   const session = await one.context().newCDPSession(one)
   async function take(name, scheme, path, prepare = async () => {}) {
     now = name
-    await one.goto(url + path)
+    await one.goto(url + (path === '/' ? '/overview' : path))
     await one.locator('[data-link="live"] main h1').waitFor()
     await whileStill(one, scheme, async () => {
       await one.waitForTimeout(LOAD_MS)

@@ -29,13 +29,13 @@ try {
         }
         await one.screenshot({ path: `${folder}/${name}-${size.name}-${scheme}.png` })
       }
-      await one.goto(url)
+      await one.goto(`${url}/overview`)
       await one.locator('#token').waitFor()
       await shot('signin')
       await signIn(one)
       const vms = await one.evaluate(async () => (await (await fetch(window.early.prefix + '/v1/vms?limit=1')).json()).vms)
       const views = [
-        ['overview', '/'],
+        ['overview', '/overview'],
         ...['apps', 'deploy', 'backups', 'trash', 'users', 'settings', 'work', 'vms'].map((name) => [name, `/${name}`]),
         ['machines', '/machines'],
         ['machines-region', '/machines?region=SIN'],
@@ -59,6 +59,7 @@ try {
         await shot('help')
         await one.keyboard.press('Escape')
         await one.locator('[data-who]:visible, .tabs button:visible').click()
+        await one.locator('dialog[open]').waitFor()
         await shot('more')
       }
       check(one.wrong.length === 0, `the page complained: ${one.wrong.join('; ')}`)

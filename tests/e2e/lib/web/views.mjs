@@ -42,7 +42,7 @@ try {
   await one.locator('[data-link="live"]').waitFor()
   check(one.url() === `${url}/members?q=a`, `signing in led to ${one.url()}`)
 
-  for (const path of ['/', '/vms', '/machines', '/machine/sin-01', '/members', '/history', '/useless', '/users']) {
+  for (const path of ['/overview', '/vms', '/machines', '/machine/sin-01', '/members', '/history', '/useless', '/users']) {
     step(path)
     await one.goto(url + path)
     await one.locator('.same code').first().waitFor()
@@ -70,7 +70,7 @@ try {
   step('one who was signed out by the node is told so, and one who left is not')
   await one.context().clearCookies()
   await one.reload()
-  await one.locator('h1', { hasText: 'Welcome back, admin' }).waitFor()
+  await one.locator('h1', { hasText: 'You are signed out, admin' }).waitFor()
   await one.locator('form .note', { hasText: 'ended elsewhere' }).waitFor()
   await signIn(one)
   await one.locator('.tabs button').click()
@@ -86,7 +86,7 @@ try {
   await one.goto('about:blank') // the page that knows the token could sign in again by itself
   await one.context().clearCookies()
   await one.goto(url)
-  await one.locator('h1', { hasText: 'Welcome back, ada' }).waitFor()
+  await one.locator('h1', { hasText: 'You are signed out, ada' }).waitFor()
   await one.locator('#token').fill(invite)
   await one.keyboard.press('Enter')
   await one.locator('#token-error', { hasText: 'already used' }).waitFor()
