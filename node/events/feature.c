@@ -9,7 +9,7 @@
 #include "node/slice/history/history_store.h"
 #include "proto/base/clock.h"
 
-extern const struct front_method history_methods[], usage_methods[], watch_methods[];
+extern const struct front_method history_methods[], lab_usage_methods[], watch_methods[];
 
 static void create(struct front *f)
 {
@@ -66,7 +66,7 @@ static void destroy(struct front *f)
 
 const struct feature events_feature = {
     .methods =
-        FEATURE_METHODS(history_methods, stored_events_methods, usage_methods, watch_methods),
+        FEATURE_METHODS(history_methods, stored_events_methods, lab_usage_methods, watch_methods),
     .state_size = sizeof(struct events_state),
     .create = create,
     .turn = turn,

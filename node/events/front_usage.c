@@ -411,7 +411,7 @@ static void front_usage(struct front *f, const struct front_request *in)
     release(r);
 }
 
-const struct front_method usage_methods[] = {
+const struct front_method lab_usage_methods[] = {
     {&rpc_edge_usage, .scope = TOKEN_SCOPE_WATCH, .route = ROUTE_EDGE, .handle = front_usage},
     {.method = NULL},
 };
