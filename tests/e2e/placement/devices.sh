@@ -47,10 +47,10 @@ settles 30
 rig=$(names_in "$(slice_led_by p3)" | sed -n 1p)
 
 step "the plan, the export and the tables show a row's devices"
-sed "/^$rig,/s/,,\$/,fpga,8/" "$file" >"$tmp/planned.csv"
+sed "/^$rig,/s/,,\$/,fpga=1,8/" "$file" >"$tmp/planned.csv"
 expect_exit 0 flyrpc machines apply "$tmp/planned.csv" --plan
 expect_text "$out" "fpga=1,gpu=8"
-equip "$rig" fpga 8
+equip "$rig" fpga=1 8
 gpus_are 8 8 free
 flyrpc machines export >"$tmp/exported.csv"
 expect_text "$tmp/exported.csv" "fpga=1 gpu=8"
@@ -110,7 +110,7 @@ expect_equal "$(jq -sc '[.[].devices.gpu // [] | .[]] | sort' "$tmp"/racer?.json
 for vm in $(jq -r '.id // empty' "$tmp"/racer?.json); do expect_exit 0 flyrpc destroy "$vm"; done
 
 step "a renamed row offers no device twice, and one that shrinks keeps its held devices"
-equip renamed fpga 7
+equip renamed fpga=1 7
 gpus_are 7 3 free
 equip renamed "" 4
 gpus_are 7 3 cordoned
