@@ -453,7 +453,7 @@ static bool is_other_machine(const void *user, uint32_t machine)
     return machine != *(const uint32_t *)user;
 }
 
-enum { AGE_BITS = 22, CHANCE_BITS = 6 };
+enum { AGE_BITS = 22, CHANCE_BITS = 6, PLAIN_CHANCE_BITS = 30 };
 _Static_assert(2 + PREFERENCE_MERIT_BITS + AGE_BITS + 1 + CHANCE_BITS <= 64, "a rank fits");
 
 /* Equal machines of different slices take turns too. */
@@ -529,6 +529,8 @@ uint32_t catalog_choose_matching(const struct catalog *c, const char *region,
                                  const struct catalog_wish *wish, struct fly_rng *rng,
                                  uint32_t *out, uint32_t max, uint32_t *likely)
 {
+    const unsigned chance_bits =
+        preference_order(wish->terms, wish->packing) != 0 ? CHANCE_BITS : PLAIN_CHANCE_BITS;
     uint64_t ranks[CATALOG_CHOICES_MAX];
     uint32_t chosen = 0;
 
@@ -542,9 +544,9 @@ uint32_t catalog_choose_matching(const struct catalog *c, const char *region,
         const bool fits = match == CATALOG_MATCH_FITS;
         if (fits || (match == CATALOG_MATCH_FULL && live)) {
             const uint64_t rank = (uint64_t)fits << 63 | (uint64_t)live << 62 |
-                                  merit << (CHANCE_BITS + 1) |
-                                  (uint64_t)(s->tag == wish->home) << CHANCE_BITS |
-                                  fly_rng_below(rng, 1 << CHANCE_BITS);
+                                  merit << (chance_bits + 1) |
+                                  (uint64_t)(s->tag == wish->home) << chance_bits |
+                                  fly_rng_below(rng, UINT64_C(1) << chance_bits);
             chosen = insert_ranked(ranks, out, chosen, max, rank, s->tag);
             *likely += fits && *likely < max;
         }
