@@ -78,6 +78,12 @@ static struct command some_command(enum command_type type)
             .reserved = true, .lease_s = 60, .devices.kinds = {{"fpga", 1, 1}, {"gpu", 2, 3}}};
         memcpy(c.by, "root", 5);
         return c;
+    case COMMAND_CARE:
+        memcpy(c.name, "sin-01", 7);
+        c.care.action = CARE_FAIL;
+        c.care.claim = 0xc1a1;
+        memcpy(c.care.output, "disk is busy", 13);
+        return c;
     case COMMAND_MACHINE_EQUIP:
         memcpy(c.name, "sin-01", 7);
         c.terms.devices.kinds[0] = (struct device_kind){"gpu", 4, 15};
