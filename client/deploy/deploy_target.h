@@ -68,6 +68,7 @@ struct deploy_target {
     bool only_new;          /* the command refuses an app that exists */
     bool hides_result;      /* a success prints nothing on stdout */
     bool stays_stopped;     /* the change starts no stopped app or service */
+    bool begins_stopped;    /* a first release does not start */
     bool needs_no_release;  /* the command concerns only variables, secrets and links */
     bool may_create;        /* with that, an unknown name is no typing error */
 

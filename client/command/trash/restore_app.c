@@ -26,6 +26,7 @@ struct revival {
     struct rpc_reply record;
     const Fly__V1__TrashedApp *app; /* in `record` */
     struct deploy_release stored;   /* its main process */
+    bool lacks_password;            /* a domain that had one has not returned */
 };
 
 /* --- reading --- */
@@ -146,6 +147,19 @@ static int bring_volumes(struct revival *r)
 
 /* --- the deploy --- */
 
+/* Whether a password closed the app's own addresses; with `domain`, one of that domain. */
+static bool had_password(const struct revival *r, const char *domain)
+{
+    for (size_t i = 0; i < r->app->n_routes && !r->app->public_ports; i++) {
+        const Fly__V1__AppRoute *route = r->app->routes[i];
+        if (route->user[0] != '\0' && route->redirect[0] == '\0' &&
+            (domain == NULL || strcmp(route->domain, domain) == 0)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static int want_release(struct revival *r)
 {
     struct deploy_target *t = &r->target;
@@ -165,7 +179,9 @@ static int want_release(struct revival *r)
     t->processes[0].external_count = release->n_external_volumes;
     t->failover = release->failover;
     t->failover_s = release->failover_s;
-    t->protection = r->app->protection;
+    t->begins_stopped = t->stays_stopped = had_password(r, NULL);
+    t->hides_result = t->begins_stopped && !r->app->stopped;
+    t->protection = t->hides_result ? NULL : r->app->protection;
     if (r->app->public_ports) {
         t->public_ports = FLY__V1__APP_PUBLIC__APP_PUBLIC_ON;
     }
@@ -406,7 +422,7 @@ static void say_how_to_add(const struct revival *r, const char *domain)
 }
 
 /* False: the outcome is unknown, or a later attempt may succeed. */
-static bool restore_domain(const struct revival *r, char *domain)
+static bool restore_domain(struct revival *r, char *domain)
 {
     Fly__V1__ChangeDomainRequest request = FLY__V1__CHANGE_DOMAIN_REQUEST__INIT;
     struct command *command = r->target.command;
@@ -425,6 +441,7 @@ static bool restore_domain(const struct revival *r, char *domain)
         command_say(command, "the domain %s is restored", domain);
     } else {
         command_say(command, "warning: the domain %s is not restored: %s", domain, failure.message);
+        r->lacks_password = r->lacks_password || had_password(r, domain);
     }
     if (status != FLY_OK && status != FLY_ALREADY_EXISTS) {
         say_how_to_add(r, domain);
@@ -435,7 +452,7 @@ static bool restore_domain(const struct revival *r, char *domain)
 }
 
 /* The routes of one domain are adjacent. Returns whether the entry is no longer needed for them. */
-static bool restore_domains(const struct revival *r)
+static bool restore_domains(struct revival *r)
 {
     Fly__V1__AppRoute *const *routes = r->app->routes;
     bool settled = true;
@@ -449,6 +466,27 @@ static bool restore_domains(const struct revival *r)
         }
     }
     return settled;
+}
+
+static int start_behind_password(struct revival *r)
+{
+    struct deploy_target *t = &r->target;
+    int code = EXIT_DONE;
+
+    if (r->lacks_password) {
+        command_say(t->command,
+                    "warning: %s would be open without its password: add a domain with one before "
+                    "you start the app",
+                    t->name);
+    }
+    t->stays_stopped = r->lacks_password;
+    t->begins_stopped = t->hides_result = false;
+    do {
+        code = deploy_target_read(t, DEPLOY_TO_CHANGE);
+        t->protection = r->app->protection;
+        code = code == EXIT_DONE ? deploy_rollout_run(t) : code;
+    } while (code == DEPLOY_CONFLICT);
+    return code == EXIT_DONE && !r->lacks_password ? stop_again(r) : code;
 }
 
 static void say_entrances(const struct revival *r)
@@ -508,10 +546,12 @@ int trash_restore_app(struct command *command, const Fly__V1__TrashEntry *entry)
             code = deploy_once(&r);
         } while (code == DEPLOY_CONFLICT);
     }
-    code = code == EXIT_DONE ? stop_again(&r) : code;
+    const bool begins_stopped = r.target.begins_stopped;
+    code = code == EXIT_DONE && !begins_stopped ? stop_again(&r) : code;
     code = code == EXIT_DONE ? share_again(&r) : code;
     if (code == EXIT_DONE) {
         const bool settled = restore_domains(&r);
+        code = begins_stopped && !r.app->stopped ? start_behind_password(&r) : code;
         say_entrances(&r);
         say_written(&r);
         say_what_is_left_out(&r);

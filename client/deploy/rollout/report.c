@@ -305,7 +305,9 @@ void deploy_report_done(struct deploy_target *t, const Fly__V1__AppStatus *now, 
                     "host %s is unreachable: its old replicas may run until the host is back",
                     t->view.status->unreachable[i]);
     }
-    if (now->app->stopped) {
+    if (now->app->stopped && t->begins_stopped) {
+        command_say(t->command, "%s does not start before its password has returned", t->name);
+    } else if (now->app->stopped) {
         command_say(t->command, "%s stays stopped: `flyrpc start %s` starts it", t->name, t->name);
     } else if (now->desired == 0 && now->n_replicas == 0 && now->app->current != NULL &&
                !t->only_new) {

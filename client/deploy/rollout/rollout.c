@@ -156,7 +156,7 @@ static bool spares_stopped(const struct deploy_target *t)
             return true;
         }
     }
-    return false;
+    return t->begins_stopped && t->live == NULL;
 }
 
 static void report_acceptance(struct command *command, const struct app_change_target *app,

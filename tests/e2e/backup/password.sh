@@ -1,5 +1,5 @@
 #!/bin/bash
-# Neither a restored app nor a copy runs without the password that its domain had.
+# No app from a backup or the trash, and no copy, runs without the password that its domain had.
 # Labels: slow no-asan
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/run.sh"
@@ -35,9 +35,23 @@ expect_exit 0 flyrpc backup restore --app shop --yes
 wait_for 30 "the domain" answers 200 http://shop.example.org/ -u admin:open-sesame
 answers 403 http://shop.localhost/ || fail "the app's name is open"
 
+step "so does an app from the trash"
+expect_exit 0 flyrpc apps destroy shop
+expect_exit 0 flyrpc trash list --json
+expect_exit 0 flyrpc trash restore "$(json_get 'map(select(.kind == "app"))[0].id')" --json
+expect_json '.state == "running"'
+expect_text "$err" "does not start before its password has returned"
+wait_for 30 "the domain" answers 200 http://shop.example.org/ -u admin:open-sesame
+answers 403 http://shop.localhost/ || fail "the app's name is open"
+
 step "it stays stopped if its domain cannot return"
-expect_exit 0 flyrpc apps destroy shop --purge
+expect_exit 0 flyrpc apps destroy shop
 expect_exit 0 flyrpc domains add trial shop.example.org --no-https
+expect_exit 0 flyrpc trash list --json
+expect_exit 0 flyrpc trash restore "$(json_get 'map(select(.kind == "app"))[0].id')"
+expect_text "$err" "would be open without its password"
+is_stopped shop
+expect_exit 0 flyrpc apps destroy shop --purge
 expect_exit 1 flyrpc backup restore --app shop --yes
 expect_text "$err" "flyrpc start shop"
 is_stopped shop

@@ -291,6 +291,7 @@ bool change_deploy(const struct change *c)
     }
     services_keep(d, c->v, selected, c->q->recreate);
     if (c->q->stays_stopped) {
+        d->app.stopped = d->app.stopped || d->app.current == NULL;
         services_leave_stopped(d);
     }
     if (!succession_allows_rollout(&d->app, c->v, c->refusal) || !change_plan_snapshots(c) ||
