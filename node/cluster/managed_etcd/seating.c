@@ -303,12 +303,13 @@ static enum fly_status take_seat(struct seating *s, uint32_t seat, const char *m
                                  struct fly_error *error)
 {
     const bool was_alone =
-        member_is_alone(s) && council_era(member_seat(s->member)) == s->store.era;
+        (member_is_alone(s) || s->was_alone) && council_era(member_seat(s->member)) == s->store.era;
 
     if ((was_alone && member_supersede(s->member, error) != FLY_OK) ||
         member_sit(s->member, seat, members, false, error) != FLY_OK) {
         return error->status;
     }
+    s->was_alone = false;
     if (was_alone) {
         s->member_count = 0;
         s->listed_ms = INT64_MIN;
@@ -335,23 +336,40 @@ static bool others_have_quorum(const struct seating *s)
     return voters > COUNCIL_LEAST / 2;
 }
 
+/* Whether the list of a single member has gained a quorum of others at once. Their leader has then
+ * appended to the member's log, in which what it wrote alone can have the same terms and indexes as
+ * their entries. The member differs from them for good, and etcd cannot tell. */
+static bool was_overtaken(const struct seating *s)
+{
+    size_t voters = 0;
+
+    for (size_t i = 0; i < s->member_count; i++) {
+        voters += !s->members[i].learns && !council_is_node(&s->members[i].node, &s->config.node);
+    }
+    return s->was_alone && voters > COUNCIL_LEAST / 2;
+}
+
 /* No chair unseats an outdated copy if the current store still lists its seat, or if the copy's own
  * node leads the root slice. */
 static void doubt_store(struct seating *s, int64_t now_ms)
 {
     const bool is_outdated = member_is_alone(s) && is_outdated_if_alone(s, NULL);
+    const bool overtaken = was_overtaken(s);
     struct fly_error error;
 
-    etcd_set_disputed(s->etcd, s->config.directory->store_disputed || is_outdated);
+    etcd_set_disputed(s->etcd, s->config.directory->store_disputed || is_outdated || overtaken);
     if (!is_outdated || !others_have_quorum(s)) {
         s->yield_ms = 0;
     } else if (s->yield_ms == 0) {
         s->yield_ms = now_ms + COUNCIL_STRANGE_MS;
-    } else if (s->listed_ms >= s->yield_ms) {
-        s->yield_ms = 0;
-        if (take_seat(s, 0, "", &error) != FLY_OK) {
-            fly_log_warn("council.refused", F_STR("error", error.text));
-        }
+    }
+    if (!overtaken && (s->yield_ms == 0 || s->listed_ms < s->yield_ms)) {
+        s->was_alone = member_is_alone(s);
+        return;
+    }
+    s->yield_ms = 0;
+    if (take_seat(s, 0, "", &error) != FLY_OK) {
+        fly_log_warn("council.refused", F_STR("error", error.text));
     }
 }
 

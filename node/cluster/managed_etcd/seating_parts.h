@@ -85,6 +85,7 @@ struct seating {
     bool suspends;       /* failover is to be suspended: decided here, or heard */
     uint16_t choice;     /* the latest that this node knows */
     bool stands_in;      /* as council_stands_in says */
+    bool was_alone;      /* at the last turn, its member was the only one in its list */
     int64_t yield_ms;    /* a list from then on shows its member to be outdated; 0: none would */
     /* eras.c */
     struct council_store store; /* as council_next_store says */
