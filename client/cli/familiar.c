@@ -36,7 +36,7 @@ static const struct familiar commands[] = {
     {"flyrpc", " config ", NULL,
      "'flyrpc deploy --plan' shows the settings of a directory, and 'flyrpc apps settings' those "
      "of an app"},
-    {"flyrpc", " shell ssh console attach ", "exec", NULL},
+    {"flyrpc", " shell console attach ", "exec", NULL},
     {"flyrpc", " show inspect info checks ips ", "status", NULL},
     {"flyrpc", " kill pause suspend ", "stop", NULL},
     {"flyrpc", " unpause resume ", "start", NULL},

@@ -13,6 +13,9 @@
 
 enum { NAME_SIZE = 96, KINDS_MAX = 64 };
 
+#define PLAIN_NAMES "FLY_VM", "FLY_MACHINE", "FLY_MACHINE_ADDRESS", "FLY_REGION"
+static const char *const plain_names[] = {PLAIN_NAMES};
+
 void hold_variables_clear(void)
 {
     for (char **at = environ; *at != NULL;) {
@@ -85,9 +88,8 @@ static void set_variable(const struct leases *leases, const char *name)
 
 void hold_variables_set(const struct leases *leases)
 {
-    char names[KINDS_MAX][NAME_SIZE] = {"FLY_VM", "FLY_MACHINE", "FLY_MACHINE_ADDRESS",
-                                        "FLY_REGION"};
-    size_t count = 4;
+    char names[KINDS_MAX][NAME_SIZE] = {PLAIN_NAMES};
+    size_t count = FLY_ARRAY_COUNT(plain_names);
 
     for (size_t i = 0; i < leases->count; i++) {
         const char *at = leases->all[i].vm->devices;
@@ -103,4 +105,32 @@ void hold_variables_set(const struct leases *leases)
     for (size_t i = 0; i < count; i++) {
         set_variable(leases, names[i]);
     }
+}
+
+void hold_variables_of_vm(const Fly__V1__Vm *vm, void (*put)(const char *name, const char *value))
+{
+    struct fly_bytes numbers;
+    char name[NAME_SIZE];
+
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(plain_names); i++) {
+        put(plain_names[i], (const char *)value_of(vm, plain_names[i]).data);
+    }
+    for (const char *at = vm->devices; next_kind(&at, name, &numbers);) {
+        char *value = strndup((const char *)numbers.data, numbers.size);
+        FLY_CHECK(value != NULL);
+        put(name, value);
+        free(value);
+    }
+}
+
+bool hold_variables_include(const char *name)
+{
+    const size_t size = strcspn(name, "=");
+
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(plain_names); i++) {
+        if (strlen(plain_names[i]) == size && memcmp(plain_names[i], name, size) == 0) {
+            return true;
+        }
+    }
+    return strncmp(name, DEVICES_PREFIX, strlen(DEVICES_PREFIX)) == 0;
 }

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/cli/reread_token.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -154,21 +155,6 @@ static size_t call_batch(struct leases *leases, size_t first, int64_t pass_ms, i
     return next;
 }
 
-/* A command may outlive a token. Its file or its context may have a new one by then. */
-static void reread_token(struct command *command)
-{
-    struct settings now;
-    struct fly_error error = {0};
-
-    if (settings_resolve(&command->flags, &now, &error) == FLY_OK &&
-        strcmp(now.context, command->settings.context) == 0 &&
-        strcmp(now.token, command->settings.token) != 0) {
-        memcpy(command->settings.token, now.token, sizeof now.token);
-        session_fini(&command->session);
-    }
-    explicit_bzero(&now, sizeof now);
-}
-
 void leases_pass(struct leases *leases)
 {
     struct command *command = leases->command;
@@ -204,7 +190,7 @@ void leases_pass(struct leases *leases)
         leases->all[i].due_ms = leases->all[i].due_ms <= pass_ms ? retry_ms : leases->all[i].due_ms;
     }
     if (leases->failure.status == FLY_UNAUTHENTICATED) {
-        reread_token(command);
+        (void)command_reread_token(command);
     }
 }
 

@@ -1,0 +1,284 @@
+/* flyrpc ssh - runs OpenSSH to the caller's reservation, for as long as that lasts. */
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "client/cli/dispatch.h"
+#include "client/cli/reread_token.h"
+#include "client/cli/vm_word.h"
+#include "client/command/lab/held_env.h"
+#include "client/command/lab/row_address.h"
+#include "client/command/lab/ssh_child.h"
+#include "client/command/lab/ssh_remote.h"
+#include "client/command/reserve/hold_variables.h"
+#include "client/lib/output/holding.h"
+#include "fly/v1/edge.rpc.h"
+#include "proto/auth/token_chain.h"
+#include "proto/base/check.h"
+#include "proto/base/clock.h"
+
+enum { PASSED_MAX = 128, ASK_EVERY_MS = 2000, ASK_SOONEST_MS = 200, ASK_MS = 5000 };
+
+struct ssh_command {
+    struct command command;
+    const char *argv[PASSED_MAX + 16];
+    size_t count;
+    bool has_terminal;
+    bool has_port;
+    char vm[VMID_TEXT_SIZE]; /* empty: a held command's guard ends ssh */
+    int64_t stop_ms;         /* of the boot clock: the remote work must then begin to end */
+    bool is_held;
+};
+
+static void add(struct ssh_command *s, const char *option, const char *value)
+{
+    s->argv[s->count++] = option;
+    s->argv[s->count++] = value;
+}
+
+static void take(int key, const char *value, void *user)
+{
+    static const char *const letters[] = {"-l", "-p", "-i", "-o", "-F", "-L"};
+    struct ssh_command *s = user;
+
+    if (s->count >= PASSED_MAX) {
+        command_usage("too many options: put them into a file for -F");
+    }
+    if (key == 'p' && row_address_port(value) == 0) {
+        command_usage("--port: '%.40s' is not a port from 1 to 65535", value);
+    }
+    s->has_terminal = s->has_terminal || key == 't';
+    s->has_port = s->has_port || key == 'p';
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(letters); i++) {
+        if (letters[i][1] == key) {
+            add(s, letters[i], value);
+        }
+    }
+}
+
+/* Takes the account off ACCOUNT@NAME. */
+static void take_account(struct ssh_command *s)
+{
+    char *word = (char *)(uintptr_t)s->command.words[0];
+    char *at = s->command.word_count > 0 ? strrchr(word, '@') : NULL;
+
+    if (at == NULL) {
+        return;
+    }
+    if (at == word || at[1] == '\0') {
+        command_usage("'%.80s' is not ACCOUNT@NAME", word);
+    }
+    *at = '\0';
+    add(s, "-l", word);
+    s->command.words[0] = at + 1;
+}
+
+static int refuse(const struct command *command, enum fly_status status, const char *message,
+                  const char *hint)
+{
+    struct failure failure = {0};
+
+    (void)failure_set(&failure, status, message);
+    (void)fly_copy_string(failure.hint, sizeof failure.hint, hint);
+    return command_fail(command, &failure);
+}
+
+static bool has_ended(const Fly__V1__Vm *vm)
+{
+    return vm->state == FLY__V1__VM_STATE__VM_STATE_DESTROYED || vm->revoked_by[0] != '\0';
+}
+
+static void take_end(struct ssh_command *s, const Fly__V1__Vm *vm)
+{
+    const int64_t share_ms = (vm->ends_at_ms - vm->created_at_ms) / 8;
+    const int64_t left_ms = vm->ends_at_ms - session_wall_ms(&s->command.session);
+
+    s->is_held = vm->held;
+    s->stop_ms = vm->ends_at_ms == 0
+                     ? INT64_MAX
+                     : fly_clock_boot_ms() + left_ms -
+                           (share_ms < SSH_REMOTE_END_MS ? share_ms : SSH_REMOTE_END_MS);
+}
+
+static int accept_vm(struct ssh_command *s, const Fly__V1__Vm *vm)
+{
+    const struct command *command = &s->command;
+    char text[HOLDING_TEXT_SIZE];
+    char message[RPC_TEXT_SIZE];
+    struct token_claims claims;
+
+    if (vm == NULL) {
+        return command_fail_text(command, "the edge reported success but returned no VM");
+    }
+    if (vm->workload.len > 0) {
+        return refuse(command, FLY_FAILED_PRECONDITION, "that is a program, and no reservation",
+                      "'flyrpc exec' opens a shell in an app or a VM");
+    }
+    if (has_ended(vm)) {
+        return refuse(command, FLY_FAILED_PRECONDITION, "the reservation has ended",
+                      "'flyrpc reserve' makes a new one");
+    }
+    if (token_claims_peek(command->settings.token, &claims) &&
+        strcmp(claims.subject, vm->subject) != 0) {
+        (void)snprintf(message, sizeof message, "not yours: %s", holding_text(vm, text));
+        return refuse(command, FLY_PERMISSION_DENIED, message,
+                      "'flyrpc reserve --wait-for-room' waits for your turn");
+    }
+    (void)fly_copy_string(s->vm, sizeof s->vm, vm->id);
+    take_end(s, vm);
+    hold_variables_clear();
+    hold_variables_of_vm(vm, held_env_set);
+    return EXIT_DONE;
+}
+
+static int find_reservation(struct ssh_command *s)
+{
+    Fly__V1__StatusRequest request = FLY__V1__STATUS_REQUEST__INIT;
+    struct command *command = &s->command;
+    struct rpc_reply reply = {0};
+    struct failure failure = {0};
+    char id[VMID_TEXT_SIZE];
+
+    request.vm = (char *)(uintptr_t)command_vm_word(command, 0, id);
+    const int code =
+        command_try(command, &rpc_edge_status, &request.base, &reply, &failure) == FLY_OK
+            ? accept_vm(s, ((const Fly__V1__StatusReply *)reply.message)->vm)
+            : command_fail_vm(command, &failure, false);
+    rpc_reply_fini(&reply);
+    failure_fini(&failure);
+    return code;
+}
+
+/* Without an answer, the last known end counts. */
+static bool is_destroyed(struct ssh_command *s)
+{
+    Fly__V1__StatusRequest request = FLY__V1__STATUS_REQUEST__INIT;
+    const int64_t left_ms = s->stop_ms - fly_clock_boot_ms();
+    const int64_t timeout_ms = left_ms < ASK_SOONEST_MS ? ASK_SOONEST_MS : left_ms;
+    struct rpc_reply reply = {0};
+    struct failure failure = {0};
+    bool destroyed = false;
+
+    request.vm = s->vm;
+    if (session_call(&s->command.session, &rpc_edge_status, &request.base,
+                     timeout_ms < ASK_MS ? timeout_ms : ASK_MS, &reply, &failure) == FLY_OK) {
+        const Fly__V1__Vm *vm = ((const Fly__V1__StatusReply *)reply.message)->vm;
+        destroyed = vm != NULL && has_ended(vm);
+        if (vm != NULL && !destroyed) {
+            take_end(s, vm);
+        }
+    } else if (failure.status == FLY_UNAUTHENTICATED) {
+        (void)command_reread_token(&s->command);
+    } else {
+        destroyed = failure.reason == FLY__V1__REASON__REASON_NOT_FOUND;
+    }
+    rpc_reply_fini(&reply);
+    failure_fini(&failure);
+    return destroyed;
+}
+
+static int follow_reservation(struct ssh_command *s)
+{
+    session_limit(&s->command.session, 0, 0);
+    s->command.session.stop_fd = ssh_child_fd();
+    for (;;) {
+        const int64_t next_ms = fly_clock_boot_ms() + ASK_EVERY_MS;
+        if (ssh_child_wait(next_ms < s->stop_ms ? next_ms : s->stop_ms)) {
+            return ssh_child_code();
+        }
+        const bool destroyed = is_destroyed(s);
+        const bool is_time_up = fly_clock_boot_ms() >= s->stop_ms;
+        if (destroyed || is_time_up) {
+            ssh_child_stop();
+            command_say(&s->command, "the connection was closed: %s",
+                        is_time_up && !s->is_held ? "the reservation's time is up"
+                                                  : "the reservation has ended");
+            return is_time_up && !s->is_held ? EXIT_DEADLINE : EXIT_TRY_AGAIN;
+        }
+    }
+}
+
+/* The machine is released when the held command's last process has ended, so we stay until the
+ * remote processes have. */
+static int follow_ssh(const struct ssh_command *s)
+{
+    (void)ssh_child_wait(INT64_MAX);
+    const int64_t until_ms = fly_clock_boot_ms() + SSH_REMOTE_END_MS;
+    while (ssh_child_was_signalled() && !s->has_terminal && fly_clock_boot_ms() < until_ms) {
+        (void)poll(NULL, 0, ASK_SOONEST_MS);
+    }
+    return ssh_child_code();
+}
+
+static int run_ssh(struct ssh_command *s)
+{
+    const struct command *command = &s->command;
+    const char *address = getenv("FLY_MACHINE_ADDRESS");
+    char message[RPC_TEXT_SIZE];
+    static struct ssh_login login;
+
+    if (!row_address_read(address, &login)) {
+        (void)snprintf(message, sizeof message,
+                       address[0] == '\0' ? "%.63s has no address%s"
+                                          : "the address of %.63s is not HOST or HOST:PORT: %.200s",
+                       getenv("FLY_MACHINE"), address);
+        return refuse(command, FLY_FAILED_PRECONDITION, message,
+                      "an admin sets it in the column 'address' of the machines file");
+    }
+    s->has_terminal = s->has_terminal || (command->program_count == 0 && isatty(STDIN_FILENO) == 1);
+    if (login.port[0] != '\0' && !s->has_port) {
+        add(s, "-p", login.port);
+    }
+    char *line = ssh_remote_line(command->program, s->has_terminal);
+    add(s, s->has_terminal ? "-tt" : "-T", "--");
+    add(s, login.target, line);
+    const int error = ssh_child_start(s->argv);
+    free(line);
+    if (error != 0) {
+        (void)snprintf(message, sizeof message, "cannot start ssh: %s", strerror(error));
+        return refuse(command, FLY_INTERNAL, message, "");
+    }
+    return s->vm[0] != '\0' ? follow_reservation(s) : follow_ssh(s);
+}
+
+COMMAND_MAIN(command_ssh)
+{
+    static const struct argp_option options[] = {
+        {"login", 'l', "ACCOUNT", 0, "Account on the machine (default: as for ssh)", 0},
+        {"port", 'p', "PORT", 0, "Port of sshd (default: that of the address, or as for ssh)", 0},
+        {"identity", 'i', "FILE", 0, "Private key", 0},
+        {"tty", 't', NULL, 0, "Give the command a terminal", 0},
+        {"forward", 'L', "PORT:HOST:PORT", 0, "Forward a local port (repeatable)", 0},
+        {"ssh-option", 'o', "OPTION", 0, "An option of ssh_config (repeatable)", 0},
+        {"ssh-config", 'F', "FILE", 0, "Read this instead of ~/.ssh/config", 0},
+        {0}};
+    /* A shared connection would outlast the reservation, and keep the remote work alive. */
+    static struct ssh_command s = {.argv = {"ssh", "-o", "ControlPath=none"}, .count = 3};
+    const struct command_spec spec = {
+        .name = "flyrpc ssh",
+        .args_doc = "[[ACCOUNT@]NAME] [-- COMMAND...]",
+        .doc = "Runs OpenSSH to the machine that you have reserved.\v"
+               "NAME is that of the reservation or of its machine, and a held command can omit it. "
+               "The remote side gets the reservation's variables, and CUDA_VISIBLE_DEVICES if it "
+               "has GPUs. A COMMAND of one word is a line for the remote shell, and several words "
+               "arrive unchanged. The remote work ends with the reservation. For an app or a VM, "
+               "use 'flyrpc exec'.",
+        .words_max = 1,
+        .program = true,
+        .options = options,
+        .take = take,
+        .user = &s,
+    };
+
+    command_begin(&s.command, &spec, argc, argv);
+    take_account(&s);
+    const char *name = s.command.word_count > 0 ? s.command.words[0] : NULL;
+    const size_t held = held_env_choose(name);
+    if (held != 1 && name == NULL) {
+        command_usage(held == 0 ? "NAME is missing: only a held command can omit it"
+                                : "NAME is missing: this command holds several machines");
+    }
+    const int code = held == 1 ? EXIT_DONE : find_reservation(&s);
+    return command_end(&s.command, code == EXIT_DONE ? run_ssh(&s) : code);
+}
