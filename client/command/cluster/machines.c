@@ -11,6 +11,7 @@
 #include "client/cli/machine_table.h"
 #include "client/cli/print.h"
 #include "client/command/cluster/machines_install.h"
+#include "client/command/lab/tend.h"
 #include "client/lib/holders.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
@@ -145,6 +146,8 @@ COMMAND_MAIN(command_machines)
         {"uncordon", command_uncordon, "Allow new VMs on a node or machine again", "beta"},
         {"ready", command_machines_ready, "Declare a machine clean and working", "pi-01"},
         {"drain", command_drain, "Cordon a node or machine and move its VMs elsewhere", "beta"},
+        {"tend", command_machines_tend, "Check listed machines, and clean them after each use",
+         "--check tcp:22 --clean ./wipe.sh"},
         {"remove", command_machines_remove, "Remove a machine from the cluster", NULL},
         {"remote", machines_remote_main, NULL, NULL},
     };

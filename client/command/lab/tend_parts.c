@@ -1,0 +1,56 @@
+#include "client/command/lab/tend_parts.h"
+
+#include <poll.h>
+#include <signal.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "client/cli/print.h"
+#include "client/lib/output/shape.h"
+#include "proto/base/clock.h"
+#include "proto/base/program.h"
+#include "proto/base/text.h"
+#include "proto/base/time.h"
+
+pid_t tend_fork(struct tend *tend)
+{
+    const pid_t pid = fork();
+
+    if (pid == 0) {
+        (void)setsid();
+        fly_rng_seed(&tend->command.session.rng,
+                     (uint64_t)fly_clock_boot_us() ^ (uint64_t)getpid());
+    }
+    return pid;
+}
+
+bool tend_stops(const struct tend *tend, int64_t within_ms)
+{
+    struct pollfd lifeline = {.fd = tend->lifeline, .events = POLLIN};
+
+    return poll(&lifeline, 1, within_ms > 0 ? (int)within_ms : 0) > 0;
+}
+
+void tend_log(const struct tend *tend, const char *event, const char *machine, const char *detail)
+{
+    char time[FLY_TIME_TEXT_SIZE];
+    char line[RPC_TEXT_SIZE];
+    char clean[RPC_TEXT_SIZE];
+
+    fly_time_format(fly_clock_wall_ms(), time);
+    if (tend->json) {
+        json_t *object =
+            json_pack("{s:s, s:s, s:o, s:o}", "time", time, "event", event, "machine",
+                      shape_text_or_null(machine), "detail", shape_text_or_null(detail));
+        (void)json_dumpf(object, stdout, JSON_COMPACT);
+        (void)putchar('\n');
+        json_decref(object);
+    } else {
+        (void)snprintf(line, sizeof line, "%s  %-8s%s%s%s%s", time, event,
+                       machine[0] != '\0' ? "  " : "", machine, detail[0] != '\0' ? "  " : "",
+                       detail);
+        fly_text_copy(line, clean, sizeof clean, FLY_TEXT_LINE);
+        (void)puts(clean);
+    }
+    (void)fly_program_flush();
+}

@@ -1,0 +1,53 @@
+/*
+ * tend_parts - what the processes of `flyrpc machines tend` share.
+ *
+ *     tend (asks for work) ─┬─ checker ── check commands
+ *                           └─ starter ── cleaner (one for each cleaning) ── guard ── command
+ *
+ * Each process blocks only on its own job, so no slow check or call delays a renewal. A guard must
+ * be forked before the first connection starts threads, and so the starter never connects. All stop
+ * when the lifeline closes, which the kernel does if tend is killed.
+ */
+#ifndef FLY_CLIENT_COMMAND_LAB_TEND_PARTS_H
+#define FLY_CLIENT_COMMAND_LAB_TEND_PARTS_H
+
+#include "client/cli/command.h"
+#include "client/command/lab/probes.h"
+
+enum { TEND_OFFER_MAX = 256 };
+
+struct tend {
+    struct command command;
+    struct probe_method check; /* zero: no machine is checked */
+    const char *clean;         /* NULL: no machine is cleaned */
+    const char *clean_share;   /* may be NULL */
+    char where[FLY_WHERE_SIZE];
+    int64_t every_ms;
+    uint32_t lease_s;
+    size_t jobs;
+    bool json;
+    int lifeline; /* in a child: readable once tend stops */
+};
+
+/* From tend to the starter. A cleaner begins with the edge and the token that have just worked. */
+struct tend_offer {
+    struct choices edges;
+    bool resolved;
+    char token[SETTINGS_TOKEN_SIZE];
+    size_t count;
+    char machines[TEND_OFFER_MAX][FLY_NAME_SIZE];
+};
+
+/* The lives of the children. The checker waits for one message on its socket. */
+void tend_checker_run(struct tend *tend, int socket);
+void tend_starter_run(struct tend *tend, int socket);
+enum tend_attempt tend_cleaner_run(struct tend *tend, const char *machine);
+
+/* Like fork. The child gets a session of its own, so that only tend hears the terminal. */
+pid_t tend_fork(struct tend *tend);
+/* Returns whether the lifeline closes within this time. */
+bool tend_stops(const struct tend *tend, int64_t within_ms);
+/* One line on stdout. `machine` and `detail` may be empty. */
+void tend_log(const struct tend *tend, const char *event, const char *machine, const char *detail);
+
+#endif
