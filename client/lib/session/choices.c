@@ -79,6 +79,16 @@ void choices_tell(struct choices *choices, char *const *urls, size_t count)
     }
 }
 
+void choices_tell_again(struct choices *choices, char *const *urls, size_t count)
+{
+    const struct choices before = *choices;
+
+    choices_tell(choices, urls, count);
+    for (size_t i = 0; i < before.count; i++) {
+        (void)put(choices, before.items[i].url, true);
+    }
+}
+
 const char *choices_url(const struct choices *choices)
 {
     FLY_CHECK(choices->at < choices->count);

@@ -31,6 +31,9 @@ struct choices {
 bool choices_add(struct choices *choices, const char *url);
 /* The edge at the current choice told of these edges: they replace what was told before. */
 void choices_tell(struct choices *choices, char *const *urls, size_t count);
+/* The same later, but what was told before stays, behind these and while there is room. An edge
+ * that is cut off names only itself, just when the others are needed. */
+void choices_tell_again(struct choices *choices, char *const *urls, size_t count);
 /* The current one; count must not be 0. */
 const char *choices_url(const struct choices *choices);
 void choices_next(struct choices *choices);

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <poll.h>
 #include <stdatomic.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
@@ -10,7 +11,6 @@
 #include <unistd.h>
 
 #include "client/lib/session/attempts.h"
-#include "client/lib/session/nng_way.h"
 #include "client/lib/session/outcome.h"
 #include "client/lib/session/session_distance.h"
 #include "client/lib/session/session_parts.h"
@@ -63,6 +63,7 @@ void session_init_beside(struct session *session, const struct session *other)
     *session = *other;
     session->way = NULL;
     session->channel = NULL;
+    session->news = NULL;
     session->hello = NULL;
 }
 
@@ -84,17 +85,9 @@ struct rpc_call_options session_options(const struct session *session, int64_t t
     return options;
 }
 
-static void disconnect(struct session *session)
-{
-    rpc_channel_close(session->channel);
-    session->channel = NULL;
-    nng_way_close(session->way);
-    session->way = NULL;
-}
-
 void session_fini(struct session *session)
 {
-    disconnect(session);
+    session_disconnect(session);
     if (session->hello != NULL) {
         fly__v1__hello_reply__free_unpacked(session->hello, NULL);
     }
@@ -138,11 +131,12 @@ enum fly_status session_connect(struct session *session, int64_t timeout_ms,
     enum fly_status status;
 
     *failure = (struct failure){0};
+    session_edges_take(session);
     if (session->channel != NULL) {
         if (rpc_channel_alive(session->channel)) {
             return FLY_OK;
         }
-        disconnect(session);
+        session_disconnect(session);
         choices_next(&session->choices);
     }
     if (!session->resolved) {
@@ -168,7 +162,7 @@ enum fly_status session_requires(struct session *session, enum cluster_change ch
     /* The version may have grown since this connection's hello. */
     if (session->channel != NULL && session->hello != NULL &&
         !cluster_version_has(session->hello->cluster_version, change)) {
-        disconnect(session);
+        session_disconnect(session);
     }
     const enum fly_status status = session_connect(session, timeout_ms, failure);
     if (status != FLY_OK || cluster_version_has(session->hello->cluster_version, change)) {
@@ -197,9 +191,10 @@ void session_move_on(struct session *session, struct failure *failure)
                    failure->reason == FLY__V1__REASON__REASON_NONE && failure->connected;
     bool no_edge = failure->status == FLY_UNIMPLEMENTED;
 
+    session_edges_take(session);
     if (session->channel != NULL && session->choices.count > 1 &&
         (silent || stuck || leaving || no_edge)) {
-        disconnect(session);
+        session_disconnect(session);
         failure->moved = true;
         if (no_edge) {
             choices_drop(&session->choices);

@@ -6,6 +6,8 @@
  * away or cannot reach an owner, or does not answer within half of the time, is left for the next
  * one; what may be called again there is the caller's to say, as ever (rpc_reply.sent).
  *
+ * While it is connected, it learns of new edges by itself, also if its caller only reads a stream.
+ *
  * One thread at a time. A call can be interrupted (session_interrupt, from a signal handler; or
  * stop_fd, for this session alone): it then ends with CANCELLED, and reply.sent says whether it may
  * have been executed.
@@ -48,6 +50,7 @@ struct session {
     bool resolved;                /* the list's names were looked up since a connection failed */
     struct nng_way *way;          /* what the channel goes through; NULL: nothing */
     struct rpc_channel *channel;  /* NULL: not connected */
+    struct edge_news *news;       /* of that connection; may be NULL */
     Fly__V1__HelloReply *hello;   /* of the last connection; NULL before the first */
     int64_t hello_boot_ms;        /* when it came */
     int64_t connect_ms;           /* how long that connection took */

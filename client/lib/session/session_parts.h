@@ -23,6 +23,12 @@ void session_weigh(struct session *session, struct failure *failure);
 enum fly_status session_count_answer(struct session *session, struct rpc_reply *reply,
                                      struct failure *failure);
 
+/* session_edges.c. The session has a new connection, whose edge is the current choice. */
+void session_edges_follow(struct session *session);
+/* Adds what that edge has told since to the choices. */
+void session_edges_take(struct session *session);
+void session_disconnect(struct session *session);
+
 /* session_old_edge.c. True: the edge is too old for any request, and `failure` says so. */
 bool session_refuses_edge(const Fly__V1__HelloReply *hello, struct failure *failure);
 

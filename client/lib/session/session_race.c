@@ -11,7 +11,6 @@
 #include <unistd.h>
 
 #include "client/lib/session/dial.h"
-#include "client/lib/session/nng_way.h"
 #include "client/lib/session/session_distance.h"
 #include "client/lib/session/session_parts.h"
 #include "proto/base/check.h"
@@ -102,12 +101,10 @@ static enum fly_status take_hello(struct session *session, struct failure *failu
         session->hello_boot_ms = fly_clock_boot_ms();
         session->allowance_ms = session_allowance_ms(session->connect_ms, hello->distance_ms);
         choices_tell(&session->choices, hello->edges, hello->n_edges);
+        session_edges_follow(session);
         return FLY_OK;
     }
-    rpc_channel_close(session->channel);
-    session->channel = NULL;
-    nng_way_close(session->way);
-    session->way = NULL;
+    session_disconnect(session);
     return failure->status;
 }
 

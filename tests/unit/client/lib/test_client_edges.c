@@ -53,6 +53,11 @@ static void test_choices(void **state)
     assert_string_equal(describe(&c), "*tcp://127.0.0.1:1 tcp://127.0.0.1:2");
     choices_told(&c, list);
     assert_string_equal(list, "");
+    choices_tell(&c, told, 2);
+    choices_tell_again(&c, fewer, 1);
+    choices_tell_again(&c, NULL, 0); /* an edge that is cut off */
+    choices_told(&c, list);
+    assert_string_equal(list, "tcp://127.0.0.1:4,tcp://127.0.0.1:3");
 }
 
 static void test_what_may_be_told(void **state)
