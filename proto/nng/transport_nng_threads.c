@@ -16,7 +16,7 @@ enum {
     TASK_THREADS_MAX = 16, /* two for each core, up to this */
     OTHER_THREADS = 7,     /* resolvers, poller, timer and reaper */
     SPARE_THREADS = 8,     /* for the program itself */
-    AMPLE_TASKS = 2048,    /* a limit of processes and threads that needs no trial */
+    AMPLE_TASKS = 2048,    /* so much room for processes and threads needs no trial */
 };
 
 static pthread_mutex_t gate = PTHREAD_MUTEX_INITIALIZER;
@@ -29,17 +29,32 @@ static bool rlimit_is_below(int resource, rlim_t ample)
     return getrlimit(resource, &limit) != 0 || limit.rlim_cur < ample;
 }
 
+/* The number behind `marker` in a small file; 0: there is none. */
+static long read_number(const char *path, char marker)
+{
+    char text[128] = "";
+
+    if (fly_file_read_text(AT_FDCWD, path, FILE_FOLLOW, text, sizeof text) <= 0) {
+        return 0;
+    }
+    const char *at = marker != '\0' ? strchr(text, marker) : NULL;
+    return strtol(at != NULL ? at + 1 : text, NULL, 10);
+}
+
+static bool file_is_below(const char *path, long ample)
+{
+    const long limit = read_number(path, '\0'); /* 0: "max" */
+
+    return limit > 0 && limit < ample;
+}
+
 /* Looks at the cgroup `path` below `root`, and at its parents. Shortens `path`. */
-static bool pids_max_is_low(const char *root, char *path)
+static bool pids_max_is_low(const char *root, char *path, long ample)
 {
     for (;;) {
         char name[2 * PATH_MAX];
-        char text[32] = "";
         (void)snprintf(name, sizeof name, "%s%s/pids.max", root, path);
-        const bool limited =
-            fly_file_read_text(AT_FDCWD, name, FILE_FOLLOW, text, sizeof text) > 0 &&
-            text[0] != 'm'; /* max */
-        if (limited && strtol(text, NULL, 10) < AMPLE_TASKS) {
+        if (file_is_below(name, ample)) {
             return true;
         }
         char *slash = strrchr(path, '/');
@@ -50,7 +65,7 @@ static bool pids_max_is_low(const char *root, char *path)
     }
 }
 
-static bool cgroup_limit_is_low(void)
+static bool cgroup_limit_is_low(long ample)
 {
     FILE *file = fopen("/proc/self/cgroup", "re");
     char line[PATH_MAX];
@@ -63,9 +78,9 @@ static bool cgroup_limit_is_low(void)
         line[strcspn(line, "\n")] = '\0';
         char *version_1 = strstr(line, ":pids:");
         if (strncmp(line, "0::", strlen("0::")) == 0) {
-            low = pids_max_is_low("/sys/fs/cgroup", line + strlen("0::"));
+            low = pids_max_is_low("/sys/fs/cgroup", line + strlen("0::"), ample);
         } else if (version_1 != NULL) {
-            low = pids_max_is_low("/sys/fs/cgroup/pids", version_1 + strlen(":pids:"));
+            low = pids_max_is_low("/sys/fs/cgroup/pids", version_1 + strlen(":pids:"), ample);
         }
     }
     (void)fclose(file);
@@ -107,9 +122,13 @@ static bool try_threads(void)
 /* The trial takes longer than libnng's own start, so it runs only under a low limit. */
 static void check_limits(void)
 {
-    const bool limited = rlimit_is_below(RLIMIT_NPROC, AMPLE_TASKS) ||
+    /* All of the computer's tasks may count against a limit, as with thousands of waiters. */
+    const long ample = read_number("/proc/loadavg", '/') + AMPLE_TASKS;
+    const bool limited = rlimit_is_below(RLIMIT_NPROC, (rlim_t)ample) ||
+                         file_is_below("/proc/sys/kernel/pid_max", ample) ||
+                         file_is_below("/proc/sys/kernel/threads-max", ample) ||
                          rlimit_is_below(RLIMIT_AS, RLIM_INFINITY) ||
-                         rlimit_is_below(RLIMIT_DATA, RLIM_INFINITY) || cgroup_limit_is_low();
+                         rlimit_is_below(RLIMIT_DATA, RLIM_INFINITY) || cgroup_limit_is_low(ample);
 
     available = !limited || try_threads();
 }

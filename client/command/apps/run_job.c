@@ -76,7 +76,11 @@ void run_job_begin(struct run_job *job, const struct command *command, const cha
     over_fd = eventfd(0, EFD_CLOEXEC);
     (void)sigfillset(&all);
     (void)pthread_sigmask(SIG_SETMASK, &all, &before);
-    FLY_CHECK(over_fd >= 0 && pthread_create(&job->extender, NULL, extend, job) == 0);
+    job->is_extended = over_fd >= 0 && pthread_create(&job->extender, NULL, extend, job) == 0;
+    if (!job->is_extended) {
+        command_say(command,
+                    "cannot start a thread, so the record of a long run may be lost; continuing");
+    }
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
 }
 
@@ -85,7 +89,8 @@ void run_job_end(struct run_job *job, bool worked, const char *words)
     Fly__V1__WorkRequest q = FLY__V1__WORK_REQUEST__INIT;
 
     if (job->lease != 0) {
-        FLY_CHECK(eventfd_write(over_fd, 1) == 0 && pthread_join(job->extender, NULL) == 0);
+        FLY_CHECK(!job->is_extended ||
+                  (eventfd_write(over_fd, 1) == 0 && pthread_join(job->extender, NULL) == 0));
         q.data = (ProtobufCBinaryData){strlen(words), (uint8_t *)(uintptr_t)words};
         (void)ask(job,
                   worked ? FLY__V1__WORK_KIND__WORK_KIND_DONE : FLY__V1__WORK_KIND__WORK_KIND_NEVER,

@@ -15,6 +15,7 @@ struct run_job {
     char id[VMID_TEXT_SIZE];
     uint64_t lease; /* 0: there is no job */
     pthread_t extender;
+    bool is_extended; /* that thread runs */
 };
 
 /* Its lease is extended until run_job_end, or the end of this process. */

@@ -8,6 +8,7 @@
 #include "fly/v1/line.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/base/program.h"
 
 enum {
     WAIT_MAX_MS = 2000,
@@ -148,7 +149,10 @@ void line_place_begin_launch(struct line_place *p)
     p->renewer.session.stop_fd = eventfd(0, EFD_CLOEXEC);
     FLY_CHECK(p->renewer.session.stop_fd >= 0 && sigfillset(&all) == 0);
     FLY_CHECK(pthread_sigmask(SIG_SETMASK, &all, &before) == 0);
-    FLY_CHECK(pthread_create(&p->renewer.thread, NULL, renew, p) == 0);
+    p->renewer.runs = pthread_create(&p->renewer.thread, NULL, renew, p) == 0;
+    if (!p->renewer.runs) {
+        fly_program_say("warning: cannot start a thread, so a slow launch may lose its turn");
+    }
     FLY_CHECK(pthread_sigmask(SIG_SETMASK, &before, NULL) == 0);
 }
 
@@ -158,7 +162,7 @@ void line_place_end_launch(struct line_place *p)
         return;
     }
     FLY_CHECK(eventfd_write(p->renewer.session.stop_fd, 1) == 0);
-    FLY_CHECK(pthread_join(p->renewer.thread, NULL) == 0);
+    FLY_CHECK(!p->renewer.runs || pthread_join(p->renewer.thread, NULL) == 0);
     session_fini(&p->renewer.session);
     (void)close(p->renewer.session.stop_fd);
 }

@@ -41,6 +41,7 @@ struct line_place {
 
     struct {
         pthread_t thread;
+        bool runs;
         struct session session;
     } renewer;
 };

@@ -142,7 +142,9 @@ static void open_way(struct dial *d)
     struct fly_error error;
 
     d->transport = SESSION_NNG_GATEWAY;
-    if (nng_way_open(&d->way, &way, &error) == FLY_OK) {
+    if (!transport_nng_threads_available()) {
+        fail(d, FLY_RESOURCE_EXHAUSTED, "this process may not start enough threads for libnng");
+    } else if (nng_way_open(&d->way, &way, &error) == FLY_OK) {
         open_channel(d);
     } else {
         fail(d, error.status, error.text);

@@ -30,8 +30,11 @@ void nng_req_close(nng_socket socket)
 
     FLY_CHECK(copy != NULL);
     *copy = socket;
-    FLY_CHECK(pthread_create(&thread, NULL, close_socket, copy) == 0);
-    FLY_CHECK(pthread_detach(thread) == 0);
+    if (pthread_create(&thread, NULL, close_socket, copy) == 0) {
+        FLY_CHECK(pthread_detach(thread) == 0);
+    } else {
+        (void)close_socket(copy); /* its callbacks must end before their memory goes */
+    }
 }
 
 static int dial_tls(nng_socket socket, const char *url, const char *ca_pem, const char *name)

@@ -341,7 +341,13 @@ static void start_watch(struct nng_way *way, struct rpc_call *call)
     }
     FLY_CHECK(nng_aio_alloc(&w->question.aio, NULL, NULL) == 0);
     nng_aio_set_timeout(w->question.aio, POLL_SILENCE_MS);
-    FLY_CHECK(sp_thread_start(&thread, "nng-watch", run_watch, w) && pthread_detach(thread) == 0);
+    if (sp_thread_start(&thread, "nng-watch", run_watch, w)) {
+        FLY_CHECK(pthread_detach(thread) == 0);
+    } else {
+        refuse(&w->question, FLY_RESOURCE_EXHAUSTED, "cannot start a thread for the watch",
+               (struct fly_bytes){.size = 0}, true);
+        finish(&w->question);
+    }
 }
 
 static void on_hello(void *user, struct rpc_hello *hello)

@@ -84,6 +84,11 @@ if ! grep -qaE '__[at]san_init' "$FLY_BIN/flyrpc"; then # a sanitizer needs more
     expect_exit 0 "${limited[@]}" flyrpc regions
     run "${limited[@]}" flyrpc doctor --timeout 60s
     expect_text "$out" "a plain socket (this process may not start enough threads for libnng)"
+
+    step "a client that cannot start any thread says so"
+    run prlimit --stack=$((4 << 30)) --as=$((2560 << 20)) flyrpc regions
+    [ "$code" -gt 0 ] && [ "$code" -lt 128 ] || fail "exit code $code"
+    expect_text "$err" thread
 fi
 
 step "a dead edge"
