@@ -2,6 +2,9 @@
 
 #include <stdio.h>
 
+#include <stdlib.h>
+#include <string.h>
+
 #include "dash/api/api_key.h"
 #include "dash/api/task.h"
 #include "fly/v1/edge.rpc.h"
@@ -44,6 +47,20 @@ bool api_take_flag(struct http_call *call, const char *name, const json_t *value
         api_refuse_input(call, "", "%s must be true or false", name);
     }
     return json_is_boolean(value);
+}
+
+bool api_take_flag_param(struct http_call *call, const char *name, const char *text,
+                         protobuf_c_boolean *out)
+{
+    char unused[8];
+
+    *out = strcmp(text, "true") == 0;
+    /* A bare "?plan" must not apply the file. */
+    if (!*out && strcmp(text, "false") != 0 && http_param(call, name, unused, sizeof unused)) {
+        api_refuse_input(call, NULL, "%s must be true or false", name);
+        return false;
+    }
+    return true;
 }
 
 struct time_field {
@@ -130,14 +147,31 @@ void api_renew_lease(struct api *api, struct http_call *call, const char *id)
     }
 }
 
+static bool take_keep(struct http_call *call, uint32_t *out)
+{
+    char text[32] = "";
+
+    if (!http_param(call, "keep", text, sizeof text)) {
+        return true;
+    }
+    json_t *value = text[strspn(text, "0123456789")] == '\0' ? json_integer(strtoll(text, NULL, 10))
+                                                             : json_string(text);
+    const bool good = api_take_seconds(call, "keep", value, WORKLOAD_TTL_MAX_S, out);
+    json_decref(value);
+    return good;
+}
+
 void api_release_lease(struct api *api, struct http_call *call, const char *id)
 {
     Fly__V1__LeaseRequest request = FLY__V1__LEASE_REQUEST__INIT;
     char vm[API_VM_SIZE];
+    char keep[32] = "";
+    const struct api_param param = {"keep", keep, sizeof keep};
 
-    if (api_params(call, NULL, 0) && api_take_vm(call, id, vm)) {
+    if (api_params(call, &param, 1) && api_take_vm(call, id, vm) &&
+        take_keep(call, &request.keep_s)) {
         request.vm = vm;
-        request.release = true;
+        request.release = request.keep_s == 0;
         api_forward(api, call, &rpc_edge_lease, &request.base, lease_json);
     }
 }

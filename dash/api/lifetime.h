@@ -9,6 +9,9 @@
 bool api_take_seconds(struct http_call *call, const char *name, const json_t *value, uint32_t max_s,
                       uint32_t *out);
 bool api_take_flag(struct http_call *call, const char *name, const json_t *value, bool *out);
+/* The same for the text of a query parameter, which is false if it is absent. */
+bool api_take_flag_param(struct http_call *call, const char *name, const char *text,
+                         protobuf_c_boolean *out);
 
 void api_extend_vm(struct api *api, struct http_call *call, const char *id);
 void api_renew_lease(struct api *api, struct http_call *call, const char *id);

@@ -10,6 +10,7 @@
 
 #include "client/lib/machines_division.h"
 #include "client/lib/output/shape_machines_file.h"
+#include "dash/api/lifetime.h"
 #include "dash/api/task.h"
 #include "dash/http/upload.h"
 #include "fly/v1/machines_file.rpc.h"
@@ -101,21 +102,6 @@ static void on_part_sent(struct task *task)
     task_destroy(task);
 }
 
-/* False: the call has its response. */
-static bool take_flag(struct http_call *call, const char *name, const char *text,
-                      protobuf_c_boolean *out)
-{
-    char unused[8];
-
-    *out = strcmp(text, "true") == 0;
-    /* A bare "?plan" must not apply the file. */
-    if (!*out && strcmp(text, "false") != 0 && http_param(call, name, unused, sizeof unused)) {
-        api_refuse_input(call, NULL, "%s must be true or false", name);
-        return false;
-    }
-    return true;
-}
-
 void api_apply_machines_file(struct api *api, struct http_call *call, const char *rest)
 {
     struct applying given = {.api = api, .request = FLY__V1__APPLY_MACHINES_REQUEST__INIT};
@@ -132,9 +118,9 @@ void api_apply_machines_file(struct api *api, struct http_call *call, const char
     (void)rest;
     if (!api_params(call, params, FLY_ARRAY_COUNT(params)) ||
         !api_param_number(call, "replaces", replaces, 0, INT64_MAX, &given.request.replaces) ||
-        !take_flag(call, "plan", plan, &given.request.plan) ||
-        !take_flag(call, "confirm", confirm, &given.request.confirmed) ||
-        !take_flag(call, "wait", wait, &given.waits) ||
+        !api_take_flag_param(call, "plan", plan, &given.request.plan) ||
+        !api_take_flag_param(call, "confirm", confirm, &given.request.confirmed) ||
+        !api_take_flag_param(call, "wait", wait, &given.waits) ||
         (given.region[0] != '\0' && !api_region(call, given.region))) {
         return;
     }

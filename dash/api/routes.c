@@ -39,9 +39,12 @@ static void destroy_vm(struct api *api, struct http_call *call, const char *id)
     Fly__V1__DestroyRequest request = FLY__V1__DESTROY_REQUEST__INIT;
     char vm[API_VM_SIZE];
     char reason[FLY_NOTE_SIZE] = "";
-    const struct api_param param = {"reason", reason, sizeof reason};
+    char force[8] = "";
+    const struct api_param params[] = {{"reason", reason, sizeof reason},
+                                       {"force", force, sizeof force}};
 
-    if (api_params(call, &param, 1) && api_take_vm(call, id, vm)) {
+    if (api_params(call, params, 2) && api_take_vm(call, id, vm) &&
+        api_take_flag_param(call, "force", force, &request.force)) {
         request.vm = vm;
         request.reason = reason;
         api_forward(api, call, &rpc_edge_destroy, &request.base, destroy_json);

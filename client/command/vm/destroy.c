@@ -22,7 +22,7 @@
 #include "proto/model/cordon_note.h"
 #include "proto/model/placement.h"
 
-enum { KEY_YES = 0x200, KEY_LABEL, KEY_REASON, WORDS_MAX = 1024, LABELLED_SHOWN = 10 };
+enum { KEY_YES = 0x200, KEY_LABEL, KEY_REASON, KEY_FORCE, WORDS_MAX = 1024, LABELLED_SHOWN = 10 };
 _Static_assert((int)WORDS_MAX <= (int)COMMAND_VARIABLE_WORDS_MAX,
                "a command has room for the words");
 
@@ -42,6 +42,7 @@ struct destroy {
     const char *label;
     const char *reason; /* "": none */
     bool yes;
+    bool force;
     struct target *targets;
     size_t count;
     size_t room;
@@ -297,6 +298,21 @@ static bool is_revoked(const Fly__V1__Vm *vm)
            vm->state != FLY__V1__VM_STATE__VM_STATE_DESTROYED;
 }
 
+static void say_of_holder(struct destroy *d, const Fly__V1__DestroyReply *reply)
+{
+    const Fly__V1__Vm *vm = reply->vm;
+
+    if (is_revoked(vm)) {
+        command_say(&d->command,
+                    "hint: if its holder is dead, 'flyrpc destroy --force %s' ends it now", vm->id);
+    } else if (d->force && vm->held && !reply->already) {
+        command_say(
+            &d->command,
+            "warning: the lease of %s has ended, but a surviving command may still run on %s",
+            vm->id, vm->machine);
+    }
+}
+
 /* The caller may have meant the living VM, so this is no success. */
 static int refuse_passed_over(const struct command *command, const struct target *target,
                               struct failure *failure)
@@ -316,6 +332,7 @@ static Fly__V1__DestroyRequest request_of(const struct destroy *d, struct target
 
     request.vm = target->id;
     request.reason = (char *)(uintptr_t)d->reason;
+    request.force = d->force;
     return request;
 }
 
@@ -358,6 +375,7 @@ static int destroy_one(struct destroy *d)
             command_put_line("was until", end);
         }
         if (vm != NULL) {
+            say_of_holder(d, message);
             say_replacement(command, vm);
         }
     }
@@ -409,6 +427,7 @@ static int destroy_next(struct destroy *d, struct target *target, json_t *result
     }
     if (!is_passed_over && failure.status == FLY_OK) {
         result = put_destroyed(command, target, (const Fly__V1__DestroyReply *)reply.message);
+        say_of_holder(d, (const Fly__V1__DestroyReply *)reply.message);
     } else {
         command->json = false; /* the error becomes an element of the array */
         if (is_passed_over) {
@@ -471,6 +490,10 @@ static void take(int key, const char *value, void *user)
         d->yes = true;
         return;
     }
+    if (key == KEY_FORCE) {
+        d->force = true;
+        return;
+    }
     if (key == KEY_REASON) {
         if (!cordon_reason_ok(value)) {
             command_usage("--reason: " CORDON_REASON_RULE);
@@ -493,6 +516,8 @@ COMMAND_MAIN(command_destroy)
     static const struct argp_option options[] = {
         {"label", KEY_LABEL, "WORD", 0, "Destroy all of your own VMs that have this label", 0},
         {"reason", KEY_REASON, "TEXT", 0, "Tell the owner why, in one line", 0},
+        {"force", KEY_FORCE, NULL, 0,
+         "End a held reservation at once, although its command may still run", 0},
         CONFIRM_OPTION(KEY_YES),
         {0}};
     static struct destroy d = {.reason = ""};
@@ -519,7 +544,8 @@ COMMAND_MAIN(command_destroy)
     }
     int code = d.label != NULL ? choose_by_label(&d) : choose_by_words(&d);
     if (code == EXIT_DONE &&
-        (d.reason[0] == '\0' || command_requires(&d.command, CHANGE_END_REASON, &code))) {
+        (d.reason[0] == '\0' || command_requires(&d.command, CHANGE_END_REASON, &code)) &&
+        (!d.force || command_requires(&d.command, CHANGE_FORCED_DESTROY, &code))) {
         code = d.command.word_count == 1 ? destroy_one(&d) : destroy_several(&d);
     }
     free(d.targets);
