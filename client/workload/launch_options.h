@@ -40,6 +40,7 @@ struct launch_input {
     bool reserves;                    /* the command is `flyrpc reserve` */
     uint32_t lease_s;                 /* not 0: it holds the VMs for a local command */
     uint64_t holder;
+    uint32_t keep_s; /* a held VM stays for so long if its command fails */
 };
 
 /* Ends with {0}. */

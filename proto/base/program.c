@@ -19,9 +19,9 @@ enum { DID_SIZE = 2048, NOT_KNOWN = -1 };
 
 static const char *program = "";
 static char did[DID_SIZE];
-static int wrong;          /* errno of the first output that was not taken; 0: all was */
-static bool ended;         /* stdout is closed */
-static bool pipe_in_words; /* SIGPIPE was ignored: the caller wants to be told of it */
+static int wrong;        /* errno of the first output that was not taken; 0: all was */
+static bool ended;       /* stdout is closed */
+static unsigned ignored; /* at the start: a bit for each signal */
 
 /* Each gets the lowest number that is free: its own. Opened the wrong way round, it fails as a
  * closed one does, so that nobody takes lost output for written. */
@@ -48,15 +48,24 @@ static void on_exit_code(int code, void *unused)
 void fly_program_begin(const char *name)
 {
     const struct sigaction ignore = {.sa_handler = SIG_IGN};
-    struct sigaction before = {.sa_handler = SIG_DFL};
+    static const int noted[] = {SIGINT, SIGTERM, SIGPIPE, SIGXFSZ, SIGCHLD};
 
     open_closed();
     program = name;
+    for (size_t i = 0; i < sizeof noted / sizeof noted[0]; i++) {
+        struct sigaction before = {.sa_handler = SIG_DFL};
+        (void)sigaction(noted[i], NULL, &before);
+        ignored |= before.sa_handler == SIG_IGN ? 1U << noted[i] : 0;
+    }
     /* write() tells instead: a signal would end us before it is said what was done */
-    (void)sigaction(SIGPIPE, &ignore, &before);
+    (void)sigaction(SIGPIPE, &ignore, NULL);
     (void)sigaction(SIGXFSZ, &ignore, NULL);
-    pipe_in_words = before.sa_handler == SIG_IGN;
     (void)on_exit(on_exit_code, NULL);
+}
+
+bool fly_program_was_ignored(int number)
+{
+    return (ignored >> number & 1) != 0;
 }
 
 void fly_program_did(const char *format, ...)
@@ -123,7 +132,8 @@ int fly_program_end(int code)
     if (wrong == 0) {
         return code;
     }
-    bool quiet = wrong == EPIPE && !pipe_in_words;
+    /* A caller that ignores SIGPIPE wants to be told of it. */
+    bool quiet = wrong == EPIPE && !fly_program_was_ignored(SIGPIPE);
     if (!quiet) {
         (void)fprintf(stderr, "%s: cannot write the output: %s\n", program,
                       wrong == NOT_KNOWN ? "incomplete write" : strerror(wrong));

@@ -20,6 +20,9 @@
  * closed, and be written to. A closed one is open afterwards, and refuses to be read or written.
  * `name` (borrowed) begins the lines on stderr. */
 void fly_program_begin(const char *name);
+/* Whether the caller has started this process with the signal ignored. It knows only those that a
+ * program changes at its start: SIGINT, SIGTERM, SIGPIPE and SIGXFSZ, and SIGCHLD. */
+bool fly_program_was_ignored(int number);
 /* Notes what was changed, with the name by which it can be found again. It is said on stderr if the
  * output is lost: who sees only an error would do it a second time. The last note counts. */
 __attribute__((format(printf, 1, 2))) void fly_program_did(const char *format, ...);

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
+#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,9 +13,21 @@
 
 #include "proto/base/check.h"
 
+enum { STAT_SIZE = 1280 };
+enum { /* as proc(5) numbers them */
+       FIELD_STATE = 3,
+       FIELD_PARENT = 4,
+       FIELD_GROUP = 5,
+       FIELD_IGNORED = 33,
+       FIELD_ARGUMENTS_BEGIN = 48,
+       FIELD_ARGUMENTS_END = 49,
+};
+
 struct process {
     pid_t pid;
     pid_t parent;
+    pid_t group;
+    uint64_t ignored; /* a bit for each signal */
     bool zombie;
 };
 
@@ -26,31 +39,61 @@ bool descendants_adopt(void)
            readlink("/proc/self", self, sizeof self - 1) > 0 && strtol(self, NULL, 10) == getpid();
 }
 
-static bool read_process(int proc, const char *name, struct process *process)
+/* Reads /proc/NAME/stat. Returns its text from the third field on, or NULL. */
+static const char *read_stat(int proc, const char *name, char text[static STAT_SIZE])
 {
     char path[32];
-    char text[256];
 
-    if (name[0] < '1' || name[0] > '9') {
-        return false;
-    }
     (void)snprintf(path, sizeof path, "%.16s/stat", name);
     const int fd = openat(proc, path, O_RDONLY | O_CLOEXEC);
     if (fd < 0) {
-        return false;
+        return NULL;
     }
-    const ssize_t size = read(fd, text, sizeof text - 1);
+    const ssize_t size = read(fd, text, STAT_SIZE - 1);
     (void)close(fd);
     text[size > 0 ? size : 0] = '\0';
     /* "PID (NAME) STATE PARENT", where the name may contain anything */
     const char *after = strrchr(text, ')');
-    if (after == NULL || strlen(after) < sizeof ") S 1" - 1) {
+    return after != NULL && strlen(after) >= sizeof ") S 1" - 1 ? after + 2 : NULL;
+}
+
+/* 0: the kernel does not have the field. */
+static uint64_t stat_number(const char *at, int field)
+{
+    for (int i = FIELD_STATE; i < field && at != NULL; i++) {
+        at = strchr(at + 1, ' ');
+    }
+    return at != NULL ? strtoull(at, NULL, 10) : 0;
+}
+
+static bool read_process(int proc, const char *name, struct process *process)
+{
+    char text[STAT_SIZE];
+    const char *fields = name[0] >= '1' && name[0] <= '9' ? read_stat(proc, name, text) : NULL;
+
+    if (fields == NULL) {
         return false;
     }
     *process = (struct process){.pid = (pid_t)strtol(name, NULL, 10),
-                                .parent = (pid_t)strtol(after + 4, NULL, 10),
-                                .zombie = after[2] == 'Z'};
+                                .parent = (pid_t)stat_number(fields, FIELD_PARENT),
+                                .group = (pid_t)stat_number(fields, FIELD_GROUP),
+                                .ignored = stat_number(fields, FIELD_IGNORED),
+                                .zombie = fields[0] == 'Z'};
     return true;
+}
+
+void descendants_rename_self(const char *name)
+{
+    char text[STAT_SIZE];
+    const char *fields = read_stat(AT_FDCWD, "/proc/self", text);
+    const uint64_t begin = stat_number(fields, FIELD_ARGUMENTS_BEGIN);
+    const uint64_t end = stat_number(fields, FIELD_ARGUMENTS_END);
+
+    (void)prctl(PR_SET_NAME, name);
+    if (begin == (uintptr_t)program_invocation_name && end > begin) {
+        memset(program_invocation_name, 0, end - begin);
+        (void)snprintf(program_invocation_name, end - begin, "%s", name);
+    }
 }
 
 static struct process *list_processes(size_t *count)
@@ -76,12 +119,11 @@ static struct process *list_processes(size_t *count)
     return all;
 }
 
-size_t descendants_signal(int number, pid_t *refused)
+static struct process *list_descendants(size_t *found_count)
 {
     size_t count = 0;
     struct process *all = list_processes(&count);
     size_t found = 0; /* the descendants move to the front, parents before their children */
-    size_t living = 0;
 
     for (size_t next = 0; next <= found; next++) {
         const pid_t parent = next == 0 ? getpid() : all[next - 1].pid;
@@ -93,6 +135,29 @@ size_t descendants_signal(int number, pid_t *refused)
             }
         }
     }
+    *found_count = found;
+    return all;
+}
+
+void descendants_terminate(pid_t group, int had)
+{
+    size_t found = 0;
+    struct process *all = list_descendants(&found);
+
+    for (size_t i = 0; i < found; i++) {
+        if (had == 0 || all[i].group != group || (all[i].ignored >> (had - 1) & 1) != 0) {
+            (void)kill(all[i].pid, SIGTERM);
+        }
+    }
+    free(all);
+}
+
+size_t descendants_signal(int number, pid_t *refused)
+{
+    size_t found = 0;
+    struct process *all = list_descendants(&found);
+    size_t living = 0;
+
     for (size_t i = 0; i < found; i++) {
         /* A process looks like a zombie once its first thread has ended, so signal those too. */
         if (kill(all[i].pid, number) != 0 && errno == EPERM && !all[i].zombie && refused != NULL) {

@@ -16,5 +16,10 @@ bool descendants_adopt(void);
 /* Returns how many there are, without zombies. *refused becomes one that may not be signalled, and
  * otherwise stays. `refused` may be NULL. */
 size_t descendants_signal(int number, pid_t *refused);
+/* Sends SIGTERM, but not to the members of `group` that are still handling the signal `had`, which
+ * may be 0. */
+void descendants_terminate(pid_t group, int had);
+/* Replaces this process's name and arguments, so that `pkill -f flyrpc` does not find it. */
+void descendants_rename_self(const char *name);
 
 #endif

@@ -15,6 +15,8 @@
 #include "client/command/reserve/descendants.h"
 #include "client/command/reserve/guard_parts.h"
 #include "proto/base/check.h"
+#include "proto/base/clock.h"
+#include "proto/base/program.h"
 
 enum { SWEEP_AGAIN_MS = 100 };
 
@@ -30,11 +32,57 @@ static struct {
     struct guard_shared *shared;
     size_t variables_size;
     const char *suspension_note;
-    bool leads_session;
+    atomic_bool is_shielded;
+    atomic_bool was_cancelled;
+    _Atomic int64_t echo_until_ms;
+    void (*interrupt[2])(int); /* the program's handlers of SIGINT and SIGTERM */
     struct sigaction before[FLY_ARRAY_COUNT(taken)];
     int terminal; /* -1: the command did not start in the foreground of one */
     struct termios modes;
 } guard;
+
+static bool interrupts(int number)
+{
+    return number == SIGINT || number == SIGTERM;
+}
+
+/* Before and after the command. `timeout` sends its one signal to the client and to the group. */
+static void on_interrupt(int number)
+{
+    static const char note[] = "flyrpc: releasing the reservation; a second signal gives up\n";
+    const int saved = errno;
+    const int64_t now_ms = fly_clock_boot_ms();
+    const bool is_echo = now_ms < atomic_load(&guard.echo_until_ms);
+
+    atomic_store(&guard.was_cancelled, true);
+    if (is_echo) {
+        return;
+    }
+    atomic_store(&guard.echo_until_ms, now_ms + RELAY_ECHO_MS);
+    if (atomic_exchange(&guard.is_shielded, false)) {
+        (void)!write(STDERR_FILENO, note, sizeof note - 1);
+    } else if (guard.interrupt[number == SIGTERM] != SIG_DFL) {
+        guard.interrupt[number == SIGTERM](number);
+    } else {
+        (void)sigaction(number, &(struct sigaction){.sa_handler = SIG_DFL}, NULL);
+        (void)raise(number);
+    }
+    errno = saved;
+}
+
+static void take_interrupts(void)
+{
+    static const int numbers[] = {SIGINT, SIGTERM};
+
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(numbers); i++) {
+        struct sigaction before;
+        (void)sigaction(numbers[i], NULL, &before);
+        guard.interrupt[i] = before.sa_handler;
+        const bool ignores = before.sa_handler == SIG_IGN || fly_program_was_ignored(numbers[i]);
+        (void)sigaction(numbers[i],
+                        &(struct sigaction){.sa_handler = ignores ? SIG_IGN : on_interrupt}, NULL);
+    }
+}
 
 enum fly_status hold_guard_create(char *const *program, struct fly_error *error)
 {
@@ -57,6 +105,7 @@ enum fly_status hold_guard_create(char *const *program, struct fly_error *error)
     }
     (void)sigfillset(&all);
     (void)sigprocmask(SIG_SETMASK, &all, &mask);
+    take_interrupts();
     guard.pid = fork();
     if (guard.pid == 0) {
         (void)close(ends[0]);
@@ -103,16 +152,17 @@ static void suspend(void)
 static void on_signal(int number, siginfo_t *info, void *context)
 {
     const int saved = errno;
-    /* The terminal signals the whole job, but tells only a session's leader of a hangup. */
-    const bool reached_command = info->si_code == SI_KERNEL &&
-                                 !(guard.leads_session && (number == SIGHUP || number == SIGCONT));
     const bool from_guard = info->si_code == SI_USER && info->si_pid == guard.pid;
 
     (void)context;
     if (number == SIGTSTP && atomic_exchange(&guard.shared->suspends, false)) {
         suspend();
-    } else if (!reached_command && !from_guard) {
-        send_order(&(struct guard_order){.kind = ORDER_SIGNAL, .signal = number});
+    } else if (!from_guard) {
+        send_order(&(struct guard_order){.kind = ORDER_SIGNAL,
+                                         .signal = {.number = number, .sender = info->si_pid}});
+    }
+    if (interrupts(number) || number == SIGHUP) {
+        atomic_store(&guard.was_cancelled, true);
     }
     errno = saved;
 }
@@ -124,14 +174,12 @@ void hold_guard_start(const struct hold_grant *grant, const char *suspension_not
     const struct sigaction ignore = {.sa_handler = SIG_IGN};
 
     guard.suspension_note = suspension_note;
-    guard.leads_session = getsid(0) == getpid();
     guard.terminal = open("/dev/tty", O_RDWR | O_CLOEXEC | O_NONBLOCK);
     if (guard.terminal >= 0 &&
         (tcgetpgrp(guard.terminal) != getpgrp() || tcgetattr(guard.terminal, &guard.modes) != 0)) {
         (void)close(guard.terminal);
         guard.terminal = -1;
     }
-    send_order(&(struct guard_order){.kind = ORDER_START, .grant = *grant});
     for (size_t i = 0; i < FLY_ARRAY_COUNT(taken); i++) {
         (void)sigaction(taken[i], NULL, &guard.before[i]);
         if (guard.before[i].sa_handler != SIG_IGN) { /* as under nohup */
@@ -139,6 +187,17 @@ void hold_guard_start(const struct hold_grant *grant, const char *suspension_not
                             NULL);
         }
     }
+    send_order(&(struct guard_order){.kind = ORDER_START, .grant = *grant});
+}
+
+void hold_guard_shield(void)
+{
+    atomic_store(&guard.is_shielded, true);
+}
+
+bool hold_guard_was_cancelled(void)
+{
+    return atomic_load(&guard.was_cancelled);
 }
 
 void hold_guard_renewed(const struct hold_grant *grant)
@@ -199,9 +258,10 @@ struct guard_report hold_guard_wait(int64_t until_ms)
     if (guard.terminal >= 0) {
         restore_terminal(&report);
     }
+    hold_guard_shield();
     /* The other signals must not prevent the release. A hangup often comes twice. */
     for (size_t i = 0; i < FLY_ARRAY_COUNT(taken); i++) {
-        if (taken[i] == SIGINT || taken[i] == SIGTERM || taken[i] == SIGTSTP) {
+        if (interrupts(taken[i]) || taken[i] == SIGTSTP) {
             (void)sigaction(taken[i], &guard.before[i], NULL);
         }
     }

@@ -6,6 +6,7 @@
 #include <stdatomic.h>
 
 #include "client/command/reserve/guard.h"
+#include "client/command/reserve/guard_relay.h"
 
 enum { GUARD_VARIABLES_SIZE = 8 << 20 };
 
@@ -17,9 +18,9 @@ struct guard_shared {
 
 struct guard_order {
     enum { ORDER_START, ORDER_RENEWED, ORDER_STOP, ORDER_SIGNAL } kind;
-    struct hold_grant grant; /* START, RENEWED */
-    enum hold_cause cause;   /* STOP */
-    int signal;              /* SIGNAL */
+    struct hold_grant grant;    /* START, RENEWED */
+    enum hold_cause cause;      /* STOP */
+    struct relay_signal signal; /* SIGNAL */
 };
 
 /* The guard's whole life. It begins with all signals blocked, and `mask` is for the command. */

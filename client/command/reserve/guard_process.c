@@ -13,6 +13,7 @@
 
 #include "client/command/reserve/descendants.h"
 #include "client/command/reserve/guard_parts.h"
+#include "client/command/reserve/guard_witness.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/program.h"
@@ -27,6 +28,12 @@ struct guard {
     int status;
     bool suspended_client; /* at some time */
     enum guard_news reported;
+    int signals; /* a signalfd */
+    struct witness witness;
+    struct relay relay;
+    bool passed_suspension; /* so the next SIGCONT must follow it */
+    int cancellation;       /* the last SIGHUP, SIGINT or SIGTERM for the job's group */
+    int64_t cancelled_ms;
 };
 
 void hold_guard_set_alarm(int alarm, int64_t at_ms)
@@ -41,8 +48,7 @@ void hold_guard_set_alarm(int alarm, int64_t at_ms)
 static _Noreturn void become_command(char *variables, char *const *program, const sigset_t *mask,
                                      pid_t guard)
 {
-    static const int changed[] = {SIGINT, SIGTERM, SIGPIPE, SIGXFSZ}; /* by flyrpc's start */
-    const struct sigaction standard = {.sa_handler = SIG_DFL};
+    static const int changed[] = {SIGINT, SIGTERM, SIGPIPE, SIGXFSZ, SIGCHLD}; /* by us */
 
     if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || getppid() != guard) {
         _exit(GUARD_CANNOT_RUN);
@@ -51,7 +57,9 @@ static _Noreturn void become_command(char *variables, char *const *program, cons
         FLY_CHECK(putenv(at) == 0);
     }
     for (size_t i = 0; i < FLY_ARRAY_COUNT(changed); i++) {
-        (void)sigaction(changed[i], &standard, NULL);
+        const struct sigaction original = {
+            .sa_handler = fly_program_was_ignored(changed[i]) ? SIG_IGN : SIG_DFL};
+        (void)sigaction(changed[i], &original, NULL);
     }
     (void)sigprocmask(SIG_SETMASK, mask, NULL);
     (void)execvp(program[0], program);
@@ -62,9 +70,8 @@ static _Noreturn void become_command(char *variables, char *const *program, cons
 
 static void start_command(struct guard *guard, char *const *program, const sigset_t *mask)
 {
-    static const int typed[] = {SIGINT, SIGQUIT};
     const pid_t self = getpid();
-    sigset_t pending;
+    struct relay_signal early;
 
     guard->command = fork();
     if (guard->command == 0) {
@@ -77,14 +84,14 @@ static void start_command(struct guard *guard, char *const *program, const sigse
         hold_timer_stop(&guard->timer, HOLD_EXITED, fly_clock_boot_ms());
         return;
     }
+    descendants_rename_self("flyguard");
+    /* After the command, so that the witness sees no signal that the command has missed. A sender
+     * that waits for each process in turn then also comes to the command first. */
+    witness_start(&guard->witness);
     /* Signals for the job must not reach the guard. A mere group of its own would keep the kernel
      * from seeing that the job's group is orphaned. */
     (void)setsid();
-    (void)sigpending(&pending);
-    for (size_t i = 0; i < FLY_ARRAY_COUNT(typed); i++) {
-        if (sigismember(&pending, typed[i]) == 1) { /* typed before the command existed */
-            (void)kill(guard->command, typed[i]);
-        }
+    while (witness_read_signal(guard->signals, &early)) { /* these came to it as a member */
     }
 }
 
@@ -106,15 +113,52 @@ static void signal_client(const struct guard *guard, int number)
     }
 }
 
-static void signal_command(const struct guard *guard, int number)
+static void pass_signal(struct guard *guard, int number, enum relay_reach reach)
 {
-    const bool of_job = number == SIGCONT || number == SIGTSTP;
+    const pid_t group = getpgid(guard->command);
+    const bool has_it =
+        reach == RELAY_EACH || (reach == RELAY_GROUP && group == guard->client_group);
+    const bool of_job = reach == RELAY_GROUP || number == SIGCONT || number == SIGTSTP;
 
-    if (guard->command != 0) {
-        (void)kill(of_job && getpgid(guard->command) == guard->command ? -guard->command
-                                                                       : guard->command,
-                   number);
+    if (has_it && !(number == SIGCONT && guard->passed_suspension)) {
+        return;
     }
+    if (number == SIGCONT || number == SIGTSTP) {
+        guard->passed_suspension = number == SIGTSTP;
+    }
+    (void)kill(of_job && group == guard->command ? -group : guard->command, number);
+}
+
+static void take_sightings(struct guard *guard)
+{
+    struct relay_signal signal;
+
+    while (witness_read_signal(guard->signals, &signal)) {
+        relay_seen(&guard->relay, RELAY_GUARD, signal, fly_clock_boot_ms());
+    }
+    while (witness_next(&guard->witness, &signal)) {
+        relay_seen(&guard->relay, RELAY_WITNESS, signal, fly_clock_boot_ms());
+        if (signal.number == SIGHUP || signal.number == SIGINT || signal.number == SIGTERM) {
+            guard->cancellation = signal.number;
+            guard->cancelled_ms = fly_clock_boot_ms();
+        }
+    }
+}
+
+/* Returns when to call it again. */
+static int64_t relay_signals(struct guard *guard)
+{
+    while (guard->command != 0 && relay_due_ms(&guard->relay) != INT64_MAX) {
+        const int64_t now_ms = fly_clock_boot_ms();
+        const int64_t next_ms = witness_ask(&guard->witness, relay_due_ms(&guard->relay), now_ms);
+        int number = 0;
+        if (next_ms > now_ms) {
+            return next_ms;
+        }
+        const enum relay_reach reach = relay_take(&guard->relay, &number);
+        pass_signal(guard, number, reach);
+    }
+    return INT64_MAX;
 }
 
 /* The shell sees only the client, so the client has to follow the command. */
@@ -136,6 +180,7 @@ static void follow_command(struct guard *guard, int status)
     if (!WIFCONTINUED(status)) {
         guard->command = 0;
         guard->status = status;
+        witness_dismiss(&guard->witness);
         hold_timer_stop(&guard->timer, HOLD_EXITED, fly_clock_boot_ms());
     }
 }
@@ -151,6 +196,8 @@ static bool reap(struct guard *guard)
         }
         if (pid == guard->command) {
             follow_command(guard, status);
+        } else if (WIFEXITED(status) || WIFSIGNALED(status)) {
+            witness_reaped(&guard->witness, pid);
         }
     }
 }
@@ -171,7 +218,7 @@ static void take_orders(struct guard *guard)
         } else if (order.kind == ORDER_STOP) {
             hold_timer_stop(&guard->timer, order.cause, fly_clock_boot_ms());
         } else if (order.kind == ORDER_SIGNAL) {
-            signal_command(guard, order.signal);
+            relay_add(&guard->relay, order.signal, fly_clock_boot_ms());
         }
     }
 }
@@ -184,7 +231,10 @@ static int64_t act(struct guard *guard)
     const enum hold_action action = hold_timer_step(&guard->timer, fly_clock_boot_ms(), &next_ms);
 
     if (action == HOLD_TERMINATE) {
-        (void)descendants_signal(SIGTERM, NULL);
+        /* A second signal would end the clean-up of a cancelled job's remaining processes. */
+        const bool is_recent =
+            fly_clock_boot_ms() - guard->cancelled_ms < HOLD_GRACE_MAX_S * 1000LL;
+        descendants_terminate(guard->client_group, is_recent ? guard->cancellation : 0);
         (void)descendants_signal(SIGCONT, NULL); /* a suspended process could not clean up */
     } else if (action == HOLD_KILL) {
         (void)descendants_signal(SIGKILL, &refused);
@@ -202,22 +252,27 @@ _Noreturn void hold_guard_process_run(int socket, struct guard_shared *shared, c
                                       const sigset_t *mask)
 {
     const struct sigaction standard = {.sa_handler = SIG_DFL};
-    struct guard guard = {
-        .socket = socket, .shared = shared, .client = getppid(), .client_group = getpgrp()};
+    struct guard guard = {.socket = socket,
+                          .shared = shared,
+                          .client = getppid(),
+                          .client_group = getpgrp(),
+                          .witness = {.socket = -1}};
     struct guard_order order;
-    sigset_t children;
+    sigset_t all;
     int64_t next_ms = 0;
 
     (void)prctl(PR_SET_NAME, "flyguard");
     (void)sigaction(SIGCHLD, &standard, NULL);
-    (void)sigemptyset(&children);
-    (void)sigaddset(&children, SIGCHLD);
-    const int signals = signalfd(-1, &children, SFD_CLOEXEC | SFD_NONBLOCK);
+    (void)sigfillset(&all);
+    guard.signals = signalfd(-1, &all, SFD_CLOEXEC | SFD_NONBLOCK);
     const int alarm = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC);
-    FLY_CHECK(signals >= 0 && alarm >= 0 && descendants_adopt());
+    FLY_CHECK(guard.signals >= 0 && alarm >= 0 && descendants_adopt());
     do {
         if (recv(socket, &order, sizeof order, 0) != (ssize_t)sizeof order) {
             _exit(0);
+        }
+        if (order.kind == ORDER_SIGNAL) {
+            relay_add(&guard.relay, order.signal, fly_clock_boot_ms());
         }
     } while (order.kind != ORDER_START);
     hold_timer_init(&guard.timer, &order.grant);
@@ -226,14 +281,16 @@ _Noreturn void hold_guard_process_run(int socket, struct guard_shared *shared, c
         start_command(&guard, program, mask);
     }
     while (reap(&guard)) {
-        struct signalfd_siginfo unused;
         take_orders(&guard);
-        hold_guard_set_alarm(alarm, act(&guard));
+        const int64_t relay_ms = relay_signals(&guard);
+        next_ms = act(&guard);
+        hold_guard_set_alarm(alarm, relay_ms < next_ms ? relay_ms : next_ms);
         struct pollfd fds[] = {{.fd = guard.socket, .events = POLLIN},
-                               {.fd = signals, .events = POLLIN},
+                               {.fd = guard.signals, .events = POLLIN},
+                               {.fd = guard.witness.socket, .events = POLLIN},
                                {.fd = alarm, .events = POLLIN}};
         (void)poll(fds, FLY_ARRAY_COUNT(fds), -1);
-        (void)!read(signals, &unused, sizeof unused);
+        take_sightings(&guard);
     }
     report(&guard, GUARD_FINISHED, 0);
     /* Closing a socket with unread orders would put an error ahead of the last report. */

@@ -32,6 +32,8 @@ struct hold {
     struct leases leases;
     char last_failure[RPC_TEXT_SIZE]; /* empty: the last renewal succeeded */
     bool lacks_token;                 /* which was the reason for that failure */
+    bool has_run;
+    bool has_failed; /* the command, by itself */
     bool has_warned;
     bool has_explained;
 };
@@ -64,18 +66,45 @@ static bool call_patiently(struct leases *leases, int64_t until_ms)
     }
 }
 
-static void release(struct hold *hold)
+static void say_kept(const struct leases *leases)
+{
+    const struct command *command = leases->command;
+    size_t kept = 0;
+
+    for (size_t i = 0; i < leases->count; i++) {
+        const struct lease *lease = &leases->all[i];
+        if (lease->has_ended) {
+            command_say(command, "%s is not kept: it was destroyed, or your quota leaves no time",
+                        lease->vm->machine);
+        } else if (!lease->vm->held) {
+            if (kept++ == 0) {
+                command_say(command, "the command has failed, so the reservation stays");
+            }
+            reserved_put(stderr, command, lease->vm);
+        }
+    }
+    if (kept > 0) {
+        command_say(command, "hint: 'flyrpc destroy' releases it earlier");
+    }
+}
+
+static void release(struct hold *hold, uint32_t keep_s)
 {
     struct leases *leases = &hold->leases;
     const int64_t until_ms = leases_grant(leases).until_ms;
 
-    (void)session_resume();
+    if (!session_resume() && !hold->has_run) {
+        hold_guard_shield();
+    }
     hold->command->session.stop_fd = -1;
-    leases_begin_release(leases);
+    leases_begin_release(leases, keep_s);
     if (!call_patiently(leases, until_ms)) {
-        command_say(hold->command,
-                    "warning: cannot release the reservation, which ends within %u s: %s",
+        command_say(hold->command, "warning: cannot %s the reservation, which %s within %u s: %s",
+                    keep_s != 0 ? "keep" : "release", keep_s != 0 ? "may end" : "ends",
                     leases->lease_s, leases->failure.message);
+    }
+    if (keep_s != 0) {
+        say_kept(leases);
     }
 }
 
@@ -123,7 +152,8 @@ static void explain(struct hold *hold, enum hold_cause cause, const char *result
     if (cause == HOLD_TIME_UP) {
         command_say(command, "%s: the reservation's time is up", result);
         command_say(command, "hint: --ttl, 'flyrpc extend' and your quota set that time");
-    } else if (cause == HOLD_DESTROYED) {
+    } else if (cause == HOLD_DESTROYED ||
+               (cause == HOLD_ENDED && hold->leases.revoked_by[0] != '\0')) {
         command_say(command, "%s: %s has destroyed the reservation%s%s", result,
                     hold->leases.revoked_by, hold->leases.end_reason[0] != '\0' ? ": " : "",
                     hold->leases.end_reason);
@@ -151,6 +181,12 @@ static int code_of(enum hold_cause cause, int status)
     }
     fatal_signal = WIFSIGNALED(status) ? WTERMSIG(status) : 0;
     return fatal_signal != 0 ? 128 + fatal_signal : WEXITSTATUS(status);
+}
+
+/* A shell that one of these signals has ended may exit with the code instead. */
+static bool is_cancellation(int code)
+{
+    return code == 128 + SIGHUP || code == 128 + SIGINT || code == 128 + SIGTERM;
 }
 
 static int run_program(struct hold *hold)
@@ -184,7 +220,11 @@ static int run_program(struct hold *hold)
     if (report.cause != HOLD_EXITED) {
         explain(hold, report.cause, "the command was stopped");
     }
-    return code_of(report.cause, report.status);
+    const int code = code_of(report.cause, report.status);
+    hold->has_run = true;
+    hold->has_failed = report.cause == HOLD_EXITED && code != EXIT_DONE && !is_cancellation(code) &&
+                       !hold_guard_was_cancelled();
+    return code;
 }
 
 static void warn_of_expiry(const struct command *command, const Fly__V1__Vm *vm)
@@ -252,7 +292,7 @@ static int hold_granted(struct command *command, const struct launch_input *inpu
         hold_variables_set(&hold.leases);
         code = run_program(&hold);
     }
-    release(&hold);
+    release(&hold, hold.has_failed ? input->keep_s : 0);
     leases_fini(&hold.leases);
     return code;
 }
@@ -317,7 +357,11 @@ int hold_main(struct command *command, struct launch_input *input)
                            command_fail_as(command, &failure,
                                            refusal == ENOENT ? GUARD_NOT_FOUND : GUARD_CANNOT_RUN));
     }
-    const int code = command_end(command, launch_perform(command, input, hold_granted));
+    int code = EXIT_DONE;
+    if (input->keep_s == 0 || command_requires(command, CHANGE_KEEP, &code)) {
+        code = launch_perform(command, input, hold_granted);
+    }
+    code = command_end(command, code);
     if (fatal_signal != 0) {
         die_of(fatal_signal);
     }

@@ -11,7 +11,7 @@
 #include "client/workload/launch_options.h"
 
 /* Launches, runs command->program, releases, and ends `command`. Returns the exit code, or dies of
- * the signal that has killed the program. */
+ * the signal that has killed the program. If the program fails, its VMs stay for input->keep_s. */
 int hold_main(struct command *command, struct launch_input *input);
 
 #endif

@@ -44,8 +44,9 @@ void leases_fini(struct leases *leases)
     free(leases->all);
 }
 
-void leases_begin_release(struct leases *leases)
+void leases_begin_release(struct leases *leases, uint32_t keep_s)
 {
+    leases->keep_s = keep_s;
     leases->releases = true;
     for (size_t i = 0; i < leases->count; i++) {
         leases->all[i].due_ms = leases->all[i].has_ended ? INT64_MAX : 0;
@@ -57,9 +58,16 @@ static Fly__V1__LeaseRequest request_of(const struct leases *leases, const struc
     Fly__V1__LeaseRequest request = FLY__V1__LEASE_REQUEST__INIT;
 
     request.vm = (char *)(uintptr_t)lease->vm->id;
-    request.release = leases->releases;
+    request.release = leases->releases && leases->keep_s == 0;
+    request.keep_s = leases->keep_s;
     request.lease_s = leases->releases ? 0 : leases->lease_s;
     return request;
+}
+
+static void note_revoker(struct leases *leases, const Fly__V1__Vm *vm)
+{
+    (void)fly_copy_string(leases->revoked_by, sizeof leases->revoked_by, vm->revoked_by);
+    (void)fly_copy_string(leases->end_reason, sizeof leases->end_reason, vm->end_reason);
 }
 
 static void take_answer(struct leases *leases, struct lease *lease, struct rpc_reply *reply,
@@ -84,6 +92,7 @@ static void take_answer(struct leases *leases, struct lease *lease, struct rpc_r
     }
     if (lease->has_ended) {
         leases->cause = HOLD_ENDED;
+        note_revoker(leases, vm);
     } else if (answer->left_ms > 0) {
         const int64_t total_ms = vm->limit_at_ms != 0 ? vm->limit_at_ms - vm->created_at_ms : 0;
         const int64_t left_ms =
@@ -92,8 +101,7 @@ static void take_answer(struct leases *leases, struct lease *lease, struct rpc_r
         lease->due_ms = sent_ms + hold_interval_ms(&lease->grant);
     } else if (leases->cause == HOLD_RUNNING) {
         leases->cause = vm->revoked_by[0] != '\0' ? HOLD_DESTROYED : HOLD_TIME_UP;
-        (void)fly_copy_string(leases->revoked_by, sizeof leases->revoked_by, vm->revoked_by);
-        (void)fly_copy_string(leases->end_reason, sizeof leases->end_reason, vm->end_reason);
+        note_revoker(leases, vm);
     }
 }
 

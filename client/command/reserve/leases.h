@@ -21,8 +21,9 @@ struct leases {
     size_t count;
     uint32_t lease_s;
     bool releases;
-    enum hold_cause cause;             /* why an owner wants the command stopped */
-    char revoked_by[FLY_SUBJECT_SIZE]; /* HOLD_DESTROYED */
+    uint32_t keep_s;       /* with `releases`; not 0: the VMs stay for so long, without a lease */
+    enum hold_cause cause; /* why an owner wants the command stopped */
+    char revoked_by[FLY_SUBJECT_SIZE]; /* HOLD_DESTROYED, and maybe HOLD_ENDED */
     char end_reason[FLY_NOTE_SIZE];    /* likewise; may be empty */
     struct failure failure;            /* of the last pass; FLY_OK: all its calls succeeded */
 };
@@ -32,7 +33,7 @@ void leases_init(struct leases *leases, struct command *command,
                  const struct launching_result *result, uint32_t lease_s);
 void leases_fini(struct leases *leases);
 /* From now on, the calls release the VMs, and each is due at once. */
-void leases_begin_release(struct leases *leases);
+void leases_begin_release(struct leases *leases, uint32_t keep_s);
 /* Makes each call that is due, once. A call that fails is due again soon. */
 void leases_pass(struct leases *leases);
 int64_t leases_due_ms(const struct leases *leases);

@@ -9,8 +9,9 @@
 #include "client/command/vm/launch.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"
+#include "proto/model/workload.h"
 
-enum { KEY_LEASE = 0x400 };
+enum { KEY_LEASE = 0x400, KEY_KEEP };
 
 static const char doc[] =
     "Reserves a whole listed machine, by its name or in any region, or a share of a machine with "
@@ -26,6 +27,16 @@ static void take(int key, const char *value, void *user)
     struct launch_input *input = user;
     int64_t ms = 0;
 
+    if (key == KEY_KEEP) {
+        if (!fly_duration_parse(command_plain(value), &ms) || ms < 1000 ||
+            ms / 1000 > WORKLOAD_TTL_MAX_S) {
+            command_usage(
+                "--keep-on-failure: invalid duration '%.40s': must be 1s to 366d, such as 2h",
+                value);
+        }
+        input->keep_s = (uint32_t)(ms / 1000);
+        return;
+    }
     if (key != KEY_LEASE) {
         launch_take(key, value, user);
         return;
@@ -45,13 +56,16 @@ static const struct argp_option *list_options(void)
                                          "spread",        "binpack",   "candidates",    "count",
                                          "partial",       "label",     "not-with",      "where",
                                          "wait-for-room", "ttl",       "whole-machine", "device"};
-    static struct argp_option options[1 + FLY_ARRAY_COUNT(shared) + 1] = {
+    static struct argp_option options[2 + FLY_ARRAY_COUNT(shared) + 1] = {
         {"lease", KEY_LEASE, "TIME", 0,
          "With a command: how long the reservation outlasts its last renewal, as in an outage or "
          "after a kill (default: 1m)",
+         0},
+        {"keep-on-failure", KEY_KEEP, "TIME", 0,
+         "With a command: if it fails, keep its machines reserved for this time, for debugging",
          0}};
 
-    launch_options_take(shared, FLY_ARRAY_COUNT(shared), options + 1);
+    launch_options_take(shared, FLY_ARRAY_COUNT(shared), options + 2);
     return options;
 }
 
@@ -63,6 +77,9 @@ static void complete_input(struct launch_input *input, const struct command *com
     if (command->program == NULL && input->lease_s != 0) {
         command_usage("--lease needs a command after --; to end a reservation after a fixed time, "
                       "use --ttl");
+    }
+    if (command->program == NULL && input->keep_s != 0) {
+        command_usage("--keep-on-failure needs a command after --");
     }
     if (command->program != NULL) {
         input->lease_s = input->lease_s != 0 ? input->lease_s : HOLD_LEASE_DEFAULT_S;
