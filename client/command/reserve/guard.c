@@ -49,7 +49,7 @@ static bool interrupts(int number)
 /* Before and after the command. `timeout` sends its one signal to the client and to the group. */
 static void on_interrupt(int number)
 {
-    static const char note[] = "flyrpc: releasing the reservation; a second signal gives up\n";
+    static const char note[] = "flyrpc: giving the machine back first; a second signal gives up\n";
     const int saved = errno;
     const int64_t now_ms = fly_clock_boot_ms();
     const bool is_echo = now_ms < atomic_load(&guard.echo_until_ms);
