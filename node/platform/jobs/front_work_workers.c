@@ -10,9 +10,25 @@
 
 enum { GONE_MS = 90000 }; /* one that neither asks nor works for so long has gone */
 
-static bool is_gone(const struct work_worker *w, int64_t wall_ms)
+/* A worker that dies tells nobody, so only the job says whether its lease still holds. */
+static bool is_working(const struct front_work *w, const struct work_worker *worker)
 {
-    return w->name[0] == '\0' || (w->job == 0 && llabs(wall_ms - w->asked_ms) > GONE_MS);
+    struct owner *owner =
+        worker->job != 0 ? router_owner(w->front->config.router, vmid_tag(worker->job)) : NULL;
+    const struct work *work = owner != NULL ? slice_work(owner_state(owner)) : NULL;
+    const uint32_t slot = work != NULL ? work_find(work, vmid_number(worker->job)) : UINT32_MAX;
+
+    return slot != UINT32_MAX && work_job_at(work, slot)->place == WORK_WORKING &&
+           work_job_at(work, slot)->lease == worker->lease;
+}
+
+/* One that has lost its job is gone until it asks again. */
+static bool is_gone(const struct front_work *w, const struct work_worker *worker, int64_t wall_ms)
+{
+    const bool lost_job = worker->job != 0 && worker->asked_ms <= worker->job_since_ms;
+
+    return worker->name[0] == '\0' ||
+           (!is_working(w, worker) && (lost_job || llabs(wall_ms - worker->asked_ms) > GONE_MS));
 }
 
 static struct work_worker *find(struct front_work *w, const char *name, const char *queue)
@@ -83,7 +99,7 @@ uint32_t work_workers_of(const struct front_work *w, const char *queue, int64_t 
     uint32_t count = 0;
 
     for (uint32_t i = 0; i < w->workers_used; i++) {
-        count += !is_gone(&w->workers[i], wall_ms) && strcmp(w->workers[i].queue, queue) == 0;
+        count += strcmp(w->workers[i].queue, queue) == 0 && !is_gone(w, &w->workers[i], wall_ms);
     }
     return count;
 }
@@ -99,7 +115,7 @@ void work_tell_workers(const struct front_work *w, struct owner_now now, work_te
     FLY_CHECK(workers != NULL && pointers != NULL && jobs != NULL);
     for (uint32_t i = 0; i < w->workers_used; i++) {
         struct work_worker *at = &w->workers[i];
-        if (is_gone(at, now.wall_ms)) {
+        if (is_gone(w, at, now.wall_ms)) {
             continue;
         }
         Fly__V1__WorkWorker *to = &workers[reply.n_workers];
@@ -110,7 +126,7 @@ void work_tell_workers(const struct front_work *w, struct owner_now now, work_te
         to->since_ms = at->since_ms;
         to->asked_ms = at->asked_ms;
         to->done = at->done;
-        if (at->job != 0) {
+        if (is_working(w, at)) {
             vmid_format(at->job, jobs[i]);
             to->job = jobs[i];
             to->job_since_ms = at->job_since_ms;
