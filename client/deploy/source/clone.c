@@ -4,6 +4,7 @@
 
 #include "client/cli/arguments.h"
 #include "client/deploy/builder/side.h"
+#include "client/source/credentials/private_git.h"
 #include "client/source/detect/app.h"
 #include "client/source/files/tool.h"
 #include "proto/base/check.h"
@@ -11,9 +12,15 @@
 enum { CLONE_MEMORY = 512000000 };
 
 /* git has one exit code for all failures, so only its message shows the cause. */
-enum { EXIT_CLONE_DENIED = 91, EXIT_CLONE_NO_REPOSITORY = 92, EXIT_CLONE_NO_COMMIT = 93 };
+enum {
+    EXIT_CLONE_DENIED = 91,
+    EXIT_CLONE_NO_REPOSITORY = 92,
+    EXIT_CLONE_NO_COMMIT = 93,
+    EXIT_CLONE_NO_BRANCH = 94,
+};
 #define EXIT_WITH_CAUSE                                                                            \
     "{ cat errors >&2; case $(cat errors) in "                                                     \
+    "*'Remote branch '*' not found'*) exit 94 ;; "                                                 \
     "*'could not read Username'* | *'could not read Password'* | *'Authentication failed'* | "     \
     "*'returned error: 40'[13]* | *'Permission denied ('*) exit 91 ;; "                            \
     "*\"repository '\"*\"' not found\"*) exit 92 ;; esac; exit 1; }"
@@ -76,6 +83,9 @@ static enum clone_outcome outcome_of(int exit_code)
         return CLONE_NO_REPOSITORY;
     case EXIT_CLONE_NO_COMMIT:
         return CLONE_NO_COMMIT;
+    case EXIT_CLONE_NO_BRANCH: /* so that the advice is not about a credential */
+        private_git_note_no_branch();
+        return CLONE_FAILED;
     default:
         return CLONE_FAILED;
     }

@@ -338,6 +338,16 @@ static enum git_outcome choose_commit(const char *clone, const char *commit)
     return GIT_FAILED;
 }
 
+/* Whether the server takes the credential, and has neither a branch nor a tag of that name. */
+static bool lacks_branch(const Fly__V1__CredentialEntry *entry, const struct git_wanted *wanted)
+{
+    struct fly_error ignored = {0};
+
+    return wanted->branch != NULL && wanted->branch[0] != '\0' &&
+           list_ref(entry, wanted->url, wanted->branch, &ignored) == GIT_DONE &&
+           strstr(git.text, "\trefs/") == NULL;
+}
+
 enum git_outcome private_git_archive(const struct git_wanted *wanted, int archive,
                                      char head[static GIT_HEAD_SIZE])
 {
@@ -353,8 +363,12 @@ enum git_outcome private_git_archive(const struct git_wanted *wanted, int archiv
         return GIT_FAILED;
     }
     git = (struct capture){0};
-    outcome = conclude(
-        entry, (wanted->commit != NULL ? fetch_commit : fetch_branch)(entry, wanted, clone));
+    outcome = (wanted->commit != NULL ? fetch_commit : fetch_branch)(entry, wanted, clone);
+    if (outcome == GIT_FAILED && wanted->commit == NULL && lacks_branch(entry, wanted)) {
+        private_git_note_no_branch();
+    } else {
+        outcome = conclude(entry, outcome);
+    }
     if (outcome == GIT_DONE && wanted->commit != NULL) {
         outcome = choose_commit(clone, wanted->commit);
     }

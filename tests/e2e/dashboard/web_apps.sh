@@ -50,6 +50,8 @@ expect_exit 64 flyrpc deploy --plan "$tmp/shop" --expect-commit 1234567
 
 expect_exit 64 flyrpc deploy --isolated --plan "https://$git_host/nothing.git"
 expect_text "$err" "git cannot clone"
+expect_exit 64 flyrpc deploy --isolated --plan "$DASH_GIT" --branch mian
+expect_text "$err" "the repository has no such branch"
 
 step "in the browser"
 commit two # the browser's script pushes these
