@@ -8,6 +8,7 @@
 #include <strings.h>
 
 #include "dash/api/api.h"
+#include "dash/api/api_internal.h"
 #include "dash/api/browser.h"
 #include "dash/http/server_internal.h"
 #include "dash/http/server_socket.h"
@@ -102,6 +103,30 @@ static size_t page_cookie_find(const struct http_call *call, const char **value)
                : 0;
 }
 
+/* The token was valid when its session began, so only a revocation ends it before its time. */
+static void refuse_session(struct http_call *call, const struct signin_session *session,
+                           enum fly_status status, const struct fly_error *error)
+{
+    Fly__V1__Refusal told = FLY__V1__REFUSAL__INIT;
+    char token[TOKEN_TEXT_MAX + 1];
+    struct token_claims claims;
+
+    (void)snprintf(token, sizeof token, "%.*s", (int)session->token_size, session->token);
+    const bool revoked = status == FLY_UNAUTHENTICATED && token_claims_peek(token, &claims) &&
+                         claims.expires_ms > fly_clock_wall_ms();
+    explicit_bzero(token, sizeof token);
+    if (!revoked) {
+        refuse_token(call, status, error);
+        return;
+    }
+    told.cause = FLY__V1__CAUSE__CAUSE_TOKEN_REVOKED;
+    api_refuse(call, &(struct api_refusal){.status = 401,
+                                           .code = "UNAUTHENTICATED",
+                                           .message = error->text,
+                                           .hint = "ask an admin for a new invite",
+                                           .told = &told});
+}
+
 /* Whose session it is. False: the call was answered. */
 static bool identify_session(struct http_call *call, const struct signin_session *session)
 {
@@ -109,7 +134,7 @@ static bool identify_session(struct http_call *call, const struct signin_session
     struct fly_error error = {0};
     enum fly_status status = verify(call, session->token, session->token_size, &who, &error);
     if (status != FLY_OK) {
-        refuse_token(call, status, &error);
+        refuse_session(call, session, status, &error);
         return false;
     }
     struct server_identity *identity =

@@ -202,8 +202,9 @@ static void restore_regions(struct restoring *r)
 
 static bool has_limit(const Fly__V1__Quota *q)
 {
-    return q->max_ttl_s != 0 || (q->max != NULL && (q->max->vms != 0 || q->max->cores != 0 ||
-                                                    q->max->memory_bytes != 0));
+    return q->max_ttl_s != 0 || q->unlimited ||
+           (q->max != NULL && (q->max->vms != 0 || q->max->cores != 0 ||
+                               q->max->memory_bytes != 0 || q->max->devices[0] != '\0'));
 }
 
 static void restore_quotas(struct restoring *r)
@@ -214,14 +215,19 @@ static void restore_quotas(struct restoring *r)
     for (size_t i = 0; i < r->manifest->n_quotas; i++) {
         Fly__V1__SetRequest set = FLY__V1__SET_REQUEST__INIT;
         set.quota = r->manifest->quotas[i];
-        set.sets_ttl = true;
-        bool stays = !has_limit(set.quota);
+        set.sets_ttl = set.sets_devices = true;
+        bool stays =
+            !has_limit(set.quota) || (set.quota->is_default && live != NULL &&
+                                      live->default_quota != NULL && !r->job->request->overwrite);
         for (size_t k = 0; live != NULL && k < live->n_quotas; k++) {
             stays = stays || (strcmp(live->quotas[k]->subject, set.quota->subject) == 0 &&
-                              has_limit(live->quotas[k]) && !r->job->request->overwrite);
+                              has_limit(live->quotas[k]) && !live->quotas[k]->inherited &&
+                              !r->job->request->overwrite);
         }
         if (!stays && (live == NULL || backup_call(r->job, &rpc_edge_set, &set.base) == NULL)) {
-            (void)restore_problem(r, "the quota of", set.quota->subject, "");
+            (void)restore_problem(r, "the quota of",
+                                  set.quota->is_default ? "the other users" : set.quota->subject,
+                                  "");
         }
     }
 }

@@ -103,6 +103,23 @@ static void take_domains(struct backup_job *job, Fly__V1__BackupManifest *m)
     }
 }
 
+/* A user who has only the default must follow it after a restore too. */
+static void keep_quotas(struct saving *s, const Fly__V1__QuotasReply *all)
+{
+    Fly__V1__BackupManifest *m = s->manifest;
+
+    m->quotas = (Fly__V1__Quota **)backup_alloc(s->job, (all->n_quotas + 1) * sizeof(void *));
+    m->n_quotas = 0;
+    for (size_t i = 0; i < all->n_quotas; i++) {
+        if (!all->quotas[i]->inherited) {
+            m->quotas[m->n_quotas++] = all->quotas[i];
+        }
+    }
+    if (all->default_quota != NULL) {
+        m->quotas[m->n_quotas++] = all->default_quota;
+    }
+}
+
 static bool save_settings(struct saving *s)
 {
     const Fly__V1__QuotasRequest ask_quotas = FLY__V1__QUOTAS_REQUEST__INIT;
@@ -115,8 +132,7 @@ static bool save_settings(struct saving *s)
     if (regions == NULL) {
         return false;
     }
-    m->quotas = quotas->quotas;
-    m->n_quotas = quotas->n_quotas;
+    keep_quotas(s, quotas);
     m->destroy_policy = quotas->destroy_policy;
     const Fly__V1__HelloReply *hello = s->job->command->session.hello;
     m->everyone_was_chosen = strcmp(m->destroy_policy, DESTROY_POLICY_EVERYONE) == 0 &&

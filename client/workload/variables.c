@@ -291,25 +291,23 @@ static char *read_file(const char *path, size_t *size)
     return text;
 }
 
-/* Files that were written for other platforms often set these, so they are no reason to refuse one.
- */
 static bool skip_reserved(const char *name, const char *value, const char *path, unsigned line)
 {
+    if (!envfile_is_skipped(name)) {
+        return false;
+    }
     if (strcmp(name, "PORT") == 0) {
         const bool number = value[0] != '\0' && value[strspn(value, "0123456789")] == '\0';
         (void)fprintf(stderr,
                       "note: %s:%u: PORT is skipped: Flylight sets it to the app's port, which "
                       "--port %.5s chooses\n",
                       path, line, number ? value : "PORT");
-        return true;
-    }
-    if (strncmp(name, "FLY_", 4) == 0) {
+    } else {
         (void)fprintf(stderr,
                       "note: %s:%u: %.64s is skipped: names that begin with FLY_ are reserved\n",
                       path, line, name);
-        return true;
     }
-    return false;
+    return true;
 }
 
 void variables_take_file(struct variables *v, const char *path)

@@ -8,6 +8,7 @@
 #include "client/lib/moment.h"
 #include "client/lib/output/exits.h"
 #include "client/lib/output/shape.h"
+#include "client/lib/output/shape_cause.h"
 #include "client/lib/output/shape_machines_file.h"
 #include "client/lib/output/shape_obstacles.h"
 #include "dash/api/api_internal.h"
@@ -112,6 +113,9 @@ void api_refuse(struct http_call *call, const struct api_refusal *refusal)
         (void)json_object_set_new(error, "bad_rows", shape_bad_rows(refusal->told));
     }
     shape_add_obstacles(error, refusal->told);
+    if (error != NULL && refusal->told != NULL) {
+        shape_add_cause(error, refusal->told->cause);
+    }
     if (refusal->retry_after_ms > 0) {
         fly_text_append(headers, sizeof headers, &at, "Retry-After: %lld\r\n",
                         (long long)((refusal->retry_after_ms + 999) / 1000));

@@ -6,5 +6,6 @@
 
 void api_list_quotas(struct api *api, struct http_call *call, const char *rest);
 void api_set_quota(struct api *api, struct http_call *call, const char *subject);
+void api_set_default_quota(struct api *api, struct http_call *call, const char *rest);
 
 #endif

@@ -126,6 +126,7 @@ const struct api_route api_routes[] = {
     {HTTP_POST, "/v1/vms/{id}/restart", TOKEN_SCOPE_RUN, "restartVm", restart_vm},
     {HTTP_GET, "/v1/quotas", TOKEN_SCOPE_READ, "listQuotas", api_list_quotas},
     {HTTP_PUT, "/v1/quotas/{name}", TOKEN_SCOPE_ADMIN, "setQuota", api_set_quota},
+    {HTTP_PUT, "/v1/default-quota", TOKEN_SCOPE_ADMIN, "setDefaultQuota", api_set_default_quota},
     {HTTP_GET, "/v1/ca.pem", 0, "downloadCa", get_ca},
     {HTTP_GET, "/v1/events", TOKEN_SCOPE_WATCH, "watchEvents", api_watch},
     {HTTP_GET, "/v1/history", TOKEN_SCOPE_WATCH, "listHistory", api_get_history},
@@ -138,6 +139,7 @@ const struct api_route api_routes[] = {
     {HTTP_GET, "/v1/release/{name}", 0, "downloadReleaseFile", api_get_release_file},
     {HTTP_POST, "/v1/join-tokens", TOKEN_SCOPE_ADMIN, "createJoinToken", api_create_join_token},
     {HTTP_POST, "/v1/invites", TOKEN_SCOPE_ADMIN, "createInvite", api_create_invite},
+    {HTTP_DELETE, "/v1/invites/{id}", TOKEN_SCOPE_ADMIN, "withdrawInvite", api_withdraw_invite},
     {HTTP_POST, "/v1/sign-in-codes", TOKEN_SCOPE_READ, "createSignInCode", api_create_sign_in_code},
     {HTTP_OTHER, NULL, 0, NULL, NULL},
 };

@@ -38,6 +38,7 @@ void api_start_app(struct api *api, struct http_call *call, const char *rest);
 void api_cancel_rollout(struct api *api, struct http_call *call, const char *rest);
 void api_protect_app(struct api *api, struct http_call *call, const char *rest);
 void api_share_app(struct api *api, struct http_call *call, const char *rest);
+void api_parse_variables(struct api *api, struct http_call *call, const char *rest);
 void api_set_env(struct api *api, struct http_call *call, const char *rest);
 void api_set_secrets(struct api *api, struct http_call *call, const char *rest);
 void api_search_logs(struct api *api, struct http_call *call, const char *rest);

@@ -44,6 +44,7 @@ const struct api_route api_platform_routes[] = {
     {HTTP_GET, "/v1/apps", TOKEN_SCOPE_READ, "listApps", api_list_apps},
     {HTTP_POST, "/v1/apps", DEPLOYS_APPS, "deployApp", api_deploy_app},
     {HTTP_POST, "/v1/apps/plan", DEPLOYS_APPS, "planApp", api_plan_app},
+    {HTTP_POST, "/v1/variables/parse", TOKEN_SCOPE_READ, "parseVariables", api_parse_variables},
     {HTTP_GET, "/v1/apps/{name}", TOKEN_SCOPE_READ, "getApp", api_get_app},
     {HTTP_PUT, "/v1/apps/{name}", RUNS_APPS, "createApp", api_create_app},
     {HTTP_PUT, "/v1/apps/{name}/archive", DEPLOYS_APPS, "deployArchive", api_deploy_archive},

@@ -320,3 +320,8 @@ json_t *envfile_read(const struct envfile *file, struct fly_error *error)
     }
     return r.variables;
 }
+
+bool envfile_is_skipped(const char *name)
+{
+    return strcmp(name, "PORT") == 0 || strncmp(name, "FLY_", 4) == 0;
+}

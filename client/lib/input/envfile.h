@@ -39,6 +39,10 @@ struct envfile {
  * with "PATH:LINE: " and what to change. */
 json_t *envfile_read(const struct envfile *file, struct fly_error *error);
 
+/* Files for other platforms often set PORT or FLY_ names, so an app's variables leave those out
+ * instead of refusing the file. */
+bool envfile_is_skipped(const char *name);
+
 /* Whether `text`, which looks like NAME= or NAME==, is rather the last line of the unquoted value
  * `before`. `openssl rand -base64 64` and `base64` print such lines. */
 bool envfile_continues(struct fly_bytes before, const char *text);

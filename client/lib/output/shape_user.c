@@ -13,22 +13,28 @@ static json_t *list_of(char *const *names, size_t count)
     return list;
 }
 
+static json_t *notes_of(Fly__V1__TokenNote *const *notes, size_t count)
+{
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < count; i++) {
+        (void)json_array_append_new(list,
+                                    json_pack("{s:o,s:o,s:o}", "id", shape_text(notes[i]->value),
+                                              "scope", shape_text(notes[i]->scope), "expires_at",
+                                              shape_time_or_null(notes[i]->expires_at_ms)));
+    }
+    return list;
+}
+
 json_t *shape_user(const Fly__V1__User *user)
 {
-    json_t *tokens = json_array();
-
-    for (size_t i = 0; i < user->n_tokens; i++) {
-        const Fly__V1__TokenNote *token = user->tokens[i];
-        (void)json_array_append_new(tokens,
-                                    json_pack("{s:o,s:o,s:o}", "id", shape_text(token->value),
-                                              "scope", shape_text(token->scope), "expires_at",
-                                              shape_time_or_null(token->expires_at_ms)));
-    }
-    return json_pack("{s:o,s:o,s:o,s:o,s:o,s:o}", "name", shape_text(user->name), "apps",
+    return json_pack("{s:o,s:o,s:o,s:o,s:o,s:o,s:o}", "name", shape_text(user->name), "apps",
                      list_of(user->apps, user->n_apps), "shared_apps",
                      list_of(user->shared_apps, user->n_shared_apps), "trashed_apps",
-                     list_of(user->trashed_apps, user->n_trashed_apps), "tokens", tokens,
-                     "revoked_at", shape_time_or_null(user->revoked_at_ms));
+                     list_of(user->trashed_apps, user->n_trashed_apps), "tokens",
+                     notes_of(user->tokens, user->n_tokens), "invites",
+                     notes_of(user->invites, user->n_invites), "revoked_at",
+                     shape_time_or_null(user->revoked_at_ms));
 }
 
 json_t *shape_users(const ProtobufCMessage *reply)

@@ -63,7 +63,7 @@ peer start_member 2
 wait_for 30 "the quota again" has '.vms == 14 and .vms_max == 14 and .memory_bytes == 14000000000'
 stop_node p2
 FLYRPC_TOKEN=$admin expect_exit 75 flyrpc quota --addr "127.0.0.1:${node_port[p1]}"
-expect_text "$err" "its VMs are not counted"
+expect_text "$err" "does not answer: its VMs"
 
 step "a node that was away learns that it was removed"
 as_admin quota remove ada

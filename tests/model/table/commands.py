@@ -22,7 +22,7 @@ REASONS = {
     "it changes who may do what, and no running app": names("""users invite, users remove, token create, token revoke,
         credentials set, credentials remove, cluster join-token create, cluster join-token revoke, users quota set,
         users quota remove, cluster keys share, cluster keys rotate, cluster keys retire, members allow,
-        cluster destroy-policy"""),
+        users withdraw, cluster destroy-policy"""),
     "it changes a queue or a launch, which belong to no app": names("""work put, work cron, work run, work retry,
         work cancel, work set, cancel, reserve, extend"""),
     "it changes a setting or a cache that no running app uses": names("""notify set, notify test, notify heartbeat,

@@ -170,7 +170,12 @@ static bool same_use(const struct oracle *o, const struct slice_state *s)
     const char *subject = o->count > 0 ? o->records[o->totals.seq % o->count].r.subject : "nobody";
     const struct slice_use real = slice_use_of(s, subject);
     struct slice_use use = {.vms = 0};
+    char listed[FLY_SUBJECT_SIZE];
+    uint32_t listings = 0;
 
+    for (uint32_t at = 0; slice_next_subject(s, &at, listed);) {
+        listings += strcmp(listed, subject) == 0;
+    }
     for (uint32_t i = 0; i < o->count; i++) {
         const struct slice_record *r = &o->records[i].r;
         if (r->kind == RECORD_VM && r->state != VM_DESTROYED && strcmp(r->subject, subject) == 0) {
@@ -179,8 +184,8 @@ static bool same_use(const struct oracle *o, const struct slice_state *s)
             use.memory_bytes += RESERVED(r).memory_bytes;
         }
     }
-    return use.vms == real.vms && use.millicores == real.millicores &&
-           use.memory_bytes == real.memory_bytes;
+    return listings == (use.vms > 0 && subject[0] != '\0') && use.vms == real.vms &&
+           use.millicores == real.millicores && use.memory_bytes == real.memory_bytes;
 }
 
 const char *oracle_compare(const struct oracle *o, const struct slice_state *s)
