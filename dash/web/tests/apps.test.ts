@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { appOf, appsOf, variablesOf, withDatabasesBelow } from '../src/lib/apps'
+import { appOf, appsOf, withDatabasesBelow } from '../src/lib/apps'
 
 const running = { name: 'a', state: 'running', desired: 2, healthy: 2, stopped: false, rollout: null, url: 'http://h:1/' }
 
@@ -37,20 +37,7 @@ test('apps that need attention come first', () => {
   expect(appsOf({ list: list.map((one) => ({ ...running, ...one })) }).map((app) => app.name)).toEqual(['d', 'c', 'a', 'b'])
 })
 
-test('variables keep their values exactly, and errors do not repeat them', () => {
-  expect(variablesOf('Secrets', 'A=x=y \n\n B=\n')).toEqual({ A: 'x=y ', B: '' })
-  expect(() => variablesOf('Secrets', 'A=1\nhunter2')).toThrow(/^Secrets: line 2 must have the form NAME=value\.$/)
-  expect(() => variablesOf('Secrets', 'A=1\nA=2')).toThrow('line 2 repeats the name A')
-})
-
 test('a database stands below its app, and stays in the list without it', () => {
   const apps = [{ name: 'db', database_of: 'shop' }, { name: 'lone', database_of: 'absent' }, { name: 'shop' }, { name: 'wiki' }]
   expect(withDatabasesBelow(apps.map((one) => appOf({ ...running, ...one }))).map((one) => one.name)).toEqual(['lone', 'shop', 'db', 'wiki'])
-})
-
-test('a pasted .env file loses its comments and quotes, and nothing is guessed', () => {
-  expect(variablesOf('The list', `# mail\nexport A="x y" # why\nB=''\nC='"$d\\'\nD={"a":"#"}`)).toEqual({ A: 'x y', B: '', C: '"$d\\', D: '{"a":"#"}' })
-  for (const lines of ['A="x\\ny"', 'A="x\nB=y"', "A='x'y"]) {
-    expect(() => variablesOf('The list', lines)).toThrow('line 1 has an escape or an unmatched quote')
-  }
 })

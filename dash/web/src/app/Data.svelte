@@ -13,6 +13,7 @@
   import { DATABASE_KINDS as KINDS } from './databases'
   import type { Page } from './page.svelte'
   import ProcessSelect from './ProcessSelect.svelte'
+  import Starts from './Starts.svelte'
 
   let { page }: { page: Page } = $props()
 
@@ -67,6 +68,7 @@
 </section>
 
 <Question bind:this={question} cause={page.cause} title="Add a database to {page.name}" verb="Add {KINDS[kind].title}" submit={add}>
+  <Starts app={page.app} />
   <label>
     Kind
     <select class="field" bind:value={kind} data-kind>

@@ -2,7 +2,7 @@
 <script lang="ts">
   import { onMount } from 'svelte'
   import { ask, reasonOf, type Json } from '../lib/api'
-  import { variablesOf } from '../lib/apps'
+  import { variablesOf } from './lines.svelte'
   import { live } from '../lib/live.svelte'
   import { reachable } from '../lib/reach'
   import { Resource } from '../lib/resource.svelte'
@@ -72,7 +72,7 @@
     return { ...leads, ...options, ...(access === 'password' ? { user: user.trim(), password } : access === 'open' ? { no_password: true } : {}) }
   }
   async function add(): Promise<string> {
-    const details = method === 'dns' ? { dns_provider: provider, dns_env: variablesOf('Credentials', credentials) } : method === 'custom' ? { certificate, key } : {}
+    const details = method === 'dns' ? { dns_provider: provider, dns_env: await variablesOf('Credentials', credentials) } : method === 'custom' ? { certificate, key } : {}
     const [, host, rest] = /^([^/]*)(.*)$/.exec(name.trim()) ?? []
     return send('POST', base, { name: host, ...(rest ? { path: rest } : {}), ...(method === '' ? {} : { method }), ...details, ...routeFields() })
   }

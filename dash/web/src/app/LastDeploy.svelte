@@ -3,6 +3,7 @@
   import { age, stamp } from '../lib/format'
   import { live } from '../lib/live.svelte'
   import Summary from '../parts/Summary.svelte'
+  import Follows from './Follows.svelte'
   import type { Page } from './page.svelte'
 
   let { page }: { page: Page } = $props()
@@ -22,6 +23,7 @@
           {#if deployed !== undefined}<span class="muted" title={stamp(Date.parse(deployed.time))}>· {age(live.now - Date.parse(deployed.time))} ago{by ? `, by ${by}` : ''}</span>{/if}
         </span>
         {#if page.detail?.source}<span class="muted small">{page.detail.source}</span>{/if}
+        <Follows {page} />
         {#if page.detail?.release !== 1}<Summary source={deployed} />{/if}
       </div>
     </li>

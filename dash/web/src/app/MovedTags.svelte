@@ -1,7 +1,7 @@
 <!-- MovedTags - says when the tag of an image that the app runs has moved. -->
 <script lang="ts">
   import { untrack } from 'svelte'
-  import { changeApp } from '../lib/api'
+  import { changeApp } from '../lib/change'
   import { keep, kept } from '../lib/kept'
   import type { Page } from './page.svelte'
   import { movedText, rememberedCheck, tagCheckOf, type TagCheck } from './tags'

@@ -5,9 +5,11 @@
   import Act from '../parts/Act.svelte'
   import Question from '../parts/Question.svelte'
   import SettingField from '../parts/SettingField.svelte'
+  import { settled } from './lines.svelte'
   import type { Page } from './page.svelte'
   import { appSettings, changeOf, currentOf, helpOf, shownGroups, useOf, type Setting, type SettingTable } from './settings'
   import type { Effective } from './types'
+  import Starts from './Starts.svelte'
 
   let { page }: { page: Page } = $props()
 
@@ -42,7 +44,7 @@
   async function submit(more: object): Promise<string> {
     const change = edited === null ? null : changeOf(edited.setting, edited.value, typed)
     const where = compose && edited?.setting.of_process ? { process } : {}
-    return change === null ? '' : page.change('Changing the settings…', 'POST', `${page.path}/settings`, { ...change, ...where, ...more })
+    return change === null ? '' : page.change('Changing the settings…', 'POST', `${page.path}/settings`, { ...(await settled(change)), ...where, ...more })
   }
 </script>
 
@@ -87,6 +89,7 @@
 </section>
 
 <Question bind:this={question} cause={page.cause} title="Change a setting of {compose && edited?.setting.of_process ? process : page.name}" verb="Save and deploy" {submit}>
+  <Starts app={page.app} />
   {#if edited !== null}
     <SettingField setting={edited.setting} {compose} value={typed} required={!removable || edited.value === null} onedit={(value) => (typed = value)} />
     {#if removable && edited.value && edited.setting.type !== 'flag'}<p class="muted small">An empty field removes the option.</p>{/if}

@@ -5,6 +5,7 @@
   import type { Page } from './page.svelte'
   import ProcessSelect from './ProcessSelect.svelte'
   import type { Published } from './types'
+  import Starts from './Starts.svelte'
 
   let { page }: { page: Page } = $props()
 
@@ -49,6 +50,7 @@
 </section>
 
 <Question bind:this={adding} title="Publish a port" verb="Publish and deploy" cause={page.cause} submit={(more) => send({ publish: [`${port}:${target ?? port}/${protocol}`], ...more })}>
+  <Starts app={page.app} />
   <label>Port on the edges <input class="field" type="number" min="1" max="65535" required bind:value={port} /></label>
   <label>Port in the container <input class="field" type="number" min="1" max="65535" placeholder="the same" bind:value={target} /></label>
   <label>Protocol <select class="field" bind:value={protocol}><option value="tcp">TCP</option><option value="udp">UDP</option></select></label>
@@ -56,5 +58,6 @@
   <p class="muted small">Anyone who can reach an edge can connect to a new port. A port on 127.0.0.1 stays there.</p>
 </Question>
 <Question bind:this={removing} title="Unpublish port {port}/{protocol}?" verb="Unpublish and deploy" danger cause={page.cause} submit={(more) => send({ unpublish: [`${port}/${protocol}`], ...more })}>
+  <Starts app={page.app} />
   <p>If the app's files publish this port, the next deploy publishes it again.</p>
 </Question>

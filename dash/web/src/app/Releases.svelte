@@ -11,6 +11,7 @@
   import { otherEvents, releaseRows, volumesChangedAfter, type ReleaseRow } from './releases'
   import { logAddress } from './times'
   import type { Difference, Release } from './types'
+  import Starts from './Starts.svelte'
 
   let { page }: { page: Page } = $props()
 
@@ -95,6 +96,7 @@
   cause={page.cause}
   submit={(more) => page.change(`Rolling back to release ${target}…`, 'POST', `${page.path}/rollback`, { release: target, restore_env: restoreEnv, ...(skipSnapshot ? { skip_snapshot: true } : {}), ...more })}
 >
+  <Starts app={page.app} />
   <p>A new release gets the files and settings of release {target}:</p>
   <Differences {page} from={current} to={target} omit={stays} />
   <label class="check"><input type="checkbox" bind:checked={restoreEnv} /> Also restore variables and schedules that were set after the deploy</label>

@@ -3,6 +3,7 @@
   import Act from '../parts/Act.svelte'
   import Question from '../parts/Question.svelte'
   import type { Page } from './page.svelte'
+  import Starts from './Starts.svelte'
 
   let { page }: { page: Page } = $props()
 
@@ -47,6 +48,7 @@
 </section>
 
 <Question bind:this={setting} title={known ? `Change ${name}` : 'Add a schedule'} verb="Save and deploy" cause={page.cause} submit={(more) => send({ set: { [name]: `${times.trim()} ${command}` }, ...more })}>
+  <Starts app={page.app} />
   {#if !known}<label>Name <input class="field" required pattern={'\\w{1,32}'} title="1 to 32 letters, digits and _" autocapitalize="off" spellcheck="false" bind:value={name} /></label>{/if}
   <label>
     Times: minute, hour, day, month and weekday, or @daily
@@ -55,5 +57,6 @@
   <label>Shell command <textarea class="field mono" rows="2" required autocapitalize="off" spellcheck="false" bind:value={command}></textarea></label>
 </Question>
 <Question bind:this={removing} title="Remove the schedule {name}?" verb="Remove and deploy" danger cause={page.cause} submit={(more) => send({ unset: [name], ...more })}>
+  <Starts app={page.app} />
   <p>If the app's files declare this schedule, the next deploy adds it again.</p>
 </Question>

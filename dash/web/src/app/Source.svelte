@@ -1,7 +1,8 @@
 <!-- Source - where the live release came from. It deploys that source again, with any edits, after showing the plan. -->
 <script lang="ts">
   import { tick, untrack } from 'svelte'
-  import { causeOf, changeApp, failureOf, reasonOf, type Json } from '../lib/api'
+  import { reasonOf, type Json } from '../lib/api'
+  import { causeOf, changeApp, failureOf } from '../lib/change'
   import { Resource } from '../lib/resource.svelte'
   import { route } from '../lib/route.svelte'
   import { summaryOf } from '../lib/summary'
@@ -13,6 +14,7 @@
   import type { Page } from './page.svelte'
   import { originText, redeployOf, type Source } from './source'
   import SourceFiles from './SourceFiles.svelte'
+  import Starts from './Starts.svelte'
 
   let { page }: { page: Page } = $props()
 
@@ -176,6 +178,7 @@
               {#if downtime || shown.cause === 'NEEDS_DOWNTIME'}
                 <label class="check"><input type="checkbox" bind:checked={downtime} /> Allow downtime: stop the old replica first</label>
               {/if}
+              <Starts app={page.app} />
               <p><Act class="main" denied={blocked} onpress={() => void deploy(shown)} data-confirm>Redeploy {page.name}</Act></p>
             {/if}
           </div>

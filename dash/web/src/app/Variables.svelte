@@ -3,9 +3,10 @@
   import { plural } from '../lib/format'
   import Act from '../parts/Act.svelte'
   import Question from '../parts/Question.svelte'
-  import { variablesOf } from '../lib/apps'
+  import { variablesOf } from './lines.svelte'
   import type { Page } from './page.svelte'
   import ProcessSelect from './ProcessSelect.svelte'
+  import Starts from './Starts.svelte'
 
   let { page }: { page: Page } = $props()
 
@@ -101,6 +102,7 @@
 {@render list('secrets', 'Secrets', 'the dashboard never shows their values')}
 
 <Question bind:this={setting} title={known ? `Change ${name}` : `Add a ${NOUN[kind]}`} verb="Save{andDeploy}" cause={page.cause} submit={(more) => send({ set: { [name]: value }, ...more })} onclose={() => (value = '')}>
+  <Starts app={page.app} />
   {#if !known}<label>Name <input class="field mono" required autocomplete="off" autocapitalize="off" spellcheck="false" bind:value={name} data-name /></label>{/if}
   <label>
     {known && kind === 'secrets' ? 'New value' : 'Value'}
@@ -109,12 +111,14 @@
   {#if compose}<ProcessSelect {page} bind:value={process} all="All processes" />{/if}
   <p class="muted small">Later deploys keep this value.</p>
 </Question>
-<Question bind:this={pasting} title="Set several {NOUN[kind]}s" verb="Save{andDeploy}" cause={page.cause} submit={async (more) => send({ set: variablesOf('The list', value), ...more })} onclose={() => (value = '')}>
+<Question bind:this={pasting} title="Set several {NOUN[kind]}s" verb="Save{andDeploy}" cause={page.cause} submit={async (more) => send({ set: await variablesOf('The list', value), ...more })} onclose={() => (value = '')}>
+  <Starts app={page.app} />
   <label>One NAME=value per line <textarea class="field mono" rows="8" required autocomplete="off" autocapitalize="off" spellcheck="false" bind:value></textarea></label>
   {#if compose}<ProcessSelect {page} bind:value={process} all="All processes" />{/if}
-  <p class="muted small">As in a .env file, lines that begin with # are skipped, and quotes around a value are removed.</p>
+  <p class="muted small">The rules are those of a .env file. A # after a space begins a comment, and single quotes keep a value unchanged.</p>
 </Question>
 <Question bind:this={removing} title="Remove {name}?" verb="Remove{andDeploy}" danger cause={page.cause} submit={(more) => send({ unset: [name], ...more })}>
+  <Starts app={page.app} />
   <p>{kind === 'env' ? "If the app's files or image set this variable, the next deploy sets it again." : 'A rollback does not restore a secret.'}</p>
   {#if compose}<ProcessSelect {page} bind:value={process} all="All processes" />{/if}
 </Question>

@@ -8,6 +8,7 @@
   import type { Page } from './page.svelte'
   import type { Volume, Volumes } from './types'
   import { backupLook, standbyLook } from './volumes'
+  import Starts from './Starts.svelte'
 
   interface Props {
     page: Page
@@ -172,6 +173,7 @@
     cause={page.cause}
     submit={(more) => page.change(`Unmounting ${name}…`, 'POST', `${page.path}/mounts`, { unmount: [name], ...(process === '' ? {} : { process }), ...more })}
   >
+    <Starts app={page.app} />
     <p>The process no longer sees these files. The volume keeps its data until you delete it under Data and backups.</p>
     {#if mounts.length > 1}
       <label>Process <select class="field" bind:value={process}>{#each mounts as one, i (i)}<option value={one.process}>{one.process}</option>{/each}</select></label>

@@ -11,6 +11,7 @@
   import ProcessSelect from './ProcessSelect.svelte'
   import type { Volumes } from './types'
   import VolumeItem from './VolumeItem.svelte'
+  import Starts from './Starts.svelte'
 
   let { page }: { page: Page } = $props()
 
@@ -65,6 +66,7 @@
 </section>
 
 <Question bind:this={mounting} title="Mount a volume" verb="Mount and deploy" cause={page.cause} submit={(more) => page.change(`Mounting ${name}…`, 'POST', `${page.path}/mounts`, { mount: [`${name}:${path}`], process, ...more })}>
+  <Starts app={page.app} />
   <label>Volume name <input class="field" required pattern="[^: ]+" maxlength="63" title="A name without spaces or colons" placeholder="{page.name}-data" autocapitalize="off" spellcheck="false" bind:value={name} /></label>
   <label>Path in the container <input class="field mono" required pattern="/[^:]*" title="An absolute path without a colon" placeholder="/var/lib/data" autocapitalize="off" spellcheck="false" bind:value={path} /></label>
   <ProcessSelect {page} bind:value={process} />

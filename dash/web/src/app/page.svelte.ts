@@ -1,7 +1,8 @@
 /*
  * page - the state that the parts of an app's page share: the app, its settings, and the change in progress.
  */
-import { ask, causeOf, changeApp, failureOf, reasonOf, type AppChange, type Json } from '../lib/api'
+import { ask, reasonOf, type Json } from '../lib/api'
+import { causeOf, changeApp, failureOf, type AppChange } from '../lib/change'
 import { appOf, type App } from '../lib/apps'
 import { apps } from '../lib/apps.svelte'
 import { live } from '../lib/live.svelte'

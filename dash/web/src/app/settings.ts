@@ -1,7 +1,7 @@
 /*
  * settings - forms for the rows of GET /v1/app-settings: which rows a form has, and what it sends. Pure.
  */
-import { variablesOf } from '../lib/apps'
+import { variablesOf } from './lines.svelte'
 import type { Config, Detail, Effective } from './types'
 
 interface Use {
@@ -83,7 +83,7 @@ function megabytesOf(text: string): number {
   return Math.round(Number(amount) * (unit.toUpperCase() === 'GB' ? 1000 : 1))
 }
 
-/** The value of a request's field. A flag's text is "on" or empty. Throws if the text is no such value. */
+/** The value of a request's field. A flag's text is "on" or empty. Throws if the text is no such value. Variables are a promise. */
 export function valueOf(setting: Setting, typed: string): unknown {
   const text = typed.trim()
   switch (setting.type) {

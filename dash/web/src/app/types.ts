@@ -81,6 +81,7 @@ export interface Detail {
   readonly schedules: readonly { readonly name: string; readonly times: string }[]
   readonly time_zone: string
   readonly source: string | null
+  readonly follow: { readonly url: string; readonly branch: string | null; readonly by: string | null; readonly commit: string | null; readonly failure: string | null } | null
   readonly region: string | null
   readonly network: string | null
   readonly failover: string | null

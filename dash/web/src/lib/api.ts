@@ -5,7 +5,6 @@
 import { apiUrl, takeAnswer } from '../core/early'
 import type { Care, Change, Program, Terms, Vm, Who } from '../core/types'
 import type { Page } from './history'
-import { plain, type Notice } from './progress'
 import { reachable } from './reach'
 
 export class ApiError extends Error {
@@ -83,7 +82,7 @@ export async function ask(method: string, path: string, body?: Json, headers?: R
 }
 
 /** Unlike fetch, an XMLHttpRequest reports how much it has sent. */
-function upload(path: string, archive: Blob, sent: (fraction: number) => void): Promise<Json> {
+export function upload(path: string, archive: Blob, sent: (fraction: number) => void): Promise<Json> {
   const request = new XMLHttpRequest()
   return new Promise<Response>((resolve, reject) => {
     request.upload.onprogress = (event) => sent(event.loaded / archive.size)
@@ -539,62 +538,5 @@ export async function findMachine(name: string): Promise<number | null> {
       return null
     }
     after = `&after=${encodeURIComponent(next)}`
-  }
-}
-
-/** A change of an app that takes its time. */
-export interface AppChange {
-  readonly ended: boolean
-  /** As of flyrpc; 0: it went well. */
-  readonly code: number
-  /** The newest ones. */
-  readonly notices: readonly Notice[]
-  readonly result: Readonly<Record<string, unknown>>
-  /** Why it failed, and what to do; "": it did not. */
-  readonly error: string
-}
-
-const CHANGE_MS = 300
-
-/** Why a change that has ended failed. Empty: it succeeded. */
-export function failureOf(end: AppChange): string {
-  return end.code === 0 ? '' : plain(end.error || (end.notices.at(-1)?.text ?? 'The operation failed.'))
-}
-
-/** The failure's cause for programs, such as NEEDS_DOWNTIME. Empty: it has none. */
-export function causeOf(end: AppChange | null): string {
-  const error = end?.result['error']
-  return isObject(error) ? text(error, 'cause') : ''
-}
-
-/** Begins it, and tells how it goes until it has ended. `archive` is the source of a deploy. */
-export async function changeApp(
-  method: 'POST' | 'PUT' | 'DELETE',
-  path: string,
-  body: Record<string, unknown> | undefined,
-  told: (now: AppChange) => void,
-  archive?: Blob,
-  sent: (fraction: number) => void = () => undefined,
-): Promise<AppChange> {
-  const { change } = await ask(method, path, archive === undefined ? body : { ...body, archive_size: archive.size })
-  if (archive !== undefined) {
-    await upload(`/v1/changes/${String(change)}/archive`, archive, sent)
-  }
-  for (;;) {
-    const answer = await ask('GET', `/v1/changes/${String(change)}`)
-    const result = isObject(answer['result']) ? answer['result'] : {}
-    const error = isObject(result['error']) ? result['error'] : {}
-    const now = {
-      ended: answer['ended'] === true,
-      code: number(answer, 'exit_code'),
-      notices: (Array.isArray(answer['notices']) ? answer['notices'] : []) as Notice[],
-      result,
-      error: [text(error, 'message'), text(error, 'hint')].filter((one) => one !== '').join('. '),
-    }
-    told(now)
-    if (now.ended) {
-      return now
-    }
-    await new Promise((resolve) => setTimeout(resolve, CHANGE_MS))
   }
 }

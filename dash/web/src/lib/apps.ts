@@ -168,25 +168,6 @@ export function appsOf(answer: Json): App[] {
     .sort((a, b) => order[a.look.tone] - order[b.look.tone] || (a.name < b.name ? -1 : 1))
 }
 
-/** Parses lines of NAME=value. The error never repeats a line, which may hold a secret. */
-export function variablesOf(label: string, lines: string): Record<string, string> {
-  const variables = new Map<string, string>()
-  lines.split('\n').forEach((line, i) => {
-    const [, name, value = ''] = /^\s*(?:export +)?([A-Za-z_]\w*)=(.*)$/.exec(line) ?? []
-    const quoted = /^(?:"([^"\\]*)"|'([^']*)')\s*(?:#.*)?$/.exec(value)
-    if (name !== undefined && variables.has(name)) {
-      throw new Error(`${label}: line ${i + 1} repeats the name ${name}.`)
-    } else if (quoted === null && /^["']/.test(value)) {
-      throw new Error(`${label}: line ${i + 1} has an escape or an unmatched quote. Add that value on its own.`)
-    } else if (name !== undefined) {
-      variables.set(name, quoted?.[1] ?? quoted?.[2] ?? value)
-    } else if (!/^\s*(?:#|$)/.test(line)) {
-      throw new Error(`${label}: line ${i + 1} must have the form NAME=value.`)
-    }
-  })
-  return Object.fromEntries(variables)
-}
-
 /** Moves each database directly below its app, if the list has that app. */
 export function withDatabasesBelow(apps: readonly App[]): App[] {
   const belongs = (database: App, app: App): boolean => database.databaseOf === app.name && database.owner === app.owner

@@ -2,6 +2,7 @@
  * work - queues of jobs: what the dash tells of them, and how fast they go. All but the questions is pure.
  */
 import { ask, isObject, number, text, time, type Json } from './api'
+import { age } from './format'
 
 export interface Queue {
   readonly name: string
@@ -77,10 +78,22 @@ function jobOf(one: Json): Job {
   }
 }
 
+export const JOBS_MAX = 100
+
+/** A job's state, and since when it has it. */
+export function stateOf(job: Job, nowMs: number): string {
+  if (job.times !== '') {
+    return `scheduled at ${job.times} UTC`
+  }
+  const since = age(nowMs - job.changedMs)
+  const hasEnded = job.status === 'worked' || job.status === 'failed'
+  return `${hasEnded ? `${job.status === 'worked' ? 'finished' : 'failed'} ${since} ago` : `${job.status} for ${since}`}, submitted ${age(nowMs - job.putMs)} ago`
+}
+
 /** Of one queue; "": of all, only those that failed. */
 export async function jobs(queue: string): Promise<Job[]> {
   const about = queue === '' ? 'status=failed' : `queue=${encodeURIComponent(queue)}`
-  return list(await ask('GET', `/v1/jobs?limit=100&${about}`), 'jobs').map(jobOf)
+  return list(await ask('GET', `/v1/jobs?limit=${JOBS_MAX}&${about}`), 'jobs').map(jobOf)
 }
 
 export async function workers(): Promise<Worker[]> {

@@ -1,6 +1,7 @@
 <!-- CreateApp - the button and the dialog for `flyrpc apps create`, so that an app has secrets and a database before its first deploy. -->
 <script lang="ts">
-  import { changeApp, failureOf, reasonOf } from '../lib/api'
+  import { reasonOf } from '../lib/api'
+  import { changeApp, failureOf } from '../lib/change'
   import { apps } from '../lib/apps.svelte'
   import { live } from '../lib/live.svelte'
   import { denial } from '../lib/rights'

@@ -5,8 +5,9 @@
   import { DATABASE_KINDS, type DatabaseKind } from '../app/databases'
   import { deploySettings, fieldsOf, inGroups, type SettingTable } from '../app/settings'
   import type { Entrance } from '../app/types'
-  import { reasonOf, type Json } from '../lib/api'
-  import { variablesOf } from '../lib/apps'
+  import { isObject, reasonOf, type Json } from '../lib/api'
+  import { settled, variablesOf } from '../app/lines.svelte'
+  import Starts from '../app/Starts.svelte'
   import { apps } from '../lib/apps.svelte'
   import { audience, AUDIENCE_MS } from '../lib/audience.svelte'
   import { Resource } from '../lib/resource.svelte'
@@ -60,17 +61,23 @@
   const planned = $derived(cluster === undefined ? undefined : reachOf({ private: false, public: plan?.['public'] === true }, cluster))
   const reach = $derived(!hasPort ? undefined : chosen === null || (chosen === 'lan' && cluster !== 'lan') ? planned : chosen)
 
+  let reading = false
+
   onMount(() => void table.refresh())
   onMount(() => audience.watch(AUDIENCE_MS))
 
-  function settingsOf(): Json {
+  function settingsOf(): Promise<Json> {
     const access = planned === undefined || reach === undefined || cluster === undefined ? {} : reachSettings(planned, reach, cluster)
     const common = { ...fieldsOf(more.filter((one) => existing !== undefined || !['cores', 'memory'].includes(one.name) || typed[one.name]?.trim() !== 'shared'), typed), name, secrets: variablesOf('Secrets', secrets), ...(downtime ? { allow_downtime: true } : {}), ...access }
     const mounts = volumes.split('\n').map((line) => line.trim()).filter((line) => line !== '')
-    return compose ? common : { ...common, env: variablesOf('Variables', env), keep_env: true, volumes: mounts, ...(copies === null ? {} : { copies }), ...(port === null ? {} : { port }) }
+    return settled(compose ? common : { ...common, env: variablesOf('Variables', env), keep_env: true, volumes: mounts, ...(copies === null ? {} : { copies }), ...(port === null ? {} : { port }) })
   }
-  function onsubmit(event: SubmitEvent): void {
+  async function onsubmit(event: SubmitEvent): Promise<void> {
     event.preventDefault()
+    if (reading) {
+      return
+    }
+    reading = true
     invalid = ''
     try {
       if (stale) {
@@ -78,14 +85,16 @@
       } else {
         const wanted = existing === undefined ? database : ''
         const variable = wanted === '' ? '' : DATABASE_KINDS[wanted].variable
-        if (variable in variablesOf('Secrets', secrets) || (!compose && variable in variablesOf('Variables', env))) {
+        const settings = await settingsOf()
+        if ([settings['secrets'], settings['env']].some((given) => isObject(given) && variable in given)) {
           throw new Error(`The database sets ${variable}. Remove your own value, or choose no database.`)
         }
-        ondeploy(settingsOf(), wanted)
+        ondeploy(settings, wanted)
       }
     } catch (thrown) {
       invalid = reasonOf(thrown)
     }
+    reading = false
   }
   export function forgetSecrets(): void {
     secrets = ''
@@ -93,7 +102,8 @@
 </script>
 
 {#if plan !== null}
-  <form class="form" {onsubmit}>
+  <form class="form" onsubmit={(event) => void onsubmit(event)}>
+    <Starts app={existing} />
     <div class="row">
       <label class="name">Name <input class="field" required pattern="[a-z0-9]([a-z0-9\-]*[a-z0-9])?" maxlength="63" bind:value={name} data-name /></label>
       {#if !compose}

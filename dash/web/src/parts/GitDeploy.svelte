@@ -2,7 +2,8 @@
 <script lang="ts">
   import { tick } from 'svelte'
   import { apiUrl } from '../core/early'
-  import { ask, changeApp, failureOf, get, reasonOf, text, time } from '../lib/api'
+  import { ask, get, reasonOf, text, time } from '../lib/api'
+  import { changeApp, failureOf } from '../lib/change'
   import { dayClock } from '../lib/format'
   import { live } from '../lib/live.svelte'
   import { poll } from '../lib/poll'

@@ -10,6 +10,8 @@
   import Command from './Command.svelte'
   import Question from './Question.svelte'
 
+  let { oncreated }: { oncreated?: () => void } = $props()
+
   const READING = ['regions', 'read', 'watch']
 
   let asking: Question
@@ -34,6 +36,7 @@
     return ask('POST', '/v1/invites', { subject: name, scope: scopes.join(' ') }).then((answer) => {
       const code = text(answer, 'invite')
       invite = { name: text(answer, 'subject'), code, ...inviteLink(code, location.origin, urls), expiresMs: time(answer, 'expires_at') }
+      oncreated?.()
       return ''
     }, reasonOf)
   }

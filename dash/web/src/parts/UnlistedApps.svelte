@@ -3,7 +3,8 @@
   name, which then leads to only one page, so each app can be destroyed here.
 -->
 <script lang="ts">
-  import { changeApp, failureOf, reasonOf } from '../lib/api'
+  import { reasonOf } from '../lib/api'
+  import { changeApp, failureOf } from '../lib/change'
   import type { App } from '../lib/apps'
   import { apps } from '../lib/apps.svelte'
   import { live } from '../lib/live.svelte'

@@ -18,6 +18,7 @@
   import Protection from '../app/Protection.svelte'
   import RecentLog from '../app/RecentLog.svelte'
   import Releases from '../app/Releases.svelte'
+  import Remarks from '../app/Remarks.svelte'
   import Rollout from '../app/Rollout.svelte'
   import Schedules from '../app/Schedules.svelte'
   import Source from '../app/Source.svelte'
@@ -48,6 +49,7 @@
   const app = $derived(page.app)
   /** Changes when the settings do. Replica counts, and all settings of a pending app, change without a release. */
   const version = $derived(page.denied('run') !== '' ? undefined : app?.pending ? `revision ${page.detail?.revision}` : `${app?.release} ${page.detail?.processes.map((one) => one.count).join()}`)
+  const mayRun = $derived(page.denied('run') === '')
   let heading: HTMLElement
   let logs: Logs | undefined = $state()
   let restarting: Question
@@ -66,6 +68,8 @@
   $effect(() => {
     if (version !== undefined) {
       untrack(() => void page.config.refresh())
+    } else {
+      page.config.value = null
     }
   })
   $effect(() => {
@@ -104,6 +108,7 @@
 
 {#if app !== null}<Tabs app={name} {tabs} {tab} {pane} />{/if}
 <Rollout {page} pane={pane.id} />
+{#key pane.id}<Remarks />{/key}
 {#if app === null}
   <p class="muted gap">
     {#if page.status.status === 404}App not found. If it was destroyed, it may be in the <a href="/trash">trash</a>. <a href="/apps">All apps</a>{:else}{page.status.error || 'Loading the app…'}{/if}
@@ -116,7 +121,8 @@
     <p class="muted small gap" data-rights>{page.denied('run') === '' ? 'You cannot change settings.' : 'Read-only.'} {page.denied('change')}</p>
   {/if}
   {#if !app.pending && (pane.id === 'overview' || pane.id === 'source')}<MovedTags {page} withUnknown={pane.id === 'source'} />{/if}
-  <div class="tab">
+  <!-- A user who loses the app keeps nothing that a pane has read. -->
+  {#key mayRun}<div class="tab">
     {#if app.pending && pane.id === 'overview'}<Pending {page} />
     {:else if app.pending && pane.id === 'access'}<Access {page} />
     {:else if pane.id === 'overview' && page.database}<Database {page} kind={page.database} /><Protection {page} /><Processes {page} /><RecentLog {page} />
@@ -138,7 +144,7 @@
     {:else if pane.id === 'settings'}<Options {page} /><Destroy {page} />
     {:else if pane.id === 'schedules'}<Schedules {page} />
     {:else}<Volumes {page} />{/if}
-  </div>
+  </div>{/key}
 {/if}
 <p class="same">Command line: {#each commands as command, i (command)}{i > 0 ? ', ' : ''}<code>flyrpc {command} {name}</code>{/each}</p>
 

@@ -1,7 +1,7 @@
 <!-- Apps - what was deployed, the unwell first; the list changes by itself. -->
 <script lang="ts">
   import { onMount } from 'svelte'
-  import { changeApp } from '../lib/api'
+  import { changeApp } from '../lib/change'
   import { apps } from '../lib/apps.svelte'
   import { count, plural } from '../lib/format'
   import { live } from '../lib/live.svelte'

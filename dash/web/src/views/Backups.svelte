@@ -10,7 +10,8 @@
   import VolumeList from '../backups/VolumeList.svelte'
   import { when } from '../backups/words'
   import { reasonOf } from '../lib/api'
-  import { age, bytes, dayClock, plural } from '../lib/format'
+  import { bytes, dayClock, plural } from '../lib/format'
+  import { period } from '../lib/period'
   import { live } from '../lib/live.svelte'
   import { Resource } from '../lib/resource.svelte'
   import { denial } from '../lib/rights'
@@ -100,7 +101,7 @@
   <dl class="facts">
     {#if settings !== null}
       <div><dt>Repository</dt><dd><code>{settings.repository}</code>{settings.node === null ? '' : ` on node ${settings.node}`}</dd></div>
-      <div><dt>Interval</dt><dd>{age(settings.interval_s * 1000)}</dd></div>
+      <div><dt>Interval</dt><dd>{period(settings.interval_s)}</dd></div>
       <div><dt>Kept</dt><dd>the newest {settings.keep.last}, {settings.keep.daily} daily, {settings.keep.weekly} weekly, {settings.keep.monthly} monthly</dd></div>
     {/if}
     <div><dt>Next backup</dt><dd>{when(status.value?.next_at ?? null)}</dd></div>

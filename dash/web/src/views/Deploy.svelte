@@ -6,9 +6,11 @@
   import { onMount, tick, untrack } from 'svelte'
   import { expectedOf } from '../app/expected'
   import { pasted } from '../app/pasted.svelte'
+  import Remarks from '../app/Remarks.svelte'
   import { errorsIn } from '../app/source'
   import CodeField from '../editor/CodeField.svelte'
-  import { causeOf, changeApp, failureOf, reasonOf, type AppChange } from '../lib/api'
+  import { reasonOf } from '../lib/api'
+  import { causeOf, changeApp, failureOf, type AppChange } from '../lib/change'
   import { apps } from '../lib/apps.svelte'
   import { bytes, plural } from '../lib/format'
   import { live } from '../lib/live.svelte'
@@ -68,6 +70,8 @@
   /** After a failure the settings can be corrected. */
   const editing = $derived(part === 'plan' || (!busy && failed !== ''))
   const done = $derived(part === 'deploy' && !busy && failed === '')
+  /** Why nothing runs after the deploy. Empty: the replicas have passed their health check. */
+  const idle = $derived(now?.notices.find((one) => one.code === 'no_replicas')?.text ?? '')
   const url = $derived(existing?.url ?? '')
 
   onMount(() => {
@@ -263,9 +267,10 @@
     </li>
     {#if part === 'deploy'}
       <li tabindex="-1" bind:this={outcome} data-outcome>
-        {@render step('Install, start and check health', busy ? 'now' : done ? 'done' : 'fail', failed)}
+        {@render step(done && idle !== '' ? 'Install' : 'Install, start and check health', busy ? 'now' : done ? 'done' : 'fail', failed)}
         {@render progress()}
         {@render lines()}
+        <Remarks />
         {#if editing}
           <p class="say fields">
             <button type="button" class="button" onclick={() => choices?.querySelector('form')?.requestSubmit()} data-retry>Try again</button>
@@ -275,11 +280,11 @@
       </li>
       {#if done}
         <li data-live>
-          {@render step('The app is live', 'done', '')}
+          {@render step(idle === '' ? 'The app is live' : 'The app is deployed, but does not run', 'done', idle && `${idle}. Scale it on its page to start one.`)}
           {#if replaces}<div class="say"><Summary source={now?.result} /></div>{/if}
           {#if existing !== undefined}<div class="say plain"><Audiences entrances={existing.entrances} /></div>{/if}
           <p class="say fields">
-            {#if url !== ''}<a class="button main" href={url} target="_blank" rel="noreferrer">Open {name}</a>{/if}
+            {#if url !== '' && idle === ''}<a class="button main" href={url} target="_blank" rel="noreferrer">Open {name}</a>{/if}
             <a class="button" href="/app/{name}">View details</a>
           </p>
         </li>

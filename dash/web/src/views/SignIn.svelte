@@ -4,7 +4,7 @@
 -->
 <script lang="ts">
   import { onMount } from 'svelte'
-  import { ApiError, useCode, useInvite } from '../lib/api'
+  import { ApiError, ask, useCode, useInvite } from '../lib/api'
   import { age, stamp } from '../lib/format'
   import { isDeviceCode, pastedCode } from '../lib/invite'
   import { keep, kept } from '../lib/kept'
@@ -31,7 +31,18 @@
     return `${stamp(ms).slice(0, 16).replace('T', ' ')} UTC`
   }
 
-  onMount(() => field.focus())
+  /** Why the cluster refuses that user's token before its end. Empty: it does not. Null: it has not answered. */
+  let refusal = $state<string | null>(null)
+  const greeting = $derived(refusal ? 'Your access has ended' : `You are signed out, ${who}`)
+
+  onMount(() => {
+    field.focus()
+    if (who !== '') {
+      void ask('GET', '/v1/session')
+        .then(() => '', (thrown: unknown) => (thrown instanceof ApiError && thrown.fields['cause'] === 'TOKEN_REVOKED' ? thrown.message : ''))
+        .then((said) => (refusal = said))
+    }
+  })
 
   async function onsubmit(event: SubmitEvent): Promise<void> {
     event.preventDefault()
@@ -70,7 +81,7 @@
 <div class="around" data-signin>
   <form {onsubmit} autocomplete="off">
     <Mark size={48} />
-    <h1>{isDeviceCode(link.invite) ? 'Sign in on this device' : link.invite !== '' ? 'You are invited' : who === '' ? 'Your apps, on your own machines' : `You are signed out, ${who}`}</h1>
+    <h1>{isDeviceCode(link.invite) ? 'Sign in on this device' : link.invite !== '' ? 'You are invited' : who === '' ? 'Your apps, on your own machines' : greeting}</h1>
     <p class="muted">
       Flylight runs apps as containers on your machines, and <b>{live.node.name || window.location.host}</b> is one of its nodes.
       {#if link.invite === ''}To sign in, run <code>flyrpc dash --open</code>, or paste your token or invite code. If another browser is signed in, get a code there with <b>Add a device</b>.{/if}
@@ -79,7 +90,9 @@
       <p class="note bad" role="alert" data-link-error>The link did not sign you in: {link.error}</p>
     {:else if present !== undefined}
       <p class="note warn" data-present>You are signed in as {present}, and this link would replace that session. <a href="/" onclick={() => (link.invite = '')}>Stay signed in as {present}</a></p>
-    {:else if who !== '' && link.invite === ''}
+    {:else if refusal && link.invite === ''}
+      <p class="note warn" data-refused>The cluster no longer accepts the token of {who}: {refusal}. Ask an admin for a new invite.</p>
+    {:else if refusal === '' && link.invite === ''}
       <p class="note">
         {Number(until) <= live.now
           ? `Your token expired on ${day(Number(until))}. Sign in with a new token`

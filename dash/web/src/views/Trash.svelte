@@ -1,7 +1,8 @@
 <!-- Trash - deleted apps, volumes and files, and the dialogs that restore them or delete them permanently. -->
 <script lang="ts">
   import { onMount } from 'svelte'
-  import { ask, changeApp, failureOf, reasonOf, text } from '../lib/api'
+  import { ask, reasonOf, text } from '../lib/api'
+  import { changeApp, failureOf } from '../lib/change'
   import { apps } from '../lib/apps.svelte'
   import { bytes, dayClock } from '../lib/format'
   import { live } from '../lib/live.svelte'

@@ -1,12 +1,13 @@
 <!-- Work - queues with their depth and speed; of one its jobs, and of all what failed, to be tried again. -->
 <script lang="ts">
-  import { age, count, plural } from '../lib/format'
+  import { age, count, plural, word } from '../lib/format'
   import { live } from '../lib/live.svelte'
   import { poll } from '../lib/poll'
   import { route } from '../lib/route.svelte'
-  import { cancelJob, jobs, queues, rate, remember, retryJob, workers, type Job, type Moment, type Queue, type Worker } from '../lib/work'
+  import { cancelJob, jobs, JOBS_MAX, queues, rate, remember, retryJob, stateOf, workers, type Job, type Moment, type Queue, type Worker } from '../lib/work'
   import Chart from '../parts/Chart.svelte'
   import Command from '../parts/Command.svelte'
+  import Question from '../parts/Question.svelte'
   import Shape from '../parts/Shape.svelte'
 
   const LOOK_MS = 2000
@@ -17,12 +18,15 @@
   let past = $state.raw<ReadonlyMap<string, readonly Moment[]>>(new Map())
   let loaded = $state(false)
   let refused = $state('')
+  let schedule = $state.raw<Job | null>(null)
+  let deleting: Question
 
   const name = $derived(route.get('q'))
   const one = $derived(all.find((queue) => queue.name === name))
   const moments = $derived(past.get(name) ?? [])
   const most = $derived(Math.max(1, ...moments.map((moment) => moment.open)))
   const failed = $derived(all.reduce((sum, queue) => sum + queue.failed, 0))
+  const total = $derived(one === undefined ? failed : one.pending + one.accepted + one.working + one.worked + one.failed)
 
   async function look(): Promise<number> {
     try {
@@ -115,15 +119,19 @@
 
   {#if listed.length > 0}
     <h2 class="gap">{one === undefined ? 'Failed jobs' : 'Jobs'}</h2>
+    {#if listed.length >= JOBS_MAX}
+      <p class="muted small" data-more>
+        The list ends after {JOBS_MAX}{total > JOBS_MAX ? ` of ${count(total)}` : ''} jobs. <code>flyrpc work {one === undefined ? 'dead' : `list ${word(one.name)}`} --limit 1000</code> shows more.
+      </p>
+    {/if}
     <table class="rows jobs">
       <tbody>
         {#each listed as job (job.id)}
           <tr data-job={job.id}>
             <td>
               <span class="numbers">{job.id}</span>
-              <span class="muted small cut">
-                {one === undefined ? `${job.queue}, ` : ''}{job.status}
-                {job.times === '' ? `for ${age(live.now - job.changedMs)}, submitted ${age(live.now - job.putMs)} ago` : `at ${job.times} UTC`} by
+              <span class="muted small">
+                {one === undefined ? `${job.queue}, ` : ''}{stateOf(job, live.now)} by
                 {job.user}{job.attempts > 0 ? `, attempt ${job.attempts} of ${job.attemptsMax}` : ''}{job.worker === '' ? '' : ` by ${job.worker}`}
               </span>
               {#if job.error !== ''}<span class="small">{job.error}</span>{/if}
@@ -131,6 +139,8 @@
             <td class="right">
               {#if live.has('run') && job.status === 'failed'}
                 <button class="button" onclick={() => void act(retryJob, job.id)}>Retry</button>
+              {:else if live.has('run') && job.times !== ''}
+                <button class="button" onclick={() => ((schedule = job), deleting.open())}>Delete…</button>
               {:else if live.has('run') && job.status !== 'worked'}
                 <button class="button" onclick={() => void act(cancelJob, job.id)}>Cancel</button>
               {/if}
@@ -143,12 +153,12 @@
 
   {#if busy.length > 0}
     <h2 class="gap">Workers</h2>
-    <table class="rows">
+    <table class="rows workers">
       <tbody>
         {#each busy.filter((worker) => one === undefined || worker.queue === one.name) as worker (worker.name + worker.queue)}
           <tr>
-            <td><span class="cut">{worker.name}</span></td>
-            <td class="muted"><span class="cut">{worker.job === '' ? `waiting for ${worker.queue}` : `working on ${worker.job}`}</span></td>
+            <td>{worker.name}</td>
+            <td class="muted">{worker.job === '' ? `waiting for ${worker.queue}` : `working on ${worker.job}`}</td>
             <td class="right numbers muted">{age(live.now - worker.sinceMs)}</td>
             <td class="right numbers muted wide">{plural(worker.done, 'job')} done</td>
           </tr>
@@ -158,6 +168,10 @@
   {/if}
 {/if}
 <p class="same">Command line: <code>flyrpc work stats</code>, <code>flyrpc work dead</code>, <code>flyrpc work workers</code></p>
+
+<Question bind:this={deleting} title="Delete this schedule?" verb="Delete the schedule" danger submit={() => cancelJob(schedule?.id ?? '').then(look).then(() => '')}>
+  <p>The cluster no longer submits a job to {schedule?.queue} at <code>{schedule?.times}</code>. The schedule and its data cannot be restored.</p>
+</Question>
 
 <style>
   .none {
@@ -171,6 +185,11 @@
   }
   .jobs td {
     padding-block: var(--s2);
+  }
+  .jobs td:first-child,
+  .workers td:not(.right) {
+    white-space: normal;
+    overflow-wrap: anywhere;
   }
   .jobs td > span {
     display: block;

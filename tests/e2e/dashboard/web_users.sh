@@ -1,0 +1,18 @@
+#!/bin/bash
+# The page Users in a browser: quotas, open invites, and the removal of a user who has machines.
+# Labels: slow browser no-asan cost=40
+. "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
+. "$root/tests/e2e/lib/web.sh"
+
+free_port
+export DASH_URL=http://127.0.0.1:$port
+printf 'name,region,cores,memory,devices\ngpu-1,FRA,32,256GB,gpu=4\npi-1,FRA,4,8GB,\n' >"$tmp/rows.csv"
+cluster_init a
+start_member a --machines "$tmp/rows.csv" --http "${DASH_URL#http://}"
+use_edges regions,launch,run,read,destroy,exec,watch,admin a
+wait_for 30 "a token from the node" run flyrpc token create --subject ada --scope regions,launch,read,destroy,watch
+ADA_TOKEN=$(cat "$out")
+FLYRPC_TOKEN=$ADA_TOKEN wait_for 30 "a GPU" run flyrpc reserve --device gpu=1 --name training --key training
+FLYRPC_TOKEN=$ADA_TOKEN expect_exit 0 flyrpc reserve --ttl 2h --name board
+ADA_TOKEN=$ADA_TOKEN DASH_TOKEN=$FLYRPC_TOKEN browse users 400
+stop_node a

@@ -1,0 +1,93 @@
+/* users - an admin sets quotas, withdraws an invite, and removes a user. ADA_TOKEN is that user's. */
+import { execFileSync } from 'node:child_process'
+import { browser, check, failed, lookAt, page, signIn, until, url } from './lib.mjs'
+
+const flyrpc = (...words) => execFileSync('flyrpc', words, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'pipe'] })
+const json = (...words) => JSON.parse(flyrpc(...words, '--json'))
+
+let now = ''
+function step(words) {
+  now = words
+  console.log(words)
+}
+
+const chrome = await browser()
+try {
+  const one = await page(chrome, { width: 1440, height: 900 })
+  const shows = (selector, hasText = '', on = one) => on.locator(selector, { hasText }).first().waitFor()
+  async function submit() {
+    await one.click('dialog[open] [data-submit]')
+    await one.locator('dialog[open]').waitFor({ state: 'detached' })
+  }
+  async function look(name) {
+    for (const width of [390, 1440]) {
+      await one.setViewportSize({ width, height: 900 })
+      await lookAt(one, `${name}-${width}`)
+    }
+  }
+  await signIn(one)
+  await one.goto(`${url}/users`)
+
+  step('the default quota covers a user, and a bad limit is refused in the dialog')
+  await shows('[data-default-quota]', 'None')
+  await one.click('[data-default-quota] [data-limit]')
+  await one.fill('[data-devices]', 'gpu')
+  await one.click('dialog[open] [data-submit]')
+  await shows('dialog[open] [role="alert"]', 'such as gpu=2')
+  await one.fill('[data-devices]', 'gpu=2')
+  await one.fill('[data-hours]', '1.5')
+  await submit()
+  await shows('[data-user="ada"] [data-quota]', 'Default quota 1 of 2 gpu, 1 h 30 min for each reservation')
+
+  step("a user's quota begins as the default, and can give way to it again")
+  await one.click('[data-user="ada"] [data-limit]')
+  await one.fill('[data-vms]', '3')
+  await look('quota')
+  await submit()
+  const { vms_max: vms, ttl_max_s: ttl, devices_max: devices, inherited } = json('users', 'quota', 'list').find((row) => row.subject === 'ada')
+  check(vms === 3 && ttl === 5400 && devices.gpu === 2 && !inherited, 'the command lists another quota')
+  for (const [choice, text] of [['unlimited', 'Quota unlimited'], ['none', 'Default quota']]) {
+    await one.click('[data-user="ada"] [data-limit]')
+    await one.selectOption('[data-choice]', choice)
+    await submit()
+    await shows('[data-user="ada"] [data-quota]', text)
+  }
+
+  step('an open invite is listed, and is withdrawn')
+  const { invite } = json('users', 'invite', 'eve', '--scope', 'read,admin')
+  await shows('[data-open-invite="eve"]', 'Admin, valid until')
+  await look('users')
+  await one.click('[data-open-invite="eve"] [data-withdraw]')
+  await submit()
+  await one.locator('[data-open-invite]').waitFor({ state: 'detached' })
+  const login = await fetch(`${url}/v1/login`, { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: JSON.stringify({ invite }) })
+  check(login.status === 403, `a withdrawn invite got ${login.status}`)
+
+  step('a removal names the reservations, and ends them only on request')
+  const ada = await page(chrome, { width: 390, height: 844 })
+  await signIn(ada, process.env.ADA_TOKEN)
+  await one.click('[data-user="ada"] [data-remove]')
+  await shows('[data-holdings]', /gpu-1 \(gpu no\. 0\), as training, without an end/)
+  await shows('[data-holdings]', /pi-1, as board, until/)
+  await look('remove')
+  await submit()
+  const left = () => flyrpc('list', '--subject', 'ada', '--json').trim()
+  check(left().includes('training'), 'a reservation was released unasked')
+  await shows('[data-user="ada"]', 'Removed on')
+  await one.click('[data-user="ada"] [data-remove]')
+  await one.check('[data-release]')
+  await submit()
+  await until('the release', () => !/training|board/.test(left()))
+
+  step('the removed user is told so')
+  await shows('h1', 'Your access has ended', ada)
+  await ada.reload()
+  await shows('[data-refused]', 'revoked', ada)
+  await lookAt(ada, 'removed')
+  const wrong = one.wrong.filter((words) => !words.includes('status of 400'))
+  check(wrong.length === 0, `the page complained: ${wrong.join('; ')}`)
+} catch (error) {
+  await failed(chrome, now, error)
+} finally {
+  await chrome.close()
+}
