@@ -45,7 +45,7 @@ expect_exit 0 flyrpc users quota list --json
 expect_json 'length == 0'
 
 step "the default limits devices, and a refusal says whether waiting helps"
-wait_for 30 "the cluster's version" run flyrpc users quota set --default --device gpu=2 --ttl 8h
+wait_for 30 "the cluster's version" flyrpc users quota set --default --device gpu=2 --ttl 8h
 never ada --device gpu=3
 never ada --device gpu=1 --count 3
 never ada --device gpu=1 --ttl 9h
@@ -99,9 +99,9 @@ expect_exit 0 flyrpc users quota remove --default
 expect_exit 0 as cy reserve --where pi
 
 step "open invites are listed until they are used or withdrawn"
-invite() { expect_exit 0 flyrpc users invite "$@" --json && code=$(json_get .invite) id=$(json_get .id); }
+invite() { expect_exit 0 flyrpc users invite "$@" --json && word=$(json_get .invite) id=$(json_get .id); }
 invites() { run flyrpc users --json && jq -e "map({(.name): (.invites | length)}) | add | $1" "$out" >/dev/null; }
-log_in() { dash POST /v1/login --json "{\"invite\": \"$code\"}"; }
+log_in() { dash POST /v1/login --json "{\"invite\": \"$word\"}"; }
 invite dee
 wait_for 30 "dee's invite" invites '.dee == 1'
 log_in
@@ -117,7 +117,8 @@ expect_json "all(.[]; .id != \"$id\")"
 expect_exit 0 flyrpc users withdraw eve
 log_in
 expect_json '.error.message | contains("revoked")'
-run flyrpc users withdraw eve && fail "an invite was withdrawn twice"
+expect_exit 1 flyrpc users withdraw eve
+expect_text "$err" "no open invite"
 invite eve
 expect_exit 0 flyrpc users remove eve
 invites '.eve == 0' || fail "a removed user's invite is listed"

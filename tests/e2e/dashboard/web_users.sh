@@ -10,9 +10,8 @@ printf 'name,region,cores,memory,devices\ngpu-1,FRA,32,256GB,gpu=4\npi-1,FRA,4,8
 cluster_init a
 start_member a --machines "$tmp/rows.csv" --http "${DASH_URL#http://}"
 use_edges regions,launch,run,read,destroy,exec,watch,admin a
-wait_for 30 "a token from the node" run flyrpc token create --subject ada --scope regions,launch,read,destroy,watch
-ADA_TOKEN=$(cat "$out")
-FLYRPC_TOKEN=$ADA_TOKEN wait_for 30 "a GPU" run flyrpc reserve --device gpu=1 --name training --key training
+ADA_TOKEN=$(flyrpc token create --subject ada --scope regions,launch,read,destroy,watch)
+FLYRPC_TOKEN=$ADA_TOKEN wait_for 30 "a GPU" flyrpc reserve --device gpu=1 --name training --key training
 FLYRPC_TOKEN=$ADA_TOKEN expect_exit 0 flyrpc reserve --ttl 2h --name board
 ADA_TOKEN=$ADA_TOKEN DASH_TOKEN=$FLYRPC_TOKEN browse users 400
 stop_node a

@@ -61,7 +61,7 @@ try {
   await submit()
   await one.locator('[data-open-invite]').waitFor({ state: 'detached' })
   const login = await fetch(`${url}/v1/login`, { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: JSON.stringify({ invite }) })
-  check(login.status === 403, `a withdrawn invite got ${login.status}`)
+  check(login.status === 401, `a withdrawn invite got ${login.status}`)
 
   step('a removal names the reservations, and ends them only on request')
   const ada = await page(chrome, { width: 390, height: 844 })
