@@ -61,6 +61,7 @@ void front_where_choose(struct front *f, struct launch_spec *spec)
     const struct catalog *c = f->config.catalog;
     uint32_t left = LAUNCH_CANDIDATES_MAX;
 
+    spec->ranked = vm_terms_given(&spec->terms);
     for (uint32_t i = 0; i < spec->region_count; i++) {
         struct launch_region *r = &spec->regions[i];
         uint32_t likely = 0;

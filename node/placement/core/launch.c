@@ -152,6 +152,18 @@ static void next_region(struct launch *l, int64_t now_ms)
     }
 }
 
+/* Whether the next candidate comes after a home that was passed over. */
+static bool follows_home(const struct launch *l)
+{
+    const struct launch_region *region = launch_region(l);
+
+    if (!l->spec.ranked || l->next_candidate == 0) {
+        return l->next_candidate > 0;
+    }
+    return region->candidates[l->next_candidate - 1] == l->home ||
+           l->next_candidate >= region->candidate_count - region->unlikely_count;
+}
+
 /* Asks the next candidate that is not home to hold; none left: there is no room. */
 static void next_hold(struct launch *l, int64_t now_ms)
 {
@@ -162,7 +174,7 @@ static void next_hold(struct launch *l, int64_t now_ms)
         l->next_candidate++;
     }
     const bool home_is_next =
-        launch_passes_home(l) && l->spec.packing == PACKING_NONE && l->next_candidate > 0;
+        launch_passes_home(l) && l->spec.packing == PACKING_NONE && follows_home(l);
     if (l->next_candidate < region->candidate_count && !home_is_next) {
         go(l, LAUNCH_AT_HOLD, now_ms);
     } else if (launch_passes_home(l)) {

@@ -108,7 +108,9 @@ struct launch_region {
 struct launch_spec {
     struct fly_key key;
     int64_t allowance_ms; /* for distant owners, on top of LAUNCH_CALL_MS */
-    bool spreads;   /* nobody chose the key's home for this launch, so the home is not preferred */
+    bool spreads; /* nobody chose the key's home for this launch, so the home is not preferred */
+    bool
+        ranked; /* the likely candidates are in the order of preference, with the home among them */
     bool keyless;   /* the caller sent no key, and the edge generates one */
     bool describes; /* a VM that the key already has in another slice is looked up there */
     char subject[FLY_SUBJECT_SIZE];

@@ -12,7 +12,8 @@ const struct launch_region *launch_region(const struct launch *l)
 bool launch_passes_home(const struct launch *l)
 {
     const struct launch_region *region = launch_region(l);
-    const bool drawn = l->spec.spreads && l->replaces.slice == 0 && !launch_named(&l->spec) &&
+    const bool may_draw = l->spec.spreads || l->spec.ranked;
+    const bool drawn = may_draw && l->replaces.slice == 0 && !launch_named(&l->spec) &&
                        region->candidate_count > region->unlikely_count;
 
     return (l->spec.packing != PACKING_NONE || drawn) && l->spec.only == 0 && !l->spec.cancel &&

@@ -70,7 +70,7 @@ run flyrpc reserve m1 --ttl 1h
 expect_text "$err" "m1 is cleaning for"
 expect_exit 0 flyrpc machines
 expect_text "$out" "waiting for \`machines tend\`"
-run flyrpc why --cores 1 --memory 1
+run flyrpc why --region FRA --cores 1 --memory 1
 expect_text "$out" "m1 is cleaning for"
 dash GET "$url/v1/machines?q=m1"
 expect_json '.machines[0] | .state == "cleaning" and .care.last_vm == "'"$vm"'"'

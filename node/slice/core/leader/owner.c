@@ -335,7 +335,9 @@ static void land(struct owner *o, struct flight *f, const struct slice_result *r
 {
     for (uint32_t i = 0; i < f->waiter_count; i++) {
         const struct waiter *w = &f->waiters[i];
-        if (w->kind == OWNER_MACHINE) {
+        if (f->command.type == COMMAND_CARE && r->code == SLICE_REPLAYED) {
+            owner_answer_new(o, w->ticket, w->kind, OWNER_DONE_OK)->replayed = true;
+        } else if (w->kind == OWNER_MACHINE) {
             owner_answer_machine(o, w, r->code);
         } else if ((w->kind == OWNER_DONE || w->kind == OWNER_RELEASE || w->kind == OWNER_LOSS) &&
                    (r->code == SLICE_OK || r->code == SLICE_REPLAYED)) {

@@ -164,7 +164,7 @@ void owner_answer_machine(struct owner *o, const struct waiter *w, enum slice_co
     switch (code) {
     case SLICE_OK:
     case SLICE_REPLAYED:
-        owner_answer_new(o, w->ticket, w->kind, OWNER_DONE_OK)->replayed = code == SLICE_REPLAYED;
+        (void)owner_answer_new(o, w->ticket, w->kind, OWNER_DONE_OK);
         return;
     case SLICE_NOT_FOUND:
         (void)owner_answer_new(o, w->ticket, w->kind, OWNER_NOT_FOUND);
