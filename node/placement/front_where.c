@@ -53,6 +53,8 @@ struct catalog_wish front_where_wish(const struct front *f, const struct launch_
         .home = launch_preferred_slice(spec, router_key_home(f->config.router))};
 }
 
+enum { RANKED_VMS_MAX = 16 };
+
 /* The catalog may lag behind a destroy or a new label, so the launch also asks a few slices that
  * seem to have nothing for it. */
 void front_where_choose(struct front *f, struct launch_spec *spec)
@@ -61,7 +63,8 @@ void front_where_choose(struct front *f, struct launch_spec *spec)
     const struct catalog *c = f->config.catalog;
     uint32_t left = LAUNCH_CANDIDATES_MAX;
 
-    spec->ranked = vm_terms_given(&spec->terms);
+    /* Away from its key's home, each VM of a launch takes several calls. */
+    spec->ranked = vm_terms_given(&spec->terms) && spec->together <= RANKED_VMS_MAX;
     for (uint32_t i = 0; i < spec->region_count; i++) {
         struct launch_region *r = &spec->regions[i];
         uint32_t likely = 0;

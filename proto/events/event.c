@@ -461,7 +461,7 @@ static void get_care(struct fly_reader *r, unsigned key, struct event *event)
         r->failed = r->failed || !note_ok(care->output);
         break;
     default:
-        get_tenure(r, key, event);
+        get_seen(r, key, &event->seen);
     }
 }
 
@@ -502,10 +502,10 @@ static void get_rare(struct fly_reader *r, unsigned key, struct event *event)
     case FIELD_LABELS:
     case FIELD_STARTED:
     case FIELD_WAITED:
-        get_care(r, key, event);
+        get_tenure(r, key, event);
         break;
     default:
-        get_seen(r, key, &event->seen);
+        get_care(r, key, event);
     }
 }
 
@@ -592,7 +592,7 @@ void event_get_body(struct fly_reader *r, uint32_t slice, uint64_t incarnation, 
             get_field(r, key, &event);
         }
     }
-    if (!machine_care_given(&event.care)) {
+    if (!machine_care_given(&event.care)) { /* the encoder would omit the rest */
         event.care = (struct machine_care){.clean_s = 0};
     }
     r->failed = r->failed || event.seq == 0 || event.type == 0;

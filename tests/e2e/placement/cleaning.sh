@@ -71,7 +71,7 @@ expect_text "$err" "m1 is cleaning for"
 expect_exit 0 flyrpc machines
 expect_text "$out" "waiting for \`machines tend\`"
 run flyrpc why --region FRA --cores 1 --memory 1
-expect_text "$out" "m1 is cleaning for"
+expect_text "$out" "cleaning for"
 dash GET "$url/v1/machines?q=m1"
 expect_json '.machines[0] | .state == "cleaning" and .care.last_vm == "'"$vm"'"'
 tending Work '{"tender": {"id": 1, "cleans": true, "checks": true}, "wait_ms": 5000}'

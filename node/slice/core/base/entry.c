@@ -150,12 +150,17 @@ static void machine_get(struct fly_reader *r, struct command *c)
     }
 }
 
-static void launch_put(struct fly_writer *w, const struct command *c)
+static void bind_put(struct fly_writer *w, const struct command *c)
 {
     key_put(w, c);
     fly_put_bytes(w, c->digest.bytes, FLY_DIGEST_SIZE);
     hold_put(w, &c->hold);
     hold_put(w, &c->replaces);
+}
+
+static void launch_put(struct fly_writer *w, const struct command *c)
+{
+    bind_put(w, c);
     fly_put_u32(w, c->machine);
     reservation_put_size(w, c->cores, c->memory_bytes, c->reservation);
     fly_put_string8(w, c->name);
@@ -164,12 +169,17 @@ static void launch_put(struct fly_writer *w, const struct command *c)
     }
 }
 
-static void launch_get(struct fly_reader *r, struct command *c)
+static void bind_get(struct fly_reader *r, struct command *c)
 {
     key_get(r, c);
     fly_get_copy(r, c->digest.bytes, FLY_DIGEST_SIZE);
     hold_get(r, &c->hold);
     hold_get(r, &c->replaces);
+}
+
+static void launch_get(struct fly_reader *r, struct command *c)
+{
+    bind_get(r, c);
     c->machine = fly_get_u32(r);
     reservation_get_size(r, &c->cores, &c->memory_bytes, &c->reservation);
     fly_get_string8(r, c->name, sizeof c->name);
@@ -442,10 +452,7 @@ static void body_put(struct fly_writer *w, const struct command *c)
         run_put(w, c);
         break;
     case COMMAND_BIND:
-        key_put(w, c);
-        fly_put_bytes(w, c->digest.bytes, FLY_DIGEST_SIZE);
-        hold_put(w, &c->hold);
-        hold_put(w, &c->replaces);
+        bind_put(w, c);
         break;
     case COMMAND_DONE:
         key_put(w, c);
@@ -519,10 +526,7 @@ static bool body_get(struct fly_reader *r, struct command *c)
         run_get(r, c);
         return true;
     case COMMAND_BIND:
-        key_get(r, c);
-        fly_get_copy(r, c->digest.bytes, FLY_DIGEST_SIZE);
-        hold_get(r, &c->hold);
-        hold_get(r, &c->replaces);
+        bind_get(r, c);
         return true;
     case COMMAND_DONE:
         key_get(r, c);

@@ -132,6 +132,32 @@ static void test_a_cleaning_outlasts_changes_of_the_row(void **state)
     assert_int_equal(care_of(slice).state, CARE_NONE);
 }
 
+static void test_events_carry_the_care(void **state)
+{
+    uint8_t body[EVENT_BODY_BYTES_MAX];
+    struct event read;
+
+    (void)state;
+    destroy(launch(true));
+    assert_int_equal(step(CARE_CLAIM, 10, 1), SLICE_OK);
+    assert_int_equal(
+        apply((struct command){.type = COMMAND_CARE,
+                               .name = "m",
+                               .care = {.action = CARE_FAIL, .claim = 1, .output = "L\xc3\xbc"}}),
+        SLICE_OK);
+    const struct event *e = &effects.events[0];
+    assert_int_equal(event_decode(body, event_encode(e, body), 7, 1, &read, NULL), FLY_OK);
+    assert_int_equal(read.care_change, CARE_CHANGE_FAILED);
+    assert_int_equal(read.care.clean_s, 600);
+    assert_int_equal(read.care.state, CARE_CLEANING);
+    assert_int_equal(read.care.phase, CARE_PAUSED);
+    assert_int_equal(read.care.since_ms, now_ms);
+    assert_int_equal(read.care.failures, 1);
+    assert_int_equal(read.care.last_vm, e->care.last_vm);
+    assert_string_equal(read.care.last_owner, "ana");
+    assert_string_equal(read.care.output, e->care.output);
+}
+
 static uint64_t overflow_the_table(void)
 {
     const uint64_t stays = launch(true);
@@ -197,6 +223,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_a_cleaning_outlasts_changes_of_the_row, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(test_a_full_table_closes_the_machine, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_events_carry_the_care, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_snapshots, set_up, tear_down),
     };
 

@@ -1,7 +1,6 @@
 /* flyrpc machines ready - an admin declares a machine clean and working. */
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
@@ -9,7 +8,7 @@
 #include "fly/v1/edge.rpc.h"
 #include "fly/v1/tending.rpc.h"
 
-enum { LOOK_US = 200000 };
+enum { LOOK_MS = 200 };
 
 /* The edge may not have heard of the declaration yet, and then shows the cleaning as running. */
 static bool still_runs(const Fly__V1__ListMachinesReply *page,
@@ -36,7 +35,7 @@ static int await_stop(struct command *command, const Fly__V1__DeclareReadyReply 
                 declared->machine);
     for (bool runs = true; runs;) {
         struct rpc_reply reply = {0};
-        (void)usleep(LOOK_US);
+        (void)session_pause(LOOK_MS); /* after a signal, the call reports it */
         runs = command_call(command, &rpc_edge_machines, &request.base, false, &reply, &code) ==
                    FLY_OK &&
                still_runs((const Fly__V1__ListMachinesReply *)reply.message, declared);

@@ -1,4 +1,4 @@
-#include "client/command/cluster/doctor_tending.h"
+#include "client/command/lab/doctor_tending.h"
 
 #include <stdio.h>
 
