@@ -2,6 +2,7 @@
 # A machine's name means the caller's reservation on it, and refusals name who has a machine or why it is closed.
 # Labels: slow cost=6
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
+. "$root/tests/e2e/lib/dash.sh"
 
 cat >"$tmp/machines.csv" <<'END'
 name,region,cores,memory_bytes,labels,devices
@@ -9,8 +10,10 @@ gpu-01,FRA,32,256000000000,gpu,4x NVIDIA A100
 pi-01,FRA,4,8000000000,board,
 pi-02,FRA,4,8000000000,board,
 END
+free_port
+dash_url=http://127.0.0.1:$port
 cluster_init a
-start_member a --machines "$tmp/machines.csv"
+start_member a --machines "$tmp/machines.csv" --http "${dash_url#http://}"
 use_edges regions,launch,run,read,destroy,watch,admin a
 user() { flyrpc token create --sub "$1" --scope "${2:-regions,launch,read,destroy,watch}"; }
 ana=$(user ana)
