@@ -507,6 +507,7 @@ static void put_tenure(json_t **object, const Fly__V1__Vm *vm)
     put(object, "reserved", json_true());
     put(object, "whole_machine", json_boolean(vm->whole_machine));
     put(object, "held", json_boolean(vm->held));
+    put_if_any(object, "fixed_end", vm->fixed_end ? json_true() : NULL);
     put_if_any(object, "limit_at", vm->limit_at_ms != 0 ? time_of(vm->limit_at_ms) : NULL);
     put_if_any(object, "devices", shape_device_numbers(vm->devices));
 }

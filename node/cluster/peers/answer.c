@@ -74,6 +74,7 @@ void vm_message_fill(struct vm_message *m, const struct vm *vm)
         m->pb.whole_machine = vm->whole;
         m->pb.reserved = true;
         m->pb.held = vm->held;
+        m->pb.fixed_end = vm->fixed_end;
         m->pb.limit_at_ms = vm->limit_ms;
         (void)devices_format_numbers(&vm->devices, m->devices);
         m->pb.devices = m->devices;

@@ -52,6 +52,7 @@ static void terms_fill(struct slice_call_message *m, const struct owner_call *ca
 {
     m->pb.whole_machine = call->terms.whole;
     m->pb.reserved = call->terms.reserved;
+    m->pb.fixed_end = call->terms.fixed_end;
     m->pb.lease_s = call->terms.lease_s;
     m->pb.waited_ms = call->terms.waited_ms;
     if (devices_given(&call->terms.devices)) {
@@ -148,6 +149,7 @@ static bool terms_read(const Fly__V1__SliceCallRequest *pb, struct owner_call *c
 
     c->terms.whole = pb->whole_machine;
     c->terms.reserved = pb->reserved;
+    c->terms.fixed_end = pb->fixed_end;
     c->terms.lease_s = pb->lease_s;
     c->terms.waited_ms = pb->waited_ms;
     c->largest =
@@ -315,6 +317,7 @@ enum fly_status vm_read(const Fly__V1__Vm *pb, struct vm *out, struct fly_error 
                     .ends_ms = pb->ends_at_ms,
                     .whole = pb->whole_machine,
                     .reserved = pb->reserved,
+                    .fixed_end = pb->fixed_end,
                     .held = pb->held,
                     .limit_ms = pb->limit_at_ms,
                     .created_ms = pb->created_at_ms,

@@ -8,7 +8,7 @@
 #include "proto/model/machine_labels.h"
 
 enum { MAGIC = 0xf1, COMMAND_HEAD_SIZE = 3, COUNT_AT = 2 };
-enum { TERM_WHOLE = 1, TERM_RESERVED = 2, TERM_WAITED = 4 };
+enum { TERM_WHOLE = 1, TERM_RESERVED = 2, TERM_WAITED = 4, TERM_FIXED_END = 8 };
 
 void hold_put(struct fly_writer *w, const struct hold_id *hold)
 {
@@ -250,7 +250,8 @@ static bool has_terms(const struct command *c)
 static void terms_put(struct fly_writer *w, const struct command *c)
 {
     fly_put_u8(w, (c->terms.whole ? TERM_WHOLE : 0) | (c->terms.reserved ? TERM_RESERVED : 0) |
-                      (c->terms.waited_ms != 0 ? TERM_WAITED : 0));
+                      (c->terms.waited_ms != 0 ? TERM_WAITED : 0) |
+                      (c->terms.fixed_end ? TERM_FIXED_END : 0));
     fly_put_u32(w, c->terms.lease_s);
     devices_put(w, &c->terms.devices);
     fly_put_string8(w, c->by);
@@ -268,6 +269,7 @@ static void termed_get(struct fly_reader *r, struct command *c)
     const unsigned flags = fly_get_u8(r);
     c->terms.whole = (flags & TERM_WHOLE) != 0;
     c->terms.reserved = (flags & TERM_RESERVED) != 0;
+    c->terms.fixed_end = (flags & TERM_FIXED_END) != 0;
     c->terms.lease_s = fly_get_u32(r);
     devices_get(r, &c->terms.devices);
     fly_get_string8(r, c->by, sizeof c->by);
@@ -275,7 +277,7 @@ static void termed_get(struct fly_reader *r, struct command *c)
         c->terms.waited_ms = fly_get_u32(r);
         r->failed = r->failed || c->terms.waited_ms == 0;
     }
-    r->failed = r->failed || flags > (TERM_WHOLE | TERM_RESERVED | TERM_WAITED) || !has_terms(c) ||
+    r->failed = r->failed || flags >= 2 * TERM_FIXED_END || !has_terms(c) ||
                 (c->labels[0] != '\0' && !labels_ok(c->labels)) ||
                 (c->by[0] != '\0' && !fly_name_ok(c->by));
 }

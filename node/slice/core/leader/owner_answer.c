@@ -96,7 +96,9 @@ static void tell_tenure(const struct slice_state *s, const struct slice_record *
     out->whole = tenure->whole;
     out->reserved = tenure->reserved;
     out->held = tenure->held;
-    out->limit_ms = tenure->limit_ms == 0 ? 0 : tenure->limit_ms - sum->slice_ms + sum->wall_ms;
+    out->fixed_end = tenure->fixed_end;
+    const int64_t limit_ms = tenure->fixed_end ? slice_record_end(r) : tenure->limit_ms;
+    out->limit_ms = limit_ms == 0 ? 0 : limit_ms - sum->slice_ms + sum->wall_ms;
     memcpy(out->revoked_by, tenure->revoked_by, sizeof out->revoked_by);
     memcpy(out->end_reason, tenure->end_reason, sizeof out->end_reason);
     out->devices = tenure->devices;

@@ -51,6 +51,14 @@ static void extend(struct owner *o, const struct owner_call *c, const struct sli
         owner_answer_refused(o, c->ticket, c->kind, FLY_UNAVAILABLE, OWNER_STARTS);
         return;
     }
+    if (slice_record_must_end_before(
+            r,
+            (c->keeps_later && c->addition != 0 ? end_ms : owner_slice_ms(o, now)) + wanted_ms)) {
+        owner_answer_refused(o, c->ticket, c->kind, FLY_FAILED_PRECONDITION,
+                             "this reservation has passed a waiter in the line because it ends in "
+                             "time, so it cannot be extended");
+        return;
+    }
     if (c->keeps_later) {
         command.addition = c->addition;
         /* Rounded up, or a quota of 8h would refuse 4h more for a launch of 4h. */

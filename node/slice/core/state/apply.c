@@ -174,7 +174,8 @@ static enum slice_code judge_machine(const struct slice_state *s, const struct c
 /* The record has its size and its time to live, and the machine was charged for that size. */
 static void grant_terms(struct step *t, const struct vm_terms *terms, struct slice_record *r)
 {
-    r->tenure = (struct vm_tenure){.whole = terms->whole, .reserved = true};
+    r->tenure = (struct vm_tenure){
+        .whole = terms->whole, .reserved = true, .fixed_end = terms->fixed_end && r->ends_ms != 0};
     if (terms->whole) {
         struct slice_machine *m = state_machine_write(t->s, r->machine);
         machine_fill(m);

@@ -17,11 +17,14 @@ enum slice_code apply_keep(struct step *t, const struct command *c)
     if (r->state == VM_DESTROYED || !r->tenure.held || r->tenure.revoked_by[0] != '\0') {
         return SLICE_REPLAYED;
     }
+    const int64_t wanted_ms = now_ms + (int64_t)c->ttl_s * 1000;
+    const int64_t end_ms =
+        slice_record_must_end_before(r, wanted_ms) ? slice_record_end(r) : wanted_ms;
     struct slice_record *w = state_record_write(t->s, slot);
     machine_drop_lease(state_machine_write(t->s, w->machine));
     w->tenure.held = false;
     w->tenure.limit_ms = 0;
-    w->ends_ms = now_ms + (int64_t)c->ttl_s * 1000;
+    w->ends_ms = end_ms;
     w->tenure.extended_s = c->ttl_s; /* COMMAND_CLOCK treats the new end like an extension's */
     w->tenure.announced_ms = now_ms;
     w->seq = step_emit_vm(t, EVENT_VM_CHANGED, w);

@@ -55,7 +55,7 @@ static enum slice_code prolong(struct step *t, const struct command *c, uint32_t
     const int64_t end_ms =
         (c->addition != 0 ? slice_record_end(r) : now_of(t)) + (int64_t)c->ttl_s * 1000;
 
-    if (slice_record_end(r) == 0 || end_ms <= slice_record_end(r) ||
+    if (slice_record_end(r) == 0 || end_ms <= slice_record_end(r) || r->tenure.fixed_end ||
         has_added(&r->tenure, c->addition)) {
         return SLICE_REPLAYED;
     }
@@ -124,6 +124,10 @@ enum slice_code apply_lifetime(struct step *t, const struct command *c)
     }
     if (c->type == COMMAND_PROLONG) {
         return prolong(t, c, slot);
+    }
+    if (c->type == COMMAND_EXTEND &&
+        slice_record_must_end_before(r, now_of(t) + (int64_t)c->ttl_s * 1000)) {
+        return SLICE_REPLAYED; /* an earlier entry has shortened it since the leader looked */
     }
     if (c->type == COMMAND_REVOKE && !state_has_room_for_tenure(t->s)) {
         return SLICE_TABLE_FULL;

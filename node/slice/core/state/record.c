@@ -218,6 +218,7 @@ static void take_tenure(struct slice_state *s, const struct slice_record *r, str
     run->whole = tenure->whole;
     run->reserved = tenure->reserved;
     run->held = tenure->held;
+    run->fixed_end = tenure->fixed_end;
     run->tenure = (struct packed_tenure){.announced_ms = tenure->announced_ms,
                                          .limit_ms = tenure->limit_ms,
                                          .extended_s = tenure->extended_s};
@@ -236,6 +237,7 @@ static void open_tenure(const struct slice_state *s, const struct packed_run *ru
 {
     out->whole = run->whole;
     out->reserved = run->reserved;
+    out->fixed_end = run->fixed_end;
     out->held = run->held;
     out->announced_ms = run->tenure.announced_ms;
     out->limit_ms = run->tenure.limit_ms;

@@ -63,6 +63,7 @@ struct packed_run {
     bool whole : 1;
     bool reserved : 1;
     bool held : 1;
+    bool fixed_end : 1;
 };
 
 /* `pictured`: as it was when the view was taken; also from another thread. */

@@ -115,6 +115,7 @@ enum {
     TENURE_RESERVED = 4,
     TENURE_HELD = 8,
     TENURE_REMARKS = 16,
+    TENURE_FIXED_END = 32,
 };
 
 static void put_tenure(struct fly_writer *w, const struct vm_tenure *tenure)
@@ -125,7 +126,8 @@ static void put_tenure(struct fly_writer *w, const struct vm_tenure *tenure)
     }
     fly_put_u8(w, TENURE_GIVEN | (tenure->whole ? TENURE_WHOLE : 0) |
                       (tenure->reserved ? TENURE_RESERVED : 0) | (tenure->held ? TENURE_HELD : 0) |
-                      (vm_tenure_has_remarks(tenure) ? TENURE_REMARKS : 0));
+                      (vm_tenure_has_remarks(tenure) ? TENURE_REMARKS : 0) |
+                      (tenure->fixed_end ? TENURE_FIXED_END : 0));
     fly_put_u32(w, tenure->extended_s);
     fly_put_u64(w, (uint64_t)tenure->announced_ms);
     fly_put_u64(w, (uint64_t)tenure->limit_ms);
@@ -158,6 +160,7 @@ static void get_tenure(struct fly_reader *r, unsigned version, struct vm_tenure 
     out->whole = (flags & TENURE_WHOLE) != 0;
     out->reserved = (flags & TENURE_RESERVED) != 0;
     out->held = (flags & TENURE_HELD) != 0;
+    out->fixed_end = (flags & TENURE_FIXED_END) != 0;
     out->extended_s = fly_get_u32(r);
     out->announced_ms = (int64_t)fly_get_u64(r);
     out->limit_ms = (int64_t)fly_get_u64(r);
@@ -166,7 +169,7 @@ static void get_tenure(struct fly_reader *r, unsigned version, struct vm_tenure 
     if ((flags & TENURE_REMARKS) != 0) {
         get_remarks(r, out);
     }
-    const unsigned unknown = version >= SNAPSHOT_REMARKS ? 2 * TENURE_REMARKS : TENURE_REMARKS;
+    const unsigned unknown = version >= SNAPSHOT_REMARKS ? 2 * TENURE_FIXED_END : TENURE_REMARKS;
     r->failed =
         r->failed || flags >= unknown || (flags & TENURE_GIVEN) == 0 || !vm_tenure_given(out);
 }

@@ -85,6 +85,7 @@ struct slice_machine {
 struct vm_tenure {
     bool whole;
     bool reserved;
+    bool fixed_end;                    /* nothing moves its end later */
     bool held;                         /* the record's `ends_ms` is the end of its lease */
     uint32_t extended_s;               /* the time of its last extension; 0: it has had none */
     int64_t announced_ms;              /* slice time of the last extension that had an event */
@@ -151,6 +152,12 @@ struct slice_record {
 static inline int64_t slice_record_end(const struct slice_record *r)
 {
     return r->tenure.held ? r->tenure.limit_ms : r->ends_ms;
+}
+
+/* Whether a fixed end forbids this one. */
+static inline bool slice_record_must_end_before(const struct slice_record *r, int64_t end_ms)
+{
+    return r->tenure.fixed_end && end_ms > slice_record_end(r);
 }
 
 /* What became of one command. */
