@@ -236,6 +236,32 @@ void launching_fill_request(const struct launching_spec *spec, char *names[stati
     request->holder = spec->holder;
     request->packing = (Fly__V1__Packing)spec->packing;
     request->only_existing = spec->only_existing;
+    request->ticket = text_or_empty(spec->ticket);
+    request->newcomer = spec->newcomer;
+    request->urgent = spec->urgent;
+}
+
+size_t launching_fill_parts(const struct launching_spec *spec, struct launching_parts *out)
+{
+    FLY_CHECK(spec->more_count < FLY_PARTS_MAX);
+    for (size_t i = 0; i < spec->more_count; i++) {
+        out->list[i] = &out->each[i].part;
+        fly__v1__launch_part__init(out->list[i]);
+        launching_fill_request(&spec->more[i], out->each[i].names, &out->each[i].launch);
+        out->list[i]->launch = &out->each[i].launch;
+        out->list[i]->count = spec->more[i].count;
+    }
+    return spec->more_count;
+}
+
+uint32_t launching_count(const struct launching_spec *spec)
+{
+    uint32_t count = spec->count > 0 ? spec->count : 1;
+
+    for (size_t i = 0; i < spec->more_count; i++) {
+        count += spec->more[i].count > 0 ? spec->more[i].count : 1;
+    }
+    return count;
 }
 
 static enum fly_status try_once(struct run *run)
@@ -245,7 +271,15 @@ static enum fly_status try_once(struct run *run)
     Fly__V1__RunRequest run_request = FLY__V1__RUN_REQUEST__INIT;
     const struct fly_bytes *workload = &run->spec->workload;
     char *names[REGION_LIST_MAX];
+    struct launching_parts parts;
 
+    if (run->spec->urgent || run->spec->more_count > 0) { /* an older edge would ignore both */
+        const enum fly_status status =
+            session_requires(run->session, CHANGE_LINE_RULES, left_ms(run), &result->failure);
+        if (status != FLY_OK) {
+            return status;
+        }
+    }
     if (!result->has_key) {
         enum fly_status status = mint_first(run);
         if (status != FLY_OK) {
@@ -260,7 +294,9 @@ static enum fly_status try_once(struct run *run)
     run_request.count = run->spec->count;
     run_request.partial = run->spec->partial;
     run_request.only_if_all_fit = run->spec->only_if_all_fit;
-    bool many = run->spec->count > 1;
+    run_request.more_parts = parts.list;
+    run_request.n_more_parts = launching_fill_parts(run->spec, &parts);
+    bool many = launching_count(run->spec) > 1;
     bool runs = workload->size > 0;
     return session_call(run->session,
                         many   ? &rpc_edge_launch_many
@@ -277,9 +313,10 @@ static bool has_other_room(const struct run *run, const Fly__V1__Refusal *refusa
     const struct fly_key *key = &run->result->key;
     const uint32_t home = key_minted(key) ? key_home(key, 0) : 0;
 
-    if (run->spec->where != NULL && run->spec->where[0] != '\0' &&
+    if (((run->spec->where != NULL && run->spec->where[0] != '\0') || run->spec->more_count > 0 ||
+         refusal->cause == FLY__V1__CAUSE__CAUSE_EARLIER_WAITERS) &&
         refusal->reason != FLY__V1__REASON__REASON_OWNER_UNREACHABLE) {
-        return false; /* the tags say nothing about labels */
+        return false; /* the tags say nothing about labels, other parts or the line */
     }
     for (size_t i = 0; i < refusal->n_tags; i++) {
         if (!avoided(refusal->tags[i], &run->misdated) &&
@@ -335,10 +372,10 @@ static enum fly_status check_reply(const struct run *run, enum fly_status status
     if (status != FLY_OK) {
         return status;
     }
-    if (run->spec->count > 1) {
+    if (launching_count(run->spec) > 1) {
         result->many = (const Fly__V1__LaunchManyReply *)result->reply.message;
         if (result->many != NULL && result->many->n_vms > 0 &&
-            result->many->n_vms <= run->spec->count) {
+            result->many->n_vms <= launching_count(run->spec)) {
             return FLY_OK;
         }
         result->many = NULL;

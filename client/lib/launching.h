@@ -47,6 +47,12 @@ struct launching_spec {
     uint32_t lease_s;
     uint64_t holder;
     bool only_existing;
+    const char *ticket; /* these three: as in fly.v1.LaunchRequest; the text may be NULL */
+    bool newcomer;
+    bool urgent;
+    /* Its further parts. Each only describes machines, and names its VMs. */
+    const struct launching_spec *more;
+    size_t more_count;
     bool key_given; /* by a person; else `key` is not looked at, … */
     bool key_kept;  /* … unless an earlier try left it without a VM: this one begins with it */
     struct fly_key key;
@@ -71,6 +77,19 @@ struct launching_result {
 /* All of the request but its key. It borrows the spec's texts, and `names` for its candidates. */
 void launching_fill_request(const struct launching_spec *spec, char *names[static REGION_LIST_MAX],
                             Fly__V1__LaunchRequest *request);
+/* The further parts of a request, which borrow from its spec. */
+struct launching_parts {
+    Fly__V1__LaunchPart *list[FLY_PARTS_MAX - 1];
+    struct {
+        Fly__V1__LaunchPart part;
+        Fly__V1__LaunchRequest launch;
+        char *names[REGION_LIST_MAX];
+    } each[FLY_PARTS_MAX - 1];
+};
+/* Returns how many there are. */
+size_t launching_fill_parts(const struct launching_spec *spec, struct launching_parts *out);
+/* The VMs of all its parts; at least 1. */
+uint32_t launching_count(const struct launching_spec *spec);
 /* Runs to an end; a deadline, an interrupt (session.h) and a lost edge are ends too. */
 void launching_run(struct session *session, const struct launching_spec *spec,
                    struct launching_result *result);

@@ -27,6 +27,7 @@ enum {
     KEY_WAIT_FOR_ROOM,
     KEY_WHOLE_MACHINE,
     KEY_DEVICE,
+    KEY_URGENT,
     LIKE_MB = 128, /* from here on a number without a unit may have been meant in MB */
 };
 
@@ -58,6 +59,8 @@ static const struct argp_option own_options[] = {
     {"where", KEY_WHERE, "CONDITION", 0, MACHINE_WHERE_HELP, 0},
     {"wait-for-room", KEY_WAIT_FOR_ROOM, "TIME", 0,
      "If the machines are full, wait in line for up to this time, such as 10m", 0},
+    {"urgent", KEY_URGENT, NULL, 0,
+     "Go to the front of the line. This needs the scope admin, and ends nobody's reservation", 0},
     {"image", PROGRAM_IMAGE, "IMAGE", 0,
      "Image: a 'docker save' file, an OCI layout, or a name such as nginx:1.27", 1},
     {"dir", PROGRAM_DIR, "DIR", 0,
@@ -230,6 +233,9 @@ void launch_take(int key, const char *value, void *user)
     case KEY_DEVICE:
         take_device(input, value);
         break;
+    case KEY_URGENT:
+        input->urgent = true;
+        break;
     case KEY_PARTIAL:
         input->partial = true;
         break;
@@ -317,6 +323,7 @@ struct launching_spec launch_spec(const struct launch_input *input, const struct
         .reserves = input->reserves,
         .lease_s = input->lease_s,
         .holder = input->holder,
+        .urgent = input->urgent,
         .key_given = input->key_given,
         .timeout_ms = command->timeout_ms,
         .settle_until_ms = input->wait_for_room_ms < INT64_MAX - now_ms

@@ -41,6 +41,9 @@ struct launch_input {
     uint32_t lease_s;                 /* not 0: it holds the VMs for a local command */
     uint64_t holder;
     uint32_t keep_s; /* a held VM stays for so long if its command fails */
+    bool urgent;
+    const struct launch_input *more; /* the parts behind --and */
+    size_t more_count;
 };
 
 /* Ends with {0}. */
@@ -52,7 +55,8 @@ void launch_take(int key, const char *value, void *user);
 /* Calls command_usage when region, memory or cores are missing, or contradict --whole-machine.
  * Devices need no size, and then get the smallest. */
 void launch_check(struct launch_input *input);
-/* What it comes to, without a key. `workload`: program_pack's. Borrows all of it. */
+/* What it comes to, without a key and further parts. `workload`: program_pack's. Borrows all of it.
+ */
 struct launching_spec launch_spec(const struct launch_input *input, const struct command *command,
                                   struct fly_bytes workload);
 /* Its memory is a number without a unit that may have been meant in MB. */

@@ -1,5 +1,6 @@
 /* api_launch - POST /v1/vms: what is asked for, within this dash's limits, and what came of it. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
@@ -116,6 +117,15 @@ static bool take_choice(struct http_call *call, const char *name, const json_t *
     if (strcmp(name, "only_existing") == 0) {
         return api_take_flag(call, name, value, &out->only_existing);
     }
+    if (strcmp(name, "ticket") == 0) {
+        return take_text(call, name, value, out->ticket, sizeof out->ticket);
+    }
+    if (strcmp(name, "newcomer") == 0) {
+        return api_take_flag(call, name, value, &out->newcomer);
+    }
+    if (strcmp(name, "urgent") == 0) {
+        return api_take_flag(call, name, value, &out->urgent);
+    }
     if (strcmp(name, "lease") == 0) {
         return api_take_seconds(call, name, value, FLY_LEASE_MAX_S, &out->lease_s);
     }
@@ -131,11 +141,12 @@ static bool take_choice(struct http_call *call, const char *name, const json_t *
     if (strcmp(name, "where") == 0) {
         return api_take_list(call, name, value, out->conditions.where, FLY_WHERE_SIZE);
     }
-    api_refuse_input(call,
-                     "valid fields: region, cores, memory, name, packing, useless, latitude, "
-                     "longitude, candidates, ttl, labels, count, partial, where, not_with, "
-                     "whole_machine, reserved, lease, devices, only_existing",
-                     "unknown field '%.64s' in the launch request", name);
+    api_refuse_input(
+        call,
+        "valid fields: region, cores, memory, name, packing, useless, latitude, "
+        "longitude, candidates, ttl, labels, count, partial, where, not_with, "
+        "whole_machine, reserved, lease, devices, only_existing, and, ticket, newcomer, urgent",
+        "unknown field '%.64s' in the launch request", name);
     return false;
 }
 
@@ -248,18 +259,97 @@ static bool check_order(struct http_call *call, const json_t *object, struct ord
     return order->near || check_regions(call, order->region);
 }
 
-bool api_take_order(struct http_call *call, json_t *object, struct order *order)
+struct launch_part api_order_part(const struct order *order)
+{
+    struct launch_part part = {.cores = order->need.cores,
+                               .memory_bytes = order->need.memory_bytes,
+                               .packing = order->packing,
+                               .candidates = order->candidates,
+                               .choices = order->choices};
+
+    memcpy(part.region, order->region, sizeof part.region);
+    memcpy(part.name, order->name, sizeof part.name);
+    return part;
+}
+
+static bool take_fields(struct http_call *call, json_t *object, struct order *order)
 {
     const char *name = NULL;
     json_t *value = NULL;
 
     json_object_foreach(object, name, value)
     {
-        if (!take_field(call, name, value, order)) {
+        if (strcmp(name, "and") != 0 && !take_field(call, name, value, order)) {
             return false;
         }
     }
-    return check_order(call, object, order);
+    return true;
+}
+
+static bool take_further_part(struct http_call *call, json_t *object, struct launch_part *out)
+{
+    static const char *const of_request[] = {"and",      "ttl",     "lease",
+                                             "partial",  "useless", "ticket",
+                                             "newcomer", "urgent",  "only_existing"};
+    struct order order = {.choices.reserved = true};
+
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(of_request); i++) {
+        if (json_object_get(object, of_request[i]) != NULL) {
+            api_refuse_input(call, "move it to the top of the request",
+                             "%s applies to all parts, not to one in `and`", of_request[i]);
+            return false;
+        }
+    }
+    if (!take_fields(call, object, &order) || !check_order(call, object, &order) ||
+        !api_check_where(call, order.choices.conditions.where)) {
+        return false;
+    }
+    *out = api_order_part(&order);
+    return true;
+}
+
+static bool take_further_parts(struct http_call *call, const json_t *list, struct order *order)
+{
+    static const char example[] = "\"and\": [{\"whole_machine\": true, \"where\": \"tgen\"}]";
+    bool is_near = order->near;
+
+    order->more_count = json_array_size(list);
+    for (size_t i = 0; i == 0 || i < order->more_count; i++) {
+        if (order->more_count >= FLY_PARTS_MAX || !json_is_object(json_array_get(list, i))) {
+            api_refuse_input(call, example, "`and` must be an array of 1 to %d objects",
+                             FLY_PARTS_MAX - 1);
+            return false;
+        }
+        if (!take_further_part(call, json_array_get(list, i), &order->more[i])) {
+            return false;
+        }
+        is_near = is_near || strcasecmp(order->more[i].region, "near") == 0;
+    }
+    if (is_near) {
+        api_refuse_input(call, "omit the region, or name one",
+                         "region \"near\" cannot be combined with `and`");
+    }
+    return !is_near;
+}
+
+bool api_take_order(struct http_call *call, json_t *object, struct order *order)
+{
+    const json_t *more = json_object_get(object, "and");
+
+    if (!take_fields(call, object, order)) {
+        return false;
+    }
+    order->choices.reserved = order->choices.reserved || more != NULL;
+    return check_order(call, object, order) &&
+           (more == NULL || take_further_parts(call, more, order));
+}
+
+static uint32_t count_vms(const struct order *order)
+{
+    const struct launch_part first = api_order_part(order);
+    struct launching_spec parts[FLY_PARTS_MAX];
+
+    return launching_count(launch_parts_spec(&first, order->more, order->more_count, parts));
 }
 
 static bool take_body(struct http_call *call, struct order *order)
@@ -400,17 +490,17 @@ static void refuse_launch(struct http_call *call, struct task *task)
         (void)snprintf(failure->hint, sizeof failure->hint,
                        "a VM may have been launched; to resolve the outcome, repeat the launch in "
                        "region %s with Idempotency-Key: %s",
-                       task->region, key);
+                       task->first.region, key);
     }
-    api_refuse_failure(call, failure, false, has_key ? key : NULL, task->region);
+    api_refuse_failure(call, failure, false, has_key ? key : NULL, task->first.region);
 }
 
-/* A request with a count gets a list, even of one VM. */
+/* A request with a count or parts gets a list, even of one VM. */
 static json_t *with_all_vms(const struct task *task, json_t *reply)
 {
     const struct launching_result *result = &task->result;
 
-    if (task->choices.count == 0) {
+    if (task->first.choices.count == 0 && task->more_count == 0) {
         return reply;
     }
     json_t *vms = json_array();
@@ -460,18 +550,18 @@ void api_launch_vm(struct api *api, struct http_call *call, const char *rest)
     order.need.where = order.choices.conditions.where;
     if (!api_params(call, NULL, 0) || !api_key_take(call, &order.key, &order.key_given) ||
         !take_body(call, &order) || !api_check_where(call, order.need.where) ||
-        !take_turns(api, call, order.choices.count) ||
+        !take_turns(api, call, count_vms(&order)) ||
         (order.near && !resolve_near(api, call, &order))) {
         return;
     }
     struct task *task = task_create_launch(api, http_token(call), launch_ended);
-    (void)fly_copy_string(task->region, sizeof task->region, order.region);
-    (void)fly_copy_string(task->name, sizeof task->name, order.name);
-    task->cores = order.need.cores;
-    task->memory_bytes = order.need.memory_bytes;
-    task->packing = order.packing;
-    task->candidates = order.candidates;
-    task->choices = order.choices;
+    task->first = api_order_part(&order);
+    task->more_count = order.more_count;
+    if (order.more_count > 0) {
+        task->more = malloc(order.more_count * sizeof *task->more);
+        FLY_CHECK(task->more != NULL);
+        memcpy(task->more, order.more, order.more_count * sizeof *task->more);
+    }
     task->useless = order.need.runs;
     task->key_given = order.key_given;
     task->key = order.key.key;

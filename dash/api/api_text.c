@@ -112,6 +112,9 @@ void api_refuse(struct http_call *call, const struct api_refusal *refusal)
     if (error != NULL && refusal->told != NULL && refusal->told->n_bad_rows > 0) {
         (void)json_object_set_new(error, "bad_rows", shape_bad_rows(refusal->told));
     }
+    if (error != NULL && refusal->told != NULL) {
+        shape_add_cause(error, refusal->told->cause);
+    }
     shape_add_obstacles(error, refusal->told);
     if (error != NULL && refusal->told != NULL) {
         shape_add_cause(error, refusal->told->cause);

@@ -84,11 +84,11 @@ static void tell_failure(struct api_spawner *s, const struct task *task, bool go
     const char *why = good ? "" : failure->message;
     uint32_t i = 0;
 
-    while (strcmp(s->regions[i], task->region) != 0) {
+    while (strcmp(s->regions[i], task->first.region) != 0) {
         i++; /* it is one of them */
     }
     if (!good && !task->stopped && strcmp(why, s->said[i]) != 0) {
-        fly_log_warn("autospawn.failed", F_STR("region", task->region), F_STR("error", why),
+        fly_log_warn("autospawn.failed", F_STR("region", task->first.region), F_STR("error", why),
                      F_STR("hint", failure->hint));
     }
     (void)fly_copy_string(s->said[i], sizeof s->said[i], why);
@@ -114,14 +114,14 @@ static void launch(struct api_spawner *s, uint32_t region)
     char code[EVENT_REGION_SIZE];
 
     (void)fly_copy_string(code, sizeof code, s->regions[region]);
-    (void)fly_copy_string(task->region, sizeof task->region, code);
+    (void)fly_copy_string(task->first.region, sizeof task->first.region, code);
     for (char *c = code; *c != '\0'; c++) {
         *c = *c >= 'A' && *c <= 'Z' ? (char)(*c - 'A' + 'a') : *c;
     }
-    (void)snprintf(task->name, sizeof task->name, NAME_PREFIX "%s-%04x", code,
+    (void)snprintf(task->first.name, sizeof task->first.name, NAME_PREFIX "%s-%04x", code,
                    (unsigned)fly_rng_below(&s->rng, 1 << 16));
-    task->cores = VM_CORES;
-    task->memory_bytes = VM_MEMORY_BYTES;
+    task->first.cores = VM_CORES;
+    task->first.memory_bytes = VM_MEMORY_BYTES;
     task->user = s;
     if (!task_submit(task)) {
         autospawn_launched(&s->machine, fly_clock_boot_ms(), NULL);

@@ -14,11 +14,14 @@ struct order {
     enum vm_packing packing;
     struct launching_candidates candidates;
     struct launch_choices choices;
+    struct launch_part more[FLY_PARTS_MAX - 1];
+    size_t more_count;
     bool key_given;
     struct keytext key;
 };
 
 /* Reads a JSON object into a zeroed order. False: answered. */
 bool api_take_order(struct http_call *call, json_t *object, struct order *order);
+struct launch_part api_order_part(const struct order *order);
 
 #endif

@@ -12,7 +12,7 @@
 #include "fly/v1/line.rpc.h"
 #include "proto/base/check.h"
 
-enum { WAIT_MS = 2000, NUMBER_SIZE = 24, TICKET_MAX = 256 };
+enum { WAIT_MS = 2000, NUMBER_SIZE = 24 };
 
 static const char example[] =
     "{\"launch\": {\"region\": \"SIN\", \"cores\": 4, \"memory\": 6000000000}}";
@@ -75,14 +75,15 @@ static void reply_place(struct ask *ask, struct http_call *call)
         api_append(&holders, api_vm(reply->holders[i]));
     }
     api_reply(call, 200, NULL,
-              json_pack("{s:o,s:b,s:o,s:I,s:o,s:I,s:o,s:o,s:b}", "ticket",
+              json_pack("{s:o,s:b,s:o,s:I,s:o,s:I,s:o,s:o,s:b,s:b,s:b}", "ticket",
                         shape_text(reply->ticket), "turn", reply->turn, "candidates",
                         shape_machine_names(reply->candidates, reply->n_candidates), "position",
                         (json_int_t)reply->position, "arrived_at",
                         shape_time_or_null(reply->arrived_at_ms), "machine_count",
                         (json_int_t)reply->machine_count, "machines",
                         shape_machine_names(reply->machines, reply->n_machines), "holders", holders,
-                        "holders_incomplete", reply->holders_incomplete));
+                        "holders_incomplete", reply->holders_incomplete, "fixed_end",
+                        reply->fixed_end, "at_quota", reply->at_quota));
 }
 
 /* Repeating the call is always safe, so no outcome is unknown. */
@@ -111,7 +112,7 @@ static bool take_field(struct http_call *call, const char *name, json_t *value,
         return json_is_object(value) && api_take_order(call, value, order);
     }
     if (strcmp(name, "ticket") == 0) {
-        if (!json_is_string(value) || json_string_length(value) > TICKET_MAX) {
+        if (!json_is_string(value) || json_string_length(value) >= API_TICKET_SIZE) {
             api_refuse_input(call, "", "ticket must be the string of the last answer");
             return false;
         }
@@ -155,31 +156,22 @@ static bool take_body(struct http_call *call, json_t *body, Fly__V1__WaitRequest
 static void send_wait(struct api *api, struct http_call *call, Fly__V1__WaitRequest request,
                       const struct order *order)
 {
-    const bool shares_cpu = order->need.cores == 0 && !order->choices.whole_machine;
-    const struct launching_spec spec = {
-        .region = order->region,
-        .cores = shares_cpu ? 1 : order->need.cores,
-        .reservation = {.memory_bytes = shares_cpu ? order->need.memory_bytes : 0},
-        .memory_bytes = order->need.memory_bytes,
-        .name = order->name,
-        .ttl_s = order->choices.ttl_s,
-        .reserves = order->choices.reserved,
-        .packing = order->packing,
-        .candidates = &order->candidates,
-        .labels = order->choices.labels,
-        .not_with = order->choices.conditions.not_with,
-        .where = order->choices.conditions.where,
-        .whole_machine = order->choices.whole_machine,
-        .devices = order->choices.devices};
+    const struct launch_part first = api_order_part(order);
+    struct launching_spec specs[FLY_PARTS_MAX];
+    const struct launching_spec *spec =
+        launch_parts_spec(&first, order->more, order->more_count, specs);
     Fly__V1__Demand demand = FLY__V1__DEMAND__INIT;
     Fly__V1__LaunchRequest launch;
     char *names[REGION_LIST_MAX];
+    struct launching_parts parts;
 
-    launching_fill_request(&spec, names, &launch);
+    launching_fill_request(spec, names, &launch);
     demand.launch = &launch;
-    demand.count = order->choices.count;
-    demand.partial = order->choices.partial;
+    demand.count = spec->count;
+    demand.partial = spec->partial;
     demand.program = order->need.runs;
+    demand.more_parts = parts.list;
+    demand.n_more_parts = launching_fill_parts(spec, &parts);
     request.demand = &demand;
     request.wait_ms = WAIT_MS;
     struct ask *ask = ask_create_for(api, call, &rpc_line_wait, &request.base, reply_place);

@@ -21,42 +21,65 @@ static struct fly_bytes pack_useless(uint8_t out[static USELESS_BYTES_MAX])
     return (struct fly_bytes){out, fly__v1__workload__pack(&workload, out)};
 }
 
+static struct launching_spec spec_of(const struct launch_part *part)
+{
+    const struct launch_choices *choices = &part->choices;
+    /* It then fits on a host without a free core. */
+    const bool shares_cpu = part->cores == 0 && !choices->whole_machine;
+
+    return (struct launching_spec){
+        .region = part->region,
+        .cores = shares_cpu ? 1 : part->cores,
+        .memory_bytes = part->memory_bytes,
+        .reservation = {.memory_bytes = shares_cpu ? part->memory_bytes : 0},
+        .name = part->name,
+        .packing = part->packing,
+        .candidates = &part->candidates,
+        .ttl_s = choices->ttl_s,
+        .count = choices->count > 0 ? choices->count : 1,
+        .partial = choices->partial,
+        .labels = choices->labels,
+        .where = choices->conditions.where,
+        .not_with = choices->conditions.not_with,
+        .whole_machine = choices->whole_machine,
+        .reserves = choices->reserved,
+        .only_existing = choices->only_existing,
+        .lease_s = choices->lease_s,
+        .devices = choices->devices,
+        .ticket = choices->ticket,
+        .newcomer = choices->newcomer,
+        .urgent = choices->urgent,
+    };
+}
+
+struct launching_spec *launch_parts_spec(const struct launch_part *first,
+                                         const struct launch_part *more, size_t more_count,
+                                         struct launching_spec out[static FLY_PARTS_MAX])
+{
+    out[0] = spec_of(first);
+    out[0].more = out + 1;
+    out[0].more_count = more_count;
+    for (size_t i = 0; i < more_count; i++) {
+        out[1 + i] = spec_of(&more[i]);
+    }
+    return out;
+}
+
 static void run_launch(struct task *task, struct session *session)
 {
     int64_t left_ms = task->until_ms - fly_clock_boot_ms();
     uint8_t workload[USELESS_BYTES_MAX];
-    struct launching_spec spec = {
-        .region = task->region,
-        .cores = task->cores,
-        .memory_bytes = task->memory_bytes,
-        .name = task->name,
-        .packing = task->packing,
-        .candidates = &task->candidates,
-        .ttl_s = task->choices.ttl_s,
-        .count = task->choices.count > 0 ? task->choices.count : 1,
-        .partial = task->choices.partial,
-        .labels = task->choices.labels,
-        .where = task->choices.conditions.where,
-        .not_with = task->choices.conditions.not_with,
-        .whole_machine = task->choices.whole_machine,
-        .reserves = task->choices.reserved,
-        .only_existing = task->choices.only_existing,
-        .lease_s = task->choices.lease_s,
-        .devices = task->choices.devices,
-        .workload = task->useless ? pack_useless(workload) : (struct fly_bytes){0},
-        .key_given = task->key_given,
-        .key = task->key,
-    };
-
+    struct launching_spec parts[FLY_PARTS_MAX];
+    struct launching_spec spec =
+        *launch_parts_spec(&task->first, task->more, task->more_count, parts);
+    const uint32_t count = launching_count(&spec);
     bool reserved = false;
 
-    if (task->cores == 0 &&
-        !spec.whole_machine) { /* it shares the CPU, and so fits on a host without a free core */
-        spec.cores = 1;
-        spec.reservation.memory_bytes = task->memory_bytes;
-    }
+    spec.workload = task->useless ? pack_useless(workload) : (struct fly_bytes){0};
+    spec.key_given = task->key_given;
+    spec.key = task->key;
     task->status = api_cap_reserve(task->api, session, left_ms, task->key_given ? &task->key : NULL,
-                                   spec.count, &reserved, &task->failure);
+                                   count, &reserved, &task->failure);
     if (task->status != FLY_OK) {
         task->capped = task->status == FLY_RESOURCE_EXHAUSTED &&
                        task->failure.reason == FLY__V1__REASON__REASON_QUOTA;
@@ -68,7 +91,7 @@ static void run_launch(struct task *task, struct session *session)
     task->launched = true;
     bool fresh =
         task->result.end == OUTCOME_OK && !(task->key_given && launching_replayed(&task->result));
-    for (uint32_t i = 0; reserved && i < spec.count; i++) {
+    for (uint32_t i = 0; reserved && i < count; i++) {
         const Fly__V1__Vm *vm = fresh ? launching_vm(&task->result, i) : NULL;
         api_cap_launched(task->api, vm != NULL ? vm->id : NULL);
     }
@@ -154,6 +177,7 @@ void task_destroy(struct task *task)
     rpc_reply_fini(&task->reply);
     failure_fini(&task->failure);
     protobuf_c_message_free_unpacked(task->request, NULL);
+    free(task->more);
     explicit_bzero(task->token, sizeof task->token);
     free(task);
 }

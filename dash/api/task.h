@@ -14,6 +14,8 @@
 #include "proto/model/devices.h"
 #include "proto/model/region_list.h"
 
+enum { API_TICKET_SIZE = 257 };
+
 /* The optional fields of a launch. */
 struct launch_choices {
     uint32_t ttl_s;
@@ -26,7 +28,26 @@ struct launch_choices {
     bool only_existing;
     uint32_t lease_s;
     char devices[DEVICE_COUNTS_SIZE];
+    char ticket[API_TICKET_SIZE];
+    bool newcomer;
+    bool urgent;
 };
+
+/* One kind of machine that a launch asks for. The first part also has the rest of the request. */
+struct launch_part {
+    char region[REGION_LIST_SIZE]; /* maybe several */
+    char name[EVENT_NAME_SIZE];
+    uint32_t cores;
+    uint64_t memory_bytes;
+    enum vm_packing packing;
+    struct launching_candidates candidates;
+    struct launch_choices choices;
+};
+
+/* Without a key, a workload or a timeout. Borrows from the parts. Returns the first of `out`. */
+struct launching_spec *launch_parts_spec(const struct launch_part *first,
+                                         const struct launch_part *more, size_t more_count,
+                                         struct launching_spec out[static FLY_PARTS_MAX]);
 
 struct task {
     struct action action;
@@ -47,13 +68,9 @@ struct task {
     uint32_t limit;                  /* for an `ended` that shortens the reply */
 
     /* a launch, which takes several calls */
-    char region[REGION_LIST_SIZE]; /* maybe several */
-    char name[EVENT_NAME_SIZE];
-    uint32_t cores;
-    uint64_t memory_bytes;
-    enum vm_packing packing;
-    struct launching_candidates candidates;
-    struct launch_choices choices;
+    struct launch_part first;
+    struct launch_part *more; /* owned */
+    size_t more_count;
     bool useless;
     bool key_given;
     struct fly_key key;

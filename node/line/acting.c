@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "fly/v1/line_nodes.rpc.h"
+#include "node/line/allowance.h"
 #include "node/line/demand_wire.h"
 #include "node/line/view.h"
 #include "node/server/forward.h"
@@ -17,7 +18,9 @@ struct place {
     size_t words;        /* of core.wanted */
     struct node_id edge; /* through which it has last asked */
     bool knows_turn;
-    int64_t short_since_ms; /* since when it seems never to fit; LINE_NEVER: it may fit */
+    int64_t short_since_ms;   /* since when it seems never to fit; LINE_NEVER: it may fit */
+    struct line_demand *more; /* core.more */
+    struct allowance allowance;
     size_t packed_size;
     uint8_t packed[]; /* as in struct read_demand */
 };
@@ -26,6 +29,8 @@ struct acting {
     struct front *front;
     struct line line;
     struct view view;
+    struct view_refresh refresh;
+    struct occupancy *occupancy;
     int64_t wake_ms;
 };
 
@@ -43,6 +48,7 @@ static void place_destroy(struct place *p)
 {
     if (p != NULL) {
         free(p->core.wanted);
+        free(p->more);
         free(p);
     }
 }
@@ -63,12 +69,13 @@ static uint64_t random_id(void)
     return id;
 }
 
-struct acting *acting_create(struct front *f, int64_t now_ms)
+struct acting *acting_create(struct front *f, struct occupancy *occupancy, int64_t now_ms)
 {
     struct acting *a = calloc(1, sizeof *a);
 
     FLY_CHECK(a != NULL);
     a->front = f;
+    a->occupancy = occupancy;
     a->wake_ms = LINE_NEVER;
     line_open(&a->line, (uint32_t)random_id(), now_ms);
     return a;
@@ -84,6 +91,7 @@ void acting_destroy(struct acting *a)
         place_destroy(p);
     }
     view_clear(&a->view);
+    occupancy_clear(a->occupancy);
     free(a);
 }
 
@@ -103,11 +111,15 @@ static void size_set(const struct acting *a, struct place *p)
 
 static void decide(struct acting *a, int64_t now_ms)
 {
-    if (!view_update(&a->view, a->front, now_ms) && now_ms < a->line.due_ms) {
+    if (a->line.count > 0) {
+        occupancy_turn(a->occupancy, a->front, now_ms);
+    }
+    if (!view_update(&a->view, a->front, a->occupancy, now_ms) && now_ms < a->line.due_ms) {
         return;
     }
     for (struct place *p = next_place(a, NULL); p != NULL; p = next_place(a, p)) {
         size_set(a, p);
+        p->core.at_quota = allowance_is_used_up(&p->allowance, a->front, p->core.subject);
     }
     line_decide(&a->line, &a->view.core, now_ms);
     for (struct place *p = next_place(a, NULL); p != NULL; p = next_place(a, p)) {
@@ -159,9 +171,12 @@ void acting_turn(struct acting *a, struct owner_now now,
     }
     if (a->line.count == 0) {
         view_clear(&a->view);
+        occupancy_clear(a->occupancy);
         return;
     }
-    if (now.boot_ms >= a->line.due_ms || now.boot_ms >= view_deadline(&a->view, a->front)) {
+    occupancy_turn(a->occupancy, a->front, now.boot_ms);
+    if (now.boot_ms >= a->line.due_ms ||
+        now.boot_ms >= view_deadline(&a->view, a->front, a->occupancy)) {
         decide(a, now.boot_ms);
     }
     if (now.boot_ms < a->wake_ms) {
@@ -183,10 +198,12 @@ void acting_turn(struct acting *a, struct owner_now now,
 
 int64_t acting_deadline(const struct acting *a)
 {
-    return a->line.count == 0
-               ? INT64_MAX
-               : earlier_ms(earlier_ms(a->line.due_ms, a->line.expiry_ms),
-                            earlier_ms(a->wake_ms, view_deadline(&a->view, a->front)));
+    if (a->line.count == 0) {
+        return INT64_MAX;
+    }
+    return earlier_ms(earlier_ms(earlier_ms(a->line.due_ms, a->line.expiry_ms), a->wake_ms),
+                      earlier_ms(view_deadline(&a->view, a->front, a->occupancy),
+                                 occupancy_deadline(a->occupancy, a->front)));
 }
 
 /* --- Wait --- */
@@ -204,6 +221,23 @@ static bool read_ticket(const struct acting *a, const struct front_request *in, 
     return true;
 }
 
+/* A ticket binds neither the time of a demand nor its user's quota, so those may change. Returns
+ * whether they have. */
+static bool take_parts(struct place *p, const struct read_demand *read)
+{
+    bool has_changed = false;
+
+    for (uint32_t i = 0; i < read->part_count; i++) {
+        struct line_demand *part = i == 0 ? &p->core.demand : &p->more[i - 1];
+        if (memcmp((const uint8_t *)part, (const uint8_t *)&read->parts[i], sizeof *part) != 0) {
+            memcpy(part, &read->parts[i], sizeof *part);
+            p->core.layout = 0;
+            has_changed = true;
+        }
+    }
+    return has_changed;
+}
+
 static struct place *place_create(const struct front_request *in, const struct line_ticket *ticket,
                                   const struct read_demand *read)
 {
@@ -211,7 +245,14 @@ static struct place *place_create(const struct front_request *in, const struct l
 
     FLY_CHECK(p != NULL);
     p->core.ticket = *ticket;
-    memcpy(&p->core.demand, &read->demand, sizeof p->core.demand);
+    p->core.urgent = read->urgent;
+    p->core.senior_ms = (int64_t)(ticket->arrived_us / 1000);
+    p->core.more_count = read->part_count - 1;
+    if (p->core.more_count > 0) {
+        p->core.more = p->more = calloc(p->core.more_count, sizeof *p->more);
+        FLY_CHECK(p->more != NULL);
+    }
+    (void)take_parts(p, read);
     (void)fly_copy_string(p->core.subject, sizeof p->core.subject, in->user->subject);
     p->short_since_ms = LINE_NEVER;
     p->packed_size = read->packed_size;
@@ -239,6 +280,12 @@ static void refuse_entry(const struct front_request *in, enum line_admission adm
 
 static void refuse_impossible(struct rpc_call *call, const struct line_place *p)
 {
+    if (p->more_count > 0) {
+        front_refuse(call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_TOO_LARGE, false,
+                     "`flyrpc machines` shows each machine's size and labels",
+                     "the parts can never fit together, even on empty machines");
+        return;
+    }
     if (p->wanted_count == 0) {
         front_refuse(call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NO_MATCH, false,
                      "`flyrpc machines` shows each machine's size and labels",
@@ -259,6 +306,8 @@ static void describe(const struct acting *a, const struct front_request *in,
 
     line_ticket_format(&p->ticket, key_of(a), p->subject, out->ticket);
     reply->turn = p->turn;
+    reply->fixed_end = p->turn && p->fixed_end;
+    reply->at_quota = p->at_quota;
     reply->position = line_position(&a->line, p);
     reply->arrived_at_ms = (int64_t)(p->ticket.arrived_us / 1000);
     for (uint32_t i = 0; p->turn && i < p->candidate_count; i++) {
@@ -274,25 +323,43 @@ static void describe(const struct acting *a, const struct front_request *in,
     }
 }
 
-static void look(struct acting *a, const struct front_request *in, struct place *p,
-                 struct acting_answer *out)
+/* Returns whether the answer may change in a moment. */
+static bool look(struct acting *a, struct place *p, bool uses_turn, int64_t now_ms)
 {
-    if (a->line.count == 0 && in->now.boot_ms >= a->line.quiet_until_ms) {
+    if (a->line.count == 0 && now_ms >= a->line.quiet_until_ms && p->core.plan == NULL) {
         p->core.turn = true; /* the common case must not cost a copy of the catalog */
-    } else {
-        decide(a, in->now.boot_ms);
-        size_set(a, p);
-        out->pb.unsettled = line_look(&a->line, &a->view.core, &p->core, in->now.boot_ms);
+        return false;
     }
-    describe(a, in, &p->core, out);
+    decide(a, now_ms);
+    size_set(a, p);
+    if (uses_turn) {
+        line_use_turn(&a->line, &a->view.core, &p->core);
+    }
+    return line_look(&a->line, &a->view.core, &p->core, now_ms) ||
+           (!p->core.turn && occupancy_is_loading(a->occupancy));
+}
+
+static bool answer_look(struct acting *a, const struct front_request *in,
+                        const struct line_ticket *ticket, const struct read_demand *read,
+                        struct acting_answer *out)
+{
+    struct place *p = place_create(in, ticket, read);
+    const bool is_allowed = allowance_update(&p->allowance, a->front, in, read);
+
+    if (is_allowed) {
+        out->pb.unsettled = look(a, p, false, in->now.boot_ms);
+        p->core.turn = p->core.turn && in->now.boot_ms >= a->line.quiet_until_ms;
+        describe(a, in, &p->core, out);
+    }
+    place_destroy(p);
+    return is_allowed;
 }
 
 /* The catalog may lag behind a machine that was just added, so the verdict must last. Returns the
  * time until it counts, which is negative if the demand may fit. */
 static int64_t until_impossible_ms(const struct acting *a, struct place *p, int64_t now_ms)
 {
-    if (p->core.capacity >= demand_needs(&p->core.demand) ||
-        !view_is_complete(a->front, &p->core.demand)) {
+    if (p->core.can_ever_fit || !view_is_complete(a->front, &p->core.demand)) {
         p->short_since_ms = LINE_NEVER;
         return -1;
     }
@@ -310,6 +377,7 @@ static struct place *take_place(struct acting *a, const struct front_request *in
 
     if (p != NULL) {
         line_renew(&a->line, &p->core, now);
+        a->line.due_ms = take_parts(p, read) ? 0 : a->line.due_ms;
         return p;
     }
     p = place_create(in, ticket, read);
@@ -320,6 +388,23 @@ static struct place *take_place(struct acting *a, const struct front_request *in
         return NULL;
     }
     return p;
+}
+
+static void drop_place(struct acting *a, struct place *p)
+{
+    line_remove(&a->line, &p->core);
+    place_destroy(p);
+}
+
+static void begin_answer(struct acting_answer *out)
+{
+    fly__v1__node_wait_reply__init(&out->pb);
+    fly__v1__wait_reply__init(&out->reply);
+    out->pb.reply = &out->reply;
+    out->pb.plans = out->plan_pointers;
+    out->reply.ticket = out->ticket;
+    out->reply.candidates = out->candidates;
+    out->reply.machines = out->machines;
 }
 
 static bool answer_place(struct acting *a, const struct front_request *in, struct place *p,
@@ -336,8 +421,7 @@ static bool answer_place(struct acting *a, const struct front_request *in, struc
     const int64_t undecided_ms = until_impossible_ms(a, p, in->now.boot_ms);
     if (undecided_ms == 0) {
         refuse_impossible(in->call, &p->core);
-        line_remove(&a->line, &p->core);
-        place_destroy(p);
+        drop_place(a, p);
         return false;
     }
     out->pb.undecided_ms = undecided_ms > 0 ? (uint32_t)undecided_ms : 0;
@@ -367,24 +451,99 @@ bool acting_wait(struct acting *a, const struct front_request *in, const struct 
                      q->look ? "a look takes no ticket" : "this ticket belongs to another demand");
         return false;
     }
-    *out = (struct acting_answer){.pb = FLY__V1__NODE_WAIT_REPLY__INIT,
-                                  .reply = FLY__V1__WAIT_REPLY__INIT};
-    out->pb.reply = &out->reply;
-    out->reply.ticket = out->ticket;
-    out->reply.candidates = out->candidates;
-    out->reply.machines = out->machines;
+    begin_answer(out);
     if (q->look) {
-        struct place *newcomer = place_create(in, &ticket, &read);
-        look(a, in, newcomer, out);
-        place_destroy(newcomer);
-        return true;
+        return answer_look(a, in, &ticket, &read, out);
     }
     struct place *p = take_place(a, in, &ticket, &read, now);
     if (p == NULL) {
         return false;
     }
+    if (!allowance_update(&p->allowance, a->front, in, &read)) {
+        drop_place(a, p);
+        return false;
+    }
     p->edge = *edge;
     return answer_place(a, in, p, out);
+}
+
+/* --- launches --- */
+
+static void describe_plan(const struct acting *a, const struct line_place *p,
+                          struct acting_answer *out)
+{
+    char **names = out->planned;
+    const uint32_t *machine = p->plan->machines;
+
+    for (uint32_t i = 0; i <= p->more_count; i++) {
+        Fly__V1__PartPlan *plan = out->plan_pointers[out->pb.n_plans++] = &out->plans[i];
+        fly__v1__part_plan__init(plan);
+        plan->machines = names;
+        for (uint32_t k = 0; k < line_part(p, i)->count; k++) {
+            *names++ = a->view.machines[*machine++].machine.name;
+        }
+        for (uint32_t k = 0; k < p->plan->spare_counts[i]; k++) {
+            *names++ = a->view.machines[p->plan->spares[i][k]].machine.name;
+        }
+        plan->n_machines = (size_t)(names - plan->machines);
+    }
+}
+
+static void describe_lack(const struct acting *a, const struct line_place *p,
+                          struct acting_answer *out)
+{
+    out->pb.never_fits = !p->can_ever_fit && view_is_complete(a->front, &p->demand);
+    out->pb.lacking_part =
+        out->pb.never_fits ? line_impossible_part(&a->view.core, p) : p->lacking_part;
+    out->pb.never_matches = out->pb.never_fits;
+    for (size_t i = 0; i < a->view.core.count && out->pb.never_matches; i++) {
+        out->pb.never_matches =
+            demand_capacity(line_part(p, out->pb.lacking_part - 1), &a->view.machines[i]) == 0;
+    }
+}
+
+/* A ticket that has ended, or is for another demand, proves nothing. The launch is still answered,
+ * because its key may have a VM. */
+bool acting_judge(struct acting *a, const struct front_request *in, struct acting_answer *out)
+{
+    const Fly__V1__WaitRequest *q = in->message;
+    const Fly__V1__Demand *demand = q->demand;
+    const struct line_now now = {in->now.boot_ms, front_wall_ms(a->front, in->now)};
+    struct read_demand read;
+    struct line_ticket ticket;
+    struct line_plan plan;
+
+    if (!demand_read(a->front, in, demand, &read)) {
+        return false;
+    }
+    const bool has_ticket =
+        line_ticket_parse(demand->launch->ticket, key_of(a), in->user->subject, &ticket) &&
+        ticket.demand == read.digest &&
+        (line_find(&a->line, ticket.place) != NULL || line_honours(&a->line, &ticket, now));
+    if (!has_ticket) {
+        ticket = line_arrive(&a->line, random_id(), read.digest, now);
+    }
+    struct place *p = place_create(in, &ticket, &read);
+
+    p->core.plan = read.part_count > 1 ? &plan : NULL;
+    begin_answer(out);
+    out->pb.unsettled = look(a, p, !has_ticket && !demand->launch->newcomer, now.boot_ms);
+    /* An outdated plan would reserve the first parts in vain, and use up the key. */
+    if (p->core.plan != NULL &&
+        !view_catch_up(&a->refresh, a->front, now.boot_ms - q->wait_ms, now.boot_ms)) {
+        out->pb.unsettled = true;
+    }
+    describe(a, in, &p->core, out);
+    if (!has_ticket && p->core.ticket.place == ticket.place) {
+        out->reply.arrived_at_ms = 0; /* it has not waited */
+    }
+    if (p->core.lacking_part != 0) {
+        describe_lack(a, &p->core, out);
+    } else if (p->core.turn && p->core.plan != NULL) {
+        describe_plan(a, &p->core, out);
+    }
+    place_destroy(p);
+    return true;
 }
 
 /* --- Leave and List --- */
@@ -410,6 +569,7 @@ static void describe_waiter(const struct acting *a, struct place *p, Fly__V1__Wa
     out->arrived_at_ms = (int64_t)(p->core.ticket.arrived_us / 1000);
     out->position = line_position(&a->line, &p->core);
     out->turn = p->core.turn;
+    out->at_quota = p->core.at_quota;
 }
 
 void acting_list(struct acting *a, const struct front_request *in)
@@ -419,25 +579,25 @@ void acting_list(struct acting *a, const struct front_request *in)
     Fly__V1__ListWaitersReply reply = FLY__V1__LIST_WAITERS_REPLY__INIT;
     Fly__V1__Waiter waiters[LIST_PAGE_MAX];
     Fly__V1__Waiter *pointers[LIST_PAGE_MAX];
-    uint64_t last_us = 0;
+    uint64_t last_rank = 0;
 
     if (a->line.count > 0) {
         decide(a, in->now.boot_ms);
     }
     for (struct place *p = next_place(a, NULL); p != NULL && reply.next == 0;
          p = next_place(a, p)) {
-        if (p->core.ticket.arrived_us <= q->after ||
+        if (line_rank(&p->core) <= q->after ||
             (!sees_all && strcmp(p->core.subject, in->user->subject) != 0)) {
             continue;
         }
         if (reply.n_waiters == LIST_PAGE_MAX) {
-            reply.next = last_us;
+            reply.next = last_rank;
             continue;
         }
         describe_waiter(a, p, &waiters[reply.n_waiters]);
         pointers[reply.n_waiters] = &waiters[reply.n_waiters];
         reply.n_waiters++;
-        last_us = p->core.ticket.arrived_us;
+        last_rank = line_rank(&p->core);
     }
     reply.waiters = pointers;
     reply.node = (char *)a->front->config.node_name;

@@ -9,6 +9,7 @@
 
 #include "fly/v1/line_nodes.pb-c.h"
 #include "node/line/core/line.h"
+#include "node/line/occupancy.h"
 #include "node/server/handler.h"
 
 enum { LINE_MACHINES_SHOWN = 8 };
@@ -22,15 +23,21 @@ struct acting_answer {
     char ticket[LINE_TICKET_TEXT_SIZE];
     char *candidates[REGION_LIST_MAX];
     char *machines[LINE_MACHINES_SHOWN];
+    Fly__V1__PartPlan plans[FLY_PARTS_MAX];
+    Fly__V1__PartPlan *plan_pointers[FLY_PARTS_MAX];
+    char *planned[FLY_PARTS_VMS_MAX + FLY_PARTS_MAX * REGION_LIST_MAX];
 };
 
-struct acting *acting_create(struct front *f, int64_t now_ms);
+struct acting *acting_create(struct front *f, struct occupancy *occupancy, int64_t now_ms);
 /* NULL is fine. */
 void acting_destroy(struct acting *a);
 
 /* `edge` holds the user's call. False: `in->call` has been refused. */
 bool acting_wait(struct acting *a, const struct front_request *in, const struct node_id *edge,
                  struct acting_answer *out);
+/* Judges a launch that an edge is about to make. The request is a look, whose `wait_ms` says since
+ * when the edge has been asking. False: as above. */
+bool acting_judge(struct acting *a, const struct front_request *in, struct acting_answer *out);
 /* These two answer the call. */
 void acting_leave(struct acting *a, const struct front_request *in);
 void acting_list(struct acting *a, const struct front_request *in);

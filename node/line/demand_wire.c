@@ -2,9 +2,12 @@
 
 #include <string.h>
 
+#include "node/admin/front_settings.h"
 #include "node/admin/row_status.h"
 #include "node/line/core/ticket.h"
 #include "node/placement/core/together.h"
+#include "node/placement/front_line.h"
+#include "node/placement/front_parts.h"
 #include "node/placement/front_size.h"
 #include "node/placement/front_terms.h"
 #include "node/placement/launch.h"
@@ -86,12 +89,13 @@ static bool check_texts(struct rpc_call *call, const Fly__V1__LaunchRequest *q)
                         "._=/:-, and at most 63 characters in total");
 }
 
-static bool read_vms(struct rpc_call *call, const Fly__V1__Demand *message, struct line_demand *d)
+static bool read_vms(struct rpc_call *call, const Fly__V1__Demand *message,
+                     const Fly__V1__LaunchPart *part, struct line_demand *d)
 {
-    const Fly__V1__LaunchRequest *q = message->launch;
+    const Fly__V1__LaunchRequest *q = part->launch;
     struct launch_spec size = {.cancel = false};
 
-    if (message->count > TOGETHER_MAX) {
+    if (part->count > TOGETHER_MAX) {
         return refuse(call, "count is limited to 1000");
     }
     if ((uint32_t)q->packing > FLY__V1__PACKING__PACKING_BINPACK) {
@@ -113,66 +117,124 @@ static bool read_vms(struct rpc_call *call, const Fly__V1__Demand *message, stru
     d->spec.runs = message->program;
     d->spec.packing = (enum vm_packing)q->packing;
     (void)fly_copy_string(d->arch, sizeof d->arch, q->arch);
-    d->count = message->count > 0 ? message->count : 1;
+    d->count = part->count > 0 ? part->count : 1;
+    d->reserves = front_line_applies(message);
+    /* Only the edge's question before a launch can fix an end. */
+    d->ttl_s = d->reserves ? message->launch->ttl_s : 0;
     d->partial = message->partial;
     d->one_each = front_launch_avoids_itself(q->labels, q->not_with);
     return true;
 }
 
 /* The key and the lifetime stay out, because other users may see the result. */
+static void show(const Fly__V1__LaunchRequest *q, struct line_demand *d,
+                 Fly__V1__LaunchRequest *out)
+{
+    fly__v1__launch_request__init(out);
+    out->region = q->region;
+    out->cores = q->cores;
+    out->memory_bytes = q->memory_bytes;
+    RESERVATION_SET(out, RESERVATION_OF(q));
+    out->whole_machine = q->whole_machine;
+    out->devices = q->devices;
+    out->arch = q->arch;
+    out->packing = q->packing;
+    out->not_with = q->not_with;
+    out->candidates = q->candidates;
+    out->n_candidates = q->n_candidates;
+    out->where = d->where;
+    out->urgent = q->urgent;
+}
+
+static Fly__V1__LaunchPart part_of(const Fly__V1__Demand *message, uint32_t index)
+{
+    Fly__V1__LaunchPart first = FLY__V1__LAUNCH_PART__INIT;
+
+    first.launch = message->launch;
+    first.count = message->count;
+    return index == 0 ? first : *message->more_parts[index - 1];
+}
+
 static bool pack(const struct front *f, struct rpc_call *call, const Fly__V1__Demand *message,
                  struct read_demand *out)
 {
-    const Fly__V1__LaunchRequest *q = message->launch;
-    Fly__V1__LaunchRequest launch = FLY__V1__LAUNCH_REQUEST__INIT;
+    Fly__V1__LaunchRequest launches[FLY_PARTS_MAX];
+    Fly__V1__LaunchPart parts[FLY_PARTS_MAX];
+    Fly__V1__LaunchPart *pointers[FLY_PARTS_MAX];
     Fly__V1__Demand demand = FLY__V1__DEMAND__INIT;
 
-    launch.region = q->region;
-    launch.cores = q->cores;
-    launch.memory_bytes = q->memory_bytes;
-    RESERVATION_SET(&launch, RESERVATION_OF(q));
-    launch.whole_machine = q->whole_machine;
-    launch.devices = q->devices;
-    launch.arch = q->arch;
-    launch.packing = q->packing;
-    launch.not_with = q->not_with;
-    launch.candidates = q->candidates;
-    launch.n_candidates = q->n_candidates;
-    launch.where = out->demand.where;
-    demand.launch = &launch;
-    demand.count = out->demand.count;
+    for (uint32_t i = 0; i < out->part_count; i++) {
+        show(part_of(message, i).launch, &out->parts[i], &launches[i]);
+        fly__v1__launch_part__init(&parts[i]);
+        parts[i].launch = &launches[i];
+        parts[i].count = out->parts[i].count;
+        pointers[i] = &parts[i];
+    }
+    demand.launch = &launches[0];
+    demand.count = out->parts[0].count;
     demand.partial = message->partial;
     demand.program = message->program;
-    if (fly__v1__demand__get_packed_size(&demand) + 2 * (size_t)(FLY_NAME_SIZE + FLY_LABELS_SIZE) >
-        sizeof out->packed) {
+    demand.more_parts = pointers + 1;
+    demand.n_more_parts = out->part_count - 1;
+    if (fly__v1__demand__get_packed_size(&demand) +
+            2 * (size_t)(FLY_NAME_SIZE + FLY_LABELS_SIZE) * out->part_count >
+        sizeof out->packed / FLY_PARTS_MAX * out->part_count) {
         return refuse(call, "the demand is too long");
     }
     out->digest = line_ticket_digest(
         f->config.keys->env_key,
         (struct fly_bytes){out->packed, fly__v1__demand__pack(&demand, out->packed)});
-    launch.name = q->name;
-    launch.labels = q->labels;
+    for (uint32_t i = 0; i < out->part_count; i++) {
+        launches[i].name = part_of(message, i).launch->name;
+        launches[i].labels = part_of(message, i).launch->labels;
+    }
     out->packed_size = fly__v1__demand__pack(&demand, out->packed);
     return true;
+}
+
+static bool read_part(struct front *f, const struct front_request *in,
+                      const Fly__V1__Demand *message, uint32_t index, struct read_demand *out)
+{
+    const Fly__V1__LaunchPart part = part_of(message, index);
+    struct line_demand *d = &out->parts[index];
+    char where[FLY_WHERE_SIZE];
+
+    memset(d, 0, sizeof *d);
+    if (!check_texts(in->call, part.launch) || !read_vms(in->call, message, &part, d) ||
+        !front_take_where(in->call, part.launch->where, where)) {
+        return false;
+    }
+    (void)fly_copy_string(d->where, sizeof d->where, where);
+    if (out->has_quota && d->spec.whole) {
+        const struct quota_use nothing = quota_nothing(&out->quota);
+        d->largest = quota_largest(&out->quota, &nothing);
+    }
+    return read_candidates(f, in->call, part.launch, d) &&
+           read_regions(f, in, part.launch->region, d);
 }
 
 bool demand_read(struct front *f, const struct front_request *in, const Fly__V1__Demand *message,
                  struct read_demand *out)
 {
-    struct line_demand *d = &out->demand;
-    char where[FLY_WHERE_SIZE];
-
-    memset(d, 0, sizeof *d);
     if (message == NULL || message->launch == NULL) {
         return refuse(in->call, "the field `demand.launch` is missing");
     }
+    const bool is_for_other =
+        message->launch->owner[0] != '\0' && (in->user->scopes & TOKEN_SCOPE_ADMIN) != 0;
+
     if (!front_scope(f, in->call, in->user,
                      TOKEN_SCOPE_LAUNCH | (message->program ? TOKEN_SCOPE_RUN : 0), in->now) ||
-        !check_texts(in->call, message->launch) || !read_vms(in->call, message, d) ||
-        !front_take_where(in->call, message->launch->where, where)) {
+        !front_line_check_urgent(f, in, message->launch) ||
+        !front_parts_check(f, in->call, message)) {
         return false;
     }
-    (void)fly_copy_string(d->where, sizeof d->where, where);
-    return read_candidates(f, in->call, message->launch, d) &&
-           read_regions(f, in, message->launch->region, d) && pack(f, in->call, message, out);
+    out->part_count = 1 + (uint32_t)message->n_more_parts;
+    out->urgent = message->launch->urgent;
+    out->has_quota = !is_for_other && front_quota_of(f, in->user->subject, &out->quota);
+    for (uint32_t i = 0; i < out->part_count; i++) {
+        if (!read_part(f, in, message, i, out)) {
+            return false;
+        }
+    }
+    return pack(f, in->call, message, out);
 }

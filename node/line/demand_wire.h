@@ -5,11 +5,16 @@
 #include "fly/v1/line.pb-c.h"
 #include "node/line/core/demand.h"
 #include "node/server/handler.h"
+#include "proto/model/quota/quota.h"
 
-enum { DEMAND_PACKED_MAX = 1536 };
+enum { DEMAND_PACKED_MAX = 1536 * FLY_PARTS_MAX };
 
 struct read_demand {
-    struct line_demand demand;
+    struct line_demand parts[FLY_PARTS_MAX];
+    uint32_t part_count;
+    bool urgent;
+    bool has_quota;
+    struct quota quota;
     uint64_t digest; /* for its ticket */
     /* A fly.v1.Demand with only the fields that the list of waiters shows. */
     uint8_t packed[DEMAND_PACKED_MAX];

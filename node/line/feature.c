@@ -3,6 +3,7 @@
 #include "fly/v1/line_nodes.rpc.h"
 #include "node/line/acting.h"
 #include "node/line/feature_state.h"
+#include "node/line/launches.h"
 #include "node/line/waits.h"
 #include "node/server/forward.h"
 
@@ -41,7 +42,7 @@ static void follow_directory(struct front *f, int64_t now_ms)
         return;
     }
     acting_destroy(s->acting);
-    s->acting = is_here ? acting_create(f, now_ms) : NULL;
+    s->acting = is_here ? acting_create(f, &s->occupancy, now_ms) : NULL;
     s->location = is_here ? LINE_HERE : m != NULL ? LINE_ELSEWHERE : LINE_NOWHERE;
     if (s->location == LINE_ELSEWHERE) {
         s->acting_id = m->credential.id;
@@ -55,6 +56,12 @@ static void serve_wait(struct front *f, const struct front_request *in)
 {
     follow_directory(f, in->now.boot_ms);
     waits_begin(f, in);
+}
+
+static void ask_for_launch(struct front *f, struct line_question *question, struct owner_now now)
+{
+    follow_directory(f, now.boot_ms);
+    launches_begin(f, question, now);
 }
 
 static void relay(struct front *f, struct rpc_call *call, const struct rpc_reply *reply)
@@ -128,7 +135,8 @@ static void serve_forwarded_wait(struct front *f, const struct front_request *fo
     struct acting_answer answer;
 
     if (unwrap(f, &in, q->request, q->token_hash, WAITER_SCOPES) &&
-        acting_wait(line_state(f)->acting, &in, &edge->node.id, &answer)) {
+        (q->launching ? acting_judge(line_state(f)->acting, &in, &answer)
+                      : acting_wait(line_state(f)->acting, &in, &edge->node.id, &answer))) {
         links_want(f->config.links, &edge->node.id, in.now.boot_ms); /* to wake it */
         rpc_call_reply(in.call, &answer.pb.base);
     }
@@ -183,6 +191,9 @@ static void create(struct front *f)
 {
     fly_list_init(&line_state(f)->waits);
     line_state(f)->waits_due_ms = INT64_MAX;
+    fly_list_init(&line_state(f)->launches);
+    line_state(f)->launches_due_ms = INT64_MAX;
+    front_line_attach(f, ask_for_launch);
 }
 
 static void turn(struct front *f, struct owner_now now)
@@ -192,13 +203,15 @@ static void turn(struct front *f, struct owner_now now)
         acting_turn(line_state(f)->acting, now, waits_wake);
     }
     waits_turn(f, now);
+    launches_turn(f, now);
 }
 
 static int64_t deadline(const struct front *f)
 {
     const struct line_state *s = line_state(f);
 
-    return earlier_ms(s->waits_due_ms, s->acting != NULL ? acting_deadline(s->acting) : INT64_MAX);
+    return earlier_ms(earlier_ms(s->waits_due_ms, s->launches_due_ms),
+                      s->acting != NULL ? acting_deadline(s->acting) : INT64_MAX);
 }
 
 static void stop(struct front *f)
@@ -206,6 +219,7 @@ static void stop(struct front *f)
     struct line_state *s = line_state(f);
 
     waits_stop(f);
+    launches_stop(f);
     acting_destroy(s->acting);
     s->acting = NULL;
     s->location = LINE_NOWHERE;

@@ -2,6 +2,7 @@
 #ifndef FLY_NODE_LINE_FEATURE_STATE_H
 #define FLY_NODE_LINE_FEATURE_STATE_H
 
+#include "node/line/occupancy.h"
 #include "node/server/handler.h"
 
 struct line_state {
@@ -11,6 +12,7 @@ struct line_state {
     struct acting *acting;    /* LINE_HERE */
     uint64_t directory_updates;
     bool was_in_minority;
+    struct occupancy occupancy; /* of `acting`, which its calls may outlive */
 
     /* waits.c */
     struct fly_list waits;
@@ -18,6 +20,12 @@ struct line_state {
     uint32_t asking_count;
     uint64_t last_wait_id;
     int64_t waits_due_ms;
+
+    /* launches.c */
+    struct fly_list launches;
+    uint32_t launch_count;
+    uint32_t launches_asking;
+    int64_t launches_due_ms;
 };
 
 extern const struct feature line_feature;

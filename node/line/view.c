@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "node/admin/row_status.h"
+#include "node/server/version_gate.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/model/machine_labels.h"
@@ -12,6 +13,7 @@ enum {
     AGE_MAX_MS = 1000, /* no event tells of a host's memory, or of a withheld machine */
     PAUSE_MIN_MS = 2,
     PAUSE_FACTOR = 20,
+    REFRESH_MAX_MS = 300, /* a silent owner is not awaited for longer */
 };
 
 struct view_host {
@@ -39,9 +41,9 @@ static uint64_t mix_text(uint64_t hash, const char *text)
 }
 
 /* Every change of a machine is an event of its slice. */
-static uint64_t stamp_of(const struct front *f)
+static uint64_t stamp_of(const struct front *f, const struct occupancy *o)
 {
-    uint64_t stamp = mix(1, catalog_version(f->config.catalog));
+    uint64_t stamp = mix(mix(1, o->version), catalog_version(f->config.catalog));
 
     for (uint32_t i = 0; i < streams_count(f->config.streams); i++) {
         const struct stream *st = streams_at(f->config.streams, i);
@@ -54,9 +56,9 @@ static uint64_t stamp_of(const struct front *f)
     return stamp;
 }
 
-int64_t view_deadline(const struct view *v, const struct front *f)
+int64_t view_deadline(const struct view *v, const struct front *f, const struct occupancy *o)
 {
-    return v->copied_ms + (v->stamp != stamp_of(f) ? v->pause_ms : AGE_MAX_MS + v->pause_ms);
+    return v->copied_ms + (v->stamp != stamp_of(f, o) ? v->pause_ms : AGE_MAX_MS + v->pause_ms);
 }
 
 /* NULL: no host has reported for the slice. */
@@ -113,7 +115,7 @@ static void add_machine(struct view *v, const struct line_machine *m)
 }
 
 static void copy_slice(struct view *v, const struct front *f, uint32_t slice,
-                       const struct catalog_host *host)
+                       const struct catalog_host *host, const struct slice_occupancy *occupancy)
 {
     const struct catalog *c = f->config.catalog;
     const bool reachable = catalog_slice_reachable(c, slice);
@@ -126,15 +128,17 @@ static void copy_slice(struct view *v, const struct front *f, uint32_t slice,
         }
         m.host = host != NULL && strcmp(host->name, m.machine.name) == 0 ? host : NULL;
         m.closed = !reachable || m.machine.cordoned || m.machine.withheld ||
+                   machine_care_state(m.machine.care) == CARE_DOWN ||
                    (m.host == NULL && catalog_region_offline(region));
         m.region_open = region != NULL && catalog_region_open(region);
+        occupancy_describe(occupancy, &m);
         add_machine(v, &m);
     }
 }
 
-bool view_update(struct view *v, const struct front *f, int64_t now_ms)
+bool view_update(struct view *v, const struct front *f, const struct occupancy *o, int64_t now_ms)
 {
-    const uint64_t stamp = stamp_of(f);
+    const uint64_t stamp = stamp_of(f, o);
     uint32_t slices[STREAMS_MAX];
 
     if (v->core.layout != 0 && v->stamp == stamp && now_ms < v->copied_ms + AGE_MAX_MS) {
@@ -152,13 +156,18 @@ bool view_update(struct view *v, const struct front *f, int64_t now_ms)
     v->core.count = 0;
     v->core.layout = 1;
     for (uint32_t i = 0; i < count; i++) {
-        copy_slice(v, f, slices[i], copy_host(f, slices[i], &v->hosts[i]));
+        copy_slice(v, f, slices[i], copy_host(f, slices[i], &v->hosts[i]),
+                   occupancy_of(o, slices[i]));
     }
     v->core.layout |= 1;
     v->core.machines = v->machines;
-    v->core.claimed =
-        reallocarray(v->core.claimed, line_set_words(v->core.count), sizeof *v->core.claimed);
-    FLY_CHECK(v->core.claimed != NULL);
+    v->core.clock_ms = f->config.directory->clock_ms;
+    v->core.fixes_ends = front_allows(f, CHANGE_LINE_RULES);
+    v->core.sets =
+        reallocarray(v->core.sets, LINE_SETS * line_set_words(v->core.count), sizeof *v->core.sets);
+    v->core.needed_ms =
+        reallocarray(v->core.needed_ms, v->core.count + 1, sizeof *v->core.needed_ms);
+    FLY_CHECK(v->core.sets != NULL && v->core.needed_ms != NULL);
     v->stamp = stamp;
     v->copied_ms = now_ms;
     v->pause_ms = PAUSE_MIN_MS + PAUSE_FACTOR * (fly_clock_boot_ms() - start_ms);
@@ -169,7 +178,8 @@ void view_clear(struct view *v)
 {
     free(v->machines);
     free(v->hosts);
-    free(v->core.claimed);
+    free(v->core.sets);
+    free(v->core.needed_ms);
     *v = (struct view){.machines = NULL};
 }
 
@@ -216,4 +226,29 @@ bool view_is_complete(const struct front *f, const struct line_demand *d)
 
     return !row_status_explain_waiting(f, (struct row_query){.where = d->where}, &waits) &&
            are_all_peers_heard(f) && (!d->spec.runs || have_all_hosts_reported(f));
+}
+
+static bool are_streams_fresh(const struct front *f)
+{
+    for (uint32_t i = 0; i < streams_count(f->config.streams); i++) {
+        const struct stream *st = streams_at(f->config.streams, i);
+        if (catalog_slice_reachable(f->config.catalog, st->tag) &&
+            !streams_is_fresh(f->config.streams, st)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool view_catch_up(struct view_refresh *r, const struct front *f, int64_t since_ms, int64_t now_ms)
+{
+    if (now_ms < r->began_ms + REFRESH_MAX_MS && !are_streams_fresh(f)) {
+        return false;
+    }
+    if (r->began_ms >= since_ms) {
+        return true;
+    }
+    r->began_ms = now_ms;
+    streams_refresh(f->config.streams);
+    return are_streams_fresh(f);
 }

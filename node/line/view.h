@@ -3,6 +3,7 @@
 #define FLY_NODE_LINE_VIEW_H
 
 #include "node/line/core/line.h"
+#include "node/line/occupancy.h"
 #include "node/server/handler.h"
 
 /* All zero: empty. */
@@ -18,13 +19,21 @@ struct view {
 };
 
 /* When the next copy is due, on the boot clock. */
-int64_t view_deadline(const struct view *v, const struct front *f);
-/* Copies the catalog unless the copy is current. Its labels stay valid until the catalog changes.
- * Returns whether it has copied. */
-bool view_update(struct view *v, const struct front *f, int64_t now_ms);
+int64_t view_deadline(const struct view *v, const struct front *f, const struct occupancy *o);
+/* Copies the catalog unless the copy is current. Its labels and holdings stay valid until their
+ * source changes. Returns whether it has copied. */
+bool view_update(struct view *v, const struct front *f, const struct occupancy *o, int64_t now_ms);
 void view_clear(struct view *v);
 /* Whether the catalog has every machine that the demand could get. An absent peer may return with
  * more, and a row may be waiting to be added. */
 bool view_is_complete(const struct front *f, const struct line_demand *d);
+
+/* A round of questions to the owners about their latest events. All zero: there has been none. */
+struct view_refresh {
+    int64_t began_ms;
+};
+
+/* Whether the catalog has what the owners had committed at `since_ms`. If not, this asks them. */
+bool view_catch_up(struct view_refresh *r, const struct front *f, int64_t since_ms, int64_t now_ms);
 
 #endif

@@ -3,11 +3,13 @@
 #define FLY_NODE_PLACEMENT_FEATURE_STATE_H
 
 #include "node/placement/core/sweep.h"
+#include "node/placement/front_line.h"
 #include "node/server/feature.h"
 #include "proto/base/list.h"
 
 struct placement_state {
     const struct launch_parts *parts;
+    front_line_ask *ask_line; /* NULL: this node has no line */
     struct launch_slot *launches;
     struct fly_list running;
     struct fly_list free_launches;

@@ -3,12 +3,14 @@
  * calls go to owners, its end becomes the answer.
  */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "fly/v1/edge.rpc.h"
 #include "node/placement/core/together.h"
 #include "node/placement/feature_state.h"
 #include "node/placement/front_key.h"
+#include "node/placement/front_line.h"
 #include "node/placement/front_named.h"
 #include "node/placement/front_obstacles.h"
 #include "node/placement/front_quota.h"
@@ -37,7 +39,6 @@ static void refuse_invalid(struct rpc_call *call, const char *what, const char *
                  "%s", what);
 }
 
-/* How many VMs a LaunchMany wants; 0: it is another method. */
 static void refuse_in_dispute(struct rpc_call *call)
 {
     struct refusal r;
@@ -47,11 +48,12 @@ static void refuse_in_dispute(struct rpc_call *call)
     refusal_send(call, &r);
 }
 
+/* How many VMs the first part of a LaunchMany wants; 0: it is another method. */
 static uint32_t count_of(const struct rpc_call *call)
 {
-    return rpc_call_method(call) == &rpc_edge_launch_many
-               ? ((const Fly__V1__RunRequest *)rpc_call_request(call))->count
-               : 0;
+    const Fly__V1__RunRequest *q = (const Fly__V1__RunRequest *)rpc_call_request(call);
+
+    return rpc_call_method(call) != &rpc_edge_launch_many ? 0 : q->count > 0 ? q->count : 1;
 }
 
 static void reply_vm(struct front *f, struct launch_slot *slot)
@@ -191,12 +193,14 @@ static void begin(struct front *f, struct rpc_call *call, struct launch_spec *sp
                   struct front_quota *quota, struct owner_now now)
 {
     if (!spec->keyless && !key_minted(&spec->key) && key_home_require(f, call) == 0) {
+        free(spec->parts);
         front_quota_over(quota);
         return;
     }
     struct launch_slot *slot = launch_slot_take(f);
     if (slot == NULL) {
         front_refuse_overloaded(call, "launches");
+        free(spec->parts);
         front_quota_over(quota);
         return;
     }
@@ -356,15 +360,19 @@ void front_launch_choose(struct front *f, struct launch_spec *spec)
 
 void front_launch(struct front *f, const struct front_request *in)
 {
-    const Fly__V1__LaunchRequest *q =
-        count_of(in->call) != 0 ? ((const Fly__V1__RunRequest *)rpc_call_request(in->call))->launch
-                                : (const Fly__V1__LaunchRequest *)rpc_call_request(in->call);
-    struct launch_spec spec = {.cancel = false};
+    Fly__V1__Demand demand = FLY__V1__DEMAND__INIT;
 
-    if (front_launch_read(f, in->call, q, &spec)) {
-        front_launch_choose(f, &spec);
-        front_launch_begin(f, in->call, &spec, in->now);
+    if (count_of(in->call) != 0) {
+        const Fly__V1__RunRequest *q = (const Fly__V1__RunRequest *)rpc_call_request(in->call);
+        demand.launch = q->launch;
+        demand.count = q->count;
+        demand.partial = q->partial;
+        demand.more_parts = q->more_parts;
+        demand.n_more_parts = q->n_more_parts;
+    } else {
+        demand.launch = (Fly__V1__LaunchRequest *)(uintptr_t)rpc_call_request(in->call);
     }
+    front_line_launch(f, in, &demand);
 }
 
 void front_cancel_key(struct front *f, const struct front_request *in)

@@ -11,7 +11,6 @@
 #include <string.h>
 
 #include "node/admin/row_status.h"
-#include "node/placement/front_obstacles.h"
 #include "node/placement/launch.h"
 #include "node/server/absence.h"
 #include "proto/model/machine_labels.h"
@@ -55,6 +54,43 @@ static bool check_region(struct rpc_call *call, const struct launch_spec *spec,
            (listed || refuse(call, message));
 }
 
+static struct launch_region entry_of(uint32_t slice, const struct catalog_machine *machine)
+{
+    struct launch_region entry = {.candidates = {slice}, .candidate_count = 1};
+
+    memcpy(entry.code, machine->region, sizeof entry.code);
+    memcpy(entry.machine, machine->name, sizeof entry.machine);
+    return entry;
+}
+
+static void replace_regions(const struct launch_region named[static REGION_LIST_MAX],
+                            uint32_t count, struct launch_spec *spec)
+{
+    memcpy(spec->regions, named, sizeof spec->regions);
+    spec->region_count = count;
+    spec->any = false;
+    spec->packing = PACKING_NONE;
+}
+
+bool front_named_confine(const struct front *f, const char *const *names, size_t name_count,
+                         struct launch_spec *spec)
+{
+    struct launch_region named[REGION_LIST_MAX] = {0};
+    uint32_t count = 0;
+
+    for (size_t i = 0; i < name_count && count < REGION_LIST_MAX; i++) {
+        struct catalog_machine machine;
+        const uint32_t slice = catalog_machine_lookup(f->config.catalog, names[i], &machine);
+        if (slice != 0) {
+            named[count++] = entry_of(slice, &machine);
+        }
+    }
+    if (count > 0) {
+        replace_regions(named, count, spec);
+    }
+    return count > 0;
+}
+
 /* Replaces the spec's regions. False: refused here. */
 static bool take_candidates(const struct front *f, struct rpc_call *call,
                             const Fly__V1__LaunchRequest *q, struct launch_spec *spec)
@@ -76,15 +112,9 @@ static bool take_candidates(const struct front *f, struct rpc_call *call,
         if (!check_region(call, spec, &machine)) {
             return false;
         }
-        struct launch_region *entry = &named[count++];
-        memcpy(entry->code, machine.region, sizeof entry->code);
-        memcpy(entry->machine, machine.name, sizeof entry->machine);
-        entry->candidates[entry->candidate_count++] = slice;
+        named[count++] = entry_of(slice, &machine);
     }
-    memcpy(spec->regions, named, sizeof named);
-    spec->region_count = count;
-    spec->any = false;
-    spec->packing = PACKING_NONE;
+    replace_regions(named, count, spec);
     return true;
 }
 
@@ -250,9 +280,7 @@ void front_named_explain(const struct front *f, const struct launch *l, struct r
     }
     if (vm_terms_given(&l->spec.terms)) {
         refusal_set(r, codes[best].status, codes[best].reason, best < PROSPECT_NEVER,
-                    best == PROSPECT_FULL ? OBSTACLES_WAIT_HINT
-                                          : "`flyrpc machines` shows the other machines",
-                    "%s", list);
+                    "`flyrpc machines` shows the other machines", "%s", list);
         return;
     }
     refusal_set(r, codes[best].status, codes[best].reason, best < PROSPECT_NEVER,

@@ -80,7 +80,8 @@ static bool has_obstacles(const struct launch_spec *spec, const struct refusal *
 {
     const bool is_cordoned = r->reason == FLY__V1__REASON__REASON_CORDONED;
 
-    if (spec->only_existing || spec->offline || r->settled || workload_given(&spec->workload)) {
+    if (spec->only_existing || spec->ahead > 0 || spec->offline || r->settled ||
+        workload_given(&spec->workload)) {
         return false;
     }
     return is_cordoned ||

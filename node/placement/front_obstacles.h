@@ -9,9 +9,6 @@
 #include "node/placement/core/launch.h"
 #include "node/server/handler.h"
 
-/* The hint for a reservation whose machines are taken. A client names its own way to wait. */
-#define OBSTACLES_WAIT_HINT "wait in the line until a machine is free"
-
 /* Ends the call with the refusal and the tags of the launch's regions, now or once the owners have
  * named the holders. Copies what it needs. */
 void front_obstacles_refuse(struct front *f, struct rpc_call *call, const struct launch_spec *spec,

@@ -7,6 +7,7 @@
 #include "node/admin/front_settings.h"
 #include "node/admin/front_uses.h"
 #include "node/placement/feature_state.h"
+#include "node/placement/front_parts.h"
 #include "node/placement/front_where.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"
@@ -72,6 +73,7 @@ bool front_quota_holds(struct front *f, struct rpc_call *call, const struct laun
     }
     if (placement_state(f)->quota_waiting == FRONT_LAUNCHES_MAX) {
         front_refuse_overloaded(call, "launches");
+        free(spec->parts);
         return true;
     }
     struct waiting *w = malloc(sizeof *w);
@@ -119,31 +121,52 @@ static bool is_partial(struct rpc_call *call, const struct launch_spec *spec)
     return spec->together != 0 && ((const Fly__V1__RunRequest *)rpc_call_request(call))->partial;
 }
 
+/* Adds one VM of the launch, or all VMs of its parts. Returns whether any is a whole machine. */
+static bool add_unit(struct quota_use *sum, const struct launch_spec *spec)
+{
+    bool has_whole = spec->terms.whole;
+
+    if (spec->parts == NULL) {
+        add_vms(sum, spec, 1);
+    }
+    for (uint32_t i = 0; spec->parts != NULL && i < spec->parts->count; i++) {
+        add_vms(sum, &spec->parts->parts[i].spec, spec->parts->parts[i].count);
+        has_whole = has_whole || spec->parts->parts[i].spec.terms.whole;
+    }
+    return has_whole;
+}
+
 /* False: it does not fit beside those before it, and waits for what comes of them. */
 static bool allow(struct front_quota *q, struct waiting *w)
 {
     struct launch_spec *spec = &w->spec;
-    const uint32_t wanted = count_of(spec);
+    const uint32_t wanted = spec->parts != NULL ? 1 : count_of(spec);
     const bool sizes_count = quota_limits_sizes(&q->quota);
     struct quota_use each = quota_nothing(&q->quota);
-
-    add_vms(&each, spec, 1);
+    const bool has_whole = add_unit(&each, spec);
     const uint32_t count = quota_fitting(&q->quota, &q->used, &each, wanted);
-    if (q->gave && (count < wanted || (sizes_count && (spec->terms.whole || q->gave_whole)))) {
+
+    if (q->gave && (count < wanted || (sizes_count && (has_whole || q->gave_whole)))) {
         return false;
     }
     spec->too_long = is_too_long(&q->quota, spec);
     spec->uncounted = (sizes_count || q->quota.max.vms != 0) && front_uses_undecided(&q->uses);
     spec->max_ttl_s = workload_given(&spec->workload) ? 0 : q->quota.ttl_s;
-    if (spec->terms.whole) {
+    if (has_whole && spec->parts == NULL) {
         spec->largest = quota_largest(&q->quota, &q->used);
     }
     const bool fits = count == wanted || is_partial(w->call, spec);
+    const uint32_t units = fits && !spec->too_long && !spec->uncounted ? count : 0;
+    for (uint32_t i = 0; i < units; i++) {
+        (void)quota_add(&q->used, &each);
+    }
+    if (has_whole && spec->parts != NULL) { /* beside the shares of its other parts */
+        spec->largest = quota_largest(&q->quota, &q->used);
+    }
     spec->bounded = true;
-    spec->allowed = fits && !spec->too_long && !spec->uncounted ? count : 0;
-    add_vms(&q->used, spec, spec->allowed);
+    spec->allowed = spec->parts != NULL ? units * spec->together : units;
     q->gave = q->gave || spec->allowed > 0;
-    q->gave_whole = q->gave_whole || (spec->allowed > 0 && spec->terms.whole);
+    q->gave_whole = q->gave_whole || (spec->allowed > 0 && has_whole);
     return true;
 }
 
@@ -251,17 +274,45 @@ bool front_quota_want(const struct front *f, const struct quota *quota,
 
 /* --- in words --- */
 
-static void say_too_long(const struct front_quota *q, const struct launch_spec *spec,
-                         struct refusal *r)
+static const char never_hint[] =
+    "ask for less, or ask an admin to raise the quota: `flyrpc users quota`";
+
+void front_quota_say_never(const char *subject, const struct quota *quota, struct refusal *r)
+{
+    char max[QUOTA_TEXT_SIZE];
+
+    refusal_set(r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_QUOTA, false, never_hint,
+                "the launch exceeds %s's quota of %s", subject,
+                quota_format(quota, &quota->max, max));
+}
+
+/* As front_quota_want, for the least that the whole request needs. */
+static bool want_request(const struct front_quota *q, struct rpc_call *call,
+                         const struct launch_spec *spec, struct quota_use *sum)
+{
+    if (spec->parts == NULL) {
+        return front_quota_want(q->uses.front, &q->quota, spec,
+                                is_partial(call, spec) ? 1 : count_of(spec), sum);
+    }
+    for (uint32_t i = 0; i < spec->parts->count; i++) {
+        const struct request_part *part = &spec->parts->parts[i];
+        if (!front_quota_want(q->uses.front, &q->quota, &part->spec, part->count, sum)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+void front_quota_say_too_long(const char *subject, uint32_t max_ttl_s, struct refusal *r)
 {
     char limit[FLY_TIME_TEXT_SIZE];
     char hint[REFUSAL_TEXT_SIZE];
 
-    fly_duration_format(spec->max_ttl_s, limit);
+    fly_duration_format(max_ttl_s, limit);
     (void)snprintf(hint, sizeof hint,
                    "use --ttl with at most %s, or ask an admin to raise the quota", limit);
     refusal_set(r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_QUOTA, false, hint,
-                "%s's quota limits a reservation to %s", q->subject, limit);
+                "%s's quota limits a reservation to %s", subject, limit);
 }
 
 void front_quota_say(const struct front_quota *q, struct rpc_call *call,
@@ -273,18 +324,17 @@ void front_quota_say(const struct front_quota *q, struct rpc_call *call,
     char used[QUOTA_TEXT_SIZE];
 
     if (spec->too_long) {
-        say_too_long(q, spec, r);
+        front_quota_say_too_long(q->subject, spec->max_ttl_s, r);
         return;
     }
-    const bool never = !front_quota_want(q->uses.front, &q->quota, spec,
-                                         is_partial(call, spec) ? 1 : count_of(spec), &wanted) ||
+    const bool never = !want_request(q, call, spec, &wanted) ||
                        quota_judge(&q->quota, &nothing, &wanted) == QUOTA_NEVER;
     if (spec->uncounted && !never) {
         front_uses_say_undecided(&q->uses, r);
         return;
     }
     refusal_set(r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_QUOTA, false,
-                never ? "ask for less, or ask an admin to raise the quota: `flyrpc users quota`"
+                never ? never_hint
                       : "destroy a VM, or ask an admin to raise the quota: `flyrpc users quota`",
                 "%s exceeds %s's quota of %s; in use: %s",
                 spec->allowed > 0 ? "each suitable whole machine" : "the launch", q->subject,
@@ -309,6 +359,7 @@ void front_quota_abandon(struct front *f)
         struct front_quota *q = FLY_CONTAINER(at, struct front_quota, link);
         while (!fly_list_empty(&q->waiting)) {
             refusal_turn_away(first_of(q)->call, &r);
+            free(first_of(q)->spec.parts);
             drop(f, first_of(q));
         }
     }

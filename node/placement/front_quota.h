@@ -31,6 +31,9 @@ void front_quota_spend(const struct front *f, struct launch_spec *spec, const st
 /* Why it was allowed no more. The cause QUOTA_IN_USE says that it will fit later. */
 void front_quota_say(const struct front_quota *q, struct rpc_call *call,
                      const struct launch_spec *spec, struct refusal *r);
+/* For a request that the quota would never allow. */
+void front_quota_say_never(const char *subject, const struct quota *quota, struct refusal *r);
+void front_quota_say_too_long(const char *subject, uint32_t max_ttl_s, struct refusal *r);
 /* Turns away all that wait. */
 void front_quota_abandon(struct front *f);
 /* No owner is being asked any more. */

@@ -3,6 +3,7 @@
  * owner. node/platform/programs/front_place.c then chooses the host.
  */
 #include "node/cluster/peers/refusal_cause.h"
+#include "node/placement/front_line.h"
 #include "node/placement/launch.h"
 #include "node/server/handler.h"
 #include "proto/model/app_volumes.h"
@@ -76,7 +77,16 @@ bool front_run_read(struct front *f, struct rpc_call *call, struct launch_spec *
     static const Fly__V1__LaunchRequest nothing = FLY__V1__LAUNCH_REQUEST__INIT;
     struct fly_bytes workload;
 
-    return front_env_take_out(f, call, &workload) &&
+    if (q->n_more_parts > 0) {
+        front_turn_away(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false,
+                        "call LaunchMany without a workload",
+                        "a request with several parts runs no program");
+        return false;
+    }
+    const struct front_request in = front_request_of(call, now);
+
+    return (q->launch == NULL || front_line_check_urgent(f, &in, q->launch)) &&
+           front_env_take_out(f, call, &workload) &&
            front_workload(call, workload, &spec->workload, needs) &&
            is_relayed(call, needs->workload) && has_no_credential(call, needs->workload) &&
            front_scope(f, call, front_user(call), needs->scopes, now) &&

@@ -3,7 +3,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "node/placement/front_obstacles.h"
 #include "node/placement/front_where.h"
 #include "node/slice/host.h"
 #include "proto/base/append.h"
@@ -107,8 +106,8 @@ static void explain_full(const struct launch *l, const char *wish, struct refusa
         (void)snprintf(why, sizeof why, "has room for those devices and %s",
                        reservation_format(RESERVED(spec), size));
     }
-    refusal_set(r, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_REGION_FULL, true,
-                OBSTACLES_WAIT_HINT, "no machine%s %s", wish, why);
+    refusal_set(r, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_REGION_FULL, true, NULL,
+                "no machine%s %s", wish, why);
 }
 
 void front_terms_explain(const struct front *f, const struct launch *l, struct refusal *r)

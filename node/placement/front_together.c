@@ -10,6 +10,7 @@
 #include "node/placement/core/together.h"
 #include "node/placement/feature_state.h"
 #include "node/placement/front_key.h"
+#include "node/placement/front_parts.h"
 #include "node/placement/front_quota.h"
 #include "node/placement/front_where.h"
 #include "node/placement/launch.h"
@@ -38,7 +39,7 @@ void front_launch_many(struct front *f, const struct front_request *in)
 {
     const Fly__V1__RunRequest *q = in->message;
 
-    if (q->count < 1 || q->count > TOGETHER_MAX || q->launch == NULL) {
+    if ((q->count < 1 && q->n_more_parts == 0) || q->count > TOGETHER_MAX || q->launch == NULL) {
         front_refuse(in->call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false,
                      "use --count 1 to 1000", "invalid VM count: must be 1 to %d", TOGETHER_MAX);
     } else if (q->workload.len > 0 && f->config.hooks->launch_program == NULL) {
@@ -55,8 +56,10 @@ void front_launch_many(struct front *f, const struct front_request *in)
 static void check_fit(const struct front *f, const Fly__V1__RunRequest *q, struct together_run *run,
                       struct launch_spec *first)
 {
-    const uint64_t fits =
-        q->only_if_all_fit && !q->partial && first->only == 0 ? front_launch_fits(f, first) : 0;
+    const uint64_t fits = q->only_if_all_fit && !q->partial && first->only == 0 &&
+                                  first->parts == NULL && first->ahead == 0
+                              ? front_launch_fits(f, first)
+                              : 0;
 
     if (fits > 0 && fits < first->together) {
         run->too_few = (uint32_t)fits;
@@ -78,7 +81,8 @@ static void begin(struct front *f, struct launch_slot *slot, struct launch_spec 
         together_init(&run->t, spec->together,
                       ((const Fly__V1__RunRequest *)rpc_call_request(slot->call))->partial != 0);
     }
-    run->in_one = spec->packing != PACKING_SPREAD && !workload_given(&spec->workload);
+    run->in_one =
+        spec->packing != PACKING_SPREAD && spec->parts == NULL && !workload_given(&spec->workload);
     spec->count = run->in_one ? spec->together : 0;
     run->spec = *spec;
     run->spec.only_existing = false; /* a launch that has its first VM is completed */
@@ -112,6 +116,10 @@ static void launch_part(struct front *f, struct launch_slot *slot, struct owner_
      * rest to the home, which needs one entry for many VMs. */
     if (run->in_one && now.boot_ms >= run->spreads_until_ms) {
         run->spec.spreads = false;
+    }
+    if (run->spec.parts != NULL) {
+        front_parts_select(f, run->t.made, &run->spec);
+        run->choose = true;
     }
     if (run->choose) {
         front_launch_choose(f, &run->spec);
@@ -202,8 +210,13 @@ static void say_how_many(struct together_run *run)
     memcpy(why, run->why.message, sizeof why);
     (void)snprintf(run->why.message, sizeof run->why.message, "only %u of %u VMs fit: %s",
                    run->t.made, run->t.wanted, why);
-    (void)snprintf(run->why.hint, sizeof run->why.hint,
-                   "request fewer VMs, or launch as many as fit with --partial");
+    (void)snprintf(run->why.hint, sizeof run->why.hint, "%s",
+                   run->spec.parts != NULL
+                       ? "no part was kept; try again with a fresh key"
+                       : "request fewer VMs, or launch as many as fit with --partial");
+    run->why.cause = run->why.reason == FLY__V1__REASON__REASON_QUOTA
+                         ? run->why.cause
+                         : FLY__V1__CAUSE__CAUSE_UNSTATED;
 }
 
 /* The edge itself cancels the next key when a launch gets too few VMs. A repeated call finds only
@@ -239,6 +252,7 @@ static void answer(struct front *f, struct launch_slot *slot)
         refusal_send(slot->call, &r);
     }
     slot->together = NULL;
+    free(run->spec.parts);
     free(run);
     front_launch_over(f, slot);
 }

@@ -1,6 +1,8 @@
 /* launch_refusal - explains why a launch got no VM. */
 #include <stdio.h>
 
+#include "node/placement/front_line.h"
+#include "node/placement/front_parts.h"
 #include "node/placement/front_quota.h"
 #include "node/placement/launch.h"
 #include "node/server/absence.h"
@@ -49,9 +51,14 @@ static void say_nowhere(const struct front *f, const struct launch *l, struct re
         refusal_set(r, FLY_ALREADY_EXISTS, FLY__V1__REASON__REASON_NAME_TAKEN, false,
                     "launch the VM with another --name", "the name %s belongs to %s", l->spec.name,
                     l->spec.name_of);
-    } else if (l->spec.bounded && (l->spec.allowed == 0 || exceeds_quota(l))) {
+    } else if (l->spec.bounded &&
+               (l->spec.allowed == 0 || (l->spec.ahead == 0 && exceeds_quota(l)))) {
         const struct launch_slot *slot = FLY_CONTAINER(l, struct launch_slot, launch);
         front_quota_say(slot->quota, slot->call, &l->spec, r);
+    } else if (l->spec.ahead > 0) {
+        front_line_say(&l->spec, r);
+    } else if (l->spec.parts != NULL && l->spec.parts->lacking_part != 0) {
+        front_parts_say(l->spec.parts, r);
     } else if (l->spec.only_existing) {
         refusal_set(r, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_REGION_FULL, true,
                     "launch without only_existing", "this key has no VM");
@@ -61,6 +68,10 @@ static void say_nowhere(const struct front *f, const struct launch *l, struct re
                     "region %s is offline and accepts no new allocations", l->spec.regions[0].code);
     } else {
         front_no_room_say(f, l, r);
+        if (r->reason == FLY__V1__REASON__REASON_REGION_FULL && vm_terms_given(&l->spec.terms)) {
+            r->cause = FLY__V1__CAUSE__CAUSE_MACHINES_IN_USE;
+            (void)fly_copy_string(r->hint, sizeof r->hint, FRONT_LINE_HINT);
+        }
     }
 }
 

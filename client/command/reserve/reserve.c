@@ -5,17 +5,20 @@
 #include "client/cli/dispatch.h"
 #include "client/command/reserve/hold.h"
 #include "client/command/reserve/hold_timer.h"
+#include "client/command/reserve/parts.h"
 #include "client/command/reserve/reserved_text.h"
 #include "client/command/vm/launch.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"
 #include "proto/model/workload.h"
 
-enum { KEY_LEASE = 0x400, KEY_KEEP };
+enum { KEY_LEASE = 0x400, KEY_KEEP, KEY_AND };
 
 static const char doc[] =
     "Reserves a whole listed machine, by its name or in any region, or a share of a machine with "
     "--cores and --memory, or --device.\v"
+    "--and separates requests for different machines, as in --where board --and --where tgen. "
+    "--ttl, --key and the options for waiting apply to all parts.\n\n"
     "With a command after --, the reservation lasts while that command runs on this computer. The "
     "command gets FLY_VM, FLY_MACHINE and FLY_MACHINE_ADDRESS, and is stopped if the reservation "
     "is lost.\n\n"
@@ -27,6 +30,10 @@ static void take(int key, const char *value, void *user)
     struct launch_input *input = user;
     int64_t ms = 0;
 
+    if (key == KEY_AND) {
+        parts_begin_next(input);
+        return;
+    }
     if (key == KEY_KEEP) {
         if (!fly_duration_parse(command_plain(value), &ms) || ms < 1000 ||
             ms / 1000 > WORKLOAD_TTL_MAX_S) {
@@ -38,7 +45,7 @@ static void take(int key, const char *value, void *user)
         return;
     }
     if (key != KEY_LEASE) {
-        launch_take(key, value, user);
+        parts_take(key, value, input);
         return;
     }
     if (!fly_duration_parse(command_plain(value), &ms) || ms / 1000 < HOLD_LEASE_MIN_S ||
@@ -51,21 +58,23 @@ static void take(int key, const char *value, void *user)
 
 static const struct argp_option *list_options(void)
 {
-    static const char *const shared[] = {"region",        "vm-region", "memory",        "vm-memory",
-                                         "cores",         "vm-cores",  "key",           "name",
-                                         "spread",        "binpack",   "candidates",    "count",
-                                         "partial",       "label",     "not-with",      "where",
-                                         "wait-for-room", "ttl",       "whole-machine", "device"};
-    static struct argp_option options[2 + FLY_ARRAY_COUNT(shared) + 1] = {
+    static const char *const shared[] = {
+        "region",        "vm-region", "memory",   "vm-memory", "cores",         "vm-cores",
+        "key",           "name",      "spread",   "binpack",   "candidates",    "count",
+        "partial",       "label",     "not-with", "where",     "wait-for-room", "ttl",
+        "whole-machine", "device",    "urgent"};
+    static struct argp_option options[3 + FLY_ARRAY_COUNT(shared) + 1] = {
         {"lease", KEY_LEASE, "TIME", 0,
          "With a command: how long the reservation outlasts its last renewal, as in an outage or "
          "after a kill (default: 1m)",
          0},
         {"keep-on-failure", KEY_KEEP, "TIME", 0,
          "With a command: if it fails, keep its machines reserved for this time, for debugging",
-         0}};
+         0},
+        {"and", KEY_AND, NULL, 0,
+         "Also reserve the machines that the following options describe: all parts or none", 0}};
 
-    launch_options_take(shared, FLY_ARRAY_COUNT(shared), options + 2);
+    launch_options_take(shared, FLY_ARRAY_COUNT(shared), options + 3);
     return options;
 }
 
@@ -86,16 +95,13 @@ static void complete_input(struct launch_input *input, const struct command *com
         FLY_CHECK(getrandom(&input->holder, sizeof input->holder, 0) ==
                   (ssize_t)sizeof input->holder);
     }
+    if (command->word_count > 0 && input->more_count > 0) {
+        command_usage("with --and, name the machine of a part with --candidates");
+    }
     if (command->word_count > 0) {
         launch_take_machine(input, command->words[0]);
     }
-    if (input->region[0] == '\0') {
-        (void)fly_copy_string(input->region, sizeof input->region, "any");
-    }
-    input->whole_machine = input->whole_machine || (input->memory == NULL && input->cores == 0 &&
-                                                    input->devices[0] == '\0');
-    input->reserves = true;
-    launch_check(input);
+    parts_complete(input);
 }
 
 static int put_reserved(struct command *command, const struct launch_input *input,
@@ -124,7 +130,7 @@ COMMAND_MAIN(command_reserve)
         .args_doc = "[MACHINE] [-- COMMAND [ARGUMENT...]]",
         .words_max = 1,
         .doc = doc,
-        .usual = " where ttl wait-for-room device cores memory lease ",
+        .usual = " where and ttl wait-for-room device cores memory lease ",
         .options = list_options(),
         .take = take,
         .user = &input,

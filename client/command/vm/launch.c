@@ -29,6 +29,7 @@
 #include "proto/base/id.h"
 #include "proto/base/shell_word.h"
 #include "proto/base/time.h"
+#include "proto/model/cause.h"
 
 static const char doc[] =
     "Launches a VM (a container) exactly once and runs the program given after --.\v"
@@ -78,14 +79,9 @@ static void put_size(const struct launch_input *input)
                       : "shared");
 }
 
-/* The same launch with its key, ready to paste. The token stays out of it. */
-static void put_again(const struct command *command, const struct launch_input *input,
-                      const struct fly_key *key)
+static void put_part(const struct launch_input *input)
 {
-    char text[FLY_KEY_TEXT_SIZE];
-
-    key_format(key, text);
-    (void)fprintf(stderr, "  flyrpc %s --region ", input->reserves ? "reserve" : "launch");
+    (void)fputs(" --region ", stderr);
     text_put_shell_word(stderr, input->region);
     put_size(input);
     if (input->name != NULL) {
@@ -116,6 +112,22 @@ static void put_again(const struct command *command, const struct launch_input *
         (void)fputs(" --where ", stderr);
         text_put_shell_word(stderr, input->where);
     }
+}
+
+/* The same launch with its key, ready to paste. The token stays out of it. */
+static void put_again(const struct command *command, const struct launch_input *input,
+                      const struct fly_key *key)
+{
+    char text[FLY_KEY_TEXT_SIZE];
+
+    key_format(key, text);
+    (void)fprintf(stderr, "  flyrpc %s", input->reserves ? "reserve" : "launch");
+    put_part(input);
+    for (size_t i = 0; i < input->more_count; i++) {
+        (void)fputs(" --and", stderr);
+        put_part(&input->more[i]);
+    }
+    (void)fputs(input->urgent ? " --urgent" : "", stderr);
     program_put_options(&input->program);
     (void)fputs(input->wait ? " --wait" : "", stderr);
     if (input->wait_for_room_ms > 0) {
@@ -266,12 +278,9 @@ static int put_not_done(struct command *command, const struct launch_input *inpu
         (void)snprintf(failure->hint, sizeof failure->hint,
                        "the default unit is GB: did you mean %sMB?", input->memory);
     }
-    if (failure->reason == FLY__V1__REASON__REASON_REGION_FULL && failure->retryable &&
-        input->count <= 1 &&
-        (input->reserves || input->whole_machine || input->devices[0] != '\0')) {
-        (void)snprintf(failure->hint, sizeof failure->hint,
-                       "%s`flyrpc list --waiting` shows the line",
-                       input->wait_for_room_ms > 0 ? "" : "take a place with --wait-for-room; ");
+    if (failure_cause(failure) == CAUSE(MACHINES_IN_USE) ||
+        failure_cause(failure) == CAUSE(EARLIER_WAITERS)) {
+        launch_advise_line(input, failure);
     }
     if (failure->refusal != NULL) {
         label_note_unknown_keys(command, failure->refusal->unknown_keys);
@@ -374,6 +383,11 @@ int launch_perform(struct command *command, struct launch_input *input, launch_g
         workload = program_bytes(&input->program);
     }
     struct launching_spec launch = launch_spec(input, command, workload);
+    struct launching_spec more[FLY_PARTS_MAX - 1];
+    for (; launch.more_count < input->more_count; launch.more_count++) {
+        more[launch.more_count] = launch_spec(&input->more[launch.more_count], command, workload);
+    }
+    launch.more = more;
     if (input->key_given) {
         int64_t start_ms = fly_clock_boot_ms();
         if (settle_key(command, &input->key, &launch.key, &code) != FLY_OK) {

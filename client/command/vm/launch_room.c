@@ -9,6 +9,7 @@
 #include "client/lib/watching.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/model/cause.h"
 
 enum {
     SPACING_MS = 250, /* between two tries, however many events arrive */
@@ -19,6 +20,7 @@ enum {
     HOLDERS_SHOWN = 4,
     DOUBT_MS = 5000, /* between two looks for a VM that an unanswered try may have launched */
     CONNECT_MS = 2000,
+    FIRST_CONNECT_MS = 5000,
     FAILOVER_MS = 10000, /* for which a waiter believes that a silent line will be back */
     LOOK_MS = 2000,      /* for which a launch that does not wait lets earlier launches finish */
 };
@@ -37,8 +39,10 @@ struct room_wait {
     int64_t least_ms; /* between the last try and the next one */
 
     struct line_place place;
-    int64_t trust_ms; /* until when a silent line keeps the waiter from launching */
+    int64_t trust_ms;       /* until when a silent line keeps the waiter from launching */
+    bool edge_applies_line; /* to this launch, so it confines the launch itself */
     bool said_no_place;
+    bool said_at_quota;
     bool awaits_machines; /* the present ones are too few, so the line gives it no place */
     bool doubts;          /* a try with the user's key may have launched a VM, or may still do so */
 
@@ -88,6 +92,12 @@ static bool settles_key(const struct launching_result *result)
            reason == FLY__V1__REASON__REASON_KEY_CANCELLED;
 }
 
+static bool is_at_quota(const struct launching_result *result)
+{
+    return result->end == OUTCOME_NOT_DONE &&
+           failure_cause(&result->failure) == CAUSE(QUOTA_IN_USE);
+}
+
 static bool may_find_room(const struct launching_spec *spec, const struct launching_result *result,
                           bool has_waited)
 {
@@ -99,6 +109,9 @@ static bool may_find_room(const struct launching_spec *spec, const struct launch
     if (result->end != OUTCOME_NOT_DONE || session_interrupted() ||
         (spec->key_given && was_undone(result))) {
         return false;
+    }
+    if (is_at_quota(result)) {
+        return true;
     }
     if (failure->reason == FLY__V1__REASON__REASON_REGION_FULL ||
         failure->reason == FLY__V1__REASON__REASON_CORDONED ||
@@ -129,6 +142,12 @@ static bool rejects_candidates(const struct launching_result *result)
             result->failure.reason == FLY__V1__REASON__REASON_NOT_FOUND);
 }
 
+void launch_advise_line(const struct launch_input *input, struct failure *failure)
+{
+    (void)snprintf(failure->hint, sizeof failure->hint, "%s`flyrpc list --waiting` shows the line",
+                   input->wait_for_room_ms > 0 ? "" : "take a place with --wait-for-room; ");
+}
+
 static void blame_line(const struct room_wait *wait, struct failure *failure)
 {
     const char *where = wait->input->where;
@@ -144,16 +163,20 @@ static void blame_line(const struct room_wait *wait, struct failure *failure)
     failure->retryable = true;
     (void)snprintf(failure->message, sizeof failure->message, "%s for the %s%s", who,
                    where[0] != '\0' ? "machines that match " : "same machines", where);
-    (void)snprintf(failure->hint, sizeof failure->hint, "%s`flyrpc list --waiting` shows the line",
-                   wait->input->wait_for_room_ms > 0 ? "" : "take a place with --wait-for-room; ");
+    launch_advise_line(wait->input, failure);
 }
 
 static void try_launch(struct room_wait *wait, enum try_kind kind, struct launching_result *result)
 {
     struct launching_spec spec = *wait->spec;
-    const bool is_confined = kind == TRY_IN_TURN && wait->place.candidates.count > 0;
+    const bool is_confined =
+        kind == TRY_IN_TURN && wait->place.candidates.count > 0 && !wait->edge_applies_line;
+    char ticket[LINE_PLACE_TICKET_SIZE]; /* the place's own changes during the launch */
 
+    memcpy(ticket, wait->place.ticket, sizeof ticket);
     spec.only_existing = kind == TRY_EXISTING;
+    spec.ticket = wait->edge_applies_line ? ticket : NULL;
+    spec.newcomer = wait->edge_applies_line;
     if (is_confined) {
         spec.candidates = &wait->place.candidates;
         spec.packing = PACKING_NONE;
@@ -166,20 +189,39 @@ static void try_launch(struct room_wait *wait, enum try_kind kind, struct launch
         (is_confined && (lacks_room(result) || rejects_candidates(result)))) {
         blame_line(wait, &result->failure);
     }
-    wait->place.refused = kind == TRY_IN_TURN && wait->place.is_taken && lacks_room(result);
+    wait->place.refused =
+        kind == TRY_IN_TURN && wait->place.is_taken && (lacks_room(result) || is_at_quota(result));
+}
+
+static bool is_reservation(const struct launch_input *input)
+{
+    return input->reserves || input->whole_machine || input->devices[0] != '\0';
 }
 
 static void try_first(struct room_wait *wait, struct launching_result *result)
 {
+    struct session *session = &wait->command->session;
     const bool waits = wait->input->wait_for_room_ms > 0;
     const int64_t timeout_ms = wait->spec->timeout_ms;
     const int64_t start_ms = fly_clock_boot_ms();
-    const enum line_advice advice = line_place_look(&wait->place, waits ? 0 : LOOK_MS, timeout_ms);
-    const bool is_behind = advice == ADVICE_WAIT && (waits || wait->place.position > 1);
+    struct failure failure = {0};
+    bool is_connected =
+        session_connect(session, timeout_ms < FIRST_CONNECT_MS ? timeout_ms : FIRST_CONNECT_MS,
+                        &failure) == FLY_OK;
+    bool is_behind = false;
 
+    failure_fini(&failure);
+    wait->edge_applies_line =
+        is_connected && is_reservation(wait->input) &&
+        cluster_version_has(session->hello->cluster_version, CHANGE_LINE_RULES);
+    if (is_connected && (waits || (wait->input->reserves && !wait->edge_applies_line))) {
+        is_behind = line_place_look(&wait->place, waits ? 0 : LOOK_MS, timeout_ms) == ADVICE_WAIT &&
+                    (waits || wait->place.position > 1);
+        is_connected = wait->place.answer != NULL || wait->place.failure.connected;
+    }
     wait->trust_ms = wait->place.answer != NULL ? fly_clock_boot_ms() + FAILOVER_MS : 0;
     /* An edge that accepts no connection must not cost the time twice. */
-    if (wait->place.answer == NULL && !wait->place.failure.connected) {
+    if (!is_connected) {
         const int64_t left_ms = start_ms + timeout_ms - fly_clock_boot_ms();
         wait->spec->timeout_ms = left_ms > timeout_ms / 10 ? left_ms : timeout_ms / 10 + 1;
     }
@@ -320,6 +362,10 @@ static enum line_advice ask_line(struct room_wait *wait, const char *refusal)
     if (advice != ADVICE_LAUNCH && advice != ADVICE_NEVER_FITS && !session_interrupted()) {
         report_refusal(wait, refusal);
     }
+    if (given == ADVICE_WAIT && wait->place.answer->at_quota && !wait->said_at_quota) {
+        command_say(wait->command, "your quota is used up, so this waits for your own VMs to end");
+        wait->said_at_quota = true;
+    }
     if (advice == ADVICE_WAIT && reports) {
         report_position(wait);
     } else if (advice == ADVICE_PLACE_LOST && was_taken) {
@@ -376,7 +422,7 @@ static enum try_kind choose_try(const struct room_wait *wait, enum line_advice a
     const bool trusts = advice == ADVICE_WAIT ||
                         (advice == ADVICE_UNREACHABLE && fly_clock_boot_ms() < wait->trust_ms);
 
-    if (is_last && !wait->input->reserves) {
+    if (is_last && !is_reservation(wait->input)) {
         return TRY_FREELY;
     }
     return advice == ADVICE_LAUNCH              ? TRY_IN_TURN
@@ -393,13 +439,6 @@ static void report_never_fits(const struct room_wait *wait, struct failure *fail
     failure->retryable = false;
     memcpy(failure->message, verdict->message, sizeof failure->message);
     memcpy(failure->hint, verdict->hint, sizeof failure->hint);
-}
-
-/* Scripts rely on a plain launch to wait for machines that somebody is going to add. */
-static bool needs_present_machines(const struct room_wait *wait)
-{
-    return wait->input->reserves || wait->place.launch.whole_machine ||
-           wait->place.launch.devices[0] != '\0';
 }
 
 static void wait_for_room(struct room_wait *wait, struct launching_result *result)
@@ -423,7 +462,8 @@ static void wait_for_room(struct room_wait *wait, struct launching_result *resul
                                            : "interrupted: nothing was launched");
             return;
         }
-        const bool gives_up = advice == ADVICE_NEVER_FITS && needs_present_machines(wait);
+        /* Scripts rely on a plain launch to wait for machines that somebody is going to add. */
+        const bool gives_up = advice == ADVICE_NEVER_FITS && is_reservation(wait->input);
         is_last = fly_clock_boot_ms() >= wait->until_ms || gives_up;
         try_launch(wait, choose_try(wait, advice, is_last), result);
         if (gives_up && lacks_room(result)) {
@@ -443,7 +483,7 @@ void launch_when_room(struct launch_input *input, struct command *command,
     static struct room_wait wait;
     const int64_t start_ms = fly_clock_boot_ms();
 
-    if (input->wait_for_room_ms == 0 && !input->reserves) {
+    if (input->wait_for_room_ms == 0 && !is_reservation(input)) {
         program_launch(&input->program, command, spec, result);
         return;
     }

@@ -13,5 +13,7 @@
 /* This is program_launch, repeated for as long as the input allows. `result` is of the last try. */
 void launch_when_room(struct launch_input *input, struct command *command,
                       struct launching_spec *spec, struct launching_result *result);
+/* Words the hint of a refusal that the line could cure. The edge's own is for programs. */
+void launch_advise_line(const struct launch_input *input, struct failure *failure);
 
 #endif

@@ -26,6 +26,8 @@ void line_place_init(struct line_place *p, struct session *session,
     launching_fill_request(spec, p->names, &p->launch);
     p->demand.launch = &p->launch;
     p->demand.count = spec->count;
+    p->demand.more_parts = p->parts.list;
+    p->demand.n_more_parts = launching_fill_parts(spec, &p->parts);
     p->demand.partial = spec->partial;
     p->demand.program = spec->workload.size > 0;
 }
@@ -54,7 +56,7 @@ static enum line_advice advice_of_failure(struct line_place *p)
     case FLY__V1__REASON__REASON_TOO_LARGE:
         return ADVICE_NEVER_FITS;
     case FLY__V1__REASON__REASON_QUOTA:
-        return ADVICE_NO_PLACE;
+        return failure->retryable ? ADVICE_NO_PLACE : ADVICE_NEVER_FITS;
     case FLY__V1__REASON__REASON_KEY_EXPIRED:
     case FLY__V1__REASON__REASON_KEY_INVALID:
         if (p->ticket[0] == '\0') {

@@ -43,22 +43,55 @@ static bool matches(const struct waiting_filter *filter, const Fly__V1__Waiter *
 }
 
 /* "2 x whole machine", or "4 cores, 6 GB, gpu=2" */
-static void describe_size(const Fly__V1__Demand *demand, char out[static WANTS_SIZE])
+static void append_size(const Fly__V1__LaunchRequest *launch, uint32_t count, bool partial,
+                        char out[static WANTS_SIZE], size_t *used)
 {
-    const Fly__V1__LaunchRequest *launch = demand->launch;
     char size[COMMAND_SIZE_TEXT] = "whole machine";
-    size_t used = 0;
 
-    out[0] = '\0';
     if (!launch->whole_machine) {
         command_size_text(launch->cores, launch->memory_bytes, RESERVATION_OF(launch), size);
     }
-    if (demand->count > 1) {
-        fly_text_append(out, WANTS_SIZE, &used, "%s%u x ", demand->partial ? "up to " : "",
-                        demand->count);
+    if (count > 1) {
+        fly_text_append(out, WANTS_SIZE, used, "%s%u x ", partial ? "up to " : "", count);
     }
-    fly_text_append(out, WANTS_SIZE, &used, "%s%s%s", size, launch->devices[0] != '\0' ? ", " : "",
+    fly_text_append(out, WANTS_SIZE, used, "%s%s%s", size, launch->devices[0] != '\0' ? ", " : "",
                     launch->devices);
+}
+
+static void append_candidates(const Fly__V1__LaunchRequest *launch, char out[static WANTS_SIZE],
+                              size_t *used)
+{
+    for (size_t i = 0; i < launch->n_candidates; i++) {
+        fly_text_append(out, WANTS_SIZE, used, "%s%s", i > 0 ? "," : "", launch->candidates[i]);
+    }
+}
+
+/* The other columns describe only the first part. */
+static void describe_wants(const Fly__V1__Demand *demand, char out[static WANTS_SIZE])
+{
+    size_t used = 0;
+
+    out[0] = '\0';
+    append_size(demand->launch, demand->count, demand->partial, out, &used);
+    for (size_t i = 0; i < demand->n_more_parts; i++) {
+        const Fly__V1__LaunchRequest *launch = demand->more_parts[i]->launch;
+        if (launch == NULL) {
+            continue;
+        }
+        fly_text_append(out, WANTS_SIZE, &used, " and ");
+        append_size(launch, demand->more_parts[i]->count, false, out, &used);
+        fly_text_append(out, WANTS_SIZE, &used, "%s%s%s", launch->where[0] != '\0' ? " where " : "",
+                        launch->where, launch->n_candidates > 0 ? " on " : "");
+        append_candidates(launch, out, &used);
+    }
+}
+
+static const char *state_of(const Fly__V1__Waiter *waiter)
+{
+    return waiter->turn                     ? "launching"
+           : waiter->at_quota               ? "at-quota"
+           : waiter->demand->launch->urgent ? "urgent"
+                                            : "waiting";
 }
 
 static void add_row(struct table *table, const Fly__V1__Waiter *waiter)
@@ -71,15 +104,11 @@ static void add_row(struct table *table, const Fly__V1__Waiter *waiter)
     size_t used = 0;
 
     (void)snprintf(position, sizeof position, "%u", waiter->position);
-    describe_size(waiter->demand, wants);
-    for (size_t i = 0; i < launch->n_candidates; i++) {
-        fly_text_append(candidates, sizeof candidates, &used, "%s%s", i > 0 ? "," : "",
-                        launch->candidates[i]);
-    }
+    describe_wants(waiter->demand, wants);
+    append_candidates(launch, candidates, &used);
     fly_time_format(waiter->arrived_at_ms, since);
     FLY_CHECK(
-        table_add(table, (const char *const[]){position, waiter->subject,
-                                               waiter->turn ? "launching" : "waiting", since,
+        table_add(table, (const char *const[]){position, waiter->subject, state_of(waiter), since,
                                                launch->region[0] != '\0' ? launch->region : "any",
                                                launch->where, candidates, launch->name, wants}));
 }

@@ -2,10 +2,75 @@
 
 #include <string.h>
 
+#include "proto/model/devices.h"
 #include "proto/model/machine.h"
 #include "proto/model/machine_labels.h"
+#include "proto/model/preference.h"
+#include "proto/model/quota/quota.h"
 
-enum { UNWANTED = REGION_LIST_MAX + 1 };
+enum { UNWANTED = REGION_LIST_MAX + 1, REST_BITS = 64 - 5 - PREFERENCE_MERIT_BITS };
+
+_Static_assert(UNWANTED < 16, "a position and one more bit fit above the merit");
+
+uint64_t line_user_id(const char *subject)
+{
+    uint64_t hash = UINT64_C(0xcbf29ce484222325);
+
+    for (; *subject != '\0'; subject++) {
+        hash = (hash ^ (uint8_t)*subject) * UINT64_C(0x100000001b3);
+    }
+    return hash;
+}
+
+static void set_free_millicores(struct catalog_machine *m, uint64_t millicores)
+{
+    m->cores_free = (uint32_t)(millicores / MILLICORES);
+    m->extra_millicores_free = (uint32_t)(millicores % MILLICORES);
+}
+
+static uint64_t less(uint64_t have, uint64_t taken)
+{
+    return have > taken ? have - taken : 0;
+}
+
+void line_machine_take(struct line_machine *m, const struct line_share *share)
+{
+    struct catalog_machine *c = &m->machine;
+    struct devices taken;
+
+    set_free_millicores(c, share->whole ? 0 : less(MILLICORES_FREE(c), share->size.millicores));
+    c->memory_free_bytes = share->whole ? 0 : less(c->memory_free_bytes, share->size.memory_bytes);
+    if (share->whole) {
+        devices_set_free(&c->devices, false);
+    } else if (devices_given(&share->devices) && devices_fits(&c->devices, &share->devices) > 0) {
+        devices_take(&c->devices, &share->devices, &taken);
+    }
+}
+
+void line_machine_keep(struct line_machine *m, line_stays *stays, const void *user)
+{
+    const struct catalog_machine now = m->machine;
+    struct catalog_machine *later = &m->machine;
+
+    catalog_machine_vacate(later);
+    for (size_t i = 0; i < m->holding_count; i++) {
+        if (stays(user, &m->holdings[i])) {
+            line_machine_take(m, &m->holdings[i].share);
+        }
+    }
+    if (MILLICORES_FREE(&now) > MILLICORES_FREE(later)) {
+        set_free_millicores(later, MILLICORES_FREE(&now));
+    }
+    if (now.memory_free_bytes > later->memory_free_bytes) {
+        later->memory_free_bytes = now.memory_free_bytes;
+    }
+    for (size_t i = 0; i < FLY_DEVICE_KINDS_MAX; i++) {
+        if (__builtin_popcountll(now.devices.kinds[i].numbers) >
+            __builtin_popcountll(later->devices.kinds[i].numbers)) {
+            later->devices.kinds[i].numbers = now.devices.kinds[i].numbers;
+        }
+    }
+}
 
 /* The machine's position among the candidates, or else that of its region in the list. */
 static uint32_t order_of(const struct line_demand *d, const struct line_machine *m)
@@ -38,26 +103,45 @@ static uint64_t fits_on(const struct line_demand *d, const struct catalog_machin
     return fits < most ? fits : most;
 }
 
-uint64_t demand_capacity(const struct line_demand *d, const struct line_machine *m)
+bool demand_suits(const struct line_demand *d, const struct line_machine *m)
 {
-    if (order_of(d, m) == UNWANTED ||
-        !where_matches(d->where, m->machine.labels, m->machine.name)) {
-        return 0;
-    }
-    struct catalog_machine empty = m->machine;
+    return order_of(d, m) != UNWANTED &&
+           (!d->spec.whole || size_limit_allows(&d->largest, m->machine.cores,
+                                                m->machine.memory_bytes, &m->machine.devices)) &&
+           where_matches(d->where, m->machine.labels, m->machine.name);
+}
 
-    catalog_machine_vacate(&empty);
-    empty.cordoned = false;
-    empty.withheld = false;
+struct line_share demand_share(const struct line_demand *d)
+{
+    return (struct line_share){RESERVED(&d->spec), d->spec.devices, d->spec.whole};
+}
+
+uint64_t demand_would_fit(const struct line_demand *d, const struct line_machine *m)
+{
+    struct catalog_machine open = m->machine;
+
+    open.cordoned = false;
+    open.withheld = false;
     if (m->host == NULL) {
-        return fits_on(d, &empty, NULL);
+        return fits_on(d, &open, NULL);
     }
     Fly__V1__Host facts = *m->host->facts;
     struct catalog_host host = *m->host;
 
     facts.memory_free_bytes = UINT64_MAX;
     host.facts = &facts;
-    return fits_on(d, &empty, &host);
+    return fits_on(d, &open, &host);
+}
+
+uint64_t demand_capacity(const struct line_demand *d, const struct line_machine *m)
+{
+    if (!demand_suits(d, m)) {
+        return 0;
+    }
+    struct line_machine empty = *m;
+
+    catalog_machine_vacate(&empty.machine);
+    return demand_would_fit(d, &empty);
 }
 
 uint64_t demand_fits(const struct line_demand *d, const struct line_machine *m)
@@ -65,14 +149,21 @@ uint64_t demand_fits(const struct line_demand *d, const struct line_machine *m)
     return m->closed ? 0 : fits_on(d, &m->machine, m->host);
 }
 
+/* Among equal machines, a reservation takes the one whose last event is the oldest. */
 uint64_t demand_preference(const struct line_demand *d, const struct line_machine *m)
 {
+    const struct vm_terms terms = {
+        .whole = d->spec.whole, .reserved = d->reserves, .devices = d->spec.devices};
+    const unsigned order = preference_order(&terms, d->spec.packing);
     const uint64_t spare = d->spec.runs || m->host == NULL || !m->host->runs;
     const uint32_t millicores = (uint32_t)MILLICORES_FREE(&m->machine);
+    const uint64_t merit = order != 0 ? preference_merit(order, &m->machine.devices, millicores)
+                           : packing_takes_least(d->spec.packing, false) ? UINT32_MAX - millicores
+                                                                         : millicores;
+    const uint64_t rest = order != 0 ? ~m->machine.seq & ((UINT64_C(1) << REST_BITS) - 1) : 0;
+    const uint64_t place = (uint64_t)(UNWANTED - order_of(d, m)) << 1 | spare;
 
-    return (uint64_t)(UNWANTED - order_of(d, m)) << 33 | spare << 32 |
-           (packing_takes_least(d->spec.packing, d->spec.whole) ? UINT32_MAX - millicores
-                                                                : millicores);
+    return (place << PREFERENCE_MERIT_BITS | merit) << REST_BITS | rest;
 }
 
 bool demand_takes_candidates(const struct line_demand *d)

@@ -7,15 +7,34 @@
 #include "node/cluster/core/catalog/lookup.h"
 #include "proto/model/region_list.h"
 
+/* What a VM occupies. */
+struct line_share {
+    struct reservation size;
+    struct devices devices;
+    bool whole;
+};
+
+/* A VM on a machine. Its times are on the cluster's wall clock. */
+struct line_holding {
+    uint64_t user; /* line_user_id */
+    int64_t since_ms;
+    int64_t end_ms; /* 0: it has none, so it may end at any moment */
+    bool fixed_end;
+    struct line_share share;
+};
+
 /* A machine as the line sees it. */
 struct line_machine {
     struct catalog_machine machine;
     const struct catalog_host *host; /* NULL: it is a listed machine */
-    bool closed;                     /* cordoned, unreachable, or listed in an offline region */
+    bool closed;                     /* cordoned, down, unreachable, or in an offline region */
     bool region_open;                /* `any` includes its region */
+    /* These may lag behind the machine's free capacity. */
+    const struct line_holding *holdings;
+    size_t holding_count;
 };
 
-/* Unused bytes are zero, so equal demands have equal bytes. */
+/* One part of a request. Unused bytes are zero, so equal demands have equal bytes. */
 struct line_demand {
     struct placing_spec spec; /* without `arch` */
     char arch[FLY_ARCH_SIZE];
@@ -25,8 +44,11 @@ struct line_demand {
     uint32_t region_count;
     uint32_t candidate_count;
     uint32_t count; /* of VMs; at least 1 */
+    uint32_t ttl_s; /* of a reservation, which may pass waiters with it; 0: it has no end */
+    struct size_limit largest; /* of the whole machines that its user's quota could ever allow */
     bool any_region;
     bool partial;
+    bool reserves;
     bool one_each; /* its VMs avoid each other */
 };
 
@@ -36,6 +58,21 @@ static inline uint32_t demand_needs(const struct line_demand *d)
     return d->partial ? 1 : d->count;
 }
 
+uint64_t line_user_id(const char *subject);
+
+/* Changes the copy of a machine as if it had one more VM. */
+void line_machine_take(struct line_machine *m, const struct line_share *share);
+typedef bool line_stays(const void *user, const struct line_holding *holding);
+/* Changes the copy as if only some VMs stayed. What is free now remains free. */
+void line_machine_keep(struct line_machine *m, line_stays *stays, const void *user);
+
+/* Whether the machine is in a wanted region, and has the wanted name and labels, and the quota
+ * allows it. */
+bool demand_suits(const struct line_demand *d, const struct line_machine *m);
+struct line_share demand_share(const struct line_demand *d);
+/* How many of the VMs a suitable machine would take if it were open, and nothing but VMs used it.
+ */
+uint64_t demand_would_fit(const struct line_demand *d, const struct line_machine *m);
 /* How many of the VMs the machine would take if it were open and empty. */
 uint64_t demand_capacity(const struct line_demand *d, const struct line_machine *m);
 /* How many of them a machine with some capacity takes now. */

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "node/line/core/sets.h"
 #include "proto/base/check.h"
 
 static struct line_place *place_of(const struct line *l, const struct fly_list *link)
@@ -59,7 +60,7 @@ static bool has_left(const struct line *l, uint64_t place)
 
 /* Only waiting earns a place, so a ticket that was put aside soon loses its value. The time in
  * which there was no line is not the waiter's fault. */
-static bool is_current(const struct line *l, const struct line_ticket *t, struct line_now now)
+bool line_honours(const struct line *l, const struct line_ticket *t, struct line_now now)
 {
     const bool is_new_line = t->term != l->term && now.boot_ms - l->opened_ms <= LINE_RETURN_MS;
 
@@ -77,17 +78,21 @@ static uint32_t count_places_of(const struct line *l, const char *subject)
     return count;
 }
 
-/* Two acting nodes may have given out the same time. */
-static bool precedes(const struct line_ticket *a, const struct line_ticket *b)
+void line_insert(struct line *l, struct line_place *p)
 {
-    return a->arrived_us != b->arrived_us ? a->arrived_us < b->arrived_us : a->place < b->place;
+    struct fly_list *before = l->places.prev;
+
+    while (before != &l->places && !line_precedes(place_of(l, before), p)) {
+        before = before->prev;
+    }
+    fly_list_prepend(before, &p->link);
+    p->offered_ms = LINE_NEVER;
+    p->user = line_user_id(p->subject);
 }
 
 enum line_admission line_enter(struct line *l, struct line_place *p, struct line_now now)
 {
-    struct fly_list *before = l->places.prev;
-
-    if (!is_current(l, &p->ticket, now)) {
+    if (!line_honours(l, &p->ticket, now)) {
         return LINE_TICKET_ENDED;
     }
     if (count_places_of(l, p->subject) >= LINE_PLACES_OF_USER_MAX) {
@@ -103,11 +108,9 @@ enum line_admission line_enter(struct line *l, struct line_place *p, struct line
     if (p->ticket.arrived_us > l->last_arrival_us) {
         l->last_arrival_us = p->ticket.arrived_us;
     }
-    while (before != &l->places && precedes(&p->ticket, &place_of(l, before)->ticket)) {
-        before = before->prev;
-    }
-    fly_list_prepend(before, &p->link);
-    p->offered_ms = LINE_NEVER;
+    line_insert(l, p);
+    /* A new line does not know which VMs have come from earlier places. */
+    p->senior_ms = p->ticket.term != l->term ? LINE_NEVER : (int64_t)(p->ticket.arrived_us / 1000);
     l->count++;
     l->due_ms = now.boot_ms;
     line_renew(l, p, now);
@@ -134,6 +137,10 @@ void line_note_refusal(struct line *l, struct line_place *p, int64_t now_ms)
 
 void line_remove(struct line *l, struct line_place *p)
 {
+    /* Its VMs were ahead of the later places, although they have begun after those arrived. */
+    for (struct line_place *q = line_next(l, p); q != NULL && p->had_turn; q = line_next(l, q)) {
+        q->senior_ms = compete(p, q) ? LINE_NEVER : q->senior_ms;
+    }
     fly_list_drop(&p->link);
     l->count--;
     l->due_ms = 0;

@@ -6,9 +6,13 @@
  * earlier place claims. A large demand therefore cannot starve, and places that share no machine
  * never meet. A place claims less where its claim would help nobody:
  *
- *   - If its VMs cannot fit without a cordoned or unreachable machine, it claims only those.
+ *   - If its VMs cannot fit without a cordoned, down or unreachable machine, it claims only those.
  *   - If its launches keep failing where there seems to be room, or it leaves its turn unused, it
  *     claims only the machines without room. The line does not know every rule of a launch.
+ *   - If it waits for its user's quota, it claims nothing.
+ *
+ * passing.h has the two ways in which a later place may use a claimed machine. Urgent places come
+ * before all others.
  *
  * line.c keeps the places, and turns.c decides. Pure: the caller allocates all memory.
  */
@@ -30,8 +34,10 @@ enum {
     LINE_RETRY_MS = 200,     /* between a refused launch and the next turn */
     LINE_DOUBT_MS = 1000,    /* the catalog may lag by this much */
     LINE_REFUSALS_MAX = 1 + LINE_DOUBT_MS / LINE_RETRY_MS, /* that a lag can explain */
-    LINE_REST_MS = 15000, /* between the turns of a place whose launches keep failing */
-    LINE_LEFT_MAX = 4096, /* ended places that the line remembers */
+    LINE_REST_MS = 15000,  /* between the turns of a place whose launches keep failing */
+    LINE_LEFT_MAX = 4096,  /* ended places that the line remembers */
+    LINE_LAUNCH_MS = 2000, /* from a decision to the start of its VMs, as a rule */
+    LINE_SETS = 5,         /* of machines, that a decision needs */
 };
 
 #define LINE_NEVER INT64_MAX
@@ -53,7 +59,18 @@ struct line_view {
     size_t count;
     /* Never 0. It changes whenever anything but the free capacity of the machines does. */
     uint64_t layout;
-    uint64_t *claimed; /* a set, for the line's own use */
+    int64_t clock_ms; /* the wall clock less the boot clock */
+    bool fixes_ends;  /* the owners can store a fixed end */
+    /* For the line's own use: LINE_SETS sets, and a time for each machine. */
+    uint64_t *sets;
+    int64_t *needed_ms;
+};
+
+/* Where the VMs of a request with several parts go. */
+struct line_plan {
+    uint32_t machines[FLY_PARTS_VMS_MAX]; /* one for each VM, in the order of the parts */
+    uint32_t spares[FLY_PARTS_MAX][REGION_LIST_MAX];
+    uint32_t spare_counts[FLY_PARTS_MAX];
 };
 
 struct line_place {
@@ -61,19 +78,29 @@ struct line_place {
     struct line_ticket ticket;
     char subject[FLY_SUBJECT_SIZE];
     struct line_demand demand;
-    uint64_t *wanted; /* a set for the view's machines, which the line fills */
+    const struct line_demand *more; /* its further parts */
+    uint32_t more_count;
+    bool urgent;
+    bool nested; /* its job keeps other VMs until it is served */
+    bool at_quota;
+    struct line_plan *plan; /* filled with the turn of several parts; may be NULL */
+    uint64_t *wanted;       /* a set for the view's machines, which the line fills */
 
     /* The last decision. */
     bool turn;
+    bool fixed_end;           /* the turn passes a waiter, so its VMs must end in time */
+    uint32_t lacking_part;    /* of several, counted from 1: for which there is no room; or 0 */
     uint32_t candidate_count; /* 0: the launch may choose freely */
     uint32_t candidates[REGION_LIST_MAX];
     uint32_t wanted_count;
     uint64_t capacity; /* for its VMs, if all machines were empty and all regions open */
+    bool can_ever_fit; /* on those */
 
     /* Private. Times are on the boot clock, and LINE_NEVER if they do not apply. */
     struct fly_list link;
     uint64_t layout; /* for which `wanted` was filled */
-    uint64_t open_capacity;
+    uint64_t user;
+    bool can_fit;                /* on the open machines, if they were empty */
     size_t first_word, end_word; /* `wanted` is empty outside this range */
     int64_t expires_ms;
     int64_t offered_ms; /* the start of its present turn */
@@ -83,10 +110,24 @@ struct line_place {
     int64_t refused_ms;    /* the last time */
     uint64_t refused_room; /* a hash of the room at that time; 0: not taken yet */
     bool yields;
+    bool had_turn;
+    /* Wall clock: VMs that began until then were ahead of it. LINE_NEVER: the next decision. */
+    int64_t senior_ms;
+    bool claims_all;     /* in the last decision */
+    bool passes_stalled; /* likewise */
+};
+
+/* A user who has a place. */
+struct line_user {
+    uint64_t id;
+    uint64_t decision;  /* the entry is empty in all others */
+    bool nests;         /* one of the places is nested */
+    bool stalls;        /* a waiter needs one of the user's VMs to end, which was ahead of it */
+    bool stalls_at_all; /* the same, with any VM */
 };
 
 struct line {
-    struct fly_list places; /* by arrival */
+    struct fly_list places; /* in the order of line_precedes */
     uint32_t count;
     uint32_t term;
     int64_t opened_ms;
@@ -96,9 +137,29 @@ struct line {
     uint64_t last_arrival_us;
     uint64_t left_count;
     uint64_t left[LINE_LEFT_MAX];
+    uint64_t decisions;
+    struct line_user users[2 * LINE_PLACES_MAX];
 };
 
 enum line_admission { LINE_ADMITTED, LINE_TICKET_ENDED, LINE_USER_FULL, LINE_FULL };
+
+static inline const struct line_demand *line_part(const struct line_place *p, uint32_t index)
+{
+    return index == 0 ? &p->demand : &p->more[index - 1];
+}
+
+/* Grows along the line, and stays below 2^63. */
+static inline uint64_t line_rank(const struct line_place *p)
+{
+    return p->ticket.arrived_us | (uint64_t)!p->urgent << 62;
+}
+
+/* Two acting nodes may have given out the same time. */
+static inline bool line_precedes(const struct line_place *a, const struct line_place *b)
+{
+    return line_rank(a) != line_rank(b) ? line_rank(a) < line_rank(b)
+                                        : a->ticket.place < b->ticket.place;
+}
 
 /* `term` is a random number, by which this line tells its tickets from those of another one. */
 void line_open(struct line *l, uint32_t term, int64_t now_ms);
@@ -109,6 +170,8 @@ struct line_ticket line_arrive(struct line *l, uint64_t place, uint64_t demand,
 struct line_place *line_find(const struct line *l, uint64_t place);
 /* The first place if `after` is NULL, and NULL after the last. */
 struct line_place *line_next(const struct line *l, const struct line_place *after);
+/* Whether the ticket still proves an arrival. */
+bool line_honours(const struct line *l, const struct line_ticket *t, struct line_now now);
 /* Puts a place into the line, at the position of its ticket. */
 enum line_admission line_enter(struct line *l, struct line_place *p, struct line_now now);
 /* The waiter has called again. This renews the place and its ticket. */
@@ -125,14 +188,18 @@ struct line_place *line_expire(struct line *l, int64_t now_ms);
 /* Call it when `due_ms` has come, and after a change of the view. */
 void line_decide(struct line *l, const struct line_view *view, int64_t now_ms);
 
-/* The next three need a current decision. */
+/* The rest needs a current decision. */
 
 /* 1 + the earlier places that want one of its machines. */
 uint32_t line_position(const struct line *l, const struct line_place *p);
-/* Judges a newcomer who takes no place: it has its turn if a launch would overtake nobody. Returns
- * whether a refusal is about to be reconsidered, because an earlier place is launching. */
-bool line_look(const struct line *l, const struct line_view *view, struct line_place *p,
-               int64_t now_ms);
+/* Moves a request without a place to the position of a turn that its user has for its machines. */
+void line_use_turn(const struct line *l, const struct line_view *view, struct line_place *p);
+/* Judges a request without a place, at the position of its ticket: it has its turn if a launch
+ * would overtake nobody. Returns whether that may change in a moment, because the line is opening,
+ * or an earlier place is launching. */
+bool line_look(struct line *l, const struct line_view *view, struct line_place *p, int64_t now_ms);
+/* The number of a part that would not fit on empty machines, counted from 1; 0: there is none. */
+uint32_t line_impossible_part(const struct line_view *view, const struct line_place *p);
 /* The index of the place's first wanted machine from `from` on; SIZE_MAX: there is none. */
 size_t line_next_wanted(const struct line_place *p, size_t from);
 

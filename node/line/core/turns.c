@@ -6,55 +6,13 @@
  */
 #include <string.h>
 
-#include "node/line/core/line.h"
-
-/* --- sets of machines --- */
-
-static bool has(const uint64_t *set, size_t i)
-{
-    return (set[i / 64] >> i % 64 & 1) != 0;
-}
-
-static void add(uint64_t *set, size_t i)
-{
-    set[i / 64] |= UINT64_C(1) << i % 64;
-}
-
-/* `except` may be NULL. */
-static size_t next_wanted(const struct line_place *p, const uint64_t *except, size_t from)
-{
-    for (size_t w = from / 64 > p->first_word ? from / 64 : p->first_word; w < p->end_word; w++) {
-        const uint64_t bits = p->wanted[w] & (except != NULL ? ~except[w] : UINT64_MAX) &
-                              (w == from / 64 ? UINT64_MAX << from % 64 : UINT64_MAX);
-        if (bits != 0) {
-            return 64 * w + (size_t)__builtin_ctzll(bits);
-        }
-    }
-    return SIZE_MAX;
-}
-
-#define EACH_WANTED(i, p, except)                                                                  \
-    for (size_t i = next_wanted(p, except, 0); (i) != SIZE_MAX;                                    \
-         (i) = next_wanted(p, except, (i) + 1))
+#include "node/line/core/passing.h"
+#include "node/line/core/room.h"
+#include "node/line/core/sets.h"
 
 size_t line_next_wanted(const struct line_place *p, size_t from)
 {
     return next_wanted(p, NULL, from);
-}
-
-static bool wants_any_of(const struct line_place *p, const uint64_t *set)
-{
-    for (size_t w = p->first_word; w < p->end_word; w++) {
-        if ((p->wanted[w] & set[w]) != 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static bool compete(const struct line_place *a, const struct line_place *b)
-{
-    return a->first_word < b->end_word && b->first_word < a->end_word && wants_any_of(a, b->wanted);
 }
 
 /* --- what a place wants --- */
@@ -64,12 +22,14 @@ static bool copy_wanted(const struct line *l, const struct line_view *view, stru
 {
     for (const struct line_place *q = line_next(l, NULL); q != NULL; q = line_next(l, q)) {
         if (q->layout == view->layout && q->ticket.demand == p->ticket.demand &&
+            q->more_count + p->more_count == 0 &&
             memcmp((const uint8_t *)&q->demand, (const uint8_t *)&p->demand, sizeof p->demand) ==
                 0) {
             memcpy(p->wanted, q->wanted, line_set_words(view->count) * sizeof *p->wanted);
             p->wanted_count = q->wanted_count;
             p->capacity = q->capacity;
-            p->open_capacity = q->open_capacity;
+            p->can_ever_fit = q->can_ever_fit;
+            p->can_fit = q->can_fit;
             p->first_word = q->first_word;
             p->end_word = q->end_word;
             return true;
@@ -78,30 +38,58 @@ static bool copy_wanted(const struct line *l, const struct line_view *view, stru
     return false;
 }
 
-static uint64_t capacity_in_open_region(const struct line_demand *d, struct line_machine m)
+static uint64_t capacity_of(const struct line_place *p, const struct line_machine *m)
+{
+    uint64_t sum = 0;
+
+    for (uint32_t part = 0; part <= p->more_count; part++) {
+        sum += demand_capacity(line_part(p, part), m);
+    }
+    return sum;
+}
+
+static uint64_t capacity_in_open_region(const struct line_place *p, struct line_machine m)
 {
     m.region_open = true;
-    return demand_capacity(d, &m);
+    return capacity_of(p, &m);
+}
+
+static bool nothing_stays(const void *user, const struct line_holding *holding)
+{
+    (void)user;
+    (void)holding;
+    return false;
+}
+
+uint32_t line_impossible_part(const struct line_view *view, const struct line_place *p)
+{
+    return room_lacks(view, p, &(struct outlook){.stays = nothing_stays, .with_closed = true});
 }
 
 static void find_wanted(const struct line_view *view, struct line_place *p)
 {
+    uint64_t in_closed_regions = 0;
+
     memset(p->wanted, 0, line_set_words(view->count) * sizeof *p->wanted);
     p->wanted_count = 0;
-    p->capacity = p->open_capacity = 0;
+    p->capacity = 0;
     p->first_word = p->end_word = 0;
     for (size_t i = 0; i < view->count; i++) {
-        const uint64_t capacity = demand_capacity(&p->demand, &view->machines[i]);
+        const uint64_t capacity = capacity_of(p, &view->machines[i]);
         if (capacity > 0) {
-            add(p->wanted, i);
+            set_add(p->wanted, i);
             p->first_word = p->wanted_count++ == 0 ? i / 64 : p->first_word;
             p->end_word = i / 64 + 1;
             p->capacity += capacity;
-            p->open_capacity += view->machines[i].closed ? 0 : capacity;
         } else if (!view->machines[i].region_open) {
-            p->capacity += capacity_in_open_region(&p->demand, view->machines[i]);
+            in_closed_regions += capacity_in_open_region(p, view->machines[i]);
         }
     }
+    p->capacity += in_closed_regions;
+    p->can_fit = room_lacks(view, p, &(struct outlook){.stays = nothing_stays}) == 0;
+    p->can_ever_fit = p->more_count == 0
+                          ? p->capacity >= demand_needs(&p->demand)
+                          : in_closed_regions > 0 || line_impossible_part(view, p) == 0;
 }
 
 static void update_wanted(const struct line *l, const struct line_view *view, struct line_place *p)
@@ -114,73 +102,60 @@ static void update_wanted(const struct line *l, const struct line_view *view, st
 
 /* --- room --- */
 
+static bool fits(const struct line_view *view, const struct line_place *p, const uint64_t *except)
+{
+    return room_lacks(view, p, &(struct outlook){.except = except}) == 0;
+}
+
+/* How many VMs of its parts the machine takes now, if each part had it alone. */
+static uint64_t room_on(const struct line_place *p, const struct line_machine *m)
+{
+    uint64_t sum = 0;
+
+    for (uint32_t i = 0; i <= p->more_count; i++) {
+        const struct line_demand *part = line_part(p, i);
+        sum += p->more_count == 0 || demand_suits(part, m) ? demand_fits(part, m) : 0;
+    }
+    return sum;
+}
+
 /* A hash of the room that the place has, whoever claims it; 0: its VMs do not fit. */
 static uint64_t hash_room(const struct line_view *view, const struct line_place *p)
 {
-    uint64_t sum = 0;
     uint64_t hash = 0;
 
+    if (!fits(view, p, NULL)) {
+        return 0;
+    }
     EACH_WANTED(i, p, NULL)
     {
-        const uint64_t fits = demand_fits(&p->demand, &view->machines[i]);
-        if (fits > 0) {
-            sum += fits;
+        if (room_on(p, &view->machines[i]) > 0) {
             hash = (hash ^ (i + 1)) * UINT64_C(0x100000001b3) +
                    view->machines[i].machine.memory_free_bytes;
         }
     }
-    return sum >= demand_needs(&p->demand) ? hash | 1 : 0;
+    return hash | 1;
 }
 
-static bool fits_unclaimed(const struct line_view *view, const struct line_place *p)
-{
-    uint64_t sum = 0;
-
-    EACH_WANTED(i, p, view->claimed)
-    {
-        sum += demand_fits(&p->demand, &view->machines[i]);
-        if (sum >= demand_needs(&p->demand)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static bool could_take_claimed(const struct line_view *view, const struct line_place *p)
+static bool could_take_any_of(const struct line_view *view, const struct line_place *p,
+                              const uint64_t *set)
 {
     EACH_WANTED(i, p, NULL)
     {
-        if (has(view->claimed, i) && demand_fits(&p->demand, &view->machines[i]) > 0) {
+        if (set_has(set, i) && demand_fits(&p->demand, &view->machines[i]) > 0) {
             return true;
         }
     }
     return false;
 }
 
-/* Names the best unclaimed machines with room. False: those do not take enough VMs. */
-static bool choose_candidates(const struct line_view *view, struct line_place *p)
+/* Names the best of the other machines with room. False: those do not take enough VMs. */
+static bool choose_candidates(const struct line_view *view, struct line_place *p,
+                              const uint64_t *barred)
 {
-    uint64_t preferences[REGION_LIST_MAX] = {0};
-    uint32_t count = 0;
+    const uint32_t count = room_choose(view, p, &p->demand, barred, p->candidates);
     uint64_t sum = 0;
 
-    EACH_WANTED(i, p, view->claimed)
-    {
-        if (demand_fits(&p->demand, &view->machines[i]) == 0) {
-            continue;
-        }
-        const uint64_t preference = demand_preference(&p->demand, &view->machines[i]);
-        if (count == REGION_LIST_MAX && preference <= preferences[count - 1]) {
-            continue;
-        }
-        uint32_t at = count < REGION_LIST_MAX ? count++ : count - 1;
-        for (; at > 0 && preferences[at - 1] < preference; at--) {
-            preferences[at] = preferences[at - 1];
-            p->candidates[at] = p->candidates[at - 1];
-        }
-        preferences[at] = preference;
-        p->candidates[at] = (uint32_t)i;
-    }
     for (uint32_t i = 0; i < count; i++) {
         sum += demand_fits(&p->demand, &view->machines[p->candidates[i]]);
     }
@@ -188,14 +163,37 @@ static bool choose_candidates(const struct line_view *view, struct line_place *p
     return p->candidate_count > 0;
 }
 
-/* Whether its launch would succeed and overtake nobody. */
-static bool may_launch(const struct line_view *view, struct line_place *p)
+/* Whether its launch would succeed, and take none of the barred machines. */
+static bool may_launch(const struct line_view *view, struct line_place *p, const uint64_t *barred)
 {
-    if (!wants_any_of(p, view->claimed)) {
-        return fits_unclaimed(view, p);
+    if (p->more_count > 0) {
+        const bool has_room = fits(view, p, barred);
+        if (has_room && p->plan != NULL) {
+            room_plan(view, p, barred, p->plan);
+        }
+        return has_room;
     }
-    return (demand_takes_candidates(&p->demand) && choose_candidates(view, p)) ||
-           (fits_unclaimed(view, p) && !could_take_claimed(view, p));
+    if (!wants_any_of(p, barred)) {
+        return fits(view, p, barred);
+    }
+    return (demand_takes_candidates(&p->demand) && choose_candidates(view, p, barred)) ||
+           (fits(view, p, barred) && !could_take_any_of(view, p, barred));
+}
+
+/* It passes a waiter only if it must, and a fixed end is the last resort. */
+static bool find_turn(struct passing *pass, struct line_place *p)
+{
+    const struct line_view *view = pass->view;
+    const uint64_t *claimed = set_of(view, p->passes_stalled ? SET_FIRM : SET_CLAIMED);
+
+    if (may_launch(view, p, set_of(view, SET_CLAIMED)) ||
+        (p->passes_stalled && may_launch(view, p, claimed))) {
+        return true;
+    }
+    const uint64_t *barred = passing_backfill(pass, p, claimed);
+
+    p->fixed_end = barred != NULL && may_launch(view, p, barred);
+    return p->fixed_end;
 }
 
 /* --- decisions --- */
@@ -215,7 +213,7 @@ static int64_t review_turns(const struct line_view *view, struct line_place *p, 
         return now_ms;
     }
     const uint64_t room = hash_room(view, p);
-    if (room == 0) { /* that explains the refusals: another launch was faster */
+    if (room == 0 || p->at_quota) { /* that explains the refusals: another launch was faster */
         p->unused_ms = 0;
         p->refusals = 0;
         return now_ms;
@@ -234,72 +232,111 @@ static int64_t review_turns(const struct line_view *view, struct line_place *p, 
     return next_ms;
 }
 
-static void claim(const struct line_view *view, const struct line_place *p)
+static void claim(const struct passing *pass, struct line_place *p)
 {
-    const bool can_fit = p->open_capacity >= demand_needs(&p->demand);
+    const struct line_view *view = pass->view;
+    uint64_t *claimed = set_of(view, SET_CLAIMED);
 
-    if (can_fit && !p->yields) {
+    p->claims_all = p->can_fit && !p->yields && !p->at_quota;
+    if (p->claims_all) {
+        const bool is_stalled = !p->turn && passing_judge_stalled(pass, p);
+        uint64_t *kind = set_of(view, is_stalled ? SET_STALLED : SET_FIRM);
         for (size_t w = p->first_word; w < p->end_word; w++) {
-            view->claimed[w] |= p->wanted[w];
+            claimed[w] |= p->wanted[w];
+            kind[w] |= p->wanted[w];
         }
         return;
     }
+    p->senior_ms = LINE_NEVER; /* others may pass it for now, and are then ahead of it */
     /* A closed machine stays claimed, because others may learn sooner that it has opened. */
-    EACH_WANTED(i, p, view->claimed)
+    EACH_WANTED(i, p, claimed)
     {
         const struct line_machine *m = &view->machines[i];
-        if (can_fit ? demand_fits(&p->demand, m) == 0 : m->closed) {
-            add(view->claimed, i);
+        if (!p->at_quota && (p->can_fit ? room_on(p, m) == 0 : m->closed)) {
+            set_add(claimed, i);
         }
     }
 }
 
-void line_decide(struct line *l, const struct line_view *view, int64_t now_ms)
+/* `looking` is judged by whether it would overtake anybody, even if it finds no room. */
+static void decide(struct line *l, const struct line_view *view, struct line_place *looking,
+                   int64_t now_ms)
 {
     const bool quiet = now_ms < l->quiet_until_ms;
+    struct passing pass = passing_begin(l, view, now_ms);
 
     l->due_ms = quiet && l->count > 0 ? l->quiet_until_ms : LINE_NEVER;
-    memset(view->claimed, 0, line_set_words(view->count) * sizeof *view->claimed);
+    memset(view->sets, 0, LINE_SETS * line_set_words(view->count) * sizeof *view->sets);
     for (struct line_place *p = line_next(l, NULL); p != NULL; p = line_next(l, p)) {
         update_wanted(l, view, p);
         const int64_t next_ms = review_turns(view, p, now_ms);
         p->candidate_count = 0;
-        p->turn = !quiet && next_ms <= now_ms && may_launch(view, p);
+        p->fixed_end = false;
+        p->passes_stalled = passing_may_pass_stalled(&pass, p);
+        p->turn =
+            (!quiet || p == looking) && !p->at_quota && next_ms <= now_ms && find_turn(&pass, p);
+        if (p == looking) {
+            p->lacking_part = p->turn || p->more_count == 0
+                                  ? 0
+                                  : room_lacks(view, p, &(struct outlook){.except = NULL});
+            p->turn = p->turn || !wants_any_of(p, set_of(view, SET_CLAIMED));
+            return;
+        }
         if (next_ms > now_ms) {
             decide_again_at(l, next_ms);
         }
         if (p->turn) {
             p->offered_ms = now_ms;
+            p->had_turn = true;
             decide_again_at(l, p->yields ? LINE_NEVER : now_ms + LINE_TURN_MS - p->unused_ms);
         }
-        claim(view, p);
+        claim(&pass, p);
     }
+}
+
+void line_decide(struct line *l, const struct line_view *view, int64_t now_ms)
+{
+    decide(l, view, NULL, now_ms);
 }
 
 uint32_t line_position(const struct line *l, const struct line_place *p)
 {
     uint32_t position = 1;
 
-    for (const struct line_place *q = line_next(l, NULL); q != NULL && q != p;
+    for (const struct line_place *q = line_next(l, NULL); q != NULL && line_precedes(q, p);
          q = line_next(l, q)) {
-        position += compete(q, p);
+        position += !q->at_quota && compete(q, p);
     }
     return position;
 }
 
-bool line_look(const struct line *l, const struct line_view *view, struct line_place *p,
-               int64_t now_ms)
+void line_use_turn(const struct line *l, const struct line_view *view, struct line_place *p)
 {
     update_wanted(l, view, p);
-    if (now_ms < l->quiet_until_ms) {
-        return true;
-    }
-    p->turn = !wants_any_of(p, view->claimed) || may_launch(view, p);
-    for (const struct line_place *q = line_next(l, NULL); q != NULL && !p->turn;
+    for (const struct line_place *q = line_next(l, NULL); q != NULL && line_precedes(q, p);
          q = line_next(l, q)) {
-        if (q->turn && !q->yields && compete(q, p)) {
-            return true;
+        if (q->turn && strcmp(q->subject, p->subject) == 0 && compete(q, p)) {
+            p->ticket.place = q->ticket.place;
+            p->ticket.arrived_us = q->ticket.arrived_us;
+            p->urgent = q->urgent;
+            return;
         }
     }
-    return false;
+}
+
+/* The request stands in the line for one decision, because its user then counts as waiting. */
+bool line_look(struct line *l, const struct line_view *view, struct line_place *p, int64_t now_ms)
+{
+    bool is_unsettled = now_ms < l->quiet_until_ms;
+    const struct line_place *own = line_find(l, p->ticket.place);
+
+    p->senior_ms = own != NULL ? own->senior_ms : p->senior_ms;
+    line_insert(l, p);
+    decide(l, view, p, now_ms);
+    for (const struct line_place *q = line_next(l, NULL); q != p && !p->turn; q = line_next(l, q)) {
+        is_unsettled = is_unsettled || (q->turn && !q->yields && compete(q, p));
+    }
+    fly_list_drop(&p->link);
+    decide(l, view, NULL, now_ms);
+    return is_unsettled;
 }

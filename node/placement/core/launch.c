@@ -523,6 +523,11 @@ void launch_digest(const struct launch_spec *spec, struct fly_digest *out)
     if (vm_terms_given(&spec->terms)) {
         digest_terms(spec, out);
     }
+    if (spec->parts_hash != 0) {
+        char text[24];
+        (void)snprintf(text, sizeof text, "&%llx", (unsigned long long)spec->parts_hash);
+        digest_more(spec, text, out);
+    }
 }
 
 void launch_init(struct launch *l, const struct launch_spec *spec, uint64_t first_ticket,

@@ -66,10 +66,10 @@ release "$vm"
 release --label passing
 
 step "devices are handed out in order too"
-expect_exit 0 flyrpc reserve --device gpu=2 --name two
+FLYRPC_TOKEN=$ana expect_exit 0 flyrpc reserve --device gpu=2 --name two # its holder would pass the waiter
 waits three reserve --device gpu=3 --json
 waits one reserve --device gpu=1 --json
-release two
+FLYRPC_TOKEN=$ana release two
 is_served three
 is_served one
 release three one

@@ -27,7 +27,7 @@ vm=$(json_get .id)
 for i in {1..8}; do
     FLYRPC_ADDR=127.0.0.1:${node_port[${edges[i % 3]}]} waits "w$i" reserve --json
 done
-use_edges launch,read,destroy,watch "${others[@]}"
+use_edges launch,read,destroy,admin,watch "${others[@]}"
 expect_line w{1..8}
 
 # serve NUMBER... - releases the machine for each waiter in turn. A wrong waiter would keep it.

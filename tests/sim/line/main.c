@@ -9,6 +9,8 @@
  *   - a waiter that fits on machines which no earlier waiter wants gets its turn;
  *   - a dead waiter's place ends with its lease, and a living waiter is never turned away;
  *   - every waiter is served once the faults end, although the stream goes on.
+ *
+ * Each seed also plays a lab, with the rules for reservations (lab.c).
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,6 +18,7 @@
 
 #include "node/line/core/line.h"
 #include "proto/base/check.h"
+#include "tests/sim/line/lab.h"
 
 enum {
     MACHINES_MAX = 70,
@@ -62,7 +65,8 @@ static struct world {
     uint32_t group_of[MACHINES_MAX];
     uint32_t cores_free[MACHINES_MAX]; /* as the owners know it */
     struct line_machine machines[MACHINES_MAX];
-    uint64_t claimed[2];
+    uint64_t sets[2 * LINE_SETS];
+    int64_t needed_ms[MACHINES_MAX];
     struct line_view view;
     int64_t catalog_ms; /* when the catalog catches up next */
     struct line line;
@@ -400,7 +404,8 @@ static void build_world(uint64_t seed)
         machine->labels = labels[w.group_of[m]];
         w.machines[m].region_open = true;
     }
-    w.view = (struct line_view){w.machines, w.machine_count, 1, w.claimed};
+    w.view = (struct line_view){w.machines, w.machine_count, 1,          INT64_C(1700000000000),
+                                true,       w.sets,          w.needed_ms};
     line_open(&w.line, 0, 0);
 }
 
@@ -436,6 +441,7 @@ int main(int argc, char **argv)
     const uint64_t count = argc > 2 ? strtoull(argv[2], NULL, 10) : 1;
 
     for (uint64_t seed = first; seed < first + count; seed++) {
+        lab_run(seed);
         run(seed);
     }
     (void)printf("%llu waiters were served; %llu confined turns, %llu refusals, %llu deaths, %llu "
@@ -443,6 +449,7 @@ int main(int argc, char **argv)
                  (unsigned long long)totals.served, (unsigned long long)totals.confined,
                  (unsigned long long)totals.refusals, (unsigned long long)totals.deaths,
                  (unsigned long long)totals.failovers);
+    require(lab_report() || count < 10, "the runs cover the rules of a lab");
     require(count < 10 || (totals.served > 20 * count && totals.confined > 0 &&
                            totals.refusals > 0 && totals.deaths > 0 && totals.failovers > 0),
             "the runs cover turns and faults");

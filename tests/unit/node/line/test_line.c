@@ -13,10 +13,13 @@
 
 enum { MACHINES = 12, PLACES = LINE_PLACES_MAX + 1, GB = 1000000000, START_MS = 100000 };
 
+#define WALL_MS INT64_C(1700000000000)
+
 static const uint8_t key[LINE_KEY_SIZE] = {1, 2, 3};
 static struct line line;
 static struct line_machine machines[MACHINES];
-static uint64_t claimed[1];
+static uint64_t sets[LINE_SETS];
+static int64_t needed_ms[MACHINES];
 static struct line_view view;
 static struct line_place places[PLACES];
 static uint64_t wanted[PLACES];
@@ -48,9 +51,15 @@ static int set_up(void **state)
         (void)snprintf(machines[m].machine.name, sizeof machines[m].machine.name, "m%zu", m);
     }
     memcpy(machines[MACHINES - 1].machine.region, "AMS", 4);
-    view = (struct line_view){machines, MACHINES, 1, claimed};
+    view = (struct line_view){.machines = machines,
+                              .count = MACHINES,
+                              .layout = 1,
+                              .clock_ms = WALL_MS - START_MS,
+                              .fixes_ends = true,
+                              .sets = sets,
+                              .needed_ms = needed_ms};
     place_count = 0;
-    now = (struct line_now){START_MS, INT64_C(1700000000000)};
+    now = (struct line_now){START_MS, WALL_MS};
     line_open(&line, 1, 0);
     return 0;
 }
@@ -185,10 +194,10 @@ static void a_closed_region_is_worth_waiting_for(void **state)
 
 static void a_confined_turn_follows_the_regions_and_the_packing(void **state)
 {
+    enter(newcomer("gpu", 8, 1));
     struct line_place *newer = newcomer("", 1, 1);
 
     (void)state;
-    enter(newcomer("gpu", 8, 1));
     for (size_t m = 0; m < MACHINES; m++) {
         set_free(m, m == 5 ? 1 : m == 9 ? 7 : 4);
     }
@@ -295,6 +304,121 @@ static void a_program_wants_only_hosts(void **state)
     assert_true(program->turn);
 }
 
+static struct line_place *reserver(const char *user, const char *where, uint32_t count,
+                                   uint32_t ttl_s)
+{
+    struct line_place *p = newcomer(where, 0, count);
+
+    p->demand.spec.whole = true;
+    p->demand.ttl_s = ttl_s;
+    (void)snprintf(p->subject, sizeof p->subject, "%s", user);
+    return p;
+}
+
+static void hold(size_t m, const char *user, int64_t left_ms)
+{
+    static struct line_holding holdings[MACHINES];
+
+    holdings[m] = (struct line_holding){.user = line_user_id(user),
+                                        .since_ms = now.wall_ms,
+                                        .end_ms = left_ms != 0 ? now.wall_ms + left_ms : 0,
+                                        .share = {.whole = true}};
+    machines[m].holdings = &holdings[m];
+    machines[m].holding_count = 1;
+    set_free(m, 0);
+    pass(1);
+}
+
+static bool may_go(struct line_place *p)
+{
+    decide();
+    (void)line_look(&line, &view, p, now.boot_ms);
+    return p->turn;
+}
+
+static void a_backfill_ends_and_is_cleaned_before_the_waiter_could_start(void **state)
+{
+    const struct machine_care care = {.clean_s = 100};
+    struct line_place *brief = NULL;
+
+    (void)state;
+    hold(0, "ana", 600000);
+    set_free(1, 8);
+    enter(reserver("ben", "gpu", 2, 0));
+    assert_false(may_go(reserver("ci", "gpu", 1, 0)));
+    assert_false(may_go(reserver("ci", "gpu", 1, 600)));
+    assert_true(may_go(brief = reserver("ci", "gpu", 1, 590)) && brief->fixed_end);
+    machines[1].machine.care = &care;
+    assert_false(may_go(brief));
+    assert_true(may_go(brief = reserver("ci", "gpu", 1, 490)));
+    view.fixes_ends = false;
+    assert_false(may_go(brief));
+    view.fixes_ends = true;
+    hold(0, "ana", 0);
+    assert_false(may_go(brief));
+}
+
+static void a_waiter_behind_a_long_one_leaves_the_gap_open(void **state)
+{
+    (void)state;
+    hold(0, "ana", 600000);
+    set_free(1, 8);
+    enter(reserver("ben", "gpu", 2, 0));
+    enter(reserver("cleo", "gpu", 1, 0));
+    assert_true(may_go(reserver("ci", "gpu", 1, 60)));
+}
+
+static void only_a_machine_that_was_ahead_lets_its_holder_pass(void **state)
+{
+    struct line_place *second = NULL;
+
+    (void)state;
+    hold(0, "ana", 0);
+    set_free(1, 8);
+    enter(reserver("ben", "gpu", 2, 0));
+    assert_true(may_go(second = reserver("ana", "gpu", 1, 0)) && !second->fixed_end);
+    assert_false(may_go(reserver("ci", "gpu", 1, 0)));
+    pass(1);
+    hold(0, "ana", 0);
+    assert_false(may_go(second));
+    second->nested = true;
+    assert_true(may_go(second));
+}
+
+static void holders_pass_a_waiter_that_only_all_of_them_stall(void **state)
+{
+    struct line_demand third = {
+        .spec.whole = true, .count = 1, .any_region = true, .where = "name=m2"};
+
+    (void)state;
+    hold(0, "ana", 0);
+    hold(1, "cleo", 0);
+    set_free(2, 8);
+    struct line_place *both = reserver("ben", "gpu", 1, 0);
+    both->more = &third;
+    both->more_count = 1;
+    enter(both);
+    struct line_place *anas = enter(reserver("ana", "name=m2", 1, 0));
+    decide();
+    assert_false(anas->turn); /* the waiter may get cleo's machine */
+    enter(reserver("cleo", "name=m2", 1, 0));
+    decide();
+    assert_true(anas->turn);
+}
+
+static void a_launch_without_a_ticket_uses_only_its_own_users_turn(void **state)
+{
+    (void)state;
+    set_free(0, 8);
+    enter(reserver("ana", "gpu", 1, 0));
+    decide();
+    for (int own = 0; own < 2; own++) {
+        struct line_place *launch = reserver(own ? "ana" : "ben", "gpu", 1, 0);
+        line_use_turn(&line, &view, launch);
+        assert_int_equal(may_go(launch), own);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -311,6 +435,12 @@ int main(void)
         cmocka_unit_test_setup(others_pass_an_unused_turn, set_up),
         cmocka_unit_test_setup(refusals_cost_the_turn_only_if_they_last, set_up),
         cmocka_unit_test_setup(a_program_wants_only_hosts, set_up),
+        cmocka_unit_test_setup(a_backfill_ends_and_is_cleaned_before_the_waiter_could_start,
+                               set_up),
+        cmocka_unit_test_setup(a_waiter_behind_a_long_one_leaves_the_gap_open, set_up),
+        cmocka_unit_test_setup(only_a_machine_that_was_ahead_lets_its_holder_pass, set_up),
+        cmocka_unit_test_setup(holders_pass_a_waiter_that_only_all_of_them_stall, set_up),
+        cmocka_unit_test_setup(a_launch_without_a_ticket_uses_only_its_own_users_turn, set_up),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

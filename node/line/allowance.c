@@ -1,0 +1,78 @@
+#include "node/line/allowance.h"
+
+#include <string.h>
+
+#include "node/admin/front_uses.h"
+#include "node/placement/front_named.h"
+#include "node/placement/front_quota.h"
+
+static bool add_part(const struct front *f, const struct line_demand *d, struct allowance *a)
+{
+    struct launch_spec spec = {.cores = d->spec.cores,
+                               .memory_bytes = d->spec.memory_bytes,
+                               .reservation = d->spec.reservation,
+                               .any = d->any_region,
+                               .region_count = d->region_count,
+                               .terms = {.whole = d->spec.whole, .devices = d->spec.devices}};
+    const char *names[REGION_LIST_MAX];
+
+    spec.terms.reserved = true; /* the time is judged apart */
+    memcpy(spec.where, d->where, sizeof spec.where);
+    for (uint32_t i = 0; i < REGION_LIST_MAX; i++) {
+        memcpy(spec.regions[i].code, d->regions[i], sizeof spec.regions[i].code);
+        names[i] = d->candidates[i];
+    }
+    (void)front_named_confine(f, names, d->candidate_count, &spec);
+    return front_quota_want(f, &a->quota, &spec, demand_needs(d), &a->wanted);
+}
+
+static bool is_same_quota(const struct quota *a, const struct quota *b)
+{
+    char first[QUOTA_TEXT_SIZE];
+    char second[QUOTA_TEXT_SIZE];
+
+    return strcmp(quota_format(a, &a->max, first), quota_format(b, &b->max, second)) == 0;
+}
+
+bool allowance_update(struct allowance *a, const struct front *f, const struct front_request *in,
+                      const struct read_demand *read)
+{
+    const Fly__V1__Demand *message = ((const Fly__V1__WaitRequest *)in->message)->demand;
+    const uint64_t version = catalog_version(f->config.catalog);
+    struct refusal r;
+
+    if (!read->has_quota) {
+        a->has_quota = false;
+        return true;
+    }
+    /* A demand need not state its time. */
+    if (!message->program && read->quota.ttl_s != 0 && message->launch->ttl_s > read->quota.ttl_s) {
+        front_quota_say_too_long(in->user->subject, read->quota.ttl_s, &r);
+        refusal_send(in->call, &r);
+        return false;
+    }
+    if (a->has_quota && a->catalog_version == version && is_same_quota(&a->quota, &read->quota)) {
+        return true;
+    }
+    const struct quota_use nothing = quota_nothing(&read->quota);
+    bool may_fit = true;
+
+    *a = (struct allowance){true, read->quota, nothing, version};
+    for (uint32_t i = 0; i < read->part_count && may_fit; i++) {
+        may_fit = add_part(f, &read->parts[i], a);
+    }
+    if (!may_fit || quota_judge(&a->quota, &nothing, &a->wanted) == QUOTA_NEVER) {
+        front_quota_say_never(in->user->subject, &a->quota, &r);
+        refusal_send(in->call, &r);
+        return false;
+    }
+    return true;
+}
+
+bool allowance_is_used_up(const struct allowance *a, const struct front *f, const char *subject)
+{
+    struct quota_use used;
+
+    return a->has_quota && front_uses_recent(f, subject, &a->quota, &used) &&
+           quota_judge(&a->quota, &used, &a->wanted) != QUOTA_FITS;
+}

@@ -1,0 +1,22 @@
+/* allowance - a waiter's demand against its user's quota. */
+#ifndef FLY_NODE_LINE_ALLOWANCE_H
+#define FLY_NODE_LINE_ALLOWANCE_H
+
+#include "node/line/demand_wire.h"
+
+/* All zero: there is no quota. */
+struct allowance {
+    bool has_quota;
+    struct quota quota;
+    struct quota_use wanted; /* the least that its VMs count */
+    uint64_t catalog_version;
+};
+
+/* Follows a change of the quota or the machines. False: the quota would never allow the demand, and
+ * the call has been refused. */
+bool allowance_update(struct allowance *a, const struct front *f, const struct front_request *in,
+                      const struct read_demand *read);
+/* Whether VMs of the user must end first. If the use is unknown, the launch decides. */
+bool allowance_is_used_up(const struct allowance *a, const struct front *f, const char *subject);
+
+#endif

@@ -1,0 +1,17 @@
+/*
+ * launches - the edge's question to the line before it launches a reservation.
+ *
+ * The edge asks again while the answer is about to change, and launches without one if the line
+ * cannot be reached.
+ */
+#ifndef FLY_NODE_LINE_LAUNCHES_H
+#define FLY_NODE_LINE_LAUNCHES_H
+
+#include "node/placement/front_line.h"
+
+front_line_ask launches_begin;
+void launches_turn(struct front *f, struct owner_now now);
+/* Turns all of them away, so that their callers go to another edge. */
+void launches_stop(struct front *f);
+
+#endif

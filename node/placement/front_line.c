@@ -1,0 +1,133 @@
+#include "node/placement/front_line.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "node/placement/feature_state.h"
+#include "node/placement/front_named.h"
+#include "node/placement/front_parts.h"
+#include "node/placement/launch.h"
+#include "node/server/version_gate.h"
+#include "proto/base/check.h"
+
+enum { TICKET_TEXT_MAX = 256 };
+
+void front_line_attach(struct front *f, front_line_ask *ask)
+{
+    placement_state(f)->ask_line = ask;
+}
+
+bool front_line_applies(const Fly__V1__Demand *demand)
+{
+    const Fly__V1__LaunchRequest *q = demand->launch;
+
+    return !demand->program && (q->reserved || q->whole_machine || q->lease_s != 0 ||
+                                q->devices[0] != '\0' || demand->n_more_parts > 0);
+}
+
+bool front_line_check_urgent(struct front *f, const struct front_request *in,
+                             const Fly__V1__LaunchRequest *q)
+{
+    return !q->urgent || (front_scope(f, in->call, in->user, TOKEN_SCOPE_ADMIN, in->now) &&
+                          front_requires(f, in->call, CHANGE_LINE_RULES));
+}
+
+static bool check_ticket(struct rpc_call *call, const char *ticket)
+{
+    const size_t length = strlen(ticket);
+
+    if (length > TICKET_TEXT_MAX || strspn(ticket, "0123456789abcdefABCDEF") != length) {
+        front_refuse(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false,
+                     "use the ticket of the line's last reply, or none", "this is not a ticket");
+        return false;
+    }
+    return true;
+}
+
+static void begin(struct front *f, struct rpc_call *call, struct launch_spec *spec,
+                  struct owner_now now)
+{
+    if (spec->parts != NULL) {
+        front_parts_select(f, 0, spec);
+    }
+    front_launch_choose(f, spec);
+    front_launch_begin(f, call, spec, now);
+}
+
+void front_line_launch(struct front *f, const struct front_request *in,
+                       const Fly__V1__Demand *demand)
+{
+    struct launch_spec spec = {.cancel = false};
+
+    if (!front_line_check_urgent(f, in, demand->launch) ||
+        !check_ticket(in->call, demand->launch->ticket) ||
+        !front_parts_check(f, in->call, demand) ||
+        !front_launch_read(f, in->call, demand->launch, &spec) ||
+        !front_parts_read(f, in->call, demand, &spec)) {
+        return;
+    }
+    /* An older acting node would take the launch of a turn for a newcomer. */
+    if (!front_line_applies(demand) || spec.only_existing || placement_state(f)->ask_line == NULL ||
+        !front_allows(f, CHANGE_LINE_RULES)) {
+        begin(f, in->call, &spec, in->now);
+        return;
+    }
+    struct line_question *question = malloc(sizeof *question);
+
+    FLY_CHECK(question != NULL);
+    *question = (struct line_question){.call = in->call, .demand = *demand, .spec = spec};
+    placement_state(f)->ask_line(f, question, in->now);
+}
+
+static void obey(const struct front *f, const Fly__V1__NodeWaitReply *answer,
+                 struct launch_spec *spec, struct owner_now now)
+{
+    const Fly__V1__WaitReply *reply = answer->reply;
+    const int64_t waited_ms = front_wall_ms(f, now) - reply->arrived_at_ms;
+    const uint32_t ahead = reply->position > 1 ? reply->position - 1 : 1;
+
+    if (reply->arrived_at_ms != 0 && waited_ms > 0 && front_allows(f, CHANGE_USAGE)) {
+        spec->terms.waited_ms = waited_ms < UINT32_MAX ? (uint32_t)waited_ms : UINT32_MAX;
+    }
+    spec->terms.fixed_end = reply->fixed_end;
+    if (spec->parts != NULL) {
+        front_parts_follow(answer, spec->parts);
+    }
+    if (!reply->turn && !answer->never_fits) {
+        spec->ahead = ahead;
+        spec->only_existing = true;
+    } else if (answer->lacking_part != 0) {
+        spec->only_existing = true;
+    } else if (reply->n_candidates > 0) {
+        spec->ahead = ahead;
+        spec->only_existing = !front_named_confine(f, (const char *const *)reply->candidates,
+                                                   reply->n_candidates, spec);
+    }
+}
+
+void front_line_answer(struct front *f, struct line_question *question,
+                       const Fly__V1__NodeWaitReply *answer, struct owner_now now)
+{
+    if (answer != NULL) {
+        obey(f, answer, &question->spec, now);
+    }
+    begin(f, question->call, &question->spec, now);
+    free(question);
+}
+
+void front_line_drop(struct line_question *question)
+{
+    free(question->spec.parts);
+    free(question);
+}
+
+void front_line_say(const struct launch_spec *spec, struct refusal *r)
+{
+    const char *where = spec->parts == NULL ? spec->where : "";
+
+    refusal_set(r, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_REGION_FULL, true,
+                FRONT_LINE_HINT, "%u earlier launch%s for the %s%s", spec->ahead,
+                spec->ahead == 1 ? " waits" : "es wait",
+                where[0] != '\0' ? "machines that match " : "same machines", where);
+    r->cause = FLY__V1__CAUSE__CAUSE_EARLIER_WAITERS;
+}

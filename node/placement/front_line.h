@@ -1,0 +1,46 @@
+/*
+ * front_line - applies the line to a launch.
+ *
+ * The line's answer lets a reservation go anywhere, confines it to some machines, or leaves it only
+ * the VMs that its key already has. node/line asks the question, because it knows the acting node.
+ */
+#ifndef FLY_NODE_PLACEMENT_FRONT_LINE_H
+#define FLY_NODE_PLACEMENT_FRONT_LINE_H
+
+#include "fly/v1/line_nodes.pb-c.h"
+#include "node/server/handler.h"
+
+/* For programs. flyrpc words its own hint, by the refusal's cause. */
+#define FRONT_LINE_HINT "wait in the line, with Line.Wait or POST /v1/line"
+
+/* A launch that has been read, and waits for the line. */
+struct line_question {
+    struct rpc_call *call;
+    Fly__V1__Demand demand; /* borrows from the call's request */
+    struct launch_spec spec;
+};
+
+/* Must end each question with front_line_answer or front_line_drop. */
+typedef void front_line_ask(struct front *f, struct line_question *question, struct owner_now now);
+void front_line_attach(struct front *f, front_line_ask *ask);
+
+/* Whether the demand is for a reservation, a whole machine or devices. */
+bool front_line_applies(const Fly__V1__Demand *demand);
+/* False: refused here. */
+bool front_line_check_urgent(struct front *f, const struct front_request *in,
+                             const Fly__V1__LaunchRequest *q);
+
+/* Launches the allocations of a demand as the line allows, and answers the call. The demand must
+ * last as long as the call. */
+void front_line_launch(struct front *f, const struct front_request *in,
+                       const Fly__V1__Demand *demand);
+/* Goes on with the launch, and frees the question. `answer` is NULL if the line gave none. */
+void front_line_answer(struct front *f, struct line_question *question,
+                       const Fly__V1__NodeWaitReply *answer, struct owner_now now);
+/* Its call has been answered. */
+void front_line_drop(struct line_question *question);
+
+/* Why a launch with `ahead` got no VM. */
+void front_line_say(const struct launch_spec *spec, struct refusal *r);
+
+#endif
