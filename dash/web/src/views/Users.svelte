@@ -7,6 +7,7 @@
   import { dayClock, plural } from '../lib/format'
   import { live } from '../lib/live.svelte'
   import { poll } from '../lib/poll'
+  import { refusalText } from '../lib/refusal'
   import { Resource } from '../lib/resource.svelte'
   import { denial } from '../lib/rights'
   import Act from '../parts/Act.svelte'
@@ -115,16 +116,13 @@
   }
 
   async function withdraw(): Promise<string> {
-    const failure = await ask('DELETE', `/v1/invites/${withdrawn?.invite.id}`).then(() => '', reasonOf)
-    await read()
+    const failure = await ask('DELETE', `/v1/invites/${withdrawn?.invite.id}`).then(() => '', refusalText)
+    await Promise.all([read(), quotas.refresh()])
     return failure
   }
 
   /** Revokes first, so that a share or a reservation which cannot be ended leaves no access. */
   async function remove(user: User): Promise<string> {
-    if (holdings === null) {
-      return "The user's reservations are still loading."
-    }
     await ask('POST', `/v1/users/${encodeURIComponent(user.name)}/revoke`)
     const failures: string[] = []
     for (const app of user.shared_apps) {
@@ -132,7 +130,7 @@
       failures.push(...(failure === '' ? [] : [`is still a collaborator on ${app}: ${failure}`]))
     }
     for (const vm of releases ? held : []) {
-      const failure = await destroyVm(vm.id, 'its user was removed').then(() => '', reasonOf)
+      const failure = await destroyVm(vm.id, 'its user was removed').then(() => '', refusalText)
       failures.push(...(failure === '' ? [] : [`still has ${vm.machine}: ${failure}`]))
     }
     await Promise.all([read(), quotas.refresh(), failures.length > 0 && readHoldings(user)])
