@@ -78,6 +78,10 @@ export interface Change {
   readonly deed?: 'extended' | 'revoked'
   /** Why `by` has destroyed the VM. Only the history tells it. */
   readonly endReason?: string
+  /** Likewise these three. The cause is "expired", "released", "lease_lost" or "destroyed". */
+  readonly endCause?: string
+  readonly cordonReason?: string
+  readonly reservation?: { readonly owner: string; readonly devices: string }
 }
 
 export interface MemberSlice {

@@ -3,8 +3,7 @@
  * the session's cookie; every failure becomes one ApiError with the server's own words.
  */
 import { apiUrl, takeAnswer } from '../core/early'
-import type { Care, Change, Program, Terms, Vm, Who } from '../core/types'
-import type { Page } from './history'
+import type { Care, Program, Terms, Vm, Who } from '../core/types'
 import { reachable } from './reach'
 
 export class ApiError extends Error {
@@ -289,39 +288,6 @@ export async function listVms(max: number, subject = ''): Promise<VmPage> {
 export async function oneVm(id: string): Promise<Vm> {
   const answer = await ask('GET', `/v1/vms/${encodeURIComponent(id)}`)
   return vmOf(isObject(answer['vm']) ? answer['vm'] : answer)
-}
-
-function changeOf(from: Json): Change {
-  return {
-    slice: text(from, 'slice'),
-    seq: number(from, 'seq'),
-    type: text(from, 'type'),
-    timeMs: time(from, 'time'),
-    vm: text(from, 'vm'),
-    name: text(from, 'name'),
-    machine: text(from, 'machine'),
-    region: text(from, 'region'),
-    cores: number(from, 'cores'),
-    memory: number(from, 'memory_bytes'),
-    state: text(from, 'state'),
-    by: text(from, 'by'),
-    ...(from['type'] === 'vm_changed' && from['want'] === undefined ? { deed: from['revoked'] === true ? 'revoked' : 'extended' } : {}),
-    ...(from['end_reason'] === undefined ? {} : { endReason: text(from, 'end_reason') }),
-  }
-}
-
-/** A page of what happened; of a rare kind, or of one VM, it may take several questions. */
-export async function history(about: { before?: string; vm?: string; region?: string; type?: string }): Promise<Page> {
-  const query = new URLSearchParams(Object.entries(about).filter(([, value]) => value !== ''))
-  for (;;) {
-    const answer = await ask('GET', `/v1/history?${query.toString()}`)
-    const changes = Array.isArray(answer['changes']) ? answer['changes'].filter(isObject).map(changeOf) : []
-    const next = text(answer, 'next')
-    if (changes.length > 0 || next === '') {
-      return { changes, next }
-    }
-    query.set('before', next)
-  }
 }
 
 /** Answers at once: the VM is on its way there. */

@@ -2,14 +2,24 @@
  * history - what happened, in sentences and by day; and how pages of it become one list. Pure.
  */
 import type { Change } from '../core/types'
+import { isInternal } from './routine'
 import type { Tone } from './status'
 import type { Happening } from './story'
+
+export interface NodeChange {
+  readonly name: string
+  readonly type: string
+  readonly timeMs: number
+}
 
 /** Of GET /v1/history: newest first. */
 export interface Page {
   readonly changes: readonly Change[]
   /** Where the next page begins; "": that was all that is kept. */
   readonly next: string
+  readonly nodes?: readonly NodeChange[]
+  /** A peer has not answered, so older changes are missing. */
+  readonly isPartial?: boolean
 }
 
 export const EMPTY: Page = { changes: [], next: '' }
@@ -19,9 +29,10 @@ const LIST_MAX = 2000
 const keyOf = (change: Change): string => `${change.slice}:${change.seq}`
 
 /** Of what the page has heard by itself, what GET /v1/history would tell with this filter. */
-export function heard(changes: readonly Change[], { type, region }: { type: string; region: string }): readonly Change[] {
+export function heard(changes: readonly Change[], { type, region, search = '' }: { type: string; region: string; search?: string }): readonly Change[] {
   const types = type.split(',')
-  return changes.filter((one) => (type === '' || types.includes(one.type)) && (region === '' || one.region.toUpperCase() === region))
+  const matches = (one: Change): boolean => [one.by, one.vm, one.name, one.machine].some((word) => word.toLowerCase().includes(search))
+  return changes.filter((one) => !isInternal(one) && (type === '' || types.includes(one.type)) && (region === '' || one.region.toUpperCase() === region) && matches(one))
 }
 
 /** The newest page in front of what was there. When they do not meet, something lies between: then it
@@ -61,12 +72,14 @@ const STATES: Readonly<Record<string, readonly [tone: Tone, asked: string, alone
   failed: ['bad', 'failed', 'failed'],
 }
 
+const ENDS: Readonly<Record<string, string>> = { released: 'released', lease_lost: 'lost its lease' }
+
 export function deedOf(change: Change): Deed {
   if (change.type === 'vm_started') {
-    return { tone: 'ok', did: 'launched' }
+    return { tone: 'ok', did: change.reservation === undefined ? 'launched' : 'reserved' }
   }
   if (change.type === 'vm_destroyed') {
-    return { tone: 'idle', did: 'destroyed' }
+    return { tone: 'idle', did: change.endCause === 'expired' ? 'expired' : change.reservation === undefined ? 'destroyed' : (ENDS[change.endCause ?? ''] ?? 'destroyed') }
   }
   if (change.deed !== undefined) {
     return { tone: change.deed === 'revoked' ? 'idle' : 'ok', did: change.deed }
@@ -77,9 +90,23 @@ export function deedOf(change: Change): Deed {
     : { tone: state[0], did: change.by === '' ? state[2] : state[1] }
 }
 
-/** Replicas start and stop with every release, which their app's own events explain. */
-export function isRoutine(change: Change, isApp: (name: string) => boolean): boolean {
-  return change.vm !== '' && isApp(change.name) && (change.state !== 'failed' || change.type === 'vm_destroyed')
+/** What a row says besides its deed: whose reservation it is, and the reason that was given. */
+export function detailOf({ reservation, endReason, cordonReason }: Change): string {
+  const holding = reservation === undefined ? '' : `for ${reservation.owner}${reservation.devices === '' ? '' : `, with ${reservation.devices}`}`
+  const reason = endReason ?? cordonReason
+  return [holding, reason === undefined ? '' : `“${reason}”`].filter((part) => part !== '').join(': ')
+}
+
+const NODES: Readonly<Record<string, Deed>> = {
+  member_died: { tone: 'bad', did: 'stopped answering' },
+  member_left: { tone: 'idle', did: 'left the cluster' },
+  member_returned: { tone: 'ok', did: 'is back' },
+}
+
+/** In the form of an app's event. */
+export function nodeHappening({ name, type, timeMs }: NodeChange): Happening {
+  const { tone, did } = NODES[type] ?? { tone: 'idle', did: type.replaceAll('_', ' ') }
+  return { key: `node:${name}:${timeMs}`, tone, app: `Node ${name}`, did, href: `/members?q=${name}`, by: '', timeMs }
 }
 
 export interface Row {
@@ -92,10 +119,10 @@ export interface Row {
 const TOGETHER_MS = 1000
 
 function together(a: Change, b: Change): boolean {
-  return a.vm === '' && b.vm === '' && a.type === b.type && Math.abs(a.timeMs - b.timeMs) < TOGETHER_MS
+  return a.vm === '' && b.vm === '' && a.type === b.type && a.by === b.by && a.cordonReason === b.cordonReason && Math.abs(a.timeMs - b.timeMs) < TOGETHER_MS
 }
 
-/** Newest first, whatever the nodes' clocks did; machines that came or went together are one row. */
+/** Newest first, whatever the nodes' clocks did; machines that one user changed together are one row. */
 export function byDay(changes: readonly Change[], dayOf: (timeMs: number) => string): { day: string; rows: Row[] }[] {
   const days: { day: string; rows: Row[] }[] = []
   for (const change of [...changes].sort((a, b) => b.timeMs - a.timeMs)) {

@@ -4,7 +4,7 @@
  */
 import type { Change, Member } from '../core/types'
 import { count } from './format'
-import { isRoutine } from './history'
+import { isInternal, isRoutine } from './routine'
 import { changeLook, type Tone } from './status'
 import type { Happening } from './story'
 
@@ -57,27 +57,6 @@ function ofVm(change: Change, who: string, replica: boolean): News {
 }
 
 /**
- * A peer claims a machine by adding and cordoning it in one entry of its log, and uncordons it when no other peer has
- * it. The start of a large claim may be out of sight, so an uncordon is news only if its cordon was.
- */
-function withoutClaims(changes: readonly Change[]): Change[] {
-  const bySeq = new Map(changes.map((one) => [`${one.slice}:${one.seq}`, one]))
-  const cordoned = new Set<string>()
-  const isNews = ({ type, slice, seq, machine, timeMs }: Change): boolean => {
-    if (type === 'machine_cordoned') {
-      const before = bySeq.get(`${slice}:${seq - 1}`)
-      const neighbour = before ?? bySeq.get(`${slice}:${seq + 1}`)
-      if (neighbour?.type === 'machine_added' && neighbour.timeMs === timeMs && (before === undefined || before.machine === machine)) {
-        return false
-      }
-      cordoned.add(`${slice}:${machine}`)
-    }
-    return type !== 'machine_uncordoned' || cordoned.delete(`${slice}:${machine}`)
-  }
-  return [...changes].reverse().filter(isNews).reverse()
-}
-
-/**
  * Newest first, at most `most`. `heard` is newest first too. Of a VM only the latest is told:
  * that it starts is no news once it has started. The events of an app replace those of its replicas, except failures.
  */
@@ -101,7 +80,7 @@ export function news(
       timeMs: member.sinceMs,
     }))
   found.push(...ofApps.map(({ key, tone, app, did, href, by, timeMs }) => ({ key, tone, name: `${app}:`, did, href, who: by, timeMs })))
-  const changes = withoutClaims(heard)
+  const changes = heard.filter((one) => !isInternal(one))
   const told = new Set<string>()
   for (let i = 0; i < changes.length; i++) {
     const change = changes[i] as Change
@@ -116,7 +95,7 @@ export function news(
       continue
     }
     let end = i + 1
-    while (changes[end]?.type === change.type) {
+    while (changes[end]?.type === change.type && changes[end]?.by === change.by) {
       end++
     }
     const many = end - i
@@ -127,7 +106,7 @@ export function news(
       name: many === 1 ? change.machine : number,
       did: many === 1 ? machines[0] : machines[1],
       href: many === 1 ? `/machine/${change.machine}` : '/machines',
-      who: '',
+      who: change.by,
       timeMs: change.timeMs,
     })
     i = end - 1

@@ -11,6 +11,7 @@ export type View =
   | 'vms'
   | 'machines'
   | 'reservations'
+  | 'usage'
   | 'members'
   | 'history'
   | 'useless'
@@ -36,6 +37,7 @@ export const PLACES: readonly Place[] = [
   { view: 'backups', path: '/backups', title: 'Data and backups' },
   { view: 'machines', path: '/machines', title: 'Machines' },
   { view: 'reservations', path: '/reservations', title: 'Reservations' },
+  { view: 'usage', path: '/usage', title: 'Usage' },
   { view: 'users', path: '/users', title: 'Users' },
   { view: 'settings', path: '/settings', title: 'Settings' },
   { view: 'vms', path: '/vms', title: 'VMs' },
@@ -46,7 +48,7 @@ export const PLACES: readonly Place[] = [
 ]
 export const INSIDE: View = 'vms'
 /** The places of the keys 1 to 9. A newer place has none, so that every key keeps its meaning. */
-export const NUMBERED: readonly Place[] = PLACES.filter((place) => place.view !== 'reservations').slice(0, 9)
+export const NUMBERED: readonly Place[] = PLACES.filter((place) => place.view !== 'reservations' && place.view !== 'usage').slice(0, 9)
 
 /** Also those that have no entry in the menu. */
 export const PAGES: readonly Place[] = [

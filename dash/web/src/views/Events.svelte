@@ -4,13 +4,15 @@
 -->
 <script lang="ts">
   import { onMount, untrack } from 'svelte'
-  import { ApiError, history, type Json } from '../lib/api'
+  import { ApiError, type Json } from '../lib/api'
   import { appsOf } from '../lib/apps'
   import { clockMs, plural, stamp } from '../lib/format'
-  import { deedOf, EMPTY, extended, heard, isRoutine, renewed, withApps, type Page } from '../lib/history'
+  import { deedOf, detailOf, EMPTY, extended, heard, nodeHappening, renewed, withApps, type NodeChange, type Page } from '../lib/history'
+  import { history } from '../lib/history_api'
   import { live } from '../lib/live.svelte'
   import { Resource } from '../lib/resource.svelte'
   import { route } from '../lib/route.svelte'
+  import { isRoutine } from '../lib/routine'
   import { changeLook } from '../lib/status'
   import Shape from '../parts/Shape.svelte'
 
@@ -18,8 +20,12 @@
   const MACHINES = ['machine_added', 'machine_resized', 'machine_changed', 'machine_removed', 'machine_cordoned', 'machine_uncordoned']
   const CALM_MS = 1000
   const APPS_MS = 3000
+  const TYPING_MS = 250
+  const SEARCH_ROWS = 50
 
   let list = $state.raw<Page>(EMPTY)
+  let nodes = $state.raw<readonly NodeChange[]>([])
+  let isPartial = $state(false)
   /** Questions under way. */
   let waits = $state(0)
   let error = $state.raw<ApiError | null>(null)
@@ -30,9 +36,17 @@
   const kind = $derived(route.get('kind'))
   const type = $derived(kind === 'vms' ? VMS.join(',') : kind === 'machines' ? MACHINES.join(',') : kind === 'apps' ? '' : kind)
   const region = $derived(route.get('region').toUpperCase())
-  const filter = $derived({ type, region })
   const mayRead = $derived(live.who === null || live.has('watch'))
   const q = $derived(route.get('q').trim().toLowerCase())
+  // a search reads the whole history, so it waits for a pause in the typing
+  let search = $state(untrack(() => q))
+  $effect(() => {
+    const typed = q
+    const pause = window.setTimeout(() => (search = typed), TYPING_MS)
+    return () => window.clearTimeout(pause)
+  })
+  const withNodes = $derived(live.has('read'))
+  const filter = $derived({ type, region, search: kind === 'apps' ? '' : search, members: withNodes ? 'true' : '' })
   const day = new Intl.DateTimeFormat('en-GB', { weekday: 'long', day: 'numeric', month: 'long', year: 'numeric' })
   const today = $derived(day.format(live.now))
   const withEvents = $derived((kind === '' || kind === 'apps') && region === '' && live.has('read'))
@@ -41,12 +55,12 @@
   const apps = $derived(withEvents ? appsOf({ list: answer.value ?? [] }) : [])
   const days = $derived.by(() => {
     const names = new Set(apps.map((app) => app.name))
-    const matches = (words: readonly string[]): boolean => words.some((word) => word.toLowerCase().includes(q))
+    const matches = (words: readonly string[]): boolean => words.some((word) => word.toLowerCase().includes(search))
     // older events come with the page of changes that they belong between
     const sinceMs = kind === 'apps' || list.next === '' ? 0 : (list.changes.at(-1)?.timeMs ?? 0)
     return withApps(
-      list.changes.filter((one) => kind !== 'apps' && !isRoutine(one, (name) => names.has(name)) && matches([one.by, one.vm, one.name, one.machine])),
-      apps.flatMap((app) => app.events).filter((one) => one.timeMs >= sinceMs && matches([one.by, one.app, one.did])),
+      list.changes.filter((one) => kind !== 'apps' && !isRoutine(one, (name) => names.has(name))),
+      [...apps.flatMap((app) => app.events).filter((one) => matches([one.by, one.app, one.did])), ...(kind === '' ? nodes.map(nodeHappening) : [])].filter((one) => one.timeMs >= sinceMs),
       (ms) => day.format(ms),
     )
   })
@@ -55,13 +69,19 @@
   let gone = false
 
   // an answer counts while the list still has the filter, and the end, that it was asked for
-  async function load(before: string): Promise<void> {
+  async function load(before: string, renews = false): Promise<void> {
     const asked = filter
+    // a renewal looks only for what is new
+    const atLeast = renews ? 0 : asked.search === '' ? 1 : SEARCH_ROWS
     waits++
     try {
-      const page = mayRead ? await history({ before, ...asked }) : { changes: heard(live.changes, asked), next: '' }
+      const page: Page = mayRead ? await history({ before, ...asked }, atLeast, () => !gone && asked === filter) : { changes: heard(live.changes, asked), next: '' }
       if (!gone && asked === filter && (before === '' || before === list.next)) {
-        list = before === '' ? renewed(list, page) : extended(list, page)
+        if (!renews || page.changes.length > 0) {
+          list = before === '' ? renewed(list, page) : extended(list, page)
+        }
+        nodes = before === '' ? (page.nodes ?? []) : nodes
+        isPartial ||= page.isPartial === true
         error = null
       }
     } catch (thrown) {
@@ -77,16 +97,18 @@
     void mayRead
     untrack(() => {
       list = EMPTY
+      nodes = []
+      isPartial = false
       void load('')
     })
   })
   // what is new is asked for once a second at most, and that often however much happens
-  const latest = $derived(`${live.changes[0]?.slice}:${live.changes[0]?.seq}:${live.resyncs}`)
+  const latest = $derived(`${live.changes[0]?.slice}:${live.changes[0]?.seq}:${live.resyncs}:${live.members.map((one) => one.state).join()}`)
   let timer = 0
   function renew(): void {
     timer = waits > 0 ? window.setTimeout(renew, CALM_MS) : 0
     if (timer === 0 && !pointed && !focused) {
-      void load('')
+      void load('', true)
     }
   }
   $effect(() => {
@@ -130,6 +152,7 @@
       placeholder="Find  /"
       aria-label="Filter by user, app, VM or machine"
       autocomplete="off"
+      maxlength="50"
       data-filter
       value={route.get('q')}
       oninput={(event) => route.set('q', event.currentTarget.value)}
@@ -141,6 +164,7 @@
   <p class="muted">This token lacks the scope "watch", so only recent events are shown.</p>
 {/if}
 {#if withEvents && answer.error !== ''}<p class="note warn">The events of apps could not be read: {answer.error}</p>{/if}
+{#if isPartial}<p class="note warn">A peer did not answer, so some older events are missing.</p>{/if}
 {#if error !== null}
   <p class="note bad" role="alert">
     {error.message} <span class="muted">{error.hint}</span>
@@ -182,6 +206,7 @@
                       <a class="name" href="/machine/{change.machine}">{change.machine}</a>
                     {/if}
                     <span>{more > 0 ? `and ${plural(more, 'other machine')}: ${deed.did}` : deed.did}</span>
+                    <span class="detail muted" title={detailOf(change)}>{detailOf(change)}</span>
                   </span>
                   <span class="below muted small">{[change.by, change.vm !== '' ? `on ${change.machine}` : where].filter((word) => word !== '').join(', ')}</span>
                 </td>
@@ -207,7 +232,7 @@
   {:else}
     {#if error === null}
       <p class="muted none" role="status">
-        {waits > 0 ? 'Loading…' : list.changes.length > 0 || kind !== '' || region !== '' ? 'No matching events.' : 'No events yet.'}
+        {waits > 0 || search !== q ? 'Loading…' : list.changes.length > 0 || search !== '' || kind !== '' || region !== '' ? 'No matching events.' : 'No events yet.'}
       </p>
     {/if}
   {/each}
@@ -253,6 +278,11 @@
     color: var(--edge);
   }
   .what .name {
+    overflow: hidden;
+    text-overflow: ellipsis;
+  }
+  .detail {
+    flex: 1;
     overflow: hidden;
     text-overflow: ellipsis;
   }

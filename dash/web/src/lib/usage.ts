@@ -1,0 +1,66 @@
+/*
+ * usage - the periods and the measures of the Usage page. The server computes every sum. Pure.
+ */
+
+/** Of GET /v1/usage. */
+export interface UsageRow {
+  readonly name: string | null
+  readonly reservations: number
+  readonly running: number
+  readonly machine_hours: number
+  readonly core_hours: number
+  readonly device_hours: Readonly<Record<string, number>>
+  readonly waiting_hours: number
+}
+export interface Usage {
+  readonly since: string
+  readonly until: string
+  readonly by: string
+  readonly rows: readonly UsageRow[]
+  readonly omitted_rows: number
+  readonly total: UsageRow
+  readonly uncovered_until: string | null
+  readonly unreachable: readonly string[]
+}
+
+export const PERIODS: Readonly<Record<string, string>> = {
+  '24h': 'Last 24 hours',
+  '7d': 'Last 7 days',
+  '30d': 'Last 30 days',
+  '90d': 'Last 90 days',
+  month: 'This month',
+  'last-month': 'Last month',
+}
+export const GROUPS: Readonly<Record<string, string>> = { user: 'User', machine: 'Machine', label: 'Label', 'machine-label': 'Machine label' }
+
+/** A month begins at the browser's midnight. */
+export function periodQuery(period: string, now: Date): Record<string, string> {
+  const first = (monthsAgo: number): string => new Date(now.getFullYear(), now.getMonth() - monthsAgo).toISOString()
+  return period === 'month' ? { since: first(0) } : period === 'last-month' ? { since: first(1), until: first(0) } : { since: period }
+}
+
+export interface Measure {
+  readonly key: string
+  readonly title: string
+  readonly of: (row: UsageRow) => number
+}
+
+export function measuresOf(total: UsageRow): Measure[] {
+  const ofKind = (kind: string): Measure => ({
+    key: `device-${kind}`,
+    title: `${kind} hours`,
+    of: (row) => (Object.hasOwn(row.device_hours, kind) ? (row.device_hours[kind] ?? 0) : 0),
+  })
+  return [
+    { key: 'machines', title: 'Machine hours', of: (row) => row.machine_hours },
+    ...Object.keys(total.device_hours).map(ofKind),
+    { key: 'cores', title: 'Core hours', of: (row) => row.core_hours },
+    { key: 'waiting', title: 'Waiting hours', of: (row) => row.waiting_hours },
+  ]
+}
+
+/** A short use must not read as none. */
+export function hours(value: number): string {
+  const digits = value === 0 || value >= 100 ? 0 : value >= 1 ? 1 : 2
+  return value > 0 && value < 0.005 ? '<0.01' : value.toLocaleString('en-US', { minimumFractionDigits: digits, maximumFractionDigits: digits })
+}
