@@ -45,6 +45,7 @@ test.each([
   [{ type: 'vm_changed', state: 'failed', by: '' }, 'failed'],
   [{ type: 'vm_destroyed', state: 'destroyed' }, 'destroyed'],
   [{ type: 'machine_cordoned', state: '', by: '' }, 'cordoned'],
+  [{ type: 'vm_destroyed', endCause: 'lease_lost', reservation: { owner: 'ana', devices: '' } }, 'lost its lease'],
   [{ type: 'moon_landed', state: '', by: '' }, 'moon landed'],
 ])('%j', (more, did) => {
   expect(deedOf(change(1, more)).did).toBe(did)
@@ -61,4 +62,10 @@ test('by day; machines that came together are one row', () => {
   const days = byDay([...page(23, 18).changes, ...came, change(14)], (ms) => `${Math.floor(ms / 10)}`)
   expect(days.map((one) => [one.day, ...one.rows.map((row) => row.more)])).toEqual([['2', 0, 0, 0, 0], ['1', 0, 0, 2, 0]])
   expect([...(days[1]?.rows[2]?.regions ?? [])]).toEqual(['FRA', 'SIN'])
+})
+
+test('the cordons of two admins within a second are two rows', () => {
+  const cordon = (seq: number, by: string) => change(seq, { type: 'machine_cordoned', vm: '', by })
+  const [day] = byDay([cordon(3, 'bob'), cordon(2, 'ada'), cordon(1, 'ada')], () => 'today')
+  expect(day?.rows.map((row) => [row.change.by, row.more])).toEqual([['bob', 0], ['ada', 1]])
 })

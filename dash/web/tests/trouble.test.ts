@@ -80,12 +80,12 @@ test('news: a run that reaches the end of what was heard has no number', () => {
 })
 
 test('news: the cordon of a claim is left out, and that of an admin is not', () => {
-  const oak = (seq: number, type: string, timeMs = seq) => change(seq, `machine_${type}`, { machine: 'oak', timeMs })
+  const oak = (seq: number, type: string, timeMs = seq, by = '') => change(seq, `machine_${type}`, { machine: 'oak', timeMs, by })
   const claim = [oak(3, 'uncordoned'), oak(2, 'cordoned', 1), oak(1, 'added')]
   expect(told(claim)).toEqual(['oak joined'])
   expect(told(claim.slice(0, 1))).toEqual([])
-  expect(told([oak(5, 'uncordoned'), oak(4, 'cordoned'), ...claim])).toEqual(['oak was uncordoned', 'oak was cordoned', 'oak joined'])
-  expect(told([oak(2, 'cordoned'), oak(1, 'added')])).toEqual(['oak was cordoned', 'oak joined'])
+  expect(told([oak(5, 'uncordoned', 5, 'ada'), oak(4, 'cordoned', 4, 'ada'), ...claim])).toEqual(['oak was uncordoned', 'oak was cordoned', 'oak joined'])
+  expect(told([oak(2, 'cordoned', 2, 'ada'), oak(1, 'added')])).toEqual(['oak was cordoned', 'oak joined'])
 })
 
 test('news: the end of a replica is not the end of its app', () => {

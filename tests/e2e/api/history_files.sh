@@ -39,6 +39,15 @@ step "nothing is missing, or there twice"
 flyrpc history --since 1h --json --timeout 60s >"$tmp/all" 2>"$err" </dev/null || fail "no whole history"
 grep -o '"seq":[0-9]*' "$tmp/all" | cut -d: -f2 | cmp - <(seq 70012 -1 1) || fail "not the events 70,012 to 1"
 
+step "usage reads the files too, and says which time they no longer cover"
+expect_exit 0 flyrpc usage --json
+expect_json '.uncovered_until == null'
+mapfile -t files < <(find "$tmp/a/state/history" -type f | sort)
+rm "${files[0]}"
+expect_exit 0 flyrpc usage --json
+expect_json '.uncovered_until > .since and .uncovered_until < .until'
+expect_text "$err" "the history does not cover"
+
 step "while that node is away, it is said what is missing"
 stop_node a
 expect_exit 75 flyrpc history "$vm"

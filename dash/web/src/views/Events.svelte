@@ -103,7 +103,7 @@
     })
   })
   // what is new is asked for once a second at most, and that often however much happens
-  const latest = $derived(`${live.changes[0]?.slice}:${live.changes[0]?.seq}:${live.resyncs}:${live.members.map((one) => one.state).join()}`)
+  const latest = $derived(`${live.changes[0]?.slice}:${live.changes[0]?.seq}:${live.resyncs}:${live.absent}`)
   let timer = 0
   function renew(): void {
     timer = waits > 0 ? window.setTimeout(renew, CALM_MS) : 0
