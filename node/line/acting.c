@@ -607,3 +607,8 @@ void acting_list(struct acting *a, const struct front_request *in)
         fly__v1__demand__free_unpacked(waiters[i].demand, NULL);
     }
 }
+
+const struct line *acting_line(const struct acting *a)
+{
+    return &a->line;
+}

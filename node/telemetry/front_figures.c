@@ -1,7 +1,7 @@
 /*
  * front_figures - what a node says of itself to Prometheus (status_page.h), once a second.
  *
- * Names begin with flynode_. Only the metrics of apps have labels that users choose.
+ * Names begin with flynode_. Only those of apps and devices have labels that users choose.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -14,23 +14,13 @@
 #include "node/server/handler.h"
 #include "node/statedir/renewal.h"
 #include "node/telemetry/feature_state.h"
+#include "node/telemetry/figure.h"
+#include "node/telemetry/lab_figures.h"
 #include "node/telemetry/monitor.h"
 #include "node/telemetry/status_page.h"
 #include "proto/base/check.h"
 
 enum { EVERY_MS = 1000 };
-
-static void name(FILE *t, const char *figure, const char *type, const char *help)
-{
-    (void)fprintf(t, "# HELP %s %s\n# TYPE %s %s\n", figure, help, figure, type);
-}
-
-/* One without labels. */
-static void one(FILE *t, const char *figure, const char *type, const char *help, double value)
-{
-    name(t, figure, type, help);
-    (void)fprintf(t, "%s %.17g\n", figure, value);
-}
 
 static void put_members(FILE *t, const struct directory *d)
 {
@@ -42,7 +32,7 @@ static void put_members(FILE *t, const struct directory *d)
                   {GOSSIP_DEAD, "dead"},
                   {GOSSIP_LEFT, "left"}};
 
-    name(t, "flynode_members", "gauge", "Cluster nodes known to this node, by state.");
+    figure_name(t, "flynode_members", "gauge", "Cluster nodes known to this node, by state.");
     for (size_t i = 0; i < FLY_ARRAY_COUNT(states); i++) {
         uint32_t count = 0;
         for (uint32_t j = 0; j < d->member_count; j++) {
@@ -68,25 +58,27 @@ static void put_slice(FILE *t, const struct slice_state *s)
         memory[0] += m->memory_bytes - m->memory_used_bytes;
         memory[1] += m->memory_used_bytes;
     }
-    one(t, "flynode_vms", "gauge", "VMs on this node's machines, excluding destroyed VMs.",
-        sum->vms_started);
-    name(t, "flynode_machines", "gauge", "Machines owned by this node.");
+    figure_one(t, "flynode_vms", "gauge", "VMs on this node's machines, excluding destroyed VMs.",
+               sum->vms_started);
+    figure_name(t, "flynode_machines", "gauge", "Machines owned by this node.");
     (void)fprintf(t,
                   "flynode_machines{cordoned=\"no\"} %u\nflynode_machines{cordoned=\"yes\"} %u\n",
                   sum->machines - cordoned, cordoned);
-    name(t, "flynode_cores", "gauge", "CPU cores of this node's machines.");
+    figure_name(t, "flynode_cores", "gauge", "CPU cores of this node's machines.");
     (void)fprintf(
         t, "flynode_cores{use=\"free\"} %" PRIu64 "\nflynode_cores{use=\"vms\"} %" PRIu64 "\n",
         cores[0], cores[1]);
-    name(t, "flynode_memory_bytes", "gauge", "Memory of this node's machines, in bytes.");
+    figure_name(t, "flynode_memory_bytes", "gauge", "Memory of this node's machines, in bytes.");
     (void)fprintf(t,
                   "flynode_memory_bytes{use=\"free\"} %" PRIu64
                   "\nflynode_memory_bytes{use=\"vms\"} %" PRIu64 "\n",
                   memory[0], memory[1]);
-    one(t, "flynode_log_memory_bytes", "gauge",
-        "Memory used by the slice's VM and key records, in bytes.", (double)slice_memory_used(s));
-    one(t, "flynode_log_memory_max_bytes", "gauge",
-        "Memory limit for VM and key records (--slice-memory), in bytes.", (double)sum->memory_max);
+    figure_one(t, "flynode_log_memory_bytes", "gauge",
+               "Memory used by the slice's VM and key records, in bytes.",
+               (double)slice_memory_used(s));
+    figure_one(t, "flynode_log_memory_max_bytes", "gauge",
+               "Memory limit for VM and key records (--slice-memory), in bytes.",
+               (double)sum->memory_max);
 }
 
 /* Tokens at the door, by what became of them. */
@@ -101,7 +93,7 @@ static void put_door(FILE *t, const struct gate_stats *stats)
                 {"rate", stats->refused_rate},       {"scope", stats->refused_scope},
                 {"revoked", stats->refused_revoked}};
 
-    name(t, "flynode_tokens_total", "counter", "Tokens presented to this node, by result.");
+    figure_name(t, "flynode_tokens_total", "counter", "Tokens presented to this node, by result.");
     for (size_t i = 0; i < FLY_ARRAY_COUNT(rows); i++) {
         (void)fprintf(t, "flynode_tokens_total{result=\"%s\"} %" PRIu64 "\n", rows[i].result,
                       rows[i].count);
@@ -112,21 +104,23 @@ static void put_self(FILE *t, const struct front *f, bool ready, struct owner_no
 {
     struct credential own;
 
-    name(t, "flynode_info", "gauge", "Node information in labels. The value is always 1.");
+    figure_name(t, "flynode_info", "gauge", "Node information in labels. The value is always 1.");
     (void)fprintf(t, "flynode_info{version=\"%s\"} 1\n", FLY_VERSION);
-    one(t, "flynode_ready", "gauge", "Whether the node is ready to serve (1) or not (0).", ready);
+    figure_one(t, "flynode_ready", "gauge", "Whether the node is ready to serve (1) or not (0).",
+               ready);
     renewal_credential(f->config.identity, &own);
-    one(t, "flynode_certificate_left_seconds", "gauge",
-        "Seconds until the node's certificate expires.",
-        (double)(own.expires_ms - now.wall_ms) / 1000);
-    one(t, "flynode_revocations_unheard_seconds", "gauge",
-        "Seconds since token revocations were synced; 0 without other nodes.",
-        (double)front_tokens_unheard_ms(f, now.boot_ms) / 1000);
-    one(t, "flynode_launches_active", "gauge", "Launches in progress on this edge.",
-        front_launch_count(f));
-    one(t, "flynode_watchers", "gauge", "Open event streams to clients.", front_watch_count(f));
-    name(t, "flynode_placement_calls_total", "counter",
-         "Calls sent to the owners of other nodes' slices, by transport.");
+    figure_one(t, "flynode_certificate_left_seconds", "gauge",
+               "Seconds until the node's certificate expires.",
+               (double)(own.expires_ms - now.wall_ms) / 1000);
+    figure_one(t, "flynode_revocations_unheard_seconds", "gauge",
+               "Seconds since token revocations were synced; 0 without other nodes.",
+               (double)front_tokens_unheard_ms(f, now.boot_ms) / 1000);
+    figure_one(t, "flynode_launches_active", "gauge", "Launches in progress on this edge.",
+               front_launch_count(f));
+    figure_one(t, "flynode_watchers", "gauge", "Open event streams to clients.",
+               front_watch_count(f));
+    figure_name(t, "flynode_placement_calls_total", "counter",
+                "Calls sent to the owners of other nodes' slices, by transport.");
     (void)fprintf(t,
                   "flynode_placement_calls_total{transport=\"nng\"} %" PRIu64
                   "\nflynode_placement_calls_total{transport=\"socket\"} %" PRIu64 "\n",
@@ -175,6 +169,7 @@ static void front_figures_turn(struct front *f, struct owner_now now)
     if (leads) {
         put_slice(out, owner_state(owner));
     }
+    lab_figures_put(out, f, now);
     PLATFORM_CALL(f->config.hooks, write_metrics, f, out, now);
     FLY_CHECK(fclose(out) == 0);
     status_page_tell(monitoring_state(f)->page, ready, text, size);

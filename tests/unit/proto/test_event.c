@@ -62,6 +62,13 @@ static void assert_same(const struct event *a, const struct event *b)
     assert_int_equal(a->machine_leases, b->machine_leases);
     assert_true(devices_same_counts(&a->machine_devices, &b->machine_devices));
     assert_string_equal(a->note, b->note);
+    assert_string_equal(a->owner, b->owner);
+    assert_int_equal(a->end_cause, b->end_cause);
+    assert_int_equal(a->tenure.reserved, b->tenure.reserved);
+    assert_int_equal(a->tenure.whole, b->tenure.whole);
+    assert_int_equal(a->tenure.started_ms, b->tenure.started_ms);
+    assert_int_equal(a->tenure.waited_ms, b->tenure.waited_ms);
+    assert_string_equal(a->tenure.labels, b->tenure.labels);
 }
 
 /* A number whose width is chosen evenly: the edges between msgpack's forms are met often. */
@@ -165,6 +172,42 @@ static void test_largest_body_fits(void **state)
     assert_int_equal(event_decode(bytes, size, event.slice, event.incarnation, &back, NULL),
                      FLY_OK);
     assert_same(&event, &back);
+}
+
+/* Earlier releases have buffers of the same size. */
+static void test_largest_reservation_fits(void **state)
+{
+    struct event event = sample_event(UINT64_MAX);
+    uint8_t bytes[EVENT_BODY_BYTES_MAX];
+    char held[DEVICE_NUMBERS_SIZE];
+    struct event back;
+
+    (void)state;
+    memset(event.name, 'n', sizeof event.name - 1);
+    memset(event.machine, 'm', sizeof event.machine - 1);
+    memset(event.region, 'r', sizeof event.region - 1);
+    memset(event.by, 'b', sizeof event.by - 1);
+    memset(event.owner, 'o', sizeof event.owner - 1);
+    memset(event.note, 'n', sizeof event.note - 1);
+    event.tenure = (struct event_tenure){
+        .reserved = true, .whole = true, .waited_ms = UINT32_MAX, .started_ms = INT64_MAX};
+    memset(event.tenure.labels, 'l', sizeof event.tenure.labels - 1);
+    assert_int_equal(devices_parse("aaaaaaaaaaaaaaa=14 bbbbbbbbbbbbbbb=10 ccccccccccccccc=10 "
+                                   "ddddddddddddddd=10 eeeeeeeeeeeeeee=10 fffffffffffffff=10",
+                                   &event.machine_devices, NULL),
+                     FLY_OK);
+    assert_true(
+        devices_parse_numbers("aaaaaaaaaaaaaaa=0,13 fffffffffffffff=9", &event.tenure.devices));
+    event.end_cause = END_DESTROYED;
+    event.ends_ms = INT64_MAX;
+    event.lease_s = FLY_LEASE_MAX_S;
+    event.reservation = (struct reservation){UINT32_MAX, UINT64_MAX};
+    const size_t size = event_encode(&event, bytes);
+    assert_int_equal(event_decode(bytes, size, event.slice, event.incarnation, &back, NULL),
+                     FLY_OK);
+    assert_same(&event, &back);
+    assert_string_equal(devices_format_numbers(&back.tenure.devices, held),
+                        "aaaaaaaaaaaaaaa=0,13 fffffffffffffff=9");
 }
 
 static size_t encode_range(struct fly_rng *rng, uint64_t from, uint64_t to, uint8_t *out)
@@ -426,10 +469,15 @@ static void test_oversized(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_body_round_trip),    cmocka_unit_test(test_largest_body_fits),
-        cmocka_unit_test(test_range_round_trip),   cmocka_unit_test(test_heartbeat),
-        cmocka_unit_test(test_msgpack_c_reads_it), cmocka_unit_test(test_bodies),
-        cmocka_unit_test(test_messages),           cmocka_unit_test(test_damage),
+        cmocka_unit_test(test_body_round_trip),
+        cmocka_unit_test(test_largest_body_fits),
+        cmocka_unit_test(test_largest_reservation_fits),
+        cmocka_unit_test(test_range_round_trip),
+        cmocka_unit_test(test_heartbeat),
+        cmocka_unit_test(test_msgpack_c_reads_it),
+        cmocka_unit_test(test_bodies),
+        cmocka_unit_test(test_messages),
+        cmocka_unit_test(test_damage),
         cmocka_unit_test(test_oversized),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

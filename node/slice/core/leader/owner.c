@@ -365,6 +365,16 @@ static void look_at_machines(struct owner *o)
     }
 }
 
+static void count_reservation(struct owner *o, const struct slice_result *result)
+{
+    const struct event *e = result->event != SLICE_NONE ? &o->effects.events[result->event] : NULL;
+
+    if (e != NULL && e->type == EVENT_VM_STARTED && e->tenure.reserved) {
+        o->counters.reservations++;
+        o->counters.waited_ms += e->tenure.waited_ms;
+    }
+}
+
 static enum fly_status apply(struct owner *o, const uint8_t *data, size_t size,
                              struct fly_error *error)
 {
@@ -413,6 +423,7 @@ static enum fly_status apply(struct owner *o, const uint8_t *data, size_t size,
         }
         o->upkeep_asked &= !is_upkeep(e->types[i]);
         o->loss_asked &= e->types[i] != COMMAND_LOSS;
+        count_reservation(o, &e->results[i]);
         land(o, f, &e->results[i]);
     }
     look_at_machines(o);

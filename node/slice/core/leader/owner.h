@@ -59,6 +59,8 @@ struct owner_counters {
     uint64_t batches;
     uint64_t commands;
     uint64_t answers_unknown;
+    uint64_t reservations; /* that have begun, and their time in the line */
+    uint64_t waited_ms;
 };
 
 size_t owner_size(const struct owner_config *config);
