@@ -63,19 +63,19 @@ test('news: a VM is told of once, with who launched it; machines that came toget
   const started = change(9, 'vm_changed', { vm: '7hqf', name: 'photos', machine: 'oak', state: 'started' })
   const before = change(8, 'vm_started', { vm: '7hqf', name: 'photos', machine: 'oak', state: 'creating' })
   const gone = change(7, 'vm_destroyed', { vm: 'old1', state: 'destroyed' })
-  const came = [change(6, 'machine_added'), change(5, 'machine_added'), change(4, 'machine_cordoned')]
+  const came = [change(6, 'machine_added'), change(5, 'machine_added'), change(4, 'machine_cordoned', { by: 'bob' })]
   expect(told([started, before, gone, ...came])).toEqual([
     'photos started on oak, ada',
     'old1 was destroyed',
     '2 machines joined',
-    'm4 was cordoned',
+    'm4 was cordoned, bob',
   ])
   expect(told([gone], [node('b', { state: 'dead', sinceMs: 8 })])).toEqual(['b is dead', 'old1 was destroyed'])
 })
 
 test('news: a run that reaches the end of what was heard has no number', () => {
   const came = Array.from({ length: 63 }, (_, i) => change(63 - i, 'machine_added'))
-  expect(told([change(64, 'machine_cordoned'), ...came])).toEqual(['m64 was cordoned', 'Many machines joined'])
+  expect(told([change(64, 'machine_cordoned', { by: 'bob' }), ...came])).toEqual(['m64 was cordoned, bob', 'Many machines joined'])
   expect(told(came)).toEqual(['63 machines joined'])
 })
 
@@ -84,8 +84,8 @@ test('news: the cordon of a claim is left out, and that of an admin is not', () 
   const claim = [oak(3, 'uncordoned'), oak(2, 'cordoned', 1), oak(1, 'added')]
   expect(told(claim)).toEqual(['oak joined'])
   expect(told(claim.slice(0, 1))).toEqual([])
-  expect(told([oak(5, 'uncordoned', 5, 'ada'), oak(4, 'cordoned', 4, 'ada'), ...claim])).toEqual(['oak was uncordoned', 'oak was cordoned', 'oak joined'])
-  expect(told([oak(2, 'cordoned', 2, 'ada'), oak(1, 'added')])).toEqual(['oak was cordoned', 'oak joined'])
+  expect(told([oak(5, 'uncordoned', 5, 'ada'), oak(4, 'cordoned', 4, 'ada'), ...claim])).toEqual(['oak was uncordoned, ada', 'oak was cordoned, ada', 'oak joined'])
+  expect(told([oak(2, 'cordoned', 2, 'ada'), oak(1, 'added')])).toEqual(['oak was cordoned, ada', 'oak joined'])
 })
 
 test('news: the end of a replica is not the end of its app', () => {

@@ -67,10 +67,9 @@ cluster_join d --roles peer
 FLYRPC_TOKEN=$ada expect_exit 0 flyrpc machines apply "$file"
 settles 37
 start_member d --machines "$tmp/gpu.csv"
-has_moved() { [ -n "$(names_in "$(slice_led_by d)" | grep '^m..$')" ]; }
+has_moved() { names_in "$(slice_led_by d)" >"$tmp/names" && moved=$(grep -m 1 '^m..$' "$tmp/names"); }
 wait_for 120 "a move" has_moved
 settles 38
-moved=$(names_in "$(slice_led_by d)" | grep '^m..$' | sed -n 1p)
 wait_for 30 "$moved's story" story_is "$moved" '["added ada", "removed null", "added null"]'
 
 step "the last event of a reservation has its owner, its devices and the cause"
