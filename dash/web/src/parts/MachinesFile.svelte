@@ -1,6 +1,7 @@
 <!-- MachinesFile - exports the cluster's machines file, or uploads one. An upload changes nothing before its plan is accepted. -->
 <script lang="ts">
-  import { ApiError, fetchText, sendFile, texts } from '../lib/api'
+  import { ApiError, sendFile, texts } from '../lib/api'
+  import { downloadCsv } from '../lib/download'
   import { count, plural } from '../lib/format'
   import { live } from '../lib/live.svelte'
   import { changeText, nameText, type Applied, type Plan } from '../lib/machines-file'
@@ -94,11 +95,7 @@
 
   async function download(): Promise<void> {
     try {
-      const link = document.createElement('a')
-      link.href = URL.createObjectURL(new Blob([await fetchText('/v1/machines/file?format=csv')], { type: 'text/csv' }))
-      link.download = 'machines.csv'
-      link.click()
-      URL.revokeObjectURL(link.href)
+      await downloadCsv('/v1/machines/file?format=csv', 'machines.csv')
     } catch (thrown) {
       errors = errorsOf(thrown)
     }
