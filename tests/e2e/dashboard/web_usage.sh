@@ -10,7 +10,7 @@
     echo name,region,cores,memory_gb,labels,devices
     printf 'gpu-%s,SIN,64,256,gpu,gpu=8\n' 1 2
     printf 'pi-%s,SIN,4,8,board,\n' {1..4}
-    echo large,FRA,8192,8192,,
+    printf 'large-%s,FRA,4096,4096,,\n' 1 2
 } >"$file"
 free_port
 export DASH_URL=http://127.0.0.1:$port
@@ -20,9 +20,9 @@ cluster_join b --roles edge
 start_member b
 use_edges regions,launch,read,destroy,watch,admin a
 export DASH_TOKEN=$FLYRPC_TOKEN
-wait_for 60 "the cluster's version" flyrpc usage
+wait_for 60 "the cluster's version" has_usage
 expect_exit 0 flyrpc machines apply "$file"
-settles 7
+settles 8
 
 step "an early user, thousands of events, reservations and cordons"
 FLYRPC_TOKEN=$(user_token zoe) expect_exit 0 flyrpc reserve --candidates pi-1 --ttl 1s

@@ -16,3 +16,4 @@ expect_end() {
 end_of() { flyrpc status "$1" --json --timeout 30s | jq -er .ends_at; }
 # is_renewed VM EARLIER-END
 is_renewed() { [[ $(end_of "$1") > $2 ]]; }
+has_usage() { flyrpc usage >/dev/null 2>&1 </dev/null; }

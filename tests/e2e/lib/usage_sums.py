@@ -2,7 +2,7 @@
 
 usage_sums.py LAUNCHES ENDS SINCE UNTIL < REPORT
 
-LAUNCHES has one `reserve --json` in each line, and ENDS the last `status --json` of those that have ended. SINCE and
+LAUNCHES has one `reserve --json` in each line, and ENDS the `id` and `ended_ms` of those that have ended. SINCE and
 UNTIL are in seconds since 1970. A machine has the one label that its name begins with.
 """
 import collections
@@ -22,7 +22,7 @@ def lines(path):
 
 def main():
     report = json.load(sys.stdin)
-    ends = {vm["id"]: seconds(vm["destroyed_at"]) for vm in lines(sys.argv[2])}
+    ends = {vm["id"]: vm["ended_ms"] / 1000 for vm in lines(sys.argv[2])}
     since, until = float(sys.argv[3]), float(sys.argv[4])
     expected = collections.Counter()
     for vm in lines(sys.argv[1]):

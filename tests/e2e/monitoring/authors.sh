@@ -27,7 +27,7 @@ start_member b
 use_edges regions,launch,read,destroy,watch,admin a
 wait_for 60 "the peers" members_are alive a b
 ada=$(user_token ada read,admin,destroy) bob=$(user_token bob read,admin) ana=$(user_token ana)
-wait_for 60 "the cluster's version" flyrpc usage
+wait_for 60 "the cluster's version" has_usage
 
 step "each row has the admin who changed it last"
 write_rows 8
@@ -82,8 +82,8 @@ wait_for 30 "the release" ends_with "$first" '.end_cause == "released" and .devi
 reserve --region FRA
 FLYRPC_TOKEN=$ada expect_exit 0 flyrpc destroy "$vm" --yes --reason repair
 wait_for 30 "the destroy" ends_with "$vm" '[.end_cause, .by, .end_reason, .devices] == ["destroyed", "ada", "repair", {gpu: [0, 1, 2, 3]}]'
-for ttl_and_cause in 3600:lease_lost 1:expired; do
-    FLYRPC_TOKEN=$ana dash POST /v1/vms --json "{\"region\": \"FRA\", \"whole_machine\": true, \"lease_s\": 2, \"ttl_s\": ${ttl_and_cause%:*}}"
+for ttl_and_cause in 1h:lease_lost 1s:expired; do
+    FLYRPC_TOKEN=$ana dash POST /v1/vms --json "{\"region\": \"FRA\", \"whole_machine\": true, \"lease\": \"2s\", \"ttl\": \"${ttl_and_cause%:*}\"}"
     wait_for 30 "the end of a held VM" ends_with "$(json_get '.id // .vm.id')" ".end_cause == \"${ttl_and_cause#*:}\""
 done
 expect_exit 0 flyrpc history --owner ana --json

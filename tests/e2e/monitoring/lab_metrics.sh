@@ -19,7 +19,7 @@ status=127.0.0.1:$port
 cluster_init a
 start_member a --status "$status"
 use_edges regions,launch,read,destroy,watch,admin a
-wait_for 60 "the cluster's version" flyrpc usage
+wait_for 60 "the cluster's version" has_usage
 expect_exit 0 flyrpc machines apply "$file"
 settles 4
 

@@ -15,10 +15,10 @@ reserve() {
     vm=$(json_get .id)
     cat "$out" >>"$tmp/launches"
 }
-has_end() { run flyrpc status "$1" --json && jq -e '.destroyed_at != null' "$out" >/dev/null; }
+has_end() { run flyrpc rpc call fly.v1.Edge/Status "{\"vm\": \"$1\"}" && jq -e '.vm.state == "VM_STATE_DESTROYED"' "$out" >/dev/null; }
 note_end() {
     wait_for 60 "the end of $1" has_end "$1"
-    cat "$out" >>"$tmp/ends"
+    jq -c '.vm | {id, ended_ms: (.destroyed_at_ms // .destroyedAtMs | tonumber)}' "$out" >>"$tmp/ends"
 }
 # release USER VM
 release() {
