@@ -120,8 +120,6 @@ for by in user machine label machine-label; do
     expect_json '.uncovered_until == null and .unreachable == []'
 done
 expect_exit 0 flyrpc usage --since "$(local_time "$since")" --until "$(local_time "$until")" --json
-expect_json '.rows[] | select(.name == "ben") | .waiting_hours * 3600000 | . >= $least - 1 and . <= $most + 1' \
-    --argjson least $((released - arrived)) --argjson most $((started - arrived))
 cp "$out" "$tmp/report"
 
 step "HTTP and gRPC have the same sums"
@@ -166,4 +164,8 @@ is_complete() {
 }
 wait_for 60 "a complete report" is_complete
 sums_are_right "$since" "$until"
+
+step "the waiting time"
+expect_json '.rows[] | select(.name == "ben") | .waiting_hours * 3600000 | . >= $least - 1 and . <= $most + 1' \
+    --argjson least $((released - arrived)) --argjson most $((started - arrived))
 for name in p3 p2 p1; do stop_node "$name"; done
