@@ -78,7 +78,7 @@ since=$second
 step "an expiry, and a launch that is no reservation"
 reserve ben --where gpu --device gpu=1 --ttl 2s
 note_end "$vm"
-expect_exit 0 flyrpc launch --where pi --cores 1 --memory 1 --ttl 1s
+expect_exit 0 flyrpc launch --region SIN --where pi --cores 1 --memory 1 --ttl 1s
 release ana "$early"
 
 step "a waiter"
