@@ -357,10 +357,13 @@ void front_quota_abandon(struct front *f)
     for (struct fly_list *at = placement_state(f)->quotas.next; at != &placement_state(f)->quotas;
          at = at->next) {
         struct front_quota *q = FLY_CONTAINER(at, struct front_quota, link);
-        while (!fly_list_empty(&q->waiting)) {
-            refusal_turn_away(first_of(q)->call, &r);
-            free(first_of(q)->spec.parts);
-            drop(f, first_of(q));
+        for (struct fly_list *link = q->waiting.next, *next = NULL; link != &q->waiting;
+             link = next) {
+            struct waiting *w = FLY_CONTAINER(link, struct waiting, link);
+            next = link->next;
+            refusal_turn_away(w->call, &r);
+            free(w->spec.parts);
+            drop(f, w);
         }
     }
 }
