@@ -36,6 +36,14 @@ static Fly__V1__Machine machine_of(char *name)
     return m;
 }
 
+static Fly__V1__MachineCare *care_if(unsigned filled, unsigned bit)
+{
+    static Fly__V1__MachineCare care = FLY__V1__MACHINE_CARE__INIT;
+
+    care.state = FLY__V1__CARE_STATE__CARE_DOWN;
+    return (filled >> bit & 1) != 0 ? &care : NULL;
+}
+
 static struct table *make_machines(unsigned filled)
 {
     Fly__V1__Machine listed = machine_of("gpu-01");
@@ -52,6 +60,7 @@ static struct table *make_machines(unsigned filled)
     listed.cordoned_by = text_if(filled, 3, "ada");
     listed.devices = text_if(filled, 5, "gpu=4");
     listed.devices_free = text_if(filled, 5, "gpu=1");
+    other.care = care_if(filled, 6);
     vm.machine = listed.name;
     vm.slice = listed.slice;
     vm.subject = "ana";
@@ -92,6 +101,7 @@ static struct table *make_lacks(unsigned filled)
     const Fly__V1__Machine *machines[] = {&m};
 
     m.cordoned_by = text_if(filled, 0, "ada");
+    m.care = care_if(filled, 1);
     return machine_table_of_lacks(&(struct machine_list){.machines = machines, .count = 1},
                                   &(struct placing_spec){.cores = 1, .memory_bytes = 1000000},
                                   NULL);
@@ -146,8 +156,8 @@ static void test_every_combination(void **state)
     } tables[] = {
         {make_machines,
          "NAME|REGION|SLICE|CORES FREE/TOTAL|MEMORY FREE/TOTAL|STATE|HOST|ADDRESS|LABELS|CORDON|"
-         "OWNER|ENDS|DEVICES FREE/TOTAL",
-         {"HOST", "ADDRESS", "LABELS", "CORDON", "OWNER|ENDS", "DEVICES"}},
+         "OWNER|ENDS|DEVICES FREE/TOTAL|CARE",
+         {"HOST", "ADDRESS", "LABELS", "CORDON", "OWNER|ENDS", "DEVICES", "CARE"}},
         {make_vms,
          "ID|NAME|REGION|MACHINE|CORES|MEMORY|STATE|CREATED|ABOUT|OWNER|ENDS|DEVICES",
          {"ABOUT", "DEVICES"}},
@@ -155,8 +165,8 @@ static void test_every_combination(void **state)
          "MACHINE|REGION|CORES FREE|MEMORY FREE|FITS|AGE|ADDRESS|LABELS|DEVICES FREE",
          {"ADDRESS", "LABELS", "DEVICES"}},
         {make_lacks,
-         "MACHINE|REGION|CORES FREE/TOTAL|MEMORY FREE/TOTAL|WHY NOT|CORDON",
-         {"CORDON"}},
+         "MACHINE|REGION|CORES FREE/TOTAL|MEMORY FREE/TOTAL|WHY NOT|CORDON|CARE",
+         {"CORDON", "CARE"}},
     };
 
     (void)state;
