@@ -39,8 +39,8 @@ m3,FRA,8,8,10.0.2.3,2,90s
 CSV
 cluster_init a
 free_port
-url=http://127.0.0.1:$port
-start_member a --roles peer,edge,dash --http "${url#http://}"
+dash_url=http://127.0.0.1:$port
+start_member a --roles peer,edge,dash --http "${dash_url#http://}"
 use_edges regions,launch,read,destroy,admin,watch a
 
 step "the column, and the scope"
@@ -72,7 +72,7 @@ expect_exit 0 flyrpc machines
 expect_text "$out" "waiting for \`machines tend\`"
 run flyrpc why --region FRA --cores 1 --memory 1
 expect_text "$out" "cleaning for"
-dash GET "$url/v1/machines?q=m1"
+dash GET "/v1/machines?q=m1"
 expect_json '.machines[0] | .state == "cleaning" and .care.last_vm == "'"$vm"'"'
 tending Work '{"tender": {"id": 1, "cleans": true, "checks": true}, "wait_ms": 5000}'
 expect_json '.machines == ["m1"]'
@@ -109,9 +109,9 @@ use_and_end m2
 becomes m2 '.state == "free"'
 report m2 false
 becomes m2 '.state == "down" and .care.output == "no route"'
-dash POST "$url/v1/machines/m2/ready"
+dash POST /v1/machines/m2/ready
 expect_json '.changed and .care == null'
-dash GET "$url/v1/tending"
+dash GET /v1/tending
 expect_json '.tenders[0].subject == "tender"'
 
 step "an admin's word awaits the running cleaning"
@@ -141,7 +141,7 @@ becomes m3 '.state == "cleaning" and .care.phase == "waiting"'
 
 step "the cleaning outlasts a power cut and new peers, and any edge serves it"
 kill9_node a
-start_member a --roles peer,edge,dash --http "${url#http://}"
+start_member a --roles peer,edge,dash --http "${dash_url#http://}"
 for name in b c; do
     cluster_join "$name" --roles peer,edge
     start_member "$name"
@@ -152,4 +152,14 @@ is m3 ".care.last_vm == \"$stays\"" || fail "m3 has lost its cleaning"
 claim m3 8
 expect_json '.cleaning.share != true and .cleaning.machine == "m3"'
 finish m3 8 SUCCEEDED
+settles 3
+
+step "checks and tenders reach across nodes"
+for name in m1 m2 m3; do report "$name" false; done
+wait_for 60 "all to be down" machines_are 'all(.state == "down")'
+tending Work '{"tender": {"id": 2, "where": "name=m2", "checks": true}}'
+use_edges regions,read,admin c
+finds tend_missing m1 || fail "doctor misses no tend"
+! finds tend_missing m2 || fail "doctor does not know the tend of another edge"
+for name in m1 m2 m3; do expect_exit 0 flyrpc machines ready "$name"; done
 settles 3
