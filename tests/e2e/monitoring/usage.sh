@@ -129,7 +129,7 @@ expect_json '. == $report[0]' --slurpfile report "$tmp/report"
 mkdir "$tmp/stubs"
 expect_exit 0 env -C "$tmp/stubs" PROTO="$root/proto" bash "$clients/generate.sh"
 expect_exit 0 python3 "$root/tests/e2e/lib/edge_call.py" grpc "$grpc" Usage "{\"since_ms\": ${since}000, \"until_ms\": ${until}000}"
-expect_json '(.total.machine_ms | tonumber) == ($report[0].total.machine_hours * 3600000 | round)' --slurpfile report "$tmp/report"
+expect_json '(.total.machineMs | tonumber) == ($report[0].total.machine_hours * 3600000 | round)' --slurpfile report "$tmp/report"
 expect_exit 0 python3 "$root/tests/e2e/lib/edge_call.py" grpc "$grpc" History '{"owner": "007"}'
 expect_json '.events | map(.owner) == ["007"]'
 
