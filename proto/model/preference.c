@@ -30,7 +30,9 @@ uint64_t preference_merit(unsigned order, const struct devices *devices, uint64_
     if ((order & FEWEST_DEVICES) != 0) {
         spares = DEVICES_MAX;
         for (size_t i = 0; i < FLY_DEVICE_KINDS_MAX && devices->kinds[i].count != 0; i++) {
-            spares -= (uint64_t)__builtin_popcountll(devices->kinds[i].numbers);
+            for (uint64_t rest = devices->kinds[i].numbers; rest != 0; rest &= rest - 1) {
+                spares--;
+            }
         }
     }
     return spares << CORES_BITS | ((order & FEWEST_CORES) != 0 ? CORES_MASK - cores : cores);

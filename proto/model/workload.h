@@ -14,6 +14,7 @@
 #include "proto/base/bytes.h"
 #include "proto/base/status.h"
 #include "proto/model/key.h"
+#include "proto/model/lifetime.h"
 
 enum {
     WORKLOAD_BYTES_MAX = 32768,      /* packed */
@@ -21,7 +22,6 @@ enum {
     WORKLOAD_WORDS_MAX = 256,        /* of the command */
     WORKLOAD_VARIABLES_MAX = 1024,
     WORKLOAD_HEALTH_MAX = 256, /* bytes of a path */
-    WORKLOAD_TTL_MAX_S = 366 * 86400,
     WORKLOAD_STOP_TIMEOUT_MAX_MS = 86400 * 1000,
     WORKLOAD_SIGNAL_MAX = 64,
     WORKLOAD_LAYERS_MAX = 127,

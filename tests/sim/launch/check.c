@@ -365,6 +365,8 @@ void check_entry(struct sim_world *w, struct sim_slice *s, const struct oracle_e
         } else if (c->type == COMMAND_KEEP) {
             find_vm(w, c->vm)->ends_ms = r->record.ends_ms;
             find_vm(w, c->vm)->leased_until_ms = 0;
+            find_vm(w, c->vm)->kept = true;
+            find_vm(w, c->vm)->destroy_asked |= find_vm(w, c->vm)->revoke_asked;
         } else if (command_destroys(c->type)) {
             struct sim_vm *vm = find_vm(w, c->vm);
             FLY_CHECK(vm != NULL);

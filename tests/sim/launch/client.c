@@ -190,8 +190,9 @@ static void destroy_some(struct sim_world *w)
     const bool held =
         w->keys[vm->key].terms.lease_s != 0; /* then only its holder ends it at once */
     raw.call.releases = held && sim_chance(w, 500);
-    vm->destroy_asked |=
-        edge_raw(w, &w->edges[sim_below(w, w->edge_count)], &raw) && held == raw.call.releases;
+    const bool is_sent = edge_raw(w, &w->edges[sim_below(w, w->edge_count)], &raw);
+    vm->destroy_asked |= is_sent && (held == raw.call.releases || vm->kept);
+    vm->revoke_asked |= is_sent && held && !raw.call.releases;
 }
 
 void client_wake(struct sim_world *w, struct sim_client *c)

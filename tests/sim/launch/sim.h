@@ -165,6 +165,8 @@ struct sim_vm {
     bool told_new;           /* OK without `replayed` was given for it once */
     bool acknowledged;       /* a client was told OK */
     bool destroy_asked;      /* somebody asked to destroy it */
+    bool revoke_asked;       /* of a held one; once it is kept, that call destroys it */
+    bool kept;
     bool destroy_acknowledged;
     bool destroyed;        /* by the log */
     bool lost;             /* its slice came back from an older copy */

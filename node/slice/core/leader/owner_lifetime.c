@@ -2,7 +2,7 @@
  * owner_lifetime - Extend and Renew, and whether the log may have the formats for sharing machines.
  */
 #include "node/slice/core/leader/owner_parts.h"
-#include "proto/model/workload.h"
+#include "proto/model/lifetime.h"
 
 /* A renewal that gains less is answered from the lease that the log already has. */
 enum { RENEWAL_GAIN_MIN_MS = 100 };

@@ -2,7 +2,6 @@
 #include "node/slice/core/state/apply_parts.h"
 #include "node/slice/core/state/machine_room.h"
 #include "node/slice/core/state/record.h"
-#include "proto/model/workload.h"
 
 enum slice_code apply_keep(struct step *t, const struct command *c)
 {
