@@ -39,6 +39,8 @@ enum {
     ALLOWS(CHANGE_INVITE_NOTES, 20, "the list of open invites")                                    \
     ALLOWS(CHANGE_NAME_CONDITIONS, 20, "a condition on the name of a machine")                     \
     ALLOWS(CHANGE_TENDING, 20, "cleaning and checking machines")                                   \
+    ALLOWS(CHANGE_DETACHED, 20, "detached waiting")                                                \
+    ALLOWS(CHANGE_POSTED_NOTICES, 20, "posting the notices of reservations")                       \
     ALLOWS(CHANGE_LINE_RULES, 20, "an urgent request, or one with several parts")                  \
     ALLOWS(CHANGE_USAGE, 20, "usage, and a history by owner or machine")                           \
     ALLOWS(CHANGE_ROW_AUTHORS, 20, "the authors of a machines file's rows")                        \
