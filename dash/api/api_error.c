@@ -66,6 +66,7 @@ unsigned api_http_status(enum fly_status status, uint32_t reason)
     case FLY__V1__REASON__REASON_KEY_CANCELLED:
     case FLY__V1__REASON__REASON_NAME_TAKEN:
     case FLY__V1__REASON__REASON_VM_ENDED:
+    case FLY__V1__REASON__REASON_BOOKED:
         return 409;
     case FLY__V1__REASON__REASON_KEY_REUSED:
         return 422;

@@ -86,7 +86,8 @@ struct front {
 
 struct vm_query {
     const char *region;  /* NULL, empty: all */
-    enum vm_state state; /* 0: all that are not destroyed */
+    enum vm_state state; /* 0: all that are neither destroyed nor booked */
+    bool with_booked;    /* without a state: bookings too */
     bool any_state;      /* destroyed ones too */
     bool running;        /* only those with a workload */
     bool reserved;       /* only reservations */

@@ -16,7 +16,8 @@
  *               44 [a bit for each held device, for each kind of 30], 45 labels, 46 started_ms,
  *               47 waited_ms, 50 clean_s,
  *               51 care_state, 52 care_phase, 53 care_since_ms, 54 care_failures, 55 care_last_vm,
- *               56 care_change, 57 care_last_owner, 58 care_output}
+ *               56 care_change, 57 care_last_owner, 58 care_output, 60 starts_s,
+ *               61 machine_booked_s}
  *   EVENTS     {0: 1, 1 slice, 2 incarnation, 3 from, 4 to, 5 [body, ...]}   to - from + 1 bodies
  *   HEARTBEAT  {0: 3, 1 slice, 2 incarnation, 4 to}
  *
@@ -56,10 +57,12 @@ enum event_type {
     EVENT_MACHINE_UNCORDONED = 7, /* `state` is 0, cores and memory are the machine's, free too */
     EVENT_VM_CHANGED = 8,      /* its program's want or state has changed, or an allocation's end */
     EVENT_MACHINE_CHANGED = 9, /* its row or its care has changed */
+    EVENT_VM_BOOKED = 10,
+    EVENT_VM_UNBOOKED = 11, /* a booking is missed, or has ended without a start */
 };
 
 /* Values equal fly.v1.EndCause; 0: not known. */
-enum end_cause { END_EXPIRED = 1, END_RELEASED, END_LEASE_LOST, END_DESTROYED };
+enum end_cause { END_EXPIRED = 1, END_RELEASED, END_LEASE_LOST, END_DESTROYED, END_MISSED };
 
 /* What each event of a reservation tells of it, so that its last event alone gives its usage. */
 struct event_tenure {
@@ -106,6 +109,8 @@ struct event {
     struct event_tenure tenure;
     uint8_t care_change;      /* EVENT_MACHINE_CHANGED: enum care_change, or 0 */
     struct machine_care care; /* after the change */
+    uint32_t starts_s;         /* wall, of a booking */
+    uint32_t machine_booked_s; /* the start of its next booking after the change; 0: none */
 };
 
 /* Slices cordon a machine for a moment while they settle which of them has it. Every other cordon

@@ -44,6 +44,7 @@ enum {
     ALLOWS(CHANGE_LINE_RULES, 20, "an urgent request, or one with several parts")                  \
     ALLOWS(CHANGE_USAGE, 20, "usage, and a history by owner or machine")                           \
     ALLOWS(CHANGE_ROW_AUTHORS, 20, "the authors of a machines file's rows")                        \
+    ALLOWS(CHANGE_BOOKINGS, 20, "a booking, or a reservation until a time")                        \
     MIGRATES(CHANGE_CORDONS_FILE, 19, "the ledger replaces the file `cordons`")
 
 enum cluster_change {

@@ -71,6 +71,8 @@ struct vm_terms {
     bool fixed_end;     /* it passes a waiter, so nothing moves its end later */
     uint32_t lease_s;   /* not 0: it is held, and ends unless its holder renews it */
     uint32_t waited_ms; /* in the line. It is no wish: only the first event has it */
+    uint32_t starts_s;  /* wall; not 0: it is a booking (booking.h) */
+    uint32_t until_s;   /* wall; not 0: its end, which `ttl_s` then only approximates */
     struct devices devices;
 };
 
@@ -112,6 +114,7 @@ enum vm_state {
     VM_STOPPED = 4, /* ended as wanted, or by itself and well */
     VM_DESTROYED = 6,
     VM_FAILED = 7, /* ended otherwise, and is not started again */
+    VM_BOOKED = 8, /* a booking before its start */
 };
 
 /* What is wanted of a VM that runs a workload; 0 for an allocation. Values equal fly.v1.VmWant. */
@@ -170,6 +173,8 @@ struct vm {
     char revoked_by[FLY_SUBJECT_SIZE]; /* who has destroyed it, if it is held or has a reason */
     char end_reason[FLY_NOTE_SIZE];
     struct devices devices;
+    uint32_t starts_s; /* wall, of a booking */
+    bool missed;
 };
 
 /* A key at home here whose VM is elsewhere, or may be. */
@@ -373,7 +378,8 @@ struct owner_answer {
     enum fly_status status;  /* OWNER_REFUSED */
     const char *text;        /* OWNER_REFUSED: static */
     /* RENEW: for how long the holder may go on. EXTEND, refused as OUT_OF_RANGE: the longest time
-     * that the quota allows from now, or as an addition. */
+     * that the quota allows from now, or as an addition. As ALREADY_EXISTS: the same for the booking
+     * in `vm`. */
     uint64_t left_ms;
 };
 

@@ -51,6 +51,7 @@ int exit_code(enum fly_status status, uint32_t reason)
     case FLY__V1__REASON__REASON_TOO_LARGE:
     case FLY__V1__REASON__REASON_NO_MATCH:
     case FLY__V1__REASON__REASON_CORDONED:
+    case FLY__V1__REASON__REASON_BOOKED:
     case FLY__V1__REASON__REASON_HOST_ACCESS:
         return EXIT_NO_PLACEMENT;
     case FLY__V1__REASON__REASON_QUOTA: /* a full queue empties by itself, a user's VMs stay */

@@ -31,6 +31,7 @@ static const struct {
     {FLY__V1__VM_STATE__VM_STATE_DESTROYING, "destroying"},
     {FLY__V1__VM_STATE__VM_STATE_DESTROYED, "destroyed"},
     {FLY__V1__VM_STATE__VM_STATE_FAILED, "failed"},
+    {FLY__V1__VM_STATE__VM_STATE_BOOKED, "booked"},
 };
 
 const char *shape_vm_state(uint32_t state)
@@ -106,6 +107,8 @@ static const struct {
     {FLY__V1__EVENT_TYPE__EVENT_VM_STARTED, "vm_started"},
     {FLY__V1__EVENT_TYPE__EVENT_VM_DESTROYED, "vm_destroyed"},
     {FLY__V1__EVENT_TYPE__EVENT_VM_CHANGED, "vm_changed"},
+    {FLY__V1__EVENT_TYPE__EVENT_VM_BOOKED, "vm_booked"},
+    {FLY__V1__EVENT_TYPE__EVENT_VM_UNBOOKED, "vm_unbooked"},
     {FLY__V1__EVENT_TYPE__EVENT_MACHINE_ADDED, "machine_added"},
     {FLY__V1__EVENT_TYPE__EVENT_MACHINE_RESIZED, "machine_resized"},
     {FLY__V1__EVENT_TYPE__EVENT_MACHINE_REMOVED, "machine_removed"},
@@ -349,6 +352,11 @@ static void put_if_any(json_t **object, const char *key, json_t *value)
     }
 }
 
+static json_t *time_if_any(int64_t ms)
+{
+    return ms != 0 ? time_of(ms) : NULL;
+}
+
 json_t *shape_machine(const Fly__V1__Machine *machine)
 {
     json_t *object = json_object();
@@ -372,6 +380,7 @@ json_t *shape_machine(const Fly__V1__Machine *machine)
     put_if_any(&object, "devices", shape_device_shares(machine->devices, machine->devices_free));
     put_if_any(&object, "clean_s", shape_clean_time(machine->clean_s));
     put_if_any(&object, "care", shape_care(machine->care));
+    put_if_any(&object, "booked_at", time_if_any(machine->booked_at_ms));
     if (machine->host != NULL) {
         put(&object, "host", shape_host(machine->host));
         put(&object, "programs", json_boolean(machine->programs));
@@ -508,7 +517,9 @@ static void put_tenure(json_t **object, const Fly__V1__Vm *vm)
     put(object, "whole_machine", json_boolean(vm->whole_machine));
     put(object, "held", json_boolean(vm->held));
     put_if_any(object, "fixed_end", vm->fixed_end ? json_true() : NULL);
-    put_if_any(object, "limit_at", vm->limit_at_ms != 0 ? time_of(vm->limit_at_ms) : NULL);
+    put_if_any(object, "limit_at", time_if_any(vm->limit_at_ms));
+    put_if_any(object, "starts_at", time_if_any(vm->starts_at_ms));
+    put_if_any(object, "missed", vm->missed ? json_true() : NULL);
     put_if_any(object, "devices", shape_device_numbers(vm->devices));
 }
 
@@ -558,6 +569,7 @@ const char *shape_end_cause(Fly__V1__EndCause cause)
         [FLY__V1__END_CAUSE__END_CAUSE_RELEASED] = "released",
         [FLY__V1__END_CAUSE__END_CAUSE_LEASE_LOST] = "lease_lost",
         [FLY__V1__END_CAUSE__END_CAUSE_DESTROYED] = "destroyed",
+        [FLY__V1__END_CAUSE__END_CAUSE_MISSED] = "missed",
     };
 
     return (size_t)cause < FLY_ARRAY_COUNT(names) ? names[cause] : "";
@@ -569,7 +581,8 @@ static void put_event_tenure(json_t **object, const Fly__V1__Event *event)
     put(object, "whole_machine", json_boolean(event->whole_machine));
     put_if_any(object, "devices", shape_device_numbers(event->devices));
     put_labels_if_any(object, "labels", event->labels);
-    put(object, "started_at", time_of(event->started_at_ms));
+    put_if_any(object, "started_at", time_if_any(event->started_at_ms));
+    put_if_any(object, "starts_at", time_if_any(event->starts_at_ms));
     if (event->type == FLY__V1__EVENT_TYPE__EVENT_VM_STARTED) {
         put(object, "waited_ms", number(event->waited_ms));
     }
@@ -606,7 +619,8 @@ json_t *shape_event(const Fly__V1__Event *event, const char *cursor)
     put_if_any(&object, "machine_clean_s", shape_clean_time(event->machine_clean_s));
     put_if_any(&object, "machine_care", shape_care(event->machine_care));
     put_if_any(&object, "care_change", json_string(care_change_name(event->care_change)));
-    put_if_any(&object, "ends_at", event->ends_at_ms != 0 ? time_of(event->ends_at_ms) : NULL);
+    put_if_any(&object, "machine_booked_at", time_if_any(event->machine_booked_at_ms));
+    put_if_any(&object, "ends_at", time_if_any(event->ends_at_ms));
     put_if_any(&object, "revoked", event->revoked ? json_true() : NULL);
     put_if_any(&object, "lease_s", event->lease_s != 0 ? number(event->lease_s) : NULL);
     check(&object, running_put_json(&running, object));

@@ -93,6 +93,7 @@ struct catalog_machine {
     uint64_t memory_bytes;
     uint64_t memory_free_bytes;
     uint32_t lease_s; /* the longest lease of its held VMs; 0: it has none */
+    uint32_t booked_s; /* wall: the start of its next booking; 0: it has none */
     bool cordoned;
     bool withheld; /* as catalog_withhold has set it; a snapshot does not */
     /* The catalog lends these until it changes. A caller who puts a machine may leave them NULL. */
@@ -111,6 +112,7 @@ struct catalog_wish {
     enum vm_packing packing;
     uint32_t home;                /* the slice that wins among equals; 0: chance decides */
     const struct vm_terms *terms; /* may be NULL */
+    int64_t until_ms; /* wall: it needs the machine no longer; 0: it has no end */
     /* For a reservation: the name of the slice's host, or NULL. */
     const char *(*host_of)(const void *user, uint32_t slice);
     const void *user;
