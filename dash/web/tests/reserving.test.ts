@@ -10,19 +10,22 @@ const launched = () => answer({ vm: { id: 'vm-1', state: 'started' } }, 201)
 let line: () => Response
 let launch: () => Response
 let keys: string[]
+let bodies: unknown[]
 
 beforeEach(() => {
   vi.useFakeTimers()
   vi.resetModules()
   keys = []
+  bodies = []
   launch = launched
   vi.stubGlobal('window', globalThis)
-  vi.stubGlobal('fetch', async (path: string, { headers }: { headers: Record<string, string> }) => {
+  vi.stubGlobal('fetch', async (path: string, { headers, body }: { headers: Record<string, string>; body: string }) => {
     await new Promise((resolve) => setTimeout(resolve, 100))
     if (path !== '/v1/vms') {
       return line()
     }
     keys.push(headers['Idempotency-Key'] ?? '')
+    bodies.push(JSON.parse(body))
     return launch()
   })
 })
@@ -35,8 +38,12 @@ afterEach(() => {
 async function waiting() {
   const { reserving } = await import('../src/lib/reserving.svelte')
   line = () => place(false)
+  launch = () => refusal(409, 'REGION_FULL')
   void reserving.reserve(SPEC, true)
   await vi.advanceTimersByTimeAsync(60_000)
+  expect(bodies).toEqual([{ ...SPEC, newcomer: true }])
+  keys = []
+  launch = launched
   expect(reserving.requests.map((one) => one.position)).toEqual([2])
   return reserving
 }
@@ -51,6 +58,7 @@ test.each([
   launch = () => (keys.length <= 6 ? lost() : launched())
   await vi.advanceTimersByTimeAsync(60_000)
   expect([keys.length, new Set(keys).size, reserving.requests.length]).toEqual([7, 1, 0])
+  expect(bodies.at(-1)).toEqual({ ...SPEC, ticket: 'aa' })
 })
 
 test('a waiter gives the line ten seconds to return', async () => {
@@ -70,13 +78,21 @@ test("the user's quota ends the wait, with its reason", async () => {
   expect([keys.length, reserving.requests[0]?.error]).toEqual([1, 'QUOTA.'])
 })
 
+test('a waiter keeps its place while its own reservations use up its quota', async () => {
+  const reserving = await waiting()
+  line = () => place(true)
+  launch = () => (keys.length <= 2 ? answer({ error: { code: 'QUOTA', cause: 'QUOTA_IN_USE' } }, 429) : launched())
+  await vi.advanceTimersByTimeAsync(10_000)
+  expect([keys.length, reserving.requests]).toEqual([3, []])
+})
+
 test('a request that gets no place does not overtake the line', async () => {
   const { reserving } = await import('../src/lib/reserving.svelte')
-  let calls = 0
-  line = () => (++calls === 1 ? place(false) : refusal(429, 'QUOTA'))
+  launch = () => refusal(409, 'REGION_FULL')
+  line = () => refusal(429, 'QUOTA')
   const result = reserving.reserve(SPEC, true).catch(String)
   await vi.advanceTimersByTimeAsync(30_000)
-  expect([await result, keys]).toEqual(['ApiError: QUOTA', []])
+  expect([await result, bodies]).toEqual(['ApiError: QUOTA', [{ ...SPEC, newcomer: true }]])
 })
 
 test('a second press takes no second place', async () => {

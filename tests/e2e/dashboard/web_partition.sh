@@ -33,3 +33,5 @@ expect_exit 0 at 3 curl -sSf -o /dev/null -w '%{certs}' --cacert "$tmp/home1/sta
 DASH_KEY=$(openssl x509 -pubkey -noout <"$out" | openssl pkey -pubin -outform der | openssl dgst -sha256 -binary | base64)
 export DASH_KEY
 direct partition 600 nsenter "--net=/run/netns/$(space 3)"
+stop_node h2
+stop_node h1

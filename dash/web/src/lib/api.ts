@@ -411,6 +411,8 @@ export interface Launched {
   readonly replayed: boolean
   readonly tries: number
   readonly elapsedMs: number
+  /** The keys of its conditions that no machine has. */
+  readonly unknownKeys: readonly string[]
 }
 
 export interface Spec {
@@ -424,6 +426,9 @@ export interface Spec {
   readonly reserved?: boolean
   readonly candidates?: readonly string[]
   readonly count?: number
+  /** Of its place in the line. A newcomer has none. */
+  readonly ticket?: string
+  readonly newcomer?: boolean
   /** These as on the command line. */
   readonly name?: string
   readonly where?: string
@@ -441,6 +446,7 @@ export async function launchVm(spec: Spec, key: string): Promise<Launched> {
     replayed: answer['replayed'] === true,
     tries: number(answer, 'tries'),
     elapsedMs: number(answer, 'elapsed_ms'),
+    unknownKeys: texts(answer, 'unknown_keys'),
   }
 }
 

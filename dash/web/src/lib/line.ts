@@ -1,14 +1,13 @@
 /*
  * line - the routes of the line of launches that wait for room.
  */
-import { ask, isObject, number, text, texts, time, type Json, type Spec } from './api'
+import { ask, number, objects, text, texts, time, type Json, type Spec } from './api'
 import { bytes, plural } from './format'
 
 export interface Standing {
   readonly ticket: string
   readonly turn: boolean
-  /** With a turn: the launch may take only these machines. None: any. */
-  readonly candidates: readonly string[]
+  readonly atQuota: boolean
   readonly position: number
 }
 
@@ -16,6 +15,8 @@ export interface Waiter {
   readonly subject: string
   readonly position: number
   readonly turn: boolean
+  readonly urgent: boolean
+  readonly atQuota: boolean
   readonly arrivedMs: number
   readonly wants: string
 }
@@ -39,10 +40,10 @@ export function demandText(spec: Spec): string {
     .join(' ')
 }
 
-/** Takes a place, or keeps the ticket's place. With `look`, it only asks whether a launch now would overtake anybody. */
-export async function stand(spec: Spec, options: { ticket?: string; refused?: boolean; look?: boolean }): Promise<Standing> {
+/** Takes a place, or keeps the ticket's place. */
+export async function stand(spec: Spec, options: { ticket?: string; refused?: boolean }): Promise<Standing> {
   const answer = await ask('POST', '/v1/line', { launch: spec, ...options })
-  return { ticket: text(answer, 'ticket'), turn: answer['turn'] === true, candidates: texts(answer, 'candidates'), position: number(answer, 'position') }
+  return { ticket: text(answer, 'ticket'), turn: answer['turn'] === true, atQuota: answer['at_quota'] === true, position: number(answer, 'position') }
 }
 
 /** A failure does no harm, because a place ends by itself within seconds. */
@@ -50,27 +51,33 @@ export async function leave(ticket: string): Promise<void> {
   await ask('DELETE', `/v1/line/${encodeURIComponent(ticket)}`).catch(() => null)
 }
 
+function partText(from: Json): string {
+  return demandText({
+    region: text(from, 'region'),
+    whole_machine: from['whole_machine'] === true,
+    cores: number(from, 'cores'),
+    memory: number(from, 'memory_bytes'),
+    count: number(from, 'count'),
+    where: texts(from, 'where').join(','),
+    devices: texts(from, 'devices').join(','),
+    candidates: texts(from, 'candidates'),
+  })
+}
+
 export function waiterOf(from: Json): Waiter {
   return {
     subject: text(from, 'subject'),
     position: number(from, 'position'),
     turn: from['turn'] === true,
+    urgent: from['urgent'] === true,
+    atQuota: from['at_quota'] === true,
     arrivedMs: time(from, 'arrived_at'),
-    wants: demandText({
-      region: text(from, 'region'),
-      whole_machine: from['whole_machine'] === true,
-      cores: number(from, 'cores'),
-      memory: number(from, 'memory_bytes'),
-      count: number(from, 'count'),
-      where: texts(from, 'where').join(','),
-      devices: texts(from, 'devices').join(','),
-      candidates: texts(from, 'candidates'),
-    }),
+    wants: [from, ...objects(from, 'and')].map(partText).join(', and '),
   }
 }
 
 /** The first page. */
 export async function listWaiters(): Promise<{ waiters: Waiter[]; more: boolean }> {
   const answer = await ask('GET', '/v1/line')
-  return { waiters: Array.isArray(answer['waiters']) ? answer['waiters'].filter(isObject).map(waiterOf) : [], more: Boolean(answer['next']) }
+  return { waiters: objects(answer, 'waiters').map(waiterOf), more: Boolean(answer['next']) }
 }

@@ -39,19 +39,26 @@ function obstacleText(obstacle: Json, now: number): string {
 function noRoomText({ code, fields }: ApiError, now: number): string {
   const shown = objects(fields, 'obstacles').slice(0, MACHINES_SHOWN)
   const others = number(fields, 'obstacle_count') - shown.length
+  if (fields['cause'] === 'EARLIER_WAITERS') {
+    return ['Others already wait for these machines.', ...shown.filter((one) => objects(one, 'holders').length > 0).map((one) => sentence(obstacleText(one, now)))].join(' ')
+  }
   if (shown.length === 0) {
     return code === 'CORDONED' ? 'Every suitable machine is closed for now.' : 'No suitable machine has room now.'
   }
   return shown.map((one) => sentence(obstacleText(one, now))).join(' ') + (others > 0 ? ` ${count(others)} more ${others === 1 ? 'is' : 'are'} not free either.` : '')
 }
 
-export function isNoRoom(thrown: unknown): boolean {
-  return thrown instanceof ApiError && (thrown.code === 'REGION_FULL' || thrown.code === 'CORDONED')
+function isNoRoom({ code }: ApiError): boolean {
+  return code === 'REGION_FULL' || code === 'CORDONED'
+}
+
+/** A place in the line may get what was refused. */
+export function canWait(thrown: unknown): boolean {
+  return thrown instanceof ApiError && (isNoRoom(thrown) || thrown.fields['cause'] === 'QUOTA_IN_USE')
 }
 
 /** "No machine has the label “bord”." Empty: there are no such keys. */
-export function unknownKeysText(from: Json): string {
-  const keys = texts(from, 'unknown_keys')
+export function unknownKeysText(keys: readonly string[]): string {
   return keys.length === 0 ? '' : `No machine has the label${keys.length > 1 ? 's' : ''} “${keys.join('”, “')}”.`
 }
 
@@ -76,7 +83,7 @@ export function launchRefusalText(thrown: unknown, now: number): string {
     return noRoomText(thrown, now)
   }
   if (thrown.code === 'NO_MATCH') {
-    return unknownKeysText(thrown.fields) || 'No machine meets these conditions and has these devices.'
+    return unknownKeysText(texts(thrown.fields, 'unknown_keys')) || 'No machine meets these conditions and has these devices.'
   }
   return thrown.code === 'TOO_LARGE' ? 'No suitable machine has that many cores, that much memory and those devices, even when it is empty.' : refusalText(thrown)
 }

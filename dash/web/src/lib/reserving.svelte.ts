@@ -1,11 +1,11 @@
 /*
- * reserving - this page's requests for a reservation. A request respects the line, as `flyrpc reserve` does. One that
+ * reserving - this page's requests for a reservation. The edge applies the line to each of them. One that
  * waits keeps its place in every view, until the page is closed or its user signs out.
  */
 import type { Vm } from '../core/types'
 import { ApiError, isLost, launchVm, mintKey, type Spec } from './api'
 import { demandText, leave, stand, type Standing } from './line'
-import { isNoRoom, launchRefusalText } from './refusal'
+import { canWait, launchRefusalText, unknownKeysText } from './refusal'
 import { onSignOut } from './signout'
 import { vms } from './vms.svelte'
 
@@ -17,6 +17,8 @@ const BLIND_MS = 10_000
 export class Request {
   /** 0: the line has not answered. */
   position = $state(0)
+  /** It waits for other reservations of its user to end. */
+  atQuota = $state(false)
   /** Why it has ended without a VM. Empty: it still waits. */
   error = $state('')
   cancelled = false
@@ -35,12 +37,13 @@ function isOutage(thrown: unknown): boolean {
 }
 
 /** Repeats a launch whose answer was lost with the same key, so that it makes at most one VM. A waiter does not give up. */
-async function launch(spec: Spec, standing: Standing | null, waiter?: Request): Promise<Vm> {
+async function launch(spec: Spec, waiter?: Request): Promise<Vm> {
   const key = mintKey()
-  const narrowed = standing !== null && standing.candidates.length > 0 ? { ...spec, candidates: standing.candidates } : spec
+  const placed = waiter?.ticket ? { ...spec, ticket: waiter.ticket } : { ...spec, newcomer: true }
   for (let n = 1, doubt = false; ; n++) {
     try {
-      const { vm } = await launchVm(narrowed, key)
+      const { vm, unknownKeys } = await launchVm(placed, key)
+      reserving.notes[vm.id] = unknownKeysText(unknownKeys)
       vms.started(vm)
       return vm
     } catch (thrown) {
@@ -68,24 +71,19 @@ async function ask(spec: Spec, options: Parameters<typeof stand>[1]): Promise<St
 
 class Reserving {
   requests = $state.raw<readonly Request[]>([])
+  /** By VM, what the answer to its launch has remarked. */
+  notes = $state<Record<string, string>>({})
 
   /** Returns the VM, or null if the request now waits. Throws if it is refused. */
   async reserve(spec: Spec, waits: boolean): Promise<Vm | null> {
     if (this.requests.some((one) => one.error === '' && demandText(one.spec) === demandText(spec) && one.spec.name === spec.name)) {
       throw new Error('You already wait for this. To ask for a second one, give it another name.')
     }
-    const standing = await ask(spec, { look: true })
-    const isBehind = standing?.turn === false && (waits || standing.position > 1) // a new line gives no turn yet
-    if (isBehind && !waits) {
-      throw new Error('Others already wait for these machines. You can wait in line.')
-    }
-    if (!isBehind) {
-      try {
-        return await launch(spec, standing)
-      } catch (thrown) {
-        if (!waits || !isNoRoom(thrown)) {
-          throw thrown
-        }
+    try {
+      return await launch(spec)
+    } catch (thrown) {
+      if (!waits || !canWait(thrown)) {
+        throw thrown
       }
     }
     const request = new Request(spec)
@@ -107,12 +105,13 @@ class Reserving {
       for (let standing = first; !request.cancelled; ) {
         request.ticket = standing?.ticket ?? request.ticket
         request.position = standing?.position ?? 0
+        request.atQuota = standing?.atQuota ?? false
         const tries = standing?.turn ?? performance.now() - quietSince >= BLIND_MS
         if (tries || standing !== null) {
           quietSince = performance.now()
         }
         if (tries) {
-          await this.#try(request, standing)
+          await this.#try(request)
         } else if (standing === null) {
           await sleep(PAUSE_MS)
         }
@@ -126,12 +125,12 @@ class Reserving {
     }
   }
 
-  async #try(request: Request, standing: Standing | null): Promise<void> {
+  async #try(request: Request): Promise<void> {
     try {
-      await launch(request.spec, standing, request)
+      await launch(request.spec, request)
       this.dismiss(request)
     } catch (thrown) {
-      if (!isNoRoom(thrown) && !isOutage(thrown)) {
+      if (!canWait(thrown) && !isOutage(thrown)) {
         throw thrown
       }
       await sleep(PAUSE_MS)

@@ -29,11 +29,14 @@
   const ended = watchEnded(() => own)
   const isEmpty = $derived(own.length === 0 && reserving.requests.length === 0 && ended.all.length === 0)
 
-  function standingText({ error, position }: Request): string {
+  function standingText({ error, position, atQuota }: Request): string {
     if (error !== '') {
       return 'No longer waiting'
     }
-    return live.link !== 'live' ? 'Your place is unknown without a connection' : position > 0 ? `Number ${position} in line` : 'Waiting without the line, which does not answer'
+    if (live.link !== 'live') {
+      return 'Your place is unknown without a connection'
+    }
+    return atQuota ? 'Waiting until your other reservations leave room in your quota' : position > 0 ? `Number ${position} in line` : 'Waiting without the line, which does not answer'
   }
 </script>
 
@@ -49,6 +52,7 @@
             <span class="muted small numbers" title={end === Infinity ? undefined : stamp(end)}>
               {[vm.terms?.whole || (vm.terms?.devices && vm.reservedCores === 0 && vm.memory <= MEMORY_MIN) ? '' : `${cpuText(vm)}, ${bytes(vm.memory)}`, shareText(vm.terms), untilText(vm, live.now), end === Infinity ? '' : `${left(end - live.now)} left`].filter((one) => one).join(' · ')}
             </span>
+            {#if reserving.notes[vm.id]}<span class="small" data-note>{reserving.notes[vm.id]} That condition has excluded no machine.</span>{/if}
             {#if vm.unobserved}<span class="small" data-unobserved>Its peer does not answer, so this is the last known state.</span>{/if}
           </div>
           {#if vm.terms?.address}<div class="address"><Command text={vm.terms.address} /></div>{/if}

@@ -15,7 +15,7 @@
   import { tick } from 'svelte'
   import type { Spec } from '../lib/api'
   import { live } from '../lib/live.svelte'
-  import { isNoRoom, launchRefusalText } from '../lib/refusal'
+  import { canWait, launchRefusalText } from '../lib/refusal'
   import { reserving } from '../lib/reserving.svelte'
   import { route } from '../lib/route.svelte'
   import Question from './Question.svelte'
@@ -64,7 +64,7 @@
       const vm = await reserving.reserve(spec, waits)
       result = vm === null ? '[data-request]' : `[data-vm="${vm.id}"]`
     } catch (thrown) {
-      return launchRefusalText(thrown, Date.now()) + (isNoRoom(thrown) ? ' You can wait in line.' : '')
+      return launchRefusalText(thrown, Date.now()) + (canWait(thrown) && !waits ? ' You can wait in line.' : '')
     }
     if (route.view !== 'reservations') {
       route.go('/reservations')

@@ -34,7 +34,7 @@
       {#each line.waiters.slice(0, SHOWN) as waiter, i (i)}
         <li>
           <span class="place numbers muted">{waiter.turn ? 'now' : `${waiter.position}.`}</span>
-          <span class="what"><span><strong>{waiter.subject}</strong> wants {waiter.wants}</span></span>
+          <span class="what"><span><strong>{waiter.subject}</strong> {waiter.urgent ? 'urgently ' : ''}wants {waiter.wants}{waiter.atQuota ? ', but is at the quota and delays nobody' : ''}</span></span>
           <span class="muted small numbers">for {age(live.now - waiter.arrivedMs)}</span>
         </li>
       {/each}

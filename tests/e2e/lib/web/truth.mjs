@@ -1,5 +1,5 @@
 /* truth - an admin and two users make the first guesses of newcomers, in a cluster with one host and no apps. */
-import { spawnSync } from 'node:child_process'
+import { spawn, spawnSync } from 'node:child_process'
 import { choose, dialogOf, fill, HEADER, lane, lookAtBoth, press, shows, submit } from './forms.mjs'
 import { browser, check, failed, order, page, signIn, token, until, url } from './lib.mjs'
 
@@ -174,6 +174,9 @@ try {
   await ana.getByLabel('Find a machine').fill('')
   await shows(ana, lane('dirty-01'), 'Cleaning')
   await lookAtBoth(ana, 'truth-reservations')
+  await ana.goto(`${url}/machines`)
+  await shows(ana, '[data-machine="dirty-01"]', 'cleaning')
+  await lookAtBoth(ana, 'truth-cells')
   await ana.locator('[data-ended]').getByRole('link', { name: 'short' }).click()
   await shows(ana, '[data-facts]', /Planned end.*Ended.*because its time was up/s)
   await lookAtBoth(ana, 'truth-ended')
@@ -183,6 +186,25 @@ try {
   await press(admin, 'Declare dirty-01 ready')
   await submit(admin)
   await admin.locator('[data-care]').waitFor({ state: 'detached' })
+
+  step('a machine that fails its check says why')
+  const tend = spawn('flyrpc', ['machines', 'tend', '--where', 'name=pi-4', '--check', 'echo "no <i>power</i>"; false', '--check-every', '1s'], { stdio: 'ignore' })
+  try {
+    await ana.goto(`${url}/reservations`)
+    await shows(ana, lane('pi-4'), /Down since \d\d:\d\d: its check fails with “.*no <i>power<\/i>.*down/s)
+  } finally {
+    tend.kill()
+  }
+  await press(ana, 'Reserve pi-4')
+  await dialogOf(ana).getByLabel('wait in line').uncheck()
+  await refuses(ana, /pi-4.*down/i)
+  await press(ana, 'Cancel')
+
+  step('a condition on a label that no machine has gets a note')
+  await press(ana, 'Reserve a machine…')
+  await fill(ana, { Conditions: 'name=pi-5,rak!=3' })
+  await submit(ana)
+  await shows(ana, '[data-note]', 'No machine has the label “rak”')
 
   step('only the cordon of a machine with the name of its node speaks of other machines')
   await press(admin, 'Cordon dirty-01')
