@@ -35,7 +35,7 @@ test('a closed machine says since when and why', () => {
 
 test('an end without a known cause claims none', () => {
   const ends = [['expired', ''], ['destroyed', 'ada'], ['released', 'ana'], ['', '']] as const
-  expect(ends.map(([cause, by]) => causeText({ cause, by, reason: '' }, 'ana'))).toEqual(['its time was up', 'ada released it', 'you released it', ''])
+  expect(ends.map(([endCause, by]) => causeText({ endCause, by }, 'ana'))).toEqual(['its time was up', 'ada released it', 'you released it', ''])
 })
 
 test("a plan has all the cells of the command's", () => {

@@ -78,6 +78,8 @@ export interface Change {
   readonly deed?: 'extended' | 'revoked'
   /** Why `by` has destroyed the VM. Only the history tells it. */
   readonly endReason?: string
+  /** When the allocation was to end, as of this change. Only the history tells it. */
+  readonly endsMs?: number
   /** Likewise these three. The cause is "expired", "released", "lease_lost" or "destroyed". */
   readonly endCause?: string
   readonly cordonReason?: string

@@ -3,12 +3,14 @@
  * says why. The history also has those that ended before the page was opened.
  */
 import { untrack } from 'svelte'
-import type { Vm } from '../core/types'
-import { readEnds, type End } from './ends'
+import type { Change, Vm } from '../core/types'
+import { history } from './history_api'
 import { live } from './live.svelte'
 import { poll } from './poll'
 import { onSignOut } from './signout'
 import { vms } from './vms.svelte'
+
+export type End = Pick<Change, 'vm' | 'name' | 'machine' | 'timeMs' | 'by' | 'endCause' | 'endReason'>
 
 const KEPT_MS = 3_600_000
 const SHOWN = 5
@@ -39,10 +41,11 @@ export function watchEnded(own: () => readonly Vm[]): { readonly all: readonly E
   $effect.pre(() => {
     const now = own()
     untrack(() => {
-      const gone = before.filter((vm) => vms.loaded && vms.get(vm.id) === undefined && !vms.more)
+      const living = new Set(now.map((vm) => vm.id))
+      const gone = vms.loaded ? before.filter((vm) => !living.has(vm.id)) : []
       before = now
       if (gone.length > 0) {
-        add(gone.map(({ id, name, machine }) => known.get(id) ?? { vm: id, name, machine, timeMs: Date.now(), cause: '', by: '', reason: '', reserved: true }))
+        add(gone.map(({ id, name, machine }) => known.get(id) ?? { vm: id, name, machine, timeMs: Date.now(), by: '' }))
         losses++
       }
     })
@@ -52,11 +55,12 @@ export function watchEnded(own: () => readonly Vm[]): { readonly all: readonly E
     void losses
     const asked = owner
     const read = async (): Promise<number> => {
-      const ends = await readEnds({ owner: asked, since: new Date(Date.now() - KEPT_MS).toISOString() }).catch(() => [])
-      if (asked === live.who?.subject) {
-        add(ends.filter((end) => end.reserved || known.has(end.vm)))
+      const since = new Date(Date.now() - KEPT_MS).toISOString()
+      const page = await history({ owner: asked, type: 'vm_destroyed', since }).catch(() => null)
+      if (page !== null && asked === live.who?.subject) {
+        add(page.changes.filter((end) => end.reservation !== undefined || known.has(end.vm)))
       }
-      return [...known.values()].some((end) => end.cause === '' && end.timeMs > Date.now() - CATCH_UP_MS) ? SOON_MS : CALM_MS
+      return [...known.values()].some((end) => end.endCause === undefined && end.timeMs > Date.now() - CATCH_UP_MS) ? SOON_MS : CALM_MS
     }
     return asked === '' ? undefined : untrack(() => poll(read))
   })

@@ -28,6 +28,7 @@ function changeOf(from: Json): Change {
     ...(from['type'] === 'vm_changed' && from['want'] === undefined ? { deed: from['revoked'] === true ? 'revoked' : 'extended' } : {}),
     ...(from['end_reason'] === undefined ? {} : { endReason: text(from, 'end_reason') }),
     ...(from['cordon_reason'] === undefined ? {} : { cordonReason: text(from, 'cordon_reason') }),
+    ...(from['ends_at'] === undefined ? {} : { endsMs: time(from, 'ends_at') }),
     ...(from['end_cause'] === undefined ? {} : { endCause: text(from, 'end_cause') }),
     ...(from['reserved'] === true ? { reservation: { owner: text(from, 'owner'), devices: devicesOf(from) } } : {}),
   }

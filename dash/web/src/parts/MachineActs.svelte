@@ -54,7 +54,7 @@
     <Act class="slim" denied={denial(live.who, 'launch')} onpress={() => onreserve(machine.name)} aria-label="Reserve {machine.name}" data-reserve>Reserve…</Act>
   {/if}
   {#if live.has('admin')}
-    {#if isTended(machine.state)}<button class="button slim" onclick={() => ready.open()} aria-label="Declare {machine.name} ready">Declare ready…</button>{/if}
+    {#if isTended(machine.state)}<button class="button slim" onclick={() => ready.open()} aria-label="Declare ready: {machine.name}">Declare ready…</button>{/if}
     <button class="button slim" onclick={askCordon} aria-label="{machine.cordoned ? 'Uncordon' : 'Cordon'} {machine.name}" data-cordon>{machine.cordoned ? 'Uncordon…' : 'Cordon…'}</button>
   {/if}
 </div>

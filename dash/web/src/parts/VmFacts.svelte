@@ -1,7 +1,7 @@
 <!-- VmFacts - who has a VM, until when, where to connect, and what its launch asked for. -->
 <script lang="ts">
-  import type { Vm } from '../core/types'
-  import { causeText, type End } from '../lib/ends'
+  import type { Change, Vm } from '../core/types'
+  import { causeText } from '../lib/ends'
   import { dayClock, stamp } from '../lib/format'
   import { endOf, left } from '../lib/holding'
   import { live } from '../lib/live.svelte'
@@ -11,16 +11,17 @@
     vm: Vm
     /** When it was destroyed; 0: it lives. */
     gone: number
-    /** What the history says about that. */
-    ending: End | undefined
+    /** Its history, newest first. The record of a VM that has ended says neither why, nor when it was to end. */
+    past: readonly Change[]
   }
-  let { vm, gone, ending }: Props = $props()
+  let { vm, gone, past }: Props = $props()
 
   const terms = $derived(vm.terms)
   const lives = $derived(gone === 0 && vm.state !== 'destroyed')
   const end = $derived(lives && vm.program === null ? endOf(vm) : null)
-  const planned = $derived(lives || vm.program !== null ? 0 : (terms?.held ? terms.limitMs : terms?.endsMs) || 0)
-  const cause = $derived(vm.program !== null ? '' : causeText(ending ?? { cause: '', by: terms?.revokedBy ?? '', reason: terms?.endReason ?? '' }, live.who?.subject ?? ''))
+  const ending = $derived(past.find((change) => change.type === 'vm_destroyed'))
+  const planned = $derived(lives ? 0 : ending?.endCause === 'expired' ? ending.timeMs : (past.find((change) => change.endsMs !== undefined)?.endsMs ?? 0))
+  const cause = $derived(vm.program !== null ? '' : causeText(ending ?? { by: terms?.revokedBy ?? '', endReason: terms?.endReason ?? '' }, live.who?.subject ?? ''))
   const lists = $derived([
     { title: 'Labels', words: terms?.labels ?? [] },
     { title: 'Conditions', words: terms?.where ?? [] },

@@ -7,7 +7,6 @@
   import { apiUrl } from '../core/early'
   import type { Change, Vm } from '../core/types'
   import { ApiError, deleteLog, oneVm, vmSaid } from '../lib/api'
-  import { readEnds, type End } from '../lib/ends'
   import { history } from '../lib/history_api'
   import { age, bytes, stamp } from '../lib/format'
   import { launcher } from '../lib/launcher.svelte'
@@ -109,16 +108,6 @@
       )
     }
   })
-  let ending = $state.raw<End>()
-  $effect(() => {
-    void past
-    if (known !== '' && gone > 0 && live.has('watch')) {
-      void readEnds({ vm: known }).then(
-        (ends) => (ending = ends[0] ?? ending),
-        () => undefined,
-      )
-    }
-  })
   // the log that follows begins with its last lines: what was said before them comes apart
   $effect(() => {
     if (near) {
@@ -191,7 +180,7 @@
   {:else if gone === 0 && barred !== ''}
     <p class="muted gap" data-why>{barred}</p>
   {/if}
-  <VmFacts {vm} {gone} {ending} />
+  <VmFacts {vm} {gone} {past} />
 
   {#if near}
     <section class="sect" aria-label="Resource usage">

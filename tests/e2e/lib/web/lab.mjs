@@ -202,7 +202,7 @@ try {
   await admin.goto(`${url}/overview`)
   await shows(admin, '[data-verdict]', '6,000 machines are in the cluster')
 
-  const wrong = [admin, ana, ben].flatMap((one) => one.wrong).filter((words) => !/status of (400 .*\/v1\/(line|machines\/file)|504 .*\/v1\/vms$)/.test(words))
+  const wrong = [admin, ana, ben].flatMap((one) => one.wrong).filter((words) => !/status of (400 .*\/v1\/(vms$|machines\/file)|504 .*\/v1\/vms$)/.test(words))
   check(wrong.length === 0, `the pages have complained: ${wrong}`)
 } catch (error) {
   await failed(chrome, now, error)

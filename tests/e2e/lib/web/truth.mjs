@@ -158,6 +158,7 @@ try {
   await shows(admin, '[data-too-long]', '2 bytes too long')
   await dialogOf(admin).getByLabel('Reason').fill('new <b>kernel</b>')
   await press(admin, 'Release')
+  await shows(admin, '[data-facts]', /Planned end.*Ended.*because you released it/s)
   await shows(ana, '[data-ended]', /board on pi-30.*because admin released it: new <b>kernel<\/b>/s)
   await press(ana, 'Reserve dirty-01')
   await fill(ana, { 'Ends after': '2s', Name: 'short' })
@@ -183,7 +184,7 @@ try {
   await admin.goto(`${url}/machine/dirty-01`)
   await shows(admin, 'main', /cleaning.*Cleaning since/s)
   await lookAtBoth(admin, 'truth-cleaning')
-  await press(admin, 'Declare dirty-01 ready')
+  await press(admin, 'Declare ready: dirty-01')
   await submit(admin)
   await admin.locator('[data-care]').waitFor({ state: 'detached' })
 
