@@ -239,6 +239,7 @@ void launching_fill_request(const struct launching_spec *spec, char *names[stati
     request->ticket = text_or_empty(spec->ticket);
     request->newcomer = spec->newcomer;
     request->urgent = spec->urgent;
+    request->nested = spec->nested;
 }
 
 size_t launching_fill_parts(const struct launching_spec *spec, struct launching_parts *out)

@@ -47,9 +47,10 @@ struct launching_spec {
     uint32_t lease_s;
     uint64_t holder;
     bool only_existing;
-    const char *ticket; /* these three: as in fly.v1.LaunchRequest; the text may be NULL */
+    const char *ticket; /* these four: as in fly.v1.LaunchRequest; the text may be NULL */
     bool newcomer;
     bool urgent;
+    bool nested;
     /* Its further parts. Each only describes machines, and names its VMs. */
     const struct launching_spec *more;
     size_t more_count;

@@ -123,6 +123,9 @@ static bool take_choice(struct http_call *call, const char *name, const json_t *
     if (strcmp(name, "newcomer") == 0) {
         return api_take_flag(call, name, value, &out->newcomer);
     }
+    if (strcmp(name, "nested") == 0) {
+        return api_take_flag(call, name, value, &out->nested);
+    }
     if (strcmp(name, "urgent") == 0) {
         return api_take_flag(call, name, value, &out->urgent);
     }
@@ -145,7 +148,8 @@ static bool take_choice(struct http_call *call, const char *name, const json_t *
         call,
         "valid fields: region, cores, memory, name, packing, useless, latitude, "
         "longitude, candidates, ttl, labels, count, partial, where, not_with, "
-        "whole_machine, reserved, lease, devices, only_existing, and, ticket, newcomer, urgent",
+        "whole_machine, reserved, lease, devices, only_existing, and, ticket, newcomer, urgent, "
+        "nested",
         "unknown field '%.64s' in the launch request", name);
     return false;
 }
@@ -288,9 +292,9 @@ static bool take_fields(struct http_call *call, json_t *object, struct order *or
 
 static bool take_further_part(struct http_call *call, json_t *object, struct launch_part *out)
 {
-    static const char *const of_request[] = {"and",      "ttl",     "lease",
-                                             "partial",  "useless", "ticket",
-                                             "newcomer", "urgent",  "only_existing"};
+    static const char *const of_request[] = {"and",     "ttl",          "lease",    "partial",
+                                             "useless", "ticket",       "newcomer", "urgent",
+                                             "nested",  "only_existing"};
     struct order order = {.choices.reserved = true};
 
     for (size_t i = 0; i < FLY_ARRAY_COUNT(of_request); i++) {

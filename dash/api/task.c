@@ -49,6 +49,7 @@ static struct launching_spec spec_of(const struct launch_part *part)
         .ticket = choices->ticket,
         .newcomer = choices->newcomer,
         .urgent = choices->urgent,
+        .nested = choices->nested,
     };
 }
 

@@ -31,6 +31,7 @@ struct launch_choices {
     char ticket[API_TICKET_SIZE];
     bool newcomer;
     bool urgent;
+    bool nested;
 };
 
 /* One kind of machine that a launch asks for. The first part also has the rest of the request. */

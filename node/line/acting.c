@@ -246,6 +246,7 @@ static struct place *place_create(const struct front_request *in, const struct l
     FLY_CHECK(p != NULL);
     p->core.ticket = *ticket;
     p->core.urgent = read->urgent;
+    p->core.nested = read->nested;
     p->core.senior_ms = (int64_t)(ticket->arrived_us / 1000);
     p->core.more_count = read->part_count - 1;
     if (p->core.more_count > 0) {

@@ -7,7 +7,7 @@
 #include "node/line/core/ticket.h"
 #include "node/placement/core/together.h"
 #include "node/placement/front_line.h"
-#include "node/placement/front_parts.h"
+#include "node/placement/front_multipart.h"
 #include "node/placement/front_size.h"
 #include "node/placement/front_terms.h"
 #include "node/placement/launch.h"
@@ -225,11 +225,12 @@ bool demand_read(struct front *f, const struct front_request *in, const Fly__V1_
     if (!front_scope(f, in->call, in->user,
                      TOKEN_SCOPE_LAUNCH | (message->program ? TOKEN_SCOPE_RUN : 0), in->now) ||
         !front_line_check_urgent(f, in, message->launch) ||
-        !front_parts_check(f, in->call, message)) {
+        !front_multipart_check(f, in->call, message)) {
         return false;
     }
     out->part_count = 1 + (uint32_t)message->n_more_parts;
     out->urgent = message->launch->urgent;
+    out->nested = message->launch->nested;
     out->has_quota = !is_for_other && front_quota_of(f, in->user->subject, &out->quota);
     for (uint32_t i = 0; i < out->part_count; i++) {
         if (!read_part(f, in, message, i, out)) {

@@ -13,6 +13,7 @@ struct read_demand {
     struct line_demand parts[FLY_PARTS_MAX];
     uint32_t part_count;
     bool urgent;
+    bool nested;
     bool has_quota;
     struct quota quota;
     uint64_t digest; /* for its ticket */

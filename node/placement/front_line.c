@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "node/placement/feature_state.h"
+#include "node/placement/front_multipart.h"
 #include "node/placement/front_named.h"
-#include "node/placement/front_parts.h"
 #include "node/placement/launch.h"
 #include "node/server/version_gate.h"
 #include "proto/base/check.h"
@@ -48,7 +48,7 @@ static void begin(struct front *f, struct rpc_call *call, struct launch_spec *sp
                   struct owner_now now)
 {
     if (spec->parts != NULL) {
-        front_parts_select(f, 0, spec);
+        front_multipart_select(f, 0, spec);
     }
     front_launch_choose(f, spec);
     front_launch_begin(f, call, spec, now);
@@ -61,9 +61,9 @@ void front_line_launch(struct front *f, const struct front_request *in,
 
     if (!front_line_check_urgent(f, in, demand->launch) ||
         !check_ticket(in->call, demand->launch->ticket) ||
-        !front_parts_check(f, in->call, demand) ||
+        !front_multipart_check(f, in->call, demand) ||
         !front_launch_read(f, in->call, demand->launch, &spec) ||
-        !front_parts_read(f, in->call, demand, &spec)) {
+        !front_multipart_read(f, in->call, demand, &spec)) {
         return;
     }
     /* An older acting node would take the launch of a turn for a newcomer. */
@@ -91,7 +91,7 @@ static void obey(const struct front *f, const Fly__V1__NodeWaitReply *answer,
     }
     spec->terms.fixed_end = reply->fixed_end;
     if (spec->parts != NULL) {
-        front_parts_follow(answer, spec->parts);
+        front_multipart_follow(answer, spec->parts);
     }
     if (!reply->turn && !answer->never_fits) {
         spec->ahead = ahead;

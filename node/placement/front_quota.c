@@ -7,7 +7,7 @@
 #include "node/admin/front_settings.h"
 #include "node/admin/front_uses.h"
 #include "node/placement/feature_state.h"
-#include "node/placement/front_parts.h"
+#include "node/placement/front_multipart.h"
 #include "node/placement/front_where.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"

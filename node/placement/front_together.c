@@ -10,7 +10,7 @@
 #include "node/placement/core/together.h"
 #include "node/placement/feature_state.h"
 #include "node/placement/front_key.h"
-#include "node/placement/front_parts.h"
+#include "node/placement/front_multipart.h"
 #include "node/placement/front_quota.h"
 #include "node/placement/front_where.h"
 #include "node/placement/launch.h"
@@ -118,7 +118,7 @@ static void launch_part(struct front *f, struct launch_slot *slot, struct owner_
         run->spec.spreads = false;
     }
     if (run->spec.parts != NULL) {
-        front_parts_select(f, run->t.made, &run->spec);
+        front_multipart_select(f, run->t.made, &run->spec);
         run->choose = true;
     }
     if (run->choose) {

@@ -2,7 +2,7 @@
 #include <stdio.h>
 
 #include "node/placement/front_line.h"
-#include "node/placement/front_parts.h"
+#include "node/placement/front_multipart.h"
 #include "node/placement/front_quota.h"
 #include "node/placement/launch.h"
 #include "node/server/absence.h"
@@ -58,7 +58,7 @@ static void say_nowhere(const struct front *f, const struct launch *l, struct re
     } else if (l->spec.ahead > 0) {
         front_line_say(&l->spec, r);
     } else if (l->spec.parts != NULL && l->spec.parts->lacking_part != 0) {
-        front_parts_say(l->spec.parts, r);
+        front_multipart_say(l->spec.parts, r);
     } else if (l->spec.only_existing) {
         refusal_set(r, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_REGION_FULL, true,
                     "launch without only_existing", "this key has no VM");

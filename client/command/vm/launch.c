@@ -360,6 +360,13 @@ static int64_t warn_of_new_volumes(struct command *command, const struct vm_volu
     return until_ms - fly_clock_boot_ms();
 }
 
+static bool is_in_held_command(void)
+{
+    const char *vm = getenv("FLY_VM");
+
+    return vm != NULL && vm[0] != '\0';
+}
+
 int launch_put(struct command *command, const struct launch_input *input,
                const struct launching_result *result)
 {
@@ -388,6 +395,7 @@ int launch_perform(struct command *command, struct launch_input *input, launch_g
         more[launch.more_count] = launch_spec(&input->more[launch.more_count], command, workload);
     }
     launch.more = more;
+    launch.nested = is_in_held_command();
     if (input->key_given) {
         int64_t start_ms = fly_clock_boot_ms();
         if (settle_key(command, &input->key, &launch.key, &code) != FLY_OK) {

@@ -64,9 +64,10 @@ void line_machine_keep(struct line_machine *m, line_stays *stays, const void *us
     if (now.memory_free_bytes > later->memory_free_bytes) {
         later->memory_free_bytes = now.memory_free_bytes;
     }
-    for (size_t i = 0; i < FLY_DEVICE_KINDS_MAX; i++) {
-        if (__builtin_popcountll(now.devices.kinds[i].numbers) >
-            __builtin_popcountll(later->devices.kinds[i].numbers)) {
+    for (size_t i = 0; i < FLY_DEVICE_KINDS_MAX && now.devices.kinds[i].count > 0; i++) {
+        struct devices one = {.kinds = {now.devices.kinds[i]}};
+        one.kinds[0].count = 1;
+        if (devices_fits(&now.devices, &one) > devices_fits(&later->devices, &one)) {
             later->devices.kinds[i].numbers = now.devices.kinds[i].numbers;
         }
     }

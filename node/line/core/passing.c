@@ -8,6 +8,15 @@
 
 enum { START_PRECISION_MS = 250 };
 
+/* Quotas may leave two equal demands different machines. */
+static bool wants_the_same(const struct line_place *a, const struct line_place *b)
+{
+    return a->ticket.demand == b->ticket.demand && a->first_word == b->first_word &&
+           a->end_word == b->end_word &&
+           memcmp(a->wanted + a->first_word, b->wanted + b->first_word,
+                  (a->end_word - a->first_word) * sizeof *a->wanted) == 0;
+}
+
 /* --- stalled waiters --- */
 
 /* The user's entry, or the empty one that would become it. */
@@ -57,29 +66,52 @@ static bool may_stall(const void *user, const struct line_holding *h)
            (h->since_ms <= s->until_ms || holder->nests);
 }
 
-bool passing_judge_stalled(const struct passing *pass, const struct line_place *p)
+/* Returns when the first of the later VMs on its machines began. */
+static int64_t note_stallers(const struct passing *pass, const struct line_place *p)
+{
+    const struct seniority seniority = {pass->line, p->senior_ms};
+    int64_t next_since_ms = LINE_NEVER;
+
+    EACH_WANTED(i, p, NULL)
+    {
+        const struct line_machine *m = &pass->view->machines[i];
+        for (size_t k = 0; k < m->holding_count; k++) {
+            const struct line_holding *h = &m->holdings[k];
+            if (may_stall(&seniority, h)) {
+                struct line_user *holder = entry_of(pass->line, h->user);
+                holder->stalls = holder->stalls || h->since_ms <= p->senior_ms;
+                holder->stalls_at_all = true;
+            }
+            if (h->since_ms > p->senior_ms && h->since_ms < next_since_ms) {
+                next_since_ms = h->since_ms;
+            }
+        }
+    }
+    return next_since_ms;
+}
+
+bool passing_judge_stalled(struct passing *pass, const struct line_place *p)
 {
     const struct line_view *view = pass->view;
     const struct seniority seniority = {pass->line, p->senior_ms};
     const struct outlook outlook = {.except = p->passes_stalled ? NULL : set_of(view, SET_STALLED),
                                     .stays = may_stall,
                                     .user = &seniority};
+    struct stalled_twin *twin = &pass->twins[p->ticket.demand % PASSING_TWINS];
+    const bool is_like_twin = twin->place != NULL && wants_the_same(twin->place, p) &&
+                              twin->place->senior_ms <= p->senior_ms &&
+                              (twin->place->passes_stalled || !p->passes_stalled);
 
     /* Nobody could pass it while others claim all its machines firmly. */
     if (next_wanted(p, set_of(view, SET_FIRM), 0) == SIZE_MAX ||
-        room_lacks(view, p, &outlook) == 0) {
+        (!is_like_twin && room_lacks(view, p, &outlook) == 0)) {
         return false;
     }
-    EACH_WANTED(i, p, NULL)
-    {
-        const struct line_machine *m = &view->machines[i];
-        for (size_t k = 0; k < m->holding_count; k++) {
-            if (may_stall(&seniority, &m->holdings[k])) {
-                struct line_user *holder = entry_of(pass->line, m->holdings[k].user);
-                holder->stalls = holder->stalls || m->holdings[k].since_ms <= p->senior_ms;
-                holder->stalls_at_all = true;
-            }
-        }
+    if (!is_like_twin) {
+        twin->place = p;
+    }
+    if (!is_like_twin || p->senior_ms >= twin->next_since_ms) {
+        twin->next_since_ms = note_stallers(pass, p);
     }
     return true;
 }
@@ -154,7 +186,7 @@ static int64_t find_start(const struct passing *pass, const struct line_place *p
 
 static bool is_twin(const struct line_place *a, const struct line_place *b)
 {
-    return a != NULL && a->claims_all && a->ticket.demand == b->ticket.demand &&
+    return a != NULL && a->claims_all && wants_the_same(a, b) &&
            a->demand.ttl_s == b->demand.ttl_s && a->passes_stalled == b->passes_stalled;
 }
 
@@ -179,7 +211,7 @@ static void plan_places_before(struct passing *pass, const struct line_place *p)
     }
 }
 
-static const uint64_t *find_full(struct passing *pass)
+bool passing_finds_all_full(struct passing *pass, const struct line_place *p)
 {
     const struct line_view *view = pass->view;
     uint64_t *full = set_of(view, SET_FULL);
@@ -190,14 +222,14 @@ static const uint64_t *find_full(struct passing *pass)
         }
     }
     pass->knows_full = true;
-    return full;
+    return next_wanted(p, full, 0) == SIZE_MAX;
 }
 
 const uint64_t *passing_backfill(struct passing *pass, const struct line_place *p,
                                  const uint64_t *claimed)
 {
     if (p->demand.ttl_s == 0 || !pass->view->fixes_ends || !wants_any_of(p, claimed) ||
-        next_wanted(p, find_full(pass), 0) == SIZE_MAX) {
+        passing_finds_all_full(pass, p)) {
         return NULL;
     }
     plan_places_before(pass, p);

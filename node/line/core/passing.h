@@ -16,6 +16,8 @@
 
 #include "node/line/core/line.h"
 
+enum { PASSING_TWINS = 16 };
+
 /* One pass over the line, from its front. */
 struct passing {
     struct line *line;
@@ -23,6 +25,11 @@ struct passing {
     int64_t wall_ms;
     bool knows_full;                  /* SET_FULL is filled */
     const struct line_place *planned; /* `needed_ms` covers the places up to this one; or NULL */
+    /* Stalled places by their demand. Thousands of waiters may want the same many machines. */
+    struct stalled_twin {
+        const struct line_place *place;
+        int64_t next_since_ms; /* of the first VM that was not ahead of it */
+    } twins[PASSING_TWINS];
 };
 
 /* Notes the users who have a place. */
@@ -30,7 +37,9 @@ struct passing passing_begin(struct line *l, const struct line_view *view, int64
 /* Whether the place's user stalls an earlier waiter. */
 bool passing_may_pass_stalled(const struct passing *pass, const struct line_place *p);
 /* Whether a place without a turn is stalled. If so, this notes the users who stall it. */
-bool passing_judge_stalled(const struct passing *pass, const struct line_place *p);
+bool passing_judge_stalled(struct passing *pass, const struct line_place *p);
+/* Whether all its machines are closed or without any room. */
+bool passing_finds_all_full(struct passing *pass, const struct line_place *p);
 /* Returns SET_BARRED: `claimed` without the machines that the place may backfill. NULL: there is
  * no such machine. */
 const uint64_t *passing_backfill(struct passing *pass, const struct line_place *p,

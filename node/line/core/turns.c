@@ -187,7 +187,7 @@ static bool find_turn(struct passing *pass, struct line_place *p)
     const uint64_t *claimed = set_of(view, p->passes_stalled ? SET_FIRM : SET_CLAIMED);
 
     if (may_launch(view, p, set_of(view, SET_CLAIMED)) ||
-        (p->passes_stalled && may_launch(view, p, claimed))) {
+        (p->passes_stalled && !passing_finds_all_full(pass, p) && may_launch(view, p, claimed))) {
         return true;
     }
     const uint64_t *barred = passing_backfill(pass, p, claimed);
@@ -232,7 +232,7 @@ static int64_t review_turns(const struct line_view *view, struct line_place *p, 
     return next_ms;
 }
 
-static void claim(const struct passing *pass, struct line_place *p)
+static void claim(struct passing *pass, struct line_place *p)
 {
     const struct line_view *view = pass->view;
     uint64_t *claimed = set_of(view, SET_CLAIMED);

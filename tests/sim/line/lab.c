@@ -27,8 +27,9 @@ enum {
     LIMITED_USER = 0,
     QUOTA_VMS = 2,
     STEP_MS = 100,
-    FAULTY_MS = 240000,
-    CALM_MS = 1200000,
+    FAULTY_MS = 360000,
+    FLOOD_MS = 120000, /* at the end of that, and afterwards */
+    CALM_MS = 600000,
     STILL_MS = 20000,
     DELAY_MAX_MS = 1500,
     CLEAN_S = 6,
@@ -291,7 +292,7 @@ static void call(struct request *r)
 
 static void arrive(struct request *r)
 {
-    const uint64_t digest = (((uint64_t)r->kinds[0] * 4 + r->counts[0]) * 4 + r->part_count) * 16 +
+    const uint64_t digest = (((uint64_t)r->kinds[0] * 8 + r->counts[0]) * 4 + r->part_count) * 16 +
                             (uint64_t)r->kinds[1] * 4 + r->counts[1];
 
     r->state = WAITING;
@@ -401,8 +402,14 @@ static void begin_job(struct job *job, bool faulty)
                           .counts = {below(4) == 0 ? 1 + below(3) : 1, 1},
                           .ttl_s = times_s[below(FLY_ARRAY_COUNT(times_s))],
                           .urgent = faulty && below(25) == 0};
-    job->nests =
-        r->user != LIMITED_USER && r->part_count == 1 && r->kinds[0] == BOARD && r->ttl_s == 0;
+    const bool floods = tells_nesting() && lab.now_ms > FAULTY_MS - FLOOD_MS;
+
+    if (floods) { /* one user's jobs overlap, while another user waits for all boards */
+        *r = (struct request){.user = job == lab.jobs ? 1 : 2, .part_count = 1, .counts = {1, 1}};
+        r->counts[0] = job == lab.jobs ? (uint32_t)__builtin_popcount(wanted_by(r)) : 1;
+    }
+    job->nests = !floods && r->user != LIMITED_USER && r->part_count == 1 && r->kinds[0] == BOARD &&
+                 r->ttl_s == 0;
     if (fits_on(r, UINT32_MAX) && (r->user != LIMITED_USER || count_vms(r) <= QUOTA_VMS)) {
         arrive(r);
     }

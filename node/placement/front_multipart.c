@@ -1,4 +1,4 @@
-#include "node/placement/front_parts.h"
+#include "node/placement/front_multipart.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -27,10 +27,11 @@ static bool repeats_request(const Fly__V1__LaunchRequest *q)
 {
     return q->key.len > 0 || q->ttl_s != 0 || q->lease_s != 0 || q->holder != 0 ||
            q->owner[0] != '\0' || q->only_existing || q->ticket[0] != '\0' || q->newcomer ||
-           q->urgent;
+           q->urgent || q->nested || q->starts_at_ms != 0 || q->ends_at_ms != 0;
 }
 
-bool front_parts_check(const struct front *f, struct rpc_call *call, const Fly__V1__Demand *demand)
+bool front_multipart_check(const struct front *f, struct rpc_call *call,
+                           const Fly__V1__Demand *demand)
 {
     uint64_t total = count_or_one(demand->count);
 
@@ -74,8 +75,8 @@ static uint64_t hash_parts(const struct request_parts *parts)
     return hash | 1;
 }
 
-bool front_parts_read(struct front *f, struct rpc_call *call, const Fly__V1__Demand *demand,
-                      struct launch_spec *spec)
+bool front_multipart_read(struct front *f, struct rpc_call *call, const Fly__V1__Demand *demand,
+                          struct launch_spec *spec)
 {
     if (demand->n_more_parts == 0) {
         return true;
@@ -104,7 +105,7 @@ bool front_parts_read(struct front *f, struct rpc_call *call, const Fly__V1__Dem
     return true;
 }
 
-void front_parts_follow(const Fly__V1__NodeWaitReply *answer, struct request_parts *parts)
+void front_multipart_follow(const Fly__V1__NodeWaitReply *answer, struct request_parts *parts)
 {
     uint32_t vm = 0;
 
@@ -142,7 +143,7 @@ static void describe(const struct launch_spec *part, struct launch_spec *spec)
     spec->terms.devices = part->terms.devices;
 }
 
-void front_parts_select(const struct front *f, uint32_t vm, struct launch_spec *spec)
+void front_multipart_select(const struct front *f, uint32_t vm, struct launch_spec *spec)
 {
     const struct request_part *part = spec->parts->parts;
     const char *names[REGION_LIST_MAX] = {spec->parts->machines[vm]};
@@ -189,7 +190,7 @@ static void name_part(const struct request_parts *parts, char out[static REFUSAL
                     spec->where[0] != '\0' ? ", where " : "", spec->where);
 }
 
-void front_parts_say(const struct request_parts *parts, struct refusal *r)
+void front_multipart_say(const struct request_parts *parts, struct refusal *r)
 {
     static const char look[] = "`flyrpc machines` shows each machine's size, labels and devices";
     char part[REFUSAL_TEXT_SIZE];

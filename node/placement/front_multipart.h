@@ -1,12 +1,12 @@
 /*
- * front_parts - a request with several parts, each for another kind of machine.
+ * front_multipart - a request with several parts, each for another kind of machine.
  *
  * Its VMs are one launch of several (front_together.c), whose spec describes another part from VM
  * to VM. The line chooses a machine for each VM first, so that no part takes the only machine of a
  * later one, and nothing is created unless all seem to fit.
  */
-#ifndef FLY_NODE_PLACEMENT_FRONT_PARTS_H
-#define FLY_NODE_PLACEMENT_FRONT_PARTS_H
+#ifndef FLY_NODE_PLACEMENT_FRONT_MULTIPART_H
+#define FLY_NODE_PLACEMENT_FRONT_MULTIPART_H
 
 #include "fly/v1/line_nodes.pb-c.h"
 #include "node/server/handler.h"
@@ -29,14 +29,15 @@ struct request_parts {
 };
 
 /* Checks the number and the fields of further parts, if there are any. False: refused here. */
-bool front_parts_check(const struct front *f, struct rpc_call *call, const Fly__V1__Demand *demand);
+bool front_multipart_check(const struct front *f, struct rpc_call *call,
+                           const Fly__V1__Demand *demand);
 /* Gives the spec of the first part its `parts`, if there are further ones. False: refused here. */
-bool front_parts_read(struct front *f, struct rpc_call *call, const Fly__V1__Demand *demand,
-                      struct launch_spec *spec);
-void front_parts_follow(const Fly__V1__NodeWaitReply *answer, struct request_parts *parts);
+bool front_multipart_read(struct front *f, struct rpc_call *call, const Fly__V1__Demand *demand,
+                          struct launch_spec *spec);
+void front_multipart_follow(const Fly__V1__NodeWaitReply *answer, struct request_parts *parts);
 /* Makes the spec describe the VM with this index. */
-void front_parts_select(const struct front *f, uint32_t vm, struct launch_spec *spec);
+void front_multipart_select(const struct front *f, uint32_t vm, struct launch_spec *spec);
 /* Why the line has found no room for `lacking_part`. */
-void front_parts_say(const struct request_parts *parts, struct refusal *r);
+void front_multipart_say(const struct request_parts *parts, struct refusal *r);
 
 #endif
