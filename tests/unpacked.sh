@@ -49,6 +49,7 @@ unpack_once() {
 
 # with_etcd_tool - a rescue finds its tool in PATH
 with_etcd_tool() {
+    local program
     ! command -v etcdutl >/dev/null || return 0
     unpacked etcdctl etcd-client
     PATH=$PATH:${program%/*}

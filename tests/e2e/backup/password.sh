@@ -39,7 +39,7 @@ step "so does an app from the trash"
 expect_exit 0 flyrpc apps destroy shop
 expect_exit 0 flyrpc trash list --json
 expect_exit 0 flyrpc trash restore "$(json_get 'map(select(.kind == "app"))[0].id')" --json
-expect_json '.state == "running"'
+expect_json '.started == 1'
 expect_text "$err" "does not start before its password has returned"
 wait_for 30 "the domain" answers 200 http://shop.example.org/ -u admin:open-sesame
 answers 403 http://shop.localhost/ || fail "the app's name is open"
