@@ -111,11 +111,14 @@ const struct devices *picture_devices(const struct picture *p, uint32_t index)
     return &p->devices[index];
 }
 
-/* Like equip. */
+/* Like equip. A full machine has the same numbers as one that is cleaning or down. */
 static void set_care(struct picture *p, uint32_t i, const struct machine_care *care)
 {
     static const struct machine_care none;
 
+    if (machine_care_state(care) != p->cares[i].state) {
+        picture_machine_touch(p, i);
+    }
     if (machine_care_given(care) || machine_care_given(&p->cares[i])) {
         p->cares[i] = care != NULL ? *care : none;
     }

@@ -100,6 +100,8 @@ uint32_t picture_machine_find(const struct picture *p, const struct picture_slic
 uint32_t picture_machine_in(struct picture *p, struct picture_slice *s, const char *name,
                             const char *region);
 void picture_machine_set(struct picture *p, uint32_t index, const struct picture_numbers *numbers);
+/* Makes it dirty, although its numbers are as they were. */
+void picture_machine_touch(struct picture *p, uint32_t index);
 struct picture_numbers picture_machine_numbers(const struct picture *p, uint32_t index);
 void picture_machine_drop(struct picture *p, uint32_t index);
 void picture_region_touch(struct picture *p, uint32_t region);

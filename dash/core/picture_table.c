@@ -298,6 +298,11 @@ void picture_machine_set(struct picture *p, uint32_t index, const struct picture
     mark(p, index);
 }
 
+void picture_machine_touch(struct picture *p, uint32_t index)
+{
+    mark(p, index);
+}
+
 static uint32_t find(const struct picture *p, const struct picture_slice *s, const char *name,
                      uint64_t name_hash)
 {

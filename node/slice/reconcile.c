@@ -249,7 +249,11 @@ static bool review_clean(struct reconcile *r, const struct inventory_machine *m,
         m->clean_s == slice_machine_at(reconcile_state(r), slot)->clean_s) {
         return false;
     }
-    r->clean_due |= !owner_stores_care(owner_of(r));
+    if (!owner_stores_care(owner_of(r)) && !r->clean_due) {
+        r->clean_due = true;
+        fly_log_warn("inventory.warning",
+                     F_STR("text", "the column 'clean' takes effect once all nodes are upgraded"));
+    }
     return owner_stores_care(owner_of(r));
 }
 

@@ -55,3 +55,4 @@ wait_for 120 "the removal" remove_peer c
 wait_for 60 "the other peers to take over" machines_are "length == 14 and all(.state != \"unreachable\") and
     any(.name == \"$dirty\" and .state != \"free\")"
 settles 14 "$dirty"
+expect_json ".[] | select(.name == \"$dirty\") | .state == \"cleaning\" or (.cordon_reason | startswith(\"not cleaned\"))"
