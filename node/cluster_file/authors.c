@@ -4,8 +4,37 @@
 #include <string.h>
 
 #include "node/cluster_file/plan.h"
+#include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/events/mp.h"
+
+/* Does nothing if `by` is empty. */
+static void add_author(struct row_authors *a, const char *name, const char *by)
+{
+    if (by[0] == '\0') {
+        return;
+    }
+    if ((a->count & (a->count - 1)) == 0) { /* the room doubles at each power of two */
+        struct row_author *grown = realloc(a->all, (2 * a->count + 1) * sizeof *grown);
+        FLY_CHECK(grown != NULL);
+        a->all = grown;
+    }
+    struct row_author *author = &a->all[a->count++];
+    (void)fly_copy_string(author->name, sizeof author->name, name);
+    (void)fly_copy_string(author->by, sizeof author->by, by);
+}
+
+static int by_name(const void *a, const void *b)
+{
+    return strcmp(((const struct row_author *)a)->name, ((const struct row_author *)b)->name);
+}
+
+static void sort_authors(struct row_authors *a)
+{
+    if (a->count > 0) {
+        qsort(a->all, a->count, sizeof *a->all, by_name);
+    }
+}
 
 static int compare_name(const void *name, const void *row)
 {
@@ -28,12 +57,11 @@ struct row_authors file_authors_derive(const struct cluster_file *stored,
         const struct inventory_machine *row = &next->machines[i];
         const struct inventory_machine *was = find(stored->rows, stored->count, row->name);
         const bool stays = was != NULL && !file_rows_differ(was, row);
-        row_authors_add(&out, row->name,
-                        stays ? row_authors_find(&stored->authors, row->name) : by);
+        add_author(&out, row->name, stays ? row_authors_find(&stored->authors, row->name) : by);
     }
     for (size_t i = 0; i < stored->count; i++) {
         if (find(next->machines, next->machine_count, stored->rows[i].name) == NULL) {
-            row_authors_add(&out, stored->rows[i].name, by);
+            add_author(&out, stored->rows[i].name, by);
             kept = FILE_REMOVALS_KEPT;
         }
     }
@@ -41,11 +69,11 @@ struct row_authors file_authors_derive(const struct cluster_file *stored,
         const struct row_author *a = &stored->authors.all[i];
         if (find(stored->rows, stored->count, a->name) == NULL &&
             find(next->machines, next->machine_count, a->name) == NULL) {
-            row_authors_add(&out, a->name, a->by);
+            add_author(&out, a->name, a->by);
             kept--;
         }
     }
-    row_authors_sort(&out);
+    sort_authors(&out);
     return out;
 }
 
@@ -95,7 +123,7 @@ static void take(struct row_authors *out, const Fly__V1__FileRows *message, cons
         number >= 1 && number <= message->n_authors ? message->authors[number - 1] : "";
 
     if (fly_name_ok(name) && strlen(by) < FLY_SUBJECT_SIZE && mp_text_ok(by, strlen(by))) {
-        row_authors_add(out, name, by);
+        add_author(out, name, by);
     }
 }
 
@@ -109,6 +137,6 @@ struct row_authors file_authors_get(const Fly__V1__FileRows *message)
     for (size_t i = 0; i < message->n_removed && i < message->n_removed_authors; i++) {
         take(&out, message, message->removed[i], message->removed_authors[i]);
     }
-    row_authors_sort(&out);
+    sort_authors(&out);
     return out;
 }

@@ -2,7 +2,7 @@
  * row_authors - who has last changed or removed each row of the cluster's machines file.
  *
  * A peer may act on a row long after later versions of the file, so each row keeps its own author.
- * This module uses the heap, but does no I/O.
+ * Pure.
  */
 #ifndef FLY_NODE_INVENTORY_ROW_AUTHORS_H
 #define FLY_NODE_INVENTORY_ROW_AUTHORS_H
@@ -11,7 +11,7 @@
 
 #include "proto/model/placement.h"
 
-/* All zero: none is known. */
+/* Sorted by name. All zero: none is known. */
 struct row_authors {
     struct row_author {
         char name[FLY_NAME_SIZE];
@@ -20,9 +20,6 @@ struct row_authors {
     size_t count;
 };
 
-/* Does nothing if `by` is empty. Sort before the next search. */
-void row_authors_add(struct row_authors *a, const char *name, const char *by);
-void row_authors_sort(struct row_authors *a);
 /* "": not known. */
 const char *row_authors_find(const struct row_authors *a, const char *name);
 

@@ -398,7 +398,10 @@ static void get_held_devices(struct fly_reader *r, struct event *event)
         if (numbers != 0) {
             *held = *kind;
             held->numbers = numbers;
-            held->count = (uint32_t)__builtin_popcountll(numbers);
+            held->count = 0;
+            for (uint64_t rest = numbers; rest != 0; rest &= rest - 1) {
+                held->count++;
+            }
             held++;
         }
     }
