@@ -15,7 +15,7 @@
 #include "client/cli/dispatch.h"
 #include "client/cli/redact.h"
 #include "client/command/apps/orders.h"
-#include "client/command/cluster/doctor.h"
+#include "client/command/doctor/doctor.h"
 #include "client/deploy/builder/side.h"
 #include "client/source/credentials/stored.h"
 #include "client/worker/credential.h"

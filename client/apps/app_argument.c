@@ -10,8 +10,8 @@
 #include "client/apps/app_directory.h"
 #include "client/apps/app_service.h"
 #include "client/cli/vm_word.h"
+#include "client/lib/app_output/shape_app.h"
 #include "client/lib/config/context.h"
-#include "client/lib/output/shape_app.h"
 #include "proto/base/id.h"
 #include "proto/base/json_member.h"
 

@@ -5,8 +5,8 @@
 
 #include "client/cli/print.h"
 #include "client/cli/summary_print.h"
-#include "client/lib/output/shape_app.h"
-#include "client/lib/output/shape_audience.h"
+#include "client/lib/app_output/shape_app.h"
+#include "client/lib/app_output/shape_audience.h"
 #include "client/lib/output/shape_summary.h"
 #include "proto/base/append.h"
 #include "proto/base/json_member.h"

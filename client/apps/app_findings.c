@@ -5,11 +5,11 @@
 
 #include "client/apps/app_outage.h"
 #include "client/apps/app_print.h"
-#include "client/lib/output/app_state.h"
+#include "client/lib/app_output/app_state.h"
 #include "client/lib/output/shape.h"
 #include "proto/base/id.h"
+#include "proto/model/app/git_source.h"
 #include "proto/model/compat/sentences.h"
-#include "proto/model/git_source.h"
 
 enum { TEXT_SIZE = RPC_TEXT_SIZE + 160 };
 

@@ -11,8 +11,8 @@
 #include "client/cli/print.h"
 #include "client/cli/say.h"
 #include "client/lib/app_groups.h"
+#include "client/lib/app_output/shape_app.h"
 #include "client/lib/output/shape.h"
-#include "client/lib/output/shape_app.h"
 #include "proto/base/check.h"
 
 /* Scripts read the fields of the VM where an app has one replica. */

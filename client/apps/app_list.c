@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "client/cli/print.h"
+#include "client/lib/app_output/shape_app.h"
 #include "client/lib/output/running.h"
-#include "client/lib/output/shape_app.h"
 #include "fly/v1/apps.rpc.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/auth/token_chain.h"

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "client/lib/output/app_state.h"
+#include "client/lib/app_output/app_state.h"
 
 bool app_outage_has_report(const Fly__V1__AppStatus *status, uint32_t slice)
 {

@@ -6,8 +6,8 @@
 #include "proto/auth/token_chain.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
+#include "proto/model/app/databases.h"
 #include "proto/model/compat/sentences.h"
-#include "proto/model/databases.h"
 
 enum { USERS_SIZE = 256 };
 

@@ -10,7 +10,7 @@
 #include "client/backup/restic.h"
 #include "client/cli/command.h"
 #include "fly/v1/backup_nodes.pb-c.h"
-#include "proto/model/app_life.h"
+#include "proto/model/app/app_life.h"
 
 enum { BACKUP_CALL_MS = 30000 };
 

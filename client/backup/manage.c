@@ -12,8 +12,8 @@
 
 #include "client/backup/prune.h"
 #include "client/cli/say.h"
+#include "client/lib/app_output/shape_backup.h"
 #include "client/lib/output/shape.h"
-#include "client/lib/output/shape_backup.h"
 
 enum { FIRST_MS = 600000 };
 

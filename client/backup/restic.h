@@ -11,7 +11,7 @@
 #include <sys/types.h>
 
 #include "client/backup/stall.h"
-#include "proto/model/backup_repository.h"
+#include "proto/model/app/backup_repository.h"
 
 enum { RESTIC_ENV_MAX = BACKUP_VARIABLES_MAX + 16 };
 

@@ -4,7 +4,7 @@
 #ifndef FLY_CLIENT_BACKUP_RESTIC_FAILURE_H
 #define FLY_CLIENT_BACKUP_RESTIC_FAILURE_H
 
-#include "proto/model/backup_repository.h"
+#include "proto/model/app/backup_repository.h"
 
 /* `exit_code` is not 0. Overwrites `errors`, which is restic's stderr. The statuses are those of
  * restic_finish, and the text has none of the repository's secrets. */

@@ -10,7 +10,7 @@
 
 #include "client/backup/repository.h"
 #include "fly/v1/standby.pb-c.h"
-#include "proto/model/databases.h"
+#include "proto/model/app/databases.h"
 #include "proto/model/summary/stored.h"
 
 /* An app whose volumes the restore writes. */

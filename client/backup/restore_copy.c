@@ -9,7 +9,7 @@
 #include "client/deploy/kept/record.h"
 #include "client/lib/advice.h"
 #include "proto/base/id.h"
-#include "proto/model/copy_names.h"
+#include "proto/model/app/copy_names.h"
 #include "proto/model/service.h"
 
 struct renamed {

@@ -8,7 +8,7 @@
 #include "client/deploy/kept/narrowing.h"
 #include "client/deploy/kept/publishing.h"
 #include "client/deploy/kept/record.h"
-#include "client/lib/output/shape_audience.h"
+#include "client/lib/app_output/shape_audience.h"
 
 /* For an app that was destroyed after the backup. A history that does not reach back to the backup
  * cannot tell, and counts as a change. */

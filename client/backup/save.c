@@ -8,8 +8,8 @@
 
 #include "client/backup/prune.h"
 #include "client/cli/say.h"
+#include "client/lib/app_output/shape_backup.h"
 #include "client/lib/output/shape.h"
-#include "client/lib/output/shape_backup.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 #include "proto/model/destroy_policy.h"

@@ -10,7 +10,7 @@
 #include "client/backup/save.h"
 #include "client/cli/say.h"
 #include "client/lib/volume/transfer.h"
-#include "proto/model/databases.h"
+#include "proto/model/app/databases.h"
 #include "proto/model/image_stream.h"
 
 enum { PAUSE_LIMIT_MS = 5000, NOTES_MAX = 200 };

@@ -6,7 +6,7 @@
 #define FLY_CLIENT_BACKUP_WORKER_H
 
 #include "fly/v1/backup_nodes.pb-c.h"
-#include "proto/model/backup_repository.h"
+#include "proto/model/app/backup_repository.h"
 
 /* Returns the exit code. */
 int backup_worker_main(char *program, const Fly__V1__BackupOrder *order);

@@ -5,7 +5,7 @@
 #include "client/lib/output/text.h"
 #include "fly/v1/apps.rpc.h"
 #include "proto/auth/token_claims.h"
-#include "proto/model/app_life.h"
+#include "proto/model/app/app_life.h"
 #include "proto/model/placement.h"
 
 enum { CALL_MS = 2000, PAGES_MAX = 20 };

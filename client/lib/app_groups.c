@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/lib/output/app_state.h"
+#include "client/lib/app_output/app_state.h"
 #include "client/lib/output/shape.h"
 #include "proto/base/check.h"
 

@@ -3,7 +3,7 @@
 #define FLY_CLIENT_LIB_APP_STATUS_H
 
 #include "client/lib/session/session.h"
-#include "proto/model/app_life.h"
+#include "proto/model/app/app_life.h"
 
 /* Whether an unreachable host has replicas that no standby reports either. */
 bool app_outage_hides_replicas(const Fly__V1__AppStatus *status);

@@ -5,11 +5,11 @@
 #include <string.h>
 
 #include "client/lib/app_groups.h"
+#include "client/lib/app_output/old_copy.h"
 #include "client/lib/output/holding.h"
-#include "client/lib/output/old_copy.h"
 #include "client/machines/removal_plan.h"
 #include "proto/base/check.h"
-#include "proto/model/app_cron.h"
+#include "proto/model/app/app_cron.h"
 
 enum { QUORUM_NODES = 3 };
 

@@ -11,7 +11,7 @@
 #include "proto/base/check.h"
 #include "proto/base/shell_word.h"
 #include "proto/base/time.h"
-#include "proto/model/app_volumes.h"
+#include "proto/model/app/app_volumes.h"
 #include "proto/model/env.h"
 #include "proto/model/workload.h"
 

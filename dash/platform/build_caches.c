@@ -1,5 +1,5 @@
 /* build_caches - the routes that list and delete the caller's build caches. */
-#include "client/lib/output/shape_build_cache.h"
+#include "client/lib/app_output/shape_build_cache.h"
 #include "dash/api/task.h"
 #include "dash/platform/platform_internal.h"
 #include "fly/v1/edge.rpc.h"

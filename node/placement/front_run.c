@@ -6,7 +6,7 @@
 #include "node/placement/front_line.h"
 #include "node/placement/launch.h"
 #include "node/server/handler.h"
-#include "proto/model/app_volumes.h"
+#include "proto/model/app/app_volumes.h"
 #include "proto/model/failover.h"
 #include "proto/model/health_settings.h"
 #include "proto/model/workload.h"

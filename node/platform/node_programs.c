@@ -10,7 +10,7 @@
 #include "proto/base/clock_watch.h"
 #include "proto/base/log.h"
 #include "proto/base/sleep_time.h"
-#include "proto/model/extra_server.h"
+#include "proto/model/app/extra_server.h"
 #include "proto/model/failover.h"
 #include "proto/model/vmid.h"
 

@@ -13,7 +13,7 @@
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
 #include "client/cli/say.h"
-#include "client/lib/output/shape_app.h"
+#include "client/lib/app_output/shape_app.h"
 #include "proto/base/clock.h"
 #include "proto/model/failover.h"
 #include "proto/model/takeover.h"

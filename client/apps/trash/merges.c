@@ -13,7 +13,7 @@
 #include "proto/base/check.h"
 #include "proto/base/kept_volume.h"
 #include "proto/base/start_script.h"
-#include "proto/model/app_volumes.h"
+#include "proto/model/app/app_volumes.h"
 #include "proto/model/placement.h"
 
 enum { LOOK_MS = 6000, PATH_SIZE = 512, SHOWN_MAX = 10 };

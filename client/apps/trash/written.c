@@ -5,7 +5,7 @@
 
 #include "client/apps/trash/calls.h"
 #include "client/cli/print.h"
-#include "client/lib/output/shape_trash.h"
+#include "client/lib/app_output/shape_trash.h"
 #include "fly/v1/trash.rpc.h"
 #include "proto/base/clock.h"
 

@@ -6,7 +6,7 @@
 #define FLY_CLIENT_APPS_TRASH_WRITTEN_H
 
 #include "client/cli/command.h"
-#include "client/lib/output/written_text.h"
+#include "client/lib/app_output/written_text.h"
 
 /* Asks the hosts of the app's replicas, and warns if that fails. `status` may be NULL. The caller
  * finishes `reply`, which stays empty after a failure. */

@@ -13,7 +13,7 @@
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
 #include "client/command/apps/app_commands.h"
-#include "client/lib/output/shape_app.h"
+#include "client/lib/app_output/shape_app.h"
 #include "client/lib/output/text.h"
 #include "proto/base/append.h"
 #include "proto/base/check.h"

@@ -7,7 +7,7 @@
 #include "client/cli/arguments.h"
 #include "client/cli/print.h"
 #include "client/command/apps/app_commands.h"
-#include "client/lib/output/shape_app.h"
+#include "client/lib/app_output/shape_app.h"
 #include "proto/base/id.h"
 
 static void note_acceptance(struct command *command, const struct app_change_target *app,

@@ -13,7 +13,7 @@
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/id.h"
 #include "proto/base/json_member.h"
-#include "proto/model/databases.h"
+#include "proto/model/app/databases.h"
 
 enum { KEY_PURGE = 0x200, KEY_YES, KEY_WITH_DATABASES, KEY_OWNER };
 

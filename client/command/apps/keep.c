@@ -13,7 +13,7 @@
 #include "client/deploy/rollout/rollout.h"
 #include "client/lib/output/progress.h"
 #include "fly/v1/trash.rpc.h"
-#include "proto/model/app_volumes.h"
+#include "proto/model/app/app_volumes.h"
 #include "proto/model/mounts.h"
 
 #define LINKS_HOME "/kept/"

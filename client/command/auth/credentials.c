@@ -8,13 +8,13 @@
 
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
-#include "client/lib/output/shape_credential.h"
+#include "client/lib/app_output/shape_credential.h"
 #include "client/lib/output/text.h"
 #include "fly/v1/credentials.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/small_file.h"
 #include "proto/base/time.h"
-#include "proto/model/credential_target.h"
+#include "proto/model/app/credential_target.h"
 
 enum { KEY_USER = 0x200, KEY_FILE, KEY_NEW, KEY_HOST, KEY_NO_VERIFY, KEY_ALL, KEY_SUBJECT };
 

@@ -10,7 +10,7 @@
 #include "client/command/backup/backup_input.h"
 #include "client/command/backup/backup_print.h"
 #include "client/command/backup/backup_run.h"
-#include "client/lib/output/shape_backup.h"
+#include "client/lib/app_output/shape_backup.h"
 #include "fly/v1/backups.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/json_member.h"

@@ -6,7 +6,7 @@
 #define FLY_CLIENT_COMMAND_BACKUP_INPUT_H
 
 #include "client/cli/command.h"
-#include "proto/model/backup_repository.h"
+#include "proto/model/app/backup_repository.h"
 
 enum {
     BACKUP_OPTION_NODE = 1000,

@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "client/cli/say.h"
+#include "client/lib/app_output/shape_backup.h"
 #include "client/lib/output/notice.h"
-#include "client/lib/output/shape_backup.h"
 #include "client/lib/output/text.h"
 #include "fly/v1/backups.rpc.h"
 #include "proto/base/check.h"

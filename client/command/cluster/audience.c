@@ -7,9 +7,9 @@
 #include "client/cli/arguments.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
+#include "client/lib/app_output/shape_app.h"
+#include "client/lib/app_output/shape_audience.h"
 #include "client/lib/output/shape.h"
-#include "client/lib/output/shape_app.h"
-#include "client/lib/output/shape_audience.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/clock.h"
 

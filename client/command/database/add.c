@@ -19,7 +19,7 @@
 #include "client/deploy/rollout/rollout.h"
 #include "client/lib/advice.h"
 #include "proto/base/id.h"
-#include "proto/model/databases.h"
+#include "proto/model/app/databases.h"
 #include "proto/model/mounts.h"
 
 enum {

@@ -5,10 +5,10 @@
 #include "client/cli/print.h"
 #include "client/command/database/commands.h"
 #include "client/command/database/database.h"
-#include "client/lib/output/shape_app.h"
+#include "client/lib/app_output/shape_app.h"
 #include "client/lib/output/text.h"
 #include "proto/base/check.h"
-#include "proto/model/databases.h"
+#include "proto/model/app/databases.h"
 
 static void put_json(struct command *command, const struct app_list *list)
 {

@@ -21,8 +21,8 @@
 #include "client/deploy/kept/persistent.h"
 #include "client/deploy/rollout/rollout.h"
 #include "proto/base/check.h"
+#include "proto/model/app/databases.h"
 #include "proto/model/compat/sentences.h"
-#include "proto/model/databases.h"
 
 enum { KEY_SINGLE_HOST = 0x200, KEY_DOWNTIME, EARLIER_MAX = 16, UNCHANGED = -2 };
 

@@ -6,7 +6,7 @@
 #include "client/command/database/upgrade_files.h"
 #include "client/deploy/rollout/spec.h"
 #include "fly/v1/edge.rpc.h"
-#include "proto/model/databases.h"
+#include "proto/model/app/databases.h"
 
 /* NULL: the app is not a database that has major upgrades. */
 static const struct database_kind *find_kind(const struct deploy_target *t)

@@ -4,7 +4,7 @@
 
 #include "client/cli/print.h"
 #include "client/command/domains/domain_routes.h"
-#include "client/lib/output/shape_domain.h"
+#include "client/lib/app_output/shape_domain.h"
 #include "client/lib/output/text.h"
 #include "fly/v1/domains.rpc.h"
 #include "proto/base/check.h"

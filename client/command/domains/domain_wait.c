@@ -4,7 +4,7 @@
 
 #include "client/command/domains/domain_list.h"
 #include "client/command/domains/domain_visit.h"
-#include "client/lib/output/shape_domain.h"
+#include "client/lib/app_output/shape_domain.h"
 #include "fly/v1/domains.rpc.h"
 #include "proto/base/clock.h"
 

@@ -13,7 +13,7 @@
 #include "client/command/domains/domain_routes.h"
 #include "client/command/domains/domain_show.h"
 #include "client/command/domains/domain_wait.h"
-#include "client/lib/output/shape_domain.h"
+#include "client/lib/app_output/shape_domain.h"
 #include "client/workload/variables.h"
 #include "fly/v1/domains.rpc.h"
 #include "proto/base/check.h"

@@ -4,7 +4,7 @@
 
 #include "client/cli/command.h"
 #include "client/cli/print.h"
-#include "client/lib/output/shape_build_cache.h"
+#include "client/lib/app_output/shape_build_cache.h"
 #include "client/lib/output/text.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"

@@ -10,7 +10,7 @@
 #include "client/apps/standby/options.h"
 #include "client/apps/trash/written.h"
 #include "client/cli/print.h"
-#include "client/lib/output/shape_standby.h"
+#include "client/lib/app_output/shape_standby.h"
 #include "proto/base/time.h"
 #include "proto/model/placement.h"
 

@@ -6,9 +6,9 @@
 
 #include "client/cli/print.h"
 #include "client/command/volume/stranded.h"
-#include "client/lib/output/old_copy.h"
+#include "client/lib/app_output/old_copy.h"
+#include "client/lib/app_output/shape_standby.h"
 #include "client/lib/output/progress.h"
-#include "client/lib/output/shape_standby.h"
 #include "fly/v1/standby.rpc.h"
 #include "proto/base/check.h"
 

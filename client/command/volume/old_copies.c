@@ -5,8 +5,8 @@
 
 #include "client/cli/confirm.h"
 #include "client/cli/print.h"
+#include "client/lib/app_output/shape_standby.h"
 #include "client/lib/output/shape.h"
-#include "client/lib/output/shape_standby.h"
 #include "fly/v1/standby.rpc.h"
 #include "proto/model/compat/sentences.h"
 

@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "proto/base/file.h"
-#include "proto/model/app_life.h"
+#include "proto/model/app/app_life.h"
 
 enum { READ_BYTES = 4096, POLL_MS = 200 };
 

@@ -21,7 +21,7 @@
 #include "proto/base/process.h"
 #include "proto/base/start_script.h"
 #include "proto/base/text.h"
-#include "proto/model/app_volumes.h"
+#include "proto/model/app/app_volumes.h"
 #include "proto/model/run_label.h"
 
 enum { NOBODY = 65534 };

@@ -4,7 +4,7 @@
 
 #include "client/deploy/compose/values.h"
 #include "proto/base/check.h"
-#include "proto/model/extra_server.h"
+#include "proto/model/app/extra_server.h"
 #include "proto/model/mounts.h"
 
 const char *mount_path_below(const char *path, const char *directory)

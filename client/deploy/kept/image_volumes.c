@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "proto/model/app_volumes.h"
+#include "proto/model/app/app_volumes.h"
 
 void image_path_clean(const char *path, char *out)
 {

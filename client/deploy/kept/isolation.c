@@ -6,9 +6,9 @@
 #include "client/deploy/kept/record.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
-#include "proto/model/app_cron.h"
+#include "proto/model/app/app_cron.h"
+#include "proto/model/app/copy_names.h"
 #include "proto/model/container/host_access.h"
-#include "proto/model/copy_names.h"
 
 #define ORIGINALS "copy_of"
 #define APPEND(array, ...) ((void)json_array_append_new(array, json_sprintf(__VA_ARGS__)))

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "client/apps/app_list.h"
-#include "client/lib/output/shape_audience.h"
+#include "client/lib/app_output/shape_audience.h"
 
 const Fly__V1__AppNeighbor *deploy_links_find_live(const struct deploy_target *t, const char *name)
 {

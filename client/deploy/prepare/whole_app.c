@@ -15,7 +15,7 @@
 #include "client/deploy/rollout/first_limits.h"
 #include "client/deploy/rollout/network.h"
 #include "client/lib/advice.h"
-#include "client/lib/output/shape_audience.h"
+#include "client/lib/app_output/shape_audience.h"
 #include "client/lib/output/shape_summary.h"
 #include "fly/v1/admin.rpc.h"
 #include "proto/auth/token_chain.h"

@@ -8,7 +8,7 @@
 #include "client/deploy/builder/first_test.h"
 #include "client/deploy/rollout/missing_server.h"
 #include "client/lib/advice.h"
-#include "client/lib/output/app_state.h"
+#include "client/lib/app_output/app_state.h"
 #include "client/workload/launch_wait.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/model/compat/sentences.h"

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "client/apps/trash/deletion.h"
-#include "client/lib/output/old_copy.h"
+#include "client/lib/app_output/old_copy.h"
 #include "fly/v1/admin.rpc.h"
 #include "fly/v1/backups.rpc.h"
 #include "fly/v1/standby.rpc.h"

@@ -13,11 +13,11 @@
 #include "client/deploy/rollout/failure.h"
 #include "client/deploy/rollout/front_page.h"
 #include "client/deploy/rollout/missing_server.h"
-#include "client/lib/output/shape_address.h"
-#include "client/lib/output/shape_app.h"
+#include "client/lib/app_output/shape_address.h"
+#include "client/lib/app_output/shape_app.h"
 #include "proto/base/clock.h"
+#include "proto/model/app/extra_server.h"
 #include "proto/model/compat/sentences.h"
-#include "proto/model/extra_server.h"
 
 enum {
     ROUTE_MS = 5000, /* for the edge to hear that replicas have started or ended */

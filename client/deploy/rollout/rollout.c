@@ -439,7 +439,7 @@ static bool is_live(struct deploy_target *t)
            !deploy_volumes_need_release(t);
 }
 
-/* An app with a link of its own is no database (proto/model/databases.h). */
+/* An app with a link of its own is no database (proto/model/app/databases.h). */
 static void warn_if_database_leaves_app(const struct deploy_target *t)
 {
     const char *app = t->view.status != NULL ? t->view.status->database_of : "";

@@ -14,10 +14,10 @@
 #include "proto/base/id.h"
 #include "proto/base/time.h"
 #include "proto/base/time_zone.h"
-#include "proto/model/app_cron.h"
+#include "proto/model/app/app_cron.h"
+#include "proto/model/app/extra_server.h"
 #include "proto/model/compat/sentences.h"
 #include "proto/model/container/host_access.h"
-#include "proto/model/extra_server.h"
 #include "proto/model/local_cron.h"
 #include "proto/model/service.h"
 

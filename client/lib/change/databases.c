@@ -3,7 +3,7 @@
  * the databases that stay as they are. The databases come after their app, which may write to them
  * until it has stopped.
  */
-#include "proto/model/databases.h"
+#include "proto/model/app/databases.h"
 #include "client/lib/change/parts.h"
 #include "client/lib/output/shape.h"
 

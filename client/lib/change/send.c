@@ -6,15 +6,15 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/lib/app_output/written_text.h"
 #include "client/lib/app_scale.h"
 #include "client/lib/change/parts.h"
 #include "client/lib/output/shape_summary.h"
-#include "client/lib/output/written_text.h"
 #include "fly/v1/apps.rpc.h"
 #include "fly/v1/edge.rpc.h"
 #include "fly/v1/trash.rpc.h"
-#include "proto/model/app_life.h"
-#include "proto/model/databases.h"
+#include "proto/model/app/app_life.h"
+#include "proto/model/app/databases.h"
 
 enum { ROLLOUT_POLL_MS = 200, WRITTEN_MS = 15000 };
 

@@ -4,9 +4,9 @@
  */
 #include <string.h>
 
+#include "client/lib/app_output/shape_app.h"
+#include "client/lib/app_output/shape_audience.h"
 #include "client/lib/change/parts.h"
-#include "client/lib/output/shape_app.h"
-#include "client/lib/output/shape_audience.h"
 #include "client/lib/output/unknown_users.h"
 #include "proto/base/json_member.h"
 

@@ -4,10 +4,10 @@
  */
 #include <string.h>
 
+#include "client/lib/app_output/app_state.h"
 #include "client/lib/change/parts.h"
-#include "client/lib/output/app_state.h"
 #include "proto/base/append.h"
-#include "proto/model/databases.h"
+#include "proto/model/app/databases.h"
 
 enum {
     STEADY_MS = 1000,   /* a worker that crashes at once is healthy for a moment */

@@ -5,8 +5,8 @@
 #include <string.h>
 #include <strings.h>
 
+#include "client/lib/app_output/app_network.h"
 #include "client/lib/app_settings.h"
-#include "client/lib/output/app_network.h"
 #include "client/lib/output/shape.h"
 #include "proto/base/check.h"
 #include "proto/base/reservation.h"

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "client/lib/output/old_copy.h"
+#include "client/lib/app_output/old_copy.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/volume/space.h"
 #include "dash/api/input.h"

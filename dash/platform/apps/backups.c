@@ -6,17 +6,17 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/lib/app_output/shape_backup.h"
 #include "client/lib/backup_defaults.h"
 #include "client/lib/output/notice.h"
 #include "client/lib/output/shape.h"
-#include "client/lib/output/shape_backup.h"
 #include "dash/api/input.h"
 #include "dash/api/reading.h"
 #include "dash/platform/platform_internal.h"
 #include "fly/v1/backups.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
-#include "proto/model/backup_repository.h"
+#include "proto/model/app/backup_repository.h"
 
 #define ACTION(name) FLY__V1__BACKUP_ACTION__BACKUP_ACTION_##name
 

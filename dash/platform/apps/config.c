@@ -4,17 +4,17 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/lib/app_output/shape_app.h"
 #include "client/lib/app_snapshot.h"
 #include "client/lib/app_source.h"
 #include "client/lib/output/shape.h"
-#include "client/lib/output/shape_app.h"
 #include "client/lib/release/view.h"
 #include "dash/api/input.h"
 #include "dash/platform/apps/reading_app.h"
 #include "dash/platform/platform_internal.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
-#include "proto/model/app_life.h"
+#include "proto/model/app/app_life.h"
 #include "proto/model/cluster_version.h"
 #include "proto/model/env.h"
 

@@ -1,14 +1,14 @@
 /* credentials - the routes for stored registry logins, git tokens and deploy keys. */
 #include <string.h>
 
-#include "client/lib/output/shape_credential.h"
+#include "client/lib/app_output/shape_credential.h"
 #include "dash/api/input.h"
 #include "dash/api/task.h"
 #include "dash/platform/platform_internal.h"
 #include "fly/v1/credentials.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
-#include "proto/model/credential_target.h"
+#include "proto/model/app/credential_target.h"
 
 static json_t *list_json(const ProtobufCMessage *message)
 {

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/lib/output/shape_domain.h"
+#include "client/lib/app_output/shape_domain.h"
 #include "dash/api/input.h"
 #include "dash/api/task.h"
 #include "dash/platform/platform_internal.h"

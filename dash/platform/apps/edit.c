@@ -6,10 +6,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/lib/app_output/shape_app.h"
 #include "client/lib/change/app_change.h"
 #include "client/lib/output/exits.h"
 #include "client/lib/output/shape.h"
-#include "client/lib/output/shape_app.h"
 #include "client/lib/output/shape_summary.h"
 #include "dash/api/task.h"
 #include "dash/platform/apps/progress.h"

@@ -8,10 +8,10 @@
 #include <string.h>
 
 #include "client/lib/app_build_log.h"
+#include "client/lib/app_output/shape_app.h"
 #include "client/lib/log_filter.h"
 #include "client/lib/logs.h"
 #include "client/lib/output/shape.h"
-#include "client/lib/output/shape_app.h"
 #include "client/lib/output/text.h"
 #include "dash/api/input.h"
 #include "dash/platform/apps/reading_app.h"
@@ -19,7 +19,7 @@
 #include "fly/v1/app_logs.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
-#include "proto/model/app_life.h"
+#include "proto/model/app/app_life.h"
 
 enum {
     LIMIT_DEFAULT = 200,

@@ -2,8 +2,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/lib/app_output/shape_app.h"
 #include "client/lib/output/shape.h"
-#include "client/lib/output/shape_app.h"
 #include "dash/api/input.h"
 #include "dash/platform/apps/reading_app.h"
 #include "dash/platform/platform_internal.h"
@@ -11,7 +11,7 @@
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/id.h"
 #include "proto/base/time.h"
-#include "proto/model/app_life.h"
+#include "proto/model/app/app_life.h"
 
 enum { EVENTS_MAX = 40 }; /* as many as a record keeps */
 

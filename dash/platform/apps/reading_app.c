@@ -1,8 +1,8 @@
 #include "dash/platform/apps/reading_app.h"
 
-#include "client/lib/output/shape_app.h"
+#include "client/lib/app_output/shape_app.h"
 #include "fly/v1/apps.rpc.h"
-#include "proto/model/app_life.h"
+#include "proto/model/app/app_life.h"
 
 void reading_fail_without_record(struct task *task)
 {

@@ -1,7 +1,7 @@
 /* trash - the routes that list, restore and permanently delete the entries of the trash. */
 #include <string.h>
 
-#include "client/lib/output/shape_trash.h"
+#include "client/lib/app_output/shape_trash.h"
 #include "dash/platform/apps/changes.h"
 #include "dash/platform/apps/deploys.h"
 #include "dash/platform/apps/reading_app.h"

@@ -3,9 +3,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/lib/app_output/shape_app.h"
+#include "client/lib/app_output/shape_standby.h"
 #include "client/lib/output/shape.h"
-#include "client/lib/output/shape_app.h"
-#include "client/lib/output/shape_standby.h"
 #include "dash/api/input.h"
 #include "dash/platform/apps/all_volumes.h"
 #include "dash/platform/apps/reading_app.h"

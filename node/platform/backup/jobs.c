@@ -16,7 +16,7 @@
 #include "proto/base/clock_watch.h"
 #include "proto/base/id.h"
 #include "proto/base/log.h"
-#include "proto/model/backup_repository.h"
+#include "proto/model/app/backup_repository.h"
 
 enum {
     JOBS_MAX = 32,

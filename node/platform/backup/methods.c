@@ -10,7 +10,7 @@
 #include "node/server/forward.h"
 #include "proto/base/id.h"
 #include "proto/base/log.h"
-#include "proto/model/backup_repository.h"
+#include "proto/model/app/backup_repository.h"
 #include "proto/wire/metadata.h"
 
 enum { FORWARD_MS = 8000, NAME_MAX_SIZE = 256 };

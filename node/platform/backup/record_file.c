@@ -4,7 +4,7 @@
  */
 #include "node/statedir/record_file.h"
 #include "node/platform/backup/parts.h"
-#include "proto/model/backup_repository.h"
+#include "proto/model/app/backup_repository.h"
 
 static const struct record_format format = {
     .name = "backups", .magic = "flyback1", .event = "backup.not_read"};

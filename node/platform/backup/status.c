@@ -7,7 +7,7 @@
 #include "node/platform/backup/parts.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
-#include "proto/model/backup_repository.h"
+#include "proto/model/app/backup_repository.h"
 #include "proto/model/mounts.h"
 
 static int by_name(const void *a, const void *b)

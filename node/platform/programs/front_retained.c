@@ -13,7 +13,7 @@
 #include "node/platform/programs/programs.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
-#include "proto/model/app_life.h"
+#include "proto/model/app/app_life.h"
 
 enum { QUESTION_MAX = 256 };
 

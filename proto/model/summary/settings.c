@@ -70,7 +70,7 @@ static const char *find_writable_volume(const struct summary_process *p)
     return NULL;
 }
 
-/* See proto/model/extra_server.h. A plan has only the live record. */
+/* See proto/model/app/extra_server.h. A plan has only the live record. */
 static bool gets_temporary_directories(const struct comparison *c)
 {
     const Fly__V1__AppProcess *was = c->was->record;

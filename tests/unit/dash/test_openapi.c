@@ -2,9 +2,9 @@
  * openapi: docs/openapi.json against the code. Every path, method, operationId and scope both ways;
  * and what the handlers really answer, against the schemas that the file names for them.
  */
+#include "client/lib/app_output/shape_app.h"
+#include "client/lib/app_output/shape_domain.h"
 #include "client/lib/output/shape.h"
-#include "client/lib/output/shape_app.h"
-#include "client/lib/output/shape_domain.h"
 #include "dash/api/api.h"
 #include "dash/api/api_internal.h"
 #include "dash/platform/apps/progress.h"

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "client/command/cluster/doctor_nodes.h"
+#include "client/command/doctor/doctor_nodes.h"
 #include "client/lib/output/shape.h"
 #include "client/machines/upgrade_plan.h"
 #include "node/cluster/peers/answer.h"

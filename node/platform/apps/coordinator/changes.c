@@ -21,7 +21,7 @@
 #include "node/server/version_gate.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
-#include "proto/model/app_life.h"
+#include "proto/model/app/app_life.h"
 #include "proto/model/region_list.h"
 #include "proto/model/workload.h"
 

@@ -7,7 +7,7 @@
 #include "node/platform/apps/host/schedules.h"
 #include "node/platform/apps/records/app_names.h"
 #include "node/platform/apps/records/apps.h"
-#include "proto/model/app_life.h"
+#include "proto/model/app/app_life.h"
 
 void decide_name_taken(const struct reconciler *r, const char *name, const char *owner,
                        char out[static APP_TEXT_SIZE])

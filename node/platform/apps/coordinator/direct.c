@@ -7,7 +7,7 @@
 #include "node/platform/apps/records/app_names.h"
 #include "node/platform/apps/records/apps.h"
 #include "node/platform/apps/records/shared_state.h"
-#include "proto/model/app_life.h"
+#include "proto/model/app/app_life.h"
 #include "proto/model/failover.h"
 
 /* NULL: no program, or more than one, has this id or prefix. */

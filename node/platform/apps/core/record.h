@@ -10,7 +10,7 @@
 
 #include "fly/v1/apps.pb-c.h"
 #include "proto/base/reservation.h"
-#include "proto/model/app_life.h"
+#include "proto/model/app/app_life.h"
 
 enum {
     APP_PROCESSES_MAX = 128,

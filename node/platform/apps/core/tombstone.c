@@ -1,5 +1,5 @@
 #include "node/platform/apps/core/tombstone.h"
-#include "proto/model/app_life.h"
+#include "proto/model/app/app_life.h"
 
 static bool has_details(const Fly__V1__App *app)
 {

@@ -4,7 +4,7 @@
 #ifndef FLY_NODE_APPS_CORE_UNIT_RECORDS_H
 #define FLY_NODE_APPS_CORE_UNIT_RECORDS_H
 
-#include "proto/model/databases.h"
+#include "proto/model/app/databases.h"
 
 struct unit_records {
     const Fly__V1__App *apps[2 * DATABASES_MAX];

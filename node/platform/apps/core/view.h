@@ -7,7 +7,7 @@
 #include "fly/v1/app_nodes.pb-c.h"
 #include "node/platform/apps/core/record.h"
 #include "node/platform/standby/core/entry.h"
-#include "proto/model/databases.h"
+#include "proto/model/app/databases.h"
 
 /* A node that runs programs, or did. */
 struct app_host {

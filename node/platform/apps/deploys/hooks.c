@@ -15,7 +15,7 @@
 #include "node/server/handler.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
-#include "proto/model/app_life.h"
+#include "proto/model/app/app_life.h"
 
 enum {
     SECRET_BYTES = 24,

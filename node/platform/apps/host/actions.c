@@ -18,7 +18,7 @@
 #include "proto/base/log.h"
 #include "proto/base/sleep_time.h"
 #include "proto/base/time.h"
-#include "proto/model/extra_server.h"
+#include "proto/model/app/extra_server.h"
 
 enum {
     FLIGHTS_MAX = 256,

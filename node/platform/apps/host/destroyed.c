@@ -11,7 +11,7 @@
 #include "node/platform/platform_base/handler.h"
 #include "proto/base/check.h"
 #include "proto/base/clock_watch.h"
-#include "proto/model/app_life.h"
+#include "proto/model/app/app_life.h"
 #include "proto/model/archive.h"
 
 enum { KEEPERS = 2 };

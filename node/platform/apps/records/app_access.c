@@ -7,7 +7,7 @@
 #include "node/platform/apps/core/volume_guard.h"
 #include "node/platform/apps/records/app_ports.h"
 #include "node/platform/apps/records/apps.h"
-#include "proto/model/app_life.h"
+#include "proto/model/app/app_life.h"
 #include "proto/model/failover.h"
 #include "proto/model/mounts.h"
 #include "proto/model/run_label.h"

@@ -8,7 +8,7 @@
 #include "node/platform/net/proxy/registry.h"
 #include "node/platform/runtime/agent/trash/app_id.h"
 #include "proto/base/clock_watch.h"
-#include "proto/model/app_life.h"
+#include "proto/model/app/app_life.h"
 
 /* --- links --- */
 

@@ -9,7 +9,7 @@
 #include "node/platform/apps/core/draft.h"
 #include "node/statedir/folder.h"
 #include "proto/base/bytes.h"
-#include "proto/model/databases.h"
+#include "proto/model/app/databases.h"
 #include "proto/model/placement.h"
 
 enum {

@@ -5,7 +5,7 @@
 
 #include "node/platform/apps/records/apps.h"
 #include "node/platform/apps/records/shared_state.h"
-#include "proto/model/app_life.h"
+#include "proto/model/app/app_life.h"
 
 const Fly__V1__App *apps_find(const struct front *f, const char *owner, const char *name)
 {

@@ -13,7 +13,7 @@
 #include "node/platform/apps/records/apps.h"
 #include "node/platform/apps/status/neighbors.h"
 #include "proto/base/check.h"
-#include "proto/model/app_life.h"
+#include "proto/model/app/app_life.h"
 
 enum { REPLICA_BYTES = 400, CURSOR_SIZE = FLY_NAME_SIZE + FLY_SUBJECT_SIZE };
 

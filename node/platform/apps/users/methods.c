@@ -10,7 +10,7 @@
 #include "node/server/handler.h"
 #include "node/server/pool.h"
 #include "proto/base/check.h"
-#include "proto/model/app_life.h"
+#include "proto/model/app/app_life.h"
 
 enum { PAGE_BYTES = 256 << 10, FACT_BYTES = 256 };
 

@@ -5,7 +5,7 @@
 #include "node/auth/auth.h"
 #include "node/platform/apps/core/record.h"
 #include "node/platform/apps/records/apps.h"
-#include "proto/model/app_life.h"
+#include "proto/model/app/app_life.h"
 
 static bool has_token(const struct token_book *book, const char *user)
 {

@@ -66,7 +66,7 @@ struct agent_vm {
     int64_t age_ms;   /* since its launch, at least; the greatest age counts */
     int64_t lease_ms; /* it may run until then; 0: for ever */
     bool cached;      /* from the host's cache, not from the log; `seq` is then 0 */
-    bool is_extra;    /* see proto/model/extra_server.h */
+    bool is_extra;    /* see proto/model/app/extra_server.h */
 };
 
 /* Its folder, as it is now. */

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "proto/base/id.h"
-#include "proto/model/extra_server.h"
+#include "proto/model/app/extra_server.h"
 #include "proto/model/failover.h"
 
 enum { MAGIC = 0x464c5643, VERSION = 1, CORES_MAX = 1024, ID_BITS = 60 };

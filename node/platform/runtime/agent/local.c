@@ -22,8 +22,8 @@
 #include "node/platform/runtime/keeper/oci/cgroup.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
+#include "proto/model/app/extra_server.h"
 #include "proto/model/cluster_version.h"
-#include "proto/model/extra_server.h"
 #include "proto/model/workload.h"
 
 enum {

@@ -9,7 +9,7 @@
 
 #include "client/backup/restore.h"
 #include "proto/base/check.h"
-#include "proto/model/copy_names.h"
+#include "proto/model/app/copy_names.h"
 
 #define TEXT(text) ((char *)(uintptr_t)(text))
 #define NEW(type) backup_message(&job, &fly__v1__##type##__descriptor)

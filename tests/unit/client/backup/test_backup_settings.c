@@ -10,7 +10,7 @@
 
 #include "client/backup/restic_failure.h"
 #include "proto/base/check.h"
-#include "proto/model/backup_repository.h"
+#include "proto/model/app/backup_repository.h"
 
 #define TEXT(text) ((char *)(uintptr_t)(text))
 #define NOTICE "subprocess ssh: Could not chdir to home directory: Permission denied\n"

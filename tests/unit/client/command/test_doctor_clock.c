@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "client/command/cluster/doctor_clock.h"
+#include "client/command/doctor/doctor_clock.h"
 
 #define JUMP(kind) FLY__V1__CLOCK_JUMP_KIND__CLOCK_JUMP_##kind
 #define HOUR INT64_C(3600000)

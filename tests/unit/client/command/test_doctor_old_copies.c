@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "client/command/cluster/doctor_old_copies.h"
+#include "client/command/doctor/doctor_old_copies.h"
 #include "proto/base/check.h"
 #include "proto/model/cause.h"
 

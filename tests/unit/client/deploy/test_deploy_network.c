@@ -10,7 +10,7 @@
 
 #include "client/deploy/rollout/network.h"
 #include "client/deploy/rollout/spec.h"
-#include "client/lib/output/app_network.h"
+#include "client/lib/app_output/app_network.h"
 #include "proto/base/check.h"
 #include "proto/model/vmid.h"
 

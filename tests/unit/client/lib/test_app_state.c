@@ -10,8 +10,8 @@
 
 #include "client/apps/app_findings.h"
 #include "client/lib/app_groups.h"
-#include "client/lib/output/app_state.h"
-#include "client/lib/output/shape_app.h"
+#include "client/lib/app_output/app_state.h"
+#include "client/lib/app_output/shape_app.h"
 #include "proto/base/check.h"
 
 enum { FINDINGS_SIZE = 2048 };

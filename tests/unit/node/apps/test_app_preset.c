@@ -1,5 +1,5 @@
 /* Changes that start nothing: presets, and deploys that leave an app stopped. */
-#include "proto/model/app_life.h"
+#include "proto/model/app/app_life.h"
 #include "tests/unit/node/apps/fixture.h"
 
 static Fly__V1__AppPreset preset;

@@ -12,7 +12,7 @@
 #include "node/platform/backup/core/schedule.h"
 #include "proto/base/check.h"
 #include "proto/base/rng.h"
-#include "proto/model/backup_repository.h"
+#include "proto/model/app/backup_repository.h"
 
 #define TEXT(text) ((char *)(uintptr_t)(text))
 #define HOUR_MS INT64_C(3600000)

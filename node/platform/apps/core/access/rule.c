@@ -1,5 +1,5 @@
 #include "node/platform/apps/core/access/rule.h"
-#include "proto/model/app_life.h"
+#include "proto/model/app/app_life.h"
 
 #include <string.h>
 

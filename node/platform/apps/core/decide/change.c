@@ -13,7 +13,7 @@
 #include "node/platform/apps/core/decide/rollout.h"
 #include "node/platform/apps/core/services/stop_order.h"
 #include "node/platform/apps/core/standby/standbys.h"
-#include "proto/model/app_life.h"
+#include "proto/model/app/app_life.h"
 #include "proto/model/cause.h"
 
 static Fly__V1__AppEvent *note(const struct change *c, Fly__V1__AppEventKind kind, const char *text)

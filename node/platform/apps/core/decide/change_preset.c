@@ -3,7 +3,7 @@
 
 #include "node/platform/apps/core/decide/change_parts.h"
 #include "proto/base/id.h"
-#include "proto/model/app_life.h"
+#include "proto/model/app/app_life.h"
 #include "proto/model/workload.h"
 
 static bool is_valid(const Fly__V1__AppPreset *preset)

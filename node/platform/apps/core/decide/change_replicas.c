@@ -14,7 +14,7 @@
 #include "node/platform/apps/core/services/volume_group.h"
 #include "node/platform/apps/core/slots.h"
 #include "proto/base/time.h"
-#include "proto/model/app_life.h"
+#include "proto/model/app/app_life.h"
 #include "proto/model/cause.h"
 #include "proto/model/region_list.h"
 

@@ -1,6 +1,6 @@
 #include "node/platform/apps/core/decide/extras.h"
 
-#include "proto/model/extra_server.h"
+#include "proto/model/app/extra_server.h"
 
 static bool is_reported(const struct app_share *s, const Fly__V1__AppProcess *p)
 {

@@ -6,7 +6,7 @@
 #include "node/platform/apps/core/services/stop_order.h"
 #include "node/platform/apps/core/snapshots.h"
 #include "node/platform/apps/core/standby/groups.h"
-#include "proto/model/extra_server.h"
+#include "proto/model/app/extra_server.h"
 #include "proto/model/failover.h"
 
 enum { STANDBY_WAIT_MS = 5000 }; /* a node that only restarts stops its replicas itself */

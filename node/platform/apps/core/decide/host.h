@@ -5,7 +5,7 @@
 #define FLY_NODE_APPS_CORE_DECIDE_HOST_H
 
 #include "node/platform/apps/core/view.h"
-#include "proto/model/app_life.h"
+#include "proto/model/app/app_life.h"
 
 /* Whether a host can launch a process. */
 enum app_stock {
@@ -51,7 +51,7 @@ struct app_action {
     enum app_action_kind kind;
     const Fly__V1__AppProcess *process;
     const Fly__V1__AppReplica *replica;
-    bool is_extra; /* of a launch: see proto/model/extra_server.h */
+    bool is_extra; /* of a launch: see proto/model/app/extra_server.h */
 };
 
 /* A snapshot of the rollout that the agent should take or restore. Repeating an order is harmless,

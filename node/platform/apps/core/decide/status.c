@@ -7,7 +7,7 @@
 #include "node/platform/apps/core/decide/succession.h"
 #include "node/platform/apps/core/place.h"
 #include "node/platform/apps/core/services/depends.h"
-#include "proto/model/app_life.h"
+#include "proto/model/app/app_life.h"
 
 enum { CAUSE_SIZE = 2 * APP_TEXT_SIZE };
 

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "proto/model/databases.h"
+#include "proto/model/app/databases.h"
 
 void one_server_remember(struct app_draft *d, const struct app_view *v)
 {

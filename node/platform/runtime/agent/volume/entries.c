@@ -5,7 +5,7 @@
 
 #include "node/platform/runtime/agent/agent_parts.h"
 #include "proto/base/id.h"
-#include "proto/model/app_volumes.h"
+#include "proto/model/app/app_volumes.h"
 #include "proto/model/builder.h"
 #include "proto/model/key.h"
 

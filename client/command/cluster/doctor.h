@@ -1,8 +1,0 @@
-/* doctor - the check worker of proto/model/check_worker.h. */
-#ifndef FLY_CLIENT_COMMAND_CLUSTER_DOCTOR_H
-#define FLY_CLIENT_COMMAND_CLUSTER_DOCTOR_H
-
-/* Returns the exit code. */
-int doctor_worker_main(void);
-
-#endif
