@@ -8,8 +8,8 @@
 #include "client/lib/app_output/app_state.h"
 #include "client/lib/output/shape.h"
 #include "proto/base/id.h"
-#include "proto/model/app/git_source.h"
 #include "proto/model/compat/sentences.h"
+#include "proto/model/git_source.h"
 
 enum { TEXT_SIZE = RPC_TEXT_SIZE + 160 };
 

@@ -11,7 +11,7 @@
 #include "client/workload/launch_options.h"
 #include "client/workload/vm_size.h"
 #include "fly/v1/apps.pb-c.h"
-#include "proto/model/app/git_source.h"
+#include "proto/model/git_source.h"
 #include "proto/model/workload.h"
 
 enum {

@@ -6,7 +6,7 @@
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/base/start_script.h"
-#include "proto/model/app/shell_commands.h"
+#include "proto/model/shell_commands.h"
 
 enum { SCRIPT_SIZE = 4096 };
 

@@ -22,8 +22,8 @@
 #include "proto/base/check.h"
 #include "proto/base/text.h"
 #include "proto/base/time.h"
-#include "proto/model/app/git_source.h"
 #include "proto/model/compat/sentences.h"
+#include "proto/model/git_source.h"
 
 /* AppFollow.failure begins with this while the commit will be tried again. */
 #define RETRYING "retrying: "

@@ -8,7 +8,7 @@
 #include "fly/v1/edge.rpc.h"
 #include "proto/auth/token_chain.h"
 #include "proto/base/check.h"
-#include "proto/model/app/git_source.h"
+#include "proto/model/git_source.h"
 
 enum { WAIT_MS = 1000, CALL_MS = 10000, ABBREVIATED_MIN = 7 };
 

@@ -28,7 +28,7 @@
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/base/text.h"
-#include "proto/model/app/git_source.h"
+#include "proto/model/git_source.h"
 
 enum { PATH_SIZE = SCRATCH_PATH_SIZE + 64 };
 

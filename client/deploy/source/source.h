@@ -10,7 +10,7 @@
 #include "client/source/detect/app.h"
 #include "client/source/files/context.h"
 #include "client/workload/variables.h"
-#include "proto/model/app/git_source.h"
+#include "proto/model/git_source.h"
 #include "proto/model/placement.h"
 #include "proto/model/workload.h"
 

@@ -17,9 +17,9 @@
 #include "proto/base/id.h"
 #include "proto/base/log.h"
 #include "proto/base/timeline.h"
-#include "proto/model/app/git_source.h"
 #include "proto/model/compat/sentences.h"
 #include "proto/model/edge_worker.h"
+#include "proto/model/git_source.h"
 
 enum {
     POLL_MS = 15000,

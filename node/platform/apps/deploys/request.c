@@ -6,9 +6,9 @@
 
 #include "proto/base/check.h"
 #include "proto/base/id.h"
-#include "proto/model/app/git_source.h"
 #include "proto/model/edge_worker.h"
 #include "proto/model/env.h"
+#include "proto/model/git_source.h"
 #include "proto/model/mounts.h"
 
 enum { SETTINGS_MAX = 128, COMPOSE_VALUES_MAX = 16, EDITS_MAX = 32 };

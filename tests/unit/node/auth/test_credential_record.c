@@ -12,7 +12,7 @@
 #include "node/auth/core/credential_record.h"
 #include "proto/base/check.h"
 #include "proto/base/rng.h"
-#include "proto/model/app/git_source.h"
+#include "proto/model/git_source.h"
 
 enum { ENTRIES_MAX = 200, DAY_MS = 86400000 };
 

@@ -1,4 +1,4 @@
-#include "proto/model/app/git_source.h"
+#include "proto/model/git_source.h"
 
 #include <string.h>
 
