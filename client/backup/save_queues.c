@@ -5,7 +5,7 @@
 #include "client/backup/save.h"
 #include "fly/v1/admin.rpc.h"
 #include "fly/v1/work.rpc.h"
-#include "proto/model/app/app_cron.h"
+#include "proto/model/app_cron.h"
 
 enum { PAGE_JOBS = 1000 };
 

@@ -9,7 +9,7 @@
 #include "client/lib/output/holding.h"
 #include "client/machines/removal_plan.h"
 #include "proto/base/check.h"
-#include "proto/model/app/app_cron.h"
+#include "proto/model/app_cron.h"
 
 enum { QUORUM_NODES = 3 };
 

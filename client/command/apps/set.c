@@ -24,7 +24,7 @@
 #include "client/deploy/rollout/rollout.h"
 #include "client/lib/advice.h"
 #include "proto/base/check.h"
-#include "proto/model/app/app_cron.h"
+#include "proto/model/app_cron.h"
 #include "proto/model/cron.h"
 
 enum { KEY_SCHEDULE = 0x200, KEY_UNSCHEDULE, KEY_PROCESS, VALUES_MAX = 128, CRON_FIELDS = 5 };
@@ -187,7 +187,7 @@ static char *schedule_variable(const char *option, const char *name, size_t size
     return keep(json_sprintf(APP_CRON_VARIABLE "%s", copy));
 }
 
-/* "clean=0 3 * * * node clean.js" becomes a variable as in proto/model/app/app_cron.h. */
+/* "clean=0 3 * * * node clean.js" becomes a variable as in proto/model/app_cron.h. */
 static Fly__V1__Variable parse_schedule(const char *text, bool in_image)
 {
     static char before[APP_SCRIPT_SIZE];

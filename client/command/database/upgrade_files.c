@@ -7,7 +7,7 @@
 #include "client/deploy/compose/stack.h"
 #include "client/deploy/kept/persistent.h"
 #include "proto/base/check.h"
-#include "proto/model/app/app_cron.h"
+#include "proto/model/app_cron.h"
 
 #define SCRIPT_FILE "flylight-upgrade.sh"
 #define SCRIPT_MOUNT "./" SCRIPT_FILE ":" UPGRADE_SCRIPT ":ro"

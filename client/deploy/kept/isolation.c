@@ -6,8 +6,8 @@
 #include "client/deploy/kept/record.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
-#include "proto/model/app/app_cron.h"
 #include "proto/model/app/copy_names.h"
+#include "proto/model/app_cron.h"
 #include "proto/model/container/host_access.h"
 
 #define ORIGINALS "copy_of"

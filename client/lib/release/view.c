@@ -13,7 +13,7 @@
 #include "proto/base/reservation.h"
 #include "proto/base/shell_word.h"
 #include "proto/base/start_script.h"
-#include "proto/model/app/app_cron.h"
+#include "proto/model/app_cron.h"
 #include "proto/model/container/env_names.h"
 
 #define INTERNAL "FLYLIGHT_"
@@ -160,7 +160,7 @@ struct schedule {
     const char *command;
 };
 
-/* False: the variable is no schedule (proto/model/app/app_cron.h). */
+/* False: the variable is no schedule (proto/model/app_cron.h). */
 static bool read_schedule(const Fly__V1__Variable *v, struct schedule *out)
 {
     const char *line = strchr(v->value, '\n');

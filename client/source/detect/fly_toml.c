@@ -12,7 +12,7 @@
 #include "client/source/detect/app_parts.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"
-#include "proto/model/app/app_cron.h"
+#include "proto/model/app_cron.h"
 #include "proto/model/cron.h"
 
 /* fly.io's volumes have names with "_". `mounts` is NULL if the volume is another process's. */

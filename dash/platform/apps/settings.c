@@ -8,7 +8,7 @@
 #include "dash/platform/apps/named_settings.h"
 #include "dash/platform/platform_internal.h"
 #include "proto/base/check.h"
-#include "proto/model/app/app_cron.h"
+#include "proto/model/app_cron.h"
 
 static const Fly__V1__StartDeployRequest empty_request = FLY__V1__START_DEPLOY_REQUEST__INIT;
 

@@ -12,7 +12,7 @@
 #include "node/platform/apps/host/run_notes.h"
 #include "node/platform/platform_base/handler.h"
 #include "proto/base/check.h"
-#include "proto/model/app/app_cron.h"
+#include "proto/model/app_cron.h"
 
 enum { LINE_SIZE = 1024 };
 

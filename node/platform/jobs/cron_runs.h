@@ -1,6 +1,6 @@
 /*
  * cron_runs - entries of an app's [cron] that run in its copies on this machine. Only what the copy
- * itself has as a variable can run (proto/model/app/app_cron.h), and what it prints goes to its
+ * itself has as a variable can run (proto/model/app_cron.h), and what it prints goes to its
  * log. Shell; the loop's thread.
  */
 #ifndef FLY_NODE_JOBS_CRON_RUNS_H

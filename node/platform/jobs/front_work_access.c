@@ -7,7 +7,7 @@
 #include "node/platform/apps/records/apps.h"
 #include "node/platform/jobs/front_work_parts.h"
 #include "proto/base/check.h"
-#include "proto/model/app/app_cron.h"
+#include "proto/model/app_cron.h"
 
 bool work_app_owner(const char *queue, char owner[static WORK_NAME_SIZE])
 {

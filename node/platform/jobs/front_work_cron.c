@@ -11,7 +11,7 @@
 #include "node/platform/jobs/cron_runs.h"
 #include "node/platform/jobs/front_work_parts.h"
 #include "proto/base/check.h"
-#include "proto/model/app/app_cron.h"
+#include "proto/model/app_cron.h"
 
 enum {
     LEASE_MS = 60000,

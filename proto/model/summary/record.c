@@ -3,7 +3,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "proto/model/app/app_cron.h"
+#include "proto/model/app_cron.h"
 #include "proto/model/summary/parts.h"
 #include "proto/model/takeover.h"
 

@@ -10,7 +10,7 @@
 #include "node/platform/platform_base/handler.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
-#include "proto/model/app/app_cron.h"
+#include "proto/model/app_cron.h"
 #include "proto/model/vmid.h"
 
 enum { KEEP_MS = 600000 }; /* for the coordinator to record the run */

@@ -10,7 +10,7 @@
 #include "fly/v1/apps.pb-c.h"
 #include "proto/base/status.h"
 #include "proto/base/zone_data.h"
-#include "proto/model/app/app_cron.h"
+#include "proto/model/app_cron.h"
 
 /* What one reachable slice stores of an app's queue. */
 struct schedules_part {

@@ -4,7 +4,7 @@
 
 #include "node/slice/core/leader/owner_parts.h"
 #include "node/slice/core/state/expiry.h"
-#include "proto/model/app/app_cron.h"
+#include "proto/model/app_cron.h"
 
 static bool has_machines(const struct owner *o)
 {

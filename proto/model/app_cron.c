@@ -1,4 +1,4 @@
-#include "proto/model/app/app_cron.h"
+#include "proto/model/app_cron.h"
 
 #include <string.h>
 
