@@ -2,7 +2,7 @@
 #ifndef FLY_CLIENT_WORKER_DEPLOY_KEY_H
 #define FLY_CLIENT_WORKER_DEPLOY_KEY_H
 
-#include "proto/model/app/credential_target.h"
+#include "proto/model/credential_target.h"
 
 enum fly_status deploy_key_generate(char secret[static CREDENTIAL_SECRET_MAX + 1],
                                     struct fly_error *error);

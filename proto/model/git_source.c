@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "proto/model/app/credential_target.h"
+#include "proto/model/credential_target.h"
 
 enum { URL_MAX = 1000, BRANCH_MAX = 255, DELETE = 0x7f };
 

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "proto/base/check.h"
-#include "proto/model/app/credential_target.h"
+#include "proto/model/credential_target.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

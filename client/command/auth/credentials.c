@@ -14,7 +14,7 @@
 #include "proto/base/check.h"
 #include "proto/base/small_file.h"
 #include "proto/base/time.h"
-#include "proto/model/app/credential_target.h"
+#include "proto/model/credential_target.h"
 
 enum { KEY_USER = 0x200, KEY_FILE, KEY_NEW, KEY_HOST, KEY_NO_VERIFY, KEY_ALL, KEY_SUBJECT };
 

@@ -2,7 +2,7 @@
 
 #include "client/lib/output/shape.h"
 #include "proto/base/time.h"
-#include "proto/model/app/credential_target.h"
+#include "proto/model/credential_target.h"
 
 const char *shape_credential_kind(const Fly__V1__Credential *credential)
 {

@@ -9,7 +9,7 @@
 #include "client/source/credentials/stored.h"
 #include "proto/base/check.h"
 #include "proto/base/text.h"
-#include "proto/model/app/credential_target.h"
+#include "proto/model/credential_target.h"
 
 /* Like the VM that clones a public repository, git gets 512 MiB of memory. A file may have 2 GiB.
  */

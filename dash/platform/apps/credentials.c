@@ -8,7 +8,7 @@
 #include "fly/v1/credentials.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
-#include "proto/model/app/credential_target.h"
+#include "proto/model/credential_target.h"
 
 static json_t *list_json(const ProtobufCMessage *message)
 {

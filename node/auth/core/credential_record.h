@@ -10,7 +10,7 @@
 
 #include "fly/v1/credential_nodes.pb-c.h"
 #include "node/auth/core/token_book.h"
-#include "proto/model/app/credential_target.h"
+#include "proto/model/credential_target.h"
 
 enum {
     CREDENTIAL_REMOVAL_DAYS = 400, /* longer than a node can be away and still return */

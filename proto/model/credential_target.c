@@ -1,4 +1,4 @@
-#include "proto/model/app/credential_target.h"
+#include "proto/model/credential_target.h"
 
 #include <sodium.h>
 #include <stdio.h>
