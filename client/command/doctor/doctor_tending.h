@@ -1,6 +1,6 @@
 /* doctor_tending - reports machines that stay closed for too long, or that nobody tends. */
-#ifndef FLY_CLIENT_COMMAND_LAB_DOCTOR_TENDING_H
-#define FLY_CLIENT_COMMAND_LAB_DOCTOR_TENDING_H
+#ifndef FLY_CLIENT_COMMAND_DOCTOR_DOCTOR_TENDING_H
+#define FLY_CLIENT_COMMAND_DOCTOR_DOCTOR_TENDING_H
 
 #include "client/cli/machine_list.h"
 #include "client/command/doctor/doctor_report.h"

@@ -1,6 +1,6 @@
 /* doctor_machines_file - reports that the peers have lost the cluster's machines file. */
-#ifndef FLY_CLIENT_COMMAND_MACHINES_FILE_DOCTOR_MACHINES_FILE_H
-#define FLY_CLIENT_COMMAND_MACHINES_FILE_DOCTOR_MACHINES_FILE_H
+#ifndef FLY_CLIENT_COMMAND_DOCTOR_DOCTOR_MACHINES_FILE_H
+#define FLY_CLIENT_COMMAND_DOCTOR_DOCTOR_MACHINES_FILE_H
 
 #include "client/command/doctor/doctor_report.h"
 

@@ -1,4 +1,4 @@
-#include "client/command/machines_file/doctor_machines_file.h"
+#include "client/command/doctor/doctor_machines_file.h"
 
 #include "fly/v1/machines_file.rpc.h"
 

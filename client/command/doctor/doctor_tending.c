@@ -1,4 +1,4 @@
-#include "client/command/lab/doctor_tending.h"
+#include "client/command/doctor/doctor_tending.h"
 
 #include <stdio.h>
 
