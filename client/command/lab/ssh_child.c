@@ -42,13 +42,14 @@ static void on_signal(int number)
 static _Noreturn void become_ssh(const char *const *argv, pid_t parent, const sigset_t *mask)
 {
     static const int changed[] = {SIGINT, SIGTERM, SIGPIPE, SIGXFSZ}; /* by flyrpc's start */
-    const struct sigaction standard = {.sa_handler = SIG_DFL};
 
     if (!parent_death_signal(parent, SIGTERM)) {
         _exit(GUARD_CANNOT_RUN);
     }
     for (size_t i = 0; i < FLY_ARRAY_COUNT(changed); i++) {
-        (void)sigaction(changed[i], &standard, NULL);
+        const bool stays_ignored = changed[i] != SIGTERM && fly_program_was_ignored(changed[i]);
+        (void)sigaction(changed[i],
+                        &(struct sigaction){.sa_handler = stays_ignored ? SIG_IGN : SIG_DFL}, NULL);
     }
     (void)sigprocmask(SIG_SETMASK, mask, NULL);
     (void)execvp(argv[0], (char *const *)(uintptr_t)argv);
@@ -60,6 +61,7 @@ static _Noreturn void become_ssh(const char *const *argv, pid_t parent, const si
 int ssh_child_start(const char *const *argv)
 {
     const struct sigaction ours = {.sa_handler = on_signal, .sa_flags = SA_RESTART};
+    const struct sigaction ignore = {.sa_handler = SIG_IGN}; /* as under nohup */
     const pid_t self = getpid();
     struct sigaction before;
     sigset_t all;
@@ -78,9 +80,9 @@ int ssh_child_start(const char *const *argv)
     const int error = pid < 0 ? errno : 0;
     child.pid = pid;
     for (size_t i = 0; pid > 0 && i < FLY_ARRAY_COUNT(passed); i++) {
-        if (sigaction(passed[i], NULL, &before) == 0 && before.sa_handler != SIG_IGN) { /* nohup */
-            (void)sigaction(passed[i], &ours, NULL);
-        }
+        (void)sigaction(passed[i], NULL, &before);
+        const bool ignores = before.sa_handler == SIG_IGN || fly_program_was_ignored(passed[i]);
+        (void)sigaction(passed[i], ignores ? &ignore : &ours, NULL);
     }
     (void)pthread_sigmask(SIG_SETMASK, &mask, NULL);
     return error;

@@ -147,7 +147,7 @@ static void send_results(struct checker *c, Fly__V1__CheckResult **results, size
     failure_fini(&failure);
 }
 
-static void report(struct checker *c)
+static void report(struct checker *c, bool doubts)
 {
     Fly__V1__CheckResult results[REPORT_MAX];
     Fly__V1__CheckResult *pointers[REPORT_MAX];
@@ -155,7 +155,7 @@ static void report(struct checker *c)
 
     session_limit(&c->tend->command.session, 0, 0);
     for (size_t i = 0; i < c->count; i++) {
-        if (tend_reports(c->checks[i], c->suspects)) {
+        if (tend_reports(c->checks[i], doubts)) {
             Fly__V1__CheckResult *result = pointers[count] = &results[count];
             fly__v1__check_result__init(result);
             result->machine = c->machines[i]->name;
@@ -184,8 +184,10 @@ static void run_round(struct checker *c)
         const bool suspects =
             tend_needs_witness(c->checks, c->count, c->suspects) && !has_witness(c);
         if (goes_on(c->tend)) {
+            /* The network may have come back during this round, so only the next one closes. */
+            const bool doubts = suspects || c->suspects;
             tell_of_round(c, suspects);
-            report(c);
+            report(c, doubts);
         }
         free((void *)c->machines);
         free(c->probes);

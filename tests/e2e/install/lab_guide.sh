@@ -28,8 +28,12 @@ start_tend() {
     : >"$tmp/tend"
     start_as admin bash -c "exec $tend_line" >>"$tmp/tend" 2>&1
     tend=$!
-    wait_for 60 "tend to start" grep -q tending "$tmp/tend"
+    wait_for 60 "tend to start" tend_has_started
+}
+tend_has_started() {
     cp "$tmp/tend" "$out"
+    ! has_ended "$tend" || fail "tend has ended"
+    grep -q tending "$out"
 }
 run_line() {
     local i line=$2
@@ -64,7 +68,7 @@ expect_exit 255 as_user ana ssh lab@10.0.2.2 true
 
 step "tend goes on as the guide's service does, with only its own scope, and a board dies"
 sign_in tender --scope tend
-mv "$tmp/home/tender/.config" "$tmp/home/admin"
+ln -s "$tmp/home/tender/.config" "$tmp/home/admin"
 start_tend
 settles 5
 board_off 3
