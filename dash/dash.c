@@ -243,8 +243,7 @@ void dash_set_hosts(struct dash *d, const struct host_facts *hosts, uint32_t cou
 {
     FLY_CHECK(count <= HOST_FACTS_MAX);
     enter(d);
-    memcpy(d->state.hosts, hosts, count * sizeof *hosts);
-    d->state.host_count = count;
+    dash_state_hosts(&d->state, hosts, count);
     pthread_mutex_unlock(&d->state.lock);
 }
 

@@ -86,6 +86,10 @@ static void note_machine(struct watch *w, const Fly__V1__Machine *m)
         return;
     }
     const Fly__V1__MachineRow *row = w->export.file.rows[json_integer_value(index)];
+    if (m->host != NULL && !m->of_cluster_file && row->address[0] != '\0' &&
+        strcmp(m->address, row->address) != 0) {
+        return; /* a host has only the name of this row */
+    }
     struct sighting *s = &w->sightings[json_integer_value(index)];
     if (!s->obeys) {
         (void)fly_copy_string(s->slice, sizeof s->slice, m->slice);

@@ -111,27 +111,6 @@ static bool wanted(const struct scan *scan, const struct picture *p, uint32_t in
            machine_search_matches(&scan->search, p, index, out);
 }
 
-/* A host's machine has the name of its node, with its slice if a row has taken that name. The
- * host's facts would tell the same, but only some time after a start, and not while it is down. */
-static bool is_host(const struct dash_state *state, const struct picture_machine *m)
-{
-    char name[FLY_NAME_SIZE];
-
-    for (size_t i = 0; i < state->member_count; i++) {
-        const struct dash_member *node = &state->members[i];
-        for (uint32_t k = 0; node->is_host && k < node->slice_count; k++) {
-            if (node->slices[k].tag != m->slice) {
-                continue;
-            }
-            (void)snprintf(name, sizeof name, "%.56s-%06x", node->name, m->slice & 0xffffff);
-            if (strcmp(m->name, node->name) == 0 || strcmp(m->name, name) == 0) {
-                return true;
-            }
-        }
-    }
-    return false;
-}
-
 /* Fills the page; `at` is then where the next one begins. */
 static void scan_run(struct scan *scan, struct dash_state *state)
 {
@@ -146,7 +125,8 @@ static void scan_run(struct scan *scan, struct dash_state *state)
              n++) {
             struct row *row = &scan->rows[scan->count];
             const bool matches = wanted(scan, p, scan->at, &row->machine);
-            row->is_host = matches && is_host(state, &row->machine);
+            row->is_host =
+                matches && dash_state_is_host(state, &row->machine, picture_details(p, scan->at));
             if (matches && !(row->is_host && scan->omits_hosts)) {
                 row->index = scan->at;
                 row->details = *picture_details(p, scan->at);
@@ -252,7 +232,7 @@ static void reply_machines(struct api *api, struct http_call *call, struct scan 
         const struct host_facts *facts =
             host_facts_find(hosts, host_count, row->machine.slice, row->machine.name);
         json_t *machine = machine_of(row, facts);
-        (void)json_object_set_new(machine, "is_host", json_boolean(row->is_host || facts != NULL));
+        (void)json_object_set_new(machine, "is_host", json_boolean(row->is_host));
         api_append(&array, machine);
     }
     free(hosts);

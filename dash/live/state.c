@@ -105,6 +105,60 @@ bool dash_state_members(struct dash_state *state, const struct dash_member *memb
     return true;
 }
 
+/* HOST_FACTS_MAX: no host of this slice has answered. */
+static size_t host_name_find(const struct dash_state *state, uint32_t slice)
+{
+    for (size_t i = 0; i < state->host_name_count && i < HOST_FACTS_MAX; i++) {
+        if (state->host_names[i].slice == slice) {
+            return i;
+        }
+    }
+    return HOST_FACTS_MAX;
+}
+
+void dash_state_hosts(struct dash_state *state, const struct host_facts *hosts, uint32_t count)
+{
+    memcpy(state->hosts, hosts, count * sizeof *hosts);
+    state->host_count = count;
+    for (uint32_t i = 0; i < count; i++) {
+        size_t at = host_name_find(state, hosts[i].slice);
+        at = at < HOST_FACTS_MAX ? at : state->host_name_count++ % HOST_FACTS_MAX;
+        state->host_names[at].slice = hosts[i].slice;
+        memcpy(state->host_names[at].machine, hosts[i].machine, FLY_NAME_SIZE);
+    }
+}
+
+/* `node->address` is "HOST:PORT" or "[HOST]:PORT". */
+static bool may_be_at(const struct dash_member *node, const char *address)
+{
+    const char *host = node->address + (node->address[0] == '[');
+    const size_t size = strlen(address);
+
+    return size == 0 ||
+           (strncmp(host, address, size) == 0 && (host[size] == ':' || host[size] == ']'));
+}
+
+/* Only a host's answer names its machine. Until the first one, each machine of its slice that has
+ * no other address than the node may be the host, and is not offered as a listed machine. */
+bool dash_state_is_host(const struct dash_state *state, const struct picture_machine *machine,
+                        const struct machine_details *details)
+{
+    const size_t at = host_name_find(state, machine->slice);
+
+    if (at < HOST_FACTS_MAX) {
+        return strcmp(state->host_names[at].machine, machine->name) == 0;
+    }
+    for (size_t i = 0; i < state->member_count; i++) {
+        const struct dash_member *node = &state->members[i];
+        for (uint32_t k = 0; node->is_host && k < node->slice_count; k++) {
+            if (node->slices[k].tag == machine->slice && may_be_at(node, details->address)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 static struct dash_heard *heard_find(struct dash_state *state, uint32_t slice)
 {
     for (uint32_t i = 0; i < state->heard_count; i++) {

@@ -26,6 +26,11 @@ struct dash_heard {
     int64_t told_ms; /* boot time */
 };
 
+struct dash_host_name {
+    uint32_t slice;
+    char machine[FLY_NAME_SIZE];
+};
+
 struct dash_state {
     pthread_mutex_t lock;
     atomic_uint feeders; /* threads that wait for the lock to feed */
@@ -38,6 +43,8 @@ struct dash_state {
     uint64_t members_version; /* moves on when something of a member changed */
     struct host_facts *hosts; /* HOST_FACTS_MAX */
     uint32_t host_count;
+    struct dash_host_name host_names[HOST_FACTS_MAX]; /* ring; also of hosts that are down */
+    uint64_t host_name_count;                         /* ever */
     struct dash_cordons cordons;
     struct dash_heard *heard; /* PICTURE_SLICES_MAX */
     uint32_t heard_count;
@@ -56,6 +63,11 @@ void dash_state_fini(struct dash_state *state);
 void dash_state_event(struct dash_state *state, const struct event *event);
 /* Under the lock. False: all is as it was told last. */
 bool dash_state_members(struct dash_state *state, const struct dash_member *members, size_t count);
+/* Under the lock. */
+void dash_state_hosts(struct dash_state *state, const struct host_facts *hosts, uint32_t count);
+/* Under the lock: whether a node runs programs on the machine, even if that node is down. */
+bool dash_state_is_host(const struct dash_state *state, const struct picture_machine *machine,
+                        const struct machine_details *details);
 void dash_state_hear(struct dash_state *state, uint32_t slice, int64_t stale_ms, int64_t now_ms);
 void dash_state_forget(struct dash_state *state, uint32_t slice);
 /* Under the lock: slices that nobody told of for PICTURE_STALE_MS are as stale as that. */

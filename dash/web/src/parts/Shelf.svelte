@@ -38,9 +38,9 @@
   /** A host has the name of its node, with its slice if that name was taken. */
   const nodeAddress = $derived(live.members.find((one) => one.runs && [one.name, `${one.name}-${machine.slice}`].includes(machine.name))?.address.replace(/^\w+:\/\/|:\d+$/g, ''))
   /** Nothing measures a machine that is only a row of a file. */
-  const listed = $derived(nodeAddress === undefined && watched.facts?.isHost !== true)
+  const listed = $derived(watched.facts ? !watched.facts.isHost : nodeAddress === undefined)
   const look = $derived(machineLook(machine, unreachable, listed ? watched.facts?.host : (host ?? undefined)))
-  const address = $derived(nodeAddress ?? watched.facts?.address)
+  const address = $derived((listed ? undefined : nodeAddress) ?? watched.facts?.address)
   const labels = $derived(watched.facts?.labels ?? [])
   const holders = $derived(listed ? vms.filter(isAllocation).sort(byEnd) : [])
   const peer = $derived(leaderOf(live.members, machine.slice)?.name)

@@ -32,6 +32,8 @@ async function finds(one, search, names) {
 
 const isInView = (row) => row.evaluate((element) => element.getBoundingClientRect().top >= 0 && element.getBoundingClientRect().bottom <= innerHeight)
 
+const host = JSON.parse(flyrpc('machines', '--json'))[0].name
+
 let now = ''
 function step(words) {
   now = words
@@ -213,11 +215,11 @@ try {
   await admin.goto(`${url}/machine/alpha`)
   await press(admin, 'Cordon alpha')
   await shows(admin, 'dialog[open]', 'also applies')
-  await admin.close()
+  await admin.goto('about:blank')
 
   step('a restart never makes the host a machine to reserve')
   await ana.goto(`${url}/reservations`)
-  await shows(ana, '[data-sums]', 'of 32 machines')
+  await shows(ana, '[data-sums]', 'of 33 machines')
   await ana.evaluate(() => {
     window.lanes = new Set()
     new MutationObserver(() => document.querySelectorAll('[data-timeline] [data-machine]').forEach((row) => window.lanes.add(row.dataset.machine))).observe(document.body, { childList: true, subtree: true })
@@ -225,7 +227,15 @@ try {
   await order('restart')
   flyrpc('uncordon', 'pi-2')
   await shows(ana, `${lane('pi-2')} [data-free]`, 'now')
-  check(!(await ana.evaluate(() => [...window.lanes])).includes('alpha'), 'the host was offered')
+  check(!(await ana.evaluate(() => [...window.lanes])).includes(host), 'the host was offered')
+
+  step('a row with the name of the host does not count as a machine')
+  await admin.goto(`${url}/machines`)
+  await press(admin, 'Machines file…')
+  await choose(admin, [...LAB, 'alpha,FRA,10.0.9.9,1,2,,,', `${host},FRA,10.0.9.8,1,2,,,`], COLUMNS)
+  await shows(admin, '[data-plan]', '1 to add')
+  await submit(admin)
+  await shows(admin, '[data-applied]', '1 row has no machine yet')
 
   const wrong = [admin, ana, ben].flatMap((one) => one.wrong).filter((words) => !/status of (400|429|503)|ERR_CONNECTION|ERR_EMPTY|WebSocket/.test(words))
   check(wrong.length === 0, `the pages have complained: ${wrong}`)
