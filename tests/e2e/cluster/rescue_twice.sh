@@ -1,13 +1,22 @@
 #!/bin/bash
 # Two peers that cannot reach each other are both rescued, and take launches. When they meet, neither store is
-# proven. Both refuse launches and keep their VMs, until an admin keeps the one that has the lower mark.
+# proven. Both refuse launches and renew leases, until an admin keeps the one that has the lower mark.
 # Labels: slow cost=90 no-asan
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/listed_peers.sh"
 . "$root/tests/e2e/lib/last_is_lost.sh"
 . "$root/tests/e2e/lib/two_sides.sh"
 
-declare -A own_vm
+declare -A own_vm held_vm
+
+call_edge() { flyrpc rpc call --json "fly.v1.Edge/$1" "$2"; }
+# hold EDGE
+hold() {
+    local key
+    key=$(printf 'held-%s' "$1" | base64)
+    expect_exit 0 call_edge Launch "{\"region\": \"SIN\", \"key\": \"$key\", \"whole_machine\": true, \"lease_s\": 300}"
+    held_vm[$1]=$(json_get .vm.id)
+}
 
 step "the first peer is rescued alone"
 listed_peers 3
@@ -24,6 +33,7 @@ expect_equal "${closed[*]}" "$(json_get ".[] | select(.slice != \"$(slice_of p1)
 launch_in first p1
 expect_exit 0 launch --ttl 1h
 own_vm[e]=$(json_get .id)
+hold e
 for name in p1 e; do freeze "$name"; done
 
 step "so is the second"
@@ -35,6 +45,7 @@ expect_exit 0 at_peer 2 cluster store rescue --yes
 launch_in second p2
 expect_exit 0 launch --ttl 1h
 own_vm[f]=$(json_get .id)
+hold f
 
 step "the two meet"
 for name in p1 e; do thaw "$name"; done
@@ -44,6 +55,9 @@ for edge in e f; do
     expect_exit 75 launch --timeout 3s
     expect_text "$err" "two stores have met"
     expect_exit 0 flyrpc extend "${own_vm[$edge]}" 2h
+    expect_exit 0 call_edge Lease "{\"vm\": \"${held_vm[$edge]}\", \"lease_s\": 600}"
+    expect_json '(.leftMs | tonumber) == 600000'
+    expect_exit 0 call_edge Lease "{\"vm\": \"${held_vm[$edge]}\", \"release\": true}"
 done
 expect_exit 64 flyrpc cluster store rescue --yes
 ! has_one_store p1 p2 || fail "chance has decided"
