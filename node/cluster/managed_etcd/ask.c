@@ -59,7 +59,8 @@ static void on_listed(void *user, enum fly_status status, const char *text, stru
     size_t count = 0;
 
     (void)text;
-    if (status == FLY_OK && roster_read(reply, members, &count)) {
+    const bool is_told = status == FLY_OK && seating_trusts_list(s);
+    if (is_told && roster_read(reply, members, &count)) {
         if (count != s->member_count ||
             memcmp(members, s->members, count * sizeof members[0]) != 0) {
             memcpy(s->members, members, count * sizeof members[0]);
@@ -71,7 +72,7 @@ static void on_listed(void *user, enum fly_status status, const char *text, stru
     } else {
         etcd_move_on(s->etcd); /* a learner lists nobody, and is promoted only by who has a list */
     }
-    done(s, status == FLY_OK ? 0 : SEATING_STEP_MS);
+    done(s, is_told ? 0 : SEATING_STEP_MS);
 }
 
 void ask_list(struct seating *s, int64_t now_ms)

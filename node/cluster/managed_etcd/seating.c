@@ -62,6 +62,15 @@ static int dial(void *user, unsigned at)
     return ends[0];
 }
 
+static int dial_for_client(void *user, unsigned at)
+{
+    struct seating *s = user;
+    const struct gossip_member *m = seats_at(s->config.directory, at);
+
+    s->uses_own_member = m != NULL && m->self;
+    return dial(user, at);
+}
+
 static int dial_any(void *user, unsigned attempt)
 {
     const struct seating *s = user;
@@ -153,8 +162,9 @@ enum fly_status seating_create(struct seating **out, const struct seating_config
                                        .reach = on_reach,
                                        .ring = on_ring,
                                        .user = s};
-    const struct etcd_config client = {.loop = config->loop,
-                                       .dialer = {.count = count_servers, .dial = dial, .user = s}};
+    const struct etcd_config client = {
+        .loop = config->loop,
+        .dialer = {.count = count_servers, .dial = dial_for_client, .user = s}};
 
     FLY_CHECK(s != NULL);
     s->config = *config;
@@ -334,6 +344,13 @@ static bool others_have_quorum(const struct seating *s)
                   !m->meta.log_at_home && !seats_is_lost(s, m->credential.slice_tag);
     }
     return voters > COUNCIL_LEAST / 2;
+}
+
+/* A member that was removed while it was cut off still lists the former voters, and needs no quorum
+ * to answer. Its list would make the node give up the store's only copy. */
+bool seating_trusts_list(const struct seating *s)
+{
+    return !member_is_alone(s) || s->uses_own_member || others_have_quorum(s);
 }
 
 /* Whether the list of a single member has gained a quorum of others at once. Their leader has then

@@ -78,15 +78,16 @@ struct seating {
     struct upkeep *upkeep;
     int64_t began_ms;
     bool may_sit;
-    int64_t sought_ms;   /* the program was looked for then */
-    int64_t unfit_ms;    /* its disk took no seat: it asks for none until then */
-    bool together;       /* logs belong there: decided here, or heard */
-    int64_t together_ms; /* since then; 0: they do not */
-    bool suspends;       /* failover is to be suspended: decided here, or heard */
-    uint16_t choice;     /* the latest that this node knows */
-    bool stands_in;      /* as council_stands_in says */
-    bool was_alone;      /* at the last turn, its member was the only one in its list */
-    int64_t yield_ms;    /* a list from then on shows its member to be outdated; 0: none would */
+    int64_t sought_ms;    /* the program was looked for then */
+    int64_t unfit_ms;     /* its disk took no seat: it asks for none until then */
+    bool together;        /* logs belong there: decided here, or heard */
+    int64_t together_ms;  /* since then; 0: they do not */
+    bool suspends;        /* failover is to be suspended: decided here, or heard */
+    uint16_t choice;      /* the latest that this node knows */
+    bool stands_in;       /* as council_stands_in says */
+    bool was_alone;       /* at the last turn, its member was the only one in its list */
+    bool uses_own_member; /* `etcd` has dialed it last */
+    int64_t yield_ms;     /* a list from then on shows its member to be outdated; 0: none would */
     /* eras.c */
     struct council_store store; /* as council_next_store says */
     struct council_asked asked;
@@ -130,6 +131,9 @@ struct seating {
     int64_t leave_until_ms;
     int64_t left_ms; /* its member is none any more since then; 0: it is one */
 };
+
+/* seating.c. Whether the member that `etcd` is connected to can tell who the members are. */
+bool seating_trusts_list(const struct seating *s);
 
 /* seats.c. It has a slice of its own. */
 bool seats_count(const struct gossip_member *m);
