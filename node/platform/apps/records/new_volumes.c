@@ -3,10 +3,12 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "node/admin/ledger_sync.h"
 #include "node/platform/apps/core/volume_guard.h"
 #include "node/platform/apps/records/members.h"
 #include "node/platform/apps/records/shared_state.h"
 #include "node/platform/storage/storage.h"
+#include "node/slice/publish.h"
 
 static bool is_listed(const Fly__V1__VolumesReply *told, const char *name)
 {
@@ -59,38 +61,24 @@ static bool all_hosts_answered(const struct front *f, struct rpc_call *call, con
     return false;
 }
 
-bool new_volumes_allow_launch(struct front *f, struct rpc_call *call, const Fly__V1__Workload *w,
-                              const Fly__V1__VolumesReply *told)
-{
-    for (size_t i = 0; i < w->n_volumes; i++) {
-        const char *name = w->volumes[i]->name;
-        if (!is_listed(told, name) &&
-            !(is_not_lost(f, call, w->owner, name) && all_hosts_answered(f, call, name, told))) {
-            return false;
-        }
-    }
-    return true;
-}
-
 static bool has_lost_a_host(struct front *f)
 {
     const struct seen *seen = f->config.seen;
 
     for (uint32_t i = 0; seen != NULL && i < seen_count(seen); i++) {
-        if (members_is_forgotten(reconciler_of(f), seen_at(seen, i)->tag)) {
+        const uint32_t slice = seen_at(seen, i)->tag;
+        if (members_is_forgotten(reconciler_of(f), slice) &&
+            !publish_never_hosted(front_ledger(f), slice)) {
             return true;
         }
     }
     return false;
 }
 
-/* A release that returns had data in its volumes, and no record says on which host. */
-static bool may_return_without(struct front *f, struct rpc_call *call,
-                               const Fly__V1__AppRollout *rollout, const char *name)
+/* For a volume that may have had data, while no record says on which host. */
+static bool no_host_took_it(struct front *f, struct rpc_call *call, const char *name)
 {
-    if ((rollout->purpose != FLY__V1__APP_PURPOSE__APP_PURPOSE_ROLLBACK &&
-         rollout->purpose != FLY__V1__APP_PURPOSE__APP_PURPOSE_TRASH_RESTORE) ||
-        !has_lost_a_host(f)) {
+    if (!has_lost_a_host(f)) {
         return true;
     }
     front_turn_away(call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_INVALID_SPEC, false,
@@ -99,6 +87,31 @@ static bool may_return_without(struct front *f, struct rpc_call *call,
                     "or start empty with `tar -c -T /dev/null | flyrpc volume import %s`",
                     name, name);
     return false;
+}
+
+bool new_volumes_allow_launch(struct front *f, struct rpc_call *call, const Fly__V1__Workload *w,
+                              const Fly__V1__VolumesReply *told)
+{
+    for (size_t i = 0; i < w->n_volumes; i++) {
+        const Fly__V1__Volume *v = w->volumes[i];
+        /* A one-off command mounts an app's volumes, of which the app's record knows. */
+        const bool is_of_app = v->shared || v->concurrent;
+        if (!is_listed(told, v->name) && !(is_not_lost(f, call, w->owner, v->name) &&
+                                           all_hosts_answered(f, call, v->name, told) &&
+                                           (is_of_app || no_host_took_it(f, call, v->name)))) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* A release that returns had data in its volumes. */
+static bool may_return_without(struct front *f, struct rpc_call *call,
+                               const Fly__V1__AppRollout *rollout, const char *name)
+{
+    return (rollout->purpose != FLY__V1__APP_PURPOSE__APP_PURPOSE_ROLLBACK &&
+            rollout->purpose != FLY__V1__APP_PURPOSE__APP_PURPOSE_TRASH_RESTORE) ||
+           no_host_took_it(f, call, name);
 }
 
 bool new_volumes_allow_deploy(struct front *f, struct rpc_call *call, const char *owner,
