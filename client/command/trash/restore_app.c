@@ -473,12 +473,6 @@ static int start_behind_password(struct revival *r)
     struct deploy_target *t = &r->target;
     int code = EXIT_DONE;
 
-    if (r->lacks_password) {
-        command_say(t->command,
-                    "warning: %s would be open without its password: add a domain with one before "
-                    "you start the app",
-                    t->name);
-    }
     t->stays_stopped = r->lacks_password;
     t->begins_stopped = t->hides_result = false;
     do {
@@ -551,14 +545,20 @@ int trash_restore_app(struct command *command, const Fly__V1__TrashEntry *entry)
     code = code == EXIT_DONE ? share_again(&r) : code;
     if (code == EXIT_DONE) {
         const bool settled = restore_domains(&r);
+        if (r.lacks_password) {
+            command_say(command,
+                        "warning: %s would be open without its password: add a domain with one "
+                        "before you start the app",
+                        entry->name);
+        }
         code = begins_stopped && !r.app->stopped ? start_behind_password(&r) : code;
         say_entrances(&r);
         say_written(&r);
         say_what_is_left_out(&r);
-        if (settled) {
+        if (settled && code == EXIT_DONE) {
             delete_entry(&r);
         } else {
-            command_say(command, "the entry %s stays in the trash, with the domains' settings",
+            command_say(command, "the entry %s stays in the trash, with the app's settings",
                         entry->id);
         }
     }
