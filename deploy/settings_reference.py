@@ -31,7 +31,7 @@ TYPE_DEFAULTS = {"flag": "off", "list": "none", "variables": "none"}
 DEFAULTS = {"failover": "the cluster replaces web replicas after 15 seconds", "spread": "replicas are spread"}
 DETAILS = {
     "name": "See [Names](APPS.md#names).",
-    "memory": "A reservation is also the limit. `shared:2GB` sets only a limit. See [Sizes](APPS.md#sizes).",
+    "memory": "The size is also the limit. `shared:2GB` sets only a limit. See [Sizes](APPS.md#sizes).",
     "cores": "See [Sizes](APPS.md#sizes).",
     "machine": "See [Machines](APPS.md#machines).",
     "failover": "With `default`, a host that is only cut off keeps running its replica beside the replacement. "
