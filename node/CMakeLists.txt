@@ -15,11 +15,11 @@ fly_library(fly_apps GLOB platform/apps/core/*.c platform/apps/core/*/*.c LINK f
 fly_library(fly_domains GLOB platform/domains/core/*.c LINK fly_wire)
 fly_library(fly_schedules GLOB platform/backup/core/*.c platform/monitoring/core/*.c LINK fly_wire)
 fly_library(fly_agreement GLOB cluster_file/core/*.c LINK fly_wire)
-set(rows_core inventory/assign.c inventory/cordons.c inventory/fences.c inventory/inventory_parts.c
-    inventory/inventory_match.c inventory/ledger.c inventory/ledger_exchange.c inventory/row_authors.c
-    inventory/row_identity.c inventory/row_wait.c slice/claims.c slice/credit.c slice/moves.c slice/publish.c
+fly_library(fly_ledger GLOB ledger/core/*.c LINK fly_wire)
+set(rows_core inventory/assign.c inventory/fences.c inventory/inventory_parts.c inventory/inventory_match.c
+    inventory/row_authors.c inventory/row_wait.c slice/claims.c slice/credit.c slice/moves.c slice/publish.c
     slice/reconcile.c slice/rounds.c slice/ticket.c)
-fly_library(fly_rows GLOB ${rows_core} LINK fly_slice fly_catalog fly_log)
+fly_library(fly_rows GLOB ${rows_core} LINK fly_ledger fly_slice fly_catalog fly_log)
 fly_library(fly_trust GLOB cluster/core/trust/*.c LINK fly_wire)
 fly_library(fly_images GLOB platform/images/core/*.c LINK fly_wire)
 set(agent_core platform/runtime/agent/agent_core.c platform/runtime/agent/agent_core_cache.c)

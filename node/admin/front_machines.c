@@ -16,9 +16,9 @@
 
 #include "fly/v1/edge.rpc.h"
 #include "node/admin/feature_state.h"
-#include "node/admin/ledger_sync.h"
 #include "node/admin/row_status.h"
-#include "node/inventory/cordons.h"
+#include "node/ledger/core/cordons.h"
+#include "node/ledger/ledger_sync.h"
 #include "node/server/absence.h"
 #include "node/server/handler.h"
 #include "node/server/machine_details.h"

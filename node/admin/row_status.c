@@ -5,10 +5,10 @@
 #include <string.h>
 #include <strings.h>
 
-#include "node/admin/ledger_sync.h"
 #include "node/cluster_file/cluster_file.h"
-#include "node/inventory/row_identity.h"
 #include "node/inventory/row_wait.h"
+#include "node/ledger/core/row_identity.h"
+#include "node/ledger/ledger_sync.h"
 #include "node/server/absence.h"
 #include "node/server/handler.h"
 #include "proto/base/check.h"

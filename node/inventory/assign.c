@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "node/inventory/inventory_parts.h"
-#include "node/inventory/row_identity.h"
+#include "node/ledger/core/row_identity.h"
 #include "proto/base/check.h"
 
 enum { ADDRESS_KEY_SIZE = 160, RESERVED = INVENTORY_MACHINES_MAX };

@@ -18,7 +18,7 @@
 
 #include "node/inventory/inventory.h"
 #include "node/inventory/inventory_known.h"
-#include "node/inventory/ledger.h"
+#include "node/ledger/core/ledger.h"
 #include "node/slice/core/state/state.h"
 
 enum { ASSIGN_PEERS_MAX = 256 };

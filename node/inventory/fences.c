@@ -1,7 +1,7 @@
 #include "node/inventory/fences.h"
 
 #include "node/inventory/assign.h"
-#include "node/inventory/cordons.h"
+#include "node/ledger/core/cordons.h"
 #include "proto/base/id.h"
 
 /* From this cursor on, a listing has left the catalog, and counts the versions of `ends`. */

@@ -13,7 +13,7 @@
 #define FLY_NODE_INVENTORY_FENCES_H
 
 #include "node/cluster/core/catalog/catalog.h"
-#include "node/inventory/ledger.h"
+#include "node/ledger/core/ledger.h"
 #include "node/slice/core/leader/owner.h"
 
 /* One node's own knowledge. Start with {0}. */

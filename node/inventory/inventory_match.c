@@ -6,7 +6,7 @@
 
 #include "node/inventory/assign.h"
 #include "node/inventory/inventory_parts.h"
-#include "node/inventory/row_identity.h"
+#include "node/ledger/core/row_identity.h"
 #include "proto/base/bytes.h"
 
 enum { NAME_SIZE = 64, PLACE_SIZE = 160 };

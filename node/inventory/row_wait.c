@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "node/inventory/row_identity.h"
+#include "node/ledger/core/row_identity.h"
 
 enum { COPIES_MAX = 16 };
 

@@ -10,7 +10,7 @@
 #include "node/cluster/core/catalog/catalog.h"
 #include "node/inventory/assign.h"
 #include "node/inventory/inventory.h"
-#include "node/inventory/ledger.h"
+#include "node/ledger/core/ledger.h"
 
 /* The values equal those of fly.v1.RowWait. */
 enum row_wait_kind {

@@ -6,10 +6,10 @@
 
 #include "dash/dash.h"
 #include "node/admin/admin.h"
-#include "node/admin/ledger_sync.h"
 #include "node/auth/shared_gate.h"
 #include "node/cluster/peers/releases.h"
-#include "node/inventory/cordons.h"
+#include "node/ledger/core/cordons.h"
+#include "node/ledger/ledger_sync.h"
 #include "node/loop/node_inventory.h"
 #include "node/loop/node_parts.h"
 #include "node/server/handler.h"

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "fly/v1/edge.rpc.h"
-#include "node/admin/ledger_sync.h"
+#include "node/ledger/ledger_sync.h"
 #include "node/loop/node_parts.h"
 #include "node/server/handler.h"
 #include "proto/base/log.h"

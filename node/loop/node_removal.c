@@ -2,11 +2,11 @@
 #include <string.h>
 
 #include "fly/v1/admin.rpc.h"
-#include "node/admin/ledger_sync.h"
-#include "node/admin/retired.h"
 #include "node/cluster/peers/answer.h"
 #include "node/inventory/assign.h"
-#include "node/inventory/cordons.h"
+#include "node/ledger/core/cordons.h"
+#include "node/ledger/ledger_sync.h"
+#include "node/ledger/retired.h"
 #include "node/loop/node_inventory.h"
 #include "node/loop/node_parts.h"
 #include "node/server/handler.h"

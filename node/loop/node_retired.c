@@ -4,8 +4,8 @@
  * The leader of such a slice runs node/slice/core/leader/retirement.h, and states in the ledger
  * when the slice is spent. Any key holder then forgets the slice, as an admin would.
  */
-#include "node/admin/ledger_sync.h"
-#include "node/admin/retired.h"
+#include "node/ledger/ledger_sync.h"
+#include "node/ledger/retired.h"
 #include "node/loop/node_parts.h"
 #include "node/server/feature.h"
 #include "node/slice/core/leader/retirement.h"

@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/admin/ledger_sync.h"
-#include "node/admin/retired.h"
 #include "node/cluster/managed_etcd/council.h"
+#include "node/ledger/ledger_sync.h"
+#include "node/ledger/retired.h"
 #include "node/loop/node_parts.h"
 #include "node/server/handler.h"
 #include "node/successor/key_home.h"

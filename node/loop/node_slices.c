@@ -2,10 +2,10 @@
 #include <stdlib.h>
 
 #include "fly/v1/admin.pb-c.h"
-#include "node/admin/ledger_sync.h"
-#include "node/admin/retired.h"
 #include "node/admin/row_status.h"
 #include "node/cluster/peers/answer.h"
+#include "node/ledger/ledger_sync.h"
+#include "node/ledger/retired.h"
 #include "node/loop/node_parts.h"
 #include "node/server/absence.h"
 #include "node/server/handler.h"

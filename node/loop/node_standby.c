@@ -12,8 +12,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/admin/retired.h"
 #include "node/cluster/peers/answer.h"
+#include "node/ledger/retired.h"
 #include "node/loop/node_parts.h"
 #include "node/slice/ticket.h"
 #include "proto/base/check.h"

@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/admin/ledger_sync.h"
-#include "node/inventory/cordons.h"
+#include "node/ledger/core/cordons.h"
+#include "node/ledger/ledger_sync.h"
 #include "node/placement/front_where.h"
 #include "node/placement/obstacle_words.h"
 #include "node/server/machine_details.h"

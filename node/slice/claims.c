@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "node/inventory/assign.h"
-#include "node/inventory/cordons.h"
-#include "node/inventory/row_identity.h"
+#include "node/ledger/core/cordons.h"
+#include "node/ledger/core/row_identity.h"
 #include "node/slice/credit.h"
 #include "proto/base/bytes.h"
 #include "proto/base/log.h"

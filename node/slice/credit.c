@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "node/inventory/assign.h"
-#include "node/inventory/cordons.h"
+#include "node/ledger/core/cordons.h"
 
 enum { UNCORDON_FRESH_MS = 60000 };
 

@@ -1,6 +1,6 @@
 #include "node/slice/moves.h"
 
-#include "node/inventory/row_identity.h"
+#include "node/ledger/core/row_identity.h"
 
 enum {
     PAUSE_MS_PER_PEER = 100,

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "node/inventory/cordons.h"
+#include "node/ledger/core/cordons.h"
 #include "node/slice/moves.h"
 
 enum { UNOWNED_NAMES_MAX = 8 };

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "node/inventory/assign.h"
-#include "node/inventory/cordons.h"
+#include "node/ledger/core/cordons.h"
 #include "node/slice/credit.h"
 #include "node/slice/ticket.h"
 #include "proto/base/bytes.h"

@@ -18,7 +18,7 @@
 
 #include "node/inventory/inventory.h"
 #include "node/inventory/inventory_match.h"
-#include "node/inventory/ledger.h"
+#include "node/ledger/core/ledger.h"
 #include "node/slice/core/base/limits.h"
 #include "node/slice/core/leader/owner.h"
 

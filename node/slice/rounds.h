@@ -13,8 +13,8 @@
 
 #include "gossip/gossip.h"
 #include "node/inventory/assign.h"
-#include "node/inventory/ledger_exchange.h"
 #include "node/inventory/row_authors.h"
+#include "node/ledger/core/ledger_exchange.h"
 #include "node/slice/claims.h"
 
 /* This node's copy of the cluster's file, as node/cluster_file/cluster_file.h describes it. */

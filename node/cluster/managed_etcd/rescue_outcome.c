@@ -4,7 +4,7 @@
 #include "fly/v1/council.pb-c.h"
 #include "node/cluster/core/catalog/catalog.h"
 #include "node/cluster/managed_etcd/seating_parts.h"
-#include "node/inventory/ledger.h"
+#include "node/ledger/core/ledger.h"
 #include "proto/base/check.h"
 
 enum {

@@ -33,7 +33,7 @@ struct stream {
     bool local;
     bool forgotten;   /* declared lost */
     bool fenced;      /* and the machines that nodes last saw held there are closed */
-    bool retired;     /* as node/admin/retired.h said a moment ago */
+    bool retired;     /* as node/ledger/retired.h said a moment ago */
     bool owner_known; /* gossip named a leader */
     bool owner_alive; /* as gossip said last */
     struct node_id owner;

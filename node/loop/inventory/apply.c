@@ -1,6 +1,6 @@
 /* apply - runs node/slice/rounds.h for each slice that this node leads. */
-#include "node/admin/ledger_sync.h"
 #include "node/cluster_file/cluster_file.h"
+#include "node/ledger/ledger_sync.h"
 #include "node/loop/cluster/parts.h"
 #include "node/server/handler.h"
 

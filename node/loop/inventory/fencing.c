@@ -2,7 +2,7 @@
 #include <stdlib.h>
 
 #include "fly/v1/slice.rpc.h"
-#include "node/admin/ledger_sync.h"
+#include "node/ledger/ledger_sync.h"
 #include "node/loop/node_parts.h"
 #include "node/server/feature.h"
 #include "node/server/forward.h"

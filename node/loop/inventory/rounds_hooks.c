@@ -1,7 +1,7 @@
 /* rounds_hooks - gives node/slice/rounds.h the facts of this node, and its slices. */
-#include "node/admin/ledger_sync.h"
-#include "node/admin/retired.h"
 #include "node/cluster_file/cluster_file.h"
+#include "node/ledger/ledger_sync.h"
+#include "node/ledger/retired.h"
 #include "node/loop/cluster/parts.h"
 #include "node/loop/inventory/survey.h"
 #include "node/server/feature.h"

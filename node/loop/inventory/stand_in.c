@@ -6,7 +6,7 @@
  */
 #include <stdlib.h>
 
-#include "node/admin/ledger_sync.h"
+#include "node/ledger/ledger_sync.h"
 #include "node/loop/node_parts.h"
 
 void node_stand_in_begin(struct node *n, struct standby *s)

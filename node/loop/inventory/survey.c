@@ -1,6 +1,6 @@
 #include "node/loop/inventory/survey.h"
 
-#include "node/admin/ledger_sync.h"
+#include "node/ledger/ledger_sync.h"
 #include "node/loop/node_parts.h"
 
 static void add_other(const struct node *n, uint32_t own, uint32_t tag, int64_t now_ms,

@@ -5,7 +5,7 @@
 #include <sodium.h>
 #include <string.h>
 
-#include "node/admin/retired.h"
+#include "node/ledger/retired.h"
 #include "node/platform/jobs/front_work_parts.h"
 #include "node/slice/core/leader/retirement.h"
 

@@ -6,7 +6,7 @@
 #include "fly/v1/edge.rpc.h"
 #include "fly/v1/slice.rpc.h"
 #include "fly/v1/volume_transfers.rpc.h"
-#include "node/admin/ledger_sync.h"
+#include "node/ledger/ledger_sync.h"
 #include "node/platform/platform_base/front_round.h"
 #include "node/platform/platform_base/handler.h"
 #include "node/platform/storage/storage.h"

@@ -2,8 +2,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "node/inventory/cordons.h"
 #include "node/inventory/row_wait.h"
+#include "node/ledger/core/cordons.h"
 #include "tests/sim/rows/world.h"
 
 enum { MACHINES_MAX = 128, TEXT_SIZE = 256 };

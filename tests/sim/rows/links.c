@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/inventory/cordons.h"
+#include "node/ledger/core/cordons.h"
 #include "proto/base/check.h"
 #include "tests/sim/rows/world.h"
 

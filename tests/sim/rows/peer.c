@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/inventory/cordons.h"
+#include "node/ledger/core/cordons.h"
 #include "proto/base/check.h"
 #include "tests/sim/rows/world.h"
 
@@ -103,7 +103,7 @@ static void read_known(void *peer, struct inventory_known *out)
     out->there = known->there;
 }
 
-/* --- the ledger's file, as node/admin/ledger_store.h writes it --- */
+/* --- the ledger's file, as node/ledger/ledger_store.h writes it --- */
 
 static void save_ledger(struct peer *p)
 {

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/admin/retired.h"
 #include "node/cluster/core/mandate.h"
+#include "node/ledger/retired.h"
 #include "node/platform/apps/core/decide/host.h"
 #include "node/platform/apps/core/standby/standbys.h"
 #include "node/platform/apps/records/app_names.h"

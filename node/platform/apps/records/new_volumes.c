@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "node/admin/ledger_sync.h"
+#include "node/ledger/ledger_sync.h"
 #include "node/platform/apps/core/volume_guard.h"
 #include "node/platform/apps/records/members.h"
 #include "node/platform/apps/records/shared_state.h"

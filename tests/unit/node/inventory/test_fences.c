@@ -12,8 +12,8 @@
 
 #include <cmocka.h>
 
-#include "node/inventory/cordons.h"
 #include "node/inventory/fences.h"
+#include "node/ledger/core/cordons.h"
 #include "node/slice/core/state/snapshot.h"
 
 enum { TAG = 7, HEIR = 8, MACHINES = 4, SHARES = 2, STEPS = 60, LEASE_MAX_S = 90, SEEDS = 150 };

@@ -1,9 +1,9 @@
-#include "node/admin/ledger_sync.h"
+#include "node/ledger/ledger_sync.h"
 
 #include <stdlib.h>
 
 #include "fly/v1/slice.rpc.h"
-#include "node/admin/ledger_store.h"
+#include "node/ledger/ledger_store.h"
 #include "node/server/feature.h"
 #include "node/server/forward.h"
 #include "node/server/handler.h"

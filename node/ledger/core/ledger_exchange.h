@@ -8,10 +8,10 @@
  *
  * The caller sends the requests, delivers the pages and writes the disk. Pure, but uses the heap.
  */
-#ifndef FLY_NODE_INVENTORY_LEDGER_EXCHANGE_H
-#define FLY_NODE_INVENTORY_LEDGER_EXCHANGE_H
+#ifndef FLY_NODE_LEDGER_CORE_LEDGER_EXCHANGE_H
+#define FLY_NODE_LEDGER_CORE_LEDGER_EXCHANGE_H
 
-#include "node/inventory/ledger.h"
+#include "node/ledger/core/ledger.h"
 #include "proto/auth/credential.h"
 
 enum { LEDGER_LEADS_MAX = 32 };

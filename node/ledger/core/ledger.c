@@ -1,16 +1,18 @@
-#include "node/inventory/ledger.h"
+#include "node/ledger/core/ledger.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/inventory/inventory.h"
-#include "node/inventory/inventory_parts.h"
 #include "proto/base/check.h"
+#include "proto/base/fnv.h"
 #include "proto/base/id.h"
 #include "proto/base/index.h"
 #include "proto/base/list.h"
+#include "proto/model/placement.h"
 
 #define STAMP_MAX (INT64_MAX / 2)
+
+enum { ITEMS_FIRST = 64 };
 
 struct item {
     struct ledger_entry entry;
@@ -83,7 +85,7 @@ static struct ledger_entry complete(struct ledger_entry e)
 
 static uint32_t hash(uint32_t kind, const char *text)
 {
-    const uint32_t mixed = (inventory_hash(text) + kind) * UINT32_C(0x9e3779b1);
+    const uint32_t mixed = (fly_fnv32_text(FLY_FNV32_BASIS, text) + kind) * UINT32_C(0x9e3779b1);
 
     return mixed ^ mixed >> 16;
 }
@@ -168,7 +170,11 @@ static struct item *store(struct ledger *l, uint32_t place, const struct ledger_
     const struct ledger_entry *e = &item->entry;
 
     if (place == UINT32_MAX) {
-        FLY_CHECK(inventory_reserve((void **)&l->items, &l->room, l->count, sizeof *l->items));
+        if (l->count == l->room) {
+            l->room = l->room == 0 ? ITEMS_FIRST : 2 * l->room;
+            l->items = realloc(l->items, l->room * sizeof *l->items);
+            FLY_CHECK(l->items != NULL);
+        }
         place = (uint32_t)l->count++;
         index_add(&l->by_name, hash_key(e), place);
     } else {
@@ -190,17 +196,16 @@ static struct item *store(struct ledger *l, uint32_t place, const struct ledger_
 
 static bool is_valid(const struct ledger_entry *e)
 {
-    const struct inventory_machine *row = NULL;
     const bool is_about_slice =
         (e->kind >= LEDGER_PEER && e->kind <= LEDGER_STAND_IN) || e->kind == LEDGER_LOSS_FENCED;
 
     return e->kind >= LEDGER_MACHINE && e->kind <= LEDGER_KIND_LAST && e->slice != 0 &&
            e->stamp >= 0 && e->stamp < STAMP_MAX &&
            (is_about_slice ? e->machine.name[0] == '\0' : fly_name_ok(e->machine.name)) &&
-           strlen(e->machine.region) < sizeof row->region &&
-           strlen(e->machine.address) < sizeof row->address &&
-           strlen(e->labels) < sizeof row->labels && strlen(e->note.author) < CORDON_AUTHOR_SIZE &&
-           cordon_reason_ok(e->note.reason);
+           strlen(e->machine.region) < FLY_REGION_SIZE &&
+           strlen(e->machine.address) < FLY_MACHINE_ADDRESS_SIZE &&
+           strlen(e->labels) < FLY_MACHINE_LABELS_SIZE &&
+           strlen(e->note.author) < CORDON_AUTHOR_SIZE && cordon_reason_ok(e->note.reason);
 }
 
 bool ledger_merge(struct ledger *l, const struct ledger_entry *entry)

@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-#include "node/admin/ledger_store.h"
+#include "node/ledger/ledger_store.h"
 
 enum { OWN = 1, OTHER = 2, ROWS = 5000, STEP_MS = 100 };
 

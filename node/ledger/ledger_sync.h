@@ -1,12 +1,12 @@
 /*
- * ledger_sync - the feature that runs node/inventory/ledger_exchange.h over RPC, and stores the
+ * ledger_sync - the feature that runs node/ledger/core/ledger_exchange.h over RPC, and stores the
  * ledger.
  */
-#ifndef FLY_NODE_ADMIN_LEDGER_SYNC_H
-#define FLY_NODE_ADMIN_LEDGER_SYNC_H
+#ifndef FLY_NODE_LEDGER_LEDGER_SYNC_H
+#define FLY_NODE_LEDGER_LEDGER_SYNC_H
 
 #include "node/inventory/assign.h"
-#include "node/inventory/ledger_exchange.h"
+#include "node/ledger/core/ledger_exchange.h"
 #include "node/server/front.h"
 
 struct ledger *front_ledger(const struct front *f);

@@ -10,8 +10,8 @@
 #include <cmocka.h>
 
 #include "node/inventory/assign.h"
-#include "node/inventory/cordons.h"
-#include "node/inventory/row_identity.h"
+#include "node/ledger/core/cordons.h"
+#include "node/ledger/core/row_identity.h"
 #include "proto/base/rng.h"
 
 enum { COPIES = 3, MACHINES = 4, SEEDS = 100, STEPS = 200 };

@@ -7,10 +7,10 @@
  * stayed with the hardware. A host heeds only the cordons of its own slice, since its replacement
  * may have the same name. This module does no I/O.
  */
-#ifndef FLY_NODE_INVENTORY_CORDONS_H
-#define FLY_NODE_INVENTORY_CORDONS_H
+#ifndef FLY_NODE_LEDGER_CORE_CORDONS_H
+#define FLY_NODE_LEDGER_CORE_CORDONS_H
 
-#include "node/inventory/ledger.h"
+#include "node/ledger/core/ledger.h"
 
 enum { CORDON_INHERITED = 1 << 0 }; /* the only flag of a cordon's entry, which is stored */
 

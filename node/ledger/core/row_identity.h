@@ -12,10 +12,10 @@
  * The reconciliation, the claims, the cordons, lookups by name and `doctor` all decide by
  * row_identify. Pure.
  */
-#ifndef FLY_NODE_INVENTORY_ROW_IDENTITY_H
-#define FLY_NODE_INVENTORY_ROW_IDENTITY_H
+#ifndef FLY_NODE_LEDGER_CORE_ROW_IDENTITY_H
+#define FLY_NODE_LEDGER_CORE_ROW_IDENTITY_H
 
-#include "node/inventory/ledger.h"
+#include "node/ledger/core/ledger.h"
 
 /* A higher value is the stronger claim to be the row's machine. */
 enum row_relation {

@@ -1,6 +1,6 @@
-#include "node/admin/retired.h"
+#include "node/ledger/retired.h"
 
-#include "node/admin/ledger_sync.h"
+#include "node/ledger/ledger_sync.h"
 #include "node/server/handler.h"
 
 const struct ledger_entry *front_ledger_retirement(const struct front *f, uint32_t slice)

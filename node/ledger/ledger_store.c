@@ -1,10 +1,10 @@
-#include "node/admin/ledger_store.h"
+#include "node/ledger/ledger_store.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/inventory/cordons.h"
+#include "node/ledger/core/cordons.h"
 #include "node/slice/core/base/limits.h"
 #include "node/slice/publish.h"
 #include "node/statedir/record_file.h"

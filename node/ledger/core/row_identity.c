@@ -1,4 +1,4 @@
-#include "node/inventory/row_identity.h"
+#include "node/ledger/core/row_identity.h"
 
 #include <string.h>
 #include <strings.h>

@@ -4,10 +4,10 @@
  * A retired slice is a LEDGER_PEER_GONE entry with the flag LEDGER_RETIRED. Its leader writes that
  * entry after the peer's revocation, and adds LEDGER_SPENT once the slice has nothing left.
  */
-#ifndef FLY_NODE_ADMIN_RETIRED_H
-#define FLY_NODE_ADMIN_RETIRED_H
+#ifndef FLY_NODE_LEDGER_RETIRED_H
+#define FLY_NODE_LEDGER_RETIRED_H
 
-#include "node/inventory/ledger.h"
+#include "node/ledger/core/ledger.h"
 #include "node/server/front.h"
 
 /* NULL: the slice was never retired. The entry outlasts the slice. */

@@ -1,8 +1,8 @@
-#include "node/inventory/ledger_exchange.h"
+#include "node/ledger/core/ledger_exchange.h"
 
 #include <stdlib.h>
 
-#include "node/inventory/row_identity.h"
+#include "node/ledger/core/row_identity.h"
 #include "proto/base/check.h"
 
 enum {

@@ -4,11 +4,11 @@
  * Releases up to 0.19.0 stored the names of cordoned machines in the file `cordons`. At a start,
  * the store adds those that the ledger lacks.
  */
-#ifndef FLY_NODE_ADMIN_LEDGER_STORE_H
-#define FLY_NODE_ADMIN_LEDGER_STORE_H
+#ifndef FLY_NODE_LEDGER_LEDGER_STORE_H
+#define FLY_NODE_LEDGER_LEDGER_STORE_H
 
 #include "fly/v1/slice.pb-c.h"
-#include "node/inventory/ledger.h"
+#include "node/ledger/core/ledger.h"
 #include "node/statedir/folder.h"
 
 struct ledger_store {

@@ -7,8 +7,8 @@
  * the later stamp prevails, so copies converge in any order. This module uses the heap, but does no
  * I/O.
  */
-#ifndef FLY_NODE_INVENTORY_LEDGER_H
-#define FLY_NODE_INVENTORY_LEDGER_H
+#ifndef FLY_NODE_LEDGER_CORE_LEDGER_H
+#define FLY_NODE_LEDGER_CORE_LEDGER_H
 
 #include <stdbool.h>
 #include <stdint.h>

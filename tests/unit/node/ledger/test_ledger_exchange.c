@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "node/inventory/ledger_exchange.h"
+#include "node/ledger/core/ledger_exchange.h"
 
 enum { PAGE_ENTRIES = 8, STEP_MS = 1000 };
 

@@ -1,8 +1,8 @@
-#include "node/inventory/cordons.h"
+#include "node/ledger/core/cordons.h"
 
 #include <stddef.h>
 
-#include "node/inventory/row_identity.h"
+#include "node/ledger/core/row_identity.h"
 
 struct decisions {
     const struct ledger *ledger;
