@@ -1,5 +1,5 @@
 /* feature - machines, cordons and cluster settings. */
-#include "node/admin/admin.h"
+#include "node/admin/cordon_change.h"
 #include "node/admin/feature_state.h"
 #include "node/admin/front_settings.h"
 #include "node/admin/known_uses.h"

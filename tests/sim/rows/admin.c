@@ -1,4 +1,4 @@
-/* admin - edits of the files, launches, and cordons as node/admin/front_cordon.c makes them. */
+/* admin - edits of the files, launches, and cordons as node/admin/cordon_change.c makes them. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
