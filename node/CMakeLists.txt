@@ -5,8 +5,8 @@ fly_library(fly_slice GLOB slice/core/*/*.c slice/journal/segment/*.c LINK fly_w
 fly_library(fly_replica GLOB etcd/core/*.c LINK fly_base PkgConfig::SODIUM)
 fly_library(fly_catalog GLOB cluster/core/catalog/*.c LINK fly_wire)
 fly_library(fly_reach GLOB cluster/core/*.c LINK fly_base)
-set(council_core cluster/managed_etcd/council.c cluster/managed_etcd/council_era.c
-    cluster/managed_etcd/upkeep_plan.c)
+set(council_core cluster/managed_etcd/council.c cluster/managed_etcd/council_era.c cluster/managed_etcd/council_logs.c
+    cluster/managed_etcd/council_name.c cluster/managed_etcd/upkeep_plan.c)
 fly_library(fly_council GLOB ${council_core} LINK fly_wire)
 fly_library(fly_edge GLOB auth/core/*.c events/core/*.c placement/core/*.c LINK fly_wire)
 fly_library(fly_line GLOB line/core/*.c LINK fly_catalog)

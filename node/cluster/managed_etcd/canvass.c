@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "fly/v1/council.rpc.h"
+#include "node/cluster/managed_etcd/council_name.h"
 #include "node/cluster/managed_etcd/seating_parts.h"
 #include "node/cluster/managed_etcd/superseded.h"
 #include "proto/base/check.h"

@@ -2,6 +2,7 @@
  * may. */
 #include <string.h>
 
+#include "node/cluster/managed_etcd/council_logs.h"
 #include "node/cluster/managed_etcd/roster.h"
 #include "node/cluster/managed_etcd/seating_parts.h"
 #include "proto/base/log.h"

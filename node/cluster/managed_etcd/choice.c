@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "node/cluster/managed_etcd/council.h"
+#include "node/cluster/managed_etcd/council_logs.h"
 
 #define CHOICE_FILE "choice"
 #define HOME_FILE "home"

@@ -1,42 +1,14 @@
 #include "node/cluster/managed_etcd/council.h"
 
-#include <inttypes.h>
-#include <stdio.h>
 #include <string.h>
 
-enum { SEATS_OF_ERA = 1 << COUNCIL_ERA_SHIFT, HALF = NODE_ID_SIZE / 2 };
+#include "node/cluster/managed_etcd/council_parts.h"
 
-/* --- names --- */
-
-void council_name(const struct node_id *node, uint32_t seat, char out[static COUNCIL_NAME_SIZE])
-{
-    char id[NODE_ID_TEXT_SIZE];
-
-    node_id_format(node, id);
-    (void)snprintf(out, COUNCIL_NAME_SIZE, "%.16s-%" PRIx32, id, seat);
-}
-
-bool council_name_read(const char *name, struct node_id *node, uint32_t *seat)
-{
-    char id[NODE_ID_TEXT_SIZE];
-    char again[COUNCIL_NAME_SIZE];
-
-    memset(id, '0', sizeof id - 1);
-    id[sizeof id - 1] = '\0';
-    if (strlen(name) <= 2 * HALF || sscanf(name + 2 * HALF, "-%" SCNx32, seat) != 1 || *seat == 0) {
-        return false;
-    }
-    memcpy(id, name, (size_t)2 * HALF);
-    if (!node_id_parse(id, node)) {
-        return false;
-    }
-    council_name(node, *seat, again);
-    return strcmp(name, again) == 0;
-}
+enum { SEATS_OF_ERA = 1 << COUNCIL_ERA_SHIFT };
 
 bool council_is_node(const struct node_id *half, const struct node_id *node)
 {
-    return memcmp(half->bytes, node->bytes, HALF) == 0;
+    return memcmp(half->bytes, node->bytes, COUNCIL_NODE_BYTES) == 0;
 }
 
 uint32_t council_era(uint32_t seat)
@@ -45,17 +17,6 @@ uint32_t council_era(uint32_t seat)
 }
 
 /* --- who is where --- */
-
-static const struct council_node *node_of(const struct council_view *v,
-                                          const struct council_member *m)
-{
-    for (size_t i = 0; i < v->node_count; i++) {
-        if (council_is_node(&m->node, &v->nodes[i].id)) {
-            return &v->nodes[i];
-        }
-    }
-    return NULL;
-}
 
 static const struct council_member *member_of(const struct council_view *v,
                                               const struct council_node *n)
@@ -66,19 +27,6 @@ static const struct council_member *member_of(const struct council_view *v,
         }
     }
     return NULL;
-}
-
-/* Its node runs it. */
-static bool runs(const struct council_view *v, const struct council_member *m)
-{
-    const struct council_node *n = node_of(v, m);
-
-    return n != NULL && n->lives && n->seat == m->seat && !n->fails;
-}
-
-static bool for_long(const struct council_view *v, int64_t since_ms, int64_t time_ms)
-{
-    return v->now_ms >= since_ms + time_ms;
 }
 
 /* Nobody waits for it any more: its node is absent for long, or cannot run it. */
@@ -94,50 +42,14 @@ static bool is_lost(const struct council_view *v, const struct council_member *m
                     : for_long(v, n->since_ms, COUNCIL_GONE_MS);
 }
 
-static size_t voters(const struct council_view *v, bool running)
-{
-    size_t count = 0;
-
-    for (size_t i = 0; i < v->member_count; i++) {
-        count += !v->members[i].learns && (!running || runs(v, &v->members[i]));
-    }
-    return count;
-}
-
 bool council_has_majority(const struct council_view *v)
 {
     return voters(v, true) > voters(v, false) / 2;
 }
 
-/* The votes that remain after all announced stops, and after that of `leaver`, which may be NULL.
- */
-static size_t staying_voters(const struct council_view *v, const struct node_id *leaver)
-{
-    size_t count = 0;
-
-    for (size_t i = 0; i < v->member_count; i++) {
-        const struct council_member *m = &v->members[i];
-        count += !m->learns && runs(v, m) && !node_of(v, m)->stops &&
-                 (leaver == NULL || !council_is_node(&m->node, leaver));
-    }
-    return count;
-}
-
 bool council_voters_stay(const struct council_view *v)
 {
     return v->member_count > 0 && staying_voters(v, NULL) == voters(v, false);
-}
-
-/* `only_running`: the stop is not over yet. */
-static bool has_stopping_voter(const struct council_view *v, bool only_running)
-{
-    for (size_t i = 0; i < v->member_count; i++) {
-        const struct council_node *n = node_of(v, &v->members[i]);
-        if (!v->members[i].learns && n != NULL && n->stops && (n->lives || !only_running)) {
-            return true;
-        }
-    }
-    return false;
 }
 
 /* The quickest disk is given a seat first, then who lives longest. */
@@ -162,17 +74,6 @@ static const struct council_node *candidate(const struct council_view *v)
         }
     }
     return best;
-}
-
-/* Nodes that are there, or will be again. Only an admin can say that one will not. */
-static size_t nodes(const struct council_view *v)
-{
-    size_t count = 0;
-
-    for (size_t i = 0; i < v->node_count; i++) {
-        count += v->nodes[i].lives || !v->nodes[i].forgotten;
-    }
-    return count;
 }
 
 static size_t settled(const struct council_view *v, int64_t for_ms)
@@ -359,7 +260,10 @@ struct council_step council_next(const struct council_view *v)
     return step(COUNCIL_WAITS, NULL, NULL);
 }
 
-/* --- a node that stops --- */
+bool council_obeys(uint32_t era, uint32_t seat, bool chair_is_lost)
+{
+    return !chair_is_lost && (seat == 0 || council_era(seat) >= era);
+}
 
 const struct council_member *council_leave(const struct council_view *v,
                                            const struct node_id *leaver)
@@ -371,116 +275,6 @@ const struct council_member *council_leave(const struct council_view *v,
         }
     }
     return NULL;
-}
-
-static bool is_heir(const struct council_node *n, const struct node_id *leaver)
-{
-    return n->lives && !n->stops && !node_id_equal(&n->id, leaver);
-}
-
-bool council_has_heir(const struct council_view *v, const struct node_id *leaver)
-{
-    for (size_t i = 0; i < v->node_count; i++) {
-        if (is_heir(&v->nodes[i], leaver)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Only a node that stays can suspend failover, and only with a quorum. The leaver's records show
- * the commit, and each primary tells when it has seen it. */
-bool council_awaits_suspension(const struct council_view *v, const struct node_id *leaver)
-{
-    bool has_leases = v->leases == COUNCIL_VOLUME_LEASES;
-
-    for (size_t i = 0; i < v->node_count; i++) {
-        has_leases = has_leases || (is_heir(&v->nodes[i], leaver) && v->nodes[i].holds_lease);
-    }
-    return has_leases && council_has_heir(v, leaver) && council_has_majority(v) &&
-           staying_voters(v, leaver) <= voters(v, false) / 2;
-}
-
-/* --- where logs belong --- */
-
-enum council_leases council_leases(bool volumes, bool replicas, bool together)
-{
-    return volumes                ? COUNCIL_VOLUME_LEASES
-           : replicas && together ? COUNCIL_REPLICA_LEASES
-                                  : COUNCIL_NO_LEASES;
-}
-
-/* After all were off, nodes and slices are known only little by little. */
-static bool are_few(const struct council_view *v, size_t count)
-{
-    return count < COUNCIL_LEAST && for_long(v, v->began_ms, COUNCIL_HOME_MS);
-}
-
-/* A missing member's slice is not led at once, and a node without a member is never missing. */
-static bool wants_home(const struct council_view *v)
-{
-    return v->wanted == 0 ||
-           are_few(v, nodes(v) + (v->absent > v->missing ? v->absent : v->missing));
-}
-
-/* Gossip may be wrong about deaths, so those alone suspend nothing. */
-bool council_suspends(const struct council_view *v)
-{
-    return v->wanted == 0 || are_few(v, nodes(v) + v->missing) ||
-           (has_stopping_voter(v, false) && staying_voters(v, NULL) <= voters(v, false) / 2);
-}
-
-bool council_inherits(const struct council_view *v)
-{
-    for (size_t i = 0; i < v->node_count && !wants_home(v); i++) {
-        if (v->nodes[i].lives && v->nodes[i].together) {
-            return true;
-        }
-    }
-    return false;
-}
-
-bool council_together(const struct council_view *v, bool was)
-{
-    if (wants_home(v)) {
-        return was && v->leases == COUNCIL_VOLUME_LEASES;
-    }
-    return was || (voters(v, true) >= COUNCIL_LEAST && voters(v, true) == voters(v, false));
-}
-
-bool council_follows(bool was, enum council_leases leases, bool together, bool suspends)
-{
-    return together || (was && leases != COUNCIL_NO_LEASES && !suspends);
-}
-
-bool council_obeys(uint32_t era, uint32_t seat, bool chair_is_lost)
-{
-    return !chair_is_lost && (seat == 0 || council_era(seat) >= era);
-}
-
-/* --- an admin's choice --- */
-
-bool council_is_local(uint16_t choice)
-{
-    return choice % 2 == 1;
-}
-
-uint16_t council_choose(uint16_t previous, bool local)
-{
-    const uint16_t next = (uint16_t)(previous + (council_is_local(previous) == local ? 2 : 1));
-
-    return next != 0 ? next : 2;
-}
-
-uint16_t council_later_choice(uint16_t own, uint16_t heard)
-{
-    return own == 0 || (heard != 0 && (uint16_t)(heard - own) <= INT16_MAX) ? heard : own;
-}
-
-/* After `store together` too: the root slice's leader brings the logs together again. */
-bool council_stands_in(uint16_t choice, bool root_is_away, bool has_retired, bool has_members)
-{
-    return ((choice != 0 && root_is_away) || has_retired) && has_members;
 }
 
 /* --- disks --- */

@@ -1,6 +1,6 @@
 /*
- * council - which nodes have a member of the etcd that nodes run themselves, and when slices' logs
- * belong there. Decided by who leads the root slice, one step at a time:
+ * council - which nodes have a member of the etcd that nodes run themselves. Decided by who leads
+ * the root slice, one step at a time, while council_logs.h decides where the slices' logs belong:
  *
  *   1 or 2 nodes ─ each log in its own folder
  *   3 of them, for a minute ─▶ a member ─▶ a second one learns, votes ─▶ a third ─▶ logs move there
@@ -9,14 +9,6 @@
  *   a member's node is revoked ─▶ it goes at once
  *   a member's disk is slow, and a node with a quick one has none ─▶ the same
  *   2 nodes are left, an admin has given up the others ─▶ logs go home
- *
- * A node that stops keeps its member, and leaves its slice in etcd for another node to lead. While
- * a volume has failover, its primary needs etcd to keep running. Failover is therefore suspended
- * before logs go home, and before a stop ends the quorum.
- *
- * An admin can choose to keep logs at home. Any peer takes that choice, and gossip spreads it. If
- * the root slice's own node is away then, that slice stays in etcd, and the other peers lead it
- * there.
  *
  * A seat is a node's right to have a member. Its number is above those of all other members, and
  * begins with an era: a cluster that had to begin anew has a higher one, and nobody asks members of
@@ -42,6 +34,7 @@ enum {
     COUNCIL_ELECTION_MS = 500, /* among quick disks */
     COUNCIL_SYNCS = 5,         /* that a heartbeat, or an answer, may wait behind */
     COUNCIL_ERA_SHIFT = 24,
+    COUNCIL_NODE_BYTES = NODE_ID_SIZE / 2, /* of a node's id, in its member's name */
     COUNCIL_HEARING_MS =
         4000, /* a node that starts waits so long for the peers that it remembers */
 };
@@ -76,9 +69,6 @@ enum council_leases {
     COUNCIL_REPLICA_LEASES, /* their failover rests as soon as their slices are at home */
     COUNCIL_VOLUME_LEASES,  /* the coordinator must suspend their failover */
 };
-
-/* `volumes` and `replicas`: whether any app has such leases. */
-enum council_leases council_leases(bool volumes, bool replicas, bool together);
 
 /* When three live nodes found their etcd. Only tests choose another time than the first. */
 enum council_founding {
@@ -130,21 +120,6 @@ const struct council_node *council_later_node(const struct council_view *v);
  * NULL: there is nothing to remove. */
 const struct council_member *council_leave(const struct council_view *v,
                                            const struct node_id *leaver);
-/* Whether another node runs, and is not stopping too. */
-bool council_has_heir(const struct council_view *v, const struct node_id *leaver);
-/* Whether `leaver`, which stops, keeps its member running so that failover can be suspended. */
-bool council_awaits_suspension(const struct council_view *v, const struct node_id *leaver);
-/* Whether failover is to be suspended: an admin wants logs at home, too few nodes are left, or
- * announced stops end the quorum. */
-bool council_suspends(const struct council_view *v);
-/* Whether logs belong together; `was`: they do. */
-bool council_together(const struct council_view *v, bool was);
-/* Whether they do because other nodes say so. The root slice's own node may start with its log at
- * home, and must not take the others there. Needs no members in the view. */
-bool council_inherits(const struct council_view *v);
-/* The same for a node that hears what the root slice's leader has decided. A leader that has
- * just started with its log at home does not take a holder of leases there. */
-bool council_follows(bool was, enum council_leases leases, bool together, bool suspends);
 
 /* Whether enough nodes have been there for long enough to have a store. */
 bool council_may_found(const struct council_view *v);
@@ -156,24 +131,9 @@ bool council_has_majority(const struct council_view *v);
 /* Whether a node that knows `era` obeys a chair that gives it `seat`, or takes its own with 0. */
 bool council_obeys(uint32_t era, uint32_t seat, bool chair_is_lost);
 
-/* A choice is a serial number, odd for `flyrpc store local`. 0: no admin has chosen. */
-uint16_t council_choose(uint16_t previous, bool local);
-uint16_t council_later_choice(uint16_t own, uint16_t heard);
-bool council_is_local(uint16_t choice);
-
-/* Whether a node offers to lead the root slice even while its own log is at home. `root_is_away`:
- * that slice's own node is down, and is not known to have its log at home. It also offers to lead
- * a retired slice, which has no home. */
-bool council_stands_in(uint16_t choice, bool root_is_away, bool has_retired, bool has_members);
-
 /* How slow the disks are that an entry waits for: the slowest of the quickest majority of seats. */
 uint32_t council_sync_ms(const struct council_node *nodes, size_t count);
 
-/* "0a1b2c3d4e5f6071-1000002": how the member of a seat is called in etcd, and its sockets. */
-enum { COUNCIL_NAME_SIZE = 26 };
-void council_name(const struct node_id *node, uint32_t seat, char out[static COUNCIL_NAME_SIZE]);
-/* False: it is none. */
-bool council_name_read(const char *name, struct node_id *node, uint32_t *seat);
 bool council_is_node(const struct node_id *half, const struct node_id *node);
 uint32_t council_era(uint32_t seat);
 

@@ -7,6 +7,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "node/cluster/managed_etcd/council_name.h"
 #include "node/cluster/peers/ends.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"

@@ -10,6 +10,7 @@
 #include <uv.h>
 
 #include "node/cluster/managed_etcd/council.h"
+#include "node/cluster/managed_etcd/council_name.h"
 #include "node/cluster/managed_etcd/wires.h"
 
 enum { DOORS_NAME_SIZE = 2 * COUNCIL_NAME_SIZE };

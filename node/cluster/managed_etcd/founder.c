@@ -1,6 +1,7 @@
 /* founder - the root slice's successor creates the store, once it knows that none can exist. */
 #include <stdio.h>
 
+#include "node/cluster/managed_etcd/council_logs.h"
 #include "node/cluster/managed_etcd/seating_parts.h"
 #include "proto/base/log.h"
 

@@ -13,6 +13,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "node/cluster/managed_etcd/council_name.h"
 #include "node/cluster/managed_etcd/doors.h"
 #include "node/cluster/managed_etcd/member_disk.h"
 #include "node/cluster/managed_etcd/member_program.h"

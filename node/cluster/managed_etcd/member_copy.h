@@ -13,6 +13,7 @@
 #include <uv.h>
 
 #include "node/cluster/managed_etcd/council.h"
+#include "node/cluster/managed_etcd/council_name.h"
 #include "node/statedir/folder.h"
 
 /* The result of the last job. */

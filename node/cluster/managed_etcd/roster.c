@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "kv.pb-c.h"
+#include "node/cluster/managed_etcd/council_name.h"
 #include "proto/base/append.h"
 #include "proto/base/check.h"
 

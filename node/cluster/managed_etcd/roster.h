@@ -8,6 +8,7 @@
 #define FLY_NODE_CLUSTER_MANAGED_ETCD_ROSTER_H
 
 #include "node/cluster/managed_etcd/council.h"
+#include "node/cluster/managed_etcd/council_name.h"
 #include "proto/base/bytes.h"
 
 #define ROSTER_LIST "/etcdserverpb.Cluster/MemberList"

@@ -8,6 +8,7 @@
 
 #include "fly/v1/council.rpc.h"
 #include "node/cluster/managed_etcd/choice.h"
+#include "node/cluster/managed_etcd/council_logs.h"
 #include "node/cluster/managed_etcd/member_disk.h"
 #include "node/cluster/managed_etcd/member_program.h"
 #include "node/cluster/managed_etcd/seating_parts.h"

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "node/cluster/managed_etcd/council_logs.h"
 #include "node/cluster/managed_etcd/seating_parts.h"
 
 bool seats_count(const struct gossip_member *m)

@@ -3,6 +3,7 @@
 
 #include "fly/v1/council.pb-c.h"
 #include "node/cluster/managed_etcd/choice.h"
+#include "node/cluster/managed_etcd/council_logs.h"
 #include "node/cluster/managed_etcd/seating_parts.h"
 #include "node/cluster/peers/answer.h"
 

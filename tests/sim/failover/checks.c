@@ -2,6 +2,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "node/cluster/managed_etcd/council_logs.h"
 #include "node/platform/standby/core/lead.h"
 #include "proto/model/failover.h"
 #include "tests/sim/failover/cluster.h"

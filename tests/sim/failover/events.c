@@ -1,4 +1,5 @@
 /* events - the life of each node, and what admins and failures do to the hosts. */
+#include "node/cluster/managed_etcd/council_logs.h"
 #include "node/platform/apps/core/standby/groups.h"
 #include "node/platform/apps/core/standby/standbys.h"
 #include "node/platform/apps/host/host.h"

@@ -2,6 +2,7 @@
  * and moves the slices. */
 #include <string.h>
 
+#include "node/cluster/managed_etcd/council_logs.h"
 #include "node/platform/apps/core/leases.h"
 #include "tests/sim/failover/cluster.h"
 

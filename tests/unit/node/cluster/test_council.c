@@ -8,6 +8,8 @@
 #include <cmocka.h>
 
 #include "node/cluster/managed_etcd/council_era.h"
+#include "node/cluster/managed_etcd/council_logs.h"
+#include "node/cluster/managed_etcd/council_name.h"
 #include "proto/base/rng.h"
 
 enum { NODES = 6, SECOND = 1000, RUNS = 1000, TROUBLE_S = 1500, CALM_S = 400 };
