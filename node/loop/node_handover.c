@@ -6,14 +6,12 @@
 #include "node/ledger/ledger_sync.h"
 #include "node/loop/node_parts.h"
 #include "node/server/handler.h"
-#include "proto/base/log.h"
 
 enum {
     HANDOVER_MS = 15000, /* calls wait at most so long for one stop or start */
     GOSSIP_MS = 2000,    /* until an edge has heard of a stop */
     ANSWER_MS = 1000,    /* of a call's time remain, for an answer that names the absent peer */
     RETRY_MS = 100,
-    WAITING_MS = 5000, /* without a store, before a peer logs that it waits */
 };
 
 static char repeat_mark;
@@ -31,30 +29,7 @@ void node_handover_tell(const struct node *n, struct gossip_meta *meta)
     }
 }
 
-/* --- a peer that waits --- */
-
-static void warn_of_wait(struct node *n, int64_t now_ms)
-{
-    struct node_handover *h = &n->handover;
-    char missing[MISSING_TEXT_SIZE] = "";
-    char summary[SEATING_SUMMARY_SIZE];
-
-    if (n->seating == NULL || n->phase != STARTING || n->gossip == NULL || h->has_warned ||
-        !host_shares(n->host) || now_ms - n->began_ms < WAITING_MS) {
-        return;
-    }
-    missing_text(&n->forgotten_members, n->peers, &n->directory, n->keys.store, missing);
-    if (seating_summary(&n->directory, missing, summary).state == STORE_STATE(UNAVAILABLE)) {
-        h->has_warned = true;
-        fly_log_warn("store.waiting", F_STR("reason", summary),
-                     F_STR("hint", "this peer waits for the other peers; if they are permanently "
-                                   "lost, run `flyrpc cluster store rescue`"));
-    }
-}
-
-/* --- calls that wait --- */
-
-static void watch_transits(struct node *n, int64_t now_ms)
+void node_handover_look(struct node *n, int64_t now_ms)
 {
     struct node_handover *h = &n->handover;
     uint64_t transits = 0;
@@ -69,12 +44,6 @@ static void watch_transits(struct node *n, int64_t now_ms)
         h->until_ms = now_ms + HANDOVER_MS;
     }
     h->transits = transits;
-}
-
-void node_handover_look(struct node *n, int64_t now_ms)
-{
-    watch_transits(n, now_ms);
-    warn_of_wait(n, now_ms);
 }
 
 static bool has_listed_machine(const struct node *n, uint32_t slice)

@@ -14,7 +14,6 @@ struct node_handover {
     uint64_t transits;      /* a digest of the peers that are stopping or starting; 0: none is */
     int64_t until_ms;       /* no call waits for the latest of them beyond this time */
     int64_t doubt_until_ms; /* failed calls are repeated until then, in case gossip is late */
-    bool has_warned;
 };
 
 /* Every half second, and whenever members changed. */

@@ -144,6 +144,7 @@ struct node {
     struct seating
         *seating; /* in an etcd of the nodes' own; NULL: it is somebody else's, or none */
     atomic_bool seating_rung; /* a letter for it is on its way */
+    bool has_warned_of_store;
     bool etcd_closing;
     struct router *router;
     struct front *front;
@@ -325,6 +326,8 @@ void node_serve_seen(struct node *n, struct rpc_call *call);
 
 /* node_seating.c. Before the slice is opened. */
 enum fly_status node_make_seating(struct node *n, struct fly_error *error);
+/* Logs once that this peer cannot start, because the store lacks a majority. */
+void node_warn_of_missing_store(struct node *n, int64_t now_ms);
 
 /* node_standby.c. Every half second, and whenever members changed. */
 void node_standby_look(struct node *n, int64_t now_ms);

@@ -9,6 +9,9 @@
 #include "node/loop/node_parts.h"
 #include "node/server/handler.h"
 #include "node/successor/key_home.h"
+#include "proto/base/log.h"
+
+enum { WAITING_MS = 5000 }; /* without a store, before a peer logs that it waits */
 
 static bool leads_root(void *user)
 {
@@ -143,4 +146,22 @@ enum fly_status node_make_seating(struct node *n, struct fly_error *error)
                                           .user = n};
 
     return seating_create(&n->seating, &config, &n->etcd, error);
+}
+
+void node_warn_of_missing_store(struct node *n, int64_t now_ms)
+{
+    char missing[MISSING_TEXT_SIZE] = "";
+    char summary[SEATING_SUMMARY_SIZE];
+
+    if (n->seating == NULL || n->phase != STARTING || n->gossip == NULL || n->has_warned_of_store ||
+        !host_shares(n->host) || now_ms - n->began_ms < WAITING_MS) {
+        return;
+    }
+    missing_text(&n->forgotten_members, n->peers, &n->directory, n->keys.store, missing);
+    if (seating_summary(&n->directory, missing, summary).state == STORE_STATE(UNAVAILABLE)) {
+        n->has_warned_of_store = true;
+        fly_log_warn("store.waiting", F_STR("reason", summary),
+                     F_STR("hint", "this peer waits for the other peers; if they are permanently "
+                                   "lost, run `flyrpc cluster store rescue`"));
+    }
 }

@@ -22,6 +22,7 @@ void node_cluster_turn(struct node *n, struct owner_now now)
         n->look_ms = now.boot_ms + LOOK_MS - node_into_round_ms(now, LOOK_MS);
         node_judge_slices(n, now);
         node_handover_look(n, now.boot_ms);
+        node_warn_of_missing_store(n, now.boot_ms);
         node_standby_look(n, now.boot_ms);
         if (n->seating != NULL) {
             seating_turn(n->seating, n->phase == SERVING, now.boot_ms);
