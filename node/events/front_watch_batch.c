@@ -16,6 +16,7 @@
 #include "node/events/core/latest.h"
 #include "node/events/front_watch_parts.h"
 #include "proto/base/check.h"
+#include "proto/base/varint.h"
 
 enum {
     BATCHES_MAX = 32,
@@ -108,17 +109,6 @@ static bool keys_equal(const struct key *a, const struct key *b)
 
 /* --- bytes --- */
 
-static size_t put_varint(uint8_t *out, size_t value)
-{
-    size_t size = 0;
-
-    for (; value >= 0x80; value >>= 7) {
-        out[size++] = (uint8_t)(value | 0x80);
-    }
-    out[size++] = (uint8_t)value;
-    return size;
-}
-
 static void batch_begin(struct kept *k)
 {
     k->batch.size = 0;
@@ -140,7 +130,7 @@ static void batch_add(struct kept *k, const struct event *event)
     FLY_CHECK(size + 4 <= PACKED_EVENT_MAX);
     uint8_t *at = k->batch.bytes + k->batch.size;
     *at++ = 1 << 3 | 2;
-    at += put_varint(at, size);
+    at += fly_varint_put(at, size);
     (void)fly__v1__event__pack(&message.pb, at);
     k->batch.size = (size_t)(at - k->batch.bytes) + size;
     k->batch.count++;

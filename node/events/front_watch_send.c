@@ -7,6 +7,7 @@
 
 #include "node/events/front_watch_parts.h"
 #include "node/events/watch_poll.h"
+#include "proto/base/varint.h"
 
 enum { REPLY_CURSOR = 2 << 3 | 2 };
 
@@ -76,11 +77,7 @@ bool watch_send_batch(struct watcher *w, struct watch_slice *ws, struct watch_ba
     size_t size = cursor_of(w, ws, ws->incarnation, batch->next, cursor);
     uint8_t *at = batch->bytes + batch->size;
     *at++ = REPLY_CURSOR;
-    size_t rest = size;
-    for (; rest >= 0x80; rest >>= 7) {
-        *at++ = (uint8_t)(rest | 0x80);
-    }
-    *at++ = (uint8_t)rest;
+    at += fly_varint_put(at, size);
     memcpy(at, cursor, size);
     const struct fly_bytes message = {.data = batch->bytes,
                                       .size = (size_t)(at - batch->bytes) + size};

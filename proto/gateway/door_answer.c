@@ -7,21 +7,19 @@
 
 #include "fly/v1/common.pb-c.h"
 #include "proto/base/check.h"
+#include "proto/base/varint.h"
 #include "proto/feed/sp.h"
 #include "proto/gateway/door_parts.h"
 
-enum { BODY_TAG = 4 << 3 | 2, TAG_MAX = 11 }; /* NngReply.body: what makes it a copy less */
+enum {
+    BODY_TAG = 4 << 3 | 2,
+    TAG_MAX = 1 + FLY_VARINT_MAX
+}; /* NngReply.body: what makes it a copy less */
 
 static size_t put_tag(uint8_t out[static TAG_MAX], size_t size)
 {
-    size_t used = 0;
-
-    out[used++] = BODY_TAG;
-    for (; size >= 0x80; size >>= 7) {
-        out[used++] = (uint8_t)(size | 0x80);
-    }
-    out[used++] = (uint8_t)size;
-    return used;
+    out[0] = BODY_TAG;
+    return 1 + fly_varint_put(out + 1, size);
 }
 
 void door_answer(struct door_line *line, const struct door_head *head, Fly__V1__NngReply *reply,

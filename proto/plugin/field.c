@@ -1,18 +1,16 @@
 #include "proto/plugin/field.h"
 
+#include "proto/base/varint.h"
+
 static bool take_varint(struct fly_bytes *in, uint64_t *out)
 {
-    *out = 0;
-    for (unsigned shift = 0; shift < 64 && in->size > 0; shift += 7) {
-        uint8_t byte = in->data[0];
-        in->data++;
-        in->size--;
-        *out |= (uint64_t)(byte & 0x7f) << shift;
-        if (byte < 0x80) {
-            return true;
-        }
+    const uint8_t *at = in->data;
+
+    if (in->size == 0 || !fly_varint_take(&at, at + in->size, FLY_VARINT_MAX, out)) {
+        return false;
     }
-    return false;
+    *in = (struct fly_bytes){.data = at, .size = in->size - (size_t)(at - in->data)};
+    return true;
 }
 
 static bool take_bytes(struct fly_bytes *in, uint64_t size, struct fly_bytes *out)

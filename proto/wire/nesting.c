@@ -1,9 +1,7 @@
 #include "proto/wire/nesting.h"
 
 #include "proto/base/check.h"
-
-/* As in protobuf-c: five bytes of a tag or a length are looked at, ten of a varint. */
-enum { TAG_BYTES_MAX = 5, VARINT_BYTES_MAX = 10 };
+#include "proto/base/varint.h"
 
 /* The place in all the bytes, and the ends of the messages around it. */
 struct scan {
@@ -12,21 +10,6 @@ struct scan {
     unsigned depth; /* ends[depth - 1] is the innermost */
 };
 
-/* The size of a varint of at most bytes_max bytes here, or 0. Its value's lower 35 bits. */
-static size_t varint_at(const uint8_t *at, const uint8_t *end, size_t bytes_max, uint64_t *value)
-{
-    *value = 0;
-    for (size_t i = 0; i < bytes_max && at + i < end; i++) {
-        if (i < TAG_BYTES_MAX) {
-            *value |= (uint64_t)(at[i] & 0x7f) << (7 * i);
-        }
-        if (at[i] < 0x80) {
-            return i + 1;
-        }
-    }
-    return 0;
-}
-
 /* Goes over one field, or into it where it may be a message. False: this is no field, so that no
  * decoder gets to what lies behind it. */
 static bool scan_field(struct scan *s, unsigned depth_max, bool *too_deep)
@@ -34,17 +17,13 @@ static bool scan_field(struct scan *s, unsigned depth_max, bool *too_deep)
     const uint8_t *end = s->ends[s->depth - 1];
     uint64_t tag = 0;
     uint64_t size = 0;
-    size_t used = varint_at(s->at, end, TAG_BYTES_MAX, &tag);
 
-    if (used == 0) {
+    if (!fly_varint_take(&s->at, end, FLY_VARINT32_MAX, &tag)) {
         return false;
     }
-    s->at += used;
     switch (tag & 7) {
     case 0:
-        used = varint_at(s->at, end, VARINT_BYTES_MAX, &size);
-        s->at += used;
-        return used != 0;
+        return fly_varint_take(&s->at, end, FLY_VARINT_MAX, &size);
     case 1:
     case 5:
         size = (tag & 7) == 1 ? 8 : 4;
@@ -54,11 +33,10 @@ static bool scan_field(struct scan *s, unsigned depth_max, bool *too_deep)
         s->at += size;
         return true;
     case 2:
-        used = varint_at(s->at, end, TAG_BYTES_MAX, &size);
-        if (used == 0 || size > (uint64_t)(end - s->at) - used) {
+        if (!fly_varint_take(&s->at, end, FLY_VARINT32_MAX, &size) ||
+            size > (uint64_t)(end - s->at)) {
             return false;
         }
-        s->at += used;
         *too_deep = s->depth == depth_max;
         if (!*too_deep) {
             s->ends[s->depth++] = s->at + size;

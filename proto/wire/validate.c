@@ -4,14 +4,12 @@
 #include <string.h>
 
 #include "proto/base/check.h"
+#include "proto/base/varint.h"
 
 enum {
     ALIGNMENT = 16,           /* what fly_arena_alloc rounds up to */
     SLAB_FIRST = 16,          /* protobuf-c keeps so many fields on the stack … */
     SCANNED_MEMBER_SIZE = 32, /* … and doubles slabs of such records after that */
-    TAG_BYTES_MAX = 5,
-    LENGTH_BYTES_MAX = 5,
-    VARINT_BYTES_MAX = 10,
     FIELD_NUMBER_MAX = (1 << 29) - 1,
 };
 
@@ -59,20 +57,10 @@ static enum fly_status charge(struct walk *w, size_t size)
 /* Reads a varint of at most bytes_max bytes that fits 64 bits. */
 static bool take_varint(struct walk *w, unsigned bytes_max, uint64_t *out)
 {
-    uint64_t value = 0;
+    const uint8_t *start = w->at;
 
-    for (unsigned i = 0; i < bytes_max && w->at < w->end; i++) {
-        uint8_t byte = *w->at++;
-        if (i == VARINT_BYTES_MAX - 1 && byte > 1) {
-            return false;
-        }
-        value |= (uint64_t)(byte & 0x7f) << (7 * i);
-        if (byte < 0x80) {
-            *out = value;
-            return true;
-        }
-    }
-    return false;
+    return fly_varint_take(&w->at, w->end, bytes_max, out) &&
+           (w->at - start < FLY_VARINT_MAX || w->at[-1] <= 1);
 }
 
 static bool take_bytes(struct walk *w, size_t size)
@@ -88,7 +76,7 @@ static bool take_length(struct walk *w, size_t *out)
 {
     uint64_t length = 0;
 
-    if (!take_varint(w, LENGTH_BYTES_MAX, &length) || length > (size_t)(w->end - w->at)) {
+    if (!take_varint(w, FLY_VARINT32_MAX, &length) || length > (size_t)(w->end - w->at)) {
         return false;
     }
     *out = (size_t)length;
@@ -211,7 +199,7 @@ static bool walk_packed(struct walk *w, const ProtobufCFieldDescriptor *field, s
             if (field->type == PROTOBUF_C_TYPE_BOOL && *inner.at > 1) {
                 return false;
             }
-            if (!take_varint(&inner, VARINT_BYTES_MAX, &value)) {
+            if (!take_varint(&inner, FLY_VARINT_MAX, &value)) {
                 return false;
             }
             *count += 1;
@@ -233,7 +221,7 @@ static enum fly_status walk_unknown(struct walk *w, struct level *level, unsigne
 
     switch (wire_type) {
     case PROTOBUF_C_WIRE_TYPE_VARINT:
-        whole = take_varint(w, VARINT_BYTES_MAX, &value);
+        whole = take_varint(w, FLY_VARINT_MAX, &value);
         break;
     case PROTOBUF_C_WIRE_TYPE_64BIT:
         whole = take_bytes(w, 8);
@@ -314,8 +302,8 @@ static enum fly_status walk_field(struct walk *w, struct level *level,
     level->counts[index] += repeated ? 1 : 0;
     switch (declared) {
     case PROTOBUF_C_WIRE_TYPE_VARINT:
-        return take_varint(w, VARINT_BYTES_MAX, &value) ? FLY_OK
-                                                        : malformed(w, level, field, "bad varint");
+        return take_varint(w, FLY_VARINT_MAX, &value) ? FLY_OK
+                                                      : malformed(w, level, field, "bad varint");
     case PROTOBUF_C_WIRE_TYPE_64BIT:
         return take_bytes(w, 8) ? FLY_OK : malformed(w, level, field, "truncated");
     case PROTOBUF_C_WIRE_TYPE_32BIT:
@@ -366,7 +354,8 @@ static enum fly_status walk_message(struct walk *w, const ProtobufCMessageDescri
     status = charge(w, type->sizeof_message);
     while (status == FLY_OK && w->at < w->end) {
         uint64_t tag = 0;
-        if (!take_varint(w, TAG_BYTES_MAX, &tag) || tag >> 3 == 0 || tag >> 3 > FIELD_NUMBER_MAX) {
+        if (!take_varint(w, FLY_VARINT32_MAX, &tag) || tag >> 3 == 0 ||
+            tag >> 3 > FIELD_NUMBER_MAX) {
             return malformed(w, &level, NULL, "bad tag");
         }
         const ProtobufCFieldDescriptor *field =

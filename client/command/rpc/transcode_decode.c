@@ -7,9 +7,10 @@
 
 #include "client/command/rpc/transcode.h"
 #include "proto/base/check.h"
+#include "proto/base/varint.h"
 #include "proto/wire/validate.h"
 
-enum { VARINT_MAX = 10, TAG_MAX = 5, NUMBER_TEXT = 32 };
+enum { NUMBER_TEXT = 32 };
 
 struct decoder {
     size_t values; /* made so far */
@@ -40,21 +41,6 @@ static enum fly_status bad(struct decoder *d, const struct schema_message *type,
                          field != NULL ? "." : "", field != NULL ? field->name : "", what);
 }
 
-static bool take_varint(struct span *s, unsigned bytes_max, uint64_t *out)
-{
-    uint64_t value = 0;
-
-    for (unsigned i = 0; i < bytes_max && s->at < s->end; i++) {
-        uint8_t byte = *s->at++;
-        value |= (uint64_t)(byte & 0x7f) << (7 * i);
-        if (byte < 0x80) {
-            *out = value;
-            return true;
-        }
-    }
-    return false;
-}
-
 static bool take_fixed(struct span *s, size_t size, uint64_t *out)
 {
     *out = 0;
@@ -72,18 +58,20 @@ static bool take_part(struct span *s, struct part *out)
     uint64_t tag = 0;
     uint64_t size = 0;
 
-    if (!take_varint(s, TAG_MAX, &tag) || tag >> 3 == 0 || tag > UINT32_MAX) {
+    if (!fly_varint_take(&s->at, s->end, FLY_VARINT32_MAX, &tag) || tag >> 3 == 0 ||
+        tag > UINT32_MAX) {
         return false;
     }
     out->number = (uint32_t)(tag >> 3);
     out->wire = (unsigned)(tag & 7);
     switch (out->wire) {
     case 0:
-        return take_varint(s, VARINT_MAX, &out->bits);
+        return fly_varint_take(&s->at, s->end, FLY_VARINT_MAX, &out->bits);
     case 1:
         return take_fixed(s, 8, &out->bits);
     case 2:
-        if (!take_varint(s, TAG_MAX, &size) || size > (uint64_t)(s->end - s->at)) {
+        if (!fly_varint_take(&s->at, s->end, FLY_VARINT32_MAX, &size) ||
+            size > (uint64_t)(s->end - s->at)) {
             return false;
         }
         out->inner = (struct span){s->at, s->at + size};
@@ -297,7 +285,7 @@ static enum fly_status decode_packed(struct decoder *d, const struct schema_mess
     struct part part = {.wire = wire};
 
     while (run.at < run.end) {
-        bool whole = wire == 0   ? take_varint(&run, VARINT_MAX, &part.bits)
+        bool whole = wire == 0   ? fly_varint_take(&run.at, run.end, FLY_VARINT_MAX, &part.bits)
                      : wire == 1 ? take_fixed(&run, 8, &part.bits)
                                  : take_fixed(&run, 4, &part.bits);
         json_t *element = NULL;

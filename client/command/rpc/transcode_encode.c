@@ -7,8 +7,7 @@
 #include "client/lib/output/text.h"
 #include "proto/base/append.h"
 #include "proto/base/check.h"
-
-enum { VARINT_MAX = 10 };
+#include "proto/base/varint.h"
 
 static enum fly_status encode_message(struct encoder *e, const struct schema_message *type,
                                       json_t *object);
@@ -53,22 +52,11 @@ static enum fly_status put(struct encoder *e, const void *data, size_t size)
     return FLY_OK;
 }
 
-static size_t varint_text(uint64_t value, uint8_t out[static VARINT_MAX])
-{
-    size_t size = 0;
-
-    for (; value >= 0x80; value >>= 7) {
-        out[size++] = (uint8_t)(value | 0x80);
-    }
-    out[size++] = (uint8_t)value;
-    return size;
-}
-
 static enum fly_status put_varint(struct encoder *e, uint64_t value)
 {
-    uint8_t bytes[VARINT_MAX];
+    uint8_t bytes[FLY_VARINT_MAX];
 
-    return put(e, bytes, varint_text(value, bytes));
+    return put(e, bytes, fly_varint_put(bytes, value));
 }
 
 static enum fly_status put_tag(struct encoder *e, const struct schema_field *field, enum wire wire)
@@ -79,9 +67,9 @@ static enum fly_status put_tag(struct encoder *e, const struct schema_field *fie
 /* Puts the length of what was written since `start` before it. */
 static enum fly_status close_length(struct encoder *e, size_t start)
 {
-    uint8_t bytes[VARINT_MAX];
+    uint8_t bytes[FLY_VARINT_MAX];
     size_t inner = e->size - start;
-    size_t used = varint_text(inner, bytes);
+    size_t used = fly_varint_put(bytes, inner);
     enum fly_status status = put(e, bytes, used); /* for the room */
 
     if (status == FLY_OK) {
