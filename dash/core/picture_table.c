@@ -7,19 +7,15 @@
 #include "dash/core/picture_parts.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
+#include "proto/base/fnv.h"
 #include "proto/model/machine.h"
 
-/* --- the hash: FNV-1a 64 (Fowler, Noll, Vo; draft-eastlake-fnv) --- */
-
-static uint64_t hash_byte(uint64_t hash, uint8_t byte)
-{
-    return (hash ^ byte) * UINT64_C(0x100000001b3);
-}
+/* --- the hash --- */
 
 static uint64_t hash_u32(uint64_t hash, uint32_t value)
 {
     for (unsigned i = 0; i < 4; i++) {
-        hash = hash_byte(hash, (uint8_t)(value >> (8 * i)));
+        hash = fly_fnv64_byte(hash, (uint8_t)(value >> (8 * i)));
     }
     return hash;
 }
@@ -31,12 +27,7 @@ static uint64_t hash_u64(uint64_t hash, uint64_t value)
 
 static uint64_t hash_name(const char *name)
 {
-    uint64_t hash = UINT64_C(0xcbf29ce484222325);
-
-    for (const char *c = name; *c != '\0'; c++) {
-        hash = hash_byte(hash, (uint8_t)*c);
-    }
-    return hash_byte(hash, 0);
+    return fly_fnv64(FLY_FNV64_BASIS, name, strlen(name) + 1);
 }
 
 static uint64_t hash_row(const struct picture *p, uint32_t index)
@@ -46,7 +37,7 @@ static uint64_t hash_row(const struct picture *p, uint32_t index)
 
     hash = hash_u32(hash_u32(hash, m->cores), m->cores_free);
     hash = hash_u64(hash_u64(hash, m->memory_bytes), m->memory_free_bytes);
-    return hash_byte(hash, (p->cells[index] & PICTURE_CELL_CORDONED) != 0);
+    return fly_fnv64_byte(hash, (p->cells[index] & PICTURE_CELL_CORDONED) != 0);
 }
 
 /* FNV alone leaves names that differ in a digit close together; the finalizer of splitmix64
@@ -70,10 +61,10 @@ void picture_region_touch(struct picture *p, uint32_t region)
 /* The same for any case of letters. */
 static uint32_t hash_code(const struct picture *p, const char *code)
 {
-    uint64_t hash = UINT64_C(0xcbf29ce484222325);
+    uint64_t hash = FLY_FNV64_BASIS;
 
     for (const char *c = code; *c != '\0'; c++) {
-        hash = hash_byte(hash, (uint8_t)(*c | 0x20));
+        hash = fly_fnv64_byte(hash, (uint8_t)(*c | 0x20));
     }
     return index_hash(p, hash);
 }

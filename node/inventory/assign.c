@@ -6,6 +6,7 @@
 #include "node/inventory/inventory_parts.h"
 #include "node/ledger/core/row_identity.h"
 #include "proto/base/check.h"
+#include "proto/base/fnv.h"
 
 enum { ADDRESS_KEY_SIZE = 160, RESERVED = INVENTORY_MACHINES_MAX };
 
@@ -21,7 +22,7 @@ static uint64_t weight(uint32_t name_hash, uint32_t slice)
 
 uint32_t assign_place(const struct assign_peers *peers, const char *name)
 {
-    const uint32_t hash = inventory_hash(name);
+    const uint32_t hash = fly_fnv32_text(FLY_FNV32_BASIS, name);
     uint32_t best = peers->count;
     uint64_t best_weight = 0;
 

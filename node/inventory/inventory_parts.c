@@ -7,6 +7,7 @@
 
 #include "node/inventory/inventory.h"
 #include "node/inventory/inventory_known.h"
+#include "proto/base/fnv.h"
 
 struct inventory_set_slot {
     char *text;
@@ -63,20 +64,10 @@ bool inventory_reserve(void **items, size_t *room, size_t count, size_t item_siz
     return true;
 }
 
-uint32_t inventory_hash(const char *text)
-{
-    uint32_t hash = UINT32_C(2166136261);
-
-    for (; *text != '\0'; text++) {
-        hash = (hash ^ (unsigned char)*text) * UINT32_C(16777619);
-    }
-    return hash;
-}
-
 /* The slot that holds text, or the empty one where it belongs. */
 static struct inventory_set_slot *set_find(const struct inventory_set *set, const char *text)
 {
-    size_t at = inventory_hash(text) & (set->slot_count - 1);
+    size_t at = fly_fnv32_text(FLY_FNV32_BASIS, text) & (set->slot_count - 1);
 
     while (set->slots[at].text != NULL && strcmp(set->slots[at].text, text) != 0) {
         at = (at + 1) & (set->slot_count - 1);
@@ -151,7 +142,7 @@ void inventory_name_address(const char *region, const char *address, char out[st
                sizeof((struct inventory_machine *)0)->address];
 
     (void)snprintf(whole, sizeof whole, "%s-%s", region, address);
-    uint32_t hash = inventory_hash(whole);
+    uint32_t hash = fly_fnv32_text(FLY_FNV32_BASIS, whole);
     for (char *c = whole; *c != '\0'; c++) {
         *c = *c >= 'A' && *c <= 'Z' ? (char)(*c - 'A' + 'a') : *c;
         *c = (*c >= 'a' && *c <= 'z') || (*c >= '0' && *c <= '9') ? *c : '-';

@@ -32,9 +32,6 @@ enum inventory_set_answer inventory_set_put(struct inventory_set *set, const cha
 bool inventory_set_find(const struct inventory_set *set, const char *text, uint32_t *number);
 void inventory_set_fini(struct inventory_set *set);
 
-/* FNV-1a, 32 bits: for tables and short names, no defence against a chosen input. */
-uint32_t inventory_hash(const char *text);
-
 /* What ships with the program; static. */
 struct fly_bytes inventory_shipped_regions(void);
 struct fly_bytes inventory_shipped_machines(void);

@@ -10,6 +10,7 @@
 #include "node/server/version_gate.h"
 #include "proto/base/append.h"
 #include "proto/base/check.h"
+#include "proto/base/fnv.h"
 
 static bool refuse(struct rpc_call *call, const char *message)
 {
@@ -69,8 +70,7 @@ static uint64_t hash_parts(const struct request_parts *parts)
     for (uint32_t i = 0; i < parts->count; i++) {
         struct fly_digest digest;
         launch_digest(&parts->parts[i].spec, &digest);
-        hash =
-            (hash + parts->parts[i].count) * UINT64_C(0x100000001b3) ^ fly_load_u64(digest.bytes);
+        hash = (hash + parts->parts[i].count) * FLY_FNV64_PRIME ^ fly_load_u64(digest.bytes);
     }
     return hash | 1;
 }

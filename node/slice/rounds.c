@@ -4,6 +4,7 @@
 
 #include "node/slice/publish.h"
 #include "proto/base/append.h"
+#include "proto/base/fnv.h"
 #include "proto/base/log.h"
 
 enum {
@@ -59,8 +60,8 @@ static struct row_versions read_versions(struct rounds *a, int64_t now_ms)
     a->node->hooks->peers(a->node->user, &peers);
     joins_note(&a->joins, peers.count, file.count, now_ms);
     for (uint32_t i = 0; i < peers.count; i++) {
-        versions.peers = versions.peers * UINT64_C(0x100000001b3) + peers.slices[i] * UINT64_C(2) +
-                         peers.cordoned[i];
+        versions.peers =
+            versions.peers * FLY_FNV64_PRIME + peers.slices[i] * UINT64_C(2) + peers.cordoned[i];
     }
     return versions;
 }

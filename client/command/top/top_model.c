@@ -8,17 +8,15 @@
 #include "client/lib/output/text.h"
 #include "client/lib/watching.h"
 #include "proto/base/check.h"
+#include "proto/base/fnv.h"
 #include "proto/model/machine.h"
 
 enum { SLOTS_FIRST = 1024, NO_REGION = TOP_REGIONS_MAX };
 
 static uint32_t hash_of(const char *name)
 {
-    uint32_t hash = 2166136261U; /* FNV-1a */
+    const uint32_t hash = fly_fnv32_text(FLY_FNV32_BASIS, name);
 
-    for (const char *c = name; *c != '\0'; c++) {
-        hash = (hash ^ (uint8_t)*c) * 16777619U;
-    }
     return hash ^ hash >> 15;
 }
 

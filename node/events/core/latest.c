@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "proto/base/check.h"
+#include "proto/base/fnv.h"
 
 enum fact {
     FACT_VM = 1 << 0,
@@ -65,11 +66,8 @@ void latest_begin(struct latest *l)
 /* FNV-1a over the bytes and the seed, its halves folded. */
 static uint32_t hash_of(uint64_t seed, const uint8_t *bytes, size_t size)
 {
-    uint64_t h = UINT64_C(0xcbf29ce484222325) ^ seed;
+    const uint64_t h = fly_fnv64(FLY_FNV64_BASIS ^ seed, bytes, size);
 
-    for (size_t i = 0; i < size; i++) {
-        h = (h ^ bytes[i]) * UINT64_C(0x100000001b3);
-    }
     return (uint32_t)(h ^ h >> 32);
 }
 

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "proto/base/fnv.h"
 #include "proto/model/devices.h"
 #include "proto/model/machine.h"
 #include "proto/model/machine_labels.h"
@@ -14,12 +15,7 @@ _Static_assert(UNWANTED < 16, "a position and one more bit fit above the merit")
 
 uint64_t line_user_id(const char *subject)
 {
-    uint64_t hash = UINT64_C(0xcbf29ce484222325);
-
-    for (; *subject != '\0'; subject++) {
-        hash = (hash ^ (uint8_t)*subject) * UINT64_C(0x100000001b3);
-    }
-    return hash;
+    return fly_fnv64_text(FLY_FNV64_BASIS, subject);
 }
 
 static void set_free_millicores(struct catalog_machine *m, uint64_t millicores)

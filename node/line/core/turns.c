@@ -9,6 +9,7 @@
 #include "node/line/core/passing.h"
 #include "node/line/core/room.h"
 #include "node/line/core/sets.h"
+#include "proto/base/fnv.h"
 
 size_t line_next_wanted(const struct line_place *p, size_t from)
 {
@@ -130,8 +131,7 @@ static uint64_t hash_room(const struct line_view *view, const struct line_place 
     EACH_WANTED(i, p, NULL)
     {
         if (room_on(p, &view->machines[i]) > 0) {
-            hash = (hash ^ (i + 1)) * UINT64_C(0x100000001b3) +
-                   view->machines[i].machine.memory_free_bytes;
+            hash = (hash ^ (i + 1)) * FLY_FNV64_PRIME + view->machines[i].machine.memory_free_bytes;
         }
     }
     return hash | 1;

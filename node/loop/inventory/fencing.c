@@ -8,6 +8,7 @@
 #include "node/server/forward.h"
 #include "node/server/handler.h"
 #include "proto/base/check.h"
+#include "proto/base/fnv.h"
 #include "proto/base/log.h"
 #include "proto/model/cluster_version.h"
 
@@ -102,18 +103,17 @@ static struct owner *due_owner_at(const struct node *n, size_t i)
 
 static uint64_t find_losses(const struct node *n)
 {
-    const uint64_t prime = UINT64_C(0x100000001b3);
     uint64_t digest = 0;
 
     for (uint32_t i = 0; i < streams_count(n->streams); i++) {
         const struct stream *st = streams_at(n->streams, i);
-        digest = st->forgotten && !st->fenced ? digest * prime + st->tag : digest;
+        digest = st->forgotten && !st->fenced ? digest * FLY_FNV64_PRIME + st->tag : digest;
     }
     for (size_t i = 0; i < LEADS; i++) {
         struct owner *owner = due_owner_at(n, i);
         if (owner != NULL) {
-            digest = digest * prime + slice_totals(owner_state(owner))->tag;
-            digest = digest * prime + (uint64_t)owner_unfenced_loss(owner);
+            digest = digest * FLY_FNV64_PRIME + slice_totals(owner_state(owner))->tag;
+            digest = digest * FLY_FNV64_PRIME + (uint64_t)owner_unfenced_loss(owner);
         }
     }
     return digest;

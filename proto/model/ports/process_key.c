@@ -1,15 +1,12 @@
 #include "proto/model/ports/process_key.h"
 
+#include "proto/base/fnv.h"
 #include "proto/model/failover.h"
 
 uint32_t process_key_of(uint32_t release, const char *digest)
 {
-    uint32_t hash = UINT32_C(0x811c9dc5); /* FNV-1a */
+    const uint32_t hash = fly_fnv32_text(FLY_FNV32_BASIS, digest) + release;
 
-    for (const char *at = digest; *at != '\0'; at++) {
-        hash = (hash ^ (uint8_t)*at) * UINT32_C(0x01000193);
-    }
-    hash += release;
     return hash != 0 ? hash : 1;
 }
 

@@ -8,6 +8,7 @@
 
 #include "node/cluster/core/catalog/catalog_parts.h"
 #include "proto/base/bytes.h"
+#include "proto/base/fnv.h"
 #include "proto/model/machine.h"
 #include "proto/model/machine_filter.h"
 #include "proto/model/machine_labels.h"
@@ -16,11 +17,8 @@
 /* FNV-1a over name and seed. Names and labels come from inventories, not from users. */
 uint32_t catalog_hash_name(const struct catalog *c, const char *name)
 {
-    uint64_t h = UINT64_C(0xcbf29ce484222325) ^ c->config.hash_seed;
+    const uint64_t h = fly_fnv64_text(FLY_FNV64_BASIS ^ c->config.hash_seed, name);
 
-    for (; *name != '\0'; name++) {
-        h = (h ^ (uint8_t)*name) * UINT64_C(0x100000001b3);
-    }
     return (uint32_t)(h ^ h >> 32);
 }
 

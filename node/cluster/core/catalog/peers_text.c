@@ -8,6 +8,7 @@
 #include "node/cluster/core/catalog/peers.h"
 #include "proto/base/append.h"
 #include "proto/base/bytes.h"
+#include "proto/base/fnv.h"
 #include "proto/base/id.h"
 
 enum {
@@ -23,12 +24,7 @@ static const uint8_t v4_prefix[12] = {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff};
 /* FNV-1a, 64 bits: finds a damaged file, not a forged one. */
 static uint64_t sum_of(const char *text, size_t size)
 {
-    uint64_t h = UINT64_C(0xcbf29ce484222325);
-
-    for (size_t i = 0; i < size; i++) {
-        h = (h ^ (uint8_t)text[i]) * UINT64_C(0x100000001b3);
-    }
-    return h;
+    return fly_fnv64(FLY_FNV64_BASIS, text, size);
 }
 
 /* --- writing --- */

@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "proto/base/fnv.h"
+
 enum { NAMES = PRIVATE_REPLICAS_FIRST - PRIVATE_NAMES_FIRST };
 
 static bool precedes(const Fly__V1__App *a, const Fly__V1__App *b)
@@ -61,20 +63,12 @@ uint32_t addresses_find(const struct address_holders *holders, const Fly__V1__Ap
                : 0;
 }
 
-static uint32_t hash_text(uint32_t hash, const char *text)
-{
-    for (const char *at = text; *at != '\0'; at++) {
-        hash = (hash ^ (uint8_t)*at) * UINT32_C(0x01000193); /* FNV-1a */
-    }
-    return hash;
-}
-
 /* The search starts at a hash, so that two coordinators seldom choose the same address. 0: none. */
 static uint32_t first_free(const struct address_holders *holders, const Fly__V1__App *app,
                            const char *process)
 {
-    const uint32_t hash =
-        hash_text(hash_text(hash_text(UINT32_C(0x811c9dc5), app->owner), app->name), process);
+    const uint32_t hash = fly_fnv32_text(
+        fly_fnv32_text(fly_fnv32_text(FLY_FNV32_BASIS, app->owner), app->name), process);
 
     for (uint32_t i = 0; i < NAMES; i++) {
         const uint32_t offset = PRIVATE_NAMES_FIRST + (hash % NAMES + i) % NAMES;

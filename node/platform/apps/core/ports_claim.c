@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "proto/base/fnv.h"
+
 enum { LOW_FIRST = 30000, LOW_COUNT = 2768, HIGH_FIRST = 61000 };
 
 #define INVALID(refusal, ...)                                                                      \
@@ -89,21 +91,13 @@ static const Fly__V1__App *find_holder(const struct ports_view *v, const Fly__V1
 
 /* --- stable ports --- */
 
-static uint32_t hash_text(uint32_t hash, const char *text)
-{
-    for (const char *at = text; *at != '\0'; at++) {
-        hash = (hash ^ (uint8_t)*at) * UINT32_C(0x01000193); /* FNV-1a */
-    }
-    return hash;
-}
-
 /* The first port of the app's search order that is not in the set; 0: there is none. A destroyed
  * app prefers the port that it had. */
 static uint32_t first_free(const struct ports_view *v, const Fly__V1__App *app,
                            const struct port_set *taken)
 {
-    const uint32_t hash =
-        hash_text(hash_text(hash_text(UINT32_C(0x811c9dc5), v->cluster), app->owner), app->name);
+    const uint32_t hash = fly_fnv32_text(
+        fly_fnv32_text(fly_fnv32_text(FLY_FNV32_BASIS, v->cluster), app->owner), app->name);
 
     if (app->port != 0 && !set_has(taken, app->port, false)) {
         return app->port;

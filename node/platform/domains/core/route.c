@@ -3,6 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "proto/base/fnv.h"
+
 #define ALPHANUMERIC "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789"
 
 static bool consists_of(const char *text, const char *allowed)
@@ -226,7 +228,7 @@ const char *route_inner_path(const Fly__V1__StoredRoute *route, const char *path
 static uint64_t digest_bytes(uint64_t digest, const uint8_t *bytes, size_t size)
 {
     for (size_t i = 0; i < size; i++) {
-        digest = ((digest ^ bytes[i]) * UINT64_C(0x100000001b3)) | 1;
+        digest = fly_fnv64_byte(digest, bytes[i]) | 1;
     }
     return digest;
 }

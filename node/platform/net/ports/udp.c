@@ -13,6 +13,7 @@
 #include "node/platform/runtime/keeper/net/datagram.h"
 #include "proto/base/check.h"
 #include "proto/base/descriptors.h"
+#include "proto/base/fnv.h"
 
 enum { DATAGRAMS_MAX = 128 }; /* in one turn of the loop */
 
@@ -200,7 +201,7 @@ static uint64_t hash_of(const union ip_address *peer)
     uint64_t hash = at.v6.sin6_port;
 
     for (size_t i = 0; i < FLY_ARRAY_COUNT(at.v6.sin6_addr.s6_addr32); i++) {
-        hash = hash * UINT64_C(0x100000001b3) + at.v6.sin6_addr.s6_addr32[i];
+        hash = hash * FLY_FNV64_PRIME + at.v6.sin6_addr.s6_addr32[i];
     }
     return hash;
 }

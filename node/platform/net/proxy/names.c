@@ -4,6 +4,7 @@
 
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
+#include "proto/base/fnv.h"
 #include "proto/model/ports/process_key.h"
 #include "proto/model/vmid.h"
 
@@ -40,12 +41,8 @@ struct names *names_init(void *memory, uint64_t seed)
 
 static uint32_t hash(const struct names *n, const void *data, size_t size)
 {
-    const uint8_t *bytes = data;
-    uint64_t h = UINT64_C(0xcbf29ce484222325) ^ n->seed; /* FNV-1a */
+    const uint64_t h = fly_fnv64(FLY_FNV64_BASIS ^ n->seed, data, size);
 
-    for (size_t i = 0; i < size; i++) {
-        h = (h ^ bytes[i]) * UINT64_C(0x100000001b3);
-    }
     return (uint32_t)(h ^ h >> 32);
 }
 

@@ -10,9 +10,7 @@
 #include <time.h>
 #include <unistd.h>
 
-/* FNV-1a. Only the site's owner writes the files, so the hash need not resist an attacker. */
-#define HASH_BASIS UINT64_C(0xcbf29ce484222325)
-#define HASH_PRIME UINT64_C(0x100000001b3)
+#include "proto/base/fnv.h"
 
 enum {
     HASHED_BYTES_MAX = 4 << 20, /* all other visitors wait while the server reads a file */
@@ -34,25 +32,18 @@ static struct known_tag {
     uint64_t hash;
 } known_tags[KNOWN_TAGS];
 
-static uint64_t add_bytes(uint64_t hash, const void *bytes, size_t size)
-{
-    for (size_t i = 0; i < size; i++) {
-        hash = (hash ^ ((const uint8_t *)bytes)[i]) * HASH_PRIME;
-    }
-    return hash;
-}
-
+/* Only the site's owner writes the files, so the hash need not resist an attacker. */
 static bool hash_content(int fd, off_t size, uint64_t *hash)
 {
     uint8_t bytes[READ_BYTES];
 
-    *hash = HASH_BASIS;
+    *hash = FLY_FNV64_BASIS;
     for (off_t at = 0; at < size;) {
         const ssize_t count = pread(fd, bytes, sizeof bytes, at);
         if (count <= 0) {
             return false;
         }
-        *hash = add_bytes(*hash, bytes, (size_t)count);
+        *hash = fly_fnv64(*hash, bytes, (size_t)count);
         at += count;
     }
     return true;
@@ -82,7 +73,7 @@ static bool hash_place(int fd, uint64_t *hash)
     const ssize_t size =
         digest != NULL && is_in_release(fd) ? readlink(link, path, sizeof path) : 0;
     if (size > 0) {
-        *hash = add_bytes(add_bytes(HASH_BASIS, digest, strlen(digest)), path, (size_t)size);
+        *hash = fly_fnv64(fly_fnv64(FLY_FNV64_BASIS, digest, strlen(digest)), path, (size_t)size);
     }
     return size > 0;
 }
@@ -104,9 +95,9 @@ static uint64_t hash_version(int fd, const struct stat *info)
     const bool is_same_tick = !is_settled && now.tv_nsec <= version.changed_ns;
     known->version = is_settled ? version : (struct version){.size = -1};
     if (info->st_size > HASHED_BYTES_MAX || !hash_content(fd, info->st_size, &known->hash)) {
-        known->hash = add_bytes(HASH_BASIS, &version, sizeof version);
+        known->hash = fly_fnv64(FLY_FNV64_BASIS, &version, sizeof version);
         if (is_same_tick && clock_gettime(CLOCK_MONOTONIC, &now) == 0) {
-            known->hash = add_bytes(known->hash, &now, sizeof now);
+            known->hash = fly_fnv64(known->hash, &now, sizeof now);
         }
     }
     return known->hash;

@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "proto/base/fnv.h"
+
 bool copy_is_complete(const Fly__V1__StandbyCopy *copy)
 {
     return copy != NULL && copy->role == ROLE_STANDBY && copy->round != NULL &&
@@ -18,13 +20,10 @@ size_t copy_whole_volumes(const Fly__V1__StandbyCopy *copy)
 
 uint64_t copy_roster(char *const *volumes, size_t count)
 {
-    uint64_t hash = UINT64_C(0xcbf29ce484222325); /* FNV-1a */
+    uint64_t hash = FLY_FNV64_BASIS;
 
     for (size_t i = 0; i < count; i++) {
-        const size_t size = strlen(volumes[i]) + 1;
-        for (size_t k = 0; k < size; k++) {
-            hash = (hash ^ (uint8_t)volumes[i][k]) * UINT64_C(0x100000001b3);
-        }
+        hash = fly_fnv64(hash, volumes[i], strlen(volumes[i]) + 1);
     }
     return hash | 1;
 }

@@ -5,16 +5,14 @@
 
 #include "node/slice/core/queue/desk_parts.h"
 #include "proto/base/check.h"
+#include "proto/base/fnv.h"
 
 /* --- who waits --- */
 
 static uint32_t group_of(const char *queue)
 {
-    uint32_t hash = 2166136261U;
+    const uint32_t hash = fly_fnv32_text(FLY_FNV32_BASIS, queue);
 
-    for (const char *c = queue; *c != '\0'; c++) {
-        hash = (hash ^ (uint8_t)*c) * 16777619U;
-    }
     return (hash ^ hash >> 16) % DESK_GROUPS;
 }
 

@@ -5,6 +5,7 @@
 
 #include "node/slice/core/queue/work_parts.h"
 #include "proto/base/check.h"
+#include "proto/base/fnv.h"
 
 enum { NUMBER_LOAD = 4, KEY_LOAD = 4, DAY_S = 24 * 3600 };
 
@@ -214,11 +215,8 @@ struct work_settings work_settings_of(const struct work_queue *q)
 
 uint64_t work_weight(const char *queue, uint32_t slice)
 {
-    uint64_t hash = UINT64_C(0xcbf29ce484222325); /* FNV-1a */
+    uint64_t hash = fly_fnv64_text(FLY_FNV64_BASIS, queue);
 
-    for (const char *c = queue; *c != '\0'; c++) {
-        hash = (hash ^ (uint8_t)*c) * UINT64_C(0x100000001b3);
-    }
     hash ^= slice * UINT64_C(0x9e3779b97f4a7c15); /* and splitmix64's end */
     hash = (hash ^ hash >> 30) * UINT64_C(0xbf58476d1ce4e5b9);
     hash = (hash ^ hash >> 27) * UINT64_C(0x94d049bb133111eb);

@@ -6,6 +6,7 @@
 #include "node/platform/apps/core/in_place.h"
 #include "node/platform/apps/core/services/depends.h"
 #include "node/platform/apps/core/services/verdict_services.h"
+#include "proto/base/fnv.h"
 #include "proto/model/first_answer.h"
 #include "proto/model/min_uptime_limits.h"
 
@@ -139,16 +140,6 @@ static int64_t observation_ms(const struct app_draft *d, const Fly__V1__AppProce
     return d->rollout.min_uptime_ms != 0 ? d->rollout.min_uptime_ms : MIN_UPTIME_DEFAULT_MS;
 }
 
-static uint64_t hash_id(const char *id)
-{
-    uint64_t hash = 0;
-
-    for (const char *at = id; *at != '\0'; at++) {
-        hash = (hash ^ (uint8_t)*at) * UINT64_C(0x100000001b3);
-    }
-    return hash;
-}
-
 static struct tally count_all(struct app_draft *d, const struct app_view *v, bool has_run)
 {
     struct tally t = {.has_run = has_run};
@@ -177,7 +168,8 @@ static struct tally count_all(struct app_draft *d, const struct app_view *v, boo
                                   view_host(v, r->slice)->report->busy);
             if (slots > 0 && !surplus) {
                 count_replica(d, v, p, r, &t);
-                t.observed += observation_ms(d, p) > APP_OBSERVE_MS ? hash_id(r->vm->id) : 0;
+                t.observed +=
+                    observation_ms(d, p) > APP_OBSERVE_MS ? fly_fnv64_text(0, r->vm->id) : 0;
             }
         }
         t.good = t.good - before > desired ? before + desired : t.good;

@@ -8,9 +8,7 @@
 #include "node/platform/apps/core/standby/standbys.h"
 #include "node/platform/apps/core/unit.h"
 #include "proto/base/check.h"
-
-#define FNV_OFFSET UINT64_C(0xcbf29ce484222325)
-#define FNV_PRIME UINT64_C(0x100000001b3)
+#include "proto/base/fnv.h"
 
 /* --- the mirror --- */
 
@@ -23,15 +21,13 @@ static void hash_bytes(ProtobufCBuffer *buffer, size_t size, const uint8_t *byte
 {
     struct entry_hash *hash = FLY_CONTAINER(buffer, struct entry_hash, buffer);
 
-    for (size_t i = 0; i < size; i++) {
-        hash->value = (hash->value ^ bytes[i]) * FNV_PRIME;
-    }
+    hash->value = fly_fnv64(hash->value, bytes, size);
 }
 
 /* Covers every field, also those of later versions. */
 static uint64_t hash_entry(const Fly__V1__AppStandby *entry)
 {
-    struct entry_hash hash = {{hash_bytes}, FNV_OFFSET};
+    struct entry_hash hash = {{hash_bytes}, FLY_FNV64_BASIS};
 
     (void)fly__v1__app_standby__pack_to_buffer(entry, &hash.buffer);
     return hash.value;

@@ -13,6 +13,7 @@
 #include "node/platform/runtime/keeper/oci/seccomp.h"
 #include "proto/base/check.h"
 #include "proto/base/file.h"
+#include "proto/base/fnv.h"
 
 #define CACHE "/run/flylight-seccomp"
 #define CONFIG "bundle/config.json"
@@ -24,8 +25,6 @@ enum { PATH_SIZE = 96, INSTRUCTION_SIZE = 8 };
  * False: the VM has no filter that crun compiles. */
 static bool name_entry(const struct vm *vm, char out[static PATH_SIZE])
 {
-    uint64_t hash = UINT64_C(0xcbf29ce484222325);
-
     if (vm->container.privileged || !vm_uses_crun(vm)) {
         return false;
     }
@@ -33,10 +32,7 @@ static bool name_entry(const struct vm *vm, char out[static PATH_SIZE])
     json_t *profile = seccomp_profile(capabilities, vm->builder);
     char *text = json_dumps(profile, JSON_COMPACT);
     FLY_CHECK(text != NULL);
-    for (const char *at = text; *at != '\0'; at++) {
-        hash = (hash ^ (unsigned char)*at) * UINT64_C(0x100000001b3);
-    }
-    (void)snprintf(out, PATH_SIZE, CACHE "/%016" PRIx64, hash);
+    (void)snprintf(out, PATH_SIZE, CACHE "/%016" PRIx64, fly_fnv64_text(FLY_FNV64_BASIS, text));
     free(text);
     json_decref(profile);
     json_decref(capabilities);
