@@ -468,6 +468,10 @@ static void put_holding(const Fly__V1__Vm *vm)
     }
     fly_time_format(vm->created_at_ms, time);
     command_put_line("created", vm->created_at_ms != 0 ? time : "unknown");
+    if (vm->starts_at_ms != 0) {
+        fly_time_format(vm->starts_at_ms, time);
+        command_put_line(vm->missed ? "missed" : "booked for", time);
+    }
     if (holding_end_ms(vm) != 0) {
         command_put_line("ends", holding_end(vm, time));
     }

@@ -239,6 +239,8 @@ void launching_fill_request(const struct launching_spec *spec, char *names[stati
     request->ticket = text_or_empty(spec->ticket);
     request->newcomer = spec->newcomer;
     request->urgent = spec->urgent;
+    request->starts_at_ms = spec->starts_ms;
+    request->ends_at_ms = spec->ends_ms;
     request->nested = spec->nested;
 }
 
@@ -265,6 +267,19 @@ uint32_t launching_count(const struct launching_spec *spec)
     return count;
 }
 
+/* An older edge would ignore these parts of the request, and so make a booking begin at once. */
+static enum fly_status require_version(struct run *run)
+{
+    const struct launching_spec *spec = run->spec;
+    const bool is_dated = spec->starts_ms != 0 || spec->ends_ms != 0;
+
+    if (!is_dated && !spec->urgent && spec->more_count == 0) {
+        return FLY_OK;
+    }
+    return session_requires(run->session, is_dated ? CHANGE_BOOKINGS : CHANGE_LINE_RULES,
+                            left_ms(run), &run->result->failure);
+}
+
 static enum fly_status try_once(struct run *run)
 {
     struct launching_result *result = run->result;
@@ -274,12 +289,9 @@ static enum fly_status try_once(struct run *run)
     char *names[REGION_LIST_MAX];
     struct launching_parts parts;
 
-    if (run->spec->urgent || run->spec->more_count > 0) { /* an older edge would ignore both */
-        const enum fly_status status =
-            session_requires(run->session, CHANGE_LINE_RULES, left_ms(run), &result->failure);
-        if (status != FLY_OK) {
-            return status;
-        }
+    const enum fly_status known = require_version(run);
+    if (known != FLY_OK) {
+        return known;
     }
     if (!result->has_key) {
         enum fly_status status = mint_first(run);
@@ -315,7 +327,7 @@ static bool has_other_room(const struct run *run, const Fly__V1__Refusal *refusa
     const uint32_t home = key_minted(key) ? key_home(key, 0) : 0;
 
     if (((run->spec->where != NULL && run->spec->where[0] != '\0') || run->spec->more_count > 0 ||
-         refusal->cause == FLY__V1__CAUSE__CAUSE_EARLIER_WAITERS) &&
+         run->spec->starts_ms != 0 || refusal->cause == FLY__V1__CAUSE__CAUSE_EARLIER_WAITERS) &&
         refusal->reason != FLY__V1__REASON__REASON_OWNER_UNREACHABLE) {
         return false; /* the tags say nothing about labels, other parts or the line */
     }

@@ -50,6 +50,8 @@ struct launching_spec {
     const char *ticket; /* these four: as in fly.v1.LaunchRequest; the text may be NULL */
     bool newcomer;
     bool urgent;
+    int64_t starts_ms; /* these two: as in fly.v1.LaunchRequest */
+    int64_t ends_ms;
     bool nested;
     /* Its further parts. Each only describes machines, and names its VMs. */
     const struct launching_spec *more;

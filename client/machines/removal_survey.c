@@ -101,6 +101,7 @@ static void list_vms(struct survey *survey, struct calls *calls, const struct re
     Fly__V1__ListRequest request = FLY__V1__LIST_REQUEST__INIT;
     struct removal_data *data = &survey->data;
 
+    request.with_booked = true;
     request.limit = PAGE_SIZE;
     for (bool more = true; more;) {
         const Fly__V1__ListReply *page = ask(calls, &rpc_edge_list, &request.base);

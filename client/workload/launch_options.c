@@ -324,6 +324,8 @@ struct launching_spec launch_spec(const struct launch_input *input, const struct
         .lease_s = input->lease_s,
         .holder = input->holder,
         .urgent = input->urgent,
+        .starts_ms = input->starts_ms,
+        .ends_ms = input->ends_ms,
         .key_given = input->key_given,
         .timeout_ms = command->timeout_ms,
         .settle_until_ms = input->wait_for_room_ms < INT64_MAX - now_ms

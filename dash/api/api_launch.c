@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "client/lib/input/nametext.h"
+#include "client/lib/moment.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/shape_obstacles.h"
 #include "dash/api/api_key.h"
@@ -60,6 +61,17 @@ static bool take_degrees(struct http_call *call, const char *name, const json_t 
     return true;
 }
 
+static bool take_time(struct http_call *call, const char *name, const json_t *value,
+                      int64_t *out_ms)
+{
+    if (!json_is_string(value) || !moment_parse_exact(json_string_value(value), out_ms)) {
+        api_refuse_input(call, "", "%s must be a time with an offset, such as 2026-11-01T09:30:00Z",
+                         name);
+        return false;
+    }
+    return true;
+}
+
 static bool take_name(struct http_call *call, const json_t *value, char out[static FLY_NAME_SIZE])
 {
     char text[NAME_TEXT_SIZE];
@@ -98,6 +110,9 @@ static bool take_choice(struct http_call *call, const char *name, const json_t *
 {
     if (strcmp(name, "ttl") == 0) {
         return api_take_seconds(call, name, value, WORKLOAD_TTL_MAX_S, &out->ttl_s);
+    }
+    if (strcmp(name, "starts_at") == 0 || strcmp(name, "ends_at") == 0) {
+        return take_time(call, name, value, name[0] == 's' ? &out->starts_ms : &out->ends_ms);
     }
     if (strcmp(name, "count") == 0) {
         uint64_t count = 0;
@@ -147,7 +162,7 @@ static bool take_choice(struct http_call *call, const char *name, const json_t *
     api_refuse_input(
         call,
         "valid fields: region, cores, memory, name, packing, useless, latitude, "
-        "longitude, candidates, ttl, labels, count, partial, where, not_with, "
+        "longitude, candidates, ttl, starts_at, ends_at, labels, count, partial, where, not_with, "
         "whole_machine, reserved, lease, devices, only_existing, and, ticket, newcomer, urgent, "
         "nested",
         "unknown field '%.64s' in the launch request", name);
@@ -292,9 +307,9 @@ static bool take_fields(struct http_call *call, json_t *object, struct order *or
 
 static bool take_further_part(struct http_call *call, json_t *object, struct launch_part *out)
 {
-    static const char *const of_request[] = {"and",     "ttl",          "lease",    "partial",
-                                             "useless", "ticket",       "newcomer", "urgent",
-                                             "nested",  "only_existing"};
+    static const char *const of_request[] = {"and",     "ttl",           "lease",     "partial",
+                                             "useless", "ticket",        "newcomer",  "urgent",
+                                             "nested",  "only_existing", "starts_at", "ends_at"};
     struct order order = {.choices.reserved = true};
 
     for (size_t i = 0; i < FLY_ARRAY_COUNT(of_request); i++) {

@@ -100,9 +100,9 @@ void api_list_vms(struct api *api, struct http_call *call, const char *rest)
         return;
     }
     if (state[0] != '\0' && !shape_vm_state_find(state, &vm_state)) {
-        api_refuse_input(call,
-                         "creating, started, stopping, stopped, destroying, destroyed, failed",
-                         "invalid VM state '%.24s'", state);
+        api_refuse_input(
+            call, "creating, started, stopping, stopped, destroying, destroyed, failed, booked",
+            "invalid VM state '%.24s'", state);
         return;
     }
     Fly__V1__ListRequest request = FLY__V1__LIST_REQUEST__INIT;

@@ -49,6 +49,8 @@ static struct launching_spec spec_of(const struct launch_part *part)
         .ticket = choices->ticket,
         .newcomer = choices->newcomer,
         .urgent = choices->urgent,
+        .starts_ms = choices->starts_ms,
+        .ends_ms = choices->ends_ms,
         .nested = choices->nested,
     };
 }

@@ -31,6 +31,8 @@ struct launch_choices {
     char ticket[API_TICKET_SIZE];
     bool newcomer;
     bool urgent;
+    int64_t starts_ms;
+    int64_t ends_ms;
     bool nested;
 };
 

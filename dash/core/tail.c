@@ -268,6 +268,8 @@ const char *dash_event_type(uint8_t type)
         [EVENT_MACHINE_UNCORDONED] = "machine_uncordoned",
         [EVENT_VM_CHANGED] = "vm_changed",
         [EVENT_MACHINE_CHANGED] = "machine_changed",
+        [EVENT_VM_BOOKED] = "vm_booked",
+        [EVENT_VM_UNBOOKED] = "vm_unbooked",
     };
 
     return type != 0 && type < FLY_ARRAY_COUNT(names) ? names[type] : "unknown";

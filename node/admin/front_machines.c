@@ -25,6 +25,7 @@
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/events/cursors.h"
+#include "proto/model/booking.h"
 #include "proto/model/machine.h"
 #include "proto/model/vmid.h"
 
@@ -139,7 +140,7 @@ static struct cordon_note note_of(const struct page *page, uint32_t slice,
     return m->cordoned ? cordons_note(page->ledger, slice, m->name) : (struct cordon_note){"", ""};
 }
 
-enum { CARE_BYTES = 16 }; /* `clean_s` and `check_stamp` */
+enum { CARE_BYTES = 26 }; /* `clean_s`, `check_stamp` and `booked_at_ms` */
 
 /* From `at` on, until the page is full (then true: *at is behind the last one) or the slice ends.
  */
@@ -241,6 +242,7 @@ static struct care_message *fill_cares(const struct front *f, const struct page 
     for (uint32_t i = 0; i < page->count; i++) {
         const struct catalog_machine *m = &page->machines[i];
         machines[i].clean_s = m->care->clean_s;
+        machines[i].booked_at_ms = booking_ms(m->booked_s);
         machines[i].care = care_message_fill(&cares[i], m->care);
         if (machines[i].host == NULL && !m->withheld &&
             (m->memory_free_bytes == m->memory_bytes || m->care->state == CARE_DOWN) &&

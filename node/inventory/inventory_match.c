@@ -202,13 +202,13 @@ static void settle(struct inventory_match *x, size_t place, uint32_t slot)
     bool had = part->slot != 0;
     bool renamed = host && cordoned_for_its_name(x, m);
 
-    if (m->vm_count == 0 && (had || !host || renamed)) {
+    if (machine_is_unused(m) && (had || !host || renamed)) {
         x->replaced[slot] = true;
         x->place[slot] = (uint32_t)place;
         return;
     }
     if (!renamed &&
-        (!had || (slice_machine_at(x->s, part->slot - 1)->vm_count == 0 && !m->cordoned))) {
+        (!had || (machine_is_unused(slice_machine_at(x->s, part->slot - 1)) && !m->cordoned))) {
         if (had) {
             x->kind[part->slot - 1] = GONE;
             x->replaced[part->slot - 1] = true;
@@ -232,7 +232,7 @@ static bool is_swap(const struct inventory_match *x, const struct names *names, 
 {
     const struct slice_machine *other = slice_machine_at(x->s, x->parts[other_place].slot - 1);
 
-    return other->vm_count > 0 && place_of(x, names, other) == x->place[slot];
+    return !machine_is_unused(other) && place_of(x, names, other) == x->place[slot];
 }
 
 /* A busy machine whose name now stands beside another address is still the row with its own
@@ -247,7 +247,7 @@ static bool release_reused_names(struct inventory_match *x)
         const uint32_t slot = is_host_line(k) ? SLICE_NONE : slice_machine_find(x->s, k->name);
         uint32_t place = 0;
         if (slot == SLICE_NONE || x->kind[slot] != IS ||
-            slice_machine_at(x->s, slot)->vm_count == 0 ||
+            machine_is_unused(slice_machine_at(x->s, slot)) ||
             relation_to(x, x->place[slot], k) == ROW_SAME) {
             continue;
         }

@@ -12,6 +12,7 @@
 #include "proto/base/check.h"
 
 enum { LIST_PAGE_MAX = 500, WAKE_BATCH_MAX = 512, WAKE_MS = 2000, WAKE_AGAIN_MS = 50 };
+enum { DETACHED_MAX_MS = 24 * 3600 * 1000 };
 
 struct place {
     struct line_place core;
@@ -431,6 +432,14 @@ static bool answer_place(struct acting *a, const struct front_request *in, struc
     return true;
 }
 
+/* Any caller can state this time, so it is bounded. */
+static int64_t waits_until_ms(const Fly__V1__Demand *demand, int64_t wall_ms)
+{
+    return demand->detached != NULL
+               ? earlier_ms(demand->detached->until_ms, wall_ms + DETACHED_MAX_MS)
+               : 0;
+}
+
 bool acting_wait(struct acting *a, const struct front_request *in, const struct node_id *edge,
                  struct acting_answer *out)
 {
@@ -440,6 +449,11 @@ bool acting_wait(struct acting *a, const struct front_request *in, const struct 
     struct line_ticket ticket;
 
     if (!demand_read(a->front, in, q->demand, &read)) {
+        return false;
+    }
+    if (q->demand->launch->starts_at_ms != 0) {
+        front_refuse(in->call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false,
+                     "launch it without a ticket", "a booking does not wait in the line");
         return false;
     }
     if (q->ticket[0] == '\0') {
@@ -465,6 +479,7 @@ bool acting_wait(struct acting *a, const struct front_request *in, const struct 
         return false;
     }
     p->edge = *edge;
+    p->core.waits_until_ms = waits_until_ms(q->demand, now.wall_ms);
     return answer_place(a, in, p, out);
 }
 
@@ -503,6 +518,22 @@ static void describe_lack(const struct acting *a, const struct line_place *p,
     }
 }
 
+static void judge_booking(struct acting *a, const struct read_demand *read, int64_t starts_ms,
+                          int64_t now_ms, struct acting_answer *out)
+{
+    uint32_t passed = 0;
+
+    if (a->line.count > 0 && !read->urgent) {
+        decide(a, now_ms);
+        passed = line_passed_by_booking(&a->line, &a->view.core, &read->parts[0], starts_ms);
+    }
+    begin_answer(out);
+    out->ticket[0] = '\0';
+    out->reply.turn = passed == 0;
+    out->reply.position = 1 + passed;
+    out->pb.unsettled = now_ms < a->line.quiet_until_ms;
+}
+
 /* A ticket that has ended, or is for another demand, proves nothing. The launch is still answered,
  * because its key may have a VM. */
 bool acting_judge(struct acting *a, const struct front_request *in, struct acting_answer *out)
@@ -516,6 +547,10 @@ bool acting_judge(struct acting *a, const struct front_request *in, struct actin
 
     if (!demand_read(a->front, in, demand, &read)) {
         return false;
+    }
+    if (demand->launch->starts_at_ms != 0) {
+        judge_booking(a, &read, demand->launch->starts_at_ms, now.boot_ms, out);
+        return true;
     }
     const bool has_ticket =
         line_ticket_parse(demand->launch->ticket, key_of(a), in->user->subject, &ticket) &&

@@ -46,7 +46,7 @@ bool allowance_update(struct allowance *a, const struct front *f, const struct f
         return true;
     }
     /* A demand need not state its time. */
-    if (!message->program && read->quota.ttl_s != 0 && message->launch->ttl_s > read->quota.ttl_s) {
+    if (!message->program && read->quota.ttl_s != 0 && read->ttl_s > read->quota.ttl_s) {
         front_quota_say_too_long(in->user->subject, read->quota.ttl_s, &r);
         refusal_send(in->call, &r);
         return false;

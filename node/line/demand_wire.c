@@ -10,9 +10,11 @@
 #include "node/placement/front_multipart.h"
 #include "node/placement/front_size.h"
 #include "node/placement/front_terms.h"
+#include "node/placement/front_times.h"
 #include "node/placement/launch.h"
 #include "node/server/machine_details.h"
 #include "proto/base/id.h"
+#include "proto/model/booking.h"
 
 static bool refuse(struct rpc_call *call, const char *message)
 {
@@ -119,8 +121,6 @@ static bool read_vms(struct rpc_call *call, const Fly__V1__Demand *message,
     (void)fly_copy_string(d->arch, sizeof d->arch, q->arch);
     d->count = part->count > 0 ? part->count : 1;
     d->reserves = front_line_applies(message);
-    /* Only the edge's question before a launch can fix an end. */
-    d->ttl_s = d->reserves ? message->launch->ttl_s : 0;
     d->partial = message->partial;
     d->one_each = front_launch_avoids_itself(q->labels, q->not_with);
     return true;
@@ -205,6 +205,13 @@ static bool read_part(struct front *f, const struct front_request *in,
         return false;
     }
     (void)fly_copy_string(d->where, sizeof d->where, where);
+    /* Only the edge's question before a launch can fix an end. */
+    d->ttl_s = d->reserves ? out->ttl_s : 0;
+    d->until_s = out->until_s;
+    if (!message->program && d->until_s == 0) {
+        d->stay_s = stay_seconds(out->ttl_s == 0 && out->has_quota ? out->quota.ttl_s : out->ttl_s,
+                                 message->launch->lease_s);
+    }
     if (out->has_quota && d->spec.whole) {
         const struct quota_use nothing = quota_nothing(&out->quota);
         d->largest = quota_largest(&out->quota, &nothing);
@@ -228,6 +235,11 @@ bool demand_read(struct front *f, const struct front_request *in, const Fly__V1_
         !front_multipart_check(f, in->call, message)) {
         return false;
     }
+    struct vm_terms terms = {.until_s = 0};
+    if (!front_times_read(f, in->call, message->launch, &terms, &out->ttl_s)) {
+        return false;
+    }
+    out->until_s = terms.until_s;
     out->part_count = 1 + (uint32_t)message->n_more_parts;
     out->urgent = message->launch->urgent;
     out->nested = message->launch->nested;

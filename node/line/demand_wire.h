@@ -13,6 +13,8 @@ struct read_demand {
     struct line_demand parts[FLY_PARTS_MAX];
     uint32_t part_count;
     bool urgent;
+    uint32_t ttl_s; /* these two: as front_times_read has them */
+    uint32_t until_s;
     bool nested;
     bool has_quota;
     struct quota quota;

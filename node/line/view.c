@@ -104,6 +104,9 @@ static void add_machine(struct view *v, const struct line_machine *m)
     layout = mix_text(layout, m->machine.labels);
     layout = mix(mix(layout, m->machine.cores), m->machine.memory_bytes);
     layout = mix(mix(layout, m->closed), m->region_open);
+    if (m->machine.booked_s != 0) {
+        layout = mix(mix(layout, m->machine.booked_s), m->machine.care->clean_s);
+    }
     for (size_t i = 0; i < FLY_DEVICE_KINDS_MAX && m->machine.devices.kinds[i].count > 0; i++) {
         const struct device_kind *kind = &m->machine.devices.kinds[i];
         layout = mix(mix_text(layout, kind->name), kind->count);
@@ -162,6 +165,7 @@ bool view_update(struct view *v, const struct front *f, const struct occupancy *
     v->core.layout |= 1;
     v->core.machines = v->machines;
     v->core.clock_ms = f->config.directory->clock_ms;
+    v->core.wall_ms = now_ms + v->core.clock_ms;
     v->core.fixes_ends = front_allows(f, CHANGE_LINE_RULES);
     v->core.sets =
         reallocarray(v->core.sets, LINE_SETS * line_set_words(v->core.count), sizeof *v->core.sets);

@@ -110,6 +110,7 @@ void node_put_machines(struct node *n, const struct slice_state *s)
                                      .memory_free_bytes = machine_memory_free(m),
                                      .cordoned = m->cordoned,
                                      .lease_s = m->lease_s,
+                                     .booked_s = m->booked_s,
                                      .labels = slice_machine_details(s, slot)->labels,
                                      .address = slice_machine_details(s, slot)->address};
         slice_machine_devices(s, slot, &to.devices);

@@ -112,7 +112,7 @@ static uint32_t propose_clearing(struct front *f, const struct slice_state *s, b
         if (m->cleanings > 0 && m->cleanings == m->vm_count && count < CHANGES_MAX) {
             abandon_cleanings(f, s, slot, now);
             count++;
-        } else if (m->vm_count == 0 && count < CHANGES_MAX) {
+        } else if (machine_is_unused(m) && count < CHANGES_MAX) {
             struct owner_call call = {
                 .kind = OWNER_MACHINE, .machine_change = OWNER_MACHINE_REMOVE, .ticket = quiet};
             (void)fly_copy_string(call.name, sizeof call.name, m->name);

@@ -60,7 +60,7 @@ static uint64_t own_seq(struct node *n)
 /* What lives in a slice that was declared lost: nobody answers for it any more. */
 static void tell_orphans(struct node *n, struct owner *owner)
 {
-    const struct vm_query all = {.region = ""};
+    const struct vm_query all = {.region = "", .with_booked = true};
     struct found_vm *found = NULL;
     size_t count = front_find_vms(owner_state(owner), &all, SIZE_MAX, &found);
 

@@ -7,8 +7,10 @@
 #include <string.h>
 
 #include "node/cluster/core/catalog/lookup.h"
+#include "node/placement/front_times.h"
 #include "node/placement/front_where.h"
 #include "node/placement/launch.h"
+#include "proto/model/booking.h"
 #include "proto/model/machine_labels.h"
 
 bool front_launch_avoids_itself(const char *labels, const char *not_with)
@@ -66,6 +68,7 @@ uint64_t front_launch_fits(const struct front *f, const struct launch_spec *spec
 {
     const struct catalog *c = f->config.catalog;
     const bool runs = workload_given(&spec->workload);
+    const int64_t end_ms = front_times_end_ms(f, spec);
     const bool one_each = front_launch_avoids_itself(spec->labels, spec->not_with);
     uint32_t slices[STREAMS_MAX];
     const uint32_t count = front_slices_from(f, 0, slices);
@@ -78,7 +81,8 @@ uint64_t front_launch_fits(const struct front *f, const struct launch_spec *spec
         }
         for (uint64_t at = 0;
              sum < spec->together && catalog_machine_next(c, slices[i], &at, &m);) {
-            if (is_wanted(spec, &m) && (!runs || is_suitable_host(f, spec, slices[i], m.name))) {
+            if (is_wanted(spec, &m) && end_ms <= booking_boundary_ms(m.booked_s, m.care->clean_s) &&
+                (!runs || is_suitable_host(f, spec, slices[i], m.name))) {
                 const uint64_t fits = fits_on(f, spec, slices[i], &m);
                 sum += one_each && fits > 1 ? 1 : fits;
             }

@@ -16,6 +16,7 @@
 #include "node/placement/front_quota.h"
 #include "node/placement/front_size.h"
 #include "node/placement/front_terms.h"
+#include "node/placement/front_times.h"
 #include "node/placement/front_where.h"
 #include "node/placement/launch.h"
 #include "node/server/handler.h"
@@ -289,12 +290,17 @@ bool front_launch_read(struct front *f, struct rpc_call *call, const Fly__V1__La
                        "for example, --ttl 10m or --ttl 2h");
         return false;
     }
+    if (q->starts_at_ms != 0 && count_of(call) != 0) {
+        refuse_invalid(call, "a booking is one machine", "book each machine with its own request");
+        return false;
+    }
     if (q->packing < FLY__V1__PACKING__PACKING_NONE ||
         q->packing > FLY__V1__PACKING__PACKING_BINPACK) {
         refuse_invalid(call, "unknown placement strategy", "use --spread or --binpack");
         return false;
     }
-    if (!take_labels(call, q->labels, spec->labels) ||
+    if (!front_times_read(f, call, q, &spec->terms, &spec->ttl_s) ||
+        !take_labels(call, q->labels, spec->labels) ||
         !take_labels(call, q->not_with, spec->not_with) ||
         !front_where_read(f, call, q->where, spec)) {
         return false;
@@ -308,7 +314,6 @@ bool front_launch_read(struct front *f, struct rpc_call *call, const Fly__V1__La
         refuse_in_dispute(call);
         return false;
     }
-    spec->ttl_s = q->ttl_s;
     spec->only_existing = q->only_existing;
     spec->packing = (enum vm_packing)q->packing;
     spec->together = count_of(call);
@@ -342,7 +347,9 @@ void front_launch_choose(struct front *f, struct launch_spec *spec)
 {
     uint32_t left = LAUNCH_CANDIDATES_MAX;
 
-    if ((launch_selects(spec) || vm_terms_given(&spec->terms)) && !launch_named(spec)) {
+    if ((launch_selects(spec) || vm_terms_given(&spec->terms) ||
+         front_times_may_use_gap(f, spec)) &&
+        !launch_named(spec)) {
         front_where_choose(f, spec);
         return;
     }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "node/admin/row_status.h"
+#include "node/placement/front_times.h"
 #include "node/placement/front_where.h"
 #include "node/placement/launch.h"
 #include "node/server/absence.h"
@@ -72,7 +73,7 @@ static void add_if_matching(const struct front *f, struct launch_spec *spec,
 
     if (spec->region_count < REGION_LIST_MAX &&
         (!workload_given(&spec->workload) || front_has_host(f, r->code)) &&
-        (!launch_selects(spec) ||
+        ((!launch_selects(spec) && wish.until_ms == 0) ||
          catalog_region_match(f->config.catalog, r->code, &wish) == wanted)) {
         add(spec, r->code);
     }
@@ -126,8 +127,10 @@ static void add_any(struct front *f, struct launch_spec *spec)
     for (uint32_t i = 0; i < count; i++) {
         add_if_matching(f, spec, near[i], CATALOG_MATCH_FITS);
     }
-    if (launch_selects(spec)) {
+    if (launch_selects(spec) || front_times_may_use_gap(f, spec)) {
         add_all_matching(f, spec, CATALOG_MATCH_FITS);
+    }
+    if (launch_selects(spec)) {
         add_all_matching(f, spec, CATALOG_MATCH_FULL);
     } else if (spec->region_count == named) {
         add_unlikely(f, spec);

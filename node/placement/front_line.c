@@ -6,6 +6,7 @@
 #include "node/placement/feature_state.h"
 #include "node/placement/front_multipart.h"
 #include "node/placement/front_named.h"
+#include "node/placement/front_times.h"
 #include "node/placement/launch.h"
 #include "node/server/version_gate.h"
 #include "proto/base/check.h"
@@ -21,8 +22,9 @@ bool front_line_applies(const Fly__V1__Demand *demand)
 {
     const Fly__V1__LaunchRequest *q = demand->launch;
 
-    return !demand->program && (q->reserved || q->whole_machine || q->lease_s != 0 ||
-                                q->devices[0] != '\0' || demand->n_more_parts > 0);
+    return !demand->program &&
+           (q->reserved || q->whole_machine || q->lease_s != 0 || q->devices[0] != '\0' ||
+            front_times_given(q) || demand->n_more_parts > 0);
 }
 
 bool front_line_check_urgent(struct front *f, const struct front_request *in,
@@ -125,9 +127,11 @@ void front_line_say(const struct launch_spec *spec, struct refusal *r)
 {
     const char *where = spec->parts == NULL ? spec->where : "";
 
-    refusal_set(r, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_REGION_FULL, true,
-                FRONT_LINE_HINT, "%u earlier launch%s for the %s%s", spec->ahead,
-                spec->ahead == 1 ? " waits" : "es wait",
-                where[0] != '\0' ? "machines that match " : "same machines", where);
+    refusal_set(
+        r, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_REGION_FULL, true,
+        spec->terms.starts_s != 0 ? "book a later time; `flyrpc list --waiting` shows the line"
+                                  : FRONT_LINE_HINT,
+        "%u earlier launch%s for the %s%s", spec->ahead, spec->ahead == 1 ? " waits" : "es wait",
+        where[0] != '\0' ? "machines that match " : "same machines", where);
     r->cause = FLY__V1__CAUSE__CAUSE_EARLIER_WAITERS;
 }

@@ -11,8 +11,10 @@
 #include <string.h>
 
 #include "node/admin/row_status.h"
+#include "node/placement/front_times.h"
 #include "node/placement/launch.h"
 #include "node/server/absence.h"
+#include "proto/model/booking.h"
 #include "proto/model/machine_labels.h"
 
 static bool refuse(struct rpc_call *call, const char *message)
@@ -223,6 +225,14 @@ static struct obstacle obstacle_of(const struct front *f, const struct launch *l
         (!front_slice_runs(f, slice) ||
          host_facts_find(hosts, host_count, slice, entry->machine) == NULL)) {
         return (struct obstacle){PROSPECT_NEVER, "runs no programs"};
+    }
+    if (spec->terms.starts_s != 0 && !machine.cordoned) {
+        return (struct obstacle){PROSPECT_FULL, "is not free at that time"};
+    }
+    if (front_times_end_ms(f, spec) >
+            booking_boundary_ms(machine.booked_s, machine.care->clean_s) &&
+        !machine.cordoned) {
+        return (struct obstacle){PROSPECT_FULL, "is booked before this VM would end"};
     }
     if (spec->terms.whole && !machine.cordoned) {
         return (struct obstacle){PROSPECT_FULL, "is in use"};

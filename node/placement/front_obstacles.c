@@ -1,14 +1,17 @@
 #include "node/placement/front_obstacles.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "node/ledger/core/cordons.h"
 #include "node/ledger/ledger_sync.h"
+#include "node/placement/front_times.h"
 #include "node/placement/front_where.h"
 #include "node/placement/obstacle_words.h"
 #include "node/server/machine_details.h"
 #include "node/server/machine_vms.h"
+#include "node/slice/host.h"
 #include "proto/base/check.h"
 #include "proto/model/holding_end.h"
 #include "proto/model/machine.h"
@@ -32,6 +35,8 @@ struct obstacle {
     Fly__V1__Holder holders[MACHINE_VMS_MAX];
     Fly__V1__Holder *holder_pointers[MACHINE_VMS_MAX];
     struct vm_message vms[MACHINE_VMS_MAX];
+    Fly__V1__Holder bookings[MACHINE_VMS_MAX];
+    Fly__V1__Holder *booking_pointers[MACHINE_VMS_MAX];
     struct care_message care;
 };
 
@@ -75,8 +80,10 @@ static void find_matching(const struct front *f, struct pending *p)
 }
 
 /* A scheduler that fills a cluster gets many refusals, and those must stay cheap. Only a
- * reservation therefore costs a look at the VMs, and another launch is told only of cordons. */
-static bool has_obstacles(const struct launch_spec *spec, const struct refusal *r)
+ * reservation therefore costs a look at the VMs, and another launch is told only of cordons
+ * and bookings. */
+static bool has_obstacles(const struct front *f, const struct launch_spec *spec,
+                          const struct refusal *r)
 {
     const bool is_cordoned = r->reason == FLY__V1__REASON__REASON_CORDONED;
 
@@ -85,15 +92,69 @@ static bool has_obstacles(const struct launch_spec *spec, const struct refusal *
         return false;
     }
     return is_cordoned ||
-           (r->reason == FLY__V1__REASON__REASON_REGION_FULL && vm_terms_given(&spec->terms));
+           (r->reason == FLY__V1__REASON__REASON_REGION_FULL &&
+            (vm_terms_given(&spec->terms) || catalog_has_bookings(f->config.catalog)));
+}
+
+static bool shows_booked_machine(const struct front *f, const struct pending *p)
+{
+    struct catalog_machine m;
+
+    for (uint32_t i = 0; i < count_shown(p); i++) {
+        if (catalog_machine_lookup(f->config.catalog, p->names[i], &m) != 0 && m.booked_s != 0) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* --- the answer --- */
 
-static void fill_holders(struct obstacle *o, const struct machine_vms *vms)
+/* The time for which a launch needs one machine, with the cleanings before and after it. */
+struct span {
+    int64_t now_ms;
+    int64_t from_ms;
+    int64_t until_ms;
+    bool books;
+};
+
+static struct span span_of(const struct front *f, const struct launch_spec *spec, uint32_t clean_s)
+{
+    const int64_t end_ms = front_times_end_ms(f, spec);
+    const int64_t now_ms = front_wall_ms(f, host_now());
+    const bool books = spec->terms.starts_s != 0;
+
+    return (struct span){now_ms, books ? booking_boundary_ms(spec->terms.starts_s, clean_s) : 0,
+                         end_ms != STAY_ENDLESS ? end_ms + booking_ms(clean_s) : end_ms, books};
+}
+
+/* Every booking of a full calendar is in the way of a further one. */
+static void fill_bookings(struct obstacle *o, const struct machine_vms *vms, struct span span)
+{
+    const bool is_full = span.books && vms->booking_count == BOOKINGS_MAX;
+
+    o->pb.bookings = o->booking_pointers;
+    for (size_t i = 0; i < vms->booking_count && o->pb.n_bookings < MACHINE_VMS_MAX; i++) {
+        const struct machine_booking *b = &vms->bookings[i];
+        if (is_full || (!b->missed && b->starts_ms < span.until_ms && span.from_ms < b->ends_ms)) {
+            o->bookings[o->pb.n_bookings] = machine_booking_message(b);
+            o->booking_pointers[o->pb.n_bookings] = &o->bookings[o->pb.n_bookings];
+            o->pb.n_bookings++;
+        }
+    }
+}
+
+static bool leaves_before(const struct vm *vm, struct span span)
+{
+    const bool renews = vm->held && vm->revoked_by[0] == '\0';
+
+    return span.books && holder_end_ms(renews, vm->ends_ms, vm->limit_ms, span.now_ms) <=
+                             span.from_ms + BOOKING_SLACK_MS;
+}
+
+static void fill_holders(struct obstacle *o, const struct machine_vms *vms, struct span span)
 {
     o->pb.holders = o->holder_pointers;
-    o->pb.n_holders = vms->count;
     o->pb.holders_incomplete = vms->incomplete;
     for (size_t i = 0; i < vms->count; i++) {
         const Fly__V1__Vm *vm = &o->vms[i].pb;
@@ -106,13 +167,15 @@ static void fill_holders(struct obstacle *o, const struct machine_vms *vms)
         holder->ends_at_ms = holding_end_ms(vm);
         holder->held = vm->held;
         holder->devices = vm->devices;
-        o->holder_pointers[i] = holder;
+        if (!leaves_before(&vms->vms[i], span)) {
+            o->holder_pointers[o->pb.n_holders++] = holder;
+        }
     }
 }
 
 /* `vms` NULL: nobody has asked for them. False: the machine has gone. */
-static bool fill_obstacle(const struct front *f, char *name, const struct machine_vms *vms,
-                          struct obstacle *o)
+static bool fill_obstacle(const struct front *f, const struct launch_spec *spec, char *name,
+                          const struct machine_vms *vms, struct obstacle *o)
 {
     struct catalog_machine m;
     const uint32_t slice = catalog_machine_lookup(f->config.catalog, name, &m);
@@ -131,7 +194,9 @@ static bool fill_obstacle(const struct front *f, char *name, const struct machin
         o->pb.cordon_reason = (char *)(uintptr_t)note.reason;
     }
     if (vms != NULL) {
-        fill_holders(o, vms);
+        const struct span span = span_of(f, spec, m.care->clean_s);
+        fill_holders(o, vms, span);
+        fill_bookings(o, vms, span);
     } else {
         o->pb.holders_incomplete = m.memory_free_bytes < m.memory_bytes && !care_closes(o->pb.care);
     }
@@ -164,14 +229,20 @@ static void answer(struct front *f, struct rpc_call *call, const struct machine_
     r.obstacle_count = p->count;
     r.unknown_keys = p->unknown_keys;
     for (uint32_t i = 0; call != NULL && i < count_shown(p); i++) {
-        if (fill_obstacle(f, p->names[i], vms != NULL ? &vms[i] : NULL, &obstacles[i])) {
+        if (fill_obstacle(f, &p->spec, p->names[i], vms != NULL ? &vms[i] : NULL, &obstacles[i])) {
             pointers[r.obstacles_shown++] = &obstacles[i].pb;
         }
     }
-    if (call != NULL) {
+    if (call != NULL && p->spec.terms.starts_s != 0 && vms != NULL &&
+        vms[0].booking_count == BOOKINGS_MAX) {
+        (void)snprintf(r.message, sizeof r.message, "%s already has the limit of %d bookings",
+                       p->names[0], BOOKINGS_MAX);
+    } else if (call != NULL) {
         obstacle_words_add(&(struct obstacle_list){pointers, r.obstacles_shown, p->count},
                            launch_named(&p->spec) && p->count == p->spec.region_count, r.message,
                            sizeof r.message);
+    }
+    if (call != NULL) {
         send_with_tags(f, call, &p->spec, r);
     }
     free(obstacles);
@@ -181,7 +252,7 @@ static void answer(struct front *f, struct rpc_call *call, const struct machine_
 void front_obstacles_refuse(struct front *f, struct rpc_call *call, const struct launch_spec *spec,
                             const struct refusal *refusal)
 {
-    const bool explains = has_obstacles(spec, refusal);
+    const bool explains = has_obstacles(f, spec, refusal);
     const char *names[SHOWN];
 
     if ((front_user(call)->scopes & TOKEN_SCOPE_READ) == 0 ||
@@ -197,7 +268,7 @@ void front_obstacles_refuse(struct front *f, struct rpc_call *call, const struct
     if (explains) {
         (launch_named(spec) ? find_named : find_matching)(f, p);
     }
-    if (p->count == 0 || !vm_terms_given(&spec->terms)) {
+    if (p->count == 0 || (!vm_terms_given(&spec->terms) && !shows_booked_machine(f, p))) {
         answer(f, call, NULL, p);
         return;
     }

@@ -386,6 +386,7 @@ static void front_machines(struct front *f, const struct front_request *in)
         to->memory_free_bytes = machine_memory_free(m);
         to->cordoned = m->cordoned;
         to->lease_s = m->lease_s;
+        to->booked_s = m->booked_s;
         to->labels = (char *)slice_machine_details(s, slot)->labels;
         to->address = (char *)slice_machine_details(s, slot)->address;
         struct devices devices;

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "node/placement/front_times.h"
 #include "node/placement/front_where.h"
 #include "node/slice/host.h"
 #include "proto/base/append.h"
@@ -44,7 +45,8 @@ static bool take_owner(struct front *f, struct rpc_call *call, const char *owner
 bool front_terms_read(struct front *f, struct rpc_call *call, const Fly__V1__LaunchRequest *q,
                       struct launch_spec *spec)
 {
-    const bool given = q->whole_machine || q->reserved || q->lease_s != 0 || q->devices[0] != '\0';
+    const bool given = q->whole_machine || q->reserved || q->lease_s != 0 ||
+                       q->devices[0] != '\0' || front_times_given(q);
 
     if ((given || q->owner[0] != '\0') && workload_given(&spec->workload)) {
         return refuse(call,

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "node/placement/front_times.h"
 #include "node/server/machine_details.h"
 #include "node/server/version_gate.h"
 #include "node/slice/core/base/limits.h"
@@ -48,6 +49,7 @@ struct catalog_wish front_where_wish(const struct front *f, const struct launch_
         .memory_bytes = launch_memory(spec),
         .packing = spec->packing,
         .terms = &spec->terms,
+        .until_ms = front_times_may_use_gap(f, spec) ? front_times_end_ms(f, spec) : 0,
         .host_of = front_where_host,
         .user = f,
         .home = launch_preferred_slice(spec, router_key_home(f->config.router))};

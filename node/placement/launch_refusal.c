@@ -69,8 +69,12 @@ static void say_nowhere(const struct front *f, const struct launch *l, struct re
     } else {
         front_no_room_say(f, l, r);
         if (r->reason == FLY__V1__REASON__REASON_REGION_FULL && vm_terms_given(&l->spec.terms)) {
-            r->cause = FLY__V1__CAUSE__CAUSE_MACHINES_IN_USE;
-            (void)fly_copy_string(r->hint, sizeof r->hint, FRONT_LINE_HINT);
+            const bool books = l->spec.terms.starts_s != 0;
+            r->cause =
+                books ? FLY__V1__CAUSE__CAUSE_TIME_TAKEN : FLY__V1__CAUSE__CAUSE_MACHINES_IN_USE;
+            (void)fly_copy_string(r->hint, sizeof r->hint,
+                                  books ? "choose another time; see `flyrpc list --booked`"
+                                        : FRONT_LINE_HINT);
         }
     }
 }

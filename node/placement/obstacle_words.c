@@ -62,6 +62,15 @@ static void add_care(const Fly__V1__MachineCare *care, char out[static CLAUSE_SI
                     care_describe(&shown, fly_clock_wall_ms(), text));
 }
 
+static void add_booking(const Fly__V1__Obstacle *o, char out[static CLAUSE_SIZE], size_t *used)
+{
+    const Fly__V1__Holder *first = o->bookings[0];
+    char period[HOLDING_TEXT_SIZE];
+
+    fly_text_append(out, CLAUSE_SIZE, used, " is booked by %s %s", first->subject,
+                    holding_period(first->starts_at_ms, first->ends_at_ms, period));
+}
+
 /* False: nothing is known but that the machine has no room. */
 static bool describe(const Fly__V1__Obstacle *o, char out[static CLAUSE_SIZE])
 {
@@ -69,6 +78,13 @@ static bool describe(const Fly__V1__Obstacle *o, char out[static CLAUSE_SIZE])
     size_t used = 0;
 
     fly_text_append(out, CLAUSE_SIZE, &used, "%s", o->machine);
+    if (o->n_bookings > 0 && (is_open || strcmp(o->state, "cleaning") == 0)) {
+        add_booking(o, out, &used);
+        if (o->n_holders == 0) {
+            return true;
+        }
+        fly_text_append(out, CLAUSE_SIZE, &used, ", and");
+    }
     if (is_open && o->n_holders == 0 && o->care == NULL) {
         return false;
     }

@@ -62,10 +62,19 @@ static bool is_on_wanted_machine(const struct vm_query *q, const char *machine)
                                             q->machine_count, sizeof *q->machines, by_name) != NULL;
 }
 
+/* A booking that has never started is no VM for those who do not ask for bookings. */
+static bool has_wanted_state(const struct vm_query *q, const struct slice_record *r)
+{
+    if (q->any_state || r->state == VM_BOOKED) {
+        return q->any_state || q->state == VM_BOOKED || (q->state == 0 && q->with_booked);
+    }
+    return r->tenure.until_s == 0 &&
+           (q->state != 0 ? r->state == q->state : r->state != VM_DESTROYED);
+}
+
 static bool vm_matches(const struct vm_query *q, const struct slice_record *r)
 {
-    return r->kind == RECORD_VM && r->number > q->after &&
-           (q->any_state || (q->state != 0 ? r->state == q->state : r->state != VM_DESTROYED)) &&
+    return r->kind == RECORD_VM && r->number > q->after && has_wanted_state(q, r) &&
            (!q->reserved || r->tenure.reserved) && (!q->running || workload_given(&r->workload)) &&
            id_starts_with(r->vm, q->prefix_digits, q->prefix) &&
            front_vm_named(q, r->region, r->machine_name, r->name, r->subject, r->labels) &&
@@ -238,6 +247,7 @@ void front_tell_vms(struct rpc_call *call, struct owner *owner, const Fly__V1__S
     const struct vm_query query = {.region = q->region,
                                    .state = (enum vm_state)q->state,
                                    .any_state = q->any_state,
+                                   .with_booked = q->with_booked,
                                    .running = q->running,
                                    .reserved = q->reserved,
                                    .prefix_digits = q->prefix_digits,

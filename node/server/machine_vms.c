@@ -1,13 +1,14 @@
 #include "node/server/machine_vms.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "fly/v1/slice.rpc.h"
 #include "node/cluster/peers/slice_wire.h"
 #include "node/server/forward.h"
 #include "proto/base/check.h"
 
-enum { OWNER_MS = 1500 };
+enum { OWNER_MS = 1500, LISTED_MAX = MACHINE_VMS_MAX + BOOKINGS_MAX };
 
 struct search {
     struct fanout fan;
@@ -17,17 +18,56 @@ struct search {
     struct machine_vms machines[MACHINE_VMS_MACHINES];
 };
 
+void machine_booking_of(const struct vm *vm, struct machine_booking *out)
+{
+    *out = (struct machine_booking){
+        .starts_ms = booking_ms(vm->starts_s), .ends_ms = vm->ends_ms, .missed = vm->missed};
+    vmid_format(vm->id, out->id);
+    memcpy(out->name, vm->name, sizeof out->name);
+    memcpy(out->subject, vm->subject, sizeof out->subject);
+}
+
+Fly__V1__Holder machine_booking_message(const struct machine_booking *b)
+{
+    Fly__V1__Holder holder = FLY__V1__HOLDER__INIT;
+
+    holder.vm = (char *)(uintptr_t)b->id;
+    holder.name = (char *)(uintptr_t)b->name;
+    holder.subject = (char *)(uintptr_t)b->subject;
+    holder.starts_at_ms = b->starts_ms;
+    holder.ends_at_ms = b->ends_ms;
+    return holder;
+}
+
+static void add(struct machine_vms *m, const struct vm *vm)
+{
+    if (vm->state != VM_BOOKED && m->count < MACHINE_VMS_MAX) {
+        m->vms[m->count++] = *vm;
+    } else if (vm->state == VM_BOOKED && m->booking_count < BOOKINGS_MAX) {
+        size_t at = m->booking_count++;
+        for (; at > 0 && m->bookings[at - 1].starts_ms > booking_ms(vm->starts_s); at--) {
+            m->bookings[at] = m->bookings[at - 1];
+        }
+        machine_booking_of(vm, &m->bookings[at]);
+    } else {
+        m->incomplete = true;
+    }
+}
+
 static void on_listed(struct fanout *fan, uint64_t machine, const struct rpc_reply *reply)
 {
     struct machine_vms *m = &FLY_CONTAINER(fan, struct search, fan)->machines[machine];
     const Fly__V1__SliceListReply *page = (const Fly__V1__SliceListReply *)reply->message;
     struct fly_error error;
+    struct vm vm;
 
     m->incomplete = reply->status != FLY_OK || page->next != 0;
-    for (size_t i = 0; reply->status == FLY_OK && i < page->n_vms && i < MACHINE_VMS_MAX; i++) {
-        const bool good = vm_read(page->vms[i], &m->vms[m->count], &error) == FLY_OK;
-        m->count += good;
-        m->incomplete = m->incomplete || !good;
+    for (size_t i = 0; reply->status == FLY_OK && i < page->n_vms; i++) {
+        if (vm_read(page->vms[i], &vm, &error) == FLY_OK) {
+            add(m, &vm);
+        } else {
+            m->incomplete = true;
+        }
     }
 }
 
@@ -41,14 +81,15 @@ static void on_done(struct fanout *fan)
 
 static void list_here(struct machine_vms *m, struct owner *owner, const char *name)
 {
-    const struct vm_query query = {.machine = name};
+    const struct vm_query query = {.machine = name, .with_booked = true};
     struct found_vm *found = NULL;
-    const size_t count = front_find_vms(owner_state(owner), &query, MACHINE_VMS_MAX + 1, &found);
+    const size_t count = front_find_vms(owner_state(owner), &query, LISTED_MAX + 1, &found);
+    struct vm vm;
 
-    for (; m->count < count && m->count < MACHINE_VMS_MAX; m->count++) {
-        FLY_CHECK(owner_vm_at(owner, found[m->count].slot, &m->vms[m->count]));
+    for (size_t i = 0; i < count; i++) {
+        FLY_CHECK(owner_vm_at(owner, found[i].slot, &vm));
+        add(m, &vm);
     }
-    m->incomplete = count > MACHINE_VMS_MAX;
     free(found);
 }
 
@@ -75,7 +116,8 @@ static void list_machine(struct search *s, struct rpc_call *call, size_t index, 
 
     request.slice = slice;
     request.machine = (char *)(uintptr_t)name;
-    request.limit = MACHINE_VMS_MAX;
+    request.with_booked = true;
+    request.limit = LISTED_MAX;
     if (owner != NULL) {
         list_here(&s->machines[index], owner, name);
     } else if (remote.timeout_ms <= 0 || !fanout_send(&s->fan, &remote, index)) {

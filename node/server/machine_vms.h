@@ -6,14 +6,30 @@
 #define FLY_NODE_SERVER_MACHINE_VMS_H
 
 #include "node/server/handler.h"
+#include "proto/model/booking.h"
 
 enum { MACHINE_VMS_MACHINES = 8, MACHINE_VMS_MAX = 8 };
+
+struct machine_booking {
+    char id[VMID_TEXT_SIZE];
+    char name[FLY_NAME_SIZE];
+    char subject[FLY_SUBJECT_SIZE];
+    int64_t starts_ms;
+    int64_t ends_ms;
+    bool missed;
+};
 
 struct machine_vms {
     size_t count;
     bool incomplete; /* the machine has more VMs, or its owner did not answer */
     struct vm vms[MACHINE_VMS_MAX];
+    size_t booking_count;
+    struct machine_booking bookings[BOOKINGS_MAX]; /* by their starts */
 };
+
+void machine_booking_of(const struct vm *vm, struct machine_booking *out);
+/* Borrows from `b`. */
+Fly__V1__Holder machine_booking_message(const struct machine_booking *b);
 
 /* Gets one entry for each machine, and must answer `call`, unless that is NULL because it has
  * already ended. */

@@ -102,7 +102,7 @@ static void review_delays(struct claims_pass *pass, const struct reconcile *r, u
     const bool renamed = strcmp(row->name, there->name) != 0;
     const bool exceeded = r->marks[slot] == RECONCILE_EXCEEDED;
     pass->pending |= renamed || exceeded || row->elsewhere;
-    pass->needs_round |= renamed && there->vm_count == 0 && pass->view.heard;
+    pass->needs_round |= renamed && machine_is_unused(there) && pass->view.heard;
     pass->needs_round |= exceeded && there->cores_used <= row->cores &&
                          there->memory_used_bytes <= row->memory_bytes &&
                          reconcile_devices_fit(r, slot);
@@ -131,7 +131,7 @@ static void review_slot(struct claims_pass *pass, struct reconcile *r, uint32_t 
         .name = there->name,
         .present = true,
         .cordoned = there->cordoned,
-        .has_vms = there->vm_count > 0,
+        .has_vms = !machine_is_unused(there),
         .dropped = mark == RECONCILE_DELETED || retires || moves,
         .wanted_open = (mark == RECONCILE_OPEN || mark == RECONCILE_KEPT ||
                         (mark == RECONCILE_UNMARKED && was_open)) &&
@@ -217,7 +217,7 @@ bool claims_mark(struct ledger *l, uint32_t slice, const struct slice_machine *m
 {
     const struct ledger_entry *e = ledger_find(l, LEDGER_MACHINE, slice, m->name);
 
-    if (!m->cordoned || m->vm_count > 0 || (e != NULL && (e->flags & LEDGER_HOST) != 0)) {
+    if (!m->cordoned || !machine_is_unused(m) || (e != NULL && (e->flags & LEDGER_HOST) != 0)) {
         return false;
     }
     if (claiming && e != NULL && (e->flags & (LEDGER_CLOSED | LEDGER_CLAIMED)) == 0 &&

@@ -30,7 +30,7 @@ static void free_vms(struct host_vms *vms)
 
 static void list_vms(const struct slice_state *state, struct host_vms *out)
 {
-    const size_t max = slice_totals(state)->vms_started;
+    const size_t max = (size_t)slice_totals(state)->vms_started + slice_totals(state)->bookings;
 
     free_vms(out);
     out->all = calloc(max + 1, sizeof *out->all);

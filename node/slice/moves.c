@@ -46,7 +46,7 @@ struct moves moves_plan(const struct reconcile *r, const struct assign_peers *pe
         }
         const uint32_t slot = slice_machine_find(s, row->name);
         if (slot != SLICE_NONE) {
-            empty[assign_place(peers, row->name)] += slice_machine_at(s, slot)->vm_count == 0;
+            empty[assign_place(peers, row->name)] += machine_is_unused(slice_machine_at(s, slot));
         } else if (catalog_machine_slices(catalog, row->name, &holder, 1) == 0) {
             moves.count--;
         }

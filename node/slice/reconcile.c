@@ -88,7 +88,7 @@ static void mark_unlisted(struct reconcile *r, const struct slice_state *s)
             continue;
         }
         r->marks[slot] = judge_unlisted(r, slot, m->name);
-        if (r->marks[slot] < RECONCILE_DELETED || m->vm_count == 0) {
+        if (r->marks[slot] < RECONCILE_DELETED || machine_is_unused(m)) {
             continue;
         }
         r->refused++;
@@ -433,7 +433,7 @@ static void compare_slot(struct reconcile *r, struct owner_now now, uint32_t slo
 
     (void)fly_copy_string(m.name, sizeof m.name, there->name);
     if (r->marks[slot] >= RECONCILE_DELETED &&
-        (there->vm_count == 0 || inventory_match_successor(r->match, slot) != SLICE_NONE)) {
+        (machine_is_unused(there) || inventory_match_successor(r->match, slot) != SLICE_NONE)) {
         change(r, now, OWNER_MACHINE_REMOVE, TICKET_MACHINE, slot, &m);
         return;
     }

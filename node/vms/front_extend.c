@@ -9,10 +9,12 @@
 #include "fly/v1/edge.rpc.h"
 #include "node/admin/front_settings.h"
 #include "node/server/handler.h"
+#include "node/server/machine_vms.h"
 #include "node/server/version_gate.h"
 #include "node/vms/replacement.h"
 #include "node/vms/vm.h"
 #include "proto/base/time.h"
+#include "proto/model/holding_end.h"
 #include "proto/model/vmid.h"
 #include "proto/model/workload.h"
 
@@ -164,6 +166,42 @@ static void refuse_ended(struct front *f, struct rpc_call *call, const struct vm
     replacement_refuse(f, call, &r, vm->id, vm->subject);
 }
 
+/* The answer has the booking, which may be the very VM that was to be extended. */
+static void refuse_booked(struct rpc_call *call, const struct owner_answer *a)
+{
+    const bool may_read = (front_user(call)->scopes & TOKEN_SCOPE_READ) != 0;
+    Fly__V1__Obstacle obstacle = FLY__V1__OBSTACLE__INIT;
+    char hint[REFUSAL_TEXT_SIZE] = "reserve another machine";
+    char period[HOLDING_TEXT_SIZE];
+    char left[FLY_TIME_TEXT_SIZE];
+    struct machine_booking booking;
+    struct refusal r;
+
+    machine_booking_of(&a->vm, &booking);
+    if (a->vm.id == a->vm_id) {
+        front_refuse(call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_BOOKED, false,
+                     "book the further time too, or destroy the booking and make a new one",
+                     "the booking %s has not started, so it cannot be extended", booking.id);
+        return;
+    }
+    if (a->left_ms >= 1000) {
+        fly_duration_format((uint32_t)(a->left_ms / 1000), left);
+        (void)snprintf(hint, sizeof hint, "it can end at most %s from now", left);
+    }
+    refusal_set(&r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_BOOKED, false, hint,
+                "%s is booked%s%s %s", a->vm.machine, may_read ? " by " : "",
+                may_read ? booking.subject : "",
+                holding_period(booking.starts_ms, booking.ends_ms, period));
+    Fly__V1__Holder holder = machine_booking_message(&booking);
+    obstacle.machine = (char *)(uintptr_t)a->vm.machine;
+    obstacle.bookings = (Fly__V1__Holder *[]){&holder};
+    obstacle.n_bookings = 1;
+    obstacle.holders_incomplete = true;
+    r.obstacles = (Fly__V1__Obstacle *[]){&obstacle};
+    r.obstacles_shown = r.obstacle_count = may_read;
+    refusal_send(call, &r);
+}
+
 static void answered(struct front *f, struct rpc_call *call, const struct owner_answer *a,
                      struct owner_now now)
 {
@@ -175,6 +213,8 @@ static void answered(struct front *f, struct rpc_call *call, const struct owner_
     (void)now;
     if (a->code == OWNER_REFUSED && a->status == FLY_OUT_OF_RANGE) {
         refuse_too_long(f, call, a->left_ms);
+    } else if (a->code == OWNER_REFUSED && a->status == FLY_ALREADY_EXISTS && a->vm.id != 0) {
+        refuse_booked(call, a);
     } else if (a->code != OWNER_VM) {
         front_change_refuse(f, call, a);
     } else if (extends && (a->vm.state == VM_DESTROYED || a->vm.revoked_by[0] != '\0')) {

@@ -275,6 +275,7 @@ static bool ask_away(struct front *f, struct query *q, uint32_t tag, struct owne
     request.after = q->what.after;
     request.limit = q->limit - q->count;
     request.any_state = q->what.any_state;
+    request.with_booked = q->what.with_booked;
     request.reserved = q->what.reserved;
     request.machine = q->machine;
     request.machines = (char **)(uintptr_t)q->what.machines;
@@ -377,6 +378,7 @@ static void front_list(struct front *f, const struct front_request *in)
         fly_copy_string(q->label, sizeof q->label, request->label);
     q->what.state = (enum vm_state)request->state;
     q->what.reserved = request->reserved;
+    q->what.with_booked = request->with_booked;
     q->what.machines = request->machines; /* the call keeps its request */
     q->what.machine_count = request->n_machines;
     q->what.prefix_digits = digits;

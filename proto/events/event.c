@@ -59,6 +59,8 @@ enum {
     FIELD_CARE_CHANGE = 56,
     FIELD_CARE_LAST_OWNER = 57,
     FIELD_CARE_OUTPUT = 58,
+    FIELD_STARTS = 60,
+    FIELD_MACHINE_BOOKED = 61,
 };
 
 /* --- writing: msgpack-c into the caller's bytes --- */
@@ -295,6 +297,10 @@ __attribute__((flatten)) size_t event_encode(const struct event *event,
         {FIELD_MACHINE_LABELS, event->details.labels, sizeof event->details.labels},
         {FIELD_MACHINE_ADDRESS, event->details.address, sizeof event->details.address},
     };
+    const struct number_field bookings[] = {
+        {FIELD_STARTS, event->starts_s},
+        {FIELD_MACHINE_BOOKED, event->machine_booked_s},
+    };
     const bool has_care = machine_care_given(&event->care) || event->care_change != 0;
     struct fly_writer w = fly_writer_over(out, EVENT_BODY_BYTES_MAX);
     msgpack_packer packer;
@@ -307,7 +313,8 @@ __attribute__((flatten)) size_t event_encode(const struct event *event,
                         count_numbers(&process, 1) +
                         count_numbers(reserved, FLY_ARRAY_COUNT(reserved)) +
                         count_texts(details, FLY_ARRAY_COUNT(details)) + count_rare(event) +
-                        count_ownership(event) + (has_care ? pack_care(NULL, event) : 0));
+                        count_ownership(event) + (has_care ? pack_care(NULL, event) : 0) +
+                        count_numbers(bookings, FLY_ARRAY_COUNT(bookings)));
     event_pack_pair(&packer, FIELD_SEQ, event->seq);
     event_pack_pair(&packer, FIELD_TYPE, event->type);
     if (event->time_ms != 0) {
@@ -330,6 +337,7 @@ __attribute__((flatten)) size_t event_encode(const struct event *event,
     if (has_care) {
         (void)pack_care(&packer, event);
     }
+    pack_numbers(&packer, bookings, FLY_ARRAY_COUNT(bookings));
     FLY_CHECK(!w.failed);
     return w.size;
 }
@@ -490,6 +498,11 @@ static void get_rare(struct fly_reader *r, unsigned key, struct event *event)
         break;
     case FIELD_MACHINE_LEASES:
         event->machine_leases = (uint32_t)mp_get_uint_max(r, UINT32_MAX);
+        break;
+    case FIELD_STARTS:
+    case FIELD_MACHINE_BOOKED:
+        *(key == FIELD_STARTS ? &event->starts_s : &event->machine_booked_s) =
+            (uint32_t)mp_get_uint_max(r, UINT32_MAX);
         break;
     case FIELD_OWNER:
         mp_get_text(r, event->owner, sizeof event->owner);

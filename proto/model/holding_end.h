@@ -11,9 +11,12 @@ enum { HOLDING_TEXT_SIZE = 400 };
 /* When the VM ends at the latest, unless somebody extends it; 0: it has no end. The lease of a held
  * VM counts only once the VM is revoked, because its holder renews the lease until then. */
 int64_t holding_end_ms(const Fly__V1__Vm *vm);
-/* "until 2030-01-02 16:05 UTC", "held by a running command" or "without an end". Returns `out`. */
+/* "until 2030-01-02 16:05 UTC", "held by a running command" or "without an end", and of a booking
+ * its holding_period. Returns `out`. */
 const char *holding_until(const Fly__V1__Vm *vm, char out[static HOLDING_TEXT_SIZE]);
 /* The same of a VM with this holding_end_ms. */
 const char *holding_until_time(bool held, int64_t end_ms, char out[static HOLDING_TEXT_SIZE]);
+/* "from 2030-01-02 14:00 until 2030-01-02 18:00 UTC" */
+const char *holding_period(int64_t starts_ms, int64_t end_ms, char out[static HOLDING_TEXT_SIZE]);
 
 #endif

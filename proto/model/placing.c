@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "proto/base/append.h"
+#include "proto/model/booking.h"
 #include "proto/model/care_wire.h"
 #include "proto/model/devices.h"
 #include "proto/model/machine.h"
@@ -28,6 +29,7 @@ static const struct {
     [PLACING_DEVICES_FREE] = {"devices_free", "too few devices free"},
     [PLACING_CLEANING] = {"cleaning", "cleaning"},
     [PLACING_DOWN] = {"down", "down"},
+    [PLACING_BOOKED] = {"booked", "booked"},
 };
 
 static uint32_t bit(bool lacks, enum placing_lack lack)
@@ -58,6 +60,12 @@ static uint32_t lacks_for_terms(const Fly__V1__Machine *m, const struct placing_
                         : bit(devices_fits(&has, &spec->devices) == 0, PLACING_DEVICES_FREE));
 }
 
+static bool is_booked_too_soon(const Fly__V1__Machine *m, const struct placing_spec *spec)
+{
+    return m->booked_at_ms != 0 &&
+           (spec->until_ms == 0 || spec->until_ms > m->booked_at_ms - booking_ms(m->clean_s));
+}
+
 static uint32_t lacks_by_numbers(const Fly__V1__Machine *m, const struct placing_spec *spec)
 {
     const Fly__V1__Host *host = m->host;
@@ -77,7 +85,7 @@ static uint32_t lacks_by_numbers(const Fly__V1__Machine *m, const struct placing
            bit(spec->runs && m->programs && host != NULL &&
                    host->memory_free_bytes < needs.memory_bytes,
                PLACING_HOST_MEMORY) |
-           lacks_for_terms(m, spec);
+           bit(is_booked_too_soon(m, spec), PLACING_BOOKED) | lacks_for_terms(m, spec);
 }
 
 uint32_t placing_lacks(const Fly__V1__Machine *m, const struct placing_spec *spec)

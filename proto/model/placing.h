@@ -22,6 +22,7 @@ struct placing_spec {
     enum vm_packing packing;
     bool whole; /* a listed machine for itself; it then has no size */
     struct devices devices;
+    int64_t until_ms; /* wall: it needs the machine no longer; 0: it has no end */
 };
 
 /* A bit for each reason why a machine does not take it. */
@@ -41,6 +42,7 @@ enum placing_lack {
     PLACING_DEVICES_FREE,
     PLACING_CLEANING, /* these two stand for all that it lacks only now */
     PLACING_DOWN,
+    PLACING_BOOKED, /* before the VM would end */
     PLACING_LACKS,
 };
 uint32_t placing_lacks(const Fly__V1__Machine *machine, const struct placing_spec *spec);
@@ -53,7 +55,7 @@ uint64_t placing_rank(const Fly__V1__Machine *machine, const struct placing_spec
 /* "cores_free": for programs. */
 const char *placing_code(enum placing_lack lack);
 /* "cordoned, too few cores free"; "" without lacks. */
-enum { PLACING_WORDS_SIZE = 320 };
+enum { PLACING_WORDS_SIZE = 336 };
 void placing_words(uint32_t lacks, char out[static PLACING_WORDS_SIZE]);
 
 /* Leaves those of which a launch takes one, by chance, and returns how many they are: of each

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/cli/booking_list.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
 #include "client/command/cluster/cordon.h"
@@ -85,6 +86,11 @@ static int run(int argc, char **argv, const struct command_spec *spec, struct co
                     cordon->opens ? "un" : "");
         put_result(&command, cordon);
     }
+    if (code == EXIT_DONE && !cordon->opens) {
+        (void)fflush(stdout);
+        booking_warn_of_cordon(
+            &command, cordon->machine[0] != '\0' ? cordon->machine : cordon->name, cordon->slice);
+    }
     cordon_fini(cordon);
     return command_end(&command, code);
 }
@@ -106,7 +112,8 @@ COMMAND_MAIN(command_cordon)
         .name = "flyrpc machines cordon",
         .args_doc = "NAME",
         .doc = "Stops placing new VMs on a node's machines, or on one machine.\v"
-               "Existing VMs keep running. Use 'flyrpc machines uncordon' to undo. Needs a token "
+               "Existing VMs keep running, and bookings still start. Use 'flyrpc machines "
+               "uncordon' to undo. Needs a token "
                "with scope admin.",
         .words_min = 1,
         .words_max = 1,

@@ -280,8 +280,9 @@ static void move_allocation(struct drain *d, const Fly__V1__Vm *listed)
     const Fly__V1__Vm *vm = read_again(d, listed, &reply);
 
     if (vm != NULL && vm->reserved) {
-        (void)snprintf(why, sizeof why, "reserved by %.63s, %.200s", vm->subject,
-                       holding_until(vm, until));
+        (void)snprintf(why, sizeof why, "%s by %.63s, %.200s",
+                       vm->state == FLY__V1__VM_STATE__VM_STATE_BOOKED ? "booked" : "reserved",
+                       vm->subject, holding_until(vm, until));
         put(d, vm, NULL, why);
     } else if (vm != NULL && why_stuck(d, vm) != NULL) {
         put(d, vm, NULL, why_stuck(d, vm));
@@ -324,6 +325,7 @@ static int move_all(struct drain *d)
     int code = EXIT_DONE;
 
     request.machine = (char *)(uintptr_t)(d->slice[0] == '\0' ? d->machine : "");
+    request.with_booked = true;
     request.limit = PAGE_SIZE;
     do {
         struct rpc_reply *reply = command_next_page(&pages, &count);

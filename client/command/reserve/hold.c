@@ -151,7 +151,8 @@ static void explain(struct hold *hold, enum hold_cause cause, const char *result
     hold->has_explained = true;
     if (cause == HOLD_TIME_UP) {
         command_say(command, "%s: the reservation's time is up", result);
-        command_say(command, "hint: --ttl, 'flyrpc extend' and your quota set that time");
+        command_say(command,
+                    "hint: --ttl, --until, 'flyrpc extend', your quota and bookings set that time");
     } else if (cause == HOLD_DESTROYED ||
                (cause == HOLD_ENDED && hold->leases.revoked_by[0] != '\0')) {
         command_say(command, "%s: %s has destroyed the reservation%s%s", result,

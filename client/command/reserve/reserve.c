@@ -7,18 +7,23 @@
 #include "client/command/reserve/hold_timer.h"
 #include "client/command/reserve/parts.h"
 #include "client/command/reserve/reserved_text.h"
+#include "client/command/reserve/times.h"
 #include "client/command/vm/launch.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"
 #include "proto/model/workload.h"
 
-enum { KEY_LEASE = 0x400, KEY_KEEP, KEY_AND };
+enum { KEY_LEASE = 0x400, KEY_KEEP, KEY_AT, KEY_UNTIL, KEY_AND };
+
+/* They are resolved after all options, because the end counts from the start. */
+static const char *at_text;
+static const char *until_text;
 
 static const char doc[] =
     "Reserves a whole listed machine, by its name or in any region, or a share of a machine with "
     "--cores and --memory, or --device.\v"
     "--and separates requests for different machines, as in --where board --and --where tgen. "
-    "--ttl, --key and the options for waiting apply to all parts.\n\n"
+    "--ttl, --until, --key and the options for waiting apply to all parts.\n\n"
     "With a command after --, the reservation lasts while that command runs on this computer. The "
     "command gets FLY_VM, FLY_MACHINE and FLY_MACHINE_ADDRESS, and is stopped if the reservation "
     "is lost.\n\n"
@@ -32,6 +37,10 @@ static void take(int key, const char *value, void *user)
 
     if (key == KEY_AND) {
         parts_begin_next(input);
+        return;
+    }
+    if (key == KEY_AT || key == KEY_UNTIL) {
+        *(key == KEY_AT ? &at_text : &until_text) = command_plain(value);
         return;
     }
     if (key == KEY_KEEP) {
@@ -63,18 +72,25 @@ static const struct argp_option *list_options(void)
         "key",           "name",      "spread",   "binpack",   "candidates",    "count",
         "partial",       "label",     "not-with", "where",     "wait-for-room", "ttl",
         "whole-machine", "device",    "urgent"};
-    static struct argp_option options[3 + FLY_ARRAY_COUNT(shared) + 1] = {
+    static struct argp_option options[5 + FLY_ARRAY_COUNT(shared) + 1] = {
+        {"at", KEY_AT, "WHEN", 0,
+         "Book the named machine from this time on, such as 14:00, \"thu 14:00\", 2026-11-01T09:30 "
+         "or +2h",
+         0},
+        {"until", KEY_UNTIL, "WHEN", 0,
+         "End the reservation at this time, instead of after --ttl. With --at, it counts from the "
+         "start",
+         0},
         {"lease", KEY_LEASE, "TIME", 0,
          "With a command: how long the reservation outlasts its last renewal, as in an outage or "
          "after a kill (default: 1m)",
          0},
         {"keep-on-failure", KEY_KEEP, "TIME", 0,
-         "With a command: if it fails, keep its machines reserved for this time, for debugging",
-         0},
+         "With a command: if it fails, keep its machines reserved for this time, for debugging", 0},
         {"and", KEY_AND, NULL, 0,
          "Also reserve the machines that the following options describe: all parts or none", 0}};
 
-    launch_options_take(shared, FLY_ARRAY_COUNT(shared), options + 3);
+    launch_options_take(shared, FLY_ARRAY_COUNT(shared), options + 5);
     return options;
 }
 
@@ -102,6 +118,7 @@ static void complete_input(struct launch_input *input, const struct command *com
         launch_take_machine(input, command->words[0]);
     }
     parts_complete(input);
+    times_complete(input, at_text, until_text);
 }
 
 static int put_reserved(struct command *command, const struct launch_input *input,
@@ -110,7 +127,9 @@ static int put_reserved(struct command *command, const struct launch_input *inpu
     const Fly__V1__Vm *vm = launching_vm(result, 0);
 
     /* A repeated key may lead to a VM that has ended, or whose slice is down. */
-    if (command->json || result->many != NULL || vm->state != FLY__V1__VM_STATE__VM_STATE_STARTED) {
+    if (command->json || result->many != NULL ||
+        (vm->state != FLY__V1__VM_STATE__VM_STATE_STARTED &&
+         (vm->state != FLY__V1__VM_STATE__VM_STATE_BOOKED || vm->missed))) {
         return launch_put(command, input, result);
     }
     command_did(command, "VM %s was reserved", vm->id);
@@ -130,7 +149,7 @@ COMMAND_MAIN(command_reserve)
         .args_doc = "[MACHINE] [-- COMMAND [ARGUMENT...]]",
         .words_max = 1,
         .doc = doc,
-        .usual = " where and ttl wait-for-room device cores memory lease ",
+        .usual = " where and ttl at until wait-for-room device cores memory lease ",
         .options = list_options(),
         .take = take,
         .user = &input,

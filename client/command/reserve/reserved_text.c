@@ -4,6 +4,7 @@
 #include <time.h>
 
 #include "client/cli/print.h"
+#include "client/lib/moment.h"
 #include "client/lib/output/text.h"
 #include "proto/auth/token_chain.h"
 #include "proto/base/append.h"
@@ -44,6 +45,19 @@ static void put_clean(FILE *out, const char *line)
     (void)fprintf(out, "%s\n", clean);
 }
 
+static void put_booking(FILE *out, const struct command *command, const Fly__V1__Vm *vm)
+{
+    char line[RPC_TEXT_SIZE];
+    char start[MOMENT_TEXT_SIZE];
+    char end[MOMENT_TEXT_SIZE];
+
+    (void)snprintf(
+        line, sizeof line, "%.63s is booked for %.63s from %s until %s. Its id is %.16s.",
+        vm->machine, is_callers(command, vm) ? "you" : vm->subject,
+        moment_format_day(vm->starts_at_ms, start), moment_format_day(vm->ends_at_ms, end), vm->id);
+    put_clean(out, line);
+}
+
 void reserved_put(FILE *out, const struct command *command, const Fly__V1__Vm *vm)
 {
     const int64_t end_ms = vm->held ? vm->limit_at_ms : vm->ends_at_ms;
@@ -51,6 +65,10 @@ void reserved_put(FILE *out, const struct command *command, const Fly__V1__Vm *v
     char text[COMMAND_SIZE_TEXT];
     size_t size = 0;
 
+    if (vm->state == FLY__V1__VM_STATE__VM_STATE_BOOKED) {
+        put_booking(out, command, vm);
+        return;
+    }
     fly_text_append(line, sizeof line, &size, "%s%.63s", vm->whole_machine ? "" : "A share of ",
                     vm->machine);
     if (vm->machine_address[0] != '\0') {

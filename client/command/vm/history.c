@@ -25,6 +25,7 @@
 #include "proto/events/cursors.h"
 #include "proto/model/cordon_note.h"
 #include "proto/model/devices.h"
+#include "proto/model/holding_end.h"
 
 enum { KEY_REGION = 1, KEY_TYPE, KEY_BY, KEY_SINCE, KEY_MACHINE, KEY_OWNER, KEY_LIMIT = 'n' };
 enum { TYPES_MAX = 16, PAGE_SIZE = 500, LIMIT_DEFAULT = 50, LIMIT_MAX = 1000000 };
@@ -244,6 +245,11 @@ static void add_reservation_note(struct history *h, const Fly__V1__Event *event)
     fly_text_append(note, sizeof note, &size, "  reservation of %s", event->owner);
     if (event->devices[0] != '\0') {
         fly_text_append(note, sizeof note, &size, " with %s", event->devices);
+    }
+    if (event->starts_at_ms != 0 && event->started_at_ms == 0) {
+        char period[HOLDING_TEXT_SIZE];
+        fly_text_append(note, sizeof note, &size, " %s",
+                        holding_period(event->starts_at_ms, event->ends_at_ms, period));
     }
     if (event->waited_ms >= 1000) {
         fly_duration_format(event->waited_ms / 1000, text);

@@ -63,6 +63,16 @@ static void put_labels(const char *option, const char *labels)
     }
 }
 
+static void put_time(const char *option, int64_t ms)
+{
+    char text[FLY_TIME_TEXT_SIZE];
+
+    if (ms != 0) {
+        fly_time_format(ms, text);
+        (void)fprintf(stderr, "%s%s", option, text);
+    }
+}
+
 static void put_size(const struct launch_input *input)
 {
     char cores[CORES_TEXT_SIZE];
@@ -128,6 +138,8 @@ static void put_again(const struct command *command, const struct launch_input *
         put_part(&input->more[i]);
     }
     (void)fputs(input->urgent ? " --urgent" : "", stderr);
+    put_time(" --at ", input->starts_ms);
+    put_time(" --until ", input->ends_ms);
     program_put_options(&input->program);
     (void)fputs(input->wait ? " --wait" : "", stderr);
     if (input->wait_for_room_ms > 0) {
@@ -279,7 +291,7 @@ static int put_not_done(struct command *command, const struct launch_input *inpu
                        "the default unit is GB: did you mean %sMB?", input->memory);
     }
     if (failure_cause(failure) == CAUSE(MACHINES_IN_USE) ||
-        failure_cause(failure) == CAUSE(EARLIER_WAITERS)) {
+        (failure_cause(failure) == CAUSE(EARLIER_WAITERS) && input->starts_ms == 0)) {
         launch_advise_line(input, failure);
     }
     if (failure->refusal != NULL) {

@@ -5,6 +5,7 @@
 
 #include "client/cli/absent_peer.h"
 #include "client/cli/arguments.h"
+#include "client/cli/booking_list.h"
 #include "client/cli/command.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
@@ -22,6 +23,7 @@ enum {
     KEY_SUBJECT,
     KEY_LABEL,
     KEY_WAITING,
+    KEY_BOOKED,
     PAGE_SIZE = 1000,
     PAGES_MAX = 1000,
 };
@@ -34,6 +36,8 @@ static const struct argp_option options[] = {
     {"label", KEY_LABEL, "WORD", 0, "Filter by label", 0},
     {"state", KEY_STATE, "STATE", 0,
      "Filter by state: creating, started, stopping, stopped, destroyed, failed", 0},
+    {"booked", KEY_BOOKED, NULL, 0,
+     "List the bookings that have not started instead, by their starts", 0},
     {"waiting", KEY_WAITING, NULL, 0,
      "List the launches that wait for room instead, in their order", 0},
     {0},
@@ -47,6 +51,7 @@ struct input {
     const char *label;
     uint32_t state;
     bool waiting;
+    bool booked;
 };
 
 static void take(int key, const char *value, void *user)
@@ -60,8 +65,8 @@ static void take(int key, const char *value, void *user)
                              : &input->subject) = command_plain(value);
         return;
     }
-    if (key == KEY_WAITING) {
-        input->waiting = true;
+    if (key == KEY_WAITING || key == KEY_BOOKED) {
+        *(key == KEY_WAITING ? &input->waiting : &input->booked) = true;
         return;
     }
     if (key == KEY_STATE) {
@@ -135,7 +140,7 @@ static int fetch(struct command *command, const struct input *input, struct show
     return EXIT_DONE;
 }
 
-static void put_table(const struct shown *shown)
+static void put_table(const struct shown *shown, bool of_bookings)
 {
     const Fly__V1__Vm **vms = calloc(shown->page_count * PAGE_SIZE, sizeof(const Fly__V1__Vm *));
     size_t count = 0;
@@ -147,7 +152,7 @@ static void put_table(const struct shown *shown)
             vms[count++] = page->vms[k];
         }
     }
-    table_finish(vm_table(vms, count), stdout);
+    table_finish(of_bookings ? booking_table(vms, count) : vm_table(vms, count), stdout);
     free(vms);
 }
 
@@ -171,7 +176,8 @@ COMMAND_MAIN(command_list)
     struct input input = {.machine = "", .name = "", .subject = "", .label = ""};
     const struct command_spec spec = {
         .name = "flyrpc list",
-        .doc = "Lists the VMs that match all filters. Destroyed VMs are hidden by default.\v"
+        .doc = "Lists the VMs that match all filters. Destroyed VMs and bookings are hidden by "
+               "default.\v"
                "If a slice does not answer, lists the VMs of the other slices and exits 75.",
         .options = options,
         .take = take,
@@ -181,6 +187,10 @@ COMMAND_MAIN(command_list)
     struct command command;
 
     command_begin(&command, &spec, argc, argv);
+    if (input.booked && (input.waiting || input.state != 0)) {
+        command_usage("--booked takes neither --waiting nor --state");
+    }
+    input.state = input.booked ? FLY__V1__VM_STATE__VM_STATE_BOOKED : input.state;
     if (input.waiting && (input.machine[0] != '\0' || input.state != 0)) {
         command_usage("--waiting takes neither --machine nor --state: a waiter has no VM yet");
     }
@@ -190,7 +200,8 @@ COMMAND_MAIN(command_list)
     }
     int code = fetch(&command, &input, &shown);
     if (code == EXIT_DONE) {
-        command.json ? put_json(&shown) : put_table(&shown);
+        command.json ? put_json(&shown)
+                     : put_table(&shown, input.state == FLY__V1__VM_STATE__VM_STATE_BOOKED);
     }
     command_free_pages(shown.pages, shown.page_count);
     for (size_t i = 0; code != EXIT_ERROR && i < shown.missing_count; i++) {

@@ -19,6 +19,7 @@
 #include "proto/base/append.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/model/booking.h"
 #include "proto/model/care_wire.h"
 #include "proto/model/placing.h"
 
@@ -202,6 +203,8 @@ static struct launch_input input;
 
 static void take_spec(struct ask *ask)
 {
+    const uint32_t ttl_s = input.program.workload.ttl_s;
+
     if (input.not_with[0] != '\0') {
         command_usage(
             "--not-with cannot be previewed: only a launch checks the labels of other VMs");
@@ -218,6 +221,7 @@ static void take_spec(struct ask *ask)
         .arch = input.arch,
         .packing = input.packing,
         .whole = input.whole_machine,
+        .until_ms = ttl_s != 0 ? fly_clock_wall_ms() + booking_ms(ttl_s) : 0,
     };
     FLY_CHECK(devices_parse(input.devices, &ask->spec.devices, &(struct fly_error){0}) == FLY_OK);
 }
@@ -376,6 +380,7 @@ static const Fly__V1__Vm *ask_vm(struct ask *ask, struct rpc_reply *reply, int *
     ask->spec = (struct placing_spec){.cores = vm->cores,
                                       .memory_bytes = vm->memory_bytes,
                                       .reservation = RESERVATION_OF(vm),
+                                      .until_ms = vm->ends_at_ms,
                                       .runs = vm->want != FLY__V1__VM_WANT__VM_WANT_NONE};
     return vm;
 }

@@ -12,6 +12,7 @@
 #include "client/apps/app_service.h"
 #include "client/apps/app_word.h"
 #include "client/apps/trash/written.h"
+#include "client/cli/booking_list.h"
 #include "client/cli/command.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/node_command.h"
@@ -324,6 +325,7 @@ static int run(struct command *command, const struct command_about *about, bool 
         if (is_status && code == EXIT_DONE && !command->json) {
             put_app_address(command, told);
             command_put_volumes(command, told);
+            booking_put_delay(command, told);
         }
     }
     rpc_reply_fini(&reply);

@@ -26,9 +26,10 @@ const char *holding_text(const Fly__V1__Vm *vm, char out[static HOLDING_TEXT_SIZ
         return out;
     }
     fly_text_append(out, HOLDING_TEXT_SIZE, &used, "%s's %s %s (%s) on %s", vm->subject,
-                    vm->reserved    ? "reservation"
-                    : is_allocation ? "allocation"
-                                    : "VM",
+                    vm->state == FLY__V1__VM_STATE__VM_STATE_BOOKED ? "booking"
+                    : vm->reserved                                  ? "reservation"
+                    : is_allocation                                 ? "allocation"
+                                                                    : "VM",
                     vm->name, vm->id, vm->machine);
     if (is_allocation && vm->state != FLY__V1__VM_STATE__VM_STATE_DESTROYED) {
         fly_text_append(out, HOLDING_TEXT_SIZE, &used, ", %s", holding_until(vm, until));

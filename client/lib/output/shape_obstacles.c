@@ -7,23 +7,29 @@
 
 static json_t *shape_holder(const Fly__V1__Holder *h)
 {
-    return json_pack("{s:o,s:o,s:o,s:o,s:b,s:o*}", "id", shape_text(h->vm), "name",
+    return json_pack("{s:o,s:o,s:o,s:o,s:b,s:o*,s:o*}", "id", shape_text(h->vm), "name",
                      shape_text(h->name), "subject", shape_text(h->subject), "ends_at",
                      shape_time_or_null(h->ends_at_ms), "held", h->held, "devices",
-                     shape_device_numbers(h->devices));
+                     shape_device_numbers(h->devices), "starts_at",
+                     h->starts_at_ms != 0 ? shape_time_or_null(h->starts_at_ms) : NULL);
 }
 
 static json_t *shape_obstacle(const Fly__V1__Obstacle *o)
 {
     json_t *holders = json_array();
+    json_t *bookings = o->n_bookings > 0 ? json_array() : NULL;
 
     for (size_t i = 0; i < o->n_holders; i++) {
         (void)json_array_append_new(holders, shape_holder(o->holders[i]));
     }
-    return json_pack("{s:o,s:o,s:o,s:o,s:o,s:b,s:o*}", "machine", shape_text(o->machine), "state",
-                     shape_text(o->state), "cordoned_by", shape_text_or_null(o->cordoned_by),
-                     "cordon_reason", shape_text_or_null(o->cordon_reason), "holders", holders,
-                     "holders_incomplete", o->holders_incomplete, "care", shape_care(o->care));
+    for (size_t i = 0; i < o->n_bookings; i++) {
+        (void)json_array_append_new(bookings, shape_holder(o->bookings[i]));
+    }
+    return json_pack("{s:o,s:o,s:o,s:o,s:o,s:b,s:o*,s:o*}", "machine", shape_text(o->machine),
+                     "state", shape_text_or_null(o->state), "cordoned_by",
+                     shape_text_or_null(o->cordoned_by), "cordon_reason",
+                     shape_text_or_null(o->cordon_reason), "holders", holders, "holders_incomplete",
+                     o->holders_incomplete, "care", shape_care(o->care), "bookings", bookings);
 }
 
 void shape_add_obstacles(json_t *error, const Fly__V1__Refusal *refusal)

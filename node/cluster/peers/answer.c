@@ -7,6 +7,7 @@
 
 #include "proto/base/check.h"
 #include "proto/base/id.h"
+#include "proto/model/booking.h"
 #include "proto/model/cause.h"
 #include "proto/wire/trace.h"
 
@@ -75,6 +76,8 @@ void vm_message_fill(struct vm_message *m, const struct vm *vm)
         m->pb.reserved = true;
         m->pb.held = vm->held;
         m->pb.fixed_end = vm->fixed_end;
+        m->pb.starts_at_ms = booking_ms(vm->starts_s);
+        m->pb.missed = vm->missed;
         m->pb.limit_at_ms = vm->limit_ms;
         (void)devices_format_numbers(&vm->devices, m->devices);
         m->pb.devices = m->devices;
@@ -159,6 +162,8 @@ void event_message_fill(struct event_message_pb *m, const struct event *event)
     m->pb.machine_care = care_message_fill(&m->care, &m->event.care);
     m->pb.care_change = (Fly__V1__CareChange)event->care_change;
     m->pb.owner = m->event.owner;
+    m->pb.starts_at_ms = booking_ms(event->starts_s);
+    m->pb.machine_booked_at_ms = booking_ms(event->machine_booked_s);
     m->pb.end_cause = (Fly__V1__EndCause)event->end_cause;
     if (event->tenure.reserved) {
         (void)devices_format_numbers(&event->tenure.devices, m->held_devices);

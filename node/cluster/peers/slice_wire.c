@@ -55,6 +55,8 @@ static void terms_fill(struct slice_call_message *m, const struct owner_call *ca
     m->pb.fixed_end = call->terms.fixed_end;
     m->pb.lease_s = call->terms.lease_s;
     m->pb.waited_ms = call->terms.waited_ms;
+    m->pb.starts_s = call->terms.starts_s;
+    m->pb.until_s = call->terms.until_s;
     if (devices_given(&call->terms.devices)) {
         (void)devices_format(&call->terms.devices, m->devices);
         m->pb.devices = m->devices;
@@ -152,6 +154,8 @@ static bool terms_read(const Fly__V1__SliceCallRequest *pb, struct owner_call *c
     c->terms.fixed_end = pb->fixed_end;
     c->terms.lease_s = pb->lease_s;
     c->terms.waited_ms = pb->waited_ms;
+    c->terms.starts_s = pb->starts_s;
+    c->terms.until_s = pb->until_s;
     c->largest =
         (struct size_limit){.millicores = pb->max_millicores, .memory_bytes = pb->max_memory_bytes};
     c->max_ttl_s = pb->max_ttl_s;
@@ -159,7 +163,9 @@ static bool terms_read(const Fly__V1__SliceCallRequest *pb, struct owner_call *c
     c->note = pb->reason;
     c->keeps_later = pb->keeps_later;
     c->addition = pb->addition;
-    return pb->lease_s <= FLY_LEASE_MAX_S && note_ok(pb->reason) &&
+    const bool is_dated = pb->starts_s < pb->until_s && pb->reserved && pb->ttl_s != 0;
+    return (is_dated || (pb->starts_s | pb->until_s) == 0) && pb->lease_s <= FLY_LEASE_MAX_S &&
+           note_ok(pb->reason) &&
            devices_add_text(&c->terms.devices, pb->devices, &error) == FLY_OK &&
            device_counts_read(&c->largest.devices, pb->max_devices, &error) == FLY_OK &&
            (pb->by[0] == '\0' || fly_name_ok(pb->by)) &&
@@ -259,7 +265,7 @@ void slice_answer_fill(struct slice_answer_message *m, const struct owner_answer
         hold_fill(&m->hold, &answer->hold);
         m->pb.hold = &m->hold;
     }
-    if (answer->code == OWNER_VM) {
+    if (answer->code == OWNER_VM || (answer->code == OWNER_REFUSED && answer->vm.id != 0)) {
         vm_message_fill(&m->vm, &answer->vm);
         m->pb.vm = &m->vm.pb;
     }
@@ -288,6 +294,7 @@ static bool run_read(const Fly__V1__Vm *pb, struct vm *vm)
 {
     if (pb->workload.len == 0) {
         return pb->state == FLY__V1__VM_STATE__VM_STATE_STARTED ||
+               pb->state == FLY__V1__VM_STATE__VM_STATE_BOOKED ||
                pb->state == FLY__V1__VM_STATE__VM_STATE_DESTROYED;
     }
     vm->want = (enum vm_want)pb->want;
@@ -318,6 +325,8 @@ enum fly_status vm_read(const Fly__V1__Vm *pb, struct vm *out, struct fly_error 
                     .whole = pb->whole_machine,
                     .reserved = pb->reserved,
                     .fixed_end = pb->fixed_end,
+                    .starts_s = (uint32_t)(pb->starts_at_ms / 1000),
+                    .missed = pb->missed,
                     .held = pb->held,
                     .limit_ms = pb->limit_at_ms,
                     .created_ms = pb->created_at_ms,
@@ -402,7 +411,7 @@ enum fly_status slice_answer_read(const Fly__V1__SliceCallReply *pb, enum owner_
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
                              "the slice owner's response is incomplete");
     }
-    if (a.code == OWNER_VM) {
+    if (a.code == OWNER_VM || (a.code == OWNER_REFUSED && pb->vm != NULL)) {
         status = vm_read(pb->vm, &a.vm, error);
     }
     if (pb->room != NULL) {

@@ -423,6 +423,7 @@ static void put_machines(struct streams *s, struct stream *st, const Fly__V1__Ma
                                           .memory_free_bytes = m->memory_free_bytes,
                                           .cordoned = m->cordoned,
                                           .lease_s = m->lease_s,
+                                          .booked_s = m->booked_s,
                                           .labels = m->labels,
                                           .address = m->address};
         if (!care_message_read(m->care, m->clean_s, &care) ||

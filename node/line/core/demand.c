@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "proto/base/fnv.h"
+#include "proto/model/booking.h"
 #include "proto/model/devices.h"
 #include "proto/model/machine.h"
 #include "proto/model/machine_labels.h"
@@ -106,6 +107,18 @@ bool demand_suits(const struct line_demand *d, const struct line_machine *m)
            (!d->spec.whole || size_limit_allows(&d->largest, m->machine.cores,
                                                 m->machine.memory_bytes, &m->machine.devices)) &&
            where_matches(d->where, m->machine.labels, m->machine.name);
+}
+
+int64_t demand_last_start_ms(const struct line_demand *d, const struct line_machine *m)
+{
+    const struct machine_care *care = m->machine.care;
+    const int64_t boundary_ms =
+        booking_boundary_ms(m->machine.booked_s, care != NULL ? care->clean_s : 0);
+
+    if (boundary_ms == STAY_ENDLESS || d->until_s != 0) {
+        return booking_ms(d->until_s) <= boundary_ms ? INT64_MAX : INT64_MIN;
+    }
+    return d->stay_s != 0 ? boundary_ms - booking_ms(d->stay_s) : INT64_MIN;
 }
 
 struct line_share demand_share(const struct line_demand *d)

@@ -43,8 +43,10 @@ struct line_demand {
     char candidates[REGION_LIST_MAX][FLY_NAME_SIZE];
     uint32_t region_count;
     uint32_t candidate_count;
-    uint32_t count; /* of VMs; at least 1 */
-    uint32_t ttl_s; /* of a reservation, which may pass waiters with it; 0: it has no end */
+    uint32_t count;   /* of VMs; at least 1 */
+    uint32_t ttl_s;   /* of a reservation, which may pass waiters with it; 0: it has no end */
+    uint32_t stay_s;  /* for which it needs a booked machine (stay_seconds) */
+    uint32_t until_s; /* wall; not 0: it needs the machine until then instead */
     struct size_limit largest; /* of the whole machines that its user's quota could ever allow */
     bool any_region;
     bool partial;
@@ -69,6 +71,9 @@ void line_machine_keep(struct line_machine *m, line_stays *stays, const void *us
 /* Whether the machine is in a wanted region, and has the wanted name and labels, and the quota
  * allows it. */
 bool demand_suits(const struct line_demand *d, const struct line_machine *m);
+/* The last wall time at which its VM could begin there, and end before the machine's next booking.
+ * INT64_MAX: any time. */
+int64_t demand_last_start_ms(const struct line_demand *d, const struct line_machine *m);
 struct line_share demand_share(const struct line_demand *d);
 /* How many of the VMs a suitable machine would take if it were open, and nothing but VMs used it.
  */

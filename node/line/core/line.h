@@ -11,6 +11,8 @@
  *     claims only the machines without room. The line does not know every rule of a launch.
  *   - If it waits for its user's quota, it claims nothing.
  *
+ * A place does not want a machine whose next booking would begin before its VM ends.
+ *
  * passing.h has the two ways in which a later place may use a claimed machine. Urgent places come
  * before all others.
  *
@@ -60,6 +62,7 @@ struct line_view {
     /* Never 0. It changes whenever anything but the free capacity of the machines does. */
     uint64_t layout;
     int64_t clock_ms; /* the wall clock less the boot clock */
+    int64_t wall_ms;  /* when it was made */
     bool fixes_ends;  /* the owners can store a fixed end */
     /* For the line's own use: LINE_SETS sets, and a time for each machine. */
     uint64_t *sets;
@@ -83,6 +86,7 @@ struct line_place {
     bool urgent;
     bool nested; /* its job keeps other VMs until it is served */
     bool at_quota;
+    int64_t waits_until_ms; /* wall: when a detached waiter gives up; 0: it is not detached */
     struct line_plan *plan; /* filled with the turn of several parts; may be NULL */
     uint64_t *wanted;       /* a set for the view's machines, which the line fills */
 
@@ -98,7 +102,8 @@ struct line_place {
 
     /* Private. Times are on the boot clock, and LINE_NEVER if they do not apply. */
     struct fly_list link;
-    uint64_t layout; /* for which `wanted` was filled */
+    uint64_t layout;         /* for which `wanted` was filled */
+    int64_t wanted_until_ms; /* wall: a booking then comes too close for one of those machines */
     uint64_t user;
     bool can_fit;                /* on the open machines, if they were empty */
     size_t first_word, end_word; /* `wanted` is empty outside this range */
@@ -198,6 +203,9 @@ void line_use_turn(const struct line *l, const struct line_view *view, struct li
  * would overtake nobody. Returns whether that may change in a moment, because the line is opening,
  * or an earlier place is launching. */
 bool line_look(struct line *l, const struct line_view *view, struct line_place *p, int64_t now_ms);
+/* How many waiters a booking of the demand's machine would pass, if it starts at this time. */
+uint32_t line_passed_by_booking(const struct line *l, const struct line_view *view,
+                                const struct line_demand *booking, int64_t starts_ms);
 /* The number of a part that would not fit on empty machines, counted from 1; 0: there is none. */
 uint32_t line_impossible_part(const struct line_view *view, const struct line_place *p);
 /* The index of the place's first wanted machine from `from` on; SIZE_MAX: there is none. */

@@ -10,6 +10,7 @@
 #include "node/line/core/room.h"
 #include "node/line/core/sets.h"
 #include "proto/base/fnv.h"
+#include "proto/model/booking.h"
 
 size_t line_next_wanted(const struct line_place *p, size_t from)
 {
@@ -18,16 +19,22 @@ size_t line_next_wanted(const struct line_place *p, size_t from)
 
 /* --- what a place wants --- */
 
+static bool knows_wanted(const struct line_view *view, const struct line_place *p)
+{
+    return p->layout == view->layout && view->wall_ms <= p->wanted_until_ms;
+}
+
 /* Most waiters want the same as another one, whose set saves a pass over all machines. */
 static bool copy_wanted(const struct line *l, const struct line_view *view, struct line_place *p)
 {
     for (const struct line_place *q = line_next(l, NULL); q != NULL; q = line_next(l, q)) {
-        if (q->layout == view->layout && q->ticket.demand == p->ticket.demand &&
+        if (knows_wanted(view, q) && q->ticket.demand == p->ticket.demand &&
             q->more_count + p->more_count == 0 &&
             memcmp((const uint8_t *)&q->demand, (const uint8_t *)&p->demand, sizeof p->demand) ==
                 0) {
             memcpy(p->wanted, q->wanted, line_set_words(view->count) * sizeof *p->wanted);
             p->wanted_count = q->wanted_count;
+            p->wanted_until_ms = q->wanted_until_ms;
             p->capacity = q->capacity;
             p->can_ever_fit = q->can_ever_fit;
             p->can_fit = q->can_fit;
@@ -69,33 +76,37 @@ uint32_t line_impossible_part(const struct line_view *view, const struct line_pl
 
 static void find_wanted(const struct line_view *view, struct line_place *p)
 {
-    uint64_t in_closed_regions = 0;
+    uint64_t later = 0; /* in closed regions, and after bookings */
 
     memset(p->wanted, 0, line_set_words(view->count) * sizeof *p->wanted);
     p->wanted_count = 0;
+    p->wanted_until_ms = INT64_MAX;
     p->capacity = 0;
     p->first_word = p->end_word = 0;
     for (size_t i = 0; i < view->count; i++) {
         const uint64_t capacity = capacity_of(p, &view->machines[i]);
-        if (capacity > 0) {
+        const int64_t last_ms = demand_last_start_ms(&p->demand, &view->machines[i]);
+        if (capacity > 0 && last_ms < view->wall_ms) {
+            later += capacity;
+        } else if (capacity > 0) {
             set_add(p->wanted, i);
+            p->wanted_until_ms = last_ms < p->wanted_until_ms ? last_ms : p->wanted_until_ms;
             p->first_word = p->wanted_count++ == 0 ? i / 64 : p->first_word;
             p->end_word = i / 64 + 1;
             p->capacity += capacity;
         } else if (!view->machines[i].region_open) {
-            in_closed_regions += capacity_in_open_region(p, view->machines[i]);
+            later += capacity_in_open_region(p, view->machines[i]);
         }
     }
-    p->capacity += in_closed_regions;
+    p->capacity += later;
     p->can_fit = room_lacks(view, p, &(struct outlook){.stays = nothing_stays}) == 0;
-    p->can_ever_fit = p->more_count == 0
-                          ? p->capacity >= demand_needs(&p->demand)
-                          : in_closed_regions > 0 || line_impossible_part(view, p) == 0;
+    p->can_ever_fit = p->more_count == 0 ? p->capacity >= demand_needs(&p->demand)
+                                         : later > 0 || line_impossible_part(view, p) == 0;
 }
 
 static void update_wanted(const struct line *l, const struct line_view *view, struct line_place *p)
 {
-    if (p->layout != view->layout && !copy_wanted(l, view, p)) {
+    if (!knows_wanted(view, p) && !copy_wanted(l, view, p)) {
         find_wanted(view, p);
     }
     p->layout = view->layout;
@@ -308,6 +319,23 @@ uint32_t line_position(const struct line *l, const struct line_place *p)
         position += !q->at_quota && compete(q, p);
     }
     return position;
+}
+
+uint32_t line_passed_by_booking(const struct line *l, const struct line_view *view,
+                                const struct line_demand *booking, int64_t starts_ms)
+{
+    const bool is_soon = starts_ms < view->wall_ms + booking_ms(BOOKING_NOTICE_S);
+    uint32_t count = 0;
+
+    for (size_t i = 0; i < view->count; i++) {
+        const bool is_booked = demand_suits(booking, &view->machines[i]);
+        for (const struct line_place *q = is_booked ? line_next(l, NULL) : NULL; q != NULL;
+             q = line_next(l, q)) {
+            count +=
+                !q->at_quota && set_has(q->wanted, i) && (is_soon || starts_ms < q->waits_until_ms);
+        }
+    }
+    return count;
 }
 
 void line_use_turn(const struct line *l, const struct line_view *view, struct line_place *p)

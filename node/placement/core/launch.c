@@ -511,7 +511,7 @@ void launch_digest(const struct launch_spec *spec, struct fly_digest *out)
 
     (void)fly_copy_string(where, sizeof where, spec->asked);
     where_add(where, "/", spec->arch);
-    where_add_number(where, "+", spec->ttl_s);
+    where_add_number(where, "+", spec->terms.until_s != 0 ? spec->terms.until_s : spec->ttl_s);
     where_add_number(where, "*", spec->together);
     where_add(where, "#", spec->labels);
     where_add_number(where, "%", spec->reservation.millicores);
@@ -522,6 +522,11 @@ void launch_digest(const struct launch_spec *spec, struct fly_digest *out)
     }
     if (vm_terms_given(&spec->terms)) {
         digest_terms(spec, out);
+    }
+    if (spec->terms.until_s != 0) {
+        char text[16];
+        (void)snprintf(text, sizeof text, "@%u", spec->terms.starts_s);
+        digest_more(spec, text, out);
     }
     if (spec->parts_hash != 0) {
         char text[24];

@@ -282,6 +282,17 @@ static struct slice *slice_of_log(struct catalog *c, uint32_t tag, uint64_t inca
     return s;
 }
 
+static void set_booked(struct catalog *c, struct machine *m, uint32_t booked_s)
+{
+    c->booked_count += (uint32_t)(booked_s != 0) - (m->booked_s != 0);
+    m->booked_s = booked_s;
+}
+
+bool catalog_has_bookings(const struct catalog *c)
+{
+    return c->booked_count > 0;
+}
+
 /* An event of a machine that is there and whose seq is right. */
 static void fold(struct catalog *c, struct machine *m, const struct event *e)
 {
@@ -313,7 +324,8 @@ static void fold(struct catalog *c, struct machine *m, const struct event *e)
     m->memory_free_bytes = e->machine_memory_free_bytes;
     catalog_equip(c, m, &e->machine_devices);
     catalog_set_care(c, m, &e->care);
-    m->used = e->vm != 0 ? ++c->uses : m->used;
+    set_booked(c, m, e->machine_booked_s);
+    m->used = e->type == EVENT_VM_STARTED || e->type == EVENT_VM_DESTROYED ? ++c->uses : m->used;
     catalog_count(c, m, true);
 }
 
@@ -321,7 +333,7 @@ static bool of_machine(const struct event *e)
 {
     return e->slice != 0 && e->machine[0] != '\0' && e->type >= EVENT_MACHINE_ADDED &&
            (e->type <= EVENT_MACHINE_UNCORDONED || e->type == EVENT_MACHINE_CHANGED ||
-            e->lease_s != 0);
+            e->type == EVENT_VM_BOOKED || e->type == EVENT_VM_UNBOOKED || e->lease_s != 0);
 }
 
 enum fly_status catalog_apply(struct catalog *c, const struct event *e)
@@ -387,6 +399,7 @@ enum fly_status catalog_snapshot_put(struct catalog *c, uint32_t slice,
     catalog_describe(c, m, from->labels, from->address);
     catalog_equip(c, m, &from->devices);
     catalog_set_care(c, m, from->care);
+    set_booked(c, m, from->booked_s);
     catalog_count(c, m, true);
     return FLY_OK;
 }

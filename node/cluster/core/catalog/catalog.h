@@ -92,7 +92,7 @@ struct catalog_machine {
     uint32_t extra_millicores_free;
     uint64_t memory_bytes;
     uint64_t memory_free_bytes;
-    uint32_t lease_s; /* the longest lease of its held VMs; 0: it has none */
+    uint32_t lease_s;  /* the longest lease of its held VMs; 0: it has none */
     uint32_t booked_s; /* wall: the start of its next booking; 0: it has none */
     bool cordoned;
     bool withheld; /* as catalog_withhold has set it; a snapshot does not */
@@ -112,7 +112,7 @@ struct catalog_wish {
     enum vm_packing packing;
     uint32_t home;                /* the slice that wins among equals; 0: chance decides */
     const struct vm_terms *terms; /* may be NULL */
-    int64_t until_ms; /* wall: it needs the machine no longer; 0: it has no end */
+    int64_t until_ms;             /* wall: it needs the machine no longer; 0: it has no end */
     /* For a reservation: the name of the slice's host, or NULL. */
     const char *(*host_of)(const void *user, uint32_t slice);
     const void *user;
@@ -203,6 +203,7 @@ uint32_t catalog_held_next(const struct catalog *c, uint64_t *cursor, struct cat
 /* The machines that are cleaning or down, in the order in which they became so; *cursor starts at
  * 0. Returns the machine's slice, or 0 at the end. The catalog must not change meanwhile. */
 uint32_t catalog_care_next(const struct catalog *c, uint32_t *cursor, struct catalog_machine *out);
+bool catalog_has_bookings(const struct catalog *c);
 /* Moves on whenever a cleaning may have begun to wait for a claim. */
 uint64_t catalog_cleanings_version(const struct catalog *c);
 /* Slices, at most `max`, that have a machine of this name. */

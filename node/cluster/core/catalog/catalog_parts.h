@@ -26,6 +26,7 @@ struct machine {
     uint64_t memory_bytes;
     uint64_t memory_free_bytes;
     uint32_t lease_s;
+    uint32_t booked_s;
     bool cordoned;
     bool withheld;
     bool has_devices;
@@ -103,6 +104,7 @@ struct catalog {
     struct devices *devices;                     /* likewise */
     struct listed_care *cares;                   /* by machine + 1; the first heads the list */
     uint64_t cleanings_version;
+    uint32_t booked_count; /* machines */
     uint64_t uses;
     struct catalog_order *order;
     struct rooms_search *search;
@@ -148,8 +150,10 @@ void catalog_doubt_lease(const struct catalog *c, const struct machine *m);
 void catalog_region_refresh(struct catalog *c, uint32_t region);
 /* Brings the tree up to date. */
 void catalog_sort(const struct catalog *c);
-/* A place in `rooms`. A shard's closed machines, cordoned or withheld, are a region apart. */
-struct room catalog_room(const struct catalog *c, const struct shard *shard, bool closed,
+/* Each is a region apart in `rooms`. A closed machine is cordoned or withheld. */
+enum catalog_group { GROUP_OPEN, GROUP_CLOSED, GROUP_BOOKED, GROUP_COUNT };
+/* A place in `rooms`. */
+struct room catalog_room(const struct catalog *c, const struct shard *shard, enum catalog_group of,
                          uint64_t millicores, uint64_t memory_bytes);
 struct machine *catalog_machine_find(const struct catalog *c, uint32_t tag, const char *name);
 /* The same, added without cores or memory when it is not there, or is in another region. NULL: a

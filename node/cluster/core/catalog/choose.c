@@ -6,6 +6,7 @@
 #include "node/cluster/core/catalog/catalog.h"
 #include "node/cluster/core/catalog/catalog_parts.h"
 #include "proto/base/check.h"
+#include "proto/model/booking.h"
 #include "proto/model/machine_filter.h"
 #include "proto/model/preference.h"
 
@@ -191,7 +192,7 @@ bool catalog_region_open(const struct catalog_region *region)
 /* The open machine with the most free cores, and then memory; NULL: there is none. */
 static const struct machine *shard_best(const struct catalog *c, const struct shard *shard)
 {
-    const struct room open = catalog_room(c, shard, false, 0, 0);
+    const struct room open = catalog_room(c, shard, GROUP_OPEN, 0, 0);
 
     catalog_sort(c);
     const uint32_t best = rooms_last(&c->order->rooms, &open);
@@ -203,13 +204,13 @@ static bool shard_fits(const struct catalog *c, const struct shard *shard, uint3
                        uint64_t memory_bytes)
 {
     const struct room wanted =
-        catalog_room(c, shard, false, (uint64_t)cores * MILLICORES, memory_bytes);
+        catalog_room(c, shard, GROUP_OPEN, (uint64_t)cores * MILLICORES, memory_bytes);
     const uint32_t last = rooms_last(&c->order->rooms, &wanted);
     const struct machine *best = last != CATALOG_NONE ? &c->machines[last] : NULL;
 
     /* Any machine with room settles the question, and the formerly best one usually has some. */
-    if (best != NULL && !best->cordoned && !best->withheld && best->cores_free >= cores &&
-        best->memory_free_bytes >= memory_bytes) {
+    if (best != NULL && !best->cordoned && !best->withheld && best->booked_s == 0 &&
+        best->cores_free >= cores && best->memory_free_bytes >= memory_bytes) {
         return true;
     }
     best = shard_best(c, shard);
@@ -465,6 +466,33 @@ static uint64_t reservation_merit(const struct catalog *c, const struct machine 
     return catalog_machine_merit(c, m, order) << AGE_BITS | age;
 }
 
+struct gap {
+    const struct catalog *catalog;
+    int64_t until_ms;
+};
+
+static bool lasts_long_enough(const void *user, uint32_t machine)
+{
+    const struct gap *gap = user;
+    const struct machine *m = &gap->catalog->machines[machine];
+
+    return gap->until_ms <=
+           booking_boundary_ms(m->booked_s, catalog_care(gap->catalog, m)->clean_s);
+}
+
+/* Whether a booked machine takes the VM before its booking. */
+static bool has_gap(const struct catalog *c, const struct shard *shard,
+                    const struct catalog_wish *wish, struct rooms_query q)
+{
+    const struct gap gap = {c, wish->until_ms};
+    uint32_t best = 0;
+
+    q.wanted = catalog_room(c, shard, GROUP_BOOKED, q.wanted.cores, q.wanted.memory_bytes);
+    q.accepts = lasts_long_enough;
+    q.user = &gap;
+    return rooms_rank(c->search, &q, &best, 1) > 0;
+}
+
 /* *merit is higher for a shard whose best matching machine suits the packing better. */
 static enum catalog_match shard_match(const struct catalog *c, const struct shard *shard,
                                       const struct catalog_wish *wish, uint64_t *merit)
@@ -475,8 +503,8 @@ static enum catalog_match shard_match(const struct catalog *c, const struct shar
     const uint32_t barred = host != NULL ? (uint32_t)(host - c->machines) : CATALOG_NONE;
     char filter[ROOMS_FILTER_SIZE];
     struct rooms_query q = {
-        .wanted =
-            catalog_room(c, shard, false, (uint64_t)wish->cores * MILLICORES, wish->memory_bytes),
+        .wanted = catalog_room(c, shard, GROUP_OPEN, (uint64_t)wish->cores * MILLICORES,
+                               wish->memory_bytes),
         .filter = machine_filter_format(wish->where, wish->terms, filter),
         .least = packing_takes_least(wish->packing, wish->terms != NULL && wish->terms->whole),
         .order = order,
@@ -496,14 +524,17 @@ static enum catalog_match shard_match(const struct catalog *c, const struct shar
         }
         return CATALOG_MATCH_FITS;
     }
+    if (placeable && wish->until_ms != 0 && has_gap(c, shard, wish, q)) {
+        return CATALOG_MATCH_FITS;
+    }
     q.accepts = barred_host(c, shard, wish) != NULL ? is_other_machine : NULL;
     if (placeable && host != NULL && q.accepts == NULL && rooms_rank(c->search, &q, &best, 1) > 0) {
         return CATALOG_MATCH_FITS; /* a share gets a host only for want of other machines */
     }
     q.order = 0;
     q.filter = wish->where;
-    for (int closed = 0; closed <= 1; closed++) {
-        q.wanted = catalog_room(c, shard, closed, 0, 0);
+    for (enum catalog_group group = GROUP_OPEN; group < GROUP_COUNT; group++) {
+        q.wanted = catalog_room(c, shard, group, 0, 0);
         if (rooms_rank(c->search, &q, &best, 1) > 0) {
             return CATALOG_MATCH_FULL;
         }

@@ -72,12 +72,12 @@ static void search_shard(const struct catalog *c, const struct shard *shard,
     const struct reservation needs = spec->whole ? (struct reservation){0, 1} : RESERVED(spec);
     char filter[ROOMS_FILTER_SIZE];
     const struct rooms_query q = {
-        .wanted = catalog_room(c, shard, false, needs.millicores, needs.memory_bytes),
+        .wanted = catalog_room(c, shard, GROUP_OPEN, needs.millicores, needs.memory_bytes),
         .filter = machine_filter_format(lookup->where, &terms, filter),
         .least = packing_takes_least(spec->packing, spec->whole)};
     const struct rooms_total total = rooms_count(c->search, &q);
     const bool counts_host = spec->whole && own != NULL && &c->shards[own->shard] == shard &&
-                             !own->cordoned && !own->withheld &&
+                             !own->cordoned && !own->withheld && own->booked_s == 0 &&
                              catalog_machine_limit(c, own, filter) > 0;
     uint32_t best[CANDIDATES_MAX + 1];
     /* The host ranks last for an allocation, so another machine may have to take its place. */

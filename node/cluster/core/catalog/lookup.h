@@ -1,8 +1,9 @@
 /*
  * lookup - finds a slice's best machines for a VM, and counts all that take it.
  *
- * The answer is that of applying proto/model/placing.h to every machine. The catalog's tree gives
- * it without such a scan, which would stall an edge with a large inventory. Pure.
+ * The answer is that of applying proto/model/placing.h to every machine without a booking. The
+ * catalog's tree gives it without such a scan, which would stall an edge with a large inventory.
+ * Pure.
  */
 #ifndef FLY_NODE_CLUSTER_CORE_CATALOG_LOOKUP_H
 #define FLY_NODE_CLUSTER_CORE_CATALOG_LOOKUP_H

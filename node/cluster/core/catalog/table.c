@@ -90,15 +90,23 @@ static void shard_drop(struct catalog *c, struct shard *shard)
     c->shard_free = place;
 }
 
-struct room catalog_room(const struct catalog *c, const struct shard *shard, bool closed,
+struct room catalog_room(const struct catalog *c, const struct shard *shard, enum catalog_group of,
                          uint64_t millicores, uint64_t memory_bytes)
 {
-    const uint32_t group[2] = {(uint32_t)(shard - c->shards), closed};
+    const uint32_t group[2] = {(uint32_t)(shard - c->shards), of};
     struct room room = {.cores = millicores < UINT32_MAX ? (uint32_t)millicores : UINT32_MAX,
                         .memory_bytes = memory_bytes};
 
     memcpy(room.region, group, sizeof group);
     return room;
+}
+
+static enum catalog_group group_of(const struct machine *m)
+{
+    if (m->cordoned || m->withheld) {
+        return GROUP_CLOSED;
+    }
+    return m->booked_s != 0 ? GROUP_BOOKED : GROUP_OPEN;
 }
 
 void catalog_sort(const struct catalog *c)
@@ -107,9 +115,8 @@ void catalog_sort(const struct catalog *c)
         const uint32_t place = c->order->unsorted[--c->order->unsorted_count];
         struct machine *m = &c->machines[place];
         if (m->unsorted) { /* otherwise it was dropped */
-            const struct room room =
-                catalog_room(c, &c->shards[m->shard], m->cordoned || m->withheld,
-                             MILLICORES_FREE(m), m->memory_free_bytes);
+            const struct room room = catalog_room(c, &c->shards[m->shard], group_of(m),
+                                                  MILLICORES_FREE(m), m->memory_free_bytes);
             rooms_put(&c->order->rooms, place, &room);
             m->unsorted = false;
         }
@@ -275,6 +282,7 @@ void catalog_machine_drop(struct catalog *c, struct machine *m)
 
     catalog_doubt_lease(c, m);
     catalog_describe(c, m, NULL, NULL);
+    c->booked_count -= m->booked_s != 0;
     catalog_set_care(c, m, NULL);
     index_drop(&c->by_name, catalog_hash_name(c, m->name), place);
     if (m->next != CATALOG_NONE) {

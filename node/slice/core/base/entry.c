@@ -282,6 +282,15 @@ static void termed_get(struct fly_reader *r, struct command *c)
                 (c->by[0] != '\0' && !fly_name_ok(c->by));
 }
 
+static void dated_get(struct fly_reader *r, struct command *c)
+{
+    termed_get(r, c);
+    c->terms.starts_s = fly_get_u32(r);
+    c->terms.until_s = fly_get_u32(r);
+    r->failed = r->failed || c->type != COMMAND_LAUNCH_FOR || !vm_terms_given(&c->terms) ||
+                c->terms.starts_s >= c->terms.until_s;
+}
+
 static bool is_explained(const struct command *c)
 {
     return (c->type == COMMAND_DESTROY || c->type == COMMAND_REVOKE) && c->note[0] != '\0';
@@ -305,7 +314,7 @@ static enum command_type wire_type(const struct command *c)
         return COMMAND_EXPLAINED;
     }
     if (has_terms(c)) {
-        return COMMAND_TERMED;
+        return c->terms.until_s != 0 ? COMMAND_DATED : COMMAND_TERMED;
     }
     if (command_launches(c->type) && vm_conditions_given(&c->conditions)) {
         return COMMAND_CONDITIONAL;
@@ -473,6 +482,7 @@ static void body_put(struct fly_writer *w, const struct command *c)
     case COMMAND_KEEP:
     case COMMAND_REVOKE:
     case COMMAND_EXPIRE:
+    case COMMAND_START:
         lifetime_put(w, c);
         break;
     case COMMAND_RELEASE:
@@ -483,6 +493,7 @@ static void body_put(struct fly_writer *w, const struct command *c)
     case COMMAND_LABELLED:
     case COMMAND_CONDITIONAL:
     case COMMAND_TERMED:
+    case COMMAND_DATED:
     case COMMAND_EXPLAINED:
     default:
         FLY_UNREACHABLE();
@@ -547,6 +558,7 @@ static bool body_get(struct fly_reader *r, struct command *c)
     case COMMAND_KEEP:
     case COMMAND_REVOKE:
     case COMMAND_EXPIRE:
+    case COMMAND_START:
         lifetime_get(r, c);
         return true;
     case COMMAND_RELEASE:
@@ -557,6 +569,7 @@ static bool body_get(struct fly_reader *r, struct command *c)
     case COMMAND_LABELLED:
     case COMMAND_CONDITIONAL:
     case COMMAND_TERMED:
+    case COMMAND_DATED:
     case COMMAND_EXPLAINED:
     default:
         return false;
@@ -597,11 +610,15 @@ bool entry_put(struct fly_writer *w, const struct command *command)
             fly_put_u8(&b, (uint8_t)command->type);
             fly_put_string8(&b, type == COMMAND_EXPLAINED ? command->note : command->labels);
         }
-        if (type == COMMAND_CONDITIONAL || type == COMMAND_TERMED) {
+        if (type == COMMAND_CONDITIONAL || type == COMMAND_TERMED || type == COMMAND_DATED) {
             conditions_put(&b, &command->conditions);
         }
-        if (type == COMMAND_TERMED) {
+        if (type == COMMAND_TERMED || type == COMMAND_DATED) {
             terms_put(&b, command);
+        }
+        if (type == COMMAND_DATED) {
+            fly_put_u32(&b, command->terms.starts_s);
+            fly_put_u32(&b, command->terms.until_s);
         }
         body_put(&b, command);
     }
@@ -715,6 +732,8 @@ static enum fly_status command_get(struct fly_reader *r, struct command *out,
         conditional_get(&b, out);
     } else if (type == COMMAND_TERMED) {
         termed_get(&b, out);
+    } else if (type == COMMAND_DATED) {
+        dated_get(&b, out);
     } else if (type == COMMAND_EXPLAINED) {
         explained_get(&b, out);
     } else {

@@ -72,7 +72,9 @@ enum command_type {
     COMMAND_PROLONG = 36,   /* EXTEND that keeps a later end, or adds to the end */
     COMMAND_KEEP = 37,      /* a held VM loses its lease, and ends `ttl_s` from now */
     COMMAND_CARE = 38,      /* a step in cleaning or checking a machine */
-    COMMAND_LAST = COMMAND_CARE
+    COMMAND_DATED = 39, /* TERMED with an end on the wall clock, or a start too: only on the wire */
+    COMMAND_START = 40, /* a booking takes its machine if it may, or is marked as missed */
+    COMMAND_LAST = COMMAND_START
 };
 
 /* Time that slice time has omitted. It counts for the VMs and jobs up to these numbers. */

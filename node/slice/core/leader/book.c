@@ -296,19 +296,22 @@ bool book_fits(const struct book *b, const struct slice_state *s, uint32_t machi
            memory_free(b, m, machine) >= amount.memory_bytes;
 }
 
-static struct room room_of(const char *region, uint32_t millicores, uint64_t memory_bytes)
+/* The last byte of a region's name is always free for the mark. */
+static struct room room_of(const char *region, bool booked, uint32_t millicores,
+                           uint64_t memory_bytes)
 {
     struct room room = {.cores = millicores, .memory_bytes = memory_bytes};
 
     FLY_CHECK(fly_copy_string(room.region, sizeof room.region, region));
+    room.region[ROOMS_REGION_SIZE - 1] = booked ? '\1' : '\0';
     return room;
 }
 
 void book_look(struct book *b, uint32_t machine)
 {
     const struct slice_machine *m = slice_machine_at(b->state, machine);
-    const struct room room =
-        room_of(m->region, millicores_free(b, m, machine), memory_free(b, m, machine));
+    const struct room room = room_of(m->region, m->booked_s != 0, millicores_free(b, m, machine),
+                                     memory_free(b, m, machine));
     bool takes = m->name[0] != '\0' && !m->cordoned && !machine_is_shut(m) &&
                  strcmp(m->name, b->apart) != 0 && !book_withholds(b, machine);
 
@@ -318,17 +321,17 @@ void book_look(struct book *b, uint32_t machine)
 uint32_t book_choose(const struct book *b, const char *region, struct reservation amount,
                      bool least)
 {
-    const struct room wanted = room_of(region, amount.millicores, amount.memory_bytes);
+    const struct room wanted = room_of(region, false, amount.millicores, amount.memory_bytes);
 
     return rooms_find(&b->rooms, &wanted, least);
 }
 
 uint32_t book_choose_matching(const struct book *b, const char *region, struct reservation amount,
-                              struct rooms_query query)
+                              struct rooms_query query, bool booked)
 {
     uint32_t best = SLICE_NONE;
 
-    query.wanted = room_of(region, amount.millicores, amount.memory_bytes);
+    query.wanted = room_of(region, booked, amount.millicores, amount.memory_bytes);
     (void)rooms_rank(b->search, &query, &best, 1);
     return best;
 }

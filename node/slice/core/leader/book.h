@@ -122,8 +122,9 @@ uint32_t book_choose(const struct book *b, const char *region, struct reservatio
                      bool least);
 
 /* Like book_choose, among the machines that pass the query's machine_filter and that it accepts. Of
- * equally free machines, it takes the lowest slot, unless the query has an order. */
+ * equally free machines, it takes the lowest slot, unless the query has an order. Booked machines
+ * are a group of their own, which book_choose never visits. */
 uint32_t book_choose_matching(const struct book *b, const char *region, struct reservation amount,
-                              struct rooms_query query);
+                              struct rooms_query query, bool booked);
 
 #endif

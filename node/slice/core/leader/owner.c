@@ -346,6 +346,8 @@ static void land(struct owner *o, struct flight *f, const struct slice_result *r
             (void)owner_answer_new(o, w->ticket, w->kind, OWNER_DEAD);
         } else if (w->kind == OWNER_EXTEND && r->code == SLICE_NO_ROOM) {
             owner_refuse_prolong(o, w->ticket, &f->command, r->record);
+        } else if (w->kind == OWNER_EXTEND && r->code == SLICE_IN_USE) {
+            owner_refuse_booked(o, w->ticket, r->record);
         } else if (w->before > 0) {
             land_several(o, f, w, r);
         } else {
@@ -451,6 +453,7 @@ void owner_tick(struct owner *o, struct owner_now now)
     if (owner_may_speak(o)) {
         owner_ending_tick(o, now.boot_ms, owner_slice_ms(o, now));
         owner_care_tick(o, now.boot_ms, owner_slice_ms(o, now));
+        owner_booking_tick(o, now);
         desk_tick(&o->desk, now.boot_ms, owner_slice_ms(o, now));
     }
 }
@@ -462,6 +465,9 @@ int64_t owner_deadline(const struct owner *o)
 
     if (owner_may_speak(o) && o->lapses_due_ms < due_ms) {
         due_ms = o->lapses_due_ms;
+    }
+    if (owner_may_speak(o) && owner_booking_deadline(o) < due_ms) {
+        due_ms = owner_booking_deadline(o);
     }
     if (owner_may_speak(o) && desk_deadline(&o->desk) < due_ms) {
         due_ms = desk_deadline(&o->desk);

@@ -102,6 +102,14 @@ static void tell_tenure(const struct slice_state *s, const struct slice_record *
     memcpy(out->revoked_by, tenure->revoked_by, sizeof out->revoked_by);
     memcpy(out->end_reason, tenure->end_reason, sizeof out->end_reason);
     out->devices = tenure->devices;
+    out->starts_s = tenure->starts_s;
+    out->missed = tenure->missed;
+    if (tenure->until_s != 0) {
+        out->ends_ms = booking_ms(tenure->until_s);
+    } else if (tenure->held && r->state != VM_DESTROYED &&
+               slice_lease_boundary_ms(s, r) != STAY_ENDLESS) {
+        out->limit_ms = slice_lease_boundary_ms(s, r);
+    }
     if (tenure->whole && r->state != VM_DESTROYED) {
         slice_machine_devices(s, r->machine, &out->devices);
         devices_set_free(&out->devices, true);

@@ -128,12 +128,18 @@ static uint32_t choose(struct owner *o, const struct owner_call *c)
     uint32_t host = slice_machine_find(o->state, o->host);
     uint32_t other = SLICE_NONE;
 
+    if (c->terms.starts_s != 0) {
+        return owner_choose_booking(o, c);
+    }
     if (c->not_with[0] != '\0' || c->where[0] != '\0' || c->machine[0] != '\0' ||
         vm_terms_given(&c->terms)) {
         return owner_choose_apart(o, c);
     }
     if (!workload_given(&c->workload)) {
         other = book_choose(&o->book, c->region, RESERVED(c), c->packing == PACKING_BINPACK);
+    }
+    if (other == SLICE_NONE && slice_totals(o->state)->bookings > 0) {
+        return owner_choose_apart(o, c);
     }
     if (other == SLICE_NONE && book_fits(&o->book, o->state, host, c->region, RESERVED(c))) {
         return host;
@@ -166,6 +172,9 @@ static struct reserve assign(const struct owner *o, uint32_t machine, struct com
     if (launch->terms.whole) {
         launch->cores = slice_machine_at(o->state, machine)->cores;
         launch->memory_bytes = slice_machine_at(o->state, machine)->memory_bytes;
+    }
+    if (launch->terms.starts_s != 0) {
+        return (struct reserve){.machine = machine};
     }
     return (struct reserve){.machine = machine,
                             .millicores = RESERVED(launch).millicores,
@@ -310,7 +319,7 @@ static void call_open(struct owner *o, const struct owner_call *c, struct owner_
         return;
     }
     struct flight *f = place(o, c, FLIGHT_WAITING);
-    if (f != NULL && c->count > 1 && !workload_given(&c->workload)) {
+    if (f != NULL && c->count > 1 && !workload_given(&c->workload) && c->terms.starts_s == 0) {
         launch_behind(o, c, f);
     } else if (f != NULL) {
         FLY_CHECK(flight_wait(f, c->ticket, c->kind));
@@ -513,6 +522,7 @@ void owner_call(struct owner *o, const struct owner_call *c, struct owner_now no
                  c->kind != OWNER_RENEW;
 
     o->counters.calls++;
+    o->called = now;
     slice_record_prefetch(o->state, &c->key);
     if (o->stopped) {
         refuse(o, c, o->stop_status, o->stop_text);

@@ -78,6 +78,12 @@ bool owner_machine_suits(const struct owner *o, uint32_t slot, const struct vm_t
            !(terms->whole && (strcmp(name, o->own_machine) == 0 || strcmp(name, o->host) == 0));
 }
 
+bool owner_machine_matches(const struct owner *o, const struct owner_call *c, uint32_t slot)
+{
+    return where_matches(c->where, slice_machine_details(o->state, slot)->labels,
+                         slice_machine_at(o->state, slot)->name);
+}
+
 bool owner_quota_allows(const struct owner *o, const struct owner_call *c, uint32_t slot)
 {
     const struct slice_machine *m = slice_machine_at(o->state, slot);
@@ -100,8 +106,7 @@ static bool takes(const void *user, uint32_t slot)
     const struct owner_call *c = ((const struct choice *)user)->call;
 
     return slot != SLICE_NONE && book_fits(&o->book, o->state, slot, c->region, RESERVED(c)) &&
-           where_matches(c->where, slice_machine_details(o->state, slot)->labels,
-                         slice_machine_at(o->state, slot)->name) &&
+           owner_ends_in_time(o, c, slot) && owner_machine_matches(o, c, slot) &&
            (!vm_terms_select(&c->terms) || meets_terms(o, c, slot)) &&
            (c->not_with[0] == '\0' || !labels_on(&o->book.labels, c->subject, c->not_with, slot));
 }
@@ -124,7 +129,10 @@ uint32_t owner_choose_apart(const struct owner *o, const struct owner_call *c)
         const uint32_t named = slice_machine_find(o->state, c->machine);
         return (!runs || named == host) && takes(&choice, named) ? named : SLICE_NONE;
     }
-    const uint32_t best =
-        runs ? SLICE_NONE : book_choose_matching(&o->book, c->region, RESERVED(c), query);
+    uint32_t best =
+        runs ? SLICE_NONE : book_choose_matching(&o->book, c->region, RESERVED(c), query, false);
+    if (best == SLICE_NONE && !runs && stay_seconds(c->ttl_s, c->terms.lease_s) != 0) {
+        best = book_choose_matching(&o->book, c->region, RESERVED(c), query, true);
+    }
     return best == SLICE_NONE && takes(&choice, host) ? host : best;
 }

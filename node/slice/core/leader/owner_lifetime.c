@@ -78,7 +78,8 @@ static void renew(struct owner *o, const struct owner_call *c, uint32_t slot, st
     struct command command =
         owner_command_of(c, is_longer && o->may_lengthen ? COMMAND_LENGTHEN : COMMAND_RENEW);
 
-    if (slice_renewed_end(r, slice_ms, c->terms.lease_s) < r->ends_ms + RENEWAL_GAIN_MIN_MS) {
+    if (slice_lease_end(o->state, r, owner_slice_now(o, now), c->terms.lease_s) <
+        r->ends_ms + RENEWAL_GAIN_MIN_MS) {
         const uint64_t left_ms = owner_lease_left_ms(r, slice_ms);
         owner_answer_record(o, c->ticket, c->kind, slot, true)->left_ms = left_ms;
     } else {
@@ -104,6 +105,8 @@ void owner_call_lifetime(struct owner *o, const struct owner_call *c, struct own
                              "this VM runs a program, whose time to live is fixed at its launch");
     } else if (r->state == VM_DESTROYED || r->tenure.revoked_by[0] != '\0') {
         (void)owner_answer_record(o, c->ticket, c->kind, slot, true);
+    } else if (!renews && r->state == VM_BOOKED) {
+        owner_refuse_booked(o, c->ticket, slot);
     } else if (!renews) {
         extend(o, c, r, now);
     } else if (!r->tenure.held) {

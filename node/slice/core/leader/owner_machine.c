@@ -242,10 +242,13 @@ static void add_obstacles(const struct owner *o, const struct owner_call *c, uin
     }
 }
 
-/* `termed`: a launch whose terms select machines; or NULL. */
+/* `launch` may be NULL. */
 static void survey(const struct owner *o, const char *region, struct reservation amount, bool runs,
-                   const char *where, const struct owner_call *termed, struct owner_room *out)
+                   const char *where, const struct owner_call *launch, struct owner_room *out)
 {
+    const struct owner_call *termed =
+        launch != NULL && vm_terms_select(&launch->terms) ? launch : NULL;
+
     *out = (struct owner_room){.machines = 0};
     for (uint32_t slot = 0; slot < slice_machine_slots(o->state); slot++) {
         const struct slice_machine *m = slice_machine_at(o->state, slot);
@@ -260,7 +263,8 @@ static void survey(const struct owner *o, const char *region, struct reservation
             out->cordoned++;
             continue;
         }
-        const bool is_shut = machine_is_shut(m);
+        const bool is_shut = machine_is_shut(m) || (m->booked_s != 0 && launch != NULL &&
+                                                    !owner_ends_in_time(o, launch, slot));
         const uint32_t millicores = is_shut ? 0 : book_millicores_free(&o->book, o->state, slot);
         struct owner_room one = {
             .cores_max = m->cores,
@@ -286,6 +290,5 @@ void owner_room(const struct owner *o, const char *region, struct reservation am
 
 void owner_room_for(const struct owner *o, const struct owner_call *c, struct owner_room *out)
 {
-    survey(o, c->region, RESERVED(c), workload_given(&c->workload), c->where,
-           vm_terms_select(&c->terms) ? c : NULL, out);
+    survey(o, c->region, RESERVED(c), workload_given(&c->workload), c->where, c, out);
 }

@@ -10,6 +10,7 @@
 #include "node/slice/core/leader/owner.h"
 #include "node/slice/core/leader/retirement.h"
 #include "node/slice/core/queue/desk.h"
+#include "node/slice/core/state/calendar.h"
 #include "proto/events/retain.h"
 
 #define OWNER_STARTS "the slice's owner is still starting"
@@ -28,11 +29,14 @@ struct owner {
     const char *stop_text;
     enum fly_status quarantine_status; /* OK: none */
     const char *quarantine_text;
-    struct desk desk;      /* the slice's queues */
-    struct ending ending;  /* VMs whose time is up some day */
-    int64_t ending_due_ms; /* boot clock */
-    struct ending lapses;  /* machines whose cleaning is claimed or paused */
-    int64_t lapses_due_ms; /* boot clock */
+    struct desk desk;         /* the slice's queues */
+    struct ending ending;     /* VMs whose time is up some day */
+    int64_t ending_due_ms;    /* boot clock */
+    struct ending lapses;     /* machines whose cleaning is claimed or paused */
+    int64_t lapses_due_ms;    /* boot clock */
+    int64_t calendars_due_ms; /* boot clock */
+    uint32_t next_calendar;   /* the machine at which a look at them goes on */
+    struct owner_now called;  /* the time of the present call */
     bool may_tend;
     bool upkeep_asked;        /* a MEMORY, SERIES or CLOCK is under way */
     char host[FLY_NAME_SIZE]; /* machine that runs workloads; "": none */
@@ -82,6 +86,20 @@ void owner_care_tick(struct owner *o, int64_t boot_ms, int64_t slice_ms);
 void owner_call_care(struct owner *o, const struct owner_call *c);
 struct command owner_care_command(const struct owner_call *c);
 
+static inline struct slice_now owner_slice_now(const struct owner *o, struct owner_now now)
+{
+    return (struct slice_now){owner_slice_ms(o, now), now.wall_ms};
+}
+
+/* owner_booking.c. The machine that a booking names, if it may have it; or SLICE_NONE. */
+uint32_t owner_choose_booking(const struct owner *o, const struct owner_call *c);
+/* Whether any other launch would leave the machine before its next booking. */
+bool owner_ends_in_time(const struct owner *o, const struct owner_call *c, uint32_t slot);
+/* Refuses an extension of the VM in `slot`, which is a booking or would run into one. */
+void owner_refuse_booked(struct owner *o, uint64_t ticket, uint32_t slot);
+void owner_booking_tick(struct owner *o, struct owner_now now);
+int64_t owner_booking_deadline(const struct owner *o);
+
 /* owner_fences.c. Whether it must place no VM now. */
 bool owner_awaits_fences(const struct owner *o);
 
@@ -99,6 +117,8 @@ uint64_t owner_lease_left_ms(const struct slice_record *r, int64_t slice_ms);
 
 /* owner_labels.c. Whether the machine could meet the terms if it were empty. */
 bool owner_machine_suits(const struct owner *o, uint32_t slot, const struct vm_terms *terms);
+/* Whether it meets the call's conditions. */
+bool owner_machine_matches(const struct owner *o, const struct owner_call *c, uint32_t slot);
 /* Whether the whole machine is within what is left of the caller's quota. */
 bool owner_quota_allows(const struct owner *o, const struct owner_call *c, uint32_t slot);
 /* owner_machine.c. owner_room of a launch, among the machines that suit its terms. */

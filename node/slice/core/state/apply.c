@@ -9,6 +9,7 @@
 
 #include "node/slice/core/queue/work_entry.h"
 #include "node/slice/core/state/apply_parts.h"
+#include "node/slice/core/state/calendar.h"
 #include "node/slice/core/state/machine_room.h"
 #include "node/slice/core/state/record.h"
 #include "node/slice/core/state/timeless_key.h"
@@ -144,17 +145,33 @@ static enum slice_code judge_conditions(const struct slice_state *s, const struc
 /* Likewise its VMs and its devices. */
 static enum slice_code judge_terms(const struct slice_state *s, const struct command *c)
 {
+    const bool is_later = c->terms.starts_s != 0;
+    const bool is_taken = !is_later && slice_machine_at(s, c->machine)->vm_count > 0;
     struct devices devices;
 
     slice_machine_devices(s, c->machine, &devices);
-    if (c->terms.whole &&
-        (slice_machine_at(s, c->machine)->vm_count > 0 || reservation_is_partial(c->reservation))) {
+    if (is_later) {
+        devices_set_free(&devices, true);
+    }
+    if (c->terms.whole && (is_taken || reservation_is_partial(c->reservation))) {
         return SLICE_NO_ROOM;
     }
     if (devices_fits(&devices, &c->terms.devices) == 0) {
         return SLICE_NO_ROOM;
     }
     return state_has_room_for_tenure(s) ? SLICE_OK : SLICE_TABLE_FULL;
+}
+
+/* Likewise its bookings. */
+static bool is_in_time(const struct slice_state *s, const struct command *c)
+{
+    const struct slice_now now = slice_now(s);
+
+    if (c->terms.starts_s != 0) {
+        return slice_may_book(s, c->machine, &c->terms, now);
+    }
+    const int64_t end_ms = stay_end_ms(&c->terms, c->ttl_s, now.wall_ms);
+    return end_ms > now.wall_ms && end_ms <= slice_boundary_ms(s, c->machine);
 }
 
 static enum slice_code judge_machine(const struct slice_state *s, const struct command *c)
@@ -168,7 +185,13 @@ static enum slice_code judge_machine(const struct slice_state *s, const struct c
     }
     const enum slice_code code =
         vm_conditions_given(&c->conditions) ? judge_conditions(s, c) : SLICE_OK;
-    return code == SLICE_OK && vm_terms_given(&c->terms) ? judge_terms(s, c) : code;
+    if (code != SLICE_OK) {
+        return code;
+    }
+    if (!is_in_time(s, c)) {
+        return SLICE_NO_ROOM;
+    }
+    return vm_terms_given(&c->terms) ? judge_terms(s, c) : SLICE_OK;
 }
 
 /* The record has its size and its time to live, and the machine was charged for that size. */
@@ -193,6 +216,30 @@ static void grant_terms(struct step *t, const struct vm_terms *terms, struct sli
     }
 }
 
+static void start_vm(struct step *t, const struct command *c, struct slice_record *r)
+{
+    struct slice_machine *m = state_machine_write(t->s, c->machine);
+
+    machine_charge(m, RESERVED(c));
+    r->state = VM_STARTED;
+    if (c->type == COMMAND_LAUNCH_FOR) {
+        r->ends_ms =
+            slice_time_at(slice_now(t->s), stay_end_ms(&c->terms, c->ttl_s, t->head->wall_ms));
+    }
+    if (vm_terms_given(&c->terms)) {
+        grant_terms(t, &c->terms, r);
+    }
+    if (c->type == COMMAND_RUN) {
+        r->workload = c->workload;
+        r->want = VM_WANT_RUN;
+        r->turn = 1;
+        r->state = VM_CREATING;
+    }
+    totals(t)->vms_started++;
+    r->seq = step_emit_start(t, r, &c->terms);
+    m->used_seq = r->seq;
+}
+
 static enum slice_code apply_launch(struct step *t, const struct command *c)
 {
     uint32_t slot = SLICE_NONE;
@@ -205,9 +252,8 @@ static enum slice_code apply_launch(struct step *t, const struct command *c)
         (slot = claim_record(t, c, slot)) == SLICE_NONE) {
         return SLICE_TABLE_FULL;
     }
-    struct slice_machine *w = state_machine_write(t->s, c->machine);
+    const struct slice_machine *m = slice_machine_at(t->s, c->machine);
     t->result->machine = c->machine;
-    machine_charge(w, RESERVED(c));
     struct slice_record *r = state_record_write(t->s, slot);
     r->kind = RECORD_VM;
     r->digest = c->digest;
@@ -229,25 +275,14 @@ static enum slice_code apply_launch(struct step *t, const struct command *c)
     r->cores = c->cores;
     r->memory_bytes = c->memory_bytes;
     r->reservation = c->reservation;
-    r->state = VM_STARTED;
-    if (c->type == COMMAND_LAUNCH_FOR) {
-        r->ends_ms = totals(t)->slice_ms + (int64_t)c->ttl_s * 1000;
-    }
-    if (vm_terms_given(&c->terms)) {
-        grant_terms(t, &c->terms, r);
-    }
-    if (c->type == COMMAND_RUN) {
-        r->workload = c->workload;
-        r->want = VM_WANT_RUN;
-        r->turn = 1;
-        r->state = VM_CREATING;
-    }
-    memcpy(r->machine_name, w->name, sizeof r->machine_name);
-    memcpy(r->region, w->region, sizeof r->region);
+    memcpy(r->machine_name, m->name, sizeof r->machine_name);
+    memcpy(r->region, m->region, sizeof r->region);
     r->created_ms = t->head->wall_ms;
-    totals(t)->vms_started++;
-    r->seq = step_emit_start(t, r, &c->terms);
-    w->used_seq = r->seq;
+    if (c->terms.starts_s != 0) {
+        apply_book(t, &c->terms, r);
+    } else {
+        start_vm(t, c, r);
+    }
     state_vm_index(t->s, slot);
     return SLICE_OK;
 }
@@ -332,6 +367,13 @@ static enum slice_code apply_destroy(struct step *t, const struct command *c)
     if (c->type == COMMAND_EXPIRE && (ends_ms == 0 || ends_ms > totals(t)->slice_ms)) {
         return SLICE_REPLAYED; /* a renewal came first */
     }
+    if (slice_record_at(t->s, slot)->state == VM_BOOKED) {
+        if (!apply_unbook(t, c, slot)) {
+            return SLICE_REPLAYED;
+        }
+        start_last_life(t, slot);
+        return SLICE_OK;
+    }
     struct slice_record *r = state_record_write(t->s, slot);
     struct slice_machine *m = state_machine_write(t->s, r->machine);
     t->result->machine = r->machine;
@@ -345,7 +387,7 @@ static enum slice_code apply_destroy(struct step *t, const struct command *c)
     apply_care_after(t, r);
     apply_end_cause(t, c, r);
     r->state = VM_DESTROYED;
-    r->seq = step_emit_end(t, r);
+    r->seq = step_emit_end(t, EVENT_VM_DESTROYED, r);
     m->used_seq = r->seq;
     memset(&r->tenure.devices, 0, sizeof r->tenure.devices);
     r->ends_ms = 0;
@@ -496,6 +538,8 @@ static enum slice_code apply_command(struct step *t, const struct command *c)
     case COMMAND_DESTROY:
     case COMMAND_EXPIRE:
         return apply_destroy(t, c);
+    case COMMAND_START:
+        return apply_start(t, c);
     case COMMAND_KEEP:
         return apply_keep(t, c);
     case COMMAND_PROLONG:
@@ -512,6 +556,7 @@ static enum slice_code apply_command(struct step *t, const struct command *c)
     case COMMAND_LABELLED:
     case COMMAND_CONDITIONAL:
     case COMMAND_TERMED:
+    case COMMAND_DATED:
     case COMMAND_EXPLAINED:
     default:
         FLY_UNREACHABLE();

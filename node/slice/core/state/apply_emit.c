@@ -7,6 +7,7 @@
 #include "node/slice/core/state/cleanings.h"
 #include "node/slice/core/state/machine_room.h"
 #include "proto/base/bytes.h"
+#include "proto/model/booking.h"
 #include "proto/model/devices.h"
 #include "proto/model/ports/process_key.h"
 
@@ -31,7 +32,12 @@ static void tell_tenure(const struct slice_record *r, struct event *e)
 {
     e->tenure.reserved = true;
     e->tenure.whole = r->tenure.whole;
-    e->tenure.started_ms = r->created_ms;
+    e->starts_s = r->tenure.starts_s;
+    if (r->tenure.until_s != 0) {
+        e->ends_ms = booking_ms(r->tenure.until_s);
+    } else {
+        e->tenure.started_ms = r->created_ms;
+    }
     memcpy(e->tenure.labels, r->labels, sizeof e->tenure.labels);
     e->tenure.devices = r->tenure.whole ? e->machine_devices : r->tenure.devices;
     if (r->tenure.whole) {
@@ -69,6 +75,7 @@ uint64_t step_emit_vm(struct step *t, enum event_type type, const struct slice_r
     }
     e->revoked = type == EVENT_VM_CHANGED && r->tenure.revoked_by[0] != '\0';
     e->machine_leases = m->leases;
+    e->machine_booked_s = m->booked_s;
     if (m->has_devices) {
         slice_machine_devices(t->s, r->machine, &e->machine_devices);
     }
@@ -95,12 +102,12 @@ static enum end_cause end_cause_of(const struct step *t, const struct slice_reco
     return r->tenure.held && has_time_left ? END_LEASE_LOST : END_EXPIRED;
 }
 
-uint64_t step_emit_end(struct step *t, const struct slice_record *r)
+uint64_t step_emit_end(struct step *t, enum event_type type, const struct slice_record *r)
 {
-    const uint64_t seq = step_emit_vm(t, EVENT_VM_DESTROYED, r);
+    const uint64_t seq = step_emit_vm(t, type, r);
     struct event *e = &t->out->events[t->result->event];
 
-    e->ends_ms = 0;
+    e->ends_ms = booking_ms(r->tenure.until_s);
     e->end_cause = (uint8_t)end_cause_of(t, r);
     return seq;
 }

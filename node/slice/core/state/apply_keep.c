@@ -1,5 +1,6 @@
 /* apply_keep - a held VM whose holder has stopped stays as a reservation with a fixed end. */
 #include "node/slice/core/state/apply_parts.h"
+#include "node/slice/core/state/calendar.h"
 #include "node/slice/core/state/machine_room.h"
 #include "node/slice/core/state/record.h"
 
@@ -17,8 +18,11 @@ enum slice_code apply_keep(struct step *t, const struct command *c)
         return SLICE_REPLAYED;
     }
     const int64_t wanted_ms = now_ms + (int64_t)c->ttl_s * 1000;
-    const int64_t end_ms =
-        slice_record_must_end_before(r, wanted_ms) ? slice_record_end(r) : wanted_ms;
+    int64_t end_ms = slice_record_must_end_before(r, wanted_ms) ? slice_record_end(r) : wanted_ms;
+    if (slice_booking_forbids_end(t->s, r, slice_now(t->s), end_ms)) {
+        end_ms = slice_time_at(slice_now(t->s), slice_boundary_ms(t->s, r->machine));
+        end_ms = end_ms > now_ms ? end_ms : now_ms;
+    }
     struct slice_record *w = state_record_write(t->s, slot);
     machine_drop_lease(state_machine_write(t->s, w->machine));
     w->tenure.held = false;

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "node/slice/core/state/apply_parts.h"
+#include "node/slice/core/state/calendar.h"
 #include "node/slice/core/state/machine_room.h"
 #include "node/slice/core/state/record.h"
 #include "proto/base/timeline.h"
@@ -58,6 +59,9 @@ static enum slice_code prolong(struct step *t, const struct command *c, uint32_t
     if (slice_record_end(r) == 0 || end_ms <= slice_record_end(r) || r->tenure.fixed_end ||
         has_added(&r->tenure, c->addition)) {
         return SLICE_REPLAYED;
+    }
+    if (slice_booking_forbids_end(t->s, r, slice_now(t->s), end_ms)) {
+        return SLICE_IN_USE;
     }
     if (end_ms - now_of(t) > (int64_t)c->most_s * 1000) {
         return SLICE_NO_ROOM;
@@ -118,7 +122,7 @@ enum slice_code apply_lifetime(struct step *t, const struct command *c)
         return SLICE_NOT_FOUND;
     }
     t->result->record = slot;
-    if (r->state == VM_DESTROYED || r->tenure.revoked_by[0] != '\0' ||
+    if (r->state != VM_STARTED || r->tenure.revoked_by[0] != '\0' ||
         (c->type != COMMAND_EXTEND && c->type != COMMAND_PROLONG && !r->tenure.held)) {
         return SLICE_REPLAYED;
     }
@@ -129,6 +133,10 @@ enum slice_code apply_lifetime(struct step *t, const struct command *c)
         slice_record_must_end_before(r, now_of(t) + (int64_t)c->ttl_s * 1000)) {
         return SLICE_REPLAYED; /* an earlier entry has shortened it since the leader looked */
     }
+    if (c->type == COMMAND_EXTEND &&
+        slice_booking_forbids_end(t->s, r, slice_now(t->s), now_of(t) + (int64_t)c->ttl_s * 1000)) {
+        return SLICE_IN_USE;
+    }
     if (c->type == COMMAND_REVOKE && !state_has_room_for_tenure(t->s)) {
         return SLICE_TABLE_FULL;
     }
@@ -136,9 +144,9 @@ enum slice_code apply_lifetime(struct step *t, const struct command *c)
     if (c->type == COMMAND_EXTEND) {
         extend(t, w, c->ttl_s);
     } else if (c->type == COMMAND_RENEW) {
-        w->ends_ms = slice_renewed_end(w, now_of(t), c->ttl_s);
+        w->ends_ms = slice_lease_end(t->s, w, slice_now(t->s), c->ttl_s);
     } else if (c->type == COMMAND_LENGTHEN) {
-        w->ends_ms = slice_renewed_end(w, now_of(t), c->ttl_s);
+        w->ends_ms = slice_lease_end(t->s, w, slice_now(t->s), c->ttl_s);
         machine_note_lease(state_machine_write(t->s, w->machine), c->ttl_s);
         w->seq = step_emit_lease(t, EVENT_VM_CHANGED, w, c->ttl_s);
     } else {

@@ -25,6 +25,7 @@ struct event *step_emit_machine(struct step *t, enum event_type type, const stru
     e->machine_cores_free = machine_cores_free(m);
     e->machine_extra_millicores_free = machine_extra_millicores(m);
     e->machine_memory_free_bytes = machine_memory_free(m);
+    e->machine_booked_s = m->booked_s;
     if (type == EVENT_MACHINE_ADDED || type == EVENT_MACHINE_CHANGED) {
         e->details = *slice_machine_details(t->s, t->result->machine);
     }
@@ -149,7 +150,7 @@ static enum slice_code take_away(struct step *t, const struct command *c)
         return SLICE_NOT_FOUND;
     }
     struct slice_machine m = *slice_machine_at(t->s, slot);
-    if (m.vm_count > 0) {
+    if (!machine_is_unused(&m)) {
         return SLICE_IN_USE;
     }
     state_machine_drop(t->s, slot);
@@ -230,6 +231,8 @@ enum slice_code apply_machine(struct step *t, const struct command *c)
     case COMMAND_KEEP:
     case COMMAND_REVOKE:
     case COMMAND_EXPIRE:
+    case COMMAND_DATED:
+    case COMMAND_START:
     default:
         FLY_UNREACHABLE();
     }

@@ -30,7 +30,7 @@ uint64_t step_emit_lease(struct step *t, enum event_type type, const struct slic
 uint64_t step_emit_start(struct step *t, const struct slice_record *r,
                          const struct vm_terms *terms);
 /* The record of the destroyed VM still has its devices and its ends. */
-uint64_t step_emit_end(struct step *t, const struct slice_record *r);
+uint64_t step_emit_end(struct step *t, enum event_type type, const struct slice_record *r);
 /* The event of the machine in the step's result. */
 struct event *step_emit_machine(struct step *t, enum event_type type,
                                 const struct slice_machine *m);
@@ -39,6 +39,11 @@ enum slice_code apply_care(struct step *t, const struct command *c);
 void apply_care_after(struct step *t, const struct slice_record *r);
 /* Like apply_lead_lifetimes, for the claims of cleanings. */
 void apply_lead_cares(struct step *t);
+/* apply_booking.c. The record of a launch becomes a booking. */
+void apply_book(struct step *t, const struct vm_terms *terms, struct slice_record *r);
+/* DESTROY or EXPIRE of a booking. False: it stays. */
+bool apply_unbook(struct step *t, const struct command *c, uint32_t slot);
+enum slice_code apply_start(struct step *t, const struct command *c);
 /* MACHINE_*. */
 enum slice_code apply_machine(struct step *t, const struct command *c);
 /* apply_work.c: an entry for queues; what it did is in work_effects. */

@@ -219,9 +219,12 @@ static void take_tenure(struct slice_state *s, const struct slice_record *r, str
     run->reserved = tenure->reserved;
     run->held = tenure->held;
     run->fixed_end = tenure->fixed_end;
+    run->missed = tenure->missed;
     run->tenure = (struct packed_tenure){.announced_ms = tenure->announced_ms,
                                          .limit_ms = tenure->limit_ms,
-                                         .extended_s = tenure->extended_s};
+                                         .extended_s = tenure->extended_s,
+                                         .starts_s = tenure->starts_s,
+                                         .until_s = tenure->until_s};
     run->tenure.strings[0] = shared_take(&s->strings, devices, head);
     run->tenure.strings[1] = shared_take(&s->strings, devices + head, w.size - head);
     run->tenure.strings[2] =
@@ -230,6 +233,7 @@ static void take_tenure(struct slice_state *s, const struct slice_record *r, str
         take_remarks(s, tenure, run->tenure.strings + TENURE_STRINGS);
     }
     s->core.totals.sharing = true;
+    s->core.totals.dated = s->core.totals.dated || tenure->starts_s != 0;
 }
 
 static void open_tenure(const struct slice_state *s, const struct packed_run *run, bool pictured,
@@ -242,6 +246,9 @@ static void open_tenure(const struct slice_state *s, const struct packed_run *ru
     out->announced_ms = run->tenure.announced_ms;
     out->limit_ms = run->tenure.limit_ms;
     out->extended_s = run->tenure.extended_s;
+    out->starts_s = run->tenure.starts_s;
+    out->until_s = run->tenure.until_s;
+    out->missed = run->missed;
     copy_string(s, run->tenure.strings[2], pictured, out->revoked_by);
     open_remarks(s, run->tenure.strings + TENURE_STRINGS, pictured, out);
     if (run->tenure.strings[0] != 0) {
@@ -269,6 +276,9 @@ static void count_use(struct slice_state *s, uint32_t slot, const struct packed_
 {
     if (p->kind == RECORD_VM && p->state != VM_DESTROYED) {
         const struct packed_run *run = item_at(&s->runs, slot, false);
+        if (p->state == VM_BOOKED && run->missed) {
+            return;
+        }
         const struct reservation amount = reservation_amount(
             p->cores, p->memory_bytes,
             run != NULL && p->partial ? run->reservation : (struct reservation){0, 0});

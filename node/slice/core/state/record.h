@@ -45,6 +45,8 @@ struct packed_tenure {
     int64_t announced_ms;
     int64_t limit_ms;
     uint32_t extended_s;
+    uint32_t starts_s;
+    uint32_t until_s;
     uint32_t strings[TENURE_STRINGS + REMARK_STRINGS];
 };
 
@@ -64,6 +66,7 @@ struct packed_run {
     bool reserved : 1;
     bool held : 1;
     bool fixed_end : 1;
+    bool missed : 1;
 };
 
 /* `pictured`: as it was when the view was taken; also from another thread. */

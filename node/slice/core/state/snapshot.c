@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "node/slice/core/base/slice_time.h"
+#include "node/slice/core/state/calendar.h"
 #include "node/slice/core/state/machine_room.h"
 #include "node/slice/core/state/record.h"
 #include "node/slice/core/state/snapshot_care.h"
@@ -25,7 +26,7 @@ enum {
     HEAD_BYTES = 192,
     MACHINE_BYTES_MAX = 128 + sizeof(struct machine_details) + DEVICES_BYTES_MAX,
     RECORD_BYTES_MAX = 576,
-    TENURE_BYTES_MAX = 21 + FLY_SUBJECT_SIZE + DEVICES_BYTES_MAX,
+    TENURE_BYTES_MAX = 29 + FLY_SUBJECT_SIZE + DEVICES_BYTES_MAX,
     REMARKS_BYTES_MAX = FLY_NOTE_SIZE + 8 * SLICE_ADDITIONS_MAX,
     FINISHED_BYTES_MIN = 1 + FLY_KEY_RANDOM_SIZE,
     FINISHED_BYTES_MAX = 32 + FLY_SUBJECT_SIZE,
@@ -59,8 +60,9 @@ static void put_head(struct fly_writer *w, const struct slice_core *core)
     const struct slice_totals *sum = &core->totals;
 
     fly_put_u32(w, MAGIC);
-    /* A log has remarks and cares only once the cluster's version allows them. */
-    fly_put_u16(w, sum->remarks || sum->tending ? SNAPSHOT_REMARKS : SNAPSHOT_SHARING);
+    /* A log has remarks, cares and bookings only once the cluster's version allows them. */
+    fly_put_u16(w,
+                sum->remarks || sum->tending || sum->dated ? SNAPSHOT_REMARKS : SNAPSHOT_SHARING);
     fly_put_u32(w, sum->tag);
     fly_put_u64(w, sum->incarnation);
     fly_put_u32(w, sum->machines_max);
@@ -286,10 +288,21 @@ static enum fly_status get_machines(struct slice_state *s, struct fly_reader *r,
 static bool state_possible(const struct slice_record *r)
 {
     if (!workload_given(&r->workload)) {
-        return r->state == VM_STARTED || r->state == VM_DESTROYED;
+        return r->state == VM_STARTED || r->state == VM_DESTROYED || r->state == VM_BOOKED;
     }
     return (r->want == VM_WANT_RUN || r->want == VM_WANT_STOP) && r->turn >= 1 &&
            (r->state == VM_DESTROYED || vm_state_follows(r->want, r->state));
+}
+
+static bool booking_possible(const struct slice_record *r)
+{
+    const struct vm_tenure *t = &r->tenure;
+
+    if (t->until_s == 0) {
+        return r->state != VM_BOOKED && !t->missed && (t->starts_s == 0 || t->whole);
+    }
+    return t->starts_s < t->until_s && t->whole && !t->held &&
+           (r->state == VM_DESTROYED || (r->state == VM_BOOKED && r->ends_ms != 0));
 }
 
 static bool tenure_possible(const struct slice_record *r)
@@ -298,7 +311,7 @@ static bool tenure_possible(const struct slice_record *r)
     const bool lives = r->state != VM_DESTROYED;
     const bool has_devices = devices_given(&t->devices);
 
-    return slice_time_possible(t->announced_ms) && t->limit_ms >= 0 &&
+    return booking_possible(r) && slice_time_possible(t->announced_ms) && t->limit_ms >= 0 &&
            t->limit_ms <= SLICE_TIME_END + TTL_MAX_MS &&
            (t->reserved || !(t->whole || t->held || has_devices)) &&
            (t->held ? !lives || r->ends_ms != 0
@@ -354,6 +367,9 @@ static bool charge_machine(struct slice_state *s, const struct slice_record *r, 
     if (m->name[0] == '\0' ||
         (named && (strcmp(m->name, r->machine_name) != 0 || strcmp(m->region, r->region) != 0))) {
         return false;
+    }
+    if (r->state == VM_BOOKED) {
+        return calendar_add(s, r);
     }
     if (!machine_has_room(m, RESERVED(r)) || (r->tenure.whole && m->vm_count > 0) ||
         (devices_given(&r->tenure.devices) &&

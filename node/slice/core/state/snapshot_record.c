@@ -116,6 +116,8 @@ enum {
     TENURE_HELD = 8,
     TENURE_REMARKS = 16,
     TENURE_FIXED_END = 32,
+    TENURE_BOOKED = 64,
+    TENURE_MISSED = 128,
 };
 
 static void put_tenure(struct fly_writer *w, const struct vm_tenure *tenure)
@@ -127,7 +129,9 @@ static void put_tenure(struct fly_writer *w, const struct vm_tenure *tenure)
     fly_put_u8(w, TENURE_GIVEN | (tenure->whole ? TENURE_WHOLE : 0) |
                       (tenure->reserved ? TENURE_RESERVED : 0) | (tenure->held ? TENURE_HELD : 0) |
                       (vm_tenure_has_remarks(tenure) ? TENURE_REMARKS : 0) |
-                      (tenure->fixed_end ? TENURE_FIXED_END : 0));
+                      (tenure->fixed_end ? TENURE_FIXED_END : 0) |
+                      (tenure->starts_s != 0 ? TENURE_BOOKED : 0) |
+                      (tenure->missed ? TENURE_MISSED : 0));
     fly_put_u32(w, tenure->extended_s);
     fly_put_u64(w, (uint64_t)tenure->announced_ms);
     fly_put_u64(w, (uint64_t)tenure->limit_ms);
@@ -138,6 +142,10 @@ static void put_tenure(struct fly_writer *w, const struct vm_tenure *tenure)
         for (size_t i = 0; i < SLICE_ADDITIONS_MAX; i++) {
             fly_put_u64(w, tenure->additions[i]);
         }
+    }
+    if (tenure->starts_s != 0) {
+        fly_put_u32(w, tenure->starts_s);
+        fly_put_u32(w, tenure->until_s);
     }
 }
 
@@ -169,7 +177,13 @@ static void get_tenure(struct fly_reader *r, unsigned version, struct vm_tenure 
     if ((flags & TENURE_REMARKS) != 0) {
         get_remarks(r, out);
     }
-    const unsigned unknown = version >= SNAPSHOT_REMARKS ? 2 * TENURE_FIXED_END : TENURE_REMARKS;
+    out->missed = (flags & TENURE_MISSED) != 0;
+    if ((flags & TENURE_BOOKED) != 0) {
+        out->starts_s = fly_get_u32(r);
+        out->until_s = fly_get_u32(r);
+        r->failed = r->failed || out->starts_s == 0;
+    }
+    const unsigned unknown = version >= SNAPSHOT_REMARKS ? 2 * TENURE_MISSED : TENURE_REMARKS;
     r->failed =
         r->failed || flags >= unknown || (flags & TENURE_GIVEN) == 0 || !vm_tenure_given(out);
 }

@@ -20,7 +20,7 @@ enum {
     SNAPSHOT_RESERVATIONS = 8, /* like 7, but a VM has a partial reservation */
     SNAPSHOT_CONDITIONS = 9,   /* with the details of machines and the conditions of VMs */
     SNAPSHOT_SHARING = 10,     /* with the devices of machines and the tenures of VMs */
-    SNAPSHOT_REMARKS = 11,     /* like 10, but with the remarks of tenures, and cares */
+    SNAPSHOT_REMARKS = 11,     /* like 10, but with the remarks of tenures, cares and bookings */
 };
 
 /* What the next record may have in common with the last one; zeroed at first. */

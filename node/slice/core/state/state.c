@@ -3,6 +3,7 @@
 #include <sodium.h>
 #include <string.h>
 
+#include "node/slice/core/state/calendar.h"
 #include "node/slice/core/state/cleanings.h"
 #include "node/slice/core/state/record.h"
 #include "node/slice/core/state/state_parts.h"
@@ -57,6 +58,7 @@ size_t slice_state_size(const struct slice_config *config)
            aligned(chunks_size(sizeof(struct machine_details), config->machines_max)) +
            aligned(chunks_size(sizeof(struct devices), config->machines_max)) +
            aligned(chunks_size(sizeof(struct slice_care), config->machines_max)) +
+           aligned(chunks_size(sizeof(struct calendar), config->machines_max)) +
            aligned(chunks_size(sizeof(struct cleaning), cleanings_max(config->records_max))) +
            aligned(chunks_size(sizeof(struct packed_record), max.records)) +
            aligned(chunks_size(sizeof(struct packed_run), max.records)) +
@@ -98,6 +100,7 @@ struct slice_state *slice_state_init(void *memory, const struct slice_config *co
     init_chunks(&s->details, &at, sizeof(struct machine_details), config->machines_max);
     init_chunks(&s->devices, &at, sizeof(struct devices), config->machines_max);
     init_chunks(&s->cares, &at, sizeof(struct slice_care), config->machines_max);
+    init_chunks(&s->calendars, &at, sizeof(struct calendar), config->machines_max);
     init_chunks(&s->shares, &at, sizeof(struct cleaning), cleanings_max(config->records_max));
     init_chunks(&s->records, &at, sizeof(struct packed_record), max.records);
     init_chunks(&s->runs, &at, sizeof(struct packed_run), max.records);

@@ -66,6 +66,8 @@ struct slice_machine {
     uint32_t cleanings; /* cleanings.h */
     uint32_t clean_s;   /* how long one may take; 0: it gets none */
     uint32_t leases;    /* its held VMs */
+    uint32_t bookings;  /* calendar.h */
+    uint32_t booked_s;  /* the start of the first one that is not missed; 0: there is none */
     /* The longest lease that events have told of since it last had none. A snapshot keeps only what
      * is left of each lease, so replicas may differ in this, and no result of apply depends on it.
      */
@@ -81,6 +83,12 @@ struct slice_machine {
     uint64_t used_seq;
 };
 
+/* Whether it may leave its slice. */
+static inline bool machine_is_unused(const struct slice_machine *m)
+{
+    return m->vm_count == 0 && m->bookings == 0;
+}
+
 /* How an allocation has its place, beyond its size. All zero for an ordinary one. */
 struct vm_tenure {
     bool whole;
@@ -92,6 +100,10 @@ struct vm_tenure {
     int64_t limit_ms;                  /* held: slice time beyond which no renewal reaches; or 0 */
     char revoked_by[FLY_SUBJECT_SIZE]; /* who has destroyed it, if it is held or has a reason */
     struct devices devices;            /* until it is destroyed; none for a whole machine */
+    /* Of a booking, on the wall clock. `until_s` is 0 once it has started. */
+    uint32_t starts_s;
+    uint32_t until_s;
+    bool missed;
     /* Its remarks: */
     char end_reason[FLY_NOTE_SIZE];
     uint64_t additions[SLICE_ADDITIONS_MAX]; /* of its last PROLONGs, newest first; then zeros */
@@ -175,7 +187,7 @@ enum slice_code {
     SLICE_TABLE_FULL,
     SLICE_NOT_FOUND,
     SLICE_EXISTS, /* machine name is taken */
-    SLICE_IN_USE, /* machine has VMs, or more is committed than it would have */
+    SLICE_IN_USE, /* machine has VMs, more is committed than it would have, or it is booked */
     SLICE_STALE,  /* batch of an earlier leader, or FOUND twice */
 };
 
@@ -211,11 +223,13 @@ struct slice_totals {
     bool sharing;         /* likewise a machine's devices or a VM's tenure */
     bool remarks;         /* likewise the remarks of a tenure */
     bool tending;         /* likewise the care of a machine */
+    bool dated;           /* likewise a booking */
     uint32_t share_cleanings;
+    uint32_t bookings;
     uint32_t machines;
     uint32_t records;     /* whole ones */
     uint32_t finished;    /* brief ones; a series is one */
-    uint32_t vms_started; /* not destroyed, whatever state they are in */
+    uint32_t vms_started; /* neither destroyed nor booked */
     uint32_t labelled;    /* VMs with labels, destroyed ones too */
     uint64_t term;        /* of the last LEAD */
     uint64_t boot;        /* of the last LEAD */

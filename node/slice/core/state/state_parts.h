@@ -57,6 +57,7 @@ struct slice_state {
     struct chunks details;         /* machine_details of the same slots */
     struct chunks devices;         /* likewise, for those that have any */
     struct chunks cares;           /* slice_care, likewise */
+    struct chunks calendars;       /* likewise; no snapshot reads them */
     struct chunks shares;          /* the cleanings of shares */
     uint32_t shares_used;          /* places ever used */
     uint32_t free_share;           /* + 1, and on through `next` */

@@ -1,4 +1,5 @@
-/* moment: the times that a report's period takes, in UTC and in a zone with daylight time. */
+/* moment: the times of a report's period and of a booking, in UTC and in a zone with daylight time.
+ */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -50,9 +51,62 @@ static void test_texts(void **state)
     }
 }
 
+/* It is Thursday, 26 March 2026, 13:00 local time, three days before daylight time begins. */
+static void test_times_ahead(void **state)
+{
+    static const struct {
+        const char *text;
+        int64_t after_hours;
+        const char *utc; /* NULL: refused */
+    } cases[] = {
+        {"now", 0, "2026-03-26T12:00:00.000Z"},
+        {"+2h", 0, "2026-03-26T14:00:00.000Z"},
+        {"+2h", 24, "2026-03-27T14:00:00.000Z"},
+        {"14:00", 0, "2026-03-26T13:00:00.000Z"},
+        {"9:30", 0, "2026-03-27T08:30:00.000Z"},
+        {"18:00", 48, "2026-03-28T17:00:00.000Z"},
+        {"8:00", 56, "2026-03-29T06:00:00.000Z"},
+        {"thu 14:00", 0, "2026-03-26T13:00:00.000Z"},
+        {"Thursday 13:00", 0, "2026-04-02T11:00:00.000Z"},
+        {"today 9:00", 0, "2026-03-26T08:00:00.000Z"},
+        {"tomorrow 09:00:30", 48, "2026-03-27T08:00:30.000Z"},
+        {"sun 01:59", 0, "2026-03-29T00:59:00.000Z"},
+        {"sun 02:30", 0, NULL},
+        {"sun 03:00", 0, "2026-03-29T01:00:00.000Z"},
+        {"2026-10-25T01:59", 0, "2026-10-24T23:59:00.000Z"},
+        {"2026-10-25 02:30", 0, NULL},
+        {"2026-10-25T02:30+01:00", 0, "2026-10-25T01:30:00.000Z"},
+        {"2026-10-25T03:00", 0, "2026-10-25T02:00:00.000Z"},
+        {"2h", 0, NULL},
+        {"thu", 0, NULL},
+        {"th 14:00", 0, NULL},
+        {"thursdays 14:00", 0, NULL},
+        {"24:00", 0, NULL},
+        {"14:00x", 0, NULL},
+        {"2026-02-30T10:00", 0, NULL},
+        {"", 0, NULL},
+    };
+    const int64_t now_ms = INT64_C(1774526400000);
+    char text[FLY_TIME_TEXT_SIZE];
+    struct fly_error error;
+
+    (void)state;
+    assert_int_equal(setenv("TZ", "CET-1CEST,M3.5.0,M10.5.0/3", 1), 0);
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(cases); i++) {
+        int64_t ms = 0;
+        const bool good =
+            moment_parse_ahead(cases[i].text, now_ms, now_ms + cases[i].after_hours * 3600000, &ms,
+                               &error) == FLY_OK;
+        fly_time_format(ms, text);
+        assert_string_equal(good ? text : "refused",
+                            cases[i].utc != NULL ? cases[i].utc : "refused");
+    }
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_texts)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_texts),
+                                       cmocka_unit_test(test_times_ahead)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

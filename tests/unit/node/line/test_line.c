@@ -419,9 +419,45 @@ static void a_launch_without_a_ticket_uses_only_its_own_users_turn(void **state)
     }
 }
 
+static void a_waiter_leaves_a_machine_whose_booking_comes_too_soon(void **state)
+{
+    struct line_place *endless = enter(newcomer("gpu", 8, 1));
+    struct line_place *brief = newcomer("gpu", 8, 1);
+
+    (void)state;
+    machines[0].machine.booked_s = (uint32_t)(WALL_MS / 1000) + 3600;
+    set_free(0, 8);
+    brief->demand.stay_s = 3000;
+    (void)enter(brief);
+    view.wall_ms = WALL_MS;
+    decide();
+    assert_true(!endless->turn && endless->can_ever_fit && brief->turn && !brief->fixed_end);
+    view.wall_ms += 601000;
+    decide();
+    assert_false(brief->turn);
+}
+
+static void a_booking_passes_waiters_only_with_notice(void **state)
+{
+    struct line_place *waiter = enter(newcomer("gpu", 8, 1));
+    struct line_demand booking = {.candidates = {"m1"}, .candidate_count = 1, .any_region = true};
+
+    (void)state;
+    view.wall_ms = WALL_MS;
+    decide();
+    assert_int_equal(line_passed_by_booking(&line, &view, &booking, WALL_MS + 3599000), 1);
+    assert_int_equal(line_passed_by_booking(&line, &view, &booking, WALL_MS + 3600000), 0);
+    waiter->waits_until_ms = WALL_MS + 7200000;
+    assert_int_equal(line_passed_by_booking(&line, &view, &booking, WALL_MS + 3600000), 1);
+    booking.candidates[0][1] = '2';
+    assert_int_equal(line_passed_by_booking(&line, &view, &booking, WALL_MS), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup(a_waiter_leaves_a_machine_whose_booking_comes_too_soon, set_up),
+        cmocka_unit_test_setup(a_booking_passes_waiters_only_with_notice, set_up),
         cmocka_unit_test_setup(a_ticket_proves_its_user_and_every_bit, set_up),
         cmocka_unit_test_setup(a_ticket_ends_when_it_is_used_or_put_aside, set_up),
         cmocka_unit_test_setup(a_clock_that_goes_back_gives_no_earlier_place, set_up),

@@ -78,6 +78,10 @@ static struct command some_command(enum command_type type)
             .reserved = true, .lease_s = 60, .devices.kinds = {{"fpga", 1, 1}, {"gpu", 2, 3}}};
         memcpy(c.by, "root", 5);
         return c;
+    case COMMAND_DATED:
+        c = some_command(COMMAND_LAUNCH_FOR);
+        c.terms = (struct vm_terms){.whole = true, .starts_s = 1800000000, .until_s = 1800003600};
+        return c;
     case COMMAND_CARE:
         memcpy(c.name, "sin-01", 7);
         c.care.action = CARE_FAIL;
@@ -107,6 +111,7 @@ static struct command some_command(enum command_type type)
         return c;
     case COMMAND_REVOKE:
     case COMMAND_EXPIRE:
+    case COMMAND_START:
     case COMMAND_DESTROY:
         c.vm = 1234567;
         return c;

@@ -1,0 +1,94 @@
+/*
+ * owner_booking - the leader accepts bookings, and starts them (calendar.h).
+ *
+ * It looks at the calendars once a second instead of setting timers, since the wall clock may jump.
+ */
+#include "node/slice/core/leader/owner_parts.h"
+#include "proto/base/check.h"
+
+enum { LOOK_EVERY_MS = 1000, STARTS_MAX = 512, BUSY_MS = 5 };
+
+uint32_t owner_choose_booking(const struct owner *o, const struct owner_call *c)
+{
+    const uint32_t slot = slice_machine_find(o->state, c->machine);
+
+    return book_fits(&o->book, o->state, slot, c->region, (struct reservation){0, 0}) &&
+                   owner_machine_matches(o, c, slot) && owner_machine_suits(o, slot, &c->terms) &&
+                   owner_quota_allows(o, c, slot) &&
+                   slice_may_book(o->state, slot, &c->terms, owner_slice_now(o, o->called))
+               ? slot
+               : SLICE_NONE;
+}
+
+bool owner_ends_in_time(const struct owner *o, const struct owner_call *c, uint32_t slot)
+{
+    const int64_t end_ms = stay_end_ms(&c->terms, c->ttl_s, o->called.wall_ms);
+
+    return end_ms > o->called.wall_ms && end_ms <= slice_boundary_ms(o->state, slot);
+}
+
+void owner_refuse_booked(struct owner *o, uint64_t ticket, uint32_t slot)
+{
+    const struct slice_record *r = slice_record_at(o->state, slot);
+    const struct booking *next = slice_next_booking(o->state, r->machine);
+
+    if (r->state != VM_BOOKED &&
+        next == NULL) { /* a later command of the same entry has ended it */
+        owner_answer_refused(o, ticket, OWNER_EXTEND, FLY_UNAVAILABLE,
+                             "the machine's bookings changed during the extension");
+        return;
+    }
+    const uint64_t vm = r->state == VM_BOOKED ? r->vm : next->vm;
+    const int64_t left_ms = slice_boundary_ms(o->state, r->machine) - slice_now(o->state).wall_ms;
+    struct owner_answer *a = owner_answer_new(o, ticket, OWNER_EXTEND, OWNER_REFUSED);
+
+    a->status = FLY_ALREADY_EXISTS;
+    a->text = "the machine is booked";
+    a->vm_id = r->vm;
+    a->left_ms = left_ms > 0 ? (uint64_t)left_ms : 0;
+    FLY_CHECK(owner_vm_at(o, slice_vm_find(o->state, vm), &a->vm));
+}
+
+static void look_at(struct owner *o, uint32_t slot, int64_t wall_ms, uint32_t flights_max)
+{
+    const struct slice_machine *m = slice_machine_at(o->state, slot);
+    const struct reserve all = {slot, m->cores * MILLICORES, m->memory_bytes, .whole = true};
+
+    for (uint32_t i = 0; i < m->bookings && o->book.flight_count < flights_max; i++) {
+        const struct booking *b = slice_booking_at(o->state, slot, i);
+        const bool starts = slice_booking_may_start(o->state, slot, b, wall_ms) &&
+                            book_is_empty(&o->book, slot) && !owner_awaits_fences(o);
+        if (starts || b->missed != booking_is_over(b, wall_ms)) {
+            const struct command start = {.type = COMMAND_START, .vm = b->vm};
+            (void)book_add(&o->book, &start, FLIGHT_WAITING, starts ? &all : NULL);
+        }
+    }
+}
+
+void owner_booking_tick(struct owner *o, struct owner_now now)
+{
+    const uint32_t half = o->book.flights_max / 2; /* the rest is for people */
+    const uint32_t most = o->book.flight_count + STARTS_MAX;
+    const uint32_t flights_max = most < half ? most : half;
+
+    if (now.boot_ms < owner_booking_deadline(o)) {
+        return;
+    }
+    for (; o->next_calendar < slice_machine_slots(o->state); o->next_calendar++) {
+        if (slice_machine_at(o->state, o->next_calendar)->bookings == 0) {
+            continue;
+        }
+        look_at(o, o->next_calendar, now.wall_ms, flights_max);
+        if (o->book.flight_count >= flights_max) {
+            o->calendars_due_ms = now.boot_ms + BUSY_MS;
+            return;
+        }
+    }
+    o->next_calendar = 0;
+    o->calendars_due_ms = now.boot_ms + LOOK_EVERY_MS - now.wall_ms % LOOK_EVERY_MS;
+}
+
+int64_t owner_booking_deadline(const struct owner *o)
+{
+    return slice_totals(o->state)->bookings > 0 ? o->calendars_due_ms : INT64_MAX;
+}

@@ -1,0 +1,81 @@
+/*
+ * calendar - the bookings of a machine, and what they leave to others (proto/model/booking.h).
+ *
+ * A booking is a record in the state VM_BOOKED, which takes no room until it starts. Its machine's
+ * calendar is an index of such records, so no snapshot stores it. A booking's times are on the wall
+ * clock, while each holder's end is in slice time. A booking therefore never ends a holder: if the
+ * clocks disagree, it starts late. Only COMMAND_START marks a booking as missed, and takes the mark
+ * back if the clock was wrong. Pure.
+ */
+#ifndef FLY_NODE_SLICE_CORE_STATE_CALENDAR_H
+#define FLY_NODE_SLICE_CORE_STATE_CALENDAR_H
+
+#include "node/slice/core/state/state.h"
+#include "proto/model/booking.h"
+
+struct booking {
+    uint64_t vm;
+    uint32_t starts_s;
+    uint32_t until_s;
+    bool missed;
+};
+
+struct calendar {
+    struct booking at[BOOKINGS_MAX]; /* by their starts */
+};
+
+/* One moment on both clocks. */
+struct slice_now {
+    int64_t slice_ms;
+    int64_t wall_ms;
+};
+
+/* Of the last entry. */
+static inline struct slice_now slice_now(const struct slice_state *s)
+{
+    return (struct slice_now){slice_totals(s)->slice_ms, slice_totals(s)->wall_ms};
+}
+
+static inline int64_t slice_time_at(struct slice_now now, int64_t wall_ms)
+{
+    return wall_ms == STAY_ENDLESS ? STAY_ENDLESS : wall_ms - now.wall_ms + now.slice_ms;
+}
+
+/* Borrowed until the next apply; NULL behind the last one. */
+const struct booking *slice_booking_at(const struct slice_state *s, uint32_t machine,
+                                       uint32_t index);
+/* The first one that is not missed; NULL: there is none. */
+const struct booking *slice_next_booking(const struct slice_state *s, uint32_t machine);
+/* The wall time by which a new VM must end, or STAY_ENDLESS. */
+int64_t slice_boundary_ms(const struct slice_state *s, uint32_t machine);
+/* The wall time at which the renewals of this held VM stop, or STAY_ENDLESS. Only bookings that
+ * were made before the VM count, and only if it has no limit of its own. */
+int64_t slice_lease_boundary_ms(const struct slice_state *s, const struct slice_record *r);
+/* slice_renewed_end within that boundary. */
+int64_t slice_lease_end(const struct slice_state *s, const struct slice_record *r,
+                        struct slice_now now, uint32_t lease_s);
+/* Whether a booking keeps the VM from ending at this slice time. */
+bool slice_booking_forbids_end(const struct slice_state *s, const struct slice_record *r,
+                               struct slice_now now, int64_t end_ms);
+/* A start in the past counts as now. */
+uint32_t booking_start_s(const struct vm_terms *terms, int64_t wall_ms);
+/* O(records) if the machine has VMs. */
+bool slice_may_book(const struct slice_state *s, uint32_t machine, const struct vm_terms *terms,
+                    struct slice_now now);
+/* Whether COMMAND_START would give the booking its machine. */
+bool slice_booking_may_start(const struct slice_state *s, uint32_t machine, const struct booking *b,
+                             int64_t wall_ms);
+
+static inline bool booking_is_over(const struct booking *b, int64_t wall_ms)
+{
+    return booking_ms(b->until_s) <= wall_ms;
+}
+
+/* --- for apply and snapshots --- */
+
+/* Enters the record of a booking. False: the calendar is full, or has another one at that time. */
+bool calendar_add(struct slice_state *s, const struct slice_record *r);
+void calendar_drop(struct slice_state *s, const struct slice_record *r);
+const struct booking *calendar_find(const struct slice_state *s, const struct slice_record *r);
+
+#endif
