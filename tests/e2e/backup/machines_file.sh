@@ -2,6 +2,8 @@
 # A backup has the cluster's machines file. A restore fills a new cluster, and replaces another file only with --yes.
 # Labels: slow no-asan
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
+. "$root/tests/e2e/lib/held.sh"
+. "$root/tests/e2e/lib/rows.sh"
 needs restic openssl
 export RESTIC_PASSWORD=battery-staple
 cd "$tmp" || exit
@@ -21,6 +23,17 @@ python3 "$root/tests/e2e/lib/quick_repository.py" "$tmp/repository" "$RESTIC_PAS
 expect_exit 0 flyrpc backup setup "$tmp/repository" --every 365d
 expect_exit 0 flyrpc cluster destroy-policy everyone
 expect_exit 0 flyrpc backup now
+
+step "a backup lists a user's booking, with its machine and times"
+ana=$(user_token ana)
+is_free() { machines_are 'any(.[]; .name == "m1" and .state == "free")'; }
+wait_for 60 "the machine" is_free
+FLYRPC_TOKEN=$ana wait_for 60 "the cluster's version" has_usage
+FLYRPC_TOKEN=$ana expect_exit 0 flyrpc reserve m1 --at +2h --until +1h --json
+booking=$(json_get .id)
+expect_exit 0 flyrpc backup now --json
+expect_json '.skipped | length == 1 and (tostring | test("ana.s booking .*" + $id + ". on m1, from .* until "))' --arg id "$booking"
+FLYRPC_TOKEN=$ana expect_exit 0 flyrpc destroy "$booking" --yes
 
 step "a later file is replaced only with --yes"
 echo m2,SIN,4,8GB, >>machines.csv
