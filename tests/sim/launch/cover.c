@@ -54,6 +54,8 @@ static const char *const type_names[TYPES] = {
     [COMMAND_PROLONG] = "PROLONG",
     [COMMAND_KEEP] = "KEEP",
     [COMMAND_CARE] = "CARE",
+    [COMMAND_DATED] = "DATED",
+    [COMMAND_START] = "START",
 };
 static const char *const result_names[RESULTS] = {
     "OK",         "REPLAYED",    "BOUND",      "DONE_ELSEWHERE", "CANCELLED",

@@ -1,12 +1,12 @@
 /*
  * sim_run - runs seeds. A violation prints the one line that replays it and exits 1.
  *
- *   sim_run [--seed S] [--seeds N] [--steps N] [--twice] [--cover] [--verbose] [--loss |
- * --cleaning]
+ *   sim_run [--seed S] [--seeds N] [--steps N] [--twice] [--cover] [--verbose]
+ *           [--loss | --cleaning | --booking]
  *
  * --twice runs each seed again and compares the hash of the whole trace. --cover prints how often
  * each thing happened and fails when one that must happen never did. --loss runs the scenario
- * of loss.h instead, and --cleaning that of cleaning.h.
+ * of loss.h instead, and the next two those of cleaning.h and booking.h.
  */
 #include <inttypes.h>
 #include <signal.h>
@@ -16,6 +16,8 @@
 #include <sys/time.h>
 #include <unistd.h>
 
+#include "proto/base/check.h"
+#include "tests/sim/launch/booking.h"
 #include "tests/sim/launch/cleaning.h"
 #include "tests/sim/launch/loss.h"
 #include "tests/sim/launch/sim.h"
@@ -23,8 +25,29 @@
 enum { STEPS_DEFAULT = 3000, SECONDS_MAX = 20 /* of the processor */ };
 
 static struct sim_world *current;
-static bool loses_slices;
-static bool cleans;
+
+static const struct scenario {
+    const char *option; /* behind a space */
+    void (*run)(struct sim_world *w, uint64_t steps);
+    bool (*is_covered)(void);
+} scenarios[] = {
+    {"", world_run, NULL},
+    {" --loss", loss_run, loss_covered},
+    {" --cleaning", cleaning_run, cleaning_covered},
+    {" --booking", booking_run, booking_covered},
+};
+static const struct scenario *scenario = scenarios;
+
+static bool choose_scenario(const char *option)
+{
+    for (size_t i = 1; i < FLY_ARRAY_COUNT(scenarios); i++) {
+        if (strcmp(option, scenarios[i].option + 1) == 0) {
+            scenario = &scenarios[i];
+            return true;
+        }
+    }
+    return false;
+}
 
 /* FLY_CHECK, a sanitizer, a crash, a loop without end: all of them name the seed. */
 static void on_signal(int signal_number)
@@ -48,10 +71,10 @@ static uint64_t run_seed(uint64_t seed, uint64_t steps, bool verbose, bool quiet
     }
     w->seed = seed;
     w->verbose = verbose;
-    w->scenario = loses_slices ? " --loss" : cleans ? " --cleaning" : "";
+    w->scenario = scenario->option;
     current = w;
     (void)setitimer(ITIMER_PROF, &most, NULL);
-    (loses_slices ? loss_run : cleans ? cleaning_run : world_run)(w, steps);
+    scenario->run(w, steps);
     (void)setitimer(ITIMER_PROF, &none, NULL);
     current = NULL;
     uint64_t hash = w->hash;
@@ -99,13 +122,9 @@ int main(int argc, char **argv)
             cover = true;
         } else if (strcmp(argv[i], "--verbose") == 0) {
             verbose = true;
-        } else if (strcmp(argv[i], "--loss") == 0) {
-            loses_slices = true;
-        } else if (strcmp(argv[i], "--cleaning") == 0) {
-            cleans = true;
-        } else {
+        } else if (!choose_scenario(argv[i])) {
             (void)fprintf(stderr, "usage: sim_run [--seed S] [--seeds N] [--steps N] [--twice] "
-                                  "[--cover] [--verbose] [--loss | --cleaning]\n");
+                                  "[--cover] [--verbose] [--loss | --cleaning | --booking]\n");
             return 64;
         }
     }
@@ -127,9 +146,8 @@ int main(int argc, char **argv)
                all);
     }
     if (cover) {
-        unsigned missing = loses_slices ? !loss_covered()
-                           : cleans     ? !cleaning_covered()
-                                        : cover_print(stdout);
+        unsigned missing =
+            scenario->is_covered != NULL ? !scenario->is_covered() : cover_print(stdout);
         if (missing > 0) {
             (void)fflush(stdout);
             (void)fprintf(stderr, "%u things that must happen never did\n", missing);
