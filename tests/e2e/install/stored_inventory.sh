@@ -56,6 +56,6 @@ step "a used-up token names the command for another"
 expect_exit 77 at 3 flynode join --roles dash "$token"
 read -ra command < <(grep -o 'flyrpc cluster join-token create[^`]*' "$err")
 expect_exit 0 at 1 "${command[@]}"
-expect_exit 0 at 3 flynode join --roles dash --reg SIN "$(grep -om1 'fly-join-1[^ ]*' "$out")"
+expect_exit 0 at 3 flynode join --roles dash --region SIN "$(grep -om1 'fly-join-1[^ ]*' "$out")"
 stop_node h2
 stop_node h1

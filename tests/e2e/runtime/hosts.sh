@@ -83,11 +83,11 @@ done
 wait_for 30 "the same machines" machines_are --argjson names "$names" \
     '(map(.name) | sort) == $names'
 
-# As a node left it that did not keep what its host was called.
+# As a node left it that did not keep what its host was called. That node left both machines open, so the file has both.
 twice() {
     stop_node a
     jq -r '["name,region,cores,memory_bytes"] + [.[] | select(.slice == $slice) |
-        "twice,SIN,\(.cores),\(.memory_bytes)"] | .[]' --arg slice "$slice" "$out" >"$tmp/twice.csv"
+        "\(.name, "twice"),SIN,\(.cores),\(.memory_bytes)"] | .[]' --arg slice "$slice" "$out" >"$tmp/twice.csv"
     start_member a --machines "$tmp/twice.csv"
 }
 

@@ -42,7 +42,7 @@ answered_as_before
 step "the same from a snapshot"
 kill9_node a
 newest=$(find "$tmp/a/state" -name 'snapshot-*' ! -name '*.meta' -printf '%T@ %p\n' | sort -n | tail -n 1 | cut -d' ' -f2)
-expect_equal "$(od -An -tu2 -j36 -N2 "$newest" | tr -d ' ')" 7 "the snapshot's version"
+expect_equal "$(od -An -tu2 -j36 -N2 "$newest" | tr -d ' ')" 10 "the snapshot's version"
 expect_exit 0 flynode check --state "$tmp/a/state"
 start_node a "${settings[@]}"
 answered_as_before

@@ -129,6 +129,8 @@ restore() { # onto an empty node of another name and address, with only the repo
     admin does backup restore /srv/repository
     content
     admin does backup restore /srv/repository --app stack --as rehearsal
+    is "a copy, which lacks the password" true json .stopped apps show rehearsal
+    does start rehearsal
     is "a copy from the backup" "two after" pages rehearsal /env/TITLE /via/db:80/var/db/note
     redeploys
 }

@@ -90,6 +90,8 @@ restore() { # onto an empty node of the same name, with only the repository and 
     admin does backup restore /srv/repository
     content
     admin does backup restore /srv/repository --app shop --as copy --with-databases
+    is "a copy, which lacks the password" true json .stopped apps show copy
+    does start copy
     is "a copy with its own database" "$numbers" rows copy
 }
 
