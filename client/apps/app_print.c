@@ -140,17 +140,23 @@ static void add_unreported(struct table *table, const Fly__V1__AppStatus *status
     }
 }
 
-static void put_replicas(const Fly__V1__AppStatus *const *apps, size_t count, bool with_addresses)
+enum addresses { ADDRESSES_NEVER, ADDRESSES_IN_PIPE, ADDRESSES_ALWAYS };
+
+static void put_replicas(const Fly__V1__AppStatus *const *apps, size_t count, enum addresses shows)
 {
     static const struct table_column columns[] = {
         {"ID", false},      {"RELEASE", true},  {"STATE", false},  {"REGION", false},
         {"MACHINE", false}, {"PROCESS", false}, {"ADDRESS", false}};
-    struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns) - !with_addresses);
+    struct table *table =
+        table_create(columns, FLY_ARRAY_COUNT(columns) - (shows == ADDRESSES_NEVER));
     char address[PRIVATE_TEXT_SIZE];
     char state[SHAPE_VM_WORDS_SIZE];
     char release[NUMBER_SIZE];
 
     TABLE_RANK(table, "MACHINE", "RELEASE", "ADDRESS", "REGION");
+    if (shows == ADDRESSES_IN_PIPE) {
+        table_keep_for_pipe(table, "ADDRESS");
+    }
     for (size_t i = 0; i < count; i++) {
         for (size_t k = 0; k < apps[i]->n_replicas; k++) {
             const Fly__V1__AppReplica *replica = apps[i]->replicas[k];
@@ -180,7 +186,7 @@ static void put_replicas(const Fly__V1__AppStatus *const *apps, size_t count, bo
 
 void app_put_replicas(const Fly__V1__AppStatus *const *apps, size_t count)
 {
-    put_replicas(apps, count, false);
+    put_replicas(apps, count, ADDRESSES_NEVER);
 }
 
 static bool has_routed_replica(const Fly__V1__AppStatus *status)
@@ -413,7 +419,7 @@ void app_put_details(struct command *command, const Fly__V1__AppStatus *status)
     }
     if (status->n_replicas > 0 || app_outage_hides_replicas(status)) {
         (void)putchar('\n');
-        put_replicas(&status, 1, has_routed_replica(status));
+        put_replicas(&status, 1, has_routed_replica(status) ? ADDRESSES_ALWAYS : ADDRESSES_IN_PIPE);
     }
     (void)putchar('\n');
     json_t *audiences = shape_audiences(status, shape_app_release(app));

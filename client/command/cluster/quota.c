@@ -89,8 +89,8 @@ static int by_subject(const void *a, const void *b)
     return strcmp((*(Fly__V1__Quota *const *)a)->subject, (*(Fly__V1__Quota *const *)b)->subject);
 }
 
-/* A column appears only behind all others, so that each keeps its place. */
-static size_t column_count(const Fly__V1__QuotasReply *all)
+/* A terminal gets only the columns that some quota uses. */
+static void hide_unused(struct table *table, const Fly__V1__QuotasReply *all)
 {
     bool has_ttl = false;
     bool has_devices = false;
@@ -100,7 +100,16 @@ static size_t column_count(const Fly__V1__QuotasReply *all)
         has_ttl = has_ttl || q->max_ttl_s != 0;
         has_devices = has_devices || (q->max != NULL && q->max->devices[0] != '\0');
     }
-    return all->default_quota != NULL ? 7 : has_devices ? 6 : has_ttl ? 5 : 4;
+    if (all->default_quota != NULL) {
+        return;
+    }
+    table_keep_for_pipe(table, "QUOTA");
+    if (!has_ttl) {
+        table_keep_for_pipe(table, "TTL");
+    }
+    if (!has_devices) {
+        table_keep_for_pipe(table, "DEVICES");
+    }
 }
 
 static int show(const struct command *command, const Fly__V1__QuotasReply *all)
@@ -108,10 +117,11 @@ static int show(const struct command *command, const Fly__V1__QuotasReply *all)
     static const struct table_column columns[] = {
         {"SUBJECT", false}, {"VMS", true},      {"CORES", true}, {"MEMORY", true},
         {"TTL", true},      {"DEVICES", false}, {"QUOTA", false}};
-    struct table *table = table_create(columns, column_count(all));
+    struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
     json_t *array = json_array();
 
     FLY_CHECK(array != NULL);
+    hide_unused(table, all);
     if (all->n_quotas > 0) {
         qsort(all->quotas, all->n_quotas, sizeof(Fly__V1__Quota *), by_subject);
     }

@@ -188,24 +188,14 @@ static void put_plan(const struct command *command, const Fly__V1__ApplyMachines
         {"ACTION", false},  {"NAME", false},   {"REGION", false},  {"CORES", true},
         {"MEMORY", true},   {"STATUS", false}, {"ADDRESS", false}, {"LABELS", false},
         {"DEVICES", false}, {"CLEAN", false}};
-    bool has_devices = false;
-    bool has_clean = false;
 
     if (command->json) {
         command_put_json(shape_machines_applied(plan, true));
         return;
     }
-    for (size_t i = 0; i < plan->n_changes; i++) {
-        const Fly__V1__MachineRowChange *c = plan->changes[i];
-        has_devices = has_devices || (c->before != NULL && c->before->devices[0] != '\0') ||
-                      (c->after != NULL && c->after->devices[0] != '\0');
-        has_clean = has_clean || (c->before != NULL && c->before->clean_s != 0) ||
-                    (c->after != NULL && c->after->clean_s != 0);
-    }
     if (plan->n_changes > 0) {
-        struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns) - (has_clean     ? 0
-                                                                                : has_devices ? 1
-                                                                                              : 2));
+        struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
+        TABLE_OPTIONAL(table, "DEVICES", "CLEAN");
         for (size_t i = 0; i < plan->n_changes; i++) {
             add_change(table, plan->changes[i]);
         }

@@ -239,7 +239,10 @@ static int look(struct input *input)
     if (input->view.app == NULL && input->vm[0] == '\0') {
         (void)app_list_records(&input->command, &input->apps, &ignored);
     }
-    struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns) - !has_services(input));
+    struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
+    if (!has_services(input)) {
+        table_keep_for_pipe(table, "SERVICE");
+    }
     TABLE_RANK(table, "DISK", "UP", "PROCESSES", input->view.app != NULL ? "NAME" : NULL);
     bool shown = input->view.app != NULL ? show_app(input, table, &code)
                  : input->vm[0] == '\0'  ? show_all(input, table, &code)
