@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { WORD_SIZE = 64, QUOTED_MAX = 40 };
+enum { WORD_SIZE = 64, QUOTED_MAX = 40, MODEL_DIGITS_MIN = 3 };
 
 static const char digits[] = "0123456789";
 
@@ -73,6 +73,27 @@ static bool names_gpu(const char *word)
     return strstr(known, wanted) != NULL;
 }
 
+/* Whether the word may stand beside a GPU's model, as in "NVIDIA RTX 4090 Ti 24 GB". A small number
+ * is a count of something else, unless a unit follows. */
+static bool describes_gpu(const struct word *w)
+{
+    static const char known[] =
+        " ada amd blackwell g gb gib hbm intel nvidia nvl nvlink pcie pro rx "
+        "super sxm ti v x xp xt xtx ";
+    const size_t size = strspn(w->text, digits);
+    char wanted[WORD_SIZE + 2];
+
+    if (w->text[size] == '\0') {
+        const struct word unit = word_at(w->end);
+        return size >= MODEL_DIGITS_MIN || strcmp(unit.text, "gb") == 0 ||
+               strcmp(unit.text, "gib") == 0;
+    }
+    /* Digits may come before or after a known word: "80gb", "3090ti", "sxm4". */
+    (void)snprintf(wanted, sizeof wanted, " %.*s ", (int)strcspn(w->text + size, digits),
+                   w->text + size);
+    return strstr(known, wanted) != NULL;
+}
+
 /* Whether the word is the first of another count, and so no part of a model's name. */
 static bool begins_count(const struct word *w)
 {
@@ -104,14 +125,16 @@ static const char *read_model(const char **at, struct word *first)
 {
     size_t count = 0;
     bool is_gpu = false;
+    bool has_remark = false;
 
     *first = word_at(*at);
     for (struct word w = *first; w.text[0] != '\0' && !begins_count(&w); w = word_at(w.end)) {
         is_gpu = is_gpu || names_gpu(w.text);
+        has_remark = has_remark || !(names_gpu(w.text) || describes_gpu(&w));
         count++;
         *at = w.end;
     }
-    return is_gpu ? "gpu" : count == 1 ? kind_of(first->text) : NULL;
+    return is_gpu && !has_remark ? "gpu" : count == 1 ? kind_of(first->text) : NULL;
 }
 
 /* Reads one kind with its count, and moves *at behind it. */
