@@ -86,9 +86,8 @@ static void note_machine(struct watch *w, const Fly__V1__Machine *m)
         return;
     }
     const Fly__V1__MachineRow *row = w->export.file.rows[json_integer_value(index)];
-    if (m->host != NULL && !m->of_cluster_file && row->address[0] != '\0' &&
-        strcmp(m->address, row->address) != 0) {
-        return; /* a host has only the name of this row */
+    if (m->host != NULL && !m->of_cluster_file && strcmp(m->name, row->name) == 0) {
+        return; /* a host obeys no row */
     }
     struct sighting *s = &w->sightings[json_integer_value(index)];
     if (!s->obeys) {

@@ -70,12 +70,12 @@ static bool matches(void *user, const struct ledger_entry *e)
 }
 
 /* A renamed row has its machine. A twin's row gets none until an admin corrects a file, which
- * matters only to a caller who has named it. */
+ * matters only to a caller who has named it. A host's name means the host. */
 static bool take_wait(void *user, const struct row_wait *wait)
 {
     struct wait_search *s = user;
 
-    if (wait->kind == ROW_WAITS_RENAMED ||
+    if (wait->kind == ROW_WAITS_RENAMED || wait->is_host ||
         (wait->kind == ROW_WAITS_FOR_ADDRESS && s->query.machine == NULL)) {
         return true;
     }
@@ -203,6 +203,7 @@ static bool add_wait(void *user, const struct row_wait *wait)
         row->address = (char *)wait->row.machine.address;
         row->wait = (Fly__V1__RowWait)wait->kind;
         row->machine = (char *)wait->machine;
+        row->is_host = wait->is_host;
         row->peer = list->memory->peers[at];
         list->reply->n_waiting_rows++;
     }

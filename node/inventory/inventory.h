@@ -66,7 +66,8 @@ struct inventory_machine {
     uint64_t memory_reserved_bytes;
     bool cordoned; /* its status says that nothing new may be placed on it: brought all the same */
     bool unsized;  /* it is cordoned, and its row has no size: an existing machine keeps its own */
-    uint32_t line; /* of its file; 0: of none */
+    bool keeps_devices; /* its cell is unreadable, and nobody has confirmed the loss in a plan */
+    uint32_t line;      /* of its file; 0: of none */
 
     /* node/inventory/assign.h sets these two. */
     uint8_t source; /* enum inventory_source */

@@ -7,17 +7,22 @@
 #include "node/inventory/inventory_sheet.h"
 #include "node/inventory/inventory_sizes.h"
 
-static void take_list(struct csv_table *table, const char *machine, struct devices *out)
+/* False: the cell is unreadable. */
+static bool take_list(struct csv_table *table, const char *machine, struct devices *out)
 {
+    const char *what = table->warn_to->for_cluster ? "devices" : "new devices";
     struct csv_field *field = &table->fields[DEVICES];
     struct fly_error error;
 
     if (field->fault != NULL) {
-        csv_warn(table, "machine %s gets no devices: the value %s", machine, field->fault);
+        csv_warn(table, "machine %s gets no %s: the value %s", machine, what, field->fault);
     } else if (device_cell_read(field->text, out, &error) != FLY_OK) {
-        csv_warn(table, "machine %s gets no devices: %s", machine,
+        csv_warn(table, "machine %s gets no %s: %s", machine, what,
                  table->secretive ? "write them as in gpu=4 fpga=1" : error.text);
+    } else {
+        return true;
     }
+    return false;
 }
 
 static void take_gpus(struct csv_table *table, const char *machine, struct devices *out)
@@ -51,7 +56,8 @@ void inventory_take_devices(struct csv_table *table, struct inventory_machine *m
 {
     struct devices devices = {0};
 
-    take_list(table, machine->name, &devices);
+    machine->keeps_devices =
+        !take_list(table, machine->name, &devices) && !table->warn_to->for_cluster;
     take_gpus(table, machine->name, &devices);
     (void)devices_format(&devices, machine->devices);
 }

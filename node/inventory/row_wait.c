@@ -46,21 +46,25 @@ static struct relatives find_relatives(const struct row_sources *from,
     return r;
 }
 
+static bool is_host(const struct ledger_entry *machine)
+{
+    return machine != NULL && (machine->flags & LEDGER_HOST) != 0;
+}
+
 /* Whether the machine has a row of its own name in its peer's own file, or is that peer's host. */
 static bool is_listed_by_peer(const struct ledger *l, const struct ledger_entry *machine)
 {
     const struct ledger_entry *row =
         ledger_find(l, LEDGER_ROW, machine->slice, machine->machine.name);
 
-    return (machine->flags & LEDGER_HOST) != 0 ||
-           (row != NULL && row_identify(row, machine) == ROW_SAME);
+    return is_host(machine) || (row != NULL && row_identify(row, machine) == ROW_SAME);
 }
 
 static struct row_wait wait_for(enum row_wait_kind kind, const struct ledger_entry *row,
                                 const struct ledger_entry *machine)
 {
     return (struct row_wait){kind, *row, machine != NULL ? machine->machine.name : "",
-                             machine != NULL ? machine->slice : 0};
+                             machine != NULL ? machine->slice : 0, is_host(machine)};
 }
 
 /* A twin keeps a machine closed if both have VMs. */
@@ -85,6 +89,9 @@ static struct row_wait judge_absent(const struct row_sources *from, struct ledge
     const struct ledger_entry *renamed = r.by_relation[ROW_RENAMED];
     const struct ledger_entry *namesake = r.by_relation[ROW_NAMESAKE];
 
+    if (is_host(r.by_relation[ROW_SAME]) && (row.flags & LEDGER_OF_CLUSTER) != 0) {
+        return wait_for(ROW_WAITS_FOR_NAME, &row, r.by_relation[ROW_SAME]);
+    }
     if (r.by_relation[ROW_SAME] != NULL) {
         return wait_for(ROW_SETTLED, &row, NULL);
     }
@@ -98,9 +105,8 @@ static struct row_wait judge_absent(const struct row_sources *from, struct ledge
         return wait_for(is_overruled ? ROW_SETTLED : ROW_WAITS_FOR_ADDRESS, &row, renamed);
     }
     if (namesake != NULL) {
-        return wait_for(is_listed_by_peer(from->ledger, namesake) ? ROW_SETTLED
-                                                                  : ROW_WAITS_FOR_NAME,
-                        &row, namesake);
+        const bool is_overruled = !is_host(namesake) && is_listed_by_peer(from->ledger, namesake);
+        return wait_for(is_overruled ? ROW_SETTLED : ROW_WAITS_FOR_NAME, &row, namesake);
     }
     /* A peer that was off since before 0.18.0 has machines that the ledger lacks. */
     return wait_for(catalog_machine_slices(from->catalog, row.machine.name, &holder, 1) > 0

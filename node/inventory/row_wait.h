@@ -27,6 +27,7 @@ struct row_wait {
     struct ledger_entry row;
     const char *machine; /* that is in the way, or "" */
     uint32_t slice;      /* of that machine */
+    bool is_host;        /* that machine is a host, which keeps its name for ever */
 };
 
 struct row_sources {

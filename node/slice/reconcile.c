@@ -210,7 +210,8 @@ static void read_devices(const struct reconcile *r, const struct inventory_machi
     struct fly_error error;
 
     slice_machine_devices(reconcile_state(r), slot, has);
-    if (m->source == INVENTORY_OTHER_PEER || devices_parse(m->devices, wanted, &error) != FLY_OK) {
+    if (m->source == INVENTORY_OTHER_PEER || (m->keeps_devices && devices_given(has)) ||
+        devices_parse(m->devices, wanted, &error) != FLY_OK) {
         *wanted = *has;
     }
 }

@@ -17,6 +17,9 @@ const char *waiting_row_text(const Fly__V1__WaitingRow *row, char out[static WAI
                         " is still listed as machine %.63s, which answers to both names until it "
                         "has no VMs",
                         row->machine);
+    } else if (row->is_host) {
+        fly_text_append(out, max, &used,
+                        " is ignored, because a host has that name. Rename the row, or delete it");
     } else if (row->wait == FLY__V1__ROW_WAIT__ROW_WAIT_NAME_TAKEN) {
         fly_text_append(out, max, &used,
                         " has no machine: another address or region has the machine %.63s, which "
@@ -39,6 +42,7 @@ const char *waiting_row_text(const Fly__V1__WaitingRow *row, char out[static WAI
 json_t *waiting_row_json(const Fly__V1__WaitingRow *row)
 {
     const char *waits_for = row->wait == FLY__V1__ROW_WAIT__ROW_WAIT_RENAMED         ? "rename"
+                            : row->is_host                                           ? "host"
                             : row->wait == FLY__V1__ROW_WAIT__ROW_WAIT_NAME_TAKEN    ? "name"
                             : row->wait == FLY__V1__ROW_WAIT__ROW_WAIT_ADDRESS_TAKEN ? "address"
                                                                                      : "peer";

@@ -97,6 +97,8 @@ export function waitingText({ row, waits_for: cause, machine, peer }: WaitingRow
       return `${row} is still listed as ${machine}, which is in use. It answers to both names until it has no VMs.`
     case 'name':
       return `${row} has no machine, because a machine at another address or in another region is called ${machine}. Rename the row, or end that machine's VMs.`
+    case 'host':
+      return `${row} is ignored, because a host has that name. Rename the row, or delete it.`
     case 'address':
       return `${row} has the address of ${machine}${peer === null ? '' : ` on ${peer}`}, so the two count as one machine. Correct an address, or delete one of the rows.`
     default:

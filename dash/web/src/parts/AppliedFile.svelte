@@ -19,7 +19,7 @@
         {Object.entries(peers).map(([peer, machines]) => `${peer} has ${count(machines)}`).join(', ')}.
       {/if}
     </p>
-    {#if waiting}<p>{plural(waiting, 'row')} {waiting === 1 ? 'has' : 'have'} no machine yet.{rows.some((row) => row.waits_for !== 'rename') ? '' : ' Check that no row has the name of a host.'}</p>{/if}
+    {#if waiting}<p>{plural(waiting, 'row')} {waiting === 1 ? 'has' : 'have'} no machine yet.</p>{/if}
     {#each rows as row, i (i)}<p>{waitingText(row)}</p>{/each}
   </div>
   <button class="button slim" onclick={onclose}>Dismiss</button>

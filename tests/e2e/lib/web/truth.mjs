@@ -236,6 +236,7 @@ try {
   await shows(admin, '[data-plan]', '1 to add')
   await submit(admin)
   await shows(admin, '[data-applied]', '1 row has no machine yet')
+  await shows(admin, '[data-applied]', `${host} is ignored, because a host has that name`)
 
   const wrong = [admin, ana, ben].flatMap((one) => one.wrong).filter((words) => !/status of (400|429|503)|ERR_CONNECTION|ERR_EMPTY|WebSocket/.test(words))
   check(wrong.length === 0, `the pages have complained: ${wrong}`)
