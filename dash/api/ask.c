@@ -70,7 +70,8 @@ static void run(struct action *action, struct session *session, struct failure *
 
     if (session != NULL) {
         const struct rpc_call_options options = session_options(
-            session, session_timeout(session, API_TIMEOUT_MS + (int64_t)ask->q.wait_ms));
+            session,
+            session_timeout(session, API_TIMEOUT_MS + (int64_t)ask->q.wait_ms + ask->extra_ms));
         const enum fly_status status = rpc_channel_start(
             session->channel, ask->method, ask->request != NULL ? ask->request : &ask->q.base,
             &options, on_reply, ask, NULL);

@@ -32,6 +32,7 @@ struct ask {
     uint8_t *data; /* owned */
     const struct rpc_method *method;
     ProtobufCMessage *request; /* instead of `q`; NULL: it is about queues */
+    int64_t extra_ms;          /* that the answer to `request` may take */
     enum fly_status status;
     struct rpc_reply reply; /* FLY_OK: of a WorkReply, or of `method` */
     struct failure failure;
@@ -41,7 +42,8 @@ struct ask {
 struct ask *ask_create(struct api *api, struct http_call *call, const struct rpc_method *method,
                        Fly__V1__WorkKind kind,
                        void (*ended)(struct ask *ask, struct http_call *call));
-/* The same for any unary method that answers within API_TIMEOUT_MS. The request is copied. */
+/* The same for any unary method that answers within API_TIMEOUT_MS and `extra_ms`. The request is
+ * copied. */
 struct ask *ask_create_for(struct api *api, struct http_call *call, const struct rpc_method *method,
                            const ProtobufCMessage *request,
                            void (*ended)(struct ask *ask, struct http_call *call));

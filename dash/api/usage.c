@@ -4,26 +4,31 @@
 
 #include "client/lib/moment.h"
 #include "client/lib/output/shape_usage.h"
-#include "dash/api/task.h"
+#include "dash/api/ask.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 
-static void on_report(struct task *task)
-{
-    struct http_call *call = http_find(task->api->server, task->call);
-    const Fly__V1__UsageReply *report = (const Fly__V1__UsageReply *)task->reply.message;
+/* A report reads the history of its whole period. It must end before its session counts as idle. */
+enum { REPORT_MS = 55000 };
+_Static_assert((int)REPORT_MS < (int)ACTIONS_IDLE_MS, "an idle session is closed");
 
-    if (call != NULL && task->status != FLY_OK) {
-        api_refuse_failure(call, &task->failure, false, NULL, NULL);
-    } else if (call != NULL && task->to_json == NULL && report->total != NULL) {
-        char *text = shape_usage_csv(report);
-        http_reply(call, 200, "text/csv", NULL,
-                   (struct fly_bytes){(const uint8_t *)text, strlen(text)});
-        free(text);
-    } else if (call != NULL) {
-        api_reply(call, 200, NULL, shape_usage(task->reply.message));
+static void reply_json(struct ask *ask, struct http_call *call)
+{
+    api_reply(call, 200, NULL, shape_usage(ask->reply.message));
+}
+
+static void reply_csv(struct ask *ask, struct http_call *call)
+{
+    const Fly__V1__UsageReply *report = (const Fly__V1__UsageReply *)ask->reply.message;
+
+    if (report->total == NULL) {
+        reply_json(ask, call); /* which refuses such a report */
+        return;
     }
-    task_destroy(task);
+    char *text = shape_usage_csv(report);
+    http_reply(call, 200, "text/csv", NULL,
+               (struct fly_bytes){(const uint8_t *)text, strlen(text)});
+    free(text);
 }
 
 void api_get_usage(struct api *api, struct http_call *call, const char *rest)
@@ -57,8 +62,8 @@ void api_get_usage(struct api *api, struct http_call *call, const char *rest)
     }
     request.owner = owner;
     request.machine = machine;
-    struct task *task =
-        task_create(api, http_token(call), &rpc_edge_usage, &request.base, on_report);
-    task->to_json = csv ? NULL : shape_usage;
-    api_submit(call, task);
+    struct ask *ask =
+        ask_create_for(api, call, &rpc_edge_usage, &request.base, csv ? reply_csv : reply_json);
+    ask->extra_ms = REPORT_MS - API_TIMEOUT_MS;
+    ask_send(ask, call);
 }

@@ -10,6 +10,7 @@
 
 #include "fly/v1/edge.rpc.h"
 #include "fly/v1/slice.rpc.h"
+#include "node/cluster/core/catalog/forget.h"
 #include "node/cluster/peers/slice_wire.h"
 #include "node/events/feature_state.h"
 #include "node/events/front_watch_parts.h"
@@ -374,6 +375,16 @@ static bool read_period(const struct front_request *in, struct usage_tally *out)
     return true;
 }
 
+/* A forgotten slice has taken its running reservations and its files with it. A node that has
+ * restarted keeps no stream of such a slice, so this asks the signed words. */
+static void note_forgotten(struct report *r, const struct peers *peers)
+{
+    for (uint32_t i = 0; peers != NULL && i < peers_word_count(peers); i++) {
+        const struct peers_word *word = peers_word_at(peers, i);
+        note_uncovered(r, forget_time_ms((struct fly_bytes){word->bytes, word->size}));
+    }
+}
+
 static void front_usage(struct front *f, const struct front_request *in)
 {
     const Fly__V1__UsageRequest *q = in->message;
@@ -396,10 +407,11 @@ static void front_usage(struct front *f, const struct front_request *in)
     (void)fly_copy_string(r->owner, sizeof r->owner, q->owner);
     (void)fly_copy_string(r->machine, sizeof r->machine, q->machine);
     events_state(f)->usage_count++;
+    note_forgotten(r, f->config.peers);
     for (uint32_t i = 0; i < streams_count(f->config.streams); i++) {
         const struct stream *st = streams_at(f->config.streams, i);
         if (st->forgotten && st->retain.count == 0) {
-            continue; /* nothing tells when it was lost */
+            continue;
         }
         struct part *p = &r->parts[r->count++];
         *p = (struct part){.report = r,

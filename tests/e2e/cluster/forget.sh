@@ -125,6 +125,11 @@ wait_for "$ready_s" "all to be alive" members_are alive p1 p2 e1
 expect_exit 1 flyrpc launch --region SIN --memory 1 --cores 1 --key "$key" --json
 wait_for 30 "a list" sure_list
 expect_json '(map(.id) | sort) == $ids' --argjson ids "$(jq -sc 'map(.id) | sort' "$tmp/kept")"
+admits_loss() {
+    run flyrpc usage --json &&
+        jq -e --arg start "$(jq -rs 'map(.created_at) | max' "$tmp/lost")" '.uncovered_until > $start' "$out" >/dev/null
+}
+wait_for 30 "usage to admit the loss" admits_loss
 
 step "its owner comes back: quarantined, and its VMs are orphans"
 peer launch_member p3 3

@@ -41,6 +41,16 @@ size_t forget_sign(const struct credential *by, const struct node_keys *keys, co
     return w.size + NODE_SIGNATURE_SIZE;
 }
 
+int64_t forget_time_ms(struct fly_bytes word)
+{
+    struct fly_reader r = fly_reader_over(word.data, word.size);
+    const bool known = fly_get_u8(&r) == VERSION;
+
+    (void)fly_get_u32(&r);
+    const int64_t time_ms = (int64_t)fly_get_u64(&r);
+    return known && !r.failed ? time_ms : 0;
+}
+
 static enum fly_status denied(struct fly_error *error, const char *why)
 {
     return fly_error_set(error, FLY_PERMISSION_DENIED, "invalid lost-slice declaration: %s", why);

@@ -30,5 +30,7 @@ size_t forget_sign(const struct credential *by, const struct node_keys *keys, co
 enum fly_status forget_verify(struct fly_bytes word, const char *cluster,
                               const uint8_t ca[static NODE_KEY_SIZE], int64_t now_ms,
                               struct forget_word *out, struct fly_error *error);
+/* The time of a word that was verified before. 0: it is no such word. */
+int64_t forget_time_ms(struct fly_bytes word);
 
 #endif
