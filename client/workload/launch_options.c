@@ -1,5 +1,6 @@
 #include "client/workload/launch_options.h"
 
+#include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -130,6 +131,9 @@ static void take_candidates(struct launch_input *input, const char *value)
     for (const char *at = value; word_list_next(&at, name);) {
         if (name[0] == '\0' || list->count == REGION_LIST_MAX) {
             command_usage("--candidates: expected 1 to 8 machine names, separated by commas");
+        }
+        for (char *c = name; *c != '\0'; c++) { /* as the names in a machines file are read */
+            *c = (char)tolower((unsigned char)*c);
         }
         (void)fly_copy_string(list->names[list->count++], FLY_NAME_SIZE, name);
     }

@@ -124,6 +124,8 @@ static const char *find_app(struct command *command, const struct command_spec *
     return app_argument.find(command, spec);
 }
 
+#define RESERVATION_HINT "to give a reservation back, run 'flyrpc destroy %.63s'"
+
 COMMAND_MAIN(command_releases)
 {
     static struct deploy_target target;
@@ -159,8 +161,7 @@ COMMAND_MAIN(command_releases)
             (void)snprintf(failure.message, sizeof failure.message,
                            "%.63s is not an app, and this command lists the releases of an app",
                            target.name);
-            (void)snprintf(failure.hint, sizeof failure.hint,
-                           "to give a reservation back, run 'flyrpc destroy %.63s'", target.name);
+            (void)snprintf(failure.hint, sizeof failure.hint, RESERVATION_HINT, target.name);
         } else {
             near_app_hint(&command, target.name, &failure);
         }
@@ -170,6 +171,9 @@ COMMAND_MAIN(command_releases)
     }
     if (code == EXIT_DONE && releases->missing[0] != '\0') {
         command_say(&command, "incomplete result: %s does not answer", releases->missing);
+        if (releases->count == 0 && command_word_is_reservation(&command, target.name)) {
+            command_say(&command, "hint: " RESERVATION_HINT, target.name);
+        }
         code = EXIT_TRY_AGAIN;
     }
     return command_end(&command, code);

@@ -62,6 +62,13 @@ FLYRPC_TOKEN=$(user ci launch) expect_exit 2 flyrpc reserve --where board --json
 expect_json '.error | (has("obstacles") | not) and (.message | contains("ana") | not)'
 expect_exit 0 flyrpc machines uncordon pi-01
 
+step "a free machine that exceeds the quota is not called busy"
+expect_exit 0 flyrpc users quota set ben --device gpu=1
+FLYRPC_TOKEN=$ben expect_exit 2 flyrpc reserve GPU-01
+expect_text "$err" "ben's quota of gpu=1"
+refuse_text "$err" "--wait-for-room"
+expect_exit 0 flyrpc users quota remove ben
+
 step "two shares of one machine need their own names"
 FLYRPC_TOKEN=$ana expect_exit 0 flyrpc reserve gpu-01 --device gpu=2 --name left
 FLYRPC_TOKEN=$ana expect_exit 0 flyrpc reserve gpu-01 --device gpu=1 --name right --ttl 1s

@@ -248,6 +248,8 @@ static void survey(const struct owner *o, const char *region, struct reservation
 {
     const struct owner_call *termed =
         launch != NULL && vm_terms_select(&launch->terms) ? launch : NULL;
+    /* A smaller machine beside the named one must not hide that the quota is in the way. */
+    const char *only = termed != NULL && termed->terms.whole ? termed->machine : "";
 
     *out = (struct owner_room){.machines = 0};
     for (uint32_t slot = 0; slot < slice_machine_slots(o->state); slot++) {
@@ -255,7 +257,8 @@ static void survey(const struct owner *o, const char *region, struct reservation
         if (m->name[0] == '\0' || strcmp(m->region, region) != 0 ||
             book_withholds(&o->book, slot) || (runs && strcmp(m->name, o->host) != 0) ||
             !where_matches(where, slice_machine_details(o->state, slot)->labels, m->name) ||
-            (termed != NULL && !owner_machine_suits(o, slot, &termed->terms))) {
+            (termed != NULL && !owner_machine_suits(o, slot, &termed->terms)) ||
+            (only[0] != '\0' && strcmp(m->name, only) != 0)) {
             continue;
         }
         out->machines++;
