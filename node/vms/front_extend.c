@@ -56,6 +56,7 @@ static void begin(struct front *f, struct rpc_call *call, uint64_t vm, struct ow
     } else {
         const Fly__V1__LeaseRequest *q = (const Fly__V1__LeaseRequest *)rpc_call_request(call);
         c.releases = q->lease_s == 0;
+        c.time_is_up = q->time_is_up && front_allows(f, CHANGE_USAGE);
         c.kind = c.releases ? OWNER_DESTROY : OWNER_RENEW;
         c.ttl_s = q->keep_s;
         c.max_ttl_s = q->keep_s != 0 ? max_ttl_of(f, front_user(call)) : 0;
@@ -125,6 +126,8 @@ static void lease(struct front *f, const struct front_request *in)
     } else if ((q->release || q->keep_s != 0) == (q->lease_s != 0) ||
                q->lease_s > FLY_LEASE_MAX_S) {
         refuse_invalid(in->call, "ask either for a lease of 1 second to a day, or for a release");
+    } else if (q->time_is_up && !q->release) {
+        refuse_invalid(in->call, "time_is_up needs release");
     } else if (may_miss_slice(f, q->vm)) {
         front_turn_away(in->call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
                         "try again", "this node has not heard of the VM's slice yet");

@@ -315,6 +315,7 @@ struct owner_call {
     char by[FLY_SUBJECT_SIZE]; /* the admin who launches for `subject`; "": the subject does */
     uint32_t max_ttl_s;        /* EXTEND: the longest life that the quota allows; 0: any */
     bool releases;             /* DESTROY of a held VM: its holder has stopped */
+    bool time_is_up;           /* with `releases`: it has stopped because the total time ends */
     const char *note;          /* MACHINE cordon, DESTROY: why; borrowed, may be NULL */
     bool keeps_later;          /* EXTEND: a later end stays */
     uint64_t addition; /* with `keeps_later`; not 0: `ttl_s` is added, once for this number */
@@ -378,8 +379,8 @@ struct owner_answer {
     enum fly_status status;  /* OWNER_REFUSED */
     const char *text;        /* OWNER_REFUSED: static */
     /* RENEW: for how long the holder may go on. EXTEND, refused as OUT_OF_RANGE: the longest time
-     * that the quota allows from now, or as an addition. As ALREADY_EXISTS: the same for the booking
-     * in `vm`. */
+     * that the quota allows from now, or as an addition. As ALREADY_EXISTS: the same for the
+     * booking in `vm`. */
     uint64_t left_ms;
 };
 

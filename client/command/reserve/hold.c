@@ -223,6 +223,7 @@ static int run_program(struct hold *hold)
     }
     const int code = code_of(report.cause, report.status);
     hold->has_run = true;
+    hold->leases.time_is_up = report.cause == HOLD_TIME_UP;
     hold->has_failed = report.cause == HOLD_EXITED && code != EXIT_DONE && !is_cancellation(code) &&
                        !hold_guard_was_cancelled();
     return code;

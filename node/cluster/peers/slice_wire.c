@@ -70,6 +70,7 @@ static void terms_fill(struct slice_call_message *m, const struct owner_call *ca
     }
     m->pb.max_ttl_s = call->max_ttl_s;
     m->pb.releases = call->releases;
+    m->pb.time_is_up = call->time_is_up;
     if (call->note != NULL) {
         m->pb.reason = (char *)call->note;
     }
@@ -160,6 +161,7 @@ static bool terms_read(const Fly__V1__SliceCallRequest *pb, struct owner_call *c
         (struct size_limit){.millicores = pb->max_millicores, .memory_bytes = pb->max_memory_bytes};
     c->max_ttl_s = pb->max_ttl_s;
     c->releases = pb->releases;
+    c->time_is_up = pb->time_is_up;
     c->note = pb->reason;
     c->keeps_later = pb->keeps_later;
     c->addition = pb->addition;

@@ -39,7 +39,11 @@ step "success, a cancellation and the total time keep nothing"
 expect_exit 0 flyrpc reserve --keep-on-failure 2h -- true
 expect_exit 130 flyrpc reserve --keep-on-failure 2h -- sh -c 'exit 130'
 expect_exit 1 bash -c 'exec flyrpc reserve --keep-on-failure 2h -- sh -c "trap \"exit 1\" TERM; kill $$; sleep 1000 & wait"'
-expect_exit 124 flyrpc reserve --ttl 3s --keep-on-failure 2h -- sleep 1000
+expect_exit 124 flyrpc reserve --ttl 3s --keep-on-failure 2h --name endless -- sleep 1000
+expect_exit 0 flyrpc reserve --ttl 30s --name quick -- true
+ended_as() { run flyrpc status "$1" --json && jq -e --arg cause "$2" '.end_cause == $cause' "$out" >/dev/null; }
+wait_for 30 "an expiry in the history" ended_as endless expired
+wait_for 30 "a release in the history" ended_as quick released
 expect_exit 64 flyrpc reserve --keep-on-failure 2h
 expect_exit 64 flyrpc reserve --keep-on-failure 0s -- false
 expect_vms 'length == 0'

@@ -2,6 +2,8 @@
  * owner_vm - calls about VMs that are there: Destroy, and what users want and agents see of
  * programs.
  */
+#include <string.h>
+
 #include "node/slice/core/leader/owner_parts.h"
 
 void owner_call_destroy(struct owner *o, const struct owner_call *c)
@@ -17,8 +19,11 @@ void owner_call_destroy(struct owner *o, const struct owner_call *c)
     } else if (c->releases && !r->tenure.held) {
         owner_answer_refused(o, c->ticket, c->kind, FLY_FAILED_PRECONDITION, OWNER_NOT_HELD);
     } else {
-        const struct command destroy =
-            owner_command_of(c, revokes ? COMMAND_REVOKE : COMMAND_DESTROY);
+        struct command destroy = owner_command_of(c, revokes ? COMMAND_REVOKE : COMMAND_DESTROY);
+        if (c->releases && c->time_is_up && r->ends_ms == r->tenure.limit_ms &&
+            strcmp(c->subject, r->subject) == 0) {
+            destroy.subject[0] = '\0'; /* like any expiry, it has no author */
+        }
         (void)owner_propose(o, c, &destroy, NULL);
     }
 }

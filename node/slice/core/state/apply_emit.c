@@ -95,6 +95,9 @@ static enum end_cause end_cause_of(const struct step *t, const struct slice_reco
     if (t->by[0] != '\0') {
         return strcmp(t->by, r->subject) == 0 ? END_RELEASED : END_DESTROYED;
     }
+    if (r->tenure.held && r->ends_ms == r->tenure.limit_ms) {
+        return END_EXPIRED; /* its holder has to stop a little earlier */
+    }
     if (r->ends_ms == 0 || r->ends_ms > t->s->core.totals.slice_ms) {
         return 0;
     }
