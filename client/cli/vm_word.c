@@ -283,6 +283,16 @@ static void explain_not_found(struct command *command, struct search *search)
     }
 }
 
+/* A word such as "train" may also begin an id, but the edge could only say that none has it. */
+static bool is_known_name(struct command *command, const struct search *search)
+{
+    char ended[VMID_TEXT_SIZE];
+
+    return !search->only_app && (search->on_machine.other[0] != '\0' ||
+                                 (!search->takes_ended &&
+                                  ended_word_find(command, search->name, search->caller, ended)));
+}
+
 /* Says why the word means no VM, and ends. */
 static _Noreturn void refuse(struct command *command, struct search *search)
 {
@@ -424,7 +434,7 @@ static const char *resolve(struct command *command, int index, enum meaning mean
     }
     const bool may_be_name = search.found[0] != '\0' || !sure;
     if (search.count > 1 || (search.listing.is_partial && may_be_name) ||
-        (out[0] == '\0' && search.count == 0)) {
+        (search.count == 0 && (out[0] == '\0' || (!sure && is_known_name(command, &search))))) {
         refuse(command, &search);
     }
     if (search.found[0] != '\0') {
