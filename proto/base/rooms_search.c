@@ -13,6 +13,9 @@ struct view {
     unsigned order;
     uint64_t since; /* older summaries belong to another filter */
     uint64_t used;
+    bool is_sparse; /* the paths to its exceptions were marked at `since` */
+    bool has_base;
+    char base[ROOMS_FILTER_SIZE];
 };
 
 struct rooms_search {
@@ -33,6 +36,7 @@ struct walk {
     const struct rooms_query *q;
     const struct view *view;
     struct rooms_summary *summaries;
+    const struct walk *base; /* NULL: the view has none */
     struct room end;
     size_t depth;
     struct branch stack[DEPTH_MAX];
@@ -54,26 +58,58 @@ struct rooms_search *rooms_search_init(void *memory, const struct rooms_search_c
 
 /* --- summaries --- */
 
-static size_t choose_view(struct rooms_search *s, const struct rooms_query *q)
+static struct rooms_summary *summaries_of(struct rooms_search *s, const struct view *view)
 {
-    size_t oldest = 1;
+    return s->summaries + (size_t)(view - s->views) * ((size_t)s->config.machines_max + 1);
+}
+
+/* No summary was made at this time. */
+static uint64_t mark_of(const struct view *view)
+{
+    return view->since - 1;
+}
+
+static void mark_exceptions(struct rooms_search *s, struct view *view)
+{
+    const struct rooms_node *nodes = s->config.rooms->nodes;
+    struct rooms_summary *summaries = summaries_of(s, view);
+    struct rooms_exceptions found;
+
+    view->is_sparse = s->config.exceptions(s->config.user, view->filter, &found);
+    view->has_base = view->is_sparse && found.has_base;
+    if (view->has_base) {
+        FLY_CHECK(fly_copy_string(view->base, sizeof view->base, found.base));
+    }
+    for (uint32_t i = 0; view->is_sparse && i < found.count; i++) {
+        for (uint32_t at = found.machines[i] + 1;
+             nodes[at].priority != 0 && summaries[at].made != mark_of(view);
+             at = nodes[at].parent) {
+            summaries[at].made = mark_of(view);
+        }
+    }
+}
+
+static struct view *choose_view(struct rooms_search *s, const char *filter, unsigned order)
+{
+    struct view *oldest = &s->views[1];
 
     for (size_t i = 0; i <= ROOMS_FILTERS; i++) {
-        if (s->views[i].order == q->order && strcmp(s->views[i].filter, q->filter) == 0) {
-            return i;
+        if (s->views[i].order == order && strcmp(s->views[i].filter, filter) == 0) {
+            return &s->views[i];
         }
-        oldest = i > 0 && s->views[i].used < s->views[oldest].used ? i : oldest;
+        oldest = i > 0 && s->views[i].used < oldest->used ? &s->views[i] : oldest;
     }
-    FLY_CHECK(fly_copy_string(s->views[oldest].filter, ROOMS_FILTER_SIZE, q->filter));
-    s->views[oldest].order = q->order;
-    s->views[oldest].since = s->config.rooms->clock;
+    FLY_CHECK(fly_copy_string(oldest->filter, ROOMS_FILTER_SIZE, filter));
+    oldest->order = order;
+    oldest->since = ++s->config.rooms->clock;
+    mark_exceptions(s, oldest);
     return oldest;
 }
 
 static uint8_t limit_of(const struct walk *w, uint32_t at)
 {
-    return w->q->filter[0] == '\0' ? ROOMS_UNLIMITED
-                                   : w->config->limit(w->config->user, at - 1, w->q->filter);
+    return w->view->filter[0] == '\0' ? ROOMS_UNLIMITED
+                                      : w->config->limit(w->config->user, at - 1, w->view->filter);
 }
 
 static bool is_current(const struct walk *w, uint32_t at)
@@ -113,29 +149,59 @@ static void merge(const struct walk *w, struct rooms_summary *sum, const struct 
     sum->limit_sum += part->limit_sum;
 }
 
-/* Renews the outdated summaries of a branch, children first. */
+/* One step of renewing the outdated summaries of a branch, children first. Returns the next node.
+ */
+static uint32_t renew(const struct walk *w, uint32_t at)
+{
+    const struct rooms_node *n = &w->nodes[at];
+    const uint32_t child = n->child[is_current(w, n->child[LOW]) ? HIGH : LOW];
+
+    if (!is_current(w, child)) {
+        return child;
+    }
+    const uint8_t own = limit_of(w, at);
+    struct rooms_summary *sum = &w->summaries[at];
+    *sum = (struct rooms_summary){.made = w->view->used,
+                                  .memory_bytes = {n->room.memory_bytes, n->room.memory_bytes},
+                                  .cores = {n->room.cores, n->room.cores},
+                                  .first = at - 1,
+                                  .count = own > 0,
+                                  .limit_sum = own,
+                                  .limit = {own, own},
+                                  .own = own};
+    merge(w, sum, &w->summaries[n->child[LOW]]);
+    merge(w, sum, &w->summaries[n->child[HIGH]]);
+    return n->parent;
+}
+
+/* The branch had no exception, and has not changed since. */
+static bool follows_base(const struct walk *w, uint32_t at)
+{
+    return w->view->is_sparse && w->summaries[at].made != mark_of(w->view) &&
+           w->nodes[at].changed <= w->view->since;
+}
+
+static struct rooms_summary base_summary(const struct walk *base, uint32_t top)
+{
+    if (base == NULL) {
+        return (struct rooms_summary){.count = 0};
+    }
+    for (uint32_t at = top; !is_current(base, top);) {
+        at = renew(base, at);
+    }
+    return base->summaries[top];
+}
+
 static const struct rooms_summary *summary_of(const struct walk *w, uint32_t top)
 {
     for (uint32_t at = top; !is_current(w, top);) {
-        const struct rooms_node *n = &w->nodes[at];
-        const uint32_t child = n->child[is_current(w, n->child[LOW]) ? HIGH : LOW];
-        if (!is_current(w, child)) {
-            at = child;
-            continue;
+        if (follows_base(w, at)) {
+            w->summaries[at] = base_summary(w->base, at);
+            w->summaries[at].made = w->view->used;
+            at = w->nodes[at].parent;
+        } else {
+            at = renew(w, at);
         }
-        const uint8_t own = limit_of(w, at);
-        struct rooms_summary *sum = &w->summaries[at];
-        *sum = (struct rooms_summary){.made = w->view->used,
-                                      .memory_bytes = {n->room.memory_bytes, n->room.memory_bytes},
-                                      .cores = {n->room.cores, n->room.cores},
-                                      .first = at - 1,
-                                      .count = own > 0,
-                                      .limit_sum = own,
-                                      .limit = {own, own},
-                                      .own = own};
-        merge(w, sum, &w->summaries[n->child[LOW]]);
-        merge(w, sum, &w->summaries[n->child[HIGH]]);
-        at = n->parent;
     }
     return &w->summaries[top];
 }
@@ -150,16 +216,28 @@ static void push(struct walk *w, uint32_t at, unsigned inside)
     }
 }
 
-static void begin(struct walk *w, struct rooms_search *s, const struct rooms_query *q)
+static void look_through(struct walk *w, struct rooms_search *s, const struct rooms_query *q,
+                         const char *filter)
 {
-    const size_t view = choose_view(s, q);
+    struct view *view = choose_view(s, filter, q->order);
 
-    s->views[view].used = s->config.rooms->clock++;
+    view->used = s->config.rooms->clock++;
     w->config = &s->config;
     w->nodes = s->config.rooms->nodes;
     w->q = q;
-    w->view = &s->views[view];
-    w->summaries = s->summaries + view * ((size_t)s->config.machines_max + 1);
+    w->view = view;
+    w->summaries = summaries_of(s, view);
+    w->base = NULL;
+}
+
+static void begin(struct walk *w, struct walk *base, struct rooms_search *s,
+                  const struct rooms_query *q)
+{
+    look_through(w, s, q, q->filter);
+    if (w->view->has_base) {
+        look_through(base, s, q, w->view->base);
+        w->base = base;
+    }
     w->end = q->wanted;
     w->end.cores = UINT32_MAX;
     w->depth = 0;
@@ -228,9 +306,10 @@ struct rooms_total rooms_count(struct rooms_search *s, const struct rooms_query 
 {
     struct rooms_total total = {0, 0};
     struct walk w;
+    struct walk base;
 
     FLY_CHECK(q->wanted.memory_bytes > 0);
-    for (begin(&w, s, q); w.depth > 0;) {
+    for (begin(&w, &base, s, q); w.depth > 0;) {
         const struct branch b = w.stack[--w.depth];
         if (b.inside == INSIDE && count_branch(&q->wanted, summary_of(&w, b.at), &total)) {
             continue;
@@ -271,11 +350,15 @@ static struct rank bound_of(const struct walk *w, const struct rooms_summary *su
 
 static unsigned better_side(const struct walk *w, struct branch b)
 {
-    const struct rooms_summary *low = &w->summaries[w->nodes[b.at].child[LOW]];
-    const struct rooms_summary *high = &w->summaries[w->nodes[b.at].child[HIGH]];
+    const unsigned usual = w->q->least ? LOW : HIGH;
 
-    if (b.inside != INSIDE || low->count == 0 || high->count == 0) {
-        return w->q->least ? LOW : HIGH;
+    if (b.inside != INSIDE) {
+        return usual;
+    }
+    const struct rooms_summary *low = summary_of(w, w->nodes[b.at].child[LOW]);
+    const struct rooms_summary *high = summary_of(w, w->nodes[b.at].child[HIGH]);
+    if (low->count == 0 || high->count == 0) {
+        return usual;
     }
     return beats(w, bound_of(w, low), bound_of(w, high)) ? LOW : HIGH;
 }
@@ -307,9 +390,10 @@ uint32_t rooms_rank(struct rooms_search *s, const struct rooms_query *q, uint32_
 {
     uint32_t count = 0;
     struct walk w;
+    struct walk base;
 
     FLY_CHECK(max > 0);
-    for (begin(&w, s, q); w.depth > 0;) {
+    for (begin(&w, &base, s, q); w.depth > 0;) {
         const struct branch b = w.stack[--w.depth];
         if (b.inside == INSIDE) {
             const struct rooms_summary *sum = summary_of(&w, b.at);

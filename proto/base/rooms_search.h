@@ -7,7 +7,8 @@
  *
  * A change only marks its path, and the next search renews those summaries, so launches pay almost
  * nothing for them. The most recently used filters keep their summaries. The first search with
- * another filter visits the region once. Pure; memory is one zeroed block.
+ * another filter visits the region once, or only the paths to that filter's exceptions. Pure;
+ * memory is one zeroed block.
  */
 #ifndef FLY_PROTO_BASE_ROOMS_SEARCH_H
 #define FLY_PROTO_BASE_ROOMS_SEARCH_H
@@ -16,7 +17,17 @@
 
 enum { ROOMS_FILTERS = 8, ROOMS_FILTER_SIZE = 256, ROOMS_UNLIMITED = UINT8_MAX };
 
+enum { ROOMS_EXCEPTIONS_MAX = 2048 };
+
 struct rooms_search;
+
+/* A filter gives every other machine the limit that `base` gives it, or 0 without a base. */
+struct rooms_exceptions {
+    bool has_base;
+    char base[ROOMS_FILTER_SIZE];
+    uint32_t count;
+    uint32_t machines[ROOMS_EXCEPTIONS_MAX];
+};
 
 struct rooms_search_config {
     struct rooms *rooms; /* its place must not change */
@@ -29,6 +40,8 @@ struct rooms_search_config {
     /* Ranks all machines for a query with an `order`. As with `limit`, the answer may change only
      * with a rooms_put. */
     bool (*ranks_before)(const void *user, unsigned order, uint32_t a, uint32_t b);
+    /* Describes the filter as of now. False: it has too many exceptions. */
+    bool (*exceptions)(const void *user, const char *filter, struct rooms_exceptions *out);
 };
 
 struct rooms_query {

@@ -12,6 +12,7 @@
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "fly/v1/edge.pb-c.h"
 #include "fly/v1/health.pb-c.h"
@@ -27,7 +28,7 @@ static const struct row {
     const char *name;
     enum kind kind;
     char *region;
-    char *where; /* NULL: another condition in each call */
+    char *where; /* if it ends in '=', each call adds another number */
     Fly__V1__Packing packing;
     bool beside_lookups;
     char *devices;
@@ -37,7 +38,9 @@ static const struct row {
     {"regions", .kind = REGIONS},
     {"lookup_small_region", LOOKUP, "AMS", .where = ""},
     {"lookup_where", LOOKUP, "SIN", .where = "gpu"},
-    {"lookup_new_where", LOOKUP, "SIN", .where = NULL},
+    {"lookup_new_where", LOOKUP, "SIN", .where = "rack="},
+    {"lookup_new_negation", LOOKUP, "SIN", .where = "gpu,rack!="},
+    {"lookup_new_common", LOOKUP, "SIN", .where = "shelf="},
     {"lookup_device", LOOKUP, "SIN", "", .devices = "gpu=2"},
     {"launch", LAUNCH, "SIN", .where = ""},
     {"launch_spread", LAUNCH, "SIN", "", .packing = FLY__V1__PACKING__PACKING_SPREAD},
@@ -84,9 +87,10 @@ static Fly__V1__NngReply *ask(nng_socket socket, const struct row *row)
     char text[64];
 
     if (row->kind == LOOKUP) {
-        (void)snprintf(text, sizeof text, "rack=%u", number % 15);
+        const size_t size = strlen(row->where);
+        (void)snprintf(text, sizeof text, "%s%u", row->where, number % 15);
         lookup.region = row->region;
-        lookup.where = row->where != NULL ? row->where : text;
+        lookup.where = size > 0 && row->where[size - 1] == '=' ? text : row->where;
         lookup.devices = row->devices;
         lookup.cores = 1;
         lookup.memory_bytes = 8 * GB + number;

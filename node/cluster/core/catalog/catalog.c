@@ -25,6 +25,7 @@ size_t catalog_size(const struct catalog_config *config)
            aligned((size_t)config->machines_max * FLY_MACHINE_ADDRESS_SIZE) +
            aligned(config->machines_max * sizeof(struct devices)) +
            aligned((config->machines_max + (size_t)1) * sizeof(struct listed_care)) +
+           aligned(label_index_size(config->machines_max)) +
            aligned(rooms_size(config->machines_max)) +
            aligned(rooms_search_size(config->machines_max)) +
            aligned(index_size(CATALOG_SLICES_MAX)) + 2 * aligned(index_size(config->machines_max));
@@ -56,6 +57,11 @@ static bool ranks_before(const void *user, unsigned order, uint32_t a, uint32_t 
         return merits[0] > merits[1];
     }
     return x->used != y->used ? x->used < y->used : a < b;
+}
+
+static bool exceptions(const void *user, const char *filter, struct rooms_exceptions *out)
+{
+    return label_index_exceptions(((const struct catalog *)user)->label_index, filter, out);
 }
 
 struct catalog *catalog_init(void *memory, const struct catalog_config *config)
@@ -90,10 +96,12 @@ struct catalog *catalog_init(void *memory, const struct catalog_config *config)
     rooms_init(&c->order->rooms, p, config->hash_seed);
     c->order->rooms.by_memory = true;
     p += aligned(rooms_size(config->machines_max));
-    c->search =
-        rooms_search_init(p, &(struct rooms_search_config){&c->order->rooms, config->machines_max,
-                                                           c, limit, precedes, ranks_before});
+    c->search = rooms_search_init(
+        p, &(struct rooms_search_config){&c->order->rooms, config->machines_max, c, limit, precedes,
+                                         ranks_before, exceptions});
     p += aligned(rooms_search_size(config->machines_max));
+    c->label_index = label_index_init(p);
+    p += aligned(label_index_size(config->machines_max));
     index_init(&c->by_tag, p, CATALOG_SLICES_MAX);
     p += aligned(index_size(CATALOG_SLICES_MAX));
     index_init(&c->by_name, p, config->machines_max);

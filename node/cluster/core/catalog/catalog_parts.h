@@ -8,6 +8,7 @@
 #include "node/cluster/core/catalog/catalog.h"
 #include "proto/base/index.h"
 #include "proto/base/rooms_search.h"
+#include "proto/model/label_index.h"
 
 /* No machine, shard or slice. */
 #define CATALOG_NONE UINT32_MAX
@@ -108,6 +109,7 @@ struct catalog {
     uint64_t uses;
     struct catalog_order *order;
     struct rooms_search *search;
+    struct label_index *label_index; /* of the machines in the tree */
     uint64_t version;
 };
 

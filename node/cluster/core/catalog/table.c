@@ -119,6 +119,7 @@ void catalog_sort(const struct catalog *c)
                                                   MILLICORES_FREE(m), m->memory_free_bytes);
             rooms_put(&c->order->rooms, place, &room);
             m->unsorted = false;
+            label_index_put(c->label_index, place, c->label_sets[m->label_set].text, m->name);
         }
     }
 }

@@ -5,6 +5,7 @@
 #include "node/slice/core/state/machine_room.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
+#include "proto/model/label_index.h"
 #include "proto/model/machine_filter.h"
 #include "proto/model/preference.h"
 
@@ -21,7 +22,8 @@ size_t book_size(uint32_t flights_max, uint32_t machines_max)
            aligned(machines_max * sizeof(uint64_t)) + aligned(machines_max * sizeof(uint32_t)) +
            aligned(rooms_size(machines_max)) + aligned(rooms_search_size(machines_max)) +
            2 * aligned(machines_max * sizeof(bool)) +
-           aligned(machines_max * sizeof(struct devices)) + aligned(labels_size());
+           aligned(machines_max * sizeof(struct devices)) + aligned(labels_size()) +
+           aligned(label_index_size(machines_max));
 }
 
 bool book_is_empty(const struct book *b, uint32_t machine)
@@ -91,6 +93,11 @@ static bool ranks_before(const void *book, unsigned order, uint32_t x, uint32_t 
     return uses[0] != uses[1] ? uses[0] < uses[1] : x < y;
 }
 
+static bool exceptions(const void *book, const char *filter, struct rooms_exceptions *out)
+{
+    return label_index_exceptions(((const struct book *)book)->label_index, filter, out);
+}
+
 void book_init(struct book *b, void *memory, const struct slice_state *state, const char *apart,
                uint32_t flights_max, uint32_t machines_max, uint64_t hash_seed)
 {
@@ -115,9 +122,12 @@ void book_init(struct book *b, void *memory, const struct slice_state *state, co
     p += aligned(machines_max * sizeof(struct devices));
     rooms_init(&b->rooms, p, hash_seed);
     p += aligned(rooms_size(machines_max));
-    b->search = rooms_search_init(p, &(struct rooms_search_config){&b->rooms, machines_max, b,
-                                                                   limit, precedes, ranks_before});
+    b->search =
+        rooms_search_init(p, &(struct rooms_search_config){&b->rooms, machines_max, b, limit,
+                                                           precedes, ranks_before, exceptions});
     p += aligned(rooms_search_size(machines_max));
+    b->label_index = label_index_init(p);
+    p += aligned(label_index_size(machines_max));
     labels_init(&b->labels, p, hash_seed);
     for (unsigned i = 0; i < FLY_ARRAY_COUNT(b->lists); i++) {
         fly_list_init(&b->lists[i]);
@@ -316,6 +326,10 @@ void book_look(struct book *b, uint32_t machine)
                  strcmp(m->name, b->apart) != 0 && !book_withholds(b, machine);
 
     rooms_put(&b->rooms, machine, takes ? &room : NULL);
+    if (takes) {
+        label_index_put(b->label_index, machine, slice_machine_details(b->state, machine)->labels,
+                        m->name);
+    }
 }
 
 uint32_t book_choose(const struct book *b, const char *region, struct reservation amount,

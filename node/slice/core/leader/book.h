@@ -68,7 +68,8 @@ struct book {
     struct devices *devices_held; /* tallies */
     bool *offered; /* per machine slot; with `only_offered`, no other machine takes VMs */
     bool only_offered;
-    struct rooms rooms; /* of the machines that take VMs, but the one apart */
+    struct rooms rooms;              /* of the machines that take VMs, but the one apart */
+    struct label_index *label_index; /* of the machines in `rooms` */
     struct rooms_search *search;
     struct labels labels; /* of VMs that are there, and of flights */
     const struct slice_state *state;

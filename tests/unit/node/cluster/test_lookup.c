@@ -14,7 +14,7 @@
 #include "proto/model/devices.h"
 #include "proto/model/machine_labels.h"
 
-enum { MACHINES = 300, SLICES = 2, STEPS = 4000 };
+enum { MACHINES = 300, SLICES = 2, ROWS = 30, STEPS = 4000 };
 
 static struct fly_rng rng;
 
@@ -90,8 +90,9 @@ static void change(struct catalog *c, uint64_t seq)
     }
     (void)snprintf(e.machine, sizeof e.machine, "m%u", number);
     (void)snprintf(e.region, sizeof e.region, "%s", below(5) == 0 ? "AMS" : "SIN");
-    (void)snprintf(e.details.labels, sizeof e.details.labels, "%srack=%u",
-                   below(3) == 0 ? "gpu," : "", below(6));
+    (void)snprintf(e.details.labels, sizeof e.details.labels, "%srack=%u,row=%u%s",
+                   below(3) == 0 ? "gpu," : "", below(6), below(ROWS),
+                   below(100) == 0 ? ",name=m7,spare" : "");
     assert_int_equal(catalog_apply(c, &e), FLY_OK);
     catalog_withhold(c, e.slice, e.machine, below(10) == 0);
 }
@@ -124,6 +125,25 @@ static uint64_t scan(const struct catalog *c, uint32_t slice, const struct catal
     return sum;
 }
 
+/* Few machines have these labels. A condition often stays, so that its summaries see changes. */
+static void add_rare_condition(char where[static FLY_WHERE_SIZE])
+{
+    static const char *const starts[] = {"row=", "row!=", "name=M", "name!=m", "spare,row!="};
+    static char last[FLY_WHERE_SIZE];
+    char condition[FLY_WHERE_SIZE];
+
+    if (last[0] != '\0' && below(4) != 0) {
+        memcpy(where, last, sizeof last);
+        return;
+    }
+    for (uint32_t left = 1 + below(2); left > 0; left--) {
+        (void)snprintf(condition, sizeof condition, "%s%u", starts[below(FLY_ARRAY_COUNT(starts))],
+                       below(ROWS));
+        assert_int_equal(where_add_conditions(where, condition, NULL), FLY_OK);
+    }
+    memcpy(last, where, sizeof last);
+}
+
 /* Returns whether the lookup left machines out. */
 static bool compare(const struct catalog *c)
 {
@@ -143,6 +163,9 @@ static bool compare(const struct catalog *c)
     (void)snprintf(name, sizeof name, "m%u", number);
     (void)snprintf(lookup.where, sizeof lookup.where, "%s",
                    conditions[below(FLY_ARRAY_COUNT(conditions))]);
+    if (below(2) == 0) {
+        add_rare_condition(lookup.where);
+    }
     facts.memory_free_bytes = below(1000);
     lookup.limit = below(10) == 0 ? CANDIDATES_MAX : 1 + below(10);
     lookup.spec.cores = 1 + below(4);
