@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "client/lib/output/holding.h"
-#include "client/lib/output/shape.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 #include "proto/model/care_wire.h"
@@ -127,21 +126,25 @@ struct machine_holders holders_on_machine(const struct holders *holders,
                                       : (struct machine_holders){0};
 }
 
-void holders_add_json(json_t *machine, struct machine_holders holders)
+void holders_put_json(struct json_out *out, struct machine_holders holders)
 {
-    if (holders.count == 0 && !holders.are_unknown) {
-        return;
+    if (holders.are_unknown) {
+        json_out_null(out, "reservations");
+    } else if (holders.count > 0) {
+        json_out_array(out, "reservations");
+        for (size_t i = 0; i < holders.count; i++) {
+            const Fly__V1__Vm *vm = holders.vms[i];
+            json_out_object(out, NULL);
+            json_out_text(out, "id", vm->id);
+            json_out_text(out, "name", vm->name);
+            json_out_text(out, "subject", vm->subject);
+            json_out_time_or_null(out, "ends_at", holding_end_ms(vm));
+            json_out_bool(out, "whole_machine", vm->whole_machine);
+            json_out_bool(out, "held", vm->held);
+            json_out_close(out);
+        }
+        json_out_close(out);
     }
-    json_t *array = holders.are_unknown ? json_null() : json_array();
-    for (size_t i = 0; i < holders.count; i++) {
-        const Fly__V1__Vm *vm = holders.vms[i];
-        (void)json_array_append_new(
-            array, json_pack("{s:o,s:o,s:o,s:o,s:b,s:b}", "id", shape_text(vm->id), "name",
-                             shape_text(vm->name), "subject", shape_text(vm->subject), "ends_at",
-                             shape_time_or_null(holding_end_ms(vm)), "whole_machine",
-                             vm->whole_machine, "held", vm->held));
-    }
-    (void)json_object_set_new(machine, "reservations", array);
 }
 
 void holders_fini(struct holders *holders)

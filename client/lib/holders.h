@@ -7,8 +7,7 @@
 #ifndef FLY_CLIENT_LIB_HOLDERS_H
 #define FLY_CLIENT_LIB_HOLDERS_H
 
-#include <jansson.h>
-
+#include "client/lib/output/json_out.h"
 #include "client/lib/session/session.h"
 #include "fly/v1/edge.pb-c.h"
 
@@ -41,7 +40,7 @@ bool machine_is_in_use(const Fly__V1__Machine *machine);
 struct machine_holders holders_on_machine(const struct holders *holders,
                                           const Fly__V1__Machine *machine);
 /* Adds `reservations` to the JSON of a machine that has any; null if they are unknown. */
-void holders_add_json(json_t *machine, struct machine_holders holders);
+void holders_put_json(struct json_out *out, struct machine_holders holders);
 void holders_fini(struct holders *holders);
 
 #endif

@@ -9,6 +9,7 @@
 #include <jansson.h>
 #include <pthread.h>
 
+#include "client/lib/output/json_out.h"
 #include "client/lib/session/session.h"
 #include "dash/api/actions.h"
 #include "dash/api/api.h"
@@ -80,6 +81,8 @@ unsigned api_http_status(enum fly_status status, uint32_t reason);
 
 /* Takes the object over; NULL: 500. `headers` may be NULL. */
 void api_reply(struct http_call *call, unsigned status, const char *headers, json_t *object);
+/* The same for JSON as text. */
+void api_reply_text(struct http_call *call, unsigned status, const char *headers, char *text);
 /* A number that JSON can hold. */
 json_t *api_number(uint64_t value);
 /* Adds the members of `more`, and takes both objects over. NULL if either is NULL. */
@@ -141,6 +144,7 @@ bool api_take_turn(struct api *api, struct http_call *call);
 
 /* shape_vm, with the older field names of the HTTP API added. */
 json_t *api_vm(const Fly__V1__Vm *vm);
+void api_put_vm(struct json_out *out, const Fly__V1__Vm *vm);
 
 /* --- the cap on VMs (api_cap.c) --- */
 

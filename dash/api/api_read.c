@@ -9,18 +9,14 @@
 #include <strings.h>
 
 #include "client/lib/output/shape.h"
-#include "client/lib/output/shape_care.h"
-#include "client/lib/output/shape_devices.h"
 #include "dash/api/api_internal.h"
 #include "dash/api/conditions.h"
-#include "dash/api/machine_holders.h"
+#include "dash/api/machine_page.h"
 #include "dash/api/machine_search.h"
 #include "dash/api/task.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/time.h"
-#include "proto/model/care_wire.h"
-#include "proto/model/devices.h"
 #include "proto/model/machine.h"
 
 enum {
@@ -73,17 +69,6 @@ void api_get_regions(struct api *api, struct http_call *call, const char *rest)
     api_reply(call, 200, NULL, json_pack("{s:o}", "regions", array));
 }
 
-struct row {
-    uint32_t index;
-    struct picture_machine machine;
-    struct machine_details details;
-    struct devices devices;
-    bool is_host;
-    struct machine_care care;
-    struct dash_cordon cordon; /* if the machine is cordoned */
-    char region[EVENT_REGION_SIZE];
-};
-
 struct scan {
     uint32_t region; /* PICTURE_NONE: all */
     char part[EVENT_NAME_SIZE];
@@ -93,7 +78,7 @@ struct scan {
     bool omits_hosts;
     uint32_t at; /* next index to look at */
     uint32_t limit;
-    struct row *rows;
+    struct machine_page_row *rows;
     uint32_t count;
     bool more;
 };
@@ -123,7 +108,7 @@ static void scan_run(struct scan *scan, struct dash_state *state)
         uint32_t end = picture_count(p);
         for (uint32_t n = 0; n < API_SCAN_PIECE && scan->at < end && scan->count < scan->limit;
              n++) {
-            struct row *row = &scan->rows[scan->count];
+            struct machine_page_row *row = &scan->rows[scan->count];
             const bool matches = wanted(scan, p, scan->at, &row->machine);
             row->is_host =
                 matches && dash_state_is_host(state, &row->machine, picture_details(p, scan->at));
@@ -153,46 +138,13 @@ static void scan_run(struct scan *scan, struct dash_state *state)
 /* All that the dash knows; the caller's. */
 static struct host_facts *copy_hosts(struct dash_state *state, uint32_t *count)
 {
-    struct host_facts *copy = calloc(HOST_FACTS_MAX, sizeof *copy);
-
-    FLY_CHECK(copy != NULL);
     (void)pthread_mutex_lock(&state->lock);
     *count = state->host_count;
+    struct host_facts *copy = calloc(*count + 1, sizeof *copy);
+    FLY_CHECK(copy != NULL);
     memcpy(copy, state->hosts, *count * sizeof *copy);
     (void)pthread_mutex_unlock(&state->lock);
     return copy;
-}
-
-/* `facts` NULL: no node stands on it, or none has told. */
-static json_t *machine_of(const struct row *row, const struct host_facts *facts)
-{
-    const struct picture_machine *m = &row->machine;
-    const struct machine_status status = MACHINE_STATUS(m, !m->unreachable);
-    struct host_message host;
-    struct device_texts devices;
-    struct care_message care;
-    char slice[8];
-
-    device_texts_fill(&devices, &row->devices);
-    (void)snprintf(slice, sizeof slice, "%06x", m->slice & 0xffffff);
-    if (facts != NULL) {
-        host_facts_fill(&host, facts);
-    }
-    return json_pack(
-        "{s:I,s:o,s:o,s:s,s:o,s:o,s:o,s:o,s:o,s:b,s:s,s:o,s:o,s:o*,s:o*,s:o*,s:o*,s:o*,s:o*}",
-        "index", (json_int_t)row->index, "name", shape_text(m->name), "region",
-        shape_text(row->region), "slice", slice, "cores", api_number(m->cores), "cores_free",
-        api_number(m->cores_free), "millicores_free", api_number(status.millicores_free), "memory",
-        api_number(m->memory_bytes), "memory_free", api_number(status.memory_free_bytes),
-        "cordoned", (int)m->cordoned, "state", status.state, "labels",
-        shape_labels(row->details.labels), "address",
-        shape_text_or_null(facts != NULL ? facts->address : row->details.address), "host",
-        facts != NULL ? shape_host(&host.pb) : NULL, "cordoned_by",
-        m->cordoned ? shape_text_or_null(row->cordon.author) : NULL, "cordon_reason",
-        m->cordoned ? shape_text_or_null(row->cordon.reason) : NULL, "devices",
-        shape_device_shares(devices.all, devices.free), "clean_s",
-        shape_clean_time(row->care.clean_s), "care",
-        shape_care(care_message_fill(&care, &row->care)));
 }
 
 /* Of what these slices have the picture holds nothing. */
@@ -219,36 +171,21 @@ static json_t *unheard_of(struct dash_state *state)
 
 static void reply_machines(struct api *api, struct http_call *call, struct scan *scan)
 {
-    json_t *array = json_array();
-    uint32_t host_count = 0;
+    struct machine_page page = {.omits_holders = scan->omits_holders};
     char next[24];
 
-    scan->rows = calloc(scan->limit, sizeof *scan->rows);
+    page.rows = scan->rows = reallocarray(NULL, scan->limit, sizeof *scan->rows);
     FLY_CHECK(scan->rows != NULL);
     scan_run(scan, api->state);
-    struct host_facts *hosts = copy_hosts(api->state, &host_count);
-    for (uint32_t i = 0; i < scan->count; i++) {
-        const struct row *row = &scan->rows[i];
-        const struct host_facts *facts =
-            host_facts_find(hosts, host_count, row->machine.slice, row->machine.name);
-        json_t *machine = machine_of(row, facts);
-        (void)json_object_set_new(machine, "is_host", json_boolean(row->is_host));
-        api_append(&array, machine);
-    }
-    free(hosts);
-    free(scan->rows);
+    page.count = scan->count;
+    page.hosts = copy_hosts(api->state, &page.host_count);
     (void)snprintf(next, sizeof next, "%u", scan->at - 1);
-    json_t *page = json_pack("{s:o,s:o,s:o,s:o*}", "machines", array, "next",
-                             scan->more ? json_string(next) : json_null(), "unheard",
-                             unheard_of(api->state), "search_where",
-                             scan->search.word_count == 0 && scan->search.where[0] != '\0'
-                                 ? shape_text(scan->search.where)
-                                 : NULL);
-    if (scan->omits_holders) {
-        api_reply(call, 200, NULL, page);
-    } else {
-        api_reply_with_holders(api, call, page);
-    }
+    page.more = json_pack("{s:o,s:o,s:o*}", "next", scan->more ? json_string(next) : json_null(),
+                          "unheard", unheard_of(api->state), "search_where",
+                          scan->search.word_count == 0 && scan->search.where[0] != '\0'
+                              ? shape_text(scan->search.where)
+                              : NULL);
+    api_reply_machine_page(api, call, page);
 }
 
 /* Runs on a thread of the pool. */

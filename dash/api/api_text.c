@@ -17,7 +17,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/time.h"
 
-enum { HEADERS_SIZE = 256, WORDS_SIZE = 320, REAL_DIGITS = 10 };
+enum { HEADERS_SIZE = 256, WORDS_SIZE = 320 };
 
 static const char type_json[] = "application/json";
 
@@ -35,24 +35,23 @@ json_t *api_merge(json_t *object, json_t *more)
     return object;
 }
 
+void api_put_vm(struct json_out *out, const Fly__V1__Vm *vm)
+{
+    json_out_object(out, NULL);
+    shape_put_vm(out, vm, SHAPE_FOR_HTTP);
+    json_out_text_if_any(out, "name_url", vm->url);
+    json_out_number(out, "memory", vm->memory_bytes);
+    json_out_time_or_null(out, "created", vm->created_at_ms);
+    json_out_time_or_null(out, "destroyed", vm->destroyed_at_ms > 0 ? vm->destroyed_at_ms : 0);
+    json_out_close(out);
+}
+
 json_t *api_vm(const Fly__V1__Vm *vm)
 {
-    json_t *object = shape_vm(vm);
-    char destroyed[FLY_TIME_TEXT_SIZE];
+    struct json_out out = {.makes_tree = true};
 
-    /* The HTTP API does not publish these two, and has "" where --json has null. */
-    (void)json_object_del(object, "key");
-    (void)json_object_del(object, "seq");
-    if (vm->url != NULL && vm->url[0] != '\0') {
-        (void)json_object_set_new(object, "name_url", shape_text(vm->url));
-    }
-    fly_time_format(vm->destroyed_at_ms, destroyed);
-    return api_merge(object,
-                     json_pack("{s:o,s:o,s:o,s:O,s:O,s:o}", "name", shape_text(vm->name), "machine",
-                               shape_text(vm->machine), "subject", shape_text(vm->subject),
-                               "memory", json_object_get(object, "memory_bytes"), "created",
-                               json_object_get(object, "created_at"), "destroyed",
-                               vm->destroyed_at_ms > 0 ? json_string(destroyed) : json_null()));
+    api_put_vm(&out, vm);
+    return json_out_take_tree(&out);
 }
 
 void api_append(json_t **array, json_t *value)
@@ -67,10 +66,16 @@ void api_append(json_t **array, json_t *value)
 
 void api_reply(struct http_call *call, unsigned status, const char *headers, json_t *object)
 {
-    char *text = shape_dump(object, JSON_COMPACT | JSON_REAL_PRECISION(REAL_DIGITS));
-    char lines[HEADERS_SIZE + 64];
+    char *text = shape_dump(object, JSON_COMPACT | JSON_REAL_PRECISION(JSON_OUT_REAL_DIGITS));
 
     json_decref(object);
+    api_reply_text(call, status, headers, text);
+}
+
+void api_reply_text(struct http_call *call, unsigned status, const char *headers, char *text)
+{
+    char lines[HEADERS_SIZE + 64];
+
     if (text == NULL) {
         http_error(call, 500, "INTERNAL", "cannot encode the response", "", true);
         return;

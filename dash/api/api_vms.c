@@ -36,6 +36,10 @@ static void forward_ended(struct task *task)
 
     if (call != NULL && task->status != FLY_OK) {
         api_refuse_failure(call, &task->failure, task->changes, NULL, NULL);
+    } else if (call != NULL && task->to_text != NULL) {
+        struct json_out out = {.makes_tree = false};
+        task->to_text(&out, task->reply.message);
+        api_reply_text(call, 200, NULL, json_out_take_text(&out));
     } else if (call != NULL) {
         api_reply(call, 200, NULL, task->to_json(task->reply.message));
     }
@@ -52,26 +56,38 @@ void api_forward(struct api *api, struct http_call *call, const struct rpc_metho
     api_submit(call, task);
 }
 
+void api_forward_page(struct api *api, struct http_call *call, const struct rpc_method *method,
+                      const ProtobufCMessage *request, shape_page *to_text)
+{
+    struct task *task = task_create(api, http_token(call), method, request, forward_ended);
+
+    task->to_text = to_text;
+    api_submit(call, task);
+}
+
 /* --- list --- */
 
-static json_t *list_json(const ProtobufCMessage *message)
+static void put_list(struct json_out *out, const ProtobufCMessage *message)
 {
     const Fly__V1__ListReply *page = (const Fly__V1__ListReply *)message;
-    json_t *vms = json_array();
-    json_t *missing = json_array();
     char next[24];
 
+    json_out_object(out, NULL);
+    json_out_array(out, "vms");
     for (size_t i = 0; i < page->n_vms; i++) {
-        api_append(&vms, api_vm(page->vms[i]));
+        api_put_vm(out, page->vms[i]);
     }
-    for (size_t i = 0; i < page->n_unreachable; i++) {
-        api_append(&missing, shape_text(page->unreachable[i]));
-    }
-    (void)snprintf(next, sizeof next, "%llu", (unsigned long long)page->next);
+    json_out_close(out);
     /* a text: it is larger than what JavaScript's numbers hold exactly */
-    return json_pack("{s:o,s:o,s:o,s:o}", "vms", vms, "next",
-                     page->next != 0 ? json_string(next) : json_null(), "unreachable", missing,
-                     "absent", shape_absent_peers(page->absent, page->n_absent));
+    (void)snprintf(next, sizeof next, "%llu", (unsigned long long)page->next);
+    json_out_text_or_null(out, "next", page->next != 0 ? next : NULL);
+    json_out_array(out, "unreachable");
+    for (size_t i = 0; i < page->n_unreachable; i++) {
+        json_out_text(out, NULL, page->unreachable[i]);
+    }
+    json_out_close(out);
+    json_out_value(out, "absent", shape_absent_peers(page->absent, page->n_absent));
+    json_out_close(out);
 }
 
 void api_list_vms(struct api *api, struct http_call *call, const char *rest)
@@ -113,7 +129,7 @@ void api_list_vms(struct api *api, struct http_call *call, const char *rest)
     request.state = (Fly__V1__VmState)vm_state;
     request.after = place;
     request.limit = (uint32_t)number;
-    api_forward(api, call, &rpc_edge_list, &request.base, list_json);
+    api_forward_page(api, call, &rpc_edge_list, &request.base, put_list);
 }
 
 /* --- one --- */

@@ -128,5 +128,5 @@ void api_get_history(struct api *api, struct http_call *call, const char *rest)
     request.search = search;
     request.since_ms = since_ms;
     request.members = wants_members;
-    api_forward(api, call, &rpc_edge_history, &request.base, shape_history);
+    api_forward_page(api, call, &rpc_edge_history, &request.base, shape_put_history);
 }

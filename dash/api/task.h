@@ -66,6 +66,7 @@ struct task {
     const struct rpc_method *method; /* NULL: a launch */
     ProtobufCMessage *request;       /* owned */
     shape_reply *to_json;            /* for api_forward */
+    shape_page *to_text;             /* for api_forward_page */
     bool changes;                    /* for api_forward */
     bool once;                       /* the request is not safe to repeat */
     uint32_t limit;                  /* for an `ended` that shortens the reply */
@@ -105,5 +106,8 @@ bool api_submit(struct http_call *call, struct task *task);
  * JSON or with the edge's error. Every HTTP method but GET counts as a change. */
 void api_forward(struct api *api, struct http_call *call, const struct rpc_method *method,
                  const ProtobufCMessage *request, shape_reply *to_json);
+/* The same for a request that reads a long list. */
+void api_forward_page(struct api *api, struct http_call *call, const struct rpc_method *method,
+                      const ProtobufCMessage *request, shape_page *to_text);
 
 #endif

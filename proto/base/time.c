@@ -21,6 +21,16 @@ static void civil_from_days(int64_t days, int *year, unsigned *month, unsigned *
     *year = (int)(yoe + era * 400) + (*month <= 2 ? 1 : 0);
 }
 
+/* A list of VMs has thousands of times, for which snprintf is slow. */
+static char *put_digits(char *at, unsigned value, unsigned count, char after)
+{
+    for (unsigned i = count; i > 0; i--, value /= 10) {
+        at[i - 1] = (char)('0' + value % 10);
+    }
+    at[count] = after;
+    return at + count + 1;
+}
+
 void fly_time_format(int64_t unix_ms, char out[static FLY_TIME_TEXT_SIZE])
 {
     const int64_t last_ms = 253402300799999; /* 9999-12-31T23:59:59.999Z */
@@ -32,8 +42,13 @@ void fly_time_format(int64_t unix_ms, char out[static FLY_TIME_TEXT_SIZE])
     int64_t seconds = unix_ms / 1000;
     unsigned in_day = (unsigned)(seconds % 86400);
     civil_from_days(seconds / 86400, &year, &month, &day);
-    (void)snprintf(out, FLY_TIME_TEXT_SIZE, "%04d-%02u-%02uT%02u:%02u:%02u.%03uZ", year, month, day,
-                   in_day / 3600, in_day / 60 % 60, in_day % 60, (unsigned)(unix_ms % 1000));
+    out = put_digits(out, (unsigned)year, 4, '-');
+    out = put_digits(out, month, 2, '-');
+    out = put_digits(out, day, 2, 'T');
+    out = put_digits(out, in_day / 3600, 2, ':');
+    out = put_digits(out, in_day / 60 % 60, 2, ':');
+    out = put_digits(out, in_day % 60, 2, '.');
+    *put_digits(out, (unsigned)(unix_ms % 1000), 3, 'Z') = '\0';
 }
 
 /* Reads digits into *out; returns how many there were, 0 also when the number passes 2^53. */

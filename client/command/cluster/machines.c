@@ -65,9 +65,12 @@ static void take(int key, const char *value, void *user)
 static void put_json(const struct machine_list *shown, const struct holders *holders)
 {
     for (size_t i = 0; i < shown->count; i++) {
-        json_t *object = shape_machine(shown->machines[i]);
-        holders_add_json(object, holders_on_machine(holders, shown->machines[i]));
-        command_put_json_element(object, i);
+        struct json_out out = {.makes_tree = true};
+        json_out_object(&out, NULL);
+        json_out_members(&out, shape_machine(shown->machines[i]));
+        holders_put_json(&out, holders_on_machine(holders, shown->machines[i]));
+        json_out_close(&out);
+        command_put_json_element(json_out_take_tree(&out), i);
     }
     command_end_json_elements(shown->count);
 }

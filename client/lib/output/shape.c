@@ -325,22 +325,16 @@ json_t *shape_host(const Fly__V1__Host *host)
 
 json_t *shape_labels(const char *list)
 {
-    json_t *array = json_array();
+    struct json_out out = {.makes_tree = true};
 
-    for (const char *at = list; at != NULL && *at != '\0'; at += *at == ',') {
-        char label[FLY_MACHINE_LABELS_SIZE];
-        const size_t size = strcspn(at, ",");
-        (void)snprintf(label, sizeof label, "%.*s", (int)size, at);
-        (void)json_array_append_new(array, shape_text(label));
-        at += size;
-    }
-    return array;
+    json_out_labels(&out, NULL, list);
+    return json_out_take_tree(&out);
 }
 
-static void put_labels_if_any(json_t **object, const char *key, const char *list)
+static void put_labels_if_any(struct json_out *out, const char *key, const char *list)
 {
     if (list != NULL && list[0] != '\0') {
-        put(object, key, shape_labels(list));
+        json_out_labels(out, key, list);
     }
 }
 
@@ -449,24 +443,25 @@ json_t *shape_member(const Fly__V1__Member *member)
     return object;
 }
 
-/* As cursors have it, 16 hex digits: JSON's numbers cannot hold it. */
-static json_t *incarnation_of(uint64_t incarnation)
-{
-    char text[17];
+enum { INCARNATION_SIZE = 17 };
 
-    (void)snprintf(text, sizeof text, "%016llx", (unsigned long long)incarnation);
-    return json_string(text);
+/* As cursors have it, 16 hex digits: JSON's numbers cannot hold it. */
+static const char *incarnation_text(uint64_t incarnation, char out[static INCARNATION_SIZE])
+{
+    (void)snprintf(out, INCARNATION_SIZE, "%016llx", (unsigned long long)incarnation);
+    return out;
 }
 
 json_t *shape_slice(const Fly__V1__SliceInfo *slice)
 {
     json_t *object = json_object();
+    char incarnation[INCARNATION_SIZE];
 
     put(&object, "slice", shape_text(slice->slice));
     put(&object, "owner", shape_text_or_null(slice->owner));
     put(&object, "state", shape_text(slice->state));
     put(&object, "reason", shape_text_or_null(slice->reason));
-    put(&object, "incarnation", incarnation_of(slice->incarnation));
+    put(&object, "incarnation", json_string(incarnation_text(slice->incarnation, incarnation)));
     put(&object, "seq", number(slice->seq));
     put(&object, "stale_ms", number(slice->stale_ms));
     put(&object, "machines", number(slice->machines));
@@ -506,59 +501,77 @@ json_t *shape_words(const char *list)
     return array;
 }
 
-static json_t *text_if_any(const char *text)
+static void put_reservation(struct json_out *out, struct reservation reservation)
 {
-    return text != NULL && text[0] != '\0' ? shape_text(text) : NULL;
+    if (reservation_is_partial(reservation)) {
+        json_t *members = json_object();
+        check(&members, shape_reservation(members, reservation));
+        json_out_members(out, members);
+    }
 }
 
-static void put_tenure(json_t **object, const Fly__V1__Vm *vm)
+static void put_tenure(struct json_out *out, const Fly__V1__Vm *vm)
 {
-    put(object, "reserved", json_true());
-    put(object, "whole_machine", json_boolean(vm->whole_machine));
-    put(object, "held", json_boolean(vm->held));
-    put_if_any(object, "fixed_end", vm->fixed_end ? json_true() : NULL);
-    put_if_any(object, "limit_at", time_if_any(vm->limit_at_ms));
-    put_if_any(object, "starts_at", time_if_any(vm->starts_at_ms));
-    put_if_any(object, "missed", vm->missed ? json_true() : NULL);
-    put_if_any(object, "devices", shape_device_numbers(vm->devices));
+    json_out_bool(out, "reserved", true);
+    json_out_bool(out, "whole_machine", vm->whole_machine);
+    json_out_bool(out, "held", vm->held);
+    json_out_value_if_any(out, "fixed_end", vm->fixed_end ? json_true() : NULL);
+    json_out_time_if_any(out, "limit_at", vm->limit_at_ms);
+    json_out_time_if_any(out, "starts_at", vm->starts_at_ms);
+    json_out_value_if_any(out, "missed", vm->missed ? json_true() : NULL);
+    json_out_value_if_any(out, "devices", shape_device_numbers(vm->devices));
+}
+
+void shape_put_vm(struct json_out *out, const Fly__V1__Vm *vm, enum shape_reader reader)
+{
+    void (*put_name)(struct json_out *, const char *, const char *) =
+        reader == SHAPE_FOR_HTTP ? json_out_text : json_out_text_or_null;
+    json_t *running = json_object();
+
+    json_out_text(out, "id", vm->id);
+    put_name(out, "name", vm->name);
+    json_out_text(out, "region", vm->region);
+    put_name(out, "machine", vm->machine);
+    json_out_number(out, "cores", vm->cores);
+    json_out_number(out, "memory_bytes", vm->memory_bytes);
+    put_reservation(out, RESERVATION_OF(vm));
+    json_out_text(out, "state", shape_vm_state((uint32_t)vm->state));
+    json_out_text(out, "slice", vm->slice);
+    if (reader != SHAPE_FOR_HTTP) {
+        json_out_number(out, "seq", vm->seq);
+        json_out_value(out, "key", key_of(vm->key));
+    }
+    put_name(out, "subject", vm->subject);
+    put_labels_if_any(out, "labels", vm->labels);
+    put_labels_if_any(out, "where", vm->where);
+    put_labels_if_any(out, "not_with", vm->not_with);
+    if (vm->machine_address != NULL && vm->machine_address[0] != '\0') {
+        json_out_text(out, "machine_address", vm->machine_address);
+    }
+    json_out_time_or_null(out, "created_at", vm->created_at_ms);
+    if (vm->replaced_by != NULL && vm->replaced_by[0] != '\0') {
+        json_out_text(out, "replaced_by", vm->replaced_by);
+    }
+    if (vm->ends_at_ms != 0) {
+        json_out_time(out, "ends_at", vm->ends_at_ms);
+    }
+    if (vm->reserved) {
+        put_tenure(out, vm);
+    }
+    json_out_text_if_any(out, "revoked_by", vm->revoked_by);
+    json_out_text_if_any(out, "end_reason", vm->end_reason);
+    check(&running, running_put_vm_json(vm, running));
+    json_out_members(out, running);
 }
 
 json_t *shape_vm(const Fly__V1__Vm *vm)
 {
-    json_t *object = json_object();
+    struct json_out out = {.makes_tree = true};
 
-    put(&object, "id", shape_text(vm->id));
-    put(&object, "name", shape_text_or_null(vm->name));
-    put(&object, "region", shape_text(vm->region));
-    put(&object, "machine", shape_text_or_null(vm->machine));
-    put(&object, "cores", number(vm->cores));
-    put(&object, "memory_bytes", number(vm->memory_bytes));
-    check(&object, shape_reservation(object, RESERVATION_OF(vm)));
-    put(&object, "state", json_string(shape_vm_state((uint32_t)vm->state)));
-    put(&object, "slice", shape_text(vm->slice));
-    put(&object, "seq", number(vm->seq));
-    put(&object, "key", key_of(vm->key));
-    put(&object, "subject", shape_text_or_null(vm->subject));
-    put_labels_if_any(&object, "labels", vm->labels);
-    put_labels_if_any(&object, "where", vm->where);
-    put_labels_if_any(&object, "not_with", vm->not_with);
-    if (vm->machine_address != NULL && vm->machine_address[0] != '\0') {
-        put(&object, "machine_address", shape_text(vm->machine_address));
-    }
-    put(&object, "created_at", shape_time_or_null(vm->created_at_ms));
-    if (vm->replaced_by != NULL && vm->replaced_by[0] != '\0') {
-        put(&object, "replaced_by", shape_text(vm->replaced_by));
-    }
-    if (vm->ends_at_ms != 0) {
-        put(&object, "ends_at", time_of(vm->ends_at_ms));
-    }
-    if (vm->reserved) {
-        put_tenure(&object, vm);
-    }
-    put_if_any(&object, "revoked_by", text_if_any(vm->revoked_by));
-    put_if_any(&object, "end_reason", text_if_any(vm->end_reason));
-    check(&object, running_put_vm_json(vm, object));
-    return object;
+    json_out_object(&out, NULL);
+    shape_put_vm(&out, vm, SHAPE_FOR_COMMAND);
+    json_out_close(&out);
+    return json_out_take_tree(&out);
 }
 
 const char *shape_end_cause(Fly__V1__EndCause cause)
@@ -575,65 +588,76 @@ const char *shape_end_cause(Fly__V1__EndCause cause)
     return (size_t)cause < FLY_ARRAY_COUNT(names) ? names[cause] : "";
 }
 
-static void put_event_tenure(json_t **object, const Fly__V1__Event *event)
+static void put_event_tenure(struct json_out *out, const Fly__V1__Event *event)
 {
-    put(object, "reserved", json_true());
-    put(object, "whole_machine", json_boolean(event->whole_machine));
-    put_if_any(object, "devices", shape_device_numbers(event->devices));
-    put_labels_if_any(object, "labels", event->labels);
-    put_if_any(object, "started_at", time_if_any(event->started_at_ms));
-    put_if_any(object, "starts_at", time_if_any(event->starts_at_ms));
+    json_out_bool(out, "reserved", true);
+    json_out_bool(out, "whole_machine", event->whole_machine);
+    json_out_value_if_any(out, "devices", shape_device_numbers(event->devices));
+    put_labels_if_any(out, "labels", event->labels);
+    json_out_time_if_any(out, "started_at", event->started_at_ms);
+    json_out_time_if_any(out, "starts_at", event->starts_at_ms);
     if (event->type == FLY__V1__EVENT_TYPE__EVENT_VM_STARTED) {
-        put(object, "waited_ms", number(event->waited_ms));
+        json_out_number(out, "waited_ms", event->waited_ms);
     }
+}
+
+void shape_put_event(struct json_out *out, const Fly__V1__Event *event, const char *cursor)
+{
+    const struct running running = running_of_event(event);
+    json_t *of_program = json_object();
+    char incarnation[INCARNATION_SIZE];
+
+    json_out_object(out, NULL);
+    json_out_text(out, "slice", event->slice);
+    json_out_text(out, "incarnation", incarnation_text(event->incarnation, incarnation));
+    json_out_number(out, "seq", event->seq);
+    json_out_text(out, "type", shape_event_type((uint32_t)event->type));
+    json_out_time(out, "time", event->time_ms);
+    json_out_text_or_null(out, "vm", event->vm);
+    json_out_text_or_null(out, "machine", event->machine);
+    json_out_text_or_null(out, "region", event->region);
+    if (event->vm != NULL && event->vm[0] != '\0') {
+        json_out_text_or_null(out, "name", event->name);
+        json_out_text(out, "state", shape_vm_state((uint32_t)event->state));
+    }
+    json_out_number(out, "cores", event->cores);
+    json_out_number(out, "memory_bytes", event->memory_bytes);
+    put_reservation(out, RESERVATION_OF(event));
+    json_out_number(out, "machine_cores_free", event->machine_cores_free);
+    json_out_number(out, "machine_memory_free_bytes", event->machine_memory_free_bytes);
+    put_labels_if_any(out, "machine_labels", event->machine_labels);
+    if (event->machine_address != NULL && event->machine_address[0] != '\0') {
+        json_out_text(out, "machine_address", event->machine_address);
+    }
+    json_out_value_if_any(out, "machine_devices",
+                          shape_device_shares(event->machine_devices, event->machine_devices_free));
+    json_out_value_if_any(out, "machine_clean_s", shape_clean_time(event->machine_clean_s));
+    json_out_value_if_any(out, "machine_care", shape_care(event->machine_care));
+    json_out_value_if_any(out, "care_change", json_string(care_change_name(event->care_change)));
+    json_out_time_if_any(out, "machine_booked_at", event->machine_booked_at_ms);
+    json_out_time_if_any(out, "ends_at", event->ends_at_ms);
+    json_out_value_if_any(out, "revoked", event->revoked ? json_true() : NULL);
+    json_out_value_if_any(out, "lease_s", event->lease_s != 0 ? number(event->lease_s) : NULL);
+    check(&of_program, running_put_json(&running, of_program));
+    json_out_members(out, of_program);
+    json_out_text_if_any(out, "by", event->by);
+    json_out_text_if_any(out, "cordon_reason", event->cordon_reason);
+    json_out_text_if_any(out, "end_reason", event->end_reason);
+    json_out_text_if_any(out, "end_cause", shape_end_cause(event->end_cause));
+    json_out_text_if_any(out, "owner", event->owner);
+    if (event->reserved) {
+        put_event_tenure(out, event);
+    }
+    if (cursor != NULL) {
+        json_out_value(out, "cursor", shape_cursor(cursor));
+    }
+    json_out_close(out);
 }
 
 json_t *shape_event(const Fly__V1__Event *event, const char *cursor)
 {
-    const struct running running = running_of_event(event);
-    json_t *object = json_object();
+    struct json_out out = {.makes_tree = true};
 
-    put(&object, "slice", shape_text(event->slice));
-    put(&object, "incarnation", incarnation_of(event->incarnation));
-    put(&object, "seq", number(event->seq));
-    put(&object, "type", json_string(shape_event_type((uint32_t)event->type)));
-    put(&object, "time", time_of(event->time_ms));
-    put(&object, "vm", shape_text_or_null(event->vm));
-    put(&object, "machine", shape_text_or_null(event->machine));
-    put(&object, "region", shape_text_or_null(event->region));
-    if (event->vm != NULL && event->vm[0] != '\0') {
-        put(&object, "name", shape_text_or_null(event->name));
-        put(&object, "state", json_string(shape_vm_state((uint32_t)event->state)));
-    }
-    put(&object, "cores", number(event->cores));
-    put(&object, "memory_bytes", number(event->memory_bytes));
-    check(&object, shape_reservation(object, RESERVATION_OF(event)));
-    put(&object, "machine_cores_free", number(event->machine_cores_free));
-    put(&object, "machine_memory_free_bytes", number(event->machine_memory_free_bytes));
-    put_labels_if_any(&object, "machine_labels", event->machine_labels);
-    if (event->machine_address != NULL && event->machine_address[0] != '\0') {
-        put(&object, "machine_address", shape_text(event->machine_address));
-    }
-    put_if_any(&object, "machine_devices",
-               shape_device_shares(event->machine_devices, event->machine_devices_free));
-    put_if_any(&object, "machine_clean_s", shape_clean_time(event->machine_clean_s));
-    put_if_any(&object, "machine_care", shape_care(event->machine_care));
-    put_if_any(&object, "care_change", json_string(care_change_name(event->care_change)));
-    put_if_any(&object, "machine_booked_at", time_if_any(event->machine_booked_at_ms));
-    put_if_any(&object, "ends_at", time_if_any(event->ends_at_ms));
-    put_if_any(&object, "revoked", event->revoked ? json_true() : NULL);
-    put_if_any(&object, "lease_s", event->lease_s != 0 ? number(event->lease_s) : NULL);
-    check(&object, running_put_json(&running, object));
-    put_if_any(&object, "by", text_if_any(event->by));
-    put_if_any(&object, "cordon_reason", text_if_any(event->cordon_reason));
-    put_if_any(&object, "end_reason", text_if_any(event->end_reason));
-    put_if_any(&object, "end_cause", text_if_any(shape_end_cause(event->end_cause)));
-    put_if_any(&object, "owner", text_if_any(event->owner));
-    if (event->reserved) {
-        put_event_tenure(&object, event);
-    }
-    if (cursor != NULL) {
-        put(&object, "cursor", shape_cursor(cursor));
-    }
-    return object;
+    shape_put_event(&out, event, cursor);
+    return json_out_take_tree(&out);
 }

@@ -11,6 +11,7 @@
 #include <jansson.h>
 #include <stdint.h>
 
+#include "client/lib/output/json_out.h"
 #include "client/lib/output/running.h"
 #include "client/lib/session/session.h"
 #include "fly/v1/admin.pb-c.h"
@@ -33,10 +34,15 @@ json_t *shape_machine(const Fly__V1__Machine *machine);
 /* An array of labels or conditions, which is empty for an empty list. */
 json_t *shape_labels(const char *list);
 json_t *shape_vm(const Fly__V1__Vm *vm);
+/* The HTTP API publishes neither `key` nor `seq`, and has "" for a missing name. */
+enum shape_reader { SHAPE_FOR_COMMAND, SHAPE_FOR_HTTP };
+/* Writes the members into an open object. */
+void shape_put_vm(struct json_out *out, const Fly__V1__Vm *vm, enum shape_reader reader);
 /* An array of a list such as "db,prod". */
 json_t *shape_words(const char *list);
 /* cursor: where to resume after this event; NULL: not known, left out. */
 json_t *shape_event(const Fly__V1__Event *event, const char *cursor);
+void shape_put_event(struct json_out *out, const Fly__V1__Event *event, const char *cursor);
 /* "expired", "released", "lease_lost" or "destroyed"; empty if the cause is not known. */
 const char *shape_end_cause(Fly__V1__EndCause cause);
 json_t *shape_member(const Fly__V1__Member *member);

@@ -73,36 +73,32 @@ json_t *shape_deleted_log(const ProtobufCMessage *message)
     return json_pack("{s:o}", "next", number(((const Fly__V1__LogsReply *)message)->next));
 }
 
-/* Takes the array. */
-static void set_if_any(json_t *object, const char *key, json_t *array)
-{
-    if (json_array_size(array) > 0) {
-        (void)json_object_set(object, key, array);
-    }
-    json_decref(array);
-}
-
-json_t *shape_history(const ProtobufCMessage *message)
+void shape_put_history(struct json_out *out, const ProtobufCMessage *message)
 {
     const Fly__V1__HistoryReply *page = (const Fly__V1__HistoryReply *)message;
-    json_t *changes = json_array();
 
+    json_out_object(out, NULL);
+    json_out_array(out, "changes");
     for (size_t i = 0; i < page->n_events; i++) {
-        append(&changes, shape_event(page->events[i], NULL));
+        shape_put_event(out, page->events[i], NULL);
     }
-    json_t *object = json_pack("{s:o,s:o}", "changes", changes, "next",
-                               page->next[0] != '\0' ? shape_cursor(page->next) : json_null());
-    json_t *members = json_array();
-    json_t *unreachable = json_array();
-    for (size_t i = 0; i < page->n_members; i++) {
-        append(&members, shape_member_event(page->members[i]));
+    json_out_close(out);
+    json_out_value(out, "next", page->next[0] != '\0' ? shape_cursor(page->next) : json_null());
+    if (page->n_members > 0) {
+        json_out_array(out, "members");
+        for (size_t i = 0; i < page->n_members; i++) {
+            json_out_value(out, NULL, shape_member_event(page->members[i]));
+        }
+        json_out_close(out);
     }
-    for (size_t i = 0; i < page->n_unreachable; i++) {
-        append(&unreachable, shape_text(page->unreachable[i]));
+    if (page->n_unreachable > 0) {
+        json_out_array(out, "unreachable");
+        for (size_t i = 0; i < page->n_unreachable; i++) {
+            json_out_text(out, NULL, page->unreachable[i]);
+        }
+        json_out_close(out);
     }
-    set_if_any(object, "members", members);
-    set_if_any(object, "unreachable", unreachable);
-    return object;
+    json_out_close(out);
 }
 
 json_t *shape_stats(const ProtobufCMessage *message)
