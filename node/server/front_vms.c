@@ -86,8 +86,26 @@ static bool wants_ended(const struct vm_query *q)
     return q->any_state || q->state == VM_DESTROYED;
 }
 
+/* By slot, whether the query names a machine. The caller frees it. NULL: it has no such list. */
+static bool *mark_machines(const struct slice_state *s, const struct vm_query *q)
+{
+    if (q->machine_count == 0) {
+        return NULL;
+    }
+    bool *named = calloc(slice_machine_slots(s) + 1, sizeof *named);
+    FLY_CHECK(named != NULL);
+    for (size_t i = 0; i < q->machine_count; i++) {
+        const uint32_t machine = slice_machine_find(s, q->machines[i]);
+        if (machine != SLICE_NONE) {
+            named[machine] = true;
+        }
+    }
+    return named;
+}
+
 /* Spares opening the record of a VM on another machine. */
-static bool is_elsewhere(const struct slice_state *s, const struct vm_query *q, uint32_t slot)
+static bool is_elsewhere(const struct slice_state *s, const struct vm_query *q, const bool *named,
+                         uint32_t slot)
 {
     if (q->machine_count == 0 && is_any(q->machine)) {
         return false;
@@ -96,9 +114,8 @@ static bool is_elsewhere(const struct slice_state *s, const struct vm_query *q, 
     if (machine == SLICE_NONE) {
         return !wants_ended(q);
     }
-    const char *name = slice_machine_at(s, machine)->name;
-    return !is_on_wanted_machine(q, name) ||
-           (!is_any(q->machine) && strcasecmp(q->machine, name) != 0);
+    return (named != NULL && !named[machine]) ||
+           (!is_any(q->machine) && strcasecmp(q->machine, slice_machine_at(s, machine)->name) != 0);
 }
 
 static int by_number(const void *a, const void *b)
@@ -127,10 +144,11 @@ static void sink(struct found_vm *heap, size_t at, size_t count)
 static size_t scan(const struct slice_state *s, const struct vm_query *q, size_t max,
                    struct found_vm *out)
 {
+    bool *named = mark_machines(s, q);
     size_t count = 0;
 
     for (uint32_t slot = 0; max > 0 && slot < slice_record_slots(s); slot++) {
-        if (is_elsewhere(s, q, slot)) {
+        if (is_elsewhere(s, q, named, slot)) {
             continue;
         }
         const struct slice_record *r = slice_record_at(s, slot);
@@ -143,6 +161,7 @@ static size_t scan(const struct slice_state *s, const struct vm_query *q, size_t
             sink(out, i, count);
         }
     }
+    free(named);
     return count;
 }
 
