@@ -1,7 +1,8 @@
 """Fills two clusters, and measures the operations of table.py in both. `run` starts it.
 
-A sample is one operation on a new connection. The CPU time that the nodes take in a pause of the same length is
-subtracted. A round has one sample of each interface in each cluster, in random order, and figures are medians.
+A sample is one operation on a new connection, and a round has one sample of each interface in each cluster, in random
+order. The nodes' timers add bursts of work to some samples, so a CPU time is the lower quartile, less the nodes' use in
+the quietest pause of those rounds. A wall time is the median.
 """
 import argparse
 import json
@@ -63,12 +64,12 @@ def measure(clusters, operation, rounds, rng):
                 samples[size, way].append(sample(cluster, operation, way, rng.random()))
     row = {"operation": operation.__name__, "on_one": operation.on_one}
     for size in clusters:
-        idle = statistics.median(each["cpu_ms"] / each["window_s"] for each in samples[size, "idle"])
+        idle = min(each["cpu_ms"] / each["window_s"] for each in samples[size, "idle"])
         row[size] = {"idle_cpu_ms_per_s": round(idle)}
         for way in operation.interfaces:
             found = samples[size, way]
             row[size][way] = {
-                "cpu_ms": round(statistics.median(each["cpu_ms"] - idle * each["window_s"] for each in found), 2),
+                "cpu_ms": round(sorted(each["cpu_ms"] - idle * each["window_s"] for each in found)[rounds // 4], 2),
                 "wall_ms": round(statistics.median(each["wall_ms"] for each in found), 1)}
     return row
 

@@ -96,8 +96,8 @@ def reserve_and(c, rng):
 
 @operation(on_one=True)
 def launch(c, _):
-    size = {"region": "NRT", "cores": 1}
-    yield (lambda: c.command("launch --region NRT --cores 1 --memory 1 --label sample"),
+    size = {"region": "any", "cores": 1}
+    yield (lambda: c.command("launch --region any --cores 1 --memory 1 --label sample"),
            lambda: c.grpc("Edge/Launch", **size, memory_bytes=10**9, labels="sample"),
            lambda: c.http("POST /v1/vms", {**size, "memory": 10**9, "labels": ["sample"]}))
     release(c)
