@@ -262,6 +262,20 @@ __attribute__((noinline)) static size_t pack_care(msgpack_packer *packer, const 
            (care->output[0] != '\0');
 }
 
+/* Likewise. */
+static size_t pack_bookings(msgpack_packer *packer, const struct event *event)
+{
+    const struct number_field bookings[] = {
+        {FIELD_STARTS, event->starts_s},
+        {FIELD_MACHINE_BOOKED, event->machine_booked_s},
+    };
+
+    if (packer != NULL) {
+        pack_numbers(packer, bookings, FLY_ARRAY_COUNT(bookings));
+    }
+    return count_numbers(bookings, FLY_ARRAY_COUNT(bookings));
+}
+
 /* Flattened: the compiler then sees through the packer's callback. */
 __attribute__((flatten)) size_t event_encode(const struct event *event,
                                              uint8_t out[static EVENT_BODY_BYTES_MAX])
@@ -297,10 +311,6 @@ __attribute__((flatten)) size_t event_encode(const struct event *event,
         {FIELD_MACHINE_LABELS, event->details.labels, sizeof event->details.labels},
         {FIELD_MACHINE_ADDRESS, event->details.address, sizeof event->details.address},
     };
-    const struct number_field bookings[] = {
-        {FIELD_STARTS, event->starts_s},
-        {FIELD_MACHINE_BOOKED, event->machine_booked_s},
-    };
     const bool has_care = machine_care_given(&event->care) || event->care_change != 0;
     struct fly_writer w = fly_writer_over(out, EVENT_BODY_BYTES_MAX);
     msgpack_packer packer;
@@ -314,7 +324,7 @@ __attribute__((flatten)) size_t event_encode(const struct event *event,
                         count_numbers(reserved, FLY_ARRAY_COUNT(reserved)) +
                         count_texts(details, FLY_ARRAY_COUNT(details)) + count_rare(event) +
                         count_ownership(event) + (has_care ? pack_care(NULL, event) : 0) +
-                        count_numbers(bookings, FLY_ARRAY_COUNT(bookings)));
+                        pack_bookings(NULL, event));
     event_pack_pair(&packer, FIELD_SEQ, event->seq);
     event_pack_pair(&packer, FIELD_TYPE, event->type);
     if (event->time_ms != 0) {
@@ -337,7 +347,7 @@ __attribute__((flatten)) size_t event_encode(const struct event *event,
     if (has_care) {
         (void)pack_care(&packer, event);
     }
-    pack_numbers(&packer, bookings, FLY_ARRAY_COUNT(bookings));
+    (void)pack_bookings(&packer, event);
     FLY_CHECK(!w.failed);
     return w.size;
 }

@@ -425,6 +425,20 @@ static void upkeep_get(struct fly_reader *r, struct command *c)
     }
 }
 
+static void done_put(struct fly_writer *w, const struct command *c)
+{
+    key_put(w, c);
+    hold_put(w, &c->hold);
+    fly_put_u64(w, c->vm);
+}
+
+static void done_get(struct fly_reader *r, struct command *c)
+{
+    key_get(r, c);
+    hold_get(r, &c->hold);
+    c->vm = fly_get_u64(r);
+}
+
 static void body_put(struct fly_writer *w, const struct command *c)
 {
     switch (c->type) {
@@ -466,9 +480,7 @@ static void body_put(struct fly_writer *w, const struct command *c)
         bind_put(w, c);
         break;
     case COMMAND_DONE:
-        key_put(w, c);
-        hold_put(w, &c->hold);
-        fly_put_u64(w, c->vm);
+        done_put(w, c);
         break;
     case COMMAND_CANCEL:
         key_put(w, c);
@@ -542,9 +554,7 @@ static bool body_get(struct fly_reader *r, struct command *c)
         bind_get(r, c);
         return true;
     case COMMAND_DONE:
-        key_get(r, c);
-        hold_get(r, &c->hold);
-        c->vm = fly_get_u64(r);
+        done_get(r, c);
         return true;
     case COMMAND_CANCEL:
         key_get(r, c);

@@ -20,13 +20,6 @@ uint32_t owner_choose_booking(const struct owner *o, const struct owner_call *c)
                : SLICE_NONE;
 }
 
-bool owner_ends_in_time(const struct owner *o, const struct owner_call *c, uint32_t slot)
-{
-    const int64_t end_ms = stay_end_ms(&c->terms, c->ttl_s, o->called.wall_ms);
-
-    return end_ms > o->called.wall_ms && end_ms <= slice_boundary_ms(o->state, slot);
-}
-
 void owner_refuse_booked(struct owner *o, uint64_t ticket, uint32_t slot)
 {
     const struct slice_record *r = slice_record_at(o->state, slot);

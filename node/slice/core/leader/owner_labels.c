@@ -84,6 +84,13 @@ bool owner_machine_matches(const struct owner *o, const struct owner_call *c, ui
                          slice_machine_at(o->state, slot)->name);
 }
 
+bool owner_ends_in_time(const struct owner *o, const struct owner_call *c, uint32_t slot)
+{
+    const int64_t end_ms = stay_end_ms(&c->terms, c->ttl_s, o->called.wall_ms);
+
+    return end_ms > o->called.wall_ms && end_ms <= slice_boundary_ms(o->state, slot);
+}
+
 bool owner_quota_allows(const struct owner *o, const struct owner_call *c, uint32_t slot)
 {
     const struct slice_machine *m = slice_machine_at(o->state, slot);

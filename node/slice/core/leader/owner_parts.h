@@ -93,8 +93,6 @@ static inline struct slice_now owner_slice_now(const struct owner *o, struct own
 
 /* owner_booking.c. The machine that a booking names, if it may have it; or SLICE_NONE. */
 uint32_t owner_choose_booking(const struct owner *o, const struct owner_call *c);
-/* Whether any other launch would leave the machine before its next booking. */
-bool owner_ends_in_time(const struct owner *o, const struct owner_call *c, uint32_t slot);
 /* Refuses an extension of the VM in `slot`, which is a booking or would run into one. */
 void owner_refuse_booked(struct owner *o, uint64_t ticket, uint32_t slot);
 void owner_booking_tick(struct owner *o, struct owner_now now);
@@ -119,6 +117,8 @@ uint64_t owner_lease_left_ms(const struct slice_record *r, int64_t slice_ms);
 bool owner_machine_suits(const struct owner *o, uint32_t slot, const struct vm_terms *terms);
 /* Whether it meets the call's conditions. */
 bool owner_machine_matches(const struct owner *o, const struct owner_call *c, uint32_t slot);
+/* Whether a launch, not a booking, would leave the machine before its next booking. */
+bool owner_ends_in_time(const struct owner *o, const struct owner_call *c, uint32_t slot);
 /* Whether the whole machine is within what is left of the caller's quota. */
 bool owner_quota_allows(const struct owner *o, const struct owner_call *c, uint32_t slot);
 /* owner_machine.c. owner_room of a launch, among the machines that suit its terms. */

@@ -104,15 +104,6 @@ void apply_end_cause(struct step *t, const struct command *c, struct slice_recor
     }
 }
 
-int64_t slice_renewed_end(const struct slice_record *r, int64_t slice_ms, uint32_t lease_s)
-{
-    const int64_t wanted_ms = slice_ms + (int64_t)lease_s * 1000;
-    const int64_t limit_ms = r->tenure.limit_ms;
-    const int64_t end_ms = limit_ms != 0 && limit_ms < wanted_ms ? limit_ms : wanted_ms;
-
-    return end_ms > r->ends_ms ? end_ms : r->ends_ms;
-}
-
 enum slice_code apply_lifetime(struct step *t, const struct command *c)
 {
     const uint32_t slot = slice_vm_find(t->s, c->vm);

@@ -46,6 +46,15 @@ int64_t slice_lease_boundary_ms(const struct slice_state *s, const struct slice_
                                slice_machine_at(s, r->machine)->clean_s);
 }
 
+int64_t slice_renewed_end(const struct slice_record *r, int64_t slice_ms, uint32_t lease_s)
+{
+    const int64_t wanted_ms = slice_ms + (int64_t)lease_s * 1000;
+    const int64_t limit_ms = r->tenure.limit_ms;
+    const int64_t end_ms = limit_ms != 0 && limit_ms < wanted_ms ? limit_ms : wanted_ms;
+
+    return end_ms > r->ends_ms ? end_ms : r->ends_ms;
+}
+
 int64_t slice_lease_end(const struct slice_state *s, const struct slice_record *r,
                         struct slice_now now, uint32_t lease_s)
 {

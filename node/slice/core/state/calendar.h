@@ -48,6 +48,8 @@ const struct booking *slice_booking_at(const struct slice_state *s, uint32_t mac
 const struct booking *slice_next_booking(const struct slice_state *s, uint32_t machine);
 /* The wall time by which a new VM must end, or STAY_ENDLESS. */
 int64_t slice_boundary_ms(const struct slice_state *s, uint32_t machine);
+/* The end of a held VM's lease after a renewal at this time, whatever is booked. */
+int64_t slice_renewed_end(const struct slice_record *r, int64_t slice_ms, uint32_t lease_s);
 /* The wall time at which the renewals of this held VM stop, or STAY_ENDLESS. Only bookings that
  * were made before the VM count, and only if it has no limit of its own. */
 int64_t slice_lease_boundary_ms(const struct slice_state *s, const struct slice_record *r);

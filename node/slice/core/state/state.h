@@ -320,9 +320,6 @@ enum slice_code slice_key_age(const struct slice_state *s, const struct fly_key 
  * the sender did not know of its last turn (OBSERVE: last change). */
 bool slice_vm_moves(const struct slice_record *r, const struct command *c);
 
-/* The end of a held VM's lease after a renewal at this time. */
-int64_t slice_renewed_end(const struct slice_record *r, int64_t slice_ms, uint32_t lease_s);
-
 /* A BOUND record of before a LOSS: a later bind of its key may be what was lost. That its hold is
  * dead proves nothing then; it can become DONE or CANCELLED, never anything new. */
 bool slice_bind_doubtful(const struct slice_state *s, const struct slice_record *r);
