@@ -10,6 +10,7 @@ set(council_core cluster/managed_etcd/council.c cluster/managed_etcd/council_era
 fly_library(fly_council GLOB ${council_core} LINK fly_wire)
 fly_library(fly_edge GLOB auth/core/*.c events/core/*.c placement/core/*.c LINK fly_wire)
 fly_library(fly_line GLOB line/core/*.c LINK fly_catalog)
+fly_library(fly_notices GLOB notices/core/*.c LINK fly_wire)
 fly_library(fly_standby GLOB platform/standby/core/*.c LINK fly_wire)
 fly_library(fly_apps GLOB platform/apps/core/*.c platform/apps/core/*/*.c LINK fly_standby)
 fly_library(fly_domains GLOB platform/domains/core/*.c LINK fly_wire)
@@ -59,7 +60,7 @@ list(TRANSFORM elsewhere APPEND $)
 list(APPEND elsewhere "/node/(platform/)?[a-z_]+/core/" /node/platform/runtime/ /node/etcd/ /node/slice/journal/)
 fly_library(fly_cluster GLOB *.c */*.c */*/*.c EXCEPT ${elsewhere} /node/platform/
     LINK fly_trust fly_slice fly_catalog fly_council fly_edge fly_folder fly_etcd fly_journal fly_rpc fly_feed fly_nng
-        fly_door fly_reach fly_grpc fly_gossip_io fly_dash fly_agreement fly_line fly_rows
+        fly_door fly_reach fly_grpc fly_gossip_io fly_dash fly_agreement fly_line fly_notices fly_rows
         PkgConfig::UV PkgConfig::JANSSON PkgConfig::SSL ${CSV_LIBRARY})
 fly_library(fly_platform GLOB platform/*.c platform/*/*.c platform/*/*/*.c EXCEPT ${elsewhere}
     LINK fly_cluster fly_floating fly_apps fly_domains fly_schedules fly_images fly_names fly_private_core fly_agent

@@ -16,6 +16,8 @@
 #include "proto/base/id.h"
 #include "proto/model/booking.h"
 
+enum { DETACHMENT_BYTES_MAX = FLY_KEY_TEXT_MAX + 2 * FLY_NAME_SIZE };
+
 static bool refuse(struct rpc_call *call, const char *message)
 {
     front_refuse(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false, NULL,
@@ -188,6 +190,10 @@ static bool pack(const struct front *f, struct rpc_call *call, const Fly__V1__De
         launches[i].name = part_of(message, i).launch->name;
         launches[i].labels = part_of(message, i).launch->labels;
     }
+    demand.detached = message->detached;
+    if (fly__v1__demand__get_packed_size(&demand) > sizeof out->packed) {
+        return refuse(call, "the demand is too long");
+    }
     out->packed_size = fly__v1__demand__pack(&demand, out->packed);
     return true;
 }
@@ -240,6 +246,10 @@ bool demand_read(struct front *f, const struct front_request *in, const Fly__V1_
         return false;
     }
     out->until_s = terms.until_s;
+    if (message->detached != NULL &&
+        fly__v1__detachment__get_packed_size(message->detached) > DETACHMENT_BYTES_MAX) {
+        return refuse(in->call, "the field `detached` is too long");
+    }
     out->part_count = 1 + (uint32_t)message->n_more_parts;
     out->urgent = message->launch->urgent;
     out->nested = message->launch->nested;

@@ -19,6 +19,8 @@
     ROW(vms_feature)                                                                               \
     ROW(placement_feature)                                                                         \
     ROW(line_feature)                                                                              \
+    ROW(detached_feature)                                                                          \
+    ROW(notices_feature)                                                                           \
     ROW(tending_feature)                                                                           \
     ROW(events_feature)                                                                            \
     ROW(monitoring_feature)

@@ -130,13 +130,10 @@ static size_t own_methods(const struct node *n, const struct rpc_method **out)
     return count;
 }
 
-/* Where the nng and gRPC listeners reach the server. */
-static const char inside[] = "inproc://flynode";
-
 enum fly_status node_listen(struct node *n, struct fly_error *error)
 {
     char url[CONFIG_TEXT_SIZE];
-    const char *const urls[] = {url, inside};
+    const char *const urls[] = {url, FRONT_INSIDE_URL};
     const struct rpc_tls tls = {.ca_pem = n->identity.tls.ca,
                                 .cert_pem = n->identity.tls.certificate,
                                 .key_pem = n->identity.tls.key};
@@ -182,7 +179,7 @@ enum fly_status node_listen(struct node *n, struct fly_error *error)
         status = front_watch_node(n->front, n->config->status, n->server, error);
     }
     if (status == FLY_OK) { /* last, since their default ports yield to other listeners */
-        status = node_gateways_open(n, inside, &tls, error);
+        status = node_gateways_open(n, FRONT_INSIDE_URL, &tls, error);
     }
     return status;
 }

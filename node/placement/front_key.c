@@ -65,6 +65,27 @@ bool front_key_parse(ProtobufCBinaryData given, struct fly_key *out)
     return status == FLY_OK;
 }
 
+void front_key_text(ProtobufCBinaryData given, const struct fly_key *key,
+                    char out[static FLY_KEY_TEXT_MAX + 1])
+{
+    struct keytext text;
+    struct fly_error error;
+
+    if (read_text(given, &text, &error) == FLY_OK && key_equal(&text.key, key)) {
+        memcpy(out, text.text, sizeof text.text);
+    } else {
+        key_format(key, out);
+    }
+}
+
+void front_key_of_waiter(char out[static FLY_KEY_TEXT_MAX + 1])
+{
+    uint8_t random[FLY_KEY_RANDOM_SIZE];
+
+    randombytes_buf(random, sizeof random);
+    keytext_of_waiter(random, out);
+}
+
 /* False: refused here. */
 static bool take_text(const struct front *f, struct rpc_call *call, ProtobufCBinaryData given,
                       struct fly_key *out)

@@ -23,6 +23,9 @@
 #include "node/statedir/identity.h"
 #include "proto/rpc/server.h"
 
+/* Where the nng and gRPC listeners, and detached waiters, reach the node's own RPC server. */
+#define FRONT_INSIDE_URL "inproc://flynode"
+
 struct contacts;
 struct etcd;
 struct front;

@@ -313,6 +313,15 @@ enum fly_status keytext_read(const char *raw, struct keytext *out, struct fly_er
     return status;
 }
 
+void keytext_of_waiter(const uint8_t random[static FLY_KEY_RANDOM_SIZE],
+                       char out[static FLY_KEY_TEXT_MAX + 1])
+{
+    static const char prefix[] = "wait-";
+
+    memcpy(out, prefix, sizeof prefix);
+    fly_hex_encode(random, FLY_KEY_RANDOM_SIZE, out + strlen(prefix));
+}
+
 bool keytext_vm(const char *raw, char out[static VMID_TEXT_SIZE])
 {
     struct fly_error error = {0};

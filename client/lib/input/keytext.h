@@ -34,6 +34,9 @@ struct keytext {
 
 /* FLY_OK, or INVALID_ARGUMENT with words that go behind "--key: ". */
 enum fly_status keytext_read(const char *raw, struct keytext *out, struct fly_error *error);
+/* A key for a detached waiter, which is easy to type. */
+void keytext_of_waiter(const uint8_t random[static FLY_KEY_RANDOM_SIZE],
+                       char out[static FLY_KEY_TEXT_MAX + 1]);
 /* The id of a VM, or the beginning of one, which people write in the same ways. Into `out` as ids
  * are printed; false: it is none. */
 bool keytext_vm(const char *raw, char out[static VMID_TEXT_SIZE]);

@@ -96,6 +96,8 @@ declare -A scope_of=([Edge/Regions]=regions [Edge/Launch]=launch [Edge/Cancel]="
     [Edge/Tokens]=admin [Edge/Users]=admin [Edge/RevokeToken]=admin [Edge/Cordon]=admin [Edge/Trace]=read
     [Tending/Work]="admin tend" [Tending/Claim]="admin tend" [Tending/Renew]="admin tend" [Tending/Finish]="admin tend"
     [Tending/Report]="admin tend" [Tending/DeclareReady]=admin [Tending/Status]="read admin tend"
+    [Line/Detach]=launch [Line/ListDetached]="launch read" [Line/Withdraw]=launch [Edge/Notices]="launch read"
+    [Notifications/SetNotices]=admin
     [Line/Wait]="launch run" [Line/Leave]="launch run" [Line/List]="launch run read"
     [MachinesFile/Apply]=admin [MachinesFile/Export]=admin
     [Edge/MoveSlice]=admin [Edge/Quotas]=read [Edge/Set]=admin)
@@ -113,7 +115,7 @@ declare -A roles_of=([Council/Carry]=peer [Council/Sit]=peer [Council/Copy]=peer
     [MachinesFileNodes/Poll]=peer [MachinesFileNodes/Fetch]=peer
     [TendingNodes/Claim]=edge [TendingNodes/Renew]=edge [TendingNodes/Finish]=edge [TendingNodes/Report]=edge
     [TendingNodes/DeclareReady]=edge [TendingNodes/Tenders]=edge
-    [LineNodes/Wait]=edge [LineNodes/Leave]=edge [LineNodes/List]=edge [LineNodes/Wake]=edge
+    [LineNodes/Wait]=edge [LineNodes/Leave]=edge [LineNodes/List]=edge [LineNodes/Wake]=edge [LineNodes/Detached]=edge
     [MachinesFileNodes/Apply]=edge [MachinesFileNodes/Export]=edge
     [DomainNodes/Store]=peer [DomainNodes/Sync]="edge peer" [DomainNodes/Report]=edge [DomainNodes/Commit]=edge
     [Slice/Exec]=edge [Slice/Stats]=edge [Slice/DeleteLog]=edge [Slice/Upload]=edge [Slice/Replay]="edge peer dash"
@@ -179,7 +181,7 @@ for role in edge peer dash; do
     step "a node that is $role"
     called --state "$tmp/$role/state" --server "$tmp/server"
     for method in "${!roles_of[@]}"; do
-        if [[ $role = edge && $method = StandbyNodes/Copies ]]; then
+        if [[ $role = edge && $method =~ ^(StandbyNodes/Copies|LineNodes/Detached)$ ]]; then
             answers "$role" 16 TOKEN_UNKNOWN "$method" # an edge asks on behalf of a user
         elif [[ $role = edge && $method = Slice/Dial ]]; then
             answers "$role" 7 NONE "$method" # it names no stable or published port

@@ -3,6 +3,7 @@
 
 #include "fly/v1/notifications.rpc.h"
 #include "node/platform/monitoring/alerts/parts.h"
+#include "node/server/version_gate.h"
 #include "proto/base/log.h"
 
 static void reply_status(struct front *f, const struct front_request *in)
@@ -28,6 +29,7 @@ static void reply_status(struct front *f, const struct front_request *in)
     webhook_origin(n->heartbeat_url, heartbeat_origin);
     status.heartbeat_origin = heartbeat_origin;
     status.heartbeat = n->last_beat;
+    status.notices = n->posts_notices;
     status.full = n->alerts != NULL && alerts_are_full(n->alerts);
     rpc_call_reply(in->call, &status.base);
     pool_free(&pool);
@@ -93,6 +95,30 @@ static void set_heartbeat(struct front *f, const struct front_request *in)
     }
 }
 
+static void set_notices(struct front *f, const struct front_request *in)
+{
+    const Fly__V1__SetNoticesRequest *request = in->message;
+    Fly__V1__WebhookRecord record = FLY__V1__WEBHOOK_RECORD__INIT;
+    struct notify *n = notify_of(f);
+    const int64_t wall_ms = front_wall_ms(f, in->now);
+
+    if (!front_may_be_in(in->call, in->user, "") ||
+        !front_requires(f, in->call, CHANGE_POSTED_NOTICES)) {
+        return;
+    }
+    if (request->on && n->url[0] == '\0') {
+        front_turn_away(in->call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false,
+                        "set one with `flyrpc notify set URL`", "the cluster has no webhook");
+        return;
+    }
+    record.notices = request->on;
+    record.notices_ms = wall_ms > n->notices_ms ? wall_ms : n->notices_ms + 1;
+    notify_record_merge(n, &record);
+    fly_log_info(request->on ? "webhook.notices_on" : "webhook.notices_off",
+                 F_STR("by", in->user->subject));
+    reply_status(f, in);
+}
+
 static void test(struct front *f, const struct front_request *in)
 {
     if (!front_may_be_in(in->call, in->user, "")) {
@@ -114,6 +140,8 @@ const struct front_method notify_methods[] = {
     {&rpc_notifications_set, .scope = TOKEN_SCOPE_ADMIN, .route = ROUTE_ISSUER, .handle = set},
     {&rpc_notifications_set_heartbeat, .scope = TOKEN_SCOPE_ADMIN, .route = ROUTE_ISSUER,
      .handle = set_heartbeat},
+    {&rpc_notifications_set_notices, .scope = TOKEN_SCOPE_ADMIN, .route = ROUTE_ISSUER,
+     .handle = set_notices},
     {&rpc_notifications_test, .scope = TOKEN_SCOPE_ADMIN, .route = ROUTE_ISSUER, .handle = test},
     {&rpc_notifications_exchange, .roles = NODE_ROLE_EDGE | NODE_ROLE_PEER,
      .handle = notify_serve_exchange},

@@ -231,7 +231,8 @@ static void act(struct notify *n, struct owner_now now)
         const bool promoted = promotions_announce(n);
         const bool failed = failed_deploys_announce(n);
         const bool unsynced = failed_syncs_announce(n);
-        if (entrances_announce(n) || promoted || failed || unsynced) {
+        const bool noticed = reservations_announce(n);
+        if (entrances_announce(n) || noticed || promoted || failed || unsynced) {
             notify_record_changed(n);
         }
     }

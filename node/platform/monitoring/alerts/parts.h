@@ -53,6 +53,8 @@ struct notify {
     Fly__V1__Delivery *check;
     char heartbeat_url[WEBHOOK_URL_SIZE];
     int64_t heartbeat_ms; /* when it was set; 0: never */
+    bool posts_notices;
+    int64_t notices_ms; /* likewise */
     struct late_file *file;
     uint64_t version;         /* counts this node's changes of the record */
     uint64_t setting_version; /* at the last change of the URL */
@@ -64,6 +66,7 @@ struct notify {
     int64_t awake_ms;
     int64_t observe_ms;
     int64_t announce_ms;
+    uint64_t next_notice; /* of this node's book */
     struct notify_run observation;
     char token[TOKEN_TEXT_MAX + 1];
     int64_t token_until_ms;
@@ -85,7 +88,7 @@ struct notify {
 
 static inline bool notify_has_settings(const struct notify *n)
 {
-    return n->changed_ms != 0 || n->heartbeat_ms != 0;
+    return n->changed_ms != 0 || n->heartbeat_ms != 0 || n->notices_ms != 0;
 }
 
 /* checks.c */
@@ -113,6 +116,8 @@ bool entrances_announce(struct notify *n);
 bool failed_deploys_announce(struct notify *n);
 /* The same for failed syncs of volumes. */
 bool failed_syncs_announce(struct notify *n);
+/* And for the notices of reservations, if an admin has asked for them. */
+bool reservations_announce(struct notify *n);
 /* Whether something that happened at `time_ms` is recent enough for a notice. */
 bool notify_is_news(const struct notify *n, int64_t time_ms);
 

@@ -31,6 +31,8 @@ Fly__V1__WebhookRecord notify_record(struct notify *n, bool all, struct pool *po
     record.check = n->check;
     record.heartbeat_url = n->heartbeat_url;
     record.heartbeat_ms = n->heartbeat_ms;
+    record.notices = n->posts_notices;
+    record.notices_ms = n->notices_ms;
     record.alerts = (Fly__V1__Alert **)pool_take(pool, count + 1, sizeof(void *));
     for (size_t i = 0; i < count; i++) {
         struct alert *a = &n->alerts->list[i];
@@ -128,11 +130,24 @@ static bool take_heartbeat(struct notify *n, const Fly__V1__WebhookRecord *other
     return true;
 }
 
+static bool take_notices(struct notify *n, const Fly__V1__WebhookRecord *other)
+{
+    if (other->notices_ms < n->notices_ms ||
+        (other->notices_ms == n->notices_ms && (other->notices || !n->posts_notices))) {
+        return false;
+    }
+    n->posts_notices = other->notices;
+    n->notices_ms = other->notices_ms;
+    n->setting_version = n->version + 1;
+    return true;
+}
+
 static bool take(struct notify *n, const Fly__V1__WebhookRecord *other)
 {
-    const bool changed = take_heartbeat(n, other);
+    const bool beats = take_heartbeat(n, other);
+    const bool posts = take_notices(n, other);
 
-    return take_webhook(n, other) || changed;
+    return take_webhook(n, other) || beats || posts;
 }
 
 /* --- the file --- */

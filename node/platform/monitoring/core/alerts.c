@@ -34,6 +34,7 @@ static bool is_notice(const char *key)
 {
     return strncmp(key, ALERT_PROMOTION_PREFIX, strlen(ALERT_PROMOTION_PREFIX)) == 0 ||
            strncmp(key, ALERT_ENTRANCE_PREFIX, strlen(ALERT_ENTRANCE_PREFIX)) == 0 ||
+           strncmp(key, ALERT_RESERVATION_PREFIX, strlen(ALERT_RESERVATION_PREFIX)) == 0 ||
            strncmp(key, ALERT_SYNC_PREFIX, strlen(ALERT_SYNC_PREFIX)) == 0 ||
            strncmp(key, ALERT_DEPLOY_PREFIX, strlen(ALERT_DEPLOY_PREFIX)) == 0;
 }
@@ -269,6 +270,10 @@ const char *alert_event(const char *key)
                                             {ALERT_PROMOTION_PREFIX, "standby_promoted"},
                                             {ALERT_ENTRANCE_PREFIX, "entrance_added"},
                                             {ALERT_DEPLOY_PREFIX, "deploy_failed"},
+                                            {"reservation:turn:", "turn_began"},
+                                            {"reservation:booking:", "booking_began"},
+                                            {"reservation:ending:", "reservation_ending"},
+                                            {"reservation:ended:", "reservation_ended"},
                                             {"branch:", "branch_failed"},
                                             {"old_copy:", "old_copy_ahead"},
                                             {"token:", "token_expiring"},

@@ -15,6 +15,7 @@ enum { ALERTS_MAX = 1024, ALERT_KEY_SIZE = 288, ALERT_TEXT_SIZE = 256 };
 #define ALERT_ENTRANCE_PREFIX "entrance:"
 #define ALERT_DEPLOY_PREFIX "deploy:"
 #define ALERT_SYNC_PREFIX "sync:"
+#define ALERT_RESERVATION_PREFIX "reservation:"
 
 /* As fly.v1.Alert. An ended alert stays in the table, so that an older copy cannot reopen it. */
 struct alert {

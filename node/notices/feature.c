@@ -1,0 +1,199 @@
+/* feature - Edge.Notices, which tells owners of turns, bookings and ends. */
+#include <inttypes.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "fly/v1/edge.rpc.h"
+#include "node/notices/follow.h"
+#include "node/server/pool.h"
+
+enum {
+    NOTICE_WAITS_MAX = 1024,
+    NOTICE_WAIT_MAX_MS = 20000,
+    NOTICE_PAGE_MAX = 500,
+    REPLY_MARGIN_MS = 500,
+    CURSOR_SIZE = 40,
+    EPOCH_DIGITS = 16,
+};
+
+struct notice_wait {
+    struct rpc_call *call;
+    uint64_t since;
+    int64_t until_ms;
+};
+
+struct notices_state {
+    struct notice_follower follower;
+    char epoch[EPOCH_DIGITS + 1]; /* tells this process's cursors from others */
+    struct notice_wait waits[NOTICE_WAITS_MAX];
+    size_t wait_count;
+};
+
+extern const struct feature notices_feature;
+
+static struct notices_state *state_of(const struct front *f)
+{
+    return feature_state(f, &notices_feature);
+}
+
+const struct notice_book *notices_book(const struct front *f)
+{
+    return &state_of(f)->follower.book;
+}
+
+static Fly__V1__OwnerNotice *describe(const struct notice *n, struct pool *pool)
+{
+    Fly__V1__OwnerNotice *pb = pool_message(pool, &fly__v1__owner_notice__descriptor);
+
+    pb->id = pool_take(pool, NOTICE_ID_SIZE, 1);
+    notice_id(n, pb->id);
+    pb->kind = (Fly__V1__NoticeKind)n->kind;
+    pb->time_ms = n->time_ms;
+    pb->owner = pool_text(pool, n->of.owner);
+    pb->vm = pool_take(pool, VMID_TEXT_SIZE, 1);
+    vmid_format(n->of.vm, pb->vm);
+    pb->name = pool_text(pool, n->of.name);
+    pb->machine = pool_text(pool, n->of.machine);
+    pb->ends_at_ms = n->of.ends_ms;
+    pb->by = pool_text(pool, n->by);
+    pb->reason = pool_text(pool, n->reason);
+    pb->held = n->of.held;
+    pb->text = pool_take(pool, NOTICE_TEXT_SIZE, 1);
+    notice_text(n, pb->text);
+    return pb;
+}
+
+/* Returns whether the call is answered. */
+static bool answer(const struct front *f, struct notice_wait *wait, struct owner_now now)
+{
+    const struct notice_book *book = notices_book(f);
+    const Fly__V1__NoticesRequest *q = (const void *)rpc_call_request(wait->call);
+    const char *subject = front_user(wait->call)->subject;
+    const uint64_t first = notice_book_first(book);
+    Fly__V1__NoticesReply reply = FLY__V1__NOTICES_REPLY__INIT;
+    Fly__V1__OwnerNotice *found[NOTICE_PAGE_MAX];
+    char cursor[CURSOR_SIZE];
+    struct pool pool = {0};
+
+    for (uint64_t i = book->count;
+         i > first && i > wait->since && reply.n_notices < NOTICE_PAGE_MAX; i--) {
+        const struct notice *n = notice_book_at(book, i - 1, front_wall_ms(f, now));
+        if (n != NULL && (q->all || strcmp(n->of.owner, subject) == 0)) {
+            found[NOTICE_PAGE_MAX - ++reply.n_notices] = describe(n, &pool);
+        }
+    }
+    wait->since = book->count;
+    if (reply.n_notices == 0 && now.boot_ms < wait->until_ms && !f->stopping) {
+        return false;
+    }
+    (void)snprintf(cursor, sizeof cursor, "%s-%" PRIu64, state_of(f)->epoch, book->count);
+    reply.notices = found + NOTICE_PAGE_MAX - reply.n_notices;
+    reply.cursor = cursor;
+    rpc_call_reply(wait->call, &reply.base);
+    pool_free(&pool);
+    return true;
+}
+
+static void serve(struct front *f, const struct front_request *in)
+{
+    const Fly__V1__NoticesRequest *q = in->message;
+    struct notices_state *s = state_of(f);
+    const int64_t deadline_ms = rpc_call_deadline_ms(in->call);
+    struct notice_wait wait = {.call = in->call};
+
+    if (q->all && !(front_scope(f, in->call, in->user, TOKEN_SCOPE_READ, in->now) &&
+                    front_may_be_in(in->call, in->user, ""))) {
+        return;
+    }
+    if (strncmp(q->since, s->epoch, EPOCH_DIGITS) == 0 && q->since[EPOCH_DIGITS] == '-') {
+        wait.since = strtoull(q->since + EPOCH_DIGITS + 1, NULL, 10);
+        wait.until_ms = earlier_ms(in->now.boot_ms + earlier_ms(q->wait_ms, NOTICE_WAIT_MAX_MS),
+                                   deadline_ms != 0 ? deadline_ms - REPLY_MARGIN_MS : INT64_MAX);
+    }
+    notices_follow(&s->follower, in->now);
+    if (answer(f, &wait, in->now)) {
+        return;
+    }
+    if (s->wait_count == NOTICE_WAITS_MAX) {
+        front_refuse_overloaded(in->call, "calls for notices");
+    } else {
+        s->waits[s->wait_count++] = wait;
+    }
+}
+
+static const struct front_method notice_methods[] = {
+    {&rpc_edge_notices, .scope = TOKEN_SCOPE_LAUNCH | TOKEN_SCOPE_READ, .route = ROUTE_EDGE,
+     .handle = serve},
+    {.method = NULL},
+};
+
+/* --- hooks --- */
+
+static void create(struct front *f)
+{
+    struct notices_state *s = state_of(f);
+    uint8_t random[EPOCH_DIGITS / 2];
+
+    s->follower.front = f;
+    randombytes_buf(random, sizeof random);
+    (void)sodium_bin2hex(s->epoch, sizeof s->epoch, random, sizeof random);
+}
+
+static bool follows(const struct front *f)
+{
+    return f->open && !f->stopping && ((f->config.roles & NODE_ROLE_EDGE) != 0 || f->issues);
+}
+
+static void turn(struct front *f, struct owner_now now)
+{
+    struct notices_state *s = state_of(f);
+
+    if (follows(f)) {
+        notices_follow(&s->follower, now);
+    }
+    for (size_t i = s->wait_count; i-- > 0;) {
+        struct notice_wait *wait = &s->waits[i];
+        if ((wait->since != s->follower.book.count || now.boot_ms >= wait->until_ms ||
+             f->stopping) &&
+            answer(f, wait, now)) {
+            *wait = s->waits[--s->wait_count];
+        }
+    }
+}
+
+static int64_t deadline(const struct front *f)
+{
+    const struct notices_state *s = state_of(f);
+    const struct notice_book *book = &s->follower.book;
+    int64_t due_ms = follows(f) && s->follower.retry_ms != 0 ? s->follower.retry_ms : INT64_MAX;
+
+    if (follows(f) && book->end_count > 0 && book->due_ms != INT64_MAX) {
+        due_ms = earlier_ms(due_ms, book->due_ms - f->config.directory->clock_ms);
+    }
+    for (size_t i = 0; i < s->wait_count; i++) {
+        due_ms = earlier_ms(due_ms, s->waits[i].until_ms);
+    }
+    return due_ms;
+}
+
+static void stop(struct front *f)
+{
+    turn(f, host_now());
+}
+
+static void destroy(struct front *f)
+{
+    notice_book_clear(&state_of(f)->follower.book);
+}
+
+const struct feature notices_feature = {
+    .methods = FEATURE_METHODS(notice_methods),
+    .state_size = sizeof(struct notices_state),
+    .create = create,
+    .turn = turn,
+    .deadline = deadline,
+    .stop = stop,
+    .destroy = destroy,
+};
