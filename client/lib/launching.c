@@ -257,6 +257,18 @@ size_t launching_fill_parts(const struct launching_spec *spec, struct launching_
     return spec->more_count;
 }
 
+void launching_fill_demand(const struct launching_spec *spec, struct launching_demand *out)
+{
+    fly__v1__demand__init(&out->pb);
+    launching_fill_request(spec, out->names, &out->launch);
+    out->pb.launch = &out->launch;
+    out->pb.count = spec->count;
+    out->pb.more_parts = out->parts.list;
+    out->pb.n_more_parts = launching_fill_parts(spec, &out->parts);
+    out->pb.partial = spec->partial;
+    out->pb.program = spec->workload.size > 0;
+}
+
 uint32_t launching_count(const struct launching_spec *spec)
 {
     uint32_t count = spec->count > 0 ? spec->count : 1;

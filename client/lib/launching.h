@@ -11,6 +11,7 @@
 #include "client/lib/input/keytext.h"
 #include "client/lib/session/outcome.h"
 #include "client/lib/session/session.h"
+#include "fly/v1/line.pb-c.h"
 #include "proto/model/key.h"
 #include "proto/model/placement.h"
 #include "proto/model/region_list.h"
@@ -91,6 +92,14 @@ struct launching_parts {
 };
 /* Returns how many there are. */
 size_t launching_fill_parts(const struct launching_spec *spec, struct launching_parts *out);
+/* What a launch asks of the line. It borrows from its spec, and must not be copied. */
+struct launching_demand {
+    Fly__V1__Demand pb;
+    Fly__V1__LaunchRequest launch;
+    char *names[REGION_LIST_MAX];
+    struct launching_parts parts;
+};
+void launching_fill_demand(const struct launching_spec *spec, struct launching_demand *out);
 /* The VMs of all its parts; at least 1. */
 uint32_t launching_count(const struct launching_spec *spec);
 /* Runs to an end; a deadline, an interrupt (session.h) and a lost edge are ends too. */

@@ -70,6 +70,17 @@ enum fly_status webhook_set_heartbeat(struct session *session, const char *url,
     return status;
 }
 
+enum fly_status webhook_set_notices(struct session *session, bool on, struct rpc_reply *reply,
+                                    struct failure *failure)
+{
+    Fly__V1__SetNoticesRequest request = FLY__V1__SET_NOTICES_REQUEST__INIT;
+
+    request.on = on;
+    const enum fly_status status = session_call_again(session, &rpc_notifications_set_notices,
+                                                      &request.base, CALL_MS, reply, failure);
+    return status == FLY_OK ? await(session, 0, reply, failure) : status;
+}
+
 enum fly_status webhook_test(struct session *session, struct rpc_reply *reply,
                              struct failure *failure)
 {
@@ -103,10 +114,11 @@ json_t *webhook_json(const ProtobufCMessage *message)
                               shape_text(a->summary), "began", shape_time_or_null(a->began_ms),
                               "open", a->decided % 2 == 1, "delivered", a->sent == a->decided));
     }
-    return json_pack(
-        "{s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o}", "origin", shape_text_or_null(s->origin), "changed",
-        shape_time_or_null(s->changed_ms), "by", shape_text_or_null(s->by), "alerts", alerts,
-        "last", delivery_json(s->last), "test", delivery_json(s->test), "check_error",
-        shape_text_or_null(s->check_error), "heartbeat_origin",
-        shape_text_or_null(s->heartbeat_origin), "heartbeat", delivery_json(s->heartbeat));
+    return json_pack("{s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:b}", "origin",
+                     shape_text_or_null(s->origin), "changed", shape_time_or_null(s->changed_ms),
+                     "by", shape_text_or_null(s->by), "alerts", alerts, "last",
+                     delivery_json(s->last), "test", delivery_json(s->test), "check_error",
+                     shape_text_or_null(s->check_error), "heartbeat_origin",
+                     shape_text_or_null(s->heartbeat_origin), "heartbeat",
+                     delivery_json(s->heartbeat), "notices", s->notices);
 }

@@ -15,6 +15,9 @@ enum fly_status webhook_set(struct session *session, const char *url, struct rpc
  */
 enum fly_status webhook_set_heartbeat(struct session *session, const char *url,
                                       struct rpc_reply *reply, struct failure *failure);
+/* Whether the webhook also gets the notices of reservations. */
+enum fly_status webhook_set_notices(struct session *session, bool on, struct rpc_reply *reply,
+                                    struct failure *failure);
 /* Returns once the status has the outcome as `test`, which may be an error. */
 enum fly_status webhook_test(struct session *session, struct rpc_reply *reply,
                              struct failure *failure);

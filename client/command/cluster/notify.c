@@ -49,6 +49,9 @@ static void put_status(const Fly__V1__WebhookStatus *s)
         return;
     }
     put_line("Notifications go to %s (set by %s).", s->origin, s->by);
+    if (s->notices) {
+        put_line("They include the notices of reservations.");
+    }
     put_delivery("Last notification", s->last);
     put_delivery("Last test", s->test);
     if (s->check_error[0] != '\0') {
@@ -61,7 +64,7 @@ static void put_status(const Fly__V1__WebhookStatus *s)
     }
 }
 
-enum action { SHOW, SET, OFF, TEST, HEARTBEAT };
+enum action { SHOW, SET, OFF, TEST, HEARTBEAT, NOTICES };
 
 /* "-" reads the URL from stdin, which keeps it out of the shell's history. */
 static const char *url_of(const char *word)
@@ -88,14 +91,20 @@ static int run(struct command_spec spec, enum action action, int argc, char **ar
     struct failure failure = {0};
     int code = EXIT_DONE;
 
-    spec.words_min = spec.words_max = action == SET || action == HEARTBEAT;
+    spec.words_min = spec.words_max = action == SET || action == HEARTBEAT || action == NOTICES;
     command_begin(&command, &spec, argc, argv);
+    if (action == NOTICES && strcmp(command.words[0], "on") != 0 &&
+        strcmp(command.words[0], "off") != 0) {
+        command_usage("expected on or off");
+    }
     const char *url = spec.words_min > 0 ? url_of(command.words[0]) : "";
     const enum fly_status status =
         action == SHOW ? command_try(&command, &rpc_notifications_get, &get.base, &reply, &failure)
         : action == HEARTBEAT
             ? webhook_set_heartbeat(&command.session, strcmp(url, "off") == 0 ? "" : url, &reply,
                                     &failure)
+        : action == NOTICES
+            ? webhook_set_notices(&command.session, strcmp(url, "on") == 0, &reply, &failure)
         : action == TEST ? webhook_test(&command.session, &reply, &failure)
                          : webhook_set(&command.session, url, &reply, &failure);
     const Fly__V1__WebhookStatus *s = (const Fly__V1__WebhookStatus *)reply.message;
@@ -165,6 +174,18 @@ static int notify_heartbeat(int argc, char **argv)
     return run(spec, HEARTBEAT, argc, argv);
 }
 
+static int notify_notices(int argc, char **argv)
+{
+    const struct command_spec spec = {
+        .name = "flyrpc notify notices",
+        .args_doc = "on|off",
+        .doc = "Sets whether the webhook also gets the notices of reservations.\v"
+               "They name the owner when a turn or a booking begins, before the end, and when "
+               "somebody else ends a reservation."};
+
+    return run(spec, NOTICES, argc, argv);
+}
+
 COMMAND_MAIN(command_notify)
 {
     static const struct command_entry commands[] = {
@@ -173,6 +194,7 @@ COMMAND_MAIN(command_notify)
         {"test", notify_test, "Send a test notification", NULL},
         {"heartbeat", notify_heartbeat, "Set a URL to request every minute",
          "https://ping.example/abc"},
+        {"notices", notify_notices, "Also post the notices of reservations", "on"},
         {"off", notify_off, "Turn notifications off", NULL},
     };
 

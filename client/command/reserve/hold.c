@@ -21,10 +21,12 @@
 #include "proto/base/clock.h"
 #include "proto/base/program.h"
 #include "proto/base/time.h"
+#include "proto/events/notice.h"
 
 enum {
     PATIENCE_MS = 30000, /* of the first renewal and the release; enough for a takeover */
     NOTE_SIZE = 160,
+    SAME_LIMIT_MS = 2000, /* two answers about one limit differ by a moment */
 };
 
 struct hold {
@@ -36,6 +38,7 @@ struct hold {
     bool has_failed; /* the command, by itself */
     bool has_warned;
     bool has_explained;
+    int64_t told_limit_ms; /* of which the user was warned */
 };
 
 static int fatal_signal; /* of the command; 0: it has exited */
@@ -108,6 +111,36 @@ static void release(struct hold *hold, uint32_t keep_s)
     }
 }
 
+/* The first limit of its VMs stops the command. */
+static void warn_of_end(struct hold *hold)
+{
+    const Fly__V1__Vm *first = NULL;
+    char left[FLY_TIME_TEXT_SIZE];
+
+    for (size_t i = 0; i < hold->leases.count; i++) {
+        const Fly__V1__Vm *vm = hold->leases.all[i].vm;
+        if (vm->limit_at_ms != 0 && (first == NULL || vm->limit_at_ms < first->limit_at_ms)) {
+            first = vm;
+        }
+    }
+    if (first == NULL || hold->leases.cause != HOLD_RUNNING ||
+        llabs(first->limit_at_ms - hold->told_limit_ms) < SAME_LIMIT_MS) {
+        return;
+    }
+    const int64_t left_ms = first->limit_at_ms - session_wall_ms(&hold->command->session);
+    const int64_t lead_ms = notice_lead_ms(first->limit_at_ms - first->created_at_ms);
+
+    /* The next renewal may come only after the command is stopped. */
+    if (lead_ms > 0 && left_ms >= 1000 &&
+        left_ms <= lead_ms + (leases_due_ms(&hold->leases) - fly_clock_boot_ms())) {
+        fly_duration_format((uint32_t)(left_ms < 120000 ? left_ms / 1000 : left_ms / 60000 * 60),
+                            left);
+        command_say(hold->command, "warning: the reservation %s on %s ends in %s", first->id,
+                    first->machine, left);
+        hold->told_limit_ms = first->limit_at_ms;
+    }
+}
+
 static void renew(struct hold *hold)
 {
     struct leases *leases = &hold->leases;
@@ -125,6 +158,7 @@ static void renew(struct hold *hold)
         }
         hold->has_warned = hold->lacks_token = false;
         hold->last_failure[0] = '\0';
+        warn_of_end(hold);
         context_renew(&hold->command->settings, hold->command->session.ca_pem);
     } else if (leases->failure.status != FLY_CANCELLED) { /* by a report of the guard */
         const int64_t left_ms = hold_notice_ms(&grant) - now_ms;

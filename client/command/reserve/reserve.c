@@ -3,6 +3,7 @@
 #include <sys/random.h>
 
 #include "client/cli/dispatch.h"
+#include "client/command/reserve/detach.h"
 #include "client/command/reserve/hold.h"
 #include "client/command/reserve/hold_timer.h"
 #include "client/command/reserve/parts.h"
@@ -13,11 +14,13 @@
 #include "proto/base/time.h"
 #include "proto/model/workload.h"
 
-enum { KEY_LEASE = 0x400, KEY_KEEP, KEY_AT, KEY_UNTIL, KEY_AND };
+enum { KEY_LEASE = 0x400, KEY_KEEP, KEY_AT, KEY_UNTIL, KEY_DETACH, KEY_AND };
 
 /* They are resolved after all options, because the end counts from the start. */
 static const char *at_text;
 static const char *until_text;
+
+static bool detaches;
 
 static const char doc[] =
     "Reserves a whole listed machine, by its name or in any region, or a share of a machine with "
@@ -35,6 +38,10 @@ static void take(int key, const char *value, void *user)
     struct launch_input *input = user;
     int64_t ms = 0;
 
+    if (key == KEY_DETACH) {
+        detaches = true;
+        return;
+    }
     if (key == KEY_AND) {
         parts_begin_next(input);
         return;
@@ -72,7 +79,7 @@ static const struct argp_option *list_options(void)
         "key",           "name",      "spread",   "binpack",   "candidates",    "count",
         "partial",       "label",     "not-with", "where",     "wait-for-room", "ttl",
         "whole-machine", "device",    "urgent"};
-    static struct argp_option options[5 + FLY_ARRAY_COUNT(shared) + 1] = {
+    static struct argp_option options[6 + FLY_ARRAY_COUNT(shared) + 1] = {
         {"at", KEY_AT, "WHEN", 0,
          "Book the named machine from this time on, such as 14:00, \"thu 14:00\", 2026-11-01T09:30 "
          "or +2h",
@@ -87,10 +94,12 @@ static const struct argp_option *list_options(void)
          0},
         {"keep-on-failure", KEY_KEEP, "TIME", 0,
          "With a command: if it fails, keep its machines reserved for this time, for debugging", 0},
+        {"detach", KEY_DETACH, NULL, 0,
+         "With --wait-for-room and an end: an edge waits for you, and this command returns", 0},
         {"and", KEY_AND, NULL, 0,
          "Also reserve the machines that the following options describe: all parts or none", 0}};
 
-    launch_options_take(shared, FLY_ARRAY_COUNT(shared), options + 5);
+    launch_options_take(shared, FLY_ARRAY_COUNT(shared), options + 6);
     return options;
 }
 
@@ -149,7 +158,7 @@ COMMAND_MAIN(command_reserve)
         .args_doc = "[MACHINE] [-- COMMAND [ARGUMENT...]]",
         .words_max = 1,
         .doc = doc,
-        .usual = " where and ttl at until wait-for-room device cores memory lease ",
+        .usual = " where and ttl at until wait-for-room detach device cores memory lease ",
         .options = list_options(),
         .take = take,
         .user = &input,
@@ -160,6 +169,10 @@ COMMAND_MAIN(command_reserve)
     program_init(&input.program);
     command_begin(&command, &spec, argc, argv);
     complete_input(&input, &command);
+    if (detaches) {
+        detach_check(&input, &command);
+        return command_end(&command, detach_perform(&command, &input));
+    }
     return command.program != NULL
                ? hold_main(&command, &input)
                : command_end(&command, launch_perform(&command, &input, put_reserved));

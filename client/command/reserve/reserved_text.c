@@ -9,10 +9,7 @@
 #include "proto/auth/token_chain.h"
 #include "proto/base/append.h"
 
-enum { END_SIZE = 32 };
-
-/* In the user's time zone, with the date unless it is today. */
-static void describe_end(int64_t end_ms, int64_t now_ms, char out[static END_SIZE])
+void reserved_time_text(int64_t end_ms, int64_t now_ms, char out[static RESERVED_TIME_SIZE])
 {
     const time_t end_s = (time_t)(end_ms / 1000);
     const time_t now_s = (time_t)(now_ms / 1000);
@@ -23,9 +20,9 @@ static void describe_end(int64_t end_ms, int64_t now_ms, char out[static END_SIZ
     (void)localtime_r(&end_s, &end);
     (void)localtime_r(&now_s, &now);
     if (end.tm_year == now.tm_year && end.tm_yday == now.tm_yday) {
-        (void)strftime(out, END_SIZE, "%H:%M", &end);
+        (void)strftime(out, RESERVED_TIME_SIZE, "%H:%M", &end);
     } else {
-        (void)strftime(out, END_SIZE, "%Y-%m-%d %H:%M", &end);
+        (void)strftime(out, RESERVED_TIME_SIZE, "%Y-%m-%d %H:%M", &end);
     }
 }
 
@@ -84,7 +81,7 @@ void reserved_put(FILE *out, const struct command *command, const Fly__V1__Vm *v
                         end_ms != 0 ? ", at most" : "");
     }
     if (end_ms != 0) {
-        describe_end(end_ms, session_wall_ms(&command->session), text);
+        reserved_time_text(end_ms, session_wall_ms(&command->session), text);
         fly_text_append(line, sizeof line, &size, " until %s", text);
     } else if (!vm->held) {
         fly_text_append(line, sizeof line, &size, " until you destroy the reservation");

@@ -12,10 +12,13 @@
 #include "client/cli/print.h"
 #include "client/lib/launching.h"
 #include "client/lib/output/shape.h"
+#include "client/lib/output/shape_line.h"
 #include "fly/v1/edge.rpc.h"
+#include "fly/v1/line.rpc.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 
+enum { KEY_OWNER = 0x400 };
 enum { PREFIX_MIN = 3 }; /* of an id; shorter ones are also people's keys */
 
 static void put_json(const struct fly_key *key, const Fly__V1__CancelReply *message)
@@ -95,6 +98,49 @@ static int refuse_vm(struct command *command, const char *vm)
     return command_fail(command, &failure);
 }
 
+/* A detached waiter would learn of its cancelled key by itself, but only some seconds later. */
+static void wake_waiter(struct command *command, const struct keytext *text)
+{
+    Fly__V1__WithdrawRequest request = FLY__V1__WITHDRAW_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+
+    request.key = (char *)(uintptr_t)text->text;
+    if (command->session.hello != NULL &&
+        cluster_version_has(command->session.hello->cluster_version, CHANGE_DETACHED)) {
+        (void)command_try(command, &rpc_line_withdraw, &request.base, &reply, NULL);
+    }
+    rpc_reply_fini(&reply);
+}
+
+static int cancel_for(struct command *command, const struct keytext *text, const char *owner)
+{
+    Fly__V1__WithdrawRequest request = FLY__V1__WITHDRAW_REQUEST__INIT;
+    struct failure failure = {.connected = true};
+    struct rpc_reply reply = {0};
+    int code = EXIT_DONE;
+
+    request.key = (char *)(uintptr_t)text->text;
+    request.owner = (char *)(uintptr_t)owner;
+    if (command_requires(command, CHANGE_DETACHED, &code) &&
+        command_call(command, &rpc_line_withdraw, &request.base, true, &reply, &code) == FLY_OK) {
+        const Fly__V1__ListDetachedReply *found = (const void *)reply.message;
+        if (found->n_waiters == 0 || !detached_is_complete(found->waiters[0])) {
+            failure.status = found->n_unreachable > 0 ? FLY_UNAVAILABLE : FLY_NOT_FOUND;
+            (void)snprintf(failure.message, sizeof failure.message,
+                           "%.63s has no detached waiter with this key%s", owner,
+                           found->n_unreachable > 0 ? " at the edges that answer" : "");
+            code = command_fail(command, &failure);
+        } else if (command->json) {
+            command_put_json(shape_detached(found->waiters[0], shape_vm));
+        } else {
+            detached_outcome(found->waiters[0], failure.message);
+            command_say(command, "%s", failure.message);
+        }
+    }
+    rpc_reply_fini(&reply);
+    return code;
+}
+
 static int cancel(struct command *command, const struct keytext *text)
 {
     Fly__V1__CancelRequest request = FLY__V1__CANCEL_REQUEST__INIT;
@@ -117,6 +163,7 @@ static int cancel(struct command *command, const struct keytext *text)
             rpc_reply_fini(&reply);
             return refuse_vm(command, vm);
         }
+        wake_waiter(command, text);
         if (launched) {
             command_did(command, "the launch already created VM %s", message->vm->id);
         } else {
@@ -132,16 +179,31 @@ static int cancel(struct command *command, const struct keytext *text)
     return code;
 }
 
+static void take_owner(int key, const char *value, void *user)
+{
+    (void)key;
+    if (value[0] == '\0') {
+        command_usage("--owner: name a user");
+    }
+    *(const char **)user = value;
+}
+
 COMMAND_MAIN(command_cancel)
 {
+    static const struct argp_option options[] = {
+        {"owner", KEY_OWNER, "USER", 0, "For admins: cancel this user's detached waiter", 0}, {0}};
+    const char *owner = NULL;
     const struct command_spec spec = {
         .name = "flyrpc cancel",
         .args_doc = "KEY",
-        .doc = "Cancels the launch with this idempotency key.\v"
+        .doc = "Cancels the launch or the detached waiter with this idempotency key.\v"
                "If the launch already created a VM, shows the VM and leaves it unchanged. "
                "Otherwise the key can never create a VM.",
         .words_min = 1,
         .words_max = 1,
+        .options = options,
+        .take = take_owner,
+        .user = (void *)&owner,
     };
     struct fly_error error = {0};
     struct keytext text;
@@ -151,5 +213,6 @@ COMMAND_MAIN(command_cancel)
     if (keytext_read(command.words[0], &text, &error) != FLY_OK) {
         command_usage("'%.40s' is not a key: %s", command.words[0], error.text);
     }
-    return command_end(&command, cancel(&command, &text));
+    return command_end(&command, owner != NULL ? cancel_for(&command, &text, owner)
+                                               : cancel(&command, &text));
 }

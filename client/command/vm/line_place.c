@@ -22,14 +22,8 @@ enum {
 void line_place_init(struct line_place *p, struct session *session,
                      const struct launching_spec *spec)
 {
-    *p = (struct line_place){.session = session, .demand = FLY__V1__DEMAND__INIT};
-    launching_fill_request(spec, p->names, &p->launch);
-    p->demand.launch = &p->launch;
-    p->demand.count = spec->count;
-    p->demand.more_parts = p->parts.list;
-    p->demand.n_more_parts = launching_fill_parts(spec, &p->parts);
-    p->demand.partial = spec->partial;
-    p->demand.program = spec->workload.size > 0;
+    *p = (struct line_place){.session = session};
+    launching_fill_demand(spec, &p->demand);
 }
 
 static enum fly_status call(struct session *session, const Fly__V1__WaitRequest *request,
@@ -75,7 +69,7 @@ static enum line_advice advice_of_failure(struct line_place *p)
 static enum line_advice ask(struct line_place *p, Fly__V1__WaitRequest *request, int64_t wait_ms,
                             int64_t timeout_ms)
 {
-    request->demand = &p->demand;
+    request->demand = &p->demand.pb;
     request->wait_ms = (uint32_t)(wait_ms < WAIT_MAX_MS ? wait_ms : WAIT_MAX_MS);
     rpc_reply_fini(&p->reply);
     failure_fini(&p->failure);
@@ -124,7 +118,7 @@ static void *renew(void *user)
     struct pollfd stop = {.fd = p->renewer.session.stop_fd, .events = POLLIN};
     Fly__V1__WaitRequest request = FLY__V1__WAIT_REQUEST__INIT;
 
-    request.demand = &p->demand;
+    request.demand = &p->demand.pb;
     request.ticket = p->ticket;
     while (poll(&stop, 1, RENEW_MS) == 0) {
         struct rpc_reply reply = {0};

@@ -25,10 +25,7 @@ enum line_advice {
 
 struct line_place {
     struct session *session;
-    Fly__V1__Demand demand;
-    Fly__V1__LaunchRequest launch;
-    char *names[REGION_LIST_MAX];
-    struct launching_parts parts;
+    struct launching_demand demand;
     char ticket[LINE_PLACE_TICKET_SIZE];
     bool is_taken; /* or may be */
     bool refused;  /* set it after a turn whose launch has found no room */

@@ -101,8 +101,13 @@ static void add_row(struct table *table, const Fly__V1__Waiter *waiter)
     char wants[WANTS_SIZE];
     char candidates[WANTS_SIZE] = "";
     char since[FLY_TIME_TEXT_SIZE];
+    char until[FLY_TIME_TEXT_SIZE] = "";
+    const Fly__V1__Detachment *detached = waiter->demand->detached;
     size_t used = 0;
 
+    if (detached != NULL) {
+        fly_time_format(detached->until_ms, until);
+    }
     (void)snprintf(position, sizeof position, "%u", waiter->position);
     describe_wants(waiter->demand, wants);
     append_candidates(launch, candidates, &used);
@@ -110,16 +115,17 @@ static void add_row(struct table *table, const Fly__V1__Waiter *waiter)
     FLY_CHECK(
         table_add(table, (const char *const[]){position, waiter->subject, state_of(waiter), since,
                                                launch->region[0] != '\0' ? launch->region : "any",
-                                               launch->where, candidates, launch->name, wants}));
+                                               launch->where, candidates, launch->name, wants,
+                                               detached != NULL ? detached->key : "", until}));
 }
 
 static void put_waiters(const struct command *command, const struct waiting_filter *filter,
                         const struct rpc_reply *pages, size_t page_count)
 {
     static const struct table_column columns[] = {
-        {"POSITION", true},    {"OWNER", false},  {"STATE", false},
-        {"SINCE", false},      {"REGION", false}, {"WHERE", false},
-        {"CANDIDATES", false}, {"NAME", false},   {"WANTS", false}};
+        {"POSITION", true}, {"OWNER", false},        {"STATE", false},      {"SINCE", false},
+        {"REGION", false},  {"WHERE", false},        {"CANDIDATES", false}, {"NAME", false},
+        {"WANTS", false},   {"DETACHED KEY", false}, {"UNTIL", false}};
     struct table *table = command->json ? NULL : table_create(columns, FLY_ARRAY_COUNT(columns));
     size_t count = 0;
 
@@ -137,7 +143,9 @@ static void put_waiters(const struct command *command, const struct waiting_filt
         command_end_json_elements(count);
         return;
     }
-    TABLE_RANK(table, "NAME", "CANDIDATES", "REGION", "STATE", "SINCE");
+    TABLE_OPTIONAL(table, "DETACHED KEY", "UNTIL");
+    table_set_content(table, "UNTIL", TABLE_TIMES);
+    TABLE_RANK(table, "UNTIL", "NAME", "CANDIDATES", "REGION", "STATE", "SINCE");
     table_set_content(table, "SINCE", TABLE_TIMES);
     table_finish(table, stdout);
 }

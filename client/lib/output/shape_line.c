@@ -1,6 +1,9 @@
 #include "client/lib/output/shape_line.h"
 
+#include <stdio.h>
+
 #include "client/lib/output/shape.h"
+#include "proto/base/check.h"
 
 json_t *shape_machine_names(char *const *names, size_t count)
 {
@@ -27,6 +30,13 @@ static json_t *shape_part(const Fly__V1__LaunchRequest *launch, uint32_t count)
                      "devices", shape_labels(launch->devices), "count", (json_int_t)count);
 }
 
+static json_t *shape_detachment(const Fly__V1__Detachment *d)
+{
+    return d == NULL ? json_null()
+                     : json_pack("{s:o,s:o,s:o}", "key", shape_text(d->key), "until",
+                                 shape_time_or_null(d->until_ms), "node", shape_text(d->node));
+}
+
 json_t *shape_waiter(const Fly__V1__Waiter *waiter)
 {
     const Fly__V1__Demand *demand = waiter->demand;
@@ -46,5 +56,95 @@ json_t *shape_waiter(const Fly__V1__Waiter *waiter)
                                                    demand->partial, "program", demand->program,
                                                    "urgent", demand->launch->urgent, "at_quota",
                                                    waiter->at_quota, "and", more));
+    (void)json_object_set_new(object, "detached", shape_detachment(demand->detached));
     return object;
+}
+
+/* --- detached waiters and notices --- */
+
+void detached_outcome(const Fly__V1__DetachedWaiter *w, char out[static RPC_TEXT_SIZE])
+{
+    if (w->state == FLY__V1__DETACHED_STATE__DETACHED_STATE_WAITING && w->position == 0) {
+        (void)snprintf(out, RPC_TEXT_SIZE, "the request waits for a place in the line");
+    } else if (w->state == FLY__V1__DETACHED_STATE__DETACHED_STATE_WAITING) {
+        (void)snprintf(out, RPC_TEXT_SIZE, "the request waits at position %u", w->position);
+    } else if (w->n_vms > 0) {
+        (void)snprintf(out, RPC_TEXT_SIZE, "the request has got %.63s%s, as %.16s",
+                       w->vms[0]->machine, w->n_vms > 1 ? " and more" : "", w->vms[0]->id);
+    } else if (w->state == FLY__V1__DETACHED_STATE__DETACHED_STATE_CANCELLED) {
+        (void)snprintf(out, RPC_TEXT_SIZE, "the request was cancelled%s%.63s",
+                       w->cancelled_by[0] != '\0' ? " by " : "", w->cancelled_by);
+    } else if (w->refusal != NULL) {
+        (void)snprintf(out, RPC_TEXT_SIZE, "the request was refused: %.*s", RPC_TEXT_SIZE - 32,
+                       w->refusal->message);
+    } else {
+        (void)snprintf(out, RPC_TEXT_SIZE, "the wait has ended without a turn");
+    }
+}
+
+json_t *shape_detached(const Fly__V1__DetachedWaiter *w, vm_shaper *vm_json)
+{
+    static const char *const states[] = {"waiting", "reserved", "cancelled", "timed_out", "failed"};
+    const Fly__V1__LaunchRequest *launch = w->demand->launch;
+    Fly__V1__Waiter place = FLY__V1__WAITER__INIT;
+    json_t *vms = json_array();
+
+    place.subject = w->subject;
+    place.demand = w->demand;
+    place.arrived_at_ms = w->arrived_at_ms;
+    place.position = w->position;
+    place.at_quota = w->at_quota;
+    for (size_t i = 0; i < w->n_vms; i++) {
+        (void)json_array_append_new(vms, vm_json(w->vms[i]));
+    }
+    json_t *object = shape_waiter(&place);
+    (void)json_object_del(object, "turn");
+    (void)json_object_update_new(
+        object, json_pack("{s:s,s:o,s:o,s:o,s:o,s:o,s:o}", "state",
+                          (size_t)w->state < FLY_ARRAY_COUNT(states) ? states[w->state] : "unknown",
+                          "ttl_s", launch->ttl_s != 0 ? json_integer(launch->ttl_s) : json_null(),
+                          "ends_at", shape_time_or_null(launch->ends_at_ms), "ended_at",
+                          shape_time_or_null(w->ended_at_ms), "vms", vms, "cancelled_by",
+                          shape_text_or_null(w->cancelled_by), "refusal",
+                          w->refusal != NULL ? shape_text(w->refusal->message) : json_null()));
+    return object;
+}
+
+json_t *shape_detached_list(const Fly__V1__ListDetachedReply *reply, vm_shaper *vm_json)
+{
+    json_t *waiters = json_array();
+
+    for (size_t i = 0; i < reply->n_waiters; i++) {
+        if (detached_is_complete(reply->waiters[i])) {
+            (void)json_array_append_new(waiters, shape_detached(reply->waiters[i], vm_json));
+        }
+    }
+    return json_pack("{s:o,s:o}", "waiters", waiters, "unreachable",
+                     shape_machine_names(reply->unreachable, reply->n_unreachable));
+}
+
+const char *notice_kind_word(Fly__V1__NoticeKind kind)
+{
+    static const char *const words[] = {"unknown", "turn", "booking", "ending", "ended"};
+
+    return words[(size_t)kind < FLY_ARRAY_COUNT(words) ? kind : 0];
+}
+
+json_t *shape_notices(const ProtobufCMessage *message)
+{
+    const Fly__V1__NoticesReply *reply = (const Fly__V1__NoticesReply *)message;
+    json_t *notices = json_array();
+
+    for (size_t i = 0; i < reply->n_notices; i++) {
+        const Fly__V1__OwnerNotice *n = reply->notices[i];
+        (void)json_array_append_new(
+            notices,
+            json_pack("{s:o,s:s,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:b,s:o}", "id", shape_text(n->id),
+                      "kind", notice_kind_word(n->kind), "time", shape_time_or_null(n->time_ms),
+                      "owner", shape_text(n->owner), "vm", shape_text(n->vm), "name",
+                      shape_text(n->name), "machine", shape_text(n->machine), "ends_at",
+                      shape_time_or_null(n->ends_at_ms), "by", shape_text_or_null(n->by), "reason",
+                      shape_text_or_null(n->reason), "held", n->held, "text", shape_text(n->text)));
+    }
+    return json_pack("{s:o,s:o}", "notices", notices, "cursor", shape_text(reply->cursor));
 }
