@@ -123,9 +123,6 @@ void api_withdraw_invite(struct api *api, struct http_call *call, const char *id
 void api_revoke_user(struct api *api, struct http_call *call, const char *name);
 void api_cordon_machine(struct api *api, struct http_call *call, const char *name);
 void api_uncordon_machine(struct api *api, struct http_call *call, const char *name);
-/* tending.c */
-void api_declare_machine_ready(struct api *api, struct http_call *call, const char *name);
-void api_get_tending(struct api *api, struct http_call *call, const char *rest);
 void api_get_usage(struct api *api, struct http_call *call, const char *rest);
 void api_get_limits(struct api *api, struct http_call *call, const char *rest);
 void api_get_release(struct api *api, struct http_call *call, const char *rest);

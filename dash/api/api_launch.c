@@ -454,8 +454,7 @@ bool api_take_turn(struct api *api, struct http_call *call)
     return refuse_rate(call, words, left.retry_ms);
 }
 
-/* Each VM counts as a launch, and a refused request counts as none. */
-static bool take_turns(struct api *api, struct http_call *call, uint32_t count)
+bool api_take_turns(struct api *api, struct http_call *call, uint32_t count)
 {
     const uint32_t limit = limits_per_minute(api->limits);
     const int64_t now_ms = fly_clock_boot_ms();
@@ -569,7 +568,7 @@ void api_launch_vm(struct api *api, struct http_call *call, const char *rest)
     order.need.where = order.choices.conditions.where;
     if (!api_params(call, NULL, 0) || !api_key_take(call, &order.key, &order.key_given) ||
         !take_body(call, &order) || !api_check_where(call, order.need.where) ||
-        !take_turns(api, call, count_vms(&order)) ||
+        !api_take_turns(api, call, count_vms(&order)) ||
         (order.near && !resolve_near(api, call, &order))) {
         return;
     }

@@ -160,19 +160,11 @@ static void send_wait(struct api *api, struct http_call *call, Fly__V1__WaitRequ
     struct launching_spec specs[FLY_PARTS_MAX];
     const struct launching_spec *spec =
         launch_parts_spec(&first, order->more, order->more_count, specs);
-    Fly__V1__Demand demand = FLY__V1__DEMAND__INIT;
-    Fly__V1__LaunchRequest launch;
-    char *names[REGION_LIST_MAX];
-    struct launching_parts parts;
+    struct launching_demand demand;
 
-    launching_fill_request(spec, names, &launch);
-    demand.launch = &launch;
-    demand.count = spec->count;
-    demand.partial = spec->partial;
-    demand.program = order->need.runs;
-    demand.more_parts = parts.list;
-    demand.n_more_parts = launching_fill_parts(spec, &parts);
-    request.demand = &demand;
+    launching_fill_demand(spec, &demand);
+    demand.pb.program = order->need.runs;
+    request.demand = &demand.pb;
     request.wait_ms = WAIT_MS;
     struct ask *ask = ask_create_for(api, call, &rpc_line_wait, &request.base, reply_place);
     ask->failed = refuse_place;

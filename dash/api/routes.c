@@ -1,11 +1,14 @@
 /* routes - the cluster's HTTP routes, and the handlers that only forward one request to an edge. */
 #include <string.h>
 
+#include "client/lib/output/shape_care.h"
+#include "dash/api/detached.h"
 #include "dash/api/lifetime.h"
 #include "dash/api/line.h"
 #include "dash/api/quotas.h"
 #include "dash/api/task.h"
 #include "fly/v1/edge.rpc.h"
+#include "fly/v1/tending.rpc.h"
 
 static json_t *status_json(const ProtobufCMessage *message)
 {
@@ -96,6 +99,26 @@ static void get_ca(struct api *api, struct http_call *call, const char *rest)
                (struct fly_bytes){(const uint8_t *)pem, strlen(pem)});
 }
 
+static void declare_machine_ready(struct api *api, struct http_call *call, const char *name)
+{
+    Fly__V1__DeclareReadyRequest request = FLY__V1__DECLARE_READY_REQUEST__INIT;
+
+    if (api_params(call, NULL, 0)) {
+        request.machine = (char *)(uintptr_t)name;
+        api_forward(api, call, &rpc_tending_declare_ready, &request.base, shape_machine_ready);
+    }
+}
+
+static void get_tending(struct api *api, struct http_call *call, const char *rest)
+{
+    const Fly__V1__TendingStatusRequest request = FLY__V1__TENDING_STATUS_REQUEST__INIT;
+
+    (void)rest;
+    if (api_params(call, NULL, 0)) {
+        api_forward(api, call, &rpc_tending_status, &request.base, shape_tending);
+    }
+}
+
 const struct api_route api_routes[] = {
     {HTTP_GET, "/v1/regions", TOKEN_SCOPE_REGIONS, "listRegions", api_get_regions},
     {HTTP_GET, "/v1/machines", TOKEN_SCOPE_READ, "listMachines", api_get_machines},
@@ -108,12 +131,16 @@ const struct api_route api_routes[] = {
     {HTTP_POST, "/v1/machines/{name}/uncordon", TOKEN_SCOPE_ADMIN, "uncordonMachine",
      api_uncordon_machine},
     {HTTP_POST, "/v1/machines/{name}/ready", TOKEN_SCOPE_ADMIN, "declareMachineReady",
-     api_declare_machine_ready},
-    {HTTP_GET, "/v1/tending", TOKEN_SCOPE_READ, "getTending", api_get_tending},
+     declare_machine_ready},
+    {HTTP_GET, "/v1/tending", TOKEN_SCOPE_READ, "getTending", get_tending},
     {HTTP_GET, "/v1/candidates", TOKEN_SCOPE_READ, "listCandidates", api_get_candidates},
     {HTTP_GET, "/v1/line", TOKEN_SCOPE_READ, "listWaiters", api_list_waiters},
     {HTTP_POST, "/v1/line", TOKEN_SCOPE_LAUNCH, "waitInLine", api_wait_in_line},
     {HTTP_DELETE, "/v1/line/{ticket}", TOKEN_SCOPE_LAUNCH, "leaveLine", api_leave_line},
+    {HTTP_GET, "/v1/detached", TOKEN_SCOPE_READ, "listDetached", api_list_detached},
+    {HTTP_POST, "/v1/detached", TOKEN_SCOPE_LAUNCH, "detach", api_detach},
+    {HTTP_DELETE, "/v1/detached", TOKEN_SCOPE_LAUNCH, "withdraw", api_withdraw},
+    {HTTP_GET, "/v1/notices", TOKEN_SCOPE_READ, "listNotices", api_list_notices},
     {HTTP_GET, "/v1/vms", TOKEN_SCOPE_READ, "listVms", api_list_vms},
     {HTTP_POST, "/v1/vms", TOKEN_SCOPE_LAUNCH, "launchVm", api_launch_vm},
     {HTTP_GET, "/v1/vms/{id}", TOKEN_SCOPE_READ, "getVm", get_vm},

@@ -73,6 +73,8 @@ void api_get_webhook(struct api *api, struct http_call *call, const char *rest);
 void api_set_webhook(struct api *api, struct http_call *call, const char *rest);
 void api_delete_webhook(struct api *api, struct http_call *call, const char *rest);
 void api_test_webhook(struct api *api, struct http_call *call, const char *rest);
+void api_post_notices(struct api *api, struct http_call *call, const char *rest);
+void api_post_no_notices(struct api *api, struct http_call *call, const char *rest);
 void api_set_heartbeat(struct api *api, struct http_call *call, const char *rest);
 void api_delete_heartbeat(struct api *api, struct http_call *call, const char *rest);
 void api_deploy_archive(struct api *api, struct http_call *call, const char *rest);

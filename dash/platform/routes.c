@@ -86,6 +86,8 @@ const struct api_route api_platform_routes[] = {
     {HTTP_PUT, "/v1/webhook", TOKEN_SCOPE_ADMIN, "setWebhook", api_set_webhook},
     {HTTP_DELETE, "/v1/webhook", TOKEN_SCOPE_ADMIN, "deleteWebhook", api_delete_webhook},
     {HTTP_POST, "/v1/webhook/test", TOKEN_SCOPE_ADMIN, "testWebhook", api_test_webhook},
+    {HTTP_PUT, "/v1/webhook/notices", TOKEN_SCOPE_ADMIN, "postNotices", api_post_notices},
+    {HTTP_DELETE, "/v1/webhook/notices", TOKEN_SCOPE_ADMIN, "postNoNotices", api_post_no_notices},
     {HTTP_PUT, "/v1/heartbeat", TOKEN_SCOPE_ADMIN, "setHeartbeat", api_set_heartbeat},
     {HTTP_DELETE, "/v1/heartbeat", TOKEN_SCOPE_ADMIN, "deleteHeartbeat", api_delete_heartbeat},
     {HTTP_POST, "/v1/backups", TOKEN_SCOPE_ADMIN, "startBackup", api_start_backup},

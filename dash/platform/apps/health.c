@@ -114,3 +114,36 @@ void api_delete_heartbeat(struct api *api, struct http_call *call, const char *r
         reading_start(api, call, rest, NULL, set_heartbeat);
     }
 }
+
+static void set_notices(struct task *task, struct session *session, bool on)
+{
+    struct reading *reading = task->user;
+
+    task->once = true;
+    task->status = webhook_set_notices(session, on, &task->reply, &task->failure);
+    reading->result = task->status == FLY_OK ? webhook_json(task->reply.message) : NULL;
+}
+
+static void turn_notices_on(struct task *task, struct session *session)
+{
+    set_notices(task, session, true);
+}
+
+static void turn_notices_off(struct task *task, struct session *session)
+{
+    set_notices(task, session, false);
+}
+
+void api_post_notices(struct api *api, struct http_call *call, const char *rest)
+{
+    if (api_params(call, NULL, 0)) {
+        reading_start(api, call, rest, NULL, turn_notices_on);
+    }
+}
+
+void api_post_no_notices(struct api *api, struct http_call *call, const char *rest)
+{
+    if (api_params(call, NULL, 0)) {
+        reading_start(api, call, rest, NULL, turn_notices_off);
+    }
+}

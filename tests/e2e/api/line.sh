@@ -38,6 +38,14 @@ for protocol in grpc nng; do
     gives_up behind
 done
 
+step "a detached waiter and its notice, over gRPC"
+python3 "$program" detach grpc "$grpc" >"$tmp/detached.out" 2>"$tmp/detached.err" &
+waiter_pid[detached]=$!
+wait_for 30 "the edge to wait" grep -qx "position 1" "$tmp/detached.err"
+expect_line detached
+expect_exit 0 flyrpc destroy "$vm" --yes
+is_served detached
+
 step "HTTP"
 launch='"launch": {"region": "SIN", "cores": 8, "memory": 1000000000, "name": "http"}'
 place() { dash POST /v1/line --json "{$launch${1:+, $1}}"; }

@@ -1,6 +1,7 @@
-"""line_program wait|fill grpc|nng ADDRESS - uses the line as a program would.
+"""line_program wait|detach|fill grpc|nng ADDRESS - uses the line as a program would.
 
 wait   Waits for its turn, reserves a whole machine, and prints the VM's id as JSON.
+detach Lets the edge wait, and prints the VM's id from the notice of its turn.
 fill   Takes places until the line refuses, and keeps them.
 """
 import json
@@ -49,6 +50,21 @@ def wait():
     print(json.dumps({"id": vm.id}))
 
 
+def detach():
+    launch.name, launch.key, launch.ttl_s = "detached", b"detached", 3600
+    news = call("Edge/Notices", edge_pb2.NoticesRequest(), edge_pb2.NoticesReply)
+    request = line_pb2.DetachRequest(demand=line_pb2.Demand(launch=launch), wait_s=3600)
+    position = call("Line/Detach", request, line_pb2.DetachedWaiter).position
+    while True:
+        news = call("Edge/Notices", edge_pb2.NoticesRequest(since=news.cursor, wait_ms=2000), edge_pb2.NoticesReply)
+        turns = [one.vm for one in news.notices if one.kind == edge_pb2.NOTICE_KIND_TURN and one.name == launch.name]
+        if turns:
+            print(json.dumps({"id": turns[0]}))
+            return
+        # By now it has waited long enough for its turn to be news.
+        print(f"position {position}", file=sys.stderr, flush=True)
+
+
 def fill():
     tickets = []
     try:
@@ -62,4 +78,4 @@ def fill():
         time.sleep(0.5)
 
 
-{"wait": wait, "fill": fill}[ACTION]()
+{"wait": wait, "detach": detach, "fill": fill}[ACTION]()
