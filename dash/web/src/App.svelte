@@ -34,6 +34,8 @@
   const MENU_MS = 10_000
   let loaded = $state.raw<Partial<Record<View, Component>>>({ overview: Overview })
   let failed = $state('')
+  /** Of the newest notice about the user's reservations. */
+  let headline = $state('')
 
   async function load(view: View): Promise<void> {
     const chunk = later[view]
@@ -81,7 +83,7 @@
   const here = $derived(UNDER[route.view] ?? route.view)
   const title = $derived(route.id !== '' ? route.id : (PAGES.find((place) => place.view === route.view)?.title ?? 'Not found'))
   $effect(() => {
-    document.title = `${title} – Flylight${live.node.name === '' ? '' : ` on ${live.node.name}`}`
+    document.title = `${headline && `● ${headline} – `}${title} – Flylight${live.node.name === '' ? '' : ` on ${live.node.name}`}`
   })
 
   const isBare = $derived(apps.loaded && apps.all.length === 0)
@@ -206,6 +208,9 @@
           <strong>Connection lost.</strong> This page shows the last known state and will reconnect
           automatically.
         </p>
+      {/if}
+      {#if lab.hasMachines === true || route.view === 'reservations'}
+        {#await import('./parts/Notices.svelte') then { default: Notices }}<Notices onheadline={(words) => (headline = words)} />{:catch}<p class="note warn">Notices could not be loaded. Reload the page.</p>{/await}
       {/if}
       {#if Shown !== undefined}
         {#key route.id}<Shown />{/key}

@@ -1,32 +1,32 @@
-/* A request for a reservation makes at most one VM, overtakes no waiter, and says why it ends. */
+/* A request for a reservation takes effect at most once, and an edge waits for it. */
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 
-const SPEC = { region: 'any', whole_machine: true }
+const SPEC = { region: 'any', whole_machine: true, ttl: '4h' }
 const answer = (body: unknown, status = 200) => new Response(JSON.stringify(body), { status })
 const refusal = (status: number, code: string) => answer({ error: { code, message: code } }, status)
-const place = (turn: boolean) => answer({ ticket: 'aa', turn, position: turn ? 1 : 2 })
-const launched = () => answer({ vm: { id: 'vm-1', state: 'started' } }, 201)
+const WAITER = { state: 'waiting', position: 2, region: 'any', whole_machine: true, detached: { key: 'k' }, vms: [] }
 
-let line: () => Response
-let launch: () => Response
+let detach: () => Response
+let list: () => Response
 let keys: string[]
-let bodies: unknown[]
 
 beforeEach(() => {
   vi.useFakeTimers()
   vi.resetModules()
   keys = []
-  bodies = []
-  launch = launched
+  detach = () => answer(WAITER)
+  list = () => answer({ waiters: [WAITER], unreachable: [] })
   vi.stubGlobal('window', globalThis)
-  vi.stubGlobal('fetch', async (path: string, { headers, body }: { headers: Record<string, string>; body: string }) => {
+  vi.stubGlobal('fetch', async (path: string, { method, headers }: { method: string; headers: Record<string, string> }) => {
     await new Promise((resolve) => setTimeout(resolve, 100))
-    if (path !== '/v1/vms') {
-      return line()
+    if (path === '/v1/vms') {
+      return refusal(409, 'REGION_FULL')
+    }
+    if (method === 'GET') {
+      return list()
     }
     keys.push(headers['Idempotency-Key'] ?? '')
-    bodies.push(JSON.parse(body))
-    return launch()
+    return detach()
   })
 })
 afterEach(() => {
@@ -34,78 +34,52 @@ afterEach(() => {
   vi.unstubAllGlobals()
 })
 
-/** A request that has waited behind another one for a minute. */
-async function waiting() {
-  const { reserving } = await import('../src/lib/reserving.svelte')
-  line = () => place(false)
-  launch = () => refusal(409, 'REGION_FULL')
-  void reserving.reserve(SPEC, true)
+async function settle<T>(promise: Promise<T>): Promise<T | string> {
+  const result = promise.catch(String)
   await vi.advanceTimersByTimeAsync(60_000)
-  expect(bodies).toEqual([{ ...SPEC, newcomer: true }])
-  keys = []
-  launch = launched
-  expect(reserving.requests.map((one) => one.position)).toEqual([2])
-  return reserving
+  return result
 }
 
 test.each([
   ["a proxy's timeout", () => new Response('<h1>Gateway Timeout</h1>', { status: 504 })],
-  ['an answer that is cut off', () => new Response('{"vm":', { status: 201 })],
+  ['an answer that is cut off', () => new Response('{"state":', { status: 200 })],
   ['an unknown outcome', () => refusal(503, 'OUTCOME_UNKNOWN')],
-])('a waiter keeps its key after %s', async (_, lost) => {
-  const reserving = await waiting()
-  line = () => place(true)
-  launch = () => (keys.length <= 6 ? lost() : launched())
-  await vi.advanceTimersByTimeAsync(60_000)
-  expect([keys.length, new Set(keys).size, reserving.requests.length]).toEqual([7, 1, 0])
-  expect(bodies.at(-1)).toEqual({ ...SPEC, ticket: 'aa' })
-})
-
-test('a waiter gives the line ten seconds to return', async () => {
-  await waiting()
-  line = () => refusal(503, 'UNAVAILABLE')
-  await vi.advanceTimersByTimeAsync(9000)
-  expect(keys).toEqual([])
-  await vi.advanceTimersByTimeAsync(4000)
-  expect(keys).toHaveLength(1)
-})
-
-test("the user's quota ends the wait, with its reason", async () => {
-  const reserving = await waiting()
-  line = () => place(true)
-  launch = () => refusal(429, 'QUOTA')
-  await vi.advanceTimersByTimeAsync(10_000)
-  expect([keys.length, reserving.requests[0]?.error]).toEqual([1, 'QUOTA.'])
-})
-
-test('a waiter keeps its place while its own reservations use up its quota', async () => {
-  const reserving = await waiting()
-  line = () => place(true)
-  launch = () => (keys.length <= 2 ? answer({ error: { code: 'QUOTA', cause: 'QUOTA_IN_USE' } }, 429) : launched())
-  await vi.advanceTimersByTimeAsync(10_000)
-  expect([keys.length, reserving.requests]).toEqual([3, []])
-})
-
-test('a request that gets no place does not overtake the line', async () => {
+])('a request keeps its key after %s', async (_, lost) => {
   const { reserving } = await import('../src/lib/reserving.svelte')
-  launch = () => refusal(409, 'REGION_FULL')
-  line = () => refusal(429, 'QUOTA')
-  const result = reserving.reserve(SPEC, true).catch(String)
-  await vi.advanceTimersByTimeAsync(30_000)
-  expect([await result, bodies]).toEqual(['ApiError: QUOTA', [{ ...SPEC, newcomer: true }]])
+  detach = () => (keys.length <= 2 ? lost() : answer(WAITER))
+  expect(await settle(reserving.reserve(SPEC, true))).toBeNull()
+  expect([keys.length, new Set(keys).size, reserving.requests.map((one) => one.position)]).toEqual([3, 1, [2]])
 })
 
-test('a second press takes no second place', async () => {
-  const reserving = await waiting()
-  await expect(reserving.reserve(SPEC, true)).rejects.toThrow('already wait')
-  expect(reserving.requests).toHaveLength(1)
+test('a quota refuses a request at once, and one without an end does not wait', async () => {
+  const { reserving } = await import('../src/lib/reserving.svelte')
+  detach = () => refusal(429, 'QUOTA')
+  expect(await settle(reserving.reserve(SPEC, true))).toBe('ApiError: QUOTA')
+  expect(await settle(reserving.reserve({ region: 'any', whole_machine: true }, true))).toMatch('say when the reservation ends')
+  expect([keys.length, reserving.requests]).toEqual([1, []])
 })
 
-test("a user's request ends with the session, and launches nothing for the next user", async () => {
-  const reserving = await waiting()
+test('a second press takes no second place, also after a reload', async () => {
+  const { reserving } = await import('../src/lib/reserving.svelte')
+  await settle(reserving.refresh())
+  expect(await settle(reserving.reserve(SPEC, true))).toMatch('already wait')
+  expect(keys).toEqual([])
+})
+
+test('a request stays in view, without a position, while its edge does not answer', async () => {
+  const { reserving } = await import('../src/lib/reserving.svelte')
+  await settle(reserving.refresh())
+  list = () => answer({ waiters: [], unreachable: ['beta'] })
+  await settle(reserving.refresh())
+  expect([reserving.isUnsure, reserving.requests.map((one) => one.position)]).toEqual([true, [0]])
+})
+
+test('the next user sees no request, not even from a late answer', async () => {
+  const { reserving } = await import('../src/lib/reserving.svelte')
   const { forgetUser } = await import('../src/lib/signout')
+  await settle(reserving.refresh())
+  const late = reserving.refresh()
   forgetUser()
-  line = () => place(true)
-  await vi.advanceTimersByTimeAsync(30_000)
-  expect([reserving.requests, keys]).toEqual([[], []])
+  await settle(late)
+  expect(reserving.requests).toEqual([])
 })

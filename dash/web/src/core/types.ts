@@ -141,6 +141,8 @@ export interface Vm {
 
 /** What a VM has been given, and for how long. */
 export interface Terms {
+  /** Of a booking that has not started. */
+  readonly startsMs?: number
   /** 0: it has no end. Of a held VM, this is the end of its lease. */
   readonly endsMs: number
   /** Of its machine. */

@@ -216,6 +216,7 @@ function termsOf(from: Json): Terms {
   const devices = isObject(from['devices']) ? from['devices'] : {}
   return {
     endsMs: time(from, 'ends_at'),
+    ...(from['state'] === 'booked' ? { startsMs: time(from, 'starts_at') } : {}),
     address: text(from, 'machine_address'),
     labels: texts(from, 'labels'),
     where: texts(from, 'where'),
@@ -426,8 +427,10 @@ export interface Spec {
   readonly reserved?: boolean
   readonly candidates?: readonly string[]
   readonly count?: number
-  /** Of its place in the line. A newcomer has none. */
-  readonly ticket?: string
+  /** These two of a booking, in RFC 3339. */
+  readonly starts_at?: string
+  readonly ends_at?: string
+  /** It has no place in the line. */
   readonly newcomer?: boolean
   /** These as on the command line. */
   readonly name?: string

@@ -81,6 +81,9 @@ export function deedOf(change: Change): Deed {
   if (change.type === 'vm_destroyed') {
     return { tone: 'idle', did: change.endCause === 'expired' ? 'expired' : change.reservation === undefined ? 'destroyed' : (ENDS[change.endCause ?? ''] ?? 'destroyed') }
   }
+  if (change.type === 'vm_booked' || change.type === 'vm_unbooked') {
+    return change.type === 'vm_booked' ? { tone: 'ok', did: 'booked' } : { tone: 'idle', did: change.by === '' ? 'missed its booked time' : 'unbooked' }
+  }
   if (change.deed !== undefined) {
     return { tone: change.deed === 'revoked' ? 'idle' : 'ok', did: change.deed }
   }

@@ -62,8 +62,9 @@ function askedOf({ timeMs, state, by, deed }: Change): Step | null {
 
 /** Newest first. `said` in any order, and any line of it more than once. */
 export function lifeOf(vm: Vm, said: readonly Said[], changes: readonly Change[], goneMs: number): Step[] {
+  const made = vm.state === 'booked' ? 'booked' : 'launched'
   const steps: Step[] = [
-    { timeMs: vm.createdMs, tone: 'idle', words: vm.subject === '' ? 'launched' : `launched by ${vm.subject}` },
+    { timeMs: vm.createdMs, tone: 'idle', words: vm.subject === '' ? made : `${made} by ${vm.subject}` },
   ]
   const own = changes.filter((change) => change.vm === vm.id)
   const changed = own.filter((change) => change.type === 'vm_changed')

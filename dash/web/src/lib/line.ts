@@ -4,13 +4,6 @@
 import { ask, number, objects, text, texts, time, type Json, type Spec } from './api'
 import { bytes, plural } from './format'
 
-export interface Standing {
-  readonly ticket: string
-  readonly turn: boolean
-  readonly atQuota: boolean
-  readonly position: number
-}
-
 export interface Waiter {
   readonly subject: string
   readonly position: number
@@ -38,17 +31,6 @@ export function demandText(spec: Spec): string {
   ]
     .filter((part) => part)
     .join(' ')
-}
-
-/** Takes a place, or keeps the ticket's place. */
-export async function stand(spec: Spec, options: { ticket?: string; refused?: boolean }): Promise<Standing> {
-  const answer = await ask('POST', '/v1/line', { launch: spec, ...options })
-  return { ticket: text(answer, 'ticket'), turn: answer['turn'] === true, atQuota: answer['at_quota'] === true, position: number(answer, 'position') }
-}
-
-/** A failure does no harm, because a place ends by itself within seconds. */
-export async function leave(ticket: string): Promise<void> {
-  await ask('DELETE', `/v1/line/${encodeURIComponent(ticket)}`).catch(() => null)
 }
 
 function partText(from: Json): string {

@@ -27,6 +27,7 @@ export interface MachineRow {
   readonly hasMemory: boolean
   /** It is cleaned after each reservation. */
   readonly cleans: boolean
+  readonly cleanMs: number
   readonly care: Care | null
   readonly cordonedBy: string
   readonly cordonReason: string
@@ -61,6 +62,7 @@ function rowOf(from: Json): MachineRow {
     devices: sharesOf(from),
     hasMemory: number(from, 'memory_free') >= MEMORY_MIN,
     cleans: number(from, 'clean_s') > 0,
+    cleanMs: number(from, 'clean_s') * 1000,
     care: careOf(from),
     cordonedBy: text(from, 'cordoned_by'),
     cordonReason: text(from, 'cordon_reason'),

@@ -44,7 +44,7 @@ const VMS: Readonly<Record<string, string>> = {
 
 function ofVm(change: Change, who: string, replica: boolean): News {
   const destroyed = change.type === 'vm_destroyed'
-  const did = destroyed ? 'was destroyed' : change.deed !== undefined ? `was ${change.deed}` : (VMS[change.state] ?? change.state)
+  const did = destroyed ? 'was destroyed' : change.type.endsWith('booked') ? `was ${change.type.slice('vm_'.length)}` : change.deed !== undefined ? `was ${change.deed}` : (VMS[change.state] ?? change.state)
   return {
     key: `${change.slice}:${change.seq}`,
     tone: changeLook(change.type, change.state).tone,

@@ -26,9 +26,14 @@ function obstacleText(obstacle: Json, now: number): string {
   if (state === 'cordoned') {
     return `${machine} is c${cordonText({ cordonedBy: text(obstacle, 'cordoned_by'), cordonReason: text(obstacle, 'cordon_reason') }).slice(1)}`
   }
+  const [booking] = objects(obstacle, 'bookings')
+  if (booking !== undefined && holders.length === 0) {
+    return `${machine} is booked by ${text(booking, 'subject')} from ${clock(time(booking, 'starts_at'), now)} until ${clock(time(booking, 'ends_at'), now)}`
+  }
   if (holders.length > 0) {
     const others = holders.length > HOLDERS_SHOWN || obstacle['holders_incomplete'] === true ? ', and by others' : ''
-    return `${machine} is held by ${holders.slice(0, HOLDERS_SHOWN).map((holder) => holderText(holder, now)).join(', and by ')}${others}`
+    const booked = booking === undefined ? '' : `, and booked by ${text(booking, 'subject')} from ${clock(time(booking, 'starts_at'), now)}`
+    return `${machine} is held by ${holders.slice(0, HOLDERS_SHOWN).map((holder) => holderText(holder, now)).join(', and by ')}${others}${booked}`
   }
   if (care !== null) {
     return `${machine}: ${careText(care, now)}`

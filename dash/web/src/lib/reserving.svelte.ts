@@ -1,31 +1,19 @@
 /*
- * reserving - this page's requests for a reservation. The edge applies the line to each of them. One that
- * waits keeps its place in every view, until the page is closed or its user signs out.
+ * reserving - the user's requests for a reservation. An edge waits for one that finds no room, so its place does not
+ * depend on this page.
  */
 import type { Vm } from '../core/types'
-import { ApiError, isLost, launchVm, mintKey, type Spec } from './api'
-import { demandText, leave, stand, type Standing } from './line'
-import { canWait, launchRefusalText, unknownKeysText } from './refusal'
+import { ApiError, isLost, launchVm, mintKey, vmOf, type Spec } from './api'
+import { detach, listDetached, withdraw, type Detached } from './detached'
+import { keep, kept } from './kept'
+import { demandText } from './line'
+import { canWait, unknownKeysText } from './refusal'
 import { onSignOut } from './signout'
 import { vms } from './vms.svelte'
 
 const TRIES = 4
 const PAUSE_MS = 1000
-/** How long a waiter gives the line to return before each launch without a turn. */
-const BLIND_MS = 10_000
-
-export class Request {
-  /** 0: the line has not answered. */
-  position = $state(0)
-  /** It waits for other reservations of its user to end. */
-  atQuota = $state(false)
-  /** Why it has ended without a VM. Empty: it still waits. */
-  error = $state('')
-  cancelled = false
-  ticket = ''
-
-  constructor(readonly spec: Spec) {}
-}
+const DISMISSED_MAX = 200
 
 function sleep(ms: number): Promise<void> {
   return new Promise((resolve) => window.setTimeout(resolve, ms))
@@ -36,119 +24,105 @@ function isOutage(thrown: unknown): boolean {
   return isLost(thrown) || (thrown instanceof ApiError && thrown.code !== 'QUOTA' && (thrown.status === 429 || thrown.status >= 500))
 }
 
-/** Repeats a launch whose answer was lost with the same key, so that it makes at most one VM. A waiter does not give up. */
-async function launch(spec: Spec, waiter?: Request): Promise<Vm> {
+/** Repeats a request whose answer was lost with the same key, so that it takes effect at most once. */
+async function once<T>(send: (key: string) => Promise<T>): Promise<T> {
   const key = mintKey()
-  const placed = waiter?.ticket ? { ...spec, ticket: waiter.ticket } : { ...spec, newcomer: true }
   for (let n = 1, doubt = false; ; n++) {
     try {
-      const { vm, unknownKeys } = await launchVm(placed, key)
-      reserving.notes[vm.id] = unknownKeysText(unknownKeys)
-      vms.started(vm)
-      return vm
+      return await send(key)
     } catch (thrown) {
       doubt ||= isLost(thrown)
       if (!doubt || !isOutage(thrown)) {
         throw thrown
       }
-      if (waiter?.cancelled ?? n === TRIES) {
+      if (n === TRIES) {
         throw new Error('The cluster did not answer, so the reservation may exist. Check your reservations before you try again.', { cause: thrown })
       }
-      await sleep(PAUSE_MS * Math.min(n, TRIES))
+      await sleep(PAUSE_MS * n)
     }
   }
 }
 
-/** Null: the line cannot be reached, so a launch needs no turn. */
-async function ask(spec: Spec, options: Parameters<typeof stand>[1]): Promise<Standing | null> {
-  return stand(spec, options).catch((thrown: unknown) => {
-    if (isOutage(thrown)) {
-      return null
-    }
-    throw thrown
-  })
+function readDismissed(): string[] {
+  return (kept('dismissed') ?? '').split('\n').filter((id) => id !== '')
 }
 
 class Reserving {
-  requests = $state.raw<readonly Request[]>([])
+  /** Those that wait, and those that have ended within a day. */
+  requests = $state.raw<readonly Detached[]>([])
+  /** The last look has failed, or has missed an edge. */
+  isUnsure = $state(false)
   /** By VM, what the answer to its launch has remarked. */
   notes = $state<Record<string, string>>({})
+  /** Counts the bookings that this page has made or cancelled. */
+  bookings = $state(0)
+  /** Notices and keys that the reader has seen in this browser. */
+  dismissed = $state.raw<readonly string[]>(readDismissed())
+  /** An answer to an earlier question is outdated. */
+  #version = 0
 
   /** Returns the VM, or null if the request now waits. Throws if it is refused. */
   async reserve(spec: Spec, waits: boolean): Promise<Vm | null> {
-    if (this.requests.some((one) => one.error === '' && demandText(one.spec) === demandText(spec) && one.spec.name === spec.name)) {
+    if (spec.starts_at === undefined && this.requests.some((one) => one.state === 'waiting' && one.wants === demandText(spec) && one.name === (spec.name ?? ''))) {
       throw new Error('You already wait for this. To ask for a second one, give it another name.')
     }
     try {
-      return await launch(spec)
+      const { vm, unknownKeys } = await once((key) => launchVm({ ...spec, newcomer: true }, key))
+      this.notes[vm.id] = unknownKeysText(unknownKeys)
+      return this.#take(vm)
     } catch (thrown) {
       if (!waits || !canWait(thrown)) {
         throw thrown
       }
     }
-    const request = new Request(spec)
-    const first = await ask(spec, {})
-    this.requests = [...this.requests, request]
-    void this.#wait(request, first)
-    return null
-  }
-
-  dismiss(request: Request): void {
-    request.cancelled = true
-    this.requests = this.requests.filter((one) => one !== request)
-  }
-
-  /** The line's long poll paces this loop, because a browser slows the timers of a hidden tab. */
-  async #wait(request: Request, first: Standing | null): Promise<void> {
-    let quietSince = performance.now()
-    try {
-      for (let standing = first; !request.cancelled; ) {
-        request.ticket = standing?.ticket ?? request.ticket
-        request.position = standing?.position ?? 0
-        request.atQuota = standing?.atQuota ?? false
-        const tries = standing?.turn ?? performance.now() - quietSince >= BLIND_MS
-        if (tries || standing !== null) {
-          quietSince = performance.now()
-        }
-        if (tries) {
-          await this.#try(request)
-        } else if (standing === null) {
-          await sleep(PAUSE_MS)
-        }
-        standing = request.cancelled ? null : await this.#stay(request, tries)
-      }
-    } catch (thrown) {
-      request.error = launchRefusalText(thrown, Date.now())
+    if (spec.ttl === undefined) {
+      throw new Error('It is taken. To wait in line, say when the reservation ends, because you may be away at your turn.')
     }
-    if (request.ticket !== '') {
-      await leave(request.ticket)
+    const request = await once((key) => detach(spec, key))
+    this.#version++
+    this.requests = [...this.requests.filter((one) => one.key !== request.key), request]
+    return request.vms[0] === undefined ? null : this.#take(vmOf(request.vms[0]))
+  }
+
+  #take(vm: Vm): Vm {
+    if (vm.state === 'booked') {
+      this.bookings++
+    } else {
+      vms.started(vm)
+    }
+    return vm
+  }
+
+  /** Does not fail. The requests of an edge that does not answer stay as last seen. */
+  async refresh(): Promise<void> {
+    const version = ++this.#version
+    const found = await listDetached().catch(() => null)
+    if (version === this.#version) {
+      const known = found?.waiters ?? []
+      this.isUnsure = found === null || found.unreachable.length > 0
+      const missing = this.isUnsure ? this.requests.filter(({ key }) => !known.some((one) => one.key === key)) : []
+      this.requests = [...known, ...missing.map((one) => ({ ...one, position: 0 }))]
     }
   }
 
-  async #try(request: Request): Promise<void> {
-    try {
-      await launch(request.spec, request)
-      this.dismiss(request)
-    } catch (thrown) {
-      if (!canWait(thrown) && !isOutage(thrown)) {
-        throw thrown
-      }
-      await sleep(PAUSE_MS)
+  async leave(request: Detached): Promise<void> {
+    if (!(await withdraw(request.key))) {
+      throw new Error('The edge that waits for it does not answer. Try again in a moment.')
     }
+    await this.refresh()
   }
 
-  async #stay(request: Request, refused: boolean): Promise<Standing | null> {
-    try {
-      return await ask(request.spec, request.ticket === '' ? {} : { ticket: request.ticket, refused })
-    } catch (thrown) {
-      if (request.cancelled || !(thrown instanceof ApiError && thrown.code === 'KEY_EXPIRED')) {
-        throw thrown
-      }
-      request.ticket = '' // the place has ended, as while a laptop sleeps
-      return ask(request.spec, {})
-    }
+  dismiss(id: string): void {
+    this.dismissed = [...new Set([...readDismissed(), ...this.dismissed, id])].slice(-DISMISSED_MAX)
+    keep('dismissed', this.dismissed.join('\n'))
+  }
+
+  forget(): void {
+    this.#version++
+    this.requests = []
+    this.notes = {}
   }
 }
 
 export const reserving = new Reserving()
-onSignOut(() => reserving.requests.forEach((request) => reserving.dismiss(request)))
+onSignOut(() => reserving.forget())

@@ -2,6 +2,7 @@
  * timeline - the holders of each machine, when it becomes free, and the scale of the time axis. Pure.
  */
 import type { Vm } from '../core/types'
+import type { Booking } from './bookings'
 import { byEnd, endOf, isAllocation } from './holding'
 import type { DeviceShare, MachineRow } from './machines'
 
@@ -11,6 +12,8 @@ export interface Lane {
   readonly machine: MachineRow
   /** The earliest end first. */
   readonly holders: readonly Vm[]
+  /** The earliest first. */
+  readonly bookings?: readonly Booking[]
   /** It may have allocations that the page does not know. */
   readonly unsure: boolean
 }
@@ -53,14 +56,18 @@ export const SPANS: readonly { readonly ms: number; readonly stepMs: number; rea
   { ms: 12 * HOUR_MS, stepMs: 3 * HOUR_MS, title: '12 hours' },
   { ms: 48 * HOUR_MS, stepMs: 12 * HOUR_MS, title: '2 days' },
   { ms: 7 * 24 * HOUR_MS, stepMs: 48 * HOUR_MS, title: '7 days' },
+  { ms: 30 * 24 * HOUR_MS, stepMs: 168 * HOUR_MS, title: '30 days' },
 ]
+
+/** Only a user chooses a longer span. */
+const FITTING_MAX = 3
 
 /** The shortest span that shows three quarters of the ends, so that one long reservation does not squeeze the others. */
 export function spanFor(ends: readonly number[], now: number): number {
   const sorted = ends.filter(Number.isFinite).sort((a, b) => a - b)
   const needed = (sorted[Math.ceil(sorted.length * 0.75) - 1] ?? now) - now
   const index = SPANS.findIndex((span) => span.ms >= needed)
-  return index < 0 ? SPANS.length - 1 : index
+  return index < 0 || index > FITTING_MAX ? FITTING_MAX : index
 }
 
 /** The round times of this browser's zone within the span. */

@@ -1,23 +1,29 @@
-<!-- OwnReservations - the user's own reservations with their addresses, this page's requests that wait in line, and what has just ended. -->
+<!-- OwnReservations - the user's own reservations with their addresses, bookings, requests that wait in line, and what has just ended. -->
 <script lang="ts">
+  import type { Booking } from '../lib/bookings'
+  import { lossText, type Detached } from '../lib/detached'
   import { dismiss, watchEnded } from '../lib/ended.svelte'
   import { causeText } from '../lib/ends'
   import { bytes, count, stamp } from '../lib/format'
   import { byEnd, clock, endOf, isAllocation, left, shareText, untilText } from '../lib/holding'
-  import { demandText, MEMORY_MIN } from '../lib/line'
+  import { MEMORY_MIN } from '../lib/line'
   import { live } from '../lib/live.svelte'
-  import { reserving, type Request } from '../lib/reserving.svelte'
+  import { refusalText } from '../lib/refusal'
+  import { reserving } from '../lib/reserving.svelte'
   import { cpuText } from '../lib/status'
   import { vms } from '../lib/vms.svelte'
   import Command from './Command.svelte'
   import HolderActs from './HolderActs.svelte'
+  import OwnBooking from './OwnBooking.svelte'
   import Shape from './Shape.svelte'
 
   interface Props {
     /** Said while there are none. Empty: the section is then left out. */
     none?: string
+    /** Of all users. */
+    bookings?: readonly Booking[]
   }
-  let { none = '' }: Props = $props()
+  let { none = '', bookings = [] }: Props = $props()
 
   const SHOWN = 10
   const own = $derived(vms.all.filter((vm) => isAllocation(vm) && vm.subject === live.who?.subject && (none !== '' || vm.terms?.reserved)).sort(byEnd))
@@ -27,16 +33,28 @@
     return own.filter((vm, i) => i < SHOWN || vm.createdMs === newest).slice(0, SHOWN + 1)
   })
   const ended = watchEnded(() => own)
-  const isEmpty = $derived(own.length === 0 && reserving.requests.length === 0 && ended.all.length === 0)
+  const reader = $derived(live.who?.subject ?? '')
+  const booked = $derived(bookings.filter((one) => one.subject === reader && !own.some((vm) => vm.id === one.id)))
+  const requests = $derived(reserving.requests.filter((one) => one.state === 'waiting' || (lossText(one, reader) !== '' && !reserving.dismissed.includes(one.key))))
+  const isEmpty = $derived(own.length + booked.length + requests.length + ended.all.length === 0)
+  /** By key, why a request could not leave the line. */
+  const errors = $state<Record<string, string>>({})
 
-  function standingText({ error, position, atQuota }: Request): string {
-    if (error !== '') {
+  function standingText({ state, position, atQuota }: Detached): string {
+    if (state !== 'waiting') {
       return 'No longer waiting'
     }
     if (live.link !== 'live') {
       return 'Your place is unknown without a connection'
     }
-    return atQuota ? 'Waiting until your other reservations leave room in your quota' : position > 0 ? `Number ${position} in line` : 'Waiting without the line, which does not answer'
+    if (position === 0) {
+      return reserving.isUnsure ? 'Your place is unknown, because an edge does not answer' : 'Waiting for the line, which does not answer'
+    }
+    return atQuota ? 'Waiting until your other reservations leave room in your quota' : `Number ${position} in line`
+  }
+
+  async function leave(request: Detached): Promise<void> {
+    errors[request.key] = await reserving.leave(request).then(() => '', refusalText)
   }
 </script>
 
@@ -59,14 +77,17 @@
           <div class="acts"><HolderActs {vm} /></div>
         </li>
       {/each}
-      {#each reserving.requests as request (request)}
+      {#each booked as booking (booking.id)}<OwnBooking {booking} />{/each}
+      {#each requests as request (request.key + request.state)}
+        {@const waits = request.state === 'waiting'}
         <li class="marked" tabindex="-1" data-request>
-          <Shape tone={request.error === '' ? 'busy' : 'warn'} />
+          <Shape tone={waits ? 'busy' : 'warn'} />
           <div class="what" role="status">
             <strong>{standingText(request)}</strong>
-            <span class="muted small">For {demandText(request.spec)}. {request.error || 'The request ends if you close or reload this page.'}</span>
+            <span class="muted small">For {request.wants}. {waits ? `The cluster waits for you until ${clock(request.untilMs, live.now)}, even if you close this page.` : lossText(request, reader)}</span>
+            {#if waits && errors[request.key]}<span class="small">{errors[request.key]}</span>{/if}
           </div>
-          <div class="acts"><button class="button slim" onclick={() => reserving.dismiss(request)}>{request.error === '' ? 'Leave the line' : 'Dismiss'}</button></div>
+          <div class="acts"><button class="button slim" onclick={() => (waits ? void leave(request) : reserving.dismiss(request.key))}>{waits ? 'Leave the line' : 'Dismiss'}</button></div>
         </li>
       {/each}
       {#each ended.all as end (end.vm)}

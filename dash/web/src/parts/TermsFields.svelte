@@ -34,7 +34,7 @@
 </script>
 
 <div class="fields">
-  <div class="all"><Duration title="Ends after" bind:value={typed.ttl} optional /></div>
+  {#if !omit.includes('ttl')}<div class="all"><Duration title="Ends after" bind:value={typed.ttl} optional /></div>{/if}
   {#each FIELDS.filter(({ field }) => !omit.includes(field)) as { field, title, example } (field)}
     <label>{title}<input class="field" placeholder="e.g. {example}" autocomplete="off" autocapitalize="off" spellcheck="false" bind:value={typed[field]} /></label>
   {/each}

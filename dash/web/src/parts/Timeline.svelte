@@ -1,6 +1,7 @@
-<!-- Timeline - a row for each machine, with a bar from now to the end of each of its allocations. -->
+<!-- Timeline - a row for each machine, with a bar from now to the end of each of its allocations, its bookings, and the gaps that can be booked. -->
 <script lang="ts">
-  import { count } from '../lib/format'
+  import { gapsOf, periodText, proposal, type Gap } from '../lib/bookings'
+  import { count, plural } from '../lib/format'
   import { careText, clock, cordonText, endOf, shareText, untilText } from '../lib/holding'
   import { live } from '../lib/live.svelte'
   import { denial } from '../lib/rights'
@@ -14,8 +15,10 @@
     spanMs: number
     stepMs: number
     onreserve: (lane: Lane) => void
+    /** Absent: the page does not know all bookings, or the user may make none. */
+    onbook?: ((lane: Lane, period: Gap) => void) | undefined
   }
-  let { lanes, spanMs, stepMs, onreserve }: Props = $props()
+  let { lanes, spanMs, stepMs, onreserve, onbook }: Props = $props()
 
   const BARS = 4
   const MINUTE_MS = 60_000
@@ -29,6 +32,21 @@
 
   const CLOSED = ['unreachable', 'cordoned', 'cleaning', 'down']
 
+  const BOOKING_MS = 4 * 60 * MINUTE_MS
+  const from = (ms: number): number => Math.max(0, Math.min(0.995, (ms - now) / spanMs))
+
+  function gapsIn({ machine, holders, bookings = [], unsure }: Lane): Gap[] {
+    const isOpen = onbook !== undefined && !unsure && !machine.isHost && !['unreachable', 'cordoned'].includes(machine.state)
+    return isOpen ? gapsOf(bookings, freeAt(holders) ?? Infinity, machine.cleanMs, now + MINUTE_MS).filter((gap) => from(gap.fromMs) < 0.97) : []
+  }
+
+  /** A key has no position, and takes the gap's start. */
+  function book(event: MouseEvent, lane: Lane, gap: Gap): void {
+    const box = (event.currentTarget as HTMLElement).parentElement?.getBoundingClientRect()
+    const atMs = box === undefined || event.detail === 0 ? gap.fromMs : now + ((event.clientX - box.left) / box.width) * spanMs
+    onbook?.(lane, proposal(gap, atMs, BOOKING_MS))
+  }
+
   /** When the whole machine is free. */
   function freeText(lane: Lane): string {
     const { machine, holders, unsure } = lane
@@ -40,7 +58,8 @@
       return 'unknown'
     }
     if (at === 0) {
-      return isEmpty(lane) ? 'now' : 'after cleaning'
+      const next = lane.bookings?.[0]
+      return !isEmpty(lane) ? 'after cleaning' : next === undefined ? 'now' : `until ${clock(Math.max(now, next.startsMs - machine.cleanMs), now)}`
     }
     return at === Infinity ? 'when released' : clock(at, now)
   }
@@ -63,7 +82,8 @@
   </thead>
   <tbody>
     {#each lanes as lane (lane.machine.index)}
-      {@const { machine, holders } = lane}
+      {@const { machine, holders, bookings = [] } = lane}
+      {@const gaps = gapsIn(lane)}
       {@const free = freeText(lane)}
       {@const spare = isEmpty(lane) ? [] : freeDevices(lane)}
       {@const details = [...machine.labels, ...machine.devices.map(({ kind, total }) => `${total} × ${kind}`)].join(' ')}
@@ -84,6 +104,20 @@
               </a>
             {/each}
             {#if holders.length > BARS}<p class="muted small">and {count(holders.length - BARS)} more</p>{/if}
+            {#each bookings.slice(0, BARS) as booking (booking.id)}
+              <a class="booked small" class:own={booking.subject === live.who?.subject} class:open={booking.endsMs > now + spanMs && booking.startsMs < now + spanMs} style:--from={from(booking.startsMs)} style:--part={part(booking.endsMs)} href="/vm/{booking.id}" data-booked>
+                <span class="cut"><b>{booking.subject}</b> booked {periodText(booking.startsMs, booking.endsMs, now)}</span>
+              </a>
+            {/each}
+            {#if bookings.length > BARS}<p class="muted small">and {plural(bookings.length - BARS, 'later booking')}</p>{/if}
+            {#if gaps.length > 0}
+              <div class="gaps">
+                {#each gaps as gap (gap.fromMs)}
+                  {@const label = `Book ${machine.name} ${periodText(gap.fromMs, gap.toMs, now)}`}
+                  <button class="small" style:--from={from(gap.fromMs)} style:--part={part(gap.toMs)} aria-label={label} title={label} onclick={(event) => book(event, lane, gap)} data-gap><span aria-hidden="true">Book</span></button>
+                {/each}
+              </div>
+            {/if}
           </div>
         </td>
         <td class="free numbers" data-free>
@@ -169,6 +203,49 @@
     border-bottom: 3px solid var(--bar);
     border-radius: 0 var(--r-small) 0 0;
     background: color-mix(in srgb, var(--bar) 24%, transparent);
+  }
+  .bars a.booked::before {
+    left: calc(100% * var(--from));
+    width: max(3px, 100% * (var(--part) - var(--from)));
+    border-bottom-style: dashed;
+    border-radius: var(--r-small) var(--r-small) 0 0;
+  }
+  /* The text begins at its bar, as far as the row has room. */
+  .bars a.booked::after {
+    content: '';
+    order: -1;
+    flex: 0 9999 calc(100% * var(--from));
+  }
+  .gaps {
+    position: relative;
+    height: 24px;
+  }
+  .gaps button {
+    position: absolute;
+    inset: 0 auto 0 calc(100% * var(--from));
+    width: calc(100% * (var(--part) - var(--from)));
+    padding: 0;
+    overflow: hidden;
+    border: 1px dashed var(--edge);
+    border-radius: var(--r-small);
+    background: none;
+    color: var(--soft);
+    text-align: left;
+    cursor: pointer;
+    container-type: inline-size;
+  }
+  .gaps span {
+    padding-inline: var(--s2);
+  }
+  @container (max-width: 3rem) {
+    .gaps span {
+      display: none;
+    }
+  }
+  .gaps button:hover {
+    border-color: var(--link);
+    background: var(--hover);
+    color: var(--text);
   }
   .bars a.open::before {
     mask: linear-gradient(90deg, #000 85%, transparent);

@@ -19,7 +19,7 @@
   const terms = $derived(vm.terms)
   const lives = $derived(gone === 0 && vm.state !== 'destroyed')
   const end = $derived(lives && vm.program === null ? endOf(vm) : null)
-  const ending = $derived(past.find((change) => change.type === 'vm_destroyed'))
+  const ending = $derived(past.find((change) => change.type === 'vm_destroyed' || change.type === 'vm_unbooked'))
   const planned = $derived(lives ? 0 : ending?.endCause === 'expired' ? ending.timeMs : (past.find((change) => change.endsMs !== undefined)?.endsMs ?? 0))
   const cause = $derived(vm.program !== null ? '' : causeText(ending ?? { by: terms?.revokedBy ?? '', endReason: terms?.endReason ?? '' }, live.who?.subject ?? ''))
   const lists = $derived([
@@ -33,6 +33,7 @@
 <dl class="facts" data-facts>
   <div><dt>Owner</dt><dd>{vm.subject || 'unknown'}</dd></div>
   {#if lives && terms?.reserved}<div><dt>Reserves</dt><dd>{terms.whole ? 'the whole machine' : 'a part of the machine'}{terms.held ? ', while a command runs' : ''}</dd></div>{/if}
+  {#if lives && terms?.startsMs}<div><dt>Starts</dt><dd class="numbers" title={stamp(terms.startsMs)}>{dayClock(terms.startsMs)}</dd></div>{/if}
   {#if end === Infinity}
     <div><dt>Ends</dt><dd>{terms?.held ? 'with that command' : 'when it is released'}</dd></div>
   {:else if end !== null}

@@ -16,7 +16,7 @@
   import { changeLook } from '../lib/status'
   import Shape from '../parts/Shape.svelte'
 
-  const VMS = ['vm_started', 'vm_changed', 'vm_destroyed']
+  const VMS = ['vm_started', 'vm_changed', 'vm_destroyed', 'vm_booked', 'vm_unbooked']
   const MACHINES = ['machine_added', 'machine_resized', 'machine_changed', 'machine_removed', 'machine_cordoned', 'machine_uncordoned']
   const CALM_MS = 1000
   const APPS_MS = 3000

@@ -1,12 +1,14 @@
 <!-- Reservations - the user's own reservations, the line of waiters, and the timeline of all machines. -->
 <script lang="ts">
   import { onMount, untrack } from 'svelte'
+  import { listBookings, type Booking } from '../lib/bookings'
   import { count, someAre } from '../lib/format'
   import { endOf } from '../lib/holding'
   import { live } from '../lib/live.svelte'
   import { searchMachines, type Found } from '../lib/machines'
   import { poll } from '../lib/poll'
   import { refusalText } from '../lib/refusal'
+  import { reserving } from '../lib/reserving.svelte'
   import { denial } from '../lib/rights'
   import { route } from '../lib/route.svelte'
   import { freeAt, freeDevices, holdersByMachine, isEmpty, spanFor, SPANS, type Lane } from '../lib/timeline'
@@ -95,25 +97,52 @@
     }),
   )
 
+  let booked = $state.raw<{ bookings: readonly Booking[]; isComplete: boolean } | null>(null)
+  const bookingChange = $derived.by(() => {
+    const latest = live.changes.find(({ type, vm }) => type === 'vm_booked' || type === 'vm_unbooked' || untrack(() => booked?.bookings.some(({ id }) => id === vm)))
+    return latest && `${latest.slice}:${latest.seq}`
+  })
+  $effect(() => {
+    void [bookingChange, reserving.bookings]
+    let isCurrent = mayRead && live.link === 'live'
+    const read = async (): Promise<number> => {
+      const answer = await listBookings().catch(() => ({ bookings: booked?.bookings ?? [], isComplete: false }))
+      booked = isCurrent ? answer : booked
+      return answer.isComplete ? 2 * AGAIN_MS : RETRY_MS
+    }
+    const stop = isCurrent ? untrack(() => poll(read)) : undefined
+    return () => {
+      isCurrent = false
+      stop?.()
+    }
+  })
+  const calendars = $derived.by(() => {
+    const byMachine: Record<string, Booking[] | undefined> = Object.create(null) as Record<string, Booking[]>
+    for (const booking of booked?.bookings.filter((one) => !one.missed) ?? []) {
+      ;(byMachine[booking.machine] ??= []).push(booking)
+    }
+    return byMachine
+  })
+
   const isOutdated = $derived(live.link !== 'live' || error !== '')
   const holders = $derived(holdersByMachine(vms.all))
   const lanes = $derived(
     (found?.rows ?? []).flatMap((machine): Lane[] => {
       const there = holders.get(machine.name) ?? []
       const unsure = isOutdated || (machine.inUse && (!vms.loaded || vms.more || vms.unreachable.includes(machine.slice)))
-      return machine.isHost && there.length === 0 ? [] : [{ machine, holders: there, unsure }]
+      return machine.isHost && there.length === 0 ? [] : [{ machine, holders: there, bookings: calendars[machine.name] ?? [], unsure }]
     }),
   )
   const isFree = (lane: Lane): boolean => isEmpty(lane) || freeDevices(lane).length > 0
   const free = $derived(lanes.filter(isFree))
   const empty = $derived(free.filter(isEmpty))
-  const matching = $derived(show === 'free' ? free : show === 'taken' ? lanes.filter((lane) => !isFree(lane)) : [...lanes.filter((lane) => !isEmpty(lane)), ...empty])
+  const matching = $derived(show === 'free' ? free : show === 'taken' ? lanes.filter((lane) => !isFree(lane)) : [...lanes.filter((lane) => !isEmpty(lane)), ...empty.filter((lane) => lane.bookings?.length), ...empty.filter((lane) => !lane.bookings?.length)])
   const sums = $derived.by(() => {
     const partly = free.length - empty.length
     return `${someAre(empty.length, lanes.length, 'machine')} free${partly > 0 ? `, and ${count(partly)} ${partly === 1 ? 'has' : 'have'} free devices` : ''}`
   })
   const shown = $derived(matching.slice(0, rows))
-  const fitting = $derived(spanFor(shown.flatMap((lane) => lane.holders.map((vm) => endOf(vm) ?? Infinity)), untrack(() => live.now)))
+  const fitting = $derived(spanFor(shown.flatMap((lane) => [...lane.holders.map((vm) => endOf(vm) ?? Infinity), ...(lane.bookings ?? []).map((one) => one.endsMs)]), untrack(() => live.now)))
   const span = $derived(SPANS.find((one) => one.title === route.get('span')) ?? SPANS[fitting])
 
   /** Conditions say what a search means for any number of machines. Other words are followed by the machines that are free first. */
@@ -149,7 +178,7 @@
   <p class="note warn">This token lacks the scope "read": reservations cannot be listed.</p>
 {:else}
   <Needs all={trouble.all.filter((one) => one.view === 'machines' || one.view === 'members')} />
-  <OwnReservations none="You have none. A reservation keeps a machine, or a part of one, for you until it ends." />
+  <OwnReservations bookings={booked?.bookings ?? []} none="You have none. A reservation keeps a machine, or a part of one, for you until it ends." />
   {#if mayRead}<Waiters />{/if}
   <section class="sect" aria-labelledby="timeline-title">
     <div class="bar">
@@ -166,9 +195,10 @@
     </div>
     {#if error !== '' && live.link === 'live'}<p class="note bad" role="alert">The machines could not be listed: {error}</p>{/if}
     {#if vms.error !== null}<p class="note bad">The reservations could not be listed: {vms.error.message}</p>{/if}
+    {#if booked?.isComplete === false && !isOutdated && vms.unreachable.length === 0}<p class="note warn">Some bookings could not be listed.</p>{/if}
     {#if vms.more || found?.more}<p class="note warn">The cluster has more {found?.more ? 'machines' : 'VMs'} than this page loads, so the timeline is incomplete.</p>{/if}
     {#if shown.length > 0 && span !== undefined}
-      <Timeline lanes={shown} spanMs={span.ms} stepMs={span.stepMs} onreserve={reserveLane} />
+      <Timeline lanes={shown} spanMs={span.ms} stepMs={span.stepMs} onreserve={reserveLane} onbook={booked?.isComplete && live.has('launch') ? (lane, period) => reserve.open({ machines: [lane.machine.name], period }) : undefined} />
     {:else if found === null}
       {#if error === ''}<p class="muted" role="status">Loading the machines…</p>{/if}
     {:else if q !== '' || show !== ''}

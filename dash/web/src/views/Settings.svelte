@@ -22,6 +22,7 @@
   interface Webhook {
     readonly origin: string | null
     readonly by: string | null
+    readonly notices: boolean
     readonly alerts: readonly { readonly key: string; readonly summary: string; readonly open: boolean; readonly delivered: boolean }[]
     readonly last: Delivery | null
     readonly test: Delivery | null
@@ -48,6 +49,9 @@
     const error = await ask(method, path, body).then(() => '', reasonOf)
     await webhook.refresh()
     return error
+  }
+  async function setNotices(posts: boolean): Promise<void> {
+    failed = await send(posts ? 'PUT' : 'DELETE', '/v1/webhook/notices')
   }
   async function test(): Promise<void> {
     testing = true
@@ -98,6 +102,13 @@
       {:else if origin === null}<span class="muted">Notifications are off.</span>
       {:else}<div class="what"><strong>{origin}/…</strong><span class="muted small">set by {webhook.value.by}; the rest of the URL is secret</span></div>{/if}
     </li>
+    {#if origin !== null}
+      {@const posts = webhook.value?.notices === true}
+      <li data-posts-notices>
+        <div class="what"><span>Notices of reservations are {posts ? 'posted' : 'not posted'}</span><span class="muted small">They name the owner when a turn or a booking begins, before the end, and when somebody else ends it.</span></div>
+        <div class="acts"><Act class="slim" {denied} onpress={() => void setNotices(!posts)}>{posts ? 'Stop posting' : 'Post them'}</Act></div>
+      </li>
+    {/if}
     {@render delivery('Last notification', webhook.value?.last)}
     {@render delivery('Last test', webhook.value?.test)}
     {#each webhook.value?.alerts ?? [] as alert (alert.key)}

@@ -46,7 +46,7 @@
 
   const heard = $derived(live.changes.filter((change) => change.vm === (vm?.id ?? id)))
   const gone = $derived(
-    heard.find((change) => change.type === 'vm_destroyed')?.timeMs ?? (vm?.destroyedMs || destroyedMs),
+    heard.find((change) => change.type === 'vm_destroyed' || (change.type === 'vm_unbooked' && change.by !== ''))?.timeMs ?? (vm?.destroyedMs || destroyedMs),
   )
   const status = $derived(gone > 0 ? 'destroyed' : (vm?.state ?? ''))
   const look = $derived((gone === 0 && vm !== null && status !== 'failed' ? vmTrouble(vm) : null) ?? vmLook(status, vmReason(vm)))
@@ -142,12 +142,12 @@
         {cpuText(vm)} and {bytes(vm.memory)} on <a href="/machine/{vm.machine}">{vm.machine}</a>, {live.region(vm.region)?.city || vm.region}
       </span>
       <span class="muted numbers" title={stamp(vm.createdMs)}>
-        {launchedHere ? `launched in ${Math.round(launcher.tookMs)} ms` : vm.createdMs === 0 ? '' : `launched ${age(live.now - vm.createdMs)} ago`}
+        {launchedHere ? `launched in ${Math.round(launcher.tookMs)} ms` : vm.createdMs === 0 ? '' : `${status === 'booked' ? 'booked' : 'launched'} ${age(live.now - vm.createdMs)} ago`}
       </span>
     </p>
     <div class="tools">
       {#if near}<Controls {vm} onchanged={(now) => (vm = now)} onrefused={(why) => (refused = why)} />{/if}
-      {#if gone === 0 && vm.program === null}
+      {#if gone === 0 && vm.program === null && status !== 'booked'}
         <Act denied={extendDenial(live.who, vm.subject)} onpress={() => vm !== null && extend.ask(vm)} data-extend>Extend…</Act>
       {/if}
       {#if gone === 0}

@@ -140,6 +140,10 @@ try {
   check((await ben.locator('[data-request]').count()) === 0, "the next user sees the first one's request")
   await ben.close()
   await press(admin, 'Leave the line')
+  const asAdmin = (method, path) => fetch(url + path, { method, headers: { Authorization: `Bearer ${token}` } }).then((answer) => answer.json())
+  const [waiter] = (await asAdmin('GET', '/v1/detached?owner=ben')).waiters
+  check(waiter?.state === 'waiting', 'signing out has ended the request')
+  await asAdmin('DELETE', `/v1/detached?owner=ben&key=${waiter.detached.key}`)
 
   step('a plan names the machines in use, and the result explains the rows that wait')
   await admin.goto(`${url}/machines`)

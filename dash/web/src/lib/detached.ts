@@ -1,0 +1,87 @@
+/*
+ * detached - the routes of the requests for which an edge waits, and of the notices about reservations.
+ */
+import { ask, number, objects, text, texts, time, type Json, type Spec } from './api'
+import { waiterOf } from './line'
+
+/** The most that an edge waits. */
+const WAIT = '24h'
+
+export interface Detached {
+  readonly key: string
+  /** "waiting", "reserved", "cancelled", "timed_out" or "failed" */
+  readonly state: string
+  readonly name: string
+  readonly wants: string
+  /** 0: it has no place at the moment. */
+  readonly position: number
+  readonly atQuota: boolean
+  readonly untilMs: number
+  readonly cancelledBy: string
+  readonly refusal: string
+  readonly vms: readonly Json[]
+}
+
+export interface Notice {
+  readonly id: string
+  /** "turn", "booking", "ending" or "ended" */
+  readonly kind: string
+  readonly vm: string
+  readonly name: string
+  readonly machine: string
+  readonly endsMs: number
+  readonly by: string
+  readonly reason: string
+}
+
+function detachedOf(from: Json): Detached {
+  const detached = (from['detached'] ?? {}) as Json
+  return {
+    key: text(detached, 'key'),
+    state: text(from, 'state'),
+    name: text(from, 'name'),
+    wants: waiterOf(from).wants,
+    position: number(from, 'position'),
+    atQuota: from['at_quota'] === true,
+    untilMs: time(detached, 'until'),
+    cancelledBy: text(from, 'cancelled_by'),
+    refusal: text(from, 'refusal'),
+    vms: objects(from, 'vms'),
+  }
+}
+
+export async function detach(spec: Spec, key: string): Promise<Detached> {
+  return detachedOf(await ask('POST', '/v1/detached', { launch: spec, wait: WAIT }, { 'Idempotency-Key': key }))
+}
+
+/** The user's own, and the edges that did not answer. */
+export async function listDetached(): Promise<{ waiters: Detached[]; unreachable: string[] }> {
+  const answer = await ask('GET', '/v1/detached')
+  return { waiters: objects(answer, 'waiters').map(detachedOf), unreachable: texts(answer, 'unreachable') }
+}
+
+/** False: no edge that answers knows the key. */
+export async function withdraw(key: string): Promise<boolean> {
+  return objects(await ask('DELETE', `/v1/detached?key=${encodeURIComponent(key)}`), 'waiters').length > 0
+}
+
+export async function listNotices(): Promise<Notice[]> {
+  return objects(await ask('GET', '/v1/notices'), 'notices').map((from) => ({
+    id: text(from, 'id'),
+    kind: text(from, 'kind'),
+    vm: text(from, 'vm'),
+    name: text(from, 'name'),
+    machine: text(from, 'machine'),
+    endsMs: time(from, 'ends_at'),
+    by: text(from, 'by'),
+    reason: text(from, 'reason'),
+  }))
+}
+
+/** Why a wait has ended without a reservation. Empty: it has not, or the reader has ended it. */
+export function lossText({ state, cancelledBy, refusal }: Detached, reader: string): string {
+  if (state === 'cancelled') {
+    return cancelledBy === '' || cancelledBy === reader ? '' : `${cancelledBy} has cancelled the request.`
+  }
+  return state === 'timed_out' ? 'No turn came in time.' : state === 'failed' ? `The cluster has refused it: ${refusal}.` : ''
+}
