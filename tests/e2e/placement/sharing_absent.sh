@@ -7,7 +7,7 @@
 
 start_a() { start_member a --machines "$tmp/a.csv"; }
 start_b() { start_member b --machines "$tmp/b.csv"; }
-names_b() { run flyrpc reserve --region SIN --timeout 2s && [ "$code" = 75 ] && grep -q 'node b is missing' "$err"; }
+names_b() { run flyrpc reserve --region AMS --timeout 2s && [ "$code" = 75 ] && grep -q 'b is unreachable' "$err"; }
 
 printf '%s\n' name,region,cores,memory_gb a-1,SIN,8,64 a-2,SIN,8,64 >"$tmp/a.csv"
 printf '%s\n' name,region,cores,memory_gb b-1,AMS,8,64 >"$tmp/b.csv"
@@ -20,11 +20,12 @@ settles 3
 ana=$(user_token ana)
 FLYRPC_TOKEN=$ana expect_exit 0 launch_on a-1 1
 
-step "while b's release is unknown, a reservation names b, and a drain works"
+step "while b is missing, a reservation of its machine names b, and other reservations and a drain work"
 kill9_node b
 stop_node a
 start_a
 wait_for 60 "a refusal that names b" names_b
+expect_exit 0 flyrpc reserve --region SIN --timeout 60s -- true
 expect_exit 0 flyrpc machines drain a-1 --json
 expect_json '.[0].to_machine == "a-2" and .[0].subject == "ana"'
 start_b
