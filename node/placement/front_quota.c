@@ -136,6 +136,34 @@ static bool add_unit(struct quota_use *sum, const struct launch_spec *spec)
     return has_whole;
 }
 
+/* As front_quota_want, for the least that the whole request needs. */
+static bool want_request(const struct front_quota *q, struct rpc_call *call,
+                         const struct launch_spec *spec, struct quota_use *sum)
+{
+    if (spec->parts == NULL) {
+        return front_quota_want(q->uses.front, &q->quota, spec,
+                                is_partial(call, spec) ? 1 : count_of(spec), sum);
+    }
+    for (uint32_t i = 0; i < spec->parts->count; i++) {
+        const struct request_part *part = &spec->parts->parts[i];
+        if (!front_quota_want(q->uses.front, &q->quota, &part->spec, part->count, sum)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Only owners count whole machines exactly, one by one. A refusal of the last would undo the
+ * others, which costs the key, and their cleaning. */
+static bool may_take_whole_machines(const struct front_quota *q, const struct waiting *w)
+{
+    struct quota_use least = quota_nothing(&q->quota);
+
+    return count_of(&w->spec) == 1 || is_partial(w->call, &w->spec) ||
+           (want_request(q, w->call, &w->spec, &least) &&
+            quota_judge(&q->quota, &q->used, &least) == QUOTA_FITS);
+}
+
 /* False: it does not fit beside those before it, and waits for what comes of them. */
 static bool allow(struct front_quota *q, struct waiting *w)
 {
@@ -155,7 +183,8 @@ static bool allow(struct front_quota *q, struct waiting *w)
     if (has_whole && spec->parts == NULL) {
         spec->largest = quota_largest(&q->quota, &q->used);
     }
-    const bool fits = count == wanted || is_partial(w->call, spec);
+    const bool fits = (count == wanted || is_partial(w->call, spec)) &&
+                      (!has_whole || !sizes_count || may_take_whole_machines(q, w));
     const uint32_t units = fits && !spec->too_long && !spec->uncounted ? count : 0;
     for (uint32_t i = 0; i < units; i++) {
         (void)quota_add(&q->used, &each);
@@ -284,23 +313,6 @@ void front_quota_say_never(const char *subject, const struct quota *quota, struc
     refusal_set(r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_QUOTA, false, never_hint,
                 "the launch exceeds %s's quota of %s", subject,
                 quota_format(quota, &quota->max, max));
-}
-
-/* As front_quota_want, for the least that the whole request needs. */
-static bool want_request(const struct front_quota *q, struct rpc_call *call,
-                         const struct launch_spec *spec, struct quota_use *sum)
-{
-    if (spec->parts == NULL) {
-        return front_quota_want(q->uses.front, &q->quota, spec,
-                                is_partial(call, spec) ? 1 : count_of(spec), sum);
-    }
-    for (uint32_t i = 0; i < spec->parts->count; i++) {
-        const struct request_part *part = &spec->parts->parts[i];
-        if (!front_quota_want(q->uses.front, &q->quota, &part->spec, part->count, sum)) {
-            return false;
-        }
-    }
-    return true;
 }
 
 void front_quota_say_too_long(const char *subject, uint32_t max_ttl_s, struct refusal *r)
