@@ -174,7 +174,7 @@ static bool pack(const struct front *f, struct rpc_call *call, const Fly__V1__De
     }
     demand.launch = &launches[0];
     demand.count = out->parts[0].count;
-    demand.partial = message->partial;
+    demand.partial = message->partial && demand.count > 1; /* Edge.Launch has no such field */
     demand.program = message->program;
     demand.more_parts = pointers + 1;
     demand.n_more_parts = out->part_count - 1;
