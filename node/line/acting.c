@@ -6,6 +6,7 @@
 
 #include "fly/v1/line_nodes.rpc.h"
 #include "node/line/allowance.h"
+#include "node/line/core/saving.h"
 #include "node/line/demand_wire.h"
 #include "node/line/view.h"
 #include "node/server/forward.h"
@@ -110,8 +111,18 @@ static void size_set(const struct acting *a, struct place *p)
     }
 }
 
+static bool is_behind_own_waiter(const struct acting *a, const struct place *p, int64_t now_ms)
+{
+    struct line_place *own = p->allowance.has_quota ? saving_waiter(&a->line, &p->core) : NULL;
+
+    return own != NULL && allowance_is_saved(&p->allowance, a->front, own,
+                                             &place_of(own)->allowance, &a->view.core, now_ms);
+}
+
 static void decide(struct acting *a, int64_t now_ms)
 {
+    bool any_at_quota = false;
+
     if (a->line.count > 0) {
         occupancy_turn(a->occupancy, a->front, now_ms);
     }
@@ -120,7 +131,9 @@ static void decide(struct acting *a, int64_t now_ms)
     }
     for (struct place *p = next_place(a, NULL); p != NULL; p = next_place(a, p)) {
         size_set(a, p);
-        p->core.at_quota = allowance_is_used_up(&p->allowance, a->front, p->core.subject);
+        p->core.at_quota = allowance_is_used_up(&p->allowance, a->front, p->core.subject) ||
+                           (any_at_quota && is_behind_own_waiter(a, p, now_ms));
+        any_at_quota = any_at_quota || p->core.at_quota;
     }
     line_decide(&a->line, &a->view.core, now_ms);
     for (struct place *p = next_place(a, NULL); p != NULL; p = next_place(a, p)) {
@@ -337,6 +350,7 @@ static bool look(struct acting *a, struct place *p, bool uses_turn, int64_t now_
     if (uses_turn) {
         line_use_turn(&a->line, &a->view.core, &p->core);
     }
+    p->core.at_quota = is_behind_own_waiter(a, p, now_ms);
     return line_look(&a->line, &a->view.core, &p->core, now_ms) ||
            (!p->core.turn && occupancy_is_loading(a->occupancy));
 }
@@ -561,6 +575,9 @@ bool acting_judge(struct acting *a, const struct front_request *in, struct actin
     }
     struct place *p = place_create(in, &ticket, &read);
 
+    if (a->line.count > 0) {
+        allowance_measure(&p->allowance, a->front, &read);
+    }
     p->core.plan = read.part_count > 1 ? &plan : NULL;
     begin_answer(out);
     out->pb.unsettled = look(a, p, !has_ticket && !demand->launch->newcomer, now.boot_ms);

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "node/admin/front_uses.h"
+#include "node/line/core/saving.h"
 #include "node/placement/front_named.h"
 #include "node/placement/front_quota.h"
 
@@ -34,6 +35,24 @@ static bool is_same_quota(const struct quota *a, const struct quota *b)
     return strcmp(quota_format(a, &a->max, first), quota_format(b, &b->max, second)) == 0;
 }
 
+/* False: the quota would never allow the demand. */
+static bool measure(struct allowance *a, const struct front *f, const struct read_demand *read)
+{
+    const struct quota_use nothing = quota_nothing(&read->quota);
+    bool may_fit = true;
+
+    *a = (struct allowance){true, read->quota, nothing, catalog_version(f->config.catalog)};
+    for (uint32_t i = 0; i < read->part_count && may_fit; i++) {
+        may_fit = add_part(f, &read->parts[i], a);
+    }
+    return may_fit && quota_judge(&a->quota, &nothing, &a->wanted) != QUOTA_NEVER;
+}
+
+void allowance_measure(struct allowance *a, const struct front *f, const struct read_demand *read)
+{
+    a->has_quota = read->has_quota && measure(a, f, read);
+}
+
 bool allowance_update(struct allowance *a, const struct front *f, const struct front_request *in,
                       const struct read_demand *read)
 {
@@ -54,14 +73,7 @@ bool allowance_update(struct allowance *a, const struct front *f, const struct f
     if (a->has_quota && a->catalog_version == version && is_same_quota(&a->quota, &read->quota)) {
         return true;
     }
-    const struct quota_use nothing = quota_nothing(&read->quota);
-    bool may_fit = true;
-
-    *a = (struct allowance){true, read->quota, nothing, version};
-    for (uint32_t i = 0; i < read->part_count && may_fit; i++) {
-        may_fit = add_part(f, &read->parts[i], a);
-    }
-    if (!may_fit || quota_judge(&a->quota, &nothing, &a->wanted) == QUOTA_NEVER) {
+    if (!measure(a, f, read)) {
         front_quota_say_never(in->user->subject, &a->quota, &r);
         refusal_send(in->call, &r);
         return false;
@@ -75,4 +87,17 @@ bool allowance_is_used_up(const struct allowance *a, const struct front *f, cons
 
     return a->has_quota && front_uses_recent(f, subject, &a->quota, &used) &&
            quota_judge(&a->quota, &used, &a->wanted) != QUOTA_FITS;
+}
+
+bool allowance_is_saved(const struct allowance *a, const struct front *f,
+                        const struct line_place *waiter, const struct allowance *its,
+                        const struct line_view *view, int64_t now_ms)
+{
+    struct quota_use used;
+    const struct saving saving = {waiter, &its->quota, &used, &its->wanted};
+
+    return a->has_quota && its->has_quota &&
+           front_uses_recent(f, waiter->subject, &its->quota, &used) &&
+           quota_judge(&its->quota, &used, &a->wanted) == QUOTA_FITS &&
+           saving_holds_back(&saving, view, now_ms, &a->wanted);
 }

@@ -2,6 +2,7 @@
 #ifndef FLY_NODE_LINE_ALLOWANCE_H
 #define FLY_NODE_LINE_ALLOWANCE_H
 
+#include "node/line/core/line.h"
 #include "node/line/demand_wire.h"
 
 /* All zero: there is no quota. */
@@ -16,7 +17,13 @@ struct allowance {
  * the call has been refused. */
 bool allowance_update(struct allowance *a, const struct front *f, const struct front_request *in,
                       const struct read_demand *read);
+/* For a launch, which the line never refuses for a quota. */
+void allowance_measure(struct allowance *a, const struct front *f, const struct read_demand *read);
 /* Whether VMs of the user must end first. If the use is unknown, the launch decides. */
 bool allowance_is_used_up(const struct allowance *a, const struct front *f, const char *subject);
+/* Whether the quota has room, but an earlier waiter of the same user saves that room. */
+bool allowance_is_saved(const struct allowance *a, const struct front *f,
+                        const struct line_place *waiter, const struct allowance *its,
+                        const struct line_view *view, int64_t now_ms);
 
 #endif

@@ -92,6 +92,7 @@ static void obey(const struct front *f, const Fly__V1__NodeWaitReply *answer,
         spec->terms.waited_ms = waited_ms < UINT32_MAX ? (uint32_t)waited_ms : UINT32_MAX;
     }
     spec->terms.fixed_end = reply->fixed_end;
+    spec->quota_saved = reply->at_quota;
     if (spec->parts != NULL) {
         front_multipart_follow(answer, spec->parts);
     }
@@ -133,5 +134,9 @@ void front_line_say(const struct launch_spec *spec, struct refusal *r)
                                   : FRONT_LINE_HINT,
         "%u earlier launch%s for the %s%s", spec->ahead, spec->ahead == 1 ? " waits" : "es wait",
         where[0] != '\0' ? "machines that match " : "same machines", where);
+    if (spec->quota_saved) {
+        refusal_set(r, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_REGION_FULL, true,
+                    FRONT_LINE_HINT, "an earlier launch of yours waits for the rest of your quota");
+    }
     r->cause = FLY__V1__CAUSE__CAUSE_EARLIER_WAITERS;
 }

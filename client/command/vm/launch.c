@@ -372,11 +372,10 @@ static int64_t warn_of_new_volumes(struct command *command, const struct vm_volu
     return until_ms - fly_clock_boot_ms();
 }
 
+/* A program in a VM has FLY_VM too. */
 static bool is_in_held_command(void)
 {
-    const char *vm = getenv("FLY_VM");
-
-    return vm != NULL && vm[0] != '\0';
+    return getenv("FLY_MACHINE_ADDRESS") != NULL;
 }
 
 int launch_put(struct command *command, const struct launch_input *input,

@@ -163,6 +163,10 @@ static void blame_line(const struct room_wait *wait, struct failure *failure)
     failure->retryable = true;
     (void)snprintf(failure->message, sizeof failure->message, "%s for the %s%s", who,
                    where[0] != '\0' ? "machines that match " : "same machines", where);
+    if (wait->place.answer != NULL && wait->place.answer->at_quota) {
+        (void)snprintf(failure->message, sizeof failure->message,
+                       "your VMs and your earlier launches leave too little of your quota");
+    }
     launch_advise_line(wait->input, failure);
 }
 
@@ -219,6 +223,12 @@ static void try_first(struct room_wait *wait, struct launching_result *result)
                     (waits || wait->place.position > 1);
         is_connected = wait->place.answer != NULL || wait->place.failure.connected;
     }
+    /* Two requests without places could each get one part. Undoing that uses up their keys. */
+    if (waits && wait->spec->more_count > 0 && wait->edge_applies_line &&
+        wait->place.answer != NULL) {
+        is_behind =
+            line_place_wait(&wait->place, 0, false) == ADVICE_WAIT && wait->place.position > 1;
+    }
     wait->trust_ms = wait->place.answer != NULL ? fly_clock_boot_ms() + FAILOVER_MS : 0;
     /* An edge that accepts no connection must not cost the time twice. */
     if (!is_connected) {
@@ -226,6 +236,7 @@ static void try_first(struct room_wait *wait, struct launching_result *result)
         wait->spec->timeout_ms = left_ms > timeout_ms / 10 ? left_ms : timeout_ms / 10 + 1;
     }
     try_launch(wait, is_behind ? TRY_EXISTING : TRY_IN_TURN, result);
+    wait->place.refused = false; /* it may not have had a turn */
     wait->spec->timeout_ms = timeout_ms;
 }
 

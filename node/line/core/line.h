@@ -9,7 +9,7 @@
  *   - If its VMs cannot fit without a cordoned, down or unreachable machine, it claims only those.
  *   - If its launches keep failing where there seems to be room, or it leaves its turn unused, it
  *     claims only the machines without room. The line does not know every rule of a launch.
- *   - If it waits for its user's quota, it claims nothing.
+ *   - If it waits for its user's quota, it claims nothing (saving.h).
  *
  * A place does not want a machine whose next booking would begin before its VM ends.
  *
@@ -36,10 +36,12 @@ enum {
     LINE_RETRY_MS = 200,     /* between a refused launch and the next turn */
     LINE_DOUBT_MS = 1000,    /* the catalog may lag by this much */
     LINE_REFUSALS_MAX = 1 + LINE_DOUBT_MS / LINE_RETRY_MS, /* that a lag can explain */
-    LINE_REST_MS = 15000,  /* between the turns of a place whose launches keep failing */
-    LINE_LEFT_MAX = 4096,  /* ended places that the line remembers */
-    LINE_LAUNCH_MS = 2000, /* from a decision to the start of its VMs, as a rule */
-    LINE_SETS = 5,         /* of machines, that a decision needs */
+    LINE_REST_MS = 15000,   /* between the turns of a place whose launches keep failing */
+    LINE_LEFT_MAX = 4096,   /* ended places that the line remembers */
+    LINE_LAUNCH_MS = 2000,  /* from a decision to the start of its VMs, as a rule */
+    LINE_AGEING_MS = 60000, /* the least age at which a later VM counts as ahead of a waiter */
+    LINE_REVIEW_MS = 30000, /* between two decisions, because VMs age */
+    LINE_SETS = 5,          /* of machines, that a decision needs */
 };
 
 #define LINE_NEVER INT64_MAX
@@ -53,6 +55,16 @@ struct line_now {
 static inline size_t line_set_words(size_t machines)
 {
     return machines / 64 + 1;
+}
+
+/* VMs that began until the result count as ahead of a waiter. A later VM joins them once it has
+ * lasted longer than the waiter had waited before it. A deadlocked job gets there sooner or later,
+ * while a stream of jobs that end does so only at first. */
+static inline int64_t line_ahead_until_ms(int64_t senior_ms, int64_t wall_ms)
+{
+    const int64_t aged_ms = wall_ms - LINE_AGEING_MS - senior_ms;
+
+    return senior_ms + (aged_ms > 0 ? aged_ms / 2 : 0);
 }
 
 /* The cluster's machines. The caller keeps the view up to date. */
@@ -118,7 +130,8 @@ struct line_place {
     bool had_turn;
     /* Wall clock: VMs that began until then were ahead of it. LINE_NEVER: the next decision. */
     int64_t senior_ms;
-    bool claims_all;     /* in the last decision */
+    int64_t outer_ms; /* likewise: later VMs that began until then may belong to jobs that nest */
+    bool claims_all;  /* in the last decision */
     bool passes_stalled; /* likewise */
 };
 

@@ -51,10 +51,30 @@ bool passing_may_pass_stalled(const struct passing *pass, const struct line_plac
     return p->nested ? user->stalls_at_all : user->stalls;
 }
 
+void passing_note_turn(const struct passing *pass, const struct line_place *p)
+{
+    if (!p->urgent && !entry_of(pass->line, p->user)->stalls) {
+        return;
+    }
+    for (struct line_place *q = line_next(pass->line, NULL); q != NULL;
+         q = line_next(pass->line, q)) {
+        if (p->urgent || (line_precedes(q, p) && compete(q, p))) {
+            q->outer_ms = pass->wall_ms + LINE_TURN_MS;
+        }
+    }
+}
+
 struct seniority {
     struct line *line;
     int64_t until_ms;
+    int64_t outer_ms;
 };
+
+static struct seniority seniority_of(const struct passing *pass, const struct line_place *p)
+{
+    return (struct seniority){pass->line, line_ahead_until_ms(p->senior_ms, pass->wall_ms),
+                              p->outer_ms};
+}
 
 /* A VM with a fixed end has passed a waiter, and makes room by itself. */
 static bool may_stall(const void *user, const struct line_holding *h)
@@ -63,13 +83,13 @@ static bool may_stall(const void *user, const struct line_holding *h)
     const struct line_user *holder = entry_of(s->line, h->user);
 
     return holder->decision == s->line->decisions && !h->fixed_end &&
-           (h->since_ms <= s->until_ms || holder->nests);
+           (h->since_ms <= s->until_ms || (holder->nests && h->since_ms <= s->outer_ms));
 }
 
 /* Returns when the first of the later VMs on its machines began. */
 static int64_t note_stallers(const struct passing *pass, const struct line_place *p)
 {
-    const struct seniority seniority = {pass->line, p->senior_ms};
+    const struct seniority seniority = seniority_of(pass, p);
     int64_t next_since_ms = LINE_NEVER;
 
     EACH_WANTED(i, p, NULL)
@@ -79,10 +99,10 @@ static int64_t note_stallers(const struct passing *pass, const struct line_place
             const struct line_holding *h = &m->holdings[k];
             if (may_stall(&seniority, h)) {
                 struct line_user *holder = entry_of(pass->line, h->user);
-                holder->stalls = holder->stalls || h->since_ms <= p->senior_ms;
+                holder->stalls = holder->stalls || h->since_ms <= seniority.until_ms;
                 holder->stalls_at_all = true;
             }
-            if (h->since_ms > p->senior_ms && h->since_ms < next_since_ms) {
+            if (h->since_ms > seniority.until_ms && h->since_ms < next_since_ms) {
                 next_since_ms = h->since_ms;
             }
         }
@@ -93,13 +113,14 @@ static int64_t note_stallers(const struct passing *pass, const struct line_place
 bool passing_judge_stalled(struct passing *pass, const struct line_place *p)
 {
     const struct line_view *view = pass->view;
-    const struct seniority seniority = {pass->line, p->senior_ms};
+    const struct seniority seniority = seniority_of(pass, p);
     const struct outlook outlook = {.except = p->passes_stalled ? NULL : set_of(view, SET_STALLED),
                                     .stays = may_stall,
                                     .user = &seniority};
     struct stalled_twin *twin = &pass->twins[p->ticket.demand % PASSING_TWINS];
     const bool is_like_twin = twin->place != NULL && wants_the_same(twin->place, p) &&
                               twin->place->senior_ms <= p->senior_ms &&
+                              twin->place->outer_ms == p->outer_ms &&
                               (twin->place->passes_stalled || !p->passes_stalled);
 
     /* Nobody could pass it while others claim all its machines firmly. */
@@ -110,7 +131,7 @@ bool passing_judge_stalled(struct passing *pass, const struct line_place *p)
     if (!is_like_twin) {
         twin->place = p;
     }
-    if (!is_like_twin || p->senior_ms >= twin->next_since_ms) {
+    if (!is_like_twin || seniority.until_ms >= twin->next_since_ms) {
         twin->next_since_ms = note_stallers(pass, p);
     }
     return true;

@@ -6,7 +6,9 @@
  * or while earlier stalled waiters keep their claims. Those users may be waiting for its own
  * machines, so they pass all stalled waiters. Later VMs give no such right, or a stream of jobs
  * could starve the waiter. They give it only to a *nested* request, whose job cannot end without
- * it.
+ * it, and only if they may have passed by seniority or urgency. What nested requests take gives no
+ * right, because those can be a stream too. Any deadlock that remains ends with the age of its VMs
+ * (line_ahead_until_ms).
  *
  * A reservation *backfills* a machine if it ends, and the machine is clean, before any waiter that
  * claims the machine could start. That start is a lower bound, so a backfill never moves it.
@@ -38,6 +40,8 @@ struct passing passing_begin(struct line *l, const struct line_view *view, int64
 bool passing_may_pass_stalled(const struct passing *pass, const struct line_place *p);
 /* Whether a place without a turn is stalled. If so, this notes the users who stall it. */
 bool passing_judge_stalled(struct passing *pass, const struct line_place *p);
+/* The place has its turn. Its job may nest, and must then pass again those whom it passes now. */
+void passing_note_turn(const struct passing *pass, const struct line_place *p);
 /* Whether all its machines are closed or without any room. */
 bool passing_finds_all_full(struct passing *pass, const struct line_place *p);
 /* Returns SET_BARRED: `claimed` without the machines that the place may backfill. NULL: there is

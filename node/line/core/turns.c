@@ -276,7 +276,7 @@ static void decide(struct line *l, const struct line_view *view, struct line_pla
     const bool quiet = now_ms < l->quiet_until_ms;
     struct passing pass = passing_begin(l, view, now_ms);
 
-    l->due_ms = quiet && l->count > 0 ? l->quiet_until_ms : LINE_NEVER;
+    l->due_ms = l->count == 0 ? LINE_NEVER : quiet ? l->quiet_until_ms : now_ms + LINE_REVIEW_MS;
     memset(view->sets, 0, LINE_SETS * line_set_words(view->count) * sizeof *view->sets);
     for (struct line_place *p = line_next(l, NULL); p != NULL; p = line_next(l, p)) {
         update_wanted(l, view, p);
@@ -286,11 +286,14 @@ static void decide(struct line *l, const struct line_view *view, struct line_pla
         p->passes_stalled = passing_may_pass_stalled(&pass, p);
         p->turn =
             (!quiet || p == looking) && !p->at_quota && next_ms <= now_ms && find_turn(&pass, p);
+        if (p->turn && !p->fixed_end) {
+            passing_note_turn(&pass, p);
+        }
         if (p == looking) {
             p->lacking_part = p->turn || p->more_count == 0
                                   ? 0
                                   : room_lacks(view, p, &(struct outlook){.except = NULL});
-            p->turn = p->turn || !wants_any_of(p, set_of(view, SET_CLAIMED));
+            p->turn = p->turn || (!p->at_quota && !wants_any_of(p, set_of(view, SET_CLAIMED)));
             return;
         }
         if (next_ms > now_ms) {

@@ -94,11 +94,9 @@ expect_json '.error | .cause == "EARLIER_WAITERS" and (.hint | test("/v1/line") 
 FLYRPC_TOKEN=$ana expect_exit 0 flyrpc reserve --where tgen -- true
 
 step "a later VM lets only a nested request pass"
-FLYRPC_TOKEN=$ci expect_exit 0 flyrpc launch --candidates t1 --cores 1 --memory 1 --name later
 share=(reserve --where tgen --cores 1 --memory 1)
-FLYRPC_TOKEN=$ci expect_exit 2 flyrpc "${share[@]}"
-FLYRPC_TOKEN=$ci expect_exit 0 flyrpc reserve --where gpu -- flyrpc "${share[@]}" --wait-for-room 1m -- true
-FLYRPC_TOKEN=$ci release later
+expect_exit 2 flyrpc "${share[@]}" --urgent -- env -u FLY_MACHINE_ADDRESS flyrpc "${share[@]}" # as in an app
+expect_exit 0 flyrpc "${share[@]}" --urgent -- flyrpc "${share[@]}" --wait-for-room 1m -- true
 
 step "a request passes the waiter if it ends in time, and then cannot be extended"
 FLYRPC_TOKEN=$ana expect_exit 0 flyrpc extend board 2h --shorten

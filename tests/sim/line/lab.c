@@ -383,11 +383,16 @@ static void launch(struct request *r)
 
 /* --- jobs --- */
 
-/* Either jobs say when they are nested, or each has a user of its own, and relies on the age of its
- * board. The line cannot tell a user's nested requests from a stream of others by itself. */
+/* Jobs say when they are nested, or each has a user of its own, whose board was ahead of a waiter.
+ * In the remaining labs they do neither, and a deadlock ends only with the age of their boards. */
 static bool tells_nesting(void)
 {
     return lab.seed % 2 == 0;
+}
+
+static bool shares_users(void)
+{
+    return lab.seed % 4 != 1;
 }
 
 static void begin_job(struct job *job, bool faulty)
@@ -396,17 +401,18 @@ static void begin_job(struct job *job, bool faulty)
     const uint32_t own_user = job - lab.jobs < 3 ? LIMITED_USER : (uint32_t)(job - lab.jobs);
     struct request *r = &job->outer;
 
-    *r = (struct request){.user = tells_nesting() ? below(SHARING_USERS) : own_user,
+    *r = (struct request){.user = shares_users() ? below(SHARING_USERS) : own_user,
                           .part_count = 1 + (below(3) == 0),
                           .kinds = {(enum kind)below(3), (enum kind)below(3)},
                           .counts = {below(4) == 0 ? 1 + below(3) : 1, 1},
                           .ttl_s = times_s[below(FLY_ARRAY_COUNT(times_s))],
                           .urgent = faulty && below(25) == 0};
-    const bool floods = tells_nesting() && lab.now_ms > FAULTY_MS - FLOOD_MS;
+    const bool floods = shares_users() && lab.now_ms > FAULTY_MS - FLOOD_MS;
 
     if (floods) { /* one user's jobs overlap, while another user waits for all boards */
         *r = (struct request){.user = job == lab.jobs ? 1 : 2, .part_count = 1, .counts = {1, 1}};
         r->counts[0] = job == lab.jobs ? (uint32_t)__builtin_popcount(wanted_by(r)) : 1;
+        r->nested = job != lab.jobs && lab.seed % 4 == 0; /* in a job on some other machine */
     }
     job->nests = !floods && r->user != LIMITED_USER && r->part_count == 1 && r->kinds[0] == BOARD &&
                  r->ttl_s == 0;
@@ -508,6 +514,21 @@ static bool is_moving(void)
     return !waits || lab.now_ms < lab.line.quiet_until_ms;
 }
 
+static int64_t longest_standstill_ms(void)
+{
+    int64_t oldest_ms = lab.moved_ms;
+
+    if (tells_nesting() || !shares_users()) {
+        return STILL_MS;
+    }
+    for (size_t i = 0; i < (size_t)2 * JOBS; i++) {
+        const struct request *r = request_at(i);
+        const int64_t arrived_ms = (int64_t)(r->ticket.arrived_us / 1000) - WALL_MS;
+        oldest_ms = r->state == WAITING && arrived_ms < oldest_ms ? arrived_ms : oldest_ms;
+    }
+    return STILL_MS + LINE_AGEING_MS + lab.moved_ms - oldest_ms;
+}
+
 static void step(bool faulty)
 {
     lab.now_ms += STEP_MS;
@@ -527,7 +548,7 @@ static void step(bool faulty)
         check_delay(request_at(i));
     }
     lab.moved_ms = is_moving() ? lab.now_ms : lab.moved_ms;
-    require(lab.now_ms - lab.moved_ms <= STILL_MS, "the line causes no deadlock");
+    require(lab.now_ms - lab.moved_ms <= longest_standstill_ms(), "the line causes no deadlock");
 }
 
 static void build_lab(uint64_t seed)

@@ -10,6 +10,7 @@
 #include <cmocka.h>
 
 #include "node/line/core/line.h"
+#include "node/line/core/saving.h"
 
 enum { MACHINES = 12, PLACES = LINE_PLACES_MAX + 1, GB = 1000000000, START_MS = 100000 };
 
@@ -383,6 +384,80 @@ static void only_a_machine_that_was_ahead_lets_its_holder_pass(void **state)
     assert_false(may_go(second));
     second->nested = true;
     assert_true(may_go(second));
+    pass(LINE_TURN_MS);
+    assert_true(may_go(second));
+    hold(0, "ana", 0); /* what such a request has taken */
+    assert_false(may_go(second));
+}
+
+static void the_job_of_an_urgent_request_passes_again_when_it_nests(void **state)
+{
+    (void)state;
+    hold(0, "ana", 0);
+    set_free(1, 8);
+    enter(reserver("ben", "gpu", 2, 0));
+    struct line_place *outer = reserver("root", "gpu", 1, 0);
+    outer->urgent = true;
+    assert_true(may_go(outer));
+    pass(1);
+    hold(1, "root", 0);
+    machines[0].holding_count = 0;
+    set_free(0, 8);
+    pass(LINE_TURN_MS);
+    struct line_place *inner = reserver("root", "gpu", 1, 0);
+    assert_false(may_go(inner));
+    inner->nested = true;
+    assert_true(may_go(inner));
+}
+
+static void a_later_machine_lets_its_holder_pass_once_it_has_aged(void **state)
+{
+    const int64_t waited_ms = 3600000;
+
+    (void)state;
+    set_free(1, 8);
+    enter(reserver("ben", "gpu", 2, 0));
+    pass(waited_ms);
+    hold(0, "ana", 0);
+    struct line_place *inner = enter(reserver("ana", "gpu", 1, 0));
+    pass(waited_ms);
+    decide();
+    assert_false(inner->turn);
+    assert_true(line.due_ms <= now.boot_ms + LINE_REVIEW_MS);
+    pass(LINE_AGEING_MS);
+    decide();
+    assert_true(inner->turn);
+}
+
+static void a_waiter_at_its_quota_saves_what_later_vms_set_free(void **state)
+{
+    const struct quota quota = {
+        .max = {.vms = 9, .devices = {.kind_count = 1, .kinds = {{.name = "gpu", .count = 2}}}}};
+    const struct quota_use two = {.vms = 1, .devices = quota.max.devices};
+    struct quota_use one = two;
+    const struct quota_use board = {.vms = 1};
+    struct line_holding job = {.user = line_user_id("ci"), .since_ms = now.wall_ms - 1};
+    struct line_place *big = enter(reserver("ci", "gpu", 1, 0));
+    struct line_place *small = reserver("ci", "gpu", 1, 0);
+    const struct saving saving = {big, &quota, &one, &two};
+
+    (void)state;
+    one.devices.kinds[0].count = 1;
+    job.share.devices = (struct devices){.kinds = {{.name = "gpu", .count = 1}}};
+    machines[0].holdings = &job;
+    machines[0].holding_count = 1;
+    assert_null(saving_waiter(&line, small));
+    big->at_quota = true;
+    assert_ptr_equal(saving_waiter(&line, small), big);
+    assert_null(saving_waiter(&line, reserver("ana", "gpu", 1, 0)));
+    small->nested = true;
+    assert_null(saving_waiter(&line, small));
+
+    assert_false(saving_holds_back(&saving, &view, now.boot_ms, &one));
+    job.since_ms = now.wall_ms + 1000;
+    assert_true(saving_holds_back(&saving, &view, now.boot_ms + 1000, &one));
+    assert_false(saving_holds_back(&saving, &view, now.boot_ms + 1000, &board));
+    assert_false(saving_holds_back(&saving, &view, now.boot_ms + 2000 + LINE_AGEING_MS, &one));
 }
 
 static void holders_pass_a_waiter_that_only_all_of_them_stall(void **state)
@@ -475,6 +550,9 @@ int main(void)
                                set_up),
         cmocka_unit_test_setup(a_waiter_behind_a_long_one_leaves_the_gap_open, set_up),
         cmocka_unit_test_setup(only_a_machine_that_was_ahead_lets_its_holder_pass, set_up),
+        cmocka_unit_test_setup(the_job_of_an_urgent_request_passes_again_when_it_nests, set_up),
+        cmocka_unit_test_setup(a_later_machine_lets_its_holder_pass_once_it_has_aged, set_up),
+        cmocka_unit_test_setup(a_waiter_at_its_quota_saves_what_later_vms_set_free, set_up),
         cmocka_unit_test_setup(holders_pass_a_waiter_that_only_all_of_them_stall, set_up),
         cmocka_unit_test_setup(a_launch_without_a_ticket_uses_only_its_own_users_turn, set_up),
     };
