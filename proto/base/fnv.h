@@ -2,7 +2,7 @@
  * fnv - the hash FNV-1a (Fowler, Noll, Vo), which is no defence against a chosen input.
  *
  * Each function continues `hash`, so begin with the basis. Some results are stored, or compared
- * between releases; tests/unit/node/statedir/test_stored_hashes.c has their vectors.
+ * between releases, so none may change.
  */
 #ifndef FLY_BASE_FNV_H
 #define FLY_BASE_FNV_H

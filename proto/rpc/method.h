@@ -17,6 +17,7 @@
 #include <stdint.h>
 
 #include "proto/base/bytes.h"
+#include "proto/base/fnv.h"
 #include "proto/base/status.h"
 
 struct retry_policy; /* proto/wire/retry.h */
@@ -64,12 +65,7 @@ struct rpc_service {
 /* FNV-1a of the full name: the method's number on the wire. Inline: the plug-in counts too. */
 static inline uint32_t rpc_method_hash(const char *name)
 {
-    uint32_t hash = 2166136261U;
-
-    for (const char *c = name; *c != '\0'; c++) {
-        hash = (hash ^ (uint8_t)*c) * 16777619U;
-    }
-    return hash;
+    return fly_fnv32_text(FLY_FNV32_BASIS, name);
 }
 
 /* FLY_OK, or FLY_INTERNAL with the names of two methods that collide, whose `hash` is not that of
