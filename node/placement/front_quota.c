@@ -67,7 +67,7 @@ bool front_quota_holds(struct front *f, struct rpc_call *call, const struct laun
     const char *subject = front_user(call)->subject;
     struct quota quota;
 
-    if (spec->cancel || spec->cores == PLACEMENT_NO_VM || spec->by[0] != '\0' ||
+    if (spec->cancel || spec->purpose == PURPOSE_WORKLOAD || spec->by[0] != '\0' ||
         !front_quota_of(f, subject, &quota)) {
         return false;
     }

@@ -175,7 +175,7 @@ static void serve(struct front *f, struct rpc_call *call, const Fly__V1__SliceCa
     /* The edge may have another regions file. The key may still have its VM. */
     if (run == NULL && !c.succeeds && (c.kind == OWNER_OPEN || c.kind == OWNER_HOLD) &&
         catalog_region_offline(catalog_region_find(f->config.catalog, c.region))) {
-        c.cores = PLACEMENT_KEY_ONLY;
+        c.purpose = PURPOSE_KEY;
     }
     c.ticket = front_slot_take(&f->served, call);
     if (c.ticket == 0) {

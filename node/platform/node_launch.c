@@ -49,8 +49,7 @@ static void store(struct node *n, const struct owner_call *call, struct owner_no
 
     /* A node that will not run the program is the key's home all the same. It stores nothing,
      * because a stored workload would list and hold its image here. */
-    if (call->cores == PLACEMENT_KEY_ONLY || a->agent == NULL ||
-        agent_phase(a->agent) == AGENT_COMES) {
+    if (call->purpose == PURPOSE_KEY || a->agent == NULL || agent_phase(a->agent) == AGENT_COMES) {
         host_call(n->host, call, now);
         return;
     }

@@ -45,6 +45,7 @@ enum {
     ALLOWS(CHANGE_USAGE, 20, "usage, and a history by owner or machine")                           \
     ALLOWS(CHANGE_ROW_AUTHORS, 20, "the authors of a machines file's rows")                        \
     ALLOWS(CHANGE_BOOKINGS, 20, "a booking, or a reservation until a time")                        \
+    ALLOWS(CHANGE_CALL_PURPOSE, 20, "a call whose purpose is not in its cores")                    \
     MIGRATES(CHANGE_CORDONS_FILE, 19, "the ledger replaces the file `cordons`")
 
 enum cluster_change {

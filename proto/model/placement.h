@@ -257,17 +257,18 @@ enum owner_call_kind {
     OWNER_RENEW,  /* its lease lasts `terms.lease_s` from now */
 };
 
-/* The `cores` of an OPEN that asks what the key has become, and wants nothing new here: no slice
- * has so many. The answer tells no room. */
-#define PLACEMENT_KEY_ONLY UINT32_MAX
-/* That of a HOLD that brings a host a description to keep, and wants no VM. The answer ELSEWHERE
- * tells what the host lacks of it, if it does. */
-#define PLACEMENT_NO_VM (UINT32_MAX - 1)
+/* What an OPEN or a HOLD is for. Only the first makes a VM, and learns of the slice's room. */
+enum call_purpose {
+    PURPOSE_VM,
+    PURPOSE_KEY,      /* asks only what the key has become */
+    PURPOSE_WORKLOAD, /* brings the host a description to keep; ELSEWHERE tells what it lacks */
+};
 
 struct care_step;
 
 struct owner_call {
     enum owner_call_kind kind;
+    enum call_purpose purpose;
     uint64_t ticket; /* comes back in the answer; the caller's own */
     struct fly_key key;
     char subject[FLY_SUBJECT_SIZE];

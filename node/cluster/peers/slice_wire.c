@@ -5,7 +5,12 @@
 #include "node/slice/core/base/limits.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
+#include "proto/model/cluster_version.h"
 #include "proto/model/machine_labels.h"
+
+/* How the previous release states a purpose. */
+#define CORES_FOR_KEY UINT32_MAX
+#define CORES_FOR_WORKLOAD (UINT32_MAX - 1)
 
 enum { INTERN_MAX = 256, INTERN_SIZE = 160 };
 
@@ -84,6 +89,10 @@ void slice_call_fill(struct slice_call_message *m, uint32_t slice, const struct 
     m->pb = (Fly__V1__SliceCallRequest)FLY__V1__SLICE_CALL_REQUEST__INIT;
     m->pb.slice = slice;
     m->pb.kind = (uint32_t)call->kind;
+    m->pb.purpose = call->purpose == PURPOSE_KEY ? FLY__V1__CALL_PURPOSE__CALL_PURPOSE_KEY
+                    : call->purpose == PURPOSE_WORKLOAD
+                        ? FLY__V1__CALL_PURPOSE__CALL_PURPOSE_WORKLOAD
+                        : FLY__V1__CALL_PURPOSE__CALL_PURPOSE_VM;
     m->pb.key = (ProtobufCBinaryData){.len = FLY_KEY_SIZE, .data = (uint8_t *)call->key.bytes};
     m->pb.subject = (char *)call->subject;
     m->pb.digest =
@@ -117,6 +126,42 @@ void slice_call_fill(struct slice_call_message *m, uint32_t slice, const struct 
     if (token_hash != NULL) {
         m->pb.token_hash =
             (ProtobufCBinaryData){.len = TOKEN_HASH_SIZE, .data = (uint8_t *)token_hash};
+    }
+}
+
+void slice_call_adapt(struct slice_call_message *m, const struct owner_call *call, uint32_t version)
+{
+    if (cluster_version_has(version, CHANGE_CALL_PURPOSE)) {
+        return;
+    }
+    if (call->purpose != PURPOSE_VM) {
+        m->pb.cores = call->purpose == PURPOSE_KEY ? CORES_FOR_KEY : CORES_FOR_WORKLOAD;
+        m->pb.reserved_millicores = 0;
+        m->pb.reserved_memory_bytes = 0;
+    } else if (call->cores >= CORES_FOR_WORKLOAD) { /* still too many, but no command */
+        m->pb.cores = CORES_FOR_WORKLOAD - 1;
+    }
+}
+
+static bool purpose_read(const Fly__V1__SliceCallRequest *pb, enum call_purpose *out)
+{
+    switch (pb->purpose) {
+    case FLY__V1__CALL_PURPOSE__CALL_PURPOSE_UNSTATED:
+        *out = pb->cores == CORES_FOR_KEY        ? PURPOSE_KEY
+               : pb->cores == CORES_FOR_WORKLOAD ? PURPOSE_WORKLOAD
+                                                 : PURPOSE_VM;
+        return true;
+    case FLY__V1__CALL_PURPOSE__CALL_PURPOSE_VM:
+        *out = PURPOSE_VM;
+        return true;
+    case FLY__V1__CALL_PURPOSE__CALL_PURPOSE_KEY:
+        *out = PURPOSE_KEY;
+        return true;
+    case FLY__V1__CALL_PURPOSE__CALL_PURPOSE_WORKLOAD:
+        *out = PURPOSE_WORKLOAD;
+        return true;
+    default:
+        return false;
     }
 }
 
@@ -189,6 +234,9 @@ enum fly_status slice_call_read(const Fly__V1__SliceCallRequest *pb, struct owne
     if ((pb->kind < OWNER_OPEN || pb->kind > OWNER_RELEASE) && pb->kind != OWNER_WANT &&
         pb->kind != OWNER_EXTEND && pb->kind != OWNER_RENEW) {
         return bad(error, "kind");
+    }
+    if (!purpose_read(pb, &c.purpose)) {
+        return bad(error, "purpose");
     }
     if (!reservation_ok(c.cores, c.memory_bytes, c.reservation)) {
         return bad(error, "reservation");

@@ -528,6 +528,9 @@ void launch_digest(const struct launch_spec *spec, struct fly_digest *out)
         (void)snprintf(text, sizeof text, "@%u", spec->terms.starts_s);
         digest_more(spec, text, out);
     }
+    if (spec->purpose == PURPOSE_WORKLOAD) { /* it is no retry of a launch with the same key */
+        digest_more(spec, "!workload", out);
+    }
     if (spec->parts_hash != 0) {
         char text[24];
         (void)snprintf(text, sizeof text, "&%llx", (unsigned long long)spec->parts_hash);

@@ -118,6 +118,7 @@ struct launch_spec {
     struct launch_region regions[REGION_LIST_MAX]; /* in the order of wish */
     uint32_t region_count;
     bool any; /* they are the likeliest of all: for people's words */
+    enum call_purpose purpose;
     uint32_t cores;
     uint64_t memory_bytes;
     struct reservation reservation;
@@ -247,7 +248,7 @@ void launch_tick(struct launch *l, int64_t now_ms);
 int64_t launch_deadline(const struct launch *l);
 /* Home is asked about the key alone: another slice is better, or was drawn by chance. */
 bool launch_passes_home(const struct launch *l);
-/* It was to bring a host a description (PLACEMENT_NO_VM), and did. */
+/* It was to bring a host a description (PURPOSE_WORKLOAD), and did. */
 bool launch_kept(const struct launch *l);
 /* The region that is tried, or was tried last. */
 const struct launch_region *launch_region(const struct launch *l);

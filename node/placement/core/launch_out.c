@@ -36,7 +36,7 @@ bool launch_kept(const struct launch *l)
 {
     const struct owner_room *room = &l->result.room;
 
-    return l->spec.cores == PLACEMENT_NO_VM && l->result.end == LAUNCH_NOT_DONE &&
+    return l->spec.purpose == PURPOSE_WORKLOAD && l->result.end == LAUNCH_NOT_DONE &&
            l->result.code == OWNER_ELSEWHERE && l->result.full[l->result.region].silent == 0 &&
            room->folder_missing == 0 && !room->disk_short && room->lack.kind == HOST_LACKS_NOTHING;
 }
@@ -63,6 +63,7 @@ static void fill_spec(const struct launch *l, struct owner_call *c)
     c->terms = l->spec.terms;
     c->largest = l->spec.largest;
     c->packing = l->spec.packing;
+    c->purpose = l->spec.purpose;
     c->cores = l->spec.cores;
     c->memory_bytes = l->spec.memory_bytes;
     c->reservation = l->spec.reservation;
@@ -101,11 +102,10 @@ void launch_make_call(struct launch *l, int64_t now_ms)
     if ((l->at == LAUNCH_AT_OPEN && launch_passes_home(l)) ||
         (l->spec.only != 0 && to != l->spec.only) ||
         (launch_named(&l->spec) && to != launch_region(l)->candidates[0])) {
-        c->cores = PLACEMENT_KEY_ONLY;
-        c->reservation = (struct reservation){0, 0};
+        c->purpose = PURPOSE_KEY;
     }
     c->commit = kind == OWNER_OPEN;
-    c->count = c->commit && c->cores != PLACEMENT_KEY_ONLY ? l->spec.count : 0;
+    c->count = c->commit && c->purpose != PURPOSE_KEY ? l->spec.count : 0;
     c->replaces = l->replaces;
     c->hold = kind == OWNER_CLOSE ? l->bound : l->hold;
     c->ticket = l->ticket = l->first_ticket + l->result.tries;

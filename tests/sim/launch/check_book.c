@@ -152,7 +152,7 @@ static void check_no_room(struct sim_world *w, struct sim_slice *s, const struct
     uint32_t machines = 0;
     uint32_t cordoned = 0;
 
-    if (call->cores == PLACEMENT_KEY_ONLY) {
+    if (call->purpose == PURPOSE_KEY) {
         return;
     }
     if (vm_terms_select(&call->terms)) {

@@ -71,7 +71,7 @@ static void check_spread(struct sim_world *w, struct sim_launch *l, const struct
         return;
     }
     l->early_holds += c->call.kind == OWNER_HOLD;
-    l->home_asked = c->call.kind == OWNER_OPEN && c->call.cores != PLACEMENT_KEY_ONLY;
+    l->home_asked = c->call.kind == OWNER_OPEN && c->call.purpose != PURPOSE_KEY;
     const uint32_t due = first->candidate_count > 0 && first->candidates[0] != l->launch.home;
     if (l->early_holds > due ||
         (l->home_asked && l->early_holds < due && c->call.replaces.slice == 0)) {

@@ -53,8 +53,9 @@ static void front_keep_release(struct front *f, const struct front_request *in)
     }
     spec.any = false; /* a refusal is about this one host */
     spec.image = needs.image;
-    spec.cores = PLACEMENT_NO_VM;
+    spec.purpose = PURPOSE_WORKLOAD;
     spec.memory_bytes = SLICE_VM_MEMORY_MIN;
+    spec.reservation = (struct reservation){0, 0};
     front_launch_begin(f, in->call, &spec, in->now);
 }
 

@@ -186,26 +186,27 @@ static struct reserve assign(const struct owner *o, uint32_t machine, struct com
 /* A LAUNCH or RUN on the best machine, held or waiting. NULL: answered. */
 static struct flight *place(struct owner *o, const struct owner_call *c, enum flight_state state)
 {
-    bool too_large = c->cores > SLICE_CORES_MAX || c->memory_bytes > SLICE_VM_MEMORY_MAX;
-    const bool keeps = c->cores == PLACEMENT_NO_VM;
-    uint32_t machine = too_large ? SLICE_NONE : choose(o, c);
+    const bool may_place = c->purpose == PURPOSE_VM && c->cores <= SLICE_CORES_MAX &&
+                           c->memory_bytes <= SLICE_VM_MEMORY_MAX;
+    const bool keeps = c->purpose == PURPOSE_WORKLOAD;
+    uint32_t machine = may_place ? choose(o, c) : SLICE_NONE;
 
     if (keeps && (c->description.size > 0 || c->host_status != FLY_OK)) {
         refuse(o, c, FLY_UNAVAILABLE, "the host cannot store data at the moment");
         return NULL;
     }
-    if (!too_large && obstacle_of(o, c) != NULL) {
+    if (may_place && obstacle_of(o, c) != NULL) {
         refuse(o, c, FLY_UNAVAILABLE, obstacle_of(o, c));
         return NULL;
     }
     if (machine == SLICE_NONE || c->folder_missing || c->disk_short ||
         c->lack.kind != HOST_LACKS_NOTHING) {
         struct owner_answer *a = owner_answer_new(o, c->ticket, c->kind, OWNER_ELSEWHERE);
-        if (c->cores != PLACEMENT_KEY_ONLY && !keeps) { /* it looks at every machine */
+        if (c->purpose == PURPOSE_VM) { /* it looks at every machine */
             owner_room_for(o, c, &a->room);
         }
-        a->room.fits_empty &= !too_large;
-        if (machine == SLICE_NONE && !too_large && c->not_with[0] != '\0') {
+        a->room.fits_empty &= may_place;
+        if (machine == SLICE_NONE && may_place && c->not_with[0] != '\0') {
             struct owner_call anywhere = *c;
             anywhere.not_with[0] = '\0';
             a->room.apart = choose(o, &anywhere) != SLICE_NONE;

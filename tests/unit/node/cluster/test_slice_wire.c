@@ -13,6 +13,7 @@
 #include "node/cluster/peers/slice_wire.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
+#include "proto/model/cluster_version.h"
 
 enum { HERE = 0x0a1b2c, THERE = 0x111111 };
 
@@ -415,6 +416,43 @@ static void test_lacks_of_several(void **state)
     }
 }
 
+static void test_purposes_travel(void **state)
+{
+    static const struct {
+        enum call_purpose purpose;
+        uint32_t cores;
+        uint32_t previous_cores;
+    } rows[] = {
+        {PURPOSE_VM, 2, 2},
+        {PURPOSE_KEY, 2, 4294967295},
+        {PURPOSE_WORKLOAD, 2, 4294967294},
+        {PURPOSE_VM, 4294967295, 4294967293},
+        {PURPOSE_VM, 4294967294, 4294967293},
+    };
+    struct owner_call call = call_of(OWNER_HOLD);
+    struct slice_call_message m;
+    struct owner_call back;
+
+    (void)state;
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(rows); i++) {
+        call.purpose = rows[i].purpose;
+        call.cores = rows[i].cores;
+        slice_call_fill(&m, HERE, &call, NULL);
+        slice_call_adapt(&m, &call, SOFTWARE_CURRENT);
+        assert_int_equal(slice_call_read(&m.pb, &back, NULL), FLY_OK);
+        assert_int_equal(back.purpose, rows[i].purpose);
+        assert_int_equal(back.cores, rows[i].cores);
+
+        slice_call_adapt(&m, &call, SOFTWARE_PREVIOUS);
+        assert_int_equal(m.pb.cores, rows[i].previous_cores);
+        m.pb.purpose = FLY__V1__CALL_PURPOSE__CALL_PURPOSE_UNSTATED;
+        assert_int_equal(slice_call_read(&m.pb, &back, NULL), FLY_OK);
+        assert_int_equal(back.purpose, rows[i].purpose);
+    }
+    m.pb.purpose = (Fly__V1__CallPurpose)99;
+    assert_int_equal(slice_call_read(&m.pb, &back, NULL), FLY_INVALID_ARGUMENT);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -427,6 +465,7 @@ int main(void)
         cmocka_unit_test(test_what_runs_makes_no_sense),
         cmocka_unit_test(test_interned_texts),
         cmocka_unit_test(test_lacks_of_several),
+        cmocka_unit_test(test_purposes_travel),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -527,7 +527,9 @@ static void want(struct stage *s, const struct step *p)
     AGREE(p->hold == 0 || hold_equal(&c.call.hold, &hold), "another hold");
     AGREE(c.off_path || hold_equal(&c.call.replaces, &replaces), "another proof of death");
     AGREE(c.call.commit == (c.call.kind == OWNER_OPEN), "Open carries the commit, only Open");
-    AGREE(c.call.cores == (p->key_only ? PLACEMENT_KEY_ONLY : 2) || c.off_path, "another size");
+    AGREE(c.call.purpose == (p->key_only ? PURPOSE_KEY : PURPOSE_VM) || c.off_path,
+          "another purpose");
+    AGREE(c.call.cores == 2 || c.off_path, "another size");
     AGREE(c.call.packing == s->launch.spec.packing || c.off_path, "another packing");
     AGREE(c.off_path || strcmp(c.call.region, p->second ? "NRT" : "SIN") == 0, "another region");
     AGREE(c.call.workload.bytes[0] == 0x77 || c.off_path, "another workload");
@@ -721,11 +723,11 @@ static void test_only_one_host(void **unused)
     spec.regions[0].candidate_count = 1;
     launch_init(&l, &spec, 1, 7, START_MS);
     assert_true(launch_next_call(&l, &c));
-    assert_true(c.to == HOME && c.call.cores == PLACEMENT_KEY_ONLY);
+    assert_true(c.to == HOME && c.call.purpose == PURPOSE_KEY);
     launch_receive(&l, &(struct owner_answer){.ticket = c.call.ticket, .code = OWNER_ELSEWHERE},
                    START_MS);
     assert_true(launch_next_call(&l, &c));
-    assert_true(c.to == B && c.call.cores == spec.cores);
+    assert_true(c.to == B && c.call.purpose == PURPOSE_VM && c.call.cores == spec.cores);
 }
 
 /* Its home tells the VM that this key has made, and nobody is asked for a new one. */
@@ -740,7 +742,7 @@ static void test_nowhere(void **unused)
     spec.regions[0].candidate_count = 0;
     launch_init(&l, &spec, 1, 7, START_MS);
     assert_true(launch_next_call(&l, &c));
-    assert_true(c.to == HOME && c.call.cores == PLACEMENT_KEY_ONLY);
+    assert_true(c.to == HOME && c.call.purpose == PURPOSE_KEY);
     launch_receive(&l, &(struct owner_answer){.ticket = c.call.ticket, .code = OWNER_ELSEWHERE},
                    START_MS);
     assert_false(launch_next_call(&l, &c));
