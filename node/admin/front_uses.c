@@ -7,6 +7,7 @@
 #include "fly/v1/slice.rpc.h"
 #include "node/admin/front_settings.h"
 #include "node/admin/known_uses.h"
+#include "node/cluster/peers/device_wire.h"
 #include "node/server/absence.h"
 #include "node/server/forward.h"
 #include "node/server/pool.h"
@@ -20,17 +21,32 @@ enum {
     SLICE_SUBJECTS_MAX = 4096,                  /* of an answer about all of them */
 };
 
-static Fly__V1__Use *message_of(const struct quota_use *use, struct pool *pool)
+static Fly__V1__Use *sizes_of(const struct quota_use *use, struct pool *pool)
 {
     Fly__V1__Use *m = pool_message(pool, &fly__v1__use__descriptor);
-    char devices[QUOTA_DEVICES_TEXT_SIZE];
 
     m->vms = use->vms;
     m->cores = cores_rounded_up(use->millicores);
     m->millicores = use->millicores;
     m->memory_bytes = use->memory_bytes;
+    return m;
+}
+
+static Fly__V1__Use *message_of(const struct quota_use *use, struct pool *pool)
+{
+    Fly__V1__Use *m = sizes_of(use, pool);
+    char devices[QUOTA_DEVICES_TEXT_SIZE];
+
     m->devices = pool_text(pool, device_counts_format(&use->devices, devices));
     return m;
+}
+
+static Fly__V1__DeviceKinds *kinds_of(const struct device_counts *counts, struct pool *pool)
+{
+    return counts->kind_count == 0
+               ? pool_message(pool, &fly__v1__device_kinds__descriptor)
+               : device_counts_message_fill(pool_take(pool, 1, sizeof(struct devices_message)),
+                                            counts);
 }
 
 /* --- of one slice --- */
@@ -67,7 +83,6 @@ static void front_slice_uses(struct front *f, const struct front_request *in)
     struct owner *owner = front_leader(f, in->call, q->slice);
     Fly__V1__UsesReply reply = FLY__V1__USES_REPLY__INIT;
     struct pool pool = {0};
-    struct fly_error error;
 
     if (owner == NULL) {
         return;
@@ -83,16 +98,19 @@ static void front_slice_uses(struct front *f, const struct front_request *in)
         return;
     }
     reply.uses = (Fly__V1__Use **)pool_take(&pool, count + 1, sizeof(void *));
+    reply.devices = (Fly__V1__DeviceKinds **)pool_take(&pool, count + 1, sizeof(void *));
     for (size_t i = 0; i < count; i++) {
         struct quota quota = {.ttl_s = 0};
         if (q->all) {
             (void)front_quota_of(f, subjects[i], &quota);
         } else if (i < q->n_devices) {
-            (void)device_counts_read(&quota.max.devices, q->devices[i], &error);
+            (void)device_counts_message_read(q->devices[i], &quota.max.devices);
         }
         struct quota_use use = quota_nothing(&quota);
         add_slice(owner_state(owner), subjects[i], &use);
-        reply.uses[reply.n_uses++] = message_of(&use, &pool);
+        reply.uses[reply.n_uses++] = sizes_of(&use, &pool);
+        reply.devices[i] = kinds_of(&use.devices, &pool);
+        reply.n_devices = use.devices.kind_count > 0 ? i + 1 : reply.n_devices;
     }
     rpc_call_reply(in->call, &reply.base);
     pool_free(&pool);
@@ -128,7 +146,7 @@ static void on_told(struct fanout *fan, uint64_t slice, const struct rpc_reply *
         return;
     }
     for (size_t i = 0; i < u->count; i++) {
-        if (!use_read(told->uses[i], &use) || !quota_add(&u->used[i], &use)) {
+        if (!use_read(told, i, &use) || !quota_add(&u->used[i], &use)) {
             u->uncounted = (uint32_t)slice;
         }
     }
@@ -149,17 +167,16 @@ void front_uses_count(struct uses *u)
 {
     const struct front_config *config = &u->front->config;
     Fly__V1__UsesRequest q = FLY__V1__USES_REQUEST__INIT;
-    char devices[QUOTA_DEVICES_TEXT_SIZE];
     struct pool pool = {0};
     struct quota quota;
 
     q.subjects = u->subjects;
     q.n_subjects = u->count;
-    q.devices = (char **)pool_take(&pool, u->count + 1, sizeof(char *));
+    q.devices = (Fly__V1__DeviceKinds **)pool_take(&pool, u->count + 1, sizeof(void *));
     for (size_t i = 0; i < u->count; i++) {
         (void)front_quota_of(u->front, u->subjects[i], &quota);
         u->used[i] = quota_nothing(&quota);
-        q.devices[i] = pool_text(&pool, device_counts_format(&quota.max.devices, devices));
+        q.devices[i] = kinds_of(&quota.max.devices, &pool);
         q.n_devices = quota.max.devices.kind_count > 0 ? i + 1 : q.n_devices;
     }
     u->silent_count = u->uncounted = 0;

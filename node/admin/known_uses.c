@@ -6,6 +6,7 @@
 #include "fly/v1/slice.rpc.h"
 #include "node/admin/feature_state.h"
 #include "node/admin/front_settings.h"
+#include "node/cluster/peers/device_wire.h"
 #include "node/server/forward.h"
 #include "node/server/version_gate.h"
 #include "proto/base/check.h"
@@ -39,15 +40,15 @@ struct known_uses {
     struct known_slice slices[STREAMS_MAX]; /* in the order of the streams */
 };
 
-bool use_read(const Fly__V1__Use *message, struct quota_use *out)
+bool use_read(const Fly__V1__UsesReply *told, size_t i, struct quota_use *out)
 {
-    struct fly_error error;
+    const Fly__V1__Use *message = told->uses[i];
 
     *out = (struct quota_use){.vms = message->vms,
                               .millicores = message->millicores != 0 ? message->millicores
                                                                      : message->cores * MILLICORES,
                               .memory_bytes = message->memory_bytes};
-    return device_counts_read(&out->devices, message->devices, &error) == FLY_OK;
+    return device_counts_message_read(i < told->n_devices ? told->devices[i] : NULL, &out->devices);
 }
 
 static int by_subject(const void *a, const void *b)
@@ -90,7 +91,7 @@ static void take_rows(struct known_slice *s, const Fly__V1__UsesReply *told)
     FLY_CHECK(rows != NULL);
     for (size_t i = 0; valid && i < told->n_uses; i++) {
         valid = fly_copy_string(rows[i].subject, sizeof rows[i].subject, told->subjects[i]) &&
-                use_read(told->uses[i], &rows[i].use);
+                use_read(told, i, &rows[i].use);
     }
     if (!valid) {
         free(rows);

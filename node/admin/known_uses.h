@@ -15,8 +15,8 @@
 bool known_uses_add(const struct front *f, uint32_t slice, const char *subject,
                     struct quota_use *sum);
 
-/* False: the message is invalid. */
-bool use_read(const Fly__V1__Use *message, struct quota_use *out);
+/* Reads use number `i`. False: it is invalid. */
+bool use_read(const Fly__V1__UsesReply *told, size_t i, struct quota_use *out);
 
 void known_uses_turn(struct front *f, int64_t now_ms);
 int64_t known_uses_deadline(const struct front *f);

@@ -42,6 +42,7 @@ enum {
     FIELD_NOTE = 32,
     FIELD_LEASE = 33,
     FIELD_MACHINE_LEASES = 34,
+    FIELD_DEVICE_KINDS = 35,
     FIELD_OWNER = 40,
     FIELD_END_CAUSE = 41,
     FIELD_RESERVED = 42,
@@ -62,6 +63,8 @@ enum {
     FIELD_STARTS = 60,
     FIELD_MACHINE_BOOKED = 61,
 };
+
+enum { KIND_ITEMS = 3 }; /* of each array in FIELD_DEVICE_KINDS */
 
 /* --- writing: msgpack-c into the caller's bytes --- */
 
@@ -144,23 +147,43 @@ static void pack_numbers(msgpack_packer *packer, const struct number_field *numb
 static size_t count_rare(const struct event *event)
 {
     return (size_t)(event->ends_ms > 0) + event->revoked +
-           2 * (size_t)devices_given(&event->machine_devices) + (event->note[0] != '\0') +
-           (event->lease_s != 0) + (event->machine_leases != 0);
+           (event->devices_as_text ? 2 : 1) * (size_t)devices_given(&event->machine_devices) +
+           (event->note[0] != '\0') + (event->lease_s != 0) + (event->machine_leases != 0);
+}
+
+static void pack_device_texts(msgpack_packer *packer, const struct devices *devices)
+{
+    struct device_texts room;
+
+    device_texts_fill(&room, devices);
+    const struct text_field texts[] = {{FIELD_DEVICES, room.all, sizeof room.all},
+                                       {FIELD_DEVICES_FREE, room.free, sizeof room.free}};
+    pack_texts(packer, texts, FLY_ARRAY_COUNT(texts));
+}
+
+static void pack_device_kinds(msgpack_packer *packer, const struct devices *devices)
+{
+    const size_t count = devices_kind_count(devices);
+
+    (void)msgpack_pack_unsigned_int(packer, FIELD_DEVICE_KINDS);
+    (void)msgpack_pack_array(packer, count);
+    for (size_t i = 0; i < count; i++) {
+        const struct device_kind *kind = &devices->kinds[i];
+        (void)msgpack_pack_array(packer, KIND_ITEMS);
+        (void)msgpack_pack_str(packer, strlen(kind->name));
+        (void)msgpack_pack_str_body(packer, kind->name, strlen(kind->name));
+        (void)msgpack_pack_uint32(packer, kind->count);
+        (void)msgpack_pack_uint64(packer, kind->numbers);
+    }
 }
 
 __attribute__((noinline)) static void pack_rare(msgpack_packer *packer, const struct event *event)
 {
-    char devices[DEVICE_COUNTS_SIZE];
-    char free[DEVICE_COUNTS_SIZE];
     const struct number_field numbers[] = {
         {FIELD_ENDS, event->ends_ms > 0 ? (uint64_t)event->ends_ms : 0},
         {FIELD_REVOKED, event->revoked},
     };
-    const struct text_field texts[] = {
-        {FIELD_DEVICES, devices_format(&event->machine_devices, devices), sizeof devices},
-        {FIELD_DEVICES_FREE, devices_format_free(&event->machine_devices, free), sizeof free},
-        {FIELD_NOTE, event->note, sizeof event->note},
-    };
+    const struct text_field note = {FIELD_NOTE, event->note, sizeof event->note};
     const struct number_field leases[] = {
         {FIELD_LEASE, event->lease_s},
         {FIELD_MACHINE_LEASES, event->machine_leases},
@@ -168,8 +191,14 @@ __attribute__((noinline)) static void pack_rare(msgpack_packer *packer, const st
 
     FLY_CHECK(note_ok(event->note));
     pack_numbers(packer, numbers, FLY_ARRAY_COUNT(numbers));
-    pack_texts(packer, texts, FLY_ARRAY_COUNT(texts));
+    if (event->devices_as_text) {
+        pack_device_texts(packer, &event->machine_devices);
+    }
+    pack_texts(packer, &note, 1);
     pack_numbers(packer, leases, FLY_ARRAY_COUNT(leases));
+    if (!event->devices_as_text && devices_given(&event->machine_devices)) {
+        pack_device_kinds(packer, &event->machine_devices);
+    }
 }
 
 static size_t count_tenure(const struct event_tenure *t)
@@ -183,11 +212,8 @@ static size_t count_tenure(const struct event_tenure *t)
 static void pack_held_devices(msgpack_packer *packer, const struct event *event)
 {
     const struct device_kind *kinds = event->machine_devices.kinds;
-    size_t count = 0;
+    const size_t count = devices_kind_count(&event->machine_devices);
 
-    while (count < FLY_DEVICE_KINDS_MAX && kinds[count].count != 0) {
-        count++;
-    }
     (void)msgpack_pack_unsigned_int(packer, FIELD_HELD_DEVICES);
     (void)msgpack_pack_array(packer, count);
     for (size_t i = 0; i < count; i++) {
@@ -389,7 +415,7 @@ static void get_seen(struct fly_reader *r, unsigned key, struct vm_seen *seen)
     }
 }
 
-static void get_devices(struct fly_reader *r, bool free, struct devices *out)
+static void get_device_text(struct fly_reader *r, bool free, struct devices *out)
 {
     char counts[DEVICE_COUNTS_SIZE];
     char text[DEVICE_COUNTS_SIZE] = "";
@@ -400,6 +426,22 @@ static void get_devices(struct fly_reader *r, bool free, struct devices *out)
         r->failed = r->failed || !devices_parse_machine(devices_format(out, counts), text, out);
     } else {
         r->failed = r->failed || devices_parse(text, out, &error) != FLY_OK;
+    }
+}
+
+static void get_device_kinds(struct fly_reader *r, struct event *event)
+{
+    const size_t kinds = mp_get_array(r);
+
+    r->failed = r->failed || event->devices_as_text; /* no event has both forms */
+    for (size_t i = 0; i < kinds && !r->failed; i++) {
+        char name[FLY_DEVICE_KIND_SIZE] = "";
+        const size_t items = mp_get_array(r);
+        mp_get_text(r, name, sizeof name);
+        const uint32_t count = (uint32_t)mp_get_uint_max(r, DEVICES_MAX);
+        const uint64_t numbers = mp_get_uint(r);
+        r->failed = r->failed || items != KIND_ITEMS ||
+                    !devices_add_kind(&event->machine_devices, name, count, numbers);
     }
 }
 
@@ -497,7 +539,11 @@ static void get_rare(struct fly_reader *r, unsigned key, struct event *event)
         break;
     case FIELD_DEVICES:
     case FIELD_DEVICES_FREE:
-        get_devices(r, key == FIELD_DEVICES_FREE, &event->machine_devices);
+        get_device_text(r, key == FIELD_DEVICES_FREE, &event->machine_devices);
+        event->devices_as_text = devices_given(&event->machine_devices);
+        break;
+    case FIELD_DEVICE_KINDS:
+        get_device_kinds(r, event);
         break;
     case FIELD_NOTE:
         mp_get_string(r, event->note, sizeof event->note);

@@ -11,9 +11,10 @@
  *               13 port, 14 exit_code, 15 signal, 16 reason, 17 restarts, 18 healthy, 19 turn,
  *               20 want, 21 by, 22 process, 23 reserved_millicores, 24 reserved_memory_bytes,
  *               25 machine_extra_millicores_free, 26 machine_labels, 27 machine_address,
- *               28 ends_ms, 29 revoked, 30 machine_devices, 31 machine_devices_free, 32 note,
- *               33 lease_s, 34 machine_leases, 40 owner, 41 end_cause, 42 reserved, 43 whole,
- *               44 [a bit for each held device, for each kind of 30], 45 labels, 46 started_ms,
+ *               28 ends_ms, 29 revoked, 30 and 31 the texts that 35 replaces, 32 note,
+ *               33 lease_s, 34 machine_leases, 35 [[kind, count, a bit for each free device], ...],
+ *               40 owner, 41 end_cause, 42 reserved, 43 whole,
+ *               44 [a bit for each held device, for each of those kinds], 45 labels, 46 started_ms,
  *               47 waited_ms, 50 clean_s,
  *               51 care_state, 52 care_phase, 53 care_since_ms, 54 care_failures, 55 care_last_vm,
  *               56 care_change, 57 care_last_owner, 58 care_output, 60 starts_s,
@@ -100,15 +101,16 @@ struct event {
     struct machine_details details;         /* EVENT_MACHINE_ADDED and EVENT_MACHINE_CHANGED */
     int64_t ends_ms; /* wall: when an allocation's time is up; of a held one, its limit */
     bool revoked;    /* EVENT_VM_CHANGED: a held VM waits for its holder to stop */
-    struct devices machine_devices; /* after the change; decoding keeps only how many are free */
-    char note[FLY_NOTE_SIZE];       /* why `by` has cordoned, revoked or destroyed it; UTF-8 */
+    struct devices machine_devices; /* after the change */
+    bool devices_as_text; /* as the previous release has them: that keeps only how many are free */
+    char note[FLY_NOTE_SIZE]; /* why `by` has cordoned, revoked or destroyed it; UTF-8 */
     uint32_t lease_s;        /* a held VM has started with this lease, or has got this longer one */
     uint32_t machine_leases; /* of VM events: the machine's held VMs after the change */
     char owner[EVENT_NAME_SIZE]; /* of VM events, unless an earlier release has made them */
     uint8_t end_cause;           /* EVENT_VM_DESTROYED: enum end_cause */
     struct event_tenure tenure;
-    uint8_t care_change;      /* EVENT_MACHINE_CHANGED: enum care_change, or 0 */
-    struct machine_care care; /* after the change */
+    uint8_t care_change;       /* EVENT_MACHINE_CHANGED: enum care_change, or 0 */
+    struct machine_care care;  /* after the change */
     uint32_t starts_s;         /* wall, of a booking */
     uint32_t machine_booked_s; /* the start of its next booking after the change; 0: none */
 };

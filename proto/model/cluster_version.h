@@ -46,6 +46,7 @@ enum {
     ALLOWS(CHANGE_ROW_AUTHORS, 20, "the authors of a machines file's rows")                        \
     ALLOWS(CHANGE_BOOKINGS, 20, "a booking, or a reservation until a time")                        \
     ALLOWS(CHANGE_CALL_PURPOSE, 20, "a call whose purpose is not in its cores")                    \
+    ALLOWS(CHANGE_DEVICE_FIELDS, 20, "devices that are not a text")                                \
     MIGRATES(CHANGE_CORDONS_FILE, 19, "the ledger replaces the file `cordons`")
 
 enum cluster_change {

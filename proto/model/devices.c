@@ -7,7 +7,7 @@
 
 static const char separators[] = " ,;";
 
-static size_t kind_count(const struct devices *d)
+size_t devices_kind_count(const struct devices *d)
 {
     size_t count = 0;
 
@@ -34,7 +34,7 @@ static uint32_t bits(uint64_t numbers)
 
 static size_t place_of(const struct devices *d, const char *kind)
 {
-    const size_t count = kind_count(d);
+    const size_t count = devices_kind_count(d);
 
     for (size_t i = 0; i < count; i++) {
         if (strcmp(d->kinds[i].name, kind) == 0) {
@@ -55,7 +55,7 @@ static uint32_t total_of(const struct devices *d)
 {
     uint32_t total = 0;
 
-    for (size_t i = 0; i < kind_count(d); i++) {
+    for (size_t i = 0; i < devices_kind_count(d); i++) {
         total += d->kinds[i].count;
     }
     return total;
@@ -71,7 +71,7 @@ bool device_kind_ok(const char *name, size_t size)
 /* The kind must be new. False: all entries are in use. */
 static bool insert(struct devices *d, const struct device_kind *kind)
 {
-    size_t at = kind_count(d);
+    size_t at = devices_kind_count(d);
 
     if (at == FLY_DEVICE_KINDS_MAX) {
         return false;
@@ -169,7 +169,7 @@ bool devices_parse_machine(const char *counts, const char *free, struct devices 
     if (devices_parse(counts, out, &error) != FLY_OK) {
         return false;
     }
-    for (size_t i = 0; i < kind_count(out); i++) {
+    for (size_t i = 0; i < devices_kind_count(out); i++) {
         struct device_kind named;
         if ((i > 0 && *free++ != ',') || !take_name(&free, &named) || *free++ != '=' ||
             strcmp(named.name, out->kinds[i].name) != 0) {
@@ -190,7 +190,7 @@ static const char *format_counts(const struct devices *d, bool free,
     size_t size = 0;
 
     out[0] = '\0';
-    for (size_t i = 0; i < kind_count(d); i++) {
+    for (size_t i = 0; i < devices_kind_count(d); i++) {
         const struct device_kind *kind = &d->kinds[i];
         fly_text_append(out, DEVICE_COUNTS_SIZE, &size, "%s%s=%u", i > 0 ? "," : "", kind->name,
                         free ? bits(kind->numbers) : kind->count);
@@ -212,7 +212,8 @@ const char *devices_format_shares(const char *counts, const char *free,
                                   char out[static DEVICE_SHARES_SIZE])
 {
     struct devices machine;
-    const size_t count = devices_parse_machine(counts, free, &machine) ? kind_count(&machine) : 0;
+    const size_t count =
+        devices_parse_machine(counts, free, &machine) ? devices_kind_count(&machine) : 0;
     size_t size = 0;
 
     out[0] = '\0';
@@ -235,7 +236,7 @@ const char *devices_format_numbers(const struct devices *vm, char out[static DEV
     size_t size = 0;
 
     out[0] = '\0';
-    for (size_t i = 0; i < kind_count(vm); i++) {
+    for (size_t i = 0; i < devices_kind_count(vm); i++) {
         char mark = '=';
         fly_text_append(out, DEVICE_NUMBERS_SIZE, &size, "%s%s", i > 0 ? " " : "",
                         vm->kinds[i].name);
@@ -272,11 +273,23 @@ bool devices_parse_numbers(const char *text, struct devices *out)
     return total_of(out) <= DEVICES_MAX;
 }
 
+/* --- between nodes --- */
+
+bool devices_add_kind(struct devices *d, const char *name, uint32_t count, uint64_t numbers)
+{
+    struct device_kind kind = {.count = count, .numbers = numbers};
+
+    return device_kind_ok(name, strlen(name)) &&
+           fly_copy_string(kind.name, sizeof kind.name, name) && count >= 1 &&
+           count <= DEVICES_MAX - total_of(d) && (numbers & ~lowest(count)) == 0 &&
+           devices_find(d, name) == NULL && insert(d, &kind);
+}
+
 /* --- logs and snapshots --- */
 
 void devices_put(struct fly_writer *w, const struct devices *d)
 {
-    const size_t count = kind_count(d);
+    const size_t count = devices_kind_count(d);
 
     fly_put_u8(w, (uint8_t)count);
     for (size_t i = 0; i < count; i++) {
@@ -308,7 +321,7 @@ void devices_get(struct fly_reader *r, struct devices *out)
 
 bool devices_same_counts(const struct devices *a, const struct devices *b)
 {
-    const size_t count = kind_count(a);
+    const size_t count = devices_kind_count(a);
 
     for (size_t i = 0; i < count; i++) {
         if (a->kinds[i].count != b->kinds[i].count ||
@@ -316,14 +329,14 @@ bool devices_same_counts(const struct devices *a, const struct devices *b)
             return false;
         }
     }
-    return count == kind_count(b);
+    return count == devices_kind_count(b);
 }
 
 uint32_t devices_fits(const struct devices *machine, const struct devices *wish)
 {
     uint32_t fits = UINT32_MAX;
 
-    for (size_t i = 0; i < kind_count(wish); i++) {
+    for (size_t i = 0; i < devices_kind_count(wish); i++) {
         const struct device_kind *has = devices_find(machine, wish->kinds[i].name);
         const uint32_t times = has != NULL ? bits(has->numbers) / wish->kinds[i].count : 0;
         fits = times < fits ? times : fits;
@@ -341,7 +354,7 @@ bool devices_suffice(const struct devices *machine, const struct devices *wish)
 
 void devices_set_free(struct devices *machine, bool free)
 {
-    for (size_t i = 0; i < kind_count(machine); i++) {
+    for (size_t i = 0; i < devices_kind_count(machine); i++) {
         machine->kinds[i].numbers = free ? lowest(machine->kinds[i].count) : 0;
     }
 }
@@ -350,7 +363,7 @@ void devices_take(struct devices *machine, const struct devices *wish, struct de
 {
     FLY_CHECK(devices_fits(machine, wish) > 0);
     *out = *wish;
-    for (size_t i = 0; i < kind_count(wish); i++) {
+    for (size_t i = 0; i < devices_kind_count(wish); i++) {
         uint64_t *free = &machine->kinds[place_of(machine, wish->kinds[i].name)].numbers;
         const uint64_t before = *free;
         for (uint32_t k = 0; k < wish->kinds[i].count; k++) {
@@ -364,7 +377,7 @@ bool devices_claim(struct devices *machine, const struct devices *vm)
 {
     struct devices rest = *machine;
 
-    for (size_t i = 0; i < kind_count(vm); i++) {
+    for (size_t i = 0; i < devices_kind_count(vm); i++) {
         const size_t at = place_of(&rest, vm->kinds[i].name);
         if (at == FLY_DEVICE_KINDS_MAX || (vm->kinds[i].numbers & ~rest.kinds[at].numbers) != 0) {
             return false;
@@ -377,7 +390,7 @@ bool devices_claim(struct devices *machine, const struct devices *vm)
 
 void devices_give_back(struct devices *machine, const struct devices *vm)
 {
-    for (size_t i = 0; i < kind_count(vm); i++) {
+    for (size_t i = 0; i < devices_kind_count(vm); i++) {
         const size_t at = place_of(machine, vm->kinds[i].name);
         FLY_CHECK(at < FLY_DEVICE_KINDS_MAX);
         machine->kinds[at].numbers |= vm->kinds[i].numbers;
@@ -389,7 +402,7 @@ bool devices_resize(struct devices *machine, const struct devices *row)
     struct devices next = *row;
 
     devices_set_free(&next, true);
-    for (size_t i = 0; i < kind_count(machine); i++) {
+    for (size_t i = 0; i < devices_kind_count(machine); i++) {
         struct devices held = {.kinds = {machine->kinds[i]}};
         held.kinds[0].numbers = lowest(held.kinds[0].count) & ~held.kinds[0].numbers;
         if (held.kinds[0].numbers != 0 && !devices_claim(&next, &held)) {
@@ -404,7 +417,7 @@ bool devices_tally_add(struct devices *tally, const struct devices *wish)
 {
     struct devices sum = *tally;
 
-    for (size_t i = 0; i < kind_count(wish); i++) {
+    for (size_t i = 0; i < devices_kind_count(wish); i++) {
         const size_t at = place_of(&sum, wish->kinds[i].name);
         if (at < FLY_DEVICE_KINDS_MAX) {
             sum.kinds[at].count += wish->kinds[i].count;
@@ -418,7 +431,7 @@ bool devices_tally_add(struct devices *tally, const struct devices *wish)
 
 void devices_tally_drop(struct devices *tally, const struct devices *wish)
 {
-    for (size_t i = 0; i < kind_count(wish); i++) {
+    for (size_t i = 0; i < devices_kind_count(wish); i++) {
         const size_t at = place_of(tally, wish->kinds[i].name);
         FLY_CHECK(at < FLY_DEVICE_KINDS_MAX && tally->kinds[at].count >= wish->kinds[i].count);
         tally->kinds[at].count -= wish->kinds[i].count;

@@ -82,6 +82,13 @@ void device_texts_fill(struct device_texts *out, const struct devices *machine);
 const char *devices_format_numbers(const struct devices *vm, char out[static DEVICE_NUMBERS_SIZE]);
 bool devices_parse_numbers(const char *text, struct devices *out);
 
+/* --- between nodes --- */
+
+/* Adds a kind of a machine or a wish. False: it is invalid or one too many, and `d` is as it was.
+ */
+bool devices_add_kind(struct devices *d, const char *name, uint32_t count, uint64_t numbers);
+size_t devices_kind_count(const struct devices *d);
+
 /* --- logs and snapshots --- */
 
 void devices_put(struct fly_writer *w, const struct devices *d);

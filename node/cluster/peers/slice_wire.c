@@ -63,15 +63,13 @@ static void terms_fill(struct slice_call_message *m, const struct owner_call *ca
     m->pb.starts_s = call->terms.starts_s;
     m->pb.until_s = call->terms.until_s;
     if (devices_given(&call->terms.devices)) {
-        (void)devices_format(&call->terms.devices, m->devices);
-        m->pb.devices = m->devices;
+        m->pb.devices = devices_message_fill(&m->devices, &call->terms.devices);
     }
     m->pb.by = (char *)call->by;
     m->pb.max_millicores = call->largest.millicores;
     m->pb.max_memory_bytes = call->largest.memory_bytes;
     if (call->largest.devices.kind_count > 0) {
-        (void)device_counts_format(&call->largest.devices, m->max_devices);
-        m->pb.max_devices = m->max_devices;
+        m->pb.max_devices = device_counts_message_fill(&m->max_devices, &call->largest.devices);
     }
     m->pb.max_ttl_s = call->max_ttl_s;
     m->pb.releases = call->releases;
@@ -131,6 +129,10 @@ void slice_call_fill(struct slice_call_message *m, uint32_t slice, const struct 
 
 void slice_call_adapt(struct slice_call_message *m, const struct owner_call *call, uint32_t version)
 {
+    if (!cluster_version_has(version, CHANGE_DEVICE_FIELDS)) {
+        (void)devices_format(&call->terms.devices, m->devices_text);
+        m->pb.devices_text = m->devices_text;
+    }
     if (cluster_version_has(version, CHANGE_CALL_PURPOSE)) {
         return;
     }
@@ -191,10 +193,19 @@ static bool labels_read(const char *from, char out[static FLY_LABELS_SIZE])
     return (from[0] == '\0' || labels_ok(from)) && fly_copy_string(out, FLY_LABELS_SIZE, from);
 }
 
-static bool terms_read(const Fly__V1__SliceCallRequest *pb, struct owner_call *c)
+static bool wish_read(const Fly__V1__SliceCallRequest *pb, struct devices *out)
 {
     struct fly_error error;
+    const bool is_valid = pb->devices != NULL
+                              ? devices_message_read(pb->devices, out)
+                              : devices_parse(pb->devices_text, out, &error) == FLY_OK;
 
+    devices_set_free(out, true); /* a wish chooses no numbers */
+    return is_valid;
+}
+
+static bool terms_read(const Fly__V1__SliceCallRequest *pb, struct owner_call *c)
+{
     c->terms.whole = pb->whole_machine;
     c->terms.reserved = pb->reserved;
     c->terms.fixed_end = pb->fixed_end;
@@ -212,9 +223,8 @@ static bool terms_read(const Fly__V1__SliceCallRequest *pb, struct owner_call *c
     c->addition = pb->addition;
     const bool is_dated = pb->starts_s < pb->until_s && pb->reserved && pb->ttl_s != 0;
     return (is_dated || (pb->starts_s | pb->until_s) == 0) && pb->lease_s <= FLY_LEASE_MAX_S &&
-           note_ok(pb->reason) &&
-           devices_add_text(&c->terms.devices, pb->devices, &error) == FLY_OK &&
-           device_counts_read(&c->largest.devices, pb->max_devices, &error) == FLY_OK &&
+           note_ok(pb->reason) && wish_read(pb, &c->terms.devices) &&
+           device_counts_message_read(pb->max_devices, &c->largest.devices) &&
            (pb->by[0] == '\0' || fly_name_ok(pb->by)) &&
            fly_copy_string(c->by, sizeof c->by, pb->by);
 }

@@ -10,6 +10,7 @@
 
 #include "fly/v1/slice.pb-c.h"
 #include "node/cluster/peers/answer.h"
+#include "node/cluster/peers/device_wire.h"
 #include "proto/auth/token.h"
 #include "proto/base/status.h"
 #include "proto/model/placement.h"
@@ -19,8 +20,9 @@ struct slice_call_message {
     Fly__V1__SliceCallRequest pb;
     Fly__V1__HoldId hold;
     Fly__V1__HoldId replaces;
-    char devices[DEVICE_COUNTS_SIZE];
-    char max_devices[QUOTA_DEVICES_TEXT_SIZE];
+    struct devices_message devices;
+    struct devices_message max_devices;
+    char devices_text[DEVICE_COUNTS_SIZE];
 };
 
 struct slice_answer_message {

@@ -75,6 +75,8 @@ static void allow_formats(const struct node *n, struct host *host)
     if (host_owner(host) != NULL) {
         owner_allow_tending(host_owner(host),
                             cluster_version_has(n->directory.version, CHANGE_TENDING));
+        owner_allow_device_fields(host_owner(host),
+                                  cluster_version_has(n->directory.version, CHANGE_DEVICE_FIELDS));
     }
 }
 

@@ -466,6 +466,34 @@ static void test_oversized(void **state)
     free(bytes);
 }
 
+static void test_devices_have_two_forms(void **state)
+{
+    static const uint8_t fields[] = {0x83, 1,    1,   2,   1,   35, 0x91,
+                                     0x93, 0xa3, 'g', 'p', 'u', 4,  0x0a};
+    static const uint8_t texts[] = {0x84, 1,   1,  2,    1,   30,  0xa5, 'g', 'p', 'u',
+                                    '=',  '4', 31, 0xa5, 'g', 'p', 'u',  '=', '2'};
+    struct event event = {.seq = 1, .type = EVENT_MACHINE_ADDED};
+    uint8_t bytes[EVENT_BODY_BYTES_MAX];
+    struct event back;
+
+    (void)state;
+    assert_true(devices_add_kind(&event.machine_devices, "gpu", 4, 0x0a));
+    assert_int_equal(event_encode(&event, bytes), sizeof fields);
+    assert_memory_equal(bytes, fields, sizeof fields);
+    assert_int_equal(event_decode(fields, sizeof fields, 7, 9, &back, NULL), FLY_OK);
+    assert_int_equal(back.machine_devices.kinds[0].numbers, 0x0a);
+    bytes[sizeof fields - 1] = 0x10; /* a fifth device of four */
+    assert_int_equal(event_decode(bytes, sizeof fields, 7, 9, &back, NULL), FLY_INVALID_ARGUMENT);
+
+    event.devices_as_text = true;
+    assert_int_equal(event_encode(&event, bytes), sizeof texts);
+    assert_memory_equal(bytes, texts, sizeof texts);
+    /* A replay encodes what it has decoded, and may go to the previous release. */
+    assert_int_equal(event_decode(texts, sizeof texts, 7, 9, &back, NULL), FLY_OK);
+    assert_int_equal(event_encode(&back, bytes), sizeof texts);
+    assert_memory_equal(bytes, texts, sizeof texts);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -479,6 +507,7 @@ int main(void)
         cmocka_unit_test(test_messages),
         cmocka_unit_test(test_damage),
         cmocka_unit_test(test_oversized),
+        cmocka_unit_test(test_devices_have_two_forms),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -89,6 +89,9 @@ bool owner_stores_sharing(const struct owner *o);
 /* While rows have devices that the log lacks, the owner refuses a launch that wants some. */
 void owner_await_devices(struct owner *o, bool awaits);
 
+/* Says whether every member reads an event's devices as fields. Until then, they are texts. */
+void owner_allow_device_fields(struct owner *o, bool allowed);
+
 /* Says whether every member reads COMMAND_CARE. */
 void owner_allow_tending(struct owner *o, bool allowed);
 bool owner_stores_care(const struct owner *o);

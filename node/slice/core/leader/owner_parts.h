@@ -38,6 +38,7 @@ struct owner {
     uint32_t next_calendar;   /* the machine at which a look at them goes on */
     struct owner_now called;  /* the time of the present call */
     bool may_tend;
+    bool device_fields_allowed;
     bool upkeep_asked;        /* a MEMORY, SERIES or CLOCK is under way */
     char host[FLY_NAME_SIZE]; /* machine that runs workloads; "": none */
     bool formats_allowed;

@@ -453,6 +453,52 @@ static void test_purposes_travel(void **state)
     assert_int_equal(slice_call_read(&m.pb, &back, NULL), FLY_INVALID_ARGUMENT);
 }
 
+static void test_devices_travel(void **state)
+{
+    struct owner_call call = call_of(OWNER_OPEN);
+    struct slice_call_message m;
+    struct owner_call back;
+
+    (void)state;
+    assert_int_equal(devices_parse("gpu=2 fpga", &call.terms.devices, NULL), FLY_OK);
+    assert_int_equal(device_counts_read(&call.largest.devices, "gpu=900,tpu=0", NULL), FLY_OK);
+    assert_int_equal(call_travel(&call, &back, NULL), FLY_OK);
+    assert_true(devices_same_counts(&back.terms.devices, &call.terms.devices));
+    assert_memory_equal(&back.largest.devices, &call.largest.devices, sizeof back.largest.devices);
+
+    slice_call_fill(&m, HERE, &call, NULL);
+    slice_call_adapt(&m, &call, SOFTWARE_CURRENT);
+    assert_string_equal(m.pb.devices_text, "");
+    slice_call_adapt(&m, &call, SOFTWARE_PREVIOUS);
+    assert_string_equal(m.pb.devices_text, "fpga=1,gpu=2");
+    m.pb.devices = NULL;
+    assert_int_equal(slice_call_read(&m.pb, &back, NULL), FLY_OK);
+    assert_true(devices_same_counts(&back.terms.devices, &call.terms.devices));
+}
+
+static void test_devices_that_make_no_sense(void **state)
+{
+    static const struct {
+        const char *name;
+        uint32_t count;
+        uint64_t numbers;
+    } rows[] = {{"", 1, 1},    {"GPU", 1, 1},  {"a234567890123456", 1, 1}, {"fpga", 1, 1},
+                {"gpu", 0, 0}, {"gpu", 64, 1}, {"gpu", UINT32_MAX, 1},     {"gpu", 2, 4}};
+    struct owner_call call = call_of(OWNER_OPEN);
+    struct slice_call_message m;
+    struct owner_call back;
+
+    (void)state;
+    assert_int_equal(devices_parse("fpga gpu=2", &call.terms.devices, NULL), FLY_OK);
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(rows); i++) {
+        slice_call_fill(&m, HERE, &call, NULL);
+        m.devices.kinds[1].name = (char *)rows[i].name;
+        m.devices.kinds[1].count = rows[i].count;
+        m.devices.kinds[1].numbers = rows[i].numbers;
+        assert_int_equal(slice_call_read(&m.pb, &back, NULL), FLY_INVALID_ARGUMENT);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -466,6 +512,8 @@ int main(void)
         cmocka_unit_test(test_interned_texts),
         cmocka_unit_test(test_lacks_of_several),
         cmocka_unit_test(test_purposes_travel),
+        cmocka_unit_test(test_devices_travel),
+        cmocka_unit_test(test_devices_that_make_no_sense),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
