@@ -258,6 +258,9 @@ void node_standing_loss(struct node *n, const struct owner_answer *answer, struc
     fly_log_warn("slice.loss_accepted", F_STR("incarnation", incarnation),
                  F_U64("seen", n->loss.seq), F_U64("seq", sum->seq));
     streams_host(n->streams, n->tag, sum->incarnation, sum->seq, sum->founded_ms);
+    if (sum->tending) { /* the loss has soiled machines without an event */
+        node_put_machines(n, owner_state(owner));
+    }
     standing_accept(&n->standing, &n->loss, now.boot_ms);
 }
 

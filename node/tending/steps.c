@@ -6,6 +6,8 @@
 
 #include "fly/v1/tending.rpc.h"
 #include "fly/v1/tending_nodes.rpc.h"
+#include "node/inventory/cordons.h"
+#include "node/ledger/ledger_sync.h"
 #include "node/server/absence.h"
 #include "node/server/forward.h"
 #include "node/server/version_gate.h"
@@ -123,6 +125,9 @@ static void fill_vm(const struct slice_state *s, uint32_t slot, const struct cle
         devices_set_free(&vm.devices, true);
     }
     vm_message_fill(out, &vm);
+    if (c->vm == 0) {
+        out->id[0] = '\0';
+    }
 }
 
 static void reply_claim(struct rpc_call *call, const struct slice_state *s, uint32_t slot,
@@ -232,10 +237,25 @@ void tending_propose(struct front *f, uint32_t slice, const struct front_request
     router_call_here(f->config.router, slice, &call, in->now);
 }
 
+/* A held command that a lost log knew would soil the machine again after its cleaning. */
+static bool may_have_lost_holder(struct front *f, uint32_t slice, const char *machine)
+{
+    struct owner *owner = router_owner(f->config.router, slice);
+    const struct ledger *l = front_ledger(f);
+
+    return owner_unfenced_loss(owner) != 0 ||
+           cordons_fence(l, slice, ledger_locate(l, slice, machine)) != NULL;
+}
+
 static void decide(struct front *f, const struct front_request *in, uint32_t slice,
                    const struct order *order)
 {
     struct direct_table *steps = &tending_state(f)->steps;
+
+    if (order->step.action == CARE_CLAIM && may_have_lost_holder(f, slice, order->machine)) {
+        reply(in->call, NULL, false);
+        return;
+    }
     const uint64_t ticket = front_slot_take(steps, in->call);
 
     if (ticket == 0) {

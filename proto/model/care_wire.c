@@ -79,7 +79,8 @@ const char *care_reason(const Fly__V1__MachineCare *pb, char out[static CARE_TEX
     if (pb->state == FLY__V1__CARE_STATE__CARE_DOWN) {
         fly_text_append(out, CARE_TEXT_SIZE, &size, "check failed");
     } else {
-        fly_text_append(out, CARE_TEXT_SIZE, &size, "after %s, %s", pb->last_owner,
+        fly_text_append(out, CARE_TEXT_SIZE, &size, "after %s, %s",
+                        pb->last_owner[0] != '\0' ? pb->last_owner : "a loss of data",
                         phase != NULL ? phase : "in progress");
     }
     if (pb->failures > 0) {

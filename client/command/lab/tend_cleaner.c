@@ -222,7 +222,8 @@ static Fly__V1__CleaningOutcome clean(struct cleaner *c, const char *command)
 
     (void)snprintf(why, sizeof why, "after %.63s's %s %.16s", cleaning->vm->subject,
                    cleaning->share ? "share" : "reservation", cleaning->vm->id);
-    tend_log(c->tend, "cleaning", c->machine, why);
+    tend_log(c->tend, "cleaning", c->machine,
+             cleaning->vm->id[0] != '\0' ? why : "after a loss of the cluster's data");
     hold_variables_of_vm(cleaning->vm, hold_guard_set_variable);
     hold_guard_set_variable("FLY_LAST_OWNER", cleaning->vm->subject);
     hold_guard_set_variable("FLY_CLEAN_COMMAND", command);

@@ -365,6 +365,10 @@ static void look_at_machines(struct owner *o)
         if (o->effects.results[i].machine != SLICE_NONE) {
             book_look(&o->book, o->effects.results[i].machine);
         }
+        for (uint32_t slot = 0;
+             o->effects.types[i] == COMMAND_LOSS && slot < slice_machine_slots(o->state); slot++) {
+            book_look(&o->book, slot);
+        }
     }
 }
 

@@ -487,6 +487,7 @@ static enum slice_code apply_loss(struct step *t, const struct command *c)
     if (now_s <= UINT32_MAX && now_s > sum->purged_mint_s) {
         sum->purged_mint_s = (uint32_t)now_s;
     }
+    apply_loss_cares(t);
     return SLICE_OK;
 }
 

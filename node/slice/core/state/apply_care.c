@@ -264,3 +264,38 @@ void apply_lead_cares(struct step *t)
         }
     }
 }
+
+static void soil_without_reservation(struct step *t, uint32_t slot)
+{
+    struct slice_machine *m = state_machine_write(t->s, slot);
+    struct slice_care *care = state_care_write(t->s, slot);
+
+    m->soiled = true;
+    care->last = (struct cleaning){.ended_ms = t->head->wall_ms,
+                                   .memory_bytes = m->memory_bytes,
+                                   .cores = m->cores,
+                                   .limit_s = m->clean_s,
+                                   .whole = true};
+    slice_machine_devices(t->s, slot, &care->last.devices);
+}
+
+/* No event tells of it, because the gap in the numbers makes every follower read a snapshot. */
+void apply_loss_cares(struct step *t)
+{
+    for (uint32_t slot = 0; t->s->core.totals.tending && slot < slice_machine_slots(t->s); slot++) {
+        if (slice_machine_at(t->s, slot)->clean_s == 0 || slice_machine_at(t->s, slot)->whole) {
+            continue; /* a whole machine is being cleaned, or will be after its holder */
+        }
+        soil_without_reservation(t, slot);
+        struct slice_machine *m = state_machine_write(t->s, slot);
+        struct slice_care *care = state_care_write(t->s, slot);
+        care->since_ms = t->head->wall_ms;
+        m->sealed = m->vm_count > 0;
+        if (!m->sealed) {
+            m->down = false; /* the cleaning ends with a check */
+            state_clean_whole(t->s, slot);
+            forget_failures(care);
+            offer_next(care, m);
+        }
+    }
+}

@@ -44,6 +44,8 @@ void apply_book(struct step *t, const struct vm_terms *terms, struct slice_recor
 /* DESTROY or EXPIRE of a booking. False: it stays. */
 bool apply_unbook(struct step *t, const struct command *c, uint32_t slot);
 enum slice_code apply_start(struct step *t, const struct command *c);
+/* The lost entries may have used any machine, so each one with `clean` gets a cleaning. */
+void apply_loss_cares(struct step *t);
 /* MACHINE_*. */
 enum slice_code apply_machine(struct step *t, const struct command *c);
 /* apply_work.c: an entry for queues; what it did is in work_effects. */

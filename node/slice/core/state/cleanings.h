@@ -15,7 +15,7 @@
 
 /* A reservation that has ended. */
 struct cleaning {
-    uint64_t vm;
+    uint64_t vm;      /* 0: a loss of the log hides it, and its subject */
     int64_t ended_ms; /* wall */
     uint64_t memory_bytes;
     struct reservation reservation;

@@ -54,8 +54,8 @@ static bool get_cleaning(struct fly_reader *r, struct cleaning *c)
     fly_get_string8(r, c->subject, sizeof c->subject);
     fly_get_string8(r, c->name, sizeof c->name);
     devices_get(r, &c->devices);
-    return !r->failed && whole <= 1 && c->vm != 0 && c->vm >> 60 == 0 && is_time(c->ended_ms) &&
-           c->cores >= 1 && c->cores <= SLICE_MACHINE_CORES_MAX && c->memory_bytes >= 1 &&
+    return !r->failed && whole <= 1 && c->vm >> 60 == 0 && is_time(c->ended_ms) && c->cores >= 1 &&
+           c->cores <= SLICE_MACHINE_CORES_MAX && c->memory_bytes >= 1 &&
            mp_text_ok(c->subject, strlen(c->subject));
 }
 

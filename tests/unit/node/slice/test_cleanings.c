@@ -158,6 +158,63 @@ static void test_events_carry_the_care(void **state)
     assert_string_equal(read.care.output, e->care.output);
 }
 
+static void lose_entries(void)
+{
+    assert_int_equal(apply((struct command){.type = COMMAND_LOSS,
+                                            .incarnation = 1,
+                                            .seq = slice_totals(slice)->seq + 1,
+                                            .margin = SLICE_LOSS_MARGIN}),
+                     SLICE_OK);
+}
+
+static void restart_from_snapshot(void)
+{
+    struct slice_view *view = slice_view_take(slice);
+    uint8_t *bytes = malloc(snapshot_size_max(view));
+    const size_t size = snapshot_encode(view, bytes, snapshot_size_max(view));
+
+    slice_view_drop(slice, view);
+    free(slice);
+    slice = state_create();
+    assert_int_equal(snapshot_decode(slice, bytes, size, NULL), FLY_OK);
+    free(bytes);
+}
+
+static void expect_cleaning_opens(void)
+{
+    restart_from_snapshot();
+    assert_int_equal(care_of(slice).state, CARE_CLEANING);
+    assert_int_equal(launch(true), 0);
+    assert_int_equal(step(CARE_CLAIM, 10, 1), SLICE_OK);
+    restart_from_snapshot();
+    assert_int_equal(step(CARE_SUCCEED, 0, 1), SLICE_OK);
+    assert_int_equal(care_of(slice).state, CARE_NONE);
+}
+
+static void test_a_loss_soils_every_machine(void **state)
+{
+    (void)state;
+    lose_entries();
+    assert_int_equal(care_of(slice).last_vm, 0);
+    expect_cleaning_opens();
+
+    assert_int_equal(step(CARE_FAIL_CHECK, 0, 0), SLICE_OK);
+    lose_entries();
+    expect_cleaning_opens();
+
+    const uint64_t stays = launch(false);
+    lose_entries();
+    restart_from_snapshot();
+    assert_int_equal(launch(true), 0);
+    assert_int_equal(step(CARE_CLAIM, 10, 1), SLICE_REPLAYED);
+    destroy(stays);
+    expect_cleaning_opens();
+
+    assert_int_equal(step(CARE_SET_TIME, 0, 0), SLICE_OK);
+    lose_entries();
+    assert_int_equal(care_of(slice).state, CARE_NONE);
+}
+
 static uint64_t overflow_the_table(void)
 {
     const uint64_t stays = launch(true);
@@ -224,6 +281,7 @@ int main(void)
                                         tear_down),
         cmocka_unit_test_setup_teardown(test_a_full_table_closes_the_machine, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_events_carry_the_care, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_a_loss_soils_every_machine, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_snapshots, set_up, tear_down),
     };
 
