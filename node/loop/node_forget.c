@@ -7,6 +7,7 @@
 #include "fly/v1/slice.pb-c.h"
 #include "fly/v1/slice.rpc.h"
 #include "node/cluster/peers/answer.h"
+#include "node/loop/node_inventory.h"
 #include "node/loop/node_parts.h"
 #include "node/statedir/renewal.h"
 #include "node/successor/key_home.h"
@@ -205,6 +206,9 @@ void node_forget_admin(struct node *n, struct rpc_call *call)
     uint32_t tag = read_slice(n, call);
     if (tag == 0) {
         return;
+    }
+    if (peers_word(n->peers, tag) == NULL) {
+        node_cordon_unheard_machines(n, tag);
     }
     if (declare(n, tag, call)) {
         wait_for_disk(n, call, true);

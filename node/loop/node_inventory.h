@@ -73,6 +73,8 @@ void node_stand_in_judge(struct node *n, uint32_t tag, struct catalog_slice_stat
 
 /* node_removal.c. The catalog is about to drop this slice, whose cleanings are lost with it. */
 void node_cordon_dirty_machines(const struct node *n, uint32_t tag);
+/* If this node has not heard the slice since its own start, any missing machine may be dirty. */
+void node_cordon_unheard_machines(const struct node *n, uint32_t tag);
 
 /* fencing.c. The catalog's `lease_unknown`. */
 void node_remember_lease(void *node, uint32_t slice, const struct catalog_machine *m);

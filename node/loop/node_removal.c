@@ -3,6 +3,7 @@
 
 #include "fly/v1/admin.rpc.h"
 #include "node/cluster/peers/answer.h"
+#include "node/cluster_file/cluster_file.h"
 #include "node/inventory/assign.h"
 #include "node/ledger/core/cordons.h"
 #include "node/ledger/ledger_sync.h"
@@ -56,6 +57,23 @@ void node_cordon_dirty_machines(const struct node *n, uint32_t tag)
         if (is_used && (m.care->clean_s != 0 || m.care->state != CARE_NONE)) {
             (void)cordons_begin(front_ledger(n->front), tag,
                                 (struct ledger_machine){m.name, m.region, m.address}, not_cleaned,
+                                host_now().wall_ms);
+        }
+    }
+}
+
+void node_cordon_unheard_machines(const struct node *n, uint32_t tag)
+{
+    static const struct cordon_note note = {
+        .author = "flylight",
+        .reason = "not cleaned: its peer was removed, and its use is unknown"};
+    const struct cluster_file file = cluster_file_get(n->front);
+    uint32_t slice = 0;
+
+    for (size_t i = 0; catalog_slice_unheard(n->catalog, tag) && i < file.count; i++) {
+        const struct inventory_machine *row = &file.rows[i];
+        if (row->clean_s != 0 && catalog_machine_slices(n->catalog, row->name, &slice, 1) == 0) {
+            (void)cordons_begin(front_ledger(n->front), tag, assign_identity(row), note,
                                 host_now().wall_ms);
         }
     }
