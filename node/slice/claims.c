@@ -126,7 +126,8 @@ static void review_slot(struct claims_pass *pass, struct reconcile *r, uint32_t 
     const bool must_close =
         (reconcile_closes(mark) && !may_stay_open) || r->terms.retired || is_held;
     const bool retires = r->terms.retired && pass->view.heard;
-    const bool moves = leaves(pass, reconcile_row(r, slot));
+    /* Its next slice would open a machine that is down. */
+    const bool moves = !there->down && leaves(pass, reconcile_row(r, slot));
     const struct duplicate_machine m = {
         .name = there->name,
         .present = true,

@@ -45,6 +45,9 @@ struct moves moves_plan(const struct reconcile *r, const struct assign_peers *pe
             continue;
         }
         const uint32_t slot = slice_machine_find(s, row->name);
+        if (slot != SLICE_NONE && slice_machine_at(s, slot)->down) {
+            continue;
+        }
         if (slot != SLICE_NONE) {
             empty[assign_place(peers, row->name)] += machine_is_unused(slice_machine_at(s, slot));
         } else if (catalog_machine_slices(catalog, row->name, &holder, 1) == 0) {
