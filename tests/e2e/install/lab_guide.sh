@@ -55,6 +55,15 @@ run_line() {
 follow_page "$root/docs/guides/LAB.md" '[0-9]'
 settles 5
 
+# A frozen ssh is as silent as a computer whose cable was pulled. The last step looks at the board.
+start_as admin env FLY_VM= FLY_MACHINE=pi-05 FLY_MACHINE_ADDRESS=10.0.2.5 \
+    flyrpc ssh -l root -- 'exec flock -w 60 wiping sleep 1001' 2>/dev/null
+vanished=$!
+is_wiping() { ! flock -n "$tmp/board5/root/wiping" true; }
+wait_for 60 "the remote command" is_wiping
+frozen=$(pgrep -x -P "$vanished" ssh) || fail "flyrpc runs no ssh"
+kill -STOP "$frozen"
+
 step "a plain login ends with its reservation, even without a cleaning, and its key does not stay"
 kill -TERM "$tend"
 expect_end "$tend" 0
@@ -138,3 +147,7 @@ done
 step "the dead board comes back"
 board_on 3
 settles 5
+
+step "the work of a computer that has vanished has ended on the board"
+wait_for 60 "sshd to end it" flock -n "$tmp/board5/root/wiping" true
+kill -KILL "$frozen"
