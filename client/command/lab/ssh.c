@@ -1,5 +1,4 @@
 /* flyrpc ssh - runs OpenSSH to the caller's reservation, for as long as that lasts. */
-#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -10,6 +9,7 @@
 #include "client/command/lab/held_env.h"
 #include "client/command/lab/row_address.h"
 #include "client/command/lab/ssh_child.h"
+#include "client/command/lab/ssh_plain.h"
 #include "client/command/lab/ssh_remote.h"
 #include "client/command/reserve/hold_variables.h"
 #include "client/lib/output/holding.h"
@@ -199,18 +199,6 @@ static int follow_reservation(struct ssh_command *s)
     }
 }
 
-/* The machine is released when the held command's last process has ended, so we stay until the
- * remote processes have. */
-static int follow_ssh(const struct ssh_command *s)
-{
-    (void)ssh_child_wait(INT64_MAX);
-    const int64_t until_ms = fly_clock_boot_ms() + SSH_REMOTE_END_MS;
-    while (ssh_child_was_signalled() && !s->has_terminal && fly_clock_boot_ms() < until_ms) {
-        (void)poll(NULL, 0, ASK_SOONEST_MS);
-    }
-    return ssh_child_code();
-}
-
 static int run_ssh(struct ssh_command *s)
 {
     const struct command *command = &s->command;
@@ -233,13 +221,14 @@ static int run_ssh(struct ssh_command *s)
     char *line = ssh_remote_line(command->program, s->has_terminal);
     add(s, s->has_terminal ? "-tt" : "-T", "--");
     add(s, login.target, line);
+    ssh_plain_leave_path();
     const int error = ssh_child_start(s->argv);
     free(line);
     if (error != 0) {
         (void)snprintf(message, sizeof message, "cannot start ssh: %s", strerror(error));
         return refuse(command, FLY_INTERNAL, message, "");
     }
-    return s->vm[0] != '\0' ? follow_reservation(s) : follow_ssh(s);
+    return s->vm[0] != '\0' ? follow_reservation(s) : ssh_child_follow(s->has_terminal);
 }
 
 COMMAND_MAIN(command_ssh)

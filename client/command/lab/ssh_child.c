@@ -8,13 +8,14 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "client/command/lab/ssh_remote.h"
 #include "client/command/reserve/guard.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/parent_death.h"
 #include "proto/base/program.h"
 
-enum { STOP_MS = 1000, POLL_MAX_MS = 60000 };
+enum { STOP_MS = 1000, POLL_MAX_MS = 60000, LINGER_STEP_MS = 200 };
 
 static const int passed[] = {SIGHUP, SIGINT, SIGQUIT, SIGTERM};
 
@@ -135,7 +136,14 @@ int ssh_child_code(void)
     return WIFSIGNALED(child.status) ? 128 + WTERMSIG(child.status) : WEXITSTATUS(child.status);
 }
 
-bool ssh_child_was_signalled(void)
+/* The machine is released when the guarded command's last process has ended, so we stay until the
+ * remote processes have. */
+int ssh_child_follow(bool has_terminal)
 {
-    return child.was_signalled != 0;
+    (void)ssh_child_wait(INT64_MAX);
+    const int64_t until_ms = fly_clock_boot_ms() + SSH_REMOTE_END_MS;
+    while (child.was_signalled != 0 && !has_terminal && fly_clock_boot_ms() < until_ms) {
+        (void)poll(NULL, 0, LINGER_STEP_MS);
+    }
+    return ssh_child_code();
 }

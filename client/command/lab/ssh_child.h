@@ -15,7 +15,7 @@ bool ssh_child_wait(int64_t until_ms);
 void ssh_child_stop(void);
 /* After its end: its exit code, as a shell reports it. */
 int ssh_child_code(void);
-/* Whether it got a signal from us, so that the remote command may not have ended by itself. */
-bool ssh_child_was_signalled(void);
+/* Below a guard: waits for ssh, and after a signal for the remote work too. Returns that code. */
+int ssh_child_follow(bool has_terminal);
 
 #endif

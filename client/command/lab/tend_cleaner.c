@@ -13,6 +13,7 @@
 
 #include "client/cli/reread_token.h"
 #include "client/command/lab/held_env.h"
+#include "client/command/lab/ssh_plain.h"
 #include "client/command/lab/tend_parts.h"
 #include "client/command/reserve/guard.h"
 #include "client/command/reserve/hold_variables.h"
@@ -219,7 +220,13 @@ static Fly__V1__CleaningOutcome clean(struct cleaner *c, const char *command)
     const Fly__V1__Cleaning *cleaning = c->cleaning;
     char why[FLY_NOTE_SIZE];
     char limit[FLY_TIME_TEXT_SIZE];
+    char directory[SCRATCH_PATH_SIZE];
 
+    if (!ssh_plain_enter_path(directory)) {
+        (void)snprintf(c->note, sizeof c->note, "tend cannot write %.100s: %s", directory,
+                       strerror(errno));
+        return OUTCOME(FAILED);
+    }
     (void)snprintf(why, sizeof why, "after %.63s's %s %.16s", cleaning->vm->subject,
                    cleaning->share ? "share" : "reservation", cleaning->vm->id);
     tend_log(c->tend, "cleaning", c->machine,
@@ -229,6 +236,7 @@ static Fly__V1__CleaningOutcome clean(struct cleaner *c, const char *command)
     hold_guard_set_variable("FLY_CLEAN_COMMAND", command);
     hold_guard_start(&c->grant, "");
     const struct guard_report report = watch_command(c);
+    scratch_remove(directory);
     if (report.cause == HOLD_EXITED && report.status == 0) {
         return cleaning->share || !probe_method_given(&c->tend->check) ? OUTCOME(SUCCEEDED)
                                                                        : check_machine(c);

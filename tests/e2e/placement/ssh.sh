@@ -101,6 +101,31 @@ expect_exit 0 ana destroy job --yes
 expect_end "$client" 75
 wait_for 1 "the remote work to have ended" has_no_process 2 lab
 
+step "a stopped cleaning ends on the machine too, although it uses plain ssh"
+sed -i '1s/$/,clean/; 2,$s/$/,/; /^pi-02/s/$/10m/' "$file"
+expect_exit 0 flyrpc machines apply "$file"
+wait_for 60 "the column" machines_are 'any(.clean_s == 600)'
+expect_exit 0 ana reserve pi-02 -- true
+cat >"$tmp/wipe" <<'SCRIPT'
+ssh -l lab 10.0.2.2 -o Port=22 -- echo '"a  b"' '$FLY_MACHINE'
+echo 'echo from input' | ssh lab@10.0.2.2
+ssh lab@10.0.2.1 'echo "other ${FLY_MACHINE-host}"'
+flyrpc ssh -l lab -- 'echo wrapped $(pgrep -c -U lab -f "^sh -c connected")'
+ssh -V 2>&1 | cut -c 1-7
+ssh -qllab 10.0.2.2 "$STUBBORN"
+SCRIPT
+mkdir "$tmp/scratch"
+start_as admin env STUBBORN="$stubborn" TMPDIR="$tmp/scratch" flyrpc machines tend --clean "sh $tmp/wipe" >"$tmp/work" 2>&1
+tend=$!
+wait_for 60 "the remote work" grep -q working "$tmp/work"
+expect_equal "$(sed -n 's/^flyrpc[^:]*: pi-02: //p' "$tmp/work")" \
+    $'a  b pi-02\nfrom input\nother host\nwrapped 2\nOpenSSH\nworking'
+expect_exit 0 flyrpc machines ready pi-02
+wait_for 1 "the remote work to have ended" has_no_process 2 lab
+kill -TERM "$tend"
+expect_end "$tend" 0
+expect_equal "$(ls -A "$tmp/scratch")" "" "what tend has left"
+
 step "the gate serves the holders of shares"
 expect_exit 0 flyrpc users invite gate --scope read
 expect_exit 0 on_board 1 flyrpc login "$(cat "$out")"
