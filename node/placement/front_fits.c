@@ -64,7 +64,7 @@ static uint64_t fits_on(const struct front *f, const struct launch_spec *spec, u
     return host != NULL && strcmp(host, m->name) == 0 ? 0 : catalog_machine_fits(m, NULL, &wish);
 }
 
-uint64_t front_launch_fits(const struct front *f, const struct launch_spec *spec)
+struct launch_fits front_launch_fits(const struct front *f, const struct launch_spec *spec)
 {
     const struct catalog *c = f->config.catalog;
     const bool runs = workload_given(&spec->workload);
@@ -73,18 +73,19 @@ uint64_t front_launch_fits(const struct front *f, const struct launch_spec *spec
     uint32_t slices[STREAMS_MAX];
     const uint32_t count = front_slices_from(f, 0, slices);
     struct catalog_machine m;
-    uint64_t sum = 0;
+    struct launch_fits sum = {0};
 
     for (uint32_t i = 0; i < count; i++) {
         if (!catalog_slice_reachable(c, slices[i])) {
             continue;
         }
         for (uint64_t at = 0;
-             sum < spec->together && catalog_machine_next(c, slices[i], &at, &m);) {
+             sum.count < spec->together && catalog_machine_next(c, slices[i], &at, &m);) {
             if (is_wanted(spec, &m) && end_ms <= booking_boundary_ms(m.booked_s, m.care->clean_s) &&
                 (!runs || is_suitable_host(f, spec, slices[i], m.name))) {
                 const uint64_t fits = fits_on(f, spec, slices[i], &m);
-                sum += one_each && fits > 1 ? 1 : fits;
+                sum.count += one_each && fits > 1 ? 1 : fits;
+                sum.cleaned = sum.cleaned || (fits > 0 && m.care->clean_s != 0);
             }
         }
     }

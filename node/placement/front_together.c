@@ -52,17 +52,18 @@ void front_launch_many(struct front *f, const struct front_request *in)
     }
 }
 
-/* Where nothing fits, the launch fails at its first VM and keeps its key anyway. */
+/* Where nothing fits, the launch fails at its first VM and keeps its key anyway. Undoing a
+ * reservation would close its machine for a cleaning, so such a launch is always checked. */
 static void check_fit(const struct front *f, const Fly__V1__RunRequest *q, struct together_run *run,
                       struct launch_spec *first)
 {
-    const uint64_t fits = q->only_if_all_fit && !q->partial && first->only == 0 &&
-                                  first->parts == NULL && first->ahead == 0
-                              ? front_launch_fits(f, first)
-                              : 0;
-
-    if (fits > 0 && fits < first->together) {
-        run->too_few = (uint32_t)fits;
+    if (!(q->only_if_all_fit || first->terms.reserved) || first->together < 2 || q->partial ||
+        first->only != 0 || first->parts != NULL || first->ahead != 0) {
+        return;
+    }
+    const struct launch_fits fits = front_launch_fits(f, first);
+    if (fits.count > 0 && fits.count < first->together && (q->only_if_all_fit || fits.cleaned)) {
+        run->too_few = (uint32_t)fits.count;
         first->only = LAUNCH_NOWHERE;
         first->region_count = 1;
         first->regions[0].candidate_count = 0;

@@ -82,8 +82,12 @@ bool front_launch_regions(struct front *f, struct rpc_call *call, const char *li
 
 /* Whether a machine takes only one VM of such a launch. */
 bool front_launch_avoids_itself(const char *labels, const char *not_with);
-/* How many VMs of this launch fit, as far as the catalog knows. */
-uint64_t front_launch_fits(const struct front *f, const struct launch_spec *spec);
+/* As far as the catalog knows. */
+struct launch_fits {
+    uint64_t count; /* of this launch's VMs */
+    bool cleaned;   /* one of their machines has `clean` */
+};
+struct launch_fits front_launch_fits(const struct front *f, const struct launch_spec *spec);
 
 /* Why nobody took it. */
 void front_no_room_say(const struct front *f, const struct launch *l, struct refusal *r);
