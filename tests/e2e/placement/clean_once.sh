@@ -1,6 +1,7 @@
 #!/bin/bash
 # A used machine stays closed until tend has cleaned it, and a refused reservation soils none.
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
+. "$root/tests/e2e/lib/held.sh"
 . "$root/tests/e2e/lib/rows.sh"
 . "$root/tests/e2e/lib/cleaning.sh"
 

@@ -38,7 +38,7 @@ expect_exit 0 flyrpc machines uncordon m1
 becomes m1 '.state == "cleaning"'
 sed -i 's/^m2,/renamed,/; /^m3,/d' "$file"
 expect_exit 0 flyrpc machines apply "$file" --yes
-becomes m2 '.cordoned and .care.state == "cleaning"'
+becomes m2 '.state == "cleaning"'
 becomes m3 '.cordoned and .care.state == "cleaning"'
 refuses renamed
 
