@@ -45,7 +45,7 @@ refuses renamed
 step "doctor names the machine that has waited too long"
 is_overdue() { finds machine_overdue "late has been cleaning" || ! sleep 2; }
 wait_for 120 "the finding" is_overdue
-! finds machine_overdue m1 || fail "m1 still has time"
+! finds machine_overdue "m1 has been" || fail "m1 still has time"
 refuses renamed
 
 step "the rows take effect once their machines are clean and work"
