@@ -57,7 +57,9 @@ void front_launch_many(struct front *f, const struct front_request *in)
 static void check_fit(const struct front *f, const Fly__V1__RunRequest *q, struct together_run *run,
                       struct launch_spec *first)
 {
-    if (!(q->only_if_all_fit || first->terms.reserved) || first->together < 2 || q->partial ||
+    const bool may_soil = first->terms.reserved && first->terms.starts_s == 0;
+
+    if (!(q->only_if_all_fit || may_soil) || first->together < 2 || q->partial ||
         first->only != 0 || first->parts != NULL || first->ahead != 0) {
         return;
     }
