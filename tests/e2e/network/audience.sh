@@ -3,6 +3,7 @@
 # Labels: slow no-asan
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/run.sh"
+. "$root/tests/e2e/lib/patched.sh"
 [ -n "${FLY_ISOLATED:-}" ] || skip "needs a network namespace of its own"
 needs haproxy
 
@@ -110,10 +111,17 @@ expect_audience lan
 
 step "a replica from an older version is not reported as limited"
 stop_node one
+mkdir "$tmp/bin"
+ln -s "$FLY_BIN"/fly* "$tmp/bin"
+patch_program flynode # a node runs the programs that are beside its own file
+patch_program flykeeper "$own_release" "" # such a keeper records no release
+PATH=$tmp/bin:$PATH start one $host --host
+echo four >"$tmp/site/index.html"
+expect_exit 0 deploy
+expect_audience lan
+stop_node one
 for file in "$tmp"/one/state/vms/*/vm.json; do
     jq 'del(.app)' "$file" >"$tmp/vm.json" && cat "$tmp/vm.json" >"$file"
-    state=${file%/*}/state.json # such a keeper records no release
-    jq 'del(.release)' "$state" >"$tmp/state.json" && cat "$tmp/state.json" >"$state"
 done
 start one $host --host
 wait_for 30 "the stable port" reaches $lan "$stable"
