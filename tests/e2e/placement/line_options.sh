@@ -134,5 +134,5 @@ expect_exit 1 flyrpc "${job[@]}" --urgent -- false
 expect_exit 0 flyrpc list --label job --json
 expect_json "length == 3 and all(.[]; $LEFT > 17000)"
 release_all
-release long
+FLYRPC_TOKEN=$ana release long
 is_served all
