@@ -17,6 +17,7 @@
 #include "fly/v1/edge.rpc.h"
 #include "node/admin/feature_state.h"
 #include "node/admin/row_status.h"
+#include "node/cluster/core/catalog/lookup.h"
 #include "node/ledger/core/cordons.h"
 #include "node/ledger/ledger_sync.h"
 #include "node/server/absence.h"
@@ -148,6 +149,9 @@ static bool read_slice(struct page *page, uint32_t tag, uint64_t *at)
 {
     struct catalog_machine m;
 
+    if (!catalog_may_match(page->catalog, tag, page->where)) {
+        return false;
+    }
     while (page->count < page->limit && page->bytes < PAGE_BYTES) {
         if (!catalog_machine_next(page->catalog, tag, at, &m)) {
             return false;

@@ -93,6 +93,24 @@ static void search_shard(const struct catalog *c, const struct shard *shard,
     }
 }
 
+bool catalog_may_match(const struct catalog *c, uint32_t slice, const char *where)
+{
+    struct rooms_exceptions found;
+
+    catalog_sort(c);
+    if (!label_index_exceptions(c->label_index, where, &found) || found.has_base) {
+        return true;
+    }
+    for (uint32_t i = 0; i < found.count; i++) {
+        const struct machine *m = &c->machines[found.machines[i]];
+        if (m->shard != CATALOG_NONE && c->slices[c->shards[m->shard].slice].tag == slice &&
+            catalog_machine_matches(c, m, where)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void catalog_look_up(const struct catalog *c, uint32_t slice, const struct catalog_host *host,
                      struct catalog_lookup *lookup)
 {

@@ -40,6 +40,9 @@ uint64_t catalog_machine_fits(const struct catalog_machine *m, const struct cata
 /* Changes the copy as if the machine had no VM. */
 void catalog_machine_vacate(struct catalog_machine *m);
 
+/* False: no machine of the slice meets the conditions. It visits only those with a rare label. */
+bool catalog_may_match(const struct catalog *c, uint32_t slice, const char *where);
+
 /* `host` is NULL if the slice has none. */
 void catalog_look_up(const struct catalog *c, uint32_t slice, const struct catalog_host *host,
                      struct catalog_lookup *lookup);

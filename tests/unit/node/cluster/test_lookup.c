@@ -115,6 +115,8 @@ static uint64_t scan(const struct catalog *c, uint32_t slice, const struct catal
         machine.cordoned = m.cordoned;
         machine.host = strcmp(m.name, host->name) == 0 ? host->facts : NULL;
         machine.programs = machine.host != NULL && host->runs;
+        assert_true(!where_matches(lookup->where, m.labels, m.name) ||
+                    catalog_may_match(c, slice, lookup->where));
         const uint64_t fits = placing_fits(&machine, &lookup->spec);
         if (fits > 0 && !m.withheld && enters(out, m.region) &&
             where_matches(lookup->where, m.labels, m.name)) {
