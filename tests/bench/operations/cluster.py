@@ -48,10 +48,12 @@ class Cluster:
             request(**fields).SerializeToString(), metadata=[("authorization", self.authorization)], timeout=60)
         return reply.FromString(next(replies) if name == "Edge/Watch" else list(replies)[0])
 
-    def http(self, line, body=None):
+    def http(self, line, body=None, key=None):
         """Of a stream, it reads the first line."""
         self.connection = self.connection or http.client.HTTPConnection(self.facts["http"], timeout=60)
         headers = {"Authorization": self.authorization, "Connection": "keep-alive"}
+        if key is not None:
+            headers["Idempotency-Key"] = key
         if body is not None:
             headers["Content-Type"] = "text/csv" if isinstance(body, bytes) else "application/json"
         self.connection.request(*line.split(), json.dumps(body) if isinstance(body, dict) else body, headers)

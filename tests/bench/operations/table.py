@@ -225,8 +225,8 @@ def detach_and_cancel(c, rng):
         assert c.grpc("Line/Withdraw", key=key).waiters
 
     def over_http():
-        waiter = c.http("POST /v1/detached", {"launch": {**HTTP_WHOLE, "candidates": [name]}, "wait": "1h"})
-        c.http(f"DELETE /v1/detached?key={waiter['key']}")
+        c.http("POST /v1/detached", {"launch": {**HTTP_WHOLE, "candidates": [name]}, "wait": "1h"}, key=key)
+        c.http(f"DELETE /v1/detached?key={key}")
 
     yield by_command, over_grpc, over_http
 
