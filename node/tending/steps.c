@@ -6,7 +6,7 @@
 
 #include "fly/v1/tending.rpc.h"
 #include "fly/v1/tending_nodes.rpc.h"
-#include "node/inventory/cordons.h"
+#include "node/ledger/core/cordons.h"
 #include "node/ledger/ledger_sync.h"
 #include "node/server/absence.h"
 #include "node/server/forward.h"
