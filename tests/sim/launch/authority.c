@@ -287,6 +287,7 @@ void authority_turn(struct sim_world *w, struct sim_slice *s)
         free(m);
     }
     append_what_waits(w, s, now);
+    share_check_gathering(w, s, now);
     drain_answers(w, s);
     if (!s->stopped && owner_ready(s->owner)) {
         disk_append_late(w, s);

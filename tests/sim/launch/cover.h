@@ -94,6 +94,7 @@
 
 /* Rare: looked at by many seeds only. */
 #define COVER_RARE_LIST(X)                                                                         \
+    X(GATHERED, "renewal waited for others")                                                       \
     X(QUARANTINED_LATE, "owner quarantined while it served")                                       \
     X(LIMIT, "owner served below what an edge saw that could not be asked")
 

@@ -110,7 +110,7 @@ static void grow_machine(struct sim_world *w, const struct sim_vm *vm)
     }
 }
 
-/* A renewal goes out so that it arrives about when the VM's time is up. */
+/* A renewal goes out so that it arrives about when the VM's time is up, or halfway there. */
 void share_act(struct sim_world *w)
 {
     if (w->vm_count == 0) {
@@ -127,6 +127,9 @@ void share_act(struct sim_world *w)
     }
     sim_at(w, w->now_ms + (races ? left_ms + sim_between(w, 0, ENDING_STEP_MS) : 0), SIM_RENEW,
            (uint32_t)(vm - w->vms), 0, 0, NULL);
+    if (left_ms > 2000 && left_ms < 5000) {
+        sim_at(w, w->now_ms + left_ms / 2 - 200, SIM_RENEW, (uint32_t)(vm - w->vms), 0, 0, NULL);
+    }
 }
 
 void share_renew(struct sim_world *w, uint32_t vm)
@@ -153,6 +156,22 @@ void share_check_answer(struct sim_world *w, const struct sim_slice *s, const st
         }
         vm->leased_until_ms = until_ms > vm->leased_until_ms ? until_ms : vm->leased_until_ms;
         cover_hit(COVER_RENEWED);
+    }
+}
+
+/* After a turn, only renewals may still wait for the log, and the owner is woken for them. */
+void share_check_gathering(struct sim_world *w, const struct sim_slice *s, struct owner_now now)
+{
+    if (s->stopped || !owner_may_speak(s->owner)) {
+        return;
+    }
+    const struct fly_list *waiting = &s->owner->book.lists[FLIGHT_WAITING];
+    for (struct fly_list *at = waiting->next; at != waiting; at = at->next) {
+        if (FLY_CONTAINER(at, struct flight, link)->command.type != COMMAND_RENEW ||
+            owner_deadline(s->owner) > now.boot_ms + OWNER_GATHER_MS) {
+            sim_fail(w, "s%u: a command is kept from the log", s->index);
+        }
+        cover_hit(COVER_GATHERED);
     }
 }
 

@@ -526,6 +526,7 @@ void share_act(struct sim_world *w);
 void share_renew(struct sim_world *w, uint32_t vm);
 void share_check_answer(struct sim_world *w, const struct sim_slice *s, const struct sim_pending *p,
                         const struct owner_answer *a);
+void share_check_gathering(struct sim_world *w, const struct sim_slice *s, struct owner_now now);
 /* The log has just destroyed the VM. */
 void share_check_end(struct sim_world *w, const struct sim_vm *vm);
 /* After an entry, which may have moved the ends of any VMs. */

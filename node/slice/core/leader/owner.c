@@ -88,7 +88,8 @@ const struct owner_counters *owner_counters(const struct owner *o)
 
 size_t owner_next_batch(struct owner *o, struct owner_now now, uint8_t *out, size_t max)
 {
-    struct flight *f = book_first(&o->book, FLIGHT_WAITING);
+    struct flight *f =
+        owner_gathers_renewals(o, now.boot_ms) ? NULL : book_first(&o->book, FLIGHT_WAITING);
     char asker[FLY_SUBJECT_SIZE] = "";
     struct fly_writer w;
 
@@ -104,6 +105,8 @@ size_t owner_next_batch(struct owner *o, struct owner_now now, uint8_t *out, siz
     if (f == NULL) {
         return desk_next_batch(&o->desk, &head, out, max);
     }
+    o->batch_ms = now.boot_ms;
+    o->renewals_due_ms = 0;
     entry_begin(&w, out, max, &head);
     for (; f != NULL && entry_has_room(&w, f->behind) && entry_put_asked(&w, asker, &f->command);
          f = book_first(&o->book, FLIGHT_WAITING)) {
@@ -477,6 +480,9 @@ void owner_tick(struct owner *o, struct owner_now now)
         owner_booking_tick(o, now);
         desk_tick(&o->desk, now.boot_ms, owner_slice_ms(o, now));
     }
+    if (o->renewals_due_ms <= now.boot_ms) {
+        o->renewals_due_ms = 0;
+    }
 }
 
 int64_t owner_deadline(const struct owner *o)
@@ -484,6 +490,9 @@ int64_t owner_deadline(const struct owner *o)
     const struct flight *f = book_first(&o->book, FLIGHT_HELD);
     int64_t due_ms = owner_may_speak(o) ? o->ending_due_ms : INT64_MAX;
 
+    if (owner_may_speak(o) && o->renewals_due_ms != 0 && o->renewals_due_ms < due_ms) {
+        due_ms = o->renewals_due_ms;
+    }
     if (owner_may_speak(o) && o->lapses_due_ms < due_ms) {
         due_ms = o->lapses_due_ms;
     }

@@ -31,6 +31,9 @@
 
 struct owner;
 
+/* Routine renewals wait until the last entry is this old. An edge gives an owner a second. */
+enum { OWNER_GATHER_MS = 250 };
+
 struct owner_config {
     struct slice_config slice;
     uint32_t tag;              /* of this slice; must match the log once it is founded */
@@ -163,7 +166,7 @@ void owner_tick(struct owner *o, struct owner_now now);
 /* When owner_tick has something to do next (boot ms); INT64_MAX: never. */
 int64_t owner_deadline(const struct owner *o);
 
-/* Encodes waiting commands into out[max ≥ SLICE_BATCH_BYTES_MAX]; 0: nothing waits. Must be
+/* Encodes waiting commands into out[max ≥ SLICE_BATCH_BYTES_MAX]; 0: nothing is due. Must be
  * followed by the append: when that is refused before submission, owner_batch_refused (once, for
  * this last batch); otherwise its fate is owner_apply or owner_stop. */
 size_t owner_next_batch(struct owner *o, struct owner_now now, uint8_t *out, size_t max);

@@ -2,10 +2,16 @@
  * owner_lifetime - Extend and Renew, and whether the log may have the formats for sharing machines.
  */
 #include "node/slice/core/leader/owner_parts.h"
+#include "proto/base/check.h"
 #include "proto/model/lifetime.h"
 
 /* A renewal that gains less is answered from the lease that the log already has. */
 enum { RENEWAL_GAIN_MIN_MS = 100 };
+
+enum {
+    GATHER_GAIN_MIN_MS = 1000, /* one that gains less precedes its command, or is a retry */
+    GATHERED_MAX = 256,
+};
 
 bool owner_stores_sharing(const struct owner *o)
 {
@@ -70,6 +76,39 @@ static void extend(struct owner *o, const struct owner_call *c, const struct sli
     o->has_extended |= owner_propose(o, c, &command, NULL) != NULL;
 }
 
+/* A routine renewal waits for others if an entry has just been written, so that they share a sync.
+ * Its answer still follows its entry. Returns the end of that wait, or 0. */
+static int64_t gather_until_ms(const struct owner *o, const struct slice_record *r,
+                               uint32_t lease_s, struct owner_now now)
+{
+    const int64_t slice_ms = owner_slice_ms(o, now);
+    const int64_t until_ms = o->batch_ms + OWNER_GATHER_MS;
+    const bool is_routine =
+        r->ends_ms - slice_ms >= lease_s * INT64_C(1000) / 2 &&
+        slice_renewed_end(r, slice_ms, lease_s) - r->ends_ms >= GATHER_GAIN_MIN_MS;
+    const bool follows_urgent =
+        o->renewals_due_ms == 0 && book_first(&o->book, FLIGHT_WAITING) != NULL;
+
+    return is_routine && !follows_urgent && until_ms > now.boot_ms ? until_ms : 0;
+}
+
+bool owner_gathers_renewals(const struct owner *o, int64_t boot_ms)
+{
+    const struct fly_list *waiting = &o->book.lists[FLIGHT_WAITING];
+    uint32_t count = 0;
+
+    if (boot_ms >= o->renewals_due_ms) {
+        return false;
+    }
+    for (struct fly_list *at = waiting->next; at != waiting; at = at->next) {
+        if (FLY_CONTAINER(at, struct flight, link)->command.type != COMMAND_RENEW ||
+            ++count == GATHERED_MAX) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static void renew(struct owner *o, const struct owner_call *c, uint32_t slot, struct owner_now now)
 {
     const struct slice_record *r = slice_record_at(o->state, slot);
@@ -84,6 +123,7 @@ static void renew(struct owner *o, const struct owner_call *c, uint32_t slot, st
         owner_answer_record(o, c->ticket, c->kind, slot, true)->left_ms = left_ms;
     } else {
         command.ttl_s = c->terms.lease_s;
+        o->renewals_due_ms = gather_until_ms(o, r, c->terms.lease_s, now);
         (void)owner_propose(o, c, &command, NULL);
     }
 }

@@ -54,8 +54,10 @@ struct owner {
     uint64_t term;
     int64_t lead_boot_ms; /* slice time = lead_slice_ms + boot clock since lead_boot_ms */
     int64_t lead_slice_ms;
-    uint64_t batch;    /* counter of the last batch encoded */
-    struct vm *others; /* of the answer that was taken last */
+    uint64_t batch;          /* counter of the last batch encoded */
+    int64_t batch_ms;        /* boot clock: when the last batch of commands was encoded */
+    int64_t renewals_due_ms; /* boot clock: until then, renewals wait for others; 0: none does */
+    struct vm *others;       /* of the answer that was taken last */
     struct owner_answer *answers;
     uint32_t answers_max;
     uint32_t answer_first; /* [first, end): not yet taken */
@@ -109,6 +111,8 @@ int64_t owner_allowed_ms(const struct owner_call *c, const struct slice_record *
                          struct owner_now now);
 /* owner_lifetime.c. EXTEND and RENEW. */
 void owner_call_lifetime(struct owner *o, const struct owner_call *c, struct owner_now now);
+/* Whether only renewals wait for the log, and may wait longer. */
+bool owner_gathers_renewals(const struct owner *o, int64_t boot_ms);
 /* The log has refused this PROLONG of the VM in `slot` as too long. */
 void owner_refuse_prolong(struct owner *o, uint64_t ticket, const struct command *c, uint32_t slot);
 /* owner_answer.c. For how long the holder of this VM may go on. */

@@ -126,7 +126,13 @@ static struct owner_answer ask(struct owner_call call)
 
     owner_call(w.owner, &call, w.now);
     commit();
-    assert_true(owner_next_answer(w.owner, &answer));
+    if (!owner_next_answer(w.owner, &answer)) { /* a renewal waits for others */
+        assert_int_equal(call.kind, OWNER_RENEW);
+        w.now.boot_ms += OWNER_GATHER_MS;
+        w.now.wall_ms += OWNER_GATHER_MS;
+        commit();
+        assert_true(owner_next_answer(w.owner, &answer));
+    }
     return answer;
 }
 

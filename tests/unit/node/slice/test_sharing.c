@@ -418,6 +418,77 @@ static void test_the_last_event_has_the_first_reason(void **state)
     expect_cause(held, EVENT_VM_DESTROYED, "L\u00fcfter");
 }
 
+static uint64_t hold(const char *key)
+{
+    struct owner_call launch = launch_of(key, "");
+
+    launch.terms.lease_s = 60;
+    return ask(launch).vm_id;
+}
+
+/* Returns the number of answers after `ms`. */
+static unsigned answers_after(int64_t ms)
+{
+    struct owner_answer answer;
+    unsigned count = 0;
+
+    now.boot_ms += ms;
+    now.wall_ms += ms;
+    pass(0);
+    for (; owner_next_answer(owner, &answer); count++) {
+        assert_int_equal(answer.code, OWNER_VM);
+        assert_true(answer.logged);
+    }
+    return count;
+}
+
+static unsigned renew(uint64_t vm)
+{
+    owner_call(
+        owner,
+        &(struct owner_call){.kind = OWNER_RENEW, .subject = "ada", .vm = vm, .terms.lease_s = 60},
+        now);
+    return answers_after(0);
+}
+
+static void test_routine_renewals_share_an_entry(void **state)
+{
+    (void)state;
+    owner_allow_formats(owner);
+    const uint64_t vms[] = {hold("a"), hold("b"), hold("c")};
+    pass(10);
+    const uint64_t batches = owner_counters(owner)->batches;
+
+    assert_int_equal(renew(vms[0]), 1); /* the log was idle */
+    assert_int_equal(renew(vms[1]) + answers_after(100) + renew(vms[2]), 0);
+    assert_int_equal(owner_deadline(owner), now.boot_ms + OWNER_GATHER_MS - 100);
+    assert_int_equal(answers_after(OWNER_GATHER_MS - 101), 0);
+    assert_int_equal(answers_after(1), 2);
+    assert_int_equal(owner_counters(owner)->batches, batches + 2);
+    take_over();
+    assert_int_equal(stored(vms[2]).ends_ms, now.wall_ms + 60000);
+}
+
+static void test_other_calls_wait_for_no_renewal(void **state)
+{
+    (void)state;
+    owner_allow_formats(owner);
+    const uint64_t late = hold("late");
+    pass(21);
+    const uint64_t vms[] = {hold("a"), hold("b"), hold("c")};
+    pass(10);
+    const uint64_t fresh = hold("fresh");
+    const struct owner_call launch = launch_of("plain", "");
+
+    assert_int_equal(renew(vms[0]) + answers_after(200), 0);
+    assert_int_equal(renew(fresh), 2); /* the one before its command starts */
+    assert_int_equal(renew(vms[1]), 0);
+    assert_int_equal(renew(late), 2); /* over half of its lease is gone */
+    assert_int_equal(renew(vms[2]), 0);
+    owner_call(owner, &launch, now);
+    assert_int_equal(answers_after(0), 2);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -433,6 +504,8 @@ int main(void)
         TEST(test_additions_in_one_entry_keep_the_quota),
         TEST(test_shortening_after_an_addition_has_an_event),
         TEST(test_the_last_event_has_the_first_reason),
+        TEST(test_routine_renewals_share_an_entry),
+        TEST(test_other_calls_wait_for_no_renewal),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
