@@ -156,6 +156,8 @@ void rpc_channel_settle(void);
 struct fly_bytes rpc_channel_hello(const struct rpc_channel *channel);
 /* Open, connected, and the server has not said that it goes away. */
 bool rpc_channel_alive(struct rpc_channel *channel);
+/* Raises keepalive_ms, for a caller whose own calls come at least that often. */
+void rpc_channel_lengthen_keepalive(struct rpc_channel *channel, int64_t keepalive_ms);
 /* Ends calls in flight with CANCELLED (their callbacks have run on return) and frees the channel;
  * its streams must have been closed before. NULL is fine. Blocks; never on a thread of the
  * library. */

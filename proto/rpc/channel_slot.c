@@ -260,10 +260,11 @@ void channel_on_timer(void *user)
     channel->next_due_ms = INT64_MAX;
     int64_t call_ms = expire_calls(channel, now_ms);
     bool closed = channel->closed;
+    const int64_t keepalive_ms = channel->keepalive_ms;
     rpc_link_unlock(&channel->link);
     transport_flush(channel->link.transport);
     rpc_batch_end();
-    int64_t tick_ms = rpc_link_tick(&channel->link, now_ms, channel->keepalive_ms);
+    int64_t tick_ms = rpc_link_tick(&channel->link, now_ms, keepalive_ms);
     if (closed) {
         return;
     }
@@ -277,6 +278,15 @@ void channel_on_timer(void *user)
         channel->next_due_ms = next_ms;
     }
     (void)rpc_timer_arm(&channel->timer, channel->next_due_ms);
+    rpc_link_unlock(&channel->link);
+}
+
+void rpc_channel_lengthen_keepalive(struct rpc_channel *channel, int64_t keepalive_ms)
+{
+    rpc_link_lock(&channel->link);
+    if (keepalive_ms > channel->keepalive_ms) {
+        channel->keepalive_ms = keepalive_ms;
+    }
     rpc_link_unlock(&channel->link);
 }
 

@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <limits.h>
+#include <malloc.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -141,11 +142,22 @@ static void warn_of_end(struct hold *hold)
     }
 }
 
+/* Pings would cost the edge as much as the renewals. A short lease needs their early warning. */
+static void spare_pings(struct hold *hold)
+{
+    const struct hold_grant grant = leases_grant(&hold->leases);
+
+    if (hold_interval_ms(&grant) == HOLD_INTERVAL_MAX_S * 1000LL) {
+        session_stop_pinging(&hold->command->session);
+    }
+}
+
 static void renew(struct hold *hold)
 {
     struct leases *leases = &hold->leases;
 
     leases_pass(leases);
+    spare_pings(hold);
     const struct hold_grant grant = leases_grant(leases);
     const int64_t now_ms = fly_clock_boot_ms();
     hold_guard_renewed(&grant);
@@ -240,6 +252,7 @@ static int run_program(struct hold *hold)
         (void)raise(SIGTERM);
     }
     command->session.stop_fd = hold_guard_fd();
+    spare_pings(hold);
     while (report.news != GUARD_FINISHED) {
         const int64_t due_ms = leases_due_ms(&hold->leases);
         report = hold_guard_wait(due_ms);
@@ -381,6 +394,8 @@ int hold_main(struct command *command, struct launch_input *input)
     struct fly_error error = {0};
     struct failure failure = {0};
 
+    /* libnng's threads take turns, and an arena for each would only delay the command's start. */
+    (void)mallopt(M_ARENA_MAX, 1);
     hold_variables_clear();
     if (refusal != 0) {
         (void)fly_error_set(&error, refusal == ENOENT ? FLY_NOT_FOUND : FLY_INVALID_ARGUMENT,

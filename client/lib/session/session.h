@@ -98,6 +98,9 @@ void session_fini(struct session *session);
  * most. A call past it fails with DEADLINE_EXCEEDED or FAILED_PRECONDITION, and says which limit it
  * was. Streams are not counted. */
 void session_limit(struct session *session, int64_t time_ms, uint64_t bytes);
+/* Until the next connection, the questions for the edges replace the pings. A silent edge is then
+ * left after 12 s instead of 6 s. */
+void session_stop_pinging(struct session *session);
 /* Timeouts suit a LAN. This moves the end of one back by the allowance for distance, but not beyond
  * the user's deadline or the session's limit. session_connect and the calls below do so themselves.
  */

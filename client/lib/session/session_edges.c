@@ -14,7 +14,10 @@
 #include "proto/base/clock.h"
 #include "proto/rpc/timer.h"
 
-enum { SESSION_EDGES_EVERY_S = 5 };
+enum {
+    SESSION_EDGES_EVERY_S = 5,
+    QUIET_KEEPALIVE_MS = 1000 * (SESSION_EDGES_EVERY_S + 1),
+};
 
 struct edge_news {
     struct rpc_channel *channel;
@@ -72,6 +75,13 @@ void session_edges_follow(struct session *session)
     rpc_timer_init(&news->timer, ask, news);
     session->news = news;
     arm(news);
+}
+
+void session_stop_pinging(struct session *session)
+{
+    if (session->channel != NULL) {
+        rpc_channel_lengthen_keepalive(session->channel, QUIET_KEEPALIVE_MS);
+    }
 }
 
 void session_edges_take(struct session *session)
