@@ -22,6 +22,9 @@ fly_library(fly_commands GLOB */*.c */*/*.c EXCEPT /client/lib/ /client/examples
     "/client/source/(compose|detect|toml)/"
     LINK fly_project fly_exec PkgConfig::JANSSON PkgConfig::NCURSES PkgConfig::SSL m)
 add_executable(flyrpc flyrpc.c)
+if(NOT FLY_SANITIZE) # a sanitizer calls sysconf before instrumented code may run
+    target_sources(flyrpc PRIVATE flyrpc_cores.c)
+endif()
 target_link_libraries(flyrpc PRIVATE fly_commands fly_options fly_sanitize)
 # The loader searches the libraries in this order for each of OpenSSL's thousands of symbols.
 target_link_options(flyrpc PRIVATE LINKER:--push-state,--no-as-needed,-lcrypto,-lssl,--pop-state)
@@ -56,7 +59,7 @@ function(link_statically target)
 endfunction()
 
 # The same program for any Linux system. The libraries after libarchive are those that it and nng use.
-add_executable(flyrpc-static EXCLUDE_FROM_ALL flyrpc.c flyrpc_static.c)
+add_executable(flyrpc-static EXCLUDE_FROM_ALL flyrpc.c flyrpc_cores.c flyrpc_static.c)
 target_include_directories(flyrpc-static SYSTEM PRIVATE $<TARGET_PROPERTY:fly_commands,INCLUDE_DIRECTORIES>)
 target_link_libraries(flyrpc-static PRIVATE fly_options)
 link_statically(flyrpc-static fly_commands PkgConfig::ARCHIVE lzma zstd z mbedtls mbedx509 mbedcrypto)
