@@ -10,7 +10,7 @@
 #include "proto/model/devices.h"
 #include "tests/sim/launch/sim.h"
 
-enum { RECENT = 30 };
+enum { RECENT = 30, ROUTINE_LEFT_MS = 1800 };
 
 static void draw_devices(struct sim_world *w, uint32_t gpus_max, struct devices *out)
 {
@@ -110,7 +110,7 @@ static void grow_machine(struct sim_world *w, const struct sim_vm *vm)
     }
 }
 
-/* A renewal goes out so that it arrives about when the VM's time is up, or halfway there. */
+/* A renewal goes out so that it arrives about when the VM's time is up. */
 void share_act(struct sim_world *w)
 {
     if (w->vm_count == 0) {
@@ -127,9 +127,6 @@ void share_act(struct sim_world *w)
     }
     sim_at(w, w->now_ms + (races ? left_ms + sim_between(w, 0, ENDING_STEP_MS) : 0), SIM_RENEW,
            (uint32_t)(vm - w->vms), 0, 0, NULL);
-    if (left_ms > 2000 && left_ms < 5000) {
-        sim_at(w, w->now_ms + left_ms / 2 - 200, SIM_RENEW, (uint32_t)(vm - w->vms), 0, 0, NULL);
-    }
 }
 
 void share_renew(struct sim_world *w, uint32_t vm)
@@ -189,6 +186,11 @@ void share_follow_ends(struct sim_world *w, const struct sim_slice *s)
         struct sim_vm *vm = &w->vms[i];
         const struct slice_record *r =
             vm->slice == s->index && !vm->destroyed ? oracle_vm(s->oracle, vm->id) : NULL;
+        if (r != NULL && r->tenure.held && r->ends_ms != vm->ends_ms && sim_chance(w, 700)) {
+            /* A holder's routine renewal, which may have to wait for others. */
+            const int64_t left_ms = r->ends_ms - s->oracle->totals.slice_ms - ROUTINE_LEFT_MS;
+            sim_at(w, w->now_ms + (left_ms > 0 ? left_ms : 0), SIM_RENEW, i, 0, 0, NULL);
+        }
         if (r != NULL) {
             vm->ends_ms = r->ends_ms;
         }
