@@ -567,8 +567,14 @@ static void build_lab(uint64_t seed)
                                                 .holdings = &lab.holdings[m]};
         (void)snprintf(lab.machines[m].machine.name, EVENT_NAME_SIZE, "m%u", m);
     }
-    lab.view = (struct line_view){lab.machines, lab.machine_count, 1, WALL_MS, true,
-                                  lab.sets,     lab.needed_ms};
+    lab.view = (struct line_view){.machines = lab.machines,
+                                  .count = lab.machine_count,
+                                  .layout = 1,
+                                  .clock_ms = WALL_MS,
+                                  .wall_ms = WALL_MS,
+                                  .fixes_ends = true,
+                                  .sets = lab.sets,
+                                  .needed_ms = lab.needed_ms};
     line_open(&lab.line, 0, 0);
     update_catalog();
 }

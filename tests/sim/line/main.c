@@ -404,8 +404,14 @@ static void build_world(uint64_t seed)
         machine->labels = labels[w.group_of[m]];
         w.machines[m].region_open = true;
     }
-    w.view = (struct line_view){w.machines, w.machine_count, 1,          INT64_C(1700000000000),
-                                true,       w.sets,          w.needed_ms};
+    w.view = (struct line_view){.machines = w.machines,
+                                .count = w.machine_count,
+                                .layout = 1,
+                                .clock_ms = INT64_C(1700000000000),
+                                .wall_ms = INT64_C(1700000000000),
+                                .fixes_ends = true,
+                                .sets = w.sets,
+                                .needed_ms = w.needed_ms};
     line_open(&w.line, 0, 0);
 }
 
