@@ -52,6 +52,13 @@ void ask_change(struct seating *s, const char *path, struct fly_bytes request, i
     etcd_call(s->etcd, path, request, on_changed, s);
 }
 
+/* A member that was removed while it was cut off still lists the former voters, and needs no quorum
+ * to answer. Its list would make the node give up the store's only copy. */
+static bool trusts_list(const struct seating *s)
+{
+    return !own_member_is_alone(s) || s->uses_own_member || seats_others_have_quorum(s);
+}
+
 static void on_listed(void *user, enum fly_status status, const char *text, struct fly_bytes reply)
 {
     struct seating *s = user;
@@ -59,7 +66,7 @@ static void on_listed(void *user, enum fly_status status, const char *text, stru
     size_t count = 0;
 
     (void)text;
-    const bool is_told = status == FLY_OK && seating_trusts_list(s);
+    const bool is_told = status == FLY_OK && trusts_list(s);
     if (is_told && roster_read(reply, members, &count)) {
         if (count != s->member_count ||
             memcmp(members, s->members, count * sizeof members[0]) != 0) {

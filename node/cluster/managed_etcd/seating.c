@@ -93,24 +93,6 @@ static void on_wanted(void *user, const struct node_id *node, uint32_t seat, int
     wires_join(s->wires, node, seat, WIRE_MEMBER, fd);
 }
 
-/* As etcd has last listed it. */
-static bool member_learns(const struct seating *s)
-{
-    const uint32_t seat = member_seat(s->member);
-
-    for (size_t i = 0; i < s->member_count; i++) {
-        if (council_is_node(&s->members[i].node, &s->config.node) && s->members[i].seat == seat) {
-            return s->members[i].learns;
-        }
-    }
-    return seat != 0;
-}
-
-static bool member_is_alone(const struct seating *s)
-{
-    return s->member_count == 1 && member_seat(s->member) != 0 && !member_learns(s);
-}
-
 /* Whether this node's member would be an outdated copy, if it were its store's only one. `caller`
  * may be NULL. It runs, whatever gossip has told so far. */
 static bool is_outdated_if_alone(struct seating *s, const struct node_id *caller)
@@ -133,8 +115,9 @@ static int on_reach(void *user, const struct node_id *caller, uint32_t seat, enu
 {
     struct seating *s = user;
 
-    if (s->member == NULL || (who == WIRE_CLIENT && (member_learns(s) || member_is_alone(s)) &&
-                              is_outdated_if_alone(s, caller))) {
+    if (s->member == NULL ||
+        (who == WIRE_CLIENT && (own_member_learns(s) || own_member_is_alone(s)) &&
+         is_outdated_if_alone(s, caller))) {
         return -1;
     }
     return member_reach(s->member, seat, who);
@@ -276,7 +259,7 @@ static void settle_member(struct seating *s)
     if (s->member_count > 0) {
         (void)member_settled(s->member, &error); /* else once more */
     }
-    if (member_seat(s->member) != 0 && !member_learns(s)) {
+    if (member_seat(s->member) != 0 && !own_member_learns(s)) {
         member_note_vote(s->member);
     }
 }
@@ -285,7 +268,7 @@ static void settle_member(struct seating *s)
  * Should it become the chair, it lists them anew. */
 static void await_vote(struct seating *s, int64_t now_ms)
 {
-    if (!member_learns(s) && (s->member_count != 1 || member_seat(s->member) == 0)) {
+    if (!own_member_learns(s) && (s->member_count != 1 || member_seat(s->member) == 0)) {
         s->listed_ms = INT64_MIN;
     } else if (s->asks == SEATING_IDLE && now_ms >= s->next_ms &&
                now_ms >= s->listed_ms + SEATING_STEP_MS) {
@@ -313,8 +296,8 @@ static void know_members(struct seating *s)
 static enum fly_status take_seat(struct seating *s, uint32_t seat, const char *members,
                                  struct fly_error *error)
 {
-    const bool was_alone =
-        (member_is_alone(s) || s->was_alone) && council_era(member_seat(s->member)) == s->store.era;
+    const bool was_alone = (own_member_is_alone(s) || s->was_alone) &&
+                           council_era(member_seat(s->member)) == s->store.era;
 
     if ((was_alone && member_supersede(s->member, error) != FLY_OK) ||
         member_sit(s->member, seat, members, false, error) != FLY_OK) {
@@ -329,29 +312,6 @@ static enum fly_status take_seat(struct seating *s, uint32_t seat, const char *m
         etcd_move_on(s->etcd);
     }
     return FLY_OK;
-}
-
-/* Whether two peers serve their slices as voters. This node's list, which lacks them, is then not
- * that of their store. */
-static bool others_have_quorum(const struct seating *s)
-{
-    const struct directory *d = s->config.directory;
-    size_t voters = 0;
-
-    for (uint32_t i = 0; i < d->member_count; i++) {
-        const struct gossip_member *m = &d->members[i];
-        voters += !m->self && seats_count(m) && seats_sits_in(m, s->store) && directory_serves(m) &&
-                  !m->meta.member_fails && !m->meta.member_learns && m->meta.shares &&
-                  !m->meta.log_at_home && !seats_is_lost(s, m->credential.slice_tag);
-    }
-    return voters > COUNCIL_LEAST / 2;
-}
-
-/* A member that was removed while it was cut off still lists the former voters, and needs no quorum
- * to answer. Its list would make the node give up the store's only copy. */
-bool seating_trusts_list(const struct seating *s)
-{
-    return !member_is_alone(s) || s->uses_own_member || others_have_quorum(s);
 }
 
 /* Whether the list of a single member has gained a quorum of others at once. Their leader has then
@@ -371,18 +331,18 @@ static bool was_overtaken(const struct seating *s)
  * node leads the root slice. */
 static void doubt_store(struct seating *s, int64_t now_ms)
 {
-    const bool is_outdated = member_is_alone(s) && is_outdated_if_alone(s, NULL);
+    const bool is_outdated = own_member_is_alone(s) && is_outdated_if_alone(s, NULL);
     const bool overtaken = was_overtaken(s);
     struct fly_error error;
 
     etcd_set_disputed(s->etcd, s->config.directory->store_disputed || is_outdated || overtaken);
-    if (!is_outdated || !others_have_quorum(s)) {
+    if (!is_outdated || !seats_others_have_quorum(s)) {
         s->yield_ms = 0;
     } else if (s->yield_ms == 0) {
         s->yield_ms = now_ms + COUNCIL_STRANGE_MS;
     }
     if (!overtaken && (s->yield_ms == 0 || s->listed_ms < s->yield_ms)) {
-        s->was_alone = member_is_alone(s);
+        s->was_alone = own_member_is_alone(s);
         return;
     }
     s->yield_ms = 0;
@@ -459,7 +419,7 @@ void seating_tell(const struct seating *s, struct gossip_meta *meta)
             meta->etcd_flags |= GOSSIP_ETCD_DISK_FULL;
         }
         meta->etcd_too_old = member_is_too_old(s->member);
-        meta->member_learns = member_learns(s);
+        meta->member_learns = own_member_learns(s);
         meta->hands_over = s->leaves;
         meta->holds_lease = seats_held(s).is_primary;
         meta->sync_ms = (uint16_t)member_sync_ms(s->member);

@@ -132,8 +132,9 @@ struct seating {
     int64_t left_ms; /* its member is none any more since then; 0: it is one */
 };
 
-/* seating.c. Whether the member that `etcd` is connected to can tell who the members are. */
-bool seating_trusts_list(const struct seating *s);
+/* own_member.c */
+bool own_member_learns(const struct seating *s);
+bool own_member_is_alone(const struct seating *s);
 
 /* seats.c. It has a slice of its own. */
 bool seats_count(const struct gossip_member *m);
@@ -155,6 +156,9 @@ bool seats_lack_root(const struct seating *s);
 bool seats_is_lost(const struct seating *s, uint32_t slice);
 /* Whether a running node whose slice is not lost has a seat. */
 bool seats_remain(const struct directory *d, const struct seen *seen);
+/* Whether two peers serve their slices as voters. This node's list, which lacks them, is then not
+ * that of their store. */
+bool seats_others_have_quorum(const struct seating *s);
 /* The node that decides for all, as gossip tells. May be dead, or NULL. */
 const struct gossip_member *seats_chair(const struct seating *s);
 /* Whether this node decides. */

@@ -101,6 +101,20 @@ bool seats_lack_root(const struct seating *s)
     return seats_is_lost(s, s->config.root_tag);
 }
 
+bool seats_others_have_quorum(const struct seating *s)
+{
+    const struct directory *d = s->config.directory;
+    size_t voters = 0;
+
+    for (uint32_t i = 0; i < d->member_count; i++) {
+        const struct gossip_member *m = &d->members[i];
+        voters += !m->self && seats_count(m) && seats_sits_in(m, s->store) && directory_serves(m) &&
+                  !m->meta.member_fails && !m->meta.member_learns && m->meta.shares &&
+                  !m->meta.log_at_home && !seats_is_lost(s, m->credential.slice_tag);
+    }
+    return voters > COUNCIL_LEAST / 2;
+}
+
 bool seats_remain(const struct directory *d, const struct seen *seen)
 {
     for (uint32_t i = 0; i < d->member_count; i++) {
