@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/cluster_file/plan.h"
+#include "node/cluster_file/row.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/events/mp.h"

@@ -6,27 +6,10 @@
 
 #include "fly/v1/machines_file_nodes.pb-c.h"
 #include "node/cluster_file/authors.h"
+#include "node/cluster_file/row.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/model/care.h"
-
-Fly__V1__MachineRow *file_row_message(const struct inventory_machine *row, struct pool *pool)
-{
-    Fly__V1__MachineRow *m = pool_message(pool, &fly__v1__machine_row__descriptor);
-
-    m->name = (char *)(uintptr_t)row->name;
-    m->region = (char *)(uintptr_t)row->region;
-    m->address = (char *)(uintptr_t)row->address;
-    m->labels = (char *)(uintptr_t)row->labels;
-    m->devices = (char *)(uintptr_t)row->devices;
-    m->cores = row->cores + row->cores_reserved;
-    m->cores_allocated = row->cores_reserved;
-    m->memory_bytes = row->memory_bytes + row->memory_reserved_bytes;
-    m->memory_allocated_bytes = row->memory_reserved_bytes;
-    m->unavailable = row->cordoned;
-    m->clean_s = row->clean_s;
-    return m;
-}
 
 static bool read_row(const Fly__V1__MachineRow *m, struct inventory_machine *row)
 {

@@ -32,7 +32,4 @@ void file_content_free(struct file_content *content);
 const struct file_content *file_content_find(const struct file_content *list,
                                              const struct file_digest *digest);
 
-/* The message is in the pool, and borrows the row's texts. */
-Fly__V1__MachineRow *file_row_message(const struct inventory_machine *row, struct pool *pool);
-
 #endif

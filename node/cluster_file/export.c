@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "node/cluster_file/calls.h"
+#include "node/cluster_file/row.h"
 #include "node/server/front_timers.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/cluster_file/row.h"
 #include "node/inventory/inventory_sheet.h"
 
 enum { OWN_WARNINGS_MAX = 4 };
@@ -84,15 +85,6 @@ static bool take_size(struct inventory_machine *row, row_pointer old, const stru
     }
     row->unsized = false;
     return row->cores > 0 && row->memory_bytes > 0;
-}
-
-bool file_rows_differ(row_pointer a, row_pointer b)
-{
-    return strcmp(a->region, b->region) != 0 || strcmp(a->address, b->address) != 0 ||
-           strcmp(a->labels, b->labels) != 0 || strcmp(a->devices, b->devices) != 0 ||
-           a->clean_s != b->clean_s || a->cores != b->cores ||
-           a->cores_reserved != b->cores_reserved || a->memory_bytes != b->memory_bytes ||
-           a->memory_reserved_bytes != b->memory_reserved_bytes || a->cordoned != b->cordoned;
 }
 
 /* The reply outlives both files. */

@@ -13,8 +13,6 @@
 
 enum { FILE_CHANGES_MAX = 500 };
 
-/* In anything but their names. */
-bool file_rows_differ(const struct inventory_machine *a, const struct inventory_machine *b);
 /* Gives each row without a size that of its machine, or drops the row if it is new. Then fills in
  * the reply's counts, changes and warnings, whose texts are in the pool or in `next`'s warnings. */
 void file_plan(const struct cluster_file *stored, const struct catalog *catalog,

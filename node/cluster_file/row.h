@@ -1,0 +1,14 @@
+/* row - one row of the cluster's machines file. */
+#ifndef FLY_NODE_CLUSTER_FILE_ROW_H
+#define FLY_NODE_CLUSTER_FILE_ROW_H
+
+#include "fly/v1/machines_file.pb-c.h"
+#include "node/inventory/inventory.h"
+#include "node/server/pool.h"
+
+/* In anything but their names. */
+bool file_rows_differ(const struct inventory_machine *a, const struct inventory_machine *b);
+/* The message is in the pool, and borrows the row's texts. */
+Fly__V1__MachineRow *file_row_message(const struct inventory_machine *row, struct pool *pool);
+
+#endif
