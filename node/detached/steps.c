@@ -57,14 +57,6 @@ static void connect_as_user(struct waiter *w)
     sodium_memzero(packed, sizeof packed);
 }
 
-void waiter_disconnect(struct waiter *w)
-{
-    rpc_client_close(w->client);
-    w->client = NULL;
-    w->is_calling = false;
-    rpc_reply_fini(&w->reply);
-}
-
 static void call(struct waiter *w, const struct rpc_method *method, const ProtobufCMessage *request)
 {
     const struct rpc_call_options options = {.timeout_ms =

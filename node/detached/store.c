@@ -22,6 +22,14 @@ static void note_change(struct front *f, struct waiter *w)
     s->due_ms = 0;
 }
 
+void waiter_disconnect(struct waiter *w)
+{
+    rpc_client_close(w->client);
+    w->client = NULL;
+    w->is_calling = false;
+    rpc_reply_fini(&w->reply);
+}
+
 static void waiter_destroy(struct waiter *w)
 {
     waiter_disconnect(w);

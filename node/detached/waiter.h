@@ -87,6 +87,7 @@ void waiters_close(struct front *f);
 /* Copies its arguments. NULL: the message is incomplete, or there is no room. */
 struct waiter *waiter_add(struct front *f, const Fly__V1__DetachedWaiter *pb, const char *token);
 struct waiter *waiter_find(const struct front *f, const char *subject, const struct fly_key *key);
+void waiter_disconnect(struct waiter *w);
 void waiter_remove(struct front *f, struct waiter *w);
 /* Stores the waiter with a copy of `pb`, which may borrow from the present message. */
 void waiter_update(struct front *f, struct waiter *w, const Fly__V1__DetachedWaiter *pb);
@@ -96,7 +97,6 @@ bool waiter_is_stored(const struct front *f, const struct waiter *w);
 /* Returns when the waiter needs its next turn. */
 int64_t waiter_turn(struct front *f, struct waiter *w, struct owner_now now);
 void waiter_withdraw(struct front *f, struct waiter *w, const char *by);
-void waiter_disconnect(struct waiter *w);
 
 /* admit.c */
 front_handler detached_admit;
