@@ -1,25 +1,13 @@
 /* cares - the machines of a catalog that are cleaned, and a list of those that need care now. */
 #include "node/cluster/core/catalog/catalog_parts.h"
 
-static uint32_t link_of(const struct catalog *c, const struct machine *m)
-{
-    return (uint32_t)(m - c->machines) + 1;
-}
-
-const struct machine_care *catalog_care(const struct catalog *c, const struct machine *m)
-{
-    static const struct machine_care none;
-
-    return m->has_care ? &c->cares[link_of(c, m)].care : &none;
-}
-
 /* The list is a ring through place 0, which zeroed memory already is. */
 void catalog_set_care(struct catalog *c, struct machine *m, const struct machine_care *care)
 {
     if (!m->has_care && !machine_care_given(care)) {
         return;
     }
-    const uint32_t link = link_of(c, m);
+    const uint32_t link = catalog_care_link(c, m);
     struct listed_care *own = &c->cares[link];
     const bool was_listed = catalog_care(c, m)->state != CARE_NONE;
     const bool is_listed = machine_care_state(care) != CARE_NONE;

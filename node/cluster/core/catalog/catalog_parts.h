@@ -127,6 +127,8 @@ void catalog_describe(struct catalog *c, struct machine *m, const char *labels,
                       const char *address);
 void catalog_equip(struct catalog *c, struct machine *m, const struct devices *devices);
 const struct devices *catalog_devices(const struct catalog *c, const struct machine *m);
+/* Never NULL. */
+const struct machine_care *catalog_care(const struct catalog *c, const struct machine *m);
 /* Its machine_filter_limit. */
 uint8_t catalog_machine_limit(const struct catalog *c, const struct machine *m, const char *filter);
 uint64_t catalog_machine_merit(const struct catalog *c, const struct machine *m, unsigned order);
@@ -134,8 +136,12 @@ bool catalog_machine_matches(const struct catalog *c, const struct machine *m, c
 
 /* cares.c */
 
-/* Never NULL. */
-const struct machine_care *catalog_care(const struct catalog *c, const struct machine *m);
+/* The machine's place in `cares`. */
+static inline uint32_t catalog_care_link(const struct catalog *c, const struct machine *m)
+{
+    return (uint32_t)(m - c->machines) + 1;
+}
+
 /* `care` may be NULL. */
 void catalog_set_care(struct catalog *c, struct machine *m, const struct machine_care *care);
 

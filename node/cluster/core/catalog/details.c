@@ -1,5 +1,5 @@
 /*
- * details - the labels, addresses and devices of a catalog's machines.
+ * details - the labels, addresses, devices and cares of a catalog's machines.
  *
  * A large inventory has few different sets of labels. The catalog therefore stores each set once,
  * and a machine has only its number.
@@ -86,6 +86,13 @@ const struct devices *catalog_devices(const struct catalog *c, const struct mach
     static const struct devices none;
 
     return m->has_devices ? &c->devices[m - c->machines] : &none;
+}
+
+const struct machine_care *catalog_care(const struct catalog *c, const struct machine *m)
+{
+    static const struct machine_care none;
+
+    return m->has_care ? &c->cares[catalog_care_link(c, m)].care : &none;
 }
 
 void catalog_machine_read(const struct catalog *c, const struct machine *m,
