@@ -365,23 +365,6 @@ void front_launch_choose(struct front *f, struct launch_spec *spec)
     }
 }
 
-void front_launch(struct front *f, const struct front_request *in)
-{
-    Fly__V1__Demand demand = FLY__V1__DEMAND__INIT;
-
-    if (count_of(in->call) != 0) {
-        const Fly__V1__RunRequest *q = (const Fly__V1__RunRequest *)rpc_call_request(in->call);
-        demand.launch = q->launch;
-        demand.count = q->count;
-        demand.partial = q->partial;
-        demand.more_parts = q->more_parts;
-        demand.n_more_parts = q->n_more_parts;
-    } else {
-        demand.launch = (Fly__V1__LaunchRequest *)(uintptr_t)rpc_call_request(in->call);
-    }
-    front_line_launch(f, in, &demand);
-}
-
 void front_cancel_key(struct front *f, const struct front_request *in)
 {
     const Fly__V1__CancelRequest *q = in->message;

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "fly/v1/edge.rpc.h"
 #include "node/placement/feature_state.h"
 #include "node/placement/front_multipart.h"
 #include "node/placement/front_named.h"
@@ -81,6 +82,23 @@ void front_line_launch(struct front *f, const struct front_request *in,
     placement_state(f)->ask_line(f, question, in->now);
 }
 
+void front_launch(struct front *f, const struct front_request *in)
+{
+    Fly__V1__Demand demand = FLY__V1__DEMAND__INIT;
+
+    if (rpc_call_method(in->call) == &rpc_edge_launch_many) {
+        const Fly__V1__RunRequest *q = (const Fly__V1__RunRequest *)rpc_call_request(in->call);
+        demand.launch = q->launch;
+        demand.count = q->count;
+        demand.partial = q->partial;
+        demand.more_parts = q->more_parts;
+        demand.n_more_parts = q->n_more_parts;
+    } else {
+        demand.launch = (Fly__V1__LaunchRequest *)(uintptr_t)rpc_call_request(in->call);
+    }
+    front_line_launch(f, in, &demand);
+}
+
 static void obey(const struct front *f, const Fly__V1__NodeWaitReply *answer,
                  struct launch_spec *spec, struct owner_now now)
 {
@@ -122,21 +140,4 @@ void front_line_drop(struct line_question *question)
 {
     free(question->spec.parts);
     free(question);
-}
-
-void front_line_say(const struct launch_spec *spec, struct refusal *r)
-{
-    const char *where = spec->parts == NULL ? spec->where : "";
-
-    refusal_set(
-        r, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_REGION_FULL, true,
-        spec->terms.starts_s != 0 ? "book a later time; `flyrpc list --waiting` shows the line"
-                                  : FRONT_LINE_HINT,
-        "%u earlier launch%s for the %s%s", spec->ahead, spec->ahead == 1 ? " waits" : "es wait",
-        where[0] != '\0' ? "machines that match " : "same machines", where);
-    if (spec->quota_saved) {
-        refusal_set(r, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_REGION_FULL, true,
-                    FRONT_LINE_HINT, "an earlier launch of yours waits for the rest of your quota");
-    }
-    r->cause = FLY__V1__CAUSE__CAUSE_EARLIER_WAITERS;
 }

@@ -40,7 +40,4 @@ void front_line_answer(struct front *f, struct line_question *question,
 /* Its call has been answered. */
 void front_line_drop(struct line_question *question);
 
-/* Why a launch with `ahead` got no VM. */
-void front_line_say(const struct launch_spec *spec, struct refusal *r);
-
 #endif

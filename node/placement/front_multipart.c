@@ -8,7 +8,6 @@
 #include "node/placement/front_named.h"
 #include "node/placement/launch.h"
 #include "node/server/version_gate.h"
-#include "proto/base/append.h"
 #include "proto/base/check.h"
 #include "proto/base/fnv.h"
 
@@ -161,51 +160,5 @@ void front_multipart_select(const struct front *f, uint32_t vm, struct launch_sp
         memcpy(spec->regions[0].code, part->spec.regions[0].code, FLY_REGION_SIZE);
         memcpy(spec->regions[0].machine, names[0], FLY_NAME_SIZE);
         spec->region_count = 1;
-    }
-}
-
-/* "part 2 (2 x tgen, gpu=1)" */
-static void name_part(const struct request_parts *parts, char out[static REFUSAL_TEXT_SIZE])
-{
-    const struct request_part *part = &parts->parts[parts->lacking_part - 1];
-    const struct launch_spec *spec = &part->spec;
-    char devices[DEVICE_COUNTS_SIZE];
-    char size[RESERVATION_TEXT_SIZE];
-    size_t used = 0;
-
-    fly_text_append(out, REFUSAL_TEXT_SIZE, &used, "part %u (", parts->lacking_part);
-    if (part->count > 1) {
-        fly_text_append(out, REFUSAL_TEXT_SIZE, &used, "%u x ", part->count);
-    }
-    fly_text_append(out, REFUSAL_TEXT_SIZE, &used, "%s",
-                    devices_given(&spec->terms.devices)
-                        ? devices_format(&spec->terms.devices, devices)
-                    : spec->terms.whole ? "whole machine"
-                                        : reservation_format(RESERVED(spec), size));
-    for (uint32_t i = 0; launch_named(spec) && i < spec->region_count; i++) {
-        fly_text_append(out, REFUSAL_TEXT_SIZE, &used, "%s%s", i == 0 ? ", on " : " or ",
-                        spec->regions[i].machine);
-    }
-    fly_text_append(out, REFUSAL_TEXT_SIZE, &used, "%s%s)",
-                    spec->where[0] != '\0' ? ", where " : "", spec->where);
-}
-
-void front_multipart_say(const struct request_parts *parts, struct refusal *r)
-{
-    static const char look[] = "`flyrpc machines` shows each machine's size, labels and devices";
-    char part[REFUSAL_TEXT_SIZE];
-
-    name_part(parts, part);
-    if (parts->never_matches) {
-        refusal_set(r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NO_MATCH, false, look,
-                    "no machine suits %s", part);
-    } else if (parts->never_fits) {
-        refusal_set(r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_TOO_LARGE, false, look,
-                    "too few machines suit %s beside the other parts, even if all were empty",
-                    part);
-    } else {
-        refusal_set(r, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_REGION_FULL, true,
-                    FRONT_LINE_HINT, "there is no room for %s, so no part was reserved", part);
-        r->cause = FLY__V1__CAUSE__CAUSE_MACHINES_IN_USE;
     }
 }

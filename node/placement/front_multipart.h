@@ -37,7 +37,5 @@ bool front_multipart_read(struct front *f, struct rpc_call *call, const Fly__V1_
 void front_multipart_follow(const Fly__V1__NodeWaitReply *answer, struct request_parts *parts);
 /* Makes the spec describe the VM with this index. */
 void front_multipart_select(const struct front *f, uint32_t vm, struct launch_spec *spec);
-/* Why the line has found no room for `lacking_part`. */
-void front_multipart_say(const struct request_parts *parts, struct refusal *r);
 
 #endif

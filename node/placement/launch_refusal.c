@@ -7,6 +7,7 @@
 #include "node/placement/launch.h"
 #include "node/server/absence.h"
 #include "node/successor/key_home.h"
+#include "proto/base/append.h"
 #include "proto/base/check.h"
 
 /* Says which node has kept the launch from a decision, and how. */
@@ -44,6 +45,71 @@ static bool exceeds_quota(const struct launch *l)
     return exceeds;
 }
 
+/* Why a launch with `ahead` got no VM. */
+static void say_ahead(const struct launch_spec *spec, struct refusal *r)
+{
+    const char *where = spec->parts == NULL ? spec->where : "";
+
+    refusal_set(
+        r, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_REGION_FULL, true,
+        spec->terms.starts_s != 0 ? "book a later time; `flyrpc list --waiting` shows the line"
+                                  : FRONT_LINE_HINT,
+        "%u earlier launch%s for the %s%s", spec->ahead, spec->ahead == 1 ? " waits" : "es wait",
+        where[0] != '\0' ? "machines that match " : "same machines", where);
+    if (spec->quota_saved) {
+        refusal_set(r, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_REGION_FULL, true,
+                    FRONT_LINE_HINT, "an earlier launch of yours waits for the rest of your quota");
+    }
+    r->cause = FLY__V1__CAUSE__CAUSE_EARLIER_WAITERS;
+}
+
+/* "part 2 (2 x tgen, gpu=1)" */
+static void name_part(const struct request_parts *parts, char out[static REFUSAL_TEXT_SIZE])
+{
+    const struct request_part *part = &parts->parts[parts->lacking_part - 1];
+    const struct launch_spec *spec = &part->spec;
+    char devices[DEVICE_COUNTS_SIZE];
+    char size[RESERVATION_TEXT_SIZE];
+    size_t used = 0;
+
+    fly_text_append(out, REFUSAL_TEXT_SIZE, &used, "part %u (", parts->lacking_part);
+    if (part->count > 1) {
+        fly_text_append(out, REFUSAL_TEXT_SIZE, &used, "%u x ", part->count);
+    }
+    fly_text_append(out, REFUSAL_TEXT_SIZE, &used, "%s",
+                    devices_given(&spec->terms.devices)
+                        ? devices_format(&spec->terms.devices, devices)
+                    : spec->terms.whole ? "whole machine"
+                                        : reservation_format(RESERVED(spec), size));
+    for (uint32_t i = 0; launch_named(spec) && i < spec->region_count; i++) {
+        fly_text_append(out, REFUSAL_TEXT_SIZE, &used, "%s%s", i == 0 ? ", on " : " or ",
+                        spec->regions[i].machine);
+    }
+    fly_text_append(out, REFUSAL_TEXT_SIZE, &used, "%s%s)",
+                    spec->where[0] != '\0' ? ", where " : "", spec->where);
+}
+
+/* Why the line has found no room for `lacking_part`. */
+static void say_lacking_part(const struct request_parts *parts, struct refusal *r)
+{
+    static const char look[] = "`flyrpc machines` shows each machine's size, labels and devices";
+    char part[REFUSAL_TEXT_SIZE];
+
+    name_part(parts, part);
+    if (parts->never_matches) {
+        refusal_set(r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NO_MATCH, false, look,
+                    "no machine suits %s", part);
+    } else if (parts->never_fits) {
+        refusal_set(r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_TOO_LARGE, false, look,
+                    "too few machines suit %s beside the other parts, even if all were empty",
+                    part);
+    } else {
+        refusal_set(r, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_REGION_FULL, true,
+                    FRONT_LINE_HINT, "there is no room for %s, so no part was reserved", part);
+        r->cause = FLY__V1__CAUSE__CAUSE_MACHINES_IN_USE;
+    }
+}
+
 /* No owner has taken the VM, or none was asked to. */
 static void say_nowhere(const struct front *f, const struct launch *l, struct refusal *r)
 {
@@ -56,9 +122,9 @@ static void say_nowhere(const struct front *f, const struct launch *l, struct re
         const struct launch_slot *slot = FLY_CONTAINER(l, struct launch_slot, launch);
         front_quota_say(slot->quota, slot->call, &l->spec, r);
     } else if (l->spec.ahead > 0) {
-        front_line_say(&l->spec, r);
+        say_ahead(&l->spec, r);
     } else if (l->spec.parts != NULL && l->spec.parts->lacking_part != 0) {
-        front_multipart_say(l->spec.parts, r);
+        say_lacking_part(l->spec.parts, r);
     } else if (l->spec.only_existing) {
         refusal_set(r, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_REGION_FULL, true,
                     "launch without only_existing", "this key has no VM");
