@@ -14,27 +14,6 @@
 #include "proto/model/devices.h"
 #include "proto/model/machine_labels.h"
 
-struct event *step_emit_machine(struct step *t, enum event_type type, const struct slice_machine *m)
-{
-    struct event *e = step_emit(t, type);
-
-    memcpy(e->machine, m->name, sizeof e->machine);
-    memcpy(e->region, m->region, sizeof e->region);
-    e->cores = m->cores;
-    e->memory_bytes = m->memory_bytes;
-    e->machine_cores_free = machine_cores_free(m);
-    e->machine_extra_millicores_free = machine_extra_millicores(m);
-    e->machine_memory_free_bytes = machine_memory_free(m);
-    e->machine_booked_s = m->booked_s;
-    if (type == EVENT_MACHINE_ADDED || type == EVENT_MACHINE_CHANGED) {
-        e->details = *slice_machine_details(t->s, t->result->machine);
-    }
-    slice_machine_devices(t->s, t->result->machine, &e->machine_devices);
-    slice_machine_care(t->s, t->result->machine, &e->care);
-    (void)fly_copy_string(e->by, sizeof e->by, t->by);
-    return e;
-}
-
 static bool machine_size_ok(uint32_t cores, uint64_t memory_bytes)
 {
     return cores >= 1 && cores <= SLICE_MACHINE_CORES_MAX && memory_bytes >= 1 &&

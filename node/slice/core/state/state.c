@@ -15,9 +15,7 @@
 
 enum { KEY_LOAD = 1, NUMBER_LOAD = 4 };
 
-static const struct slice_machine no_machine;
 static const struct machine_details no_details;
-static const struct devices no_devices;
 static const struct slice_record no_record;
 
 static size_t aligned(size_t size)
@@ -173,27 +171,11 @@ uint32_t slice_record_slots(const struct slice_state *s)
     return s->core.records_used;
 }
 
-const struct slice_machine *slice_machine_at(const struct slice_state *s, uint32_t slot)
-{
-    const void *m = slot < s->core.machines_used ? chunks_at(&s->machines, slot) : NULL;
-    return m != NULL ? m : &no_machine;
-}
-
 const struct machine_details *slice_machine_details(const struct slice_state *s, uint32_t slot)
 {
     const void *details = slot < s->core.machines_used ? chunks_at(&s->details, slot) : NULL;
 
     return details != NULL ? details : &no_details;
-}
-
-void slice_machine_devices(const struct slice_state *s, uint32_t slot, struct devices *out)
-{
-    const struct slice_machine *m = slice_machine_at(s, slot);
-
-    *out = m->has_devices ? *(const struct devices *)chunks_at(&s->devices, slot) : no_devices;
-    if (m->whole) {
-        devices_set_free(out, false);
-    }
 }
 
 const struct slice_record *slice_record_at(const struct slice_state *s, uint32_t slot)
@@ -392,12 +374,6 @@ uint64_t slice_memory_wanted(const struct slice_state *s)
     return s->memory_wanted;
 }
 
-struct slice_machine *state_machine_write(struct slice_state *s, uint32_t slot)
-{
-    FLY_CHECK(slot < s->core.machines_used);
-    return chunks_write(&s->machines, slot);
-}
-
 struct slice_record *state_record_write(struct slice_state *s, uint32_t slot)
 {
     struct open_records *open = s->open;
@@ -550,12 +526,6 @@ void state_machine_equip(struct slice_state *s, uint32_t slot, const struct devi
         *state_devices_write(s, slot) = *devices;
         s->core.totals.sharing = true;
     }
-}
-
-struct devices *state_devices_write(struct slice_state *s, uint32_t slot)
-{
-    FLY_CHECK(slice_machine_at(s, slot)->has_devices);
-    return chunks_write(&s->devices, slot);
 }
 
 void state_machine_drop(struct slice_state *s, uint32_t slot)
