@@ -1,6 +1,7 @@
 #include "proto/model/health_settings.h"
 
 #include <string.h>
+#include <strings.h>
 
 #include "proto/base/check.h"
 
@@ -22,10 +23,11 @@ bool health_settings_is_credential(const char *header)
     static const char *const signs[] = {"authorization", "cookie",  "token", "secret",
                                         "password",      "api-key", "apikey"};
 
-    for (size_t i = 0; i < FLY_ARRAY_COUNT(signs); i++) {
-        const char *at = strcasestr(header, signs[i]);
-        if (at != NULL && at < header + strcspn(header, ":")) {
-            return true;
+    for (const char *at = header; *at != '\0' && *at != ':'; at++) {
+        for (size_t i = 0; i < FLY_ARRAY_COUNT(signs); i++) {
+            if (strncasecmp(at, signs[i], strlen(signs[i])) == 0) {
+                return true;
+            }
         }
     }
     return false;

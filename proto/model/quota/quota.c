@@ -1,6 +1,5 @@
 #include "proto/model/quota/quota.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "proto/base/append.h"
@@ -54,6 +53,17 @@ void device_counts_drop(struct device_counts *counts, const char *kind)
     }
 }
 
+/* Stops above QUOTA_DEVICES_MAX, so that no number overflows. */
+static uint32_t read_count(const char *digits, size_t size)
+{
+    uint32_t count = 0;
+
+    for (size_t i = 0; i < size && count <= QUOTA_DEVICES_MAX; i++) {
+        count = count * 10 + (uint32_t)(digits[i] - '0');
+    }
+    return count;
+}
+
 static enum fly_status read_item(struct device_counts *counts, const char *item, size_t size,
                                  struct fly_error *error)
 {
@@ -62,7 +72,7 @@ static enum fly_status read_item(struct device_counts *counts, const char *item,
     const size_t value_size = size - (size_t)(value - item);
     const bool lifts = value_size == strlen("any") && strncmp(value, "any", value_size) == 0;
     const bool is_number = value_size > 0 && strspn(value, "0123456789") == value_size;
-    const unsigned long count = is_number ? strtoul(value, NULL, 10) : 0;
+    const uint32_t count = is_number ? read_count(value, value_size) : 0;
     char kind[FLY_DEVICE_KIND_SIZE] = "";
 
     if (!device_kind_ok(item, name_size) || !(lifts || is_number) || count > QUOTA_DEVICES_MAX) {
