@@ -370,6 +370,7 @@ void check_entry(struct sim_world *w, struct sim_slice *s, const struct oracle_e
         } else if (command_destroys(c->type)) {
             struct sim_vm *vm = find_vm(w, c->vm);
             FLY_CHECK(vm != NULL);
+            vm->destroy_asked |= vm->keep_asked && vm->revoke_asked;
             share_check_end(w, vm);
             vm->destroyed = true;
             vm->life_until_ms =

@@ -79,6 +79,7 @@ static void renew(struct sim_world *w, struct sim_vm *vm)
     if (k->terms.lease_s != 0 && sim_chance(w, 100)) {
         raw.call.kind = OWNER_DESTROY; /* the holder stops, and keeps the machine */
         raw.call.releases = true;
+        vm->keep_asked = true;
         raw.call.ttl_s = (uint32_t)sim_between(w, 1, 3);
     } else if (k->terms.lease_s != 0 && sim_chance(w, 800)) {
         raw.call.kind = OWNER_RENEW;

@@ -164,6 +164,7 @@ struct sim_vm {
     int64_t leased_until_ms; /* virtual time that its holder was promised */
     bool told_new;           /* OK without `replayed` was given for it once */
     bool acknowledged;       /* a client was told OK */
+    bool keep_asked;         /* its holder has stopped, so a revoked VM ends at once */
     bool destroy_asked;      /* somebody asked to destroy it */
     bool revoke_asked;       /* of a held one; once it is kept, that call destroys it */
     bool kept;
