@@ -85,7 +85,7 @@ static enum clone_outcome outcome_of(int exit_code)
         return CLONE_NO_COMMIT;
     case EXIT_CLONE_NO_BRANCH: /* so that the advice is not about a credential */
         private_git_note_no_branch();
-        return CLONE_FAILED;
+        return CLONE_NO_BRANCH;
     default:
         return CLONE_FAILED;
     }

@@ -15,6 +15,7 @@ enum clone_outcome {
     CLONE_DENIED,        /* the server wants a credential, or another one */
     CLONE_NO_REPOSITORY, /* some servers also answer so for a private one */
     CLONE_NO_COMMIT,
+    CLONE_NO_BRANCH,
     CLONE_FAILED,
 };
 

@@ -335,7 +335,8 @@ void deploy_source_isolated(struct deploy_source *source, struct command *comman
     }
     if (outcome != CLONE_DONE) {
         source_failure_note();
-        command_usage("git cannot clone %.200s", word);
+        command_usage("git cannot clone %.200s%s", word,
+                      outcome == CLONE_NO_BRANCH ? ": the repository has no such branch" : "");
     }
     take_head(source, word, head);
 }
