@@ -25,8 +25,6 @@ static bool detaches;
 static const char doc[] =
     "Reserves a whole listed machine, by its name or in any region, or a share of a machine with "
     "--cores and --memory, or --device.\v"
-    "--and separates requests for different machines, as in --where board --and --where tgen. "
-    "--ttl, --until, --key and the options for waiting apply to all parts.\n\n"
     "With a command after --, the reservation lasts while that command runs on this computer. The "
     "command gets FLY_VM, FLY_MACHINE and FLY_MACHINE_ADDRESS, and is stopped if the reservation "
     "is lost.\n\n"
@@ -97,7 +95,10 @@ static const struct argp_option *list_options(void)
         {"detach", KEY_DETACH, NULL, 0,
          "With --wait-for-room and an end: an edge waits for you, and this command returns", 0},
         {"and", KEY_AND, NULL, 0,
-         "Also reserve the machines that the following options describe: all parts or none", 0}};
+         "Also reserve the machines that the following options describe, as in --where board --and "
+         "--where tgen: all parts or none. --ttl, --until, --key and the options for waiting apply "
+         "to all parts",
+         0}};
 
     launch_options_take(shared, FLY_ARRAY_COUNT(shared), options + 6);
     return options;
@@ -158,7 +159,7 @@ COMMAND_MAIN(command_reserve)
         .args_doc = "[MACHINE] [-- COMMAND [ARGUMENT...]]",
         .words_max = 1,
         .doc = doc,
-        .usual = " where and ttl at until wait-for-room detach device cores memory lease ",
+        .usual = " where ttl at until wait-for-room detach device ",
         .options = list_options(),
         .take = take,
         .user = &input,
