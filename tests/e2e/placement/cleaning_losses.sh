@@ -5,7 +5,7 @@
 . "$root/tests/e2e/lib/rows.sh"
 . "$root/tests/e2e/lib/cleaning.sh"
 
-write_lab 12
+write_lab 36 # each peer gets a random share, and b needs two
 cluster_init a
 start_member a
 for name in b c; do
@@ -15,7 +15,7 @@ done
 use_edges regions,launch,read,destroy,admin,watch a
 expect_exit 0 flyrpc machines apply "$file"
 for name in b c; do wait_for 60 "the rows of $name" has_rows "$name"; done
-settles 12
+settles 36
 mapfile -t of_b < <(names_in "$(slice_led_by b)")
 mapfile -t of_c < <(names_in "$(slice_led_by c)")
 
@@ -23,7 +23,7 @@ step "the machines of an older copy are cleaned, but none beside a held command 
 stop_node b
 cp -a "$tmp/b/state" "$tmp/old"
 start_member b
-settles 12
+settles 36
 soil "${of_b[0]}"
 flyrpc reserve "${of_b[1]}" --lease 15s -- sleep 1000 2>/dev/null </dev/null &
 holder=$!
@@ -35,12 +35,12 @@ mv "$tmp/old" "$tmp/b/state"
 expect_exit 0 flynode accept-loss --state "$tmp/b/state"
 start_member b
 becomes "${of_b[0]}" '.care.text // "" | contains("after a loss of data")'
-settles 12 "${of_b[@]}"
+settles 36 "${of_b[@]}"
 refuses "${of_b[0]}"
 FLYRPC_ADDR=127.0.0.1:${node_port[b]} becomes "${of_b[0]}" '.state == "cleaning"'
 start_tend
 becomes "${of_b[0]}" '.state == "free"'
-settles 12
+settles 36
 expect_equal "$(sort "$tmp/cleaned")" "$(printf '%s\n' "${of_b[@]}" | sort)" "the cleanings"
 expect_equal "$(tail -n 1 "$tmp/cleaned")" "${of_b[1]}" "the last cleaning"
 stop_tend
@@ -52,5 +52,5 @@ for name in a b c; do kill9_node "$name"; done
 for name in a b; do launch_member "$name"; done
 wait_for 120 "the removal" remove_peer c
 wait_for 60 "the other peers to take over" machines_are 'length == 12 and all(.state != "unreachable")'
-settles 12 "${of_c[@]}"
+settles 36 "${of_c[@]}"
 is "${of_c[0]}" '.cordon_reason | startswith("not cleaned")' || fail "${of_c[0]} has no reason"

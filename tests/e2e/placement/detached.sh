@@ -20,6 +20,8 @@ settles 1
 for name in p e; do
     FLYRPC_ADDR=127.0.0.1:${node_port[$name]} wait_for 30 "the line at $name" flyrpc list --waiting
 done
+serves_http() { dash GET /v1/detached && jq -e .waiters "$out" >/dev/null; }
+wait_for 30 "p to know its cluster" serves_http # flyrpc would have turned to e
 ana=$(user_token ana) ben=$(user_token ben) eve=$(user_token eve)
 
 # detach TOKEN NAME [OPTION...] - at the edge e. The name is also the key.
