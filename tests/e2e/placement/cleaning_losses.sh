@@ -51,6 +51,6 @@ soil "${of_c[0]}"
 for name in a b c; do kill9_node "$name"; done
 for name in a b; do launch_member "$name"; done
 wait_for 120 "the removal" remove_peer c
-wait_for 60 "the other peers to take over" machines_are 'length == 12 and all(.state != "unreachable")'
+wait_for 60 "the other peers to take over" machines_are 'length == 36 and all(.state != "unreachable")'
 settles 36 "${of_c[@]}"
 is "${of_c[0]}" '.cordon_reason | startswith("not cleaned")' || fail "${of_c[0]} has no reason"
