@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "proto/base/check.h"
+#include "proto/base/file.h"
 
 enum { STAT_SIZE = 1280 };
 enum { /* as proc(5) numbers them */
@@ -37,6 +38,16 @@ bool descendants_adopt(void)
 
     return prctl(PR_SET_CHILD_SUBREAPER, 1) == 0 &&
            readlink("/proc/self", self, sizeof self - 1) > 0 && strtol(self, NULL, 10) == getpid();
+}
+
+bool descendants_only_child(pid_t child)
+{
+    char children[32] = "";
+    char *rest = NULL;
+
+    return fly_file_read_text(AT_FDCWD, "/proc/thread-self/children", FILE_FOLLOW, children,
+                              sizeof children) > 0 &&
+           strtol(children, &rest, 10) == child && strcmp(rest, " ") == 0;
 }
 
 /* Reads /proc/NAME/stat. Returns its text from the third field on, or NULL. */

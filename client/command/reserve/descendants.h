@@ -13,6 +13,8 @@
 
 /* Makes this process a subreaper. False: it cannot be one, or /proc does not show its processes. */
 bool descendants_adopt(void);
+/* Whether `child` is this process's only child. Cheap. False also if the kernel does not tell. */
+bool descendants_only_child(pid_t child);
 /* Returns how many there are, without zombies. *refused becomes one that may not be signalled, and
  * otherwise stays. `refused` may be NULL. */
 size_t descendants_signal(int number, pid_t *refused);

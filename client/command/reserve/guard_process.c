@@ -230,6 +230,12 @@ static int64_t act(struct guard *guard)
     pid_t refused = 0;
     const enum hold_action action = hold_timer_step(&guard->timer, fly_clock_boot_ms(), &next_ms);
 
+    /* On a busy computer the witness can outlast the wait, but it is no process of the job. */
+    if (action != HOLD_WAIT && guard->witness.pid > 0 &&
+        descendants_only_child(guard->witness.pid)) {
+        (void)kill(guard->witness.pid, SIGKILL);
+        return next_ms;
+    }
     if (action == HOLD_TERMINATE) {
         /* A second signal would end the clean-up of a cancelled job's remaining processes. */
         const bool is_recent =

@@ -96,5 +96,14 @@ for time in 10m 7200; do # a repeated request changes nothing
     FLYRPC_TOKEN=$ana dash DELETE "/v1/vms/$vm/lease?keep=$time"
     expect_json ".vm | .state == \"started\" and (.held | not) and $LEFT <= 600"
 done
+
+step "a witness that is slow to end is no process of the job"
+if [ -e /proc/thread-self/children ] && strace -o /dev/null true 2>/dev/null; then
+    ASAN_OPTIONS=${ASAN_OPTIONS:-}:detect_leaks=0 expect_exit 0 \
+        strace -f -o /dev/null -e trace=exit_group -e inject=exit_group:delay_enter=1500000 flyrpc reserve -- true
+    ! grep -q "left running" "$err" || fail "the guard has reported a process"
+else
+    skip_part "needs strace, and a kernel that lists a process's children"
+fi
 stop_node e
 stop_node p1
