@@ -290,9 +290,10 @@ void apply_loss_cares(struct step *t)
         struct slice_machine *m = state_machine_write(t->s, slot);
         struct slice_care *care = state_care_write(t->s, slot);
         care->since_ms = t->head->wall_ms;
-        m->sealed = m->vm_count > 0;
+        m->sealed = m->vm_count > m->cleanings; /* only the end of a VM lifts it */
         if (!m->sealed) {
             m->down = false; /* the cleaning ends with a check */
+            drop_shares(t->s, slot);
             state_clean_whole(t->s, slot);
             forget_failures(care);
             offer_next(care, m);

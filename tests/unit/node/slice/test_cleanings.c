@@ -215,6 +215,22 @@ static void test_a_loss_soils_every_machine(void **state)
     assert_int_equal(care_of(slice).state, CARE_NONE);
 }
 
+static void test_a_loss_replaces_the_cleanings_of_shares(void **state)
+{
+    const uint64_t plain = launch(false);
+
+    (void)state;
+    destroy(launch(true));
+    assert_int_equal(step(CARE_CLAIM, 10, 2), SLICE_OK);
+    assert_int_equal(step(CARE_DECLARE, 0, 0), SLICE_OK);
+    destroy(plain);
+    lose_entries();
+    restart_from_snapshot();
+    assert_int_equal(step(CARE_CLAIM, 10, 1), SLICE_REPLAYED);
+    assert_int_equal(step(CARE_GIVE_UP, 0, 2), SLICE_OK);
+    expect_cleaning_opens();
+}
+
 static uint64_t overflow_the_table(void)
 {
     const uint64_t stays = launch(true);
@@ -282,6 +298,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_a_full_table_closes_the_machine, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_events_carry_the_care, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_a_loss_soils_every_machine, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_a_loss_replaces_the_cleanings_of_shares, set_up,
+                                        tear_down),
         cmocka_unit_test_setup_teardown(test_snapshots, set_up, tear_down),
     };
 
