@@ -10,6 +10,7 @@
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 #include "proto/model/care_wire.h"
+#include "proto/model/cordon_note.h"
 
 static int by_start(const void *a, const void *b)
 {
@@ -95,6 +96,9 @@ static void put_care(struct command *command, char *name)
             if (m->care != NULL && strcmp(m->name, name) == 0) {
                 command_put_line("machine is",
                                  care_describe(m->care, session_wall_ms(&command->session), text));
+            }
+            if (strcmp(m->cordoned_by, CORDON_BY_CLUSTER) == 0 && strcmp(m->name, name) == 0) {
+                command_put_line("cordoned", m->cordon_reason);
             }
         }
     }

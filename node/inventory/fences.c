@@ -2,6 +2,7 @@
 
 #include "node/inventory/assign.h"
 #include "node/ledger/core/cordons.h"
+#include "node/slice/core/leader/owner_booking.h"
 #include "proto/base/id.h"
 
 /* From this cursor on, a listing has left the catalog, and counts the versions of `ends`. */
@@ -199,17 +200,22 @@ void fences_complete(struct ledger *l, struct owner *owner, int64_t wall_ms)
     ledger_put(l, e, wall_ms);
 }
 
+static bool is_fenced(const void *ledger, const struct slice_state *s, uint32_t slot)
+{
+    return cordons_fence(ledger, slice_totals(s)->tag, assign_locate(ledger, s, slot)) != NULL;
+}
+
 void fences_review(const struct ledger *l, struct owner *owner)
 {
     const struct slice_state *s = owner_state(owner);
 
+    owner_consult_fences(owner, is_fenced, l);
     if (owner_unfenced_loss(owner) == 0 || fences_are_due(l, owner)) {
         return;
     }
     for (uint32_t slot = 0; slot < slice_machine_slots(s); slot++) {
         const struct slice_machine *m = slice_machine_at(s, slot);
-        if (m->name[0] != '\0' && !m->cordoned &&
-            cordons_fence(l, tag_of(owner), assign_locate(l, s, slot)) != NULL) {
+        if (m->name[0] != '\0' && !m->cordoned && is_fenced(l, s, slot)) {
             return;
         }
     }

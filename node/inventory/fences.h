@@ -59,7 +59,8 @@ bool fences_are_due(const struct ledger *l, struct owner *owner);
 bool fences_concern(struct owner *owner, const struct seen_lease *lease);
 /* All nodes were asked, and their fences are raised, so no later leader asks again. */
 void fences_complete(struct ledger *l, struct owner *owner, int64_t wall_ms);
-/* Lets the owner place VMs again once it has cordoned every fenced machine. */
+/* Lets the owner place VMs again once it has cordoned every fenced machine. The owner keeps `l`,
+ * and starts no booking behind a fence. */
 void fences_review(const struct ledger *l, struct owner *owner);
 
 #endif

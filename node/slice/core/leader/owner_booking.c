@@ -42,6 +42,18 @@ void owner_refuse_booked(struct owner *o, uint64_t ticket, uint32_t slot)
     FLY_CHECK(owner_vm_at(o, slice_vm_find(o->state, vm), &a->vm));
 }
 
+void owner_consult_fences(struct owner *o, owner_fence_test *is_fenced, const void *user)
+{
+    o->is_fenced = is_fenced;
+    o->fence_user = user;
+}
+
+static bool may_have_lost_holder(const struct owner *o, uint32_t slot)
+{
+    return owner_awaits_fences(o) ||
+           (o->is_fenced != NULL && o->is_fenced(o->fence_user, o->state, slot));
+}
+
 static void look_at(struct owner *o, uint32_t slot, int64_t wall_ms, uint32_t flights_max)
 {
     const struct slice_machine *m = slice_machine_at(o->state, slot);
@@ -50,7 +62,7 @@ static void look_at(struct owner *o, uint32_t slot, int64_t wall_ms, uint32_t fl
     for (uint32_t i = 0; i < m->bookings && o->book.flight_count < flights_max; i++) {
         const struct booking *b = slice_booking_at(o->state, slot, i);
         const bool starts = slice_booking_may_start(o->state, slot, b, wall_ms) &&
-                            book_is_empty(&o->book, slot) && !owner_awaits_fences(o);
+                            book_is_empty(&o->book, slot) && !may_have_lost_holder(o, slot);
         if (starts || b->missed != booking_is_over(b, wall_ms)) {
             const struct command start = {.type = COMMAND_START, .vm = b->vm};
             (void)book_add(&o->book, &start, FLIGHT_WAITING, starts ? &all : NULL);

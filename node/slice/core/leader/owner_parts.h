@@ -8,6 +8,7 @@
 #include "node/slice/core/base/ending.h"
 #include "node/slice/core/leader/book.h"
 #include "node/slice/core/leader/owner.h"
+#include "node/slice/core/leader/owner_booking.h"
 #include "node/slice/core/leader/retirement.h"
 #include "node/slice/core/queue/desk.h"
 #include "node/slice/core/state/calendar.h"
@@ -46,8 +47,10 @@ struct owner {
     bool awaits_devices;
     bool has_extended; /* it has proposed an EXTEND, which an expiry must not undo */
     bool may_lengthen;
-    bool loss_asked;     /* a LOSS is under way */
-    int64_t fenced_loss; /* its `lost_ms` */
+    bool loss_asked;             /* a LOSS is under way */
+    int64_t fenced_loss;         /* its `lost_ms` */
+    owner_fence_test *is_fenced; /* NULL: no machine is */
+    const void *fence_user;
     bool knows_own_machine;
     char own_machine[FLY_NAME_SIZE];
     struct retirement retirement;
