@@ -81,8 +81,12 @@ struct launch_fits front_launch_fits(const struct front *f, const struct launch_
         }
         for (uint64_t at = 0;
              sum.count < spec->together && catalog_machine_next(c, slices[i], &at, &m);) {
-            if (is_wanted(spec, &m) && end_ms <= booking_boundary_ms(m.booked_s, m.care->clean_s) &&
-                (!runs || is_suitable_host(f, spec, slices[i], m.name))) {
+            if (!is_wanted(spec, &m)) {
+                continue;
+            }
+            if (end_ms > booking_boundary_ms(m.booked_s, m.care->clean_s)) {
+                sum.booked = true;
+            } else if (!runs || is_suitable_host(f, spec, slices[i], m.name)) {
                 const uint64_t fits = fits_on(f, spec, slices[i], &m);
                 sum.count += one_each && fits > 1 ? 1 : fits;
                 sum.cleaned = sum.cleaned || (fits > 0 && m.care->clean_s != 0);

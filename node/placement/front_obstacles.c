@@ -6,6 +6,7 @@
 
 #include "node/ledger/core/cordons.h"
 #include "node/ledger/ledger_sync.h"
+#include "node/placement/front_multipart.h"
 #include "node/placement/front_times.h"
 #include "node/placement/front_where.h"
 #include "node/placement/obstacle_words.h"
@@ -27,6 +28,7 @@ struct pending {
     char unknown_keys[FLY_WHERE_SIZE];
     char names[SHOWN][EVENT_NAME_SIZE];
     uint32_t count; /* of all suitable machines */
+    bool replaces;  /* the message only says that the named machines have no room */
 };
 
 /* An Obstacle message, and all that it points to. */
@@ -128,15 +130,18 @@ static struct span span_of(const struct front *f, const struct launch_spec *spec
                          end_ms != STAY_ENDLESS ? end_ms + booking_ms(clean_s) : end_ms, books};
 }
 
-/* Every booking of a full calendar is in the way of a further one. */
+/* Every booking of a full calendar is in the way of a further one. A machine that has to leave its
+ * slice is cordoned without an author, and stays so until its last booking has ended. */
 static void fill_bookings(struct obstacle *o, const struct machine_vms *vms, struct span span)
 {
     const bool is_full = span.books && vms->booking_count == BOOKINGS_MAX;
+    const bool is_leaving = strcmp(o->pb.state, "cordoned") == 0 && o->pb.cordoned_by[0] == '\0';
 
     o->pb.bookings = o->booking_pointers;
     for (size_t i = 0; i < vms->booking_count && o->pb.n_bookings < MACHINE_VMS_MAX; i++) {
         const struct machine_booking *b = &vms->bookings[i];
-        if (is_full || (!b->missed && b->starts_ms < span.until_ms && span.from_ms < b->ends_ms)) {
+        if (is_full || is_leaving ||
+            (!b->missed && b->starts_ms < span.until_ms && span.from_ms < b->ends_ms)) {
             o->bookings[o->pb.n_bookings] = machine_booking_message(b);
             o->booking_pointers[o->pb.n_bookings] = &o->bookings[o->pb.n_bookings];
             o->pb.n_bookings++;
@@ -239,7 +244,7 @@ static void answer(struct front *f, struct rpc_call *call, const struct machine_
                        p->names[0], BOOKINGS_MAX);
     } else if (call != NULL) {
         obstacle_words_add(&(struct obstacle_list){pointers, r.obstacles_shown, p->count},
-                           launch_named(&p->spec) && p->count == p->spec.region_count, r.message,
+                           p->replaces && p->count == p->spec.region_count, r.message,
                            sizeof r.message);
     }
     if (call != NULL) {
@@ -249,9 +254,27 @@ static void answer(struct front *f, struct rpc_call *call, const struct machine_
     free(p);
 }
 
-void front_obstacles_refuse(struct front *f, struct rpc_call *call, const struct launch_spec *spec,
-                            const struct refusal *refusal)
+/* The part that has no room, with the times of its request. Otherwise the request itself. */
+static const struct launch_spec *lacking_spec(const struct launch_spec *request,
+                                              const struct refusal *r, struct launch_spec *part)
 {
+    if (request->parts == NULL || request->parts->lacking_part == 0 ||
+        r->cause != FLY__V1__CAUSE__CAUSE_MACHINES_IN_USE) {
+        return request;
+    }
+    *part = request->parts->parts[request->parts->lacking_part - 1].spec;
+    part->ttl_s = request->ttl_s;
+    part->max_ttl_s = request->max_ttl_s;
+    part->terms.until_s = request->terms.until_s;
+    part->terms.lease_s = request->terms.lease_s;
+    return part;
+}
+
+void front_obstacles_refuse(struct front *f, struct rpc_call *call,
+                            const struct launch_spec *request, const struct refusal *refusal)
+{
+    struct launch_spec part;
+    const struct launch_spec *spec = lacking_spec(request, refusal, &part);
     const bool explains = has_obstacles(f, spec, refusal);
     const char *names[SHOWN];
 
@@ -264,6 +287,7 @@ void front_obstacles_refuse(struct front *f, struct rpc_call *call, const struct
     FLY_CHECK(p != NULL);
     p->refusal = *refusal;
     p->spec = *spec;
+    p->replaces = launch_named(spec) && spec == request;
     (void)front_unknown_keys(f, spec->where, p->unknown_keys);
     if (explains) {
         (launch_named(spec) ? find_named : find_matching)(f, p);

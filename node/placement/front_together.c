@@ -32,6 +32,7 @@ struct together_run {
     uint32_t undo_left; /* answers that are still to come */
     bool undo_sure;
     uint32_t too_few; /* only so many VMs fit, so the first part only asks about the key; or 0 */
+    bool never_fits;  /* with `too_few`: it names no more machines than that */
     struct vm vms[];
 };
 
@@ -53,7 +54,8 @@ void front_launch_many(struct front *f, const struct front_request *in)
 }
 
 /* Where nothing fits, the launch fails at its first VM and keeps its key anyway. Undoing a
- * reservation would close its machine for a cleaning, so such a launch is always checked. */
+ * reservation would close its machine for a cleaning, so such a launch is always checked. After an
+ * undone launch, the refusal could not name a booking in the way either. */
 static void check_fit(const struct front *f, const Fly__V1__RunRequest *q, struct together_run *run,
                       struct launch_spec *first)
 {
@@ -64,8 +66,12 @@ static void check_fit(const struct front *f, const Fly__V1__RunRequest *q, struc
         return;
     }
     const struct launch_fits fits = front_launch_fits(f, first);
-    if (fits.count > 0 && fits.count < first->together && (q->only_if_all_fit || fits.cleaned)) {
-        run->too_few = (uint32_t)fits.count;
+    const size_t named = first->regions[0].candidate_count > 0 ? q->launch->n_candidates : 0;
+
+    run->never_fits = first->terms.whole && named > 0 && named < first->together;
+    if (run->never_fits || (fits.count > 0 && fits.count < first->together &&
+                            (q->only_if_all_fit || fits.cleaned || fits.booked))) {
+        run->too_few = (uint32_t)(run->never_fits ? named : fits.count);
         first->only = LAUNCH_NOWHERE;
         first->region_count = 1;
         first->regions[0].candidate_count = 0;
@@ -302,12 +308,20 @@ static void ended(struct front *f, struct launch_slot *slot)
         const bool stays = run->spec.spreads && run->spec.packing == PACKING_NONE &&
                            result->slice == launch_region(&slot->launch)->candidates[0];
         run->choose = !runs && !stays && !run->t.cancel && run->spec.packing != PACKING_SPREAD;
+    } else if (run->never_fits && run->t.made == 0 && result->code == OWNER_ELSEWHERE) {
+        refusal_set(&run->why, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_TOO_LARGE, false,
+                    "name more machines, or request fewer",
+                    "%u whole machines can never fit: the request names only %u", run->t.wanted,
+                    run->too_few);
     } else if (run->too_few > 0 && run->t.made == 0 && result->code == OWNER_ELSEWHERE) {
         refusal_set(&run->why, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_REGION_FULL, true,
                     "request fewer VMs, or launch as many as fit with --partial",
                     "only %u of %u VMs fit in %s%s%s", run->too_few, run->t.wanted,
                     run->spec.any ? "any region" : run->spec.asked,
                     run->spec.where[0] != '\0' ? " on machines that match " : "", run->spec.where);
+        /* The refusal names what is in the way on all of its machines. */
+        memcpy(slot->launch.spec.regions, run->spec.regions, sizeof run->spec.regions);
+        slot->launch.spec.region_count = run->spec.region_count;
     } else if ((launching || run->t.made == 0) && result->end == LAUNCH_NOT_DONE) {
         front_launch_say(f, &slot->launch, &run->why);
     }

@@ -86,6 +86,7 @@ bool front_launch_avoids_itself(const char *labels, const char *not_with);
 struct launch_fits {
     uint64_t count; /* of this launch's VMs */
     bool cleaned;   /* one of their machines has `clean` */
+    bool booked;    /* a booking keeps them off a machine */
 };
 struct launch_fits front_launch_fits(const struct front *f, const struct launch_spec *spec);
 

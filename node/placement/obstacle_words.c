@@ -107,6 +107,10 @@ static bool describe(const Fly__V1__Obstacle *o, char out[static CLAUSE_SIZE])
     if (strcmp(o->state, "cordoned") == 0 && o->cordon_reason[0] != '\0') {
         fly_text_append(out, CLAUSE_SIZE, &used, " (%s)", o->cordon_reason);
     }
+    if (o->n_bookings > 0) {
+        fly_text_append(out, CLAUSE_SIZE, &used, ", and");
+        add_booking(o, out, &used);
+    }
     return true;
 }
 

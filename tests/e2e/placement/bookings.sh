@@ -87,6 +87,12 @@ expect_json "$names_later"
 expect_exit 2 launch_on "$rig" 1
 expect_json "$names_later"
 
+step "so are requests for several machines"
+expect_exit 2 as ben reserve --candidates "${rigs[1]},$rig" --count 2 --ttl 3h --json
+expect_json ".error.obstacles[1].bookings[0].id == \"$later\" and (.error.message | contains(\"booked by ana\"))"
+expect_exit 2 as ben reserve --candidates "${rigs[1]}" --and --candidates "$rig" --ttl 3h --json
+expect_json "$names_later"
+
 step "short jobs use the gap, also past a waiter that the booking keeps out"
 FLYRPC_TOKEN=${tokens[ana]} flyrpc reserve "$rig" --wait-for-room 10m >/dev/null 2>&1 </dev/null &
 waiter=$!
@@ -184,6 +190,6 @@ wait_for 90 "the bookings" are_listed
 # A retired slice cordons the machines that it cannot pass on yet.
 is_refused() {
     run as ben reserve "$rig" --json
-    jq -e '.error.reason == "CORDONED"' "$out" >/dev/null
+    jq -e "($names_later) and .error.reason == \"CORDONED\"" "$out" >/dev/null
 }
 wait_for 60 "the booking to keep its machine" is_refused
