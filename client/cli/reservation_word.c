@@ -54,6 +54,57 @@ bool machine_word_exists(struct command *command, const char *name)
     return exists;
 }
 
+struct named {
+    const char *word;
+    bool is_booking;
+    char id[VMID_TEXT_SIZE];
+};
+
+static void look_at_named(void *user, const Fly__V1__Vm *vm)
+{
+    struct named *n = user;
+    const bool is_booking = vm->state == FLY__V1__VM_STATE__VM_STATE_BOOKED;
+
+    if (vm->reserved && is_booking == n->is_booking &&
+        (strcasecmp(vm->name, n->word) == 0 ||
+         (is_booking && strcasecmp(vm->machine, n->word) == 0))) {
+        (void)snprintf(n->id, sizeof n->id, "%s", vm->id);
+    }
+}
+
+static bool find_named(struct command *command, struct named n, Fly__V1__ListRequest request,
+                       char id[static VMID_TEXT_SIZE])
+{
+    struct vm_search listing = {.visit = look_at_named, .user = &n};
+
+    (void)vm_search_run(command, &listing, request, NULL);
+    memcpy(id, n.id, VMID_TEXT_SIZE);
+    return id[0] != '\0';
+}
+
+bool named_word_find(struct command *command, const char *word, const char *owner,
+                     char id[static VMID_TEXT_SIZE])
+{
+    Fly__V1__ListRequest request = FLY__V1__LIST_REQUEST__INIT;
+
+    request.name_prefix = (char *)(uintptr_t)word;
+    request.subject = (char *)(uintptr_t)owner;
+    request.reserved = true;
+    return find_named(command, (struct named){.word = word}, request, id);
+}
+
+bool booked_word_find(struct command *command, const char *word, const char *owner,
+                      char id[static VMID_TEXT_SIZE])
+{
+    Fly__V1__ListRequest request = FLY__V1__LIST_REQUEST__INIT;
+
+    request.subject = (char *)(uintptr_t)owner;
+    request.state = FLY__V1__VM_STATE__VM_STATE_BOOKED;
+    return command->session.hello != NULL &&
+           cluster_version_has(command->session.hello->cluster_version, CHANGE_BOOKINGS) &&
+           find_named(command, (struct named){.word = word, .is_booking = true}, request, id);
+}
+
 /* --- reservations that have ended --- */
 
 struct ended {

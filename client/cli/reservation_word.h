@@ -21,6 +21,12 @@ struct machine_word {
 /* Fills `word`, which has its first two members. `listing` says whether that may be incomplete. */
 enum fly_status machine_word_look(struct command *command, struct machine_word *word,
                                   struct vm_search *listing, struct failure *failure);
+/* The id of a reservation with this name. `owner` "": anybody's. False: none is known. */
+bool named_word_find(struct command *command, const char *word, const char *owner,
+                     char id[static VMID_TEXT_SIZE]);
+/* Likewise of a booking that has not started, with this name or on the machine of this name. */
+bool booked_word_find(struct command *command, const char *word, const char *owner,
+                      char id[static VMID_TEXT_SIZE]);
 /* Whether a machine has this name. False if the edge does not answer soon. */
 bool machine_word_exists(struct command *command, const char *name);
 /* The reservation with this name that has ended last, the caller's own first. Failing that, the

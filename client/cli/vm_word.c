@@ -256,6 +256,7 @@ static void explain_not_found(struct command *command, struct search *search)
     const bool has_ended = search->ended[0] != '\0';
     const bool is_machine = !has_ended && !search->only_app &&
                             (other[0] != '\0' || machine_word_exists(command, search->name));
+    char booking[VMID_TEXT_SIZE];
 
     (void)snprintf(failure->message, sizeof failure->message, "no VM has the name '%.63s'",
                    search->name);
@@ -266,7 +267,11 @@ static void explain_not_found(struct command *command, struct search *search)
     } else {
         command_explain_no_app(command, failure);
     }
-    if (has_ended) {
+    if (!search->only_app && search->caller[0] != '\0' &&
+        booked_word_find(command, search->name, search->caller, booking)) {
+        (void)snprintf(failure->hint, sizeof failure->hint,
+                       "your booking has not started, so name it by its id, %s", booking);
+    } else if (has_ended) {
         (void)snprintf(failure->hint, sizeof failure->hint,
                        "your VM of that name, %s, has already ended", search->ended);
         append_cause(command, search->ended, failure->hint);
@@ -286,11 +291,13 @@ static void explain_not_found(struct command *command, struct search *search)
 /* A word such as "train" may also begin an id, but the edge could only say that none has it. */
 static bool is_known_name(struct command *command, const struct search *search)
 {
-    char ended[VMID_TEXT_SIZE];
+    char id[VMID_TEXT_SIZE];
 
-    return !search->only_app && (search->on_machine.other[0] != '\0' ||
-                                 (!search->takes_ended &&
-                                  ended_word_find(command, search->name, search->caller, ended)));
+    return !search->only_app &&
+           (search->on_machine.other[0] != '\0' ||
+            (search->caller[0] != '\0' &&
+             booked_word_find(command, search->name, search->caller, id)) ||
+            (!search->takes_ended && ended_word_find(command, search->name, search->caller, id)));
 }
 
 /* Says why the word means no VM, and ends. */

@@ -1,8 +1,8 @@
 /*
  * flyrpc cancel - settles a launch whose outcome is not known: either its VM, or never one.
  *
- * "Nothing was launched" must not be said of what is no key while a VM runs: so a VM's id and a key
- * cut short are refused (launching_settle does the latter).
+ * "Nothing was launched" must not be said of what is no key while a VM runs: so a VM's id, a name
+ * and a key cut short are refused (launching_settle does the last).
  */
 #include <stdio.h>
 #include <string.h>
@@ -10,13 +10,16 @@
 #include "client/cli/command.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
+#include "client/cli/reservation_word.h"
 #include "client/lib/launching.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/shape_line.h"
 #include "fly/v1/edge.rpc.h"
 #include "fly/v1/line.rpc.h"
+#include "proto/auth/token_chain.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
+#include "proto/base/id.h"
 
 enum { KEY_OWNER = 0x400 };
 enum { PREFIX_MIN = 3 }; /* of an id; shorter ones are also people's keys */
@@ -98,18 +101,84 @@ static int refuse_vm(struct command *command, const char *vm)
     return command_fail(command, &failure);
 }
 
-/* A detached waiter would learn of its cancelled key by itself, but only some seconds later. */
-static void wake_waiter(struct command *command, const struct keytext *text)
+static bool knows_waiters(const struct command *command)
+{
+    return command->session.hello != NULL &&
+           cluster_version_has(command->session.hello->cluster_version, CHANGE_DETACHED);
+}
+
+/* A detached waiter would learn of its cancelled key by itself, but only some seconds later.
+ * Returns whether one has this key. */
+static bool wake_waiter(struct command *command, const struct keytext *text)
 {
     Fly__V1__WithdrawRequest request = FLY__V1__WITHDRAW_REQUEST__INIT;
     struct rpc_reply reply = {0};
 
     request.key = (char *)(uintptr_t)text->text;
-    if (command->session.hello != NULL &&
-        cluster_version_has(command->session.hello->cluster_version, CHANGE_DETACHED)) {
-        (void)command_try(command, &rpc_line_withdraw, &request.base, &reply, NULL);
+    const bool exists =
+        knows_waiters(command) &&
+        command_try(command, &rpc_line_withdraw, &request.base, &reply, NULL) == FLY_OK &&
+        ((const Fly__V1__ListDetachedReply *)reply.message)->n_waiters > 0;
+    rpc_reply_fini(&reply);
+    return exists;
+}
+
+/* The key of a request of the caller that waits with this name. */
+static bool find_waiter(struct command *command, const char *name,
+                        char key[static FLY_KEY_TEXT_MAX + 1])
+{
+    const Fly__V1__ListDetachedRequest request = FLY__V1__LIST_DETACHED_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+
+    key[0] = '\0';
+    if (knows_waiters(command) &&
+        command_try(command, &rpc_line_list_detached, &request.base, &reply, NULL) == FLY_OK) {
+        const Fly__V1__ListDetachedReply *list = (const void *)reply.message;
+        for (size_t i = 0; i < list->n_waiters; i++) {
+            const Fly__V1__DetachedWaiter *w = list->waiters[i];
+            if (detached_is_complete(w) &&
+                w->state == FLY__V1__DETACHED_STATE__DETACHED_STATE_WAITING &&
+                strcmp(w->demand->launch->name, name) == 0) {
+                (void)snprintf(key, FLY_KEY_TEXT_MAX + 1, "%s", w->demand->detached->key);
+            }
+        }
     }
     rpc_reply_fini(&reply);
+    return key[0] != '\0';
+}
+
+/* Whether the word names something that stays. Another user's name must not spoil a script's key,
+ * so it counts only for an admin. */
+static bool is_name(struct command *command, const char *word, char why[static RPC_TEXT_SIZE])
+{
+    struct token_claims claims;
+    struct fly_key printed; /* as by an interrupted launch, whose peer may still be silent */
+    char key[FLY_KEY_TEXT_MAX + 1];
+    char vm[VMID_TEXT_SIZE];
+
+    if (fly_hex_decode(word, strlen(word), printed.bytes, sizeof printed.bytes) ||
+        strlen(word) >= FLY_NAME_SIZE || !token_claims_peek(command->settings.token, &claims)) {
+        return false;
+    }
+    const char *owner = (claims.scopes & TOKEN_SCOPE_ADMIN) != 0 ? "" : claims.subject;
+
+    why[0] = '\0';
+    if (machine_word_exists(command, word)) {
+        (void)snprintf(why, RPC_TEXT_SIZE,
+                       "expected a key but got a machine's name; to end a reservation, run: flyrpc "
+                       "destroy %.63s, and for the key of a waiter: flyrpc list --waiting",
+                       word);
+    } else if (named_word_find(command, word, owner, vm) ||
+               booked_word_find(command, word, owner, vm)) {
+        (void)snprintf(why, RPC_TEXT_SIZE,
+                       "expected a key but got a reservation's name; to end the reservation, run: "
+                       "flyrpc destroy %s",
+                       vm);
+    } else if (find_waiter(command, word, key)) {
+        (void)snprintf(why, RPC_TEXT_SIZE,
+                       "expected a key but got a waiter's name; its key is %.256s", key);
+    }
+    return why[0] != '\0';
 }
 
 static int cancel_for(struct command *command, const struct keytext *text, const char *owner)
@@ -163,7 +232,13 @@ static int cancel(struct command *command, const struct keytext *text)
             rpc_reply_fini(&reply);
             return refuse_vm(command, vm);
         }
-        wake_waiter(command, text);
+        if (!wake_waiter(command, text) && !launched &&
+            is_name(command, text->text, failure.message)) {
+            rpc_reply_fini(&reply);
+            failure.status = FLY_INVALID_ARGUMENT;
+            failure.connected = true;
+            return command_fail(command, &failure);
+        }
         if (launched) {
             command_did(command, "the launch already created VM %s", message->vm->id);
         } else {

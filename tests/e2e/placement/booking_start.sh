@@ -18,12 +18,21 @@ settles 1
 wait_for 60 "the cluster's version" has_usage
 
 step "a booking is hidden, and refuses a reservation that would run into it"
-expect_exit 0 flyrpc reserve m1 --at +2h --until +1h --json
+expect_exit 0 flyrpc reserve m1 --at +2h --until +1h --name talk --json
 later=$(json_get .id)
 expect_exit 0 flyrpc list --json
 expect_json 'length == 0'
 expect_exit 2 flyrpc reserve m1 --ttl 3h --json
 expect_json ".error.obstacles[0].bookings[0].id == \"$later\""
+
+step "a name is no key, and one machine is not two"
+expect_exit 64 flyrpc cancel talk
+expect_text "$err" "flyrpc destroy $later"
+expect_exit 64 flyrpc cancel m1
+expect_exit 1 flyrpc destroy m1 --yes
+expect_text "$err" "name it by its id, $later"
+expect_exit 2 flyrpc reserve m1 --count 2 --json
+expect_json '.error.reason == "TOO_LARGE"'
 
 step "after a restart, one booking starts and the other stays"
 expect_exit 0 flyrpc reserve m1 --at +1s --until +1h --json

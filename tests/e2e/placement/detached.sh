@@ -84,6 +84,15 @@ expect_json '.state == "cancelled" and .cancelled_by == "admin"'
 expect_exit 0 flyrpc rpc call fly.v1.Edge/Cancel "{\"key\": \"$(printf %s "$key" | base64)\"}"
 wait_for 30 "the waiter to learn of its cancelled key" line_is w1 w2 w3
 
+step "the name of a waiter or a reservation is no key"
+expect_exit 0 detach "$ben" render --key job-7
+FLYRPC_TOKEN=$ben expect_exit 64 flyrpc cancel render
+expect_text "$err" "its key is job-7"
+FLYRPC_TOKEN=$ben expect_exit 0 flyrpc cancel job-7
+expect_exit 64 flyrpc cancel first
+expect_text "$err" "flyrpc destroy $vm"
+FLYRPC_TOKEN=$eve expect_exit 0 flyrpc cancel first
+
 step "a booking does not pass a detached waiter, and does not wait itself"
 FLYRPC_TOKEN=$(flyrpc token create --state "$tmp/p/state" --subject joe --scope regions,launch,read --ttl 12h) \
     expect_exit 0 flyrpc reserve --detach --until +10h --wait-for-room 8h --key long --name long
