@@ -113,14 +113,17 @@ static void answer(const struct page *p, struct rpc_call *call)
         Fly__V1__HistoryReply reply = FLY__V1__HISTORY_REPLY__INIT;
         char next[CURSORS_TEXT_SIZE];
         struct pool pool = {0};
-        for (uint32_t looks = 0;
-             looks < HISTORY_LOOKS_MAX && reply.n_events < limit && history_next(h, &event);
+        const struct event_glance *glance = NULL;
+        for (uint32_t looks = 0; looks < HISTORY_LOOKS_MAX && reply.n_events < limit &&
+                                 (glance = history_peek(h)) != NULL;
              looks++) {
-            if (history_query_is_before(&event, q->since_ms)) {
+            if (history_query_is_before(glance->time_ms, q->since_ms)) {
                 history_begin(h); /* that was all */
                 break;
             }
-            if ((p->wanted.vm == 0 || event.vm == p->wanted.vm) &&
+            const bool may_match = history_query_is(q->machine, glance->machine);
+            (void)history_next(h, may_match ? &event : NULL);
+            if (may_match && (p->wanted.vm == 0 || event.vm == p->wanted.vm) &&
                 watch_wanted(&p->wanted.filter, &event) && history_query_matches(q, &event)) {
                 event_message_fill(&events[reply.n_events], &event);
                 pointers[reply.n_events] = &events[reply.n_events].pb;

@@ -23,6 +23,7 @@
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/timeline.h"
+#include "proto/events/event_glance.h"
 
 enum { USAGE_CALLS_MAX = 4, DEFAULT_DAYS = 30, LIST_MS = 3000, CATCH_UP_MS = 2000, PAUSE_MS = 20 };
 
@@ -145,7 +146,8 @@ static void on_listed(void *user, uint64_t context, struct rpc_reply *reply)
 static void list_here(struct part *p, struct owner *owner)
 {
     const struct slice_state *s = owner_state(owner);
-    const struct vm_query query = {.reserved = true, .after = p->after};
+    const struct vm_query query = {
+        .reserved = true, .machine = p->report->machine, .after = p->after};
     struct found_vm *found = NULL;
     const size_t count = front_find_vms(s, &query, FRONT_LIST_MAX, &found);
     struct vm vm;
@@ -172,6 +174,7 @@ static void list_page(struct front *f, struct part *p)
 
     q.slice = p->stored.tag;
     q.reserved = true;
+    q.machine = p->report->machine;
     q.after = p->after;
     if (owner != NULL) {
         list_here(p, owner);
@@ -227,10 +230,18 @@ static void count_event(struct part *p, const struct event *e)
     }
 }
 
+/* The end of a VM on any machine may leave the period uncovered. */
+static bool may_count(const struct report *r, const struct event_glance *glance)
+{
+    return glance->type == EVENT_VM_DESTROYED ||
+           (glance->type == EVENT_VM_STARTED && history_query_is(r->machine, glance->machine));
+}
+
 /* The ring has events up to `upto`, or ends before it. */
 static void read_ring(struct part *p, const struct retain *ring)
 {
     struct stored_events *s = &p->stored;
+    struct event_glance glance;
     struct event e;
 
     if (ring->last < s->upto) {
@@ -239,13 +250,17 @@ static void read_ring(struct part *p, const struct retain *ring)
     }
     for (uint32_t i = 0; i < STORED_EVENTS_MAX && s->upto >= retain_first(ring); i++, s->upto--) {
         const struct fly_bytes body = retain_at(ring, s->upto);
-        FLY_CHECK(event_decode(body.data, body.size, s->tag, s->incarnation, &e, NULL) == FLY_OK);
-        if (history_query_is_before(&e, p->report->tally.since_ms)) {
+        event_glance(body, &glance);
+        if (history_query_is_before(glance.time_ms, p->report->tally.since_ms)) {
             s->upto = 0;
             return;
         }
-        p->oldest_ms = timeline_is_possible(e.time_ms) ? e.time_ms : p->oldest_ms;
-        count_event(p, &e);
+        p->oldest_ms = timeline_is_possible(glance.time_ms) ? glance.time_ms : p->oldest_ms;
+        if (may_count(p->report, &glance)) {
+            FLY_CHECK(event_decode(body.data, body.size, s->tag, s->incarnation, &e, NULL) ==
+                      FLY_OK);
+            count_event(p, &e);
+        }
     }
 }
 

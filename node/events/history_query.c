@@ -35,9 +35,9 @@ bool history_query_is(const char *filter, const char *name)
 }
 
 /* An event from a boot in 1970 may be followed by older events that are in range. */
-bool history_query_is_before(const struct event *e, int64_t since_ms)
+bool history_query_is_before(int64_t time_ms, int64_t since_ms)
 {
-    return e->time_ms < since_ms && timeline_is_possible(e->time_ms);
+    return time_ms < since_ms && timeline_is_possible(time_ms);
 }
 
 static bool has_text(const struct event *e, const char *search)

@@ -11,7 +11,7 @@ bool history_query_check(struct rpc_call *call, const Fly__V1__HistoryRequest *q
 /* Whether `name` is as the filter says, which may be empty. */
 bool history_query_is(const char *filter, const char *name);
 /* Whether a backward search for the events since this time is over. 0: it never is. */
-bool history_query_is_before(const struct event *e, int64_t since_ms);
+bool history_query_is_before(int64_t time_ms, int64_t since_ms);
 /* No request selects an internal cordon. */
 bool history_query_matches(const Fly__V1__HistoryRequest *q, const struct event *e);
 bool history_query_matches_node(const Fly__V1__HistoryRequest *q, const char *node);

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "proto/base/check.h"
+#include "proto/events/event_glance.h"
 #include "proto/events/event_parts.h"
 #include "proto/events/mp.h"
 #include "proto/model/devices.h"
@@ -687,4 +688,31 @@ enum fly_status event_decode(const void *data, size_t size, uint32_t slice, uint
     }
     *out = event;
     return FLY_OK;
+}
+
+void event_glance(struct fly_bytes body, struct event_glance *out)
+{
+    struct fly_reader r = fly_reader_over(body.data, body.size);
+    int64_t last = -1;
+
+    *out = (struct event_glance){.seq = 0};
+    for (size_t pairs = mp_get_map(&r); pairs > 0 && last < FIELD_MACHINE && !r.failed; pairs--) {
+        switch (event_get_key(&r, &last)) {
+        case FIELD_SEQ:
+            out->seq = mp_get_uint(&r);
+            break;
+        case FIELD_TYPE:
+            out->type = (uint8_t)mp_get_uint_max(&r, UINT8_MAX);
+            break;
+        case FIELD_TIME:
+            out->time_ms = mp_get_int(&r);
+            break;
+        case FIELD_MACHINE:
+            mp_get_text(&r, out->machine, sizeof out->machine);
+            break;
+        default:
+            mp_skip(&r);
+        }
+    }
+    FLY_CHECK(!r.failed && out->seq != 0);
 }

@@ -14,8 +14,7 @@ static void look_at(struct history_slice *s, uint64_t seq)
     s->next.seq = 0;
     s->place = body.size > 0 || s->more ? seq : 0;
     if (body.size > 0) {
-        FLY_CHECK(event_decode(body.data, body.size, s->tag, s->incarnation, &s->next, NULL) ==
-                  FLY_OK);
+        event_glance(body, &s->next);
     }
 }
 
@@ -44,24 +43,44 @@ bool history_add(struct history *h, uint32_t tag, uint64_t incarnation, const st
     return true;
 }
 
-bool history_next(struct history *h, struct event *out)
+/* The slice whose event comes next; h->count: none. */
+static uint32_t find_newest(const struct history *h)
 {
-    struct history_slice *newest = NULL;
+    uint32_t newest = h->count;
 
     for (uint32_t i = 0; i < h->count; i++) {
-        struct history_slice *s = &h->slices[i];
+        const struct history_slice *s = &h->slices[i];
         if (s->next.seq != s->place) { /* it may be the newest */
-            return false;
+            return h->count;
         }
-        if (s->next.seq != 0 && (newest == NULL || s->next.time_ms > newest->next.time_ms)) {
-            newest = s;
+        if (s->next.seq != 0 &&
+            (newest == h->count || s->next.time_ms > h->slices[newest].next.time_ms)) {
+            newest = i;
         }
     }
-    if (newest == NULL) {
+    return newest;
+}
+
+const struct event_glance *history_peek(const struct history *h)
+{
+    const uint32_t newest = find_newest(h);
+
+    return newest < h->count ? &h->slices[newest].next : NULL;
+}
+
+bool history_next(struct history *h, struct event *out)
+{
+    const uint32_t newest = find_newest(h);
+
+    if (newest == h->count) {
         return false;
     }
-    *out = newest->next;
-    look_at(newest, out->seq - 1);
+    struct history_slice *s = &h->slices[newest];
+    if (out != NULL) {
+        const struct fly_bytes body = retain_at(s->ring, s->place);
+        FLY_CHECK(event_decode(body.data, body.size, s->tag, s->incarnation, out, NULL) == FLY_OK);
+    }
+    look_at(s, s->place - 1);
     return true;
 }
 

@@ -14,15 +14,16 @@
 #include <stdint.h>
 
 #include "proto/events/cursors.h"
+#include "proto/events/event_glance.h"
 #include "proto/events/retain.h"
 
 struct history_slice {
     uint32_t tag;
     uint64_t incarnation;
     const struct retain *ring;
-    bool more;         /* what is older than the ring may be elsewhere */
-    uint64_t place;    /* the event that comes next; 0: none does */
-    struct event next; /* that one; seq 0: the ring lacks it */
+    bool more;                /* what is older than the ring may be elsewhere */
+    uint64_t place;           /* the event that comes next; 0: none does */
+    struct event_glance next; /* that one; seq 0: the ring lacks it */
 };
 
 struct history {
@@ -39,7 +40,9 @@ uint64_t history_first(uint32_t tag, uint64_t incarnation, uint64_t last,
  * place can name. */
 bool history_add(struct history *h, uint32_t tag, uint64_t incarnation, const struct retain *ring,
                  uint64_t first, bool more);
-/* False: that was all that these rings can tell. O(slices). */
+/* The event that comes next; NULL: that was all that these rings can tell. O(slices). */
+const struct event_glance *history_peek(const struct history *h);
+/* Moves past that event, and decodes it unless `out` is NULL. False: there is none. */
 bool history_next(struct history *h, struct event *out);
 /* Of each slice the event that comes next; empty: that was all. */
 void history_place(const struct history *h, struct cursors *out);

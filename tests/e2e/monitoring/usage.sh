@@ -122,6 +122,16 @@ done
 expect_exit 0 flyrpc usage --since "$(local_time "$since")" --until "$(local_time "$until")" --json
 cp "$out" "$tmp/report"
 
+step "one machine's usage equals its row of the whole report"
+by_machine=(--since "$(local_time "$since")" --until "$(local_time "$until")" --by machine --json)
+expect_exit 0 flyrpc usage "${by_machine[@]}"
+expect_json '.rows | length > 1'
+cp "$out" "$tmp/by_machine"
+for name in $(jq -r '.rows[].name' "$tmp/by_machine"); do
+    expect_exit 0 flyrpc usage "${by_machine[@]}" --machine "${name^^}"
+    expect_json '.rows == ($all[0].rows | map(select(.name == $name)))' --slurpfile all "$tmp/by_machine" --arg name "$name"
+done
+
 step "HTTP and gRPC have the same sums"
 period="since=$(date -u -d "@$since" +%FT%TZ)&until=$(date -u -d "@$until" +%FT%TZ)"
 dash GET "/v1/usage?$period"

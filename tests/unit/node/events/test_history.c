@@ -158,10 +158,43 @@ static void test_gone(void **state)
     free(ring.entries);
 }
 
+/* A peek tells the next event, whichever fields that has, and passing it equals reading it. */
+static void test_peek(void **state)
+{
+    const struct event events[] = {
+        {.seq = 1, .type = EVENT_VM_DESTROYED, .time_ms = 7, .vm = 9, .name = "n", .machine = "a"},
+        {.seq = 2, .type = EVENT_MACHINE_ADDED, .machine = "b", .region = "SIN"},
+        {.seq = 3, .type = EVENT_VM_STARTED, .time_ms = -1, .name = "a", .region = "SIN"},
+        {.seq = 4, .type = EVENT_VM_CHANGED}};
+    static struct history h;
+    struct retain ring;
+    struct event e;
+
+    (void)state;
+    retain_init(&ring, calloc(1, retain_size(RING, BYTES)), RING, BYTES);
+    for (size_t i = 0; i < 4; i++) {
+        retain_add(&ring, &events[i]);
+    }
+    history_begin(&h);
+    assert_true(history_add(&h, 1, 1, &ring, ring.last, false));
+    for (size_t i = 4; i-- > 0;) {
+        const struct event_glance *next = history_peek(&h);
+        assert_non_null(next);
+        assert_int_equal(next->seq, events[i].seq);
+        assert_int_equal(next->type, events[i].type);
+        assert_int_equal(next->time_ms, events[i].time_ms);
+        assert_string_equal(next->machine, events[i].machine);
+        assert_true(history_next(&h, i > 0 ? NULL : &e));
+    }
+    assert_int_equal(e.vm, 9);
+    assert_null(history_peek(&h));
+    free(ring.entries);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_pages),
                                        cmocka_unit_test(test_many_slices),
-                                       cmocka_unit_test(test_gone)};
+                                       cmocka_unit_test(test_gone), cmocka_unit_test(test_peek)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
