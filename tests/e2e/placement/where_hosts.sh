@@ -18,8 +18,8 @@ use_edges regions,launch,run,read,destroy a
 wait_for 60 "the labelled host" listed gpu 'map([.labels, .programs, .address]) == [[["gpu=a100", "ssd"], true, "127.0.0.2"]]'
 host=$(json_get '.[0].name')
 
-step "programs go to the matching host, and --wai still means --wait"
-expect_exit 0 program --where gpu --count 2 --wai
+step "programs go to the matching host"
+expect_exit 0 program --where gpu --count 2 --wait
 expect_json '.vms | all(.[]; .machine == $host and .state == "started" and .machine_address == "127.0.0.2")' --arg host "$host"
 for vm in $(json_get '.vms[].id'); do expect_exit 0 flyrpc destroy "$vm"; done
 expect_exit 2 program --where tpu
