@@ -139,7 +139,8 @@ static bool may_be_at(const struct dash_member *node, const char *address)
 }
 
 /* Only a host's answer names its machine. Until the first one, each machine of its slice that has
- * no other address than the node may be the host, and is not offered as a listed machine. */
+ * no other address than the node may be the host, and is not offered as a listed machine. After a
+ * restart, the machines can arrive before any member names their slice. */
 bool dash_state_is_host(const struct dash_state *state, const struct picture_machine *machine,
                         const struct machine_details *details)
 {
@@ -148,15 +149,20 @@ bool dash_state_is_host(const struct dash_state *state, const struct picture_mac
     if (at < HOST_FACTS_MAX) {
         return strcmp(state->host_names[at].machine, machine->name) == 0;
     }
+    bool has_owner = false;
+    bool may_be_any_host = state->member_count == 0;
     for (size_t i = 0; i < state->member_count; i++) {
         const struct dash_member *node = &state->members[i];
-        for (uint32_t k = 0; node->is_host && k < node->slice_count; k++) {
-            if (node->slices[k].tag == machine->slice && may_be_at(node, details->address)) {
+        const bool matches = node->is_host && may_be_at(node, details->address);
+        for (uint32_t k = 0; k < node->slice_count; k++) {
+            if (node->slices[k].tag == machine->slice && matches) {
                 return true;
             }
+            has_owner |= node->slices[k].tag == machine->slice;
         }
+        may_be_any_host |= matches;
     }
-    return false;
+    return !has_owner && may_be_any_host;
 }
 
 static struct dash_heard *heard_find(struct dash_state *state, uint32_t slice)
