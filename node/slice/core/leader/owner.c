@@ -335,6 +335,17 @@ static bool became_vm(const struct owner *o, const struct slice_result *r)
     return slice_record_at(o->state, r->record)->kind == RECORD_VM;
 }
 
+/* An earlier entry has kept the VM without its lease, so there was nothing to revoke. */
+static bool missed_revocation(const struct owner *o, const struct flight *f,
+                              const struct slice_result *r)
+{
+    if (f->command.type != COMMAND_REVOKE || r->code != SLICE_REPLAYED) {
+        return false;
+    }
+    const struct slice_record *vm = slice_record_at(o->state, r->record);
+    return vm->state != VM_DESTROYED && !vm->tenure.held;
+}
+
 static void land(struct owner *o, struct flight *f, const struct slice_result *r)
 {
     for (uint32_t i = 0; i < f->waiter_count; i++) {
@@ -352,6 +363,9 @@ static void land(struct owner *o, struct flight *f, const struct slice_result *r
             owner_refuse_prolong(o, w->ticket, &f->command, r->record);
         } else if (w->kind == OWNER_EXTEND && r->code == SLICE_IN_USE) {
             owner_refuse_booked(o, w->ticket, r->record);
+        } else if (missed_revocation(o, f, r)) {
+            owner_answer_refused(o, w->ticket, w->kind, FLY_UNAVAILABLE,
+                                 "the VM's command has just ended: try again");
         } else if (w->before > 0) {
             land_several(o, f, w, r);
         } else {
