@@ -221,7 +221,10 @@ static enum fly_status read_value(struct reader *r, const char *name, char *rest
         }
     }
     if (separator != '=' && inherited == NULL) {
-        return refuse(r, "a line must be NAME=VALUE, or the name of a variable of your shell");
+        return refuse(r,
+                      r->file->pasted
+                          ? "a line must be NAME=VALUE"
+                          : "a line must be NAME=VALUE, or the name of a variable of your shell");
     }
     if (env_check_syntax(name, &r->problem) != FLY_OK) {
         const bool padding = separator == '=' && strchr("=\r\n", sign[1]) != NULL;
@@ -248,14 +251,15 @@ static enum fly_status read_variable(struct reader *r, char *name, struct fly_er
 {
     const unsigned line = r->line;
     const size_t begin = r->values.size;
+    const char *line_word = r->file->pasted ? " line " : "";
     const char *shown = "";
 
     if (r->file->compose == NULL && r->unquoted.data != NULL &&
         envfile_continues(r->unquoted, name)) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "%s:%u: this line seems to continue the value above it: put quotes "
+                             "%s:%s%u: this line seems to continue the value above it: put quotes "
                              "around that value",
-                             r->file->path, line);
+                             r->file->path, line_word, line);
     }
     r->unquoted.data = NULL;
     if (r->file->line != NULL) {
@@ -278,8 +282,8 @@ static enum fly_status read_variable(struct reader *r, char *name, struct fly_er
     }
     if (status != FLY_OK) {
         json_decref(value);
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "%s:%u: %.64s%s%s", r->file->path, line,
-                             shown, shown[0] != '\0' ? ": " : "", r->problem.text);
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "%s:%s%u: %.64s%s%s", r->file->path,
+                             line_word, line, shown, shown[0] != '\0' ? ": " : "", r->problem.text);
     }
     json_t *replaces = json_object_get(json_object_get(r->variables, name), "line");
     FLY_CHECK(json_object_set_new(r->variables, name,

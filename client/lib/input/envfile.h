@@ -22,6 +22,7 @@
 
 struct envfile {
     const char *path; /* for messages */
+    bool pasted;      /* `path` is the label of a form's field, and its user has no shell */
     char *text;       /* `size` bytes and a NUL; reading changes it */
     size_t size;
     /* The caller's environment, as getenv. Earlier lines take precedence, and $NAME without braces

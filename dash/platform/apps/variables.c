@@ -55,6 +55,7 @@ void api_parse_variables(struct api *api, struct http_call *call, const char *re
                                      input_has(body, "name") ? input_text(body, "name") : "text",
                                  .text = strdup(input_text(body, "text")),
                                  .size = strlen(input_text(body, "text")),
+                                 .pasted = true,
                                  .environment = no_environment};
     FLY_CHECK(file.text != NULL);
     json_t *found = envfile_read(&file, &error);

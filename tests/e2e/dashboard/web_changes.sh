@@ -23,7 +23,7 @@ step "pasted lines read none of the node's variables, and an error repeats no va
 for text in NODE_SECRET 'A=${NODE_SECRET}' 'A=\"hunter2'; do
     dash POST /v1/variables/parse --json "{\"text\": \"$text\"}"
     http_error 400 INVALID_ARGUMENT
-    expect_json '.error.message | startswith("text:1: ") and (test("hidden|hunter2") | not)'
+    expect_json '.error.message | startswith("text: line 1: ") and (test("hidden|hunter2") | not)'
 done
 
 step "a worker that dies with a job is gone once its lease has ended"
