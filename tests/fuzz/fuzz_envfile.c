@@ -29,7 +29,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     memcpy(text, data, size);
     text[size] = '\0';
     json_t *found =
-        envfile_read(&(struct envfile){"f", text, size, environment, NULL, NULL}, &error);
+        envfile_read(&(struct envfile){"f", text, size, environment, NULL, NULL, false}, &error);
     FLY_CHECK((found == NULL) == (error.text[0] != '\0'));
     json_object_foreach(found, name, one)
     {

@@ -22,7 +22,6 @@
 
 struct envfile {
     const char *path; /* for messages */
-    bool pasted;      /* `path` is the label of a form's field, and its user has no shell */
     char *text;       /* `size` bytes and a NUL; reading changes it */
     size_t size;
     /* The caller's environment, as getenv. Earlier lines take precedence, and $NAME without braces
@@ -33,6 +32,7 @@ struct envfile {
      * and a bare name that is unset is skipped. */
     const struct interpolation *compose;
     unsigned *line; /* if present, receives the line of each variable before it is expanded */
+    bool pasted;    /* `path` is the label of a form's field, and its user has no shell */
 };
 
 /* An object that maps each name to {"value": …, "line": …}, in the order of the file. If a name has

@@ -34,8 +34,8 @@ static void read_all(const char *text, char out[static TEXT_SIZE])
     size_t size = 0;
 
     FLY_CHECK(fly_copy_string(copy, sizeof copy, text));
-    json_t *found =
-        envfile_read(&(struct envfile){"f", copy, strlen(copy), environment, NULL, NULL}, &error);
+    json_t *found = envfile_read(
+        &(struct envfile){"f", copy, strlen(copy), environment, NULL, NULL, false}, &error);
     (void)snprintf(out, TEXT_SIZE, "%s", found == NULL ? error.text : "");
     json_object_foreach(found, name, one)
     {
