@@ -42,6 +42,7 @@ try {
   await one.keyboard.type('hunter2')
   await press('ol .button.main')
   await one.locator('[role="alert"]', { hasText: 'Secrets: line 1' }).waitFor()
+  check(one.wrong.splice(0).every((text) => /status of 400.*variables\/parse/.test(text)), 'the page complained of more than the refused line')
   await one.locator('[data-secrets]').fill('KEY=hunter2')
   check(await one.locator('[data-reach="lan"]').isDisabled(), 'the form offers the LAN, although the cluster would accept everyone')
   await press('[data-more] summary')
