@@ -99,10 +99,13 @@ static Fly__V1__VolumesReply copy_of(const ProtobufCMessage *all, struct pool *p
 /* A removal empties the slice that records text keys, and leaves it to another peer. */
 static bool may_have_volumes(const struct front *f, uint32_t slice)
 {
+    const struct catalog *catalog = f->config.catalog;
+    struct catalog_slice_state state;
     struct catalog_slice_sums sums;
-    const bool is_emptied = catalog_slice_reachable(f->config.catalog, slice) &&
-                            catalog_slice_sums(f->config.catalog, slice, &sums) &&
-                            sums.machines == 0;
+    const bool is_emptied = catalog_slice_read(catalog, slice, &state) &&
+                            state.stale_ms < CATALOG_SILENT_MS &&
+                            !catalog_slice_unheard(catalog, slice) &&
+                            catalog_slice_sums(catalog, slice, &sums) && sums.machines == 0;
 
     return !is_emptied && !streams_find(f->config.streams, slice)->retired &&
            !publish_never_hosted(front_ledger(f), slice);
