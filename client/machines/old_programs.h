@@ -2,6 +2,8 @@
 #ifndef FLY_CLIENT_MACHINES_OLD_PROGRAMS_H
 #define FLY_CLIENT_MACHINES_OLD_PROGRAMS_H
 
+#include <stdbool.h>
+
 #include <jansson.h>
 
 #include "fly/v1/admin.pb-c.h"
