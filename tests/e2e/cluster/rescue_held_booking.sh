@@ -18,6 +18,10 @@ wait_for 60 "a booking" holds '.state == "booked"' reserve "$machine" --at +20s 
 booking=$(json_get .id)
 expect_exit 0 flyrpc reserve "$other" --at +22s --until +1h --json
 control=$(json_get .id)
+# A member stores that an entry is committed only with a later one, so a rescue from its copy may lack the last write.
+for later in 2h 4h; do
+    expect_exit 0 flyrpc reserve "$other" --at "+$later" --until +1h
+done
 kill9_node p3
 wait_for 60 "p3 to be dead" members_are dead p3
 wait_for 60 "a stand-in" all_reachable
