@@ -15,7 +15,7 @@ READS = names("""apps list, apps outdated, apps remote, apps settings, apps show
     work status, work result, work list, work dead, work workers, work stats, list, candidates, place, why,
     users quota list, top, dash, history, usage, trace, notify show, rpc list, rpc describe, rpc metrics, rpc health,
     version, doctor, members list, cluster store list, cluster slice list, cluster keys list, context list, users list,
-    token list, token inspect, credentials list, cluster join-token list, databases list""")
+    token list, token inspect, credentials list, cluster join-token list, databases list, notices""")
 REASONS = {
     "it only reads": READS,
     "it changes only the user's computer": names("login, context use, context remove, token narrow"),
@@ -26,7 +26,7 @@ REASONS = {
     "it changes a queue or a launch, which belong to no app": names("""work put, work cron, work run, work retry,
         work cancel, work set, cancel, reserve, extend"""),
     "it changes a setting or a cache that no running app uses": names("""notify set, notify test, notify heartbeat,
-        notify off, regions add, backup setup, backup off, images cache"""),
+        notify notices, notify off, regions add, backup setup, backup off, images cache"""),
     "it moves the cluster's log, which is the same for all apps: see tests/e2e/cluster": names("""cluster store local,
         cluster store rescue, cluster store together, cluster slice move"""),
     "it gives up a lost or stolen machine: see tests/e2e/cluster": names("""cluster slice forget, members revoke"""),
