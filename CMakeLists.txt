@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(flylight VERSION 0.20.0 LANGUAGES C)
+project(flylight VERSION 0.21.0 LANGUAGES C)
 
 # The whole build: a pure archive and a shell archive per room (DESIGN 12), two programs, the tests.
 # A folder's sources are globbed: a file that is there is built. `tests/lint` proves the arrows.

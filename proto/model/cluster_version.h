@@ -13,8 +13,8 @@
 #include <stdint.h>
 
 enum {
-    SOFTWARE_CURRENT = 20 << 8,
-    SOFTWARE_PREVIOUS = 19 << 8,
+    SOFTWARE_CURRENT = 21 << 8,
+    SOFTWARE_PREVIOUS = 20 << 8,
     SOFTWARE_TEXT_SIZE = 16,
 };
 
