@@ -5,9 +5,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "client/lib/moment_text.h"
 #include "proto/base/status.h"
-
-enum { MOMENT_TEXT_SIZE = 40 };
 
 #define MOMENT_EXAMPLES "30d, 2026-11-01, 2026-11-01T09:30 or 2026-11-01T09:30:00+01:00"
 

@@ -103,10 +103,41 @@ static void test_times_ahead(void **state)
     }
 }
 
+static void test_texts_for_people(void **state)
+{
+    static const struct {
+        int64_t after_s;
+        enum moment_rounding rounding;
+        const char *text;
+    } cases[] = {
+        {3600, MOMENT_UP, "Thu 14:00"},
+        {3601, MOMENT_UP, "Thu 14:01"},
+        {3659, MOMENT_DOWN, "Thu 14:00"},
+        {3659, MOMENT_EXACT, "Thu 14:00:59"},
+        {50, MOMENT_DOWN, "Thu 13:00:50"},
+        {-60, MOMENT_DOWN, "Thu 2026-03-26 12:59"},
+        {6 * 86400, MOMENT_DOWN, "Wed 14:00"},
+        {7 * 86400 - 7200, MOMENT_DOWN, "Thu 2026-04-02 12:00"},
+        {212 * 86400 + 45000, MOMENT_DOWN, "Sun 2026-10-25 02:30 +0200"},
+        {212 * 86400 + 48600, MOMENT_DOWN, "Sun 2026-10-25 02:30 +0100"},
+    };
+    const int64_t now_ms = INT64_C(1774526400000);
+    char text[MOMENT_TEXT_SIZE];
+
+    (void)state;
+    assert_int_equal(setenv("TZ", "CET-1CEST,M3.5.0,M10.5.0/3", 1), 0);
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(cases); i++) {
+        assert_string_equal(
+            moment_text(now_ms + cases[i].after_s * 1000, now_ms, cases[i].rounding, text),
+            cases[i].text);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_texts),
-                                       cmocka_unit_test(test_times_ahead)};
+                                       cmocka_unit_test(test_times_ahead),
+                                       cmocka_unit_test(test_texts_for_people)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,21 @@
+/* moment_text - a start or an end as people read it: in their own zone, and with the weekday. */
+#ifndef FLY_CLIENT_LIB_MOMENT_TEXT_H
+#define FLY_CLIENT_LIB_MOMENT_TEXT_H
+
+#include <stdint.h>
+
+enum { MOMENT_TEXT_SIZE = 40 };
+
+enum moment_rounding {
+    MOMENT_DOWN,  /* to the minute, for "free until" and for a start; to the second if imminent */
+    MOMENT_UP,    /* to the minute, for "free from" and for the end of somebody else's time */
+    MOMENT_EXACT, /* with the seconds, unless they are 0 */
+};
+
+/* "Thu 14:00" for a time in the coming six days, or else "Thu 2026-11-05 14:00". A time that a
+ * change of daylight time repeats has its offset too: "Sun 2026-10-25 02:30 +0200". `--at` and
+ * `--until` read each form back. Returns `out`. */
+const char *moment_text(int64_t ms, int64_t now_ms, enum moment_rounding rounding,
+                        char out[static MOMENT_TEXT_SIZE]);
+
+#endif
