@@ -134,10 +134,7 @@ static bool save_settings(struct saving *s)
     }
     keep_quotas(s, quotas);
     m->destroy_policy = quotas->destroy_policy;
-    const Fly__V1__HelloReply *hello = s->job->command->session.hello;
-    m->everyone_was_chosen = strcmp(m->destroy_policy, DESTROY_POLICY_EVERYONE) == 0 &&
-                             hello != NULL &&
-                             cluster_version_has(hello->cluster_version, CHANGE_OWNERS_DESTROY);
+    m->everyone_was_chosen = strcmp(m->destroy_policy, DESTROY_POLICY_EVERYONE) == 0;
     m->regions = regions->regions;
     m->n_regions = regions->n_regions;
     take_domains(s->job, m);

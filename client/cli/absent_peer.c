@@ -3,8 +3,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "proto/model/cluster_version.h"
-
 const char *absent_peer_text(const char *slice, Fly__V1__AbsentPeer *const *absent, size_t count,
                              char out[static ABSENT_PEER_TEXT_SIZE])
 {
@@ -29,23 +27,4 @@ int command_say_unheard(const struct command *command, char *const *slices, size
                     absent_peer_text(slices[i], absent, absent_count, peer));
     }
     return count > 0 ? EXIT_TRY_AGAIN : EXIT_DONE;
-}
-
-void command_warn_of_unasked_hosts(const struct command *command,
-                                   const Fly__V1__VolumesReply *reply, const char *volume)
-{
-    const Fly__V1__HelloReply *hello = command->session.hello;
-
-    if (hello != NULL && cluster_version_has(hello->cluster_version, CHANGE_VOLUME_REFUSALS)) {
-        return; /* the edge refuses */
-    }
-    for (size_t i = 0; i < reply->n_absent; i++) {
-        const Fly__V1__AbsentPeer *host = reply->absent[i];
-        const bool is_named = host->node[0] != '\0';
-        command_say(
-            command,
-            "warning: host %s%.63s is not running and may have volume '%s': a new volume of "
-            "that name gets none of its data, and `flyrpc doctor` names both once the host is back",
-            is_named ? "" : "of slice ", is_named ? host->node : host->slice, volume);
-    }
 }

@@ -12,8 +12,5 @@ const char *absent_peer_text(const char *slice, Fly__V1__AbsentPeer *const *abse
 /* Says whose machines are missing from what was shown, and returns the exit code. */
 int command_say_unheard(const struct command *command, char *const *slices, size_t count,
                         Fly__V1__AbsentPeer *const *absent, size_t absent_count);
-/* Warns that a new volume is created, although a host that was not asked may have that volume. */
-void command_warn_of_unasked_hosts(const struct command *command,
-                                   const Fly__V1__VolumesReply *reply, const char *volume);
 
 #endif

@@ -101,7 +101,6 @@ bool booked_word_find(struct command *command, const char *word, const char *own
     request.subject = (char *)(uintptr_t)owner;
     request.state = FLY__V1__VM_STATE__VM_STATE_BOOKED;
     return command->session.hello != NULL &&
-           cluster_version_has(command->session.hello->cluster_version, CHANGE_BOOKINGS) &&
            find_named(command, (struct named){.word = word, .is_booking = true}, request, id);
 }
 

@@ -279,19 +279,6 @@ uint32_t launching_count(const struct launching_spec *spec)
     return count;
 }
 
-/* An older edge would ignore these parts of the request, and so make a booking begin at once. */
-static enum fly_status require_version(struct run *run)
-{
-    const struct launching_spec *spec = run->spec;
-    const bool is_dated = spec->starts_ms != 0 || spec->ends_ms != 0;
-
-    if (!is_dated && !spec->urgent && spec->more_count == 0) {
-        return FLY_OK;
-    }
-    return session_requires(run->session, is_dated ? CHANGE_BOOKINGS : CHANGE_LINE_RULES,
-                            left_ms(run), &run->result->failure);
-}
-
 static enum fly_status try_once(struct run *run)
 {
     struct launching_result *result = run->result;
@@ -301,10 +288,6 @@ static enum fly_status try_once(struct run *run)
     char *names[REGION_LIST_MAX];
     struct launching_parts parts;
 
-    const enum fly_status known = require_version(run);
-    if (known != FLY_OK) {
-        return known;
-    }
     if (!result->has_key) {
         enum fly_status status = mint_first(run);
         if (status != FLY_OK) {

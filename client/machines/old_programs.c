@@ -7,11 +7,6 @@
 
 enum { TEXT_SIZE = 400 };
 
-bool old_programs_are_known(const Fly__V1__MembersReply *all)
-{
-    return cluster_version_has(software_parse(all->cluster_version), CHANGE_OLD_PROCESSES);
-}
-
 static void explain(const Fly__V1__OldProcess *p, char summary[static TEXT_SIZE],
                     char command[static TEXT_SIZE])
 {

@@ -9,8 +9,6 @@
 #include "fly/v1/admin.pb-c.h"
 #include "fly/v1/upgrade.pb-c.h"
 
-/* Whether the cluster has Upgrade/OldProcesses. */
-bool old_programs_are_known(const Fly__V1__MembersReply *all);
 /* An array of {app, owner, vm, volume, machine, summary, command}, with one object for each
  * command. Pure. */
 json_t *old_programs_describe(const Fly__V1__OldProcessesReply *reply);

@@ -370,9 +370,7 @@ enum fly_status upgrade_run(struct upgrade *upgrade, struct fly_error *error)
                                       upgrade, error) != FLY_OK) {
         return error->status;
     }
-    return old_programs_are_known(upgrade->roster.all)
-               ? roster_wait(upgrade->command, upgrade->wait_ms, find_old_programs, upgrade, error)
-               : FLY_OK;
+    return roster_wait(upgrade->command, upgrade->wait_ms, find_old_programs, upgrade, error);
 }
 
 void upgrade_fini(struct upgrade *upgrade)

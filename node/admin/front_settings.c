@@ -8,7 +8,6 @@
 #include "node/admin/feature_state.h"
 #include "node/auth/auth.h"
 #include "node/config/config.h"
-#include "node/server/version_gate.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/base/log.h"
@@ -327,12 +326,6 @@ static const char *note_quota(const struct front *f, const Fly__V1__SetRequest *
     return NULL;
 }
 
-static bool is_wider(const Fly__V1__Quota *q)
-{
-    return q != NULL &&
-           (q->is_default || q->unlimited || (q->max != NULL && q->max->devices[0] != '\0'));
-}
-
 static const char *note_region(const Fly__V1__Region *r, struct token_note *note)
 {
     Fly__V1__Region set = FLY__V1__REGION__INIT;
@@ -395,9 +388,6 @@ static void front_set(struct front *f, const struct front_request *in)
     if (wrong != NULL) {
         front_turn_away(in->call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false,
                         NULL, "%s", wrong);
-        return;
-    }
-    if (is_wider(q->quota) && !front_requires(f, in->call, CHANGE_WIDER_QUOTAS)) {
         return;
     }
     const struct token_note *before = token_book_find(f->config.gate.book, note.kind, note.value);

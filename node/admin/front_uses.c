@@ -11,7 +11,6 @@
 #include "node/server/absence.h"
 #include "node/server/forward.h"
 #include "node/server/pool.h"
-#include "node/server/version_gate.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/model/destroy_policy.h"
@@ -217,11 +216,9 @@ bool front_uses_recent(const struct front *f, const char *subject, const struct 
     return complete;
 }
 
-/* An owner of the previous release cannot say in advance what its users have. Its restart during a
- * rolling upgrade must not refuse them all. */
 bool front_uses_undecided(const struct uses *u)
 {
-    return u->uncounted != 0 && front_allows(u->front, CHANGE_WIDER_QUOTAS);
+    return u->uncounted != 0;
 }
 
 void front_uses_say_undecided(const struct uses *u, struct refusal *r)

@@ -8,7 +8,6 @@
 #include "node/admin/front_settings.h"
 #include "node/cluster/peers/device_wire.h"
 #include "node/server/forward.h"
-#include "node/server/version_gate.h"
 #include "proto/base/check.h"
 
 enum {
@@ -173,7 +172,7 @@ void known_uses_turn(struct front *f, int64_t now_ms)
     }
     const uint32_t count = streams_count(f->config.streams);
     known->due_ms = now_ms + ROUND_MS + (int64_t)count * ROUND_PER_SLICE_MS;
-    for (uint32_t i = 0; i < count && front_allows(f, CHANGE_WIDER_QUOTAS); i++) {
+    for (uint32_t i = 0; i < count; i++) {
         refresh(f, i, now_ms < known->settled_ms);
     }
 }

@@ -12,7 +12,6 @@
 #include "node/auth/auth.h"
 #include "node/auth/feature_state.h"
 #include "node/auth/front_tokens_parts.h"
-#include "node/server/version_gate.h"
 #include "proto/base/check.h"
 #include "proto/base/clock_watch.h"
 #include "proto/model/invite.h"
@@ -91,7 +90,7 @@ void front_invite_note(struct front *f, const struct invite *invite, int64_t use
 
     invite_id_format(invite, note.value);
     (void)fly_copy_string(note.subject, sizeof note.subject, invite->subject);
-    if (front_allows(f, CHANGE_INVITE_NOTES) && token_note_ok(&note)) {
+    if (token_note_ok(&note)) {
         (void)token_note_down(auth_state(f)->tokens, &note);
     }
 }

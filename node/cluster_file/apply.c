@@ -15,7 +15,6 @@
 #include "node/cluster_file/plan.h"
 #include "node/config/config.h"
 #include "node/server/front_timers.h"
-#include "node/server/version_gate.h"
 #include "proto/base/append.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -129,17 +128,6 @@ static bool needs_decision(const struct applying *x, const struct file_content *
     return false;
 }
 
-/* A peer of an earlier release would not clean its machines. False: the call is refused. */
-static bool may_clean(const struct applying *x)
-{
-    for (size_t i = 0; i < x->inventory.machine_count; i++) {
-        if (x->inventory.machines[i].clean_s != 0) {
-            return front_requires(x->replica->f, x->call, CHANGE_TENDING);
-        }
-    }
-    return true;
-}
-
 static void compare(struct applying *x, bool damaged)
 {
     struct file_replica *r = x->replica;
@@ -148,10 +136,9 @@ static void compare(struct applying *x, bool damaged)
     x->reply.version = r->shown.version;
     x->reply.damaged = damaged;
     file_plan(&r->shown, r->f->config.catalog, &x->inventory, &x->reply, &x->pool);
-    const char *by = front_allows(r->f, CHANGE_ROW_AUTHORS) ? x->by : "";
     struct file_content *content =
-        file_content_pack(&x->inventory, file_authors_derive(&r->shown, &x->inventory, by));
-    if (!may_clean(x) || !needs_decision(x, content)) {
+        file_content_pack(&x->inventory, file_authors_derive(&r->shown, &x->inventory, x->by));
+    if (!needs_decision(x, content)) {
         file_content_free(content);
         finish(x);
         return;

@@ -8,7 +8,6 @@
 #include "node/placement/front_line.h"
 #include "node/server/front_timers.h"
 #include "node/server/pool.h"
-#include "node/server/version_gate.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
 
@@ -45,7 +44,7 @@ static bool check_request(struct front *f, const struct front_request *in)
     const Fly__V1__DetachRequest *q = in->message;
     struct read_demand read;
 
-    if (!front_requires(f, in->call, CHANGE_DETACHED) || !demand_read(f, in, q->demand, &read)) {
+    if (!demand_read(f, in, q->demand, &read)) {
         return false;
     }
     const Fly__V1__LaunchRequest *launch = q->demand->launch;

@@ -8,7 +8,6 @@
 #include "node/server/forward.h"
 #include "node/server/front_timers.h"
 #include "node/server/pool.h"
-#include "node/server/version_gate.h"
 #include "proto/base/check.h"
 
 enum {
@@ -174,8 +173,7 @@ static void begin(struct front *f, const struct front_request *in,
     s->has_key = text.len > 0;
     s->key = key;
     (void)fly_copy_string(s->owner, sizeof s->owner, owner);
-    /* Before that version, no edge has a waiter. */
-    if (asks_others && front_allows(f, CHANGE_DETACHED)) {
+    if (asks_others) {
         ask_others(f, s, q);
     }
     if (!s->has_key) {

@@ -19,7 +19,6 @@
 #include "node/events/usage_tally.h"
 #include "node/server/forward.h"
 #include "node/server/front_timers.h"
-#include "node/server/version_gate.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/timeline.h"
@@ -405,8 +404,7 @@ static void front_usage(struct front *f, const struct front_request *in)
     const Fly__V1__UsageRequest *q = in->message;
     struct usage_tally tally = {.count = 0};
 
-    if (!front_requires(f, in->call, CHANGE_USAGE) || !read_period(in, &tally) ||
-        !history_query_check_name(in->call, "owner", q->owner) ||
+    if (!read_period(in, &tally) || !history_query_check_name(in->call, "owner", q->owner) ||
         !history_query_check_name(in->call, "machine", q->machine)) {
         return;
     }

@@ -238,7 +238,7 @@ bool demand_read(struct front *f, const struct front_request *in, const Fly__V1_
     if (!front_scope(f, in->call, in->user,
                      TOKEN_SCOPE_LAUNCH | (message->program ? TOKEN_SCOPE_RUN : 0), in->now) ||
         !front_line_check_urgent(f, in, message->launch) ||
-        !front_multipart_check(f, in->call, message)) {
+        !front_multipart_check(in->call, message)) {
         return false;
     }
     struct vm_terms terms = {.until_s = 0};

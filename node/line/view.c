@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "node/admin/row_status.h"
-#include "node/server/version_gate.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/model/machine_labels.h"
@@ -166,7 +165,6 @@ bool view_update(struct view *v, const struct front *f, const struct occupancy *
     v->core.machines = v->machines;
     v->core.clock_ms = f->config.directory->clock_ms;
     v->core.wall_ms = now_ms + v->core.clock_ms;
-    v->core.fixes_ends = front_allows(f, CHANGE_LINE_RULES);
     v->core.sets =
         reallocarray(v->core.sets, LINE_SETS * line_set_words(v->core.count), sizeof *v->core.sets);
     v->core.needed_ms =

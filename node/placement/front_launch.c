@@ -20,6 +20,7 @@
 #include "node/placement/front_where.h"
 #include "node/placement/launch.h"
 #include "node/server/handler.h"
+#include "node/server/machine_details.h"
 #include "node/server/steps.h"
 #include "node/slice/core/base/limits.h"
 #include "node/slice/failpoint.h"
@@ -302,7 +303,7 @@ bool front_launch_read(struct front *f, struct rpc_call *call, const Fly__V1__La
     if (!front_times_read(f, call, q, &spec->terms, &spec->ttl_s) ||
         !take_labels(call, q->labels, spec->labels) ||
         !take_labels(call, q->not_with, spec->not_with) ||
-        !front_where_read(f, call, q->where, spec)) {
+        !front_take_where(call, q->where, spec->where)) {
         return false;
     }
     if (strlen(q->labels) + strlen(q->name) > FLY_NAMED_MAX) {

@@ -9,7 +9,6 @@
 #include "node/placement/front_named.h"
 #include "node/placement/front_times.h"
 #include "node/placement/launch.h"
-#include "node/server/version_gate.h"
 #include "proto/base/check.h"
 
 enum { TICKET_TEXT_MAX = 256 };
@@ -31,8 +30,7 @@ bool front_line_applies(const Fly__V1__Demand *demand)
 bool front_line_check_urgent(struct front *f, const struct front_request *in,
                              const Fly__V1__LaunchRequest *q)
 {
-    return !q->urgent || (front_scope(f, in->call, in->user, TOKEN_SCOPE_ADMIN, in->now) &&
-                          front_requires(f, in->call, CHANGE_LINE_RULES));
+    return !q->urgent || front_scope(f, in->call, in->user, TOKEN_SCOPE_ADMIN, in->now);
 }
 
 static bool check_ticket(struct rpc_call *call, const char *ticket)
@@ -64,14 +62,12 @@ void front_line_launch(struct front *f, const struct front_request *in,
 
     if (!front_line_check_urgent(f, in, demand->launch) ||
         !check_ticket(in->call, demand->launch->ticket) ||
-        !front_multipart_check(f, in->call, demand) ||
+        !front_multipart_check(in->call, demand) ||
         !front_launch_read(f, in->call, demand->launch, &spec) ||
         !front_multipart_read(f, in->call, demand, &spec)) {
         return;
     }
-    /* An older acting node would take the launch of a turn for a newcomer. */
-    if (!front_line_applies(demand) || spec.only_existing || placement_state(f)->ask_line == NULL ||
-        !front_allows(f, CHANGE_LINE_RULES)) {
+    if (!front_line_applies(demand) || spec.only_existing || placement_state(f)->ask_line == NULL) {
         begin(f, in->call, &spec, in->now);
         return;
     }
@@ -106,7 +102,7 @@ static void obey(const struct front *f, const Fly__V1__NodeWaitReply *answer,
     const int64_t waited_ms = front_wall_ms(f, now) - reply->arrived_at_ms;
     const uint32_t ahead = reply->position > 1 ? reply->position - 1 : 1;
 
-    if (reply->arrived_at_ms != 0 && waited_ms > 0 && front_allows(f, CHANGE_USAGE)) {
+    if (reply->arrived_at_ms != 0 && waited_ms > 0) {
         spec->terms.waited_ms = waited_ms < UINT32_MAX ? (uint32_t)waited_ms : UINT32_MAX;
     }
     spec->terms.fixed_end = reply->fixed_end;

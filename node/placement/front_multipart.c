@@ -7,7 +7,6 @@
 #include "node/placement/front_line.h"
 #include "node/placement/front_named.h"
 #include "node/placement/launch.h"
-#include "node/server/version_gate.h"
 #include "proto/base/check.h"
 #include "proto/base/fnv.h"
 
@@ -30,8 +29,7 @@ static bool repeats_request(const Fly__V1__LaunchRequest *q)
            q->urgent || q->nested || q->starts_at_ms != 0 || q->ends_at_ms != 0;
 }
 
-bool front_multipart_check(const struct front *f, struct rpc_call *call,
-                           const Fly__V1__Demand *demand)
+bool front_multipart_check(struct rpc_call *call, const Fly__V1__Demand *demand)
 {
     uint64_t total = count_or_one(demand->count);
 
@@ -59,7 +57,7 @@ bool front_multipart_check(const struct front *f, struct rpc_call *call,
                      FLY_PARTS_VMS_MAX);
         return false;
     }
-    return front_requires(f, call, CHANGE_LINE_RULES);
+    return true;
 }
 
 static uint64_t hash_parts(const struct request_parts *parts)

@@ -29,8 +29,7 @@ struct request_parts {
 };
 
 /* Checks the number and the fields of further parts, if there are any. False: refused here. */
-bool front_multipart_check(const struct front *f, struct rpc_call *call,
-                           const Fly__V1__Demand *demand);
+bool front_multipart_check(struct rpc_call *call, const Fly__V1__Demand *demand);
 /* Gives the spec of the first part its `parts`, if there are further ones. False: refused here. */
 bool front_multipart_read(struct front *f, struct rpc_call *call, const Fly__V1__Demand *demand,
                           struct launch_spec *spec);

@@ -12,7 +12,6 @@
 #include "node/cluster/peers/slice_wire.h"
 #include "node/placement/launch.h"
 #include "node/server/handler.h"
-#include "node/server/version_gate.h"
 #include "node/slice/core/state/cleanings.h"
 #include "node/slice/core/state/machine_room.h"
 #include "node/vms/vm.h"
@@ -348,25 +347,14 @@ static void front_slice_host(struct front *f, const struct front_request *in)
     rpc_call_reply(in->call, &reply.base);
 }
 
-struct machine_devices {
-    struct devices_message fields;
-    struct device_texts texts;
-};
-
-static void tell_devices(const struct front *f, const struct slice_state *s, uint32_t slot,
-                         struct machine_devices *room, Fly__V1__SliceMachine *to)
+static void tell_devices(const struct slice_state *s, uint32_t slot, struct devices_message *room,
+                         Fly__V1__SliceMachine *to)
 {
     struct devices devices;
 
     slice_machine_devices(s, slot, &devices);
-    if (!devices_given(&devices)) {
-        return;
-    }
-    to->devices = devices_message_fill(&room->fields, &devices);
-    if (!front_allows(f, CHANGE_DEVICE_FIELDS)) {
-        device_texts_fill(&room->texts, &devices);
-        to->devices_text = room->texts.all;
-        to->devices_free_text = room->texts.free;
+    if (devices_given(&devices)) {
+        to->devices = devices_message_fill(room, &devices);
     }
 }
 
@@ -388,7 +376,7 @@ static void front_machines(struct front *f, const struct front_request *in)
     Fly__V1__SliceMachine *machines = calloc(MACHINES_PAGE, sizeof *machines);
     Fly__V1__SliceMachine **pointers = calloc(MACHINES_PAGE, sizeof *pointers);
     struct {
-        struct machine_devices devices;
+        struct devices_message devices;
         struct machine_care care;
         struct care_message message;
     } *texts = calloc(MACHINES_PAGE, sizeof *texts);
@@ -413,7 +401,7 @@ static void front_machines(struct front *f, const struct front_request *in)
         to->booked_s = m->booked_s;
         to->labels = (char *)slice_machine_details(s, slot)->labels;
         to->address = (char *)slice_machine_details(s, slot)->address;
-        tell_devices(f, s, slot, &texts[reply.n_machines].devices, to);
+        tell_devices(s, slot, &texts[reply.n_machines].devices, to);
         slice_machine_care(s, slot, &texts[reply.n_machines].care);
         to->clean_s = m->clean_s;
         to->care =

@@ -1,6 +1,5 @@
 #include "node/placement/front_times.h"
 
-#include "node/server/version_gate.h"
 #include "node/slice/host.h"
 #include "proto/model/booking.h"
 #include "proto/model/workload.h"
@@ -67,7 +66,7 @@ bool front_times_read(const struct front *f, struct rpc_call *call, const Fly__V
     terms->starts_s = (uint32_t)starts_s;
     terms->until_s = (uint32_t)until_s;
     *ttl_s = (uint32_t)(until_s - (starts_s > now_s ? starts_s : now_s));
-    return front_requires(f, call, CHANGE_BOOKINGS);
+    return true;
 }
 
 int64_t front_times_end_ms(const struct front *f, const struct launch_spec *spec)

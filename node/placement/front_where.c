@@ -4,19 +4,8 @@
 
 #include "node/placement/front_times.h"
 #include "node/server/machine_details.h"
-#include "node/server/version_gate.h"
 #include "node/slice/core/base/limits.h"
 #include "proto/model/machine_labels.h"
-
-/* An older owner would ignore name!=VALUE, and hand out that very machine. */
-bool front_where_read(const struct front *f, struct rpc_call *call, const char *where,
-                      struct launch_spec *spec)
-{
-    return front_take_where(call, where, spec->where) &&
-           (!where_compares_name(spec->where) || front_allows(f, CHANGE_NAME_CONDITIONS) ||
-            catalog_has_label_key(f->config.catalog, "name") ||
-            front_requires(f, call, CHANGE_NAME_CONDITIONS));
-}
 
 /* The chosen machine has the key of every condition that is not negated. */
 char *front_where_ignored_keys(const struct front *f, const struct rpc_call *call,

@@ -19,9 +19,6 @@ enum where_prospect {
     PROSPECT_OF_UNREACHABLE
 };
 
-/* Reads the conditions of a launch. False: refused here. */
-bool front_where_read(const struct front *f, struct rpc_call *call, const char *where,
-                      struct launch_spec *spec);
 /* For the reply to a launch that has succeeded: its unknown keys. Returns `out`. */
 char *front_where_ignored_keys(const struct front *f, const struct rpc_call *call,
                                const struct launch_spec *spec, char out[static FLY_WHERE_SIZE]);

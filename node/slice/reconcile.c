@@ -244,24 +244,16 @@ bool reconcile_devices_fit(const struct reconcile *r, uint32_t slot)
 }
 
 /* Whether the log lacks the row's `clean`, and can take it now. The ledger has no such column. */
-static bool review_clean(struct reconcile *r, const struct inventory_machine *m, uint32_t slot)
+static bool review_clean(const struct reconcile *r, const struct inventory_machine *m,
+                         uint32_t slot)
 {
-    if (m->source == INVENTORY_OTHER_PEER ||
-        m->clean_s == slice_machine_at(reconcile_state(r), slot)->clean_s) {
-        return false;
-    }
-    if (!owner_stores_care(owner_of(r)) && !r->clean_due) {
-        r->clean_due = true;
-        fly_log_warn("inventory.warning",
-                     F_STR("text", "the column 'clean' takes effect once all nodes are upgraded"));
-    }
-    return owner_stores_care(owner_of(r));
+    return m->source != INVENTORY_OTHER_PEER &&
+           m->clean_s != slice_machine_at(reconcile_state(r), slot)->clean_s;
 }
 
 bool reconcile_details_due(const struct reconcile *r)
 {
     return state_of(r) != NULL && ((r->details_due && owner_stores_conditions(owner_of(r))) ||
-                                   (r->clean_due && owner_stores_care(owner_of(r))) ||
                                    (r->devices_due && owner_stores_sharing(owner_of(r))));
 }
 

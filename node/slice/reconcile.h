@@ -97,7 +97,6 @@ struct reconcile {
     bool undecided;   /* a machine waits for the current rows */
     bool details_due; /* the log could not take the labels or the address of a row yet */
     bool devices_due; /* likewise its devices */
-    bool clean_due;
     bool interrupted; /* the slice is not as the round has assumed: begin another one */
 };
 

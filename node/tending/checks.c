@@ -8,7 +8,6 @@
 #include "fly/v1/tending.rpc.h"
 #include "fly/v1/tending_nodes.rpc.h"
 #include "node/server/forward.h"
-#include "node/server/version_gate.h"
 #include "node/tending/feature_state.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
@@ -156,7 +155,7 @@ static void serve(struct front *f, const struct front_request *in)
     uint32_t slices[RESULTS_MAX] = {0};
     struct catalog_machine machine;
 
-    if (!check_request(in->call, q) || !front_requires(f, in->call, CHANGE_TENDING)) {
+    if (!check_request(in->call, q)) {
         return;
     }
     for (size_t i = 0; i < q->n_results; i++) {

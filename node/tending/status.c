@@ -5,7 +5,6 @@
 #include "fly/v1/tending_nodes.rpc.h"
 #include "node/server/forward.h"
 #include "node/server/pool.h"
-#include "node/server/version_gate.h"
 #include "node/tending/feature_state.h"
 #include "proto/base/check.h"
 #include "proto/model/machine.h"
@@ -181,7 +180,7 @@ static void serve(struct front *f, const struct front_request *in)
     struct survey *s = survey_create(f, in->now.boot_ms);
     s->ticket = ticket;
     s->fan = fanout_begin(f, on_reply, on_done);
-    for (uint32_t i = 0; front_allows(f, CHANGE_TENDING) && i < d->member_count; i++) {
+    for (uint32_t i = 0; i < d->member_count; i++) {
         const struct gossip_member *m = &d->members[i];
         if (m->self || m->state != GOSSIP_ALIVE || (m->credential.roles & NODE_ROLE_EDGE) == 0) {
             continue;

@@ -10,7 +10,6 @@
 #include "node/ledger/ledger_sync.h"
 #include "node/server/absence.h"
 #include "node/server/forward.h"
-#include "node/server/version_gate.h"
 #include "node/slice/core/state/cleanings.h"
 #include "node/tending/feature_state.h"
 #include "proto/base/check.h"
@@ -329,7 +328,7 @@ static void serve(struct front *f, const struct front_request *in)
     struct catalog_machine machine;
     struct order order;
 
-    if (!take_order(in->call, &order) || !front_requires(f, in->call, CHANGE_TENDING)) {
+    if (!take_order(in->call, &order)) {
         return;
     }
     const uint32_t slice = tending_locate(f, order.machine, &machine);

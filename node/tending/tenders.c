@@ -3,7 +3,6 @@
 
 #include "fly/v1/tending.rpc.h"
 #include "node/server/machine_details.h"
-#include "node/server/version_gate.h"
 #include "node/tending/feature_state.h"
 
 enum { ALIVE_MS = 60000, WAIT_MAX_MS = 20000, LOOK_MS = 1000, MACHINES_MAX = 256 };
@@ -88,8 +87,7 @@ static void serve(struct front *f, const struct front_request *in)
                         NULL, "the tender needs an id other than 0");
         return;
     }
-    if (!front_take_where(in->call, q->tender->where, tender.where) ||
-        !front_requires(f, in->call, CHANGE_TENDING)) {
+    if (!front_take_where(in->call, q->tender->where, tender.where)) {
         return;
     }
     struct tender *t = place_of(s, q->tender->id, in->now.boot_ms);

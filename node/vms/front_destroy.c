@@ -8,7 +8,6 @@
 #include "node/server/forward.h"
 #include "node/server/handler.h"
 #include "node/server/steps.h"
-#include "node/server/version_gate.h"
 #include "node/vms/replacement.h"
 #include "node/vms/vm.h"
 #include "proto/base/bytes.h"
@@ -91,7 +90,7 @@ static bool leader_can_judge(const struct front *f, const struct gate_peer *user
 {
     return user->region[0] == '\0' &&
            ((user->scopes & TOKEN_SCOPE_ADMIN) != 0 || !front_only_owners_destroy(f) ||
-            (front_destroy_policy_is_default(f) && front_allows(f, CHANGE_OWNERS_DESTROY)));
+            front_destroy_policy_is_default(f));
 }
 
 static void front_destroy_vm(struct front *f, const struct front_request *in)
@@ -102,12 +101,6 @@ static void front_destroy_vm(struct front *f, const struct front_request *in)
     if (!cordon_reason_ok(q->reason)) {
         front_turn_away(in->call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false,
                         NULL, CORDON_REASON_RULE);
-        return;
-    }
-    if (q->reason[0] != '\0' && !front_requires(f, in->call, CHANGE_END_REASON)) {
-        return;
-    }
-    if (q->force && !front_requires(f, in->call, CHANGE_FORCED_DESTROY)) {
         return;
     }
     /* Only a held VM can be released, so `force` needs the look-up. */

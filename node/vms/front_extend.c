@@ -10,7 +10,6 @@
 #include "node/admin/front_settings.h"
 #include "node/server/handler.h"
 #include "node/server/machine_vms.h"
-#include "node/server/version_gate.h"
 #include "node/vms/replacement.h"
 #include "node/vms/vm.h"
 #include "proto/base/time.h"
@@ -56,7 +55,7 @@ static void begin(struct front *f, struct rpc_call *call, uint64_t vm, struct ow
     } else {
         const Fly__V1__LeaseRequest *q = (const Fly__V1__LeaseRequest *)rpc_call_request(call);
         c.releases = q->lease_s == 0;
-        c.time_is_up = q->time_is_up && front_allows(f, CHANGE_USAGE);
+        c.time_is_up = q->time_is_up;
         c.kind = c.releases ? OWNER_DESTROY : OWNER_RENEW;
         c.ttl_s = q->keep_s;
         c.max_ttl_s = q->keep_s != 0 ? max_ttl_of(f, front_user(call)) : 0;
@@ -103,7 +102,7 @@ static void extend(struct front *f, const struct front_request *in)
         refuse_invalid(in->call, "the time must be from 1 second to 366 days");
     } else if ((q->add_s != 0) != (q->key[0] != '\0') || strlen(q->key) > FLY_KEY_TEXT_MAX) {
         refuse_invalid(in->call, "add_s needs a key of 1 to 256 bytes, and nothing else takes one");
-    } else if (q->ttl_s != 0 || front_requires(f, in->call, CHANGE_PROLONG)) {
+    } else {
         find(f, in, q->vm);
     }
 }
@@ -131,7 +130,7 @@ static void lease(struct front *f, const struct front_request *in)
     } else if (may_miss_slice(f, q->vm)) {
         front_turn_away(in->call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
                         "try again", "this node has not heard of the VM's slice yet");
-    } else if (q->keep_s == 0 || front_requires(f, in->call, CHANGE_KEEP)) {
+    } else {
         find(f, in, q->vm);
     }
 }

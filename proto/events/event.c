@@ -147,19 +147,8 @@ static void pack_numbers(msgpack_packer *packer, const struct number_field *numb
 /* The pairs from FIELD_ENDS on, which most events lack. */
 static size_t count_rare(const struct event *event)
 {
-    return (size_t)(event->ends_ms > 0) + event->revoked +
-           (event->devices_as_text ? 2 : 1) * (size_t)devices_given(&event->machine_devices) +
+    return (size_t)(event->ends_ms > 0) + event->revoked + devices_given(&event->machine_devices) +
            (event->note[0] != '\0') + (event->lease_s != 0) + (event->machine_leases != 0);
-}
-
-static void pack_device_texts(msgpack_packer *packer, const struct devices *devices)
-{
-    struct device_texts room;
-
-    device_texts_fill(&room, devices);
-    const struct text_field texts[] = {{FIELD_DEVICES, room.all, sizeof room.all},
-                                       {FIELD_DEVICES_FREE, room.free, sizeof room.free}};
-    pack_texts(packer, texts, FLY_ARRAY_COUNT(texts));
 }
 
 static void pack_device_kinds(msgpack_packer *packer, const struct devices *devices)
@@ -192,12 +181,9 @@ __attribute__((noinline)) static void pack_rare(msgpack_packer *packer, const st
 
     FLY_CHECK(note_ok(event->note));
     pack_numbers(packer, numbers, FLY_ARRAY_COUNT(numbers));
-    if (event->devices_as_text) {
-        pack_device_texts(packer, &event->machine_devices);
-    }
     pack_texts(packer, &note, 1);
     pack_numbers(packer, leases, FLY_ARRAY_COUNT(leases));
-    if (!event->devices_as_text && devices_given(&event->machine_devices)) {
+    if (devices_given(&event->machine_devices)) {
         pack_device_kinds(packer, &event->machine_devices);
     }
 }
@@ -434,7 +420,7 @@ static void get_device_kinds(struct fly_reader *r, struct event *event)
 {
     const size_t kinds = mp_get_array(r);
 
-    r->failed = r->failed || event->devices_as_text; /* no event has both forms */
+    r->failed = r->failed || devices_given(&event->machine_devices); /* no event has both forms */
     for (size_t i = 0; i < kinds && !r->failed; i++) {
         char name[FLY_DEVICE_KIND_SIZE] = "";
         const size_t items = mp_get_array(r);
@@ -541,7 +527,6 @@ static void get_rare(struct fly_reader *r, unsigned key, struct event *event)
     case FIELD_DEVICES:
     case FIELD_DEVICES_FREE:
         get_device_text(r, key == FIELD_DEVICES_FREE, &event->machine_devices);
-        event->devices_as_text = devices_given(&event->machine_devices);
         break;
     case FIELD_DEVICE_KINDS:
         get_device_kinds(r, event);

@@ -102,8 +102,7 @@ struct event {
     int64_t ends_ms; /* wall: when an allocation's time is up; of a held one, its limit */
     bool revoked;    /* EVENT_VM_CHANGED: a held VM waits for its holder to stop */
     struct devices machine_devices; /* after the change */
-    bool devices_as_text; /* as the previous release has them: that keeps only how many are free */
-    char note[FLY_NOTE_SIZE]; /* why `by` has cordoned, revoked or destroyed it; UTF-8 */
+    char note[FLY_NOTE_SIZE];       /* why `by` has cordoned, revoked or destroyed it; UTF-8 */
     uint32_t lease_s;        /* a held VM has started with this lease, or has got this longer one */
     uint32_t machine_leases; /* of VM events: the machine's held VMs after the change */
     char owner[EVENT_NAME_SIZE]; /* of VM events, unless an earlier release has made them */

@@ -25,28 +25,6 @@ enum {
  * Such a row stays, because every release opens all earlier data.
  */
 #define CLUSTER_CHANGES(ALLOWS, MIGRATES)                                                          \
-    ALLOWS(CHANGE_LONGER_LEASES, 20, "an event for a longer lease")                                \
-    ALLOWS(CHANGE_OLD_PROCESSES, 20, "the list of old keepers")                                    \
-    ALLOWS(CHANGE_OWNERS_DESTROY, 20, "the default destroy policy `owner`")                        \
-    ALLOWS(CHANGE_END_REASON, 20, "a reason for a destroy")                                        \
-    ALLOWS(CHANGE_FORCED_DESTROY, 20, "a forced destroy")                                          \
-    ALLOWS(CHANGE_KEEP, 20, "keeping a held machine after its command")                            \
-    ALLOWS(CHANGE_PROLONG, 20, "an extension that depends on the present end")                     \
-    ALLOWS(CHANGE_PASSWORD_GUARDS, 20, "closing the addresses of an app with a password")          \
-    ALLOWS(CHANGE_SNAPSHOT_WAIVER, 20, "a new image without a snapshot")                           \
-    ALLOWS(CHANGE_VOLUME_REFUSALS, 20, "the refusal of an empty volume in place of a missing one") \
-    ALLOWS(CHANGE_WIDER_QUOTAS, 20, "a default quota, or a quota for devices")                     \
-    ALLOWS(CHANGE_INVITE_NOTES, 20, "the list of open invites")                                    \
-    ALLOWS(CHANGE_NAME_CONDITIONS, 20, "a condition on the name of a machine")                     \
-    ALLOWS(CHANGE_TENDING, 20, "cleaning and checking machines")                                   \
-    ALLOWS(CHANGE_DETACHED, 20, "detached waiting")                                                \
-    ALLOWS(CHANGE_POSTED_NOTICES, 20, "posting the notices of reservations")                       \
-    ALLOWS(CHANGE_LINE_RULES, 20, "an urgent request, or one with several parts")                  \
-    ALLOWS(CHANGE_USAGE, 20, "usage, and a history by owner or machine")                           \
-    ALLOWS(CHANGE_ROW_AUTHORS, 20, "the authors of a machines file's rows")                        \
-    ALLOWS(CHANGE_BOOKINGS, 20, "a booking, or a reservation until a time")                        \
-    ALLOWS(CHANGE_CALL_PURPOSE, 20, "a call whose purpose is not in its cores")                    \
-    ALLOWS(CHANGE_DEVICE_FIELDS, 20, "devices that are not a text")                                \
     MIGRATES(CHANGE_CORDONS_FILE, 19, "the ledger replaces the file `cordons`")
 
 enum cluster_change {

@@ -193,14 +193,6 @@ void where_for_log(const char *where, const char *labels, char out[static FLY_WH
     }
 }
 
-bool where_compares_name(const char *where)
-{
-    while (*where != '\0' && compared_name(where) == NULL) {
-        where = next_item(where);
-    }
-    return *where != '\0';
-}
-
 const char *where_unknown_keys(const char *where, where_key_test *is_known, const void *user,
                                char out[static FLY_WHERE_SIZE])
 {

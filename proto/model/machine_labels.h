@@ -40,8 +40,6 @@ bool where_matches(const char *where, const char *labels, const char *name);
 bool where_matches_labels(const char *where, const char *labels);
 /* For such an entry: `where` without the conditions that only the machine's name meets. */
 void where_for_log(const char *where, const char *labels, char out[static FLY_WHERE_SIZE]);
-/* Whether a condition compares the key `name` with a value. */
-bool where_compares_name(const char *where);
 
 /* Whether any machine has a label with this key. */
 typedef bool where_key_test(const void *user, const char *key);

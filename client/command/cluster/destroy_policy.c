@@ -36,12 +36,7 @@ static int show(struct command *command)
     int code = EXIT_DONE;
 
     if (command_call(command, &rpc_edge_quotas, &request.base, false, &reply, &code) == FLY_OK) {
-        const Fly__V1__HelloReply *hello = command->session.hello;
         put(command, ((const Fly__V1__QuotasReply *)reply.message)->destroy_policy);
-        if (hello != NULL && !cluster_version_has(hello->cluster_version, CHANGE_OWNERS_DESTROY)) {
-            command_say(command, "until every node is upgraded, their defaults differ: set the "
-                                 "policy, so that all obey the same one");
-        }
     }
     rpc_reply_fini(&reply);
     return code;

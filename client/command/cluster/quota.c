@@ -344,9 +344,6 @@ static int change(int argc, char **argv, struct command_spec spec)
     if (sets) {
         code = keep_limits(&command, &quota);
     }
-    if (code == EXIT_DONE && (quota.is_default || devices[0] != '\0')) {
-        (void)command_requires(&command, CHANGE_WIDER_QUOTAS, &code);
-    }
     if (code == EXIT_DONE &&
         command_call(&command, &rpc_edge_set, &request.base, true, &reply, &code) == FLY_OK) {
         say_changed(&command, &quota, sets ? "set" : "removed");

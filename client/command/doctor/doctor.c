@@ -362,7 +362,7 @@ static void look_at_all(struct doctor *d, const Fly__V1__MembersReply *all)
     } else {
         look_at_runtimes(d, all);
         look_at_apps(d, all);
-        doctor_check_keepers(d, all);
+        doctor_check_keepers(d);
         doctor_check_volumes(d, all);
         doctor_check_trash(d, now_ms);
         doctor_check_machines_file(d);

@@ -4,15 +4,12 @@
 #include "fly/v1/upgrade.rpc.h"
 #include "proto/base/json_member.h"
 
-void doctor_check_keepers(struct doctor *d, const Fly__V1__MembersReply *all)
+void doctor_check_keepers(struct doctor *d)
 {
     const Fly__V1__OldProcessesRequest request = FLY__V1__OLD_PROCESSES_REQUEST__INIT;
     struct rpc_reply reply = {0};
     struct failure failure = {0};
 
-    if (!old_programs_are_known(all)) {
-        return;
-    }
     const enum fly_status status =
         command_try(d->command, &rpc_upgrade_old_processes, &request.base, &reply, &failure);
     if (status == FLY_OK) { /* a host that does not answer has its own finding */

@@ -6,6 +6,6 @@
 #include "fly/v1/admin.pb-c.h"
 
 /* Only an admin sees them. */
-void doctor_check_keepers(struct doctor *d, const Fly__V1__MembersReply *all);
+void doctor_check_keepers(struct doctor *d);
 
 #endif

@@ -287,8 +287,7 @@ static int connect_and_serve(struct tend *tend, struct child *starter, struct ch
     tender.checks = probe_method_given(&tend->check);
     request.tender = &tender;
     command->session.stop_fd = tend->lifeline;
-    if (command_requires(command, CHANGE_TENDING, &code) &&
-        command_call(command, &rpc_tending_work, &request.base, false, &reply, &code) == FLY_OK) {
+    if (command_call(command, &rpc_tending_work, &request.base, false, &reply, &code) == FLY_OK) {
         code = announce(tend);
     }
     rpc_reply_fini(&reply);

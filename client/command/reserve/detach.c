@@ -111,7 +111,7 @@ int detach_perform(struct command *command, const struct launch_input *input)
     demand.launch.key = (ProtobufCBinaryData){strlen(key), (uint8_t *)key};
     request.demand = &demand.pb;
     request.wait_s = (uint32_t)(input->wait_for_room_ms / 1000);
-    if (!command_requires(command, CHANGE_DETACHED, &code)) {
+    if (!command_connect(command, &code)) {
         return code;
     }
     struct failure failure = {0};

@@ -117,57 +117,6 @@ static int send_request(struct extend *e)
     return code;
 }
 
-/* Reservations must not run out during an upgrade, so the command compares the ends itself. */
-static int compare_and_send(struct extend *e)
-{
-    Fly__V1__StatusRequest request = FLY__V1__STATUS_REQUEST__INIT;
-    struct command *command = &e->command;
-    struct rpc_reply reply = {0};
-    struct failure failure = {0};
-    int code = EXIT_DONE;
-
-    request.vm = e->request.vm;
-    if (command_try(command, &rpc_edge_status, &request.base, &reply, &failure) != FLY_OK) {
-        if (failure.status == FLY_PERMISSION_DENIED) {
-            (void)snprintf(
-                failure.hint, sizeof failure.hint,
-                "until every node is upgraded, extend needs the scope read or --shorten");
-        }
-        code = command_fail_vm(command, &failure, false);
-    } else {
-        const Fly__V1__Vm *vm = ((const Fly__V1__StatusReply *)reply.message)->vm;
-        const int64_t wanted_ms =
-            session_wall_ms(&command->session) + e->request.at_least_s * INT64_C(1000);
-        const bool may_extend = vm != NULL && vm->workload.len == 0 && vm->revoked_by[0] == '\0' &&
-                                vm->state != FLY__V1__VM_STATE__VM_STATE_DESTROYED;
-        if (may_extend && (holding_end_ms(vm) == 0 || holding_end_ms(vm) >= wanted_ms)) {
-            code = put_answer(e, vm, true);
-        } else {
-            e->request.ttl_s = e->request.at_least_s;
-            e->request.at_least_s = 0;
-            code = send_request(e);
-        }
-    }
-    rpc_reply_fini(&reply);
-    failure_fini(&failure);
-    return code;
-}
-
-static int run(struct extend *e)
-{
-    struct command *command = &e->command;
-    int code = EXIT_DONE;
-
-    if (e->request.add_s != 0 ? !command_requires(command, CHANGE_PROLONG, &code)
-                              : !command_connect(command, &code)) {
-        return code;
-    }
-    const bool compares =
-        e->request.at_least_s != 0 &&
-        !cluster_version_has(command->session.hello->cluster_version, CHANGE_PROLONG);
-    return compares ? compare_and_send(e) : send_request(e);
-}
-
 COMMAND_MAIN(command_extend)
 {
     static const struct argp_option options[] = {
@@ -196,5 +145,5 @@ COMMAND_MAIN(command_extend)
     command_begin(&e.command, &spec, argc, argv);
     read_time(&e);
     e.request.vm = (char *)(uintptr_t)command_vm_word_strict(&e.command, 0, id, passed_over);
-    return command_end(&e.command, run(&e));
+    return command_end(&e.command, send_request(&e));
 }

@@ -408,11 +408,7 @@ int hold_main(struct command *command, struct launch_input *input)
                            command_fail_as(command, &failure,
                                            refusal == ENOENT ? GUARD_NOT_FOUND : GUARD_CANNOT_RUN));
     }
-    int code = EXIT_DONE;
-    if (input->keep_s == 0 || command_requires(command, CHANGE_KEEP, &code)) {
-        code = launch_perform(command, input, hold_granted);
-    }
-    code = command_end(command, code);
+    const int code = command_end(command, launch_perform(command, input, hold_granted));
     if (fatal_signal != 0) {
         die_of(fatal_signal);
     }

@@ -32,9 +32,6 @@ void leases_init(struct leases *leases, struct command *command,
     for (size_t i = 0; i < leases->count; i++) {
         leases->all[i].vm = launching_vm(result, i);
     }
-    leases->may_tell_time =
-        command->session.hello != NULL &&
-        cluster_version_has(command->session.hello->cluster_version, CHANGE_USAGE);
     session_limit(&command->session, 0, 0);
 }
 
@@ -62,7 +59,7 @@ static Fly__V1__LeaseRequest request_of(const struct leases *leases, const struc
 
     request.vm = (char *)(uintptr_t)lease->vm->id;
     request.release = leases->releases && leases->keep_s == 0;
-    request.time_is_up = request.release && leases->time_is_up && leases->may_tell_time;
+    request.time_is_up = request.release && leases->time_is_up;
     request.keep_s = leases->keep_s;
     request.lease_s = leases->releases ? 0 : leases->lease_s;
     return request;

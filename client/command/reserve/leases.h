@@ -21,7 +21,6 @@ struct leases {
     size_t count;
     uint32_t lease_s;
     bool releases;
-    bool may_tell_time;    /* the cluster knows LeaseRequest.time_is_up */
     bool time_is_up;       /* the command was stopped for that reason */
     uint32_t keep_s;       /* with `releases`; not 0: the VMs stay for so long, without a lease */
     enum hold_cause cause; /* why an owner wants the command stopped */

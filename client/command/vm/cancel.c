@@ -101,12 +101,6 @@ static int refuse_vm(struct command *command, const char *vm)
     return command_fail(command, &failure);
 }
 
-static bool knows_waiters(const struct command *command)
-{
-    return command->session.hello != NULL &&
-           cluster_version_has(command->session.hello->cluster_version, CHANGE_DETACHED);
-}
-
 /* A detached waiter would learn of its cancelled key by itself, but only some seconds later.
  * Returns whether one has this key. */
 static bool wake_waiter(struct command *command, const struct keytext *text)
@@ -116,7 +110,7 @@ static bool wake_waiter(struct command *command, const struct keytext *text)
 
     request.key = (char *)(uintptr_t)text->text;
     const bool exists =
-        knows_waiters(command) &&
+        command->session.hello != NULL &&
         command_try(command, &rpc_line_withdraw, &request.base, &reply, NULL) == FLY_OK &&
         ((const Fly__V1__ListDetachedReply *)reply.message)->n_waiters > 0;
     rpc_reply_fini(&reply);
@@ -131,7 +125,7 @@ static bool find_waiter(struct command *command, const char *name,
     struct rpc_reply reply = {0};
 
     key[0] = '\0';
-    if (knows_waiters(command) &&
+    if (command->session.hello != NULL &&
         command_try(command, &rpc_line_list_detached, &request.base, &reply, NULL) == FLY_OK) {
         const Fly__V1__ListDetachedReply *list = (const void *)reply.message;
         for (size_t i = 0; i < list->n_waiters; i++) {
@@ -190,8 +184,7 @@ static int cancel_for(struct command *command, const struct keytext *text, const
 
     request.key = (char *)(uintptr_t)text->text;
     request.owner = (char *)(uintptr_t)owner;
-    if (command_requires(command, CHANGE_DETACHED, &code) &&
-        command_call(command, &rpc_line_withdraw, &request.base, true, &reply, &code) == FLY_OK) {
+    if (command_call(command, &rpc_line_withdraw, &request.base, true, &reply, &code) == FLY_OK) {
         const Fly__V1__ListDetachedReply *found = (const void *)reply.message;
         if (found->n_waiters == 0 || !detached_is_complete(found->waiters[0])) {
             failure.status = found->n_unreachable > 0 ? FLY_UNAVAILABLE : FLY_NOT_FOUND;

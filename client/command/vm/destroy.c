@@ -543,9 +543,7 @@ COMMAND_MAIN(command_destroy)
         command_usage(d.label != NULL ? "give either VMs or --label" : "VM is missing");
     }
     int code = d.label != NULL ? choose_by_label(&d) : choose_by_words(&d);
-    if (code == EXIT_DONE &&
-        (d.reason[0] == '\0' || command_requires(&d.command, CHANGE_END_REASON, &code)) &&
-        (!d.force || command_requires(&d.command, CHANGE_FORCED_DESTROY, &code))) {
+    if (code == EXIT_DONE) {
         code = d.command.word_count == 1 ? destroy_one(&d) : destroy_several(&d);
     }
     free(d.targets);

@@ -376,8 +376,7 @@ static int read_history(struct history *h, struct input *input)
     char vm[VMID_TEXT_SIZE] = "";
     int code = app_events_read(command, &h->apps);
 
-    if (code != EXIT_DONE || ((input->machine[0] != '\0' || input->owner[0] != '\0') &&
-                              !command_requires(command, CHANGE_USAGE, &code))) {
+    if (code != EXIT_DONE) {
         return code;
     }
     if (command->word_count > 0 && h->apps.name == NULL) {

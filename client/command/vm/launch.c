@@ -332,46 +332,6 @@ static void choose_link_owners(struct command *command, struct vm_links *links)
     }
 }
 
-/* Without CHANGE_VOLUME_REFUSALS, an edge may create a volume while a host is shut down.
- * Takes at most half of `timeout_ms`, and returns what is left of it for the launch. */
-static int64_t warn_of_new_volumes(struct command *command, const struct vm_volumes *volumes,
-                                   int64_t timeout_ms)
-{
-    const int64_t until_ms = fly_clock_boot_ms() + timeout_ms;
-    Fly__V1__VolumesRequest request = FLY__V1__VOLUMES_REQUEST__INIT;
-
-    for (size_t i = 0; i < volumes->count; i++) {
-        struct rpc_reply reply = {0};
-        struct failure failure = {0};
-        if (session_requires(&command->session, CHANGE_VOLUME_REFUSALS, timeout_ms / 4, &failure) ==
-            FLY_OK) {
-            break;
-        }
-        failure_fini(&failure);
-        failure = (struct failure){0};
-        request.name = volumes->list[i]->name;
-        if (session_call_again(&command->session, &rpc_edge_volumes, &request.base,
-                               until_ms - timeout_ms / 2 - fly_clock_boot_ms(), &reply,
-                               &failure) != FLY_OK) {
-            if (failure.connected && failure.status != FLY_UNAUTHENTICATED &&
-                !session_interrupted()) {
-                command_say(command,
-                            "warning: cannot check whether a stopped host has volume '%s': %s",
-                            request.name, failure.message);
-            }
-            failure_fini(&failure);
-            rpc_reply_fini(&reply);
-            break;
-        }
-        const Fly__V1__VolumesReply *found = (const Fly__V1__VolumesReply *)reply.message;
-        if (found->n_volumes == 0) {
-            command_warn_of_unasked_hosts(command, found, request.name);
-        }
-        rpc_reply_fini(&reply);
-    }
-    return until_ms - fly_clock_boot_ms();
-}
-
 /* A program in a VM has FLY_VM too. */
 static bool is_in_held_command(void)
 {
@@ -414,7 +374,6 @@ int launch_perform(struct command *command, struct launch_input *input, launch_g
         }
         launch.timeout_ms -= fly_clock_boot_ms() - start_ms;
     }
-    launch.timeout_ms = warn_of_new_volumes(command, &input->program.volumes, launch.timeout_ms);
     launch_when_room(input, command, &launch, &result);
     if (result.end == OUTCOME_OK) {
         label_note_say(command, input->labels, input->where);

@@ -22,7 +22,6 @@ enum {
     CONNECT_MS = 2000,
     FIRST_CONNECT_MS = 5000,
     FAILOVER_MS = 10000, /* for which a waiter believes that a silent line will be back */
-    LOOK_MS = 2000,      /* for which a launch that does not wait lets earlier launches finish */
 };
 
 static const Fly__V1__EventType hopeful_events[] = {
@@ -215,12 +214,9 @@ static void try_first(struct room_wait *wait, struct launching_result *result)
     bool is_behind = false;
 
     failure_fini(&failure);
-    wait->edge_applies_line =
-        is_connected && is_reservation(wait->input) &&
-        cluster_version_has(session->hello->cluster_version, CHANGE_LINE_RULES);
-    if (is_connected && (waits || (wait->input->reserves && !wait->edge_applies_line))) {
-        is_behind = line_place_look(&wait->place, waits ? 0 : LOOK_MS, timeout_ms) == ADVICE_WAIT &&
-                    (waits || wait->place.position > 1);
+    wait->edge_applies_line = is_reservation(wait->input);
+    if (is_connected && waits) {
+        is_behind = line_place_look(&wait->place, timeout_ms) == ADVICE_WAIT;
         is_connected = wait->place.answer != NULL || wait->place.failure.connected;
     }
     /* Two requests without places could each get one part. Undoing that uses up their keys. */
@@ -354,7 +350,7 @@ static enum line_advice wait_behind_line(struct room_wait *wait)
         wait->said_no_place = true;
     }
     pause_within(wait, POLL_MS);
-    return line_place_look(&wait->place, 0, wait->spec->timeout_ms);
+    return line_place_look(&wait->place, wait->spec->timeout_ms);
 }
 
 static enum line_advice ask_line(struct room_wait *wait, const char *refusal)

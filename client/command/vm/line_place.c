@@ -88,12 +88,12 @@ static enum line_advice ask(struct line_place *p, Fly__V1__WaitRequest *request,
     return p->answer->turn ? ADVICE_LAUNCH : ADVICE_WAIT;
 }
 
-enum line_advice line_place_look(struct line_place *p, int64_t wait_ms, int64_t timeout_ms)
+enum line_advice line_place_look(struct line_place *p, int64_t timeout_ms)
 {
     Fly__V1__WaitRequest request = FLY__V1__WAIT_REQUEST__INIT;
 
     request.look = true;
-    return ask(p, &request, wait_ms, timeout_ms);
+    return ask(p, &request, 0, timeout_ms);
 }
 
 enum line_advice line_place_wait(struct line_place *p, int64_t wait_ms, bool holders)

@@ -51,7 +51,7 @@ void line_place_init(struct line_place *p, struct session *session,
 void line_place_fini(struct line_place *p);
 
 /* Asks whether a launch now would overtake somebody. This takes no place, but fixes the arrival. */
-enum line_advice line_place_look(struct line_place *p, int64_t wait_ms, int64_t timeout_ms);
+enum line_advice line_place_look(struct line_place *p, int64_t timeout_ms);
 /* Takes or renews the place, and waits a moment for its turn. With `holders`, it does not wait. */
 enum line_advice line_place_wait(struct line_place *p, int64_t wait_ms, bool holders);
 

@@ -181,7 +181,7 @@ COMMAND_MAIN(command_usage_report)
     }
     (void)read_moment("since", input.since, session_wall_ms(&command.session));
     (void)read_moment("until", input.until, session_wall_ms(&command.session));
-    if (command_requires(&command, CHANGE_USAGE, &code)) {
+    if (command_connect(&command, &code)) {
         /* Durations count from the cluster's clock, which the session knows only now. */
         const int64_t now_ms = session_wall_ms(&command.session);
         input.request.since_ms = read_moment("since", input.since, now_ms);

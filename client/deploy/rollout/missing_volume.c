@@ -8,7 +8,6 @@
 #include "fly/v1/admin.rpc.h"
 #include "fly/v1/backups.rpc.h"
 #include "fly/v1/standby.rpc.h"
-#include "proto/model/cluster_version.h"
 #include "proto/model/compat/sentences.h"
 
 #define INVALID FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_INVALID_SPEC
@@ -145,21 +144,6 @@ static int check_copies(const struct deploy_target *t, const struct deploy_proce
     return code;
 }
 
-static void warn_of_loss(const struct deploy_target *t, const char *volume)
-{
-    const Fly__V1__HelloReply *hello = t->command->session.hello;
-
-    if (hello != NULL && cluster_version_has(hello->cluster_version, CHANGE_VOLUME_REFUSALS)) {
-        return; /* node/platform/apps/records/new_volumes.h */
-    }
-    command_say(
-        t->command,
-        "warning: no running host has the app's volume '%s': if it was lost with its host, a "
-        "node that awaits its upgrade may start it empty",
-        volume);
-    deletion_recall_volume(t->command, t->owner, volume);
-}
-
 size_t missing_volume_stem(const char *name)
 {
     const char *hyphen = strrchr(name, '-');
@@ -272,8 +256,7 @@ int missing_volume_check(const struct deploy_target *t, const struct deploy_proc
         return code;
     }
     if (user != NULL) {
-        warn_of_loss(t, wanted->name);
-        return EXIT_DONE;
+        return EXIT_DONE; /* node/platform/apps/records/new_volumes.h decides */
     }
     if (upgraded != NULL) {
         return deploy_refuse(

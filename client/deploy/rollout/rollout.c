@@ -334,12 +334,8 @@ static int deploy(struct deploy_target *t)
     Fly__V1__ChangeAppRequest request = new_request(t, FLY__V1__APP_CHANGE__APP_CHANGE_DEPLOY);
     struct rpc_reply written = {0};
     struct rpc_reply reply = {0};
-    int code = EXIT_DONE;
+    int code = deploy_volumes_locate(t);
 
-    if (t->skips_snapshot && !command_requires(t->command, CHANGE_SNAPSHOT_WAIVER, &code)) {
-        return code;
-    }
-    code = deploy_volumes_locate(t);
     code = code == EXIT_DONE && t->build != NULL ? t->build(t->user) : code;
     code = code == EXIT_DONE && t->approve != NULL ? t->approve(t, t->approver) : code;
     if (code == EXIT_DONE) {

@@ -163,9 +163,6 @@ static int locate(struct deploy_target *t, struct deploy_process *p, Fly__V1__Vo
                 host, wanted->name, host, wanted->name);
         } else {
             code = missing_volume_check(t, p, wanted);
-            if (code == EXIT_DONE) {
-                command_warn_of_unasked_hosts(t->command, found, wanted->name);
-            }
         }
     }
     rpc_reply_fini(&reply);

@@ -508,11 +508,9 @@ static enum fly_status probe(struct join_server *s, const struct wish *wish, int
 static enum fly_status check_release(const struct wish *wish, uint32_t version,
                                      struct fly_error *error)
 {
-    static_assert(SOFTWARE_PREVIOUS == 19 << 8, "a joiner that states no release is now too old");
-    const uint32_t software = wish->software != 0 ? wish->software : SOFTWARE_PREVIOUS;
     char needed[SOFTWARE_TEXT_SIZE];
 
-    return wish->member || !software_is_too_old(software, version)
+    return wish->member || (wish->software != 0 && !software_is_too_old(wish->software, version))
                ? FLY_OK
                : fly_error_set(error, FLY_FAILED_PRECONDITION,
                                "this cluster admits only nodes of Flylight %s or later: install "

@@ -303,7 +303,6 @@ static enum fly_status send_call(struct router *r, uint32_t to, const struct own
     bool runs = call->description.size > 0;
 
     slice_call_fill(&message, to, call, f->has_token ? f->token_hash : NULL);
-    slice_call_adapt(&message, call, r->config.directory->version);
     run.call = &message.pb;
     run.workload = (ProtobufCBinaryData){.len = call->description.size,
                                          .data = (uint8_t *)call->description.data};

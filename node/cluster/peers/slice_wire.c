@@ -5,12 +5,7 @@
 #include "node/slice/core/base/limits.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
-#include "proto/model/cluster_version.h"
 #include "proto/model/machine_labels.h"
-
-/* How the previous release states a purpose. */
-#define CORES_FOR_KEY UINT32_MAX
-#define CORES_FOR_WORKLOAD (UINT32_MAX - 1)
 
 enum { INTERN_MAX = 256, INTERN_SIZE = 160 };
 
@@ -127,32 +122,9 @@ void slice_call_fill(struct slice_call_message *m, uint32_t slice, const struct 
     }
 }
 
-void slice_call_adapt(struct slice_call_message *m, const struct owner_call *call, uint32_t version)
-{
-    if (!cluster_version_has(version, CHANGE_DEVICE_FIELDS)) {
-        (void)devices_format(&call->terms.devices, m->devices_text);
-        m->pb.devices_text = m->devices_text;
-    }
-    if (cluster_version_has(version, CHANGE_CALL_PURPOSE)) {
-        return;
-    }
-    if (call->purpose != PURPOSE_VM) {
-        m->pb.cores = call->purpose == PURPOSE_KEY ? CORES_FOR_KEY : CORES_FOR_WORKLOAD;
-        m->pb.reserved_millicores = 0;
-        m->pb.reserved_memory_bytes = 0;
-    } else if (call->cores >= CORES_FOR_WORKLOAD) { /* still too many, but no command */
-        m->pb.cores = CORES_FOR_WORKLOAD - 1;
-    }
-}
-
 static bool purpose_read(const Fly__V1__SliceCallRequest *pb, enum call_purpose *out)
 {
     switch (pb->purpose) {
-    case FLY__V1__CALL_PURPOSE__CALL_PURPOSE_UNSTATED:
-        *out = pb->cores == CORES_FOR_KEY        ? PURPOSE_KEY
-               : pb->cores == CORES_FOR_WORKLOAD ? PURPOSE_WORKLOAD
-                                                 : PURPOSE_VM;
-        return true;
     case FLY__V1__CALL_PURPOSE__CALL_PURPOSE_VM:
         *out = PURPOSE_VM;
         return true;
@@ -162,6 +134,7 @@ static bool purpose_read(const Fly__V1__SliceCallRequest *pb, enum call_purpose 
     case FLY__V1__CALL_PURPOSE__CALL_PURPOSE_WORKLOAD:
         *out = PURPOSE_WORKLOAD;
         return true;
+    case FLY__V1__CALL_PURPOSE__CALL_PURPOSE_UNSTATED:
     default:
         return false;
     }
@@ -195,10 +168,7 @@ static bool labels_read(const char *from, char out[static FLY_LABELS_SIZE])
 
 static bool wish_read(const Fly__V1__SliceCallRequest *pb, struct devices *out)
 {
-    struct fly_error error;
-    const bool is_valid = pb->devices != NULL
-                              ? devices_message_read(pb->devices, out)
-                              : devices_parse(pb->devices_text, out, &error) == FLY_OK;
+    const bool is_valid = devices_message_read(pb->devices, out);
 
     devices_set_free(out, true); /* a wish chooses no numbers */
     return is_valid;

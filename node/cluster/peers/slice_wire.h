@@ -22,7 +22,6 @@ struct slice_call_message {
     Fly__V1__HoldId replaces;
     struct devices_message devices;
     struct devices_message max_devices;
-    char devices_text[DEVICE_COUNTS_SIZE];
 };
 
 struct slice_answer_message {
@@ -36,9 +35,6 @@ struct slice_answer_message {
 /* token_hash NULL: none. */
 void slice_call_fill(struct slice_call_message *m, uint32_t slice, const struct owner_call *call,
                      const uint8_t *token_hash);
-/* Adds to the filled message what the oldest member of a cluster of this version needs. */
-void slice_call_adapt(struct slice_call_message *m, const struct owner_call *call,
-                      uint32_t version);
 /* INVALID_ARGUMENT names the field. The ticket is 0; a MACHINE call is refused: it never travels.
  */
 enum fly_status slice_call_read(const Fly__V1__SliceCallRequest *pb, struct owner_call *out,

@@ -410,12 +410,6 @@ static bool ask_replay(struct streams *s, struct stream *st, int64_t now_ms)
 
 static bool ask_machines(struct streams *s, struct stream *st, uint32_t after, int64_t now_ms);
 
-static bool devices_read(const Fly__V1__SliceMachine *m, struct devices *out)
-{
-    return m->devices != NULL ? devices_message_read(m->devices, out)
-                              : devices_parse_machine(m->devices_text, m->devices_free_text, out);
-}
-
 static void put_machines(struct streams *s, struct stream *st, const Fly__V1__MachinesReply *r)
 {
     for (size_t i = 0; i < r->n_machines; i++) {
@@ -433,7 +427,8 @@ static void put_machines(struct streams *s, struct stream *st, const Fly__V1__Ma
                                           .booked_s = m->booked_s,
                                           .labels = m->labels,
                                           .address = m->address};
-        if (!care_message_read(m->care, m->clean_s, &care) || !devices_read(m, &machine.devices) ||
+        if (!care_message_read(m->care, m->clean_s, &care) ||
+            !devices_message_read(m->devices, &machine.devices) ||
             !fly_copy_string(machine.name, sizeof machine.name, m->name) ||
             !fly_copy_string(machine.region, sizeof machine.region, m->region) ||
             streams_snapshot_put(s, st->tag, &machine) != FLY_OK) {

@@ -75,7 +75,6 @@ struct line_view {
     uint64_t layout;
     int64_t clock_ms; /* the wall clock less the boot clock */
     int64_t wall_ms;  /* when it was made */
-    bool fixes_ends;  /* the owners can store a fixed end */
     /* For the line's own use: LINE_SETS sets, and a time for each machine. */
     uint64_t *sets;
     int64_t *needed_ms;

@@ -249,8 +249,7 @@ bool passing_finds_all_full(struct passing *pass, const struct line_place *p)
 const uint64_t *passing_backfill(struct passing *pass, const struct line_place *p,
                                  const uint64_t *claimed)
 {
-    if (p->demand.ttl_s == 0 || !pass->view->fixes_ends || !wants_any_of(p, claimed) ||
-        passing_finds_all_full(pass, p)) {
+    if (p->demand.ttl_s == 0 || !wants_any_of(p, claimed) || passing_finds_all_full(pass, p)) {
         return NULL;
     }
     plan_places_before(pass, p);

@@ -3,7 +3,6 @@
 #include "node/cluster_file/cluster_file.h"
 #include "node/loop/cluster/parts.h"
 #include "node/server/handler.h"
-#include "proto/model/cluster_version.h"
 
 /* An owner changes its machines before it serves. What it has is known once it was heard after
  * that, and it is asked at once. */
@@ -71,12 +70,6 @@ static void allow_formats(const struct node *n, struct host *host)
 {
     if (n->directory.has_served || host_founded(host)) {
         host_allow_formats(host);
-    }
-    if (host_owner(host) != NULL) {
-        owner_allow_tending(host_owner(host),
-                            cluster_version_has(n->directory.version, CHANGE_TENDING));
-        owner_allow_device_fields(host_owner(host),
-                                  cluster_version_has(n->directory.version, CHANGE_DEVICE_FIELDS));
     }
 }
 

@@ -10,7 +10,6 @@
 #include "proto/base/check.h"
 #include "proto/base/fnv.h"
 #include "proto/base/log.h"
-#include "proto/model/cluster_version.h"
 
 enum {
     PAGE_LEASES = 1024,
@@ -276,8 +275,6 @@ static void turn(struct front *f, struct owner_now now)
     for (size_t i = 0; i < LEADS; i++) {
         struct owner *owner = owner_at(n, i);
         if (owner != NULL) {
-            owner_allow_lengthening(
-                owner, cluster_version_has(n->directory.version, CHANGE_LONGER_LEASES));
             fences_review(front_ledger(f), owner);
             s->waits |= owner_unfenced_loss(owner) != 0;
         }

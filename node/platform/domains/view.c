@@ -10,7 +10,6 @@
 #include "node/platform/apps/records/apps.h"
 #include "node/platform/domains/core/target.h"
 #include "node/platform/domains/domains.h"
-#include "node/server/version_gate.h"
 #include "proto/base/check.h"
 
 enum { ROUTES_MS = 10000 }; /* nodes may have joined */
@@ -267,8 +266,7 @@ static void update_routes(struct domains *d)
 
 const struct domain_set *domains_view(struct domains *d)
 {
-    /* Both terms only grow. */
-    const uint64_t apps = apps_version(d->f) + front_allows(d->f, CHANGE_PASSWORD_GUARDS);
+    const uint64_t apps = apps_version(d->f);
 
     if (d->resolved_table != d->table.version || d->resolved_apps != apps) {
         d->resolved_table = d->table.version;

@@ -1,7 +1,6 @@
 /* front_old_processes - asks every host for its processes that are too old for this release. */
 #include "fly/v1/upgrade.rpc.h"
 #include "node/platform/platform_base/front_round.h"
-#include "node/server/version_gate.h"
 
 static const ProtobufCMessage *make_request(uint32_t slice, const void *what)
 {
@@ -32,9 +31,7 @@ static const struct agent_upload everything = {.size = 0};
 
 static void ask_hosts(struct front *f, const struct front_request *in)
 {
-    if (front_requires(f, in->call, CHANGE_OLD_PROCESSES)) {
-        (void)front_round(f, in->call, &kind, NULL, &everything, front_round_answer, NULL);
-    }
+    (void)front_round(f, in->call, &kind, NULL, &everything, front_round_answer, NULL);
 }
 
 static void answer_edge(struct front *f, const struct front_request *in)

@@ -138,7 +138,6 @@ void authority_start(struct sim_world *w, struct sim_slice *s)
     owner_set_own_machine(s->owner, s->host);
     if (w->shares) {
         owner_allow_formats(s->owner);
-        owner_allow_lengthening(s->owner, true);
     }
     uint32_t from = 0;
     if (s->snapshot.data != NULL) {

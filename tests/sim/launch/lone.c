@@ -117,7 +117,6 @@ static void start(struct lone *l)
     l->owner = owner_init(calloc(1, owner_size(&l->config)), &l->config);
     owner_set_own_machine(l->owner, "");
     owner_allow_formats(l->owner);
-    owner_allow_tending(l->owner, true);
     if (l->snapshot.data != NULL && snapshot_decode(owner_state(l->owner), l->snapshot.data,
                                                     l->snapshot.size, &error) != FLY_OK) {
         sim_fail(l->w, "the leader's own snapshot does not decode: %s", error.text);

@@ -572,7 +572,6 @@ static void build_lab(uint64_t seed)
                                   .layout = 1,
                                   .clock_ms = WALL_MS,
                                   .wall_ms = WALL_MS,
-                                  .fixes_ends = true,
                                   .sets = lab.sets,
                                   .needed_ms = lab.needed_ms};
     line_open(&lab.line, 0, 0);

@@ -409,7 +409,6 @@ static void build_world(uint64_t seed)
                                 .layout = 1,
                                 .clock_ms = INT64_C(1700000000000),
                                 .wall_ms = INT64_C(1700000000000),
-                                .fixes_ends = true,
                                 .sets = w.sets,
                                 .needed_ms = w.needed_ms};
     line_open(&w.line, 0, 0);

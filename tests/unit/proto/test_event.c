@@ -485,13 +485,10 @@ static void test_devices_have_two_forms(void **state)
     bytes[sizeof fields - 1] = 0x10; /* a fifth device of four */
     assert_int_equal(event_decode(bytes, sizeof fields, 7, 9, &back, NULL), FLY_INVALID_ARGUMENT);
 
-    event.devices_as_text = true;
-    assert_int_equal(event_encode(&event, bytes), sizeof texts);
-    assert_memory_equal(bytes, texts, sizeof texts);
-    /* A replay encodes what it has decoded, and may go to the previous release. */
+    /* Stored events may have texts, which keep only how many devices are free. */
     assert_int_equal(event_decode(texts, sizeof texts, 7, 9, &back, NULL), FLY_OK);
-    assert_int_equal(event_encode(&back, bytes), sizeof texts);
-    assert_memory_equal(bytes, texts, sizeof texts);
+    assert_true(devices_same_counts(&back.machine_devices, &event.machine_devices));
+    assert_int_equal(__builtin_popcountll(back.machine_devices.kinds[0].numbers), 2);
 }
 
 int main(void)

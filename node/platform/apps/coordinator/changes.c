@@ -18,7 +18,6 @@
 #include "node/platform/storage/storage.h"
 #include "node/server/absence.h"
 #include "node/server/forward.h"
-#include "node/server/version_gate.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/model/app/app_life.h"
@@ -318,10 +317,6 @@ static void change(struct front *f, const struct front_request *in)
     }
     if (q->change != FLY__V1__APP_CHANGE__APP_CHANGE_DEPLOY) {
         submit(f, in->call, q);
-        return;
-    }
-    if (q->rollout->snapshot_rule == FLY__V1__APP_SNAPSHOT_RULE__APP_SNAPSHOT_RULE_WAIVED &&
-        !front_requires(f, in->call, CHANGE_SNAPSHOT_WAIVER)) {
         return;
     }
     const Fly__V1__App *app = apps_resolve(f, in->user, q->owner, q->name);

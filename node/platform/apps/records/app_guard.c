@@ -4,7 +4,6 @@
 
 #include "node/platform/apps/records/apps.h"
 #include "node/platform/apps/records/shared_state.h"
-#include "node/server/version_gate.h"
 
 enum target_guard app_guard_of_claim(const struct front *f, const struct domain_entry *claim)
 {
@@ -12,8 +11,7 @@ enum target_guard app_guard_of_claim(const struct front *f, const struct domain_
     const Fly__V1__App *app =
         r->n_routes > 0 && domain_in_effect(claim) ? apps_find(f, r->owner, r->app) : NULL;
 
-    return app != NULL && front_allows(f, CHANGE_PASSWORD_GUARDS) ? target_guard_of(app, r)
-                                                                  : GUARD_NONE;
+    return app != NULL ? target_guard_of(app, r) : GUARD_NONE;
 }
 
 enum target_guard app_guard_of(const struct front *f, const Fly__V1__App *app)

@@ -3,7 +3,6 @@
 
 #include "fly/v1/notifications.rpc.h"
 #include "node/platform/monitoring/alerts/parts.h"
-#include "node/server/version_gate.h"
 #include "proto/base/log.h"
 
 static void reply_status(struct front *f, const struct front_request *in)
@@ -102,8 +101,7 @@ static void set_notices(struct front *f, const struct front_request *in)
     struct notify *n = notify_of(f);
     const int64_t wall_ms = front_wall_ms(f, in->now);
 
-    if (!front_may_be_in(in->call, in->user, "") ||
-        !front_requires(f, in->call, CHANGE_POSTED_NOTICES)) {
+    if (!front_may_be_in(in->call, in->user, "")) {
         return;
     }
     if (request->on && n->url[0] == '\0') {

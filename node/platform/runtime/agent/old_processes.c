@@ -2,7 +2,6 @@
  * old_processes - finds the keepers, trackers and receivers that are older than the previous
  * release. They outlive the node, so only a restart of their program replaces them.
  */
-#include <assert.h>
 #include <dirent.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,43 +17,10 @@
 #include "proto/base/file.h"
 #include "proto/model/cluster_version.h"
 
-/* The processes of 0.19.0 record no release. Its programs are the first that contain these texts,
- * and /proc still has the executable that an upgrade has replaced. */
-static_assert(SOFTWARE_PREVIOUS == 19 << 8, "a process that records no release is now too old");
-#define KEEPER_MARK "finds_port"
-#define FLYVOLUME_MARK RESTART_ORDERED_FILE
-
-enum { PROGRAM_MAX = 256 << 20 };
-
-struct search {
-    struct fly_writer out; /* packed replies, which protobuf merges */
-    struct stat program;   /* the last one that was read; many processes share it */
-    bool has_mark;
-};
-
-static bool program_has(struct search *s, pid_t pid, const char *mark)
+/* `release` is 0 if the process has recorded none, which only older releases omit. */
+static bool is_too_old(uint32_t release)
 {
-    char path[32];
-    struct stat info;
-    size_t size = 0;
-
-    (void)snprintf(path, sizeof path, "/proc/%d/exe", (int)pid);
-    if (stat(path, &info) != 0) {
-        return false;
-    }
-    if (info.st_dev != s->program.st_dev || info.st_ino != s->program.st_ino) {
-        void *program = fly_file_load(AT_FDCWD, path, FILE_FOLLOW, PROGRAM_MAX, &size);
-        s->program = info;
-        s->has_mark = program != NULL && memmem(program, size, mark, strlen(mark)) != NULL;
-        free(program);
-    }
-    return s->has_mark;
-}
-
-/* `release` is 0 if the process has recorded none. */
-static bool is_too_old(struct search *s, pid_t pid, uint32_t release, const char *mark)
-{
-    return release != 0 ? software_is_too_old(release, 0) : !program_has(s, pid, mark);
+    return release == 0 || software_is_too_old(release, 0);
 }
 
 /* The process that a lock file names, if it still works in `dir`; 0: none. */
@@ -74,19 +40,19 @@ static pid_t holder_of(int dir, const char *lock)
 }
 
 /* What no longer fits appears once others have been replaced. */
-static void add(struct search *s, Fly__V1__OldProcess *process)
+static void add(struct fly_writer *out, Fly__V1__OldProcess *process)
 {
     Fly__V1__OldProcessesReply reply = FLY__V1__OLD_PROCESSES_REPLY__INIT;
 
     reply.processes = &process;
     reply.n_processes = 1;
-    if (s->out.size + fly__v1__old_processes_reply__get_packed_size(&reply) <= AGENT_BYTES_MAX) {
-        s->out.size += fly__v1__old_processes_reply__pack(&reply, s->out.data + s->out.size);
+    if (out->size + fly__v1__old_processes_reply__get_packed_size(&reply) <= AGENT_BYTES_MAX) {
+        out->size += fly__v1__old_processes_reply__pack(&reply, out->data + out->size);
     }
 }
 
 /* The next start of a program that has ended replaces its keeper anyway. */
-static void check_keeper(struct search *s, struct local *l)
+static void check_keeper(struct fly_writer *out, struct local *l)
 {
     const bool runs = l->found.held && l->found.state != VM_STOPPED && l->found.state != VM_FAILED;
     const int dir = runs ? openat(l->agent->vms.fd, l->name, O_PATH | O_DIRECTORY | O_CLOEXEC) : -1;
@@ -96,7 +62,7 @@ static void check_keeper(struct search *s, struct local *l)
     }
     const pid_t pid = holder_of(dir, "lock");
     (void)close(dir);
-    if (pid != 0 && is_too_old(s, pid, l->found.keeper_release, KEEPER_MARK)) {
+    if (pid != 0 && is_too_old(l->found.keeper_release)) {
         Fly__V1__OldProcess process = FLY__V1__OLD_PROCESS__INIT;
         Fly__V1__RetainedLog *replica = retained_logs_describe(l->agent, l->id);
         process.vm = l->name;
@@ -104,21 +70,20 @@ static void check_keeper(struct search *s, struct local *l)
             process.owner = replica->owner;
             process.app = replica->app;
         }
-        add(s, &process);
+        add(out, &process);
         fly__v1__retained_log__free_unpacked(replica, NULL);
     }
 }
 
 /* A relay is a fork of its tracker. */
-static void check_group(struct search *s, int dir)
+static void check_group(struct fly_writer *out, int dir)
 {
     static const char *const locks[] = {LAYOUT_TRACKER, LAYOUT_RECEIVER};
     bool is_old = false;
 
     for (size_t i = 0; i < FLY_ARRAY_COUNT(locks) && !is_old; i++) {
         const pid_t pid = holder_of(dir, locks[i]);
-        is_old =
-            pid != 0 && is_too_old(s, pid, layout_release_of(dir, locks[i], pid), FLYVOLUME_MARK);
+        is_old = pid != 0 && is_too_old(layout_release_of(dir, locks[i], pid));
     }
     Fly__V1__StandbyCopy *copy = is_old ? layout_read(dir) : NULL;
     if (copy != NULL && copy->n_volumes > 0) {
@@ -126,12 +91,12 @@ static void check_group(struct search *s, int dir)
         process.volume = copy->volumes[0];
         process.owner = copy->owner;
         process.app = copy->app;
-        add(s, &process);
+        add(out, &process);
     }
     layout_free(copy);
 }
 
-static void check_groups(struct search *s, const struct agent *a)
+static void check_groups(struct fly_writer *out, const struct agent *a)
 {
     char path[PATH_MAX + 16];
 
@@ -145,7 +110,7 @@ static void check_groups(struct search *s, const struct agent *a)
                             ? openat(dirfd(list), e->d_name, O_PATH | O_DIRECTORY | O_CLOEXEC)
                             : -1;
         if (dir >= 0) {
-            check_group(s, dir);
+            check_group(out, dir);
             (void)close(dir);
         }
     }
@@ -154,13 +119,14 @@ static void check_groups(struct search *s, const struct agent *a)
 
 void old_processes_answer(struct agent *a, uint64_t ticket)
 {
-    struct search s = {.out = fly_writer_over(malloc(AGENT_BYTES_MAX), AGENT_BYTES_MAX)};
+    /* packed replies, which protobuf merges */
+    struct fly_writer out = fly_writer_over(malloc(AGENT_BYTES_MAX), AGENT_BYTES_MAX);
 
-    FLY_CHECK(s.out.data != NULL);
-    check_groups(&s, a);
+    FLY_CHECK(out.data != NULL);
+    check_groups(&out, a);
     for (struct fly_list *at = a->locals.next; at != &a->locals; at = at->next) {
-        check_keeper(&s, FLY_CONTAINER(at, struct local, link));
+        check_keeper(&out, FLY_CONTAINER(at, struct local, link));
     }
-    a->hooks.told(a->hooks.user, ticket, &(struct agent_told){.bytes = {s.out.data, s.out.size}});
-    free(s.out.data);
+    a->hooks.told(a->hooks.user, ticket, &(struct agent_told){.bytes = {out.data, out.size}});
+    free(out.data);
 }

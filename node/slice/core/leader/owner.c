@@ -399,22 +399,6 @@ static void count_reservation(struct owner *o, const struct slice_result *result
     }
 }
 
-void owner_allow_device_fields(struct owner *o, bool allowed)
-{
-    o->device_fields_allowed = allowed;
-}
-
-static void retain_event(struct owner *o, const struct event *event)
-{
-    if (o->device_fields_allowed || !devices_given(&event->machine_devices)) {
-        retain_add(&o->retain, event);
-        return;
-    }
-    struct event older = *event;
-    older.devices_as_text = true;
-    retain_add(&o->retain, &older);
-}
-
 static enum fly_status apply(struct owner *o, const uint8_t *data, size_t size,
                              struct fly_error *error)
 {
@@ -440,7 +424,7 @@ static enum fly_status apply(struct owner *o, const uint8_t *data, size_t size,
         if (e->events[i].seq != o->retain.last + 1) { /* behind an accepted loss */
             retain_start(&o->retain, e->events[i].seq - 1);
         }
-        retain_event(o, &e->events[i]);
+        retain_add(&o->retain, &e->events[i]);
     }
     owner_ending_applied(o);
     owner_care_applied(o);

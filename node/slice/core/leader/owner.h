@@ -92,15 +92,6 @@ bool owner_stores_sharing(const struct owner *o);
 /* While rows have devices that the log lacks, the owner refuses a launch that wants some. */
 void owner_await_devices(struct owner *o, bool awaits);
 
-/* Says whether every member reads an event's devices as fields. Until then, they are texts. */
-void owner_allow_device_fields(struct owner *o, bool allowed);
-
-/* Says whether every member reads COMMAND_CARE. */
-void owner_allow_tending(struct owner *o, bool allowed);
-bool owner_stores_care(const struct owner *o);
-
-/* Says whether every member reads LENGTHEN. Until then, a longer lease has no event. */
-void owner_allow_lengthening(struct owner *o, bool allowed);
 /* The `lost_ms` of a LOSS that a lease may have outlasted, and that keeps this owner from placing
  * VMs; 0: there is none. */
 int64_t owner_unfenced_loss(const struct owner *o);

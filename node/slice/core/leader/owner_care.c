@@ -9,16 +9,6 @@
 
 enum { AGAIN_MS = 2000 };
 
-void owner_allow_tending(struct owner *o, bool allowed)
-{
-    o->may_tend = allowed;
-}
-
-bool owner_stores_care(const struct owner *o)
-{
-    return o->may_tend || slice_totals(o->state)->tending;
-}
-
 struct command owner_care_command(const struct owner_call *c)
 {
     struct command command = owner_command_of(c, COMMAND_CARE);
@@ -48,8 +38,6 @@ void owner_call_care(struct owner *o, const struct owner_call *c)
         (void)owner_answer_new(o, c->ticket, c->kind, OWNER_NOT_FOUND);
     } else if (!slice_care_moves(o->state, slot, c->care) || ignores_check(o, slot, c->care)) {
         owner_answer_new(o, c->ticket, c->kind, OWNER_DONE_OK)->replayed = true;
-    } else if (!owner_stores_care(o)) {
-        owner_answer_refused(o, c->ticket, c->kind, FLY_UNAVAILABLE, OWNER_STARTS);
     } else {
         const struct command command = owner_care_command(c);
         (void)owner_propose(o, c, &command, NULL);

@@ -3,11 +3,6 @@
  */
 #include "node/slice/core/leader/owner_parts.h"
 
-void owner_allow_lengthening(struct owner *o, bool allowed)
-{
-    o->may_lengthen = allowed;
-}
-
 int64_t owner_unfenced_loss(const struct owner *o)
 {
     const struct slice_totals *sum = slice_totals(o->state);

@@ -114,8 +114,7 @@ static void renew(struct owner *o, const struct owner_call *c, uint32_t slot, st
     const struct slice_record *r = slice_record_at(o->state, slot);
     const int64_t slice_ms = owner_slice_ms(o, now);
     const bool is_longer = c->terms.lease_s > slice_machine_at(o->state, r->machine)->lease_s;
-    struct command command =
-        owner_command_of(c, is_longer && o->may_lengthen ? COMMAND_LENGTHEN : COMMAND_RENEW);
+    struct command command = owner_command_of(c, is_longer ? COMMAND_LENGTHEN : COMMAND_RENEW);
 
     if (slice_lease_end(o->state, r, owner_slice_now(o, now), c->terms.lease_s) <
         r->ends_ms + RENEWAL_GAIN_MIN_MS) {

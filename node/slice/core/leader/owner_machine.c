@@ -85,7 +85,7 @@ static void add_machine(struct owner *o, const struct owner_call *c)
         EQUIP_ROOM = 80
     }; /* `behind` counts commands of a few bytes */
     const bool equips = devices_given(&c->terms.devices) && owner_stores_sharing(o);
-    const bool cleans = c->care != NULL && c->care->seconds != 0 && owner_stores_care(o);
+    const bool cleans = c->care != NULL && c->care->seconds != 0;
     const bool cordons = c->machine_change == OWNER_MACHINE_ADD_CORDONED;
     const struct command add = machine_command(o, c, COMMAND_MACHINE_ADD);
     struct command cordon = owner_command_of(c, COMMAND_MACHINE_CORDON);

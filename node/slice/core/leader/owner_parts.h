@@ -38,15 +38,12 @@ struct owner {
     int64_t calendars_due_ms; /* boot clock */
     uint32_t next_calendar;   /* the machine at which a look at them goes on */
     struct owner_now called;  /* the time of the present call */
-    bool may_tend;
-    bool device_fields_allowed;
     bool upkeep_asked;        /* a MEMORY, SERIES or CLOCK is under way */
     char host[FLY_NAME_SIZE]; /* machine that runs workloads; "": none */
     bool formats_allowed;
     bool awaits_labels;
     bool awaits_devices;
-    bool has_extended; /* it has proposed an EXTEND, which an expiry must not undo */
-    bool may_lengthen;
+    bool has_extended;           /* it has proposed an EXTEND, which an expiry must not undo */
     bool loss_asked;             /* a LOSS is under way */
     int64_t fenced_loss;         /* its `lost_ms` */
     owner_fence_test *is_fenced; /* NULL: no machine is */

@@ -220,37 +220,36 @@ static void test_old_edge(void **state)
     edge_stop(&edge);
 }
 
-/* An edge of the previous release tells no cluster version, and has all changes up to its own. */
-static void test_a_gate_of_the_previous_release_is_open(void **state)
+/* A cluster that has stored no version has all changes up to the previous release. */
+static void test_only_the_gates_of_this_release_are_closed(void **state)
 {
-    struct failure failure = {0};
+#define ROW(name, minor, what)                                                                     \
+    {name, (minor) << 8, what " needs Flylight 0." #minor ".0 on every node"},
+    static const struct {
+        enum cluster_change change;
+        uint32_t version;
+        const char *refusal;
+    } rows[] = {CLUSTER_CHANGES(ROW, ROW)};
+#undef ROW
     struct session session;
     static struct edge edge;
 
     (void)state;
     edge_start(&edge, &(struct act){.kind = ACT_OK}, 1);
     session_init(&session, edge.url, "");
-    assert_int_equal(session_requires(&session, CHANGE_CORDONS_FILE, ALL_THE_TIME, &failure),
-                     FLY_OK);
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        const bool is_closed = rows[i].version == SOFTWARE_CURRENT;
+        struct failure failure = {0};
+
+        assert_int_equal(session_requires(&session, rows[i].change, ALL_THE_TIME, &failure),
+                         is_closed ? FLY_UNAVAILABLE : FLY_OK);
+        if (is_closed) {
+            assert_int_equal(failure.reason, FLY__V1__REASON__REASON_OLDER_NODE);
+            assert_string_equal(failure.message, rows[i].refusal);
+        }
+        failure_fini(&failure);
+    }
     assert_int_equal(session.hello->cluster_version, 0);
-    session_fini(&session);
-    edge_stop(&edge);
-}
-
-static void test_a_gate_of_this_release_is_closed(void **state)
-{
-    struct failure failure = {0};
-    struct session session;
-    static struct edge edge;
-
-    (void)state;
-    edge_start(&edge, &(struct act){.kind = ACT_OK}, 1);
-    session_init(&session, edge.url, "");
-    assert_int_equal(session_requires(&session, CHANGE_END_REASON, ALL_THE_TIME, &failure),
-                     FLY_UNAVAILABLE);
-    assert_int_equal(failure.reason, FLY__V1__REASON__REASON_OLDER_NODE);
-    assert_string_equal(failure.message,
-                        "a reason for a destroy needs Flylight 0.20.0 on every node");
     session_fini(&session);
     edge_stop(&edge);
 }
@@ -451,8 +450,7 @@ int main(void)
         cmocka_unit_test(test_pick_tag),
         cmocka_unit_test(test_pick_tag_of_several_regions),
         cmocka_unit_test(test_old_edge),
-        cmocka_unit_test(test_a_gate_of_the_previous_release_is_open),
-        cmocka_unit_test(test_a_gate_of_this_release_is_closed),
+        cmocka_unit_test(test_only_the_gates_of_this_release_are_closed),
         cmocka_unit_test(test_nobody_listens),
         cmocka_unit_test(test_stories),
         cmocka_unit_test(test_settle),

@@ -421,13 +421,9 @@ static void test_purposes_travel(void **state)
     static const struct {
         enum call_purpose purpose;
         uint32_t cores;
-        uint32_t previous_cores;
     } rows[] = {
-        {PURPOSE_VM, 2, 2},
-        {PURPOSE_KEY, 2, 4294967295},
-        {PURPOSE_WORKLOAD, 2, 4294967294},
-        {PURPOSE_VM, 4294967295, 4294967293},
-        {PURPOSE_VM, 4294967294, 4294967293},
+        {PURPOSE_VM, 2},          {PURPOSE_KEY, 2},         {PURPOSE_WORKLOAD, 2},
+        {PURPOSE_VM, 4294967295}, {PURPOSE_VM, 4294967294},
     };
     struct owner_call call = call_of(OWNER_HOLD);
     struct slice_call_message m;
@@ -438,17 +434,12 @@ static void test_purposes_travel(void **state)
         call.purpose = rows[i].purpose;
         call.cores = rows[i].cores;
         slice_call_fill(&m, HERE, &call, NULL);
-        slice_call_adapt(&m, &call, SOFTWARE_CURRENT);
         assert_int_equal(slice_call_read(&m.pb, &back, NULL), FLY_OK);
         assert_int_equal(back.purpose, rows[i].purpose);
         assert_int_equal(back.cores, rows[i].cores);
-
-        slice_call_adapt(&m, &call, SOFTWARE_PREVIOUS);
-        assert_int_equal(m.pb.cores, rows[i].previous_cores);
-        m.pb.purpose = FLY__V1__CALL_PURPOSE__CALL_PURPOSE_UNSTATED;
-        assert_int_equal(slice_call_read(&m.pb, &back, NULL), FLY_OK);
-        assert_int_equal(back.purpose, rows[i].purpose);
     }
+    m.pb.purpose = FLY__V1__CALL_PURPOSE__CALL_PURPOSE_UNSTATED;
+    assert_int_equal(slice_call_read(&m.pb, &back, NULL), FLY_INVALID_ARGUMENT);
     m.pb.purpose = (Fly__V1__CallPurpose)99;
     assert_int_equal(slice_call_read(&m.pb, &back, NULL), FLY_INVALID_ARGUMENT);
 }
@@ -456,7 +447,6 @@ static void test_purposes_travel(void **state)
 static void test_devices_travel(void **state)
 {
     struct owner_call call = call_of(OWNER_OPEN);
-    struct slice_call_message m;
     struct owner_call back;
 
     (void)state;
@@ -465,15 +455,6 @@ static void test_devices_travel(void **state)
     assert_int_equal(call_travel(&call, &back, NULL), FLY_OK);
     assert_true(devices_same_counts(&back.terms.devices, &call.terms.devices));
     assert_memory_equal(&back.largest.devices, &call.largest.devices, sizeof back.largest.devices);
-
-    slice_call_fill(&m, HERE, &call, NULL);
-    slice_call_adapt(&m, &call, SOFTWARE_CURRENT);
-    assert_string_equal(m.pb.devices_text, "");
-    slice_call_adapt(&m, &call, SOFTWARE_PREVIOUS);
-    assert_string_equal(m.pb.devices_text, "fpga=1,gpu=2");
-    m.pb.devices = NULL;
-    assert_int_equal(slice_call_read(&m.pb, &back, NULL), FLY_OK);
-    assert_true(devices_same_counts(&back.terms.devices, &call.terms.devices));
 }
 
 static void test_devices_that_make_no_sense(void **state)

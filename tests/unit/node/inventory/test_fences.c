@@ -166,7 +166,6 @@ static void lead(struct owner *next)
     free(w.owner);
     w.owner = next;
     owner_allow_formats(next);
-    owner_allow_lengthening(next, true);
     owner_lead(next, ++w.term, 42, w.now);
     commit();
 }
@@ -384,10 +383,7 @@ static void test_only_a_longer_lease_has_an_event(void **state)
     assert_int_equal(event.lease_s, 60);
     pass(10000);
     assert_int_equal(renew(vm, 60).left_ms, 60000);
-    owner_allow_lengthening(w.owner, false);
-    assert_int_equal(renew(vm, 70).left_ms, 70000);
     assert_int_equal(w.told, started);
-    owner_allow_lengthening(w.owner, true);
     assert_int_equal(renew(vm, 80).left_ms, 80000);
     assert_true(owner_event(w.owner, started + 1, &event));
     assert_int_equal(event.type, EVENT_VM_CHANGED);

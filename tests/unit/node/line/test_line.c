@@ -56,7 +56,6 @@ static int set_up(void **state)
                               .count = MACHINES,
                               .layout = 1,
                               .clock_ms = WALL_MS - START_MS,
-                              .fixes_ends = true,
                               .sets = sets,
                               .needed_ms = needed_ms};
     place_count = 0;
@@ -352,9 +351,6 @@ static void a_backfill_ends_and_is_cleaned_before_the_waiter_could_start(void **
     machines[1].machine.care = &care;
     assert_false(may_go(brief));
     assert_true(may_go(brief = reserver("ci", "gpu", 1, 490)));
-    view.fixes_ends = false;
-    assert_false(may_go(brief));
-    view.fixes_ends = true;
     hold(0, "ana", 0);
     assert_false(may_go(brief));
 }
