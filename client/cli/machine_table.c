@@ -228,7 +228,8 @@ struct table *machine_table_of_lacks(const struct machine_list *list,
         char why[PLACING_WORDS_SIZE];
         char cordon[MACHINE_CORDON_TEXT_SIZE];
         char care[CARE_TEXT_SIZE];
-        machine_why_words(placing_lacks(m, spec), placing_fits(m, spec), why);
+        machine_why_words(placing_judge_message(m, spec).lacks, placing_judge_message(m, spec).fits,
+                          why);
         FLY_CHECK(table_add(
             table, (const char *const[]){m->name, m->region, room.cores, room.memory,
                                          machine_has_vm(m, vm) ? "the VM is here" : why,

@@ -10,7 +10,7 @@
 #include "client/cli/machine_list.h"
 #include "client/lib/holders.h"
 #include "client/lib/output/text.h"
-#include "proto/model/placing.h"
+#include "proto/model/placing_wire.h"
 
 /* Sorts the list. */
 struct table *machine_table(const struct machine_list *list, const struct holders *holders);

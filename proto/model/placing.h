@@ -1,7 +1,12 @@
 /*
- * placing - which machines would take a VM now, and why the others would not, as a person is told.
+ * placing - the one rule that says whether a request can have a machine, why not, and when.
  *
- * By what the edge tells of its machines; the owner decides when a launch comes (DESIGN 3.1). Pure.
+ * Every caller describes a machine as well as it knows it: the slice's owner from its state, an
+ * edge from its catalog, and a client from a message (placing_wire.h). A new reason is one member
+ * of each struct and one bit. Only applying a log entry has checks of its own, because a stored
+ * entry must keep its results (node/slice/core/state/apply.c).
+ *
+ * All times are on the wall clock. booking.h defines a boundary. Pure.
  */
 #ifndef FLY_PROTO_MODEL_PLACING_H
 #define FLY_PROTO_MODEL_PLACING_H
@@ -10,9 +15,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "fly/v1/edge.pb-c.h"
-#include "proto/model/placement.h"
+#include "proto/model/booking.h"
 
+/* One VM of a request. Zero asks for nothing, so a caller fills in only what it wants judged. */
 struct placing_spec {
     uint32_t cores;
     uint64_t memory_bytes;
@@ -22,7 +27,61 @@ struct placing_spec {
     enum vm_packing packing;
     bool whole; /* a listed machine for itself; it then has no size */
     struct devices devices;
-    int64_t until_ms; /* wall: it needs the machine no longer; 0: it has no end */
+    const char *where;                /* conditions; may be NULL */
+    const struct size_limit *largest; /* of a whole machine, by the user's quota; may be NULL */
+    int64_t now_ms;
+    int64_t starts_ms; /* not 0: it is a booking. A start in the past counts as now */
+    int64_t until_ms;  /* it needs the machine no longer; 0 or STAY_ENDLESS: it has no end */
+    bool keeps_end;    /* the user gave `until_ms`, and not a length, so it may start later */
+};
+
+/* A living VM. */
+struct placing_holder {
+    int64_t end_ms; /* holder_end_ms */
+    bool open;      /* a lease without a limit, whose assumed end moves with the clock */
+    /* What its end sets free. Only a request for a share reads these. */
+    bool whole;
+    struct reservation size;
+    const struct devices *devices; /* may be NULL */
+};
+
+struct placing_booking {
+    uint32_t starts_s;
+    uint32_t until_s;
+    bool missed;
+};
+
+/* Who has a machine, and who will. */
+struct placing_schedule {
+    const struct placing_holder *holders; /* in any order */
+    size_t holder_count;
+    const struct placing_booking *bookings; /* by their starts */
+    size_t booking_count;
+};
+
+struct placing_machine {
+    const char *name; /* this and `labels` may be NULL if the request has no conditions */
+    const char *labels;
+    uint32_t cores;
+    uint64_t memory_bytes;
+    uint64_t millicores_free;
+    uint64_t memory_free_bytes;
+    const struct devices *devices; /* NULL: it has none */
+    bool in_use;                   /* it has a VM */
+    bool unreachable;
+    bool cordoned;
+    bool down;
+    bool cleaning;      /* all of it */
+    int64_t cleaned_ms; /* when that cleaning should be done; 0: not known */
+    bool avoided;       /* it has a VM that the request must not stand beside */
+    bool is_host;
+    bool runs;                       /* its host takes programs */
+    const char *arch;                /* NULL: its host has reported nothing */
+    uint64_t host_memory_free_bytes; /* counts only with `arch` */
+    uint32_t clean_s;
+    uint32_t booked_s; /* the start of its next booking that is not missed; 0: it has none */
+    /* NULL: not known. A booking is then judged without its times, and no later start is found. */
+    const struct placing_schedule *schedule;
 };
 
 /* A bit for each reason why a machine does not take it. */
@@ -37,33 +96,72 @@ enum placing_lack {
     PLACING_ARCH,
     PLACING_HOST_MEMORY, /* other programs of the host use it */
     PLACING_HOST,        /* no VM gets a host whole */
-    PLACING_IN_USE,      /* it has a VM, so it cannot be had whole */
-    PLACING_DEVICES,     /* it never has so many */
+    PLACING_IN_USE,  /* it has a VM, now or at a booking's boundary, so it cannot be had whole */
+    PLACING_DEVICES, /* it never has so many */
     PLACING_DEVICES_FREE,
     PLACING_CLEANING, /* these two stand for all that it lacks only now */
     PLACING_DOWN,
-    PLACING_BOOKED, /* before the VM would end */
+    PLACING_BOOKED,   /* within the request's time, or a cleaning time of it */
+    PLACING_NO_MATCH, /* with the conditions */
+    PLACING_QUOTA,    /* it is larger than the user's quota allows */
+    PLACING_AVOIDED,
+    PLACING_CALENDAR_FULL,
+    PLACING_OVER, /* the request's end has passed */
     PLACING_LACKS,
 };
-uint32_t placing_lacks(const Fly__V1__Machine *machine, const struct placing_spec *spec);
-/* So many of these VMs fit on the machine now; 0: it lacks something. */
-uint64_t placing_fits(const Fly__V1__Machine *machine, const struct placing_spec *spec);
 
-/* A slice's owner prefers the machine with the highest rank; 0: the machine lacks something. */
-uint64_t placing_rank(const Fly__V1__Machine *machine, const struct placing_spec *spec);
+#define PLACING_BIT(lack) (UINT32_C(1) << (lack))
+/* The machine would refuse the request even if it were open and empty. */
+#define PLACING_UNSUITED                                                                           \
+    (PLACING_BIT(PLACING_CORES) | PLACING_BIT(PLACING_MEMORY) | PLACING_BIT(PLACING_NO_PROGRAMS) | \
+     PLACING_BIT(PLACING_ARCH) | PLACING_BIT(PLACING_HOST) | PLACING_BIT(PLACING_DEVICES) |        \
+     PLACING_BIT(PLACING_NO_MATCH) | PLACING_BIT(PLACING_QUOTA))
+/* It takes nothing until somebody acts. */
+#define PLACING_CLOSED                                                                             \
+    (PLACING_BIT(PLACING_UNREACHABLE) | PLACING_BIT(PLACING_CORDONED) | PLACING_BIT(PLACING_DOWN))
+/* Other VMs have what the request needs. */
+#define PLACING_TAKEN                                                                              \
+    (PLACING_BIT(PLACING_CORES_FREE) | PLACING_BIT(PLACING_MEMORY_FREE) |                          \
+     PLACING_BIT(PLACING_IN_USE) | PLACING_BIT(PLACING_DEVICES_FREE))
+
+/* Why no start is known at which the request would fit. Values equal fly.v1.NoTime. */
+enum placing_no_time {
+    PLACING_HAS_TIME,
+    PLACING_TIME_UNKNOWN,
+    PLACING_TIME_UNSUITED,
+    PLACING_TIME_CLOSED,
+    PLACING_TIME_ENDLESS_HOLDER,
+    PLACING_TIME_CALENDAR_FULL,
+    PLACING_TIME_TOO_FAR, /* no gap is long enough within the time that can be booked */
+};
+
+struct placing_verdict {
+    uint32_t lacks;
+    uint64_t fits; /* so many of these VMs; 0 if it lacks something, or the VM has no size */
+    /* The latest end with which it fits from its own start, or STAY_ENDLESS; 0: there is none. */
+    int64_t until_ms;
+    /* The first start from its own on at which it fits, if every holder stays until its end. A
+     * later one is a whole second. 0: `no_time` says why there is none. */
+    int64_t from_ms;
+    int64_t from_until_ms; /* the latest end that goes with `from_ms`, or STAY_ENDLESS */
+    enum placing_no_time no_time;
+};
+
+/* O(1) without a schedule. With one, O(bookings + holders), and holders² for a refused share. */
+struct placing_verdict placing_judge(const struct placing_machine *machine,
+                                     const struct placing_spec *spec);
+
+/* Rounds the times of a refusal inwards to whole minutes, where the request still fits then. */
+void placing_round(struct placing_verdict *verdict, const struct placing_spec *spec);
+
+/* A slice's owner prefers the machine with the highest rank, among those that lack nothing. Never
+ * 0. */
+uint64_t placing_rank(const struct placing_machine *machine, const struct placing_spec *spec);
 
 /* "cores_free": for programs. */
 const char *placing_code(enum placing_lack lack);
 /* "cordoned, too few cores free"; "" without lacks. */
-enum { PLACING_WORDS_SIZE = 336 };
+enum { PLACING_WORDS_SIZE = 512 };
 void placing_words(uint32_t lacks, char out[static PLACING_WORDS_SIZE]);
-
-/* Leaves those of which a launch takes one, by chance, and returns how many they are: of each
- * slice, or of the one that the packing prefers, those with the most free cores, or the least for
- * BINPACK. An allocation leaves hosts alone if it can. The machines of a slice must stand together.
- * A whole machine or devices go by preference.h instead.
- */
-size_t placing_next(const Fly__V1__Machine **machines, size_t count,
-                    const struct placing_spec *spec);
 
 #endif

@@ -21,7 +21,7 @@
 #include "proto/base/clock.h"
 #include "proto/model/booking.h"
 #include "proto/model/care_wire.h"
-#include "proto/model/placing.h"
+#include "proto/model/placing_wire.h"
 
 enum {
     NAMED_MAX = 8, /* machines in a sentence */
@@ -119,7 +119,7 @@ static void add(struct groups *groups, const Fly__V1__Machine *m, const struct p
     struct group *group = group_of(groups, m->region, lacks);
 
     group->machines++;
-    group->fits += placing_fits(m, spec);
+    group->fits += placing_judge_message(m, spec).fits;
 }
 
 /* --- place --- */
@@ -281,7 +281,7 @@ static void put_why_json(const struct ask *ask, const Fly__V1__Vm *vm)
 {
     for (size_t i = 0; i < ask->list.count; i++) {
         const Fly__V1__Machine *m = ask->list.machines[i];
-        const uint32_t lacks = placing_lacks(m, &ask->spec);
+        const uint32_t lacks = placing_judge_message(m, &ask->spec).lacks;
         json_t *object = shape_machine(m);
         json_t *why = json_array();
         for (enum placing_lack k = 0; k < PLACING_LACKS; k++) {
@@ -289,8 +289,8 @@ static void put_why_json(const struct ask *ask, const Fly__V1__Vm *vm)
                 (void)json_array_append_new(why, json_string(placing_code(k)));
             }
         }
-        (void)json_object_set_new(object, "fits",
-                                  json_integer((json_int_t)placing_fits(m, &ask->spec)));
+        (void)json_object_set_new(
+            object, "fits", json_integer((json_int_t)placing_judge_message(m, &ask->spec).fits));
         (void)json_object_set_new(object, "has_vm", json_boolean(machine_has_vm(m, vm)));
         FLY_CHECK(json_object_set_new(object, "why_not", why) == 0);
         command_put_json_element(object, i);
@@ -343,7 +343,7 @@ static void put_groups(const struct ask *ask)
 
     for (size_t i = 0; i < ask->list.count; i++) {
         const Fly__V1__Machine *m = ask->list.machines[i];
-        add(&groups, m, &ask->spec, placing_lacks(m, &ask->spec));
+        add(&groups, m, &ask->spec, placing_judge_message(m, &ask->spec).lacks);
     }
     for (size_t i = 0; i < groups.count; i++) {
         const struct group *g = &groups.all[i];

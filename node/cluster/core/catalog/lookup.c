@@ -1,42 +1,47 @@
 #include "node/cluster/core/catalog/lookup.h"
 
 #include "node/cluster/core/catalog/catalog_parts.h"
+#include "proto/model/machine.h"
 #include "proto/model/machine_filter.h"
 
-/* A machine as placing.h wants it. */
-struct judged {
-    Fly__V1__Machine pb;
-    char devices[DEVICE_COUNTS_SIZE];
-    char devices_free[DEVICE_COUNTS_SIZE];
-};
-
-static void describe(const struct catalog_machine *m, const struct catalog_host *host,
-                     const struct placing_spec *spec, struct judged *out)
+struct placing_machine catalog_machine_describe(const struct catalog_machine *m,
+                                                const struct catalog_host *host)
 {
-    out->pb = (Fly__V1__Machine)FLY__V1__MACHINE__INIT;
-    out->pb.cores = m->cores;
-    out->pb.cores_free = m->cores_free;
-    out->pb.extra_millicores_free = m->extra_millicores_free;
-    out->pb.memory_bytes = m->memory_bytes;
-    out->pb.memory_free_bytes = m->memory_free_bytes;
-    out->pb.cordoned = m->cordoned || m->withheld;
-    out->pb.host = host != NULL ? host->facts : NULL;
-    out->pb.programs = host != NULL && host->runs;
-    if (devices_given(&spec->devices)) {
-        (void)devices_format(&m->devices, out->devices);
-        (void)devices_format_free(&m->devices, out->devices_free);
-        out->pb.devices = out->devices;
-        out->pb.devices_free = out->devices_free;
-    }
+    const enum care_state care = machine_care_state(m->care);
+    const uint32_t clean_s = m->care != NULL ? m->care->clean_s : 0;
+    const Fly__V1__Host *facts = host != NULL ? host->facts : NULL;
+
+    return (struct placing_machine){
+        .name = m->name,
+        .labels = m->labels != NULL ? m->labels : "",
+        .cores = m->cores,
+        .memory_bytes = m->memory_bytes,
+        .millicores_free = MILLICORES_FREE(m),
+        .memory_free_bytes = m->memory_free_bytes,
+        .devices = &m->devices,
+        .in_use = m->memory_free_bytes < m->memory_bytes,
+        .unreachable = m->withheld,
+        .cordoned = m->cordoned,
+        .down = care == CARE_DOWN,
+        .cleaning = care == CARE_CLEANING,
+        .cleaned_ms = care == CARE_CLEANING ? m->care->since_ms + booking_ms(clean_s) : 0,
+        .is_host = host != NULL,
+        .runs = host != NULL && host->runs,
+        .arch = facts != NULL ? facts->arch : NULL,
+        .host_memory_free_bytes = facts != NULL ? facts->memory_free_bytes : 0,
+        .clean_s = clean_s,
+        .booked_s = m->booked_s};
 }
 
 uint64_t catalog_machine_fits(const struct catalog_machine *m, const struct catalog_host *host,
                               const struct placing_spec *spec)
 {
-    struct judged judged;
+    struct placing_machine machine = catalog_machine_describe(m, host);
 
-    describe(m, host, spec, &judged);
-    return spec->whole && host != NULL ? 0 : placing_fits(&judged.pb, spec);
+    machine.down = false;
+    machine.cleaning = false;
+    machine.booked_s = 0;
+    return placing_judge(&machine, spec).fits;
 }
 
 void catalog_machine_vacate(struct catalog_machine *m)
@@ -52,13 +57,12 @@ static uint64_t offer(const struct catalog *c, const struct machine *m,
                       const struct catalog_host *host, const struct catalog_lookup *lookup)
 {
     struct catalog_machine copy;
-    struct judged judged;
 
     catalog_machine_read(c, m, &copy);
-    describe(&copy, host, &lookup->spec, &judged);
-    const uint64_t fits = placing_fits(&judged.pb, &lookup->spec);
+    const struct placing_machine machine = catalog_machine_describe(&copy, host);
+    const uint64_t fits = placing_judge(&machine, &lookup->spec).fits;
     if (fits > 0) {
-        lookup->offer(lookup->user, &copy, placing_rank(&judged.pb, &lookup->spec), fits);
+        lookup->offer(lookup->user, &copy, placing_rank(&machine, &lookup->spec), fits);
     }
     return fits;
 }

@@ -8,6 +8,7 @@
 #ifndef FLY_NODE_CLUSTER_CORE_CATALOG_LOOKUP_H
 #define FLY_NODE_CLUSTER_CORE_CATALOG_LOOKUP_H
 
+#include "fly/v1/edge.pb-c.h"
 #include "node/cluster/core/catalog/catalog.h"
 #include "proto/model/placing.h"
 
@@ -34,7 +35,11 @@ struct catalog_lookup {
     uint64_t fits;
 };
 
-/* How many such VMs the machine takes now. `host` is NULL for a listed machine. */
+/* The machine for placing_judge, which borrows from `m` and `host`. It has no schedule, and does
+ * not know whether its slice is reachable. `host` is NULL for a listed machine. */
+struct placing_machine catalog_machine_describe(const struct catalog_machine *m,
+                                                const struct catalog_host *host);
+/* How many such VMs fit into the machine's free room, whatever its care and its bookings. */
 uint64_t catalog_machine_fits(const struct catalog_machine *m, const struct catalog_host *host,
                               const struct placing_spec *spec);
 /* Changes the copy as if the machine had no VM. */

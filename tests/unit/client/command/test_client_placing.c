@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "proto/base/check.h"
-#include "proto/model/placing.h"
+#include "proto/model/placing_wire.h"
 
 #define GB UINT64_C(1000000000)
 
@@ -80,10 +80,11 @@ static void test_lacks(void **state)
         m.programs = rows[i].host;
         m.host = rows[i].host ? &arm : NULL;
         m.state = rows[i].is != NULL ? (char *)(uintptr_t)rows[i].is : m.state;
-        placing_words(placing_lacks(&m, &rows[i].spec), words);
-        if (strcmp(words, rows[i].words) != 0 || placing_fits(&m, &rows[i].spec) != rows[i].fits) {
+        placing_words(placing_judge_message(&m, &rows[i].spec).lacks, words);
+        if (strcmp(words, rows[i].words) != 0 ||
+            placing_judge_message(&m, &rows[i].spec).fits != rows[i].fits) {
             fail_msg("%s: \"%s\", %llu fit", rows[i].what, words,
-                     (unsigned long long)placing_fits(&m, &rows[i].spec));
+                     (unsigned long long)placing_judge_message(&m, &rows[i].spec).fits);
         }
     }
 }

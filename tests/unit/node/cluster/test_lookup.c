@@ -13,6 +13,7 @@
 #include "proto/base/check.h"
 #include "proto/model/devices.h"
 #include "proto/model/machine_labels.h"
+#include "proto/model/placing_wire.h"
 
 enum { MACHINES = 300, SLICES = 2, ROWS = 30, STEPS = 4000 };
 
@@ -117,10 +118,12 @@ static uint64_t scan(const struct catalog *c, uint32_t slice, const struct catal
         machine.programs = machine.host != NULL && host->runs;
         assert_true(!where_matches(lookup->where, m.labels, m.name) ||
                     catalog_may_match(c, slice, lookup->where));
-        const uint64_t fits = placing_fits(&machine, &lookup->spec);
+        const uint64_t fits = placing_judge_message(&machine, &lookup->spec).fits;
         if (fits > 0 && !m.withheld && enters(out, m.region) &&
             where_matches(lookup->where, m.labels, m.name)) {
-            offer(out, &m, placing_rank(&machine, &lookup->spec), fits);
+            const struct placing_machine ranked =
+                catalog_machine_describe(&m, machine.host != NULL ? host : NULL);
+            offer(out, &m, placing_rank(&ranked, &lookup->spec), fits);
             sum += fits;
         }
     }
