@@ -25,6 +25,8 @@ enum {
  * Such a row stays, because every release opens all earlier data.
  */
 #define CLUSTER_CHANGES(ALLOWS, MIGRATES)                                                          \
+    ALLOWS(CHANGE_RESTORED_MACHINES, 21, "closing the machines that a restore adds")               \
+    ALLOWS(CHANGE_WAITERS_OF_EDGES, 21, "moving detached waiters to another edge")                 \
     MIGRATES(CHANGE_CORDONS_FILE, 19, "the ledger replaces the file `cordons`")
 
 enum cluster_change {
