@@ -22,6 +22,8 @@ enum { /* as proc(5) numbers them */
        FIELD_IGNORED = 33,
        FIELD_ARGUMENTS_BEGIN = 48,
        FIELD_ARGUMENTS_END = 49,
+       FIELD_ENVIRONMENT_BEGIN = 50,
+       FIELD_ENVIRONMENT_END = 51,
 };
 
 struct process {
@@ -40,14 +42,22 @@ bool descendants_adopt(void)
            readlink("/proc/self", self, sizeof self - 1) > 0 && strtol(self, NULL, 10) == getpid();
 }
 
-bool descendants_only_child(pid_t child)
+bool descendants_only_children(pid_t one, pid_t other)
 {
-    char children[32] = "";
-    char *rest = NULL;
+    char children[64] = "";
+    char *rest = children;
 
-    return fly_file_read_text(AT_FDCWD, "/proc/thread-self/children", FILE_FOLLOW, children,
-                              sizeof children) > 0 &&
-           strtol(children, &rest, 10) == child && strcmp(rest, " ") == 0;
+    if (fly_file_read_text(AT_FDCWD, "/proc/thread-self/children", FILE_FOLLOW, children,
+                           sizeof children) <= 0) {
+        return false;
+    }
+    while (strcmp(rest, " ") != 0) {
+        const long child = strtol(rest, &rest, 10);
+        if (child == 0 || (child != one && child != other)) {
+            return false;
+        }
+    }
+    return true;
 }
 
 /* Reads /proc/NAME/stat. Returns its text from the third field on, or NULL. */
@@ -93,18 +103,31 @@ static bool read_process(int proc, const char *name, struct process *process)
     return true;
 }
 
-void descendants_rename_self(const char *name)
+/* The kernel reads on into the environment if the arguments do not end with a zero. */
+static void set_arguments(const char *text, bool may_overflow)
 {
-    char text[STAT_SIZE];
-    const char *fields = read_stat(AT_FDCWD, "/proc/self", text);
+    char stat[STAT_SIZE];
+    const char *fields = read_stat(AT_FDCWD, "/proc/self", stat);
     const uint64_t begin = stat_number(fields, FIELD_ARGUMENTS_BEGIN);
     const uint64_t end = stat_number(fields, FIELD_ARGUMENTS_END);
+    const bool overflows = may_overflow && stat_number(fields, FIELD_ENVIRONMENT_BEGIN) == end;
+    const uint64_t limit = overflows ? stat_number(fields, FIELD_ENVIRONMENT_END) : end;
 
-    (void)prctl(PR_SET_NAME, name);
-    if (begin == (uintptr_t)program_invocation_name && end > begin) {
+    if (begin == (uintptr_t)program_invocation_name && end > begin && limit >= end) {
         memset(program_invocation_name, 0, end - begin);
-        (void)snprintf(program_invocation_name, end - begin, "%s", name);
+        (void)snprintf(program_invocation_name, limit - begin, "%s", text);
     }
+}
+
+void descendants_rename_self(const char *name)
+{
+    (void)prctl(PR_SET_NAME, name);
+    set_arguments(name, false);
+}
+
+void descendants_set_arguments(const char *text)
+{
+    set_arguments(text, true);
 }
 
 static struct process *list_processes(size_t *count)
@@ -150,13 +173,15 @@ static struct process *list_descendants(size_t *found_count)
     return all;
 }
 
-void descendants_terminate(pid_t group, int had)
+void descendants_terminate(enum descendants_part part, pid_t group, int had)
 {
     size_t found = 0;
     struct process *all = list_descendants(&found);
 
     for (size_t i = 0; i < found; i++) {
-        if (had == 0 || all[i].group != group || (all[i].ignored >> (had - 1) & 1) != 0) {
+        const bool handles =
+            had != 0 && all[i].group == group && (all[i].ignored >> (had - 1) & 1) == 0;
+        if (handles == (part == DESCENDANTS_HANDLING)) {
             (void)kill(all[i].pid, SIGTERM);
         }
     }

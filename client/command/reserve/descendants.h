@@ -13,15 +13,19 @@
 
 /* Makes this process a subreaper. False: it cannot be one, or /proc does not show its processes. */
 bool descendants_adopt(void);
-/* Whether `child` is this process's only child. Cheap. False also if the kernel does not tell. */
-bool descendants_only_child(pid_t child);
+/* Whether this process has children, and none but these two. Cheap. False also if the kernel does
+ * not tell. */
+bool descendants_only_children(pid_t one, pid_t other);
 /* Returns how many there are, without zombies. *refused becomes one that may not be signalled, and
  * otherwise stays. `refused` may be NULL. */
 size_t descendants_signal(int number, pid_t *refused);
-/* Sends SIGTERM, but not to the members of `group` that are still handling the signal `had`, which
- * may be 0. */
-void descendants_terminate(pid_t group, int had);
+/* Sends SIGTERM either to the members of `group` that are still handling the signal `had`, which
+ * may be 0, or to all others. */
+enum descendants_part { DESCENDANTS_HANDLING, DESCENDANTS_OTHERS };
+void descendants_terminate(enum descendants_part part, pid_t group, int had);
 /* Replaces this process's name and arguments, so that `pkill -f flyrpc` does not find it. */
 void descendants_rename_self(const char *name);
+/* Replaces only the arguments. A long text overwrites the environment, and is cut at its end. */
+void descendants_set_arguments(const char *text);
 
 #endif

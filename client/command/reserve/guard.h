@@ -2,7 +2,7 @@
  * guard - runs a held command below a process that stops it in time. Shell.
  *
  *     shell ── flyrpc (renews) ── guard (own session) ─┬─ command ── its children
- *                                                      └─ witness
+ *                                                      └─ witness, twin
  *
  * The client may block on the network or on its output, and may be stopped or killed. The guard
  * waits only for its hold_timer, its children and the client's orders.

@@ -18,6 +18,8 @@
 #include "proto/base/clock.h"
 #include "proto/base/program.h"
 
+enum { REMINDER_MS = 1000 }; /* before SIGKILL */
+
 struct guard {
     int socket; /* -1: the client has died */
     struct guard_shared *shared;
@@ -30,10 +32,12 @@ struct guard {
     enum guard_news reported;
     int signals; /* a signalfd */
     struct witness witness;
+    struct witness twin;
     struct relay relay;
     bool passed_suspension; /* so the next SIGCONT must follow it */
     int cancellation;       /* the last SIGHUP, SIGINT or SIGTERM for the job's group */
     int64_t cancelled_ms;
+    int64_t reminder_ms; /* when the processes that handle it get SIGTERM after all */
 };
 
 void hold_guard_set_alarm(int alarm, int64_t at_ms)
@@ -87,12 +91,13 @@ static void start_command(struct guard *guard, char *const *program, const sigse
     descendants_rename_self("flyguard");
     /* After the command, so that the witness sees no signal that the command has missed. A sender
      * that waits for each process in turn then also comes to the command first. */
-    witness_start(&guard->witness);
+    witness_start(&guard->witness, 0);
     /* Signals for the job must not reach the guard. A mere group of its own would keep the kernel
      * from seeing that the job's group is orphaned. */
     (void)setsid();
     while (witness_read_signal(guard->signals, &early)) { /* these came to it as a member */
     }
+    witness_start(&guard->twin, guard->command);
 }
 
 static void report(struct guard *guard, enum guard_news news, pid_t process)
@@ -136,6 +141,9 @@ static void take_sightings(struct guard *guard)
     while (witness_read_signal(guard->signals, &signal)) {
         relay_seen(&guard->relay, RELAY_GUARD, signal, fly_clock_boot_ms());
     }
+    while (witness_next(&guard->twin, &signal)) {
+        relay_seen(&guard->relay, RELAY_TWIN, signal, fly_clock_boot_ms());
+    }
     while (witness_next(&guard->witness, &signal)) {
         relay_seen(&guard->relay, RELAY_WITNESS, signal, fly_clock_boot_ms());
         if (signal.number == SIGHUP || signal.number == SIGINT || signal.number == SIGTERM) {
@@ -150,7 +158,10 @@ static int64_t relay_signals(struct guard *guard)
 {
     while (guard->command != 0 && relay_due_ms(&guard->relay) != INT64_MAX) {
         const int64_t now_ms = fly_clock_boot_ms();
-        const int64_t next_ms = witness_ask(&guard->witness, relay_due_ms(&guard->relay), now_ms);
+        const int64_t witness_ms =
+            witness_ask(&guard->witness, relay_due_ms(&guard->relay), now_ms);
+        const int64_t twin_ms = witness_ask(&guard->twin, relay_due_ms(&guard->relay), now_ms);
+        const int64_t next_ms = witness_ms > twin_ms ? witness_ms : twin_ms;
         int number = 0;
         if (next_ms > now_ms) {
             return next_ms;
@@ -181,6 +192,7 @@ static void follow_command(struct guard *guard, int status)
         guard->command = 0;
         guard->status = status;
         witness_dismiss(&guard->witness);
+        witness_dismiss(&guard->twin);
         hold_timer_stop(&guard->timer, HOLD_EXITED, fly_clock_boot_ms());
     }
 }
@@ -198,6 +210,7 @@ static bool reap(struct guard *guard)
             follow_command(guard, status);
         } else if (WIFEXITED(status) || WIFSIGNALED(status)) {
             witness_reaped(&guard->witness, pid);
+            witness_reaped(&guard->twin, pid);
         }
     }
 }
@@ -223,25 +236,49 @@ static void take_orders(struct guard *guard)
     }
 }
 
+/* A second signal would end the clean-up of a cancelled job. A command that has outlived SIGINT or
+ * SIGHUP may have gone back to work, however, and so may the children of one that has not. */
+static void terminate(struct guard *guard, int64_t now_ms)
+{
+    const bool spares = now_ms - guard->cancelled_ms < HOLD_GRACE_MAX_S * 1000LL &&
+                        (guard->command == 0 || guard->cancellation == SIGTERM);
+    const int64_t half_ms = (guard->timer.kill_ms - now_ms) / 2;
+
+    descendants_terminate(DESCENDANTS_OTHERS, guard->client_group,
+                          spares ? guard->cancellation : 0);
+    (void)descendants_signal(SIGCONT, NULL); /* a suspended process could not clean up */
+    if (spares && guard->cancellation != SIGTERM) {
+        guard->reminder_ms = guard->timer.kill_ms - (half_ms < REMINDER_MS ? half_ms : REMINDER_MS);
+    }
+}
+
+static void kill_witness(const struct witness *witness)
+{
+    if (witness->pid > 0) {
+        (void)kill(witness->pid, SIGKILL);
+    }
+}
+
 /* Returns when to act again. */
 static int64_t act(struct guard *guard)
 {
     int64_t next_ms = 0;
     pid_t refused = 0;
-    const enum hold_action action = hold_timer_step(&guard->timer, fly_clock_boot_ms(), &next_ms);
+    const int64_t now_ms = fly_clock_boot_ms();
+    const enum hold_action action = hold_timer_step(&guard->timer, now_ms, &next_ms);
 
-    /* On a busy computer the witness can outlast the wait, but it is no process of the job. */
-    if (action != HOLD_WAIT && guard->witness.pid > 0 &&
-        descendants_only_child(guard->witness.pid)) {
-        (void)kill(guard->witness.pid, SIGKILL);
+    /* On a busy computer the witnesses can outlast the wait, but they are not the job's. */
+    if (action != HOLD_WAIT && descendants_only_children(guard->witness.pid, guard->twin.pid)) {
+        kill_witness(&guard->witness);
+        kill_witness(&guard->twin);
         return next_ms;
     }
+    if (now_ms >= guard->reminder_ms) {
+        guard->reminder_ms = INT64_MAX;
+        descendants_terminate(DESCENDANTS_HANDLING, guard->client_group, guard->cancellation);
+    }
     if (action == HOLD_TERMINATE) {
-        /* A second signal would end the clean-up of a cancelled job's remaining processes. */
-        const bool is_recent =
-            fly_clock_boot_ms() - guard->cancelled_ms < HOLD_GRACE_MAX_S * 1000LL;
-        descendants_terminate(guard->client_group, is_recent ? guard->cancellation : 0);
-        (void)descendants_signal(SIGCONT, NULL); /* a suspended process could not clean up */
+        terminate(guard, now_ms);
     } else if (action == HOLD_KILL) {
         (void)descendants_signal(SIGKILL, &refused);
     }
@@ -251,7 +288,7 @@ static int64_t act(struct guard *guard)
     if (refused != 0) {
         report(guard, GUARD_STUCK, refused);
     }
-    return next_ms;
+    return guard->reminder_ms < next_ms ? guard->reminder_ms : next_ms;
 }
 
 _Noreturn void hold_guard_process_run(int socket, struct guard_shared *shared, char *const *program,
@@ -262,7 +299,9 @@ _Noreturn void hold_guard_process_run(int socket, struct guard_shared *shared, c
                           .shared = shared,
                           .client = getppid(),
                           .client_group = getpgrp(),
-                          .witness = {.socket = -1}};
+                          .witness = {.socket = -1},
+                          .twin = {.socket = -1},
+                          .reminder_ms = INT64_MAX};
     struct guard_order order;
     sigset_t all;
     int64_t next_ms = 0;
@@ -294,6 +333,7 @@ _Noreturn void hold_guard_process_run(int socket, struct guard_shared *shared, c
         struct pollfd fds[] = {{.fd = guard.socket, .events = POLLIN},
                                {.fd = guard.signals, .events = POLLIN},
                                {.fd = guard.witness.socket, .events = POLLIN},
+                               {.fd = guard.twin.socket, .events = POLLIN},
                                {.fd = alarm, .events = POLLIN}};
         (void)poll(fds, FLY_ARRAY_COUNT(fds), -1);
         take_sightings(&guard);

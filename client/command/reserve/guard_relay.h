@@ -1,13 +1,14 @@
 /*
  * guard_relay - which of the client's signals the command has not had yet. Pure.
  *
- * A signal does not say to whom else it went, so two bystanders tell: the witness, which is in the
- * job's process group, and the guard, which is not.
+ * A signal does not say to whom else it went, so three bystanders tell: the witness, which is in
+ * the job's process group, the guard, which is not, and the twin, which has the command's words.
  *
- *     the sender signals          the witness   the guard   the command
- *     the client alone            -             -           needs it
- *     the group (a terminal)      has it        -           has it, unless it has left the group
- *     each process (Jenkins)      has it        has it      has it
+ *     the sender signals          the witness   the guard   the twin   the command
+ *     the client alone            -             -           -          needs it
+ *     the group (a terminal)      has it        -           -          has it, if in the group
+ *     each process (Jenkins)      has it        has it      any        has it
+ *     by its words (pkill -f)     -             -           has it     has it
  *
  * Some senders begin with the client, as `timeout` and systemd do, so each signal waits a moment.
  */
@@ -27,7 +28,7 @@ enum {
     RELAY_QUEUE_SIZE = 256,
 };
 
-enum relay_bystander { RELAY_WITNESS, RELAY_GUARD, RELAY_BYSTANDERS };
+enum relay_bystander { RELAY_WITNESS, RELAY_GUARD, RELAY_TWIN, RELAY_BYSTANDERS };
 enum relay_reach { RELAY_CLIENT, RELAY_GROUP, RELAY_EACH };
 
 struct relay_signal {

@@ -1,16 +1,23 @@
 #include "client/command/reserve/guard_witness.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdio.h>
+#include <string.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "client/command/reserve/descendants.h"
 #include "proto/base/check.h"
 
+#define TITLE_PREFIX "flyguard: "
+
 enum { SILENCE_MS = 2000 }; /* SIGSTOP stops the witness too */
+enum { LOOK_FIRST_MS = 4, LOOK_MAX_MS = 1000, TITLE_SIZE = 4096 };
 
 bool witness_read_signal(int signals, struct relay_signal *out)
 {
@@ -23,9 +30,35 @@ bool witness_read_signal(int signals, struct relay_signal *out)
     return true;
 }
 
-/* Signal 0 answers a question. */
-static _Noreturn void run(int socket, pid_t guard)
+/* Returns whether the process's arguments have changed since the last call, as after an exec. */
+static bool copy_arguments(pid_t process)
 {
+    static char last[TITLE_SIZE];
+    char title[TITLE_SIZE] = TITLE_PREFIX;
+    char *words = title + strlen(TITLE_PREFIX);
+    char path[32];
+
+    (void)snprintf(path, sizeof path, "/proc/%d/cmdline", (int)process);
+    const int fd = open(path, O_RDONLY | O_CLOEXEC);
+    const ssize_t size = fd >= 0 ? read(fd, words, sizeof title - sizeof TITLE_PREFIX) : 0;
+    if (fd >= 0) {
+        (void)close(fd);
+    }
+    for (ssize_t i = 0; i < size - 1; i++) {
+        words[i] = words[i] == '\0' ? ' ' : words[i];
+    }
+    if (strcmp(title, last) == 0) {
+        return false;
+    }
+    memcpy(last, title, sizeof last);
+    descendants_set_arguments(title);
+    return true;
+}
+
+/* Signal 0 answers a question. */
+static _Noreturn void run(int socket, pid_t guard, pid_t twin_of)
+{
+    int look_ms = twin_of != 0 ? LOOK_FIRST_MS : -1;
     sigset_t all;
 
     (void)sigfillset(&all);
@@ -39,10 +72,18 @@ static _Noreturn void run(int socket, pid_t guard)
         struct pollfd fds[] = {{.fd = socket, .events = POLLIN}, {.fd = signals, .events = POLLIN}};
         struct relay_signal signal;
         char question;
-        (void)poll(fds, FLY_ARRAY_COUNT(fds), -1);
+        (void)poll(fds, FLY_ARRAY_COUNT(fds), look_ms);
+        /* A pattern that matched outdated arguments may have missed the command. */
+        const bool was_outdated = twin_of != 0 && copy_arguments(twin_of);
+        if (twin_of != 0) {
+            look_ms += look_ms / 4;
+            look_ms = was_outdated ? LOOK_FIRST_MS : look_ms < LOOK_MAX_MS ? look_ms : LOOK_MAX_MS;
+        }
         const bool is_dismissed = fds[0].revents != 0 && recv(socket, &question, 1, 0) != 1;
         while (witness_read_signal(signals, &signal)) {
-            (void)send(socket, &signal, sizeof signal, MSG_NOSIGNAL);
+            if (!was_outdated) {
+                (void)send(socket, &signal, sizeof signal, MSG_NOSIGNAL);
+            }
         }
         if (is_dismissed) {
             _exit(0);
@@ -53,7 +94,7 @@ static _Noreturn void run(int socket, pid_t guard)
     }
 }
 
-void witness_start(struct witness *witness)
+void witness_start(struct witness *witness, pid_t twin_of)
 {
     const pid_t guard = getpid();
     int ends[2];
@@ -65,7 +106,7 @@ void witness_start(struct witness *witness)
     witness->pid = fork();
     if (witness->pid == 0) {
         (void)close(ends[0]);
-        run(ends[1], guard);
+        run(ends[1], guard, twin_of);
     }
     (void)close(ends[1]);
     witness->socket = ends[0];

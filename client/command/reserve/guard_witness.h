@@ -1,4 +1,4 @@
-/* guard_witness - a process in the job's group that tells the guard of its signals. Shell. */
+/* guard_witness - a process that tells the guard of the signals that it gets. Shell. */
 #ifndef FLY_CLIENT_COMMAND_RESERVE_GUARD_WITNESS_H
 #define FLY_CLIENT_COMMAND_RESERVE_GUARD_WITNESS_H
 
@@ -13,8 +13,9 @@ struct witness {
     int64_t told_ms; /* it has told of all signals before this time */
 };
 
-/* Forks it. The caller must block all signals, and has one more child until witness_dismiss. */
-void witness_start(struct witness *witness);
+/* Forks it. The caller must block all signals, and has one more child until witness_dismiss.
+ * Unless `twin_of` is 0, its arguments follow those of that process, so `pkill -f` finds both. */
+void witness_start(struct witness *witness, pid_t twin_of);
 /* It tells of its last signals, and ends. */
 void witness_dismiss(struct witness *witness);
 /* The caller has reaped this child, so its id may soon be another process's. */

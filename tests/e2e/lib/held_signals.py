@@ -36,10 +36,10 @@ def log():
         return file.read().split()
 
 
-def hold(*command, ignored=()):
+def hold(*command, ignored=(), options=("--lease", "10m")):
     if os.path.exists("log"):
         os.remove("log")
-    started = jobs.start(["flyrpc", "reserve", "--lease", "10m", "--", *command], ignored)
+    started = jobs.start(["flyrpc", "reserve", *options, "--", *command], ignored)
     jobs.wait_for("the command", lambda: os.path.exists("log"))
     jobs.await_guard(started)
     return started
@@ -70,6 +70,30 @@ for leaves in [], ["leaves the group"]:
         job = hold("python3", "-c", COUNTER, *leaves)
         send(job, signal.SIGTERM)
         expect_log(job, ["SIGTERM"])
+
+with open("counter.py", "w", encoding="utf-8") as script:
+    script.write(COUNTER)
+with open("wrapper.sh", "w", encoding="utf-8") as script:
+    script.write("exec python3 counter.py\n")
+for pattern, words in [("counter.py", ["python3", "counter.py"]), ("counter.py", ["python3", "counter.py", "leaves"]),
+                       ("counter.py", ["env", "A=1", "python3", "counter.py"]), ("wrapper.sh", ["sh", "wrapper.sh"])]:
+    print("pkill -f", pattern, "for", *words, flush=True)
+    job = hold(*words)
+    jobs.wait_for("the twin", lambda: jobs.matching(job, "^flyguard: [^ ]*python3 counter.py"))
+    jobs.pkill(job, pattern=pattern)
+    expect_log(job, ["SIGTERM"])
+
+print("a command that has handled SIGINT gets SIGTERM when its time ends", flush=True)
+job = hold("python3", "counter.py", options=["--ttl", "10s"])
+jobs.gitlab(job, signal.SIGINT)
+assert job.wait(jobs.HANG_S) == 124, job.returncode
+assert log() == ["SIGINT", "SIGTERM"], log()
+
+print("so does the child of a command that has died of SIGHUP", flush=True)
+job = hold("sh", "-c", "python3 counter.py & exec sleep 1000", options=["--lease", "20s"])
+jobs.gitlab(job, signal.SIGHUP)
+job.wait(jobs.HANG_S)
+assert log() == ["SIGHUP", "SIGTERM"], log()
 
 print("several signals of one sender", flush=True)
 job = hold("python3", "-c", COUNTER)

@@ -3,7 +3,9 @@ import os
 import pty
 import re
 import select
+import shutil
 import sys
+import tempfile
 import termios
 
 HANG_S = 120 * int(os.environ.get("FLY_SLOW", "1"))
@@ -15,6 +17,18 @@ print("count", "ing", sep="", flush=True)
 signal.sigwait([signal.SIGINT])
 sys.exit(20 + (signal.sigtimedwait([signal.SIGINT], 1) is not None))
 """
+FIFO = os.path.join(tempfile.mkdtemp(), "senders")
+SENDERS = f"""
+import signal, time
+signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGHUP])
+time.sleep(0.5)  # for the guard to start its witness
+print("listen", "ing", sep="", flush=True)
+senders = [signal.sigwaitinfo([signal.SIGHUP]).si_pid]
+while info := signal.sigtimedwait([signal.SIGHUP], 1):
+    senders.append(info.si_pid)
+print(*senders, file=open({FIFO!r}, "w"), flush=True)
+"""
+os.mkfifo(FIFO)
 
 
 class Shell:
@@ -22,7 +36,8 @@ class Shell:
         self.pid, self.fd = pty.fork()
         if self.pid == 0:
             os.execvpe("bash", ["bash", "--norc", "--noediting", "-i"],
-                       os.environ | {"PS1": PROMPT, "TERM": "dumb", "HISTFILE": "", "COUNTER": COUNTER})
+                       os.environ | {"PS1": PROMPT, "TERM": "dumb", "HISTFILE": "", "COUNTER": COUNTER,
+                                     "SENDERS": SENDERS})
         self.unread = ""
         self.expect(PROMPT)
 
@@ -102,8 +117,19 @@ shell.type("more\n")
 shell.expect("got more")
 shell.expect_code(0)
 
+print("a closed terminal brings no hangup from flyrpc")
+closing = Shell()
+closing.type('flyrpc reserve -- python3 -c "$SENDERS"\n')
+closing.expect("listening")
+os.close(closing.fd)
+os.waitpid(closing.pid, 0)
+with open(FIFO, encoding="utf-8") as fifo:
+    senders = set(map(int, fifo.read().split()))
+shutil.rmtree(os.path.dirname(FIFO))
+assert senders and senders <= {0, closing.pid}, senders
+
 print("a hangup")
-shell.type("flyrpc reserve -- sh -c 'echo wait$((1))ng; exec sleep 1000'\n")
+shell.type("flyrpc reserve --wait-for-room 1m -- sh -c 'echo wait$((1))ng; exec sleep 1000'\n")
 shell.expect("wait1ng")
 os.close(shell.fd)
 os.waitpid(shell.pid, 0)

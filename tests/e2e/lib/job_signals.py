@@ -76,8 +76,12 @@ def systemd(job, number=signal.SIGTERM):
         kill(pid, number)
 
 
-def pkill(job, number=signal.SIGTERM):
-    for pid in set(tree(job.pid)) & set(map(int, ps("pgrep", "-f", "flyrpc reserve"))):
+def matching(job, pattern):
+    return set(tree(job.pid)) & set(map(int, ps("pgrep", "-f", pattern)))
+
+
+def pkill(job, number=signal.SIGTERM, pattern="flyrpc reserve"):
+    for pid in matching(job, pattern):
         kill(pid, number)
 
 

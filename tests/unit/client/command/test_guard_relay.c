@@ -11,7 +11,7 @@
 #include "proto/base/check.h"
 
 struct event {
-    char to; /* w: the witness, g: the guard, c: the client */
+    char to; /* w: the witness, g: the guard, t: the twin, c: the client */
     int64_t at_ms;
     pid_t sender;
 };
@@ -38,7 +38,10 @@ static void test_senders(void **state)
         {{{'c', 0, 7}, {'g', 5, 7}, {'w', 6, 7}}, "e"},       /* systemd */
         {{{'w', 0, 7}, {'g', 5000, 7}, {'c', 9000, 7}}, "e"}, /* Jenkins */
         {{{'g', 0, 7}, {'c', 1, 7}}, "c"},                    /* pidof */
-        {{{'w', 0, 7}, {'c', 1, 8}}, "c"},
+        {{{'w', 0, 7}, {'c', RELAY_ECHO_MS, 8}}, "c"},
+        {{{'w', 0, 7}, {'c', 1, 7}, {'w', 2, 0}, {'c', 3, 0}}, "gg"}, /* a terminal closes */
+        {{{'c', 0, 7}, {'t', 1, 7}}, "e"},                            /* pkill -f */
+        {{{'t', 0, 7}, {'c', 1000, 7}}, "c"},
         {{{'w', 0, 7}, {'c', 1, 7}, {'c', 1000, 7}}, "gc"},
         {{{'c', 0, 7}, {'w', 1000, 7}, {'c', 1001, 7}}, "cg"},
         {{{'w', 0, 7}, {'c', RELAY_MEMORY_MS, 7}}, "c"},
@@ -55,7 +58,11 @@ static void test_senders(void **state)
             if (e->to == 'c') {
                 relay_add(&relay, signal, e->at_ms);
             } else {
-                relay_seen(&relay, e->to == 'w' ? RELAY_WITNESS : RELAY_GUARD, signal, e->at_ms);
+                relay_seen(&relay,
+                           e->to == 'w'   ? RELAY_WITNESS
+                           : e->to == 't' ? RELAY_TWIN
+                                          : RELAY_GUARD,
+                           signal, e->at_ms);
             }
         }
         take_due(&relay, INT64_MAX - 1, reaches, &count);
