@@ -70,14 +70,15 @@ static size_t next_reserved(const Fly__V1__Machine **machines, size_t count,
                             const struct placing_spec *spec)
 {
     const struct vm_terms terms = {.whole = spec->whole, .devices = spec->devices};
-    const unsigned order = preference_order(&terms, spec->packing);
+    const struct preference preference =
+        preference_of(&terms, spec->packing, RESERVED(spec).millicores);
     uint64_t best = 0;
     size_t kept = 0;
 
     for (size_t i = 0; i < count; i++) {
         const Fly__V1__Machine *m = machines[i];
         const struct devices devices = devices_of(m);
-        const uint64_t merit = preference_merit(order, &devices, MILLICORES_FREE(m));
+        const uint64_t merit = preference_merit(&preference, &devices, MILLICORES_FREE(m));
         if (placing_judge_message(m, spec).lacks == 0 && merit >= best) {
             kept = merit > best ? 0 : kept;
             best = merit;

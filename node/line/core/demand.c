@@ -164,13 +164,14 @@ uint64_t demand_preference(const struct line_demand *d, const struct line_machin
 {
     const struct vm_terms terms = {
         .whole = d->spec.whole, .reserved = d->reserves, .devices = d->spec.devices};
-    const unsigned order = preference_order(&terms, d->spec.packing);
+    const struct preference p =
+        preference_of(&terms, d->spec.packing, RESERVED(&d->spec).millicores);
     const uint64_t spare = d->spec.runs || m->host == NULL || !m->host->runs;
     const uint32_t millicores = (uint32_t)MILLICORES_FREE(&m->machine);
-    const uint64_t merit = order != 0 ? preference_merit(order, &m->machine.devices, millicores)
+    const uint64_t merit = p.order != 0 ? preference_merit(&p, &m->machine.devices, millicores)
                            : packing_takes_least(d->spec.packing, false) ? UINT32_MAX - millicores
                                                                          : millicores;
-    const uint64_t rest = order != 0 ? ~m->machine.seq & ((UINT64_C(1) << REST_BITS) - 1) : 0;
+    const uint64_t rest = p.order != 0 ? ~m->machine.seq & ((UINT64_C(1) << REST_BITS) - 1) : 0;
     const uint64_t place = (uint64_t)(UNWANTED - order_of(d, m)) << 1 | spare;
 
     return (place << PREFERENCE_MERIT_BITS | merit) << REST_BITS | rest;

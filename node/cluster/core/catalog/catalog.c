@@ -50,11 +50,10 @@ static bool ranks_before(const void *user, unsigned order, uint32_t a, uint32_t 
     const struct catalog *c = user;
     const struct machine *x = &c->machines[a];
     const struct machine *y = &c->machines[b];
-    const uint64_t merits[] = {catalog_machine_merit(c, x, order),
-                               catalog_machine_merit(c, y, order)};
+    const uint64_t ranks[] = {catalog_machine_rank(c, x, order), catalog_machine_rank(c, y, order)};
 
-    if (merits[0] != merits[1]) {
-        return merits[0] > merits[1];
+    if (ranks[0] != ranks[1]) {
+        return ranks[0] > ranks[1];
     }
     return x->used != y->used ? x->used < y->used : a < b;
 }

@@ -131,7 +131,7 @@ const struct devices *catalog_devices(const struct catalog *c, const struct mach
 const struct machine_care *catalog_care(const struct catalog *c, const struct machine *m);
 /* Its machine_filter_limit. */
 uint8_t catalog_machine_limit(const struct catalog *c, const struct machine *m, const char *filter);
-uint64_t catalog_machine_merit(const struct catalog *c, const struct machine *m, unsigned order);
+uint64_t catalog_machine_rank(const struct catalog *c, const struct machine *m, unsigned order);
 bool catalog_machine_matches(const struct catalog *c, const struct machine *m, const char *where);
 
 /* cares.c */

@@ -7,6 +7,7 @@
 #include "node/cluster/core/catalog/catalog_parts.h"
 #include "proto/base/check.h"
 #include "proto/model/booking.h"
+#include "proto/model/machine.h"
 #include "proto/model/machine_filter.h"
 #include "proto/model/preference.h"
 
@@ -458,12 +459,27 @@ enum { AGE_BITS = 22, CHANCE_BITS = 6, PLAIN_CHANCE_BITS = 30 };
 _Static_assert(2 + PREFERENCE_MERIT_BITS + AGE_BITS + 1 + CHANCE_BITS <= 64, "a rank fits");
 
 /* Equal machines of different slices take turns too. */
-static uint64_t reservation_merit(const struct catalog *c, const struct machine *m, unsigned order)
+static uint64_t reservation_merit(const struct catalog *c, const struct machine *m,
+                                  const struct preference *preference)
 {
     const uint64_t oldest = (UINT64_C(1) << AGE_BITS) - 1;
     const uint64_t age = m->used != 0 && c->uses - m->used < oldest ? c->uses - m->used : oldest;
 
-    return catalog_machine_merit(c, m, order) << AGE_BITS | age;
+    return preference_merit(preference, catalog_devices(c, m), MILLICORES_FREE(m)) << AGE_BITS |
+           age;
+}
+
+static struct preference preference_of_wish(const struct catalog_wish *wish)
+{
+    return preference_of(wish->terms, wish->packing, (uint64_t)wish->cores * MILLICORES);
+}
+
+static void describe_machine(const void *catalog, uint32_t machine, struct preference_machine *out)
+{
+    const struct catalog *c = catalog;
+
+    out->devices = *catalog_devices(c, &c->machines[machine]);
+    out->millicores = MILLICORES_FREE(&c->machines[machine]);
 }
 
 struct gap {
@@ -498,7 +514,8 @@ static enum catalog_match shard_match(const struct catalog *c, const struct shar
                                       const struct catalog_wish *wish, uint64_t *merit)
 {
     const bool placeable = slice_trust(&c->slices[shard->slice]) != NOT_PLACED;
-    const unsigned order = preference_order(wish->terms, wish->packing);
+    const struct preference preference = preference_of_wish(wish);
+    const unsigned order = preference.order;
     const struct machine *host = order != 0 ? host_of(c, shard, wish) : NULL;
     const uint32_t barred = host != NULL ? (uint32_t)(host - c->machines) : CATALOG_NONE;
     char filter[ROOMS_FILTER_SIZE];
@@ -514,11 +531,11 @@ static enum catalog_match shard_match(const struct catalog *c, const struct shar
 
     *merit = 0;
     catalog_sort(c);
-    if (placeable && rooms_rank(c->search, &q, &best, 1) > 0) {
+    if (placeable && preference_search(&preference, c->search, q, describe_machine, c, &best)) {
         const uint32_t free = c->machines[best].cores_free;
         const uint32_t cores = free < UINT16_MAX ? free : UINT16_MAX;
         if (order != 0) {
-            *merit = reservation_merit(c, &c->machines[best], order);
+            *merit = reservation_merit(c, &c->machines[best], &preference);
         } else if (wish->packing != PACKING_NONE) {
             *merit = q.least ? UINT16_MAX - cores : cores;
         }
@@ -561,7 +578,7 @@ uint32_t catalog_choose_matching(const struct catalog *c, const char *region,
                                  uint32_t *out, uint32_t max, uint32_t *likely)
 {
     const unsigned chance_bits =
-        preference_order(wish->terms, wish->packing) != 0 ? CHANCE_BITS : PLAIN_CHANCE_BITS;
+        preference_of_wish(wish).order != 0 ? CHANCE_BITS : PLAIN_CHANCE_BITS;
     uint64_t ranks[CATALOG_CHOICES_MAX];
     uint32_t chosen = 0;
 

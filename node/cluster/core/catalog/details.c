@@ -125,9 +125,9 @@ uint8_t catalog_machine_limit(const struct catalog *c, const struct machine *m, 
                                                            catalog_devices(c, m), m->name});
 }
 
-uint64_t catalog_machine_merit(const struct catalog *c, const struct machine *m, unsigned order)
+uint64_t catalog_machine_rank(const struct catalog *c, const struct machine *m, unsigned order)
 {
-    return preference_merit(order, catalog_devices(c, m), MILLICORES_FREE(m));
+    return preference_rank(order, catalog_devices(c, m), MILLICORES_FREE(m));
 }
 
 bool catalog_machine_matches(const struct catalog *c, const struct machine *m, const char *where)

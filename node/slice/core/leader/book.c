@@ -72,23 +72,23 @@ static bool precedes(const void *book, uint32_t a, uint32_t b)
     return a < b;
 }
 
-static uint64_t merit_of(const struct book *b, unsigned order, uint32_t machine)
+static uint64_t rank_of(const struct book *b, unsigned order, uint32_t machine)
 {
     struct devices devices;
 
     devices_free(b, machine, &devices);
-    return preference_merit(order, &devices, book_millicores_free(b, b->state, machine));
+    return preference_rank(order, &devices, book_millicores_free(b, b->state, machine));
 }
 
 static bool ranks_before(const void *book, unsigned order, uint32_t x, uint32_t y)
 {
     const struct book *b = book;
-    const uint64_t merits[] = {merit_of(b, order, x), merit_of(b, order, y)};
+    const uint64_t ranks[] = {rank_of(b, order, x), rank_of(b, order, y)};
     const uint64_t uses[] = {slice_machine_at(b->state, x)->used_seq,
                              slice_machine_at(b->state, y)->used_seq};
 
-    if (merits[0] != merits[1]) {
-        return merits[0] > merits[1];
+    if (ranks[0] != ranks[1]) {
+        return ranks[0] > ranks[1];
     }
     return uses[0] != uses[1] ? uses[0] < uses[1] : x < y;
 }
@@ -340,12 +340,21 @@ uint32_t book_choose(const struct book *b, const char *region, struct reservatio
     return rooms_find(&b->rooms, &wanted, least);
 }
 
+static void describe_machine(const void *book, uint32_t machine, struct preference_machine *out)
+{
+    const struct book *b = book;
+
+    devices_free(b, machine, &out->devices);
+    out->millicores = book_millicores_free(b, b->state, machine);
+}
+
 uint32_t book_choose_matching(const struct book *b, const char *region, struct reservation amount,
-                              struct rooms_query query, bool booked)
+                              const struct preference *preference, struct rooms_query query,
+                              bool booked)
 {
     uint32_t best = SLICE_NONE;
 
     query.wanted = room_of(region, booked, amount.millicores, amount.memory_bytes);
-    (void)rooms_rank(b->search, &query, &best, 1);
+    (void)preference_search(preference, b->search, query, describe_machine, b, &best);
     return best;
 }

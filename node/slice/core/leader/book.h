@@ -17,6 +17,7 @@
 #include "proto/base/rng.h"
 #include "proto/base/rooms_search.h"
 #include "proto/model/placement.h"
+#include "proto/model/preference.h"
 
 enum flight_state { FLIGHT_FREE = 0, FLIGHT_HELD, FLIGHT_WAITING, FLIGHT_PROPOSED };
 
@@ -123,9 +124,10 @@ uint32_t book_choose(const struct book *b, const char *region, struct reservatio
                      bool least);
 
 /* Like book_choose, among the machines that pass the query's machine_filter and that it accepts. Of
- * equally free machines, it takes the lowest slot, unless the query has an order. Booked machines
- * are a group of their own, which book_choose never visits. */
+ * equally free machines, it takes the lowest slot, unless the preference has an order. Booked
+ * machines are a group of their own, which book_choose never visits. */
 uint32_t book_choose_matching(const struct book *b, const char *region, struct reservation amount,
-                              struct rooms_query query, bool booked);
+                              const struct preference *preference, struct rooms_query query,
+                              bool booked);
 
 #endif

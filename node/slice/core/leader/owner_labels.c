@@ -124,9 +124,10 @@ uint32_t owner_choose_apart(const struct owner *o, const struct owner_call *c)
 {
     const struct choice choice = {o, c};
     char filter[ROOMS_FILTER_SIZE];
+    const struct preference preference =
+        preference_of(&c->terms, c->packing, RESERVED(c).millicores);
     const struct rooms_query query = {.filter = machine_filter_format(c->where, &c->terms, filter),
                                       .least = packing_takes_least(c->packing, c->terms.whole),
-                                      .order = preference_order(&c->terms, c->packing),
                                       .accepts = takes,
                                       .user = &choice};
     const uint32_t host = slice_machine_find(o->state, o->host);
@@ -137,9 +138,10 @@ uint32_t owner_choose_apart(const struct owner *o, const struct owner_call *c)
         return (!runs || named == host) && takes(&choice, named) ? named : SLICE_NONE;
     }
     uint32_t best =
-        runs ? SLICE_NONE : book_choose_matching(&o->book, c->region, RESERVED(c), query, false);
+        runs ? SLICE_NONE
+             : book_choose_matching(&o->book, c->region, RESERVED(c), &preference, query, false);
     if (best == SLICE_NONE && !runs && stay_seconds(c->ttl_s, c->terms.lease_s) != 0) {
-        best = book_choose_matching(&o->book, c->region, RESERVED(c), query, true);
+        best = book_choose_matching(&o->book, c->region, RESERVED(c), &preference, query, true);
     }
     return best == SLICE_NONE && takes(&choice, host) ? host : best;
 }
