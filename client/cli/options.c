@@ -8,6 +8,7 @@
 #include "client/cli/command.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/node_command.h"
+#include "client/cli/time_argument.h"
 #include "client/cli/usage.h"
 #include "client/lib/session/session_distance.h"
 #include "proto/base/bytes.h"
@@ -156,6 +157,8 @@ static error_t parse_own(int key, char *arg, struct argp_state *state)
             command_check_first_word(arg);
         }
         if (parse->command->word_count == parse->spec->words_max) {
+            const int count = parse->command->word_count;
+            time_argument_check_rest(count > 0 ? parse->command->words[count - 1] : NULL, arg);
             usage_refuse_word(parse->spec, arg);
         }
         parse->command->words[parse->command->word_count++] = arg;
@@ -315,6 +318,9 @@ void command_begin(struct command *command, const struct command_spec *spec, int
 
     *command = (struct command){.name = name_in_messages(spec), .timeout_ms = TIMEOUT_DEFAULT_MS};
     usage_set_name(typed_name(spec));
+    if (!spec->bare_program) { /* or the words may be the program's */
+        argc = time_argument_join(tables, FLY_ARRAY_COUNT(tables), argc, argv);
+    }
     int end = usage_check(spec, tables, FLY_ARRAY_COUNT(tables), argc, argv);
     if (spec->program && end < argc) {
         const int first = strcmp(argv[end], "--") == 0 ? end + 1 : end;

@@ -1,6 +1,5 @@
 #include "client/lib/log_filter.h"
 
-#include <stdio.h>
 #include <string.h>
 
 static const char form[] = "dddd-dd-ddTdd:dd:dd.dddZ";
@@ -13,23 +12,6 @@ static bool begins_time(const char *text, size_t size)
             return false;
         }
     }
-    return true;
-}
-
-bool log_filter_parse_time(const char *text, int64_t now_ms, char out[static FLY_TIME_TEXT_SIZE])
-{
-    size_t size = strlen(text);
-    int64_t ago_ms = 0;
-
-    if (fly_duration_parse(text, &ago_ms)) {
-        fly_time_format(now_ms - ago_ms, out);
-        return true;
-    }
-    size -= size > 0 && text[size - 1] == 'Z';
-    if (size < strlen("2026-11-21") || size >= sizeof form - 1 || !begins_time(text, size)) {
-        return false;
-    }
-    (void)snprintf(out, FLY_TIME_TEXT_SIZE, "%.*s", (int)size, text);
     return true;
 }
 

@@ -13,14 +13,11 @@
 
 /* All zero: every line passes. */
 struct log_filter {
-    char since[FLY_TIME_TEXT_SIZE]; /* the beginning of a time, such as 2026-11-21T09:30 */
+    char since[FLY_TIME_TEXT_SIZE]; /* as fly_time_format writes it */
     char until[FLY_TIME_TEXT_SIZE]; /* likewise; lines of this time and later do not pass */
     const char *search;             /* a part of the text; the case of ASCII letters is ignored */
 };
 
-/* Reads a duration before `now_ms` ("10m"), or a UTC time from "2026-11-21" to
- * "2026-11-21T09:30:00.123Z". False: the text is neither. */
-bool log_filter_parse_time(const char *text, int64_t now_ms, char out[static FLY_TIME_TEXT_SIZE]);
 /* False: the period contains no time. */
 bool log_filter_has_period(const struct log_filter *filter);
 /* The offset of the text, after the time and the source. 0: the line has another form. */

@@ -1,4 +1,5 @@
-/* moment - a point in time, as a person or a program names it. */
+/* moment - reads a point in time, for every option and HTTP field. docs/reference/TIMES.md has the
+ * grammar, and moment_text.h writes times for people. */
 #ifndef FLY_CLIENT_LIB_MOMENT_H
 #define FLY_CLIENT_LIB_MOMENT_H
 
@@ -8,24 +9,44 @@
 #include "client/lib/moment_text.h"
 #include "proto/base/status.h"
 
-#define MOMENT_EXAMPLES "30d, 2026-11-01, 2026-11-01T09:30 or 2026-11-01T09:30:00+01:00"
+/* Decides which day "14:00" or "thu 14:00" means, and whether "+2h" or "2h" is a time. */
+enum moment_direction { MOMENT_BEHIND, MOMENT_AHEAD };
 
-enum moment_zone { MOMENT_UTC, MOMENT_LOCAL };
+/* The zone of a text without an offset. */
+enum moment_zone {
+    MOMENT_LOCAL,
+    MOMENT_UTC,
+    MOMENT_STATED, /* none: the text must have a date, a time and an offset */
+};
 
-/* Reads a duration before `now_ms`, a date, or a date and a time. `zone` counts for a text that has
- * no offset. False: the text is none of these, or names a time that does not exist or lies before
- * 1970. */
-bool moment_parse(const char *text, int64_t now_ms, enum moment_zone zone, int64_t *out_ms);
-/* Reads only a date and a time with an offset, as RFC 3339 has them. */
-bool moment_parse_exact(const char *text, int64_t *out_ms);
-/* Reads a coming time in the local zone: "now", a date and a time, "today 14:00", "tomorrow 9:30",
- * or else "14:00", "thu 14:00" or "+2h", which count from `after_ms`. A local time that a change of
- * daylight time skips or repeats is INVALID_ARGUMENT. */
-enum fly_status moment_parse_ahead(const char *text, int64_t now_ms, int64_t after_ms,
-                                   int64_t *out_ms, struct fly_error *error);
-/* "Sun 2026-11-01 09:30 +0100", in the local zone. Returns `out`. */
-const char *moment_format_day(int64_t ms, char out[static MOMENT_TEXT_SIZE]);
-/* "2026-11-01 09:30 CET", in the local zone. Returns `out`. */
-const char *moment_format(int64_t ms, char out[static MOMENT_TEXT_SIZE]);
+struct moment_frame {
+    enum moment_direction direction;
+    enum moment_zone zone;
+    int64_t now_ms;
+    int64_t from_ms; /* "14:00", "thu 14:00" and "+2h" count from it; 0: from now */
+    int64_t late_ms; /* ahead: a time of day that has passed by less does not mean the next one */
+};
+
+/* INVALID_ARGUMENT: the text is no time, or has two readings. A time before 1970 becomes that
+ * year's first second, so the result is never 0. */
+enum fly_status moment_parse(const char *text, struct moment_frame frame, int64_t *out_ms,
+                             struct fly_error *error);
+
+static inline bool moment_parse_exact(const char *text, int64_t *out_ms)
+{
+    struct fly_error error;
+
+    return moment_parse(text, (struct moment_frame){.zone = MOMENT_STATED}, out_ms, &error) ==
+           FLY_OK;
+}
+
+static inline enum fly_status moment_parse_ahead(const char *text, int64_t now_ms, int64_t from_ms,
+                                                 int64_t *out_ms, struct fly_error *error)
+{
+    const struct moment_frame frame = {
+        .direction = MOMENT_AHEAD, .now_ms = now_ms, .from_ms = from_ms};
+
+    return moment_parse(text, frame, out_ms, error);
+}
 
 #endif

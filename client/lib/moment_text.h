@@ -6,10 +6,15 @@
 
 enum { MOMENT_TEXT_SIZE = 40 };
 
+/* A slice's clock drifts against the wall clock, so it may report an end at 18:00 as 17:59:59.999.
+ * Add this to such an end. */
+enum { MOMENT_DRIFT_MS = 500 };
+
 enum moment_rounding {
     MOMENT_DOWN,  /* to the minute, for "free until" and for a start; to the second if imminent */
     MOMENT_UP,    /* to the minute, for "free from" and for the end of somebody else's time */
     MOMENT_EXACT, /* with the seconds, unless they are 0 */
+    MOMENT_FULL,  /* down, and always with the date and the offset, for a text that people keep */
 };
 
 /* "Thu 14:00" for a time in the coming six days, or else "Thu 2026-11-05 14:00". A time that a

@@ -257,9 +257,13 @@ bool api_param_time(struct http_call *call, const char *name, const char *text, 
 
 bool api_param_moment(struct http_call *call, const char *name, const char *text, int64_t *out)
 {
-    if (text[0] != '\0' && !moment_parse(text, fly_clock_wall_ms(), MOMENT_UTC, out)) {
-        api_refuse_input(call, "use a value such as " MOMENT_EXAMPLES ", and encode + as %2B",
-                         "invalid time for %s: '%.40s'", name, text);
+    const struct moment_frame frame = {
+        .direction = MOMENT_BEHIND, .zone = MOMENT_UTC, .now_ms = fly_clock_wall_ms()};
+    struct fly_error error;
+
+    if (text[0] != '\0' && moment_parse(text, frame, out, &error) != FLY_OK) {
+        api_refuse_input(call, "a time is in UTC unless it has an offset; encode + as %2B",
+                         "invalid time for %s: %s", name, error.text);
         return false;
     }
     return true;

@@ -430,8 +430,9 @@ enum fly_status config_check_run(const struct node_config *c, struct config_run 
     for (size_t i = 0; status == FLY_OK && i < FLY_ARRAY_COUNT(steps); i++) {
         status = steps[i](c, out, error);
     }
-    if (status == FLY_OK && (!fly_duration_parse(c->flush_interval, &out->flush_interval_ms) ||
-                             out->flush_interval_ms > FLUSH_MAX_MS)) {
+    if (status == FLY_OK &&
+        (!fly_duration_parse_stored(c->flush_interval, &out->flush_interval_ms) ||
+         out->flush_interval_ms > FLUSH_MAX_MS)) {
         status =
             fly_error_set(error, FLY_INVALID_ARGUMENT,
                           "invalid flush-interval '%.32s': must be from 1ms to 10s, such as 50ms",

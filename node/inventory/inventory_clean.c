@@ -14,7 +14,7 @@ void inventory_take_clean(struct csv_table *table, struct inventory_machine *mac
     if (field->fault == NULL && (field->text[0] == '\0' || strcmp(field->text, "-") == 0)) {
         return;
     }
-    if (field->fault != NULL || !fly_duration_parse(field->text, &ms) ||
+    if (field->fault != NULL || !fly_duration_parse_stored(field->text, &ms) ||
         ms > CARE_CLEAN_MAX_S * INT64_C(1000)) {
         csv_warn(table,
                  "machine %s is not cleaned: 'clean' must be the time that a cleaning may take, "
@@ -23,4 +23,10 @@ void inventory_take_clean(struct csv_table *table, struct inventory_machine *mac
         return;
     }
     machine->clean_s = (uint32_t)((ms + 999) / 1000);
+    if (!fly_duration_parse(field->text, &ms)) {
+        csv_warn(table,
+                 "'clean' of machine %s has two readings, and counts as %u s: write a time such "
+                 "as 10m or 1200s",
+                 machine->name, machine->clean_s);
+    }
 }

@@ -89,8 +89,23 @@ static size_t parse_thousandths(const char *text, uint64_t *out)
     return n + (digits > 0 ? 1 + digits : 0);
 }
 
-/* One number with its unit, whose length in ms is added to *ms. Where it ends; NULL: it is none. */
-static const char *parse_part(const char *text, uint64_t *ms)
+struct duration {
+    uint64_t ms;
+    uint64_t last_unit_ms;
+    bool has_thousands; /* a comma before three digits */
+    bool has_capital_m; /* months to some, unless it stands beside hours or seconds */
+    bool has_clock_unit;
+};
+
+/* The minutes of "1h30". */
+static bool is_bare_minutes(const char *text, const struct duration *d)
+{
+    return d->last_unit_ms == 3600000 && strspn(text, "0123456789") == 2 && text[0] < '6' &&
+           *skip_blanks(text + 2) == '\0';
+}
+
+/* Adds one number with its unit. Returns where it ends; NULL: it is none. */
+static const char *parse_part(const char *text, struct duration *d)
 {
     static const struct {
         const char *unit;
@@ -107,29 +122,47 @@ static const char *parse_part(const char *text, uint64_t *ms)
     const char *unit = skip_blanks(text + n);
     size_t size = strcspn(unit, " 0123456789");
 
+    if (is_bare_minutes(text, d)) {
+        return __builtin_add_overflow(d->ms, value * 60, &d->ms) ? NULL : unit;
+    }
     for (size_t i = 0; n > 0 && i < sizeof units / sizeof units[0]; i++) {
         if (strlen(units[i].unit) == size && strncasecmp(unit, units[i].unit, size) == 0 &&
             !__builtin_mul_overflow(value, units[i].ms, &value) &&
-            !__builtin_add_overflow(*ms, value / 1000, ms)) {
+            !__builtin_add_overflow(d->ms, value / 1000, &d->ms)) {
+            d->last_unit_ms = units[i].ms;
+            d->has_thousands |= n > 4 && text[n - 4] == ',';
+            d->has_capital_m |= size == 1 && unit[0] == 'M';
+            d->has_clock_unit |= units[i].ms == 3600000 || units[i].ms == 1000;
             return skip_blanks(unit + size);
         }
     }
     return NULL;
 }
 
-bool fly_duration_parse(const char *text, int64_t *out_ms)
+static bool parse_duration(const char *text, bool is_stored, int64_t *out_ms)
 {
-    uint64_t ms = 0;
+    struct duration d = {0};
 
     text = skip_blanks(text);
     do {
-        text = parse_part(text, &ms);
+        text = parse_part(text, &d);
     } while (text != NULL && *text != '\0');
-    if (text == NULL || ms == 0 || ms > INT64_MAX) {
+    const bool is_ambiguous = d.has_thousands || (d.has_capital_m && !d.has_clock_unit);
+    if (text == NULL || d.ms == 0 || d.ms > INT64_MAX || (is_ambiguous && !is_stored)) {
         return false;
     }
-    *out_ms = (int64_t)ms;
+    *out_ms = (int64_t)d.ms;
     return true;
+}
+
+bool fly_duration_parse(const char *text, int64_t *out_ms)
+{
+    return parse_duration(text, false, out_ms);
+}
+
+bool fly_duration_parse_stored(const char *text, int64_t *out_ms)
+{
+    return parse_duration(text, true, out_ms);
 }
 
 static bool size_unit(const char *text, uint64_t *bytes)

@@ -6,6 +6,7 @@
 
 #include "client/cli/print.h"
 #include "client/command/reserve/reserved_text.h"
+#include "client/lib/moment_text.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/shape_line.h"
 #include "client/lib/output/text.h"
@@ -28,12 +29,12 @@ static void put_waiting(const struct command *command, const struct launch_input
                         const Fly__V1__DetachedWaiter *waiter)
 {
     const Fly__V1__Detachment *detached = waiter->demand->detached;
-    char until[RESERVED_TIME_SIZE];
+    char until[MOMENT_TEXT_SIZE];
     char position[48] = ", and has no place in the line yet";
     char line[RPC_TEXT_SIZE + KEY_SIZE];
     char clean[sizeof line];
 
-    reserved_time_text(detached->until_ms, session_wall_ms(&command->session), until);
+    (void)moment_text(detached->until_ms, session_wall_ms(&command->session), MOMENT_DOWN, until);
     if (waiter->position > 0) {
         (void)snprintf(position, sizeof position, ", at position %u in the line", waiter->position);
     }

@@ -1,30 +1,12 @@
 #include "client/command/reserve/reserved_text.h"
 
 #include <string.h>
-#include <time.h>
 
 #include "client/cli/print.h"
-#include "client/lib/moment.h"
+#include "client/lib/moment_text.h"
 #include "client/lib/output/text.h"
 #include "proto/auth/token_chain.h"
 #include "proto/base/append.h"
-
-void reserved_time_text(int64_t end_ms, int64_t now_ms, char out[static RESERVED_TIME_SIZE])
-{
-    const time_t end_s = (time_t)(end_ms / 1000);
-    const time_t now_s = (time_t)(now_ms / 1000);
-    struct tm end = {0};
-    struct tm now = {0};
-
-    tzset();
-    (void)localtime_r(&end_s, &end);
-    (void)localtime_r(&now_s, &now);
-    if (end.tm_year == now.tm_year && end.tm_yday == now.tm_yday) {
-        (void)strftime(out, RESERVED_TIME_SIZE, "%H:%M", &end);
-    } else {
-        (void)strftime(out, RESERVED_TIME_SIZE, "%Y-%m-%d %H:%M", &end);
-    }
-}
 
 static bool is_callers(const struct command *command, const Fly__V1__Vm *vm)
 {
@@ -44,14 +26,16 @@ static void put_clean(FILE *out, const char *line)
 
 static void put_booking(FILE *out, const struct command *command, const Fly__V1__Vm *vm)
 {
+    const int64_t now_ms = session_wall_ms(&command->session);
     char line[RPC_TEXT_SIZE];
     char start[MOMENT_TEXT_SIZE];
     char end[MOMENT_TEXT_SIZE];
 
-    (void)snprintf(
-        line, sizeof line, "%.63s is booked for %.63s from %s until %s. Its id is %.16s.",
-        vm->machine, is_callers(command, vm) ? "you" : vm->subject,
-        moment_format_day(vm->starts_at_ms, start), moment_format_day(vm->ends_at_ms, end), vm->id);
+    (void)snprintf(line, sizeof line,
+                   "%.63s is booked for %.63s from %s until %s. Its id is %.16s.", vm->machine,
+                   is_callers(command, vm) ? "you" : vm->subject,
+                   moment_text(vm->starts_at_ms, now_ms, MOMENT_FULL, start),
+                   moment_text(vm->ends_at_ms, now_ms, MOMENT_FULL, end), vm->id);
     put_clean(out, line);
 }
 
@@ -81,8 +65,10 @@ void reserved_put(FILE *out, const struct command *command, const Fly__V1__Vm *v
                         end_ms != 0 ? ", at most" : "");
     }
     if (end_ms != 0) {
-        reserved_time_text(end_ms, session_wall_ms(&command->session), text);
-        fly_text_append(line, sizeof line, &size, " until %s", text);
+        char end[MOMENT_TEXT_SIZE];
+        fly_text_append(line, sizeof line, &size, " until %s",
+                        moment_text(end_ms + MOMENT_DRIFT_MS, session_wall_ms(&command->session),
+                                    MOMENT_DOWN, end));
     } else if (!vm->held) {
         fly_text_append(line, sizeof line, &size, " until you destroy the reservation");
     }

@@ -4,11 +4,7 @@
 
 #include "client/cli/command.h"
 
-enum { RESERVED_TIME_SIZE = 32 };
-
-/* In the user's time zone, with the date unless it is today. */
-void reserved_time_text(int64_t end_ms, int64_t now_ms, char out[static RESERVED_TIME_SIZE]);
-/* "gpu-01 (10.0.1.1) is yours until 16:05. Its id is krvnwd50h8q9." */
+/* "gpu-01 (10.0.1.1) is yours until Thu 16:05. Its id is krvnwd50h8q9." */
 void reserved_put(FILE *out, const struct command *command, const Fly__V1__Vm *vm);
 
 #endif

@@ -1,18 +1,40 @@
 #include "client/command/reserve/times.h"
 
-#include "client/lib/moment.h"
+#include "client/cli/time_argument.h"
 #include "proto/base/clock.h"
 #include "proto/model/booking.h"
 
-static int64_t resolve(const char *option, const char *text, int64_t now_ms, int64_t after_ms)
+static int64_t whole_seconds(int64_t ms)
 {
-    struct fly_error error;
-    int64_t ms = 0;
-
-    if (moment_parse_ahead(text, now_ms, after_ms, &ms, &error) != FLY_OK) {
-        command_usage("%s: %s", option, error.text);
-    }
     return ms - ms % 1000;
+}
+
+int64_t times_start(const char *text, int64_t now_ms)
+{
+    const struct moment_frame frame = {
+        .direction = MOMENT_AHEAD, .now_ms = now_ms, .late_ms = booking_ms(BOOKING_PAST_MAX_S)};
+    const int64_t ms = whole_seconds(time_argument("--at", text, frame));
+    char shown[MOMENT_TEXT_SIZE];
+
+    if (ms < now_ms - frame.late_ms) {
+        command_usage("--at: %s is in the past", moment_text(ms, now_ms, MOMENT_EXACT, shown));
+    }
+    return ms;
+}
+
+int64_t times_end(const char *text, int64_t starts_ms, int64_t now_ms)
+{
+    const struct moment_frame frame = {.direction = MOMENT_AHEAD,
+                                       .now_ms = now_ms,
+                                       .from_ms = starts_ms > now_ms ? starts_ms : now_ms};
+    const int64_t ms = whole_seconds(time_argument("--until", text, frame));
+    char shown[MOMENT_TEXT_SIZE];
+
+    if (ms <= frame.from_ms) {
+        command_usage("--until: %s is %s", moment_text(ms, now_ms, MOMENT_EXACT, shown),
+                      starts_ms != 0 ? "not after the start" : "in the past");
+    }
+    return ms;
 }
 
 static void check_booking(const struct launch_input *input, bool has_end)
@@ -37,27 +59,18 @@ void times_complete(struct launch_input *input, const char *at, const char *unti
 {
     const int64_t now_ms = fly_clock_wall_ms();
     const bool has_ttl = input->program.workload.ttl_s != 0;
-    char text[MOMENT_TEXT_SIZE];
 
     if (until != NULL && has_ttl) {
         command_usage("--until and --ttl both set the end: give only one");
     }
     if (at != NULL) {
         check_booking(input, until != NULL || has_ttl);
-        input->starts_ms = resolve("--at", at, now_ms, now_ms);
-        if (input->starts_ms < now_ms - booking_ms(BOOKING_PAST_MAX_S)) {
-            command_usage("--at: %s is in the past", moment_format_day(input->starts_ms, text));
-        }
+        input->starts_ms = times_start(at, now_ms);
     }
     if (until == NULL) {
         return;
     }
-    const int64_t from_ms = input->starts_ms > now_ms ? input->starts_ms : now_ms;
-    input->ends_ms = resolve("--until", until, now_ms, from_ms);
-    if (input->ends_ms <= from_ms) {
-        command_usage("--until: %s is %s", moment_format_day(input->ends_ms, text),
-                      at != NULL ? "not after the start" : "in the past");
-    }
+    input->ends_ms = times_end(until, input->starts_ms, now_ms);
     if (input->wait_for_room_ms > input->ends_ms - now_ms) { /* nothing is left to wait for then */
         input->wait_for_room_ms = input->ends_ms - now_ms;
     }

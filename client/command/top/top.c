@@ -15,6 +15,7 @@
 #include "client/command/top/top.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/base/time.h"
 
 enum { FRAME_MS = 100, FIRST_MS = 20, DELAY_MIN_MS = 100, DELAY_MAX_S = 86400, BATCH_MS = 1000 };
 
@@ -43,9 +44,11 @@ static void take(int key, const char *value, void *user)
         }
         return;
     case 'd': {
-        double seconds = strtod(value, &end);
+        int64_t ms = 0;
+        const bool has_unit = fly_duration_parse(value, &ms);
+        const double seconds = has_unit ? (double)ms / 1000 : strtod(value, &end);
         /* a NaN is not in the range either */
-        if (end == value || *end != '\0' ||
+        if ((!has_unit && (end == value || *end != '\0')) ||
             !(seconds * 1000 >= DELAY_MIN_MS && seconds <= DELAY_MAX_S)) {
             command_usage("--delay: '%.40s' is not a number of seconds from 0.1 to %d", value,
                           DELAY_MAX_S);

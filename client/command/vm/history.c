@@ -9,6 +9,7 @@
 #include "client/cli/command.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
+#include "client/cli/time_argument.h"
 #include "client/cli/vm_word.h"
 #include "client/lib/app_output/shape_app.h"
 #include "client/lib/output/event_words.h"
@@ -20,6 +21,7 @@
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/append.h"
 #include "proto/base/check.h"
+#include "proto/base/clock.h"
 #include "proto/base/time.h"
 #include "proto/base/timeline.h"
 #include "proto/events/cursors.h"
@@ -41,7 +43,8 @@ static const struct argp_option options[] = {
      0},
     {"subject", KEY_BY, "NAME", 0, "Filter by the user who made the request", 0},
     {"by", KEY_BY, NULL, OPTION_ALIAS, NULL, 0},
-    {"since", KEY_SINCE, "TIME", 0, "Show only events newer than this, such as 10m, 24h or 7d", 0},
+    {"since", KEY_SINCE, "WHEN", 0,
+     "Show only events from this local time on, such as 24h, 14:00 or 2026-11-01", 0},
     {"limit", KEY_LIMIT, "N", 0, "Maximum number of events (default 50; unlimited with --since)",
      0},
     {0},
@@ -55,7 +58,7 @@ struct input {
     const char *by;
     const char *machine; /* "": any; likewise the next */
     const char *owner;
-    int64_t since_ms;
+    const char *since; /* NULL: not given */
     size_t limit;
 };
 
@@ -101,10 +104,8 @@ static void take(int key, const char *value, void *user)
         input->owner = command_filter("--owner", value);
         break;
     case KEY_SINCE:
-        if (!fly_duration_parse(value, &input->since_ms)) {
-            command_usage("--since: invalid duration '%.40s': use a value such as 10m, 24h or 7d",
-                          value);
-        }
+        input->since = value;
+        (void)time_argument_behind("--since", value, fly_clock_wall_ms());
         break;
     default:
         if (strspn(value, "0123456789") != strlen(value) || sscanf(value, "%7u", &limit) != 1 ||
@@ -386,8 +387,10 @@ static int read_history(struct history *h, struct input *input)
         command_usage("no app or VM has the name '%.63s', and it is not a full VM id",
                       command->words[0]);
     }
-    h->from_ms =
-        input->since_ms != 0 ? session_wall_ms(&command->session) - input->since_ms : INT64_MIN;
+    /* A duration counts on the cluster's clock, which has stamped the events. */
+    h->from_ms = input->since != NULL ? time_argument_behind("--since", input->since,
+                                                             session_wall_ms(&command->session))
+                                      : INT64_MIN;
     request.vm = vm;
     request.region = input->region;
     request.types = input->types;
@@ -436,7 +439,7 @@ COMMAND_MAIN(command_history)
     FLY_CHECK(h.array != NULL);
     command_begin(&command, &spec, argc, argv);
     const bool limit_given = input.limit != 0;
-    input.limit = limit_given ? input.limit : input.since_ms != 0 ? LIMIT_MAX : LIMIT_DEFAULT;
+    input.limit = limit_given ? input.limit : input.since != NULL ? LIMIT_MAX : LIMIT_DEFAULT;
     const int code = read_history(&h, &input);
     if (code == EXIT_DONE && command.json) {
         command_put_json_lines(json_incref(h.array));

@@ -17,6 +17,7 @@
 #include "client/cli/command.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
+#include "client/cli/time_argument.h"
 #include "client/cli/vm_word.h"
 #include "client/command/vm/app_word.h"
 #include "client/command/vm/logs_app.h"
@@ -41,9 +42,9 @@ enum {
 
 static const struct argp_option options[] = {
     {"follow", 'f', NULL, 0, "Follow new output", 0},
-    {"since", KEY_SINCE, "T|BYTE", 0,
-     "Start at a time (10m ago, or 2026-11-21T09:30) or at a byte offset from --json", 0},
-    {"until", KEY_UNTIL, "T", 0, "End before this time", 0},
+    {"since", KEY_SINCE, "WHEN|BYTE", 0,
+     "Start at a local time (10m, 14:00 or 2026-11-21T09:30) or at a byte offset from --json", 0},
+    {"until", KEY_UNTIL, "WHEN", 0, "End before this time", 0},
     {"search", KEY_SEARCH, "TEXT", 0, "Show only lines that contain TEXT, in any case", 0},
     {"lines", 'n', "N|all", 0, "Start with the last N lines of each log", 0},
     {"tail", 'n', NULL, OPTION_ALIAS, NULL, 0},
@@ -71,21 +72,17 @@ static bool is_number(const char *text, size_t digits)
     return size >= 1 && size <= digits && strspn(text, "0123456789") == size;
 }
 
+static void take_time(const char *option, const char *value, char out[static FLY_TIME_TEXT_SIZE])
+{
+    fly_time_format(time_argument_behind(option, value, fly_clock_wall_ms()), out);
+}
+
 static void take_since(struct input *input, const char *value)
 {
     if (is_number(value, 18)) {
         input->logs.since = strtoull(value, NULL, 10);
-    } else if (!log_filter_parse_time(value, fly_clock_wall_ms(), input->filter.since)) {
-        command_usage("--since: '%.40s' is not a time (10m, 2026-11-21T09:30) or a byte offset",
-                      value);
-    }
-}
-
-static void take_until(struct input *input, const char *value)
-{
-    if (is_number(value, 18) ||
-        !log_filter_parse_time(value, fly_clock_wall_ms(), input->filter.until)) {
-        command_usage("--until: '%.40s' is not a time (10m, 2026-11-21T09:30)", value);
+    } else {
+        take_time("--since", value, input->filter.since);
     }
 }
 
@@ -116,7 +113,7 @@ static void take(int key, const char *value, void *user)
     } else if (key == KEY_SINCE) {
         take_since(input, value);
     } else if (key == KEY_UNTIL) {
-        take_until(input, value);
+        take_time("--until", value, input->filter.until);
     } else if (key == KEY_SEARCH) {
         input->filter.search = value;
     } else if (key == KEY_PROCESS) {

@@ -6,6 +6,7 @@
 #include "client/cli/command.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
+#include "client/cli/time_argument.h"
 #include "client/lib/moment.h"
 #include "client/lib/output/shape_usage.h"
 #include "client/lib/output/text.h"
@@ -17,9 +18,9 @@ enum { KEY_SINCE = 1, KEY_UNTIL, KEY_BY, KEY_OWNER, KEY_MACHINE, KEY_CSV };
 enum { NUMBER_SIZE = 32, DEVICES_TEXT_SIZE = 1024, REPORT_MS = 120000 };
 
 static const struct argp_option options[] = {
-    {"since", KEY_SINCE, "TIME", 0,
+    {"since", KEY_SINCE, "WHEN", 0,
      "Start of the period: a duration such as 7d, or a local date or time (default 30d)", 0},
-    {"until", KEY_UNTIL, "TIME", 0, "End of the period (default now)", 0},
+    {"until", KEY_UNTIL, "WHEN", 0, "End of the period (default now)", 0},
     {"by", KEY_BY, "GROUP", 0, "Sum by " USAGE_GROUP_NAMES " (default user)", 0},
     {"owner", KEY_OWNER, "USER", 0, "Count only this user's reservations", 0},
     {"machine", KEY_MACHINE, "NAME", 0, "Count only the reservations of this machine", 0},
@@ -37,13 +38,7 @@ struct input {
 /* `text` may be NULL. */
 static int64_t read_moment(const char *option, const char *text, int64_t now_ms)
 {
-    int64_t ms = 0;
-
-    if (text != NULL && !moment_parse(text, now_ms, MOMENT_LOCAL, &ms)) {
-        command_usage("--%s: '%.40s' is not a time: use a value such as " MOMENT_EXAMPLES, option,
-                      text);
-    }
-    return ms;
+    return text != NULL ? time_argument_behind(option, text, now_ms) : 0;
 }
 
 static void take(int key, const char *value, void *user)
@@ -86,6 +81,12 @@ static void add_row(struct table *table, const char *name, const Fly__V1__UsageR
                                                      hours[2], devices}));
 }
 
+/* Always with its date, because the report's period has begun. */
+static const char *period_text(int64_t ms, char out[static MOMENT_TEXT_SIZE])
+{
+    return moment_text(ms, ms, MOMENT_DOWN, out);
+}
+
 static void print_table(const struct command *command, const Fly__V1__UsageReply *report)
 {
     const bool by_user = report->by == FLY__V1__USAGE_GROUP__USAGE_GROUP_USER;
@@ -111,8 +112,8 @@ static void print_table(const struct command *command, const Fly__V1__UsageReply
     add_row(table, "(total)", report->total);
     table_finish(table, stdout);
     (void)fflush(stdout);
-    command_say(command, "hours from %s to %s", moment_format(report->since_ms, since),
-                moment_format(report->until_ms, until));
+    command_say(command, "hours from %s to %s", period_text(report->since_ms, since),
+                period_text(report->until_ms, until));
 }
 
 static void say_limits(const struct command *command, const Fly__V1__UsageReply *report)
@@ -124,8 +125,8 @@ static void say_limits(const struct command *command, const Fly__V1__UsageReply 
         command_say(command,
                     "the history does not cover the time from %s to %s: reservations that ended "
                     "then may be missing",
-                    moment_format(report->since_ms, since),
-                    moment_format(report->uncovered_until_ms, until));
+                    period_text(report->since_ms, since),
+                    period_text(report->uncovered_until_ms, until));
     }
     for (size_t i = 0; i < report->n_unreachable; i++) {
         command_say(command, "slice %s does not answer: some of its reservations may be missing",
@@ -179,13 +180,13 @@ COMMAND_MAIN(command_usage_report)
     if (input.csv && command.json) {
         command_usage("--csv cannot be combined with --json");
     }
-    (void)read_moment("since", input.since, session_wall_ms(&command.session));
-    (void)read_moment("until", input.until, session_wall_ms(&command.session));
+    (void)read_moment("--since", input.since, session_wall_ms(&command.session));
+    (void)read_moment("--until", input.until, session_wall_ms(&command.session));
     if (command_connect(&command, &code)) {
         /* Durations count from the cluster's clock, which the session knows only now. */
         const int64_t now_ms = session_wall_ms(&command.session);
-        input.request.since_ms = read_moment("since", input.since, now_ms);
-        input.request.until_ms = read_moment("until", input.until, now_ms);
+        input.request.since_ms = read_moment("--since", input.since, now_ms);
+        input.request.until_ms = read_moment("--until", input.until, now_ms);
         command.timeout_ms = command.timeout_given_ms != 0 ? command.timeout_ms : REPORT_MS;
         if (command_call(&command, &rpc_edge_usage, &input.request.base, false, &reply, &code) ==
             FLY_OK) {

@@ -389,7 +389,7 @@ static uint32_t min_uptime_read(const struct variables *variables)
     json_t *record = record_read(variables);
     const char *text = json_string_value(record_value(record, app_setting_named("min-uptime")));
     int64_t ms = 0;
-    const bool is_set = text != NULL && fly_duration_parse(text, &ms);
+    const bool is_set = text != NULL && fly_duration_parse_stored(text, &ms);
 
     json_decref(record);
     return is_set ? (uint32_t)ms : 0;

@@ -243,7 +243,7 @@ static json_t *show_failover(const struct values *v)
 
     if (r->failover == FLY__V1__APP_FAILOVER__APP_FAILOVER_LEASE) {
         const bool matches =
-            file != NULL && fly_duration_parse(file, &ms) && ms / 1000 == r->failover_s;
+            file != NULL && fly_duration_parse_stored(file, &ms) && ms / 1000 == r->failover_s;
         return row(v, duration_text(r->failover_s * 1000), kept_source(v, matches, false));
     }
     return row(v, json_string(word),

@@ -22,8 +22,8 @@ static int64_t take_time(const struct app_file *file, json_t *check, const char 
     const char *text = json_string_value(value);
     int64_t ms = json_is_integer(value) ? json_integer_value(value) : -1;
 
-    if ((text != NULL && !fly_duration_parse(text, &ms)) || ms < HEALTH_SETTINGS_INTERVAL_MIN_MS ||
-        ms > HEALTH_SETTINGS_TIME_MAX_MS) {
+    if ((text != NULL && !fly_duration_parse_stored(text, &ms)) ||
+        ms < HEALTH_SETTINGS_INTERVAL_MIN_MS || ms > HEALTH_SETTINGS_TIME_MAX_MS) {
         return 0;
     }
     app_set_place(file, check, key, option);

@@ -330,10 +330,13 @@ static void read_logs(struct task *task, struct session *session)
 static bool take_time(struct http_call *call, const char *name, const char *text,
                       char out[static FLY_TIME_TEXT_SIZE])
 {
-    if (text[0] != '\0' && !log_filter_parse_time(text, fly_clock_wall_ms(), out)) {
-        api_refuse_input(call, "for example 10m or 2026-11-21T09:30:00Z",
-                         "%s must be a duration or a time in UTC", name);
+    int64_t ms = 0;
+
+    if (!api_param_moment(call, name, text, &ms)) {
         return false;
+    }
+    if (ms != 0) {
+        fly_time_format(ms, out);
     }
     return true;
 }

@@ -1,4 +1,4 @@
-/* log_filter: times, periods and searches. */
+/* log_filter: periods and searches. */
 #include "client/lib/log_filter.h"
 
 #include <setjmp.h>
@@ -8,33 +8,6 @@
 #include <string.h>
 
 #include <cmocka.h>
-
-static void test_times(void **state)
-{
-    static const struct {
-        const char *text;
-        const char *time; /* NULL: it is refused */
-    } cases[] = {
-        {"10m", "1970-01-01T00:50:00.000Z"},
-        {"2026-11-21", "2026-11-21"},
-        {"2026-11-21T09:30:00.123Z", "2026-11-21T09:30:00.123"},
-        {"2026-11-21T09:30:00.1234", NULL},
-        {"2026-11-21T09:30+01:00", NULL},
-        {"2026-11", NULL},
-        {"Z", NULL},
-        {"", NULL},
-    };
-    char time[FLY_TIME_TEXT_SIZE];
-
-    (void)state;
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        assert_int_equal(log_filter_parse_time(cases[i].text, 3600000, time),
-                         cases[i].time != NULL);
-        if (cases[i].time != NULL) {
-            assert_string_equal(time, cases[i].time);
-        }
-    }
-}
 
 static void test_lines(void **state)
 {
@@ -77,7 +50,7 @@ static void test_cut_lines(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_times), cmocka_unit_test(test_lines),
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_lines),
                                        cmocka_unit_test(test_cut_lines)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -51,7 +51,13 @@ static void test_durations(void **state)
                 {"1,5H", 5400000},  {"1d 2h", 93600000},
                 {"0.0001s", 0},     {"5s5", 0},
                 {"s", 0},           {"5,s", 0},
-                {"1h-30m", 0},      {"9007199254740992d", 0}};
+                {"1h-30m", 0},      {"1h30", 5400000},
+                {"1h5", 0},         {"1h60", 0},
+                {"1d30", 0},        {"1h30 5s", 0},
+                {"3M", 0},          {"1d3M", 0},
+                {"1H30M", 5400000}, {"3MIN", 180000},
+                {"3,600s", 0},      {"1h 1,200s", 0},
+                {"3.600s", 3600},   {"9007199254740992d", 0}};
 
     (void)state;
     for (size_t i = 0; i < FLY_ARRAY_COUNT(rows); i++) {
@@ -59,6 +65,9 @@ static void test_durations(void **state)
         assert_int_equal(fly_duration_parse(rows[i].text, &ms), rows[i].ms != 0);
         assert_int_equal(ms, rows[i].ms);
     }
+    int64_t stored_ms = 0;
+    assert_true(fly_duration_parse_stored("3M 1,200s", &stored_ms));
+    assert_int_equal(stored_ms, 181200);
 }
 
 static void test_sizes(void **state)
