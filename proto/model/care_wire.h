@@ -25,6 +25,11 @@ static inline bool care_closes(const Fly__V1__MachineCare *pb)
                           pb->state == FLY__V1__CARE_STATE__CARE_DOWN);
 }
 
+static inline bool care_is_down(const Fly__V1__MachineCare *pb)
+{
+    return pb != NULL && pb->state == FLY__V1__CARE_STATE__CARE_DOWN;
+}
+
 /* The names in JSON; NULL for none, and for a value of a later release. */
 const char *care_state_name(Fly__V1__CareState state);
 const char *care_phase_name(Fly__V1__CarePhase phase);

@@ -88,6 +88,7 @@ static void look_at_runtimes(struct doctor *d, const Fly__V1__MembersReply *all)
         }
     } else {
         doctor_unknown(d, "disk:host/");
+        doctor_unknown(d, "tending:");
     }
     const Fly__V1__Member *peer = cluster_without_runtime(all);
     if (only_allocates(&list)) {
@@ -358,6 +359,7 @@ static void look_at_all(struct doctor *d, const Fly__V1__MembersReply *all)
         leave_apps_unknown(d);
         doctor_unknown(d, "disk:");
         doctor_unknown(d, "backup:");
+        doctor_unknown(d, "tending:");
         doctor_unknown(d, "standby:");
     } else {
         look_at_runtimes(d, all);

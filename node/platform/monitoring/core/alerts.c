@@ -276,6 +276,9 @@ const char *alert_event(const char *key)
                                             {"reservation:ended:", "reservation_ended"},
                                             {"branch:", "branch_failed"},
                                             {"old_copy:", "old_copy_ahead"},
+                                            {"tending:missing", "tend_missing"},
+                                            {"tending:overdue/", "machine_overdue"},
+                                            {"tending:checks/", "checks_failing"},
                                             {"token:", "token_expiring"},
                                             {"certificate:", "certificate_expiring"}};
 
