@@ -16,15 +16,10 @@ enum { HOST_TEXT_SIZE = 512, OWNERS_TEXT_SIZE = 256 };
 
 /* --- machines --- */
 
-/* "free" in JSON says only that some memory is unreserved, so the table says "up". An edge of the
- * previous release only tells of cordons. */
+/* "free" in JSON says only that some memory is unreserved, so the table says "up". */
 static const char *state_of(const Fly__V1__Machine *m)
 {
-    const char *state = m->state[0] != '\0'
-                            ? m->state
-                            : machine_state(true, m->cordoned, CARE_NONE, m->memory_free_bytes);
-
-    return strcmp(state, "free") == 0 ? "up" : state;
+    return strcmp(m->state, "free") == 0 ? "up" : m->state;
 }
 
 /* "AMD EPYC (amd64), load 0.42, 21.9 GB of 25.3 GB free, up 6 h, node 20.20.2": as much as fits. */

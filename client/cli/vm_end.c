@@ -1,7 +1,6 @@
 #include "client/cli/vm_end.h"
 
 #include <string.h>
-#include <strings.h>
 
 #include "client/lib/output/event_words.h"
 #include "fly/v1/edge.rpc.h"
@@ -9,20 +8,6 @@
 #include "proto/base/clock.h"
 
 enum { SEARCH_MS = 1500, NAMESAKES_MAX = 50 };
-
-/* An older node ignores some of the filters. */
-static bool is_wanted(const Fly__V1__HistoryRequest *q, const Fly__V1__Event *event)
-{
-    if (event->type != FLY__V1__EVENT_TYPE__EVENT_VM_DESTROYED) {
-        return false;
-    }
-    if (q->vm[0] != '\0') {
-        return strcmp(event->vm, q->vm) == 0;
-    }
-    return event->reserved && (q->name[0] == '\0' || strcasecmp(event->name, q->name) == 0) &&
-           (q->machine[0] == '\0' || strcasecmp(event->machine, q->machine) == 0) &&
-           (q->owner[0] == '\0' || strcmp(event->owner, q->owner) == 0);
-}
 
 static bool search(struct command *command, Fly__V1__HistoryRequest request, struct vm_end *end)
 {
@@ -43,7 +28,7 @@ static bool search(struct command *command, Fly__V1__HistoryRequest request, str
         }
         const Fly__V1__HistoryReply *page = (const Fly__V1__HistoryReply *)end->page.message;
         for (size_t i = 0; i < page->n_events; i++) {
-            if (is_wanted(&request, page->events[i])) {
+            if (request.vm[0] != '\0' || page->events[i]->reserved) {
                 end->event = page->events[i];
                 return true;
             }

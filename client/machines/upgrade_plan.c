@@ -42,9 +42,7 @@ enum fly_status upgrade_await_version(const Fly__V1__MembersReply *all, uint32_t
                                       struct fly_error *error)
 {
     char wanted[SOFTWARE_TEXT_SIZE];
-    /* Only the previous release reports no version. */
-    const uint32_t present =
-        all->cluster_version[0] != '\0' ? software_parse(all->cluster_version) : SOFTWARE_PREVIOUS;
+    const uint32_t present = software_parse(all->cluster_version);
 
     return present < version
                ? fly_error_set(error, FLY_UNAVAILABLE, "the cluster's version is not yet %s%s%.63s",

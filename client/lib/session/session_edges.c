@@ -36,7 +36,6 @@ static void on_answer(void *user, struct rpc_reply *reply)
         rpc_reply_fini(&news->last);
         rpc_reply_move(&news->last, reply);
     }
-    /* An edge of the previous release lacks the method. */
     news->has_ended |= reply->status == FLY_UNIMPLEMENTED || reply->status == FLY_UNAUTHENTICATED;
     FLY_CHECK(pthread_mutex_unlock(&news->lock) == 0);
 }

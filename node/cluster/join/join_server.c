@@ -175,7 +175,6 @@ enum fly_status join_server_begin(struct join_server *server,
     size_t size = join_begin_message(request->nonce.data, answer->box, id->record.id, message);
     node_sign(&id->keys, JOIN_BEGIN_DOMAIN, (struct fly_bytes){message, size}, answer->signature);
     fly__v1__join_begin_reply__init(&answer->message);
-    answer->message.probes = server->hooks.probe != NULL;
     answer->message.ca = (ProtobufCBinaryData){sizeof answer->ca, answer->ca};
     answer->message.credential = (ProtobufCBinaryData){credential_size, answer->credential};
     answer->message.box = (ProtobufCBinaryData){sizeof answer->box, answer->box};

@@ -51,12 +51,8 @@ void canvass_serve(struct seating *s, struct rpc_call *call)
     const Fly__V1__CopyReply reply = describe_copy(s, NULL);
     struct copy_waiters *w = &s->waiters;
 
-    if (q->purpose == FLY__V1__COPY_PURPOSE__COPY_PURPOSE_SEARCH || reply.seat == 0) {
+    if (q->purpose != FLY__V1__COPY_PURPOSE__COPY_PURPOSE_RESCUE || reply.seat == 0) {
         answer(s, call, &reply);
-    } else if (q->purpose != FLY__V1__COPY_PURPOSE__COPY_PURPOSE_RESCUE) {
-        rpc_call_fail(call, FLY_FAILED_PRECONDITION,
-                      "the caller's release cannot compare this copy",
-                      (struct fly_bytes){.size = 0});
     } else if (w->count == FLY_ARRAY_COUNT(w->calls)) {
         rpc_call_fail(call, FLY_UNAVAILABLE, "too many rescues are in progress",
                       (struct fly_bytes){.size = 0});
@@ -81,7 +77,6 @@ static void take_answer(struct canvass *c, size_t place, const Fly__V1__CopyRepl
                                              .superseded = reply->superseded};
     c->peers[place].written_ms = reply->written_at_ms;
     c->peers[place].is_silent = false;
-    c->peers[place].is_older = reply->commit != 0;
     if (reply->obstacle[0] != '\0') {
         c->hindered = place;
         (void)snprintf(c->obstacle, sizeof c->obstacle, "%s", reply->obstacle);

@@ -9,7 +9,6 @@
 
 enum {
     LIST_MS = 10000,     /* when nothing is to be done */
-    DOUBT_MS = 1000,     /* the same while the list shows no majority */
     LEAVE_MS = 10000,    /* the longest that a node which stops keeps its member running */
     HAND_OVER_MS = 2000, /* of that, for another node to lead its slice */
     HEARD_MS = 300,      /* until the other members know that a change counts: three heartbeats */
@@ -197,16 +196,6 @@ static void watch_store(struct seating *s, int64_t now_ms)
     }
 }
 
-/* A node of 0.19.0 that stops may have removed the absent members since the last list. */
-static bool is_list_due(struct seating *s, int64_t now_ms)
-{
-    if (s->listed_ms == INT64_MIN) {
-        return true;
-    }
-    const struct council_view v = chair_look(s, now_ms);
-    return now_ms - s->listed_ms >= (council_has_majority(&v) ? LIST_MS : DOUBT_MS);
-}
-
 void chair_decide(struct seating *s, int64_t now_ms)
 {
     const struct council_view v = chair_look(s, now_ms);
@@ -216,7 +205,8 @@ void chair_decide(struct seating *s, int64_t now_ms)
     if (s->asks != SEATING_IDLE || now_ms < s->next_ms) {
         return;
     }
-    if (seats_era(s->config.directory) != 0 && is_list_due(s, now_ms)) {
+    if (seats_era(s->config.directory) != 0 &&
+        (s->listed_ms == INT64_MIN || now_ms - s->listed_ms >= LIST_MS)) {
         ask_list(s, now_ms);
     } else {
         decide(s, now_ms);

@@ -240,12 +240,6 @@ static bool are_comparable(struct seating *s)
             REFUSE(take_call(s), "see `flyrpc cluster store`", "another rescue has just begun");
             return false;
         }
-        if (c->peers[i].is_older && !s->rescue.is_empty) {
-            REFUSE(take_call(s), "upgrade that node first, or stop it",
-                   "%s may have the newest copy of the store, and its release cannot compare it",
-                   name_of(s, i));
-            return false;
-        }
     }
     if (c->obstacle[0] != '\0' && !s->rescue.is_empty) {
         REFUSE(take_call(s), "repair that node, or stop it",

@@ -26,7 +26,6 @@ struct canvass {
         struct node_id node;
         bool may_sit;
         bool is_silent; /* it seems to run, and has not answered */
-        bool is_older;  /* it has a copy, whose revision its release cannot report */
         int64_t written_ms;
     } peers[SEATING_NODES_MAX];
     size_t count;

@@ -214,7 +214,6 @@ static enum fly_status send_order(struct backups *b, struct backup_job *job, con
     order.cluster = pool_text(&pool, identity->record.id);
     order.own_series = pool_text(&pool, b->settings != NULL ? b->settings->series : "");
     order.state_directory = directory;
-    order.records_restores = order.protects = order.orders_by_sequence = true;
     order.defers_pruning = is_clock_in_doubt(identity);
     order.follows_failure = backup_report_version(b->report) != 0 && b->report->run->failures > 0;
     const enum fly_status status = worker_start(

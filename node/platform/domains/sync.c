@@ -127,7 +127,6 @@ static void pull(struct domains *d, size_t index, int64_t now_ms)
     struct pool pool = {0};
 
     q.digest = d->table.digest;
-    q.reads_routes = true;
     q.reads_proxy_options = true;
     if (source->fetches) {
         q.fetches = true;

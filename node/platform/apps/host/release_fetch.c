@@ -12,6 +12,7 @@
 #include "node/server/front_timers.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
+#include "proto/model/cluster_version.h"
 
 struct waiter {
     release_fetched *done;
@@ -148,7 +149,7 @@ bool release_read(struct front *f, const struct release_key *key, const uint8_t 
     ask.number = key->number;
     ask.digest = (char *)(uintptr_t)key->digest;
     ask.key = (ProtobufCBinaryData){ENV_KEY_SIZE, (uint8_t *)(uintptr_t)env_key};
-    ask.software = UINT32_MAX; /* the previous release would otherwise remove fields */
+    ask.software = SOFTWARE_CURRENT;
     q.ask = &ask;
     if (f->config.platform->fetch == NULL ||
         fly__v1__slice_releases_request__get_packed_size(&q) > sizeof packed) {

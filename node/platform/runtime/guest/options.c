@@ -49,10 +49,8 @@ void options_take(char **arguments, struct options *out)
     const bool container = user != NULL && strcmp(arguments[1], "--container") == 0;
     int groups = 0;
 
-    /* A keeper of 0.13 outlives an upgrade, and uses /dev only with Docker's settings. */
-    const bool in_dev = container || access(ENV_FILE_IN_DEV, F_OK) == 0;
     /* a session's TERM describes the caller's terminal */
-    if (!env_take(in_dev ? ENV_FILE_IN_DEV : ENV_FILE, getpid() != 1, arguments)) {
+    if (!env_take(user != NULL ? ENV_FILE_IN_DEV : ENV_FILE, getpid() != 1, arguments)) {
         told_refuse(errno);
     }
     out->command = arguments;

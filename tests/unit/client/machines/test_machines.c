@@ -369,6 +369,7 @@ static void test_no_release_is_skipped(void **state)
     assert_int_equal(upgrade_refuse_skip("a", "0.18.9", &error), FLY_FAILED_PRECONDITION);
     assert_non_null(strstr(error.text, "a runs 0.18.9"));
 
+    all.cluster_version = text;
     assert_int_equal(upgrade_await_version(&all, SOFTWARE_PREVIOUS, &error), FLY_OK);
     assert_int_equal(upgrade_await_version(&all, SOFTWARE_CURRENT, &error), FLY_UNAVAILABLE);
     all.cluster_version = TEXT("0.18.0");
