@@ -4,6 +4,7 @@
 #include <sodium.h>
 
 #include "node/cluster/join/join_parts.h"
+#include "proto/model/cluster_version.h"
 
 /* One joiner's side of it. */
 struct joiner {
@@ -421,6 +422,7 @@ static void forge(struct forged *f, const struct join_token *token)
 
     memset(f, 0, sizeof *f);
     fly__v1__join_secret__init(&f->secret);
+    f->secret.software = SOFTWARE_CURRENT;
     (void)crypto_box_keypair(f->reply_box, unused);
     assert_int_equal(x509_key_spki(joiner.identity.tls.key, &f->spki, NULL), FLY_OK);
     size_t size = join_admit_message(joiner.begun.box, token->id, world.founder.record.id, message);
