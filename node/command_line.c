@@ -126,7 +126,7 @@ struct settings_args {
         SETTING("release-dir", OPTION_FIRST + 131, "DIR",                                          \
                 "release that the dashboard offers, or off [/var/cache/flylight/release]"),        \
         SETTING("launches-per-minute", OPTION_FIRST + 45, "N",                                     \
-                "dashboard launches per client address [30]"),                                     \
+                "dashboard launches per client address [30, without reservations]"),               \
         SETTING("vms-max", OPTION_FIRST + 46, "N",                                                 \
                 "VM count at which the dashboard stops launching [0: no limit]"),                  \
         SETTING("autospawn", OPTION_FIRST + 47, "A,B",                                             \

@@ -454,13 +454,26 @@ bool api_take_turn(struct api *api, struct http_call *call)
     return refuse_rate(call, words, left.retry_ms);
 }
 
-bool api_take_turns(struct api *api, struct http_call *call, uint32_t count)
+static bool is_reservation(const struct order *order)
 {
+    const struct launch_choices *c = &order->choices;
+
+    return !order->need.runs && (c->reserved || c->whole_machine || c->devices[0] != '\0' ||
+                                 c->lease_s != 0 || c->starts_ms != 0 || c->ends_ms != 0);
+}
+
+bool api_take_turns(struct api *api, struct http_call *call, const struct order *order)
+{
+    const uint32_t count = count_vms(order);
     const uint32_t limit = limits_per_minute(api->limits);
     const int64_t now_ms = fly_clock_boot_ms();
     int64_t wait_ms = 0;
     char words[160];
 
+    /* A class or a CI system shares one address, and quotas already limit each user. */
+    if (api->config->launches_per_minute == 0 && is_reservation(order)) {
+        return true;
+    }
     if (count <= 1) {
         return api_take_turn(api, call);
     }
@@ -478,10 +491,12 @@ bool api_take_turns(struct api *api, struct http_call *call, uint32_t count)
     if (wait_ms > 0) {
         return refuse_rate(call, words, wait_ms);
     }
-    while (count > 0 && api_take_turn(api, call)) {
-        count--;
+    for (uint32_t i = 0; i < count; i++) {
+        if (!api_take_turn(api, call)) {
+            return false;
+        }
     }
-    return count == 0;
+    return true;
 }
 
 static void refuse_launch(struct http_call *call, struct task *task)
@@ -568,8 +583,7 @@ void api_launch_vm(struct api *api, struct http_call *call, const char *rest)
     order.need.where = order.choices.conditions.where;
     if (!api_params(call, NULL, 0) || !api_key_take(call, &order.key, &order.key_given) ||
         !take_body(call, &order) || !api_check_where(call, order.need.where) ||
-        !api_take_turns(api, call, count_vms(&order)) ||
-        (order.near && !resolve_near(api, call, &order))) {
+        !api_take_turns(api, call, &order) || (order.near && !resolve_near(api, call, &order))) {
         return;
     }
     struct task *task = task_create_launch(api, http_token(call), launch_ended);

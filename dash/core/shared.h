@@ -56,7 +56,7 @@ struct dash_config {
     const char *ca_pem;      /* of the cluster's TLS; NULL: edges are on loopback */
     uint32_t machines_max;   /* 0: 1 << 17 */
     uint32_t connections_max;     /* 0: DASH_CONNECTIONS_MAX, and never more */
-    uint32_t launches_per_minute; /* of one address; 0: 30 */
+    uint32_t launches_per_minute; /* of one address; 0: 30, without reservations */
     uint32_t vms_max; /* that launches through this dash may bring the cluster to; 0: no limit */
     const char *autospawn;       /* regions with commas between; NULL: nothing starts by itself */
     const char *autospawn_token; /* with scopes launch, read, destroy; as it stands in its file */

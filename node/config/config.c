@@ -82,7 +82,7 @@ static const struct setting settings[] = {
     {"proxy-protocol", "FLYNODE_PROXY_PROTOCOL", offsetof(struct node_config, proxy_protocol),
      "off", NULL, SWITCH},
     {"launches-per-minute", "FLYNODE_LAUNCHES_PER_MINUTE",
-     offsetof(struct node_config, launches_per_minute), "30", NULL, TEXT},
+     offsetof(struct node_config, launches_per_minute), "", NULL, TEXT},
     {"vms-max", "FLYNODE_VMS_MAX", offsetof(struct node_config, vms_max), "0", NULL, TEXT},
     {"autospawn", "FLYNODE_AUTOSPAWN", offsetof(struct node_config, autospawn), "", NULL, TEXT},
     {"autospawn-token-file", "FLYNODE_AUTOSPAWN_TOKEN_FILE",

@@ -125,7 +125,7 @@ struct config_http {
     bool told;                             /* --http names it: the node does not start without it */
     bool https;                            /* with --http-cert, or the certificate that RPC shows */
     struct config_address address;         /* to bind */
-    uint32_t launches_per_minute;          /* of one address */
+    uint32_t launches_per_minute;          /* of one address; 0: not set */
     uint32_t vms_max;                      /* 0: no limit */
     char autospawn[CONFIG_AUTOSPAWN_SIZE]; /* "SIN,NRT"; "": none */
 };

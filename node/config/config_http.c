@@ -150,7 +150,7 @@ enum fly_status config_take_http(const struct node_config *c, const struct confi
     if (status == FLY_OK) {
         status = take_tls(c, scheme, out, error);
     }
-    if (status == FLY_OK) {
+    if (status == FLY_OK && c->launches_per_minute[0] != '\0') {
         status = take_count("launches-per-minute", c->launches_per_minute, 1, LAUNCHES_MAX,
                             &out->launches_per_minute, error);
     }

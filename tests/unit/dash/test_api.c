@@ -743,6 +743,30 @@ static void test_no_edge(void **state)
     dash_destroy(dash);
 }
 
+static void test_rate_of_reservations(void **state)
+{
+    static const char *const bodies[] = {"{\"whole_machine\":true}", "{\"devices\":\"gpu=1\"}",
+                                         "{\"reserved\":true,\"cores\":1,\"memory\":6000000000}"};
+    struct fixture *f = *state;
+
+    for (uint32_t limit = 0; limit <= 2; limit += 2) {
+        const struct dash_config limits = {.launches_per_minute = limit};
+        struct dash *dash = api_dash(&f->edge, &limits);
+
+        for (size_t i = 0; i < sizeof bodies / sizeof *bodies; i++) {
+            struct answer answer = api_ask(dash, ALL_SCOPES, "POST /v1/vms", "", bodies[i]);
+            assert_int_equal(answer.status, limit != 0 && i == limit ? 429 : 201);
+            answer_fini(&answer);
+        }
+        struct answer answer = api_ask(dash, ALL_SCOPES, "POST /v1/vms", "", SPEC);
+        answer_fini(&answer);
+        answer = api_ask(dash, "none", "GET /v1/limits", "", "");
+        assert_int_equal(number(answer.body, "launches_left"), limit == 0 ? 29 : 0);
+        answer_fini(&answer);
+        dash_destroy(dash);
+    }
+}
+
 static void test_rate(void **state)
 {
     struct fixture *f = *state;
@@ -927,16 +951,28 @@ static void test_sessions(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        WITH_FIXTURE(test_strict),       WITH_FIXTURE(test_regions),
-        WITH_FIXTURE(test_machines),     WITH_FIXTURE(test_members),
-        WITH_FIXTURE(test_keys),         WITH_FIXTURE(test_life),
-        WITH_FIXTURE(test_keys),         WITH_FIXTURE(test_program),
-        WITH_FIXTURE(test_refusals),     WITH_FIXTURE(test_unknown),
-        WITH_FIXTURE(test_stop),         WITH_FIXTURE(test_near),
-        WITH_FIXTURE(test_near_again),   cmocka_unit_test(test_no_edge),
-        WITH_FIXTURE(test_near_nowhere), WITH_FIXTURE(test_autospawn),
-        WITH_FIXTURE(test_rate),         WITH_FIXTURE(test_cap),
-        WITH_FIXTURE(test_overload),     WITH_FIXTURE(test_sessions),
+        WITH_FIXTURE(test_strict),
+        WITH_FIXTURE(test_regions),
+        WITH_FIXTURE(test_machines),
+        WITH_FIXTURE(test_members),
+        WITH_FIXTURE(test_keys),
+        WITH_FIXTURE(test_life),
+        WITH_FIXTURE(test_keys),
+        WITH_FIXTURE(test_program),
+        WITH_FIXTURE(test_refusals),
+        WITH_FIXTURE(test_unknown),
+        WITH_FIXTURE(test_stop),
+        WITH_FIXTURE(test_near),
+        WITH_FIXTURE(test_near_again),
+        cmocka_unit_test(test_no_edge),
+        WITH_FIXTURE(test_near_nowhere),
+        WITH_FIXTURE(test_autospawn),
+        WITH_FIXTURE(test_rate),
+        WITH_FIXTURE(test_cap),
+        WITH_FIXTURE(test_rate_of_reservations),
+        WITH_FIXTURE(test_cap),
+        WITH_FIXTURE(test_overload),
+        WITH_FIXTURE(test_sessions),
         WITH_FIXTURE(test_hosts),
     };
 
