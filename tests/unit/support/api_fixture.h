@@ -116,7 +116,7 @@ static void edge_on_hello(void *user, struct rpc_hello *hello)
     a.memory_free_max_bytes = UINT64_C(1) << 40;
     reply.tags = tags;
     reply.n_tags = 1;
-    reply.version = "0.19.0";
+    reply.version = FLY_VERSION;
     reply.time_ms = fly_clock_wall_ms();
     rpc_hello_accept(hello, (struct fly_bytes){packed, fly__v1__hello_reply__pack(&reply, packed)},
                      user);
