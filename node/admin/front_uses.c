@@ -7,120 +7,46 @@
 #include "fly/v1/slice.rpc.h"
 #include "node/admin/front_settings.h"
 #include "node/admin/known_uses.h"
-#include "node/cluster/peers/device_wire.h"
+#include "node/admin/slice_uses.h"
 #include "node/server/absence.h"
 #include "node/server/forward.h"
 #include "node/server/pool.h"
+#include "node/slice/host.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/model/destroy_policy.h"
 
-enum {
-    SUBJECTS_MAX = 2 * TOKEN_BOOK_SETTINGS_MAX, /* of one count */
-    SLICE_SUBJECTS_MAX = 4096,                  /* of an answer about all of them */
-};
-
-static Fly__V1__Use *sizes_of(const struct quota_use *use, struct pool *pool)
-{
-    Fly__V1__Use *m = pool_message(pool, &fly__v1__use__descriptor);
-
-    m->vms = use->vms;
-    m->cores = cores_rounded_up(use->millicores);
-    m->millicores = use->millicores;
-    m->memory_bytes = use->memory_bytes;
-    return m;
-}
+enum { SUBJECTS_MAX = 2 * TOKEN_BOOK_SETTINGS_MAX }; /* of one count */
 
 static Fly__V1__Use *message_of(const struct quota_use *use, struct pool *pool)
 {
-    Fly__V1__Use *m = sizes_of(use, pool);
+    Fly__V1__Use *m = use_message(use, pool);
     char devices[QUOTA_DEVICES_TEXT_SIZE];
 
     m->devices = pool_text(pool, device_counts_format(&use->devices, devices));
     return m;
 }
 
-static Fly__V1__DeviceKinds *kinds_of(const struct device_counts *counts, struct pool *pool)
+static struct quota_window window_until(const struct front *f, int64_t until_ms)
 {
-    return counts->kind_count == 0
-               ? pool_message(pool, &fly__v1__device_kinds__descriptor)
-               : device_counts_message_fill(pool_take(pool, 1, sizeof(struct devices_message)),
-                                            counts);
+    return (struct quota_window){.now_ms = front_wall_ms(f, host_now()), .until_ms = until_ms};
 }
-
-/* --- of one slice --- */
-
-static void add_slice(const struct slice_state *state, const char *subject, struct quota_use *sum)
-{
-    const struct slice_use use = slice_use_of(state, subject);
-
-    sum->vms += use.vms;
-    sum->millicores += use.millicores;
-    sum->memory_bytes += use.memory_bytes;
-    slice_count_devices(state, subject, &sum->devices);
-}
-
-static size_t list_subjects(const struct slice_state *state, char ***out, struct pool *pool)
-{
-    char subject[FLY_SUBJECT_SIZE];
-    size_t count = 0;
-
-    for (uint32_t at = 0; count <= SLICE_SUBJECTS_MAX && slice_next_subject(state, &at, subject);) {
-        count++;
-    }
-    *out = (char **)pool_take(pool, count + 1, sizeof(char *));
-    uint32_t at = 0;
-    for (size_t i = 0; i < count && slice_next_subject(state, &at, subject); i++) {
-        (*out)[i] = pool_text(pool, subject);
-    }
-    return count;
-}
-
-static void front_slice_uses(struct front *f, const struct front_request *in)
-{
-    const Fly__V1__UsesRequest *q = in->message;
-    struct owner *owner = front_leader(f, in->call, q->slice);
-    Fly__V1__UsesReply reply = FLY__V1__USES_REPLY__INIT;
-    struct pool pool = {0};
-
-    if (owner == NULL) {
-        return;
-    }
-    if (q->all) {
-        reply.n_subjects = list_subjects(owner_state(owner), &reply.subjects, &pool);
-    }
-    char **subjects = q->all ? reply.subjects : q->subjects;
-    const size_t count = q->all ? reply.n_subjects : q->n_subjects;
-    if (count > SLICE_SUBJECTS_MAX) {
-        front_refuse_overloaded(in->call, "users");
-        pool_free(&pool);
-        return;
-    }
-    reply.uses = (Fly__V1__Use **)pool_take(&pool, count + 1, sizeof(void *));
-    reply.devices = (Fly__V1__DeviceKinds **)pool_take(&pool, count + 1, sizeof(void *));
-    for (size_t i = 0; i < count; i++) {
-        struct quota quota = {.ttl_s = 0};
-        if (q->all) {
-            (void)front_quota_of(f, subjects[i], &quota);
-        } else if (i < q->n_devices) {
-            (void)device_counts_message_read(q->devices[i], &quota.max.devices);
-        }
-        struct quota_use use = quota_nothing(&quota);
-        add_slice(owner_state(owner), subjects[i], &use);
-        reply.uses[reply.n_uses++] = sizes_of(&use, &pool);
-        reply.devices[i] = kinds_of(&use.devices, &pool);
-        reply.n_devices = use.devices.kind_count > 0 ? i + 1 : reply.n_devices;
-    }
-    rpc_call_reply(in->call, &reply.base);
-    pool_free(&pool);
-}
-
-/* --- of all slices --- */
 
 static void on_all_replies(struct fanout *fan)
 {
     struct uses *u = FLY_CONTAINER(fan, struct uses, fan);
+    const struct quota_window window = window_until(u->front, u->only_now ? 0 : STAY_ENDLESS);
 
+    for (size_t i = 0; i < u->count; i++) {
+        u->used[i] = timetable_peak(&u->tables[i], &window);
+        if (i == 0 && u->table != NULL) {
+            *u->table = u->tables[i];
+        } else {
+            timetable_free(&u->tables[i]);
+        }
+    }
+    free(u->tables);
+    u->tables = NULL;
     u->done(u);
 }
 
@@ -128,7 +54,7 @@ static void count_silent(struct uses *u, uint32_t slice)
 {
     u->silent[u->silent_count++] = slice;
     for (size_t i = 0; i < u->count; i++) {
-        if (!known_uses_add(u->front, slice, u->subjects[i], &u->used[i])) {
+        if (!known_uses_add(u->front, slice, u->subjects[i], &u->tables[i])) {
             u->uncounted = slice;
         }
     }
@@ -138,17 +64,21 @@ static void on_told(struct fanout *fan, uint64_t slice, const struct rpc_reply *
 {
     struct uses *u = FLY_CONTAINER(fan, struct uses, fan);
     const Fly__V1__UsesReply *told = (const Fly__V1__UsesReply *)reply->message;
-    struct quota_use use;
 
     if (reply->status != FLY_OK || told->n_uses != u->count) {
         count_silent(u, (uint32_t)slice);
         return;
     }
+    struct timetable *tables = calloc(u->count, sizeof *tables);
+    FLY_CHECK(tables != NULL);
+    const bool valid = slice_uses_read(told, tables);
     for (size_t i = 0; i < u->count; i++) {
-        if (!use_read(told, i, &use) || !quota_add(&u->used[i], &use)) {
+        if (!valid || !timetable_add(&u->tables[i], &tables[i])) {
             u->uncounted = (uint32_t)slice;
         }
+        timetable_free(&tables[i]);
     }
+    free(tables);
 }
 
 static bool ask_away(struct uses *u, Fly__V1__UsesRequest *q, uint32_t slice)
@@ -171,11 +101,17 @@ void front_uses_count(struct uses *u)
 
     q.subjects = u->subjects;
     q.n_subjects = u->count;
+    q.spans_max = SLICE_SPANS_MAX;
+    u->with_ends = u->with_ends || (!u->only_now && u->count == 1 &&
+                                    front_uses_may_have_bookings(u->front, u->subjects[0]));
+    q.with_ends = u->with_ends;
+    u->tables = calloc(u->count + 1, sizeof *u->tables);
+    FLY_CHECK(u->tables != NULL);
     q.devices = (Fly__V1__DeviceKinds **)pool_take(&pool, u->count + 1, sizeof(void *));
     for (size_t i = 0; i < u->count; i++) {
         (void)front_quota_of(u->front, u->subjects[i], &quota);
-        u->used[i] = quota_nothing(&quota);
-        q.devices[i] = kinds_of(&quota.max.devices, &pool);
+        u->tables[i].always = quota_nothing(&quota);
+        q.devices[i] = use_kinds_message(&quota.max.devices, &pool);
         q.n_devices = quota.max.devices.kind_count > 0 ? i + 1 : q.n_devices;
     }
     u->silent_count = u->uncounted = 0;
@@ -188,7 +124,8 @@ void front_uses_count(struct uses *u)
         }
         if (owner != NULL) {
             for (size_t k = 0; k < u->count; k++) {
-                add_slice(owner_state(owner), u->subjects[k], &u->used[k]);
+                slice_uses_add(owner_state(owner), u->subjects[k], u->with_ends, SLICE_SPANS_MAX,
+                               &u->tables[k]);
             }
         } else if (!ask_away(u, &q, st->tag)) {
             count_silent(u, st->tag);
@@ -198,21 +135,40 @@ void front_uses_count(struct uses *u)
     fanout_release(&u->fan);
 }
 
-bool front_uses_recent(const struct front *f, const char *subject, const struct quota *quota,
-                       struct quota_use *out)
+bool front_uses_may_have_bookings(const struct front *f, const char *subject)
 {
+    const bool has_any = catalog_has_bookings(f->config.catalog);
+
+    for (uint32_t i = 0; has_any && i < streams_count(f->config.streams); i++) {
+        const struct stream *st = streams_at(f->config.streams, i);
+        struct owner *owner = router_owner(f->config.router, st->tag);
+        if (owner != NULL ? slice_has_bookings_of(owner_state(owner), subject)
+                          : !st->forgotten && known_uses_may_have_bookings(f, i, subject)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool front_uses_recent(const struct front *f, const char *subject, const struct quota *quota,
+                       int64_t until_ms, struct quota_use *out)
+{
+    const struct quota_window window = window_until(f, until_ms);
+    const bool with_ends = front_uses_may_have_bookings(f, subject);
+    struct timetable table = {.always = quota_nothing(quota)};
     bool complete = true;
 
-    *out = quota_nothing(quota);
     for (uint32_t i = 0; i < streams_count(f->config.streams); i++) {
         const struct stream *st = streams_at(f->config.streams, i);
         struct owner *owner = router_owner(f->config.router, st->tag);
         if (owner != NULL) {
-            add_slice(owner_state(owner), subject, out);
-        } else if (!st->forgotten && !known_uses_add(f, st->tag, subject, out)) {
+            slice_uses_add(owner_state(owner), subject, with_ends, SLICE_SPANS_MAX, &table);
+        } else if (!st->forgotten && !known_uses_add(f, st->tag, subject, &table)) {
             complete = false;
         }
     }
+    *out = timetable_peak(&table, &window);
+    timetable_free(&table);
     return complete;
 }
 
@@ -338,12 +294,13 @@ static void front_quotas(struct front *f, const struct front_request *in)
                             .done = on_listed,
                             .subjects = l->subjects,
                             .used = pool_take(&l->pool, l->count + 1, sizeof(struct quota_use)),
-                            .count = l->count};
+                            .count = l->count,
+                            .only_now = true};
     front_uses_count(&l->uses);
 }
 
 const struct front_method quota_methods[] = {
     {&rpc_edge_quotas, .scope = TOKEN_SCOPE_READ, .route = ROUTE_EDGE, .handle = front_quotas},
-    {&rpc_slice_uses, .roles = NODE_ROLE_EDGE, .handle = front_slice_uses},
+    {&rpc_slice_uses, .roles = NODE_ROLE_EDGE, .handle = slice_uses_serve},
     {.method = NULL},
 };

@@ -6,7 +6,7 @@
 #include "fly/v1/slice.rpc.h"
 #include "node/admin/feature_state.h"
 #include "node/admin/front_settings.h"
-#include "node/cluster/peers/device_wire.h"
+#include "node/admin/slice_uses.h"
 #include "node/server/forward.h"
 #include "proto/base/check.h"
 
@@ -18,7 +18,7 @@ enum {
 
 struct known_row {
     char subject[FLY_SUBJECT_SIZE]; /* first, so that a row compares as its subject */
-    struct quota_use use;
+    struct timetable table;
 };
 
 struct known_slice {
@@ -30,6 +30,10 @@ struct known_slice {
     uint64_t seq;
     struct known_row *rows; /* sorted */
     size_t row_count;
+    uint64_t rows_incarnation; /* the rows know the events up to this one */
+    uint64_t rows_seq;
+    uint64_t read_seq;   /* the search for later bookings has come this far */
+    uint64_t booked_seq; /* and has found this one */
 };
 
 struct known_uses {
@@ -38,17 +42,6 @@ struct known_uses {
     int64_t due_ms;
     struct known_slice slices[STREAMS_MAX]; /* in the order of the streams */
 };
-
-bool use_read(const Fly__V1__UsesReply *told, size_t i, struct quota_use *out)
-{
-    const Fly__V1__Use *message = told->uses[i];
-
-    *out = (struct quota_use){.vms = message->vms,
-                              .millicores = message->millicores != 0 ? message->millicores
-                                                                     : message->cores * MILLICORES,
-                              .memory_bytes = message->memory_bytes};
-    return device_counts_message_read(i < told->n_devices ? told->devices[i] : NULL, &out->devices);
-}
 
 static int by_subject(const void *a, const void *b)
 {
@@ -65,7 +58,7 @@ static bool was_empty(const struct catalog *catalog, uint32_t slice)
 }
 
 bool known_uses_add(const struct front *f, uint32_t slice, const char *subject,
-                    struct quota_use *sum)
+                    struct timetable *sum)
 {
     const struct known_uses *known = admin_state(f)->known_uses;
     const struct stream *st = streams_find(f->config.streams, slice);
@@ -79,28 +72,73 @@ bool known_uses_add(const struct front *f, uint32_t slice, const char *subject,
     }
     const struct known_row *row =
         bsearch(subject, s->rows, s->row_count, sizeof *s->rows, by_subject);
-    return row == NULL || quota_add(sum, &row->use);
+    return row == NULL || timetable_add(sum, &row->table);
+}
+
+/* Reads each event at most once. One that is gone may have been a booking. */
+static bool has_new_booking(struct known_slice *s, const struct stream *st)
+{
+    uint64_t first = 0;
+    uint64_t last = 0;
+    struct event event;
+
+    stream_range(st, &first, &last);
+    s->read_seq = s->read_seq > s->rows_seq ? s->read_seq : s->rows_seq;
+    while (s->booked_seq <= s->rows_seq && s->read_seq < last) {
+        if (!stream_event(st, ++s->read_seq, &event) || event.type == EVENT_VM_BOOKED) {
+            s->booked_seq = s->read_seq;
+        }
+    }
+    return s->booked_seq > s->rows_seq;
+}
+
+bool known_uses_may_have_bookings(const struct front *f, uint32_t place, const char *subject)
+{
+    struct known_uses *known = admin_state(f)->known_uses;
+    const struct stream *st = streams_at(f->config.streams, place);
+    struct known_slice *s = known != NULL ? &known->slices[place] : NULL;
+
+    if (s == NULL || s->tag != st->tag || !s->answered || s->rows_incarnation != st->incarnation) {
+        return true;
+    }
+    const struct known_row *row =
+        bsearch(subject, s->rows, s->row_count, sizeof *s->rows, by_subject);
+    return (row != NULL && row->table.bookings > 0) || has_new_booking(s, st);
+}
+
+static void free_rows(struct known_slice *s)
+{
+    for (size_t i = 0; i < s->row_count; i++) {
+        timetable_free(&s->rows[i].table);
+    }
+    free(s->rows);
 }
 
 static void take_rows(struct known_slice *s, const Fly__V1__UsesReply *told)
 {
-    struct known_row *rows = calloc(told->n_uses + 1, sizeof *rows);
+    struct timetable *tables = calloc(told->n_uses + 1, sizeof *tables);
     bool valid = told->n_subjects == told->n_uses;
 
-    FLY_CHECK(rows != NULL);
+    FLY_CHECK(tables != NULL);
     for (size_t i = 0; valid && i < told->n_uses; i++) {
-        valid = fly_copy_string(rows[i].subject, sizeof rows[i].subject, told->subjects[i]) &&
-                use_read(told, i, &rows[i].use);
+        valid = strlen(told->subjects[i]) < FLY_SUBJECT_SIZE;
     }
-    if (!valid) {
-        free(rows);
-        return;
+    if (valid && slice_uses_read(told, tables)) {
+        free_rows(s);
+        s->rows = calloc(told->n_uses + 1, sizeof *s->rows);
+        FLY_CHECK(s->rows != NULL);
+        for (size_t i = 0; i < told->n_uses; i++) {
+            (void)fly_copy_string(s->rows[i].subject, FLY_SUBJECT_SIZE, told->subjects[i]);
+            s->rows[i].table = tables[i];
+        }
+        qsort(s->rows, told->n_uses, sizeof *s->rows, by_subject);
+        s->row_count = told->n_uses;
+        s->answered = s->current = true;
+        s->rows_incarnation = s->incarnation;
+        s->rows_seq = s->seq;
+        s->read_seq = s->booked_seq = 0;
     }
-    qsort(rows, told->n_uses, sizeof *rows, by_subject);
-    free(s->rows);
-    s->rows = rows;
-    s->row_count = told->n_uses;
-    s->answered = s->current = true;
+    free(tables);
 }
 
 /* `context`: the slice's tag, and its place in the lower half. */
@@ -127,7 +165,7 @@ static void refresh(struct front *f, uint32_t place, bool anyway)
     uint64_t last = 0;
 
     if (s->tag != st->tag || st->forgotten || router_owner(f->config.router, st->tag) != NULL) {
-        free(s->rows); /* a slice that is led here is counted directly */
+        free_rows(s); /* a slice that is led here is counted directly */
         *s = (struct known_slice){.tag = st->tag};
         return;
     }
@@ -138,6 +176,7 @@ static void refresh(struct front *f, uint32_t place, bool anyway)
     }
     request.slice = st->tag;
     request.all = true;
+    request.spans_max = SLICE_SPANS_MAX;
     const struct remote_call remote = {.to = directory_owner(f->config.directory, st->tag),
                                        .method = &rpc_slice_uses,
                                        .request = &request.base,
@@ -187,7 +226,7 @@ void known_uses_destroy(struct front *f)
     struct known_uses *known = admin_state(f)->known_uses;
 
     for (uint32_t i = 0; known != NULL && i < STREAMS_MAX; i++) {
-        free(known->slices[i].rows);
+        free_rows(&known->slices[i]);
     }
     free(known);
     admin_state(f)->known_uses = NULL;

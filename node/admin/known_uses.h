@@ -7,16 +7,14 @@
 #ifndef FLY_NODE_ADMIN_KNOWN_USES_H
 #define FLY_NODE_ADMIN_KNOWN_USES_H
 
-#include "fly/v1/slice.pb-c.h"
+#include "node/admin/timetable.h"
 #include "node/server/handler.h"
-#include "proto/model/quota/quota.h"
 
 /* Adds the subject's last known use of the slice. False: none is known. */
 bool known_uses_add(const struct front *f, uint32_t slice, const char *subject,
-                    struct quota_use *sum);
-
-/* Reads use number `i`. False: it is invalid. */
-bool use_read(const Fly__V1__UsesReply *told, size_t i, struct quota_use *out);
+                    struct timetable *sum);
+/* Of the stream at this place. True also if anybody has booked there since the last answer. */
+bool known_uses_may_have_bookings(const struct front *f, uint32_t place, const char *subject);
 
 void known_uses_turn(struct front *f, int64_t now_ms);
 int64_t known_uses_deadline(const struct front *f);

@@ -6,6 +6,7 @@
 #include "node/line/core/saving.h"
 #include "node/placement/front_named.h"
 #include "node/placement/front_quota.h"
+#include "node/slice/host.h"
 
 static bool add_part(const struct front *f, const struct line_demand *d, struct allowance *a)
 {
@@ -41,7 +42,12 @@ static bool measure(struct allowance *a, const struct front *f, const struct rea
     const struct quota_use nothing = quota_nothing(&read->quota);
     bool may_fit = true;
 
-    *a = (struct allowance){true, read->quota, nothing, catalog_version(f->config.catalog)};
+    *a = (struct allowance){true,
+                            read->quota,
+                            nothing,
+                            catalog_version(f->config.catalog),
+                            read->parts[0].stay_s,
+                            read->until_s};
     for (uint32_t i = 0; i < read->part_count && may_fit; i++) {
         may_fit = add_part(f, &read->parts[i], a);
     }
@@ -70,6 +76,7 @@ bool allowance_update(struct allowance *a, const struct front *f, const struct f
         refusal_send(in->call, &r);
         return false;
     }
+    a->stay_s = read->parts[0].stay_s;
     if (a->has_quota && a->catalog_version == version && is_same_quota(&a->quota, &read->quota)) {
         return true;
     }
@@ -81,11 +88,18 @@ bool allowance_update(struct allowance *a, const struct front *f, const struct f
     return true;
 }
 
+/* When its VMs would end, if they began now. */
+static int64_t end_ms_of(const struct allowance *a, const struct front *f)
+{
+    return stay_end_ms(&(struct vm_terms){.until_s = a->until_s}, a->stay_s,
+                       front_wall_ms(f, host_now()));
+}
+
 bool allowance_is_used_up(const struct allowance *a, const struct front *f, const char *subject)
 {
     struct quota_use used;
 
-    return a->has_quota && front_uses_recent(f, subject, &a->quota, &used) &&
+    return a->has_quota && front_uses_recent(f, subject, &a->quota, end_ms_of(a, f), &used) &&
            quota_judge(&a->quota, &used, &a->wanted) != QUOTA_FITS;
 }
 
@@ -97,7 +111,7 @@ bool allowance_is_saved(const struct allowance *a, const struct front *f,
     const struct saving saving = {waiter, &its->quota, &used, &its->wanted};
 
     return a->has_quota && its->has_quota &&
-           front_uses_recent(f, waiter->subject, &its->quota, &used) &&
+           front_uses_recent(f, waiter->subject, &its->quota, end_ms_of(a, f), &used) &&
            quota_judge(&its->quota, &used, &a->wanted) == QUOTA_FITS &&
            saving_holds_back(&saving, view, now_ms, &a->wanted);
 }

@@ -11,6 +11,8 @@ struct allowance {
     struct quota quota;
     struct quota_use wanted; /* the least that its VMs count */
     uint64_t catalog_version;
+    uint32_t stay_s; /* these two: as in its demand */
+    uint32_t until_s;
 };
 
 /* Follows a change of the quota or the machines. False: the quota would never allow the demand, and

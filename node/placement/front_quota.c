@@ -8,7 +8,9 @@
 #include "node/admin/front_uses.h"
 #include "node/placement/feature_state.h"
 #include "node/placement/front_multipart.h"
+#include "node/placement/front_times.h"
 #include "node/placement/front_where.h"
+#include "node/slice/host.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"
 
@@ -25,11 +27,12 @@ struct front_quota {
     struct fly_list waiting;
     uint32_t running;
     enum { STALE, COUNTING, COUNTED } state;
-    bool gave;       /* since it was counted: `used` has what may still fail */
+    bool gave;       /* since it was counted: `given` has what may still fail */
     bool gave_whole; /* … and lacks a whole machine, whose size only its owner knows */
     struct quota quota;
-    struct quota_use counted;
-    struct quota_use used; /* that, and what was allowed since */
+    struct timetable counted;
+    struct quota_use peak;  /* of that */
+    struct quota_use given; /* since then; it counts at all times until the next count */
     struct uses uses;
 };
 
@@ -38,7 +41,7 @@ static void on_counted(struct uses *u)
     struct front_quota *q = FLY_CONTAINER(u, struct front_quota, uses);
 
     q->state = COUNTED;
-    q->counted = q->used;
+    q->given = quota_nothing(&q->quota);
     q->gave = q->gave_whole = false;
     placement_state(u->front)->next_due_ms = 0;
 }
@@ -55,8 +58,12 @@ static struct front_quota *quota_of(struct front *f, const char *subject)
     struct front_quota *q = calloc(1, sizeof *q);
     FLY_CHECK(q != NULL && fly_copy_string(q->subject, sizeof q->subject, subject));
     q->name = q->subject;
-    q->uses = (struct uses){
-        .front = f, .done = on_counted, .subjects = &q->name, .used = &q->used, .count = 1};
+    q->uses = (struct uses){.front = f,
+                            .done = on_counted,
+                            .subjects = &q->name,
+                            .used = &q->peak,
+                            .count = 1,
+                            .table = &q->counted};
     fly_list_init(&q->waiting);
     fly_list_append(&placement_state(f)->quotas, &q->link);
     return q;
@@ -153,15 +160,38 @@ static bool want_request(const struct front_quota *q, struct rpc_call *call,
     return true;
 }
 
+static struct quota_window window_of(const struct front_quota *q, const struct launch_spec *spec)
+{
+    return (struct quota_window){.now_ms = front_wall_ms(q->uses.front, host_now()),
+                                 .from_ms = booking_ms(spec->terms.starts_s),
+                                 .until_ms = front_times_end_ms(q->uses.front, spec)};
+}
+
+/* The most that the user had at one time of the launch, when it was counted. */
+static struct quota_use counted_during(const struct front_quota *q, const struct launch_spec *spec)
+{
+    if (q->counted.count == 0) {
+        return q->peak;
+    }
+    const struct quota_window window = window_of(q, spec);
+    return timetable_peak(&q->counted, &window);
+}
+
+static bool is_booking(const struct waiting *w)
+{
+    return w->spec.terms.starts_s != 0;
+}
+
 /* Only owners count whole machines exactly, one by one. A refusal of the last would undo the
  * others, which costs the key, and their cleaning. */
-static bool may_take_whole_machines(const struct front_quota *q, const struct waiting *w)
+static bool may_take_whole_machines(const struct front_quota *q, const struct waiting *w,
+                                    const struct quota_use *used)
 {
     struct quota_use least = quota_nothing(&q->quota);
 
     return count_of(&w->spec) == 1 || is_partial(w->call, &w->spec) ||
            (want_request(q, w->call, &w->spec, &least) &&
-            quota_judge(&q->quota, &q->used, &least) == QUOTA_FITS);
+            quota_judge(&q->quota, used, &least) == QUOTA_FITS);
 }
 
 /* False: it does not fit beside those before it, and waits for what comes of them. */
@@ -172,25 +202,29 @@ static bool allow(struct front_quota *q, struct waiting *w)
     const bool sizes_count = quota_limits_sizes(&q->quota);
     struct quota_use each = quota_nothing(&q->quota);
     const bool has_whole = add_unit(&each, spec);
-    const uint32_t count = quota_fitting(&q->quota, &q->used, &each, wanted);
 
-    if (q->gave && (count < wanted || (sizes_count && (has_whole || q->gave_whole)))) {
+    spec->max_ttl_s = workload_given(&spec->workload) ? 0 : q->quota.ttl_s;
+    struct quota_use used = counted_during(q, spec);
+    (void)quota_add(&used, &q->given);
+    const uint32_t count = quota_fitting(&q->quota, &used, &each, wanted);
+    if ((is_booking(w) && !q->uses.with_ends) ||
+        (q->gave && (count < wanted || (sizes_count && (has_whole || q->gave_whole))))) {
         return false;
     }
     spec->too_long = is_too_long(&q->quota, spec);
     spec->uncounted = (sizes_count || q->quota.max.vms != 0) && front_uses_undecided(&q->uses);
-    spec->max_ttl_s = workload_given(&spec->workload) ? 0 : q->quota.ttl_s;
     if (has_whole && spec->parts == NULL) {
-        spec->largest = quota_largest(&q->quota, &q->used);
+        spec->largest = quota_largest(&q->quota, &used);
     }
     const bool fits = (count == wanted || is_partial(w->call, spec)) &&
-                      (!has_whole || !sizes_count || may_take_whole_machines(q, w));
+                      (!has_whole || !sizes_count || may_take_whole_machines(q, w, &used));
     const uint32_t units = fits && !spec->too_long && !spec->uncounted ? count : 0;
     for (uint32_t i = 0; i < units; i++) {
-        (void)quota_add(&q->used, &each);
+        (void)quota_add(&used, &each);
+        (void)quota_add(&q->given, &each);
     }
     if (has_whole && spec->parts != NULL) { /* beside the shares of its other parts */
-        spec->largest = quota_largest(&q->quota, &q->used);
+        spec->largest = quota_largest(&q->quota, &used);
     }
     spec->bounded = true;
     spec->allowed = spec->parts != NULL ? units * spec->together : units;
@@ -232,9 +266,12 @@ struct front_quota *front_quota_next(struct front *f, struct rpc_call **call,
         if (q->state == STALE && q->running == 0 && waits) {
             q->state = COUNTING;
             (void)front_quota_of(f, q->subject, &q->quota);
+            timetable_free(&q->counted);
+            q->uses.with_ends = is_booking(first_of(q));
             front_uses_count(&q->uses);
         } else if (q->state == STALE && q->running == 0) {
             fly_list_drop(at);
+            timetable_free(&q->counted);
             free(q);
         }
     }
@@ -327,6 +364,38 @@ void front_quota_say_too_long(const char *subject, uint32_t max_ttl_s, struct re
                 "%s's quota limits a reservation to %s", subject, limit);
 }
 
+/* False: no booking is in the way. */
+static bool say_booked(const struct front_quota *q, const struct launch_spec *spec,
+                       const struct quota_use *wanted, struct refusal *r)
+{
+    const struct quota_window window = window_of(q, spec);
+    char text[QUOTA_TEXT_SIZE + TIMETABLE_TEXT_SIZE];
+    char hint[REFUSAL_TEXT_SIZE] = "choose another time, or cancel that booking";
+    char left[FLY_TIME_TEXT_SIZE];
+    char max[QUOTA_TEXT_SIZE];
+    struct quota_clash clash;
+
+    if (!timetable_clash(&q->counted, &window, &q->quota, wanted, &clash)) {
+        return false;
+    }
+    const struct quota_window before = {window.now_ms, 0, clash.at_ms, 0};
+    const struct quota_use used = timetable_peak(&q->counted, &before);
+    const int64_t left_min = (clash.at_ms - window.now_ms) / 60000;
+    if (spec->terms.starts_s == 0 && left_min > 0 &&
+        quota_judge(&q->quota, &used, wanted) == QUOTA_FITS) {
+        fly_duration_format((uint32_t)(left_min * 60), left);
+        (void)snprintf(hint, sizeof hint, "use --ttl with at most %s, or cancel that booking",
+                       left);
+    }
+    refusal_set(r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_QUOTA, false, hint,
+                "the %s exceeds %s's quota of %s; in use then: %s",
+                spec->terms.starts_s != 0 ? "booking" : "launch", q->subject,
+                quota_format(&q->quota, &q->quota.max, max),
+                timetable_clash_text(&q->quota, &clash, text));
+    r->cause = FLY__V1__CAUSE__CAUSE_QUOTA_IN_USE;
+    return true;
+}
+
 void front_quota_say(const struct front_quota *q, struct rpc_call *call,
                      const struct launch_spec *spec, struct refusal *r)
 {
@@ -345,15 +414,24 @@ void front_quota_say(const struct front_quota *q, struct rpc_call *call,
         front_uses_say_undecided(&q->uses, r);
         return;
     }
+    if (!never && say_booked(q, spec, &wanted, r)) {
+        return;
+    }
+    struct quota_use in_use = counted_during(q, spec);
+    if (spec->allowed == 0) {
+        (void)quota_add(&in_use, &q->given);
+    }
     refusal_set(r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_QUOTA, false,
                 never ? never_hint
-                      : "destroy a VM, or ask an admin to raise the quota: `flyrpc users quota`",
+                : spec->terms.starts_s != 0
+                    ? "end a VM before the booking's start, or choose another time"
+                    : "destroy a VM, or ask an admin to raise the quota: `flyrpc users quota`",
                 "%s exceeds %s's quota of %s; in use: %s",
                 spec->allowed > 0 ? "each suitable whole machine" : "the launch", q->subject,
                 quota_format(&q->quota, &q->quota.max, max),
-                quota_format(&q->quota, spec->allowed > 0 ? &q->counted : &q->used, used));
+                quota_format(&q->quota, &in_use, used));
     /* With nothing in use, the catalog has missed why the machines do not fit together. */
-    if (!never && (spec->allowed > 0 ? q->counted.vms : q->used.vms) > 0) {
+    if (!never && in_use.vms > 0) {
         r->cause = FLY__V1__CAUSE__CAUSE_QUOTA_IN_USE;
     }
 }
@@ -385,6 +463,8 @@ void front_quota_destroy(struct front *f)
     for (struct fly_list *at = placement_state(f)->quotas.next, *next = NULL;
          at != &placement_state(f)->quotas; at = next) {
         next = at->next;
-        free(FLY_CONTAINER(at, struct front_quota, link));
+        struct front_quota *q = FLY_CONTAINER(at, struct front_quota, link);
+        timetable_free(&q->counted);
+        free(q);
     }
 }

@@ -3,6 +3,7 @@
  *
  *   launches wait ▸ all owners count ▸ as many go on as fit ▸ they end ▸ owners count again …
  *
+ * A launch meets the most that its user has at one time while it lasts (node/admin/timetable.h).
  * Owners count only while none of that user's launches is under way at this edge, so nothing is
  * missed and nothing counted twice. One that does not fit still asks its key's home: the key may
  * have its VM already. Edges do not tell each other what they let through (decision 0026).

@@ -10,6 +10,8 @@
 #include "node/admin/front_settings.h"
 #include "node/server/handler.h"
 #include "node/server/machine_vms.h"
+#include "node/slice/host.h"
+#include "node/vms/extend_quota.h"
 #include "node/vms/replacement.h"
 #include "node/vms/vm.h"
 #include "proto/base/time.h"
@@ -41,13 +43,38 @@ static uint64_t addition_of(const Fly__V1__ExtendRequest *q)
     return fly_load_u64(hash) | 1;
 }
 
-static void begin(struct front *f, struct rpc_call *call, uint64_t vm, struct owner_now now)
+/* Whether the request would move the VM's end beyond the bar, as the edge has counted that end. */
+static bool passes_bar(const struct front *f, const Fly__V1__ExtendRequest *q,
+                       const struct extension_bar *bar)
 {
+    const int64_t from_ms = q->add_s != 0 ? bar->vm.until_ms : front_wall_ms(f, host_now());
+
+    return (q->ttl_s != 0 || !bar->vm.open_ended) &&
+           from_ms + booking_ms(time_of(q)) > bar->clash.at_ms;
+}
+
+/* The bar as a longest life, which the log then enforces like a quota's time limit. */
+static uint32_t life_within(const struct extension_bar *bar, uint32_t max_ttl_s)
+{
+    const int64_t life_s = (bar->clash.at_ms - bar->vm.from_ms) / 1000;
+
+    return life_s < 1 ? 1 : max_ttl_s != 0 && max_ttl_s < life_s ? max_ttl_s : (uint32_t)life_s;
+}
+
+static void ask_owner(struct front *f, struct rpc_call *call, struct extension extension,
+                      const struct extension_bar *bar)
+{
+    const uint64_t vm = extension.vm;
     struct owner *owner = router_owner(f->config.router, vmid_tag(vm));
     struct owner_call c = {.kind = OWNER_EXTEND, .vm = vm};
 
     if (rpc_call_method(call) == &rpc_edge_extend) {
         const Fly__V1__ExtendRequest *q = (const Fly__V1__ExtendRequest *)rpc_call_request(call);
+        /* Only the log knows whether an addition is a repeat. */
+        if (bar != NULL && q->add_s == 0 && passes_bar(f, q, bar)) {
+            extend_quota_refuse(f, call, bar);
+            return;
+        }
         c.ttl_s = time_of(q);
         c.keeps_later = q->ttl_s == 0;
         c.addition = q->add_s != 0 ? addition_of(q) : 0;
@@ -61,15 +88,28 @@ static void begin(struct front *f, struct rpc_call *call, uint64_t vm, struct ow
         c.max_ttl_s = q->keep_s != 0 ? max_ttl_of(f, front_user(call)) : 0;
         c.terms.lease_s = q->lease_s;
     }
+    if (bar != NULL) {
+        c.max_ttl_s = life_within(bar, c.max_ttl_s);
+    }
     if (owner == NULL || front_owns_vm(call, owner, front_user(call), vm)) {
-        front_change_begin(f, call, &c, now);
+        front_change_begin(f, call, &c, host_now());
+    }
+}
+
+static void begin(struct front *f, struct rpc_call *call, uint64_t vm)
+{
+    if (rpc_call_method(call) == &rpc_edge_extend ||
+        ((const Fly__V1__LeaseRequest *)rpc_call_request(call))->keep_s != 0) {
+        extend_quota_check(f, call, (struct extension){.vm = vm}, ask_owner);
+    } else {
+        ask_owner(f, call, (struct extension){.vm = vm}, NULL);
     }
 }
 
 static void found(struct front *f, const struct front_request *in, const struct vm *vm)
 {
     if (front_may_use(in, vm)) {
-        begin(f, in->call, vm->id, in->now);
+        begin(f, in->call, vm->id);
     }
 }
 
@@ -80,7 +120,7 @@ static void find(struct front *f, const struct front_request *in, const char *vm
 
     if (vmid_parse(vm, &id) && in->user->region[0] == '\0' &&
         streams_find(f->config.streams, vmid_tag(id)) != NULL) {
-        begin(f, in->call, id, in->now);
+        begin(f, in->call, id);
     } else {
         front_look_up(f, in->call, found, vm, NULL, in->now);
     }
@@ -135,13 +175,19 @@ static void lease(struct front *f, const struct front_request *in)
     }
 }
 
-static void refuse_too_long(const struct front *f, struct rpc_call *call, uint64_t left_ms)
+static void refuse_too_long(struct front *f, struct rpc_call *call, struct extension extension,
+                            const struct extension_bar *bar)
 {
+    const uint64_t left_ms = extension.left_ms;
     const struct gate_peer *user = front_user(call);
     char limit[FLY_TIME_TEXT_SIZE];
     char left[FLY_TIME_TEXT_SIZE];
     char hint[REFUSAL_TEXT_SIZE] = "ask an admin to extend it";
 
+    if (bar != NULL && life_within(bar, max_ttl_of(f, user)) != max_ttl_of(f, user)) {
+        extend_quota_refuse(f, call, bar);
+        return;
+    }
     if (max_ttl_of(f, user) == 0) {
         refuse_invalid(call, "the end must be at most 366 days from now");
         return;
@@ -214,7 +260,7 @@ static void answered(struct front *f, struct rpc_call *call, const struct owner_
 
     (void)now;
     if (a->code == OWNER_REFUSED && a->status == FLY_OUT_OF_RANGE) {
-        refuse_too_long(f, call, a->left_ms);
+        extend_quota_check(f, call, (struct extension){a->vm_id, a->left_ms}, refuse_too_long);
     } else if (a->code == OWNER_REFUSED && a->status == FLY_ALREADY_EXISTS && a->vm.id != 0) {
         refuse_booked(call, a);
     } else if (a->code != OWNER_VM) {

@@ -204,12 +204,31 @@ void quota_lower(struct quota_use *least, const struct quota_use *other)
     }
 }
 
-/* --- decisions --- */
-
 static uint64_t left_of(uint64_t max, uint64_t used)
 {
     return max > used ? max - used : 0;
 }
+
+void quota_subtract(struct quota_use *sum, const struct quota_use *less)
+{
+    sum->vms = left_of(sum->vms, less->vms);
+    sum->millicores = left_of(sum->millicores, less->millicores);
+    sum->memory_bytes = left_of(sum->memory_bytes, less->memory_bytes);
+    for (uint32_t i = 0; i < sum->devices.kind_count; i++) {
+        struct device_count *kind = &sum->devices.kinds[i];
+        kind->count = (uint32_t)left_of(kind->count, counted(&less->devices, kind->name));
+    }
+}
+
+void quota_raise(struct quota_use *most, const struct quota_use *other)
+{
+    struct quota_use excess = *other;
+
+    quota_subtract(&excess, most);
+    (void)quota_add(most, &excess);
+}
+
+/* --- decisions --- */
 
 static uint32_t fitting(uint32_t count, uint64_t size, uint64_t used, uint64_t max)
 {
@@ -247,6 +266,20 @@ enum quota_verdict quota_judge(const struct quota *quota, const struct quota_use
         return QUOTA_NEVER;
     }
     return quota_fitting(quota, used, wanted, 1) == 0 ? QUOTA_LATER : QUOTA_FITS;
+}
+
+bool quota_lacks_some_of(const struct quota *quota, const struct quota_use *used,
+                         const struct quota_use *wanted, const struct quota_use *other)
+{
+    struct quota_use contested = *wanted;
+
+    for (uint32_t i = 0; i < contested.devices.kind_count; i++) {
+        struct device_count *kind = &contested.devices.kinds[i];
+        kind->count = counted(&other->devices, kind->name) != 0 ? kind->count : 0;
+    }
+    contested.millicores = other->millicores != 0 ? wanted->millicores : 0;
+    contested.memory_bytes = other->memory_bytes != 0 ? wanted->memory_bytes : 0;
+    return quota_fitting(quota, used, &contested, 1) == 0;
 }
 
 bool quota_is_too_long(const struct quota *quota, uint32_t ttl_s, const struct vm_terms *terms)

@@ -55,6 +55,9 @@ void quota_add_vms(struct quota_use *sum, uint32_t count, uint64_t millicores,
                    uint64_t memory_bytes, const struct devices *devices);
 /* False: `more` lacks a kind of `sum`, which has not changed. */
 bool quota_add(struct quota_use *sum, const struct quota_use *more);
+void quota_subtract(struct quota_use *sum, const struct quota_use *less);
+/* Raises each member of `most` to that of `other`. */
+void quota_raise(struct quota_use *most, const struct quota_use *other);
 /* Lowers each member of `least` to that of `other`. */
 void quota_lower(struct quota_use *least, const struct quota_use *other);
 
@@ -65,6 +68,9 @@ uint32_t quota_fitting(const struct quota *quota, const struct quota_use *used,
                        const struct quota_use *each, uint32_t count);
 enum quota_verdict quota_judge(const struct quota *quota, const struct quota_use *used,
                                const struct quota_use *wanted);
+/* Whether `other` has some of a resource of which `wanted` does not fit beside `used`. */
+bool quota_lacks_some_of(const struct quota *quota, const struct quota_use *used,
+                         const struct quota_use *wanted, const struct quota_use *other);
 /* Of an allocation. A reservation without a time gets the longest one. Any other allocation
  * without a time is meant to last for good. */
 bool quota_is_too_long(const struct quota *quota, uint32_t ttl_s, const struct vm_terms *terms);

@@ -132,7 +132,7 @@ expect_exit 0 as ben destroy "${rigs[1]}" --yes
 
 step "a quota counts a booking, and only its owner ends it"
 expect_exit 0 flyrpc users quota set ana --vms 2
-expect_exit 2 as ana reserve "${rigs[2]}" --at +1h --until +1h --json
+expect_exit 2 as ana reserve "${rigs[2]}" --at +2h --until +1h --json
 expect_json '.error.reason == "QUOTA"'
 expect_exit 77 as ben destroy "$vm" --yes
 expect_exit 0 as ana destroy "$vm" --yes

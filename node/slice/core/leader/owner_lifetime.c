@@ -27,12 +27,13 @@ int64_t owner_allowed_ms(const struct owner_call *c, const struct slice_record *
     return c->max_ttl_s == 0 ? WORKLOAD_TTL_MAX_S * INT64_C(1000) : left_ms > 0 ? left_ms : 0;
 }
 
-static void refuse_too_long(struct owner *o, uint64_t ticket, int64_t left_ms)
+static void refuse_too_long(struct owner *o, uint64_t ticket, uint64_t vm, int64_t left_ms)
 {
     struct owner_answer *a = owner_answer_new(o, ticket, OWNER_EXTEND, OWNER_REFUSED);
 
     a->status = FLY_OUT_OF_RANGE;
     a->text = "the time exceeds the quota";
+    a->vm_id = vm;
     a->left_ms = left_ms > 0 ? (uint64_t)left_ms : 0;
 }
 
@@ -41,7 +42,7 @@ void owner_refuse_prolong(struct owner *o, uint64_t ticket, const struct command
     const int64_t end_ms = slice_record_end(slice_record_at(o->state, slot));
     const int64_t taken_ms = c->addition != 0 ? end_ms - slice_totals(o->state)->slice_ms : 0;
 
-    refuse_too_long(o, ticket, (int64_t)c->most_s * 1000 - taken_ms);
+    refuse_too_long(o, ticket, c->vm, (int64_t)c->most_s * 1000 - taken_ms);
 }
 
 /* An end that comes no later than the present one is always allowed. */
@@ -70,7 +71,7 @@ static void extend(struct owner *o, const struct owner_call *c, const struct sli
         /* Rounded up, or a quota of 8h would refuse 4h more for a launch of 4h. */
         command.most_s = (uint32_t)((most_ms + 999) / 1000);
     } else if (wanted_ms > most_ms && end_ms != 0 && owner_slice_ms(o, now) + wanted_ms > end_ms) {
-        refuse_too_long(o, c->ticket, most_ms);
+        refuse_too_long(o, c->ticket, c->vm, most_ms);
         return;
     }
     o->has_extended |= owner_propose(o, c, &command, NULL) != NULL;

@@ -5,6 +5,7 @@
 #include "node/slice/core/state/state_parts.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
+#include "proto/model/booking.h"
 #include "proto/model/devices.h"
 #include "proto/model/machine_labels.h"
 #include "proto/model/quota/quota.h"
@@ -272,19 +273,31 @@ static void release_tenure(struct slice_state *s, struct packed_run *run)
 
 /* --- what its user has in all --- */
 
+static enum use_list list_of(const struct packed_record *p, const struct packed_run *run)
+{
+    if (p->state == VM_BOOKED) {
+        return USES_BOOKED;
+    }
+    if (run != NULL && run->want == 0 && (run->whole || run->tenure.strings[0] != 0)) {
+        return USES_HOLDING;
+    }
+    return p->over_ms != 0 ? USES_ENDING : USES_UNLISTED;
+}
+
+static struct reservation amount_of(const struct packed_record *p, const struct packed_run *run)
+{
+    return reservation_amount(p->cores, p->memory_bytes,
+                              run != NULL && p->partial ? run->reservation
+                                                        : (struct reservation){0, 0});
+}
+
 static void count_use(struct slice_state *s, uint32_t slot, const struct packed_record *p, bool in)
 {
     if (p->kind == RECORD_VM && p->state != VM_DESTROYED) {
         const struct packed_run *run = item_at(&s->runs, slot, false);
-        if (p->state == VM_BOOKED && run->missed) {
-            return;
+        if (p->state != VM_BOOKED || !run->missed) {
+            uses_count(&s->uses, p->subject, slot, amount_of(p, run), list_of(p, run), in);
         }
-        const struct reservation amount = reservation_amount(
-            p->cores, p->memory_bytes,
-            run != NULL && p->partial ? run->reservation : (struct reservation){0, 0});
-        const bool holds =
-            run != NULL && run->want == 0 && (run->whole || run->tenure.strings[0] != 0);
-        uses_count(&s->uses, p->subject, slot, amount, holds, in);
     }
 }
 
@@ -293,20 +306,78 @@ struct slice_use slice_use_of(const struct slice_state *s, const char *subject)
     return s->uses.sums[shared_find(&s->strings, subject, strlen(subject))];
 }
 
-void slice_count_devices(const struct slice_state *s, const char *subject,
-                         struct device_counts *counts)
+static const uint32_t *lists_of(const struct slice_state *s, const char *subject)
 {
-    uint32_t at = s->uses.first_holding[shared_find(&s->strings, subject, strlen(subject))];
+    return s->uses.first_vm[shared_find(&s->strings, subject, strlen(subject))];
+}
 
-    for (; at != 0 && counts->kind_count > 0; at = s->uses.holding_links[at].next) {
-        const struct packed_record *p = item_at(&s->records, at - 1, false);
+void slice_count_devices_at(const struct slice_state *s, uint32_t slot,
+                            struct device_counts *counts)
+{
+    const struct packed_record *p = item_at(&s->records, slot, false);
+    const struct packed_run *run = item_at(&s->runs, slot, false);
+
+    if (counts->kind_count > 0 && list_of(p, run) <= USES_HOLDING) {
         struct vm_tenure tenure = {.whole = false};
-        open_tenure(s, item_at(&s->runs, at - 1, false), false, &tenure);
+        open_tenure(s, run, false, &tenure);
         if (tenure.whole) {
             slice_machine_devices(s, p->machine, &tenure.devices);
         }
         device_counts_add(counts, &tenure.devices, 1);
     }
+}
+
+void slice_count_devices(const struct slice_state *s, const char *subject,
+                         struct device_counts *counts)
+{
+    for (unsigned list = USES_BOOKED; list <= USES_HOLDING && counts->kind_count > 0; list++) {
+        for (uint32_t at = lists_of(s, subject)[list]; at != 0; at = s->uses.vm_links[at].next) {
+            slice_count_devices_at(s, at - 1, counts);
+        }
+    }
+}
+
+bool slice_has_bookings_of(const struct slice_state *s, const char *subject)
+{
+    return lists_of(s, subject)[USES_BOOKED] != 0;
+}
+
+static struct slice_stay stay_at(const struct slice_state *s, uint32_t slot)
+{
+    const struct packed_record *p = item_at(&s->records, slot, false);
+    const struct packed_run *run = item_at(&s->runs, slot, false);
+    const bool renews = run != NULL && run->held && run->tenure.strings[2] == 0;
+    const int64_t end_ms =
+        renews && run->tenure.limit_ms != 0 ? run->tenure.limit_ms : (int64_t)p->over_ms;
+    const bool booked = p->state == VM_BOOKED;
+
+    return (struct slice_stay){
+        .vm = p->vm,
+        .slot = slot,
+        .machine = p->machine,
+        .amount = amount_of(p, run),
+        .from_ms = booked ? booking_ms(run->tenure.starts_s) : (int64_t)p->created_ms,
+        .until_ms = booked ? booking_ms(run->tenure.until_s)
+                           : end_ms - s->core.totals.slice_ms + s->core.totals.wall_ms,
+        .booked = booked,
+        .open_ended = renews && run->tenure.limit_ms == 0};
+}
+
+bool slice_next_stay(const struct slice_state *s, const char *subject, struct slice_stay *stay)
+{
+    const bool goes_on = stay->vm != 0;
+    unsigned list = goes_on ? list_of(item_at(&s->records, stay->slot, false),
+                                      item_at(&s->runs, stay->slot, false))
+                            : USES_BOOKED;
+    uint32_t at = goes_on ? s->uses.vm_links[stay->slot + 1].next : lists_of(s, subject)[list];
+
+    while (at != 0 ? slice_vm_ends(s, at - 1) == 0 : list + 1 < USES_UNLISTED) {
+        at = at != 0 ? s->uses.vm_links[at].next : lists_of(s, subject)[++list];
+    }
+    if (at != 0) {
+        *stay = stay_at(s, at - 1);
+    }
+    return at != 0;
 }
 
 bool slice_next_subject(const struct slice_state *s, uint32_t *at,

@@ -247,6 +247,18 @@ struct slice_use {
     uint64_t memory_bytes;
 };
 
+/* A booking that is not missed, or a running VM with an end. Times are on the wall clock. */
+struct slice_stay {
+    uint64_t vm;
+    uint32_t slot;
+    uint32_t machine;
+    struct reservation amount;
+    int64_t from_ms;
+    int64_t until_ms;
+    bool booked;
+    bool open_ended; /* a held command without a total time; `until_ms` is the end of its lease */
+};
+
 /* Whether COMMAND_CLOCK would discard a time that lies over a day ahead of this wall clock. */
 bool slice_is_ahead(const struct slice_state *s, int64_t wall_ms);
 
@@ -255,6 +267,13 @@ struct slice_use slice_use_of(const struct slice_state *s, const char *subject);
 /* Adds the subject's devices of the kinds that `counts` has. O(its VMs with devices, or whole). */
 void slice_count_devices(const struct slice_state *s, const char *subject,
                          struct device_counts *counts);
+/* The same for the living VM in this slot. */
+void slice_count_devices_at(const struct slice_state *s, uint32_t slot,
+                            struct device_counts *counts);
+/* Whether the subject has a booking that is not missed. O(1). */
+bool slice_has_bookings_of(const struct slice_state *s, const char *subject);
+/* Walks the subject's stays, bookings first. `stay` begins as zero. False: none is left. */
+bool slice_next_stay(const struct slice_state *s, const char *subject, struct slice_stay *stay);
 /* Walks the subjects that have VMs. `at` begins as 0. False: there is no further one. */
 bool slice_next_subject(const struct slice_state *s, uint32_t *at,
                         char out[static FLY_SUBJECT_SIZE]);

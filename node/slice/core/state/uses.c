@@ -2,8 +2,8 @@
 
 size_t uses_size(uint32_t strings, uint32_t records)
 {
-    return (strings + (size_t)1) *
-               (sizeof(struct slice_use) + sizeof(struct use_link) + sizeof(uint32_t)) +
+    return (strings + (size_t)1) * (sizeof(struct slice_use) + sizeof(struct use_link) +
+                                    USES_UNLISTED * sizeof(uint32_t)) +
            (records + (size_t)1) * sizeof(struct use_link);
 }
 
@@ -11,8 +11,8 @@ void uses_init(struct slice_uses *u, void *memory, uint32_t strings, uint32_t re
 {
     u->sums = memory;
     u->subject_links = (void *)(u->sums + strings + 1);
-    u->holding_links = u->subject_links + strings + 1;
-    u->first_holding = (void *)(u->holding_links + records + 1);
+    u->vm_links = u->subject_links + strings + 1;
+    u->first_vm = (void *)(u->vm_links + records + 1);
     u->first_subject = 0;
 }
 
@@ -31,7 +31,7 @@ static void enlist(struct use_link *links, uint32_t *first, uint32_t number, boo
 }
 
 void uses_count(struct slice_uses *u, uint32_t subject, uint32_t slot, struct reservation amount,
-                bool holds, bool in)
+                enum use_list list, bool in)
 {
     struct slice_use *sum = &u->sums[subject];
     const uint64_t by = in ? 1 : UINT64_MAX;
@@ -42,7 +42,7 @@ void uses_count(struct slice_uses *u, uint32_t subject, uint32_t slot, struct re
     if (subject != 0 && sum->vms == (in ? 1 : 0)) {
         enlist(u->subject_links, &u->first_subject, subject, in);
     }
-    if (holds) {
-        enlist(u->holding_links, &u->first_holding[subject], slot + 1, in);
+    if (list != USES_UNLISTED) {
+        enlist(u->vm_links, &u->first_vm[subject][list], slot + 1, in);
     }
 }
