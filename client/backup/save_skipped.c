@@ -132,7 +132,7 @@ void save_skip_bookings(struct saving *s)
         for (size_t i = 0; i < page->n_vms; i++) {
             if (!page->vms[i]->missed) {
                 save_skip(s, page->vms[i]->subject, none,
-                          backup_text(s->job, "%s", holding_text(page->vms[i], text)));
+                          backup_text(s->job, "%s", holding_text_utc(page->vms[i], text)));
             }
         }
         for (size_t i = 0; i < page->n_unreachable; i++) {

@@ -33,8 +33,8 @@ struct table *booking_table(const Fly__V1__Vm **vms, size_t count)
     char end[FLY_TIME_TEXT_SIZE];
 
     TABLE_RANK(table, "MACHINE", "OWNER", "STARTS", "ENDS", "STATE", "NAME");
-    table_set_content(table, "STARTS", TABLE_TIMES);
-    table_set_content(table, "ENDS", TABLE_TIMES);
+    table_set_content(table, "STARTS", TABLE_STARTS);
+    table_set_content(table, "ENDS", TABLE_ENDS);
     qsort((void *)vms, count, sizeof(const Fly__V1__Vm *), by_start);
     for (size_t i = 0; i < count; i++) {
         const Fly__V1__Vm *vm = vms[i];

@@ -24,6 +24,7 @@
 #include "fly/v1/edge.rpc.h"
 #include "proto/auth/token_chain.h"
 #include "proto/base/bytes.h"
+#include "proto/base/clock.h"
 #include "proto/base/id.h"
 #include "proto/base/program.h"
 #include "proto/base/time.h"
@@ -449,11 +450,20 @@ const char *command_place(const struct command *command, const Fly__V1__Vm *vm)
     return here || strstr(url, ".localhost") == NULL ? url : NULL;
 }
 
+const char *command_time_text(int64_t ms, char out[static MOMENT_TEXT_SIZE])
+{
+    if (text_terminal_width(stdout) != SIZE_MAX) {
+        return moment_text(ms + MOMENT_DRIFT_MS, fly_clock_wall_ms(), MOMENT_EXACT, out);
+    }
+    fly_time_format(ms, out);
+    return out;
+}
+
 /* Who has the VM, on which terms, and for which time. */
 static void put_holding(const Fly__V1__Vm *vm)
 {
     const bool lives = vm->state != FLY__V1__VM_STATE__VM_STATE_DESTROYED;
-    char time[FLY_TIME_TEXT_SIZE];
+    char time[MOMENT_TEXT_SIZE];
     char words[RPC_TEXT_SIZE];
 
     if (vm->devices[0] != '\0') {
@@ -466,14 +476,14 @@ static void put_holding(const Fly__V1__Vm *vm)
                        vm->held ? ", while a command runs" : "");
         command_put_line("reserves", words);
     }
-    fly_time_format(vm->created_at_ms, time);
-    command_put_line("created", vm->created_at_ms != 0 ? time : "unknown");
+    command_put_line("created", vm->created_at_ms != 0 ? command_time_text(vm->created_at_ms, time)
+                                                       : "unknown");
     if (vm->starts_at_ms != 0) {
-        fly_time_format(vm->starts_at_ms, time);
-        command_put_line(vm->missed ? "missed" : "booked for", time);
+        command_put_line(vm->missed ? "missed" : "booked for",
+                         command_time_text(vm->starts_at_ms, time));
     }
     if (holding_end_ms(vm) != 0) {
-        command_put_line("ends", holding_end(vm, time));
+        command_put_line("ends", command_time_text(holding_end_ms(vm), time));
     }
     if (vm->revoked_by[0] != '\0' && lives) {
         (void)snprintf(words, sizeof words,
@@ -482,8 +492,7 @@ static void put_holding(const Fly__V1__Vm *vm)
         command_put_line("revoked", words);
     }
     if (vm->destroyed_at_ms != 0) {
-        fly_time_format(vm->destroyed_at_ms, time);
-        command_put_line("destroyed", time);
+        command_put_line("destroyed", command_time_text(vm->destroyed_at_ms, time));
     }
     if (vm->end_reason[0] != '\0') {
         (void)snprintf(words, sizeof words, "by %s: %s", vm->revoked_by, vm->end_reason);

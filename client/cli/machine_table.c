@@ -135,7 +135,7 @@ struct table *machine_table(const struct machine_list *list, const struct holder
     table_set_content(table, "CORDON", TABLE_SENTENCES);
     table_set_content(table, "CARE", TABLE_SENTENCES);
     table_set_content(table, "OWNER", TABLE_SENTENCES);
-    table_set_content(table, "ENDS", TABLE_TIMES);
+    table_set_content(table, "ENDS", TABLE_ENDS);
     machine_list_sort(list->machines, list->count);
     for (size_t i = 0; i < list->count; i++) {
         const Fly__V1__Machine *m = list->machines[i];

@@ -10,6 +10,7 @@
 #include "client/cli/node_command.h"
 #include "client/cli/time_argument.h"
 #include "client/cli/usage.h"
+#include "client/lib/output/holding.h"
 #include "client/lib/session/session_distance.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
@@ -333,6 +334,9 @@ void command_begin(struct command *command, const struct command_spec *spec, int
     }
     const char *app = parse_line(command, spec, argc, argv);
     usage_set(command->name, command->json);
+    if (!command->json) {
+        holding_use_local_times();
+    }
     command->takes_app = spec->app != NULL;
     const bool finds_app = app == NULL && spec->app != NULL && spec->app->find != NULL;
     if (!finds_app) {

@@ -5,6 +5,7 @@
 #define FLY_CLIENT_CLI_PRINT_H
 
 #include "client/cli/command.h"
+#include "client/lib/moment_text.h"
 #include "proto/base/reservation.h"
 
 /* Prints one JSON value and a newline on stdout, and frees it. NULL (no memory) ends the process.
@@ -30,6 +31,9 @@ void command_cores_text(uint32_t cores, struct reservation reservation,
                         char out[static CORES_TEXT_SIZE]);
 /* Prints a "key  value" line; the value is cleaned. */
 void command_put_line(const char *key, const char *value);
+/* A start or an end for stdout: moment_text in a terminal, and RFC 3339 in a pipe. Returns `out`.
+ */
+const char *command_time_text(int64_t ms, char out[static MOMENT_TEXT_SIZE]);
 /* Prints a VM as such lines. */
 void command_put_vm(const struct command *command, const Fly__V1__Vm *vm);
 /* Prints a "name: note" line, cleaned. */

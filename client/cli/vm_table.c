@@ -89,7 +89,7 @@ struct table *vm_table(const Fly__V1__Vm **vms, size_t count)
                    "ENDS");
     }
     table_set_content(table, "CREATED", TABLE_TIMES);
-    table_set_content(table, "ENDS", TABLE_TIMES);
+    table_set_content(table, "ENDS", TABLE_ENDS);
     table_set_content(table, "ABOUT", TABLE_SENTENCES);
     qsort(vms, count, sizeof(const Fly__V1__Vm *), by_age);
     for (size_t i = 0; i < count; i++) {

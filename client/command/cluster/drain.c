@@ -282,7 +282,7 @@ static void move_allocation(struct drain *d, const Fly__V1__Vm *listed)
     if (vm != NULL && vm->reserved) {
         (void)snprintf(why, sizeof why, "%s by %.63s, %.200s",
                        vm->state == FLY__V1__VM_STATE__VM_STATE_BOOKED ? "booked" : "reserved",
-                       vm->subject, holding_until(vm, until));
+                       vm->subject, holding_terms(vm, until));
         put(d, vm, NULL, why);
     } else if (vm != NULL && why_stuck(d, vm) != NULL) {
         put(d, vm, NULL, why_stuck(d, vm));

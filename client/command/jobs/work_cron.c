@@ -15,7 +15,7 @@ static void put_plans(const struct command *command, const Fly__V1__WorkReply *t
     struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
 
     TABLE_RANK(table, "NEXT", "SCHEDULE", "TIMES");
-    table_set_content(table, "NEXT", TABLE_TIMES);
+    table_set_content(table, "NEXT", TABLE_STARTS);
     for (size_t i = 0; i < told->n_jobs; i++) {
         const Fly__V1__WorkJob *plan = told->jobs[i];
         char next[FLY_TIME_TEXT_SIZE];

@@ -18,6 +18,7 @@
 #include "client/command/reserve/reserved_text.h"
 #include "client/command/vm/launch.h"
 #include "client/lib/config/context_renew.h"
+#include "client/lib/moment_text.h"
 #include "proto/auth/token_chain.h"
 #include "proto/base/clock.h"
 #include "proto/base/program.h"
@@ -282,11 +283,11 @@ static void warn_of_expiry(const struct command *command, const Fly__V1__Vm *vm)
     const bool may_change = settings->token_file[0] != '\0' || settings->context[0] != '\0' ||
                             settings->token_source == SETTINGS_FROM_OWN_NODE;
     struct token_claims claims;
-    char time[FLY_TIME_TEXT_SIZE];
+    char time[MOMENT_TEXT_SIZE];
 
     if (!may_change && token_claims_peek(settings->token, &claims) &&
         claims.expires_ms < vm->limit_at_ms) {
-        fly_time_format(claims.expires_ms, time);
+        (void)moment_text(claims.expires_ms, session_wall_ms(&command->session), MOMENT_DOWN, time);
         command_say(command, "warning: your token expires at %s, which also ends the reservation",
                     time);
     }

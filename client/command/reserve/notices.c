@@ -43,7 +43,7 @@ static void put_table(const Fly__V1__NoticesReply *notices, const Fly__V1__ListD
                     w->demand->detached->key, outcome);
         }
     }
-    table_set_content(table, "TIME", TABLE_TIMES);
+    table_set_content(table, "TIME", TABLE_STARTS);
     table_finish(table, stdout);
 }
 

@@ -370,9 +370,8 @@ static int destroy_one(struct destroy *d)
         } else if (vm != NULL && vm->workload.len > 0) {
             app_say_replaced(command, vm);
         } else if (target->end_ms != 0) {
-            char end[FLY_TIME_TEXT_SIZE];
-            fly_time_format(target->end_ms, end);
-            command_put_line("was until", end);
+            char end[MOMENT_TEXT_SIZE];
+            command_put_line("was until", command_time_text(target->end_ms, end));
         }
         if (vm != NULL) {
             say_of_holder(d, message);

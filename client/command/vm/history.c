@@ -13,6 +13,7 @@
 #include "client/cli/vm_word.h"
 #include "client/lib/app_output/shape_app.h"
 #include "client/lib/output/event_words.h"
+#include "client/lib/output/holding.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/shape_care.h"
 #include "client/lib/output/shape_member_event.h"
@@ -27,7 +28,6 @@
 #include "proto/events/cursors.h"
 #include "proto/model/cordon_note.h"
 #include "proto/model/devices.h"
-#include "proto/model/holding_end.h"
 
 enum { KEY_REGION = 1, KEY_TYPE, KEY_BY, KEY_SINCE, KEY_MACHINE, KEY_OWNER, KEY_LIMIT = 'n' };
 enum { TYPES_MAX = 16, PAGE_SIZE = 500, LIMIT_DEFAULT = 50, LIMIT_MAX = 1000000 };
@@ -221,8 +221,8 @@ static void describe_replica(const Fly__V1__Event *event, char *out, size_t max)
 /* What has changed in an allocation. */
 static void add_tenure_note(struct history *h, const Fly__V1__Event *event)
 {
-    char end[FLY_TIME_TEXT_SIZE];
-    char note[sizeof "  extended: it ends at " + FLY_TIME_TEXT_SIZE];
+    char end[MOMENT_TEXT_SIZE];
+    char note[sizeof "  extended: it ends at " + MOMENT_TEXT_SIZE];
 
     if (event->revoked) {
         FLY_CHECK(table_add_note(h->table, "  destroyed: it ends when its holder has stopped"));
@@ -230,8 +230,8 @@ static void add_tenure_note(struct history *h, const Fly__V1__Event *event)
         (void)snprintf(note, sizeof note, "  renewed: its lease lasts %u s", event->lease_s);
         FLY_CHECK(table_add_note(h->table, note));
     } else if (event->type == FLY__V1__EVENT_TYPE__EVENT_VM_CHANGED && event->ends_at_ms != 0) {
-        fly_time_format(event->ends_at_ms, end);
-        (void)snprintf(note, sizeof note, "  extended: it ends at %s", end);
+        (void)snprintf(note, sizeof note, "  extended: it ends at %s",
+                       command_time_text(event->ends_at_ms, end));
         FLY_CHECK(table_add_note(h->table, note));
     }
 }
@@ -250,7 +250,9 @@ static void add_reservation_note(struct history *h, const Fly__V1__Event *event)
     if (event->starts_at_ms != 0 && event->started_at_ms == 0) {
         char period[HOLDING_TEXT_SIZE];
         fly_text_append(note, sizeof note, &size, " %s",
-                        holding_period(event->starts_at_ms, event->ends_at_ms, period));
+                        (text_terminal_width(stdout) != SIZE_MAX
+                             ? holding_local_period
+                             : holding_period)(event->starts_at_ms, event->ends_at_ms, period));
     }
     if (event->waited_ms >= 1000) {
         fly_duration_format(event->waited_ms / 1000, text);

@@ -144,7 +144,7 @@ static void put_waiters(const struct command *command, const struct waiting_filt
         return;
     }
     TABLE_OPTIONAL(table, "DETACHED KEY", "UNTIL");
-    table_set_content(table, "UNTIL", TABLE_TIMES);
+    table_set_content(table, "UNTIL", TABLE_ENDS);
     TABLE_RANK(table, "UNTIL", "NAME", "CANDIDATES", "REGION", "STATE", "SINCE");
     table_set_content(table, "SINCE", TABLE_TIMES);
     table_finish(table, stdout);

@@ -2,14 +2,15 @@
  * table - the tables of text.h.
  *
  * A table that is too wide for the terminal keeps one line for each row, unless it has paragraphs.
- * Its explanations move below it, and its times become relative. The ranked columns then get the
- * room that the others leave: first those whose cells differ, then the uniform ones, and never the
- * empty ones. A last line says what is missing. The first column names a row in the explanations.
+ * Its explanations move below it, and its times become relative or lose their seconds. The ranked
+ * columns then get the room that the others leave: first those whose cells differ, then the uniform
+ * ones, and never the empty ones. A last line says what is missing. The first column names a row in
+ * the explanations.
  */
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
+#include "client/lib/moment.h"
 #include "client/lib/output/text.h"
 #include "proto/base/append.h"
 #include "proto/base/check.h"
@@ -216,8 +217,15 @@ static const char *state_of(const struct table *table, const char *row, size_t c
     return NULL;
 }
 
-/* Returns "5 min ago" or "in 6 days", or the cell if it is no time. */
-static const char *relative_time(const char *cell, int64_t now_ms, char out[static CELL_SIZE])
+static bool read_time(const char *cell, int64_t *out_ms)
+{
+    struct fly_error error;
+
+    return moment_parse(cell, (struct moment_frame){.zone = MOMENT_UTC}, out_ms, &error) == FLY_OK;
+}
+
+/* Returns "5 min ago" or "in 6 days". */
+static const char *relative_time(int64_t ms, int64_t now_ms, char out[static CELL_SIZE])
 {
     enum { MINUTE = 60, HOUR = 60 * MINUTE, DAY = 24 * HOUR };
     static const struct {
@@ -225,15 +233,8 @@ static const char *relative_time(const char *cell, int64_t now_ms, char out[stat
         int length_s;
         const char *name;
     } units[] = {{2 * DAY, DAY, "days"}, {2 * HOUR, HOUR, "h"}, {MINUTE, MINUTE, "min"}};
-    struct tm parts = {0};
-    const char *rest = strptime(cell, "%Y-%m-%d", &parts);
+    const long long age_s = now_ms / 1000 - ms / 1000;
 
-    rest = rest != NULL && rest[0] != '\0' ? strptime(rest + 1, "%H:%M", &parts) : NULL;
-    if (rest == NULL) {
-        return cell;
-    }
-    (void)strptime(rest, ":%S", &parts);
-    const long long age_s = now_ms / 1000 - timegm(&parts);
     for (size_t i = 0; i < FLY_ARRAY_COUNT(units); i++) {
         if (llabs(age_s) >= units[i].from_s) {
             (void)snprintf(out, CELL_SIZE, age_s > 0 ? "%lld %s ago" : "in %lld %s",
@@ -248,12 +249,19 @@ static const char *relative_time(const char *cell, int64_t now_ms, char out[stat
 static const char *shown_cell(const struct layout *l, const char *row, size_t column,
                               char out[static CELL_SIZE])
 {
-    const enum table_content content = l->is_narrow ? l->table->contents[column] : TABLE_VALUES;
+    const enum table_content content = l->table->contents[column];
     const char *cell = cell_of(row, column);
     const char *state = l->is_narrow ? state_of(l->table, row, column) : NULL;
+    int64_t ms = 0;
 
-    if (content == TABLE_TIMES) {
-        return relative_time(cell, l->now_ms, out);
+    if (content == TABLE_TIMES && l->is_narrow && read_time(cell, &ms)) {
+        return relative_time(ms, l->now_ms, out);
+    }
+    if ((content == TABLE_STARTS || content == TABLE_ENDS) && l->width != SIZE_MAX &&
+        read_time(cell, &ms)) {
+        const enum moment_rounding narrow = content == TABLE_ENDS ? MOMENT_UP : MOMENT_DOWN;
+        return moment_text((ms + MOMENT_DRIFT_MS) / 1000 * 1000, l->now_ms,
+                           l->is_narrow ? narrow : MOMENT_EXACT, out);
     }
     return state != NULL ? state : cell;
 }

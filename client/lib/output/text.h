@@ -51,13 +51,15 @@ struct table *table_create(const struct table_column *columns, size_t count);
 bool table_add(struct table *table, const char *const *cells);
 /* A line below the last row, which no column has to fit. False: no memory. */
 bool table_add_note(struct table *table, const char *text);
-/* What the cells of a column hold. It matters only where the table is too wide. */
+/* What the cells of a column hold. It matters only in a terminal. */
 enum table_content {
     TABLE_VALUES,
     TABLE_EXPLANATIONS, /* texts that may move below the table */
     TABLE_TIMES,        /* a date and a time in UTC, in the order of RFC 3339; other texts stay */
-    TABLE_SENTENCES,    /* texts and lists whose end may be cut off */
-    TABLE_PARAGRAPHS,   /* texts that wrap, and so stay whole */
+    TABLE_STARTS, /* the same, which a terminal shows with moment_text; a narrow one rounds down */
+    TABLE_ENDS,   /* likewise; a narrow terminal rounds up, so that the next holder can type it */
+    TABLE_SENTENCES,  /* texts and lists whose end may be cut off */
+    TABLE_PARAGRAPHS, /* texts that wrap, and so stay whole */
 };
 /* Does nothing if no column has the title. */
 void table_set_content(struct table *table, const char *title, enum table_content content);

@@ -44,7 +44,7 @@ expect_json 'all(.machines[]; has("reservations") | not)'
 
 step "a drain leaves a whole machine, and names its owner and its end"
 expect_exit 2 flyrpc machines drain lab-2
-expect_text "$out" "stays: reserved by ana, until ${ends:0:10}"
+expect_text "$out" "stays: reserved by ana, until $(date -d "$ends" +%a) "
 lives "$whole"
 
 step "it moves a plain allocation, also of a user at the quota, in the admin's name"

@@ -39,7 +39,7 @@ expect_equal "$(head -n 1 "$out" | tr -d '\r' | xargs)" "ID NAME REGION MACHINE 
 expect_exit 0 flyrpc status board
 expect_text "$out" "owner      ana"
 FLYRPC_TOKEN=$ben decline "flyrpc destroy board"
-expect_text "$tmp/asked" "Destroy ana's allocation board ($anas) on lab-1, until ${ends:0:10}"
+expect_text "$tmp/asked" "Destroy ana's allocation board ($anas) on lab-1, until $(date -d "$ends" +%a) "
 FLYRPC_TOKEN=$ben decline "flyrpc destroy board other"
 expect_text "$tmp/asked" "ana's allocation other"
 expect_text "$tmp/asked" "destroy 2 VMs?"

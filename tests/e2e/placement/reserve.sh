@@ -53,7 +53,7 @@ expect_exit 0 flyrpc extend board 4h --json
 expect_json '.id == $id and .ends_at > $first' --arg id "$id" --arg first "$first_end"
 FLYRPC_TOKEN=$(user_token ben) expect_exit 77 flyrpc extend "$id" 1s
 FLYRPC_TOKEN=$admin TZ=XYZ-5:30 expect_exit 0 flyrpc extend "$id" 3d
-expect_text "$out" "is reserved for ana until $(TZ=XYZ-5:30 date -d "$(end_of "$id")" '+%F %H:%M')."
+expect_text "$out" "is reserved for ana until $(TZ=XYZ-5:30 date -d "$(end_of "$id")" '+%a %H:%M')."
 expect_exit 0 flyrpc destroy "$id" --yes
 expect_exit 1 flyrpc extend "$id" 1h
 expect_exit 1 flyrpc reserve --region SIN --key once --name board --ttl 1h
