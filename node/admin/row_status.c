@@ -2,6 +2,7 @@
 
 #include <jansson.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
@@ -12,7 +13,8 @@
 #include "node/server/absence.h"
 #include "node/server/handler.h"
 #include "proto/base/check.h"
-#include "proto/model/machine_labels.h"
+#include "proto/model/devices.h"
+#include "proto/model/placing.h"
 
 _Static_assert((int)ROW_WAITS_FOR_PEER == (int)FLY__V1__ROW_WAIT__ROW_WAIT_PEER,
                "the kinds of waits are sent as they are");
@@ -53,8 +55,45 @@ bool row_status_has_rival(const struct front *f, uint32_t slice, const char *mac
 
 struct wait_search {
     struct row_query query;
+    struct cluster_file file;
     struct row_wait found;
 };
+
+static int compare_with_row(const void *name, const void *row)
+{
+    return strcmp(name, ((const struct inventory_machine *)row)->name);
+}
+
+/* The ledger has no devices. False: this node lacks the row's file, so the row may have any. */
+static bool read_devices(const struct cluster_file *file, const struct ledger_entry *e,
+                         struct devices *out)
+{
+    const struct inventory_machine *row =
+        (e->flags & LEDGER_OF_CLUSTER) != 0 && file->count > 0
+            ? bsearch(e->machine.name, file->rows, file->count, sizeof *row, compare_with_row)
+            : NULL;
+    struct fly_error error;
+
+    return row != NULL && !row->keeps_devices && devices_parse(row->devices, out, &error) == FLY_OK;
+}
+
+static bool would_suit(const struct wait_search *s, const struct ledger_entry *e)
+{
+    const struct row_query *q = &s->query;
+    struct placing_spec spec = {
+        .cores = q->cores, .memory_bytes = q->memory_bytes, .where = q->where};
+    struct placing_machine machine = {.name = e->machine.name,
+                                      .labels = e->labels,
+                                      .cores = e->cores,
+                                      .memory_bytes = e->memory_bytes};
+    struct devices devices;
+
+    if (q->devices != NULL && devices_given(q->devices) && read_devices(&s->file, e, &devices)) {
+        spec.devices = *q->devices;
+        machine.devices = &devices;
+    }
+    return (placing_judge(&machine, &spec).lacks & PLACING_UNSUITED) == 0;
+}
 
 static bool matches(void *user, const struct ledger_entry *e)
 {
@@ -64,9 +103,8 @@ static bool matches(void *user, const struct ledger_entry *e)
 
     return (q.machine != NULL ? strcmp(q.machine, e->machine.name) == 0
                               : may_be_closed || (e->flags & LEDGER_CLOSED) == 0) &&
-           e->cores >= q.cores && e->memory_bytes >= q.memory_bytes &&
            (q.region == NULL || strcasecmp(q.region, e->machine.region) == 0) &&
-           (q.where == NULL || where_matches(q.where, e->labels, e->machine.name));
+           would_suit(user, e);
 }
 
 /* A renamed row has its machine. A twin's row gets none until an admin corrects a file, which
@@ -102,7 +140,7 @@ bool row_status_explain_waiting(const struct front *f, struct row_query query, s
 {
     const uint32_t silent = silent_slice(f);
     const struct gossip_member *peer = directory_host(f->config.directory, silent);
-    struct wait_search search = {.query = query};
+    struct wait_search search = {.query = query, .file = cluster_file_get(f)};
     char hint[REFUSAL_TEXT_SIZE];
     char who[NODE_NAME_SIZE + sizeof "the peer of slice "];
 

@@ -18,6 +18,7 @@ struct row_query {
     const char *where;
     uint32_t cores;
     uint64_t memory_bytes;
+    const struct devices *devices;
     /* The caller has a temporary refusal already. A full region of a healthy cluster is common, and
      * then costs no search. */
     bool is_temporary;

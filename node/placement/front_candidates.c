@@ -10,13 +10,13 @@
 
 #include "node/admin/row_status.h"
 #include "node/cluster/core/catalog/lookup.h"
+#include "node/placement/front_judge.h"
 #include "node/placement/front_terms.h"
 #include "node/placement/front_where.h"
 #include "node/placement/launch.h"
 #include "node/server/absence.h"
 #include "node/server/machine_details.h"
 #include "proto/base/check.h"
-#include "proto/model/machine_labels.h"
 
 struct match {
     uint32_t region_order; /* position in the request's list; `any` is last */
@@ -239,7 +239,7 @@ static bool has_matching_machine(const struct front *f, const struct lookup *loo
 /* A machine that is changing its peer is in no slice for a moment. */
 static bool has_waiting_row(const struct front *f, const struct lookup *lookup)
 {
-    struct row_query query = {.where = lookup->search.where};
+    struct row_query query = {.where = lookup->search.where, .devices = &lookup->terms.devices};
     struct refusal waits;
 
     for (uint32_t i = 0; i < (lookup->any ? 1 : lookup->region_count); i++) {
@@ -253,27 +253,26 @@ static bool has_waiting_row(const struct front *f, const struct lookup *lookup)
 
 /* Whether a machine had room for the VM when its peer was last heard, and now waits for that peer.
  */
-static bool has_absent_room(const struct front *f, const struct lookup *lookup, uint32_t slice)
+static bool hides_room(const struct front *f, const struct lookup *lookup, uint32_t slice)
 {
     const struct catalog *catalog = f->config.catalog;
     const struct gossip_member *host = directory_host(f->config.directory, slice);
-    const struct host_facts *only = lookup->search.spec.runs ? host_of(f, slice) : NULL;
-    const struct reservation needs = RESERVED(&lookup->search.spec);
-    const bool reachable = catalog_slice_reachable(catalog, slice);
+    struct judged_slice facts = front_judge_slice(f, slice);
+    struct placing_spec spec = lookup->search.spec;
     struct catalog_machine m;
 
-    if ((reachable && host == directory_owner(f->config.directory, slice)) ||
-        (lookup->search.spec.runs && host != NULL && !host->meta.runs)) {
+    if ((facts.reachable && host == directory_owner(f->config.directory, slice)) ||
+        (spec.runs && host != NULL && !host->meta.runs)) {
         return false;
     }
+    /* An absent peer runs nothing now, and may never have said which machine is its host. */
+    facts.runs = true;
+    spec.runs = spec.runs && facts.host != NULL;
+    spec.where = lookup->search.where;
     for (uint64_t at = 0; catalog_machine_next(catalog, slice, &at, &m);) {
-        if ((!reachable || m.withheld) && !m.cordoned &&
-            (only == NULL || strcmp(only->machine, m.name) == 0) &&
-            (uint64_t)m.cores_free * MILLICORES + m.extra_millicores_free >= needs.millicores &&
-            m.memory_free_bytes >= (lookup->terms.whole ? m.memory_bytes : needs.memory_bytes) &&
-            devices_fits(&m.devices, &lookup->terms.devices) > 0 &&
-            region_order(catalog, lookup, m.region) != UINT32_MAX &&
-            where_matches(lookup->search.where, m.labels, m.name)) {
+        const struct placing_machine machine = front_judge_machine(&facts, &m);
+        if (placing_judge(&machine, &spec).lacks == PLACING_BIT(PLACING_UNREACHABLE) &&
+            region_order(catalog, lookup, m.region) != UINT32_MAX) {
             return true;
         }
     }
@@ -290,7 +289,7 @@ static void find_absent(const struct front *f, const struct lookup *lookup,
     out->count = 0;
     for (uint32_t i = 0; i < count; i++) {
         if (catalog_slice_unheard(f->config.catalog, slices[i]) ||
-            (lookup->count == 0 && has_absent_room(f, lookup, slices[i]))) {
+            (lookup->count == 0 && hides_room(f, lookup, slices[i]))) {
             absent_peers_add(out, f, slices[i]);
         }
     }

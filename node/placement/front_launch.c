@@ -300,6 +300,7 @@ bool front_launch_read(struct front *f, struct rpc_call *call, const Fly__V1__La
         refuse_invalid(call, "unknown placement strategy", "use --spread or --binpack");
         return false;
     }
+    spec->keeps_end = q->ends_at_ms != 0;
     if (!front_times_read(f, call, q, &spec->terms, &spec->ttl_s) ||
         !take_labels(call, q->labels, spec->labels) ||
         !take_labels(call, q->not_with, spec->not_with) ||

@@ -11,11 +11,10 @@
 #include <string.h>
 
 #include "node/admin/row_status.h"
-#include "node/placement/front_times.h"
+#include "node/placement/front_judge.h"
 #include "node/placement/launch.h"
 #include "node/server/absence.h"
-#include "proto/model/booking.h"
-#include "proto/model/machine_labels.h"
+#include "proto/base/check.h"
 
 static bool refuse(struct rpc_call *call, const char *message)
 {
@@ -188,57 +187,51 @@ static struct obstacle host_obstacle(const struct launch_full *full)
                                                                   : "is full"};
 }
 
-static struct obstacle obstacle_of(const struct front *f, const struct launch *l, uint32_t index)
+/* The slice of its volumes is no property of a machine, so the rule has no bit for it. */
+#define LACKS_VOLUME PLACING_BIT(PLACING_LACKS)
+
+/* The first reason that applies is told. */
+static const struct {
+    uint32_t lacks;
+    struct obstacle obstacle;
+} reasons[] = {
+    {PLACING_BIT(PLACING_NO_MATCH), {PROSPECT_NO_MATCH, "does not match the conditions"}},
+    {PLACING_BIT(PLACING_CORES) | PLACING_BIT(PLACING_MEMORY), {PROSPECT_NEVER, "is too small"}},
+    {PLACING_BIT(PLACING_DEVICES), {PROSPECT_NO_MATCH, "lacks the devices"}},
+    {PLACING_BIT(PLACING_HOST), {PROSPECT_NO_MATCH, "is a host, which is never reserved whole"}},
+    {LACKS_VOLUME, {PROSPECT_NEVER, "does not have the volume"}},
+    {PLACING_BIT(PLACING_UNREACHABLE), {PROSPECT_UNREACHABLE, "is unreachable"}},
+    {PLACING_BIT(PLACING_NO_PROGRAMS), {PROSPECT_NEVER, "runs no programs"}},
+    {PLACING_BIT(PLACING_CORDONED), {PROSPECT_CORDONED, "is cordoned"}},
+    {PLACING_BIT(PLACING_BOOKED), {PROSPECT_FULL, "is booked before this VM would end"}},
+};
+
+static struct obstacle explain_candidate(const struct front *f, const struct launch *l,
+                                         uint32_t index)
 {
-    const struct launch_spec *spec = &l->spec;
-    const struct launch_region *entry = &spec->regions[index];
+    const struct placing_spec spec = front_judge_spec(f, &l->spec);
+    const struct launch_region *entry = &l->spec.regions[index];
     const uint32_t slice = entry->candidates[0];
-    uint32_t host_count = 0;
-    const struct host_facts *hosts = hosts_all(f->config.hosts, &host_count);
     struct catalog_machine machine;
 
     if (catalog_machine_lookup(f->config.catalog, entry->machine, &machine) == 0) {
         return (struct obstacle){PROSPECT_NEVER, "was removed"};
     }
-    if (!where_matches(spec->where, machine.labels, machine.name)) {
-        return (struct obstacle){PROSPECT_NO_MATCH, "does not match the conditions"};
-    }
-    if (machine.cores < cores_rounded_up(RESERVED(spec).millicores) ||
-        machine.memory_bytes < launch_memory(spec)) {
-        return (struct obstacle){PROSPECT_NEVER, "is too small"};
-    }
-    if (!devices_suffice(&machine.devices, &spec->terms.devices)) {
-        return (struct obstacle){PROSPECT_NO_MATCH, "lacks the devices"};
-    }
-    if (spec->terms.whole && host_facts_find(hosts, host_count, slice, entry->machine) != NULL) {
-        return (struct obstacle){PROSPECT_NO_MATCH, "is a host, which is never reserved whole"};
-    }
-    if (spec->only != 0 && spec->only != slice) {
-        return (struct obstacle){PROSPECT_NEVER, "does not have the volume"};
-    }
     /* A peer that has taken the slice over answers, but may have no right to use this machine. */
-    if (l->result.full[index].silent != 0 || machine.withheld ||
-        !catalog_slice_reachable(f->config.catalog, slice)) {
-        return (struct obstacle){PROSPECT_UNREACHABLE, "is unreachable"};
+    machine.withheld = machine.withheld || l->result.full[index].silent != 0;
+    const uint32_t lacks = front_judge_lacks(f, slice, &machine, &spec) |
+                           (l->spec.only != 0 && l->spec.only != slice ? LACKS_VOLUME : 0);
+
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(reasons); i++) {
+        if ((lacks & reasons[i].lacks) != 0) {
+            return reasons[i].obstacle;
+        }
     }
-    if (workload_given(&spec->workload) &&
-        (!front_slice_runs(f, slice) ||
-         host_facts_find(hosts, host_count, slice, entry->machine) == NULL)) {
-        return (struct obstacle){PROSPECT_NEVER, "runs no programs"};
+    if (spec.whole) {
+        return (struct obstacle){PROSPECT_FULL,
+                                 spec.starts_ms != 0 ? "is not free at that time" : "is in use"};
     }
-    if (spec->terms.starts_s != 0 && !machine.cordoned) {
-        return (struct obstacle){PROSPECT_FULL, "is not free at that time"};
-    }
-    if (front_times_end_ms(f, spec) >
-            booking_boundary_ms(machine.booked_s, machine.care->clean_s) &&
-        !machine.cordoned) {
-        return (struct obstacle){PROSPECT_FULL, "is booked before this VM would end"};
-    }
-    if (spec->terms.whole && !machine.cordoned) {
-        return (struct obstacle){PROSPECT_FULL, "is in use"};
-    }
-    return machine.cordoned ? (struct obstacle){PROSPECT_CORDONED, "is cordoned"}
-                            : host_obstacle(&l->result.full[index]);
+    return host_obstacle(&l->result.full[index]);
 }
 
 static void explain_unknown(const struct front *f, const char *machine, struct refusal *r)
@@ -276,7 +269,7 @@ void front_named_explain(const struct front *f, const struct launch *l, struct r
         return;
     }
     for (uint32_t i = 0; i < l->spec.region_count; i++) {
-        const struct obstacle obstacle = obstacle_of(f, l, i);
+        const struct obstacle obstacle = explain_candidate(f, l, i);
         const size_t used = strlen(list);
         absent =
             obstacle.prospect == PROSPECT_UNREACHABLE ? l->spec.regions[i].candidates[0] : absent;

@@ -301,6 +301,7 @@ static void say_waiting(const struct front *f, const struct launch_spec *spec, s
     struct row_query query = {.where = spec->where,
                               .cores = launch_cores(spec),
                               .memory_bytes = launch_memory(spec),
+                              .devices = &spec->terms.devices,
                               .is_temporary = r->retryable};
     bool done = r->status == FLY_UNAVAILABLE || workload_given(&spec->workload);
 
@@ -322,7 +323,7 @@ void front_no_room_say(const struct front *f, const struct launch *l, struct ref
             absence_refusal(f, find_silent(f, l), r,
                             "no suitable machine is both free and reachable");
         }
-        /* The ledger has no devices, so any row that waits may have them. */
+        /* A row whose devices this node does not know must not hide a full machine. */
         if (!devices_given(&l->spec.terms.devices) || !r->retryable) {
             say_waiting(f, &l->spec, r);
         }

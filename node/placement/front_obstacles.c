@@ -4,18 +4,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/ledger/core/cordons.h"
-#include "node/ledger/ledger_sync.h"
+#include "node/cluster/core/catalog/lookup.h"
+#include "node/placement/front_judge.h"
 #include "node/placement/front_multipart.h"
-#include "node/placement/front_times.h"
 #include "node/placement/front_where.h"
-#include "node/placement/obstacle_words.h"
+#include "node/placement/obstacle.h"
 #include "node/server/machine_details.h"
-#include "node/server/machine_vms.h"
-#include "node/slice/host.h"
+#include "proto/base/append.h"
 #include "proto/base/check.h"
-#include "proto/model/holding_end.h"
-#include "proto/model/machine.h"
+#include "proto/model/obstacle_words.h"
 
 enum { SHOWN = MACHINE_VMS_MACHINES };
 
@@ -27,19 +24,9 @@ struct pending {
     struct launch_spec spec;
     char unknown_keys[FLY_WHERE_SIZE];
     char names[SHOWN][EVENT_NAME_SIZE];
+    int64_t promises[SHOWN];
     uint32_t count; /* of all suitable machines */
     bool replaces;  /* the message only says that the named machines have no room */
-};
-
-/* An Obstacle message, and all that it points to. */
-struct obstacle {
-    Fly__V1__Obstacle pb;
-    Fly__V1__Holder holders[MACHINE_VMS_MAX];
-    Fly__V1__Holder *holder_pointers[MACHINE_VMS_MAX];
-    struct vm_message vms[MACHINE_VMS_MAX];
-    Fly__V1__Holder bookings[MACHINE_VMS_MAX];
-    Fly__V1__Holder *booking_pointers[MACHINE_VMS_MAX];
-    struct care_message care;
 };
 
 static uint32_t count_shown(const struct pending *p)
@@ -49,34 +36,57 @@ static uint32_t count_shown(const struct pending *p)
 
 /* --- the machines --- */
 
-static void find_named(const struct front *f, struct pending *p)
+/* Shows the machines that are free for longest, then the other open ones, each in their order. */
+static void offer(void *user, const char *name, const struct placing_verdict *verdict)
 {
-    const struct launch_spec *spec = &p->spec;
+    struct pending *p = user;
+    const bool is_open = (verdict->lacks & PLACING_BIT(PLACING_CORDONED)) == 0;
+    const int64_t promise = launch_named(&p->spec) ? 0 : is_open ? verdict->until_ms : -1;
+    uint32_t at = count_shown(p);
+
+    if ((verdict->lacks & PLACING_UNSUITED) != 0) {
+        return;
+    }
+    p->count++;
+    for (; at > 0 && p->promises[at - 1] < promise; at--) {
+        if (at < SHOWN) {
+            p->promises[at] = p->promises[at - 1];
+            memcpy(p->names[at], p->names[at - 1], EVENT_NAME_SIZE);
+        }
+    }
+    if (at < SHOWN) {
+        p->promises[at] = promise;
+        memcpy(p->names[at], name, EVENT_NAME_SIZE);
+    }
+}
+
+static void offer_candidates(const struct front *f, struct pending *p)
+{
+    const struct placing_spec spec = front_judge_spec(f, &p->spec);
     struct catalog_machine m;
 
-    for (uint32_t i = 0; i < spec->region_count; i++) {
-        if (catalog_machine_lookup(f->config.catalog, spec->regions[i].machine, &m) != 0 &&
-            where_matches(spec->where, m.labels, m.name) && m.cores >= launch_cores(spec) &&
-            m.memory_bytes >= launch_memory(spec) &&
-            devices_suffice(&m.devices, &spec->terms.devices)) {
-            memcpy(p->names[p->count++], m.name, sizeof m.name);
+    for (uint32_t i = 0; i < p->spec.region_count; i++) {
+        const uint32_t slice =
+            catalog_machine_lookup(f->config.catalog, p->spec.regions[i].machine, &m);
+        if (slice != 0) {
+            offer(p, m.name,
+                  &(struct placing_verdict){.lacks = front_judge_lacks(f, slice, &m, &spec)});
         }
     }
 }
 
-static void find_matching(const struct front *f, struct pending *p)
+static void offer_regions(const struct front *f, struct pending *p)
 {
     const struct catalog *c = f->config.catalog;
     const struct launch_spec *spec = &p->spec;
+    const struct placing_spec judged = front_judge_spec(f, spec);
     const struct catalog_wish wish = front_where_wish(f, spec);
 
     for (uint32_t i = 0; i < (spec->any ? catalog_region_count(c) : spec->region_count); i++) {
         const struct catalog_region *region =
             spec->any ? catalog_region_at(c, i) : catalog_region_find(c, spec->regions[i].code);
         if (region != NULL && (!spec->any || catalog_region_open(region))) {
-            const uint32_t shown = count_shown(p);
-            p->count +=
-                catalog_wish_machines(c, region->code, &wish, p->names + shown, SHOWN - shown);
+            catalog_judge_region(c, region->code, &wish, &judged, offer, p);
         }
     }
 }
@@ -112,102 +122,6 @@ static bool shows_booked_machine(const struct front *f, const struct pending *p)
 
 /* --- the answer --- */
 
-/* The time for which a launch needs one machine, with the cleanings before and after it. */
-struct span {
-    int64_t now_ms;
-    int64_t from_ms;
-    int64_t until_ms;
-    bool books;
-};
-
-static struct span span_of(const struct front *f, const struct launch_spec *spec, uint32_t clean_s)
-{
-    const int64_t end_ms = front_times_end_ms(f, spec);
-    const int64_t now_ms = front_wall_ms(f, host_now());
-    const bool books = spec->terms.starts_s != 0;
-
-    return (struct span){now_ms, books ? booking_boundary_ms(spec->terms.starts_s, clean_s) : 0,
-                         end_ms != STAY_ENDLESS ? end_ms + booking_ms(clean_s) : end_ms, books};
-}
-
-/* Every booking of a full calendar is in the way of a further one. A machine that has to leave its
- * slice is cordoned without an author, and stays so until its last booking has ended. */
-static void fill_bookings(struct obstacle *o, const struct machine_vms *vms, struct span span)
-{
-    const bool is_full = span.books && vms->booking_count == BOOKINGS_MAX;
-    const bool is_leaving = strcmp(o->pb.state, "cordoned") == 0 && o->pb.cordoned_by[0] == '\0';
-
-    o->pb.bookings = o->booking_pointers;
-    for (size_t i = 0; i < vms->booking_count && o->pb.n_bookings < MACHINE_VMS_MAX; i++) {
-        const struct machine_booking *b = &vms->bookings[i];
-        if (is_full || is_leaving ||
-            (!b->missed && b->starts_ms < span.until_ms && span.from_ms < b->ends_ms)) {
-            o->bookings[o->pb.n_bookings] = machine_booking_message(b);
-            o->booking_pointers[o->pb.n_bookings] = &o->bookings[o->pb.n_bookings];
-            o->pb.n_bookings++;
-        }
-    }
-}
-
-static bool leaves_before(const struct vm *vm, struct span span)
-{
-    const bool renews = vm->held && vm->revoked_by[0] == '\0';
-
-    return span.books && holder_end_ms(renews, vm->ends_ms, vm->limit_ms, span.now_ms) <=
-                             span.from_ms + BOOKING_SLACK_MS;
-}
-
-static void fill_holders(struct obstacle *o, const struct machine_vms *vms, struct span span)
-{
-    o->pb.holders = o->holder_pointers;
-    o->pb.holders_incomplete = vms->incomplete;
-    for (size_t i = 0; i < vms->count; i++) {
-        const Fly__V1__Vm *vm = &o->vms[i].pb;
-        Fly__V1__Holder *holder = &o->holders[i];
-        vm_message_fill(&o->vms[i], &vms->vms[i]);
-        *holder = (Fly__V1__Holder)FLY__V1__HOLDER__INIT;
-        holder->vm = vm->id;
-        holder->name = vm->name;
-        holder->subject = vm->subject;
-        holder->ends_at_ms = holding_end_ms(vm);
-        holder->held = vm->held;
-        holder->devices = vm->devices;
-        if (!leaves_before(&vms->vms[i], span)) {
-            o->holder_pointers[o->pb.n_holders++] = holder;
-        }
-    }
-}
-
-/* `vms` NULL: nobody has asked for them. False: the machine has gone. */
-static bool fill_obstacle(const struct front *f, const struct launch_spec *spec, char *name,
-                          const struct machine_vms *vms, struct obstacle *o)
-{
-    struct catalog_machine m;
-    const uint32_t slice = catalog_machine_lookup(f->config.catalog, name, &m);
-
-    if (slice == 0) {
-        return false;
-    }
-    const bool is_reachable = !m.withheld && catalog_slice_reachable(f->config.catalog, slice);
-    o->pb = (Fly__V1__Obstacle)FLY__V1__OBSTACLE__INIT;
-    o->pb.machine = name;
-    o->pb.state = (char *)(uintptr_t)MACHINE_STATUS(&m, is_reachable).state;
-    o->pb.care = care_message_fill(&o->care, m.care);
-    if (m.cordoned) {
-        const struct cordon_note note = cordons_note(front_ledger(f), slice, m.name);
-        o->pb.cordoned_by = (char *)(uintptr_t)note.author;
-        o->pb.cordon_reason = (char *)(uintptr_t)note.reason;
-    }
-    if (vms != NULL) {
-        const struct span span = span_of(f, spec, m.care->clean_s);
-        fill_holders(o, vms, span);
-        fill_bookings(o, vms, span);
-    } else {
-        o->pb.holders_incomplete = m.memory_free_bytes < m.memory_bytes && !care_closes(o->pb.care);
-    }
-    return true;
-}
-
 static void send_with_tags(const struct front *f, struct rpc_call *call,
                            const struct launch_spec *spec, struct refusal r)
 {
@@ -221,37 +135,45 @@ static void send_with_tags(const struct front *f, struct rpc_call *call,
     refusal_send(call, &r);
 }
 
+static void send_obstacles(const struct front *f, struct rpc_call *call,
+                           const struct machine_vms *vms, const struct pending *p)
+{
+    const struct placing_spec spec = front_judge_spec(f, &p->spec);
+    struct obstacle *obstacles = calloc(count_shown(p) + 1, sizeof *obstacles);
+    Fly__V1__Obstacle *pointers[SHOWN];
+    struct obstacle_list list = {pointers, 0, p->count, holding_utc, spec.now_ms};
+    struct refusal r = p->refusal;
+
+    FLY_CHECK(obstacles != NULL);
+    for (uint32_t i = 0; i < count_shown(p); i++) {
+        if (obstacle_fill(&obstacles[i], f, &spec, p->names[i], vms != NULL ? &vms[i] : NULL)) {
+            pointers[list.shown_count++] = &obstacles[i].pb;
+        }
+    }
+    r.obstacles = pointers;
+    r.obstacles_shown = list.shown_count;
+    r.obstacle_count = p->count;
+    r.unknown_keys = p->unknown_keys;
+    if (spec.starts_ms != 0 && vms != NULL && vms[0].booking_count == BOOKINGS_MAX) {
+        (void)snprintf(r.message, sizeof r.message, "%s already has the limit of %d bookings",
+                       p->names[0], BOOKINGS_MAX);
+    } else if (list.shown_count > 0) {
+        const bool replaces = p->replaces && p->count == p->spec.region_count &&
+                              obstacle_words_cover(&list, sizeof r.message);
+        (void)fly_copy_string(r.message, sizeof r.message, replaces ? "" : p->refusal.message);
+        obstacle_words_add(&list, r.message, sizeof r.message);
+    }
+    send_with_tags(f, call, &p->spec, r);
+    free(obstacles);
+}
+
 static void answer(struct front *f, struct rpc_call *call, const struct machine_vms *vms,
                    void *user)
 {
-    struct pending *p = user;
-    struct refusal r = p->refusal;
-    struct obstacle *obstacles = calloc(count_shown(p) + 1, sizeof *obstacles);
-    Fly__V1__Obstacle *pointers[SHOWN];
-
-    FLY_CHECK(obstacles != NULL);
-    r.obstacles = pointers;
-    r.obstacle_count = p->count;
-    r.unknown_keys = p->unknown_keys;
-    for (uint32_t i = 0; call != NULL && i < count_shown(p); i++) {
-        if (fill_obstacle(f, &p->spec, p->names[i], vms != NULL ? &vms[i] : NULL, &obstacles[i])) {
-            pointers[r.obstacles_shown++] = &obstacles[i].pb;
-        }
-    }
-    if (call != NULL && p->spec.terms.starts_s != 0 && vms != NULL &&
-        vms[0].booking_count == BOOKINGS_MAX) {
-        (void)snprintf(r.message, sizeof r.message, "%s already has the limit of %d bookings",
-                       p->names[0], BOOKINGS_MAX);
-    } else if (call != NULL) {
-        obstacle_words_add(&(struct obstacle_list){pointers, r.obstacles_shown, p->count},
-                           p->replaces && p->count == p->spec.region_count, r.message,
-                           sizeof r.message);
-    }
     if (call != NULL) {
-        send_with_tags(f, call, &p->spec, r);
+        send_obstacles(f, call, vms, user);
     }
-    free(obstacles);
-    free(p);
+    free(user);
 }
 
 /* The part that has no room, with the times of its request. Otherwise the request itself. */
@@ -265,6 +187,7 @@ static const struct launch_spec *lacking_spec(const struct launch_spec *request,
     *part = request->parts->parts[request->parts->lacking_part - 1].spec;
     part->ttl_s = request->ttl_s;
     part->max_ttl_s = request->max_ttl_s;
+    part->keeps_end = request->keeps_end;
     part->terms.until_s = request->terms.until_s;
     part->terms.lease_s = request->terms.lease_s;
     return part;
@@ -290,7 +213,7 @@ void front_obstacles_refuse(struct front *f, struct rpc_call *call,
     p->replaces = launch_named(spec) && spec == request;
     (void)front_unknown_keys(f, spec->where, p->unknown_keys);
     if (explains) {
-        (launch_named(spec) ? find_named : find_matching)(f, p);
+        (launch_named(spec) ? offer_candidates : offer_regions)(f, p);
     }
     if (p->count == 0 || (!vm_terms_given(&spec->terms) && !shows_booked_machine(f, p))) {
         answer(f, call, NULL, p);

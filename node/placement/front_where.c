@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "node/placement/front_judge.h"
 #include "node/placement/front_times.h"
 #include "node/server/machine_details.h"
 #include "node/slice/core/base/limits.h"
@@ -92,27 +93,30 @@ static enum where_prospect region_prospect(const struct front *f, const struct l
 }
 
 /* Only hosts run programs, so other matching machines do not count. */
-static enum where_prospect host_prospect(const struct front *f, const struct launch_spec *spec,
-                                         const char *region)
+static enum where_prospect hosts_prospect(const struct front *f, const struct launch_spec *spec,
+                                          const char *region)
 {
+    const uint32_t excluding = PLACING_BIT(PLACING_NO_MATCH) | PLACING_BIT(PLACING_NO_PROGRAMS);
+    const uint32_t small = PLACING_BIT(PLACING_CORES) | PLACING_BIT(PLACING_MEMORY);
+    const struct placing_spec judged = front_judge_spec(f, spec);
     uint32_t count = 0;
     const struct host_facts *hosts = hosts_all(f->config.hosts, &count);
     enum where_prospect best = PROSPECT_OF_NO_MATCH;
 
     for (uint32_t i = 0; i < count; i++) {
         struct catalog_machine m;
-        if (hosts[i].slice == 0 || !front_slice_runs(f, hosts[i].slice) ||
+        if (hosts[i].slice == 0 ||
             catalog_machine_lookup(f->config.catalog, hosts[i].machine, &m) == 0 ||
-            strcmp(m.region, region) != 0 || !where_matches(spec->where, m.labels, m.name)) {
+            strcmp(m.region, region) != 0) {
             continue;
         }
-        const bool small = m.cores < launch_cores(spec) || m.memory_bytes < launch_memory(spec);
-        const bool heard =
-            !m.withheld && catalog_slice_reachable(f->config.catalog, hosts[i].slice);
-        best = better(best, small        ? PROSPECT_OF_TOO_SMALL
-                            : m.cordoned ? PROSPECT_OF_CORDONED
-                            : heard      ? PROSPECT_OF_FULL
-                                         : PROSPECT_OF_UNREACHABLE);
+        const uint32_t lacks = front_judge_lacks(f, hosts[i].slice, &m, &judged);
+        best =
+            better(best, (lacks & excluding) != 0                          ? PROSPECT_OF_NO_MATCH
+                         : (lacks & small) != 0                            ? PROSPECT_OF_TOO_SMALL
+                         : (lacks & PLACING_BIT(PLACING_CORDONED)) != 0    ? PROSPECT_OF_CORDONED
+                         : (lacks & PLACING_BIT(PLACING_UNREACHABLE)) != 0 ? PROSPECT_OF_UNREACHABLE
+                                                                           : PROSPECT_OF_FULL);
     }
     return best;
 }
@@ -129,7 +133,7 @@ enum where_prospect front_where_prospect(const struct front *f, const struct lau
             i < spec->region_count ? NULL : catalog_region_at(c, i - spec->region_count);
         const char *code = other != NULL ? other->code : spec->regions[i].code;
         if (other == NULL || catalog_region_open(other)) {
-            best = better(best, workload_given(&spec->workload) ? host_prospect(f, spec, code)
+            best = better(best, workload_given(&spec->workload) ? hosts_prospect(f, spec, code)
                                                                 : region_prospect(f, spec, code));
         }
     }

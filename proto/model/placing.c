@@ -333,6 +333,22 @@ void placing_round(struct placing_verdict *v, const struct placing_spec *spec)
     }
 }
 
+int64_t placing_bookable_until(const struct placing_machine *m, const struct placing_spec *spec,
+                               const struct placing_verdict *v)
+{
+    const int64_t last_ms = spec->now_ms + booking_ms(BOOKING_AHEAD_MAX_S);
+    const int64_t end_ms = moved_end(spec, v->from_ms);
+    struct placing_spec booking = *spec;
+
+    booking.starts_ms = v->from_ms;
+    booking.until_ms =
+        end_ms != STAY_ENDLESS ? round_down(end_ms, SECOND_MS) : round_down(last_ms, MINUTE_MS);
+    return spec->whole && v->from_ms != 0 && booking.until_ms <= last_ms &&
+                   placing_judge(m, &booking).lacks == 0
+               ? booking.until_ms
+               : 0;
+}
+
 uint64_t placing_rank(const struct placing_machine *m, const struct placing_spec *spec)
 {
     const uint64_t spare = spec->runs || !m->runs; /* a host is for programs */

@@ -154,6 +154,12 @@ struct placing_verdict placing_judge(const struct placing_machine *machine,
 /* Rounds the times of a refusal inwards to whole minutes, where the request still fits then. */
 void placing_round(struct placing_verdict *verdict, const struct placing_spec *spec);
 
+/* The end with which the refused request can be booked from the verdict's `from_ms`; 0: it cannot.
+ * A request without an end gets the latest one. */
+int64_t placing_bookable_until(const struct placing_machine *machine,
+                               const struct placing_spec *spec,
+                               const struct placing_verdict *verdict);
+
 /* A slice's owner prefers the machine with the highest rank, among those that lack nothing. Never
  * 0. */
 uint64_t placing_rank(const struct placing_machine *machine, const struct placing_spec *spec);

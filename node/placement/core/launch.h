@@ -152,6 +152,7 @@ struct launch_spec {
     struct request_parts *parts; /* NULL: one part. Whoever answers the call frees it */
     uint32_t ahead;              /* earlier waiters that keep it off some or all machines */
     bool quota_saved;            /* one of them is its own user's, and waits for the quota */
+    bool keeps_end;              /* the user gave `terms.until_s`, and not a time to live */
     /* The quota sets these, so they are not in the digest. */
     struct size_limit largest;
     uint32_t max_ttl_s; /* the time of a launch without `ttl_s`; 0: any */

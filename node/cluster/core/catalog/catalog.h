@@ -239,11 +239,6 @@ struct catalog_sizes catalog_matching_sizes(const struct catalog *c, const char 
 /* The same of the machines that could meet the whole wish if they were empty. */
 struct catalog_sizes catalog_wish_sizes(const struct catalog *c, const char *region,
                                         const struct catalog_wish *wish);
-/* Those of them that are large enough, up to `max`: the cordoned ones last. Returns how many there
- * are in all. O(machines of the region). */
-uint32_t catalog_wish_machines(const struct catalog *c, const char *region,
-                               const struct catalog_wish *wish, char (*names)[EVENT_NAME_SIZE],
-                               uint32_t max);
 /* Its status is operational or degraded. */
 bool catalog_region_open(const struct catalog_region *region);
 /* Such a region takes no new allocation, even if a launch names it. NULL is fine. */

@@ -9,6 +9,7 @@
 #include "proto/base/index.h"
 #include "proto/base/rooms_search.h"
 #include "proto/model/label_index.h"
+#include "proto/model/placing.h"
 
 /* No machine, shard or slice. */
 #define CATALOG_NONE UINT32_MAX
@@ -133,6 +134,11 @@ const struct machine_care *catalog_care(const struct catalog *c, const struct ma
 uint8_t catalog_machine_limit(const struct catalog *c, const struct machine *m, const char *filter);
 uint64_t catalog_machine_rank(const struct catalog *c, const struct machine *m, unsigned order);
 bool catalog_machine_matches(const struct catalog *c, const struct machine *m, const char *where);
+
+/* lookup.c */
+
+/* As catalog_machine_describe for a listed machine, without a copy. */
+struct placing_machine catalog_machine_facts(const struct catalog *c, const struct machine *m);
 
 /* cares.c */
 

@@ -5,8 +5,8 @@
 
 #include "node/cluster/core/catalog/catalog.h"
 #include "node/cluster/core/catalog/catalog_parts.h"
+#include "node/cluster/core/catalog/lookup.h"
 #include "proto/base/check.h"
-#include "proto/model/booking.h"
 #include "proto/model/machine.h"
 #include "proto/model/machine_filter.h"
 #include "proto/model/preference.h"
@@ -83,30 +83,45 @@ static uint32_t first_shard(const struct catalog *c, const char *region)
     return place < c->region_count ? c->region_shards[place] : CATALOG_NONE;
 }
 
-static bool suits(const struct catalog *c, const struct machine *m, const struct catalog_wish *wish)
+static struct placing_spec spec_of(const struct catalog_wish *wish)
 {
-    return catalog_machine_matches(c, m, wish->where) &&
-           (wish->terms == NULL || !devices_given(&wish->terms->devices) ||
-            devices_suffice(catalog_devices(c, m), &wish->terms->devices));
+    struct placing_spec spec = {.cores = wish->cores,
+                                .memory_bytes = wish->memory_bytes,
+                                .where = wish->where,
+                                .until_ms = wish->until_ms};
+
+    if (wish->terms != NULL) {
+        spec.whole = wish->terms->whole;
+        spec.devices = wish->terms->devices;
+    }
+    return spec;
 }
 
-static bool is_large_enough(const struct machine *m, const struct catalog_wish *wish)
+/* `host` is the machine that the request cannot have whole, or NULL. */
+static struct placing_verdict judge(const struct catalog *c, const struct machine *m,
+                                    const struct machine *host, const struct placing_spec *spec)
 {
-    return m->cores >= wish->cores && m->memory_bytes >= wish->memory_bytes;
+    struct placing_machine machine = catalog_machine_facts(c, m);
+
+    machine.is_host = m == host;
+    machine.unreachable = m->withheld || !reachable(&c->slices[c->shards[m->shard].slice]);
+    return placing_judge(&machine, spec);
 }
 
 static void add_sizes(const struct catalog *c, const struct shard *shard,
                       const struct catalog_wish *wish, struct catalog_sizes *out)
 {
-    const struct slice *s = &c->slices[shard->slice];
+    const uint32_t too_small = PLACING_BIT(PLACING_CORES) | PLACING_BIT(PLACING_MEMORY);
+    const struct placing_spec spec = spec_of(wish);
     const struct machine *host = barred_host(c, shard, wish);
 
     for (uint32_t i = shard->machines; i != CATALOG_NONE; i = c->machines[i].next) {
         const struct machine *m = &c->machines[i];
-        if (m == host || !suits(c, m, wish)) {
+        const uint32_t lacks = judge(c, m, host, &spec).lacks;
+        if ((lacks & PLACING_UNSUITED & ~too_small) != 0) {
             continue;
         }
-        bool fits = is_large_enough(m, wish);
+        const bool fits = (lacks & too_small) == 0;
         if (wish->visit != NULL) {
             wish->visit(wish->visitor, m->name, m->cores, m->memory_bytes, catalog_devices(c, m));
         }
@@ -115,10 +130,10 @@ static void add_sizes(const struct catalog *c, const struct shard *shard,
         out->memory_max_bytes =
             m->memory_bytes > out->memory_max_bytes ? m->memory_bytes : out->memory_max_bytes;
         out->cordoned |= fits && m->cordoned;
-        if (fits && !m->cordoned && !m->withheld && reachable(s)) {
+        if (fits && !m->cordoned && (lacks & PLACING_BIT(PLACING_UNREACHABLE)) == 0) {
             out->open = true;
         } else if (fits && !m->cordoned) {
-            out->silent = s->tag;
+            out->silent = c->slices[shard->slice].tag;
         }
     }
 }
@@ -158,25 +173,17 @@ struct catalog_sizes catalog_wish_sizes(const struct catalog *c, const char *reg
     return out;
 }
 
-uint32_t catalog_wish_machines(const struct catalog *c, const char *region,
-                               const struct catalog_wish *wish, char (*names)[EVENT_NAME_SIZE],
-                               uint32_t max)
+void catalog_judge_region(const struct catalog *c, const char *region,
+                          const struct catalog_wish *wish, const struct placing_spec *spec,
+                          catalog_judged *visit, void *user)
 {
-    uint32_t count = 0;
-
-    for (int cordoned = 0; cordoned <= 1; cordoned++) {
-        for (uint32_t s = first_shard(c, region); s != CATALOG_NONE; s = c->shards[s].region_next) {
-            const struct machine *host = barred_host(c, &c->shards[s], wish);
-            for (uint32_t i = c->shards[s].machines; i != CATALOG_NONE; i = c->machines[i].next) {
-                const struct machine *m = &c->machines[i];
-                if (m->cordoned == cordoned && m != host && is_large_enough(m, wish) &&
-                    suits(c, m, wish) && count++ < max) {
-                    memcpy(names[count - 1], m->name, EVENT_NAME_SIZE);
-                }
-            }
+    for (uint32_t s = first_shard(c, region); s != CATALOG_NONE; s = c->shards[s].region_next) {
+        const struct machine *host = barred_host(c, &c->shards[s], wish);
+        for (uint32_t i = c->shards[s].machines; i != CATALOG_NONE; i = c->machines[i].next) {
+            const struct placing_verdict verdict = judge(c, &c->machines[i], host, spec);
+            visit(user, c->machines[i].name, &verdict);
         }
     }
-    return count;
 }
 
 bool catalog_region_offline(const struct catalog_region *region)
@@ -484,27 +491,29 @@ static void describe_machine(const void *catalog, uint32_t machine, struct prefe
 
 struct gap {
     const struct catalog *catalog;
-    int64_t until_ms;
+    const struct machine *host;
+    struct placing_spec spec;
 };
 
-static bool lasts_long_enough(const void *user, uint32_t machine)
+/* The caller has decided how far it trusts the slice. */
+static bool lacks_nothing(const void *user, uint32_t machine)
 {
     const struct gap *gap = user;
-    const struct machine *m = &gap->catalog->machines[machine];
+    const struct catalog *c = gap->catalog;
 
-    return gap->until_ms <=
-           booking_boundary_ms(m->booked_s, catalog_care(gap->catalog, m)->clean_s);
+    return (judge(c, &c->machines[machine], gap->host, &gap->spec).lacks &
+            ~PLACING_BIT(PLACING_UNREACHABLE)) == 0;
 }
 
 /* Whether a booked machine takes the VM before its booking. */
 static bool has_gap(const struct catalog *c, const struct shard *shard,
                     const struct catalog_wish *wish, struct rooms_query q)
 {
-    const struct gap gap = {c, wish->until_ms};
+    const struct gap gap = {c, barred_host(c, shard, wish), spec_of(wish)};
     uint32_t best = 0;
 
     q.wanted = catalog_room(c, shard, GROUP_BOOKED, q.wanted.cores, q.wanted.memory_bytes);
-    q.accepts = lasts_long_enough;
+    q.accepts = lacks_nothing;
     q.user = &gap;
     return rooms_rank(c->search, &q, &best, 1) > 0;
 }

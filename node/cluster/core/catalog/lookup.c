@@ -4,33 +4,47 @@
 #include "proto/model/machine.h"
 #include "proto/model/machine_filter.h"
 
+/* Both forms of a machine have these members. */
+#define NUMBERS_OF(m)                                                                              \
+    .name = (m)->name, .cores = (m)->cores, .memory_bytes = (m)->memory_bytes,                     \
+    .millicores_free = MILLICORES_FREE(m), .memory_free_bytes = (m)->memory_free_bytes,            \
+    .in_use = (m)->memory_free_bytes < (m)->memory_bytes, .unreachable = (m)->withheld,            \
+    .cordoned = (m)->cordoned, .booked_s = (m)->booked_s
+
+static void add_care(const struct machine_care *care, struct placing_machine *out)
+{
+    out->down = care->state == CARE_DOWN;
+    out->cleaning = care->state == CARE_CLEANING;
+    out->cleaned_ms = out->cleaning ? care->since_ms + booking_ms(care->clean_s) : 0;
+    out->clean_s = care->clean_s;
+}
+
+struct placing_machine catalog_machine_facts(const struct catalog *c, const struct machine *m)
+{
+    struct placing_machine out = {NUMBERS_OF(m), .labels = c->label_sets[m->label_set].text,
+                                  .devices = m->has_devices ? catalog_devices(c, m) : NULL};
+
+    if (m->has_care) {
+        add_care(catalog_care(c, m), &out);
+    }
+    return out;
+}
+
 struct placing_machine catalog_machine_describe(const struct catalog_machine *m,
                                                 const struct catalog_host *host)
 {
-    const enum care_state care = machine_care_state(m->care);
-    const uint32_t clean_s = m->care != NULL ? m->care->clean_s : 0;
-    const Fly__V1__Host *facts = host != NULL ? host->facts : NULL;
+    struct placing_machine out = {NUMBERS_OF(m), .labels = m->labels != NULL ? m->labels : "",
+                                  .devices = &m->devices, .is_host = host != NULL,
+                                  .runs = host != NULL && host->runs};
 
-    return (struct placing_machine){
-        .name = m->name,
-        .labels = m->labels != NULL ? m->labels : "",
-        .cores = m->cores,
-        .memory_bytes = m->memory_bytes,
-        .millicores_free = MILLICORES_FREE(m),
-        .memory_free_bytes = m->memory_free_bytes,
-        .devices = &m->devices,
-        .in_use = m->memory_free_bytes < m->memory_bytes,
-        .unreachable = m->withheld,
-        .cordoned = m->cordoned,
-        .down = care == CARE_DOWN,
-        .cleaning = care == CARE_CLEANING,
-        .cleaned_ms = care == CARE_CLEANING ? m->care->since_ms + booking_ms(clean_s) : 0,
-        .is_host = host != NULL,
-        .runs = host != NULL && host->runs,
-        .arch = facts != NULL ? facts->arch : NULL,
-        .host_memory_free_bytes = facts != NULL ? facts->memory_free_bytes : 0,
-        .clean_s = clean_s,
-        .booked_s = m->booked_s};
+    if (m->care != NULL) {
+        add_care(m->care, &out);
+    }
+    if (host != NULL && host->facts != NULL) {
+        out.arch = host->facts->arch;
+        out.host_memory_free_bytes = host->facts->memory_free_bytes;
+    }
+    return out;
 }
 
 uint64_t catalog_machine_fits(const struct catalog_machine *m, const struct catalog_host *host,
@@ -97,6 +111,21 @@ static void search_shard(const struct catalog *c, const struct shard *shard,
     }
 }
 
+/* The tree counts only machines without a booking. */
+static void search_booked(const struct catalog *c, const struct shard *shard,
+                          const struct machine *own, const struct catalog_host *host,
+                          struct catalog_lookup *lookup)
+{
+    for (uint32_t i = shard->machines; i != CATALOG_NONE; i = c->machines[i].next) {
+        const struct machine *m = &c->machines[i];
+        if (m->booked_s != 0 && catalog_machine_matches(c, m, lookup->where)) {
+            const uint64_t fits = offer(c, m, m == own ? host : NULL, lookup);
+            lookup->machines += fits > 0;
+            lookup->fits += fits;
+        }
+    }
+}
+
 bool catalog_may_match(const struct catalog *c, uint32_t slice, const char *where)
 {
     struct rooms_exceptions found;
@@ -129,6 +158,9 @@ void catalog_look_up(const struct catalog *c, uint32_t slice, const struct catal
         }
         if (!lookup->spec.runs) {
             search_shard(c, &c->shards[i], own, host, lookup);
+            if (lookup->spec.until_ms != 0 && c->booked_count > 0) {
+                search_booked(c, &c->shards[i], own, host, lookup);
+            }
         } else if (own != NULL && own->shard == i &&
                    catalog_machine_matches(c, own, lookup->where)) {
             const uint64_t fits = offer(c, own, host, lookup);

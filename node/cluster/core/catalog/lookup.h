@@ -1,9 +1,9 @@
 /*
  * lookup - finds a slice's best machines for a VM, and counts all that take it.
  *
- * The answer is that of applying proto/model/placing.h to every machine without a booking. The
- * catalog's tree gives it without such a scan, which would stall an edge with a large inventory.
- * Pure.
+ * The answer is that of applying proto/model/placing.h to every machine. The catalog's tree gives
+ * it without such a scan, which would stall an edge with a large inventory. Only a VM with an end
+ * costs a look at each booked machine. Pure.
  */
 #ifndef FLY_NODE_CLUSTER_CORE_CATALOG_LOOKUP_H
 #define FLY_NODE_CLUSTER_CORE_CATALOG_LOOKUP_H
@@ -44,6 +44,12 @@ uint64_t catalog_machine_fits(const struct catalog_machine *m, const struct cata
                               const struct placing_spec *spec);
 /* Changes the copy as if the machine had no VM. */
 void catalog_machine_vacate(struct catalog_machine *m);
+
+typedef void catalog_judged(void *user, const char *name, const struct placing_verdict *verdict);
+/* Judges each machine of the region. The wish only names the hosts. */
+void catalog_judge_region(const struct catalog *c, const char *region,
+                          const struct catalog_wish *wish, const struct placing_spec *spec,
+                          catalog_judged *visit, void *user);
 
 /* False: no machine of the slice meets the conditions. It visits only those with a rare label. */
 bool catalog_may_match(const struct catalog *c, uint32_t slice, const char *where);

@@ -45,13 +45,11 @@ static void devices_free(const struct book *b, uint32_t machine, struct devices 
     }
 }
 
-bool book_has_devices(const struct book *b, uint32_t machine, const struct devices *wish)
+bool book_can_hold(const struct book *b, uint32_t machine, const struct devices *wish)
 {
     struct devices tally = b->devices_held[machine]; /* it may have kinds that the row has lost */
-    struct devices devices;
 
-    devices_free(b, machine, &devices);
-    return devices_fits(&devices, wish) > 0 && devices_tally_add(&tally, wish);
+    return devices_tally_add(&tally, wish);
 }
 
 static uint8_t limit(const void *book, uint32_t machine, const char *filter)
@@ -290,20 +288,27 @@ uint64_t book_memory_free(const struct book *b, const struct slice_state *s, uin
     return memory_free(b, slice_machine_at(s, machine), machine);
 }
 
-static bool serves(const struct slice_machine *m, const char *region)
+struct placing_machine book_describe(const struct book *b, uint32_t machine,
+                                     struct devices *devices)
 {
-    return m->name[0] != '\0' && !m->cordoned && !machine_is_shut(m) &&
-           strcmp(m->region, region) == 0;
-}
+    const struct slice_machine *m = slice_machine_at(b->state, machine);
 
-bool book_fits(const struct book *b, const struct slice_state *s, uint32_t machine,
-               const char *region, struct reservation amount)
-{
-    const struct slice_machine *m = slice_machine_at(s, machine);
-
-    return serves(m, region) && !book_withholds(b, machine) &&
-           millicores_free(b, m, machine) >= amount.millicores &&
-           memory_free(b, m, machine) >= amount.memory_bytes;
+    if (m->has_devices) {
+        devices_free(b, machine, devices);
+    }
+    return (struct placing_machine){.name = m->name,
+                                    .labels = slice_machine_details(b->state, machine)->labels,
+                                    .cores = m->cores,
+                                    .memory_bytes = m->memory_bytes,
+                                    .millicores_free = millicores_free(b, m, machine),
+                                    .memory_free_bytes = memory_free(b, m, machine),
+                                    .devices = m->has_devices ? devices : NULL,
+                                    .in_use = !book_is_empty(b, machine),
+                                    .unreachable = book_withholds(b, machine),
+                                    .cordoned = m->cordoned,
+                                    .down = machine_is_shut(m),
+                                    .clean_s = m->clean_s,
+                                    .booked_s = m->booked_s};
 }
 
 /* The last byte of a region's name is always free for the mark. */

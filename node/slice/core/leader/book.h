@@ -17,6 +17,7 @@
 #include "proto/base/rng.h"
 #include "proto/base/rooms_search.h"
 #include "proto/model/placement.h"
+#include "proto/model/placing.h"
 #include "proto/model/preference.h"
 
 enum flight_state { FLIGHT_FREE = 0, FLIGHT_HELD, FLIGHT_WAITING, FLIGHT_PROPOSED };
@@ -110,14 +111,14 @@ static inline bool book_withholds(const struct book *b, uint32_t machine)
     return b->only_offered && !b->offered[machine];
 }
 
-/* Whether the machine can take the spec now: it is of the region, not cordoned, and has the room.
- * False for SLICE_NONE. */
-bool book_fits(const struct book *b, const struct slice_state *s, uint32_t machine,
-               const char *region, struct reservation amount);
+/* The machine for placing_judge, without what was promised of it. The result borrows `devices`.
+ * Its cleanings count as VMs. */
+struct placing_machine book_describe(const struct book *b, uint32_t machine,
+                                     struct devices *devices);
 /* Whether the machine has no VM, and none was promised. */
 bool book_is_empty(const struct book *b, uint32_t machine);
-/* Whether these devices are free on the machine by the book. */
-bool book_has_devices(const struct book *b, uint32_t machine, const struct devices *wish);
+/* Whether the book has room to note that these devices are promised. */
+bool book_can_hold(const struct book *b, uint32_t machine, const struct devices *wish);
 /* Of the machines that can take the spec, but the one apart, that with the most free cores, or with
  * the least; SLICE_NONE when none can. O(log machines). */
 uint32_t book_choose(const struct book *b, const char *region, struct reservation amount,

@@ -174,10 +174,13 @@ int64_t owner_slice_ms(const struct owner *o, struct owner_now now);
 /* The BOUND or DONE key of a record slot whose last life has not begun; false: none is there. */
 bool owner_away_at(const struct owner *o, uint32_t slot, struct key_away *out);
 
-/* Room for a spec in a region by the book (applied + proposed + held); with a workload, that of the
- * host only. Only machines that meet `where` count. O(machines). */
-void owner_room(const struct owner *o, const char *region, struct reservation amount,
-                const struct fly_workload *workload, const char *where, struct owner_room *out);
+typedef void owner_bookable(void *user, const struct slice_machine *m, int64_t until_ms);
+/* Visits each machine, in any region, that this booking would get if it named that machine, with
+ * the latest end that it could have there. `scratch` has room for slice_machine_slots. Returns why
+ * the owner cannot tell now, or NULL. O(machines + records). */
+const char *owner_list_bookable(const struct owner *o, const struct owner_call *booking,
+                                struct owner_now now, int64_t *scratch, owner_bookable *visit,
+                                void *user);
 /* What the book has given away on a machine: committed + proposed + held. For invariants. */
 void owner_book(const struct owner *o, uint32_t machine, uint64_t *millicores,
                 uint64_t *memory_bytes);

@@ -8,16 +8,66 @@
 
 enum { LOOK_EVERY_MS = 1000, STARTS_MAX = 512, BUSY_MS = 5 };
 
+/* `end_ms` is the machine's slice_last_ends. */
+static struct placing_verdict judge(const struct owner *o, uint32_t slot,
+                                    const struct placing_spec *spec, struct slice_now now,
+                                    int64_t end_ms)
+{
+    const bool has_end = end_ms != INT64_MIN && end_ms != STAY_ENDLESS;
+    const struct placing_holder last = {
+        .end_ms = has_end ? end_ms - now.slice_ms + now.wall_ms : end_ms, .whole = true};
+    struct placing_booking bookings[BOOKINGS_MAX];
+    const struct placing_schedule schedule = {&last, end_ms != INT64_MIN, bookings,
+                                              slice_machine_at(o->state, slot)->bookings};
+    struct devices devices;
+    struct placing_machine m = owner_describe(o, slot, spec, &devices);
+
+    for (uint32_t i = 0; i < schedule.booking_count; i++) {
+        const struct booking *b = slice_booking_at(o->state, slot, i);
+        bookings[i] = (struct placing_booking){b->starts_s, b->until_s, b->missed};
+    }
+    m.schedule = &schedule;
+    return placing_judge(&m, spec);
+}
+
 uint32_t owner_choose_booking(const struct owner *o, const struct owner_call *c)
 {
     const uint32_t slot = slice_machine_find(o->state, c->machine);
+    const struct slice_now now = owner_slice_now(o, o->called);
+    const struct placing_spec spec = owner_spec(o, c);
+    int64_t end_ms = 0;
 
-    return book_fits(&o->book, o->state, slot, c->region, (struct reservation){0, 0}) &&
-                   owner_machine_matches(o, c, slot) && owner_machine_suits(o, slot, &c->terms) &&
-                   owner_quota_allows(o, c, slot) &&
-                   slice_may_book(o->state, slot, &c->terms, owner_slice_now(o, o->called))
-               ? slot
-               : SLICE_NONE;
+    if (!owner_has_in_region(o, slot, c->region) || !c->terms.whole || c->terms.lease_s != 0) {
+        return SLICE_NONE;
+    }
+    slice_last_ends(o->state, now, slot, 1, &end_ms);
+    return judge(o, slot, &spec, now, end_ms).lacks == 0 ? slot : SLICE_NONE;
+}
+
+const char *owner_list_bookable(const struct owner *o, const struct owner_call *c,
+                                struct owner_now at, int64_t *scratch, owner_bookable *visit,
+                                void *user)
+{
+    const struct slice_now now = owner_slice_now(o, at);
+    const uint32_t slots = slice_machine_slots(o->state);
+    const char *hindrance = o->leading && o->ready && o->quarantine_status == FLY_OK && !o->stopped
+                                ? owner_hindrance(o, c)
+                                : "the slice's owner takes no bookings at the moment";
+    struct placing_spec spec = owner_spec(o, c);
+
+    if (hindrance != NULL) {
+        return hindrance;
+    }
+    spec.now_ms = now.wall_ms;
+    slice_last_ends(o->state, now, 0, slots, scratch);
+    for (uint32_t slot = 0; slot < slots; slot++) {
+        const struct slice_machine *m = slice_machine_at(o->state, slot);
+        const struct placing_verdict v = judge(o, slot, &spec, now, scratch[slot]);
+        if (v.lacks == 0 && m->name[0] != '\0') {
+            visit(user, m, v.until_ms);
+        }
+    }
+    return NULL;
 }
 
 void owner_refuse_booked(struct owner *o, uint64_t ticket, uint32_t slot)

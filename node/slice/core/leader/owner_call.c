@@ -141,14 +141,13 @@ static uint32_t choose(struct owner *o, const struct owner_call *c)
     if (other == SLICE_NONE && slice_totals(o->state)->bookings > 0) {
         return owner_choose_apart(o, c);
     }
-    if (other == SLICE_NONE && book_fits(&o->book, o->state, host, c->region, RESERVED(c))) {
+    if (other == SLICE_NONE && owner_accepts(o, c, host)) {
         return host;
     }
     return other;
 }
 
-/* Why this owner cannot judge or store the launch now; NULL: it can. */
-static const char *obstacle_of(const struct owner *o, const struct owner_call *c)
+const char *owner_hindrance(const struct owner *o, const struct owner_call *c)
 {
     if (owner_awaits_fences(o)) {
         return "the slice has lost changes, and its owner is asking which machines were held";
@@ -195,8 +194,8 @@ static struct flight *place(struct owner *o, const struct owner_call *c, enum fl
         refuse(o, c, FLY_UNAVAILABLE, "the host cannot store data at the moment");
         return NULL;
     }
-    if (may_place && obstacle_of(o, c) != NULL) {
-        refuse(o, c, FLY_UNAVAILABLE, obstacle_of(o, c));
+    if (may_place && owner_hindrance(o, c) != NULL) {
+        refuse(o, c, FLY_UNAVAILABLE, owner_hindrance(o, c));
         return NULL;
     }
     if (machine == SLICE_NONE || c->folder_missing || c->disk_short ||

@@ -7,7 +7,6 @@
 #include "proto/model/machine_filter.h"
 #include "proto/model/machine_labels.h"
 #include "proto/model/preference.h"
-#include "proto/model/quota/quota.h"
 
 void owner_allow_formats(struct owner *o)
 {
@@ -66,76 +65,81 @@ void owner_labels_applied(struct owner *o)
 struct choice {
     const struct owner *owner;
     const struct owner_call *call;
+    struct placing_spec spec;
 };
 
-bool owner_machine_suits(const struct owner *o, uint32_t slot, const struct vm_terms *terms)
+/* The call has chosen the host of a program, and has asked its agent. */
+struct placing_spec owner_spec(const struct owner *o, const struct owner_call *c)
 {
-    const char *name = slice_machine_at(o->state, slot)->name;
-    struct devices devices;
-
-    slice_machine_devices(o->state, slot, &devices);
-    return devices_suffice(&devices, &terms->devices) &&
-           !(terms->whole && (strcmp(name, o->own_machine) == 0 || strcmp(name, o->host) == 0));
+    return (struct placing_spec){.cores = c->cores,
+                                 .memory_bytes = c->memory_bytes,
+                                 .reservation = c->reservation,
+                                 .whole = c->terms.whole,
+                                 .devices = c->terms.devices,
+                                 .where = c->where,
+                                 .largest = &c->largest,
+                                 .now_ms = o->called.wall_ms,
+                                 .starts_ms = booking_ms(c->terms.starts_s),
+                                 .until_ms = stay_end_ms(&c->terms, c->ttl_s, o->called.wall_ms)};
 }
 
-bool owner_machine_matches(const struct owner *o, const struct owner_call *c, uint32_t slot)
+struct placing_machine owner_describe(const struct owner *o, uint32_t slot,
+                                      const struct placing_spec *spec, struct devices *devices)
 {
-    return where_matches(c->where, slice_machine_details(o->state, slot)->labels,
-                         slice_machine_at(o->state, slot)->name);
+    struct placing_machine m = book_describe(&o->book, slot, devices);
+
+    m.is_host =
+        spec->whole && (strcmp(m.name, o->own_machine) == 0 || strcmp(m.name, o->host) == 0);
+    return m;
 }
 
-bool owner_ends_in_time(const struct owner *o, const struct owner_call *c, uint32_t slot)
-{
-    const int64_t end_ms = stay_end_ms(&c->terms, c->ttl_s, o->called.wall_ms);
-
-    return end_ms > o->called.wall_ms && end_ms <= slice_boundary_ms(o->state, slot);
-}
-
-bool owner_quota_allows(const struct owner *o, const struct owner_call *c, uint32_t slot)
+bool owner_has_in_region(const struct owner *o, uint32_t slot, const char *region)
 {
     const struct slice_machine *m = slice_machine_at(o->state, slot);
+
+    return m->name[0] != '\0' && strcmp(m->region, region) == 0;
+}
+
+static bool accepts(const void *user, uint32_t slot)
+{
+    const struct choice *choice = user;
+    const struct owner *o = choice->owner;
+    const struct owner_call *c = choice->call;
     struct devices devices;
 
-    slice_machine_devices(o->state, slot, &devices);
-    return size_limit_allows(&c->largest, m->cores, m->memory_bytes, &devices);
+    if (!owner_has_in_region(o, slot, c->region)) {
+        return false;
+    }
+    struct placing_machine m = owner_describe(o, slot, &choice->spec, &devices);
+
+    m.avoided = c->not_with[0] != '\0' && labels_on(&o->book.labels, c->subject, c->not_with, slot);
+    return placing_judge(&m, &choice->spec).lacks == 0 &&
+           (!devices_given(&c->terms.devices) || book_can_hold(&o->book, slot, &c->terms.devices));
 }
 
-static bool meets_terms(const struct owner *o, const struct owner_call *c, uint32_t slot)
+bool owner_accepts(const struct owner *o, const struct owner_call *c, uint32_t slot)
 {
-    return owner_machine_suits(o, slot, &c->terms) &&
-           book_has_devices(&o->book, slot, &c->terms.devices) &&
-           (!c->terms.whole || (book_is_empty(&o->book, slot) && owner_quota_allows(o, c, slot)));
-}
-
-static bool takes(const void *user, uint32_t slot)
-{
-    const struct owner *o = ((const struct choice *)user)->owner;
-    const struct owner_call *c = ((const struct choice *)user)->call;
-
-    return slot != SLICE_NONE && book_fits(&o->book, o->state, slot, c->region, RESERVED(c)) &&
-           owner_ends_in_time(o, c, slot) && owner_machine_matches(o, c, slot) &&
-           (!vm_terms_select(&c->terms) || meets_terms(o, c, slot)) &&
-           (c->not_with[0] == '\0' || !labels_on(&o->book.labels, c->subject, c->not_with, slot));
+    return accepts(&(struct choice){o, c, owner_spec(o, c)}, slot);
 }
 
 /* An allocation leaves the host free for programs where it can. A call that names a machine gets
  * that machine or none. A whole machine is the smallest that will do, unless the call spreads. */
 uint32_t owner_choose_apart(const struct owner *o, const struct owner_call *c)
 {
-    const struct choice choice = {o, c};
+    const struct choice choice = {o, c, owner_spec(o, c)};
     char filter[ROOMS_FILTER_SIZE];
     const struct preference preference =
         preference_of(&c->terms, c->packing, RESERVED(c).millicores);
     const struct rooms_query query = {.filter = machine_filter_format(c->where, &c->terms, filter),
                                       .least = packing_takes_least(c->packing, c->terms.whole),
-                                      .accepts = takes,
+                                      .accepts = accepts,
                                       .user = &choice};
     const uint32_t host = slice_machine_find(o->state, o->host);
     const bool runs = workload_given(&c->workload);
 
     if (c->machine[0] != '\0') {
         const uint32_t named = slice_machine_find(o->state, c->machine);
-        return (!runs || named == host) && takes(&choice, named) ? named : SLICE_NONE;
+        return (!runs || named == host) && accepts(&choice, named) ? named : SLICE_NONE;
     }
     uint32_t best =
         runs ? SLICE_NONE
@@ -143,5 +147,5 @@ uint32_t owner_choose_apart(const struct owner *o, const struct owner_call *c)
     if (best == SLICE_NONE && !runs && stay_seconds(c->ttl_s, c->terms.lease_s) != 0) {
         best = book_choose_matching(&o->book, c->region, RESERVED(c), &preference, query, true);
     }
-    return best == SLICE_NONE && takes(&choice, host) ? host : best;
+    return best == SLICE_NONE && accepts(&choice, host) ? host : best;
 }

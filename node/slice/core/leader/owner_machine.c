@@ -229,69 +229,60 @@ void owner_offer(struct owner *o, uint32_t slot, bool offered)
     }
 }
 
-/* Adds to one machine's room why its terms keep the VM from it. */
-static void add_obstacles(const struct owner *o, const struct owner_call *c, uint32_t slot,
-                          struct owner_room *out)
+/* What one open machine adds to the room. */
+static struct owner_room room_of(const struct placing_machine *m, uint32_t lacks)
 {
-    if (c->terms.whole) {
-        out->over_quota = !owner_quota_allows(o, c, slot);
-        out->fits_empty = !out->over_quota;
-    } else {
-        out->devices_taken = book_fits(&o->book, o->state, slot, c->region, RESERVED(c)) &&
-                             !book_has_devices(&o->book, slot, &c->terms.devices);
-    }
+    const uint32_t too_small =
+        PLACING_BIT(PLACING_CORES) | PLACING_BIT(PLACING_MEMORY) | PLACING_BIT(PLACING_QUOTA);
+    const bool is_shut = (lacks & (PLACING_BIT(PLACING_DOWN) | PLACING_BIT(PLACING_BOOKED))) != 0;
+    const uint32_t millicores = is_shut ? 0 : (uint32_t)m->millicores_free;
+
+    return (struct owner_room){.cores_max = m->cores,
+                               .memory_max_bytes = m->memory_bytes,
+                               .cores_free_max = millicores / MILLICORES,
+                               .extra_millicores_free = millicores % MILLICORES,
+                               .memory_free_max_bytes = is_shut ? 0 : m->memory_free_bytes,
+                               .fits_empty = (lacks & too_small) == 0,
+                               .over_quota = (lacks & PLACING_BIT(PLACING_QUOTA)) != 0,
+                               .devices_taken = (lacks & ~PLACING_BIT(PLACING_BOOKED)) ==
+                                                PLACING_BIT(PLACING_DEVICES_FREE)};
 }
 
-/* `launch` may be NULL. */
-static void survey(const struct owner *o, const char *region, struct reservation amount, bool runs,
-                   const char *where, const struct owner_call *launch, struct owner_room *out)
+/* `only` names the one machine that counts, or is NULL. */
+static void survey(const struct owner *o, const char *region, const char *only,
+                   const struct placing_spec *spec, struct owner_room *out)
 {
-    const struct owner_call *termed =
-        launch != NULL && vm_terms_select(&launch->terms) ? launch : NULL;
-    /* A smaller machine beside the named one must not hide that the quota is in the way. */
-    const char *only = termed != NULL && termed->terms.whole ? termed->machine : "";
+    const uint32_t uncounted = PLACING_BIT(PLACING_UNREACHABLE) | PLACING_BIT(PLACING_NO_MATCH) |
+                               PLACING_BIT(PLACING_DEVICES) | PLACING_BIT(PLACING_HOST);
+    const uint32_t first = only != NULL ? slice_machine_find(o->state, only) : 0;
+    const uint32_t end =
+        only != NULL && first != SLICE_NONE ? first + 1 : slice_machine_slots(o->state);
+    struct devices devices;
 
     *out = (struct owner_room){.machines = 0};
-    for (uint32_t slot = 0; slot < slice_machine_slots(o->state); slot++) {
-        const struct slice_machine *m = slice_machine_at(o->state, slot);
-        if (m->name[0] == '\0' || strcmp(m->region, region) != 0 ||
-            book_withholds(&o->book, slot) || (runs && strcmp(m->name, o->host) != 0) ||
-            !where_matches(where, slice_machine_details(o->state, slot)->labels, m->name) ||
-            (termed != NULL && !owner_machine_suits(o, slot, &termed->terms)) ||
-            (only[0] != '\0' && strcmp(m->name, only) != 0)) {
+    for (uint32_t slot = first; slot < end; slot++) {
+        if (!owner_has_in_region(o, slot, region)) {
+            continue;
+        }
+        const struct placing_machine m = owner_describe(o, slot, spec, &devices);
+        const uint32_t lacks = placing_judge(&m, spec).lacks;
+        if ((lacks & uncounted) != 0) {
             continue;
         }
         out->machines++;
-        if (m->cordoned) {
-            out->cordoned++;
-            continue;
+        out->cordoned += m.cordoned;
+        if (!m.cordoned) {
+            const struct owner_room one = room_of(&m, lacks);
+            room_widen(out, &one);
         }
-        const bool is_shut = machine_is_shut(m) || (m->booked_s != 0 && launch != NULL &&
-                                                    !owner_ends_in_time(o, launch, slot));
-        const uint32_t millicores = is_shut ? 0 : book_millicores_free(&o->book, o->state, slot);
-        struct owner_room one = {
-            .cores_max = m->cores,
-            .memory_max_bytes = m->memory_bytes,
-            .cores_free_max = millicores / MILLICORES,
-            .extra_millicores_free = millicores % MILLICORES,
-            .memory_free_max_bytes = is_shut ? 0 : book_memory_free(&o->book, o->state, slot),
-            .fits_empty = m->cores * MILLICORES >= amount.millicores &&
-                          m->memory_bytes >= amount.memory_bytes,
-        };
-        if (termed != NULL) {
-            add_obstacles(o, termed, slot, &one);
-        }
-        room_widen(out, &one);
     }
-}
-
-void owner_room(const struct owner *o, const char *region, struct reservation amount,
-                const struct fly_workload *workload, const char *where, struct owner_room *out)
-{
-    survey(o, region, amount, workload_given(workload), where, NULL, out);
 }
 
 void owner_room_for(const struct owner *o, const struct owner_call *c, struct owner_room *out)
 {
-    survey(o, c->region, RESERVED(c), workload_given(&c->workload), c->where, c, out);
+    const struct placing_spec spec = owner_spec(o, c);
+    /* A smaller machine beside the named one must not hide that the quota is in the way. */
+    const char *named = c->terms.whole && c->machine[0] != '\0' ? c->machine : NULL;
+
+    survey(o, c->region, workload_given(&c->workload) ? o->host : named, &spec, out);
 }

@@ -104,6 +104,9 @@ int64_t owner_booking_deadline(const struct owner *o);
 /* owner_fences.c. Whether it must place no VM now. */
 bool owner_awaits_fences(const struct owner *o);
 
+/* owner_call.c. Why this owner cannot judge or store the launch now; NULL: it can. */
+const char *owner_hindrance(const struct owner *o, const struct owner_call *c);
+
 /* owner_keep.c. Answers a DESTROY that `releases` with a `ttl_s`. False: the VM is to end. */
 bool owner_keeps(struct owner *o, const struct owner_call *c, struct owner_now now);
 /* The longest time from now that the call may grant. */
@@ -118,15 +121,15 @@ void owner_refuse_prolong(struct owner *o, uint64_t ticket, const struct command
 /* owner_answer.c. For how long the holder of this VM may go on. */
 uint64_t owner_lease_left_ms(const struct slice_record *r, int64_t slice_ms);
 
-/* owner_labels.c. Whether the machine could meet the terms if it were empty. */
-bool owner_machine_suits(const struct owner *o, uint32_t slot, const struct vm_terms *terms);
-/* Whether it meets the call's conditions. */
-bool owner_machine_matches(const struct owner *o, const struct owner_call *c, uint32_t slot);
-/* Whether a launch, not a booking, would leave the machine before its next booking. */
-bool owner_ends_in_time(const struct owner *o, const struct owner_call *c, uint32_t slot);
-/* Whether the whole machine is within what is left of the caller's quota. */
-bool owner_quota_allows(const struct owner *o, const struct owner_call *c, uint32_t slot);
-/* owner_machine.c. owner_room of a launch, among the machines that suit its terms. */
+/* owner_labels.c. A launch and a machine for placing_judge. They borrow `c` and `devices`. */
+struct placing_spec owner_spec(const struct owner *o, const struct owner_call *c);
+struct placing_machine owner_describe(const struct owner *o, uint32_t slot,
+                                      const struct placing_spec *spec, struct devices *devices);
+/* These two are false for SLICE_NONE. The launch must not be a booking. */
+bool owner_has_in_region(const struct owner *o, uint32_t slot, const char *region);
+bool owner_accepts(const struct owner *o, const struct owner_call *c, uint32_t slot);
+/* owner_machine.c. What the machines that suit a launch have free by the book; for a workload, the
+ * host only. O(machines). */
 void owner_room_for(const struct owner *o, const struct owner_call *c, struct owner_room *out);
 
 /* owner_labels.c. Begins to lead; an entry was applied. */

@@ -89,25 +89,41 @@ static bool is_time_free(const struct slice_state *s, uint32_t machine, uint32_t
     return slice_machine_at(s, machine)->bookings < BOOKINGS_MAX;
 }
 
+void slice_last_ends(const struct slice_state *s, struct slice_now now, uint32_t first,
+                     uint32_t count, int64_t *ends_ms)
+{
+    uint32_t left = 0;
+
+    for (uint32_t i = 0; i < count; i++) {
+        const struct slice_machine *m = slice_machine_at(s, first + i);
+        left += m->vm_count - m->cleanings;
+        ends_ms[i] = INT64_MIN;
+    }
+    for (uint32_t slot = 0; left > 0 && slot < slice_record_slots(s); slot++) {
+        const uint32_t machine = slice_vm_machine(s, slot);
+        const uint32_t i = machine - first;
+        if (machine == SLICE_NONE || i >= count || ends_ms[i] == STAY_ENDLESS ||
+            slice_machine_at(s, machine)->vm_count == 0) {
+            continue;
+        }
+        const struct slice_record *r = slice_record_at(s, slot);
+        if (r->state != VM_BOOKED) {
+            const bool renews = r->tenure.held && r->tenure.revoked_by[0] == '\0';
+            const int64_t end_ms =
+                holder_end_ms(renews, r->ends_ms, r->tenure.limit_ms, now.slice_ms);
+            ends_ms[i] = end_ms > ends_ms[i] ? end_ms : ends_ms[i];
+            left = end_ms == STAY_ENDLESS && count == 1 ? 0 : left - 1;
+        }
+    }
+}
+
 static bool is_held_beyond(const struct slice_state *s, uint32_t machine, struct slice_now now,
                            int64_t boundary_ms)
 {
-    const struct slice_machine *m = slice_machine_at(s, machine);
-    uint32_t left = m->vm_count - m->cleanings;
+    int64_t end_ms = 0;
 
-    for (uint32_t slot = 0; left > 0 && slot < slice_record_slots(s); slot++) {
-        const struct slice_record *r =
-            slice_vm_machine(s, slot) == machine ? slice_record_at(s, slot) : NULL;
-        if (r == NULL || r->state == VM_BOOKED) {
-            continue;
-        }
-        const bool renews = r->tenure.held && r->tenure.revoked_by[0] == '\0';
-        if (holder_end_ms(renews, r->ends_ms, r->tenure.limit_ms, now.slice_ms) > boundary_ms) {
-            return true;
-        }
-        left--;
-    }
-    return false;
+    slice_last_ends(s, now, machine, 1, &end_ms);
+    return end_ms > boundary_ms;
 }
 
 uint32_t booking_start_s(const struct vm_terms *terms, int64_t wall_ms)

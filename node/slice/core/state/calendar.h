@@ -61,7 +61,11 @@ bool slice_booking_forbids_end(const struct slice_state *s, const struct slice_r
                                struct slice_now now, int64_t end_ms);
 /* A start in the past counts as now. */
 uint32_t booking_start_s(const struct vm_terms *terms, int64_t wall_ms);
-/* O(records) if the machine has VMs. */
+/* The slice time by which all VMs have left, for each of `count` machine slots from `first` on:
+ * STAY_ENDLESS, or INT64_MIN for an empty machine. O(records) if one of them has VMs. */
+void slice_last_ends(const struct slice_state *s, struct slice_now now, uint32_t first,
+                     uint32_t count, int64_t *ends_ms);
+/* For applying a stored entry, whose result must never change. Everybody else asks placing.h. */
 bool slice_may_book(const struct slice_state *s, uint32_t machine, const struct vm_terms *terms,
                     struct slice_now now);
 /* Whether COMMAND_START would give the booking its machine. */

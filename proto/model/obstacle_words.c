@@ -1,11 +1,10 @@
-#include "node/placement/obstacle_words.h"
+#include "proto/model/obstacle_words.h"
 
 #include <string.h>
 
 #include "proto/base/append.h"
-#include "proto/base/clock.h"
+#include "proto/model/booking.h"
 #include "proto/model/care_wire.h"
-#include "proto/model/holding_end.h"
 
 enum {
     CLAUSE_SIZE = 512,
@@ -33,7 +32,8 @@ static const Fly__V1__Holder *first_to_end(const Fly__V1__Obstacle *o,
     return first;
 }
 
-static void add_holders(const Fly__V1__Obstacle *o, char out[static CLAUSE_SIZE], size_t *used)
+static void add_holders(const struct obstacle_list *list, const Fly__V1__Obstacle *o,
+                        char out[static CLAUSE_SIZE], size_t *used)
 {
     const Fly__V1__Holder *holder = NULL;
     char until[HOLDING_TEXT_SIZE];
@@ -41,7 +41,7 @@ static void add_holders(const Fly__V1__Obstacle *o, char out[static CLAUSE_SIZE]
     for (size_t i = 0; i < HOLDERS_NAMED && (holder = first_to_end(o, holder)) != NULL; i++) {
         fly_text_append(out, CLAUSE_SIZE, used, "%s by %s %s%s%s", i > 0 ? ", and" : " is in use",
                         holder->subject, holder->held ? "(" : "",
-                        holding_until_time(holder->held, holder->ends_at_ms, until),
+                        holding_until_time(list->clock, holder->held, holder->ends_at_ms, until),
                         holder->held ? ")" : "");
     }
     if (o->n_holders > HOLDERS_NAMED || o->holders_incomplete) {
@@ -50,7 +50,8 @@ static void add_holders(const Fly__V1__Obstacle *o, char out[static CLAUSE_SIZE]
 }
 
 /* A refusal has room only for the end of a long output. */
-static void add_care(const Fly__V1__MachineCare *care, char out[static CLAUSE_SIZE], size_t *used)
+static void add_care(const Fly__V1__MachineCare *care, int64_t now_ms, char out[static CLAUSE_SIZE],
+                     size_t *used)
 {
     Fly__V1__MachineCare shown = *care;
     char text[CARE_TEXT_SIZE];
@@ -58,28 +59,29 @@ static void add_care(const Fly__V1__MachineCare *care, char out[static CLAUSE_SI
     while (strlen(shown.output) > OUTPUT_SHOWN || (shown.output[0] & 0xc0) == 0x80) {
         shown.output++;
     }
-    fly_text_append(out, CLAUSE_SIZE, used, " is %s",
-                    care_describe(&shown, fly_clock_wall_ms(), text));
+    fly_text_append(out, CLAUSE_SIZE, used, " is %s", care_describe(&shown, now_ms, text));
 }
 
-static void add_booking(const Fly__V1__Obstacle *o, char out[static CLAUSE_SIZE], size_t *used)
+static void add_booking(const struct obstacle_list *list, const Fly__V1__Obstacle *o,
+                        char out[static CLAUSE_SIZE], size_t *used)
 {
     const Fly__V1__Holder *first = o->bookings[0];
     char period[HOLDING_TEXT_SIZE];
 
     fly_text_append(out, CLAUSE_SIZE, used, " is booked by %s %s", first->subject,
-                    holding_period(first->starts_at_ms, first->ends_at_ms, period));
+                    holding_period_by(list->clock, first->starts_at_ms, first->ends_at_ms, period));
 }
 
 /* False: nothing is known but that the machine has no room. */
-static bool describe(const Fly__V1__Obstacle *o, char out[static CLAUSE_SIZE])
+static bool describe(const struct obstacle_list *list, const Fly__V1__Obstacle *o,
+                     char out[static CLAUSE_SIZE])
 {
     const bool is_open = strcmp(o->state, "free") == 0 || strcmp(o->state, "full") == 0;
     size_t used = 0;
 
     fly_text_append(out, CLAUSE_SIZE, &used, "%s", o->machine);
     if (o->n_bookings > 0 && (is_open || strcmp(o->state, "cleaning") == 0)) {
-        add_booking(o, out, &used);
+        add_booking(list, o, out, &used);
         if (o->n_holders == 0) {
             return true;
         }
@@ -89,12 +91,12 @@ static bool describe(const Fly__V1__Obstacle *o, char out[static CLAUSE_SIZE])
         return false;
     }
     if (is_open && o->n_holders > 0) {
-        add_holders(o, out, &used);
+        add_holders(list, o, out, &used);
         fly_text_append(out, CLAUSE_SIZE, &used, "%s", o->care != NULL ? ", and" : "");
     }
     if (o->care != NULL && strcmp(o->state, "cordoned") != 0 &&
         strcmp(o->state, "unreachable") != 0) {
-        add_care(o->care, out, &used);
+        add_care(o->care, list->now_ms, out, &used);
         return true;
     }
     if (is_open) {
@@ -109,24 +111,32 @@ static bool describe(const Fly__V1__Obstacle *o, char out[static CLAUSE_SIZE])
     }
     if (o->n_bookings > 0) {
         fly_text_append(out, CLAUSE_SIZE, &used, ", and");
-        add_booking(o, out, &used);
+        add_booking(list, o, out, &used);
     }
     return true;
 }
 
-void obstacle_words_add(const struct obstacle_list *list, bool replaces, char *message, size_t max)
+bool obstacle_words_cover(const struct obstacle_list *list, size_t max)
+{
+    char clause[CLAUSE_SIZE];
+
+    for (size_t i = 0; i < list->shown_count; i++) {
+        if (!describe(list, list->shown[i], clause) || strlen(clause) >= max) {
+            return false;
+        }
+    }
+    return list->shown_count > 0;
+}
+
+void obstacle_words_add(const struct obstacle_list *list, char *message, size_t max)
 {
     char clause[CLAUSE_SIZE];
     uint32_t named = 0;
-
-    for (size_t i = 0; i < list->shown_count; i++) {
-        replaces = replaces && describe(list->shown[i], clause) && strlen(clause) < max;
-    }
-    size_t used = replaces && list->shown_count > 0 ? 0 : strlen(message);
+    size_t used = strlen(message);
     const char *separator = used == 0 ? "" : strchr(message, ':') != NULL ? "; " : ": ";
     for (size_t i = 0; i < list->shown_count; i++) {
         const size_t spare = named == 0 || named + 1 == list->count ? 0 : REST_SIZE;
-        if (describe(list->shown[i], clause) &&
+        if (describe(list, list->shown[i], clause) &&
             used + strlen(separator) + strlen(clause) + spare < max) {
             fly_text_append(message, max, &used, "%s%s", separator, clause);
             separator = "; ";

@@ -1,0 +1,28 @@
+/*
+ * obstacle_words - the obstacles of a refused launch, and the times that would work, as sentences.
+ * An edge words them in UTC, and a client again in its user's zone. Pure.
+ */
+#ifndef FLY_PROTO_MODEL_OBSTACLE_WORDS_H
+#define FLY_PROTO_MODEL_OBSTACLE_WORDS_H
+
+#include <stdbool.h>
+
+#include "proto/model/holding_end.h"
+
+enum { OBSTACLE_SENTENCE_SIZE = 320 };
+
+struct obstacle_list {
+    Fly__V1__Obstacle *const *shown;
+    size_t shown_count;
+    uint32_t count; /* including those that are not shown */
+    holding_clock *clock;
+    int64_t now_ms;
+};
+
+/* Whether there is something to say of each machine, in a message of `max` bytes. */
+bool obstacle_words_cover(const struct obstacle_list *list, size_t max);
+/* Continues the message, which may be empty, with as many machines as fit: "pi-01 is in use by ana
+ * until …; pi-02 is cordoned by ben (broken fan)". */
+void obstacle_words_add(const struct obstacle_list *list, char *message, size_t max);
+
+#endif
