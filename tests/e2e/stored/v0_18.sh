@@ -1,7 +1,7 @@
 #!/bin/bash
 # What 0.18.0 stored opens whole: labels, addresses and conditions in a snapshot and in a log, the cluster's machines
 # file and its mark, the ledger of cordons, and the successor of a lost first slice with its invites and cookies.
-# Labels: heavy no-asan cost=40
+# Labels: slow no-asan cost=40
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/archives.sh"
 release=0.18.0
