@@ -23,16 +23,16 @@ patch_program flyvolume "$own_release" 0.18.0
 PATH=$tmp/bin:$PATH
 app_hosts_up 2
 
-step "keepers of this release, and of the previous one, which records none"
+step "keepers of this release, and of the previous one"
 deploy notes --volume rows:/data:20MB
-patch_program flykeeper "$own_release" ""
+patch_program flykeeper "$own_release" "0.$(($(cut -d. -f2 <<<"$own_release") - 1)).0"
 deploy previous
 has_fixes || fail "doctor names a keeper that is recent enough"
 
 step "older keepers, with and without a recorded release, and an older tracker"
 patch_program flykeeper "$own_release" 0.18.0
 deploy shop --count 2
-patch_program flykeeper "$own_release" "" finds_port lacks_mark
+patch_program flykeeper "$own_release" ""
 expect_exit 0 fly launch --region SIN --cores shared --memory 32MB --stop-timeout 1s --wait --json -- sleep 100000
 plain=$(json_get .id)
 patch_program flykeeper
