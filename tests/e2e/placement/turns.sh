@@ -43,6 +43,14 @@ wait_for 60 "the edge to see it" machines_are 'any(.devices.gpu.free == 3)'
 expect_equal "$(gets --device gpu=1)" "$first"
 release
 
+step "a share that no board can take fills the used server, but leaves cores for its free devices"
+first=$(gets --device gpu=3 --cores 4) || fail "no devices"
+wait_for 60 "the edge to see it" machines_are 'any(.devices.gpu.free == 1)'
+expect_equal "$(gets --cores 16 --memory 1)" "$first"
+wait_for 60 "the edge to see it" machines_are 'any(.millicores_free == 12000)'
+[[ $(gets --cores 10 --memory 1) == g[!${first#g}] ]] || fail "a share has taken the last device's cores"
+release
+
 step "a machine that waits for its cleaning stays closed when its peer dies and is removed"
 sed -i '/^m/s/$/10m/' "$file"
 expect_exit 0 flyrpc machines apply "$file"
