@@ -88,13 +88,6 @@ static void look_at_quorum(struct doctor *d, const Fly__V1__MembersReply *all)
             "start the unreachable nodes; running programs continue, unless they have a failover "
             "time; if those nodes are permanently lost: flyrpc cluster store rescue --addr "
             "ADDRESS, with the address of a running peer");
-    } else if (store.outdated_nodes[0] != '\0') {
-        doctor_put(
-            d, FINDING_STORE_MEMBER_REFUSED, NULL,
-            doctor_text(d, "The etcd on %s is older than the other members, and cannot join them",
-                        store.outdated_nodes),
-            "install Flylight's package there, which contains a newer etcd, or put the "
-            "other members' version of etcd first in that node's PATH");
     } else if (store.last_member[0] != '\0' && has_absent(all)) {
         doctor_put(
             d, FINDING_QUORUM_FRAGILE, NULL,

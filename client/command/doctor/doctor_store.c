@@ -34,11 +34,19 @@ static void report_dispute(struct doctor *d, const Fly__V1__StoreHealth *store)
 bool doctor_explains_store(struct doctor *d, const Fly__V1__MembersReply *all)
 {
     const Fly__V1__StoreHealth *store = all->store;
-    const size_t before = d->wrong;
 
     if (store == NULL) {
         return false;
     }
+    if (store->outdated_nodes[0] != '\0') { /* whatever else is wrong */
+        doctor_put(
+            d, FINDING_STORE_MEMBER_REFUSED, NULL,
+            doctor_text(d, "The etcd on %s is older than the other members, and cannot join them",
+                        store->outdated_nodes),
+            "put the other members' version of etcd first in that node's PATH; if the node lacks "
+            "Flylight's package, the etcd in it may be new enough");
+    }
+    const size_t before = d->wrong;
     if (store->other_side[0] != '\0') {
         report_dispute(d, store);
     } else if (store->full) {

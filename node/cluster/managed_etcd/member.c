@@ -63,7 +63,7 @@ struct member {
     uint32_t running_election_ms;
     bool founds_slowly; /* it has led from the beginning, with a slow disk */
     off_t log_from;     /* where the output of the last process begins */
-    bool too_old;       /* the cluster refused that process, and there is no newer program */
+    bool too_old;       /* the cluster has refused the newest program, and none has run since */
     bool is_learner;
     int64_t too_new_ms;  /* when the program was last found too new; 0: it was not */
     uint32_t minor;      /* of the cluster's version; 0: not known */
@@ -181,18 +181,22 @@ static void on_ended(uv_process_t *process, int64_t status, int signal)
     if (!m->stopped && m->seat != 0) {
         m->lived_ms = (int64_t)uv_now(m->config.loop) - m->began_ms;
         m->ends = m->lived_ms < GOOD_MS ? m->ends + 1 : 0;
-        m->too_old = member_program_was_refused(m->folder.fd, m->log_from);
+        const bool is_refused = member_program_was_refused(m->folder.fd, m->log_from);
         m->too_new_ms = 0;
-        if ((m->too_old || status == TOO_NEW) && member_program_use_packaged(&m->folder)) {
+        if (is_refused && member_program_end_trial(&m->folder)) {
+            fly_log_warn("member.refused",
+                         F_STR("error", "the rescued data needs the system's newer etcd"));
+        } else if ((is_refused || status == TOO_NEW) && member_program_use_packaged(&m->folder)) {
             fly_log_info("member.packaged",
-                         F_STR("cause", m->too_old ? "the system's etcd is too old"
+                         F_STR("cause", is_refused ? "the system's etcd is too old"
                                                    : "the system's etcd is too new"));
-            m->too_old = false;
         } else if (status == TOO_NEW) {
+            m->too_old = false;
             m->too_new_ms = (int64_t)uv_now(m->config.loop);
             m->ends = FAILS;
             fly_log_warn("member.refused", F_STR("error", "this etcd is too new for the others"));
         } else {
+            m->too_old = m->too_old || is_refused;
             fly_log_warn("member.ended", F_I64("status", status), F_I64("signal", signal),
                          F_STR("log", m->dir));
         }
@@ -200,8 +204,8 @@ static void on_ended(uv_process_t *process, int64_t status, int signal)
     uv_close((uv_handle_t *)process, on_process_closed);
 }
 
-/* What other seats have left goes first. The program must not be newer than 3.$3, if that is given.
- * A member ends at once with its node, which must still run:
+/* What other seats have left goes first. The program must not be newer than 3.$3, or than the
+ * program $4, if those are given. A member ends at once with its node, which must still run:
  * a slow one would remove the sockets of the next. etcd would obey ETCD_NAME and http_proxy. GOGC
  * limits garbage to half of the live heap. Go's scheduler polls after each heartbeat; one processor
  * and a timer slack of 1 ms save two thirds of an idle member's wake-ups. */
@@ -209,15 +213,26 @@ static const char script[] =
     "for old in *-*/; do old=${old%/}\n"
     "    [ \"$old\" = \"$1\" ] || [ -e \"$old/" SUPERSEDED_FILE "\" ] ||\n"
     "        rm -rf -- \"$old\" \"$old:1\" \"client-$old:1\"; done\n"
-    "node=$2 newest=$3; shift 3\n"
-    "[ $# -eq 0 ] || [ -z \"$newest\" ] || {\n"
+    "node=$2 newest=$3 other=$4; shift 4\n"
+    "ask() {\n"
     "    version=$(env -i PATH=\"$PATH\" \"$1\" --version); version=${version#*etcd Version: }\n"
-    "    case $version in [0-9]*.[0-9]*.*) minor=${version#*.} ;; *) exit 1 ;; esac\n"
-    "    [ \"${version%%.*}\" = 3 ] && [ \"${minor%%.*}\" -le \"$newest\" ] || exit " TOO_NEW_TEXT
-    "; }\n"
+    "    case $version in [0-9]*.[0-9]*.*) minor=${version#*.} ;; *) return 1 ;; esac\n"
+    "    minor=${minor%%.*}; }\n"
+    "[ -z \"$other\" ] || ! ask \"$other\" || newest=$minor\n"
+    "[ $# -eq 0 ] || [ -z \"$newest\" ] || {\n"
+    "    ask \"$1\" || exit 1\n"
+    "    [ \"${version%%.*}\" = 3 ] && [ \"$minor\" -le \"$newest\" ] || exit " TOO_NEW_TEXT "; }\n"
     "echo 1000000 2>/dev/null >/proc/self/timerslack_ns\n"
     "[ $# -eq 0 ] || exec env -i PATH=\"$PATH\" GOGC=50 GOMAXPROCS=1 setpriv --pdeathsig KILL \\\n"
     "    sh -c '[ \"$PPID\" = \"$0\" ] && exec \"$@\"' \"$node\" \"$@\"\n";
+
+static bool has_data(const struct member *m)
+{
+    char data[COUNCIL_NAME_SIZE];
+
+    council_name(&m->config.node, m->seat, data);
+    return folder_has(&m->folder, data);
+}
 
 /* The disk is its only quota: etcd's own one raises an alarm that only a person can take back. */
 static int run(struct member *m, int log)
@@ -229,6 +244,9 @@ static int run(struct member *m, int log)
     char node[16];
     char newest[16] = "";
     char program[PATH_MAX];
+    char packaged[PATH_MAX];
+    const bool is_packaged = member_program_is_packaged(&m->folder);
+    const bool sets_version = m->seat != 0 && m->way == FOUNDS && !has_data(m);
 
     (void)snprintf(node, sizeof node, "%d", (int)getpid());
     m->running_election_ms = m->election_ms;
@@ -244,7 +262,8 @@ static int run(struct member *m, int log)
     /* clang-format off */
     const char *const arguments[] = {
         "sh", "-c", script, "flylight-member", name, node, newest,
-        m->seat != 0 ? member_program(&m->folder, program) : NULL,
+        sets_version && !is_packaged && member_program_find_packaged(packaged) ? packaged : "",
+        m->seat != 0 ? member_program(is_packaged, program) : NULL,
         "--name", name, "--data-dir", name,
         "--listen-peer-urls", url, "--initial-advertise-peer-urls", url,
         "--listen-client-urls", client, "--advertise-client-urls", client,
@@ -267,14 +286,6 @@ static int run(struct member *m, int log)
                                           .exit_cb = on_ended};
 
     return uv_spawn(m->config.loop, &m->process, &options);
-}
-
-static bool has_data(const struct member *m)
-{
-    char data[COUNCIL_NAME_SIZE];
-
-    council_name(&m->config.node, m->seat, data);
-    return folder_has(&m->folder, data);
 }
 
 static void ask_version(struct member *m)
@@ -434,7 +445,7 @@ bool member_fails(const struct member *m)
 
 bool member_is_too_old(const struct member *m)
 {
-    return m->too_old && (!m->runs || (int64_t)uv_now(m->config.loop) - m->began_ms < GOOD_MS);
+    return m->too_old;
 }
 
 bool member_is_too_new(const struct member *m)
@@ -578,6 +589,17 @@ enum fly_status member_supersede(struct member *m, struct fly_error *error)
 
 /* --- rescues --- */
 
+/* The copy's etcd writes to the same log, and its refusal is not that of the member's process. */
+static void skip_log(struct member *m)
+{
+    const int log = member_disk_open_log(m->folder.fd);
+
+    if (log >= 0) {
+        m->log_from = member_program_log_size(log);
+        (void)close(log);
+    }
+}
+
 static void on_copy_done(struct member_copy *copy)
 {
     struct member *m = FLY_CONTAINER(copy, struct member, copy);
@@ -586,6 +608,7 @@ static void on_copy_done(struct member_copy *copy)
     if (m->closing) {
         finish(m);
     } else {
+        skip_log(m);
         m->config.copied(m->config.user);
     }
 }
@@ -603,7 +626,7 @@ void member_prepare_copy(struct member *m)
     council_name(&m->config.node, member_last_seat(m), data);
     m->open++;
     m->copy_until_ms = (int64_t)uv_now(m->config.loop) + COPY_KEPT_MS;
-    member_copy_prepare(&m->copy, data, has_process ? m->process.pid : 0, m->seat != 0);
+    member_copy_prepare(&m->copy, data, has_process ? m->process.pid : 0, m->seat != 0, m->minor);
 }
 
 void member_restore(struct member *m, uint32_t seat)
@@ -621,6 +644,10 @@ enum fly_status member_rescue(struct member *m, uint32_t seat, struct fly_error 
 
     council_name(&m->config.node, seat, data);
     roster_text(&self, 1, text);
+    if (m->copy.is_packaged) {
+        member_program_try_packaged(&m->folder);
+    }
+    m->too_old = false;
     const enum fly_status status = write_seat(m, seat, text, JOINS, error);
     if (status == FLY_OK) {
         member_copy_install(&m->folder, data);
@@ -640,6 +667,9 @@ void member_turn(struct member *m)
     }
     if (m->seat != 0 && m->runs && now_ms - m->began_ms >= STARTED_MS) {
         m->too_new_ms = 0;
+    }
+    if (m->seat != 0 && m->runs && now_ms - m->began_ms >= GOOD_MS) {
+        m->too_old = false;
     }
     if (m->copy_until_ms != 0 && now_ms >= m->copy_until_ms && !m->copy.runs) {
         m->copy_until_ms = 0;

@@ -50,8 +50,8 @@ void member_close(struct member *m, void (*closed)(void *user), void *user);
 uint32_t member_seat(const struct member *m);
 /* Its process ends each time it is started (damaged data, a full disk), or a signal stopped it. */
 bool member_fails(const struct member *m);
-/* The cluster has refused its etcd's version. This stays true after the member has lost its seat.
- */
+/* The cluster has refused its etcd's version. This stays true through later seats, until a
+ * process has run for a while. */
 bool member_is_too_old(const struct member *m);
 /* Its etcd is too new for the cluster, and was not started. This stays true likewise. */
 bool member_is_too_new(const struct member *m);

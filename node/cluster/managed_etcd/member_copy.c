@@ -134,15 +134,15 @@ static bool copy_data(struct member_copy *c)
 
 /* The database lags behind the log after a crash. Alone, etcd applies all that the log calls
  * committed before it says that it is ready. If it fails instead, the database is as good as it
- * was. No other member has a socket in that directory. */
-static void apply_log(const struct member_copy *c)
+ * was. No other member has a socket in that directory. Returns whether etcd became ready. */
+static bool apply_log(const struct member_copy *c)
 {
     char program[PATH_MAX];
     const struct sockaddr_un at = doors_address(c->etcd->fd, WORK "/ready");
     const int ready = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     /* clang-format off */
     const struct step etcd = {.directory = WORK, .ready = &ready, .arguments = {
-        member_program(c->etcd, program), "--name", "copy", "--data-dir", "copy",
+        member_program(c->is_packaged, program), "--name", "copy", "--data-dir", "copy",
         "--force-new-cluster", "--heartbeat-interval", "10", "--election-timeout", "100",
         "--listen-peer-urls", "unix://peer:1", "--initial-advertise-peer-urls", "unix://peer:1",
         "--listen-client-urls", "unix://client:1", "--advertise-client-urls", "unix://client:1",
@@ -152,8 +152,45 @@ static void apply_log(const struct member_copy *c)
     if (ready >= 0 && bind(ready, (const struct sockaddr *)&at, sizeof at) == 0) {
         (void)run(c, &etcd);
     }
+    const bool was_ready = poll(&(struct pollfd){.fd = ready, .events = POLLIN}, 1, 0) > 0;
     if (ready >= 0) {
         (void)close(ready);
+    }
+    (void)unlinkat(c->etcd->fd, WORK "/ready", 0);
+    return was_ready;
+}
+
+/* Of 3.MINOR; 0: the program does not say. */
+static uint32_t ask_minor(const struct member_copy *c, const char *program)
+{
+    static const char before[] = "etcd Version: 3.";
+    char text[STATUS_SIZE] = "";
+
+    if (run(c, &(struct step){.arguments = {program, "--version"}, .output = STATUS}) == 0) {
+        (void)fly_file_read_text(c->etcd->fd, STATUS, 0, text, sizeof text);
+    }
+    const char *version = strstr(text, before);
+    return version != NULL ? (uint32_t)strtoul(version + strlen(before), NULL, 10) : 0;
+}
+
+/* Alone, a newer etcd would raise the store to a version that the package's can never join. */
+static bool prefers_packaged(const struct member_copy *c)
+{
+    char program[PATH_MAX];
+    const uint32_t minor = member_program_find_packaged(program) ? ask_minor(c, program) : 0;
+
+    return minor != 0 && c->minor <= minor && ask_minor(c, "etcd") > minor;
+}
+
+/* The store's version may have risen since the member last heard it. */
+static void choose_and_apply(struct member_copy *c)
+{
+    const bool tries = !c->is_packaged && prefers_packaged(c);
+
+    c->is_packaged = c->is_packaged || tries;
+    if (c->applies_log && !apply_log(c) && tries) {
+        c->is_packaged = false;
+        (void)apply_log(c);
     }
 }
 
@@ -185,15 +222,14 @@ static void prepare(uv_work_t *work)
 
     (void)snprintf(database, sizeof database, "%s/member/snap/db", c->name);
     const bool has_data = folder_has(c->etcd, database);
-    const bool has_tool = member_program_find_tool(c->etcd, tool);
+    const bool has_tool = member_program_find_tool(c->is_packaged, tool);
     const bool is_copied = has_data && has_tool && copy_data(c);
     if (c->paused != 0) {
         (void)kill(c->paused, SIGCONT);
     }
     if (is_copied) {
-        if (c->applies_log) {
-            apply_log(c);
-        }
+        choose_and_apply(c);
+        (void)member_program_find_tool(c->is_packaged, tool);
         read_revision(c, tool);
     } else if (has_data && !has_tool) {
         (void)fly_error_set(&c->report.error, FLY_FAILED_PRECONDITION,
@@ -217,7 +253,7 @@ static void restore(uv_work_t *work)
         "--name", c->name, "--data-dir", c->name,
         "--initial-cluster", members, "--initial-advertise-peer-urls", c->url}};
     /* clang-format on */
-    if (!member_program_find_tool(c->etcd, tool) || run(c, &step) != 0 ||
+    if (!member_program_find_tool(c->is_packaged, tool) || run(c, &step) != 0 ||
         syncfs(c->etcd->fd) != 0) {
         fail(c, "etcd's `snapshot restore` has failed");
     }
@@ -248,11 +284,14 @@ static void begin(struct member_copy *c, uv_work_cb job)
     FLY_CHECK(uv_queue_work(c->loop, &c->work, job, on_done) == 0);
 }
 
-void member_copy_prepare(struct member_copy *c, const char *data, pid_t process, bool applies_log)
+void member_copy_prepare(struct member_copy *c, const char *data, pid_t process, bool applies_log,
+                         uint32_t minor)
 {
     (void)fly_copy_string(c->name, sizeof c->name, data);
     c->paused = process != 0 && kill(process, SIGSTOP) == 0 ? process : 0;
     c->applies_log = applies_log;
+    c->minor = minor;
+    c->is_packaged = member_program_is_packaged(c->etcd);
     begin(c, prepare);
 }
 

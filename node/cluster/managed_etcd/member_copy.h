@@ -34,13 +34,16 @@ struct member_copy {
     char url[COUNCIL_NAME_SIZE + 16];
     pid_t paused;
     bool applies_log;
+    uint32_t minor;   /* of the store's version; 0: not known */
+    bool is_packaged; /* the package's etcd is to run the copy */
     uv_work_t work;
 };
 
 /* Copies the directory `data`, and finds its revision. `process`: the member's, which pauses while
  * its files are copied; or 0. etcd does not run a removed member, so `applies_log` is then false.
- */
-void member_copy_prepare(struct member_copy *c, const char *data, pid_t process, bool applies_log);
+ * Sets `is_packaged` also if the system has a newer etcd than the package and the store. */
+void member_copy_prepare(struct member_copy *c, const char *data, pid_t process, bool applies_log,
+                         uint32_t minor);
 /* Makes the data of a store whose only member has this seat. */
 void member_copy_restore(struct member_copy *c, const struct node_id *node, uint32_t seat);
 /* Moves the restored directory `data` into STATE/etcd, if there is one. */

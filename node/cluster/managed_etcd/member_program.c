@@ -14,14 +14,24 @@
 #define PACKAGED_FILE "packaged"
 #define PACKAGED_PROGRAM "etcd-packaged"
 #define PACKAGED_TOOL "etcdutl-packaged"
+#define TRIAL_FILE "trial"
 #define VERSION_FILE "version"
 
 enum { TAIL_SIZE = 16384 };
 
-const char *member_program(const struct folder *etcd, char buffer[static PATH_MAX])
+bool member_program_is_packaged(const struct folder *etcd)
 {
-    return folder_has(etcd, PACKAGED_FILE) && fly_find_sibling(PACKAGED_PROGRAM, buffer) ? buffer
-                                                                                         : "etcd";
+    return folder_has(etcd, PACKAGED_FILE);
+}
+
+bool member_program_find_packaged(char out[static PATH_MAX])
+{
+    return fly_find_sibling(PACKAGED_PROGRAM, out);
+}
+
+const char *member_program(bool packaged, char buffer[static PATH_MAX])
+{
+    return packaged && member_program_find_packaged(buffer) ? buffer : "etcd";
 }
 
 off_t member_program_log_size(int log)
@@ -64,8 +74,28 @@ bool member_program_use_packaged(const struct folder *etcd)
     char path[PATH_MAX];
     struct fly_error error;
 
-    return !folder_has(etcd, PACKAGED_FILE) && fly_find_sibling(PACKAGED_PROGRAM, path) &&
+    return !folder_has(etcd, PACKAGED_FILE) && member_program_find_packaged(path) &&
            folder_write(etcd, PACKAGED_FILE, "", 0, &error) == FLY_OK;
+}
+
+void member_program_try_packaged(const struct folder *etcd)
+{
+    struct fly_error error;
+
+    if (!folder_has(etcd, PACKAGED_FILE) &&
+        folder_write(etcd, TRIAL_FILE, "", 0, &error) == FLY_OK) {
+        (void)member_program_use_packaged(etcd); /* else the system's etcd serves */
+    }
+}
+
+bool member_program_end_trial(const struct folder *etcd)
+{
+    const bool tries = folder_has(etcd, TRIAL_FILE);
+
+    if (tries) {
+        member_program_use_system(etcd);
+    }
+    return tries;
 }
 
 void member_program_use_system(const struct folder *etcd)
@@ -74,6 +104,9 @@ void member_program_use_system(const struct folder *etcd)
 
     if (folder_has(etcd, PACKAGED_FILE)) {
         (void)folder_remove(etcd, PACKAGED_FILE, &error); /* else the package's etcd serves */
+    }
+    if (folder_has(etcd, TRIAL_FILE)) {
+        (void)folder_remove(etcd, TRIAL_FILE, &error);
     }
 }
 
@@ -112,8 +145,9 @@ bool member_program_find(const char *name, char out[static PATH_MAX])
 }
 
 /* etcd has the tool as etcdutl from 3.5 on, and as a part of etcdctl before. */
-bool member_program_find_tool(const struct folder *etcd, char out[static PATH_MAX])
+bool member_program_find_tool(bool packaged, char out[static PATH_MAX])
 {
-    return (!folder_has(etcd, PACKAGED_FILE) && member_program_find("etcdutl", out)) ||
-           fly_find_sibling(PACKAGED_TOOL, out) || member_program_find("etcdctl", out);
+    return (!packaged && member_program_find("etcdutl", out)) ||
+           fly_find_sibling(PACKAGED_TOOL, out) || member_program_find("etcdutl", out) ||
+           member_program_find("etcdctl", out);
 }

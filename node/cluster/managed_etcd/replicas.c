@@ -49,8 +49,9 @@ static void add_member(struct replicas_message *m, const struct gossip_member *f
     if (seats_lives(from) && from->meta.etcd_too_old) {
         replicas_add_name(m->refused, from->credential.name);
     }
-    if (!seats_sits_in(from, store) || (from->state == GOSSIP_LEFT && m->voters_run) ||
-        m->pb.n_replicas > COUNCIL_SEATS_MAX) {
+    /* A member that etcd has never admitted has no vote, so its failure costs no quorum. */
+    if (!seats_sits_in(from, store) || (from->meta.etcd_too_old && from->meta.member_learns) ||
+        (from->state == GOSSIP_LEFT && m->voters_run) || m->pb.n_replicas > COUNCIL_SEATS_MAX) {
         return;
     }
     Fly__V1__Replica *r = &m->replicas[m->pb.n_replicas];

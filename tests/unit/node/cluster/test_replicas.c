@@ -109,6 +109,19 @@ static void an_etcd_that_cannot_join_is_named(void **state)
     expect_summary("Any one node may die.");
 }
 
+static void refused_learners_cause_no_outage(void **state)
+{
+    (void)state;
+    for (size_t i = 1; i <= 2; i++) {
+        members[i].meta.etcd_too_old = members[i].meta.member_learns = true;
+    }
+    expect_summary(
+        "If one more etcd member dies, slices are unavailable until one is back. Only n1 "
+        "stores the slices: if it stops, the other nodes wait for it. The etcd on n2, n3 "
+        "is older than the other members, and cannot join them: install Flylight's "
+        "package or a newer etcd there.");
+}
+
 static void a_log_at_home_has_no_copy(void **state)
 {
     (void)state;
@@ -220,6 +233,7 @@ int main(void)
         cmocka_unit_test_setup(a_member_that_fails_is_no_copy, three_copies),
         cmocka_unit_test_setup(a_removed_member_costs_no_quorum, three_copies),
         cmocka_unit_test_setup(an_etcd_that_cannot_join_is_named, three_copies),
+        cmocka_unit_test_setup(refused_learners_cause_no_outage, three_copies),
         cmocka_unit_test_setup(a_log_at_home_has_no_copy, three_copies),
         cmocka_unit_test_setup(the_stopped_peers_are_named, three_copies),
         cmocka_unit_test_setup(a_replaced_member_counts_no_more, three_copies),
