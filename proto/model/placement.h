@@ -165,6 +165,7 @@ struct vm {
     int64_t destroyed_ms;
     struct vm_conditions conditions;
     char machine_address[FLY_MACHINE_ADDRESS_SIZE];
+    char machine_labels[FLY_MACHINE_LABELS_SIZE]; /* only of a reservation */
     bool whole;
     bool reserved;
     bool fixed_end;

@@ -35,6 +35,7 @@ static struct probe probe_of(const Fly__V1__Machine *machine)
 
     probe.vm.machine = machine->name;
     probe.vm.machine_address = machine->address;
+    probe.vm.machine_labels = machine->labels;
     probe.vm.region = machine->region;
     return probe;
 }

@@ -196,9 +196,19 @@ static Fly__V1__CleaningOutcome stopped(struct cleaner *c, enum hold_cause cause
     return OUTCOME(STOPPED);
 }
 
+/* After its last share, the commands have the whole machine. */
+static Fly__V1__Vm vm_for_commands(const Fly__V1__Cleaning *cleaning)
+{
+    Fly__V1__Vm vm = *cleaning->vm;
+
+    vm.whole_machine = !cleaning->share;
+    vm.machine_labels = cleaning->labels;
+    return vm;
+}
+
 static Fly__V1__CleaningOutcome check_machine(struct cleaner *c)
 {
-    struct probe probe = {.vm = *c->cleaning->vm};
+    struct probe probe = {.vm = vm_for_commands(c->cleaning)};
 
     held_env_set("FLY_LAST_OWNER", c->cleaning->vm->subject);
     probes_run(&c->tend->check, &probe, 1, check_goes_on, c);
@@ -231,7 +241,8 @@ static Fly__V1__CleaningOutcome clean(struct cleaner *c, const char *command)
                    cleaning->share ? "share" : "reservation", cleaning->vm->id);
     tend_log(c->tend, "cleaning", c->machine,
              cleaning->vm->id[0] != '\0' ? why : "after a loss of the cluster's data");
-    hold_variables_of_vm(cleaning->vm, hold_guard_set_variable);
+    const Fly__V1__Vm vm = vm_for_commands(cleaning);
+    hold_variables_of_vm(&vm, hold_guard_set_variable);
     hold_guard_set_variable("FLY_LAST_OWNER", cleaning->vm->subject);
     hold_guard_set_variable("FLY_CLEAN_COMMAND", command);
     hold_guard_start(&c->grant, "");

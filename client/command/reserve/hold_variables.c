@@ -1,6 +1,7 @@
 #include "client/command/reserve/hold_variables.h"
 
 #include <ctype.h>
+#include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,21 +9,28 @@
 
 #include "client/command/reserve/guard.h"
 #include "proto/base/check.h"
+#include "proto/model/placement.h"
 
 #define DEVICES_PREFIX "FLY_DEVICES_"
+#define LABEL_PREFIX "FLY_LABEL_"
 
-enum { NAME_SIZE = 96, KINDS_MAX = 64 };
+enum { NAME_SIZE = sizeof LABEL_PREFIX + FLY_MACHINE_LABELS_SIZE };
 
-#define PLAIN_NAMES "FLY_VM", "FLY_MACHINE", "FLY_MACHINE_ADDRESS", "FLY_REGION"
-static const char *const plain_names[] = {PLAIN_NAMES};
+static const char *const plain_names[] = {"FLY_VM",     "FLY_MACHINE",        "FLY_MACHINE_ADDRESS",
+                                          "FLY_REGION", "FLY_MACHINE_LABELS", "FLY_SHARE"};
+
+static bool has_prefix(const char *name)
+{
+    return strncmp(name, DEVICES_PREFIX, strlen(DEVICES_PREFIX)) == 0 ||
+           strncmp(name, LABEL_PREFIX, strlen(LABEL_PREFIX)) == 0;
+}
 
 void hold_variables_clear(void)
 {
     for (char **at = environ; *at != NULL;) {
         char name[NAME_SIZE];
         const size_t size = strcspn(*at, "=");
-        if (strncmp(*at, DEVICES_PREFIX, strlen(DEVICES_PREFIX)) != 0 || size >= sizeof name ||
-            (*at)[size] != '=') {
+        if (!has_prefix(*at) || size >= sizeof name || (*at)[size] != '=') {
             at++;
             continue;
         }
@@ -32,54 +40,63 @@ void hold_variables_clear(void)
     }
 }
 
-/* Reads the next word of "fpga=0 gpu=2,3" as the name and the value of a variable. */
-static bool next_kind(const char **at, char name[static NAME_SIZE], struct fly_bytes *numbers)
+/* Adds a variable for each KEY=VALUE of the list. Commas join the values of one variable. */
+static void add_pairs(json_t *variables, const char *prefix, const char *list, const char *gaps)
 {
-    const char *word = *at + strspn(*at, " ");
-    const size_t kind_size = strcspn(word, "= ");
+    for (const char *at = list; *at != '\0'; at += strspn(at, gaps)) {
+        const char *word = at;
+        const size_t key_size = strcspn(word, "=");
+        char name[NAME_SIZE];
 
-    if (word[kind_size] != '=') {
-        return false;
-    }
-    (void)snprintf(name, NAME_SIZE, DEVICES_PREFIX "%.*s", (int)kind_size, word);
-    for (char *c = name; *c != '\0'; c++) {
-        *c = (char)toupper((unsigned char)*c);
-    }
-    const char *value = word + kind_size + 1;
-    *numbers = (struct fly_bytes){(const uint8_t *)value, strcspn(value, " ")};
-    *at = value + numbers->size;
-    return true;
-}
-
-static struct fly_bytes value_of(const Fly__V1__Vm *vm, const char *name)
-{
-    const char *text = strcmp(name, "FLY_VM") == 0                ? vm->id
-                       : strcmp(name, "FLY_MACHINE") == 0         ? vm->machine
-                       : strcmp(name, "FLY_MACHINE_ADDRESS") == 0 ? vm->machine_address
-                       : strcmp(name, "FLY_REGION") == 0          ? vm->region
-                                                                  : "";
-    struct fly_bytes numbers;
-    char its[NAME_SIZE];
-
-    for (const char *at = vm->devices; next_kind(&at, its, &numbers);) {
-        if (strcmp(its, name) == 0) {
-            return numbers;
+        at += strcspn(at, gaps);
+        if (word + key_size >= at) {
+            continue;
         }
+        (void)snprintf(name, sizeof name, "%s%.*s", prefix, (int)key_size, word);
+        for (char *c = name; *c != '\0'; c++) {
+            *c = (char)(isalnum((unsigned char)*c) != 0 ? toupper((unsigned char)*c) : '_');
+        }
+        const char *value = word + key_size + 1;
+        const char *earlier = json_string_value(json_object_get(variables, name));
+        (void)json_object_set_new(variables, name,
+                                  json_sprintf("%s%s%.*s", earlier != NULL ? earlier : "",
+                                               earlier != NULL ? "," : "", (int)(at - value),
+                                               value));
     }
-    return (struct fly_bytes){(const uint8_t *)text, strlen(text)};
 }
 
-static void set_variable(const struct leases *leases, const char *name)
+static json_t *variables_of(const Fly__V1__Vm *vm)
 {
+    const bool is_share = vm->id[0] != '\0' && !vm->whole_machine;
+    const char *const values[FLY_ARRAY_COUNT(plain_names)] = {
+        vm->id,     vm->machine,        vm->machine_address,
+        vm->region, vm->machine_labels, is_share ? "1" : ""};
+    json_t *variables = json_object();
+
+    FLY_CHECK(variables != NULL);
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(plain_names); i++) {
+        FLY_CHECK(json_object_set_new(variables, plain_names[i], json_string_nocheck(values[i])) ==
+                  0);
+    }
+    add_pairs(variables, DEVICES_PREFIX, vm->devices, " ");
+    add_pairs(variables, LABEL_PREFIX, vm->machine_labels, ",");
+    return variables;
+}
+
+static void set_variable(const json_t *of_each, const char *name)
+{
+    const size_t count = json_array_size(of_each);
     char *text = NULL;
     size_t size = 0;
     FILE *out = open_memstream(&text, &size);
 
     FLY_CHECK(out != NULL);
-    for (size_t i = 0; i < leases->count; i++) {
-        const struct fly_bytes value = value_of(leases->all[i].vm, name);
-        (void)fprintf(out, "%s%.*s%s", i > 0 ? " " : "", (int)value.size, (const char *)value.data,
-                      value.size == 0 && leases->count > 1 ? "-" : "");
+    for (size_t i = 0; i < count; i++) {
+        const json_t *value = json_object_get(json_array_get(of_each, i), name);
+        (void)fprintf(out, "%s%s", i > 0 ? " " : "",
+                      json_string_length(value) > 0 ? json_string_value(value)
+                      : count > 1                   ? "-"
+                                                    : "");
     }
     FLY_CHECK(fclose(out) == 0);
     hold_guard_set_variable(name, text);
@@ -88,39 +105,30 @@ static void set_variable(const struct leases *leases, const char *name)
 
 void hold_variables_set(const struct leases *leases)
 {
-    char names[KINDS_MAX][NAME_SIZE] = {PLAIN_NAMES};
-    size_t count = FLY_ARRAY_COUNT(plain_names);
+    json_t *of_each = json_array();
+    json_t *all = json_object();
 
     for (size_t i = 0; i < leases->count; i++) {
-        const char *at = leases->all[i].vm->devices;
-        struct fly_bytes numbers;
-        while (count < KINDS_MAX && next_kind(&at, names[count], &numbers)) {
-            size_t first = 0;
-            while (strcmp(names[first], names[count]) != 0) {
-                first++;
-            }
-            count += first == count;
-        }
+        json_t *variables = variables_of(leases->all[i].vm);
+        FLY_CHECK(json_object_update(all, variables) == 0 &&
+                  json_array_append_new(of_each, variables) == 0);
     }
-    for (size_t i = 0; i < count; i++) {
-        set_variable(leases, names[i]);
+    for (void *at = json_object_iter(all); at != NULL; at = json_object_iter_next(all, at)) {
+        set_variable(of_each, json_object_iter_key(at));
     }
+    json_decref(all);
+    json_decref(of_each);
 }
 
 void hold_variables_of_vm(const Fly__V1__Vm *vm, void (*put)(const char *name, const char *value))
 {
-    struct fly_bytes numbers;
-    char name[NAME_SIZE];
+    json_t *all = variables_of(vm);
 
-    for (size_t i = 0; i < FLY_ARRAY_COUNT(plain_names); i++) {
-        put(plain_names[i], (const char *)value_of(vm, plain_names[i]).data);
+    hold_variables_clear();
+    for (void *at = json_object_iter(all); at != NULL; at = json_object_iter_next(all, at)) {
+        put(json_object_iter_key(at), json_string_value(json_object_iter_value(at)));
     }
-    for (const char *at = vm->devices; next_kind(&at, name, &numbers);) {
-        char *value = strndup((const char *)numbers.data, numbers.size);
-        FLY_CHECK(value != NULL);
-        put(name, value);
-        free(value);
-    }
+    json_decref(all);
 }
 
 bool hold_variables_include(const char *name)
@@ -132,5 +140,5 @@ bool hold_variables_include(const char *name)
             return true;
         }
     }
-    return strncmp(name, DEVICES_PREFIX, strlen(DEVICES_PREFIX)) == 0;
+    return has_prefix(name);
 }

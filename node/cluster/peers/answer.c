@@ -72,6 +72,7 @@ void vm_message_fill(struct vm_message *m, const struct vm *vm)
     m->pb.revoked_by = m->vm.revoked_by;
     m->pb.end_reason = m->vm.end_reason;
     if (vm->reserved) {
+        m->pb.machine_labels = m->vm.machine_labels;
         m->pb.whole_machine = vm->whole;
         m->pb.reserved = true;
         m->pb.held = vm->held;

@@ -369,6 +369,7 @@ enum fly_status vm_read(const Fly__V1__Vm *pb, struct vm *out, struct fly_error 
         !fly_copy_string(vm.machine, sizeof vm.machine, pb->machine) ||
         !fly_copy_string(vm.subject, sizeof vm.subject, pb->subject) ||
         !fly_copy_string(vm.machine_address, sizeof vm.machine_address, pb->machine_address) ||
+        !fly_copy_string(vm.machine_labels, sizeof vm.machine_labels, pb->machine_labels) ||
         !fly_copy_string(vm.conditions.where, sizeof vm.conditions.where, pb->where) ||
         !fly_copy_string(vm.revoked_by, sizeof vm.revoked_by, pb->revoked_by) ||
         !fly_copy_string(vm.end_reason, sizeof vm.end_reason, pb->end_reason) ||

@@ -110,6 +110,10 @@ static void tell_tenure(const struct slice_state *s, const struct slice_record *
                slice_lease_boundary_ms(s, r) != STAY_ENDLESS) {
         out->limit_ms = slice_lease_boundary_ms(s, r);
     }
+    if (tenure->reserved && r->state != VM_DESTROYED) {
+        memcpy(out->machine_labels, slice_machine_details(s, r->machine)->labels,
+               sizeof out->machine_labels);
+    }
     if (tenure->whole && r->state != VM_DESTROYED) {
         slice_machine_devices(s, r->machine, &out->devices);
         devices_set_free(&out->devices, true);
