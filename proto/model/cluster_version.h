@@ -27,6 +27,8 @@ enum {
 #define CLUSTER_CHANGES(ALLOWS, MIGRATES)                                                          \
     ALLOWS(CHANGE_RESTORED_MACHINES, 21, "closing the machines that a restore adds")               \
     ALLOWS(CHANGE_WAITERS_OF_EDGES, 21, "moving detached waiters to another edge")                 \
+    ALLOWS(CHANGE_VOLUME_RECORDS, 21, "the table of volumes")                                      \
+    ALLOWS(CHANGE_PURGING_RESTORES, 21, "a restore or an import with --purge")                     \
     MIGRATES(CHANGE_CORDONS_FILE, 19, "the ledger replaces the file `cordons`")
 
 enum cluster_change {
