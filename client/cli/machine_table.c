@@ -154,18 +154,29 @@ struct table *machine_table(const struct machine_list *list, const struct holder
 
 /* --- candidates --- */
 
+/* Empty for 0. */
+static const char *end_cell(int64_t ms, char out[static FLY_TIME_TEXT_SIZE])
+{
+    out[0] = '\0';
+    if (ms != 0) {
+        fly_time_format(ms, out);
+    }
+    return out;
+}
+
 struct table *machine_table_of_candidates(const Fly__V1__CandidatesReply *reply)
 {
     static const struct table_column columns[] = {
-        {"MACHINE", false},    {"REGION", false}, {"CORES FREE", true},
-        {"MEMORY FREE", true}, {"FITS", true},    {"AGE", true},
-        {"ADDRESS", false},    {"LABELS", false}, {"DEVICES FREE", false}};
+        {"MACHINE", false},      {"REGION", false},    {"CORES FREE", true}, {"MEMORY FREE", true},
+        {"FITS", true},          {"AGE", true},        {"ADDRESS", false},   {"LABELS", false},
+        {"DEVICES FREE", false}, {"FREE UNTIL", false}};
     struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
 
-    TABLE_OPTIONAL(table, "ADDRESS", "LABELS", "DEVICES FREE");
-    TABLE_RANK(table, "DEVICES FREE", "CORES FREE", "MEMORY FREE", "REGION", "ADDRESS", "LABELS",
-               "AGE");
+    TABLE_OPTIONAL(table, "ADDRESS", "LABELS", "DEVICES FREE", "FREE UNTIL");
+    TABLE_RANK(table, "FREE UNTIL", "DEVICES FREE", "CORES FREE", "MEMORY FREE", "REGION",
+               "ADDRESS", "LABELS", "AGE");
     table_set_content(table, "LABELS", TABLE_SENTENCES);
+    table_set_content(table, "FREE UNTIL", TABLE_STARTS); /* so it is rounded down */
     for (size_t i = 0; i < reply->n_candidates; i++) {
         const Fly__V1__Candidate *c = reply->candidates[i];
         char cores[CORES_TEXT_SIZE];
@@ -173,14 +184,16 @@ struct table *machine_table_of_candidates(const Fly__V1__CandidatesReply *reply)
         char fits[24];
         char age[32];
         char free[DEVICE_SHARES_SIZE];
+        char until[FLY_TIME_TEXT_SIZE];
         (void)machine_free_cores_text(c->cores_free, c->extra_millicores_free, cores);
         fly_size_format(c->memory_free_bytes, memory);
         (void)snprintf(fits, sizeof fits, "%llu", (unsigned long long)c->fits);
         (void)snprintf(age, sizeof age, "%llu ms", (unsigned long long)c->age_ms);
-        FLY_CHECK(table_add(table, (const char *const[]){
-                                       c->machine, c->region, cores, memory, fits, age, c->address,
-                                       c->labels,
-                                       devices_format_shares(c->devices, c->devices_free, free)}));
+        FLY_CHECK(table_add(
+            table, (const char *const[]){c->machine, c->region, cores, memory, fits, age,
+                                         c->address, c->labels,
+                                         devices_format_shares(c->devices, c->devices_free, free),
+                                         end_cell(c->free_until_ms, until)}));
     }
     return table;
 }
@@ -190,6 +203,11 @@ struct table *machine_table_of_candidates(const Fly__V1__CandidatesReply *reply)
 bool machine_has_vm(const Fly__V1__Machine *m, const Fly__V1__Vm *vm)
 {
     return vm != NULL && strcmp(m->name, vm->machine) == 0 && strcmp(m->slice, vm->slice) == 0;
+}
+
+int64_t machine_free_until_ms(const struct placing_verdict *verdict)
+{
+    return verdict->until_ms != STAY_ENDLESS ? verdict->until_ms : 0;
 }
 
 void machine_why_words(uint32_t lacks, uint64_t fits, char out[static PLACING_WORDS_SIZE])
@@ -209,11 +227,14 @@ struct table *machine_table_of_lacks(const struct machine_list *list,
                                                   {"MEMORY FREE/TOTAL", true},
                                                   {"WHY NOT", false},
                                                   {"CORDON", false},
-                                                  {"CARE", false}};
+                                                  {"CARE", false},
+                                                  {"FREE UNTIL", false}};
     struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
 
-    TABLE_OPTIONAL(table, "CORDON", "CARE");
-    TABLE_RANK(table, "CARE", "CORDON", "CORES FREE/TOTAL", "MEMORY FREE/TOTAL", "REGION");
+    TABLE_OPTIONAL(table, "CORDON", "CARE", "FREE UNTIL");
+    table_set_content(table, "FREE UNTIL", TABLE_STARTS); /* so it is rounded down */
+    TABLE_RANK(table, "FREE UNTIL", "CARE", "CORDON", "CORES FREE/TOTAL", "MEMORY FREE/TOTAL",
+               "REGION");
     table_set_content(table, "CORDON", TABLE_SENTENCES);
     table_set_content(table, "CARE", TABLE_SENTENCES);
     machine_list_sort(list->machines, list->count);
@@ -223,12 +244,14 @@ struct table *machine_table_of_lacks(const struct machine_list *list,
         char why[PLACING_WORDS_SIZE];
         char cordon[MACHINE_CORDON_TEXT_SIZE];
         char care[CARE_TEXT_SIZE];
-        machine_why_words(placing_judge_message(m, spec).lacks, placing_judge_message(m, spec).fits,
-                          why);
+        char until[FLY_TIME_TEXT_SIZE];
+        const struct placing_verdict verdict = placing_judge_message(m, spec);
+        machine_why_words(verdict.lacks, verdict.fits, why);
         FLY_CHECK(table_add(
             table, (const char *const[]){m->name, m->region, room.cores, room.memory,
                                          machine_has_vm(m, vm) ? "the VM is here" : why,
-                                         machine_cordon_text(m, cordon), care_text(m, care)}));
+                                         machine_cordon_text(m, cordon), care_text(m, care),
+                                         end_cell(machine_free_until_ms(&verdict), until)}));
     }
     return table;
 }

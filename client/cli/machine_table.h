@@ -23,5 +23,7 @@ struct table *machine_table_of_lacks(const struct machine_list *list,
 bool machine_has_vm(const Fly__V1__Machine *m, const Fly__V1__Vm *vm);
 /* The cell WHY NOT. */
 void machine_why_words(uint32_t lacks, uint64_t fits, char out[static PLACING_WORDS_SIZE]);
+/* The latest end that a booking leaves to the VM; 0: none follows, or no end would do. */
+int64_t machine_free_until_ms(const struct placing_verdict *verdict);
 
 #endif

@@ -1,12 +1,13 @@
 /* api_candidates - GET /v1/candidates: machines that probably have capacity for a VM. */
 #include <string.h>
 
+#include "client/lib/moment.h"
 #include "dash/api/conditions.h"
 #include "dash/api/task.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 
-enum { CORES_MAX = 1024, COUNT_MAX = 1000, NUMBER_SIZE = 24 };
+enum { CORES_MAX = 1024, COUNT_MAX = 1000, NUMBER_SIZE = 24, TIME_SIZE = 64 };
 
 #define MEMORY_MIN UINT64_C(1000000)
 #define MEMORY_MAX UINT64_C(64000000000000)
@@ -36,6 +37,20 @@ static bool take_packing(struct http_call *call, const char *packing,
     return true;
 }
 
+/* False: answered. */
+static bool take_time(struct http_call *call, const char *name, const char *text, int64_t *out_ms)
+{
+    struct fly_error error;
+
+    if (text[0] != '\0' && moment_parse(text, (struct moment_frame){.zone = MOMENT_STATED}, out_ms,
+                                        &error) != FLY_OK) {
+        api_refuse_input(call, "give a time such as 2026-11-01T09:30:00Z, and encode + as %2B",
+                         "invalid time for %s: %s", name, error.text);
+        return false;
+    }
+    return true;
+}
+
 void api_get_candidates(struct api *api, struct http_call *call, const char *rest)
 {
     Fly__V1__CandidatesRequest request = FLY__V1__CANDIDATES_REQUEST__INIT;
@@ -49,6 +64,8 @@ void api_get_candidates(struct api *api, struct http_call *call, const char *res
     char where[FLY_WHERE_SIZE] = "";
     char whole[NUMBER_SIZE] = "";
     char devices[DEVICE_COUNTS_SIZE] = "";
+    char starts[TIME_SIZE] = "";
+    char ends[TIME_SIZE] = "";
     const struct api_param params[] = {{"region", region, sizeof region},
                                        {"cores", cores, sizeof cores},
                                        {"memory", memory, sizeof memory},
@@ -58,7 +75,9 @@ void api_get_candidates(struct api *api, struct http_call *call, const char *res
                                        {"arch", arch, sizeof arch},
                                        {"where", where, sizeof where},
                                        {"whole_machine", whole, sizeof whole},
-                                       {"devices", devices, sizeof devices}};
+                                       {"devices", devices, sizeof devices},
+                                       {"starts_at", starts, sizeof starts},
+                                       {"ends_at", ends, sizeof ends}};
     uint64_t core_count = 0;
     uint64_t limit = 0;
 
@@ -69,14 +88,18 @@ void api_get_candidates(struct api *api, struct http_call *call, const char *res
         !api_param_number(call, "count", count, 1, COUNT_MAX, &limit) ||
         !take_flag(call, "program", program, &request.program) ||
         !take_flag(call, "whole_machine", whole, &request.whole_machine) ||
+        !take_time(call, "starts_at", starts, &request.starts_at_ms) ||
+        !take_time(call, "ends_at", ends, &request.ends_at_ms) ||
         !take_packing(call, packing, &request) || !api_check_where(call, where)) {
         return;
     }
+    request.whole_machine = request.whole_machine || (starts[0] != '\0' && whole[0] == '\0');
     if (devices[0] != '\0' && !request.whole_machine) { /* the defaults of a launch */
         request.memory_bytes = memory[0] != '\0' ? request.memory_bytes : MEMORY_MIN;
         request.reserved_memory_bytes = cores[0] != '\0' ? 0 : request.memory_bytes;
         core_count = cores[0] != '\0' ? core_count : 1;
-    } else if (!request.whole_machine && (cores[0] == '\0' || memory[0] == '\0')) {
+    } else if (!request.whole_machine && starts[0] == '\0' &&
+               (cores[0] == '\0' || memory[0] == '\0')) {
         api_refuse_input(call, "/v1/candidates?region=SIN&cores=4&memory=6000000000",
                          "%s is missing", cores[0] == '\0' ? "cores" : "memory");
         return;

@@ -3,7 +3,8 @@
 #include <string.h>
 
 #include "dash/api/api_internal.h"
-#include "proto/model/machine_labels.h"
+#include "proto/model/machine.h"
+#include "proto/model/placing.h"
 
 struct candidate {
     bool runs;  /* programs */
@@ -63,21 +64,37 @@ static bool weigh(const struct picture *p, const struct api_place *place, const 
     return true;
 }
 
-static void look_at(const struct picture *p, uint32_t index, const struct api_need *need,
-                    struct weighed *w)
+static bool lacks_nothing(const struct picture *p, uint32_t index, const struct placing_spec *spec)
 {
-    uint16_t region = picture_machine_region(p, index);
-    uint8_t cell = picture_cell(p, index);
     struct picture_machine m;
 
-    if (region >= w->count || cell == 0 || (cell & PICTURE_CELL_CORDONED) != 0 ||
-        !w->all[region].room || w->all[region].fits) {
-        return;
+    if (!picture_machine(p, index, &m)) {
+        return false;
     }
-    if (picture_machine(p, index, &m) && !m.unreachable && m.cores_free >= need->cores &&
-        m.memory_free_bytes >= need->memory_bytes &&
-        (need->where == NULL ||
-         where_matches(need->where, picture_details(p, index)->labels, m.name))) {
+    const struct placing_machine machine = {.name = m.name,
+                                            .labels = picture_details(p, index)->labels,
+                                            .cores = m.cores,
+                                            .memory_bytes = m.memory_bytes,
+                                            .millicores_free = MILLICORES_FREE(&m),
+                                            .memory_free_bytes = m.memory_free_bytes,
+                                            .devices = picture_devices(p, index),
+                                            .in_use = m.memory_free_bytes < m.memory_bytes,
+                                            .unreachable = m.unreachable,
+                                            .cordoned = m.cordoned,
+                                            .down = m.care->state == CARE_DOWN,
+                                            .cleaning = m.care->state == CARE_CLEANING,
+                                            .clean_s = m.care->clean_s,
+                                            .booked_s = m.booked_s};
+    return placing_judge(&machine, spec).lacks == 0;
+}
+
+static void decide_region(const struct picture *p, uint32_t index, const struct placing_spec *spec,
+                          struct weighed *w)
+{
+    const uint16_t region = picture_machine_region(p, index);
+
+    if (region < w->count && w->all[region].room && !w->all[region].fits &&
+        lacks_nothing(p, index, spec)) {
         w->all[region].fits = true;
         w->undecided--;
     }
@@ -86,6 +103,8 @@ static void look_at(const struct picture *p, uint32_t index, const struct api_ne
 /* In pieces: the node's loop waits for the lock. */
 static void find_fits(struct dash_state *state, const struct api_need *need, struct weighed *w)
 {
+    const struct placing_spec spec = {
+        .cores = need->cores, .memory_bytes = need->memory_bytes, .where = need->where};
     uint32_t at = 0;
     bool more = w->undecided > 0;
 
@@ -93,7 +112,7 @@ static void find_fits(struct dash_state *state, const struct api_need *need, str
         (void)pthread_mutex_lock(&state->lock);
         uint32_t end = picture_count(state->picture);
         for (uint32_t n = 0; n < API_SCAN_PIECE && at < end && w->undecided > 0; n++) {
-            look_at(state->picture, at++, need, w);
+            decide_region(state->picture, at++, &spec, w);
         }
         more = at < end && w->undecided > 0;
         (void)pthread_mutex_unlock(&state->lock);

@@ -34,6 +34,7 @@ static size_t lay_out(struct picture *p, uint8_t *memory, uint32_t machines_max)
     p->details = take(memory, &offset, machines_max * sizeof *p->details);
     p->devices = take(memory, &offset, machines_max * sizeof *p->devices);
     p->cares = take(memory, &offset, machines_max * sizeof *p->cares);
+    p->booked_s = take(memory, &offset, machines_max * sizeof *p->booked_s);
     p->cells = take(memory, &offset, machines_max);
     p->region_of = take(memory, &offset, machines_max * sizeof *p->region_of);
     p->queue = take(memory, &offset, machines_max * sizeof *p->queue);
@@ -143,6 +144,7 @@ static void fold(struct picture *p, uint32_t i, const struct event *e)
     }
     equip(p, i, &e->machine_devices);
     set_care(p, i, &e->care);
+    p->booked_s[i] = e->machine_booked_s;
     n.cores_free = e->machine_cores_free;
     n.extra_millicores_free = e->machine_extra_millicores_free;
     n.memory_free_bytes = e->machine_memory_free_bytes;
@@ -163,8 +165,22 @@ static struct picture_slice *slice_of_log(struct picture *p, uint32_t tag, uint6
     return s;
 }
 
+/* A booking changes nothing that a page draws. */
+static void fold_booking(struct picture *p, const struct event *e)
+{
+    const struct picture_slice *s = picture_slice_find(p, e->slice);
+    const uint32_t i = s != NULL ? picture_machine_find(p, s, e->machine) : PICTURE_NONE;
+
+    if (i != PICTURE_NONE) {
+        p->booked_s[i] = e->machine_booked_s;
+    }
+}
+
 enum fly_status picture_apply(struct picture *p, const struct event *event)
 {
+    if (event->type == EVENT_VM_BOOKED || event->type == EVENT_VM_UNBOOKED) {
+        fold_booking(p, event);
+    }
     if (!of_machine(event)) {
         return FLY_OK; /* nothing about a machine, or a newer node's */
     }
@@ -223,6 +239,7 @@ enum fly_status picture_snapshot_put(struct picture *p, uint32_t slice,
     describe(p, i, m->details);
     equip(p, i, m->devices);
     set_care(p, i, m->care);
+    p->booked_s[i] = m->booked_s;
     const struct picture_numbers n = {.memory_bytes = m->memory_bytes,
                                       .memory_free_bytes = m->memory_free_bytes,
                                       .cores = m->cores,
@@ -311,6 +328,7 @@ bool picture_machine(const struct picture *p, uint32_t index, struct picture_mac
                                     .memory_free_bytes = n.memory_free_bytes,
                                     .cordoned = n.cordoned,
                                     .care = &p->cares[index],
+                                    .booked_s = p->booked_s[index],
                                     .unreachable =
                                         p->rows[index].withheld ||
                                         picture_slice_silent(&p->slices[p->rows[index].slice])};

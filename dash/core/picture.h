@@ -56,6 +56,7 @@ struct picture_machine {
     uint32_t extra_millicores_free;
     uint64_t memory_bytes;
     uint64_t memory_free_bytes;
+    uint32_t booked_s; /* as in catalog_machine */
     bool cordoned;
     bool unreachable; /* told by picture_machine, by picture_hear of its slice */
     const struct machine_details *details; /* only for picture_snapshot_put; may be NULL */

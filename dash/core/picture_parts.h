@@ -59,6 +59,7 @@ struct picture {
     struct machine_details *details;
     struct devices *devices;
     struct machine_care *cares;
+    uint32_t *booked_s;
     uint32_t count;
     uint32_t machines;
     uint32_t hole; /* first; PICTURE_NONE */

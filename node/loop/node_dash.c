@@ -269,6 +269,7 @@ static void on_snapshot_put(void *user, uint32_t tag, const struct catalog_machi
                                  .extra_millicores_free = m->extra_millicores_free,
                                  .memory_bytes = m->memory_bytes,
                                  .memory_free_bytes = m->memory_free_bytes,
+                                 .booked_s = m->booked_s,
                                  .cordoned = m->cordoned};
 
     if (n->dash != NULL) {

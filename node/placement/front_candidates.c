@@ -3,19 +3,24 @@
  *
  * The edge answers from its catalog with the rules of proto/model/placing.h, and
  * reserves nothing. The catalog offers the best machines of each slice and region
- * (node/cluster/core/catalog/lookup.h), and this file merges them.
+ * (node/cluster/core/catalog/lookup.h), and this file merges them. For a booking,
+ * the owners offer them instead (front_bookable.h).
  */
 #include <stdlib.h>
 #include <string.h>
 
 #include "node/admin/row_status.h"
 #include "node/cluster/core/catalog/lookup.h"
+#include "node/placement/front_bookable.h"
 #include "node/placement/front_judge.h"
 #include "node/placement/front_terms.h"
+#include "node/placement/front_times.h"
 #include "node/placement/front_where.h"
 #include "node/placement/launch.h"
 #include "node/server/absence.h"
 #include "node/server/machine_details.h"
+#include "node/server/version_gate.h"
+#include "node/slice/host.h"
 #include "proto/base/check.h"
 
 struct match {
@@ -24,6 +29,7 @@ struct match {
     uint64_t rank;
     uint64_t fits;
     uint64_t age_ms;
+    int64_t free_until_ms; /* 0: no booking follows */
     uint32_t slice;
     struct catalog_machine machine;
 };
@@ -38,6 +44,8 @@ struct lookup {
     bool any;
     struct match *matches; /* 2 * limit */
     size_t count;
+    const struct bookable_slice *answers; /* of a booking: one for each slice */
+    size_t answer_count;
     bool trimmed; /* the first `limit` matches are sorted, and worse machines can be skipped */
 };
 
@@ -49,7 +57,7 @@ static bool refuse(struct rpc_call *call, const char *message)
 }
 
 /* False: refused here. */
-static bool read_regions(struct front *f, const struct front_request *in, const char *list,
+static bool read_regions(struct front *f, struct rpc_call *call, const char *list,
                          struct lookup *lookup)
 {
     char word[REGION_WORD_SIZE];
@@ -57,49 +65,78 @@ static bool read_regions(struct front *f, const struct front_request *in, const 
 
     for (const char *at = list[0] != '\0' ? list : "any"; word_list_next(&at, word); words++) {
         if (words == REGION_LIST_MAX || lookup->any) {
-            return refuse(in->call, "list at most 8 regions, and `any` only as the last one");
+            return refuse(call, "list at most 8 regions, and `any` only as the last one");
         }
         if (region_is_any(word) && catalog_region_find(f->config.catalog, word) == NULL) {
             lookup->any = true;
             continue;
         }
-        const struct catalog_region *region = row_status_region(f, in->call, word);
-        if (region == NULL || !front_may_be_in(in->call, in->user, region->code)) {
+        const struct catalog_region *region = row_status_region(f, call, word);
+        if (region == NULL || !front_may_be_in(call, front_user(call), region->code)) {
             return false;
         }
         lookup->regions[lookup->region_count++] = region->code;
     }
-    if (lookup->any && in->user->region[0] != '\0') {
-        lookup->regions[lookup->region_count++] = in->user->region;
+    if (lookup->any && front_user(call)->region[0] != '\0') {
+        lookup->regions[lookup->region_count++] = front_user(call)->region;
         lookup->any = false;
     }
     return true;
 }
 
-/* False: refused here. */
-static bool read_request(struct front *f, const struct front_request *in, struct lookup *lookup)
+/* The times are checked as those of the launch would be. False: refused here. */
+static bool read_times(const struct front *f, struct rpc_call *call,
+                       const Fly__V1__CandidatesRequest *q, struct lookup *lookup)
 {
-    const Fly__V1__CandidatesRequest *q = in->message;
+    Fly__V1__LaunchRequest launch = FLY__V1__LAUNCH_REQUEST__INIT;
+    struct placing_spec *spec = &lookup->search.spec;
+    uint32_t ttl_s = 0;
+
+    if (q->starts_at_ms == 0 && q->ends_at_ms == 0) {
+        return true;
+    }
+    if (q->starts_at_ms != 0 && !q->whole_machine) {
+        return refuse(call, "only a whole machine can be booked");
+    }
+    launch.whole_machine = true;
+    launch.n_candidates = 1;
+    launch.starts_at_ms = q->starts_at_ms;
+    launch.ends_at_ms = q->ends_at_ms;
+    if (!front_requires(f, call, CHANGE_TIMED_CANDIDATES) ||
+        !front_times_read(f, call, &launch, &lookup->terms, &ttl_s)) {
+        return false;
+    }
+    spec->now_ms = front_wall_ms(f, host_now());
+    spec->starts_ms = booking_ms(lookup->terms.starts_s);
+    spec->until_ms = booking_ms(lookup->terms.until_s);
+    return true;
+}
+
+/* False: refused here. */
+static bool read_request(struct front *f, struct rpc_call *call, struct lookup *lookup)
+{
+    const Fly__V1__CandidatesRequest *q =
+        (const Fly__V1__CandidatesRequest *)rpc_call_request(call);
 
     if (q->whole_machine && (q->cores != 0 || q->memory_bytes != 0)) {
-        return refuse(in->call, "a whole machine has no size");
+        return refuse(call, "a whole machine has no size");
     }
     if ((q->whole_machine || q->devices[0] != '\0') && (q->program || q->arch[0] != '\0')) {
-        return refuse(in->call, "a program gets neither a whole machine nor devices");
+        return refuse(call, "a program gets neither a whole machine nor devices");
     }
     if (!q->whole_machine && (q->cores == 0 || q->memory_bytes == 0)) {
-        return refuse(in->call, "cores and memory are required");
+        return refuse(call, "cores and memory are required");
     }
     if (!reservation_ok(q->cores, q->memory_bytes, RESERVATION_OF(q))) {
-        return refuse(in->call, "the reservation does not match the size");
+        return refuse(call, "the reservation does not match the size");
     }
     if (q->count > CANDIDATES_MAX) {
-        return refuse(in->call, "count is limited to 1000");
+        return refuse(call, "count is limited to 1000");
     }
     if ((uint32_t)q->packing > FLY__V1__PACKING__PACKING_BINPACK) {
-        return refuse(in->call, "unknown placement strategy");
+        return refuse(call, "unknown placement strategy");
     }
-    if (!front_terms_take(in->call, q->whole_machine, q->devices, &lookup->terms)) {
+    if (!front_terms_take(call, q->whole_machine, q->devices, &lookup->terms)) {
         return false;
     }
     lookup->search.spec = (struct placing_spec){.whole = lookup->terms.whole,
@@ -111,8 +148,9 @@ static bool read_request(struct front *f, const struct front_request *in, struct
                                                 .arch = q->arch[0] != '\0' ? q->arch : NULL,
                                                 .packing = (enum vm_packing)q->packing};
     lookup->search.limit = q->count != 0 ? q->count : REGION_LIST_MAX;
-    return front_take_where(in->call, q->where, lookup->search.where) &&
-           read_regions(f, in, q->region, lookup);
+    return read_times(f, call, q, lookup) &&
+           front_take_where(call, q->where, lookup->search.where) &&
+           read_regions(f, call, q->region, lookup);
 }
 
 /* The best match sorts first. */
@@ -140,9 +178,9 @@ static void trim(struct lookup *lookup)
     lookup->count = lookup->trimmed ? lookup->search.limit : lookup->count;
 }
 
-static void add(void *user, const struct catalog_machine *machine, uint64_t rank, uint64_t fits)
+static void add(struct lookup *lookup, const struct catalog_machine *machine, uint64_t rank,
+                uint64_t fits)
 {
-    struct lookup *lookup = user;
     struct match *match = &lookup->next;
 
     match->machine = *machine;
@@ -156,6 +194,15 @@ static void add(void *user, const struct catalog_machine *machine, uint64_t rank
     if (lookup->count == 2 * (size_t)lookup->search.limit) {
         trim(lookup);
     }
+}
+
+static void offer(void *user, const struct catalog_machine *machine, uint64_t rank, uint64_t fits)
+{
+    struct lookup *lookup = user;
+
+    lookup->next.free_until_ms =
+        machine->booked_s != 0 ? booking_boundary_ms(machine->booked_s, machine->care->clean_s) : 0;
+    add(lookup, machine, rank, fits);
 }
 
 /* UINT32_MAX: the request excludes the region. */
@@ -216,6 +263,27 @@ static void search_slice(const struct front *f, struct lookup *lookup, uint32_t 
     catalog_look_up(catalog, slice, facts != NULL ? &host : NULL, &lookup->search);
 }
 
+/* A booking gets the machine empty, so that is how it is ranked and shown. */
+static void take_bookable(struct lookup *lookup, const struct bookable_slice *answer)
+{
+    struct catalog_machine m;
+
+    lookup->search.machines += answer->total;
+    lookup->search.fits += answer->total;
+    lookup->next = (struct match){.slice = answer->slice};
+    for (size_t i = 0; i < answer->count; i++) {
+        /* A booking goes to the slice that the catalog has for the name. */
+        if (catalog_machine_lookup(lookup->catalog, answer->machines[i].name, &m) ==
+                answer->slice &&
+            enters(lookup, m.region)) {
+            catalog_machine_vacate(&m);
+            const struct placing_machine machine = catalog_machine_describe(&m, NULL);
+            lookup->next.free_until_ms = answer->machines[i].free_until_ms;
+            add(lookup, &m, placing_rank(&machine, &lookup->search.spec), 1);
+        }
+    }
+}
+
 static bool has_matching_machine(const struct front *f, const struct lookup *lookup)
 {
     const struct catalog *catalog = f->config.catalog;
@@ -253,7 +321,8 @@ static bool has_waiting_row(const struct front *f, const struct lookup *lookup)
 
 /* Whether a machine had room for the VM when its peer was last heard, and now waits for that peer.
  */
-static bool hides_room(const struct front *f, const struct lookup *lookup, uint32_t slice)
+static bool hides_room(const struct front *f, const struct lookup *lookup, uint32_t slice,
+                       bool is_silent)
 {
     const struct catalog *catalog = f->config.catalog;
     const struct gossip_member *host = directory_host(f->config.directory, slice);
@@ -261,6 +330,7 @@ static bool hides_room(const struct front *f, const struct lookup *lookup, uint3
     struct placing_spec spec = lookup->search.spec;
     struct catalog_machine m;
 
+    facts.reachable = facts.reachable && !is_silent;
     if ((facts.reachable && host == directory_owner(f->config.directory, slice)) ||
         (spec.runs && host != NULL && !host->meta.runs)) {
         return false;
@@ -279,7 +349,19 @@ static bool hides_room(const struct front *f, const struct lookup *lookup, uint3
     return false;
 }
 
-/* Only an empty answer claims that there is no room, so only that one pays for a scan. */
+static bool is_silent(const struct lookup *lookup, uint32_t slice)
+{
+    for (size_t i = 0; i < lookup->answer_count; i++) {
+        if (lookup->answers[i].slice == slice) {
+            return !lookup->answers[i].answered &&
+                   catalog_may_match(lookup->catalog, slice, lookup->search.where);
+        }
+    }
+    return false;
+}
+
+/* Only an empty answer claims that there is no room, so only that one pays for a scan. A list for a
+ * booking claims to be complete. */
 static void find_absent(const struct front *f, const struct lookup *lookup,
                         struct absent_peers *out)
 {
@@ -289,7 +371,8 @@ static void find_absent(const struct front *f, const struct lookup *lookup,
     out->count = 0;
     for (uint32_t i = 0; i < count; i++) {
         if (catalog_slice_unheard(f->config.catalog, slices[i]) ||
-            (lookup->count == 0 && hides_room(f, lookup, slices[i]))) {
+            ((lookup->count == 0 || lookup->answers != NULL) &&
+             hides_room(f, lookup, slices[i], is_silent(lookup, slices[i])))) {
             absent_peers_add(out, f, slices[i]);
         }
     }
@@ -323,6 +406,7 @@ static void reply(const struct front *f, struct rpc_call *call, struct lookup *l
         candidate->memory_free_bytes = match->machine.memory_free_bytes;
         candidate->fits = match->fits;
         candidate->age_ms = match->age_ms;
+        candidate->free_until_ms = match->free_until_ms;
         candidate->labels = (char *)match->machine.labels;
         (void)fly_copy_string(rows[i].address, sizeof rows[i].address, match->machine.address);
         front_complete_address(f, match->slice, match->machine.name, rows[i].address);
@@ -345,6 +429,8 @@ static void reply(const struct front *f, struct rpc_call *call, struct lookup *l
     message.unknown_keys = front_unknown_keys(f, lookup->search.where, unknown_keys);
     (void)devices_format(&lookup->terms.devices, devices);
     message.devices = devices;
+    message.starts_at_ms = lookup->search.spec.starts_ms;
+    message.ends_at_ms = lookup->search.spec.until_ms;
     message.no_match = (lookup->search.where[0] != '\0' || vm_terms_select(&lookup->terms)) &&
                        lookup->count == 0 && unheard.count == 0 &&
                        !has_matching_machine(f, lookup) && !has_waiting_row(f, lookup);
@@ -352,22 +438,75 @@ static void reply(const struct front *f, struct rpc_call *call, struct lookup *l
     free(rows);
 }
 
+static void merge(struct front *f, struct rpc_call *call, struct lookup *lookup)
+{
+    uint32_t slices[STREAMS_MAX];
+
+    lookup->matches = calloc(2 * (size_t)lookup->search.limit, sizeof *lookup->matches);
+    FLY_CHECK(lookup->matches != NULL);
+    for (size_t i = 0; i < lookup->answer_count; i++) {
+        take_bookable(lookup, &lookup->answers[i]);
+    }
+    const uint32_t count = lookup->answers == NULL ? front_slices_from(f, 0, slices) : 0;
+    for (uint32_t i = 0; i < count; i++) {
+        search_slice(f, lookup, slices[i]);
+    }
+    trim(lookup);
+    reply(f, call, lookup);
+    free(lookup->matches);
+}
+
+/* The first lookup has borrowed from a catalog that may have changed since. */
+static void on_bookable(struct front *f, struct rpc_call *call,
+                        const struct bookable_slice *answers, size_t count)
+{
+    struct lookup lookup = {
+        .catalog = f->config.catalog, .answers = answers, .answer_count = count};
+
+    if (read_request(f, call, &lookup)) {
+        merge(f, call, &lookup);
+    }
+}
+
+static void ask_owners(struct front *f, struct rpc_call *call, struct lookup *lookup)
+{
+    const uint32_t known = catalog_region_count(lookup->catalog);
+    const char **regions = (const char **)calloc(REGION_LIST_MAX + known, sizeof *regions);
+    Fly__V1__BookableRequest request = FLY__V1__BOOKABLE_REQUEST__INIT;
+    char devices[DEVICE_COUNTS_SIZE];
+
+    FLY_CHECK(regions != NULL);
+    for (uint32_t i = 0; i < lookup->region_count; i++) {
+        if (region_order(lookup->catalog, lookup, lookup->regions[i]) == i) {
+            regions[request.n_regions++] = lookup->regions[i];
+        }
+    }
+    request.ordered_regions = (uint32_t)request.n_regions;
+    for (uint32_t i = 0; lookup->any && i < known; i++) {
+        const struct catalog_region *region = catalog_region_at(lookup->catalog, i);
+        if (region->machines > 0 &&
+            region_order(lookup->catalog, lookup, region->code) == lookup->region_count) {
+            regions[request.n_regions++] = region->code;
+        }
+    }
+    (void)devices_format(&lookup->terms.devices, devices);
+    request.regions = (char **)(uintptr_t)regions;
+    request.starts_s = lookup->terms.starts_s;
+    request.until_s = lookup->terms.until_s;
+    request.where = lookup->search.where;
+    request.devices = devices;
+    request.largest_first = !packing_takes_least(lookup->search.spec.packing, true);
+    request.limit = lookup->search.limit;
+    front_bookable_fetch(f, call, request, on_bookable);
+    free((void *)regions);
+}
+
 void front_candidates(struct front *f, const struct front_request *in)
 {
     struct lookup lookup = {.catalog = f->config.catalog,
-                            .search = {.user = &lookup, .enters = enters, .offer = add}};
-    uint32_t slices[STREAMS_MAX];
+                            .search = {.user = &lookup, .enters = enters, .offer = offer}};
 
-    if (!read_request(f, in, &lookup)) {
-        return;
+    if (read_request(f, in->call, &lookup)) {
+        (lookup.terms.starts_s != 0 ? ask_owners : merge)(f, in->call, &lookup);
     }
-    lookup.matches = calloc(2 * (size_t)lookup.search.limit, sizeof *lookup.matches);
-    FLY_CHECK(lookup.matches != NULL);
-    const uint32_t count = front_slices_from(f, 0, slices);
-    for (uint32_t i = 0; i < count; i++) {
-        search_slice(f, &lookup, slices[i]);
-    }
-    trim(&lookup);
-    reply(f, in->call, &lookup);
-    free(lookup.matches);
 }

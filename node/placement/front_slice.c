@@ -10,6 +10,7 @@
 #include "fly/v1/slice.rpc.h"
 #include "node/cluster/peers/device_wire.h"
 #include "node/cluster/peers/slice_wire.h"
+#include "node/placement/front_bookable.h"
 #include "node/placement/launch.h"
 #include "node/server/handler.h"
 #include "node/slice/core/state/cleanings.h"
@@ -444,5 +445,6 @@ const struct front_method slice_methods[] = {
      .handle = front_slice_host},
     {&rpc_slice_list, .roles = NODE_ROLE_EDGE | NODE_ROLE_PEER | NODE_ROLE_DASH,
      .handle = front_slice_list},
+    {&rpc_slice_bookable, .roles = NODE_ROLE_EDGE, .handle = front_slice_bookable},
     {.method = NULL},
 };

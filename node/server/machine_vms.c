@@ -93,8 +93,7 @@ static void list_here(struct machine_vms *m, struct owner *owner, const char *na
     free(found);
 }
 
-/* Leaves the caller enough of its time for the answer to arrive. */
-static int64_t time_for_owner(const struct rpc_call *call)
+int64_t machine_vms_owner_ms(const struct rpc_call *call)
 {
     const int64_t half_ms = (rpc_call_deadline_ms(call) - host_now().boot_ms) / 2;
 
@@ -112,7 +111,7 @@ static void list_machine(struct search *s, struct rpc_call *call, size_t index, 
                                        .method = &rpc_slice_list,
                                        .request = &request.base,
                                        .parent = call,
-                                       .timeout_ms = time_for_owner(call)};
+                                       .timeout_ms = machine_vms_owner_ms(call)};
 
     request.slice = slice;
     request.machine = (char *)(uintptr_t)name;

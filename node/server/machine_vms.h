@@ -31,6 +31,9 @@ void machine_booking_of(const struct vm *vm, struct machine_booking *out);
 /* Borrows from `b`. */
 Fly__V1__Holder machine_booking_message(const struct machine_booking *b);
 
+/* How long to wait for an owner, so that the answer still reaches the caller in time. */
+int64_t machine_vms_owner_ms(const struct rpc_call *call);
+
 /* Gets one entry for each machine, and must answer `call`, unless that is NULL because it has
  * already ended. */
 typedef void machine_vms_done(struct front *f, struct rpc_call *call,

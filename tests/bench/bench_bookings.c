@@ -4,8 +4,8 @@
  *   bench_bookings
  *
  * Prints a JSON line for each number of booked machines, beside 100 that have no booking. Times are
- * microseconds of the processor: for a launch and its destroy, and for a lookup after such a
- * change.
+ * microseconds of the processor: for a launch and its destroy, for a lookup after such a change,
+ * and for the list of machines that could be booked.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,7 +15,7 @@
 #include "node/slice/core/leader/owner.h"
 #include "proto/base/check.h"
 
-enum { OPEN = 100, BOOKED_MAX = 20000, TAG = 7, ROUNDS = 2000, WALL_S = 1800000000 };
+enum { OPEN = 100, BOOKED_MAX = 20000, TAG = 7, ROUNDS = 2000, SCANS = 50, WALL_S = 1800000000 };
 
 #define GB UINT64_C(1000000000)
 
@@ -149,6 +149,45 @@ static double time_lookups(struct bench *b)
     return sum_us / ROUNDS;
 }
 
+static void count_bookable(void *user, const struct slice_machine *m, int64_t until_ms)
+{
+    (void)m;
+    (void)until_ms;
+    ++*(uint32_t *)user;
+}
+
+/* For the hour of the bookings. */
+static double time_bookable(struct bench *b)
+{
+    static int64_t scratch[OPEN + BOOKED_MAX];
+    struct owner_call booking = launch_of("", true, 3600);
+    const double begin_us = cpu_us();
+
+    booking.terms.starts_s = WALL_S + 7200;
+    booking.terms.until_s = booking.terms.starts_s + 3600;
+    for (uint32_t i = 0; i < SCANS; i++) {
+        uint32_t count = 0;
+        FLY_CHECK(owner_list_bookable(b->owner, &booking, now, scratch, count_bookable, &count) ==
+                  NULL);
+        FLY_CHECK(count == OPEN);
+    }
+    return (cpu_us() - begin_us) / SCANS;
+}
+
+/* The control: reads each machine from the catalog, as a list of machines must at least. */
+static double time_reading(struct bench *b)
+{
+    const double begin_us = cpu_us();
+    struct catalog_machine m;
+
+    for (uint32_t i = 0; i < SCANS; i++) {
+        for (uint64_t at = 0; catalog_machine_next(b->catalog, TAG, &at, &m);) {
+            FLY_CHECK(m.cores > 0);
+        }
+    }
+    return (cpu_us() - begin_us) / SCANS;
+}
+
 static void begin(struct bench *b)
 {
     const struct catalog_config catalog = {.regions_max = 1, .machines_max = OPEN + BOOKED_MAX};
@@ -186,8 +225,9 @@ int main(void)
         const double whole_us = time_launches(&b, launch_of("", true, 0));
         const double gap_us = counts[i] > 0 ? time_launches(&b, launch_of("rig", true, 60)) : 0;
         (void)printf("{\"booked\":%u,\"plain_us\":%.1f,\"whole_us\":%.1f,\"gap_us\":%.1f,"
-                     "\"lookup_us\":%.1f}\n",
-                     counts[i], plain_us, whole_us, gap_us, time_lookups(&b));
+                     "\"lookup_us\":%.1f,\"bookable_us\":%.1f,\"reading_us\":%.1f}\n",
+                     counts[i], plain_us, whole_us, gap_us, time_lookups(&b), time_bookable(&b),
+                     time_reading(&b));
     }
     return 0;
 }

@@ -5,6 +5,7 @@
 
 #include "fly/v1/admin.rpc.h"
 #include "fly/v1/edge.rpc.h"
+#include "proto/model/placing_wire.h"
 
 enum {
     LOOK_MS = 5000,
@@ -84,6 +85,14 @@ static bool check_machine(struct doctor *d, const Fly__V1__Machine *m)
     return vm != NULL;
 }
 
+/* Whether the machine has a VM, and room for a further one of one core. */
+static bool is_partly_idle(const Fly__V1__Machine *m)
+{
+    const struct placing_spec core = {.cores = 1, .memory_bytes = 1, .whole = true};
+
+    return (placing_judge_message(m, &core).lacks & PLACING_TAKEN) == PLACING_BIT(PLACING_IN_USE);
+}
+
 static void check_retired(struct doctor *d, const Fly__V1__SlicesReply *all,
                           const struct machine_list *list)
 {
@@ -92,8 +101,7 @@ static void check_retired(struct doctor *d, const Fly__V1__SlicesReply *all,
 
     for (size_t i = 0; i < list->count; i++) {
         const Fly__V1__Machine *m = list->machines[i];
-        if (m->cores_free == 0 || m->memory_free_bytes == 0 ||
-            m->memory_free_bytes == m->memory_bytes || !is_retired(all, m->slice)) {
+        if (!is_partly_idle(m) || !is_retired(all, m->slice)) {
             continue;
         }
         if (found < MACHINES_MAX) {

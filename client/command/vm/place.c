@@ -204,6 +204,7 @@ static struct launch_input input;
 static void take_spec(struct ask *ask)
 {
     const uint32_t ttl_s = input.program.workload.ttl_s;
+    const int64_t now_ms = fly_clock_wall_ms();
 
     if (input.not_with[0] != '\0') {
         command_usage(
@@ -221,7 +222,8 @@ static void take_spec(struct ask *ask)
         .arch = input.arch,
         .packing = input.packing,
         .whole = input.whole_machine,
-        .until_ms = ttl_s != 0 ? fly_clock_wall_ms() + booking_ms(ttl_s) : 0,
+        .now_ms = now_ms,
+        .until_ms = ttl_s != 0 ? now_ms + booking_ms(ttl_s) : 0,
     };
     FLY_CHECK(devices_parse(input.devices, &ask->spec.devices, &(struct fly_error){0}) == FLY_OK);
 }
@@ -281,16 +283,18 @@ static void put_why_json(const struct ask *ask, const Fly__V1__Vm *vm)
 {
     for (size_t i = 0; i < ask->list.count; i++) {
         const Fly__V1__Machine *m = ask->list.machines[i];
-        const uint32_t lacks = placing_judge_message(m, &ask->spec).lacks;
+        const struct placing_verdict verdict = placing_judge_message(m, &ask->spec);
         json_t *object = shape_machine(m);
         json_t *why = json_array();
         for (enum placing_lack k = 0; k < PLACING_LACKS; k++) {
-            if ((lacks >> k & 1) != 0) {
+            if ((verdict.lacks & PLACING_BIT(k)) != 0) {
                 (void)json_array_append_new(why, json_string(placing_code(k)));
             }
         }
-        (void)json_object_set_new(
-            object, "fits", json_integer((json_int_t)placing_judge_message(m, &ask->spec).fits));
+        (void)json_object_set_new(object, "fits", json_integer((json_int_t)verdict.fits));
+        if (machine_free_until_ms(&verdict) != 0) {
+            (void)json_object_set_new(object, "free_until", shape_time_or_null(verdict.until_ms));
+        }
         (void)json_object_set_new(object, "has_vm", json_boolean(machine_has_vm(m, vm)));
         FLY_CHECK(json_object_set_new(object, "why_not", why) == 0);
         command_put_json_element(object, i);

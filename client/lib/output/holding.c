@@ -25,45 +25,30 @@ void holding_use_local_times(void)
 }
 
 /* Exact, so that the holder and whoever comes next can both rely on it. */
-static const char *local_time(int64_t ms, char out[static MOMENT_TEXT_SIZE])
+static const char *local_time(int64_t ms, enum holding_time kind,
+                              char out[static HOLDING_TIME_SIZE])
 {
+    (void)kind;
     return moment_text(ms + MOMENT_DRIFT_MS, fly_clock_wall_ms(), MOMENT_EXACT, out);
+}
+
+holding_clock *holding_user_clock(void)
+{
+    return uses_local_times ? local_time : holding_utc;
 }
 
 const char *holding_local_period(int64_t starts_ms, int64_t end_ms,
                                  char out[static HOLDING_TEXT_SIZE])
 {
-    char start[MOMENT_TEXT_SIZE];
-    char end[MOMENT_TEXT_SIZE];
-
-    (void)snprintf(out, HOLDING_TEXT_SIZE, "from %s until %s", local_time(starts_ms, start),
-                   local_time(end_ms, end));
-    return out;
-}
-
-static const char *terms_text(const Fly__V1__Vm *vm, bool is_local,
-                              char out[static HOLDING_TEXT_SIZE])
-{
-    char end[MOMENT_TEXT_SIZE];
-
-    if (!is_local || holding_end_ms(vm) == 0) {
-        return holding_until(vm, out);
-    }
-    if (vm->state == FLY__V1__VM_STATE__VM_STATE_BOOKED) {
-        return holding_local_period(vm->starts_at_ms, vm->ends_at_ms, out);
-    }
-    (void)snprintf(out, HOLDING_TEXT_SIZE, "%suntil %s",
-                   vm->held ? "held by a running command, at most " : "",
-                   local_time(holding_end_ms(vm), end));
-    return out;
+    return holding_period_by(local_time, starts_ms, end_ms, out);
 }
 
 const char *holding_terms(const Fly__V1__Vm *vm, char out[static HOLDING_TEXT_SIZE])
 {
-    return terms_text(vm, uses_local_times, out);
+    return holding_until_by(holding_user_clock(), vm, out);
 }
 
-static const char *describe(const Fly__V1__Vm *vm, bool is_local,
+static const char *describe(const Fly__V1__Vm *vm, holding_clock *clock,
                             char out[static HOLDING_TEXT_SIZE])
 {
     const bool is_allocation = vm->workload.len == 0;
@@ -81,17 +66,17 @@ static const char *describe(const Fly__V1__Vm *vm, bool is_local,
                                                                     : "VM",
                     vm->name, vm->id, vm->machine);
     if (is_allocation && vm->state != FLY__V1__VM_STATE__VM_STATE_DESTROYED) {
-        fly_text_append(out, HOLDING_TEXT_SIZE, &used, ", %s", terms_text(vm, is_local, until));
+        fly_text_append(out, HOLDING_TEXT_SIZE, &used, ", %s", holding_until_by(clock, vm, until));
     }
     return out;
 }
 
 const char *holding_text(const Fly__V1__Vm *vm, char out[static HOLDING_TEXT_SIZE])
 {
-    return describe(vm, uses_local_times, out);
+    return describe(vm, holding_user_clock(), out);
 }
 
 const char *holding_text_utc(const Fly__V1__Vm *vm, char out[static HOLDING_TEXT_SIZE])
 {
-    return describe(vm, false, out);
+    return describe(vm, holding_utc, out);
 }

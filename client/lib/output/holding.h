@@ -12,6 +12,8 @@ const char *holding_end(const Fly__V1__Vm *vm, char out[static FLY_TIME_TEXT_SIZ
  * command calls this unless it prints JSON. A node never does, because its zone is not its user's.
  */
 void holding_use_local_times(void);
+/* Writes local times after that call, and UTC otherwise. */
+holding_clock *holding_user_clock(void);
 /* "bob's reservation training (krvnwd50h8q9) on gpu-01, until Thu 16:05" */
 const char *holding_text(const Fly__V1__Vm *vm, char out[static HOLDING_TEXT_SIZE]);
 /* The last part of that text. */

@@ -48,14 +48,15 @@ json_t *shape_candidates(const ProtobufCMessage *message)
     for (size_t i = 0; i < reply->n_candidates; i++) {
         const Fly__V1__Candidate *c = reply->candidates[i];
         append(&candidates,
-               json_pack("{s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o*}", "machine",
+               json_pack("{s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o*,s:o*}", "machine",
                          shape_text(c->machine), "region", shape_text(c->region), "slice",
                          shape_text(c->slice), "cores_free", number(c->cores_free),
                          "millicores_free", number(MILLICORES_FREE(c)), "memory_free_bytes",
                          number(c->memory_free_bytes), "fits", number(c->fits), "age_ms",
                          number(c->age_ms), "labels", shape_labels(c->labels), "address",
                          shape_text_or_null(c->address), "devices",
-                         shape_device_shares(c->devices, c->devices_free)));
+                         shape_device_shares(c->devices, c->devices_free), "free_until",
+                         reply->ends_at_ms != 0 ? shape_time_or_null(c->free_until_ms) : NULL));
     }
     for (size_t i = 0; i < reply->n_unheard; i++) {
         append(&unheard, shape_text(reply->unheard[i]));
@@ -65,6 +66,10 @@ json_t *shape_candidates(const ProtobufCMessage *message)
         "fits", number(reply->fits), "unheard", unheard, "absent",
         shape_absent_peers(reply->absent, reply->n_absent), "no_match",
         reply->where[0] != '\0' || reply->no_match ? json_boolean(reply->no_match) : NULL);
+    if (reply->ends_at_ms != 0) {
+        (void)json_object_set_new(object, "starts_at", shape_time_or_null(reply->starts_at_ms));
+        (void)json_object_set_new(object, "ends_at", shape_time_or_null(reply->ends_at_ms));
+    }
     return shape_add_unknown_keys(object, reply->unknown_keys);
 }
 

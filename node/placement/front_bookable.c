@@ -1,0 +1,249 @@
+#include "node/placement/front_bookable.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "fly/v1/slice.rpc.h"
+#include "node/cluster/core/catalog/lookup.h"
+#include "node/server/forward.h"
+#include "node/server/machine_vms.h"
+#include "node/slice/host.h"
+#include "proto/base/check.h"
+#include "proto/model/devices.h"
+
+/* --- the owner --- */
+
+struct found {
+    uint32_t region_order;
+    uint32_t cores;
+    const char *name;
+    int64_t until_ms;
+};
+
+struct best {
+    const Fly__V1__BookableRequest *request;
+    struct found *found; /* 2 * limit */
+    size_t count;
+    bool trimmed; /* the first `limit` are sorted, and worse machines can be skipped */
+    uint32_t total;
+    const char *region; /* of the last machine, whose neighbours mostly share it */
+    uint32_t region_order;
+};
+
+/* The order of placing_rank for whole machines, and then the name. */
+static int compare_found(const void *left, const void *right)
+{
+    const struct found *a = left;
+    const struct found *b = right;
+
+    if (a->region_order != b->region_order) {
+        return a->region_order < b->region_order ? -1 : 1;
+    }
+    return a->cores != b->cores ? (a->cores < b->cores ? -1 : 1) : strcmp(a->name, b->name);
+}
+
+static void trim(struct best *best)
+{
+    qsort(best->found, best->count, sizeof *best->found, compare_found);
+    best->trimmed = best->count >= best->request->limit;
+    best->count = best->trimmed ? best->request->limit : best->count;
+}
+
+/* UINT32_MAX: the request excludes the region. */
+static uint32_t region_order(const Fly__V1__BookableRequest *q, const char *region)
+{
+    for (uint32_t i = 0; i < q->n_regions; i++) {
+        if (strcmp(q->regions[i], region) == 0) {
+            return i < q->ordered_regions ? i : q->ordered_regions;
+        }
+    }
+    return UINT32_MAX;
+}
+
+static void add_found(void *user, const struct slice_machine *m, int64_t until_ms)
+{
+    struct best *best = user;
+    const uint32_t limit = best->request->limit;
+
+    if (best->region == NULL || strcmp(best->region, m->region) != 0) {
+        best->region = m->region;
+        best->region_order = region_order(best->request, m->region);
+    }
+    const struct found found = {best->region_order,
+                                best->request->largest_first ? UINT32_MAX - m->cores : m->cores,
+                                m->name, until_ms};
+
+    best->total += found.region_order != UINT32_MAX;
+    if (found.region_order == UINT32_MAX ||
+        (best->trimmed && compare_found(&found, &best->found[limit - 1]) >= 0)) {
+        return;
+    }
+    best->found[best->count++] = found;
+    if (best->count == 2 * (size_t)limit) {
+        trim(best);
+    }
+}
+
+static void keep(struct bookable_slice *out, const char *name, int64_t free_until_ms)
+{
+    struct bookable_machine *m = &out->machines[out->count++];
+
+    (void)fly_copy_string(m->name, sizeof m->name, name);
+    m->free_until_ms = free_until_ms;
+}
+
+/* Returns why there is no answer, or NULL. The caller frees `out->machines`. */
+static const char *list_here(struct owner *owner, const Fly__V1__BookableRequest *q,
+                             struct bookable_slice *out)
+{
+    struct owner_call booking = {
+        .terms = {.whole = true, .reserved = true, .starts_s = q->starts_s, .until_s = q->until_s}};
+    struct fly_error error;
+
+    if (q->starts_s == 0 || q->limit == 0 || q->limit > CANDIDATES_MAX ||
+        !fly_copy_string(booking.where, sizeof booking.where, q->where) ||
+        devices_parse(q->devices, &booking.terms.devices, &error) != FLY_OK) {
+        return "the request is invalid";
+    }
+    struct best best = {.request = q, .found = calloc(2 * (size_t)q->limit, sizeof *best.found)};
+    int64_t *scratch = calloc(slice_machine_slots(owner_state(owner)) + 1, sizeof *scratch);
+
+    out->machines = calloc(q->limit, sizeof *out->machines);
+    FLY_CHECK(best.found != NULL && scratch != NULL && out->machines != NULL);
+    const char *hindrance =
+        owner_list_bookable(owner, &booking, host_now(), scratch, add_found, &best);
+    trim(&best);
+    for (size_t i = 0; i < best.count; i++) {
+        const int64_t until_ms = best.found[i].until_ms;
+        keep(out, best.found[i].name, until_ms != STAY_ENDLESS ? until_ms : 0);
+    }
+    out->answered = hindrance == NULL;
+    out->total = best.total;
+    free(scratch);
+    free(best.found);
+    return hindrance;
+}
+
+static void reply(struct rpc_call *call, struct bookable_slice *list)
+{
+    Fly__V1__BookableReply message = FLY__V1__BOOKABLE_REPLY__INIT;
+    char *names[CANDIDATES_MAX];
+    int64_t ends_ms[CANDIDATES_MAX];
+
+    for (size_t i = 0; i < list->count; i++) {
+        names[i] = list->machines[i].name;
+        ends_ms[i] = list->machines[i].free_until_ms;
+    }
+    message.machines = names;
+    message.free_until_ms = ends_ms;
+    message.n_machines = message.n_free_until_ms = list->count;
+    message.total = list->total;
+    rpc_call_reply(call, &message.base);
+}
+
+void front_slice_bookable(struct front *f, const struct front_request *in)
+{
+    const Fly__V1__BookableRequest *q = in->message;
+    struct owner *owner = front_leader(f, in->call, q->slice);
+    struct bookable_slice list = {0};
+
+    if (owner == NULL) {
+        return;
+    }
+    const char *hindrance = list_here(owner, q, &list);
+    if (hindrance != NULL) {
+        front_refuse(in->call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_BUSY, true, NULL, "%s",
+                     hindrance);
+    } else {
+        reply(in->call, &list);
+    }
+    free(list.machines);
+}
+
+/* --- the edge --- */
+
+struct search {
+    struct fanout fan;
+    uint64_t ticket; /* of the call, in front.served */
+    bookable_done *done;
+    size_t count;
+    struct bookable_slice slices[];
+};
+
+static void on_reply(struct fanout *fan, uint64_t index, const struct rpc_reply *reply)
+{
+    struct bookable_slice *out = &FLY_CONTAINER(fan, struct search, fan)->slices[index];
+    const Fly__V1__BookableReply *list = (const Fly__V1__BookableReply *)reply->message;
+
+    if (reply->status != FLY_OK || list->n_machines != list->n_free_until_ms) {
+        return;
+    }
+    out->machines = calloc(list->n_machines + 1, sizeof *out->machines);
+    FLY_CHECK(out->machines != NULL);
+    for (size_t i = 0; i < list->n_machines; i++) {
+        keep(out, list->machines[i], list->free_until_ms[i]);
+    }
+    out->answered = true;
+    out->total = list->total;
+}
+
+static void on_done(struct fanout *fan)
+{
+    struct search *s = FLY_CONTAINER(fan, struct search, fan);
+    struct rpc_call *call = front_slot_give(&fan->front->served, s->ticket);
+
+    if (call != NULL) {
+        s->done(fan->front, call, s->slices, s->count);
+    }
+    for (size_t i = 0; i < s->count; i++) {
+        free(s->slices[i].machines);
+    }
+    free(s);
+}
+
+static void ask(struct search *s, struct rpc_call *call, const Fly__V1__BookableRequest *request,
+                size_t index)
+{
+    struct front *f = s->fan.front;
+    struct owner *owner = router_owner(f->config.router, request->slice);
+    const struct remote_call remote = {.to = directory_owner(f->config.directory, request->slice),
+                                       .method = &rpc_slice_bookable,
+                                       .request = &request->base,
+                                       .parent = call,
+                                       .timeout_ms = machine_vms_owner_ms(call)};
+
+    if (owner != NULL) {
+        (void)list_here(owner, request, &s->slices[index]);
+    } else if (remote.timeout_ms > 0) {
+        (void)fanout_send(&s->fan, &remote, index);
+    }
+}
+
+void front_bookable_fetch(struct front *f, struct rpc_call *call, Fly__V1__BookableRequest request,
+                          bookable_done *done)
+{
+    const uint64_t ticket = front_slot_take(&f->served, call);
+    uint32_t slices[STREAMS_MAX];
+    const uint32_t count = front_slices_from(f, 0, slices);
+
+    if (ticket == 0) {
+        front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_BUSY, true, "try again",
+                        "this edge is waiting for too many other nodes");
+        return;
+    }
+    struct search *s = calloc(1, sizeof *s + count * sizeof s->slices[0]);
+
+    FLY_CHECK(s != NULL);
+    s->fan = fanout_begin(f, on_reply, on_done);
+    s->ticket = ticket;
+    s->done = done;
+    s->count = count;
+    for (uint32_t i = 0; i < count; i++) {
+        request.slice = s->slices[i].slice = slices[i];
+        if (catalog_slice_reachable(f->config.catalog, slices[i]) &&
+            catalog_may_match(f->config.catalog, slices[i], request.where)) {
+            ask(s, call, &request, i);
+        }
+    }
+    fanout_release(&s->fan);
+}
