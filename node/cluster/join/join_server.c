@@ -509,7 +509,7 @@ static enum fly_status check_release(const struct wish *wish, uint32_t version,
 {
     char needed[SOFTWARE_TEXT_SIZE];
 
-    return wish->member || (wish->software != 0 && !software_is_too_old(wish->software, version))
+    return wish->member || !software_is_too_old(wish->software, version)
                ? FLY_OK
                : fly_error_set(error, FLY_FAILED_PRECONDITION,
                                "this cluster admits only nodes of Flylight %s or later: install "

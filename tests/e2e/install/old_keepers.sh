@@ -25,7 +25,8 @@ app_hosts_up 2
 
 step "keepers of this release, and of the previous one"
 deploy notes --volume rows:/data:20MB
-patch_program flykeeper "$own_release" "0.$(($(cut -d. -f2 <<<"$own_release") - 1)).0"
+IFS=. read -r _ minor _ <<<"$own_release"
+patch_program flykeeper "$own_release" "0.$((minor - 1)).0"
 deploy previous
 has_fixes || fail "doctor names a keeper that is recent enough"
 

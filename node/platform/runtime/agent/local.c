@@ -477,9 +477,8 @@ bool local_has_old_keeper(struct agent *a, uint64_t id)
 {
     const struct local *l = find(a, id);
 
-    return l != NULL &&
-           (l->found.keeper_release != 0 ? software_is_too_old(l->found.keeper_release, 0)
-                                         : l->found.needs_relay);
+    /* A keeper that is starting has not written its state yet. */
+    return l != NULL && l->found.state != 0 && software_is_too_old(l->found.keeper_release, 0);
 }
 
 void local_obey(struct agent *a, const struct agent_step *step)

@@ -17,12 +17,6 @@
 #include "proto/base/file.h"
 #include "proto/model/cluster_version.h"
 
-/* `release` is 0 if the process has recorded none, which only older releases omit. */
-static bool is_too_old(uint32_t release)
-{
-    return release == 0 || software_is_too_old(release, 0);
-}
-
 /* The process that a lock file names, if it still works in `dir`; 0: none. */
 static pid_t holder_of(int dir, const char *lock)
 {
@@ -62,7 +56,7 @@ static void check_keeper(struct fly_writer *out, struct local *l)
     }
     const pid_t pid = holder_of(dir, "lock");
     (void)close(dir);
-    if (pid != 0 && is_too_old(l->found.keeper_release)) {
+    if (pid != 0 && local_has_old_keeper(l->agent, l->id)) {
         Fly__V1__OldProcess process = FLY__V1__OLD_PROCESS__INIT;
         Fly__V1__RetainedLog *replica = retained_logs_describe(l->agent, l->id);
         process.vm = l->name;
@@ -83,7 +77,7 @@ static void check_group(struct fly_writer *out, int dir)
 
     for (size_t i = 0; i < FLY_ARRAY_COUNT(locks) && !is_old; i++) {
         const pid_t pid = holder_of(dir, locks[i]);
-        is_old = pid != 0 && is_too_old(layout_release_of(dir, locks[i], pid));
+        is_old = pid != 0 && software_is_too_old(layout_release_of(dir, locks[i], pid), 0);
     }
     Fly__V1__StandbyCopy *copy = is_old ? layout_read(dir) : NULL;
     if (copy != NULL && copy->n_volumes > 0) {
