@@ -11,6 +11,7 @@
 #include "proto/base/check.h"
 #include "proto/model/care_wire.h"
 #include "proto/model/cordon_note.h"
+#include "client/lib/holdings.h"
 
 static int by_start(const void *a, const void *b)
 {
@@ -47,31 +48,23 @@ struct table *booking_table(const Fly__V1__Vm **vms, size_t count)
     return table;
 }
 
-struct cordoned {
-    const struct command *command;
-    uint32_t slice;
-};
-
-static void warn_of_booking(void *user, const Fly__V1__Vm *vm)
-{
-    const struct cordoned *c = user;
-    char text[HOLDING_TEXT_SIZE];
-
-    if (!vm->missed && (c->slice == 0 || strtoul(vm->slice, NULL, 16) == c->slice)) {
-        command_say(c->command, "warning: this booking still starts, unless you destroy it: %s",
-                    holding_text(vm, text));
-    }
-}
-
 void booking_warn_of_cordon(struct command *command, const char *machine, uint32_t slice)
 {
-    Fly__V1__ListRequest request = FLY__V1__LIST_REQUEST__INIT;
-    struct cordoned cordoned = {command, slice};
-    struct vm_search search = {.visit = warn_of_booking, .user = &cordoned};
+    const struct holdings_query query = {HOLDINGS_OF(HOLDING_BOOKING),
+                                         .machines = slice == 0 ? &machine : NULL,
+                                         .machine_count = slice == 0,
+                                         .timeout_ms = command->timeout_ms};
+    struct holdings found = {.count = 0};
+    char text[HOLDING_TEXT_SIZE];
 
-    request.state = FLY__V1__VM_STATE__VM_STATE_BOOKED;
-    request.machine = (char *)(uintptr_t)(slice == 0 ? machine : "");
-    (void)vm_search_run(command, &search, request, NULL);
+    (void)holdings_fetch(&found, &command->session, &query);
+    for (size_t i = 0; i < found.count; i++) {
+        if (slice == 0 || strtoul(found.items[i].vm->slice, NULL, 16) == slice) {
+            command_say(command, "warning: this booking still starts, unless you destroy it: %s",
+                        holding_describe(&found.items[i], text));
+        }
+    }
+    holdings_fini(&found);
 }
 
 static void put_holder(void *user, const Fly__V1__Vm *vm)

@@ -14,6 +14,7 @@ enum {
     BYTES_PER_MS = 500,
     PAUSE_MS = 250,
     ATTEMPTS = 3,
+    HOLDINGS_MS = 3000,
     ROWS_MAX = 1 << 20
 };
 
@@ -116,6 +117,31 @@ enum fly_status machines_file_apply(struct session *session,
     }
     attempts_fini(&attempts);
     return status;
+}
+
+void machines_file_find_holdings(struct holdings *out, struct session *session,
+                                 const Fly__V1__ApplyMachinesReply *plan, int64_t timeout_ms)
+{
+    const char **names = (const char **)calloc(plan->n_changes + 1, sizeof *names);
+    struct holdings_query query = {
+        .kinds =
+            HOLDINGS_ALL & ~(HOLDINGS_OF(HOLDING_MISSED_BOOKING) | HOLDINGS_OF(HOLDING_CORDON)),
+        .machines = names,
+        .timeout_ms = timeout_ms < HOLDINGS_MS ? timeout_ms : HOLDINGS_MS};
+
+    FLY_CHECK(names != NULL);
+    for (size_t i = 0; i < plan->n_changes; i++) {
+        const Fly__V1__MachineRow *before = plan->changes[i]->before;
+        const Fly__V1__MachineRow *after = plan->changes[i]->after;
+        if (before != NULL && (after == NULL || strcmp(before->name, after->name) != 0 ||
+                               strcmp(before->region, after->region) != 0)) {
+            names[query.machine_count++] = before->name;
+        }
+    }
+    if (query.machine_count > 0) {
+        (void)holdings_fetch(out, session, &query);
+    }
+    free((void *)names);
 }
 
 static enum fly_status read_page(struct session *session, int64_t timeout_ms,

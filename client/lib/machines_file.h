@@ -5,7 +5,7 @@
 #ifndef FLY_CLIENT_LIB_MACHINES_FILE_H
 #define FLY_CLIENT_LIB_MACHINES_FILE_H
 
-#include "client/lib/session/session.h"
+#include "client/lib/holdings.h"
 #include "fly/v1/machines_file.pb-c.h"
 
 enum { MACHINES_FILE_BYTES_MAX = 64 << 20 };
@@ -17,6 +17,11 @@ enum fly_status machines_file_apply(struct session *session,
                                     const Fly__V1__ApplyMachinesRequest *request,
                                     int64_t timeout_ms, struct rpc_reply *reply,
                                     struct failure *failure);
+
+/* Fetches the holdings of the machines whose rows the file deletes, renames or moves to another
+ * region. Cordons follow their machines, and missed bookings just end, so both are left out. */
+void machines_file_find_holdings(struct holdings *out, struct session *session,
+                                 const Fly__V1__ApplyMachinesReply *plan, int64_t timeout_ms);
 
 /* Start with `= {0}`. */
 struct machines_export {

@@ -10,6 +10,7 @@
 #include "client/machines/removal_plan.h"
 #include "proto/base/check.h"
 #include "proto/model/app_cron.h"
+#include "proto/model/waiter_name.h"
 
 enum { QUORUM_NODES = 3 };
 
@@ -24,9 +25,9 @@ struct audit {
 bool loss_name_ok(const char *name)
 {
     static const char *const forms[] = {
-        "volume:", "snapshots:", "standby:",  "old-copy:", "files:",
-        "queue:",  "vm:",        "replicas:", "release:",  "trash",
-        "backups", "failover",   "invites",   "unchecked", "machines-file"};
+        "volume:", "snapshots:", "standby:",      "old-copy:", "files:",  "queue:",
+        "vm:",     "replicas:",  "release:",      "trash",     "backups", "failover",
+        "invites", "unchecked",  "machines-file", "waiter:"};
 
     for (size_t i = 0; i < FLY_ARRAY_COUNT(forms); i++) {
         const size_t size = strlen(forms[i]);
@@ -411,6 +412,29 @@ static void audit_remains(const struct audit *a)
     }
 }
 
+/* --- the node's edge --- */
+
+bool removal_moves_waiters(const struct removal_data *data, const struct removal_node *node)
+{
+    return (node->state == REMOVAL_LIVE || node->state == REMOVAL_DRAINED) && !data->waiters_stay;
+}
+
+static void audit_waiters(const struct audit *a)
+{
+    const struct holdings *all = &a->data->of_node;
+    char name[WAITER_NAME_SIZE];
+    char text[HOLDING_TEXT_SIZE];
+
+    for (size_t i = 0; i < all->count && !removal_moves_waiters(a->data, a->node); i++) {
+        if (all->items[i].kind == HOLDING_DETACHED_WAITER) {
+            waiter_name(all->items[i].owner, all->items[i].demand, name);
+            losses_add(a->losses, "waiter", NULL, name, "%.320s, which %s",
+                       holding_describe(&all->items[i], text),
+                       is_up(a) ? "no other edge can take" : "returns only with that edge");
+        }
+    }
+}
+
 /* --- the rest of the cluster --- */
 
 static void audit_backups(const struct audit *a)
@@ -507,6 +531,7 @@ enum fly_status removal_losses(const struct removal_cluster *cluster,
         return FLY_OK;
     }
     audit_backups(&a);
+    audit_waiters(&a);
     if (is_up(&a)) {
         audit_pinned_apps(&a);
     }

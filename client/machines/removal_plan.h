@@ -2,6 +2,7 @@
 #ifndef FLY_CLIENT_MACHINES_REMOVAL_PLAN_H
 #define FLY_CLIENT_MACHINES_REMOVAL_PLAN_H
 
+#include "client/lib/holdings.h"
 #include "client/machines/node_name.h"
 #include "client/machines/roster.h"
 #include "fly/v1/apps.pb-c.h"
@@ -42,6 +43,8 @@ struct removal_data {
     const Fly__V1__Vm *const *retired_vms; /* of the retired slices that the removal ends */
     size_t retired_vm_count;
     const char *silent_retired; /* one of those slices did not answer; may be NULL */
+    struct holdings of_node;    /* its detached waiters and its cleanings */
+    bool waiters_stay;          /* no other edge can take those waiters */
 };
 
 enum removal_state {
@@ -140,6 +143,8 @@ __attribute__((format(printf, 5, 6))) void losses_add(struct losses *losses, con
 enum fly_status removal_losses(const struct removal_cluster *cluster,
                                const struct removal_data *data, const struct removal_node *node,
                                struct losses *out, struct fly_error *error);
+/* Whether the node will give its detached waiters to other edges when it stops. */
+bool removal_moves_waiters(const struct removal_data *data, const struct removal_node *node);
 /* False also for a moment after the edge or the node has started. */
 bool removal_runs_programs(const struct removal_cluster *cluster, const struct removal_node *node);
 /* False also if the node's past is unknown. */

@@ -13,7 +13,7 @@
 #include "fly/v1/work.rpc.h"
 #include "proto/base/check.h"
 
-enum { PAGE_SIZE = 1000 };
+enum { PAGE_SIZE = 1000, VMS_MS = 20000, OF_NODE_MS = 5000 };
 
 /* A series of calls that ends at its first failure. */
 struct calls {
@@ -96,38 +96,51 @@ static bool is_ending(const struct survey *survey, const struct removal_node *no
     return slice != NULL && removal_ends_slice(&survey->cluster, node, slice);
 }
 
+/* A missed booking is no loss. */
 static void list_vms(struct survey *survey, struct calls *calls, const struct removal_node *node)
 {
-    Fly__V1__ListRequest request = FLY__V1__LIST_REQUEST__INIT;
+    const struct holdings_query query = {HOLDINGS_STARTED | HOLDINGS_OF(HOLDING_BOOKING),
+                                         .timeout_ms = VMS_MS};
+    const struct holdings *all = &survey->allocated;
     struct removal_data *data = &survey->data;
 
-    request.with_booked = true;
-    request.limit = PAGE_SIZE;
-    for (bool more = true; more;) {
-        const Fly__V1__ListReply *page = ask(calls, &rpc_edge_list, &request.base);
-        if (page == NULL) {
-            return;
-        }
-        survey->vms = grow(survey->vms, data->vm_count + page->n_vms);
-        survey->retired_vms = grow(survey->retired_vms, data->retired_vm_count + page->n_vms);
-        for (size_t i = 0; i < page->n_vms; i++) {
-            if (strcmp(page->vms[i]->slice, node->slice) == 0) {
-                survey->vms[data->vm_count++] = page->vms[i];
-            } else if (is_ending(survey, node, page->vms[i]->slice)) {
-                survey->retired_vms[data->retired_vm_count++] = page->vms[i];
-            }
-        }
-        for (size_t i = 0; i < page->n_unreachable; i++) {
-            data->vms_unknown = data->vms_unknown || strcmp(page->unreachable[i], node->slice) == 0;
-            if (is_ending(survey, node, page->unreachable[i])) {
-                data->silent_retired = page->unreachable[i];
-            }
-        }
-        request.after = page->next;
-        more = page->next != 0;
+    calls->command->session.limits = (struct session_limits){.time_ms = 0};
+    if (holdings_fetch(&survey->allocated, &calls->command->session, &query) != FLY_OK) {
+        calls->status = fly_error_set(calls->error, all->failure.status,
+                                      "cannot list the VMs: %.200s", all->failure.message);
+        return;
     }
-    data->vms = survey->vms;
-    data->retired_vms = survey->retired_vms;
+    data->vms = survey->vms = grow(survey->vms, all->count);
+    data->retired_vms = survey->retired_vms = grow(survey->retired_vms, all->count);
+    for (size_t i = 0; i < all->count; i++) {
+        const Fly__V1__Vm *vm = all->items[i].vm;
+        if (strcmp(vm->slice, node->slice) == 0) {
+            survey->vms[data->vm_count++] = vm;
+        } else if (is_ending(survey, node, vm->slice)) {
+            survey->retired_vms[data->retired_vm_count++] = vm;
+        }
+    }
+    data->vms_unknown = holdings_lack(all, node->slice);
+    for (size_t i = 0; i < all->silent_count; i++) {
+        if (is_ending(survey, node, all->silent[i])) {
+            data->silent_retired = all->silent[i];
+        }
+    }
+}
+
+/* A failure here must not keep a dead node in the cluster, and a live one guards its waiters. */
+static void list_holdings(struct survey *survey, struct command *command,
+                          const struct removal_node *node)
+{
+    const struct holdings_query query = {HOLDINGS_OF(HOLDING_DETACHED_WAITER) |
+                                             HOLDINGS_OF(HOLDING_CLEANING),
+                                         .node = node->name, .timeout_ms = OF_NODE_MS};
+
+    (void)holdings_fetch(&survey->data.of_node, &command->session, &query);
+    const Fly__V1__HelloReply *hello = command->session.hello;
+    survey->data.waiters_stay =
+        survey->has_refused_waiters || hello == NULL ||
+        !cluster_version_has(hello->cluster_version, CHANGE_WAITERS_OF_EDGES);
 }
 
 static void list_apps(struct survey *survey, struct calls *calls)
@@ -188,10 +201,14 @@ enum fly_status survey_data(struct survey *survey, struct command *command,
     clear(calls.replies);
     app_list_fini(&survey->apps);
     survey->apps = (struct app_list){.count = 0};
+    holdings_fini(&survey->data.of_node);
     survey->data = (struct removal_data){.vm_count = 0};
     trash.with_written = true;
     queues.kind = FLY__V1__WORK_KIND__WORK_KIND_QUEUES;
     list_vms(survey, &calls, node);
+    if (calls.status == FLY_OK) {
+        list_holdings(survey, command, node);
+    }
     list_apps(survey, &calls);
     /* Files go from a replica to the trash, so in this order one of the two lists has them. */
     if (node->state == REMOVAL_LIVE || node->state == REMOVAL_DRAINED) {
@@ -210,6 +227,8 @@ void survey_fini(struct survey *survey)
     clear(&survey->cluster_replies);
     clear(&survey->data_replies);
     app_list_fini(&survey->apps);
+    holdings_fini(&survey->allocated);
+    holdings_fini(&survey->data.of_node);
     free((void *)survey->machines);
     free((void *)survey->vms);
     free((void *)survey->retired_vms);

@@ -14,6 +14,7 @@ struct survey_replies {
 struct survey {
     struct removal_cluster cluster;
     struct removal_data data;
+    bool has_refused_waiters; /* set by the caller: the node could not give them away */
 
     struct survey_replies cluster_replies;
     struct survey_replies data_replies;
@@ -22,6 +23,7 @@ struct survey {
     const Fly__V1__Vm **retired_vms;
     const Fly__V1__TrashReply **predictions;
     struct app_list apps;
+    struct holdings allocated; /* in all slices */
 };
 
 enum fly_status survey_cluster(struct survey *survey, struct command *command,

@@ -120,6 +120,7 @@ void api_export_machines_file(struct api *api, struct http_call *call, const cha
 void api_get_candidates(struct api *api, struct http_call *call, const char *rest);
 void api_get_members(struct api *api, struct http_call *call, const char *rest);
 void api_withdraw_invite(struct api *api, struct http_call *call, const char *id);
+void api_get_holdings(struct api *api, struct http_call *call, const char *rest);
 void api_revoke_user(struct api *api, struct http_call *call, const char *name);
 void api_cordon_machine(struct api *api, struct http_call *call, const char *name);
 void api_uncordon_machine(struct api *api, struct http_call *call, const char *name);

@@ -40,12 +40,23 @@ static void on_part(struct http_call *call, uint64_t offset, struct fly_bytes pa
     api_submit(call, task);
 }
 
-/* Runs on a thread of the pool, and adds to the response in task->user. */
+/* These two run on a thread of the pool, and add to the response in task->user. */
+static void find_holdings(struct task *task, struct session *session)
+{
+    struct holdings holdings = {.count = 0};
+
+    machines_file_find_holdings(&holdings, session, (const void *)task->reply.message,
+                                API_TIMEOUT_MS);
+    (void)json_object_update_new(task->user, shape_holdings(&holdings));
+    holdings_fini(&holdings);
+}
+
 static void await_division(struct task *task, struct session *session)
 {
     const struct session_limits limits = session->limits;
     struct machines_division division;
 
+    find_holdings(task, session);
     machines_division_await(session, API_TIMEOUT_MS,
                             (const Fly__V1__ApplyMachinesReply *)task->reply.message, &division);
     session->limits = limits; /* the session serves other requests next */
@@ -70,15 +81,16 @@ static void reply_applied(struct task *sent, struct http_call *call, bool plan)
     const struct applying *x = http_upload_state(call);
     json_t *result =
         shape_machines_applied((const Fly__V1__ApplyMachinesReply *)sent->reply.message, plan);
-
-    if (plan || !x->waits) {
-        api_reply(call, 200, NULL, result);
-        return;
-    }
+    const bool waits = !plan && x->waits;
     struct task *task = task_create_launch(sent->api, http_token(call), on_divided);
-    machines_division_add_json(result, &(struct machines_division){.peers = NULL});
+
+    (void)json_object_update_new(result,
+                                 shape_holdings(&(struct holdings){.incomplete = HOLDINGS_ALL}));
+    if (waits) {
+        machines_division_add_json(result, &(struct machines_division){.peers = NULL});
+    }
     rpc_reply_move(&task->reply, &sent->reply);
-    task->run = await_division;
+    task->run = waits ? await_division : find_holdings;
     task->user = result;
     task->call = sent->call;
     if (!task_submit(task)) {

@@ -1,7 +1,38 @@
-/* users - the routes that revoke the access of a user, or an open invite. */
+/* users - the routes that remove a user, or withdraw an open invite. */
+#include <string.h>
+
+#include "client/lib/user_removal.h"
 #include "dash/api/api_internal.h"
-#include "dash/api/task.h"
+#include "dash/api/reading.h"
 #include "fly/v1/edge.rpc.h"
+
+static void remove_user(struct task *task, struct session *session)
+{
+    struct reading *reading = task->user;
+    struct user_removal removal = {.user = reading->name, .timeout_ms = API_TIMEOUT_MS};
+    Fly__V1__RevokeTokenRequest request = FLY__V1__REVOKE_TOKEN_REQUEST__INIT;
+
+    request.kind = FLY__V1__TOKEN_NOTE_KIND__TOKEN_NOTE_SUBJECT;
+    request.value = reading->name;
+    user_removal_begin(&removal, session);
+    if (reading_call(task, session, &rpc_edge_revoke_token, &request.base)) {
+        task->status = user_removal_finish(&removal, session, &task->failure);
+    }
+    reading->result = json_pack("{s:b,s:O}", "revoked", true, "cancelled", removal.cancelled);
+    user_removal_fini(&removal);
+}
+
+void api_revoke_user(struct api *api, struct http_call *call, const char *name)
+{
+    if (!api_params(call, NULL, 0)) {
+        return;
+    }
+    if (strlen(name) >= FLY_NAME_SIZE) {
+        api_refuse_input(call, NULL, "a name has at most %d characters", FLY_NAME_SIZE - 1);
+    } else {
+        reading_start(api, call, name, NULL, remove_user);
+    }
+}
 
 static json_t *revoked_json(const ProtobufCMessage *reply)
 {
@@ -9,24 +40,13 @@ static json_t *revoked_json(const ProtobufCMessage *reply)
     return json_pack("{s:b}", "revoked", true);
 }
 
-static void send_revocation(struct api *api, struct http_call *call, Fly__V1__TokenNoteKind kind,
-                            const char *value)
+void api_withdraw_invite(struct api *api, struct http_call *call, const char *id)
 {
     Fly__V1__RevokeTokenRequest request = FLY__V1__REVOKE_TOKEN_REQUEST__INIT;
 
     if (api_params(call, NULL, 0)) {
-        request.kind = kind;
-        request.value = (char *)(uintptr_t)value;
+        request.kind = FLY__V1__TOKEN_NOTE_KIND__TOKEN_NOTE_INVITE;
+        request.value = (char *)(uintptr_t)id;
         api_forward(api, call, &rpc_edge_revoke_token, &request.base, revoked_json);
     }
-}
-
-void api_revoke_user(struct api *api, struct http_call *call, const char *name)
-{
-    send_revocation(api, call, FLY__V1__TOKEN_NOTE_KIND__TOKEN_NOTE_SUBJECT, name);
-}
-
-void api_withdraw_invite(struct api *api, struct http_call *call, const char *id)
-{
-    send_revocation(api, call, FLY__V1__TOKEN_NOTE_KIND__TOKEN_NOTE_INVITE, id);
 }

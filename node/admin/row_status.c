@@ -74,7 +74,8 @@ static bool read_devices(const struct cluster_file *file, const struct ledger_en
             : NULL;
     struct fly_error error;
 
-    return row != NULL && !row->keeps_devices && devices_parse(row->devices, out, &error) == FLY_OK;
+    return row != NULL && (row->untold & COLUMN_BIT(COLUMN_DEVICES)) == 0 &&
+           devices_parse(row->devices, out, &error) == FLY_OK;
 }
 
 static bool would_suit(const struct wait_search *s, const struct ledger_entry *e)
@@ -290,9 +291,11 @@ void row_status_list_problems(const struct front *f, struct row_problems *memory
         if (e->kind == LEDGER_UNOWNED && !exists) {
             add_name(&memory->unowned, e->machine.name, e->number);
         } else if (e->kind == LEDGER_MACHINE && exists) {
-            struct row_problem *p = (e->flags & LEDGER_EXCEEDED) != 0      ? &memory->exceeded
-                                    : m.memory_free_bytes < m.memory_bytes ? &memory->deleted
-                                                                           : &memory->unlisted;
+            struct row_problem *p =
+                (e->flags & LEDGER_EXCEEDED) != 0 ? &memory->exceeded
+                : (e->flags & LEDGER_CLOSED) != 0 || m.memory_free_bytes < m.memory_bytes
+                    ? &memory->deleted
+                    : &memory->unlisted;
             add_name(p, e->machine.name, p->pb.count + 1);
         }
     }

@@ -106,7 +106,7 @@ static void await_decision(struct front *f, struct front_timer *timer)
 static bool needs_decision(const struct applying *x, const struct file_content *content)
 {
     const Fly__V1__ApplyMachinesReply *plan = &x->reply;
-    const bool erases = plan->erases_addresses || plan->erases_labels || plan->erases_devices;
+    const bool erases = plan->n_erased > 0;
 
     if (content->count == 0) {
         front_turn_away(x->call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_NONE, false, NULL,
@@ -128,6 +128,31 @@ static bool needs_decision(const struct applying *x, const struct file_content *
     return false;
 }
 
+static void refuse_file(struct applying *x)
+{
+    struct inventory *inventory = &x->inventory;
+    Fly__V1__Refusal refusal = FLY__V1__REFUSAL__INIT;
+    char hint[REFUSAL_TEXT_SIZE] = "";
+    size_t used = 0;
+
+    for (size_t i = 1; i < inventory->bad_line_count && i < INVENTORY_BAD_LINES_MAX; i++) {
+        fly_text_append(hint, sizeof hint, &used, "%s%u", i == 1 ? "other bad lines: " : ", ",
+                        inventory->bad_lines[i]);
+    }
+    if (inventory->bad_line_count > INVENTORY_BAD_LINES_MAX) {
+        fly_text_append(hint, sizeof hint, &used, " and more");
+    }
+    refusal.message = x->error.text;
+    refusal.hint = hint;
+    refusal.bad_rows = inventory->bad_rows;
+    refusal.n_bad_rows = inventory->bad_line_count < INVENTORY_BAD_LINES_MAX
+                             ? inventory->bad_line_count
+                             : INVENTORY_BAD_LINES_MAX;
+    uint8_t *detail = pool_take(&x->pool, fly__v1__refusal__get_packed_size(&refusal) + 1, 1);
+    rpc_call_turn_away(x->call, FLY_INVALID_ARGUMENT, x->error.text,
+                       (struct fly_bytes){detail, fly__v1__refusal__pack(&refusal, detail)});
+}
+
 static void compare(struct applying *x, bool damaged)
 {
     struct file_replica *r = x->replica;
@@ -135,7 +160,12 @@ static void compare(struct applying *x, bool damaged)
     fly__v1__apply_machines_reply__init(&x->reply);
     x->reply.version = r->shown.version;
     x->reply.damaged = damaged;
-    file_plan(&r->shown, r->f->config.catalog, &x->inventory, &x->reply, &x->pool);
+    if (file_plan(&r->shown, r->f->config.catalog, &x->inventory, &x->reply, &x->pool, &x->error) !=
+        FLY_OK) {
+        refuse_file(x);
+        finish(x);
+        return;
+    }
     struct file_content *content =
         file_content_pack(&x->inventory, file_authors_derive(&r->shown, &x->inventory, x->by));
     if (!needs_decision(x, content)) {
@@ -194,31 +224,6 @@ static void await_confirmation(struct front *f, struct front_timer *timer)
         refuse_unconfirmed(x);
         finish(x);
     }
-}
-
-static void refuse_file(struct applying *x)
-{
-    struct inventory *inventory = &x->inventory;
-    Fly__V1__Refusal refusal = FLY__V1__REFUSAL__INIT;
-    char hint[REFUSAL_TEXT_SIZE] = "";
-    size_t used = 0;
-
-    for (size_t i = 1; i < inventory->bad_line_count && i < INVENTORY_BAD_LINES_MAX; i++) {
-        fly_text_append(hint, sizeof hint, &used, "%s%u", i == 1 ? "other bad lines: " : ", ",
-                        inventory->bad_lines[i]);
-    }
-    if (inventory->bad_line_count > INVENTORY_BAD_LINES_MAX) {
-        fly_text_append(hint, sizeof hint, &used, " and more");
-    }
-    refusal.message = x->error.text;
-    refusal.hint = hint;
-    refusal.bad_rows = inventory->bad_rows;
-    refusal.n_bad_rows = inventory->bad_line_count < INVENTORY_BAD_LINES_MAX
-                             ? inventory->bad_line_count
-                             : INVENTORY_BAD_LINES_MAX;
-    uint8_t *detail = pool_take(&x->pool, fly__v1__refusal__get_packed_size(&refusal) + 1, 1);
-    rpc_call_turn_away(x->call, FLY_INVALID_ARGUMENT, x->error.text,
-                       (struct fly_bytes){detail, fly__v1__refusal__pack(&refusal, detail)});
 }
 
 static void await_reader(struct front *f, struct front_timer *timer)
@@ -294,6 +299,7 @@ void file_serve_apply(struct file_replica *r, const struct front_request *in,
     x->text = text;
     x->name = q->name[0] != '\0' && strlen(q->name) <= NAME_MAX_BYTES ? q->name : "file";
     x->inventory.for_cluster = true;
+    x->inventory.of_backup = q->restores;
     (void)fly_copy_string(x->by, sizeof x->by, in->user->subject);
     copy_regions(r->f->config.catalog, &x->inventory);
     (*applies)++;

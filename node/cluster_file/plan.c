@@ -4,10 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/cluster_file/column_rules.h"
 #include "node/cluster_file/row.h"
 #include "node/inventory/inventory_sheet.h"
 
-enum { OWN_WARNINGS_MAX = 4 };
+enum { OWN_WARNINGS_MAX = 2 + COLUMN_COUNT };
 
 typedef const struct inventory_machine *row_pointer;
 
@@ -95,17 +96,6 @@ static Fly__V1__MachineRow *describe(row_pointer row, struct pool *pool)
                : file_row_message(memcpy(pool_take(pool, 1, sizeof *row), row, sizeof *row), pool);
 }
 
-static void add_change(Fly__V1__ApplyMachinesReply *reply, row_pointer before, row_pointer after,
-                       struct pool *pool)
-{
-    if (reply->n_changes < FILE_CHANGES_MAX) {
-        Fly__V1__MachineRowChange *c = pool_message(pool, &fly__v1__machine_row_change__descriptor);
-        c->before = describe(before, pool);
-        c->after = describe(after, pool);
-        reply->changes[reply->n_changes++] = c;
-    }
-}
-
 static void warn(Fly__V1__ApplyMachinesReply *reply, const char *text, struct pool *pool)
 {
     reply->warnings[reply->n_warnings++] = pool_text(pool, text);
@@ -137,45 +127,11 @@ static void check_numbers(const struct inventory *next, Fly__V1__ApplyMachinesRe
     warn(reply, text, pool);
 }
 
-/* A column with another title is ignored, which empties it in every row. */
-static void check_erasures(const struct pairing *p, const struct inventory *next,
-                           Fly__V1__ApplyMachinesReply *reply, struct pool *pool)
-{
-    bool had_address = false;
-    bool had_labels = false;
-    bool had_devices = false;
-    bool has_address = false;
-    bool has_labels = false;
-    bool has_devices = false;
-
-    for (size_t i = 0; i < next->machine_count; i++) {
-        had_address |= p->before[i] != NULL && p->before[i]->address[0] != '\0';
-        had_labels |= p->before[i] != NULL && p->before[i]->labels[0] != '\0';
-        had_devices |= p->before[i] != NULL && p->before[i]->devices[0] != '\0';
-        has_address |= next->machines[i].address[0] != '\0';
-        has_labels |= next->machines[i].labels[0] != '\0';
-        has_devices |= next->machines[i].devices[0] != '\0';
-    }
-    reply->erases_addresses = had_address && !has_address;
-    reply->erases_labels = had_labels && !has_labels;
-    reply->erases_devices = had_devices && !has_devices;
-    if (reply->erases_addresses) {
-        warn(reply, "the file erases all addresses: no row has a value in a column 'address'",
-             pool);
-    }
-    if (reply->erases_labels) {
-        warn(reply, "the file erases all labels: no row has a label in a column 'labels'", pool);
-    }
-    if (reply->erases_devices) {
-        warn(reply, "the file erases all devices: no row has any in a column 'devices' or 'gpus'",
-             pool);
-    }
-}
-
 /* The warnings about the whole file come last, where a long list does not hide them. */
-static void add_warnings(const struct pairing *p, const struct inventory *next,
-                         Fly__V1__ApplyMachinesReply *reply, struct pool *pool)
+static void add_warnings(const struct file_change *change, Fly__V1__ApplyMachinesReply *reply,
+                         struct pool *pool)
 {
+    const struct inventory *next = change->next;
     char text[64];
 
     reply->warnings =
@@ -188,26 +144,68 @@ static void add_warnings(const struct pairing *p, const struct inventory *next,
         warn(reply, text, pool);
     }
     check_numbers(next, reply, pool);
-    check_erasures(p, next, reply, pool);
+    column_rules_find_erased(change, reply, pool);
 }
 
-static void mark_in_use(const struct catalog *catalog, const Fly__V1__ApplyMachinesReply *reply)
+/* A long list is cut, so each kind of change begins with the machines that somebody relies on. */
+struct listing {
+    const struct catalog *catalog;
+    bool of_busy;
+    Fly__V1__ApplyMachinesReply *reply;
+    struct pool *pool;
+};
+
+/* Returns whether the change belongs to this part of the list. */
+static bool add_change(const struct listing *l, row_pointer before, row_pointer after)
 {
     struct catalog_machine m;
+    const bool exists = before != NULL && catalog_machine_lookup(l->catalog, before->name, &m) != 0;
+    const bool in_use = exists && m.memory_free_bytes < m.memory_bytes &&
+                        m.care->state != CARE_DOWN && m.care->state != CARE_CLEANING;
+    const bool booked = exists && m.booked_s != 0;
+    const bool belongs = (in_use || booked) == l->of_busy;
 
-    for (size_t i = 0; i < reply->n_changes; i++) {
-        Fly__V1__MachineRowChange *c = reply->changes[i];
-        c->in_use = c->before != NULL &&
-                    catalog_machine_lookup(catalog, c->before->name, &m) != 0 &&
-                    m.memory_free_bytes < m.memory_bytes && m.care->state != CARE_DOWN &&
-                    m.care->state != CARE_CLEANING;
+    if (belongs && l->reply->n_changes < FILE_CHANGES_MAX) {
+        Fly__V1__MachineRowChange *c =
+            pool_message(l->pool, &fly__v1__machine_row_change__descriptor);
+        c->before = describe(before, l->pool);
+        c->after = describe(after, l->pool);
+        c->in_use = in_use;
+        c->booked = booked;
+        l->reply->changes[l->reply->n_changes++] = c;
+    }
+    return belongs;
+}
+
+static void list_removed(const struct listing *l, const struct pairing *p)
+{
+    for (size_t i = 0; i < p->stored->count; i++) {
+        l->reply->removed += !p->kept[i] && add_change(l, &p->stored->rows[i], NULL);
     }
 }
 
-void file_plan(const struct cluster_file *stored, const struct catalog *catalog,
-               struct inventory *next, Fly__V1__ApplyMachinesReply *reply, struct pool *pool)
+static void list_changed(const struct listing *l, const struct pairing *p,
+                         const struct inventory *next)
+{
+    for (size_t i = 0; i < next->machine_count; i++) {
+        row_pointer row = &next->machines[i];
+        const bool renamed = p->before[i] != NULL && strcmp(p->before[i]->name, row->name) != 0;
+        if ((renamed || (p->before[i] != NULL && file_rows_differ(p->before[i], row))) &&
+            add_change(l, p->before[i], row)) {
+            l->reply->renamed += renamed;
+            l->reply->changed += !renamed;
+        }
+    }
+}
+
+enum fly_status file_plan(const struct cluster_file *stored, const struct catalog *catalog,
+                          struct inventory *next, Fly__V1__ApplyMachinesReply *reply,
+                          struct pool *pool, struct fly_error *error)
 {
     const struct pairing p = pair_rows(stored, next, pool);
+    const struct file_change change = {stored, catalog, next, p.before};
+    const struct listing busy = {catalog, true, reply, pool};
+    const struct listing idle = {catalog, false, reply, pool};
     struct inventory_machine *rows = next->machines;
     size_t count = 0;
 
@@ -218,29 +216,19 @@ void file_plan(const struct cluster_file *stored, const struct catalog *catalog,
         }
     }
     next->machine_count = count;
+    if (column_rules_check(&change, error) != FLY_OK) {
+        return error->status;
+    }
     reply->machines = (uint32_t)count;
     reply->changes =
         (Fly__V1__MachineRowChange **)pool_take(pool, FILE_CHANGES_MAX, sizeof(void *));
-    for (size_t i = 0; i < stored->count; i++) {
-        if (!p.kept[i]) {
-            reply->removed++;
-            add_change(reply, &stored->rows[i], NULL, pool);
-        }
-    }
+    list_removed(&busy, &p);
+    list_removed(&idle, &p);
+    list_changed(&busy, &p, next);
+    list_changed(&idle, &p, next);
     for (size_t i = 0; i < count; i++) {
-        const bool renamed = p.before[i] != NULL && strcmp(p.before[i]->name, rows[i].name) != 0;
-        if (renamed || (p.before[i] != NULL && file_rows_differ(p.before[i], &rows[i]))) {
-            reply->renamed += renamed;
-            reply->changed += !renamed;
-            add_change(reply, p.before[i], &rows[i], pool);
-        }
+        reply->added += p.before[i] == NULL && add_change(&idle, NULL, &rows[i]);
     }
-    for (size_t i = 0; i < count; i++) {
-        if (p.before[i] == NULL) {
-            reply->added++;
-            add_change(reply, NULL, &rows[i], pool);
-        }
-    }
-    mark_in_use(catalog, reply);
-    add_warnings(&p, next, reply, pool);
+    add_warnings(&change, reply, pool);
+    return FLY_OK;
 }

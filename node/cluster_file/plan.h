@@ -14,8 +14,10 @@
 enum { FILE_CHANGES_MAX = 500 };
 
 /* Gives each row without a size that of its machine, or drops the row if it is new. Then fills in
- * the reply's counts, changes and warnings, whose texts are in the pool or in `next`'s warnings. */
-void file_plan(const struct cluster_file *stored, const struct catalog *catalog,
-               struct inventory *next, Fly__V1__ApplyMachinesReply *reply, struct pool *pool);
+ * the reply's counts, changes and warnings, whose texts are in the pool or in `next`'s warnings.
+ * INVALID_ARGUMENT: the rules of a column refuse the file. */
+enum fly_status file_plan(const struct cluster_file *stored, const struct catalog *catalog,
+                          struct inventory *next, Fly__V1__ApplyMachinesReply *reply,
+                          struct pool *pool, struct fly_error *error);
 
 #endif

@@ -2,13 +2,17 @@
 
 #include <string.h>
 
+#include "node/inventory/inventory_columns.h"
+
 bool file_rows_differ(const struct inventory_machine *a, const struct inventory_machine *b)
 {
-    return strcmp(a->region, b->region) != 0 || strcmp(a->address, b->address) != 0 ||
-           strcmp(a->labels, b->labels) != 0 || strcmp(a->devices, b->devices) != 0 ||
-           a->clean_s != b->clean_s || a->cores != b->cores ||
-           a->cores_reserved != b->cores_reserved || a->memory_bytes != b->memory_bytes ||
-           a->memory_reserved_bytes != b->memory_reserved_bytes || a->cordoned != b->cordoned;
+    for (enum column_id id = 0; id < COLUMN_COUNT; id++) {
+        if (column_differs(&machine_columns[id], a, b)) {
+            return true;
+        }
+    }
+    return strcmp(a->region, b->region) != 0 || a->cores != b->cores ||
+           a->memory_bytes != b->memory_bytes;
 }
 
 Fly__V1__MachineRow *file_row_message(const struct inventory_machine *row, struct pool *pool)

@@ -44,6 +44,11 @@ static bool check_request(struct front *f, const struct front_request *in)
     const Fly__V1__DetachRequest *q = in->message;
     struct read_demand read;
 
+    if (detached_state(f)->hands_over) {
+        front_turn_away(in->call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_STOPPING, true,
+                        "use another edge", "%s is being removed", f->config.node_name);
+        return false;
+    }
     if (!demand_read(f, in, q->demand, &read)) {
         return false;
     }

@@ -12,6 +12,8 @@ static const struct front_method detached_methods[] = {
     {&rpc_line_withdraw, .scope = TOKEN_SCOPE_LAUNCH, .route = ROUTE_EDGE,
      .handle = detached_withdraw},
     {&rpc_line_nodes_detached, .roles = NODE_ROLE_EDGE, .handle = detached_serve_edge},
+    {&rpc_line_nodes_announce, .roles = NODE_ROLE_EDGE, .handle = others_hear},
+    {&rpc_line_nodes_adopt, .roles = NODE_ROLE_EDGE, .handle = detached_adopt},
     {.method = NULL},
 };
 
@@ -25,6 +27,9 @@ static void turn(struct front *f, struct owner_now now)
     struct detached_state *s = detached_state(f);
     int64_t due_ms = INT64_MAX;
 
+    if (serves(f)) {
+        others_turn(f, now.boot_ms);
+    }
     if (!serves(f) || now.boot_ms < s->due_ms) {
         return;
     }
@@ -44,7 +49,7 @@ static void turn(struct front *f, struct owner_now now)
 
 static int64_t deadline(const struct front *f)
 {
-    return serves(f) ? detached_state(f)->due_ms : INT64_MAX;
+    return serves(f) ? earlier_ms(detached_state(f)->due_ms, others_deadline(f)) : INT64_MAX;
 }
 
 /* The places stay in the line, to which the waiters return after the restart. */

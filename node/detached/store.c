@@ -18,7 +18,7 @@ static void note_change(struct front *f, struct waiter *w)
     struct detached_state *s = detached_state(f);
 
     w->version = s->version + 1;
-    s->has_changed = true;
+    s->has_changed = s->has_news = true;
     s->due_ms = 0;
 }
 
@@ -117,6 +117,31 @@ bool waiter_is_stored(const struct front *f, const struct waiter *w)
     return w->version == 0 || (file != NULL && late_file_durable(file) >= w->version);
 }
 
+Fly__V1__StoredWaiter waiter_to_stored(struct waiter *w)
+{
+    Fly__V1__StoredWaiter stored = FLY__V1__STORED_WAITER__INIT;
+
+    stored.waiter = w->pb;
+    if (waiter_waits(w)) {
+        stored.token = w->token;
+        stored.ticket = w->ticket;
+    }
+    return stored;
+}
+
+struct waiter *waiter_from_stored(struct front *f, const Fly__V1__StoredWaiter *stored)
+{
+    struct waiter *w = waiter_add(f, stored->waiter, stored->token);
+
+    if (w != NULL) {
+        (void)fly_copy_string(w->ticket, sizeof w->ticket, stored->ticket);
+        w->is_accepted = true;
+        /* A new line awaits the returning waiters only for a moment. */
+        w->step = waiter_waits(w) ? STEP_WAIT : STEP_DONE;
+    }
+    return w;
+}
+
 void waiters_save(struct front *f)
 {
     struct detached_state *s = detached_state(f);
@@ -128,14 +153,12 @@ void waiters_save(struct front *f)
     }
     record.waiters = (Fly__V1__StoredWaiter **)pool_take(&pool, s->count + 1, sizeof(void *));
     for (size_t i = 0; i < s->count; i++) {
-        Fly__V1__StoredWaiter *stored = pool_message(&pool, &fly__v1__stored_waiter__descriptor);
-        stored->waiter = s->all[i]->pb;
-        if (waiter_waits(s->all[i])) {
-            stored->token = s->all[i]->token;
-            stored->ticket = s->all[i]->ticket;
-        }
+        Fly__V1__StoredWaiter *stored = pool_take(&pool, 1, sizeof *stored);
+        *stored = waiter_to_stored(s->all[i]);
         record.waiters[record.n_waiters++] = stored;
     }
+    record.of_others = s->others;
+    record.n_of_others = s->other_count;
     if (s->file == NULL) {
         s->file = late_file_create(&f->config.identity->folder, format.name);
     }
@@ -150,16 +173,13 @@ void waiters_load(struct front *f)
                                                               &fly__v1__stored_waiters__descriptor);
 
     for (size_t i = 0; record != NULL && i < record->n_waiters; i++) {
-        const Fly__V1__StoredWaiter *stored = record->waiters[i];
-        struct waiter *w = waiter_add(f, stored->waiter, stored->token);
-        if (w == NULL) {
-            continue;
+        struct waiter *w = waiter_from_stored(f, record->waiters[i]);
+        if (w != NULL) {
+            w->version = 0;
         }
-        (void)fly_copy_string(w->ticket, sizeof w->ticket, stored->ticket);
-        w->version = 0;
-        w->is_accepted = true;
-        /* A new line awaits the returning waiters only for a moment. */
-        w->step = waiter_waits(w) ? STEP_WAIT : STEP_DONE;
+    }
+    for (size_t i = 0; record != NULL && i < record->n_of_others; i++) {
+        others_add(f, record->of_others[i]);
     }
     detached_state(f)->has_changed = false;
     message_free(record);
@@ -173,5 +193,8 @@ void waiters_close(struct front *f)
     late_file_destroy(s->file);
     while (s->count > 0) {
         waiter_destroy(s->all[--s->count]);
+    }
+    while (s->other_count > 0) {
+        message_free(s->others[--s->other_count]);
     }
 }

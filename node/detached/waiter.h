@@ -18,6 +18,7 @@ enum {
     DETACHED_MAX = 256,        /* that wait at one edge */
     DETACHED_OF_USER_MAX = 32, /* likewise */
     DETACHED_KEPT_MAX = 512,   /* with those that have ended */
+    DETACHED_EDGES_MAX = 64,   /* whose waiters another edge lists */
     DETACHED_WAIT_MAX_S = 86400,
     DETACHED_KEPT_MS = 86400000,
 };
@@ -51,6 +52,7 @@ struct waiter {
     int64_t doomed_ms; /* since when each answer has been a final refusal; 0: the last was none */
     bool was_refused;  /* the launch of its last turn */
     bool has_returned; /* its ticket was signed anew, and the line has not taken it yet */
+    uint32_t offers;   /* to other edges, in the present hand-over */
 
     struct rpc_client *client;
     bool is_calling;
@@ -65,6 +67,16 @@ struct detached_state {
     struct late_file *file;
     uint64_t version;
     bool has_changed;
+    bool hands_over; /* this edge is being removed, and takes no waiter */
+    bool has_left;
+
+    /* others.c */
+    Fly__V1__EdgeWaiters *others[DETACHED_EDGES_MAX];
+    size_t other_count;
+    bool has_news; /* for the other edges */
+    int64_t announce_ms;
+    uint64_t directory_updates;
+    uint64_t listeners;
 };
 
 extern const struct feature detached_feature;
@@ -79,6 +91,11 @@ static inline bool waiter_waits(const struct waiter *w)
     return w->pb->state == DETACHED(WAITING);
 }
 
+static inline bool is_other_edge(const struct gossip_member *m)
+{
+    return !m->self && (m->meta.roles & m->credential.roles & NODE_ROLE_EDGE) != 0;
+}
+
 /* store.c */
 void waiters_load(struct front *f);
 /* Writes the file, if a waiter has changed. */
@@ -86,6 +103,10 @@ void waiters_save(struct front *f);
 void waiters_close(struct front *f);
 /* Copies its arguments. NULL: the message is incomplete, or there is no room. */
 struct waiter *waiter_add(struct front *f, const Fly__V1__DetachedWaiter *pb, const char *token);
+/* The same for a waiter that this edge or another has accepted before. */
+struct waiter *waiter_from_stored(struct front *f, const Fly__V1__StoredWaiter *stored);
+/* Borrows from the waiter. */
+Fly__V1__StoredWaiter waiter_to_stored(struct waiter *w);
 struct waiter *waiter_find(const struct front *f, const char *subject, const struct fly_key *key);
 void waiter_disconnect(struct waiter *w);
 void waiter_remove(struct front *f, struct waiter *w);
@@ -100,6 +121,15 @@ void waiter_withdraw(struct front *f, struct waiter *w, const char *by);
 
 /* admit.c */
 front_handler detached_admit;
+
+/* handover.c */
+front_handler detached_adopt;
+
+/* others.c */
+front_handler others_hear;
+void others_add(struct front *f, const Fly__V1__EdgeWaiters *edge);
+void others_turn(struct front *f, int64_t now_ms);
+int64_t others_deadline(const struct front *f);
 
 /* survey.c */
 front_handler detached_list;

@@ -51,6 +51,19 @@ enum inventory_source {
     INVENTORY_CLUSTER,    /* the row is in the cluster's file */
 };
 
+/* The optional columns of a machines file (inventory_columns.h). */
+enum column_id {
+    COLUMN_ADDRESS,
+    COLUMN_LABELS,
+    COLUMN_DEVICES,
+    COLUMN_CLEAN,
+    COLUMN_STATUS,
+    COLUMN_CORES_ALLOCATED,
+    COLUMN_MEMORY_ALLOCATED,
+    COLUMN_COUNT,
+};
+#define COLUMN_BIT(id) (UINT32_C(1) << (id))
+
 /* cores and memory_bytes are what may be given to VMs: the file's totals less what it says is
  * already allocated, which is in the reserved fields. Both are at least 1. */
 struct inventory_machine {
@@ -66,8 +79,8 @@ struct inventory_machine {
     uint64_t memory_reserved_bytes;
     bool cordoned; /* its status says that nothing new may be placed on it: brought all the same */
     bool unsized;  /* it is cordoned, and its row has no size: an existing machine keeps its own */
-    bool keeps_devices; /* its cell is unreadable, and nobody has confirmed the loss in a plan */
-    uint32_t line;      /* of its file; 0: of none */
+    uint32_t untold; /* the columns in which its file does not overrule what the machine has */
+    uint32_t line;   /* of its file; 0: of none */
 
     /* node/inventory/assign.h sets these two. */
     uint8_t source; /* enum inventory_source */
@@ -103,6 +116,9 @@ struct inventory {
     /* The file is for the whole cluster. The reader then goes on after a bad row, to name the
      * others too. The count is one more than the maximum if the list is incomplete. */
     bool for_cluster;
+    bool of_backup;          /* nobody can correct it */
+    uint32_t columns;        /* the optional ones that the file has */
+    uint32_t filled_columns; /* those with any cell that is not empty */
     uint32_t bad_lines[INVENTORY_BAD_LINES_MAX];
     char *bad_rows[INVENTORY_BAD_LINES_MAX]; /* "file:line: text" for each of those */
     size_t bad_line_count;

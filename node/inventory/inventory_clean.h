@@ -4,7 +4,7 @@
 
 #include "node/inventory/inventory_csv.h"
 
-/* Older releases ignored the column, so a bad cell gets a warning, and the row still loads. */
-void inventory_take_clean(struct csv_table *table, struct inventory_machine *machine);
+/* False: a cell is unreadable, and has got a warning. */
+bool inventory_take_clean(struct csv_table *table, struct inventory_machine *machine);
 
 #endif

@@ -25,7 +25,8 @@ static bool take_list(struct csv_table *table, const char *machine, struct devic
     return false;
 }
 
-static void take_gpus(struct csv_table *table, const char *machine, struct devices *out)
+/* Likewise. */
+static bool take_gpus(struct csv_table *table, const char *machine, struct devices *out)
 {
     const struct csv_field *field = &table->fields[GPUS];
     const struct device_kind *listed = devices_find(out, "gpu");
@@ -35,29 +36,33 @@ static void take_gpus(struct csv_table *table, const char *machine, struct devic
     char text[32];
 
     if (field->fault == NULL && (field->text[0] == '\0' || strcmp(field->text, "-") == 0)) {
-        return;
+        return true;
     }
     if (field->fault != NULL ||
         !inventory_sheet_number(field->text, table->separator, &count, &rounded) || rounded) {
         csv_warn(table, "machine %s gets no GPUs from the column 'gpus': the value is not a count",
                  machine);
-    } else if (listed != NULL && listed->count != count) {
+        return listed != NULL;
+    }
+    if (listed != NULL && listed->count != count) {
         csv_warn(table, "machine %s has gpu=%u from the column 'devices': 'gpus' is ignored",
                  machine, listed->count);
     } else if (listed == NULL && count > 0) {
         (void)snprintf(text, sizeof text, "gpu=%llu", (unsigned long long)count);
         if (devices_add_text(out, text, &error) != FLY_OK) {
             csv_warn(table, "machine %s gets no GPUs: %s", machine, error.text);
+            return false;
         }
     }
+    return true;
 }
 
-void inventory_take_devices(struct csv_table *table, struct inventory_machine *machine)
+bool inventory_take_devices(struct csv_table *table, struct inventory_machine *machine)
 {
     struct devices devices = {0};
+    const bool has_list = take_list(table, machine->name, &devices);
+    const bool has_count = take_gpus(table, machine->name, &devices);
 
-    machine->keeps_devices =
-        !take_list(table, machine->name, &devices) && !table->warn_to->for_cluster;
-    take_gpus(table, machine->name, &devices);
     (void)devices_format(&devices, machine->devices);
+    return has_list && has_count;
 }

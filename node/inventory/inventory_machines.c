@@ -12,16 +12,13 @@
 #include <string.h>
 #include <strings.h>
 
-#include "node/inventory/inventory_clean.h"
-#include "node/inventory/inventory_csv.h"
-#include "node/inventory/inventory_devices.h"
+#include "node/inventory/inventory_columns.h"
 #include "node/inventory/inventory_parts.h"
 #include "node/inventory/inventory_sheet.h"
 #include "node/inventory/inventory_sizes.h"
 #include "node/slice/core/base/limits.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
-#include "proto/model/machine_labels.h"
 
 /* 64 GB in kilobytes would pass for 64 MB: below this a person is asked to look again. */
 #define MEMORY_DOUBTED UINT64_C(256000000)
@@ -80,11 +77,25 @@ static const struct csv_column columns[] = {
 
 /* These are not read as our columns, because that would change the machines of existing files. */
 static const struct csv_hint hints[] = {
-    {"ip", "address", false},     {"ip_address", "address", false}, {"ipv4", "address", false},
-    {"tags", "labels", false},    {"label", "labels", false},       {"state", "status", false},
-    {"gpu", "gpus", false},       {"gpu_count", "gpus", false},     {"gres", "devices", false},
-    {"device", "devices", false}, {"cpus", "cores", true},          {"cpu", "cores", true},
-    {"vcpus", "cores", true},     {"vcpu", "cores", true},          {NULL, NULL, false},
+    {"ip", "address", false},
+    {"ip_address", "address", false},
+    {"ipv4", "address", false},
+    {"tags", "labels", false},
+    {"label", "labels", false},
+    {"state", "status", false},
+    {"gpu", "gpus", false},
+    {"gpu_count", "gpus", false},
+    {"gres", "devices", false},
+    {"device", "devices", false},
+    {"cpus", "cores", true},
+    {"cpu", "cores", true},
+    {"vcpus", "cores", true},
+    {"vcpu", "cores", true},
+    {"cleaning", "clean", false},
+    {"clean_time", "clean", false},
+    {"cleaning_time", "clean", false},
+    {"clean_min", "clean", false},
+    {NULL, NULL, false},
 };
 
 struct rows {
@@ -242,20 +253,6 @@ static void take_status(struct csv_table *table, struct inventory_machine *machi
     } else if (machine->cordoned) {
         csv_warn(table, "machine %s is %s: no new VMs unless set to available, ready, up or ok",
                  machine->name, text);
-    }
-}
-
-static void take_labels(struct csv_table *table, struct inventory_machine *machine)
-{
-    const struct csv_field *field = &table->fields[LABELS];
-
-    if (field->fault != NULL) {
-        csv_warn(table, "machine %s gets no labels: the value %s", machine->name, field->fault);
-        return;
-    }
-    const char *problem = machine_labels_parse(field->text, machine->labels);
-    if (problem != NULL) {
-        csv_warn(table, "machine %s lacks some of its labels: %s", machine->name, problem);
     }
 }
 
@@ -450,8 +447,7 @@ static enum fly_status keep_spare(struct inventory *inventory, struct csv_table 
         return no_memory(table);
     }
     take_status(table, machine);
-    inventory_take_devices(table, machine);
-    inventory_take_clean(table, machine);
+    (void)columns_take_row(table, machine); /* which refuses no peer's own file */
     inventory_unwarn(inventory, warnings);
     inventory->warnings_lost = lost;
     inventory->spare[inventory->spare_count++] = *machine;
@@ -511,9 +507,10 @@ static enum fly_status take_row(void *user, struct csv_table *table)
                  machine.name);
     }
     take_status(table, &machine);
-    take_labels(table, &machine);
-    inventory_take_devices(table, &machine);
-    inventory_take_clean(table, &machine);
+    status = columns_take_row(table, &machine);
+    if (status != FLY_OK) {
+        return status;
+    }
     if (!inventory_reserve((void **)&rows->machines, &rows->room, rows->count, sizeof machine)) {
         return no_memory(table);
     }

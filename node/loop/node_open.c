@@ -157,13 +157,19 @@ void node_make_hosts(struct node *n)
     n->hosts = hosts_create(&hosts);
 }
 
+static bool is_missing(void *user, const struct peers_member *m)
+{
+    const struct node *n = user;
+
+    return n->gossip != NULL && missing_is(&n->forgotten_members, m, &n->directory, n->keys.store);
+}
+
 static bool misses_members(void *user)
 {
     const struct node *n = user;
 
     for (uint32_t i = 0; n->gossip != NULL && i < peers_count(n->peers); i++) {
-        if (missing_is(&n->forgotten_members, peers_at(n->peers, i), &n->directory,
-                       n->keys.store)) {
+        if (is_missing(user, peers_at(n->peers, i))) {
             return true;
         }
     }
@@ -197,6 +203,7 @@ void node_make_front(struct node *n, front_lead *lead)
                                   .peers = n->peers,
                                   .hooks = n->hooks,
                                   .misses_members = misses_members,
+                                  .is_missing = is_missing,
                                   .defer = node_handover_retries,
                                   .etcd = &n->etcd,
                                   .lead = lead,

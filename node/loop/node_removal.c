@@ -4,6 +4,7 @@
 #include "fly/v1/admin.rpc.h"
 #include "node/cluster/peers/answer.h"
 #include "node/cluster_file/cluster_file.h"
+#include "node/detached/handover.h"
 #include "node/inventory/assign.h"
 #include "node/ledger/core/cordons.h"
 #include "node/ledger/ledger_sync.h"
@@ -18,11 +19,22 @@
 
 enum { CHANGES_MAX = 256 }; /* for one call */
 
-static void leave(struct front *f, const struct front_request *in)
+static void stop_for_good(struct front *f, struct rpc_call *call)
 {
     struct node *n = f->config.agent_user;
-    const Fly__V1__LeaveRequest *q = in->message;
     const Fly__V1__LeaveReply reply = FLY__V1__LEAVE_REPLY__INIT;
+    const struct fly_field fields[] = {F_STR("by", front_user(call)->subject)};
+
+    call_log(FLY_LOG_WARN, "node.removed", fields, FLY_ARRAY_COUNT(fields), call);
+    n->leaves_for_good = true;
+    n->keys.restart = false;
+    rpc_call_reply(call, &reply.base);
+}
+
+static void leave(struct front *f, const struct front_request *in)
+{
+    const struct node *n = f->config.agent_user;
+    const Fly__V1__LeaveRequest *q = in->message;
     struct node_id id;
 
     if (!node_id_parse(q->node, &id) || !node_id_equal(&id, &n->identity.credential.id)) {
@@ -31,11 +43,7 @@ static void leave(struct front *f, const struct front_request *in)
                         "the request does not have the id of this node, %s", n->name);
         return;
     }
-    const struct fly_field fields[] = {F_STR("by", in->user->subject)};
-    call_log(FLY_LOG_WARN, "node.removed", fields, FLY_ARRAY_COUNT(fields), in->call);
-    n->leaves_for_good = true;
-    n->keys.restart = false;
-    rpc_call_reply(in->call, &reply.base);
+    detached_hand_over(f, in->call, stop_for_good);
 }
 
 static bool is_cleared(const struct front *f, uint32_t tag, const char *machine, bool retires)

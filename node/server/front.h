@@ -64,6 +64,7 @@ struct front_config {
     struct platform_services *platform; /* opaque to the cluster; NULL without a platform */
     /* Whether gossip lacks a stored member that was neither revoked nor forgotten. */
     bool (*misses_members)(void *user);
+    bool (*is_missing)(void *user, const struct peers_member *m); /* whether this is one */
     struct etcd *const *etcd; /* the node's, which it opens later; may point to NULL */
     front_lead *lead;
     const struct front_method *(*find_method)(const struct rpc_method *method);

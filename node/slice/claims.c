@@ -5,7 +5,9 @@
 #include "node/inventory/assign.h"
 #include "node/ledger/core/cordons.h"
 #include "node/ledger/core/row_identity.h"
+#include "node/slice/core/state/calendar.h"
 #include "node/slice/credit.h"
+#include "node/slice/ticket.h"
 #include "proto/base/bytes.h"
 #include "proto/base/log.h"
 
@@ -108,6 +110,23 @@ static void review_delays(struct claims_pass *pass, const struct reconcile *r, u
                          reconcile_devices_fit(r, slot);
 }
 
+/* Such bookings stay for a day in case the clock was wrong, but must not hold their machine back.
+ * A later pass finds the machine unused. */
+static void drop_missed_bookings(const struct reconcile *r, uint32_t slot, struct owner_now now)
+{
+    const struct slice_machine *m = slice_machine_at(reconcile_state(r), slot);
+    struct owner_call call = {.kind = OWNER_DESTROY,
+                              .ticket = ticket_encode((struct ticket){.kind = TICKET_QUIET})};
+
+    for (uint32_t i = m->vm_count == 0 && m->booked_s == 0 ? m->bookings : 0; i-- > 0;) {
+        const struct booking *b = slice_booking_at(reconcile_state(r), slot, i);
+        if (b != NULL && b->missed) {
+            call.vm = b->vm;
+            r->access.call(r->access.user, &call, now);
+        }
+    }
+}
+
 static void review_slot(struct claims_pass *pass, struct reconcile *r, uint32_t slot,
                         struct owner_now now)
 {
@@ -151,6 +170,10 @@ static void review_slot(struct claims_pass *pass, struct reconcile *r, uint32_t 
                                                      : CLOSURE_UNKNOWN);
     }
     review_delays(pass, r, slot);
+    const struct inventory_machine *row = reconcile_row(r, slot);
+    if (m.dropped || (row != NULL && strcmp(row->name, there->name) != 0)) {
+        drop_missed_bookings(r, slot, now);
+    }
     if (action == DUPLICATE_OPEN && has_logged_twin(pass, r, slot)) {
         return;
     }

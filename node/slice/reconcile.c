@@ -210,7 +210,8 @@ static void read_devices(const struct reconcile *r, const struct inventory_machi
     struct fly_error error;
 
     slice_machine_devices(reconcile_state(r), slot, has);
-    if (m->source == INVENTORY_OTHER_PEER || (m->keeps_devices && devices_given(has)) ||
+    if (m->source == INVENTORY_OTHER_PEER ||
+        ((m->untold & COLUMN_BIT(COLUMN_DEVICES)) != 0 && devices_given(has)) ||
         devices_parse(m->devices, wanted, &error) != FLY_OK) {
         *wanted = *has;
     }
@@ -244,11 +245,18 @@ bool reconcile_devices_fit(const struct reconcile *r, uint32_t slot)
 }
 
 /* Whether the log lacks the row's `clean`, and can take it now. The ledger has no such column. */
-static bool review_clean(const struct reconcile *r, const struct inventory_machine *m,
-                         uint32_t slot)
+static bool review_clean(struct reconcile *r, const struct inventory_machine *m, uint32_t slot)
 {
-    return m->source != INVENTORY_OTHER_PEER &&
-           m->clean_s != slice_machine_at(reconcile_state(r), slot)->clean_s;
+    const uint32_t clean_s = slice_machine_at(reconcile_state(r), slot)->clean_s;
+    const bool keeps = (m->untold & COLUMN_BIT(COLUMN_CLEAN)) != 0 && clean_s != 0;
+
+    if (keeps && !r->terms.repeats && !r->has_kept_clean) {
+        r->has_kept_clean = true;
+        fly_log_warn("inventory.warning", F_STR("machine", m->name),
+                     F_STR("text", "a machine without a readable cell in the column 'clean' keeps "
+                                   "its cleaning time: an empty cell ends the cleaning"));
+    }
+    return m->source != INVENTORY_OTHER_PEER && !keeps && m->clean_s != clean_s;
 }
 
 bool reconcile_details_due(const struct reconcile *r)

@@ -93,11 +93,12 @@ struct reconcile {
     uint32_t refused;
     char refusal[FLY_NAME_SIZE * 2]; /* why the first refused row was refused */
     uint32_t refused_line;
-    bool has_claimed; /* a machine has got a new address, and opens like a claimed one */
-    bool undecided;   /* a machine waits for the current rows */
-    bool details_due; /* the log could not take the labels or the address of a row yet */
-    bool devices_due; /* likewise its devices */
-    bool interrupted; /* the slice is not as the round has assumed: begin another one */
+    bool has_kept_clean; /* one warning serves a round */
+    bool has_claimed;    /* a machine has got a new address, and opens like a claimed one */
+    bool undecided;      /* a machine waits for the current rows */
+    bool details_due;    /* the log could not take the labels or the address of a row yet */
+    bool devices_due;    /* likewise its devices */
+    bool interrupted;    /* the slice is not as the round has assumed: begin another one */
 };
 
 static inline const struct slice_state *reconcile_state(const struct reconcile *r)

@@ -7,11 +7,10 @@
 #include "client/apps/app_list.h"
 #include "client/cli/admitting.h"
 #include "client/cli/print.h"
-#include "client/cli/vm_search.h"
 #include "client/lib/app_groups.h"
-#include "client/lib/output/holding.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
+#include "client/lib/user_removal.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/auth/token_chain.h"
 #include "proto/base/check.h"
@@ -252,49 +251,42 @@ static json_t *say_remains(struct command *command, const char *user)
 
 enum { VMS_SHOWN = 10 };
 
-struct remaining {
-    struct command *command;
-    json_t *ids;
-};
-
-static void say_vm(void *user, const Fly__V1__Vm *vm)
-{
-    struct remaining *remaining = user;
-    char text[HOLDING_TEXT_SIZE];
-
-    if (app_groups_release(vm) == 0) {
-        if (json_array_size(remaining->ids) < VMS_SHOWN) {
-            command_say(remaining->command, "the revocation does not destroy %s",
-                        holding_text(vm, text));
-        }
-        (void)json_array_append_new(remaining->ids, shape_text(vm->id));
-    }
-}
-
 /* Returns the ids of the user's VMs that belong to no app, or NULL if the list is incomplete. */
-static json_t *say_remaining_vms(struct command *command, char *user)
+static json_t *say_remaining_vms(struct command *command, const char *user)
 {
-    Fly__V1__ListRequest filter = FLY__V1__LIST_REQUEST__INIT;
-    struct remaining remaining = {.command = command, .ids = json_array()};
-    struct vm_search search = {.visit = say_vm, .user = &remaining};
+    const struct holdings_query query = {HOLDINGS_STARTED | HOLDINGS_OF(HOLDING_BOOKING),
+                                         .user = user, .timeout_ms = command->timeout_ms};
+    struct holdings kept = {.count = 0};
+    json_t *ids = json_array();
+    char text[HOLDING_TEXT_SIZE];
+    size_t shown = 0;
 
-    filter.subject = user;
-    (void)vm_search_run(command, &search, filter, NULL);
-    const size_t count = json_array_size(remaining.ids);
+    (void)holdings_fetch(&kept, &command->session, &query);
+    for (size_t i = 0; i < kept.count; i++) {
+        const struct holding *h = &kept.items[i];
+        if (app_groups_release(h->vm) == 0 && shown++ < VMS_SHOWN) {
+            command_say(command, "the revocation does not destroy %s", holding_describe(h, text));
+        }
+        if (app_groups_release(h->vm) == 0 && h->kind != HOLDING_BOOKING) {
+            (void)json_array_append_new(ids, shape_text(h->vm->id));
+        }
+    }
+    const size_t count = json_array_size(ids);
     if (count > 0) {
         command_say(command,
                     "%.63s keeps %zu VM%s: see 'flyrpc list --subject %.63s', and use 'flyrpc "
                     "destroy ID...'",
                     user, count, count == 1 ? "" : "s", user);
     }
-    if (search.is_partial) {
+    if (kept.incomplete != 0) {
         command_say(command,
                     "warning: cannot list all of the user's VMs; try 'flyrpc list --subject %.63s'",
                     user);
-        json_decref(remaining.ids);
-        return NULL;
+        json_decref(ids);
+        ids = NULL;
     }
-    return remaining.ids;
+    holdings_fini(&kept);
+    return ids;
 }
 
 /* A mistyped name must not look like a removal. An edge that cannot list users decides nothing. */
@@ -329,9 +321,43 @@ static bool is_unknown_user(struct command *command, const char *name)
     return is_unknown;
 }
 
-static int send_revocation(struct command *command, const Fly__V1__RevokeTokenRequest *request)
+static int finish_removal(struct command *command, struct user_removal *removal)
+{
+    struct failure failure = {0};
+    const enum fly_status status = user_removal_finish(removal, &command->session, &failure);
+
+    for (size_t i = 0; i < json_array_size(removal->cancelled); i++) {
+        const json_t *text = json_object_get(json_array_get(removal->cancelled, i), "text");
+        command_say(command, "cancelled %s", json_string_value(text));
+    }
+    const int code = status == FLY_OK ? EXIT_DONE : command_fail(command, &failure);
+    failure_fini(&failure);
+    return code;
+}
+
+static void report_revocation(struct command *command, const Fly__V1__RevokeTokenRequest *request,
+                              json_t *cancelled)
 {
     const bool of_user = request->kind == FLY__V1__TOKEN_NOTE_KIND__TOKEN_NOTE_SUBJECT;
+    json_t *entrances = of_user ? say_remains(command, request->value) : NULL;
+    json_t *vms = of_user ? say_remaining_vms(command, request->value) : NULL;
+
+    if (command->json) {
+        command_put_json(json_pack("{ss,sb,sO*,sO*,sO*}", "id", request->value, "revoked", 1,
+                                   "entrances", entrances, "vms", vms, "cancelled", cancelled));
+    } else {
+        command_put_line("revoked", request->value);
+    }
+    json_decref(entrances);
+    json_decref(vms);
+}
+
+/* `removes`: the request names a user, whose bookings end too. */
+static int send_revocation(struct command *command, const Fly__V1__RevokeTokenRequest *request,
+                           bool removes)
+{
+    const bool of_user = request->kind == FLY__V1__TOKEN_NOTE_KIND__TOKEN_NOTE_SUBJECT;
+    struct user_removal removal = {.user = request->value, .timeout_ms = command->timeout_ms};
     struct rpc_reply reply = {0};
     int code = EXIT_DONE;
 
@@ -341,20 +367,18 @@ static int send_revocation(struct command *command, const Fly__V1__RevokeTokenRe
                     "'flyrpc users'",
                     request->value);
     }
+    if (removes) {
+        user_removal_begin(&removal, &command->session);
+    }
     if (command_call(command, &rpc_edge_revoke_token, &request->base, true, &reply, &code) ==
         FLY_OK) {
         command_did(command, "%s was revoked", request->value);
-        json_t *entrances = of_user ? say_remains(command, request->value) : NULL;
-        json_t *vms = of_user ? say_remaining_vms(command, request->value) : NULL;
-        if (command->json) {
-            command_put_json(json_pack("{ss,sb,sO*,sO*}", "id", request->value, "revoked", 1,
-                                       "entrances", entrances, "vms", vms));
-        } else {
-            command_put_line("revoked", request->value);
-        }
-        json_decref(entrances);
-        json_decref(vms);
+        code = removes ? finish_removal(command, &removal) : EXIT_DONE;
     }
+    if (code == EXIT_DONE) {
+        report_revocation(command, request, removal.cancelled);
+    }
+    user_removal_fini(&removal);
     rpc_reply_fini(&reply);
     return code;
 }
@@ -393,7 +417,7 @@ int token_revoke(int argc, char **argv)
             return command_end(&command, code);
         }
     }
-    return command_end(&command, send_revocation(&command, &request));
+    return command_end(&command, send_revocation(&command, &request, false));
 }
 
 int token_remove_user(int argc, char **argv)
@@ -401,10 +425,11 @@ int token_remove_user(int argc, char **argv)
     const struct command_spec spec = {
         .name = "flyrpc users remove",
         .args_doc = "USER",
-        .doc =
-            "Revokes all tokens and invites of a user, and removes the user's stored credentials.\v"
-            "The user's apps and VMs stay, and a new invite for that name gives them back. Needs a "
-            "token with scope admin.",
+        .doc = "Revokes all tokens and invites of a user, and cancels the user's bookings and "
+               "waiters.\v"
+               "The user's stored credentials go too. Apps and VMs stay, and a new invite for that "
+               "name "
+               "gives them back. Needs a token with the scopes admin, read and destroy.",
         .words_min = 1,
         .words_max = 1,
     };
@@ -414,5 +439,5 @@ int token_remove_user(int argc, char **argv)
     command_begin(&command, &spec, argc, argv);
     request.kind = FLY__V1__TOKEN_NOTE_KIND__TOKEN_NOTE_SUBJECT;
     request.value = (char *)(uintptr_t)command.words[0];
-    return command_end(&command, send_revocation(&command, &request));
+    return command_end(&command, send_revocation(&command, &request, true));
 }

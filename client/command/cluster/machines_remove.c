@@ -12,6 +12,8 @@
 
 enum { KEY_ACCEPT = 1, KEY_YES, KEY_PLAN, KEY_IDENTITY = 'i' };
 
+#define SAVE_USAGE "flyrpc usage --since 90d --csv"
+
 struct input {
     struct removal removal;
     bool yes;
@@ -105,6 +107,40 @@ static void say_fate(const struct removal *removal)
     }
 }
 
+/* These need no --accept-loss. */
+static void say_effects(const struct removal *removal)
+{
+    const struct removal_data *data = &removal->survey.data;
+    const struct removal_node *node = &removal->node;
+    const bool retires = removal_slice_fate(&removal->survey.cluster, node) == SLICE_RETIRED;
+    char text[HOLDING_TEXT_SIZE];
+
+    for (size_t i = 0; i < data->of_node.count; i++) {
+        const struct holding *h = &data->of_node.items[i];
+        if (h->kind == HOLDING_DETACHED_WAITER && removal_moves_waiters(data, node)) {
+            command_say(removal->command, "%s, moves to another edge, and keeps its place",
+                        holding_describe(h, text));
+        } else if (h->kind == HOLDING_CLEANING && !retires) {
+            command_say(removal->command, "%s becomes a cordon: clean the machine by hand",
+                        holding_describe(h, text));
+        }
+    }
+    if ((data->of_node.incomplete & HOLDINGS_OF(HOLDING_DETACHED_WAITER)) != 0 &&
+        node->state == REMOVAL_DOWN) {
+        command_say(removal->command,
+                    "%s is down, so this plan has only the detached waiters that other edges "
+                    "have heard of",
+                    node->name);
+    }
+    if (node->slice[0] != '\0' && node->state != REMOVAL_STOPPED &&
+        node->state != REMOVAL_REVOKED) {
+        command_say(removal->command,
+                    "the history of the slice %s goes with %s, and usage then lacks its "
+                    "reservations: '" SAVE_USAGE "' saves the sums while the slice answers",
+                    node->slice, node->name);
+    }
+}
+
 static void say_losses(const struct removal *removal)
 {
     if (removal->losses.count > 0) {
@@ -142,6 +178,7 @@ static int report_failure(const struct removal *removal, const struct fly_error 
 
     if (removal->has_unaccepted) {
         say_fate(removal);
+        say_effects(removal);
         say_losses(removal);
         code = machines_fail(command, error, "", "losses", shape_losses(removal));
         say_option(removal);
@@ -248,6 +285,7 @@ int command_machines_remove(int argc, char **argv)
         code = report_failure(removal, &error);
     } else {
         say_fate(removal);
+        say_effects(removal);
         say_losses(removal);
         warn_of_successor(removal);
         if (!removal->only_plans && !input.yes && !confirm(removal)) {

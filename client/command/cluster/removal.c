@@ -13,6 +13,7 @@
 #include "client/lib/config/context_edges.h"
 #include "client/machines/removal_releases.h"
 #include "fly/v1/admin.rpc.h"
+#include "proto/base/check.h"
 #include "proto/base/clock.h"
 
 enum {
@@ -392,6 +393,23 @@ static enum fly_status check_stopped(struct removal *r, struct fly_error *error)
                : FLY_OK;
 }
 
+/* The caller frees the array, which borrows the names. */
+static void list_lost_waiters(const struct removal *r, Fly__V1__LeaveRequest *request)
+{
+    static const char kind[] = "waiter:";
+
+    request->lost_waiters = (char **)calloc(json_object_size(r->accepted) + 1, sizeof(char *));
+    FLY_CHECK(request->lost_waiters != NULL);
+    for (void *at = json_object_iter(r->accepted); at != NULL;
+         at = json_object_iter_next(r->accepted, at)) {
+        const char *name = json_object_iter_key(at);
+        if (strncmp(name, kind, strlen(kind)) == 0) {
+            request->lost_waiters[request->n_lost_waiters++] =
+                (char *)(uintptr_t)name + strlen(kind);
+        }
+    }
+}
+
 /* A node that has died meanwhile needs no stop. */
 static enum fly_status stop(struct removal *r, struct fly_error *error)
 {
@@ -406,11 +424,18 @@ static enum fly_status stop(struct removal *r, struct fly_error *error)
     command_step(r->command, "stop_node", r->node.name, "stopping %s", r->node.name);
     context_edges_learn(&r->command->settings, &r->command->session);
     request.node = r->node.id;
+    list_lost_waiters(r, &request);
     const enum fly_status status =
         call_node(r, member, &rpc_admin_leave, &request.base, CALL_MS, &reply, error);
     /* The node may close the connection before its reply has left. */
     const bool may_stop = status == FLY_OK || (status == FLY_UNAVAILABLE && reply.sent);
+    r->survey.has_refused_waiters = status == FLY_FAILED_PRECONDITION && reply.sent;
     rpc_reply_fini(&reply);
+    free((void *)request.lost_waiters);
+    if (r->survey.has_refused_waiters) {
+        const struct fly_error refusal = *error;
+        return check_losses(r, error) != FLY_OK ? error->status : (*error = refusal).status;
+    }
     if (!may_stop) {
         return is_silence(status) && await(r, VERDICT_MS, check_gone, &ignored) == FLY_OK ? FLY_OK
                                                                                           : status;

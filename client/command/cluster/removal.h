@@ -5,6 +5,8 @@
  *         ─▶ forget its slice ─▶ revoke ─▶ retire or clear its slice, unless forgotten
  *         ─▶ rotate the token key ─▶ uninstall
  *
+ * The node gives its detached waiters to other edges when it is told to stop.
+ *
  * The cluster's state says which steps are done, so the command can be repeated.
  */
 #ifndef FLY_CLIENT_COMMAND_CLUSTER_REMOVAL_H

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/lib/holdings.h"
 #include "client/lib/output/waiting_rows.h"
 #include "fly/v1/admin.rpc.h"
 #include "proto/base/append.h"
@@ -112,6 +113,33 @@ static void report_rows(struct doctor *d, enum finding_code code,
     doctor_put(d, code, NULL, doctor_text(d, "%s: %s. %s", what, names, remedy), NULL);
 }
 
+static void report_deleted(struct doctor *d, const Fly__V1__RowProblem *problem)
+{
+    struct holdings found = {.count = 0};
+    char text[HOLDING_TEXT_SIZE];
+    char what[DOCTOR_TEXT_SIZE];
+
+    if (problem == NULL || problem->n_names == 0) {
+        return;
+    }
+    const struct holdings_query query = {HOLDINGS_STARTED | HOLDINGS_OF(HOLDING_BOOKING) |
+                                             HOLDINGS_OF(HOLDING_CLEANING),
+                                         .machines = (const char *const *)problem->names,
+                                         .machine_count = problem->n_names, .timeout_ms = LOOK_MS};
+    (void)holdings_fetch(&found, &d->command->session, &query);
+    (void)snprintf(
+        what, sizeof what,
+        "%s%.160s%sMove VMs with flyrpc machines drain, destroy bookings, or restore the rows",
+        found.count > 0 ? "They wait for " : "",
+        found.count > 0 ? holding_describe(&found.items[0], text) : "",
+        found.count > 1   ? ", and more. "
+        : found.count > 0 ? ". "
+                          : "");
+    report_rows(d, FINDING_ROWS_DELETED, problem,
+                "these machines are still in use, but their rows were deleted", what);
+    holdings_fini(&found);
+}
+
 static void report_waits(struct doctor *d, const Fly__V1__SlicesReply *told)
 {
     char text[WAITING_ROW_TEXT_SIZE];
@@ -147,9 +175,7 @@ void doctor_check_rows(struct doctor *d)
         report_rows(d, FINDING_ROWS_EXCEEDED, told->exceeded,
                     "the VMs of these machines exceed their rows",
                     "They take no new VMs until you correct the rows, or destroy or move some VMs");
-        report_rows(d, FINDING_ROWS_DELETED, told->deleted,
-                    "these machines still have VMs, but their rows were deleted",
-                    "Move the VMs with flyrpc machines drain, or restore the rows");
+        report_deleted(d, told->deleted);
         report_rows(d, FINDING_MACHINES_UNLISTED, told->unlisted,
                     "these machines remain from a peer's former options, and no file lists them",
                     "Add them to the cluster's file, which can then also remove them");

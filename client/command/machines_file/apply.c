@@ -24,7 +24,7 @@
 #include "proto/base/time.h"
 
 enum { KEY_PLAN = 1, KEY_REGION, KEY_REPLACES, KEY_YES, KEY_DETACH };
-enum { TEXT_SIZE = 800, NAMES_SHOWN = 8 };
+enum { TEXT_SIZE = 800, NAMES_SHOWN = 8, HOLDINGS_SHOWN = 50, ERASED_MAX = 16 };
 
 static const struct argp_option options[] = {
     {"plan", KEY_PLAN, NULL, 0, "Show what would change, and change nothing", 0},
@@ -42,6 +42,7 @@ struct input {
     bool plan;
     bool names_version;
     bool detach;
+    struct holdings holdings;
 };
 
 static void take(int key, const char *value, void *user)
@@ -182,7 +183,16 @@ static void add_change(struct table *table, const Fly__V1__MachineRowChange *c)
     FLY_CHECK(table_add(table, line));
 }
 
-static void put_plan(const struct command *command, const Fly__V1__ApplyMachinesReply *plan)
+static json_t *shape_outcome(const struct input *input, const Fly__V1__ApplyMachinesReply *reply)
+{
+    json_t *result = shape_machines_applied(reply, input->plan);
+
+    (void)json_object_update_new(result, shape_holdings(&input->holdings));
+    return result;
+}
+
+static void put_plan(const struct command *command, const struct input *input,
+                     const Fly__V1__ApplyMachinesReply *plan)
 {
     static const struct table_column columns[1 + CELLS] = {
         {"ACTION", false},  {"NAME", false},   {"REGION", false},  {"CORES", true},
@@ -190,7 +200,7 @@ static void put_plan(const struct command *command, const Fly__V1__ApplyMachines
         {"DEVICES", false}, {"CLEAN", false}};
 
     if (command->json) {
-        command_put_json(shape_machines_applied(plan, true));
+        command_put_json(shape_outcome(input, plan));
         return;
     }
     if (plan->n_changes > 0) {
@@ -229,18 +239,18 @@ static void say_waiting(const struct command *command, const Fly__V1__SlicesRepl
     }
 }
 
-static void put_result(struct command *command, const Fly__V1__ApplyMachinesReply *applied,
-                       bool detach)
+static void put_result(struct command *command, const struct input *input,
+                       const Fly__V1__ApplyMachinesReply *applied)
 {
     struct machines_division division = {.peers = NULL};
     const char *separator = ": ";
     char name[FLY_NAME_SIZE];
 
-    if (!detach) {
+    if (!input->detach) {
         machines_division_await(&command->session, command->timeout_ms, applied, &division);
     }
     if (command->json) {
-        json_t *result = shape_machines_applied(applied, false);
+        json_t *result = shape_outcome(input, applied);
         machines_division_add_json(result, &division);
         command_put_json(result);
     } else {
@@ -274,6 +284,37 @@ static void say_in_use(const struct command *command, const Fly__V1__ApplyMachin
     if (count > 0) {
         command_say(command, "these machines are in use, and keep their VMs: %s%s", names,
                     count > NAMES_SHOWN ? " and more" : "");
+    }
+}
+
+/* Bookings come first, because no list of machines shows them. */
+static void say_holdings(const struct command *command, const struct holdings *holdings)
+{
+    char text[HOLDING_TEXT_SIZE];
+    size_t shown = 0;
+
+    if (holdings->count > 0) {
+        command_say(command,
+                    "a machine whose row is deleted or moved stays until nothing keeps it, "
+                    "and its bookings still start. Such machines have:");
+    }
+    for (int pass = 0; pass < 2; pass++) {
+        for (size_t i = 0; i < holdings->count && shown < HOLDINGS_SHOWN; i++) {
+            if ((holdings->items[i].kind == HOLDING_BOOKING) == (pass == 0)) {
+                command_say(command, "  %s", holding_describe(&holdings->items[i], text));
+                shown++;
+            }
+        }
+    }
+    if (shown < holdings->count) {
+        command_say(command, "  and %zu more, which --json lists", holdings->count - shown);
+    }
+    if ((holdings->incomplete & HOLDINGS_BOOKED) != 0) {
+        command_say(command,
+                    "warning: the deleted or moved machines may have further reservations and "
+                    "bookings: %s",
+                    holdings->failure.status != FLY_OK ? holdings->failure.message
+                                                       : "a peer does not answer");
     }
 }
 
@@ -314,20 +355,41 @@ static int confirm(struct command *command, const Fly__V1__ApplyMachinesReply *p
     return session_interrupted() ? EXIT_INTERRUPTED : EXIT_ERROR;
 }
 
-/* A spreadsheet with other titles erases these columns, and launches depend on them. */
+/* A peer of the previous release has only the flags. */
+static size_t list_erased(const Fly__V1__ApplyMachinesReply *plan,
+                          const char *out[static ERASED_MAX])
+{
+    size_t count = 0;
+
+    for (; count < plan->n_erased && count < ERASED_MAX; count++) {
+        out[count] = plan->erased[count]->contents;
+    }
+    if (count == 0) {
+        out[count] = "addresses";
+        count += plan->erases_addresses != 0;
+        out[count] = "labels";
+        count += plan->erases_labels != 0;
+        out[count] = "devices";
+        count += plan->erases_devices != 0;
+    }
+    return count;
+}
+
+/* A spreadsheet with other titles erases columns, and launches depend on them. */
 static int confirm_erasure(struct command *command, const Fly__V1__ApplyMachinesReply *plan)
 {
-    static const char *const columns[] = {"",
-                                          "addresses",
-                                          "labels",
-                                          "addresses and labels",
-                                          "devices",
-                                          "addresses and devices",
-                                          "labels and devices",
-                                          "addresses, labels and devices"};
-    const char *what = columns[(plan->erases_addresses ? 1 : 0) + (plan->erases_labels ? 2 : 0) +
-                               (plan->erases_devices ? 4 : 0)];
+    const char *erased[ERASED_MAX];
+    const size_t count = list_erased(plan, erased);
+    char what[160] = "";
+    size_t used = 0;
 
+    for (size_t i = 0; i < count; i++) {
+        fly_text_append(what, sizeof what, &used, "%s%s",
+                        i == 0          ? ""
+                        : i + 1 < count ? ", "
+                                        : " and ",
+                        erased[i]);
+    }
     if (!command_asks(command)) {
         struct failure refusal = {
             .status = FLY_FAILED_PRECONDITION, .connected = true, .hint = UNCONFIRMED_HINT};
@@ -351,8 +413,8 @@ static int store(struct command *command, struct input *input, Fly__V1__ApplyMac
     if (!request->confirmed && (plan->removed > 0 || plan->damaged)) {
         code = confirm(command, plan);
         request->confirmed = true;
-    } else if (!request->confirmed &&
-               (plan->erases_addresses || plan->erases_labels || plan->erases_devices)) {
+    } else if (!request->confirmed && (plan->n_erased > 0 || plan->erases_addresses ||
+                                       plan->erases_labels || plan->erases_devices)) {
         code = confirm_erasure(command, plan);
         request->confirmed = true;
     }
@@ -364,7 +426,7 @@ static int store(struct command *command, struct input *input, Fly__V1__ApplyMac
         }
     }
     if (code == EXIT_DONE) {
-        put_result(command, plan, input->detach);
+        put_result(command, input, plan);
     }
     rpc_reply_fini(&reply);
     return code;
@@ -391,8 +453,10 @@ static int follow_plan(struct command *command, struct input *input,
                        plan.version, input->request.replaces);
         return command_fail(command, &refusal);
     }
+    machines_file_find_holdings(&input->holdings, &command->session, &plan, command->timeout_ms);
+    say_holdings(command, &input->holdings);
     if (input->plan) {
-        put_plan(command, &plan);
+        put_plan(command, input, &plan);
         say_in_use(command, &plan);
         return EXIT_DONE;
     }
@@ -407,8 +471,9 @@ COMMAND_MAIN(command_machines_apply)
         .args_doc = "FILE",
         .doc = "Stores the cluster's machines file, whose rows the peers divide.\v"
                "FILE is a table with the columns name, region, cores and memory, or - for standard "
-               "input. It replaces the whole stored file. A removed machine keeps its VMs, but "
-               "takes no more. Needs a token with scope admin.",
+               "input. It replaces the whole stored file. A removed machine keeps its VMs and "
+               "bookings, but "
+               "takes no more. Needs a token with scope admin, and read to name them.",
         .words_min = 1,
         .words_max = 1,
         .options = options,
@@ -426,6 +491,7 @@ COMMAND_MAIN(command_machines_apply)
         code = follow_plan(&command, &input, *(const Fly__V1__ApplyMachinesReply *)plan.message);
     }
     rpc_reply_fini(&plan);
+    holdings_fini(&input.holdings);
     free(input.request.text.data);
     return command_end(&command, code);
 }

@@ -150,6 +150,34 @@ static void put_waiters(const struct command *command, const struct waiting_filt
     table_finish(table, stdout);
 }
 
+/* The line drops the waiters of an edge that is down, but they return with it. */
+static void say_absent(struct command *command, const struct waiting_filter *filter)
+{
+    Fly__V1__ListDetachedRequest request = FLY__V1__LIST_DETACHED_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+
+    request.all = request.absent_only = true;
+    const Fly__V1__ListDetachedReply *absent =
+        command_try_once(command, &rpc_line_list_detached, &request.base, &reply)
+            ? (const void *)reply.message
+            : NULL;
+    for (size_t i = 0; absent != NULL && i < absent->n_unreachable; i++) {
+        command_say(command,
+                    "note: the edge %s does not answer, so its detached waiters are missing",
+                    absent->unreachable[i]);
+    }
+    for (size_t i = 0; absent != NULL && absent->n_unreachable > 0 && i < absent->n_waiters; i++) {
+        const Fly__V1__DetachedWaiter *w = absent->waiters[i];
+        const Fly__V1__Waiter waiter = {.subject = w->subject, .demand = w->demand};
+        if (detached_is_complete(w) && w->position == 0 && w->ended_at_ms == 0 &&
+            matches(filter, &waiter)) {
+            command_say(command, "note: %s's request with the key %s returns to its place with %s",
+                        w->subject, w->demand->detached->key, w->demand->detached->node);
+        }
+    }
+    rpc_reply_fini(&reply);
+}
+
 int list_waiting(struct command *command, const struct waiting_filter *filter)
 {
     Fly__V1__ListWaitersRequest request = FLY__V1__LIST_WAITERS_REQUEST__INIT;
@@ -175,6 +203,7 @@ int list_waiting(struct command *command, const struct waiting_filter *filter)
             command_say(command, "note: %s has just taken over the line, so waiters may be missing",
                         page->node);
         }
+        say_absent(command, filter);
     }
     command_free_pages(pages, page_count);
     return code;

@@ -54,25 +54,31 @@ json_t *shape_machines_applied(const Fly__V1__ApplyMachinesReply *reply, bool pl
 {
     json_t *changes = json_array();
     json_t *warnings = json_array();
+    json_t *erased = json_array();
 
     for (size_t i = 0; i < reply->n_changes; i++) {
         const Fly__V1__MachineRowChange *c = reply->changes[i];
         (void)json_array_append_new(
-            changes, json_pack("{s:s,s:o,s:o,s:b}", "action", shape_machine_action(c), "before",
+            changes, json_pack("{s:s,s:o,s:o,s:b,s:b}", "action", shape_machine_action(c), "before",
                                shape_machine_row(c->before), "after", shape_machine_row(c->after),
-                               "in_use", c->in_use));
+                               "in_use", c->in_use, "booked", c->booked));
     }
     for (size_t i = 0; i < reply->n_warnings; i++) {
         (void)json_array_append_new(warnings, shape_text(reply->warnings[i]));
     }
-    return json_pack("{s:b,s:I,s:I,s:I,s:I,s:I,s:I,s:b,s:o,s:o,s:I,s:b,s:b,s:b}", "plan", plan,
+    for (size_t i = 0; i < reply->n_erased; i++) {
+        (void)json_array_append_new(
+            erased, json_pack("{s:o,s:o}", "title", shape_text(reply->erased[i]->title), "contents",
+                              shape_text(reply->erased[i]->contents)));
+    }
+    return json_pack("{s:b,s:I,s:I,s:I,s:I,s:I,s:I,s:b,s:o,s:o,s:I,s:b,s:b,s:b,s:o}", "plan", plan,
                      "version", (json_int_t)reply->version, "machines", (json_int_t)reply->machines,
                      "added", (json_int_t)reply->added, "changed", (json_int_t)reply->changed,
                      "renamed", (json_int_t)reply->renamed, "removed", (json_int_t)reply->removed,
                      "replaces_damaged", reply->damaged, "changes", changes, "warnings", warnings,
                      "numeric_addresses", (json_int_t)reply->numeric_addresses, "erases_addresses",
                      reply->erases_addresses, "erases_labels", reply->erases_labels,
-                     "erases_devices", reply->erases_devices);
+                     "erases_devices", reply->erases_devices, "erased", erased);
 }
 
 json_t *shape_bad_rows(const Fly__V1__Refusal *refusal)

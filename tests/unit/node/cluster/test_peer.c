@@ -72,6 +72,8 @@ static const struct {
     {"fly.v1.Edge/Notices", SOME, TOKEN_SCOPE_LAUNCH | TOKEN_SCOPE_READ, 0},
     {"fly.v1.Notifications/SetNotices", SOME, TOKEN_SCOPE_ADMIN, 0},
     {"fly.v1.LineNodes/Detached", SOME, 0, NODE_ROLE_EDGE},
+    {"fly.v1.LineNodes/Announce", SOME, 0, NODE_ROLE_EDGE},
+    {"fly.v1.LineNodes/Adopt", SOME, 0, NODE_ROLE_EDGE},
     {"fly.v1.Line/Wait", SOME, TOKEN_SCOPE_LAUNCH | TOKEN_SCOPE_RUN, 0},
     {"fly.v1.Line/Leave", SOME, TOKEN_SCOPE_LAUNCH | TOKEN_SCOPE_RUN, 0},
     {"fly.v1.Line/List", SOME, TOKEN_SCOPE_LAUNCH | TOKEN_SCOPE_RUN | TOKEN_SCOPE_READ, 0},

@@ -1,0 +1,28 @@
+/*
+ * user_removal - ends what a removed user would get later, for the command and the HTTP API.
+ *
+ * The caller revokes the user's tokens between the two steps. That ends every waiter, also at an
+ * edge that is down, and keeps the user from booking again.
+ */
+#ifndef FLY_CLIENT_LIB_USER_REMOVAL_H
+#define FLY_CLIENT_LIB_USER_REMOVAL_H
+
+#include "client/lib/holdings.h"
+
+/* The caller sets the first two members, and calls user_removal_fini. */
+struct user_removal {
+    const char *user;
+    int64_t timeout_ms; /* of each call */
+    json_t *cancelled;  /* an array of shape_holding */
+    bool has_waiters;
+};
+
+/* Notes the waiters, which no list has after the revocation. It delays that only briefly. */
+void user_removal_begin(struct user_removal *removal, struct session *session);
+/* Cancels the bookings, and waits for the waiters to leave. Unless it returns FLY_OK, a booking may
+ * still start. Repeating the removal is safe. */
+enum fly_status user_removal_finish(struct user_removal *removal, struct session *session,
+                                    struct failure *failure);
+void user_removal_fini(struct user_removal *removal);
+
+#endif
