@@ -1,4 +1,4 @@
-/* feature - Edge.Notices, which tells owners of turns, bookings and ends. */
+/* feature - Edge.Notices, which tells owners what happens to their reservations and bookings. */
 #include <inttypes.h>
 #include <sodium.h>
 #include <stdio.h>
@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "fly/v1/edge.rpc.h"
+#include "node/notices/core/message.h"
 #include "node/notices/follow.h"
 #include "node/server/pool.h"
 
@@ -43,53 +44,52 @@ const struct notice_book *notices_book(const struct front *f)
     return &state_of(f)->follower.book;
 }
 
-static Fly__V1__OwnerNotice *describe(const struct notice *n, struct pool *pool)
+static const struct notice *shown_at(const struct front *f, struct rpc_call *call, uint64_t number,
+                                     int64_t now_ms)
 {
-    Fly__V1__OwnerNotice *pb = pool_message(pool, &fly__v1__owner_notice__descriptor);
+    const Fly__V1__NoticesRequest *q = (const void *)rpc_call_request(call);
+    const struct notice *n = notice_book_at(notices_book(f), number, now_ms);
 
-    pb->id = pool_take(pool, NOTICE_ID_SIZE, 1);
-    notice_id(n, pb->id);
-    pb->kind = (Fly__V1__NoticeKind)n->kind;
-    pb->time_ms = n->time_ms;
-    pb->owner = pool_text(pool, n->of.owner);
-    pb->vm = pool_take(pool, VMID_TEXT_SIZE, 1);
-    vmid_format(n->of.vm, pb->vm);
-    pb->name = pool_text(pool, n->of.name);
-    pb->machine = pool_text(pool, n->of.machine);
-    pb->ends_at_ms = n->of.ends_ms;
-    pb->by = pool_text(pool, n->by);
-    pb->reason = pool_text(pool, n->reason);
-    pb->held = n->of.held;
-    pb->text = pool_take(pool, NOTICE_TEXT_SIZE, 1);
-    notice_text(n, pb->text);
-    return pb;
+    return n != NULL && (q->all || strcmp(n->of.owner, front_user(call)->subject) == 0) ? n : NULL;
+}
+
+/* Where the caller's latest page begins. */
+static uint64_t last_page(const struct front *f, struct rpc_call *call, int64_t now_ms)
+{
+    const struct notice_book *book = notices_book(f);
+    uint64_t at = book->count;
+
+    for (size_t count = 0; at > notice_book_first(book) && count < NOTICE_PAGE_MAX;) {
+        count += shown_at(f, call, --at, now_ms) != NULL;
+    }
+    return at;
 }
 
 /* Returns whether the call is answered. */
 static bool answer(const struct front *f, struct notice_wait *wait, struct owner_now now)
 {
     const struct notice_book *book = notices_book(f);
-    const Fly__V1__NoticesRequest *q = (const void *)rpc_call_request(wait->call);
-    const char *subject = front_user(wait->call)->subject;
     const uint64_t first = notice_book_first(book);
     Fly__V1__NoticesReply reply = FLY__V1__NOTICES_REPLY__INIT;
     Fly__V1__OwnerNotice *found[NOTICE_PAGE_MAX];
     char cursor[CURSOR_SIZE];
     struct pool pool = {0};
 
-    for (uint64_t i = book->count;
-         i > first && i > wait->since && reply.n_notices < NOTICE_PAGE_MAX; i--) {
-        const struct notice *n = notice_book_at(book, i - 1, front_wall_ms(f, now));
-        if (n != NULL && (q->all || strcmp(n->of.owner, subject) == 0)) {
-            found[NOTICE_PAGE_MAX - ++reply.n_notices] = describe(n, &pool);
+    wait->since = wait->since < first         ? first
+                  : wait->since < book->count ? wait->since
+                                              : book->count;
+    while (wait->since < book->count && reply.n_notices < NOTICE_PAGE_MAX) {
+        const struct notice *n = shown_at(f, wait->call, wait->since++, front_wall_ms(f, now));
+        if (n != NULL) {
+            found[reply.n_notices++] =
+                notice_message_fill(pool_take(&pool, 1, sizeof(struct notice_message)), n);
         }
     }
-    wait->since = book->count;
     if (reply.n_notices == 0 && now.boot_ms < wait->until_ms && !f->stopping) {
         return false;
     }
-    (void)snprintf(cursor, sizeof cursor, "%s-%" PRIu64, state_of(f)->epoch, book->count);
-    reply.notices = found + NOTICE_PAGE_MAX - reply.n_notices;
+    (void)snprintf(cursor, sizeof cursor, "%s-%" PRIu64, state_of(f)->epoch, wait->since);
+    reply.notices = found;
     reply.cursor = cursor;
     rpc_call_reply(wait->call, &reply.base);
     pool_free(&pool);
@@ -107,12 +107,14 @@ static void serve(struct front *f, const struct front_request *in)
                     front_may_be_in(in->call, in->user, ""))) {
         return;
     }
+    notices_follow(&s->follower, in->now);
     if (strncmp(q->since, s->epoch, EPOCH_DIGITS) == 0 && q->since[EPOCH_DIGITS] == '-') {
         wait.since = strtoull(q->since + EPOCH_DIGITS + 1, NULL, 10);
         wait.until_ms = earlier_ms(in->now.boot_ms + earlier_ms(q->wait_ms, NOTICE_WAIT_MAX_MS),
                                    deadline_ms != 0 ? deadline_ms - REPLY_MARGIN_MS : INT64_MAX);
+    } else {
+        wait.since = last_page(f, in->call, front_wall_ms(f, in->now));
     }
-    notices_follow(&s->follower, in->now);
     if (answer(f, &wait, in->now)) {
         return;
     }

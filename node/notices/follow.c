@@ -7,6 +7,7 @@
 #include "node/cluster/peers/slice_wire.h"
 #include "node/server/forward.h"
 #include "proto/base/check.h"
+#include "proto/model/booking.h"
 
 enum { PAGE_MS = 5000, RETRY_MS = 3000 };
 
@@ -20,14 +21,17 @@ static void watch_vm(struct notice_book *book, const struct vm *vm)
     (void)fly_copy_string(of.owner, sizeof of.owner, vm->subject);
     (void)fly_copy_string(of.name, sizeof of.name, vm->name);
     (void)fly_copy_string(of.machine, sizeof of.machine, vm->machine);
-    if (vm->reserved && vm->revoked_by[0] == '\0') {
+    if (vm->state == VM_BOOKED && !vm->missed) {
+        of.booked_ms = booking_ms(vm->starts_s);
+        notice_book_watch_booking(book, &of, vm->seq);
+    } else if (vm->state != VM_BOOKED && vm->reserved && vm->revoked_by[0] == '\0') {
         notice_book_watch(book, &of);
     }
 }
 
 static void list_here(struct notice_book *book, struct owner *owner)
 {
-    const struct vm_query reserved = {.reserved = true};
+    const struct vm_query reserved = {.reserved = true, .with_booked = true};
     struct found_vm *found = NULL;
     const size_t count = front_find_vms(owner_state(owner), &reserved, SIZE_MAX, &found);
     struct vm vm;
@@ -47,6 +51,7 @@ static bool ask(struct notice_follower *follower, uint32_t index, uint64_t after
     request.slice = streams_at(f->config.streams, index)->tag;
     request.after = after;
     request.reserved = true;
+    request.with_booked = true;
     const struct remote_call remote = {.to = directory_leader(f->config.directory, request.slice),
                                        .method = &rpc_slice_list,
                                        .request = &request.base,

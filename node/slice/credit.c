@@ -73,6 +73,9 @@ static const char *cordon_author(const struct reconcile *r, uint32_t slot, const
         return or_cluster(note.author);
     }
     if (slot != SLICE_NONE && reconcile_closes(r->marks[slot])) {
+        if (r->marks[slot] == RECONCILE_DELETED) {
+            call->note = "its row was deleted, renamed or moved";
+        }
         return or_cluster(of_row);
     }
     return closure_of(r, slot) == CLOSURE_CLAIM ? "" : CORDON_BY_CLUSTER;

@@ -63,6 +63,7 @@ enum {
     FIELD_CARE_OUTPUT = 58,
     FIELD_STARTS = 60,
     FIELD_MACHINE_BOOKED = 61,
+    FIELD_SHORTENED = 62,
 };
 
 enum { KIND_ITEMS = 3 }; /* of each array in FIELD_DEVICE_KINDS */
@@ -281,6 +282,7 @@ static size_t pack_bookings(msgpack_packer *packer, const struct event *event)
     const struct number_field bookings[] = {
         {FIELD_STARTS, event->starts_s},
         {FIELD_MACHINE_BOOKED, event->machine_booked_s},
+        {FIELD_SHORTENED, event->shortened},
     };
 
     if (packer != NULL) {
@@ -522,7 +524,8 @@ static void get_rare(struct fly_reader *r, unsigned key, struct event *event)
         event->ends_ms = (int64_t)mp_get_uint_max(r, INT64_MAX);
         break;
     case FIELD_REVOKED:
-        event->revoked = mp_get_uint_max(r, 1) == 1;
+    case FIELD_SHORTENED:
+        *(key == FIELD_REVOKED ? &event->revoked : &event->shortened) = mp_get_uint_max(r, 1) == 1;
         break;
     case FIELD_DEVICES:
     case FIELD_DEVICES_FREE:

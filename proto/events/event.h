@@ -18,7 +18,7 @@
  *               47 waited_ms, 50 clean_s,
  *               51 care_state, 52 care_phase, 53 care_since_ms, 54 care_failures, 55 care_last_vm,
  *               56 care_change, 57 care_last_owner, 58 care_output, 60 starts_s,
- *               61 machine_booked_s}
+ *               61 machine_booked_s, 62 shortened}
  *   EVENTS     {0: 1, 1 slice, 2 incarnation, 3 from, 4 to, 5 [body, ...]}   to - from + 1 bodies
  *   HEARTBEAT  {0: 3, 1 slice, 2 incarnation, 4 to}
  *
@@ -31,6 +31,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 #include "proto/base/bytes.h"
 #include "proto/base/status.h"
@@ -112,7 +113,14 @@ struct event {
     struct machine_care care;  /* after the change */
     uint32_t starts_s;         /* wall, of a booking */
     uint32_t machine_booked_s; /* the start of its next booking after the change; 0: none */
+    bool shortened;            /* EVENT_VM_CHANGED: its end is earlier than before, or its first */
 };
+
+/* Of a VM's event. */
+static inline bool event_is_by_another(const struct event *e)
+{
+    return e->by[0] != '\0' && strcmp(e->by, e->owner) != 0;
+}
 
 /* Slices cordon a machine for a moment while they settle which of them has it. Every other cordon
  * and uncordon has an author. */

@@ -181,7 +181,7 @@ static int notify_notices(int argc, char **argv)
         .args_doc = "on|off",
         .doc = "Sets whether the webhook also gets the notices of reservations.\v"
                "They name the owner when a turn or a booking begins, before the end, and when "
-               "somebody else ends a reservation."};
+               "somebody or something else upsets a reservation or a booking."};
 
     return run(spec, NOTICES, argc, argv);
 }

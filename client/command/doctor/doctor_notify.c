@@ -5,21 +5,42 @@
 
 enum { UNDELIVERED_MS = 30000 };
 
+/* `others`: further ones, which get no finding of their own. */
+static void put_undelivered(struct doctor *d, const Fly__V1__WebhookStatus *s,
+                            const Fly__V1__Alert *a, size_t others)
+{
+    const bool failed = s->last != NULL && s->last->error[0] != '\0';
+
+    doctor_put(d, FINDING_ALERTS_FAILING, NULL,
+               doctor_text(d, "not delivered to %.100s%s%.150s%s: %s%.250s%s", s->origin,
+                           failed ? " (" : "", failed ? s->last->error : "", failed ? ")" : "",
+                           a->sent % 2 == 1 ? "Resolved: " : "", a->summary,
+                           others > 0 ? "; further notices wait too" : ""),
+               "repair the webhook and run flyrpc notify test, or flyrpc notify set URL");
+}
+
+/* A webhook that keeps accepting events works, however many wait for it. */
 static void look_at_alerts(struct doctor *d, const Fly__V1__WebhookStatus *s)
 {
     const bool failed = s->last != NULL && s->last->error[0] != '\0';
+    const bool works = s->last != NULL && !failed && s->now_ms - s->last->time_ms < UNDELIVERED_MS;
     const size_t before = d->wrong;
+    const Fly__V1__Alert *notice = NULL;
+    size_t notices = 0;
 
-    for (size_t i = 0; i < s->n_alerts; i++) {
+    for (size_t i = 0; i < s->n_alerts && !works; i++) {
         const Fly__V1__Alert *a = s->alerts[i];
-        if (a->sent < a->decided && (failed || s->now_ms - a->changed_ms >= UNDELIVERED_MS)) {
-            doctor_put(d, FINDING_ALERTS_FAILING, NULL,
-                       doctor_text(d, "not delivered to %.100s%s%.150s%s: %s%.250s", s->origin,
-                                   failed ? " (" : "", failed ? s->last->error : "",
-                                   failed ? ")" : "", a->sent % 2 == 1 ? "Resolved: " : "",
-                                   a->summary),
-                       "repair the webhook and run flyrpc notify test, or flyrpc notify set URL");
+        if (a->sent == a->decided || (!failed && s->now_ms - a->changed_ms < UNDELIVERED_MS)) {
+            continue;
         }
+        if (a->owner[0] == '\0') {
+            put_undelivered(d, s, a, 0);
+        } else if (notices++ == 0) {
+            notice = a;
+        }
+    }
+    if (notice != NULL) {
+        put_undelivered(d, s, notice, notices - 1);
     }
     if (s->check_error[0] != '\0') {
         doctor_put(d, FINDING_ALERTS_FAILING, NULL,

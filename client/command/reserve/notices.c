@@ -5,13 +5,16 @@
 
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
+#include "client/lib/moment_text.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/shape_line.h"
 #include "client/lib/output/text.h"
 #include "fly/v1/edge.rpc.h"
 #include "fly/v1/line.rpc.h"
 #include "proto/base/check.h"
+#include "proto/base/clock.h"
 #include "proto/base/time.h"
+#include "proto/model/notice_words.h"
 
 enum { KEY_ALL = 0x400 };
 
@@ -24,6 +27,18 @@ static void add_row(struct table *table, int64_t time_ms, const char *kind, cons
     FLY_CHECK(table_add(table, (const char *const[]){time, kind, about, text}));
 }
 
+static void add_notice(struct table *table, const Fly__V1__OwnerNotice *n)
+{
+    const int64_t now_ms = fly_clock_wall_ms();
+    char starts[MOMENT_TEXT_SIZE];
+    char ends[MOMENT_TEXT_SIZE];
+    char text[NOTICE_TEXT_SIZE];
+
+    add_row(table, n->time_ms, notice_kind_word(n->kind), n->vm,
+            notice_words(n, moment_text(n->starts_at_ms, now_ms, MOMENT_DOWN, starts),
+                         moment_text(n->ends_at_ms, now_ms, MOMENT_DOWN, ends), text));
+}
+
 static void put_table(const Fly__V1__NoticesReply *notices, const Fly__V1__ListDetachedReply *waits)
 {
     static const struct table_column columns[] = {
@@ -32,8 +47,7 @@ static void put_table(const Fly__V1__NoticesReply *notices, const Fly__V1__ListD
     char outcome[RPC_TEXT_SIZE];
 
     for (size_t i = 0; i < notices->n_notices; i++) {
-        const Fly__V1__OwnerNotice *n = notices->notices[i];
-        add_row(table, n->time_ms, notice_kind_word(n->kind), n->vm, n->text);
+        add_notice(table, notices->notices[i]);
     }
     for (size_t i = 0; i < waits->n_waiters; i++) {
         const Fly__V1__DetachedWaiter *w = waits->waiters[i];
@@ -86,7 +100,8 @@ COMMAND_MAIN(command_notices)
         .name = "flyrpc notices",
         .doc = "Shows the last day's notices about your reservations, and your detached waiters.\v"
                "A notice says that a turn or a booking has begun, that a reservation ends soon, or "
-               "that somebody else has ended it.",
+               "that somebody else has ended or shortened it. It also tells of a booking that is "
+               "cancelled or missed, or whose machine is cordoned or down.",
         .options = options,
         .take = command_take_flag,
         .user = &all,

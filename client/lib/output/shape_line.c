@@ -4,6 +4,7 @@
 
 #include "client/lib/output/shape.h"
 #include "proto/base/check.h"
+#include "proto/model/notice_words.h"
 
 json_t *shape_machine_names(char *const *names, size_t count)
 {
@@ -123,13 +124,6 @@ json_t *shape_detached_list(const Fly__V1__ListDetachedReply *reply, vm_shaper *
                      shape_machine_names(reply->unreachable, reply->n_unreachable));
 }
 
-const char *notice_kind_word(Fly__V1__NoticeKind kind)
-{
-    static const char *const words[] = {"unknown", "turn", "booking", "ending", "ended"};
-
-    return words[(size_t)kind < FLY_ARRAY_COUNT(words) ? kind : 0];
-}
-
 json_t *shape_notices(const ProtobufCMessage *message)
 {
     const Fly__V1__NoticesReply *reply = (const Fly__V1__NoticesReply *)message;
@@ -139,12 +133,14 @@ json_t *shape_notices(const ProtobufCMessage *message)
         const Fly__V1__OwnerNotice *n = reply->notices[i];
         (void)json_array_append_new(
             notices,
-            json_pack("{s:o,s:s,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:b,s:o}", "id", shape_text(n->id),
-                      "kind", notice_kind_word(n->kind), "time", shape_time_or_null(n->time_ms),
-                      "owner", shape_text(n->owner), "vm", shape_text(n->vm), "name",
-                      shape_text(n->name), "machine", shape_text(n->machine), "ends_at",
-                      shape_time_or_null(n->ends_at_ms), "by", shape_text_or_null(n->by), "reason",
-                      shape_text_or_null(n->reason), "held", n->held, "text", shape_text(n->text)));
+            json_pack("{s:o,s:s,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:b,s:o}", "id",
+                      shape_text(n->id), "kind", notice_kind_word(n->kind), "time",
+                      shape_time_or_null(n->time_ms), "owner", shape_text(n->owner), "vm",
+                      shape_text(n->vm), "name", shape_text(n->name), "machine",
+                      shape_text(n->machine), "starts_at", shape_time_or_null(n->starts_at_ms),
+                      "ends_at", shape_time_or_null(n->ends_at_ms), "by", shape_text_or_null(n->by),
+                      "reason", shape_text_or_null(n->reason), "held", n->held, "text",
+                      shape_text(n->text)));
     }
     return json_pack("{s:o,s:o}", "notices", notices, "cursor", shape_text(reply->cursor));
 }

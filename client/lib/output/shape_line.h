@@ -33,6 +33,5 @@ json_t *shape_detached_list(const Fly__V1__ListDetachedReply *reply, vm_shaper *
 json_t *shape_notices(const ProtobufCMessage *message);
 /* What has become of a complete waiter, in words that need cleaning. */
 void detached_outcome(const Fly__V1__DetachedWaiter *w, char out[static RPC_TEXT_SIZE]);
-const char *notice_kind_word(Fly__V1__NoticeKind kind);
 
 #endif

@@ -58,6 +58,7 @@ static void assert_same(const struct event *a, const struct event *b)
     assert_string_equal(a->by, b->by);
     assert_int_equal(a->ends_ms, b->ends_ms);
     assert_int_equal(a->revoked, b->revoked);
+    assert_int_equal(a->shortened, b->shortened);
     assert_int_equal(a->lease_s, b->lease_s);
     assert_int_equal(a->machine_leases, b->machine_leases);
     assert_true(devices_same_counts(&a->machine_devices, &b->machine_devices));
@@ -154,7 +155,7 @@ static void test_largest_body_fits(void **state)
                                    &event.machine_devices, NULL),
                      FLY_OK);
     event.ends_ms = INT64_MAX;
-    event.revoked = true;
+    event.revoked = event.shortened = true;
     event.lease_s = FLY_LEASE_MAX_S;
     event.machine_leases = UINT32_MAX;
     event.type = event.state = UINT8_MAX;

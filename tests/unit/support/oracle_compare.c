@@ -43,6 +43,7 @@ const char *oracle_compare_event(const struct event *a, const struct event *b)
     DIFFER_TEXT(note);
     DIFFER(ends_ms);
     DIFFER(revoked);
+    DIFFER(shortened);
     return NULL;
 }
 

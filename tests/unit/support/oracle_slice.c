@@ -869,6 +869,7 @@ static enum slice_code lifetime(struct oracle *o, const struct command *c,
         return SLICE_REPLAYED;
     }
     int64_t *present_ms = t->held ? &t->limit_ms : &r->ends_ms;
+    const bool is_cut = c->type == COMMAND_EXTEND && (*present_ms == 0 || end_ms < *present_ms);
     const enum slice_code code =
         c->type == COMMAND_PROLONG ? judge_prolong(o, c, t, *present_ms) : SLICE_OK;
     if (code != SLICE_OK) {
@@ -906,6 +907,7 @@ static enum slice_code lifetime(struct oracle *o, const struct command *c,
     }
     struct event *e = put_event(o, out, result, EVENT_VM_CHANGED);
     vm_event(o, e, r);
+    e->shortened = is_cut;
     if (c->type == COMMAND_REVOKE) {
         memcpy(e->note, c->note, sizeof e->note);
     }

@@ -24,11 +24,13 @@ export interface Detached {
 
 export interface Notice {
   readonly id: string
-  /** "turn", "booking", "ending" or "ended" */
+  /** "turn", "booking", "ending", "ended", "shortened", "cordoned", "down" or "missed" */
   readonly kind: string
   readonly vm: string
   readonly name: string
   readonly machine: string
+  /** Of a booking that had not started, or else 0. */
+  readonly startsMs: number
   readonly endsMs: number
   readonly by: string
   readonly reason: string
@@ -72,6 +74,7 @@ export async function listNotices(): Promise<Notice[]> {
     vm: text(from, 'vm'),
     name: text(from, 'name'),
     machine: text(from, 'machine'),
+    startsMs: time(from, 'starts_at'),
     endsMs: time(from, 'ends_at'),
     by: text(from, 'by'),
     reason: text(from, 'reason'),

@@ -1,4 +1,4 @@
-<!-- Notices - tells the user on every page of a turn, a booking's start, a near end, an end by somebody else, and a lost wait. -->
+<!-- Notices - tells the user on every page of a turn, a booking's start, a near end, an upset plan, and a lost wait. -->
 <script lang="ts">
   import { untrack } from 'svelte'
   import { listNotices, lossText, type Notice } from '../lib/detached'
@@ -51,13 +51,27 @@
     }
   })
 
-  function itemOf({ id, kind, vm, name, machine, endsMs, by, reason }: Notice): Item[] {
-    const item = { id, href: `/vm/${vm}`, warns: kind === 'ending' || kind === 'ended' }
+  function itemOf({ id, kind, vm, name, machine, startsMs, endsMs, by, reason }: Notice): Item[] {
+    const item = { id, href: `/vm/${vm}`, warns: kind !== 'turn' && kind !== 'booking' }
+    const why = reason && `The reason is “${reason}”.`
+    const booking = `booking of ${machine} for ${clock(startsMs, 0)}`
     if (kind === 'ended') {
-      return [{ ...item, headline: `${by} ended your reservation of ${machine}`, detail: reason && `The reason is “${reason}”.` }]
+      return [{ ...item, headline: startsMs > 0 ? `${by} cancelled your ${booking}` : `${by} ended your reservation of ${machine}`, detail: why }]
+    }
+    if (kind === 'cordoned') {
+      return [{ ...item, headline: `Your ${booking} is at risk`, detail: `${by} has cordoned the machine. ${why}` }]
+    }
+    if (kind === 'down') {
+      return [{ ...item, headline: `Your ${booking} is at risk`, detail: `The machine has failed a check, and ${name} cannot start while it is down. ${why}` }]
+    }
+    if (kind === 'missed') {
+      return [{ ...item, headline: `Your ${booking} was missed`, detail: `${name} could not start before its end.` }]
     }
     if (!own.includes(vm)) {
       return []
+    }
+    if (kind === 'shortened') {
+      return [{ ...item, headline: `${by} shortened your reservation of ${machine}`, detail: `The new end of ${name} is ${clock(endsMs, 0)}.` }]
     }
     if (kind === 'ending') {
       return [{ ...item, headline: `Your time on ${machine} ends at ${clock(endsMs, live.now)}`, detail: `Save your work, or extend ${name}.` }]

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "node/auth/auth.h"
+#include "node/notices/follow.h"
 #include "node/platform/monitoring/alerts/parts.h"
 #include "proto/base/check.h"
 #include "proto/base/json_member.h"
@@ -39,6 +40,7 @@ static void notify_destroy(struct front *f)
     notify_run_abandon(&n->observation);
     notify_run_abandon(&n->delivery);
     heartbeat_reset(n);
+    outbox_clear(&n->outbox);
     notify_record_close(n);
 }
 
@@ -226,12 +228,17 @@ static void act(struct notify *n, struct owner_now now)
     } else if (n->observation.worker.pid == 0 && now.boot_ms >= n->observe_ms) {
         start_observation(n, now);
     }
+    if (!informed || view.rank != 0 || !n->posts_notices) {
+        outbox_clear(&n->outbox);
+    }
     if (informed && view.rank == 0 && now.boot_ms >= n->announce_ms) {
         n->announce_ms = now.boot_ms + ANNOUNCE_MS;
         const bool promoted = promotions_announce(n);
         const bool failed = failed_deploys_announce(n);
         const bool unsynced = failed_syncs_announce(n);
-        const bool noticed = reservations_announce(n);
+        const bool noticed =
+            n->posts_notices && outbox_feed(&n->outbox, notices_book(n->f), n->alerts,
+                                            n->notices_ms, front_wall_ms(n->f, now));
         if (entrances_announce(n) || noticed || promoted || failed || unsynced) {
             notify_record_changed(n);
         }

@@ -6,6 +6,7 @@
 
 #include "fly/v1/notifications.pb-c.h"
 #include "node/auth/holder_exchange.h"
+#include "node/platform/monitoring/alerts/outbox.h"
 #include "node/platform/monitoring/core/webhook.h"
 #include "node/platform/platform_base/handler.h"
 #include "node/server/feature.h"
@@ -66,7 +67,7 @@ struct notify {
     int64_t awake_ms;
     int64_t observe_ms;
     int64_t announce_ms;
-    uint64_t next_notice; /* of this node's book */
+    struct outbox outbox;
     struct notify_run observation;
     char token[TOKEN_TEXT_MAX + 1];
     int64_t token_until_ms;
@@ -116,8 +117,6 @@ bool entrances_announce(struct notify *n);
 bool failed_deploys_announce(struct notify *n);
 /* The same for failed syncs of volumes. */
 bool failed_syncs_announce(struct notify *n);
-/* And for the notices of reservations, if an admin has asked for them. */
-bool reservations_announce(struct notify *n);
 /* Whether something that happened at `time_ms` is recent enough for a notice. */
 bool notify_is_news(const struct notify *n, int64_t time_ms);
 

@@ -45,6 +45,8 @@ Fly__V1__WebhookRecord notify_record(struct notify *n, bool all, struct pool *po
             pb->began_ms = a->began_ms;
             pb->summary = a->summary;
             pb->fix = a->fix;
+            pb->owner = a->owner;
+            pb->machine = a->machine;
             record.alerts[record.n_alerts++] = pb;
         }
     }
@@ -70,7 +72,9 @@ static bool take_alert(struct notify *n, const Fly__V1__Alert *pb)
 
     return n->alerts != NULL && fly_copy_string(a.key, sizeof a.key, pb->key) &&
            fly_copy_string(a.summary, sizeof a.summary, pb->summary) &&
-           fly_copy_string(a.fix, sizeof a.fix, pb->fix) && alerts_merge(n->alerts, &a);
+           fly_copy_string(a.fix, sizeof a.fix, pb->fix) &&
+           fly_copy_string(a.owner, sizeof a.owner, pb->owner) &&
+           fly_copy_string(a.machine, sizeof a.machine, pb->machine) && alerts_merge(n->alerts, &a);
 }
 
 static void forget(struct notify *n)

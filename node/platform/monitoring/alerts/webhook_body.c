@@ -65,6 +65,10 @@ char *webhook_body(const struct webhook_event *event)
                   status, "key", a != NULL ? a->key : "test", "time", time, "summary",
                   json_string(summary), "fix", fix != NULL ? json_string(fix) : NULL, "text",
                   chat_text(message, true), "content", chat_text(message, false));
+    if (a != NULL && a->owner[0] != '\0') {
+        (void)json_object_set_new(body, "owner", json_string(a->owner));
+        (void)json_object_set_new(body, "machine", json_string(a->machine));
+    }
     char *text = json_dumps(body, JSON_COMPACT | JSON_ENSURE_ASCII);
     json_decref(body);
     FLY_CHECK(text != NULL);

@@ -34,7 +34,7 @@ static bool is_notice(const char *key)
 {
     return strncmp(key, ALERT_PROMOTION_PREFIX, strlen(ALERT_PROMOTION_PREFIX)) == 0 ||
            strncmp(key, ALERT_ENTRANCE_PREFIX, strlen(ALERT_ENTRANCE_PREFIX)) == 0 ||
-           strncmp(key, ALERT_RESERVATION_PREFIX, strlen(ALERT_RESERVATION_PREFIX)) == 0 ||
+           alert_is_for_owner(key) ||
            strncmp(key, ALERT_SYNC_PREFIX, strlen(ALERT_SYNC_PREFIX)) == 0 ||
            strncmp(key, ALERT_DEPLOY_PREFIX, strlen(ALERT_DEPLOY_PREFIX)) == 0;
 }
@@ -44,8 +44,14 @@ static bool is_settled(const struct alert *a)
     return !alert_is_open(a) && a->sent == a->decided;
 }
 
-/* A full table gives up its oldest settled alert, if that changed before `before_ms`. */
-static struct alert *make_room(struct alerts *t, int64_t before_ms)
+/* The key settles a tie, so that all nodes forget simultaneous notices in one order. */
+static bool is_older(const struct alert *a, int64_t changed_ms, const char *key)
+{
+    return a->changed_ms != changed_ms ? a->changed_ms < changed_ms : strcmp(a->key, key) < 0;
+}
+
+/* A full table gives up its oldest settled alert, if that is older than this time and key. */
+static struct alert *make_room(struct alerts *t, int64_t before_ms, const char *key)
 {
     struct alert *oldest = NULL;
 
@@ -53,8 +59,10 @@ static struct alert *make_room(struct alerts *t, int64_t before_ms)
         return &t->list[t->count++];
     }
     for (struct alert *a = t->list; a < t->list + t->count; a++) {
-        if (is_settled(a) && a->changed_ms < (oldest != NULL ? oldest->changed_ms : before_ms)) {
+        if (is_settled(a) && is_older(a, before_ms, key)) {
             oldest = a;
+            before_ms = a->changed_ms;
+            key = a->key;
         }
     }
     return oldest;
@@ -119,7 +127,7 @@ static bool observe_problem(struct alerts *t, const struct alert_problem *p, int
         return false;
     }
     if (a == NULL) {
-        a = make_room(t, INT64_MAX);
+        a = make_room(t, INT64_MAX, "");
         if (a == NULL) {
             return false;
         }
@@ -166,34 +174,54 @@ bool alerts_observe(struct alerts *t, const struct alert_observation *seen)
 }
 
 /* It displaces only older alerts, so a notice that a full table has forgotten cannot return. */
-bool alerts_announce(struct alerts *t, const struct alert_problem *notice, int64_t time_ms)
+bool alerts_post(struct alerts *t, const struct alert_problem *notice, const char *owner,
+                 const char *machine, int64_t time_ms, int64_t news_ms)
 {
     FLY_CHECK(is_notice(notice->key));
-    struct alert *a = find(t, notice->key) == NULL ? make_room(t, time_ms) : NULL;
+    if (find(t, notice->key) != NULL) {
+        return false;
+    }
+    struct alert *a = make_room(t, time_ms, notice->key);
+    const bool is_late = a == NULL && news_ms != 0;
+    a = is_late ? make_room(t, INT64_MAX, "") : a;
     if (a == NULL) {
         return false;
     }
-    *a = (struct alert){.decided = 1, .changed_ms = time_ms, .began_ms = time_ms};
+    *a = (struct alert){
+        .decided = 1, .changed_ms = is_late ? news_ms : time_ms, .began_ms = time_ms};
     (void)fly_copy_string(a->key, sizeof a->key, notice->key);
+    (void)fly_copy_string(a->owner, sizeof a->owner, owner);
+    (void)fly_copy_string(a->machine, sizeof a->machine, machine);
     copy_text(a->summary, notice->summary);
     copy_text(a->fix, notice->fix);
     return true;
 }
 
+bool alerts_announce(struct alerts *t, const struct alert_problem *notice, int64_t time_ms)
+{
+    return alerts_post(t, notice, "", "", time_ms, 0);
+}
+
 const struct alert *alerts_next(const struct alerts *t, unsigned turn)
 {
+    const struct alert *first = NULL;
     size_t due = 0;
 
-    for (size_t i = 0; i < t->count; i++) {
-        due += t->list[i].sent < t->list[i].decided;
-    }
-    size_t skip = due > 0 ? turn % due : 0;
-    for (size_t i = 0; i < t->count; i++) {
-        if (t->list[i].sent < t->list[i].decided && skip-- == 0) {
-            return &t->list[i];
+    for (const struct alert *a = t->list; a < t->list + t->count; a++) {
+        if (a->sent < a->decided &&
+            (due++ == 0 ||
+             (alert_is_for_owner(first->key) &&
+              (!alert_is_for_owner(a->key) || is_older(a, first->changed_ms, first->key))))) {
+            first = a;
         }
     }
-    return NULL;
+    size_t skip = due > 0 ? turn % due : 0;
+    for (const struct alert *a = t->list; skip > 0; a++) {
+        if (a->sent < a->decided && a != first && --skip == 0) {
+            return a;
+        }
+    }
+    return first;
 }
 
 int64_t alerts_patience_ms(size_t rank, bool failed)
@@ -225,7 +253,7 @@ void alerts_sent(struct alerts *t, const char *key, uint32_t number)
         a->decided = a->decided > number ? a->decided : number;
     }
     if (a != NULL && is_settled(a)) {
-        a->summary[0] = a->fix[0] = '\0';
+        a->summary[0] = a->fix[0] = a->owner[0] = a->machine[0] = '\0';
     }
 }
 
@@ -248,7 +276,8 @@ bool alerts_merge(struct alerts *t, const struct alert *other)
     if (own != NULL && !prevails(other, own)) {
         return false;
     }
-    own = own != NULL ? own : make_room(t, is_settled(other) ? other->changed_ms : INT64_MAX);
+    own = own != NULL ? own
+                      : make_room(t, is_settled(other) ? other->changed_ms : INT64_MAX, other->key);
     if (own != NULL) {
         *own = *other;
     }
@@ -274,6 +303,10 @@ const char *alert_event(const char *key)
                                             {"reservation:booking:", "booking_began"},
                                             {"reservation:ending:", "reservation_ending"},
                                             {"reservation:ended:", "reservation_ended"},
+                                            {"reservation:shortened:", "reservation_shortened"},
+                                            {"reservation:cordoned:", "booking_cordoned"},
+                                            {"reservation:down:", "booking_down"},
+                                            {"reservation:missed:", "booking_missed"},
                                             {"branch:", "branch_failed"},
                                             {"old_copy:", "old_copy_ahead"},
                                             {"tending:missing", "tend_missing"},

@@ -8,8 +8,9 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
-enum { ALERTS_MAX = 1024, ALERT_KEY_SIZE = 288, ALERT_TEXT_SIZE = 256 };
+enum { ALERTS_MAX = 1024, ALERT_KEY_SIZE = 288, ALERT_TEXT_SIZE = 256, ALERT_NAME_SIZE = 64 };
 
 #define ALERT_PROMOTION_PREFIX "promotion:"
 #define ALERT_ENTRANCE_PREFIX "entrance:"
@@ -26,6 +27,8 @@ struct alert {
     int64_t began_ms;
     char summary[ALERT_TEXT_SIZE];
     char fix[ALERT_TEXT_SIZE];
+    char owner[ALERT_NAME_SIZE]; /* these two: of a reservation's notice */
+    char machine[ALERT_NAME_SIZE];
 };
 
 /* A key whose last observation contradicted the table. Only the observing node knows these. */
@@ -63,14 +66,24 @@ static inline bool alert_is_open(const struct alert *a)
     return a->decided % 2 == 1;
 }
 
+static inline bool alert_is_for_owner(const char *key)
+{
+    return strncmp(key, ALERT_RESERVATION_PREFIX, strlen(ALERT_RESERVATION_PREFIX)) == 0;
+}
+
 /* An alert begins or ends after two observations in a row; one that could not check its key does
  * not count. Returns whether the table has changed. */
 bool alerts_observe(struct alerts *t, const struct alert_observation *seen);
 /* Makes the only event of a notice due, unless the table knows its key. Returns whether the
  * table has changed. */
 bool alerts_announce(struct alerts *t, const struct alert_problem *notice, int64_t time_ms);
-/* An alert whose event number `sent + 1` is due. `turn` rotates through them, so that an event that
- * is always refused does not block the others. NULL: none is due. */
+/* The same for an owner's notice. A full table takes one that is older than all its settled alerts
+ * for forgotten, unless the caller knows at `news_ms` that nobody has posted it; 0: it does not. */
+bool alerts_post(struct alerts *t, const struct alert_problem *notice, const char *owner,
+                 const char *machine, int64_t time_ms, int64_t news_ms);
+/* An alert whose event number `sent + 1` is due. Owners' notices come last, and in their order.
+ * `turn` rotates through all, so that an event that is always refused does not block the others.
+ * NULL: none is due. */
 const struct alert *alerts_next(const struct alerts *t, unsigned turn);
 /* How long a node leaves due events to the `rank` nodes before it, counted from when an event
  * became due or another node last delivered one. `failed`: the last attempt of any node did. */

@@ -28,6 +28,7 @@ static void set_end(struct slice_record *r, int64_t end_ms)
 static void extend(struct step *t, struct slice_record *r, uint32_t ttl_s)
 {
     const int64_t end_ms = now_of(t) + (int64_t)ttl_s * 1000;
+    const bool shortens = slice_record_end(r) == 0 || end_ms < slice_record_end(r);
     const bool repeats = ttl_s == r->tenure.extended_s && end_ms >= slice_record_end(r) &&
                          now_of(t) - r->tenure.announced_ms < ANNOUNCE_EVERY_MS;
 
@@ -36,6 +37,7 @@ static void extend(struct step *t, struct slice_record *r, uint32_t ttl_s)
     if (!repeats) {
         r->tenure.announced_ms = now_of(t);
         r->seq = step_emit_vm(t, EVENT_VM_CHANGED, r);
+        t->out->events[t->result->event].shortened = shortens;
     }
 }
 

@@ -85,6 +85,19 @@ try {
   check(answer.ok, await answer.text())
   await shows(ana, '[data-notice]', 'Your booking of m3 has begun')
 
+  now = 'a user is told of a shortening, of a cordon on a booked machine, and of a cancelled booking'
+  await api('POST', `/v1/vms/${(await answer.json()).vm.id}/extend`, { ttl: '30m' })
+  await shows(ana, '[data-notices]', 'admin shortened your reservation of m3')
+  const later = await fetch(`${url}/v1/vms`, {
+    method: 'POST',
+    headers: { Authorization: `Bearer ${process.env.ANA_TOKEN}`, 'Content-Type': 'application/json' },
+    body: JSON.stringify({ region: 'any', whole_machine: true, candidates: ['m3'], starts_at: inHours(48), ends_at: inHours(50) }),
+  })
+  await api('POST', '/v1/machines/m3/cordon', { reason: 'dead <i>fan</i>' })
+  await shows(ana, '[data-notices]', /Your booking of m3 for \d+ \w+ \d\d:\d\d is at risk.*dead <i>fan<\/i>/s)
+  await api('DELETE', `/v1/vms/${(await later.json()).vm.id}`)
+  await shows(ana, '[data-notices]', /admin cancelled your booking of m3 for \d+ \w+/)
+
   now = 'an admin has the webhook post the notices'
   const admin = await page(chrome, { width: 1440, height: 900, scheme: 'light' })
   await signIn(admin, token)

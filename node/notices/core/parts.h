@@ -1,0 +1,23 @@
+/* parts - what the files of the book share. */
+#ifndef FLY_NODE_NOTICES_CORE_PARTS_H
+#define FLY_NODE_NOTICES_CORE_PARTS_H
+
+#include "node/notices/core/book.h"
+
+/* book.c */
+/* The VM's next older notice, or its latest one if `later` is NULL. NULL: there is none. */
+struct notice *notice_book_earlier(const struct notice_book *b, uint64_t vm,
+                                   const struct notice *later);
+/* Adds the notice of an event, with the event's author, or finds it if that was read before. */
+struct notice *notice_book_tell(struct notice_book *b, enum notice_kind kind,
+                                const struct noticed *of, const struct event *e,
+                                const char *reason);
+/* The VM of an event. */
+struct noticed noticed_of(const struct event *e);
+
+/* bookings.c */
+void notice_bookings_take_event(struct notice_book *b, const struct event *e);
+/* `tag` 0: those of all slices. */
+void notice_bookings_drop(struct notice_book *b, uint32_t tag);
+
+#endif
