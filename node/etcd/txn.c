@@ -19,6 +19,16 @@ void txn_prefix(const char *cluster, uint32_t slice, char out[static TXN_PREFIX_
     (void)snprintf(out, TXN_PREFIX_SIZE, "flylight/1/%s/%06x/", cluster, slice);
 }
 
+void txn_entry_range(const char *cluster, uint32_t slice, char first[static TXN_PREFIX_SIZE],
+                     char end[static TXN_PREFIX_SIZE])
+{
+    char prefix[TXN_PREFIX_SIZE];
+
+    txn_prefix(cluster, slice, prefix);
+    (void)snprintf(first, TXN_PREFIX_SIZE, "%.90se/", prefix);
+    (void)snprintf(end, TXN_PREFIX_SIZE, "%.90se0", prefix);
+}
+
 /* --- values that people can read --- */
 
 static void lead_text(const struct replica_lead *lead, char out[static VALUE_SIZE])

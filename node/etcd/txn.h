@@ -17,6 +17,9 @@ enum { TXN_PREFIX_SIZE = 96 };
 
 /* Of a slice in a cluster. */
 void txn_prefix(const char *cluster, uint32_t slice, char out[static TXN_PREFIX_SIZE]);
+/* The first key of its entries, and the key after the last. */
+void txn_entry_range(const char *cluster, uint32_t slice, char first[static TXN_PREFIX_SIZE],
+                     char end[static TXN_PREFIX_SIZE]);
 /* A packed TxnRequest, from malloc. */
 struct fly_bytes txn_pack(const char *prefix, const struct replica_ask *ask);
 

@@ -122,6 +122,7 @@ enum fly_status node_make_seating(struct node *n, struct fly_error *error)
 {
     const struct seating_config config = {.loop = &n->loop,
                                           .state = n->config->state,
+                                          .cluster = n->identity.record.id,
                                           .members =
                                               (uint32_t)strtoul(n->config->members, NULL, 10),
                                           .node = n->identity.credential.id,

@@ -66,6 +66,12 @@ static void put_rescued(const struct command *command, const Fly__V1__RescueRepl
                     "the store continues from the copy on %s, which last changed at %s; any later "
                     "launch, destroy or other change is lost",
                     reply->node, time);
+    } else if (reply->time_unknown) {
+        command_say(command,
+                    "the store continues from the copy on %s, whose last change has no known time; "
+                    "any later "
+                    "launch, destroy or other change is lost",
+                    reply->node);
     } else {
         command_say(command, "all slices are on their own nodes, so nothing of them is lost");
     }

@@ -6,6 +6,7 @@
 #include "node/cluster/managed_etcd/seating_parts.h"
 #include "node/cluster/managed_etcd/superseded.h"
 #include "proto/base/check.h"
+#include "proto/model/cluster_version.h"
 
 enum { ANSWER_MS = 5000, PREPARE_MS = 45000 };
 
@@ -25,6 +26,7 @@ static Fly__V1__CopyReply describe_copy(struct seating *s, const struct copy_rep
     council_name(&s->config.node, reply.seat, data);
     if (copy != NULL && s->may_sit) {
         reply.revision = copy->revision;
+        static_assert(SOFTWARE_PREVIOUS == 20 << 8, "no node reads written_at_ms any more");
         reply.written_at_ms = copy->written_ms;
         reply.obstacle = (char *)copy->error.text;
     }
@@ -75,7 +77,6 @@ static void take_answer(struct canvass *c, size_t place, const Fly__V1__CopyRepl
                                              .era = reply->era,
                                              .key_home = reply->key_home,
                                              .superseded = reply->superseded};
-    c->peers[place].written_ms = reply->written_at_ms;
     c->peers[place].is_silent = false;
     if (reply->obstacle[0] != '\0') {
         c->hindered = place;

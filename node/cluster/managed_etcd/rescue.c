@@ -96,6 +96,7 @@ static void await_slices(struct seating *s)
     r->store_answers = false;
     r->has_asked = false;
     r->served_ms = 0;
+    r->date = (struct rescue_date){.next = 0};
 }
 
 /* `call`: the Sit of another peer's rescue; NULL: the rescue is this node's. */

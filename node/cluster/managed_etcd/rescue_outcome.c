@@ -110,7 +110,8 @@ static void reply_rescued(struct seating *s, struct outcome *o)
     FLY_CHECK(closed != NULL);
     reply.lost = r->lost;
     reply.node = (char *)(heir != NULL ? heir->credential.name : "");
-    reply.written_at_ms = r->is_empty ? 0 : chosen->written_ms;
+    reply.written_at_ms = r->date.is_known ? r->date.ms : 0;
+    reply.time_unknown = !r->is_empty && !r->date.is_known;
     reply.unserved = o->unserved;
     reply.closed_count = find_closed(s, 2 * o->running > o->peers, closed);
     reply.closed = names;
@@ -126,13 +127,15 @@ bool rescue_report(struct seating *s, int64_t now_ms)
     struct rescue *r = &s->rescue;
     struct outcome o = look(s);
     const bool is_done = r->store_answers && o.awaited[0] == '\0';
+    const bool is_dated = rescue_find_date(s);
     struct refusal refusal;
 
     if (is_done && o.has_unknown && r->until_ms > now_ms + UNKNOWN_MS) {
         r->until_ms = now_ms + UNKNOWN_MS;
     }
     r->served_ms = !is_done || o.has_unknown ? 0 : r->served_ms != 0 ? r->served_ms : now_ms;
-    if ((r->served_ms == 0 || now_ms < r->served_ms + SPREAD_MS) && now_ms < r->until_ms) {
+    if ((r->served_ms == 0 || !is_dated || now_ms < r->served_ms + SPREAD_MS) &&
+        now_ms < r->until_ms) {
         return false;
     }
     if (is_done) {

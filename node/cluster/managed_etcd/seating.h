@@ -41,7 +41,8 @@ struct seating;
 struct seating_config {
     uv_loop_t *loop;
     const char *state;
-    uint32_t members; /* wanted; 0: none, and this node has none */
+    const char *cluster; /* its id */
+    uint32_t members;    /* wanted; 0: none, and this node has none */
     struct node_id node;
     uint32_t tag;
     uint32_t root_tag;

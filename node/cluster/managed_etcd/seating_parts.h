@@ -26,7 +26,6 @@ struct canvass {
         struct node_id node;
         bool may_sit;
         bool is_silent; /* it seems to run, and has not answered */
-        int64_t written_ms;
     } peers[SEATING_NODES_MAX];
     size_t count;
     size_t pending;
@@ -53,6 +52,15 @@ struct restoring {
 
 enum rescue_phase { RESCUE_PROBES, RESCUE_CANVASSES, RESCUE_RESTORES, RESCUE_AWAITS_SLICES };
 
+/* The search for the chosen copy's last change. */
+struct rescue_date {
+    size_t next; /* the slice in the canvass */
+    unsigned failures;
+    bool is_asking;
+    bool is_known;
+    int64_t ms;
+};
+
 /* An admin's call. */
 struct rescue {
     struct rpc_call *call; /* NULL: none is under way */
@@ -66,6 +74,7 @@ struct rescue {
     size_t chosen;              /* in the canvass */
     struct council_store store; /* that begins there */
     bool is_empty;
+    struct rescue_date date;
     char lost[REPLICAS_NAMES_SIZE];
 };
 
@@ -216,6 +225,8 @@ void rescue_abandon(struct seating *s);
 /* rescue_outcome.c. Answers the admin's call once the slices serve, or the time is over; false
  * until then. */
 bool rescue_report(struct seating *s, int64_t now_ms);
+/* rescue_date.c: one step. True: the search is over. */
+bool rescue_find_date(struct seating *s);
 
 /* chair.c */
 /* The cluster as this node sees it. The view lasts until the next one. */
