@@ -117,9 +117,8 @@ static void answer(const struct page *p, struct rpc_call *call)
         for (uint32_t looks = 0; looks < HISTORY_LOOKS_MAX && reply.n_events < limit &&
                                  (glance = history_peek(h)) != NULL;
              looks++) {
-            if (history_query_is_before(glance->time_ms, q->since_ms)) {
-                history_begin(h); /* that was all */
-                break;
+            if (glance->time_ms < q->since_ms && history_skip_older(h, q->since_ms)) {
+                continue;
             }
             const bool may_match = history_query_is(q->machine, glance->machine);
             (void)history_next(h, may_match ? &event : NULL);

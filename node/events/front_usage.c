@@ -12,6 +12,7 @@
 #include "fly/v1/slice.rpc.h"
 #include "node/cluster/core/catalog/forget.h"
 #include "node/cluster/peers/slice_wire.h"
+#include "node/events/core/history.h"
 #include "node/events/feature_state.h"
 #include "node/events/front_watch_parts.h"
 #include "node/events/history_query.h"
@@ -250,9 +251,14 @@ static void read_ring(struct part *p, const struct retain *ring)
     for (uint32_t i = 0; i < STORED_EVENTS_MAX && s->upto >= retain_first(ring); i++, s->upto--) {
         const struct fly_bytes body = retain_at(ring, s->upto);
         event_glance(body, &glance);
-        if (history_query_is_before(glance.time_ms, p->report->tally.since_ms)) {
+        const enum history_age age =
+            history_age(ring, s->upto, glance.time_ms, p->report->tally.since_ms);
+        if (age == HISTORY_OVER) {
             s->upto = 0;
             return;
+        }
+        if (age == HISTORY_MISDATED) {
+            continue;
         }
         p->oldest_ms = timeline_is_possible(glance.time_ms) ? glance.time_ms : p->oldest_ms;
         if (may_count(p->report, &glance)) {

@@ -4,7 +4,6 @@
 #include <strings.h>
 
 #include "proto/base/check.h"
-#include "proto/base/timeline.h"
 #include "proto/model/vmid.h"
 
 bool history_query_check_name(struct rpc_call *call, const char *filter, const char *name)
@@ -32,12 +31,6 @@ bool history_query_check(struct rpc_call *call, const Fly__V1__HistoryRequest *q
 bool history_query_is(const char *filter, const char *name)
 {
     return filter[0] == '\0' || strcasecmp(filter, name) == 0;
-}
-
-/* An event from a boot in 1970 may be followed by older events that are in range. */
-bool history_query_is_before(int64_t time_ms, int64_t since_ms)
-{
-    return time_ms < since_ms && timeline_is_possible(time_ms);
 }
 
 static bool has_text(const struct event *e, const char *search)

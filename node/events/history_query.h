@@ -10,8 +10,6 @@ bool history_query_check_name(struct rpc_call *call, const char *filter, const c
 bool history_query_check(struct rpc_call *call, const Fly__V1__HistoryRequest *q);
 /* Whether `name` is as the filter says, which may be empty. */
 bool history_query_is(const char *filter, const char *name);
-/* Whether a backward search for the events since this time is over. 0: it never is. */
-bool history_query_is_before(int64_t time_ms, int64_t since_ms);
 /* No request selects an internal cordon. */
 bool history_query_matches(const Fly__V1__HistoryRequest *q, const struct event *e);
 bool history_query_matches_node(const Fly__V1__HistoryRequest *q, const char *node);

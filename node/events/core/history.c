@@ -1,6 +1,31 @@
 #include "node/events/core/history.h"
 
 #include "proto/base/check.h"
+#include "proto/base/timeline.h"
+
+/* A clock that was behind for longer, or for more events, ends a search. */
+enum { MISDATED_MAX_MS = 3600000, MISDATED_MAX = 1024 };
+
+enum history_age history_age(const struct retain *ring, uint64_t seq, int64_t time_ms,
+                             int64_t since_ms)
+{
+    struct event_glance earlier;
+
+    /* An event from a boot in 1970 may have happened at any time. */
+    if (time_ms >= since_ms || !timeline_is_possible(time_ms)) {
+        return HISTORY_IN_PERIOD;
+    }
+    for (uint64_t at = seq; at > retain_first(ring) && seq - at < MISDATED_MAX; at--) {
+        event_glance(retain_at(ring, at - 1), &earlier);
+        if (earlier.time_ms >= since_ms) {
+            return HISTORY_MISDATED;
+        }
+        if (earlier.time_ms < time_ms - MISDATED_MAX_MS && timeline_is_possible(earlier.time_ms)) {
+            break;
+        }
+    }
+    return HISTORY_OVER;
+}
 
 void history_begin(struct history *h)
 {
@@ -82,6 +107,23 @@ bool history_next(struct history *h, struct event *out)
     }
     look_at(s, s->place - 1);
     return true;
+}
+
+bool history_skip_older(struct history *h, int64_t since_ms)
+{
+    const uint32_t newest = find_newest(h);
+
+    if (newest == h->count) {
+        return false;
+    }
+    struct history_slice *s = &h->slices[newest];
+    const enum history_age age = history_age(s->ring, s->place, s->next.time_ms, since_ms);
+    if (age == HISTORY_MISDATED) {
+        look_at(s, s->place - 1);
+    } else if (age == HISTORY_OVER) {
+        s->next.seq = s->place = 0;
+    }
+    return age != HISTORY_IN_PERIOD;
 }
 
 void history_place(const struct history *h, struct cursors *out)

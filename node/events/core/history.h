@@ -31,6 +31,16 @@ struct history {
     struct history_slice slices[CURSORS_MAX];
 };
 
+enum history_age {
+    HISTORY_IN_PERIOD,
+    HISTORY_MISDATED, /* before the period, but an earlier event is in it: a clock was behind */
+    HISTORY_OVER,     /* a backward search of this slice may end */
+};
+
+/* Of event `seq`, which the ring has with this time. A period since 0 has all events. */
+enum history_age history_age(const struct retain *ring, uint64_t seq, int64_t time_ms,
+                             int64_t since_ms);
+
 void history_begin(struct history *h);
 /* The event of a slice with which a page begins; 0: none. `before`: where the page before ended;
  * NULL: this is the first, and `last` is that event. */
@@ -44,6 +54,9 @@ bool history_add(struct history *h, uint32_t tag, uint64_t incarnation, const st
 const struct event_glance *history_peek(const struct history *h);
 /* Moves past that event, and decodes it unless `out` is NULL. False: there is none. */
 bool history_next(struct history *h, struct event *out);
+/* Moves past the next event if it is older than `since_ms`, or past all the rest of its slice if
+ * history_age says so. False: it has not moved. */
+bool history_skip_older(struct history *h, int64_t since_ms);
 /* Of each slice the event that comes next; empty: that was all. */
 void history_place(const struct history *h, struct cursors *out);
 
