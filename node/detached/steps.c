@@ -7,6 +7,7 @@
 #include "fly/v1/line.rpc.h"
 #include "node/detached/waiter.h"
 #include "proto/base/check.h"
+#include "proto/base/clock_watch.h"
 #include "proto/base/log.h"
 
 enum {
@@ -249,10 +250,19 @@ static bool is_hopeless(enum fly_status status, const Fly__V1__Refusal *r)
            (!r->retryable && (status == FLY_UNAUTHENTICATED || status == FLY_PERMISSION_DENIED));
 }
 
+static bool is_clock_in_doubt(void)
+{
+    const struct steady_clock clock = clock_watch_steady();
+
+    return steady_clock_doubts(&clock);
+}
+
 static void take_refusal(struct front *f, struct waiter *w, Fly__V1__Refusal *r,
                          struct owner_now now)
 {
-    const bool passes = is_passing(w->reply.status, r);
+    /* By a wrong clock, the token has expired or the reservation's end has passed. */
+    const bool is_doubted = w->is_accepted && !r->settled && is_clock_in_doubt();
+    const bool passes = is_doubted || is_passing(w->reply.status, r);
     const enum waiter_step step = w->step;
 
     if (step == STEP_WAIT && w->ticket[0] != '\0' &&
@@ -263,7 +273,7 @@ static void take_refusal(struct front *f, struct waiter *w, Fly__V1__Refusal *r,
     if (step != STEP_PROBE) {
         w->doomed_ms = passes ? 0 : w->doomed_ms != 0 ? w->doomed_ms : now.boot_ms;
     }
-    if (is_hopeless(w->reply.status, r) ||
+    if ((!is_doubted && is_hopeless(w->reply.status, r)) ||
         (!passes &&
          (!w->is_accepted || (w->doomed_ms != 0 && now.boot_ms >= w->doomed_ms + DOOM_MS)))) {
         end_refused(f, w, r, now);
@@ -302,6 +312,19 @@ static void take_reply(struct front *f, struct waiter *w, struct owner_now now)
 
 /* --- turns --- */
 
+/* Whether the deadline has passed only by a time that the clock has not held for long: that after a
+ * jump, or that of the node's start, which NTP may still correct. */
+static bool is_doubtfully_late(struct front *f, const struct waiter *w, struct owner_now now)
+{
+    const int64_t late_ms = front_wall_ms(f, now) - w->pb->demand->detached->until_ms;
+
+    if (late_ms < 0 || !waiter_waits(w) || w->pb->cancelled_by[0] != '\0') {
+        return false;
+    }
+    const struct steady_clock clock = clock_watch_steady();
+    return clock.held_ms < STEADY_CLOCK_HOLD_MS && late_ms > clock.held_ms;
+}
+
 static void choose_step(struct front *f, struct waiter *w, struct owner_now now)
 {
     const int64_t late_ms = front_wall_ms(f, now) - w->pb->demand->detached->until_ms;
@@ -326,6 +349,9 @@ int64_t waiter_turn(struct front *f, struct waiter *w, struct owner_now now)
 {
     if (w->is_calling && atomic_load(&w->has_reply)) {
         take_reply(f, w, now);
+    }
+    if (!w->is_calling && now.boot_ms >= w->due_ms && is_doubtfully_late(f, w, now)) {
+        w->due_ms = now.boot_ms + PAUSE_MS;
     }
     if (!w->is_calling && now.boot_ms >= w->due_ms) {
         choose_step(f, w, now);

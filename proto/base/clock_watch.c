@@ -27,6 +27,7 @@ static struct {
     pthread_cond_t wake;
     pthread_t thread;
     struct timeline timeline;
+    struct steady_clock steady;
     unsigned users;
     int directory;
     int64_t save_at_ms;
@@ -57,7 +58,10 @@ static struct timeline_reading read_clocks(void)
 /* The lock is held. */
 static void advance(void)
 {
-    if (timeline_advance(&watch.timeline, read_clocks())) {
+    const struct timeline_reading now = read_clocks();
+
+    steady_clock_advance(&watch.steady, now);
+    if (timeline_advance(&watch.timeline, now)) {
         watch.save_at_ms = 0;
     }
 }
@@ -183,6 +187,15 @@ struct timeline clock_watch_timeline(void)
     lock();
     advance();
     const struct timeline copy = watch.timeline;
+    unlock();
+    return copy;
+}
+
+struct steady_clock clock_watch_steady(void)
+{
+    lock();
+    advance();
+    const struct steady_clock copy = watch.steady;
     unlock();
     return copy;
 }

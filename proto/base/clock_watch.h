@@ -8,6 +8,7 @@
 #ifndef FLY_BASE_CLOCK_WATCH_H
 #define FLY_BASE_CLOCK_WATCH_H
 
+#include "proto/base/steady_clock.h"
 #include "proto/base/timeline.h"
 
 /* Calls nest, and the first one chooses the directory. A missing or damaged file gives an empty
@@ -17,6 +18,8 @@ void clock_watch_close(void);
 
 /* A copy, for a pure core or for many questions. */
 struct timeline clock_watch_timeline(void);
+/* A copy. It is not saved, so it begins with the process. */
+struct steady_clock clock_watch_steady(void);
 /* The functions of timeline.h, for the present moment. */
 int64_t clock_watch_age_ms(int64_t stamp_ms);
 int64_t clock_watch_passed_ms(void);
