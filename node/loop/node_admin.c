@@ -244,6 +244,9 @@ static void members(struct node *n, struct rpc_call *call, struct owner_now now)
         fill_clock(&messages[i], &n->directory, m);
         fill_leader(&messages[i], &n->directory, m);
         node_fallback_describe(n, &m->credential.id, now.boot_ms, &messages[i].pb);
+        const char *fault =
+            n->links != NULL ? links_fault(n->links, &m->credential.id, now.boot_ms) : NULL;
+        messages[i].pb.link_fault = (char *)(fault != NULL ? fault : "");
         if (n->gossip != NULL) {
             messages[i].pb.rtt_us = gossip_thread_rtt_us(n->gossip, &m->credential.id);
         }

@@ -75,6 +75,42 @@ static bool has_absent(const Fly__V1__MembersReply *all)
     return all->n_missing > 0;
 }
 
+/* Other findings explain why these nodes refuse connections. */
+static bool is_unlinked(const Fly__V1__Member *m)
+{
+    return lives(m) && m->link_fault[0] != '\0' && !m->too_old && !m->in_other_store &&
+           !m->disk_failed;
+}
+
+static bool has_unlinked(const Fly__V1__MembersReply *all)
+{
+    for (size_t i = 0; i < all->n_members; i++) {
+        if (is_unlinked(all->members[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void report_link(struct doctor *d, const Fly__V1__MembersReply *all,
+                        const Fly__V1__Member *m)
+{
+    const char *self = "the answering node";
+    char fix[DOCTOR_TEXT_SIZE];
+
+    for (size_t i = 0; i < all->n_members; i++) {
+        self = all->members[i]->self ? all->members[i]->name : self;
+    }
+    (void)snprintf(fix, sizeof fix,
+                   "let TCP reach %.80s through every firewall, and check that the network carries "
+                   "packets as large as the hosts' MTU",
+                   m->rpc);
+    doctor_put(d, FINDING_NODE_LINK_DOWN, m->name,
+               doctor_text(d, "%.63s answers gossip, but %.63s cannot connect to it: %.160s",
+                           m->name, self, m->link_fault),
+               fix);
+}
+
 static void look_at_quorum(struct doctor *d, const Fly__V1__MembersReply *all)
 {
     const struct store_health store = store_health_read(all->store);
@@ -82,7 +118,11 @@ static void look_at_quorum(struct doctor *d, const Fly__V1__MembersReply *all)
     if (doctor_explains_store(d, all)) {
         return;
     }
-    if (doctor_lacks_quorum(all)) {
+    if (doctor_lacks_quorum(all) && has_unlinked(all)) {
+        doctor_put(d, FINDING_QUORUM_LOST, NULL,
+                   "etcd has no quorum, and running nodes cannot connect to each other",
+                   "repair the connections between those nodes; the store then recovers by itself");
+    } else if (doctor_lacks_quorum(all)) {
         doctor_put(
             d, FINDING_QUORUM_LOST, NULL, doctor_text(d, "etcd has no quorum. %s", all->copies),
             "start the unreachable nodes; running programs continue, unless they have a failover "
@@ -242,6 +282,8 @@ static void look_at_life(struct doctor *d, const Fly__V1__MembersReply *all)
             doctor_put(d, FINDING_NODE_DOWN, m->name, doctor_text(d, "%s is shut down", m->name),
                        fix);
             doctor_alert(d, "host:%s", m->name);
+        } else if (is_unlinked(m)) {
+            report_link(d, all, m);
         } else if (lives(m) && !m->serving && !m->too_old && !m->disk_failed &&
                    !doctor_lacks_quorum(all)) {
             (void)snprintf(fix, sizeof fix, "on %s: journalctl -u flynode", m->name);

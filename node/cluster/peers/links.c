@@ -1,5 +1,6 @@
 #include "node/cluster/peers/links.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -21,6 +22,9 @@ struct attempt {
     struct fly_error error;      /* of an opening that failed */
 };
 
+/* A link opens only when it is needed, so an older failure says nothing about the present. */
+enum { FAILURE_SIZE = 160, FAILURE_KEPT_MS = 15000 };
+
 enum link_state { LINK_DOWN = 0, LINK_OPENING, LINK_OPEN };
 
 struct link {
@@ -35,8 +39,11 @@ struct link {
     int64_t until_ms;        /* wall: what was shown there is good for so long */
     int64_t retry_ms;        /* DOWN: not before */
     int64_t pause_ms;
-    int64_t allowance_ms;     /* for its distance, on top of every timeout */
-    uint64_t presented_count; /* on this connection; the last of them: */
+    int64_t first_failure_ms; /* of the openings that have failed in a row; 0: none has */
+    int64_t last_failure_ms;
+    char failure[FAILURE_SIZE]; /* of the last one */
+    int64_t allowance_ms;       /* for its distance, on top of every timeout */
+    uint64_t presented_count;   /* on this connection; the last of them: */
     uint8_t presented[LINK_PRESENTED_MAX][TOKEN_HASH_SIZE];
 };
 
@@ -206,12 +213,31 @@ void links_want(struct links *l, const struct node_id *id, int64_t now_ms)
     }
 }
 
+const char *links_fault(struct links *l, const struct node_id *id, int64_t now_ms)
+{
+    const struct link *k = link_find(l, id);
+
+    if (k == NULL || !k->alive || k->first_failure_ms == 0) {
+        return NULL;
+    }
+    links_want(l, id, now_ms);
+    return k->last_failure_ms - k->first_failure_ms >= LINK_FAULT_MS &&
+                   now_ms - k->last_failure_ms < FAILURE_KEPT_MS
+               ? k->failure
+               : NULL;
+}
+
 static void link_failed(struct links *l, struct link *k, const struct fly_error *error,
                         int64_t now_ms)
 {
     bool was_open = k->state == LINK_OPEN;
     bool first = was_open || k->pause_ms == 0; /* what goes on failing is not told again */
 
+    if (!was_open && k->alive) {
+        k->first_failure_ms = k->first_failure_ms != 0 ? k->first_failure_ms : now_ms;
+        k->last_failure_ms = now_ms;
+        (void)snprintf(k->failure, sizeof k->failure, "%.*s", FAILURE_SIZE - 1, error->text);
+    }
     link_drop(k);
     k->pause_ms = was_open || k->pause_ms == 0          ? LINK_PAUSE_MS
                   : 2 * k->pause_ms < LINK_PAUSE_MAX_MS ? 2 * k->pause_ms
@@ -257,6 +283,7 @@ void links_deliver(enum mail_kind kind, void *what, int64_t now_ms)
     if (kind == MAIL_LINK_OPENED) {
         if (k != NULL) {
             k->state = LINK_OPEN;
+            k->first_failure_ms = 0;
             k->pause_ms = 0;
             fly_log_info(l->config.dialer != NULL ? "placement.connected" : "link.up",
                          F_STR("url", k->url));
@@ -371,6 +398,9 @@ void links_update(struct links *l, const struct directory *d)
             link_at_once(k);
         }
         k->alive = m->state == GOSSIP_ALIVE;
+        if (m->state == GOSSIP_DEAD || m->state == GOSSIP_LEFT) {
+            k->first_failure_ms = 0;
+        }
         k->allowance_ms = directory_allowance_ms(d, directory_distance_ms(m));
         if (strcmp(url, k->url) != 0 || m->meta.serving) {
             k->retry_ms = k->state == LINK_DOWN && strcmp(url, k->url) != 0 ? 0 : k->retry_ms;

@@ -31,6 +31,7 @@ enum {
     LINK_PAUSE_MS = 50,          /* before a link that failed is tried again; doubles */
     LINK_PAUSE_MAX_MS = 500,
     LINK_CONNECT_MS = 2000,
+    LINK_FAULT_MS = 5000,          /* a link that has failed for so long is reported */
     LINK_OPENING_MAX = 3,          /* at a time, to nodes that are alive */
     LINK_UNACKNOWLEDGED_MS = 3000, /* the wire is cut: calls end, and it is opened anew */
 };
@@ -61,6 +62,10 @@ void links_add_unlisted(struct links *l, const struct directory *d, const struct
 void links_want(struct links *l, const struct node_id *id, int64_t now_ms);
 /* There is a link now. */
 bool links_open(struct links *l, const struct node_id *id);
+/* Why every attempt to open a link to this living node has failed for a while; NULL: it has not.
+ * Borrowed until the next letter. Also tries such a link again, so that the answer stays current.
+ */
+const char *links_fault(struct links *l, const struct node_id *id, int64_t now_ms);
 /* FLY_OK: `done` will run once. UNAVAILABLE: not connected now; RESOURCE_EXHAUSTED: too many calls;
  * DEADLINE_EXCEEDED: its parent's (options->parent) has passed: nothing left this process. */
 enum fly_status links_call(struct links *l, const struct node_id *id,
