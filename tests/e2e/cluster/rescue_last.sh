@@ -11,12 +11,13 @@ step "three peers stop in turn, with launches in between"
 listed_peers 3
 keep_some early
 stop_node p1
+late=$(date -u +%FT%T)
 keep_some late
 expect_exit 1 at_peer 2 cluster store rescue --yes
 expect_text "$err" "no rescue is needed"
 leave_store p2 p3 p1
 expect_exit 0 launch --key doomed
-doomed=$(json_get .id) machine=$(json_get .machine)
+doomed=$(json_get .id) machine=$(json_get .machine) doomed_at=$(json_get .created_at)
 stop_node p3
 
 step "the first peer is asked, and the second has the newer copy"
@@ -25,6 +26,7 @@ wait_for 60 "both to be members" members_are stalled p1 p2
 wait_for 60 "the peers to wait" is_waiting
 expect_exit 0 at_peer 1 cluster store rescue --yes --json
 expect_json '.node == "p2" and .lost == "p3" and .copy_time != null'
+expect_json ".copy_time > \"$late\" and .copy_time < \"$doomed_at\""
 expect_text "$err" "any later launch, destroy or other change is lost"
 wait_for 60 "all VMs of that copy" all_listed
 wait_for 60 "all machines" all_reachable

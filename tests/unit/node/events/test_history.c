@@ -191,9 +191,40 @@ static void test_peek(void **state)
     free(ring.entries);
 }
 
+/* The first slice's clock was two hours behind for its fourth event. */
+static void test_slow_clock(void **state)
+{
+    static const int minutes_ago[2][5] = {{500, 50, 40, 150, 20}, {400, 130, 90, 70, 10}};
+    static struct history h;
+    const int64_t now_ms = INT64_C(1800000000000);
+    struct retain rings[2];
+    struct event e;
+    int sum = 0;
+
+    (void)state;
+    history_begin(&h);
+    for (uint32_t i = 0; i < 2; i++) {
+        retain_init(&rings[i], calloc(1, retain_size(RING, BYTES)), RING, BYTES);
+        for (size_t k = 0; k < 5; k++) {
+            add(&rings[i], i + 1, now_ms - minutes_ago[i][k] * INT64_C(60000));
+        }
+        assert_true(history_add(&h, i + 1, i + 1, &rings[i], rings[i].last, false));
+    }
+    while (history_peek(&h) != NULL) {
+        if (!history_skip_older(&h, now_ms - 3600000)) {
+            assert_true(history_next(&h, &e));
+            sum += (int)((now_ms - e.time_ms) / 60000);
+        }
+    }
+    assert_int_equal(sum, 10 + 20 + 40 + 50);
+    free(rings[0].entries);
+    free(rings[1].entries);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_pages),
+                                       cmocka_unit_test(test_slow_clock),
                                        cmocka_unit_test(test_many_slices),
                                        cmocka_unit_test(test_gone), cmocka_unit_test(test_peek)};
     return cmocka_run_group_tests(tests, NULL, NULL);
