@@ -4,7 +4,7 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 needs nft
 
-findings_are() { run flyrpc doctor --json; jq -e "[.findings[] | select(.code == \"node_link_down\") | .subject] == $1" "$out" >/dev/null; }
+findings_are() { run flyrpc doctor --json; jq -e "[.[] | select(.code == \"node_link_down\") | .subject] == $1" "$out" >/dev/null; }
 
 cluster_init p
 start_member p
