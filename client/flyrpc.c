@@ -16,6 +16,7 @@
 #include "client/cli/redact.h"
 #include "client/command/apps/orders.h"
 #include "client/command/doctor/doctor.h"
+#include "client/command/lab/ssh_link.h"
 #include "client/command/lab/ssh_plain.h"
 #include "client/deploy/builder/side.h"
 #include "client/source/credentials/stored.h"
@@ -144,7 +145,7 @@ int main(int argc, char **argv)
     if (argc == 3 && strcmp(argv[1], DEPLOY_SIDE_UNPACK_WORD) == 0) {
         _exit(deploy_side_unpack_stdin(argv[2])); /* a leak check fails after a change of user */
     }
-    if (ssh_plain_is_called()) {
+    if (ssh_link_is_called()) {
         return ssh_plain_main(argc, argv);
     }
     Fly__Worker__Order *order = argc == 2 ? worker_order_read(argv[1]) : NULL;

@@ -40,10 +40,11 @@ struct command_spec {
     const char *const *groups; /* likewise */
     int words_min;             /* arguments that are not options */
     int words_max;
-    bool local;        /* talks to no edge: no --addr, --token, --timeout */
-    bool program;      /* takes a program with its arguments behind -- */
-    bool bare_program; /* … or, as with Docker, right behind the app */
-    bool over_nng;     /* reaches the edge through libnng, unless that is turned off */
+    bool local;                /* talks to no edge: no --addr, --token, --timeout */
+    bool program;              /* takes a program with its arguments behind -- */
+    bool bare_program;         /* … or, as with Docker, right behind the app */
+    bool bare_keeps_separator; /* a -- within such a program is its own, and no mistake */
+    bool over_nng;             /* reaches the edge through libnng, unless that is turned off */
     const struct argp_option *options; /* of its own; may be NULL */
     /* Takes one of `options` into `user`. May call command_usage. */
     void (*take)(int key, const char *value, void *user);
@@ -78,7 +79,7 @@ struct command {
     size_t copy_count;
     bool found_vm;  /* words[0] was a whole id, or the name of a VM */
     bool nameless;  /* the token may not list VMs: words were taken for ids alone */
-    char **program; /* what stood behind --, if it is taken; ends with NULL */
+    char **program; /* what stood behind --, which has become NULL; ends with NULL */
     size_t program_count;
     struct session session;
 };

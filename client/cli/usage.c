@@ -272,7 +272,7 @@ int usage_check(const struct command_spec *spec, const struct argp_option *const
     for (; i < argc && strcmp(argv[i], "--") != 0; i++) {
         if (argv[i][0] != '-' || argv[i][1] == '\0') {
             if (spec->bare_program && (words == spec->words_max || has_app) &&
-                !has_separator(argc, argv)) {
+                (spec->bare_keeps_separator || !has_separator(argc, argv))) {
                 break;
             }
             if (++words > spec->words_max && spec->program) { /* before its options are ours */

@@ -1,6 +1,8 @@
 /* flyrpc ssh - runs OpenSSH to the caller's reservation, for as long as that lasts. */
+#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <unistd.h>
 
 #include "client/cli/dispatch.h"
@@ -9,8 +11,9 @@
 #include "client/command/lab/held_env.h"
 #include "client/command/lab/row_address.h"
 #include "client/command/lab/ssh_child.h"
-#include "client/command/lab/ssh_plain.h"
+#include "client/command/lab/ssh_link.h"
 #include "client/command/lab/ssh_remote.h"
+#include "client/command/lab/ssh_settings.h"
 #include "client/command/reserve/hold_variables.h"
 #include "client/lib/output/holding.h"
 #include "fly/v1/edge.rpc.h"
@@ -26,9 +29,13 @@ struct ssh_command {
     size_t count;
     bool has_terminal;
     bool has_port;
-    char vm[VMID_TEXT_SIZE]; /* empty: a held command's guard ends ssh */
-    int64_t stop_ms;         /* of the boot clock: the remote work must then begin to end */
-    bool is_held;
+    struct {
+        char vm[VMID_TEXT_SIZE]; /* empty: a held command's guard ends ssh */
+        int64_t stop_ms;         /* of the boot clock: the remote work must then begin to end */
+        bool is_held;
+    } followed;
+    char host_option[sizeof "HostName=" + 2 * (size_t)SSH_DESTINATION_SIZE];
+    char alias_option[sizeof "HostKeyAlias=[]:" + 2 * (size_t)SSH_DESTINATION_SIZE];
 };
 
 static void add(struct ssh_command *s, const char *option, const char *value)
@@ -47,6 +54,10 @@ static void take(int key, const char *value, void *user)
     }
     if (key == 'p' && row_address_port(value) == 0) {
         command_usage("--port: '%.40s' is not a port from 1 to 65535", value);
+    }
+    if (key == 'o' &&
+        strncasecmp(value + strspn(value, " \t"), "HostName", strlen("HostName")) == 0) {
+        command_usage("-o HostName: flyrpc ssh connects only to the address of the machine's row");
     }
     s->has_terminal = s->has_terminal || key == 't';
     s->has_port = s->has_port || key == 'p';
@@ -94,11 +105,11 @@ static void take_end(struct ssh_command *s, const Fly__V1__Vm *vm)
     const int64_t share_ms = (vm->ends_at_ms - vm->created_at_ms) / 8;
     const int64_t left_ms = vm->ends_at_ms - session_wall_ms(&s->command.session);
 
-    s->is_held = vm->held;
-    s->stop_ms = vm->ends_at_ms == 0
-                     ? INT64_MAX
-                     : fly_clock_boot_ms() + left_ms -
-                           (share_ms < SSH_REMOTE_END_MS ? share_ms : SSH_REMOTE_END_MS);
+    s->followed.is_held = vm->held;
+    s->followed.stop_ms = vm->ends_at_ms == 0
+                              ? INT64_MAX
+                              : fly_clock_boot_ms() + left_ms -
+                                    (share_ms < SSH_REMOTE_END_MS ? share_ms : SSH_REMOTE_END_MS);
 }
 
 static int accept_vm(struct ssh_command *s, const Fly__V1__Vm *vm)
@@ -125,9 +136,8 @@ static int accept_vm(struct ssh_command *s, const Fly__V1__Vm *vm)
         return refuse(command, FLY_PERMISSION_DENIED, message,
                       "'flyrpc reserve --wait-for-room' waits for your turn");
     }
-    (void)fly_copy_string(s->vm, sizeof s->vm, vm->id);
+    (void)fly_copy_string(s->followed.vm, sizeof s->followed.vm, vm->id);
     take_end(s, vm);
-    hold_variables_clear();
     hold_variables_of_vm(vm, held_env_set);
     return EXIT_DONE;
 }
@@ -154,13 +164,13 @@ static int find_reservation(struct ssh_command *s)
 static bool is_destroyed(struct ssh_command *s)
 {
     Fly__V1__StatusRequest request = FLY__V1__STATUS_REQUEST__INIT;
-    const int64_t left_ms = s->stop_ms - fly_clock_boot_ms();
+    const int64_t left_ms = s->followed.stop_ms - fly_clock_boot_ms();
     const int64_t timeout_ms = left_ms < ASK_SOONEST_MS ? ASK_SOONEST_MS : left_ms;
     struct rpc_reply reply = {0};
     struct failure failure = {0};
     bool destroyed = false;
 
-    request.vm = s->vm;
+    request.vm = s->followed.vm;
     if (session_call(&s->command.session, &rpc_edge_status, &request.base,
                      timeout_ms < ASK_MS ? timeout_ms : ASK_MS, &reply, &failure) == FLY_OK) {
         const Fly__V1__Vm *vm = ((const Fly__V1__StatusReply *)reply.message)->vm;
@@ -178,25 +188,100 @@ static bool is_destroyed(struct ssh_command *s)
     return destroyed;
 }
 
-static int follow_reservation(struct ssh_command *s)
+static int await_reservation_end(void *user)
 {
+    struct ssh_command *s = user;
+
     session_limit(&s->command.session, 0, 0);
-    s->command.session.stop_fd = ssh_child_fd();
     for (;;) {
-        const int64_t next_ms = fly_clock_boot_ms() + ASK_EVERY_MS;
-        if (ssh_child_wait(next_ms < s->stop_ms ? next_ms : s->stop_ms)) {
-            return ssh_child_code();
-        }
+        const int64_t left_ms = s->followed.stop_ms - fly_clock_boot_ms();
+        (void)poll(NULL, 0, left_ms < 0 ? 0 : left_ms < ASK_EVERY_MS ? (int)left_ms : ASK_EVERY_MS);
         const bool destroyed = is_destroyed(s);
-        const bool is_time_up = fly_clock_boot_ms() >= s->stop_ms;
+        const bool is_time_up = fly_clock_boot_ms() >= s->followed.stop_ms;
         if (destroyed || is_time_up) {
-            ssh_child_stop();
-            command_say(&s->command, "the connection was closed: %s",
-                        is_time_up && !s->is_held ? "the reservation's time is up"
-                                                  : "the reservation has ended");
-            return is_time_up && !s->is_held ? EXIT_DEADLINE : EXIT_TRY_AGAIN;
+            return is_time_up && !s->followed.is_held ? EXIT_DEADLINE : EXIT_TRY_AGAIN;
         }
     }
+}
+
+static int follow_reservation(struct ssh_command *s)
+{
+    bool was_ended = false;
+    const int code = ssh_child_supervise(&was_ended);
+
+    if (was_ended) {
+        command_say(&s->command, "the connection was closed: %s",
+                    code == EXIT_DEADLINE    ? "the reservation's time is up"
+                    : code == EXIT_TRY_AGAIN ? "the reservation has ended"
+                                             : "the process that follows the reservation has died");
+    }
+    return code;
+}
+
+static void read_settings(const struct ssh_command *s, const char *destination,
+                          struct ssh_settings *out)
+{
+    ssh_settings_read(s->argv + 1, s->count - 1, destination, out);
+}
+
+/* A name that merely resolves must not displace the user's settings for the address. */
+static bool has_own_settings(const struct ssh_command *s, const char *name,
+                             const struct ssh_settings *named)
+{
+    struct ssh_settings of_any;
+
+    if (strcasecmp(named->server.target, name) != 0) {
+        return true;
+    }
+    read_settings(s, "flyrpc.invalid", &of_any);
+    return memcmp(named->digest, of_any.digest, sizeof of_any.digest) != 0;
+}
+
+/* ssh then looks the host key up as it does without our HostName. */
+static void add_key_alias(struct ssh_command *s, const struct ssh_login *server)
+{
+    const bool is_default = strcmp(server->port, "22") == 0;
+
+    (void)snprintf(s->alias_option, sizeof s->alias_option, "HostKeyAlias=%s%s%s%s",
+                   is_default ? "" : "[", server->target,
+                   is_default ? "" : "]:", is_default ? "" : server->port);
+    add(s, "-o", s->alias_option);
+}
+
+/* Whatever the user's settings say, ssh connects to this host. */
+static void add_host(struct ssh_command *s, const char *host)
+{
+    char *at = stpcpy(s->host_option, "HostName=");
+
+    for (const char *c = host; *c != '\0'; c++) {
+        at = *c == '%' ? stpcpy(at, "%%") : mempcpy(at, c, 1);
+    }
+    *at = '\0';
+    add(s, "-o", s->host_option);
+}
+
+/* Returns the machine's name if the user's settings for it lead to the host, and else the host. */
+static const char *choose_destination(struct ssh_command *s, const char *host,
+                                      struct ssh_settings *settings)
+{
+    const char *name = getenv("FLY_MACHINE");
+    static struct ssh_login as_host;
+
+    *settings = (struct ssh_settings){0};
+    if (row_address_read(name, &as_host) && strcmp(as_host.target, name) == 0) {
+        read_settings(s, name, settings);
+    }
+    const bool is_literal = strcasecmp(settings->server.target, host) == 0;
+    const bool uses_name = is_literal || (has_own_settings(s, name, settings) &&
+                                          ssh_hosts_are_same(settings->server.target, host));
+    if (uses_name && !is_literal && !settings->has_key_alias) {
+        add_key_alias(s, &settings->server);
+    }
+    add_host(s, host);
+    if (!uses_name) {
+        read_settings(s, host, settings);
+    }
+    return uses_name ? name : host;
 }
 
 static int run_ssh(struct ssh_command *s)
@@ -205,6 +290,7 @@ static int run_ssh(struct ssh_command *s)
     const char *address = getenv("FLY_MACHINE_ADDRESS");
     char message[RPC_TEXT_SIZE];
     static struct ssh_login login;
+    struct ssh_settings settings;
 
     if (!row_address_read(address, &login)) {
         (void)snprintf(message, sizeof message,
@@ -218,17 +304,19 @@ static int run_ssh(struct ssh_command *s)
     if (login.port[0] != '\0' && !s->has_port) {
         add(s, "-p", login.port);
     }
-    char *line = ssh_remote_line(command->program, s->has_terminal);
+    ssh_link_leave_path();
+    const char *destination = choose_destination(s, login.target, &settings);
+    const bool lacks_separator = command->program != NULL && command->program[-1] != NULL;
+    char *line = ssh_remote_line(command->program, lacks_separator, s->has_terminal);
     add(s, s->has_terminal ? "-tt" : "-T", "--");
-    add(s, login.target, line);
-    ssh_plain_leave_path();
-    const int error = ssh_child_start(s->argv);
+    add(s, destination, line);
+    const int error = ssh_child_start(s->argv, settings.has_proxy);
     free(line);
     if (error != 0) {
         (void)snprintf(message, sizeof message, "cannot start ssh: %s", strerror(error));
         return refuse(command, FLY_INTERNAL, message, "");
     }
-    return s->vm[0] != '\0' ? follow_reservation(s) : ssh_child_follow(s->has_terminal);
+    return s->followed.vm[0] != '\0' ? follow_reservation(s) : ssh_child_follow(s->has_terminal);
 }
 
 COMMAND_MAIN(command_ssh)
@@ -242,19 +330,22 @@ COMMAND_MAIN(command_ssh)
         {"ssh-option", 'o', "OPTION", 0, "An option of ssh_config (repeatable)", 0},
         {"ssh-config", 'F', "FILE", 0, "Read this instead of ~/.ssh/config", 0},
         {0}};
-    /* A shared connection would outlast the reservation, and keep the remote work alive. */
-    static struct ssh_command s = {.argv = {"ssh", "-o", "ControlPath=none"}, .count = 3};
+    static struct ssh_command s = {.argv = {"ssh", SSH_UNSHARED, "-oRemoteCommand=none"},
+                                   .count = 3};
     const struct command_spec spec = {
         .name = "flyrpc ssh",
-        .args_doc = "[[ACCOUNT@]NAME] [-- COMMAND...]",
+        .args_doc = "[[ACCOUNT@]NAME] [[--] COMMAND...]",
         .doc = "Runs OpenSSH to the machine that you have reserved.\v"
                "NAME is that of the reservation or of its machine, and a held command can omit it. "
-               "The remote side gets the reservation's variables, and CUDA_VISIBLE_DEVICES if it "
-               "has GPUs. A COMMAND of one word is a line for the remote shell, and several words "
-               "arrive unchanged. The remote work ends with the reservation. For an app or a VM, "
-               "use 'flyrpc exec'.",
+               "The remote side gets the reservation's variables, and CUDA_VISIBLE_DEVICES. After "
+               "--, one word is a line for the remote shell, and several words arrive unchanged. "
+               "Without --, the words after NAME are joined as under ssh, so rsync -e 'flyrpc ssh' "
+               "works. The remote work ends with the reservation. For an app or a VM, use 'flyrpc "
+               "exec'.",
         .words_max = 1,
         .program = true,
+        .bare_program = true,
+        .bare_keeps_separator = true,
         .options = options,
         .take = take,
         .user = &s,
@@ -267,6 +358,9 @@ COMMAND_MAIN(command_ssh)
     if (held != 1 && name == NULL) {
         command_usage(held == 0 ? "NAME is missing: only a held command can omit it"
                                 : "NAME is missing: this command holds several machines");
+    }
+    if (held != 1) {
+        ssh_child_create_supervisor(await_reservation_end, &s, &s.followed, sizeof s.followed);
     }
     const int code = held == 1 ? EXIT_DONE : find_reservation(&s);
     return command_end(&s.command, code == EXIT_DONE ? run_ssh(&s) : code);

@@ -3,19 +3,20 @@
 #define FLY_CLIENT_COMMAND_LAB_SSH_CHILD_H
 
 #include <stdbool.h>
-#include <stdint.h>
+#include <stddef.h>
 
-/* ssh ends with this process. Returns an errno. */
-int ssh_child_start(const char *const *argv);
-/* Readable when ssh_child_wait has something to do. */
-int ssh_child_fd(void);
-/* Returns whether ssh has ended before this time of the boot clock. */
-bool ssh_child_wait(int64_t until_ms);
-/* Ends ssh, and waits for that. */
-void ssh_child_stop(void);
-/* After its end: its exit code, as a shell reports it. */
-int ssh_child_code(void);
-/* Below a guard: waits for ssh, and after a signal for the remote work too. Returns that code. */
+/* Forks the supervisor, which is outside the job, so that no suspension reaches it. Call it before
+ * the first connection, because that starts threads. */
+void ssh_child_create_supervisor(int (*await_end)(void *user), void *user, void *order,
+                                 size_t size);
+/* ssh ends with this process. With `has_proxy`, its proxies share no connection. Returns an errno.
+ * One of the next two functions follows a success. */
+int ssh_child_start(const char *const *argv, bool has_proxy);
+/* Starts the supervisor with a copy of `order`. If its `await_end` returns, with a code from 1 to
+ * 255, ssh is ended, and *was_ended is true. Returns that code, or else ssh's as a shell reports
+ * it. */
+int ssh_child_supervise(bool *was_ended);
+/* Below a guard: waits for ssh, and after a signal for the remote work too. Returns its code. */
 int ssh_child_follow(bool has_terminal);
 
 #endif

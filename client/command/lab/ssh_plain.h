@@ -11,11 +11,7 @@
 
 /* For the guard's command. The caller removes the directory afterwards. False: errno. */
 bool ssh_plain_enter_path(char directory[static SCRATCH_PATH_SIZE]);
-/* From here on, `ssh` is OpenSSH's for this process. */
-void ssh_plain_leave_path(void);
-
-/* Whether this program was started through that link. */
-bool ssh_plain_is_called(void);
+/* If ssh_link_is_called. */
 int ssh_plain_main(int argc, char **argv);
 
 #endif

@@ -9,17 +9,22 @@
 #include "proto/base/check.h"
 #include "proto/base/shell_word.h"
 
-#define RUN "\"${SHELL:-sh}\" \"$@\""
-
-/* Dropbear's process belongs to root, and may not be signalled. `pkill -s` also finds the jobs that
- * have a group of their own, as below `timeout`. A command that ends by itself may leave daemons,
- * as under ssh. */
-static const char watched[] =
+/* - Dropbear's process belongs to root, and may not be signalled.
+ * - OpenSSH starts a session for the command, and Dropbear for the connection. Any other session
+ *   may contain the server itself, so only our process group ends then.
+ * - The session also has the jobs with a group of their own, as below `timeout`. BusyBox often
+ *   lacks pkill, and `others` then finds those groups.
+ * - A command that ends by itself may leave daemons, as under ssh. */
+static const char before_command[] =
     "connected() { kill -0 $PPID 2>/dev/null || [ -d /proc/$PPID ]; }; "
-    "stop() { pkill -$1 -s $$ || kill -$1 -$$; }; "
-    "(trap \"\" TERM; while connected; do sleep 0.5 || sleep 1; done; "
-    "stop TERM; sleep 1; stop KILL) </dev/null >/dev/null 2>&1 & " RUN "; "
-    "set -- $? $! ; connected && kill -KILL $2; exit $1";
+    "(trap \"\" TERM; read -r l </proc/self/stat; set -- ${l##*) }; g=$3 s=$4; "
+    "others() { d=$g; for f in /proc/[0-9]*/stat; do read -r l <$f && set -- $1 ${l##*) } && "
+    "[ $5 = $s ] && case \" $d \" in *\" $4 \"*) ;; *) d=\"$d $4\"; kill -$1 -$4;; esac; done; }; "
+    "stop() { case $s in \"\"|$$|$PPID) pkill -$1 -s 0 || { others $1; kill -$1 0; };; "
+    "*) kill -$1 -$$;; esac; }; "
+    "while connected; do sleep 0.5 || sleep 1; done; stop TERM; sleep 1; stop KILL"
+    ") </dev/null >/dev/null 2>&1 & (";
+static const char after_command[] = "); set -- $? $!; connected && kill -KILL $2; exit $1";
 
 static void put_word(FILE *out, const char *word)
 {
@@ -27,55 +32,75 @@ static void put_word(FILE *out, const char *word)
     text_put_shell_word(out, word);
 }
 
+static bool is_set(const char *name)
+{
+    const char *value = getenv(name);
+
+    return value != NULL && value[0] != '\0';
+}
+
 static void put_variables(FILE *out)
 {
-    const char *gpus = getenv("FLY_DEVICES_GPU");
-
+    (void)fputs("unset __ ___; export", out);
     for (char **at = environ; *at != NULL; at++) {
         if (hold_variables_include(*at)) {
             put_word(out, *at);
         }
     }
-    if (gpus != NULL && gpus[0] != '\0') {
+    if (is_set("FLY_DEVICES_GPU")) {
         /* By default CUDA numbers the fastest card first, whereas nvidia-smi counts by bus. */
         (void)fputs(" CUDA_DEVICE_ORDER=PCI_BUS_ID CUDA_VISIBLE_DEVICES=", out);
-        text_put_shell_word(out, gpus);
+        text_put_shell_word(out, getenv("FLY_DEVICES_GPU"));
+    } else if (is_set("FLY_SHARE")) {
+        (void)fputs(" CUDA_VISIBLE_DEVICES=", out); /* unset would mean all */
     }
+    (void)fputs("; ", out);
 }
 
-static void put_program(FILE *out, char *const *program)
+static void put_command(FILE *out, char *const *program, bool joins)
 {
-    char *code = NULL;
-    size_t size = 0;
-    FILE *words = open_memstream(&code, &size);
-
-    FLY_CHECK(words != NULL);
+    if (program == NULL || program[0] == NULL) {
+        (void)fputs("exec \"${SHELL:-sh}\" -l", out);
+        return;
+    }
+    const bool is_line = joins || program[1] == NULL;
+    (void)fputs(is_line ? "exec \"${SHELL:-sh}\" -c " : "", out);
     for (char *const *at = program; *at != NULL; at++) {
-        put_word(words, *at);
+        (void)fputs(at == program ? "" : is_line ? "\" \"" : " ", out);
+        text_put_shell_word(out, *at);
     }
-    FLY_CHECK(fclose(words) == 0);
-    put_word(out, "-c");
-    put_word(out, program[1] == NULL ? program[0] : code);
-    free(code);
 }
 
-char *ssh_remote_line(char *const *program, bool has_terminal)
+/* As a format for printf, which every shell takes literally between single quotes. */
+static void put_encoded(FILE *out, const char *script)
 {
+    for (const unsigned char *c = (const unsigned char *)script; *c != '\0'; c++) {
+        const bool is_plain = *c >= ' ' && *c <= '~' && strchr("'\\!%", *c) == NULL;
+        (void)fprintf(out, is_plain ? "%c" : "\\%03o", *c);
+    }
+}
+
+char *ssh_remote_line(char *const *program, bool joins, bool has_terminal)
+{
+    char *script = NULL;
     char *line = NULL;
     size_t size = 0;
-    FILE *out = open_memstream(&line, &size);
+    FILE *out = open_memstream(&script, &size);
 
     FLY_CHECK(out != NULL);
-    (void)fputs("exec env", out);
     put_variables(out);
-    (void)fputs(" sh -c", out);
-    put_word(out, has_terminal ? "exec " RUN : watched);
-    put_word(out, "flyrpc-ssh");
-    if (program == NULL || program[0] == NULL) {
-        put_word(out, "-l");
-    } else {
-        put_program(out, program);
-    }
+    (void)fputs(has_terminal ? "" : before_command, out);
+    put_command(out, program, joins);
+    (void)fputs(has_terminal ? "" : after_command, out);
     FLY_CHECK(fclose(out) == 0);
+
+    /* Even `eval` is in a variable, or `pkill -f eval` would find the shell. */
+    out = open_memstream(&line, &size);
+    FLY_CHECK(out != NULL);
+    (void)fputs("exec env '___=", out);
+    put_encoded(out, script);
+    (void)fputs("' '__=eval eval \"$(printf \"$___\")\"' sh -c '$__'", out);
+    FLY_CHECK(fclose(out) == 0);
+    free(script);
     return line;
 }
