@@ -1,7 +1,8 @@
 #!/bin/bash
 # docs/guides/LAB.md works with real sshd on five boards and three peers. With a dead board, a killed tend and a peer's
-# power cut, all of 40 jobs find a living machine and an empty home, and a former holder cannot log in.
-# Labels: slow no-asan cost=60
+# power cut, all of 40 jobs find a living machine and an empty home, and a former holder cannot log in. Dead
+# boards close in a busy lab, and a sixth board has only Dropbear and BusyBox.
+# Labels: slow no-asan cost=70
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/boards.sh"
 . "$root/tests/e2e/lib/held.sh"
@@ -11,6 +12,7 @@
 own_etcd
 
 boards_up 5 ana ben
+small_board_up 6 ana ben
 cluster_init p1
 start_member p1
 for name in p2 p3; do
@@ -43,7 +45,8 @@ run_line() {
         start_tend
     elif [ "$1" = board ]; then
         for i in 1 2 3 4 5; do
-            [[ $2 != 'flyrpc login '* ]] || { expect_exit 0 bash -c "$invite_line" && line="flyrpc login $(cat "$out")"; }
+            expect_exit 0 bash -c "$invite_line"
+            line=${2/fly-invite-1.…/$(cat "$out")}
             expect_exit 0 on_board "$i" bash -ec "exec 2>&1; $line"
         done
     else
@@ -63,6 +66,12 @@ is_wiping() { ! flock -n "$tmp/board5/root/wiping" true; }
 wait_for 60 "the remote command" is_wiping
 frozen=$(pgrep -x -P "$vanished" ssh) || fail "flyrpc runs no ssh"
 kill -STOP "$frozen"
+start_as admin env FLY_VM= FLY_MACHINE=pi-06 FLY_MACHINE_ADDRESS=10.0.2.6 flyrpc ssh -l root -- sleep 1002 2>/dev/null
+vanished=$!
+small_board_works() { pgrep -xf 'sleep 1002' >/dev/null; }
+wait_for 60 "the remote command" small_board_works
+frozen_small=$(pgrep -x -P "$vanished" ssh) || fail "flyrpc runs no ssh"
+kill -STOP "$frozen_small"
 
 step "a plain login ends with its reservation, even without a cleaning, and its key does not stay"
 kill -TERM "$tend"
@@ -75,18 +84,25 @@ expect_exit 0 as_user ana flyrpc destroy pi-02 --yes
 expect_end "$login" 255
 expect_exit 255 as_user ana ssh lab@10.0.2.2 true
 
-step "tend goes on as the guide's service does, with only its own scope, and a board dies"
+step "tend goes on as the guide's service does, with only its own scope; two boards die while the others are in use"
 sign_in tender --scope tend
 ln -s "$tmp/home/tender/.config" "$tmp/home/admin"
 start_tend
 settles 5
+for i in 1 2 5; do expect_exit 0 as_user ana flyrpc reserve "pi-0$i"; done
 board_off 3
+board_off 4
+wait_for 90 "the dead boards to close" machines_are 'map(select(.state == "down").name) | sort == ["pi-03", "pi-04"]'
+run as_user ben flyrpc reserve --where board=rpi4
+[ "$code" != 0 ] || fail "a job has got a dead board"
+board_on 4
+for i in 1 2 5; do expect_exit 0 as_user ana flyrpc destroy "pi-0$i" --yes; done
 settles 5 pi-03
 
 # Each job checks the home, and leaves a file and a process behind.
 # shellcheck disable=SC2016
-job='echo "$(hostname) files=$(ls -A | wc -l) processes=$(pgrep -c -U lab -f "^sleep 1000")"
-    touch left; setsid -f sleep 1000 >/dev/null 2>&1'
+job='echo "$(hostname) files=$(find . /tmp /var/tmp /dev/shm -xdev -mindepth 1 -user lab | wc -l) processes=$(pgrep -c -U lab -f "^sleep 1000")"
+    touch left /tmp/left /var/tmp/left /dev/shm/left; setsid -f sleep 1000 >/dev/null 2>&1'
 # run_jobs USER STREAM - only a launch may be repeated, if its outcome is "try again"
 run_jobs() {
     local n
@@ -151,3 +167,20 @@ settles 5
 step "the work of a computer that has vanished has ended on the board"
 wait_for 60 "sshd to end it" flock -n "$tmp/board5/root/wiping" true
 kill -KILL "$frozen"
+small_board_rests() { ! small_board_works; }
+wait_for 60 "Dropbear to end it" small_board_rests
+kill -KILL "$frozen_small"
+
+step "the same cleaning serves a board with Dropbear and BusyBox, for which the set-up refuses"
+expect_exit 69 on_board 6 /usr/lib/flylight/ssh-gate-setup --shared lab
+expect_text "$err" Dropbear
+echo pi-06,FRA,4,8,10.0.2.6,board=small,10m >>"$tmp/home/admin/lab.csv"
+expect_exit 0 flyrpc machines apply "$tmp/home/admin/lab.csv"
+settles 6
+for name in ana ben; do
+    # shellcheck disable=SC2016
+    expect_exit 0 as_user "$name" flyrpc reserve pi-06 --wait-for-room 150s -- flyrpc ssh -l lab -- \
+        'echo $(ls -A) $(ls -A /tmp) $(ps | grep -c "sleep 100[3]")
+        touch left /tmp/left; t=1000; setsid sleep $((t + 3)) >/dev/null 2>&1 &'
+    expect_equal "$(cat "$out")" ".ssh 0" "what $name's job found"
+done

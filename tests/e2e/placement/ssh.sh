@@ -48,6 +48,13 @@ done
 expect_exit 0 ana ssh training -l lab -- printf '[%s]' 'a  b' "it's" '$HOME' '' '*'
 expect_equal "$(cat "$out")" "[a  b][it's][\$HOME][][*]"
 
+expect_exit 0 ana reserve pi-01 --cores 1 --memory 1 --name cores
+expect_exit 0 ana ssh lab@cores -- 'echo "[${CUDA_VISIBLE_DEVICES-unset}]"'
+expect_equal "$(cat "$out")" "[]" "the GPUs of a share without GPUs"
+expect_exit 0 ana destroy cores --yes
+expect_exit 0 ana reserve pi-01 --cores 1 --memory 1 -- flyrpc ssh -l lab -- 'echo "[${CUDA_VISIBLE_DEVICES-unset}]"'
+expect_equal "$(cat "$out")" "[]" "the GPUs of a held share without GPUs"
+
 step "input, output and the exit code are those of ssh"
 head -c 1000000 /dev/urandom >"$tmp/data"
 ana ssh lab@training -- 'cat; echo aside >&2; exit 7' <"$tmp/data" >"$tmp/copy" 2>"$err"
@@ -110,7 +117,7 @@ cat >"$tmp/wipe" <<'SCRIPT'
 ssh -l lab 10.0.2.2 -o Port=22 -- echo '"a  b"' '$FLY_MACHINE'
 echo 'echo from input' | ssh lab@10.0.2.2
 ssh lab@10.0.2.1 'echo "other ${FLY_MACHINE-host}"'
-flyrpc ssh -l lab -- 'echo wrapped $(pgrep -c -U lab -f "^sh -c connected")'
+flyrpc ssh -l lab -- 'echo wrapped $(pgrep -c -U lab -xf "sh -c .__")'
 ssh -V 2>&1 | cut -c 1-7
 ssh -qllab 10.0.2.2 "$STUBBORN"
 SCRIPT
@@ -152,13 +159,15 @@ for account in lab ana ben; do
     wait_for 10 "a process of $account" has_process "$account"
 done
 
-step "a login ends the processes of the former holder, and only those"
+step "a login ends the processes of the former holder, and only those; the oldest share is next"
+expect_exit 0 ben reserve --device gpu=1 --name newest
 expect_exit 0 ben destroy older --yes
 admits lab ana
 admits ana ana
 has_no_process 1 lab || fail "the former holder's process runs on"
 has_process ana || fail "the other holder's process has ended"
-expect_exit 0 on_board 1 systemctl enable --now flylight-ssh-gate
+expect_exit 0 ben destroy newest --yes
+expect_exit 0 on_board 1 systemctl restart flylight-ssh-gate
 wait_for 30 "the service to end ben's process" has_no_process 1 ben
 
 step "without the cluster, nobody gets in, and logins stay"
