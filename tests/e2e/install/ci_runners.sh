@@ -30,14 +30,36 @@ mkdir -m 700 "$tmp/secrets"
 (umask 077 && echo "$job_token" >"$tmp/secrets/flyrpc-token")
 expect_exit 0 python3 "$bin/buildbot" create-master "$tmp/master"
 cat >"$tmp/master/master.cfg" <<CONFIG
+import pathlib
 from buildbot.plugins import schedulers, secrets, steps, util, worker
+from buildbot.util.service import BuildbotService
+from twisted.internet import defer, task
+
+# Debian lacks Buildbot's web interface, so files stand for its buttons.
+class Buttons(BuildbotService):
+    name = "buttons"
+
+    def startService(self):
+        task.LoopingCall(self.poll).start(0.5, now=False)
+        return super().startService()
+
+    @defer.inlineCallbacks
+    def poll(self):
+        for action, path in ("force", ("forceschedulers", "force")), ("stop", ("builds", 2)):
+            if pathlib.Path(action).exists():
+                pathlib.Path(action).unlink()
+                yield self.master.data.control(action, {"owner": "ci"}, path)
+        for build in (yield self.master.data.get(("builds",))):
+            if build["complete"]:
+                pathlib.Path(f"build-{build['buildid']}-result-{build['results']}").touch()
+
 factory = util.BuildFactory()
 factory.addStep(steps.ShellCommand(command="cp $PWD/* ."))
 $(section Buildbot | block py)
 BuildmasterConfig = {
     "buildbotNetUsageData": None,
     "protocols": {"pb": {"port": "tcp:9989:interface=127.0.0.1"}},
-    "www": {"port": "tcp:8010:interface=127.0.0.1"},
+    "services": [Buttons()],
     "secretsProviders": [secrets.SecretInAFile(dirname="$tmp/secrets")],
     "workers": [worker.Worker("runner", "password")],
     "builders": [util.BuilderConfig(name="hardware", workernames=["runner"], factory=factory)],
@@ -45,21 +67,21 @@ BuildmasterConfig = {
 }
 CONFIG
 expect_exit 0 python3 "$bin/buildbot-worker" create-worker "$tmp/worker" 127.0.0.1:9989 runner password
-api() { curl -sf --noproxy '*' "http://127.0.0.1:8010/api/v2/$1" "${@:2}" >"$out"; }
-order() { api "$1" -H 'Content-Type: application/json' -d "{\"jsonrpc\": \"2.0\", \"id\": 1, \"method\": \"$2\", \"params\": {}}"; }
-# has_result BUILD RESULT
-has_result() { api "builds/$1" && jq -e '.builds[0].complete' "$out" >/dev/null && expect_json ".builds[0].results == $2"; }
+# has_result BUILD RESULT - 0 is a success, and 6 a cancelled build
+has_result() {
+    compgen -G "$tmp/master/build-$1-*" >"$out" && expect_equal "$(<"$out")" "$tmp/master/build-$1-result-$2"
+}
 python3 "$bin/buildbot" start --nodaemon "$tmp/master" >"$err" 2>&1 &
-wait_for 60 "the master" api forceschedulers/force
+wait_for 30 "the master" grep -qs "BuildMaster is running" "$tmp/master/twistd.log"
 printf '#!/bin/bash\necho "$1" >%s/tested\n[ -e %s/quick ] || exec sleep 1000\n' "$tmp" "$tmp" >run-tests
 "${as_runner[@]}" python3 "$bin/buildbot-worker" start --nodaemon "$tmp/worker" >/dev/null 2>&1 &
 touch "$tmp/quick"
-order forceschedulers/force force || fail "Buildbot starts no build"
-wait_for 60 "the build" has_result 1 0
+touch "$tmp/master/force"
+wait_for 30 "the build" has_result 1 0
 expect_clean_board
 rm "$tmp/quick"
-order forceschedulers/force force || fail "Buildbot starts no build"
-wait_for 60 "the job" test -s "$tmp/tested"
-order builds/2 stop || fail "Buildbot cancels no build"
-wait_for 60 "the cancelled build" has_result 2 6
+touch "$tmp/master/force"
+wait_for 30 "the job" test -s "$tmp/tested"
+touch "$tmp/master/stop"
+wait_for 30 "the cancelled build" has_result 2 6
 expect_clean_board
