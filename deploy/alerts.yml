@@ -72,3 +72,18 @@ groups:
         expr: min(flynode_backup_overdue_seconds) > 86400
         annotations:
           summary: "A backup has been due for more than a day: run flyrpc backup status"
+      - alert: FlylightTendMissing
+        expr: max(flynode_machines_untended) > 0
+        for: 1m
+        annotations:
+          summary: "No flyrpc machines tend cleans or checks {{ $value }} machines: run flyrpc doctor"
+      - alert: FlylightMachineOverdue
+        expr: max(flynode_machines_overdue) > 0
+        for: 1m
+        annotations:
+          summary: "{{ $value }} machines have been cleaning or down for too long: run flyrpc doctor"
+      - alert: FlylightChecksFailing
+        expr: max(flynode_tenders_failing) > 0
+        for: 1m
+        annotations:
+          summary: "The checks of flyrpc machines tend all fail, or cannot be run: run flyrpc doctor"

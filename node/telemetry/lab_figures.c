@@ -6,6 +6,7 @@
 
 #include "node/line/figures.h"
 #include "node/telemetry/figure.h"
+#include "node/tending/figures.h"
 #include "proto/base/check.h"
 #include "proto/model/care.h"
 
@@ -80,6 +81,23 @@ static void put_waits(FILE *t, uint32_t tag, const struct owner_counters *counte
                   slice, (double)counters->waited_ms / 1000, slice, counters->reservations);
 }
 
+static void put_tending(FILE *t, const struct front *f, struct owner_now now)
+{
+    struct tending_figures tending;
+
+    if (tending_read_figures(f, now, &tending)) {
+        figure_one(t, "flynode_machines_untended", "gauge",
+                   "Machines of the cluster that need a `machines tend`, and have none.",
+                   tending.untended);
+        figure_one(t, "flynode_machines_overdue", "gauge",
+                   "Machines of the cluster that have been cleaning or down for too long.",
+                   tending.overdue);
+        figure_one(t, "flynode_tenders_failing", "gauge",
+                   "Processes of `machines tend` whose checks all fail, or cannot be run.",
+                   tending.failing_tenders);
+    }
+}
+
 void lab_figures_put(FILE *t, const struct front *f, struct owner_now now)
 {
     struct stock stock = {.down = 0};
@@ -87,6 +105,7 @@ void lab_figures_put(FILE *t, const struct front *f, struct owner_now now)
     struct catalog_machine m;
     bool leads = false;
 
+    put_tending(t, f, now);
     if (line_read_figures(f, now, &line)) {
         figure_one(t, "flynode_waiters", "gauge", "Requests that wait in the line.", line.waiters);
         figure_one(t, "flynode_longest_wait_seconds", "gauge",

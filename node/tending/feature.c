@@ -10,6 +10,17 @@ static void create(struct front *f)
     tending_state(f)->steps = front_slots_make(TICKET_CARE, STEPS_MAX);
 }
 
+static void turn(struct front *f, struct owner_now now)
+{
+    tenders_turn(f, now);
+    tending_status_turn(f, now);
+}
+
+static int64_t deadline(const struct front *f)
+{
+    return tending_state(f)->wants_figures ? 0 : tenders_deadline(f);
+}
+
 static void on_answer(struct front *f, enum ticket_kind kind, const struct owner_answer *answer,
                       struct owner_now now)
 {
@@ -46,8 +57,8 @@ const struct feature tending_feature = {
         FEATURE_METHODS(care_step_methods, check_methods, tender_methods, tending_status_methods),
     .state_size = sizeof(struct tending_state),
     .create = create,
-    .turn = tenders_turn,
-    .deadline = tenders_deadline,
+    .turn = turn,
+    .deadline = deadline,
     .answer = on_answer,
     .stop = tenders_stop,
     .idle = idle,

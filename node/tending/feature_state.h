@@ -4,6 +4,7 @@
 
 #include "fly/v1/tending.pb-c.h"
 #include "node/server/handler.h"
+#include "node/tending/figures.h"
 
 enum {
     TENDERS_MAX = 256, /* at one edge */
@@ -19,6 +20,8 @@ struct tender {
     char region[FLY_REGION_SIZE]; /* of its token; "": all */
     bool cleans;
     bool checks;
+    uint32_t failing_checks;
+    uint32_t unrunnable_checks;
     int64_t seen_ms;
     struct rpc_call *call; /* that waits for work; may be NULL */
     int64_t due_ms;        /* of that call */
@@ -31,6 +34,10 @@ struct tending_state {
     uint32_t waiting;       /* tenders with a call */
     uint64_t cleanings_version;
     int64_t look_ms; /* when the waiting calls look for work anyway */
+    struct tending_figures figures;
+    int64_t figures_until_ms; /* they are outdated then */
+    bool wants_figures;
+    bool surveys; /* for the figures */
 };
 
 extern const struct feature tending_feature;
@@ -53,11 +60,18 @@ void tending_propose(struct front *f, uint32_t slice, const struct front_request
 bool tending_take_output(struct rpc_call *call, const char *text, struct care_step *step);
 void tending_step_answer(struct front *f, const struct owner_answer *answer);
 
+/* status.c */
+
+/* Begins the survey that tending_read_figures has asked for. */
+void tending_status_turn(struct front *f, struct owner_now now);
+
 /* tenders.c */
 
 void tenders_turn(struct front *f, struct owner_now now);
 int64_t tenders_deadline(const struct front *f);
 void tenders_stop(struct front *f);
+/* Whether this edge hears too little of the peers to know which machines need care. */
+bool tending_is_cut_off(const struct front *f);
 bool tender_is_alive(const struct tender *t, int64_t now_ms);
 
 #endif

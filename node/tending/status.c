@@ -16,11 +16,13 @@ enum {
     EDGE_MS = 1500,
     CLEANING_GRACE_MS = 60000,
     DOWN_GRACE_MS = 3600000,
+    CHECKS_FRESH_MS = 15000, /* a tender that was stopped for a repair still counts as alive */
+    FIGURES_MS = 600000,
 };
 
 struct survey {
     struct fanout fan;
-    uint64_t ticket;
+    uint64_t ticket; /* 0: it is for the figures */
     struct pool pool;
     Fly__V1__TendingStatusReply reply;
     Fly__V1__Tender *tenders[TENDERS_MAX];
@@ -48,6 +50,10 @@ static void add_tender(struct survey *s, const Fly__V1__Tender *from)
     to->cleans = from->cleans;
     to->checks = from->checks;
     to->silent_ms = from->silent_ms;
+    if (from->silent_ms < CHECKS_FRESH_MS) {
+        to->failing_checks = from->failing_checks;
+        to->unrunnable_checks = from->unrunnable_checks;
+    }
     s->tenders[at] = to;
     s->reply.n_tenders += at == s->reply.n_tenders;
 }
@@ -70,6 +76,8 @@ static struct survey *survey_create(const struct front *f, int64_t now_ms)
                                              .subject = t->subject,
                                              .cleans = t->cleans,
                                              .checks = t->checks,
+                                             .failing_checks = t->failing_checks,
+                                             .unrunnable_checks = t->unrunnable_checks,
                                              .silent_ms = (uint32_t)(now_ms - t->seen_ms)});
         }
     }
@@ -122,14 +130,30 @@ static void review_machine(struct survey *s, const struct catalog_machine *m, in
     }
 }
 
+/* A silent edge may have the missing tender, and an edge that is cut off has an old catalog. */
+static void keep_figures(const struct front *f, const struct survey *s)
+{
+    struct tending_state *state = tending_state(f);
+    const bool is_complete = s->reply.n_silent == 0 && !tending_is_cut_off(f);
+
+    state->figures = (struct tending_figures){.untended = s->reply.untended_count,
+                                              .overdue = s->reply.overdue_count};
+    for (size_t i = 0; i < s->reply.n_tenders; i++) {
+        state->figures.failing_tenders +=
+            s->tenders[i]->failing_checks > 0 || s->tenders[i]->unrunnable_checks > 0;
+    }
+    state->figures_until_ms = is_complete ? host_now().boot_ms + FIGURES_MS : 0;
+    state->surveys = false;
+}
+
 static void on_done(struct fanout *fan)
 {
     struct survey *s = FLY_CONTAINER(fan, struct survey, fan);
     const struct front *f = fan->front;
-    struct rpc_call *call = front_slot_give(&fan->front->served, s->ticket);
+    struct rpc_call *call = s->ticket != 0 ? front_slot_give(&fan->front->served, s->ticket) : NULL;
     const int64_t wall_ms = front_wall_ms(f, host_now());
     uint32_t tags[STREAMS_MAX];
-    const uint32_t count = call != NULL ? front_slices_from(f, 0, tags) : 0;
+    const uint32_t count = call != NULL || s->ticket == 0 ? front_slices_from(f, 0, tags) : 0;
     struct catalog_machine m;
 
     for (uint32_t i = 0; i < count; i++) {
@@ -142,6 +166,8 @@ static void on_done(struct fanout *fan)
     }
     if (call != NULL) {
         rpc_call_reply(call, &s->reply.base);
+    } else if (s->ticket == 0) {
+        keep_figures(f, s);
     }
     survey_destroy(s);
 }
@@ -167,17 +193,12 @@ static void on_reply(struct fanout *fan, uint64_t name, const struct rpc_reply *
     }
 }
 
-static void serve(struct front *f, const struct front_request *in)
+static void survey_edges(struct front *f, uint64_t ticket, int64_t now_ms)
 {
     const Fly__V1__TendersRequest q = FLY__V1__TENDERS_REQUEST__INIT;
     const struct directory *d = f->config.directory;
-    const uint64_t ticket = front_slot_take(&f->served, in->call);
+    struct survey *s = survey_create(f, now_ms);
 
-    if (ticket == 0) {
-        front_refuse_overloaded(in->call, "calls");
-        return;
-    }
-    struct survey *s = survey_create(f, in->now.boot_ms);
     s->ticket = ticket;
     s->fan = fanout_begin(f, on_reply, on_done);
     for (uint32_t i = 0; i < d->member_count; i++) {
@@ -195,6 +216,41 @@ static void serve(struct front *f, const struct front_request *in)
         }
     }
     fanout_release(&s->fan);
+}
+
+static void serve(struct front *f, const struct front_request *in)
+{
+    const uint64_t ticket = front_slot_take(&f->served, in->call);
+
+    if (ticket == 0) {
+        front_refuse_overloaded(in->call, "calls");
+    } else {
+        survey_edges(f, ticket, in->now.boot_ms);
+    }
+}
+
+bool tending_read_figures(const struct front *f, struct owner_now now, struct tending_figures *out)
+{
+    struct tending_state *state = tending_state(f);
+    const struct directory *d = f->config.directory;
+
+    for (uint32_t i = 0; i < d->member_count && !state->surveys; i++) {
+        state->wants_figures |=
+            d->members[i].self && (d->members[i].credential.roles & NODE_ROLE_EDGE) != 0;
+    }
+    *out = state->figures;
+    return now.boot_ms < state->figures_until_ms;
+}
+
+void tending_status_turn(struct front *f, struct owner_now now)
+{
+    struct tending_state *state = tending_state(f);
+
+    if (state->wants_figures) {
+        state->wants_figures = false;
+        state->surveys = true;
+        survey_edges(f, 0, now.boot_ms);
+    }
 }
 
 static void serve_node(struct front *f, const struct front_request *in)

@@ -9,13 +9,47 @@ enum { ALIVE_MS = 60000, WAIT_MAX_MS = 20000, LOOK_MS = 1000, MACHINES_MAX = 256
 
 struct work {
     char names[MACHINES_MAX][FLY_NAME_SIZE];
-    char *pointers[MACHINES_MAX];
+    char *pointers[MACHINES_MAX];    /* into `names`, the fewest failures first */
+    uint32_t failures[MACHINES_MAX]; /* for each pointer */
     size_t count;
 };
+
+bool tending_is_cut_off(const struct front *f)
+{
+    uint32_t tags[STREAMS_MAX];
+    const uint32_t count = front_slices_from(f, 0, tags);
+    bool reaches = count == 0;
+
+    for (uint32_t i = 0; i < count && !reaches; i++) {
+        reaches = catalog_slice_reachable(f->config.catalog, tags[i]);
+    }
+    return !reaches || f->config.directory->in_minority;
+}
 
 bool tender_is_alive(const struct tender *t, int64_t now_ms)
 {
     return t->id != 0 && now_ms - t->seen_ms < ALIVE_MS;
+}
+
+static bool has_room(const struct work *work, uint32_t failures)
+{
+    return work->count < MACHINES_MAX || failures < work->failures[MACHINES_MAX - 1];
+}
+
+/* A full list loses its last machine. */
+static void add_work(struct work *work, const char *name, uint32_t failures)
+{
+    const bool is_full = work->count == MACHINES_MAX;
+    size_t at = is_full ? MACHINES_MAX - 1 : work->count++;
+    char *text = is_full ? work->pointers[at] : work->names[at];
+
+    for (; at > 0 && work->failures[at - 1] > failures; at--) {
+        work->pointers[at] = work->pointers[at - 1];
+        work->failures[at] = work->failures[at - 1];
+    }
+    (void)fly_copy_string(text, FLY_NAME_SIZE, name);
+    work->pointers[at] = text;
+    work->failures[at] = failures;
 }
 
 static void find_work(const struct catalog *c, const struct tender *t, struct work *out)
@@ -24,32 +58,41 @@ static void find_work(const struct catalog *c, const struct tender *t, struct wo
     uint32_t cursor = 0;
 
     out->count = 0;
-    for (uint32_t slice; t->cleans && out->count < MACHINES_MAX &&
-                         (slice = catalog_care_next(c, &cursor, &m)) != 0;) {
-        if (m.care->phase == CARE_WAITING && catalog_slice_reachable(c, slice) &&
+    for (uint32_t slice;
+         t->cleans && has_room(out, 0) && (slice = catalog_care_next(c, &cursor, &m)) != 0;) {
+        if (m.care->phase == CARE_WAITING && has_room(out, m.care->failures) &&
+            catalog_slice_reachable(c, slice) &&
             (t->region[0] == '\0' || strcmp(t->region, m.region) == 0) &&
             where_matches(t->where, m.labels, m.name)) {
-            memcpy(out->names[out->count], m.name, FLY_NAME_SIZE);
-            out->pointers[out->count] = out->names[out->count];
-            out->count++;
+            add_work(out, m.name, m.care->failures);
         }
     }
 }
 
-/* Answers the tender's call if there is work, or if `anyway`. */
+/* Answers the tender's call if there is work, or if `anyway`. "No work" would keep the tender at an
+ * edge that is cut off. */
 static void offer(struct front *f, struct tender *t, bool anyway)
 {
     Fly__V1__TendWorkReply reply = FLY__V1__TEND_WORK_REPLY__INIT;
     struct work work;
 
-    find_work(f->config.catalog, t, &work);
-    if (work.count > 0 || anyway) {
+    if (tending_is_cut_off(f)) {
+        front_turn_away(t->call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
+                        "try another edge", "this edge reaches too few peers");
+    } else {
+        find_work(f->config.catalog, t, &work);
+        if (work.count == 0 && !anyway) {
+            return;
+        }
         reply.n_machines = work.count;
         reply.machines = work.pointers;
+        for (size_t i = 0; i < work.count; i++) {
+            reply.retries += work.failures[i] > 0;
+        }
         rpc_call_reply(t->call, &reply.base);
-        t->call = NULL;
-        tending_state(f)->waiting--;
     }
+    t->call = NULL;
+    tending_state(f)->waiting--;
 }
 
 /* Its own place, or else that of a dead tender. NULL: all places are taken. */
@@ -101,6 +144,8 @@ static void serve(struct front *f, const struct front_request *in)
     tender.id = q->tender->id;
     tender.cleans = q->tender->cleans;
     tender.checks = q->tender->checks;
+    tender.failing_checks = q->tender->failing_checks;
+    tender.unrunnable_checks = q->tender->unrunnable_checks;
     tender.due_ms = due_of(in, q->wait_ms);
     (void)fly_copy_string(tender.subject, sizeof tender.subject, in->user->subject);
     (void)fly_copy_string(tender.region, sizeof tender.region, in->user->region);

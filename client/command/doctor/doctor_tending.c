@@ -1,6 +1,7 @@
 #include "client/command/doctor/doctor_tending.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "fly/v1/tending.rpc.h"
 #include "proto/base/append.h"
@@ -9,10 +10,20 @@
 
 enum { LOOK_MS = 3000 };
 
-static bool has_care(const struct machine_list *list)
+static bool has_care(const Fly__V1__Machine *m)
+{
+    return m->clean_s != 0 || m->care != NULL;
+}
+
+static bool may_be_tended(const Fly__V1__Machine *m)
+{
+    return m->host == NULL || has_care(m);
+}
+
+static bool has_any(const struct machine_list *list, bool (*test)(const Fly__V1__Machine *m))
 {
     for (size_t i = 0; i < list->count; i++) {
-        if (list->machines[i]->clean_s != 0 || list->machines[i]->care != NULL) {
+        if (test(list->machines[i])) {
             return true;
         }
     }
@@ -55,8 +66,83 @@ static void report_overdue(struct doctor *d, const Fly__V1__Machine *m)
     doctor_alert(d, "tending:overdue/%s", m->name);
 }
 
-static void report(struct doctor *d, const Fly__V1__TendingStatusReply *told)
+static void report_checks(struct doctor *d, const Fly__V1__Tender *t)
 {
+    const char *with = t->where[0] != '\0' ? " --where " : "";
+
+    if (t->unrunnable_checks > 0) {
+        doctor_put(d, FINDING_CHECKS_FAILING, NULL,
+                   doctor_text(d,
+                               "%.63s's `flyrpc machines tend%s%.200s` cannot run its check for %u "
+                               "machine%s, so a broken one would stay open",
+                               t->subject, with, t->where, t->unrunnable_checks,
+                               t->unrunnable_checks == 1 ? "" : "s"),
+                   "read its output, and repair its --check");
+    } else if (t->failing_checks > 0) {
+        doctor_put(d, FINDING_CHECKS_FAILING, NULL,
+                   doctor_text(d,
+                               "every check of %.63s's `flyrpc machines tend%s%.200s` fails, which "
+                               "closes %u machine%s",
+                               t->subject, with, t->where, t->failing_checks,
+                               t->failing_checks == 1 ? "" : "s"),
+                   "repair the machines, its network or its --check; or stop it, and open them "
+                   "with `flyrpc machines ready --all-down`");
+    } else {
+        return;
+    }
+    doctor_alert(d, "tending:checks/%.63s/%.200s", t->subject, t->where);
+}
+
+static bool is_named_overdue(const Fly__V1__TendingStatusReply *told, const char *name)
+{
+    for (size_t i = 0; i < told->n_overdue; i++) {
+        if (strcmp(told->overdue[i]->name, name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* An admin who has cordoned a machine knows of its trouble. */
+static void report_down(struct doctor *d, const struct machine_list *list,
+                        const Fly__V1__TendingStatusReply *told)
+{
+    const Fly__V1__Machine *first = NULL;
+    char care[CARE_TEXT_SIZE];
+    char more[48] = "";
+    size_t count = 0;
+
+    for (size_t i = 0; i < list->count; i++) {
+        const Fly__V1__Machine *m = list->machines[i];
+        if (care_is_down(m->care) && !m->cordoned && !is_named_overdue(told, m->name) &&
+            count++ == 0) {
+            first = m;
+        }
+    }
+    if (count > 1) {
+        (void)snprintf(more, sizeof more, ", and so %s %zu more", count == 2 ? "is" : "are",
+                       count - 1);
+    }
+    if (first != NULL) {
+        doctor_put(d, FINDING_MACHINE_DOWN, first->name,
+                   doctor_text(d, "%.63s is down (%s)%s", first->name,
+                               care_reason(first->care, care), more),
+                   "repair or cordon the machine; it opens when it passes its check");
+    }
+}
+
+static void report(struct doctor *d, const struct machine_list *list,
+                   const Fly__V1__TendingStatusReply *told)
+{
+    const size_t before = d->count;
+
+    for (size_t i = 0; i < told->n_tenders; i++) {
+        report_checks(d, told->tenders[i]);
+    }
+    if (told->n_silent > 0) {
+        doctor_unknown(d, "tending:checks/");
+    }
+    report_down(d, list, told);
     if (told->untended_count > 0 && told->n_silent > 0) {
         doctor_put_incomplete(d, "tending",
                               doctor_text(d,
@@ -77,7 +163,8 @@ static void report(struct doctor *d, const Fly__V1__TendingStatusReply *told)
                    doctor_text(d, "%zu more machines have been cleaning or down for too long",
                                told->overdue_count - told->n_overdue),
                    "`flyrpc machines` lists them");
-    } else if (told->untended_count + told->overdue_count == 0) {
+        doctor_unknown(d, "tending:overdue/");
+    } else if (d->count == before && (told->n_tenders > 0 || has_any(list, has_care))) {
         doctor_pass(d, "tending",
                     doctor_text(d, "processes that tend machines: %zu", told->n_tenders));
     }
@@ -88,14 +175,17 @@ void doctor_check_tending(struct doctor *d, const struct machine_list *list)
     const Fly__V1__TendingStatusRequest request = FLY__V1__TENDING_STATUS_REQUEST__INIT;
     struct rpc_reply reply = {0};
 
-    if (!has_care(list)) {
+    if (!has_any(list, may_be_tended)) {
         return;
     }
     if (session_call(&d->command->session, &rpc_tending_status, &request.base, LOOK_MS, &reply,
                      NULL) == FLY_OK) {
-        report(d, (const Fly__V1__TendingStatusReply *)reply.message);
+        report(d, list, (const Fly__V1__TendingStatusReply *)reply.message);
     } else {
-        doctor_put_incomplete(d, "tending", "the edge did not say who tends the machines", NULL);
+        if (has_any(list, has_care)) {
+            doctor_put_incomplete(d, "tending", "the edge did not say who tends the machines",
+                                  NULL);
+        }
         doctor_unknown(d, "tending:");
     }
     rpc_reply_fini(&reply);

@@ -13,6 +13,7 @@
 #include "client/command/lab/held_env.h"
 #include "client/command/lab/probe_tcp.h"
 #include "client/command/lab/row_address.h"
+#include "client/command/lab/tend_reason.h"
 #include "client/command/reserve/hold_variables.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -31,6 +32,8 @@ struct running {
     int output;           /* of the process; -1: it is closed */
     int64_t closed_at_ms; /* likewise */
     struct tend_tail tail;
+    const char *folder; /* for the reasons; "": there is none */
+    size_t number;
 };
 
 const char *probe_status_text(int status, char out[static PROBE_STATUS_SIZE])
@@ -42,8 +45,14 @@ const char *probe_status_text(int status, char out[static PROBE_STATUS_SIZE])
 
 static void conclude(struct running *r, enum tend_result result, const char *why)
 {
+    char reason[TEND_REASON_PATH_SIZE] = "";
+
+    if (r->process != 0 && result != TEND_PASSED) {
+        (void)tend_reason_path(r->folder, r->number, reason);
+    }
     r->probe->result = result;
-    tend_tail_note(&r->tail, why, r->probe->note);
+    tend_reason_note(reason, why, r->probe->note);
+    tend_tail_note(&r->tail, why, r->probe->output);
 }
 
 static void conclude_tcp(const struct probe_method *method, struct running *r, int error)
@@ -83,12 +92,18 @@ static bool start_tcp(const struct probe_method *method, struct running *r)
 static bool start_command(const struct probe_method *method, struct running *r)
 {
     const char *const argv[] = {"/bin/sh", "-c", method->command, NULL};
+    char reason[TEND_REASON_PATH_SIZE];
     int ends[2];
 
-    if (pipe2(ends, O_CLOEXEC) != 0) {
-        conclude(r, TEND_UNCHECKED, strerror(errno));
+    if (r->folder[0] == '\0') {
+        conclude(r, TEND_UNRUNNABLE, "tend cannot create a temporary directory");
         return false;
     }
+    if (pipe2(ends, O_CLOEXEC) != 0) {
+        conclude(r, TEND_UNRUNNABLE, strerror(errno));
+        return false;
+    }
+    held_env_set(TEND_REASON_VARIABLE, tend_reason_path(r->folder, r->number, reason));
     hold_variables_of_vm(&r->probe->vm, held_env_set);
     const struct fly_process process = {
         .argv = argv,
@@ -99,7 +114,7 @@ static bool start_command(const struct probe_method *method, struct running *r)
     (void)close(ends[1]);
     if (error != 0) {
         (void)close(ends[0]);
-        conclude(r, TEND_UNCHECKED, strerror(error));
+        conclude(r, TEND_UNRUNNABLE, strerror(error));
         return false;
     }
     r->output = ends[0];
@@ -155,7 +170,7 @@ static bool step(const struct probe_method *method, struct running *r, bool is_r
     (void)waitid(P_PID, (id_t)r->process, &end, WEXITED | WNOHANG | WNOWAIT);
     if (end.si_pid != 0) {
         const int status = end_command(r);
-        conclude(r, status == 0 ? TEND_PASSED : TEND_FAILED, probe_status_text(status, text));
+        conclude(r, tend_result_of(status), probe_status_text(status, text));
     } else if (is_late) {
         (void)end_command(r);
         conclude(r, TEND_FAILED, "the check took too long");
@@ -196,17 +211,23 @@ void probes_run(const struct probe_method *method, struct probe *probes, size_t 
 {
     const size_t most = method->port != 0 ? CONNECTIONS_MAX : method->jobs;
     struct running *all = calloc(most, sizeof *all);
+    char folder[SCRATCH_PATH_SIZE] = "";
     size_t running = 0;
 
+    if (method->port == 0 && count > 0 && !scratch_folder(folder)) {
+        folder[0] = '\0';
+    }
     FLY_CHECK(all != NULL && most <= CONNECTIONS_MAX);
     for (size_t i = 0; i < count; i++) {
         probes[i].result = TEND_UNCHECKED;
-        probes[i].note[0] = '\0';
+        probes[i].note[0] = probes[i].output[0] = '\0';
     }
     for (size_t next = 0; (next < count || running > 0) && goes_on(user);) {
         for (; next < count && running < most; next++) {
             struct running *r = &all[running];
             *r = (struct running){.probe = &probes[next],
+                                  .folder = folder,
+                                  .number = next,
                                   .until_ms = fly_clock_boot_ms() + method->timeout_ms};
             running += method->port != 0 ? start_tcp(method, r) : start_command(method, r);
         }
@@ -218,6 +239,9 @@ void probes_run(const struct probe_method *method, struct probe *probes, size_t 
         } else {
             (void)close(all[i].tcp.fd);
         }
+    }
+    if (folder[0] != '\0') {
+        scratch_remove(folder);
     }
     free(all);
 }

@@ -15,7 +15,8 @@ struct probe_method {
 struct probe {
     Fly__V1__Vm vm; /* its machine and variables; the texts are borrowed */
     enum tend_result result;
-    char note[FLY_NOTE_SIZE]; /* why it has failed, or could not be checked */
+    char note[FLY_NOTE_SIZE];   /* for every user: why it has failed, or could not be checked */
+    char output[FLY_NOTE_SIZE]; /* only for tend's log: the same with the end of the output */
 };
 
 static inline bool probe_method_given(const struct probe_method *method)
@@ -24,7 +25,7 @@ static inline bool probe_method_given(const struct probe_method *method)
 }
 
 /* Asks `goes_on` at least five times a second. If that returns false, the remaining machines stay
- * unchecked, and so does a machine for which this computer lacks a resource. */
+ * unchecked, and so does a machine for whose connection this computer lacks a resource. */
 void probes_run(const struct probe_method *method, struct probe *probes, size_t count,
                 bool (*goes_on)(void *user), void *user);
 /* "exit code 3" or "signal 9", from the status of waitpid. */

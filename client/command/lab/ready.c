@@ -4,10 +4,12 @@
 
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
+#include "client/command/lab/ready_down.h"
 #include "client/lib/output/shape_care.h"
 #include "fly/v1/edge.rpc.h"
 #include "fly/v1/tending.rpc.h"
 
+enum { KEY_ALL_DOWN = 0x200 };
 enum { LOOK_MS = 200 };
 
 /* The edge may not have heard of the declaration yet, and then shows the cleaning as running. */
@@ -60,16 +62,30 @@ static int conclude(struct command *command, const Fly__V1__DeclareReadyReply *d
     return code;
 }
 
+static void take(int key, const char *value, void *user)
+{
+    (void)key;
+    (void)value;
+    *(bool *)user = true;
+}
+
 COMMAND_MAIN(command_machines_ready)
 {
-    static const struct command_spec spec = {
+    static const struct argp_option options[] = {
+        {"all-down", KEY_ALL_DOWN, NULL, 0,
+         "Open every machine that is down, and skip no cleaning (instead of NAME)", 0},
+        {0}};
+    bool all_down = false;
+    const struct command_spec spec = {
         .name = "flyrpc machines ready",
-        .args_doc = "NAME",
+        .args_doc = "[NAME]",
         .doc = "Declares a machine clean and working, so that it takes reservations again.\v"
                "A running cleaning is stopped and awaited first. A cordon stays, and the next "
                "failed check closes the machine again. Needs a token with scope admin.",
-        .words_min = 1,
         .words_max = 1,
+        .options = options,
+        .take = take,
+        .user = &all_down,
     };
     Fly__V1__DeclareReadyRequest request = FLY__V1__DECLARE_READY_REQUEST__INIT;
     struct rpc_reply reply = {0};
@@ -77,6 +93,12 @@ COMMAND_MAIN(command_machines_ready)
     int code = EXIT_DONE;
 
     command_begin(&command, &spec, argc, argv);
+    if (all_down == (command.word_count == 1)) {
+        command_usage("give either a machine's name or --all-down");
+    }
+    if (all_down) {
+        return command_end(&command, ready_down_run(&command));
+    }
     request.machine = (char *)command.words[0];
     if (command_call(&command, &rpc_tending_declare_ready, &request.base, true, &reply, &code) ==
         FLY_OK) {

@@ -7,6 +7,7 @@
 #include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -207,29 +208,39 @@ static int64_t offer_work(const struct tend *tend, const struct child *starter,
         (void)fly_copy_string(offer.machines[offer.count], FLY_NAME_SIZE,
                               work->machines[offer.count]);
     }
+    offer.retries = work->retries < offer.count ? work->retries : offer.count;
     if (offer.count > 0) {
         (void)send(starter->socket, &offer, sizeof offer, MSG_DONTWAIT | MSG_NOSIGNAL);
     }
     return AGAIN_MS;
 }
 
-/* Only a refusal of the token ends tend, because its machines stay closed without it. */
-static int serve(struct tend *tend, Fly__V1__TendWorkRequest *request, struct child *starter,
-                 struct child *checker)
+/* Only a refusal of its token or its release ends tend, because machines stay closed without it. */
+static bool is_refused(const struct failure *failure)
 {
+    return !failure->retryable &&
+           (failure->status == FLY_UNAUTHENTICATED || failure->status == FLY_PERMISSION_DENIED ||
+            failure->status == FLY_FAILED_PRECONDITION);
+}
+
+static int serve(struct tend *tend, struct child *starter, struct child *checker)
+{
+    Fly__V1__TendWorkRequest request = FLY__V1__TEND_WORK_REQUEST__INIT;
     struct command *command = &tend->command;
     int code = EXIT_DONE;
     unsigned failures = 0;
 
-    request->wait_ms = tend->clean != NULL ? WAIT_MS : 0;
+    request.wait_ms = tend->clean != NULL ? WAIT_MS : 0;
     for (int64_t pause_ms = 0; code == EXIT_DONE && !tend_stops(tend, pause_ms);) {
         struct rpc_reply reply = {0};
         struct failure failure = {0};
+        Fly__V1__Tender tender = tend_describe(tend);
+        request.tender = &tender;
         pause_ms = RETRY_MS;
         if (has_died(starter) || has_died(checker)) {
             code = tend_stops(tend, 0) ? code
                                        : command_fail_text(command, "a process of tend has died");
-        } else if (session_call(&command->session, &rpc_tending_work, &request->base, CALL_MS,
+        } else if (session_call(&command->session, &rpc_tending_work, &request.base, CALL_MS,
                                 &reply, &failure) == FLY_OK) {
             if (failures > 1) {
                 command_say(command, "the cluster answers again");
@@ -239,8 +250,7 @@ static int serve(struct tend *tend, Fly__V1__TendWorkRequest *request, struct ch
             context_renew(&command->settings, command->session.ca_pem);
         } else if (failure.status == FLY_UNAUTHENTICATED && command_reread_token(command)) {
             pause_ms = 0;
-        } else if (!failure.retryable && (failure.status == FLY_UNAUTHENTICATED ||
-                                          failure.status == FLY_PERMISSION_DENIED)) {
+        } else if (is_refused(&failure)) {
             code = command_fail(command, &failure);
         } else if (++failures == 2 && !tend_stops(tend, 0)) { /* one is only the loss of an edge */
             command_say(command, "warning: cannot ask for work, and keeps trying: %s",
@@ -275,29 +285,27 @@ static int announce(struct tend *tend)
 static int connect_and_serve(struct tend *tend, struct child *starter, struct child *checker)
 {
     Fly__V1__TendWorkRequest request = FLY__V1__TEND_WORK_REQUEST__INIT;
-    Fly__V1__Tender tender = FLY__V1__TENDER__INIT;
+    Fly__V1__Tender tender = tend_describe(tend);
     struct command *command = &tend->command;
     struct rpc_reply reply = {0};
-    int code = EXIT_DONE;
+    struct failure failure = {0};
 
-    randombytes_buf(&tender.id, sizeof tender.id);
-    tender.id |= 1;
-    tender.where = tend->where;
-    tender.cleans = tend->clean != NULL;
-    tender.checks = probe_method_given(&tend->check);
     request.tender = &tender;
     command->session.stop_fd = tend->lifeline;
-    if (command_call(command, &rpc_tending_work, &request.base, false, &reply, &code) == FLY_OK) {
-        code = announce(tend);
-    }
+    /* An edge that is cut off has accepted the token, and tend outlasts such an outage. */
+    const bool is_accepted =
+        command_try(command, &rpc_tending_work, &request.base, &reply, &failure) == FLY_OK ||
+        failure.reason == FLY__V1__REASON__REASON_OWNER_UNREACHABLE;
+    const int code = is_accepted ? announce(tend) : command_fail(command, &failure);
     rpc_reply_fini(&reply);
+    failure_fini(&failure);
     if (code != EXIT_DONE) {
         return code;
     }
     if (checker->pid > 0) {
         (void)send(checker->socket, "", 1, MSG_NOSIGNAL);
     }
-    return serve(tend, &request, starter, checker);
+    return serve(tend, starter, checker);
 }
 
 static int run(struct tend *tend)
@@ -306,6 +314,11 @@ static int run(struct tend *tend)
     int ends[2] = {-1, -1};
     int code = EXIT_DONE;
 
+    tend->shared =
+        mmap(NULL, sizeof *tend->shared, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    FLY_CHECK(tend->shared != MAP_FAILED);
+    randombytes_buf(&tend->id, sizeof tend->id);
+    tend->id |= 1;
     hold_variables_clear();
     handle_signals(SIG_DFL);
     const bool has_lifeline = pipe2(ends, O_CLOEXEC) == 0;
@@ -357,8 +370,8 @@ int command_machines_tend(int argc, char **argv)
             "A machine that fails its check takes no reservation until it passes. A machine "
             "whose row has the column 'clean' stays closed until --clean succeeds within that "
             "time. The commands run on this computer, in sh, with a held command's variables and "
-            "FLY_LAST_OWNER. In them, 'flyrpc ssh' needs no name. This needs the scope tend or "
-            "admin.",
+            "FLY_LAST_OWNER. In them, 'flyrpc ssh' needs no name. Users see only their exit code, "
+            "and what they write to the file $FLY_REASON_FILE. This needs the scope tend or admin.",
         .options = options,
         .take = take,
         .user = &tend,

@@ -9,18 +9,17 @@
 #include "fly/v1/tending.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/model/care_wire.h"
 
-enum { WITNESSES_MAX = 8, REPORT_MAX = 256 };
+enum { REPORT_MAX = 256 };
 
 struct checker {
     struct tend *tend;
-    bool suspects;    /* its own network */
     size_t unchecked; /* in the last round */
     struct machine_list list;
     /* Of the round, with an element for each machine that it covers. */
     const Fly__V1__Machine **machines;
     struct probe *probes;
-    struct tend_check *checks;
     size_t count;
 };
 
@@ -44,9 +43,8 @@ static void check_all(struct checker *c)
 {
     c->machines = calloc(c->list.count + 1, sizeof(const Fly__V1__Machine *));
     c->probes = calloc(c->list.count + 1, sizeof *c->probes);
-    c->checks = calloc(c->list.count + 1, sizeof *c->checks);
     c->count = 0;
-    FLY_CHECK(c->machines != NULL && c->probes != NULL && c->checks != NULL);
+    FLY_CHECK(c->machines != NULL && c->probes != NULL);
     for (size_t i = 0; i < c->list.count; i++) {
         if (c->list.machines[i]->check_stamp != 0) {
             c->machines[c->count] = c->list.machines[i];
@@ -54,72 +52,35 @@ static void check_all(struct checker *c)
         }
     }
     probes_run(&c->tend->check, c->probes, c->count, goes_on, c->tend);
-    for (size_t i = 0; i < c->count; i++) {
-        const Fly__V1__MachineCare *care = c->machines[i]->care;
-        c->checks[i] = (struct tend_check){
-            .was_down = care != NULL && care->state == FLY__V1__CARE_STATE__CARE_DOWN,
-            .result = c->probes[i].result};
-    }
 }
 
-/* A machine that has passed is asked again, because the network may have failed during the round.
- * A mere connection disturbs no holder, so a machine in use can testify too. */
-static bool has_witness(const struct checker *c)
-{
-    struct probe witnesses[WITNESSES_MAX];
-    size_t count = 0;
-
-    for (size_t i = 0; i < c->count && count < WITNESSES_MAX; i++) {
-        if (c->checks[i].result == TEND_PASSED) {
-            witnesses[count++] = c->probes[i];
-        }
-    }
-    for (size_t i = 0; c->tend->check.port != 0 && i < c->list.count && count < WITNESSES_MAX;
-         i++) {
-        if (c->list.machines[i]->check_stamp == 0 && c->list.machines[i]->host == NULL) {
-            witnesses[count++] = probe_of(c->list.machines[i]);
-        }
-    }
-    probes_run(&c->tend->check, witnesses, count, goes_on, c->tend);
-    while (count > 0 && witnesses[count - 1].result != TEND_PASSED) {
-        count--;
-    }
-    return count > 0;
-}
-
-/* Returns how many have this result, and the first of them. */
-static size_t count_results(const struct checker *c, enum tend_result result,
-                            const struct probe **first)
-{
-    size_t count = 0;
-
-    for (size_t i = 0; i < c->count; i++) {
-        if (c->checks[i].result == result && count++ == 0) {
-            *first = &c->probes[i];
-        }
-    }
-    return count;
-}
-
-static void tell_of_round(struct checker *c, bool suspects)
+static void tell_of_round(struct checker *c)
 {
     const struct command *command = &c->tend->command;
-    const struct probe *first = NULL;
-    const size_t failed = count_results(c, TEND_FAILED, &first);
+    struct tend_shared *shared = c->tend->shared;
+    const struct probe *example[TEND_RESULTS] = {NULL};
+    size_t results[TEND_RESULTS] = {0};
 
-    if (suspects && !c->suspects && first != NULL) {
-        command_say(command,
-                    "warning: all checks fail at once, so tend suspects its own network or its "
-                    "--check, and closes none of these %zu machines. %s: %s",
-                    failed, first->vm.machine, first->note);
-    } else if (!suspects && c->suspects) {
-        command_say(command, "a check passes again, so tend trusts its network");
+    for (size_t i = c->count; i-- > 0;) {
+        results[c->probes[i].result]++;
+        example[c->probes[i].result] = &c->probes[i];
     }
-    c->suspects = suspects;
-    const size_t unchecked = count_results(c, TEND_UNCHECKED, &first);
+    const size_t failing = tend_all_fail(results, c->list.count) ? results[TEND_FAILED] : 0;
+    if (atomic_exchange(&shared->failing_checks, (uint32_t)failing) == 0 && failing > 0) {
+        command_say(command,
+                    "warning: all checks fail, which closes every free machine: is the fault in "
+                    "this computer's network, or in --check?");
+    }
+    atomic_store(&shared->is_busy, c->count == 0);
+    if (c->count > 0) {
+        atomic_store(&shared->unrunnable_checks, (uint32_t)results[TEND_UNRUNNABLE]);
+    }
+    const size_t unchecked = results[TEND_UNCHECKED] + results[TEND_UNRUNNABLE];
+    const struct probe *first =
+        example[results[TEND_UNRUNNABLE] > 0 ? TEND_UNRUNNABLE : TEND_UNCHECKED];
     if (unchecked > c->unchecked && first != NULL) {
         command_say(command, "warning: cannot check %s: %s (%zu unchecked in all)",
-                    first->vm.machine, first->note, unchecked);
+                    first->vm.machine, first->output, unchecked);
     }
     c->unchecked = unchecked;
 }
@@ -148,7 +109,7 @@ static void send_results(struct checker *c, Fly__V1__CheckResult **results, size
     failure_fini(&failure);
 }
 
-static void report(struct checker *c, bool doubts)
+static void report(struct checker *c)
 {
     Fly__V1__CheckResult results[REPORT_MAX];
     Fly__V1__CheckResult *pointers[REPORT_MAX];
@@ -156,20 +117,43 @@ static void report(struct checker *c, bool doubts)
 
     session_limit(&c->tend->command.session, 0, 0);
     for (size_t i = 0; i < c->count; i++) {
-        if (tend_reports(c->checks[i], doubts)) {
+        if (tend_reports(care_is_down(c->machines[i]->care), c->probes[i].result)) {
             Fly__V1__CheckResult *result = pointers[count] = &results[count];
             fly__v1__check_result__init(result);
             result->machine = c->machines[i]->name;
             result->stamp = c->machines[i]->check_stamp;
-            result->passed = c->checks[i].result == TEND_PASSED;
+            result->passed = c->probes[i].result == TEND_PASSED;
             result->output = result->passed ? result->output : c->probes[i].note;
             count++;
+            if (!result->passed) {
+                tend_log_check(c->tend, &c->probes[i]);
+            }
         }
         if (count == REPORT_MAX || (count > 0 && i + 1 == c->count)) {
             send_results(c, pointers, count);
             count = 0;
         }
     }
+}
+
+/* An edge that is cut off would list no machine to check. It refuses this call, and the session
+ * then moves on. The first process reports an outage. */
+static bool find_edge(struct tend *tend)
+{
+    Fly__V1__TendWorkRequest request = FLY__V1__TEND_WORK_REQUEST__INIT;
+    Fly__V1__Tender tender = tend_describe(tend);
+    struct rpc_reply reply = {0};
+    struct failure failure = {0};
+
+    request.tender = &tender;
+    tend->command.session.stop_fd = tend->lifeline;
+    const enum fly_status status =
+        session_call_again(&tend->command.session, &rpc_tending_work, &request.base,
+                           tend->command.timeout_ms, &reply, &failure);
+    rpc_reply_fini(&reply);
+    failure_fini(&failure);
+    tend->command.session.stop_fd = -1;
+    return status == FLY_OK;
 }
 
 static void run_round(struct checker *c)
@@ -180,19 +164,14 @@ static void run_round(struct checker *c)
     session_limit(&command->session, 0, 0);
     c->list = (struct machine_list){0};
     memcpy(c->list.where, c->tend->where, sizeof c->list.where);
-    if (machine_list_fetch(command, "", "", 0, &c->list) == EXIT_DONE) {
+    if (find_edge(c->tend) && machine_list_fetch(command, "", "", 0, &c->list) == EXIT_DONE) {
         check_all(c);
-        const bool suspects =
-            tend_needs_witness(c->checks, c->count, c->suspects) && !has_witness(c);
         if (goes_on(c->tend)) {
-            /* The network may have come back during this round, so only the next one closes. */
-            const bool doubts = suspects || c->suspects;
-            tell_of_round(c, suspects);
-            report(c, doubts);
+            tell_of_round(c);
+            report(c);
         }
         free((void *)c->machines);
         free(c->probes);
-        free(c->checks);
     }
     machine_list_fini(&c->list);
 }

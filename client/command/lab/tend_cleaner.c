@@ -15,6 +15,7 @@
 #include "client/command/lab/held_env.h"
 #include "client/command/lab/ssh_plain.h"
 #include "client/command/lab/tend_parts.h"
+#include "client/command/lab/tend_reason.h"
 #include "client/command/reserve/guard.h"
 #include "client/command/reserve/hold_variables.h"
 #include "fly/v1/tending.rpc.h"
@@ -34,6 +35,7 @@ enum {
 struct cleaner {
     struct tend *tend;
     char *machine;
+    const atomic_bool *yields;
     uint64_t claim;
     const Fly__V1__Cleaning *cleaning;
     int64_t limit_at_ms;
@@ -41,7 +43,6 @@ struct cleaner {
     int64_t renew_at_ms;
     bool has_lost_claim;
     int output; /* of the command; -1: it is closed */
-    struct tend_tail tail;
     char line[LINE_SIZE];
     size_t line_size;
     char note[FLY_NOTE_SIZE];
@@ -89,7 +90,6 @@ static void read_output(struct cleaner *c)
         (void)close(c->output);
         c->output = -1;
     }
-    tend_tail_add(&c->tail, bytes, size > 0 ? (size_t)size : 0);
     for (ssize_t i = 0; i < size; i++) {
         if (bytes[i] == '\n' || bytes[i] == '\r' || c->line_size == LINE_SIZE) {
             put_line(c);
@@ -143,6 +143,12 @@ static void renew_if_due(struct cleaner *c)
     failure_fini(&failure);
 }
 
+/* The starter knows only the edge's cache, in which a first cleaning may look like a retry. */
+static bool must_yield(const struct cleaner *c)
+{
+    return c->cleaning->failures > 0 && atomic_load(c->yields);
+}
+
 static struct guard_report watch_command(struct cleaner *c)
 {
     struct guard_report report = {.news = GUARD_NOTHING};
@@ -166,7 +172,7 @@ static struct guard_report watch_command(struct cleaner *c)
             renew_if_due(c);
             hold_guard_renewed(&c->grant);
         }
-        if (!is_stopping && (c->has_lost_claim || fds[2].revents != 0)) {
+        if (!is_stopping && (c->has_lost_claim || fds[2].revents != 0 || must_yield(c))) {
             hold_guard_stop(HOLD_DESTROYED);
             is_stopping = true;
         }
@@ -191,6 +197,7 @@ static Fly__V1__CleaningOutcome stopped(struct cleaner *c, enum hold_cause cause
                           tend_stops(c->tend, 0) ? "tend stops"
                           : c->has_lost_claim
                               ? "an admin has declared it ready, or the claim has ended"
+                          : must_yield(c)           ? "another machine waits for its first cleaning"
                           : cause == HOLD_UNRENEWED ? "the claim was not renewed in time"
                                                     : "the guard of the command was killed");
     return OUTCOME(STOPPED);
@@ -215,28 +222,28 @@ static Fly__V1__CleaningOutcome check_machine(struct cleaner *c)
     if (probe.result == TEND_UNCHECKED && probe.note[0] == '\0') {
         return stopped(c, HOLD_DESTROYED);
     }
-    if (probe.result == TEND_UNCHECKED) {
-        command_say(&c->tend->command, "warning: cannot check %s: %s", c->machine, probe.note);
+    if (probe.result == TEND_UNCHECKED || probe.result == TEND_UNRUNNABLE) {
+        command_say(&c->tend->command, "warning: cannot check %s: %s", c->machine, probe.output);
+    }
+    if (atomic_load(&c->tend->shared->is_busy)) {
+        atomic_store(&c->tend->shared->unrunnable_checks, probe.result == TEND_UNRUNNABLE);
     }
     if (probe.result != TEND_FAILED) {
         return OUTCOME(SUCCEEDED);
     }
+    tend_log_check(c->tend, &probe);
     memcpy(c->note, probe.note, sizeof c->note);
     return OUTCOME(LEFT_DOWN);
 }
 
-static Fly__V1__CleaningOutcome clean(struct cleaner *c, const char *command)
+static Fly__V1__CleaningOutcome clean_in(struct cleaner *c, const char *command,
+                                         const char *directory)
 {
     const Fly__V1__Cleaning *cleaning = c->cleaning;
     char why[FLY_NOTE_SIZE];
     char limit[FLY_TIME_TEXT_SIZE];
-    char directory[SCRATCH_PATH_SIZE];
+    char reason[TEND_REASON_PATH_SIZE];
 
-    if (!ssh_plain_enter_path(directory)) {
-        (void)snprintf(c->note, sizeof c->note, "tend cannot write %.100s: %s", directory,
-                       strerror(errno));
-        return OUTCOME(FAILED);
-    }
     (void)snprintf(why, sizeof why, "after %.63s's %s %.16s", cleaning->vm->subject,
                    cleaning->share ? "share" : "reservation", cleaning->vm->id);
     tend_log(c->tend, "cleaning", c->machine,
@@ -245,9 +252,9 @@ static Fly__V1__CleaningOutcome clean(struct cleaner *c, const char *command)
     hold_variables_of_vm(&vm, hold_guard_set_variable);
     hold_guard_set_variable("FLY_LAST_OWNER", cleaning->vm->subject);
     hold_guard_set_variable("FLY_CLEAN_COMMAND", command);
+    hold_guard_set_variable(TEND_REASON_VARIABLE, tend_reason_path(directory, 0, reason));
     hold_guard_start(&c->grant, "");
     const struct guard_report report = watch_command(c);
-    scratch_remove(directory);
     if (report.cause == HOLD_EXITED && report.status == 0) {
         return cleaning->share || !probe_method_given(&c->tend->check) ? OUTCOME(SUCCEEDED)
                                                                        : check_machine(c);
@@ -260,8 +267,22 @@ static Fly__V1__CleaningOutcome clean(struct cleaner *c, const char *command)
     } else {
         return stopped(c, report.cause);
     }
-    tend_tail_note(&c->tail, why, c->note);
+    tend_reason_note(reason, why, c->note);
     return OUTCOME(FAILED);
+}
+
+static Fly__V1__CleaningOutcome clean(struct cleaner *c, const char *command)
+{
+    char directory[SCRATCH_PATH_SIZE];
+
+    if (!ssh_plain_enter_path(directory)) {
+        (void)snprintf(c->note, sizeof c->note, "tend cannot write %.100s: %s", directory,
+                       strerror(errno));
+        return OUTCOME(FAILED);
+    }
+    const Fly__V1__CleaningOutcome outcome = clean_in(c, command, directory);
+    scratch_remove(directory);
+    return outcome;
 }
 
 /* Tries for as long as the lease may last, because a lost success costs a second cleaning. */
@@ -297,10 +318,11 @@ static void finish(struct cleaner *c, Fly__V1__CleaningOutcome outcome)
     }
 }
 
-enum tend_attempt tend_cleaner_run(struct tend *tend, const char *machine)
+enum tend_attempt tend_cleaner_run(struct tend *tend, const char *machine,
+                                   const atomic_bool *yields)
 {
     Fly__V1__ClaimCleaningRequest request = FLY__V1__CLAIM_CLEANING_REQUEST__INIT;
-    struct cleaner c = {.tend = tend, .machine = (char *)(uintptr_t)machine};
+    struct cleaner c = {.tend = tend, .machine = (char *)(uintptr_t)machine, .yields = yields};
     struct rpc_reply reply = {0};
     struct failure failure = {0};
 

@@ -12,6 +12,19 @@
 #include "proto/base/text.h"
 #include "proto/base/time.h"
 
+Fly__V1__Tender tend_describe(struct tend *tend)
+{
+    Fly__V1__Tender tender = FLY__V1__TENDER__INIT;
+
+    tender.id = tend->id;
+    tender.where = tend->where;
+    tender.cleans = tend->clean != NULL;
+    tender.checks = probe_method_given(&tend->check);
+    tender.failing_checks = atomic_load(&tend->shared->failing_checks);
+    tender.unrunnable_checks = atomic_load(&tend->shared->unrunnable_checks);
+    return tender;
+}
+
 pid_t tend_fork(struct tend *tend)
 {
     const pid_t pid = fork();
@@ -53,4 +66,11 @@ void tend_log(const struct tend *tend, const char *event, const char *machine, c
         (void)puts(clean);
     }
     (void)fly_program_flush();
+}
+
+void tend_log_check(const struct tend *tend, const struct probe *probe)
+{
+    if (strcmp(probe->output, probe->note) != 0) {
+        command_say(&tend->command, "%s: check: %s", probe->vm.machine, probe->output);
+    }
 }

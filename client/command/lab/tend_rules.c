@@ -2,7 +2,9 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <sys/wait.h>
 
+#include "client/command/reserve/guard.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/base/text.h"
@@ -10,48 +12,89 @@
 /* Gives a command 2.5 s between SIGTERM and SIGKILL, in which `flyrpc ssh` ends its remote work. */
 enum { PACE_MAX_MS = 15000 };
 
-bool tend_needs_witness(const struct tend_check *checks, size_t count, bool suspects)
+enum tend_result tend_result_of(int status)
 {
-    size_t newly_failed = 0;
+    const int code = WIFEXITED(status) ? WEXITSTATUS(status) : -1;
 
-    for (size_t i = 0; i < count; i++) {
-        newly_failed += checks[i].result == TEND_FAILED && !checks[i].was_down;
-    }
-    return suspects || newly_failed > 1;
+    return code == 0                                             ? TEND_PASSED
+           : code == GUARD_CANNOT_RUN || code == GUARD_NOT_FOUND ? TEND_UNRUNNABLE
+                                                                 : TEND_FAILED;
 }
 
-bool tend_reports(struct tend_check check, bool suspects)
+bool tend_reports(bool was_down, enum tend_result result)
 {
-    return check.was_down ? check.result == TEND_PASSED : check.result == TEND_FAILED && !suspects;
+    return result == (was_down ? TEND_PASSED : TEND_FAILED);
+}
+
+bool tend_all_fail(const size_t results[static TEND_RESULTS], size_t machines)
+{
+    return results[TEND_PASSED] == 0 && results[TEND_FAILED] >= (machines == 1 ? 1 : 2);
+}
+
+static bool is_taken(const struct tend_slot *slot, int64_t now_ms)
+{
+    return slot->process != 0 || slot->rest_until_ms > now_ms;
+}
+
+static bool has_slot(const struct tend_slots *slots, const char *machine, int64_t now_ms)
+{
+    for (size_t i = 0; i < TEND_SLOTS; i++) {
+        if (is_taken(&slots->all[i], now_ms) && strcmp(slots->all[i].machine, machine) == 0) {
+            return true;
+        }
+    }
+    return false;
 }
 
 struct tend_slot *tend_slots_admit(struct tend_slots *slots, size_t jobs, const char *machine,
                                    int64_t now_ms)
 {
-    struct tend_slot *unused = NULL;
-
-    if (slots->running >= jobs) {
+    if (slots->running >= jobs || has_slot(slots, machine, now_ms)) {
         return NULL;
     }
-    for (size_t i = 0; i < TEND_SLOTS; i++) {
-        struct tend_slot *slot = &slots->all[i];
-        if (slot->process == 0 && slot->rest_until_ms <= now_ms) {
-            unused = unused != NULL ? unused : slot;
-        } else if (strcmp(slot->machine, machine) == 0) {
-            return NULL;
+    for (struct tend_slot *slot = slots->all; slot < slots->all + TEND_SLOTS; slot++) {
+        if (!is_taken(slot, now_ms)) {
+            (void)fly_copy_string(slot->machine, sizeof slot->machine, machine);
+            return slot;
         }
     }
-    if (unused != NULL) {
-        (void)fly_copy_string(unused->machine, sizeof unused->machine, machine);
-    }
-    return unused;
+    return NULL;
 }
 
-void tend_slots_started(struct tend_slots *slots, struct tend_slot *slot, int process)
+void tend_slots_started(struct tend_slots *slots, struct tend_slot *slot, int process,
+                        bool is_retry)
 {
     FLY_CHECK(slot->process == 0 && process > 0);
     slot->process = process;
+    slot->is_retry = is_retry;
     slots->running++;
+}
+
+void tend_slots_make_room(struct tend_slots *slots, size_t jobs,
+                          const char (*firsts)[FLY_NAME_SIZE], size_t count, int64_t now_ms)
+{
+    size_t needed = 0;
+
+    for (size_t i = 0; i < count && slots->running >= jobs; i++) {
+        needed += !has_slot(slots, firsts[i], now_ms);
+    }
+    if (now_ms >= slots->crowded_until_ms) {
+        slots->crowded_since_ms = now_ms;
+    }
+    slots->crowded_until_ms = needed > 0 ? now_ms + 2 * (int64_t)TEND_YIELD_MS : 0;
+    if (now_ms - slots->crowded_since_ms < TEND_YIELD_MS) {
+        return;
+    }
+    for (size_t i = 0; i < TEND_SLOTS && needed > 0; i++) {
+        needed -= slots->all[i].yields;
+    }
+    for (size_t i = 0; i < TEND_SLOTS && needed > 0; i++) {
+        struct tend_slot *slot = &slots->all[i];
+        if (slot->process != 0 && slot->is_retry && !slot->yields) {
+            slot->yields = true;
+            needed--;
+        }
+    }
 }
 
 void tend_slots_ended(struct tend_slots *slots, int process, enum tend_attempt attempt,
@@ -65,6 +108,7 @@ void tend_slots_ended(struct tend_slots *slots, int process, enum tend_attempt a
     for (size_t i = 0; i < TEND_SLOTS; i++) {
         if (slots->all[i].process == process) {
             slots->all[i].process = 0;
+            slots->all[i].yields = false;
             slots->all[i].rest_until_ms = now_ms + rests_ms[attempt];
             slots->running--;
         }

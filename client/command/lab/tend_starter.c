@@ -28,6 +28,7 @@ static void start_cleaners(struct tend *tend, struct tend_slots *slots,
                            const struct tend_offer *offer, int socket)
 {
     struct command *command = &tend->command;
+    const size_t firsts = offer->count - offer->retries;
 
     command->session.choices = offer->edges;
     command->session.resolved = offer->resolved;
@@ -38,17 +39,23 @@ static void start_cleaners(struct tend *tend, struct tend_slots *slots,
         if (slot == NULL) {
             continue;
         }
+        atomic_bool *yields = &tend->shared->yields[slot - slots->all];
+        atomic_store(yields, false);
         const pid_t pid = tend_fork(tend);
         if (pid == 0) {
             (void)close(socket);
-            _exit((int)tend_cleaner_run(tend, slot->machine));
+            _exit((int)tend_cleaner_run(tend, slot->machine, yields));
         }
         if (pid < 0) {
             command_say(command, "warning: cannot start a process: %s", strerror(errno));
             (void)tend_stops(tend, REAP_MS);
             return;
         }
-        tend_slots_started(slots, slot, pid);
+        tend_slots_started(slots, slot, pid, i >= firsts);
+    }
+    tend_slots_make_room(slots, tend->jobs, offer->machines, firsts, fly_clock_boot_ms());
+    for (size_t i = 0; i < TEND_SLOTS; i++) {
+        atomic_store(&tend->shared->yields[i], slots->all[i].yields);
     }
 }
 

@@ -1,6 +1,6 @@
 #!/bin/bash
 # `flyrpc machines tend` cleans each machine once and in time, retries, serves shares, yields to an admin, and closes
-# the machines that fail their check unless all do.
+# the machines that fail their check.
 # Labels: slow cost=15
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/held.sh"
@@ -31,7 +31,7 @@ echo "$1 $FLY_MACHINE $FLY_MACHINE_ADDRESS $FLY_LAST_OWNER $FLY_VM ${FLY_DEVICES
 echo wiping
 (trap '' TERM && while [ -e "$FLY_MACHINE.hangs" ]; do sleep 0.3; done) &
 wait
-[ ! -e "$FLY_MACHINE.fails" ] || { echo "the disk is stuck" >&2 && exit 3; }
+[ ! -e "$FLY_MACHINE.fails" ] || { echo "--password=hunter2" >&2 && echo "the disk is stuck" >"$FLY_REASON_FILE" && exit 3; }
 SCRIPT
 chmod +x clean
 : >runs
@@ -79,10 +79,12 @@ is gpu cleaning || fail "gpu has opened without a cleaning"
 expect_equal "$(jq -r 'select(.machine == "a").event' one.log | xargs)" "cleaning cleaned"
 expect_text one.said "a: wiping"
 
-step "a failed cleaning shows its output, and is tried again"
+step "a failed cleaning shows its reason but not its output, and is tried again"
 touch a.fails
 use_once a
-await a cleaning "exit code 3: wiping | the disk is stuck"
+await a cleaning "exit code 3: the disk is stuck"
+expect_text one.said "a: --password=hunter2"
+refuse_text one.log hunter2
 await_runs 2
 rm a.fails
 await a free
@@ -92,7 +94,7 @@ touch quick.hangs b.hangs
 use_once b
 long=$id
 use_once quick
-await quick cleaning "killed after 2s: wiping"
+await quick cleaning "killed after 2s"
 await_runs 3
 rm quick.hangs
 await quick free
@@ -154,10 +156,12 @@ stop_tend one
 
 step "a check closes a free machine, and one that fails after its cleaning"
 # shellcheck disable=SC2016
-check='[ ! -e $FLY_MACHINE.slow ] || sleep 1000; [ ! -e $FLY_MACHINE.off ] && [ ! -e cable ] || { echo no answer; exit 1; }'
+check='[ ! -e $FLY_MACHINE.slow ] || sleep 1000; [ ! -e $FLY_MACHINE.off ] && [ ! -e cable ] ||
+    { echo token=swordfish; echo no answer >"$FLY_REASON_FILE"; exit 1; }'
 start_tend one --clean './clean whole' --check "$check" --check-every 1s --check-timeout 3s
 touch a.off
 await a down "exit code 1: no answer"
+expect_text one.said "a: check: exit code 1: token=swordfish"
 touch b.slow
 await b down "took too long"
 rm a.off b.slow
@@ -170,22 +174,24 @@ start_tend one --clean './clean whole' --check "$check" --check-every 1h
 release "$id"
 await a down "no answer"
 has_run 1 || fail "the machine was not cleaned"
+expect_exit 0 flyrpc history --json --limit 1000
+expect_text "$out" "the disk is stuck"
+refuse_text "$out" hunter2
+refuse_text "$out" swordfish
 stop_tend one
 rm a.off
 
-step "if all checks fail, tend suspects its network"
+step "machines close even if all fail, and any tend's check opens them"
 touch cable
 start_tend one --check "$check" --check-every 1s
-wait_for 30 "the warning" grep -q "suspects its own network" one.said
-touch b.off
-rm cable
-await b down
-await a free
-expect_text one.said "trusts its network"
+for name in a b gpu quick; do await "$name" down; done
 stop_tend one
-expect_equal "$(jq -r 'select(.event == "down").machine' one.log | sort -u | grep -c .)" 1 "machines that were closed"
+expect_equal "$(grep -c "all checks fail" one.said)" 1 "warnings"
+start_tend two --check true --check-every 1s
+settles 4
+stop_tend two
 
-step "tcp:PORT takes addresses and names, and a machine in use shows that the network works"
+step "tcp:PORT takes addresses and names"
 free_port
 listen() {
     python3 -c 'import socket, sys

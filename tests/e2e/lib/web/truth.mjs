@@ -195,7 +195,7 @@ try {
   await admin.locator('[data-care]').waitFor({ state: 'detached' })
 
   step('a machine that fails its check says why')
-  const tend = spawn('flyrpc', ['machines', 'tend', '--where', 'name=pi-4', '--check', 'echo "no <i>power</i>"; false', '--check-every', '1s'], { stdio: 'ignore' })
+  const tend = spawn('flyrpc', ['machines', 'tend', '--where', 'name=pi-4', '--check', 'echo "no <i>power</i>" >"$FLY_REASON_FILE"; false', '--check-every', '1s'], { stdio: 'ignore' })
   try {
     await ana.goto(`${url}/reservations`)
     await shows(ana, lane('pi-4'), /Down since \d\d:\d\d: its check fails with “.*no <i>power<\/i>.*down/s)

@@ -1,9 +1,11 @@
 /* The decisions of `machines tend`, and the addresses that it and `flyrpc ssh` accept. */
 #include <setjmp.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
+#include <sys/wait.h>
 
 #include <cmocka.h>
 
@@ -12,53 +14,51 @@
 #include "proto/base/check.h"
 #include "proto/base/rng.h"
 
-/* p, f and u: an open machine passes, fails or is unchecked. Capitals: one that was down. */
-static struct tend_check check_of(char letter)
+static void only_the_shells_codes_blame_the_check(void **state)
 {
-    return (struct tend_check){.was_down = letter < 'a',
-                               .result = strchr("pP", letter) != NULL   ? TEND_PASSED
-                                         : strchr("fF", letter) != NULL ? TEND_FAILED
-                                                                        : TEND_UNCHECKED};
-}
-
-static void failures_at_once_need_a_witness(void **state)
-{
-    static const struct {
-        const char *round;
-        bool suspects;
-        bool needs;
-    } cases[] = {{"", false, false},     {"f", false, false},   {"ppf", false, false},
-                 {"FFf", false, false},  {"uUf", false, false}, {"ff", false, true},
-                 {"ppff", false, true},  {"f", true, true},     {"", true, true},
-                 {"FFFF", false, false}, {"pp", true, true}};
-
     (void)state;
-    for (size_t i = 0; i < FLY_ARRAY_COUNT(cases); i++) {
-        struct tend_check checks[8];
-        const size_t count = strlen(cases[i].round);
-        for (size_t n = 0; n < count; n++) {
-            checks[n] = check_of(cases[i].round[n]);
-        }
-        assert_int_equal(tend_needs_witness(checks, count, cases[i].suspects), cases[i].needs);
+    for (int code = 0; code < 256; code++) {
+        assert_int_equal(tend_result_of(W_EXITCODE(code, 0)), code == 0 ? TEND_PASSED
+                                                              : code == 126 || code == 127
+                                                                  ? TEND_UNRUNNABLE
+                                                                  : TEND_FAILED);
     }
+    assert_int_equal(tend_result_of(W_EXITCODE(0, SIGSEGV)), TEND_FAILED);
 }
 
 static void only_changes_are_reported(void **state)
 {
     (void)state;
-    for (const char *letter = "pfuPFU"; *letter != '\0'; letter++) {
-        assert_int_equal(tend_reports(check_of(*letter), false), *letter == 'f' || *letter == 'P');
-        assert_int_equal(tend_reports(check_of(*letter), true), *letter == 'P');
+    for (enum tend_result result = 0; result < TEND_RESULTS; result++) {
+        assert_int_equal(tend_reports(false, result), result == TEND_FAILED);
+        assert_int_equal(tend_reports(true, result), result == TEND_PASSED);
     }
 }
 
+static void one_dead_board_is_no_common_cause(void **state)
+{
+    static const struct {
+        size_t passed, failed, machines;
+        bool all_fail;
+    } cases[] = {{0, 0, 0, false}, {0, 0, 1, false}, {0, 1, 1, true}, {0, 1, 6, false},
+                 {0, 2, 6, true},  {1, 5, 6, false}, {0, 6, 6, true}};
+
+    (void)state;
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(cases); i++) {
+        const size_t results[TEND_RESULTS] = {
+            [TEND_PASSED] = cases[i].passed, [TEND_FAILED] = cases[i].failed};
+        assert_int_equal(tend_all_fail(results, cases[i].machines), cases[i].all_fail);
+    }
+}
+
+/* A machine whose name begins with r has failed before. */
 static bool start(struct tend_slots *slots, const char *machine, int process, int64_t now_ms)
 {
     struct tend_slot *slot = tend_slots_admit(slots, 2, machine, now_ms);
 
     if (slot != NULL) {
         assert_string_equal(slot->machine, machine);
-        tend_slots_started(slots, slot, process);
+        tend_slots_started(slots, slot, process, machine[0] == 'r');
     }
     return slot != NULL;
 }
@@ -83,6 +83,40 @@ static void cleanings_are_bounded_and_take_turns(void **state)
     tend_slots_ended(&slots, 4, TEND_NOTHING_TO_CLAIM, 30);
     assert_false(start(&slots, "b", 5, 29 + TEND_REST_STALE_MS));
     assert_true(start(&slots, "a", 5, 10 + TEND_REST_ERROR_MS));
+}
+
+/* Returns how many cleanings have to stop. */
+static size_t offer(struct tend_slots *slots, size_t count, int64_t now_ms)
+{
+    static const char firsts[][FLY_NAME_SIZE] = {"a", "b", "c"};
+    size_t yielding = 0;
+
+    tend_slots_make_room(slots, 2, firsts, count, now_ms);
+    for (size_t i = 0; i < TEND_SLOTS; i++) {
+        assert_true(!slots->all[i].yields || slots->all[i].machine[0] == 'r');
+        yielding += slots->all[i].yields;
+    }
+    return yielding;
+}
+
+static void a_retry_yields_to_a_first_cleaning(void **state)
+{
+    static struct tend_slots slots;
+
+    (void)state;
+    assert_true(start(&slots, "r1", 1, 0));
+    assert_true(start(&slots, "r2", 2, 0));
+    assert_int_equal(offer(&slots, 1, 0), 0);
+    assert_int_equal(offer(&slots, 1, 10000), 0); /* another tend has claimed the earlier one */
+    assert_int_equal(offer(&slots, 1, 9999 + TEND_YIELD_MS), 0);
+    assert_int_equal(offer(&slots, 1, 10000 + TEND_YIELD_MS), 1);
+    assert_int_equal(offer(&slots, 1, 10100 + TEND_YIELD_MS), 1);
+    tend_slots_ended(&slots, 1, TEND_CLAIMED, 11200);
+    assert_true(start(&slots, "a", 3, 11200));
+    assert_int_equal(offer(&slots, 1, 11200), 0);
+    assert_int_equal(offer(&slots, 1, 11200 + TEND_YIELD_MS), 0); /* "a" runs already */
+    assert_int_equal(offer(&slots, 3, 13000), 0);
+    assert_int_equal(offer(&slots, 3, 13000 + TEND_YIELD_MS), 1);
 }
 
 /* Plays the guard, with a renewal every second until `renews_until_ms`. */
@@ -194,7 +228,9 @@ static void an_address_is_only_a_host_and_a_port(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(failures_at_once_need_a_witness),
+        cmocka_unit_test(only_the_shells_codes_blame_the_check),
+        cmocka_unit_test(one_dead_board_is_no_common_cause),
+        cmocka_unit_test(a_retry_yields_to_a_first_cleaning),
         cmocka_unit_test(only_changes_are_reported),
         cmocka_unit_test(cleanings_are_bounded_and_take_turns),
         cmocka_unit_test(a_command_ends_at_its_limit_or_before_its_lease),
