@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/cli/free_times.h"
 #include "client/lib/output/progress.h"
 #include "client/lib/upload.h"
 #include "client/workload/program.h"
@@ -162,6 +163,7 @@ void program_launch(struct program *program, struct command *command, struct lau
 
     for (unsigned round = 0;; round++) {
         launching_run(&command->session, spec, result);
+        free_times_reword(&result->failure);
         if (result->end != OUTCOME_NOT_DONE || round == ROUNDS_MAX ||
             (program->dir.archive == NULL && program->image.layer_count == 0) ||
             result->failure.reason != FLY__V1__REASON__REASON_FOLDER_MISSING ||

@@ -135,6 +135,25 @@ static void send_with_tags(const struct front *f, struct rpc_call *call,
     refusal_send(call, &r);
 }
 
+/* Replaces the hint of a refused booking, if something better is known. */
+static void advise(const struct obstacle_list *list, char hint[static REFUSAL_TEXT_SIZE])
+{
+    char until[OBSTACLE_SENTENCE_SIZE];
+    char later[OBSTACLE_SENTENCE_SIZE];
+    size_t used = 0;
+
+    (void)obstacle_words_until(list, until);
+    if (obstacle_words_from(list, later) == NULL) {
+        (void)obstacle_words_no_time(list, later);
+    }
+    if (until[0] != '\0' && strlen(until) + strlen("; ") + strlen(later) < REFUSAL_TEXT_SIZE) {
+        fly_text_append(hint, REFUSAL_TEXT_SIZE, &used, "%s", until);
+    }
+    if (later[0] != '\0') {
+        fly_text_append(hint, REFUSAL_TEXT_SIZE, &used, "%s%s", used > 0 ? "; " : "", later);
+    }
+}
+
 static void send_obstacles(const struct front *f, struct rpc_call *call,
                            const struct machine_vms *vms, const struct pending *p)
 {
@@ -160,8 +179,12 @@ static void send_obstacles(const struct front *f, struct rpc_call *call,
     } else if (list.shown_count > 0) {
         const bool replaces = p->replaces && p->count == p->spec.region_count &&
                               obstacle_words_cover(&list, sizeof r.message);
-        (void)fly_copy_string(r.message, sizeof r.message, replaces ? "" : p->refusal.message);
+        r.summary = replaces ? "" : p->refusal.message;
+        (void)fly_copy_string(r.message, sizeof r.message, r.summary);
         obstacle_words_add(&list, r.message, sizeof r.message);
+    }
+    if (spec.starts_ms != 0) {
+        advise(&list, r.hint);
     }
     send_with_tags(f, call, &p->spec, r);
     free(obstacles);

@@ -8,6 +8,9 @@
 #include "proto/model/holding_end.h"
 #include "proto/model/machine.h"
 
+_Static_assert((int)PLACING_TIME_TOO_FAR == (int)FLY__V1__NO_TIME__NO_TIME_TOO_FAR,
+               "the reasons are sent as they are");
+
 struct schedule {
     struct placing_schedule all;
     struct placing_holder holders[MACHINE_VMS_MAX];
@@ -100,6 +103,29 @@ static void fill_bookings(struct obstacle *o, const struct placing_machine *m,
     }
 }
 
+static void fill_verdict(struct obstacle *o, const struct placing_machine *m,
+                         const struct placing_spec *spec)
+{
+    struct placing_verdict v = placing_judge(m, spec);
+
+    placing_round(&v, spec);
+    o->pb.why_not = o->why_not;
+    for (enum placing_lack lack = 0; lack < PLACING_LACKS; lack++) {
+        if ((v.lacks & PLACING_BIT(lack)) != 0) {
+            o->why_not[o->pb.n_why_not++] = (char *)(uintptr_t)placing_code(lack);
+        }
+    }
+    o->pb.clean_s = m->clean_s;
+    /* Without a lack, something that this edge cannot see is in the way, so it promises nothing. */
+    o->pb.no_time = (Fly__V1__NoTime)(v.lacks != 0 ? v.no_time : PLACING_TIME_UNKNOWN);
+    if (v.lacks != 0) {
+        o->pb.free_until_ms = v.until_ms;
+        o->pb.free_from_ms = v.from_ms;
+        o->pb.free_from_until_ms = v.from_until_ms != STAY_ENDLESS ? v.from_until_ms : 0;
+        o->pb.bookable_until_ms = placing_bookable_until(m, spec, &v);
+    }
+}
+
 bool obstacle_fill(struct obstacle *o, const struct front *f, const struct placing_spec *spec,
                    const char *name, const struct machine_vms *vms)
 {
@@ -126,8 +152,10 @@ bool obstacle_fill(struct obstacle *o, const struct front *f, const struct placi
         read_schedule(vms, spec, &schedule);
         fill_holders(o, &machine, spec, vms, &schedule);
         fill_bookings(o, &machine, spec, vms, &schedule);
+        machine.schedule = vms->incomplete ? NULL : &schedule.all;
     } else {
         o->pb.holders_incomplete = machine.in_use && !care_closes(o->pb.care);
     }
+    fill_verdict(o, &machine, spec);
     return true;
 }

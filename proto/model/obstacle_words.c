@@ -148,3 +148,115 @@ void obstacle_words_add(const struct obstacle_list *list, char *message, size_t 
                         list->count - named > 1 ? "s" : "");
     }
 }
+
+/* --- what would work --- */
+
+const Fly__V1__Obstacle *obstacle_words_until(const struct obstacle_list *list,
+                                              char out[static OBSTACLE_SENTENCE_SIZE])
+{
+    const Fly__V1__Obstacle *best = NULL;
+    char time[HOLDING_TIME_SIZE];
+    size_t used = 0;
+
+    out[0] = '\0';
+    for (size_t i = 0; i < list->shown_count; i++) {
+        const Fly__V1__Obstacle *o = list->shown[i];
+        best = o->free_until_ms > (best != NULL ? best->free_until_ms : 0) ? o : best;
+    }
+    if (best == NULL) {
+        return NULL;
+    }
+    fly_text_append(out, OBSTACLE_SENTENCE_SIZE, &used, "%s is free until %s", best->machine,
+                    list->clock(best->free_until_ms, HOLDING_EXACT, time));
+    if (best->n_bookings > 0 && best->clean_s != 0) {
+        fly_text_append(out, OBSTACLE_SENTENCE_SIZE, &used,
+                        ", because %s's booking at %s needs a cleaning first",
+                        best->bookings[0]->subject,
+                        list->clock(best->bookings[0]->starts_at_ms, HOLDING_EXACT, time));
+    } else if (best->n_bookings > 0) {
+        fly_text_append(out, OBSTACLE_SENTENCE_SIZE, &used, ", when %s's booking starts",
+                        best->bookings[0]->subject);
+    }
+    return best;
+}
+
+/* NULL: every holder has an end. */
+static const Fly__V1__Holder *find_endless(const Fly__V1__Obstacle *o, bool held)
+{
+    for (size_t i = 0; i < o->n_holders; i++) {
+        if (o->holders[i]->ends_at_ms == 0 && (o->holders[i]->held != 0) == held) {
+            return o->holders[i];
+        }
+    }
+    return NULL;
+}
+
+const Fly__V1__Obstacle *obstacle_words_from(const struct obstacle_list *list,
+                                             char out[static OBSTACLE_SENTENCE_SIZE])
+{
+    const Fly__V1__Obstacle *best = NULL;
+    char time[HOLDING_TIME_SIZE];
+    size_t used = 0;
+
+    out[0] = '\0';
+    for (size_t i = 0; i < list->shown_count; i++) {
+        const Fly__V1__Obstacle *o = list->shown[i];
+        if (o->free_from_ms != 0 && (best == NULL || o->free_from_ms < best->free_from_ms)) {
+            best = o;
+        }
+    }
+    if (best == NULL) {
+        return NULL;
+    }
+    /* A running command may outlast the end that a booking assumes for it. */
+    const bool is_assumed = best->bookable_until_ms != 0 && find_endless(best, true) != NULL;
+    fly_text_append(out, OBSTACLE_SENTENCE_SIZE, &used, "%s %s from %s", best->machine,
+                    is_assumed ? "can be booked" : "is free",
+                    list->clock(best->free_from_ms, HOLDING_EXACT, time));
+    if (best->free_from_until_ms != 0) {
+        fly_text_append(out, OBSTACLE_SENTENCE_SIZE, &used, " until %s",
+                        list->clock(best->free_from_until_ms, HOLDING_EXACT, time));
+    }
+    if (best->clean_s != 0) {
+        fly_text_append(out, OBSTACLE_SENTENCE_SIZE, &used, ", after a cleaning");
+    }
+    return best;
+}
+
+static bool word_no_time(const Fly__V1__Obstacle *o, char out[static OBSTACLE_SENTENCE_SIZE])
+{
+    const Fly__V1__Holder *endless = find_endless(o, false);
+    size_t used = 0;
+
+    if (o->no_time == FLY__V1__NO_TIME__NO_TIME_ENDLESS_HOLDER && endless != NULL) {
+        fly_text_append(out, OBSTACLE_SENTENCE_SIZE, &used,
+                        "no time works until %s or an admin gives that VM an end, with `flyrpc "
+                        "extend %s DURATION --shorten`",
+                        endless->subject, endless->vm);
+    } else if (o->no_time == FLY__V1__NO_TIME__NO_TIME_CLOSED) {
+        fly_text_append(out, OBSTACLE_SENTENCE_SIZE, &used, "no time works while %s is %s",
+                        o->machine, o->state);
+    } else if (o->no_time == FLY__V1__NO_TIME__NO_TIME_CALENDAR_FULL) {
+        fly_text_append(out, OBSTACLE_SENTENCE_SIZE, &used,
+                        "no time works until a booking of %s has started or is destroyed; see "
+                        "`flyrpc list --booked`",
+                        o->machine);
+    } else if (o->no_time == FLY__V1__NO_TIME__NO_TIME_TOO_FAR) {
+        fly_text_append(out, OBSTACLE_SENTENCE_SIZE, &used,
+                        "%s has no later gap that long within the %d days that can be booked",
+                        o->machine, BOOKING_AHEAD_MAX_S / (24 * 3600));
+    }
+    return used > 0;
+}
+
+const Fly__V1__Obstacle *obstacle_words_no_time(const struct obstacle_list *list,
+                                                char out[static OBSTACLE_SENTENCE_SIZE])
+{
+    out[0] = '\0';
+    for (size_t i = 0; i < list->shown_count; i++) {
+        if (word_no_time(list->shown[i], out)) {
+            return list->shown[i];
+        }
+    }
+    return NULL;
+}

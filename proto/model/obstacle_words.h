@@ -25,4 +25,17 @@ bool obstacle_words_cover(const struct obstacle_list *list, size_t max);
  * until …; pi-02 is cordoned by ben (broken fan)". */
 void obstacle_words_add(const struct obstacle_list *list, char *message, size_t max);
 
+/* Each of the following words the best machine for its purpose, and returns it. NULL: none has
+ * such a time, and `out` is empty. */
+
+/* "pi-01 is free until Thu 13:50, because ana's booking at Thu 14:00 needs a cleaning first" */
+const Fly__V1__Obstacle *obstacle_words_until(const struct obstacle_list *list,
+                                              char out[static OBSTACLE_SENTENCE_SIZE]);
+/* "pi-01 is free from Thu 18:10, after a cleaning" */
+const Fly__V1__Obstacle *obstacle_words_from(const struct obstacle_list *list,
+                                             char out[static OBSTACLE_SENTENCE_SIZE]);
+/* Why no start would do for a booking, and what helps. */
+const Fly__V1__Obstacle *obstacle_words_no_time(const struct obstacle_list *list,
+                                                char out[static OBSTACLE_SENTENCE_SIZE]);
+
 #endif

@@ -13,6 +13,7 @@
 #include "client/apps/app_list.h"
 #include "client/cli/absent_peer.h"
 #include "client/cli/dispatch.h"
+#include "client/cli/free_times.h"
 #include "client/cli/label_note.h"
 #include "client/cli/print.h"
 #include "client/command/vm/launch_many.h"
@@ -275,8 +276,28 @@ static bool memory_is_there(const struct session *session, uint64_t memory_bytes
     return false;
 }
 
+/* The times that would work come before the general advice. JSON has them as fields. */
+static int fail_with_times(const struct command *command, const struct launching_spec *spec,
+                           const struct failure *failure)
+{
+    const struct free_times times = free_times_of_refusal(failure->refusal, spec);
+    struct failure bare = *failure;
+
+    if (command->json || (times.lines[0][0] == '\0' && times.lines[1][0] == '\0')) {
+        return command_fail(command, failure);
+    }
+    bare.hint[0] = '\0';
+    const int code = command_fail(command, &bare);
+
+    free_times_say(command, &times);
+    if (spec->starts_ms == 0 && failure->hint[0] != '\0') { /* a booking's has the same times */
+        command_say(command, "hint: %s", failure->hint);
+    }
+    return code;
+}
+
 static int put_not_done(struct command *command, const struct launch_input *input,
-                        struct launching_result *result)
+                        const struct launching_spec *spec, struct launching_result *result)
 {
     struct failure *failure = &result->failure;
 
@@ -297,7 +318,7 @@ static int put_not_done(struct command *command, const struct launch_input *inpu
     if (failure->refusal != NULL) {
         label_note_unknown_keys(command, failure->refusal->unknown_keys);
     }
-    int code = command_fail(command, failure);
+    int code = fail_with_times(command, spec, failure);
 
     if (code == EXIT_TRY_AGAIN && result->has_key && input->lease_s == 0) {
         command_say(command, "nothing was launched by this call; to try again:");
@@ -382,7 +403,7 @@ int launch_perform(struct command *command, struct launch_input *input, launch_g
     } else if (result.end == OUTCOME_UNKNOWN) {
         code = put_unknown(command, input, &result);
     } else {
-        code = put_not_done(command, input, &result);
+        code = put_not_done(command, input, &launch, &result);
     }
     launching_result_fini(&result);
     return code;

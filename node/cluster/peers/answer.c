@@ -230,6 +230,7 @@ void refusal_set(struct refusal *r, enum fly_status status, Fly__V1__Reason reas
     r->leader[0] = '\0';
     r->replaced_by[0] = '\0';
     r->unknown_keys = NULL;
+    r->summary = NULL;
     r->obstacles = NULL;
     r->obstacles_shown = 0;
     r->obstacle_count = 0;
@@ -256,6 +257,8 @@ size_t refusal_pack(const struct refusal *r, uint8_t *out, size_t max)
     pb.cause = r->cause;
     pb.replaced_by = (char *)r->replaced_by;
     pb.unknown_keys = (char *)r->unknown_keys;
+    pb.names_obstacles = r->summary != NULL;
+    pb.summary = (char *)r->summary;
     pb.obstacles = r->obstacles;
     pb.n_obstacles = r->obstacles_shown;
     pb.obstacle_count = r->obstacle_count;

@@ -68,6 +68,7 @@ struct refusal {
     char replaced_by[VMID_TEXT_SIZE]; /* the VM that a drain has launched instead; or empty */
     /* Borrowed, and as in fly.v1.Refusal; each may be NULL. */
     const char *unknown_keys;
+    const char *summary;
     Fly__V1__Obstacle **obstacles;
     size_t obstacles_shown;
     uint32_t obstacle_count;

@@ -46,7 +46,7 @@ expect_text "$err" "you have no reservation on the machine pi-01"
 
 step "a refusal names the holder, the end and the cordon"
 FLYRPC_TOKEN=$ben expect_exit 2 flyrpc reserve pi-02
-expect_text "$err" "pi-02 is in use by ana until ${ends:0:10} ${ends:11:2}:"
+expect_text "$err" "pi-02 is in use by ana until $(date -d "$ends" '+%a %H'):"
 expect_text "$err" "--wait-for-room"
 expect_exit 0 flyrpc machines cordon pi-01 --reason "broken fan"
 wait_for 30 "the cordon" has_machines 'any(.[]; .cordon_reason == "broken fan")'

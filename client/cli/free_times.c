@@ -1,0 +1,111 @@
+#include "client/cli/free_times.h"
+
+#include "client/lib/output/holding.h"
+#include "proto/base/append.h"
+#include "proto/base/check.h"
+#include "proto/base/clock.h"
+
+enum { LINE_SIZE = sizeof((struct free_times *)NULL)->lines[0] };
+
+static struct obstacle_list list_of(Fly__V1__Obstacle *const *obstacles, size_t shown,
+                                    uint32_t count)
+{
+    return (struct obstacle_list){obstacles, shown, count, holding_user_clock(),
+                                  fly_clock_wall_ms()};
+}
+
+void free_times_reword(struct failure *failure)
+{
+    const Fly__V1__Refusal *r = failure->refusal;
+
+    if (r != NULL && r->names_obstacles) {
+        const struct obstacle_list list = list_of(r->obstacles, r->n_obstacles, r->obstacle_count);
+        (void)fly_copy_string(failure->message, sizeof failure->message, r->summary);
+        obstacle_words_add(&list, failure->message, sizeof failure->message);
+    }
+}
+
+/* One machine's times say nothing certain about a request for several. */
+static bool is_single(const struct launching_spec *spec)
+{
+    return spec->count <= 1 && spec->more_count == 0;
+}
+
+static void advise_end(const struct obstacle_list *list, const struct launching_spec *spec,
+                       bool has_options, char out[static LINE_SIZE])
+{
+    char sentence[OBSTACLE_SENTENCE_SIZE];
+    char time[HOLDING_TIME_SIZE];
+    const Fly__V1__Obstacle *o = obstacle_words_until(list, sentence);
+    size_t used = 0;
+
+    fly_text_append(out, LINE_SIZE, &used, "%s", sentence);
+    if (o != NULL && has_options && spec->reserves) {
+        fly_text_append(out, LINE_SIZE, &used, ": use --until \"%s\"%s",
+                        list->clock(o->free_until_ms, HOLDING_EXACT, time),
+                        spec->ttl_s != 0 ? " instead of --ttl" : "");
+    } else if (o != NULL && has_options) {
+        fly_text_append(out, LINE_SIZE, &used, ": use a --ttl that ends by then");
+    }
+}
+
+/* A booking takes neither a command nor conditions, so the advice is a whole new command. */
+static void advise_start(const struct obstacle_list *list, const struct launching_spec *spec,
+                         bool has_options, char out[static LINE_SIZE])
+{
+    char sentence[OBSTACLE_SENTENCE_SIZE];
+    char time[HOLDING_TIME_SIZE];
+    const Fly__V1__Obstacle *o = obstacle_words_from(list, sentence);
+    size_t used = 0;
+
+    if (o == NULL && spec->starts_ms != 0) {
+        (void)obstacle_words_no_time(list, sentence);
+    }
+    fly_text_append(out, LINE_SIZE, &used, "%s", sentence);
+    if (o == NULL || !has_options || o->bookable_until_ms == 0 || spec->lease_s != 0) {
+        return;
+    }
+    fly_text_append(out, LINE_SIZE, &used, ": flyrpc reserve %s --at \"%s\"", o->machine,
+                    list->clock(o->free_from_ms, HOLDING_EXACT, time));
+    if (spec->ttl_s == 0 && spec->ends_ms == 0) {
+        fly_text_append(out, LINE_SIZE, &used, " --ttl DURATION");
+    } else {
+        fly_text_append(out, LINE_SIZE, &used, " --until \"%s\"",
+                        list->clock(o->bookable_until_ms, HOLDING_EXACT, time));
+    }
+}
+
+struct free_times free_times_of_refusal(const Fly__V1__Refusal *refusal,
+                                        const struct launching_spec *spec)
+{
+    struct free_times times = {{"", ""}};
+
+    if (refusal != NULL) {
+        const struct obstacle_list list =
+            list_of(refusal->obstacles, refusal->n_obstacles, refusal->obstacle_count);
+        advise_end(&list, spec, is_single(spec), times.lines[0]);
+        advise_start(&list, spec, is_single(spec), times.lines[1]);
+    }
+    return times;
+}
+
+/* A waiter gets the machine without booking it. */
+struct free_times free_times_of_waiter(Fly__V1__Obstacle *const *obstacles, size_t count,
+                                       const struct launching_spec *spec, bool is_first)
+{
+    const struct obstacle_list list = list_of(obstacles, count, (uint32_t)count);
+    struct free_times times = {{"", ""}};
+
+    advise_end(&list, spec, is_first && is_single(spec), times.lines[0]);
+    advise_start(&list, spec, false, times.lines[1]);
+    return times;
+}
+
+void free_times_say(const struct command *command, const struct free_times *times)
+{
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(times->lines); i++) {
+        if (times->lines[i][0] != '\0') {
+            command_say(command, "hint: %s", times->lines[i]);
+        }
+    }
+}

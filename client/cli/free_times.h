@@ -1,0 +1,26 @@
+/* free_times - tells people when a refused or waiting request would fit, in their own zone. */
+#ifndef FLY_CLIENT_CLI_FREE_TIMES_H
+#define FLY_CLIENT_CLI_FREE_TIMES_H
+
+#include "client/cli/command.h"
+#include "client/lib/launching.h"
+#include "proto/model/obstacle_words.h"
+
+/* Words the message of a launch's refusal again from its fields. */
+void free_times_reword(struct failure *failure);
+
+/* At most one sentence about an end, and one about a start. Unused ones are empty. */
+struct free_times {
+    char lines[2][2 * OBSTACLE_SENTENCE_SIZE];
+};
+
+/* The sentences for a refusal, each with the options that would succeed. */
+struct free_times free_times_of_refusal(const Fly__V1__Refusal *refusal,
+                                        const struct launching_spec *spec);
+/* The same for a waiter, who gets options only while nobody is ahead. */
+struct free_times free_times_of_waiter(Fly__V1__Obstacle *const *obstacles, size_t count,
+                                       const struct launching_spec *spec, bool is_first);
+/* Prints them as hints. */
+void free_times_say(const struct command *command, const struct free_times *times);
+
+#endif
