@@ -84,10 +84,10 @@ expect_exit 0 as_user ana flyrpc destroy pi-02 --yes
 expect_end "$login" 255
 expect_exit 255 as_user ana ssh lab@10.0.2.2 true
 
-step "tend goes on as the guide's service does, with only its own scope; two boards die while the others are in use"
+step "two boards die while the others are in use, where a command cannot check them"
 sign_in tender --scope tend
 ln -s "$tmp/home/tender/.config" "$tmp/home/admin"
-start_tend
+tend_line=${tend_line/tcp:22/"'flyrpc ssh -l root -- true' --check-every 2s"} start_tend
 settles 5
 for i in 1 2 5; do expect_exit 0 as_user ana flyrpc reserve "pi-0$i"; done
 board_off 3
@@ -95,7 +95,12 @@ board_off 4
 wait_for 90 "the dead boards to close" machines_are 'map(select(.state == "down").name) | sort == ["pi-03", "pi-04"]'
 run as_user ben flyrpc reserve --where board=rpi4
 [ "$code" != 0 ] || fail "a job has got a dead board"
+kill -TERM "$tend"
+expect_end "$tend" 0
+
+step "tend goes on as the guide's service does, with only its own scope, and one board stays dead"
 board_on 4
+start_tend
 for i in 1 2 5; do expect_exit 0 as_user ana flyrpc destroy "pi-0$i" --yes; done
 settles 5 pi-03
 
