@@ -17,6 +17,7 @@ fly_library(fly_domains GLOB platform/domains/core/*.c LINK fly_wire)
 fly_library(fly_schedules GLOB platform/backup/core/*.c platform/monitoring/core/*.c LINK fly_wire)
 fly_library(fly_agreement GLOB cluster_file/core/*.c LINK fly_wire)
 fly_library(fly_ledger GLOB ledger/core/*.c LINK fly_wire)
+fly_library(fly_volume_table GLOB platform/storage/core/*.c LINK fly_ledger)
 set(rows_core inventory/assign.c inventory/fences.c inventory/inventory_parts.c inventory/inventory_match.c
     inventory/row_authors.c inventory/row_wait.c slice/claims.c slice/credit.c slice/moves.c slice/publish.c
     slice/reconcile.c slice/rounds.c slice/ticket.c)
@@ -64,7 +65,7 @@ fly_library(fly_cluster GLOB *.c */*.c */*/*.c EXCEPT ${elsewhere} /node/platfor
         PkgConfig::UV PkgConfig::JANSSON PkgConfig::SSL ${CSV_LIBRARY})
 fly_library(fly_platform GLOB platform/*.c platform/*/*.c platform/*/*/*.c EXCEPT ${elsewhere}
     LINK fly_cluster fly_floating fly_apps fly_domains fly_schedules fly_images fly_names fly_private_core fly_agent
-        fly_exec fly_dash_platform)
+        fly_exec fly_volume_table fly_dash_platform)
 
 add_executable(flynode flynode.c)
 target_link_libraries(flynode PRIVATE fly_platform fly_options fly_sanitize)

@@ -272,6 +272,32 @@ static const char *lost_volume(const struct app_restore *a)
     return NULL;
 }
 
+/* The new replicas replace the files that the present ones have written outside their volumes. */
+static bool trash_keeps_written_files(const struct app_restore *a)
+{
+    struct backup_job *job = a->r->job;
+    struct rpc_reply written = {0};
+    struct failure failure = {0};
+    struct app_view view = {0};
+    bool keeps = true;
+
+    if (app_try_get(job->command, a->app->owner, a->app->name, &view, &failure) == FLY_OK) {
+        written_find(job->command, view.status, &written);
+    }
+    const Fly__V1__TrashReply *told = (const Fly__V1__TrashReply *)written.message;
+    for (size_t i = 0; told != NULL && i < told->n_entries && keeps; i++) {
+        keeps = !told->entries[i]->trash_is_full ||
+                backup_fail(job, FLY_FAILED_PRECONDITION,
+                            "host %s cannot keep the files that the app has written outside its "
+                            "volumes in its trash: free disk space there, or add --purge",
+                            told->entries[i]->machine);
+    }
+    rpc_reply_fini(&written);
+    failure_fini(&failure);
+    app_view_fini(&view);
+    return keeps;
+}
+
 /* Checks the release with a dry run, and writes the volumes. */
 static bool prepare(struct app_restore *a)
 {
@@ -295,7 +321,8 @@ static bool prepare(struct app_restore *a)
     }
     a->plan = plan;
     a->existed = live->current != NULL;
-    return plan != NULL && restore_volumes(a, plan);
+    return plan != NULL && (!a->existed || job->request->purge || trash_keeps_written_files(a)) &&
+           restore_volumes(a, plan);
 }
 
 static void warn_of_written_files(const struct app_restore *a, const struct rpc_reply *found,

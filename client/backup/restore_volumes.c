@@ -37,6 +37,7 @@ static bool import_image(struct backup_job *job, int fd, void *user)
                                              .subject = import->saved->owner,
                                              .image = true,
                                              .replace = import->replace,
+                                             .purge = job->request->purge,
                                              .fd = fd,
                                              .progress = show_progress,
                                              .user = user,

@@ -60,6 +60,13 @@ struct ledger_entry ledger_entry_read(const Fly__V1__LedgerEntry *pb)
                                  .stamp = pb->stamp};
 }
 
+/* Grows with each change for whose copies a node may wait. */
+static uint64_t awaited_version(const struct ledger *l)
+{
+    return cordons_version(l) + ledger_kind_version(l, LEDGER_VOLUME) +
+           ledger_kind_version(l, LEDGER_VOLUMES_LISTED);
+}
+
 static bool is_cordoned(const struct ledger_store *s, const char *name)
 {
     return cordons_hold(s->ledger, s->slice, ledger_locate(s->ledger, s->slice, name));
@@ -69,7 +76,9 @@ static bool is_cordoned(const struct ledger_store *s, const char *name)
  */
 static bool has_expired(const struct ledger_entry *e, int64_t wall_ms)
 {
-    return e->ended && (!ledger_kind_is_shared(e->kind) || e->kind == LEDGER_FENCE) &&
+    const bool is_closed = e->kind == LEDGER_VOLUME && (e->flags & LEDGER_VOLUME_CLOSED) != 0;
+
+    return e->ended && (!ledger_kind_is_shared(e->kind) || e->kind == LEDGER_FENCE || is_closed) &&
            e->stamp < wall_ms - ENDED_KEPT_MS;
 }
 
@@ -120,7 +129,7 @@ void ledger_store_open(struct ledger_store *s, const struct folder *folder, uint
     }
     load_entries(s, folder, wall_ms);
     s->saved = s->examined = ledger_version(s->ledger);
-    s->saved_cordons = cordons_version(s->ledger);
+    s->saved_cordons = awaited_version(s->ledger);
     s->file = late_file_create(folder, format.name);
     if (slice != 0) {
         load_names(s, folder, wall_ms);
@@ -150,8 +159,8 @@ static size_t save(struct ledger_store *s)
     s->has_urgent_news = false;
     s->saved = ledger_version(l);
     record_file_put_message(s->file, &format, &all.base, s->saved);
-    if (s->saved_cordons != cordons_version(l)) {
-        s->saved_cordons = cordons_version(l);
+    if (s->saved_cordons != awaited_version(l)) {
+        s->saved_cordons = awaited_version(l);
         s->awaited = s->saved;
     }
     free(all.entries);
@@ -164,7 +173,7 @@ int64_t ledger_store_deadline(const struct ledger_store *s)
     if (s->file == NULL || s->saved == ledger_version(s->ledger)) {
         return INT64_MAX;
     }
-    if (s->saved_cordons != cordons_version(s->ledger)) {
+    if (s->saved_cordons != awaited_version(s->ledger)) {
         return s->cordons_again_ms;
     }
     return s->has_urgent_news || s->examined != ledger_version(s->ledger) ? s->again_ms
@@ -207,7 +216,7 @@ void ledger_store_turn(struct ledger_store *s, int64_t now_ms)
 
 bool ledger_store_has_cordons(const struct ledger_store *s)
 {
-    return s->file == NULL || (s->saved_cordons == cordons_version(s->ledger) &&
+    return s->file == NULL || (s->saved_cordons == awaited_version(s->ledger) &&
                                late_file_durable(s->file) >= s->awaited);
 }
 

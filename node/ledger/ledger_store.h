@@ -17,7 +17,7 @@ struct ledger_store {
     struct late_file *file;            /* NULL: the node has no state directory */
     const struct folder *names_folder; /* NULL: the file `cordons` does not exist */
     uint64_t saved;                    /* the version that the writer has got */
-    uint64_t saved_cordons;            /* cordons_version at that time */
+    uint64_t saved_cordons;            /* the version of cordons and volumes at that time */
     uint64_t awaited;                  /* the first saved version with the present cordons */
     int64_t cordons_again_ms;
     int64_t again_ms;
@@ -30,8 +30,8 @@ struct ledger_store {
 void ledger_store_open(struct ledger_store *s, const struct folder *folder, uint32_t slice,
                        int64_t wall_ms);
 void ledger_store_close(struct ledger_store *s);
-/* Saves changed cordons at once, and the facts of this node's slice at most once a second. What
- * other nodes have told waits longer if the ledger is large. */
+/* Saves changed cordons and volumes at once, and the facts of this node's slice at most once a
+ * second. What other nodes have told waits longer if the ledger is large. */
 void ledger_store_turn(struct ledger_store *s, int64_t now_ms);
 int64_t ledger_store_deadline(const struct ledger_store *s);
 bool ledger_store_has_cordons(const struct ledger_store *s);

@@ -266,7 +266,7 @@ void node_agent_deliver(struct node *n, enum platform_mail kind, void *what, str
         take_report(n, what, now);
         free(what);
     } else if (kind == MAIL_AGENT_STORED) {
-        node_launch_deliver(n, what, now);
+        node_launch_deliver(n, what);
     } else if (kind == MAIL_AGENT_OPENED) {
         take_opened(n, what);
     } else {

@@ -10,6 +10,7 @@
 #include "node/platform/apps/host/release_fetch.h"
 #include "node/platform/apps/records/apps.h"
 #include "node/platform/parts.h"
+#include "node/platform/storage/volume_records.h"
 #include "node/slice/ticket.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
@@ -21,6 +22,7 @@ struct run {
     struct fly_list link;
     struct owner_call call;
     struct fly_error error;
+    uint64_t volume_plans;
 };
 
 void node_launch_stored(void *user, uint64_t ticket, const struct fly_error *error)
@@ -32,15 +34,27 @@ void node_launch_stored(void *user, uint64_t ticket, const struct fly_error *err
     (void)platform_post(n, MAIL_CONTROL, MAIL_AGENT_STORED, run);
 }
 
-static bool is_unwanted_builder(const struct node *n, const struct owner_call *call)
+/* Valid until the next call. NULL: the description is invalid, which the agent will say. */
+static const Fly__V1__Workload *read_workload(const struct owner_call *call)
 {
     static _Alignas(16) uint8_t memory[WORKLOAD_ARENA_SIZE]; /* the loop's thread only */
     struct fly_arena arena = fly_arena_over(memory, sizeof memory);
     const Fly__V1__Workload *w = NULL;
     struct fly_error error;
 
-    return strcmp(n->config->builder, BUILDER_OFF) == 0 &&
-           workload_check(call->description, &arena, &w, NULL, &error) == FLY_OK && w->builder;
+    return workload_check(call->description, &arena, &w, NULL, &error) == FLY_OK ? w : NULL;
+}
+
+static uint64_t plan_volumes(struct node *n, const struct owner_call *call,
+                             const Fly__V1__Workload *w)
+{
+    uint64_t plans = 0;
+
+    for (size_t i = 0; w != NULL && i < w->n_volumes; i++) {
+        const uint64_t plan = volume_records_plan(n->front, call->subject, w->volumes[i]->name);
+        plans = plan > plans ? plan : plans;
+    }
+    return plans;
 }
 
 static void store(struct node *n, const struct owner_call *call, struct owner_now now)
@@ -53,7 +67,8 @@ static void store(struct node *n, const struct owner_call *call, struct owner_no
         host_call(n->host, call, now);
         return;
     }
-    if (is_unwanted_builder(n, call)) {
+    const Fly__V1__Workload *w = read_workload(call);
+    if (w != NULL && w->builder && strcmp(n->config->builder, BUILDER_OFF) == 0) {
         struct owner_call refused = *call;
         refused.description = refused.env = (struct fly_bytes){.size = 0};
         refused.lack = (struct host_lack){.kind = HOST_LACKS_ACCESS, .what = "builder is off"};
@@ -78,6 +93,7 @@ static void store(struct node *n, const struct owner_call *call, struct owner_no
         free(run);
         return;
     }
+    run->volume_plans = plan_volumes(n, call, w);
     a->jobs++;
     fly_list_append(&a->runs, &run->link);
 }
@@ -221,7 +237,18 @@ static void put_off(struct run *run)
                                : "the host could not store the workload description";
 }
 
-void node_launch_deliver(struct node *n, void *letter, struct owner_now now)
+static void call_owner(struct front *f, void *user)
+{
+    struct node *n = f->config.agent_user;
+    struct run *run = user;
+
+    if (n->host != NULL) {
+        host_call(n->host, &run->call, host_now());
+    }
+    free(run);
+}
+
+void node_launch_deliver(struct node *n, void *letter)
 {
     struct run *run = letter;
 
@@ -234,10 +261,8 @@ void node_launch_deliver(struct node *n, void *letter, struct owner_now now)
         !lacks) {
         put_off(run);
     }
-    if (n->host != NULL) {
-        host_call(n->host, &run->call, now);
-    }
-    free(run);
+    volume_records_await(n->front, run->error.status == FLY_OK ? run->volume_plans : 0, call_owner,
+                         run);
 }
 
 void node_launch_fini(struct node *n)

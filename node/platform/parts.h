@@ -161,7 +161,7 @@ void node_launch(void *user, const struct owner_call *call, struct owner_now now
 /* agent_hooks.stored; its letter is then for … */
 void node_launch_stored(void *user, uint64_t ticket, const struct fly_error *error);
 /* … this. */
-void node_launch_deliver(struct node *n, void *letter, struct owner_now now);
+void node_launch_deliver(struct node *n, void *letter);
 void node_launch_fini(struct node *n);
 
 /* node_evacuate.c */

@@ -12,6 +12,7 @@ if(TARGET flynode AND TARGET flyrpc AND NOT FLY_SANITIZE)
     model_test(short model --seed 2 --length 12 --shrink 8)
     model_test(seeds "model;slow" --seed 3 --seeds 3 --length 20 --shrink 12)
     model_test(regressions "model;slow" --shrink 0 --replay ${regressions})
+    model_test(volume_hosts "model;slow" --shrink 0 --replay ${CMAKE_CURRENT_SOURCE_DIR}/mutants/22.json)
 
     set(table ${CMAKE_CURRENT_SOURCE_DIR}/table/run)
     fly_test(NAME model.table_commands COMMAND ${table} --check)

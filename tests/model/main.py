@@ -26,6 +26,7 @@ def parse_arguments():
     parser.add_argument("--length", type=int, default=40, help="operations for each seed (default: 40)")
     parser.add_argument("--variant", choices=VARIANTS, default="plain",
                         help="outages: faults that last a minute; hosts: three hosts with etcd; "
+                             "volume-hosts: volumes on three hosts that stop, die and are removed; "
                              "sources: git, credentials, domains and databases; clocks, host-clocks: wrong clocks "
                              "and years, on one or three hosts; entrances: three users who link, share and reuse names "
                              "(default: plain)")

@@ -259,6 +259,8 @@ class Model:
     owners: dict  # by the names of the apps that the sequence may deploy
     apps: dict = empty()
     volumes: dict = empty()
+    volume_hosts: dict = empty()  # by name, of the volumes that no app mounts
+    lost_volumes: set = empty(set)  # with a removed host
     trash: list = empty(list)
     backup_settings: dict = empty()
     backups: list = empty(list)

@@ -44,6 +44,8 @@ VARIANTS = {
                       "force_promotion": 4, "add_database": 2, "fail_over_unit": 4, "replace_machine": 2,
                       "block_gossip": 1},
                      hosts=3, edge_holds_keys=True),
+    "volume-hosts": Variant({"import_volume": 5, "launch_with_volume": 5, "drop_volume": 3, "take_host_away": 4,
+                             "restart_node": 1}, hosts=3, edge_holds_keys=True),
     "clocks": Variant(COMMON | CLOCKS, shifts_clocks=True),
     "host-clocks": Variant(COMMON | CLOCKS | {"protect": 3}, hosts=3, edge_holds_keys=True, shifts_clocks=True),
 }

@@ -220,8 +220,8 @@ static int abandon(void)
     json_t *result = NULL;
 
     if (q->app[0] == '\0' || q->volume[0] != '\0' || q->from[0] != '\0' || q->skip_existing ||
-        q->dry_run || q->with_databases || q->copy_name[0] != '\0' || input.describes_repository ||
-        command.word_count > 0) {
+        q->purge || q->dry_run || q->with_databases || q->copy_name[0] != '\0' ||
+        input.describes_repository || command.word_count > 0) {
         command_usage("--abandon needs --app, and can be combined only with --owner");
     }
     int code = app_get(&command, q->owner, q->app, &view);
@@ -254,6 +254,7 @@ static int restore(int argc, char **argv)
         OPTION("from", FROM, "ID", "Restore from this backup (default: the newest)"),
         OPTION("yes", YES, NULL, "Overwrite apps and volumes without asking"),
         OPTION("skip-existing", SKIP_EXISTING, NULL, "Restore only what the cluster lacks"),
+        OPTION("purge", PURGE, NULL, "Keep none of the replaced data in the trash"),
         OPTION("dry-run", DRY_RUN, NULL, "Only show what would be restored"),
         OPTION("abandon", ABANDON, NULL, "End --app's unfinished restore; keep its volumes"),
         REPOSITORY_OPTIONS,
@@ -285,7 +286,11 @@ static int restore(int argc, char **argv)
     if (input.request.with_databases && input.request.app[0] == '\0') {
         command_usage("--with-databases needs --app; a restore of the whole cluster has all apps");
     }
-    int code = backup_run(&command, &input.request, &result);
+    int code = EXIT_DONE;
+    if (input.request.purge && !command_requires(&command, CHANGE_PURGING_RESTORES, &code)) {
+        return finish(code, NULL, backup_print_restore);
+    }
+    code = backup_run(&command, &input.request, &result);
     if (code == EXIT_DONE || !confirms_overwrite(result)) {
         return finish(code, result, backup_print_restore);
     }

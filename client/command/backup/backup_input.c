@@ -121,6 +121,7 @@ void backup_input_take(int key, const char *value, void *user)
     q->overwrite = q->overwrite || key == BACKUP_OPTION_YES;
     q->skip_existing = q->skip_existing || key == BACKUP_OPTION_SKIP_EXISTING;
     q->with_databases = q->with_databases || key == BACKUP_OPTION_WITH_DATABASES;
+    q->purge = q->purge || key == BACKUP_OPTION_PURGE;
     q->dry_run = q->dry_run || key == BACKUP_OPTION_DRY_RUN;
     in->abandon = in->abandon || key == BACKUP_OPTION_ABANDON;
 }

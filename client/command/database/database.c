@@ -17,6 +17,7 @@
 #include "client/deploy/rollout/missing_volume.h"
 #include "client/lib/advice.h"
 #include "client/lib/scratch.h"
+#include "client/lib/volume/missing.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -46,17 +47,22 @@ static int refuse_old_data(struct database *d)
                 exists = true;
             }
         }
+        const char *absent = volume_absent_host(list, name);
+        for (size_t i = 0; i < list->n_missing && absent == NULL; i++) {
+            if (missing_volume_precedes(name, list->missing[i]->name)) {
+                absent = volume_absent_host(list, list->missing[i]->name);
+            }
+        }
         if (exists) {
             code = deploy_refuse(command, DATABASE_REFUSED,
                                  "the volume %s remains of an earlier database, whose password is "
                                  "unknown: bring that app back with `flyrpc trash restore`, choose "
                                  "another %s, or run `flyrpc volume remove %s`",
                                  name, ADVISE_ACTION(ADVICE_CHOOSE_NAME), name);
-        } else if (list->n_unreachable > 0) {
-            code =
-                deploy_refuse(command, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE,
-                              "%s does not answer, and may have a volume %s with older data",
-                              list->unreachable[0], name);
+        } else if (absent != NULL) {
+            code = deploy_refuse(
+                command, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE,
+                "%s does not answer, and may have a volume %s with older data", absent, name);
         }
     }
     rpc_reply_fini(&reply);

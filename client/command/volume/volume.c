@@ -20,6 +20,7 @@
 #include "client/lib/output/progress.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
+#include "client/lib/volume/missing.h"
 #include "client/lib/volume/space.h"
 #include "client/lib/volume/thin.h"
 #include "fly/v1/edge.rpc.h"
@@ -115,6 +116,15 @@ static int say_unreachable(const struct command *command, const Fly__V1__Volumes
     return told->n_unreachable > 0 ? EXIT_TRY_AGAIN : EXIT_DONE;
 }
 
+static void say_missing(const struct command *command, const Fly__V1__VolumesReply *told)
+{
+    char text[MISSING_VOLUME_TEXT_SIZE];
+
+    for (size_t i = 0; i < told->n_missing; i++) {
+        command_say(command, "%s", volume_missing_text(told->missing[i], text));
+    }
+}
+
 static void take_subject(int key, const char *value, void *user)
 {
     (void)key;
@@ -161,6 +171,7 @@ static int list(int argc, char **argv)
             put_table(told, &standbys);
             standby_listing_notes(&standbys, &command);
         }
+        say_missing(&command, (const Fly__V1__VolumesReply *)reply.message);
         code = say_unreachable(&command, told);
         standby_listing_fini(&standbys);
     }
@@ -191,8 +202,8 @@ static const struct {
     {"flyrpc volume remove", "removed", "NAME [SNAPSHOT]",
      "Moves a volume with its snapshots, or one snapshot, to the trash.\v"
      "For 7 days, 'flyrpc trash restore' brings it back. A volume that is attached to a VM "
-     "cannot be removed. Needs "
-     "a token with scope run.",
+     "cannot be removed. The name of a lost volume becomes new again. Needs a token with scope "
+     "run.",
      FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_REMOVE},
     {"flyrpc volume grow", "grown", "NAME SIZE",
      "Enlarges a volume to SIZE, such as 20GB. A volume cannot shrink.\v"
@@ -257,7 +268,12 @@ static const Fly__V1__HostVolume *only_one(const struct command *command, const 
         *code = EXIT_ERROR;
         return NULL;
     }
-    *code = say_unreachable(command, told);
+    if (told->n_missing > 0) {
+        say_missing(command, told);
+        *code = volume_is_away(told->missing[0]) ? EXIT_TRY_AGAIN : EXIT_ERROR;
+        return NULL;
+    }
+    *code = told->all_recorded ? EXIT_DONE : say_unreachable(command, told);
     if (*code == EXIT_DONE) {
         command_say(command, "there is no volume '%.63s': see `flyrpc volume list`", name);
         *code = EXIT_ERROR;
@@ -310,6 +326,29 @@ static const Fly__V1__HostVolume *wait_for(struct command *command,
     }
 }
 
+/* Makes the name of a lost volume new again. No host has data to delete. */
+static int give_up(struct command *command, Fly__V1__ChangeVolumeRequest *q,
+                   const struct deletion *deletion, struct rpc_reply *reply)
+{
+    int code = EXIT_DONE;
+
+    if (!deletion->yes &&
+        !command_confirm(command, "Give up the lost volume %s, so that it can start empty?",
+                         q->name)) {
+        return EXIT_ERROR;
+    }
+    q->change = FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_REMOVE;
+    const Fly__V1__VolumesReply *told = ask(command, q, reply, &code);
+    if (told != NULL && told->n_missing > 0) {
+        command_say(command,
+                    "an app mounts volume '%.63s': destroy the app first, or start it empty with "
+                    "`tar -c -T /dev/null | flyrpc volume import %.63s`",
+                    q->name, q->name);
+        return EXIT_ERROR;
+    }
+    return code;
+}
+
 /* The exit code. *v: the volume afterwards; NULL: it is gone. */
 static int change(struct command *command, Fly__V1__ChangeVolumeRequest *q,
                   struct deletion *deletion, struct rpc_reply replies[static 2],
@@ -322,6 +361,9 @@ static int change(struct command *command, Fly__V1__ChangeVolumeRequest *q,
 
     q->change = FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_NONE;
     const Fly__V1__VolumesReply *before = ask(command, q, &replies[0], &code);
+    if (goes && before != NULL && before->n_missing > 0 && !volume_is_away(before->missing[0])) {
+        return give_up(command, q, deletion, &replies[1]);
+    }
     *v = before != NULL ? only_one(command, q->name, before, &code) : NULL;
     if (*v == NULL) {
         return code;
@@ -363,7 +405,7 @@ static int change(struct command *command, Fly__V1__ChangeVolumeRequest *q,
     return code;
 }
 
-/* A removal has all options, and a restore those from --yes on. */
+/* A removal has all options, and a restore those from --purge on. */
 static const struct argp_option *options_of(Fly__V1__VolumeChange change)
 {
     static const struct argp_option options[] = {
@@ -380,7 +422,7 @@ static const struct argp_option *options_of(Fly__V1__VolumeChange change)
     if (change == FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_REMOVE) {
         return options;
     }
-    return options + (change == FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_RESTORE ? 2 : 3);
+    return options + (change == FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_RESTORE ? 1 : 3);
 }
 
 static int run(int argc, char **argv, size_t which)
@@ -415,7 +457,11 @@ static int run(int argc, char **argv, size_t which)
     q.size_bytes = grows ? read_size(command.words[1]) : 0;
     q.change = changes[which].change;
     q.purge = target.deletion.purge;
-    int code = change(&command, &q, &target.deletion, replies, &v);
+    int code = EXIT_DONE;
+    if (!q.purge || q.change != FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_RESTORE ||
+        command_requires(&command, CHANGE_PURGING_RESTORES, &code)) {
+        code = change(&command, &q, &target.deletion, replies, &v);
+    }
     if (code == EXIT_DONE && command.json) {
         command_put_json(v != NULL ? shape_volume(v)
                                    : deletion_shape(&target.deletion, json_object()));

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/lib/volume/missing.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/bytes.h"
 
@@ -39,12 +40,17 @@ static int take_existing(const struct command *command, const struct volume_wish
         command_say(command, "volume '%.63s' is on machine %.63s", wish->name, elsewhere->machine);
         return EXIT_ERROR;
     }
-    if (out->slice == 0 && told->n_unreachable > 0 &&
-        !(wish->may_be_new && wish->machine[0] != '\0')) {
-        command_say(command, "host %.63s is unreachable and may have volume '%.63s'",
-                    told->unreachable[0], wish->name);
+    const char *absent = volume_absent_host(told, wish->name);
+    if (out->slice != 0 || absent == NULL) {
+        return EXIT_DONE;
+    }
+    if (!wish->may_be_new || (wish->machine[0] == '\0' && told->n_unreachable > 0)) {
+        command_say(command, "host %.63s is unreachable and may have volume '%.63s'%s", absent,
+                    wish->name, wish->may_be_new ? ": to create another one, add --machine" : "");
         return EXIT_TRY_AGAIN;
     }
+    command_say(command, "warning: the absent host %.63s may have another volume '%.63s'", absent,
+                wish->name);
     return EXIT_DONE;
 }
 

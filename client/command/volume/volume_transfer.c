@@ -22,7 +22,7 @@
 #include "proto/model/mounts.h"
 #include "proto/model/workload.h"
 
-enum { KEY_MACHINE = 0x200, KEY_SUBJECT, KEY_IMAGE, KEY_SNAPSHOT, KEY_SIZE, KEY_YES };
+enum { KEY_MACHINE = 0x200, KEY_SUBJECT, KEY_IMAGE, KEY_SNAPSHOT, KEY_SIZE, KEY_YES, KEY_PURGE };
 
 struct job {
     struct command command;
@@ -48,6 +48,8 @@ static void take(int key, const char *value, void *user)
         t->image = true;
     } else if (key == KEY_YES) {
         t->replace = true;
+    } else if (key == KEY_PURGE) {
+        t->purge = true;
     } else if (key == KEY_SNAPSHOT) {
         t->snapshot = command_number(value, 9);
         if (t->snapshot == 0) {
@@ -240,12 +242,16 @@ static int import_from(struct job *job)
         return EXIT_ERROR;
     }
     job->file_bytes = S_ISREG(info.st_mode) ? (uint64_t)info.st_size : 0;
-    int code = locate(job);
+    int code = EXIT_DONE;
+    if (!job->transfer.purge || command_requires(&job->command, CHANGE_PURGING_RESTORES, &code)) {
+        code = locate(job);
+    }
     if (code == EXIT_DONE && job->host.exists && !job->transfer.replace) {
         job->transfer.replace = confirm_replace(job);
         code = job->transfer.replace ? EXIT_DONE : EXIT_ERROR;
     }
-    struct deletion replaced = {.has_data = code == EXIT_DONE && job->host.exists,
+    struct deletion replaced = {.purge = job->transfer.purge,
+                                .has_data = code == EXIT_DONE && job->host.exists,
                                 .kind = FLY__V1__TRASH_KIND__TRASH_KIND_SNAPSHOT,
                                 .what = DELETION_REPLACED};
     if (replaced.has_data) {
@@ -267,6 +273,7 @@ int command_volume_import(int argc, char **argv)
         {"size", KEY_SIZE, "SIZE", 0,
          "Fixed size (default: a replaced volume keeps its size, and a new one is thin)", 0},
         {"yes", KEY_YES, NULL, 0, "Replace an existing volume without asking", 0},
+        {"purge", KEY_PURGE, NULL, 0, "Keep none of the replaced data in the trash", 0},
         {"image", KEY_IMAGE, NULL, 0, "Read the output of export --image (needs scope admin)", 0},
         {"machine", KEY_MACHINE, "NAME", 0, "Host of the volume", 0},
         {"subject", KEY_SUBJECT, "NAME", 0, "Owner of the volume (needs scope admin)", 0},

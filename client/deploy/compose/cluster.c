@@ -25,8 +25,12 @@ static int list_volumes(struct stack *stack, struct deploy_target *t)
         for (size_t i = 0; i < list->n_volumes; i++) {
             (void)json_object_set_new(stack->volumes, list->volumes[i]->name, json_false());
         }
+        for (size_t i = 0; i < list->n_missing; i++) {
+            (void)json_object_set_new(stack->volumes, list->missing[i]->name, json_false());
+        }
         (void)fly_copy_string(t->unlisted_host, sizeof t->unlisted_host,
-                              list->n_unreachable > 0 ? list->unreachable[0] : "");
+                              !list->all_recorded && list->n_unreachable > 0 ? list->unreachable[0]
+                                                                             : "");
     }
     rpc_reply_fini(&reply);
     return code;

@@ -246,7 +246,7 @@ static void warn_of_program_volume(const struct deploy_target *t, const struct d
 }
 
 int missing_volume_check(const struct deploy_target *t, const struct deploy_process *p,
-                         const Fly__V1__Volume *wanted)
+                         const Fly__V1__Volume *wanted, bool is_new)
 {
     const Fly__V1__AppProcess *user = find_user(t, wanted->name);
     const char *upgraded = find_upgraded(t, p, wanted->name);
@@ -268,7 +268,7 @@ int missing_volume_check(const struct deploy_target *t, const struct deploy_proc
             t->name, upgraded, wanted->name, t->name);
     }
     /* A collaborator sees only the live volumes, and the cluster refuses any other. */
-    if (t->current != NULL && !deploy_target_is_shared(t)) {
+    if (is_new && t->current != NULL && !deploy_target_is_shared(t)) {
         command_say(t->command, "volume '%s' does not exist yet, and %s", wanted->name,
                     wanted->concurrent || wanted->fill ? "is created" : "starts empty");
         deletion_recall_volume(t->command, t->owner, wanted->name);

@@ -7,9 +7,10 @@
 /* After a major upgrade, a database's volume has this and the version at the end of its name. */
 #define UPGRADED_VOLUME_INFIX "-pg"
 
-/* Says that the volume starts empty, or refuses. The exit code; a refusal was shown. */
+/* Says that the volume starts empty if the cluster has no record of it (`is_new`), or refuses. The
+ * exit code; a refusal was shown. */
 int missing_volume_check(const struct deploy_target *t, const struct deploy_process *p,
-                         const Fly__V1__Volume *wanted);
+                         const Fly__V1__Volume *wanted, bool is_new);
 /* For a volume that exists: warns if the process leaves another version's volume for it. */
 void missing_volume_warn_of_upgrade(const struct deploy_target *t, const struct deploy_process *p,
                                     const Fly__V1__Volume *wanted);

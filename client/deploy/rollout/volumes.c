@@ -9,6 +9,7 @@
 #include "client/deploy/rollout/spec.h"
 #include "client/lib/advice.h"
 #include "client/lib/app_scale.h"
+#include "client/lib/volume/missing.h"
 #include "client/lib/volume/thin.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/time.h"
@@ -133,6 +134,15 @@ static void say_inherited(const struct deploy_target *t, const struct deploy_pro
     }
 }
 
+/* The cluster itself decides about a host that was shut down. NULL: no silent one may have it. */
+static const char *find_silent_host(const struct deploy_target *t,
+                                    const Fly__V1__VolumesReply *found, const char *volume)
+{
+    const char *host = found->n_unreachable > 0 ? volume_absent_host(found, volume) : NULL;
+
+    return host != NULL || t->unlisted_host[0] == '\0' ? host : t->unlisted_host;
+}
+
 static int locate(struct deploy_target *t, struct deploy_process *p, Fly__V1__Volume *wanted)
 {
     Fly__V1__VolumesRequest request = FLY__V1__VOLUMES_REQUEST__INIT;
@@ -145,6 +155,7 @@ static int locate(struct deploy_target *t, struct deploy_process *p, Fly__V1__Vo
         FLY_OK) {
         const Fly__V1__VolumesReply *found = (const Fly__V1__VolumesReply *)reply.message;
         const Fly__V1__HostVolume *has = choose(t, p, found);
+        const char *host = find_silent_host(t, found, wanted->name);
         if (has != NULL) {
             earlier_volumes_relink(wanted, has);
             code = check_volume(t, p, wanted, has);
@@ -153,8 +164,7 @@ static int locate(struct deploy_target *t, struct deploy_process *p, Fly__V1__Vo
             say_inherited(t, p, wanted);
             p->slice = has->slice;
             p->volumes_held = p->volumes_held || is_held_by_app(t, has);
-        } else if (found->n_unreachable > 0 || t->unlisted_host[0] != '\0') {
-            const char *host = found->n_unreachable > 0 ? found->unreachable[0] : t->unlisted_host;
+        } else if (host != NULL) {
             code = deploy_refuse(
                 t->command, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE,
                 "host %s is unreachable and may have volume '%s': try again when the host is "
@@ -162,7 +172,8 @@ static int locate(struct deploy_target *t, struct deploy_process *p, Fly__V1__Vo
                 "volume, run `tar -c -T /dev/null | flyrpc volume import %s --machine NAME`",
                 host, wanted->name, host, wanted->name);
         } else {
-            code = missing_volume_check(t, p, wanted);
+            code = missing_volume_check(t, p, wanted,
+                                        volume_find_missing(found, wanted->name) == NULL);
         }
     }
     rpc_reply_fini(&reply);

@@ -89,6 +89,7 @@ static void describe(struct stream *s, pipeline_make *make, uint32_t part_bytes)
                               : FLY__V1__VOLUME_FORMAT__VOLUME_FORMAT_TAR;
     s->open.snapshot = t->snapshot;
     s->open.replace = t->replace;
+    s->open.purge = t->purge;
     s->open.size_bytes = t->size_bytes;
 }
 

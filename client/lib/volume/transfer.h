@@ -18,6 +18,7 @@ struct volume_transfer {
     bool image;
     uint32_t snapshot; /* export; 0: a temporary snapshot, which does not count toward the limit */
     bool replace;      /* import: without it, an existing volume is ALREADY_EXISTS */
+    bool purge;        /* import: the replaced data does not go to the trash */
     uint64_t size_bytes; /* import of tar: as in OpenVolumeTransfer */
     int fd;
     /* May be NULL. `estimate_bytes` is 0 in an import. */

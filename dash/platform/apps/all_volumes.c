@@ -4,6 +4,7 @@
 
 #include "client/lib/app_output/old_copy.h"
 #include "client/lib/output/shape.h"
+#include "client/lib/volume/missing.h"
 #include "client/lib/volume/space.h"
 #include "dash/api/input.h"
 #include "dash/platform/platform_internal.h"
@@ -110,14 +111,21 @@ void api_list_all_volumes(struct api *api, struct http_call *call, const char *r
     }
 }
 
-/* The one volume that the request names, in the task's reply. NULL: the task has failed. */
-static const Fly__V1__HostVolume *ask_host(struct task *task, struct session *session,
-                                           const Fly__V1__ChangeVolumeRequest *request)
+/* NULL: the task has failed. */
+static const Fly__V1__VolumesReply *ask_hosts(struct task *task, struct session *session,
+                                              const Fly__V1__ChangeVolumeRequest *request)
 {
-    if (!reading_call(task, session, &rpc_edge_change_volume, &request->base)) {
+    return reading_call(task, session, &rpc_edge_change_volume, &request->base)
+               ? (const Fly__V1__VolumesReply *)task->reply.message
+               : NULL;
+}
+
+/* NULL: the task has failed, perhaps before. */
+static const Fly__V1__HostVolume *only_volume(struct task *task, const Fly__V1__VolumesReply *reply)
+{
+    if (reply == NULL) {
         return NULL;
     }
-    const Fly__V1__VolumesReply *reply = (const Fly__V1__VolumesReply *)task->reply.message;
     if (reply->n_volumes == 1) {
         return reply->volumes[0];
     }
@@ -125,13 +133,30 @@ static const Fly__V1__HostVolume *ask_host(struct task *task, struct session *se
         task->status =
             failure_set(&task->failure, FLY_FAILED_PRECONDITION,
                         "several machines have a volume with this name: add machine to the body");
-    } else if (reply->n_unreachable > 0) {
+    } else if (reply->n_missing > 0 || (reply->n_unreachable > 0 && !reply->all_recorded)) {
         task->status =
             failure_set(&task->failure, FLY_UNAVAILABLE, "no reachable host reports this volume");
     } else {
         reading_fail_missing(task, "there is no volume with this name");
     }
     return NULL;
+}
+
+/* Makes the name of a lost volume new again. */
+static void give_up(struct task *task, struct session *session,
+                    Fly__V1__ChangeVolumeRequest *request)
+{
+    struct reading *reading = task->user;
+
+    request->change = FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_REMOVE;
+    task->once = true;
+    const Fly__V1__VolumesReply *reply = ask_hosts(task, session, request);
+    if (reply != NULL && reply->n_missing > 0) {
+        task->status = failure_set(&task->failure, FLY_FAILED_PRECONDITION,
+                                   "an app mounts the volume: destroy the app first");
+    } else if (reply != NULL) {
+        reading->result = json_pack("{s:b}", "accepted", true);
+    }
 }
 
 static void delete_volume(struct task *task, struct session *session)
@@ -143,7 +168,12 @@ static void delete_volume(struct task *task, struct session *session)
     request.name = reading->name;
     request.subject = input_text(reading->body, "owner");
     request.machine = input_text(reading->body, "machine");
-    const Fly__V1__HostVolume *volume = ask_host(task, session, &request);
+    const Fly__V1__VolumesReply *before = ask_hosts(task, session, &request);
+    if (before != NULL && before->n_missing > 0 && !volume_is_away(before->missing[0])) {
+        give_up(task, session, &request);
+        return;
+    }
+    const Fly__V1__HostVolume *volume = only_volume(task, before);
     if (volume == NULL) {
         return;
     }
@@ -152,7 +182,7 @@ static void delete_volume(struct task *task, struct session *session)
     request.change = FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_REMOVE;
     request.purge = json_is_true(json_object_get(reading->body, "purge"));
     task->once = true;
-    volume = ask_host(task, session, &request);
+    volume = only_volume(task, ask_hosts(task, session, &request));
     if (volume != NULL && volume->failed[0] != '\0') {
         task->status = failure_set(&task->failure, FLY_FAILED_PRECONDITION, volume->failed);
     } else if (volume != NULL) {

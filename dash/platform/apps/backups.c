@@ -84,6 +84,7 @@ static void run_action(struct task *task, struct session *session)
     request.overwrite = is_set(body, "overwrite");
     request.skip_existing = is_set(body, "skip_existing");
     request.with_databases = is_set(body, "with_databases");
+    request.purge = is_set(body, "purge");
     request.dry_run = is_set(body, "dry_run");
     request.from_form = true;
     if (read_status(task, session) != NULL) {
@@ -297,6 +298,7 @@ void api_restore_backup(struct api *api, struct http_call *call, const char *res
                                                 {"overwrite", .type = INPUT_BOOLEAN},
                                                 {"with_databases", .type = INPUT_BOOLEAN},
                                                 {"skip_existing", .type = INPUT_BOOLEAN},
+                                                {"purge", .type = INPUT_BOOLEAN},
                                                 {"dry_run", .type = INPUT_BOOLEAN}};
     json_t *body = take_body(call, fields, FLY_ARRAY_COUNT(fields));
 

@@ -379,8 +379,8 @@ void api_change_volume(struct api *api, struct http_call *call, const char *rest
     } else if ((action == FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_GROW) !=
                input_has(body, "size_mb")) {
         api_refuse_input(call, "", "grow, and only grow, needs size_mb");
-    } else if (action != FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_REMOVE && input_has(body, "purge")) {
-        api_refuse_input(call, "", "only delete_snapshot takes purge");
+    } else if (!numbered && input_has(body, "purge")) {
+        api_refuse_input(call, "", "only restore and delete_snapshot take purge");
     } else {
         reading_start(api, call, rest, &(struct reading){.body = json_incref(body)}, change_volume);
     }

@@ -194,14 +194,37 @@ static struct item *store(struct ledger *l, uint32_t place, const struct ledger_
     return item;
 }
 
+bool ledger_split_volume(const char *text, char owner[static FLY_SUBJECT_SIZE],
+                         char name[static VOLUME_NAME_SIZE])
+{
+    const size_t size = strcspn(text, "/");
+
+    if (size >= FLY_SUBJECT_SIZE || text[size] != '/' || !volume_name_ok(text + size + 1)) {
+        return false;
+    }
+    memcpy(owner, text, size);
+    owner[size] = '\0';
+    memcpy(name, text + size + 1, strlen(text + size + 1) + 1);
+    return fly_name_ok(owner);
+}
+
+static bool has_valid_name(const struct ledger_entry *e)
+{
+    char owner[FLY_SUBJECT_SIZE];
+    char name[VOLUME_NAME_SIZE];
+
+    if ((e->kind >= LEDGER_PEER && e->kind <= LEDGER_STAND_IN) || e->kind == LEDGER_LOSS_FENCED ||
+        e->kind == LEDGER_VOLUMES_LISTED) {
+        return e->machine.name[0] == '\0';
+    }
+    return e->kind == LEDGER_VOLUME ? ledger_split_volume(e->machine.name, owner, name)
+                                    : fly_name_ok(e->machine.name);
+}
+
 static bool is_valid(const struct ledger_entry *e)
 {
-    const bool is_about_slice =
-        (e->kind >= LEDGER_PEER && e->kind <= LEDGER_STAND_IN) || e->kind == LEDGER_LOSS_FENCED;
-
     return e->kind >= LEDGER_MACHINE && e->kind <= LEDGER_KIND_LAST && e->slice != 0 &&
-           e->stamp >= 0 && e->stamp < STAMP_MAX &&
-           (is_about_slice ? e->machine.name[0] == '\0' : fly_name_ok(e->machine.name)) &&
+           e->stamp >= 0 && e->stamp < STAMP_MAX && has_valid_name(e) &&
            strlen(e->machine.region) < FLY_REGION_SIZE &&
            strlen(e->machine.address) < FLY_MACHINE_ADDRESS_SIZE &&
            strlen(e->labels) < FLY_MACHINE_LABELS_SIZE &&

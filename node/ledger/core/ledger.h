@@ -3,9 +3,9 @@
  *
  * A log describes a machine only while the machine is in that slice, and does not say why it is
  * cordoned. The ledger has the facts that another slice or another leader needs: where a machine
- * is, which file lists it, and whether an admin has cordoned it. Each entry merges on its own, and
- * the later stamp prevails, so copies converge in any order. This module uses the heap, but does no
- * I/O.
+ * is, which file lists it, whether an admin has cordoned it, and which volumes it has. Each entry
+ * merges on its own, and the later stamp prevails, so copies converge in any order. This module
+ * uses the heap, but does no I/O.
  */
 #ifndef FLY_NODE_LEDGER_CORE_LEDGER_H
 #define FLY_NODE_LEDGER_CORE_LEDGER_H
@@ -14,25 +14,29 @@
 #include <stdint.h>
 
 #include "proto/model/cordon_note.h"
+#include "proto/model/mounts.h"
+#include "proto/model/placement.h"
 
 enum { LEDGER_ENTRIES_MAX = 1 << 21 };
 
 /* These numbers and the flags are stored, and sent to other nodes. */
 enum ledger_kind {
-    LEDGER_MACHINE = 1, /* the slice has this machine, or waits to add it */
-    LEDGER_ROW,         /* the peer's own options give it this row */
-    LEDGER_UNOWNED,     /* no peer takes this row; `number` counts all such rows */
-    LEDGER_CORDON,      /* an admin's cordon of one machine, which holds in every slice */
-    LEDGER_PEER_CORDON, /* this machine was cordoned with its peer, which holds only there */
-    LEDGER_PEER,        /* the slice takes part in the division of the cluster's file */
-    LEDGER_PEER_CLOSED, /* an admin has cordoned the whole peer */
-    LEDGER_PEER_GONE,   /* the peer was removed, but its slice lives on */
-    LEDGER_STAND_IN,    /* the leader of term `number` serves the cluster's machines */
-    LEDGER_WAITING_ROW, /* the slice has this row's machine under another name, or has given the
-                           row's name to another machine */
-    LEDGER_FENCE,       /* a lost log's holder may use the machine for `number` ms (fences.h) */
-    LEDGER_LOSS_FENCED, /* the fences are raised for the slice's LOSS at slice time `number` */
-    LEDGER_KIND_LAST = LEDGER_LOSS_FENCED,
+    LEDGER_MACHINE = 1,    /* the slice has this machine, or waits to add it */
+    LEDGER_ROW,            /* the peer's own options give it this row */
+    LEDGER_UNOWNED,        /* no peer takes this row; `number` counts all such rows */
+    LEDGER_CORDON,         /* an admin's cordon of one machine, which holds in every slice */
+    LEDGER_PEER_CORDON,    /* this machine was cordoned with its peer, which holds only there */
+    LEDGER_PEER,           /* the slice takes part in the division of the cluster's file */
+    LEDGER_PEER_CLOSED,    /* an admin has cordoned the whole peer */
+    LEDGER_PEER_GONE,      /* the peer was removed, but its slice lives on */
+    LEDGER_STAND_IN,       /* the leader of term `number` serves the cluster's machines */
+    LEDGER_WAITING_ROW,    /* the slice has this row's machine under another name, or has given the
+                              row's name to another machine */
+    LEDGER_FENCE,          /* a lost log's holder may use the machine for `number` ms (fences.h) */
+    LEDGER_LOSS_FENCED,    /* the fences are raised for the slice's LOSS at slice time `number` */
+    LEDGER_VOLUME,         /* the slice's host, named in `labels`, has the volume "OWNER/NAME" */
+    LEDGER_VOLUMES_LISTED, /* that host has stated all its volumes */
+    LEDGER_KIND_LAST = LEDGER_VOLUMES_LISTED,
 };
 
 /* Whether every peer passes such entries on. Only a slice's leader keeps the others right. */
@@ -54,6 +58,14 @@ enum {
     LEDGER_NEW_ADDRESS = 1 << 10, /* it got its address in 0.19.0 or later */
     LEDGER_ESTABLISHED = 1 << 11, /* it has not, and no other file governs it (row_identity.h) */
     LEDGER_WAS_OPEN = 1 << 12,    /* only a fence has closed it, so it needs no claim to open */
+};
+
+/* The flags of LEDGER_VOLUME. With the first two, `number` is the time on the host's boot clock. */
+enum {
+    LEDGER_VOLUME_PLANNED = 1 << 0, /* the host may be creating it */
+    LEDGER_VOLUME_LEAVING = 1 << 1, /* the host may be removing it */
+    LEDGER_VOLUME_MISSING = 1 << 2, /* the host cannot find it */
+    LEDGER_VOLUME_CLOSED = 1 << 3,  /* the host itself has ended the entry */
 };
 
 /* A machine is known by its name, and by its region with its address. NULL counts as "". */
@@ -84,6 +96,10 @@ static inline bool ledger_is_stored(const struct ledger_entry *e, uint32_t own_s
 {
     return !e->ended || e->kind != LEDGER_MACHINE || e->slice == own_slice;
 }
+
+/* Reads the name of a LEDGER_VOLUME. False: it is invalid. */
+bool ledger_split_volume(const char *text, char owner[static FLY_SUBJECT_SIZE],
+                         char name[static VOLUME_NAME_SIZE]);
 
 struct ledger;
 

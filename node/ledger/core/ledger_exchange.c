@@ -355,6 +355,23 @@ bool ledger_exchange_has_read(const struct ledger_exchange *x, const struct node
     return is_fresh(x, p) && p->is_ready;
 }
 
+bool ledger_exchange_has_heard(const struct ledger_exchange *x)
+{
+    struct ledger_member m;
+
+    for (size_t i = 0; i < x->partner_count; i++) {
+        if (x->partners[i].has_read) {
+            return true;
+        }
+    }
+    for (uint32_t at = 0; next_peer(x, &at, &m);) {
+        if (m.state == LEDGER_MEMBER_ALIVE) {
+            return false;
+        }
+    }
+    return true;
+}
+
 /* --- copies on disk --- */
 
 void ledger_exchange_await_copies(struct ledger_exchange *x, bool awaits)
@@ -397,4 +414,14 @@ bool ledger_exchange_reaches_majority(struct ledger_exchange *x, const struct le
         call_all(x);
     }
     return copies.here && copies.majority;
+}
+
+bool ledger_exchange_reaches_living(struct ledger_exchange *x, uint64_t version)
+{
+    const struct ledger_copies copies = count_copies(x, version, 0);
+
+    if (!copies.living_peers) {
+        call_all(x);
+    }
+    return copies.here && copies.living_peers;
 }

@@ -51,7 +51,7 @@ struct ledger_exchange_hooks {
     bool (*member_at)(void *user, uint32_t index, struct ledger_member *out);
     /* True: ledger_exchange_take will get the outcome, with the same `partner`. */
     bool (*send)(void *user, uint32_t index, size_t partner, const struct ledger_request *request);
-    /* Whether the disk has the ledger's present cordons and facts about peers. */
+    /* Whether the disk has the ledger's present cordons, volumes and facts about peers. */
     bool (*has_stored)(void *user);
 };
 
@@ -102,6 +102,9 @@ void ledger_exchange_refresh(struct ledger_exchange *x);
 bool ledger_exchange_has_read_peers(const struct ledger_exchange *x);
 /* Whether this member has answered since then, and has stated its machines. */
 bool ledger_exchange_has_read(const struct ledger_exchange *x, const struct node_id *member);
+/* Whether any peer has answered in full since this node's start, or no other peer is alive. Each
+ * peer has all shared entries. */
+bool ledger_exchange_has_heard(const struct ledger_exchange *x);
 
 /* Who has this node's cordons on disk. */
 struct ledger_copies {
@@ -116,5 +119,7 @@ struct ledger_copies ledger_exchange_copies(const struct ledger_exchange *x, uin
 /* Whether a majority has this fact about a peer on disk. If not, this node asks the peers. */
 bool ledger_exchange_reaches_majority(struct ledger_exchange *x, const struct ledger_entry *e,
                                       uint32_t peer_count);
+/* The same for this node and all living peers, and the records of volumes up to a version. */
+bool ledger_exchange_reaches_living(struct ledger_exchange *x, uint64_t version);
 
 #endif

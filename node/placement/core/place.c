@@ -55,11 +55,6 @@ enum fly_status volumes_place(const Fly__V1__Workload *w, const char *region,
 
     for (size_t i = 0; i < w->n_volumes; i++) {
         const Fly__V1__HostVolume *has = find(told, w->owner, w->volumes[i]->name, region);
-        if (has == NULL && told->n_unreachable > 0) {
-            return fly_error_set(error, FLY_UNAVAILABLE,
-                                 "host %s is unreachable and may have volume '%s'",
-                                 told->unreachable[0], w->volumes[i]->name);
-        }
         if (has != NULL && check(w, w->volumes[i], has, region, error) != FLY_OK) {
             return error->status;
         }

@@ -124,7 +124,7 @@ static enum fly_status check_selection(const Fly__V1__StartBackupRequest *q,
                                        struct fly_error *error)
 {
     const bool selects = q->app[0] != '\0' || q->volume[0] != '\0' || q->owner[0] != '\0' ||
-                         q->overwrite || q->skip_existing || q->dry_run;
+                         q->overwrite || q->skip_existing || q->purge || q->dry_run;
     const bool replaces = q->settings != NULL && q->settings->repository != NULL;
     const bool copies = q->action == ACTION(RESTORE_COPY);
     const char *wrong = NULL;

@@ -14,6 +14,7 @@
 #include "node/platform/runtime/standby/layout.h"
 #include "node/platform/standby/calls.h"
 #include "node/platform/standby/sync_reports.h"
+#include "node/platform/storage/volume_records.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/clock_watch.h"
@@ -149,8 +150,22 @@ const char *copy_name(const Fly__V1__StandbyCopy *copy)
     return slash != NULL ? slash + 1 : copy->directory;
 }
 
+/* A host has the volumes of the groups whose primary it is. */
+static uint64_t hash_roles(const Fly__V1__StandbyAnswer *list)
+{
+    uint64_t sum = 0;
+
+    for (size_t i = 0; list != NULL && i < list->n_copies; i++) {
+        sum += list->copies[i]->id * (2 * (uint64_t)list->copies[i]->role + 1);
+    }
+    return sum;
+}
+
 static void take_list(struct standby *s)
 {
+    if (hash_roles(s->list) != hash_roles(s->partial)) {
+        volume_records_refresh(s->front);
+    }
     message_free(s->list);
     s->list = s->partial;
     s->partial = NULL;

@@ -1,6 +1,7 @@
 /* feature - uploads, image layers and volumes. */
 #include "node/platform/platform_base/handler.h"
 #include "node/platform/storage/feature_state.h"
+#include "node/platform/storage/volume_records.h"
 
 extern const struct front_method build_cache_methods[], image_methods[], upload_methods[],
     volume_methods[];
@@ -14,13 +15,15 @@ static void turn(struct front *f, struct owner_now now)
 {
     if (f->config.platform->fetch != NULL) {
         fetch_tick(f->config.platform->fetch, now.boot_ms);
+        volume_records_turn(f, now.boot_ms);
     }
 }
 
 static int64_t deadline(const struct front *f)
 {
-    return f->config.platform->fetch != NULL ? fetch_deadline(f->config.platform->fetch)
-                                             : INT64_MAX;
+    return f->config.platform->fetch != NULL
+               ? earlier_ms(fetch_deadline(f->config.platform->fetch), volume_records_deadline(f))
+               : INT64_MAX;
 }
 
 const struct feature storage_feature = {
@@ -29,4 +32,5 @@ const struct feature storage_feature = {
     .create = create,
     .turn = turn,
     .deadline = deadline,
+    .destroy = volume_records_close,
 };

@@ -8,6 +8,7 @@
 #include "fly/v1/volume_transfers.rpc.h"
 #include "node/platform/platform_base/handler.h"
 #include "node/platform/storage/storage.h"
+#include "node/platform/storage/volume_records.h"
 #include "node/server/part_calls.h"
 #include "proto/base/check.h"
 #include "proto/model/archive.h"
@@ -149,6 +150,9 @@ static void on_told(void *user, uint64_t ticket, const struct agent_told *told)
         reply.offset = x->is_import ? 0 : x->offset;
         /* The agent knows how much of an export it can send again. */
         reply.window = parts_window(x->front, x->is_import ? WINDOW_MAX : piece->window);
+        if (x->is_import && reply.done) {
+            volume_records_refresh(x->front);
+        }
         rpc_call_reply(take_call(x), &reply.base);
         end(x, false);
     }
@@ -177,6 +181,19 @@ static struct part part_of(const struct front_request *in)
                          .bytes = is_import ? q->data.len : CHUNK_BYTES};
 }
 
+static void ask_first(struct front *f, void *user)
+{
+    struct exchange *x = user;
+    const struct rpc_call *call = front_slot_peek(&f->served, x->ticket);
+
+    if (call == NULL) {
+        end(x, true);
+        return;
+    }
+    x->until_ms = host_now().boot_ms + CALL_MS;
+    ask_agent(x, (const void *)rpc_call_request(call));
+}
+
 static void begin(struct front *f, uint64_t ticket, const char *subject)
 {
     const struct rpc_call *call = front_slot_peek(&f->served, ticket);
@@ -188,7 +205,6 @@ static void begin(struct front *f, uint64_t ticket, const char *subject)
     *x = (struct exchange){.front = f,
                            .ticket = ticket,
                            .is_import = is_import,
-                           .until_ms = host_now().boot_ms + CALL_MS,
                            .offset = q->offset,
                            .data = is_import ? NULL : malloc(CHUNK_BYTES)};
     FLY_CHECK(is_import || x->data != NULL);
@@ -196,7 +212,9 @@ static void begin(struct front *f, uint64_t ticket, const char *subject)
     (void)fly_copy_string(x->owner, sizeof x->owner,
                           q->open != NULL && q->open->subject[0] != '\0' ? q->open->subject
                                                                          : subject);
-    ask_agent(x, q);
+    const bool may_create = is_import && q->open != NULL && !q->cancel;
+    volume_records_await(f, may_create ? volume_records_plan(f, x->owner, q->open->name) : 0,
+                         ask_first, x);
 }
 
 static void serve_here(struct front *f, const struct front_request *in,

@@ -1,5 +1,4 @@
-/* front_volumes - what hosts have of users' volumes, and do with them. No table says where one is.
- */
+/* front_volumes - what hosts have of users' volumes, and do with them. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -10,6 +9,8 @@
 #include "node/platform/platform_base/front_round.h"
 #include "node/platform/platform_base/handler.h"
 #include "node/platform/storage/storage.h"
+#include "node/platform/storage/volume_lookup.h"
+#include "node/platform/storage/volume_records.h"
 #include "node/platform/storage/volume_users.h"
 #include "node/server/absence.h"
 #include "node/slice/publish.h"
@@ -61,6 +62,35 @@ static void refuse_question(struct rpc_call *call)
                  "list volumes with `flyrpc volume list`", "invalid volume name");
 }
 
+static bool removes_volume(const Fly__V1__ChangeVolumeRequest *q)
+{
+    return q->change == FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_REMOVE && q->snapshot == 0;
+}
+
+static bool is_for_this_host(const struct front *f, const Fly__V1__ChangeVolumeRequest *q)
+{
+    static struct host_facts facts; /* the loop's thread only */
+
+    return q->machine[0] == '\0' || !hosts_own(f->config.hosts, &facts) ||
+           strcmp(q->machine, facts.machine) == 0;
+}
+
+/* The edge and each host do this, so that no node that the user asks next is behind. */
+static void update_records(struct front *f, const Fly__V1__ChangeVolumeRequest *q)
+{
+    const struct volume_key key = volume_key_of(q->subject, q->name);
+    struct volume_lookup lookup;
+
+    volume_records_verify(f);
+    if (removes_volume(q) && is_for_this_host(f, q)) {
+        volume_records_note_removal(f, q->subject, q->name);
+    }
+    if (removes_volume(q) && q->machine[0] == '\0') {
+        volume_lookup_begin(&lookup, f, NULL);
+        volume_table_forget(&lookup.table, &key);
+    }
+}
+
 static bool ask_all(struct front *f, struct rpc_call *call, const Fly__V1__ChangeVolumeRequest *q,
                     round_done *done, void *user)
 {
@@ -71,6 +101,7 @@ static bool ask_all(struct front *f, struct rpc_call *call, const Fly__V1__Chang
         refuse_question(call);
         return false;
     }
+    update_records(f, q);
     return front_round(f, call, &kind, q, &about, done, user);
 }
 
@@ -141,6 +172,25 @@ static void find_unasked(const struct front *f, struct absent_peers *out)
     }
 }
 
+static bool may_see(const struct front *f, const struct gate_peer *caller, const char *owner,
+                    const char *name)
+{
+    return (caller->scopes & TOKEN_SCOPE_ADMIN) != 0 || strcmp(owner, caller->subject) == 0 ||
+           f->config.platform->sharing->volume(f, caller, owner, name);
+}
+
+static Fly__V1__ChangeVolumeRequest make_question(const struct front *f,
+                                                  const struct gate_peer *user,
+                                                  const Fly__V1__VolumesRequest *asked)
+{
+    Fly__V1__ChangeVolumeRequest q = FLY__V1__CHANGE_VOLUME_REQUEST__INIT;
+
+    q.name = asked->name;
+    q.subject = collaborates(f, user, asked->subject) ? asked->subject
+                                                      : front_whose(user, q.name, asked->subject);
+    return q;
+}
+
 static void answer_list(struct front *f, struct rpc_call *call, const ProtobufCMessage *all,
                         void *user)
 {
@@ -152,14 +202,20 @@ static void answer_list(struct front *f, struct rpc_call *call, const ProtobufCM
     }
     const struct gate_peer *caller = front_user(call);
     Fly__V1__VolumesReply reply = copy_of(all, &pool);
+    const Fly__V1__ChangeVolumeRequest q =
+        make_question(f, caller, (const Fly__V1__VolumesRequest *)rpc_call_request(call));
+    volume_lookup_complete(f, &q, &reply, &pool);
     const size_t count = reply.n_volumes;
-    reply.n_volumes = 0;
+    const size_t missing_count = reply.n_missing;
+    reply.n_volumes = reply.n_missing = 0;
     for (size_t i = 0; i < count; i++) {
-        Fly__V1__HostVolume *volume = reply.volumes[i];
-        if ((caller->scopes & TOKEN_SCOPE_ADMIN) != 0 ||
-            strcmp(volume->subject, caller->subject) == 0 ||
-            f->config.platform->sharing->volume(f, caller, volume->subject, volume->name)) {
-            reply.volumes[reply.n_volumes++] = volume;
+        if (may_see(f, caller, reply.volumes[i]->subject, reply.volumes[i]->name)) {
+            reply.volumes[reply.n_volumes++] = reply.volumes[i];
+        }
+    }
+    for (size_t i = 0; i < missing_count; i++) {
+        if (may_see(f, caller, reply.missing[i]->subject, reply.missing[i]->name)) {
+            reply.missing[reply.n_missing++] = reply.missing[i];
         }
     }
     volume_users_name(f, &reply, &pool);
@@ -173,12 +229,9 @@ static void answer_list(struct front *f, struct rpc_call *call, const ProtobufCM
 
 static void list_volumes(struct front *f, const struct front_request *in)
 {
-    Fly__V1__ChangeVolumeRequest q = FLY__V1__CHANGE_VOLUME_REQUEST__INIT;
     const Fly__V1__VolumesRequest *asked = in->message;
-    const bool shared = collaborates(f, in->user, asked->subject);
+    const Fly__V1__ChangeVolumeRequest q = make_question(f, in->user, asked);
 
-    q.name = asked->name;
-    q.subject = shared ? asked->subject : front_whose(in->user, q.name, asked->subject);
     if (asked->subject[0] != '\0' && strcmp(q.subject, asked->subject) != 0) {
         front_turn_away(in->call, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_SCOPE_MISSING,
                         false, "ask the owner, or use a token with the scope admin",
@@ -188,11 +241,6 @@ static void list_volumes(struct front *f, const struct front_request *in)
     (void)ask_all(f, in->call, &q, answer_list, NULL);
 }
 
-static bool removes_volume(const Fly__V1__ChangeVolumeRequest *q)
-{
-    return q->change == FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_REMOVE && q->snapshot == 0;
-}
-
 static void refuse_removal(struct rpc_call *call, enum volume_use use)
 {
     front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
@@ -200,6 +248,25 @@ static void refuse_removal(struct rpc_call *call, enum volume_use use)
                     use == VOLUME_MOUNTED
                         ? "an app mounts the volume"
                         : "this node does not know yet whether an app mounts the volume");
+}
+
+static void answer_change(struct front *f, struct rpc_call *call, const ProtobufCMessage *all,
+                          void *user)
+{
+    struct pool pool = {0};
+
+    (void)user;
+    if (call == NULL) {
+        return;
+    }
+    Fly__V1__ChangeVolumeRequest q = *(const Fly__V1__ChangeVolumeRequest *)rpc_call_request(call);
+    Fly__V1__VolumesReply reply = *(const Fly__V1__VolumesReply *)all;
+    q.subject = front_whose(front_user(call), q.name, q.subject);
+    if (q.machine[0] == '\0') { /* otherwise the other hosts have listed nothing */
+        volume_lookup_complete(f, &q, &reply, &pool);
+    }
+    rpc_call_reply(call, &reply.base);
+    pool_free(&pool);
 }
 
 /* `all` lists every copy of a volume that an app mounts. */
@@ -216,7 +283,9 @@ static void remove_if_spare(struct front *f, struct rpc_call *call, const Protob
     Fly__V1__VolumesReply reply = copy_of(all, &pool);
     q.subject = front_whose(front_user(call), q.name, q.subject);
     if (volume_users_allow_removal(f, q.machine, &reply, &pool)) {
-        (void)ask_all(f, call, &q, front_round_answer, NULL);
+        (void)ask_all(f, call, &q, answer_change, NULL);
+    } else if (((const Fly__V1__VolumesReply *)all)->n_volumes == 0) {
+        answer_change(f, call, all, NULL);
     } else {
         rpc_call_reply(call, &reply.base);
     }
@@ -252,16 +321,8 @@ static void change_volume(struct front *f, const struct front_request *in)
         look.subject = q.subject;
         (void)ask_all(f, in->call, &look, remove_if_spare, NULL);
     } else {
-        (void)ask_all(f, in->call, &q, front_round_answer, NULL);
+        (void)ask_all(f, in->call, &q, answer_change, NULL);
     }
-}
-
-static bool is_for_this_host(const struct front *f, const Fly__V1__ChangeVolumeRequest *q)
-{
-    static struct host_facts facts; /* the loop's thread only */
-
-    return q->machine[0] == '\0' || !hosts_own(f->config.hosts, &facts) ||
-           strcmp(q->machine, facts.machine) == 0;
 }
 
 static void front_slice_volumes(struct front *f, const struct front_request *in)
@@ -291,6 +352,7 @@ static void front_slice_volumes(struct front *f, const struct front_request *in)
     if (use != VOLUME_UNUSED) {
         refuse_removal(in->call, use);
     } else if (pack(&q, packed, &about)) {
+        update_records(f, &q);
         front_round_here(f, in->call, &kind, &about);
     } else {
         refuse_question(in->call);

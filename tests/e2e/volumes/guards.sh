@@ -74,7 +74,20 @@ expect_text "$err" "volume 'shop' was lost with its host"
 expect_exit 64 flyrpc launch --region SIN --cores 0.1 --memory 64MB --volume shop:/v:20MB -- true
 expect_text "$err" "volume 'shop' was lost with its host"
 expect_exit 64 flyrpc trash restore gone
-expect_text "$err" "no host has volume 'gone', which may have been lost"
+expect_text "$err" "volume 'gone' was lost with its host b"
+expect_exit 64 deploy gone
+expect_text "$err" "volume 'gone' was lost with its host b"
+expect_exit 0 flyrpc volume list
+expect_text "$err" "volume 'gone' of admin was lost with host b"
+
+step "volume remove gives a lost volume up, unless an app mounts it"
+expect_exit 1 flyrpc volume remove shop
+expect_text "$err" "an app mounts volume 'shop'"
+expect_exit 0 flyrpc volume remove gone
+expect_exit 0 deploy gone --stop-timeout 1s
+expect_exit 0 flyrpc apps destroy gone
+wait_for 60 "the replica to end" volumes_are 'map([.vm, .apps]) == [["", []]]'
+expect_exit 0 flyrpc volume remove gone
 
 step "also while backups are on"
 expect_exit 0 flyrpc backup setup "$tmp/repository"

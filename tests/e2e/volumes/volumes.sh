@@ -150,7 +150,7 @@ kill9_node "$host"
 forgotten() { flyrpc slice forget --yes "$slice" >"$out" 2>"$err" </dev/null; }
 wait_for 30 "its death to be known" forgotten
 expect_exit 64 flyrpc launch --region SIN --memory 50MB --cores 1 --volume data:/srv -- true
-expect_text "$err" "no host has volume 'data', which may have been lost"
+expect_text "$err" "volume 'data' was lost with its host $host"
 tar -c -T /dev/null -f "$tmp/empty.tar"
 expect_exit 0 flyrpc volume import data "$tmp/empty.tar"
 launched anew data:/srv 'exec sleep 100000'

@@ -7,6 +7,7 @@
 #include "node/platform/apps/core/timers.h"
 #include "node/platform/apps/records/local.h"
 #include "node/platform/apps/records/members.h"
+#include "node/platform/apps/records/new_volumes.h"
 #include "node/platform/apps/records/shared_state.h"
 #include "node/platform/apps/records/stored_times.h"
 #include "proto/base/check.h"
@@ -40,6 +41,7 @@ static void turn(struct front *f, struct owner_now now)
     }
     members_turn(r, now.boot_ms);
     local_turn(r, now.boot_ms);
+    new_volumes_adopt_lost(f);
     if (!f->stopping) {
         times_turn(r->times, now.boot_ms);
     }

@@ -1,14 +1,11 @@
 #include "node/platform/apps/records/new_volumes.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #include "node/ledger/ledger_sync.h"
 #include "node/platform/apps/core/volume_guard.h"
-#include "node/platform/apps/records/members.h"
 #include "node/platform/apps/records/shared_state.h"
-#include "node/platform/storage/storage.h"
-#include "node/slice/publish.h"
+#include "node/platform/storage/volume_lookup.h"
 
 static bool is_listed(const Fly__V1__VolumesReply *told, const char *name)
 {
@@ -20,119 +17,130 @@ static bool is_listed(const Fly__V1__VolumesReply *told, const char *name)
     return false;
 }
 
-/* Any VM could otherwise create the volume, which its app would then take for its own. */
-static bool is_not_lost(struct front *f, struct rpc_call *call, const char *owner, const char *name)
+static const Fly__V1__App *find_user(const struct front *f, const struct volume_key *key)
 {
-    const struct reconciler *r = reconciler_of(f);
+    const struct app_table *table = &reconciler_of(f)->table;
+
+    for (size_t i = 0; i < table->count; i++) {
+        const Fly__V1__App *app = table->entries[i]->app;
+        if (strcmp(app->owner, key->owner) == 0 && volume_guard_live_user(app, key->name) != NULL) {
+            return app;
+        }
+    }
+    return NULL;
+}
+
+static void refuse_loss(const struct front *f, struct rpc_call *call, const struct volume_key *key,
+                        struct volume_place place)
+{
+    const Fly__V1__App *app = find_user(f, key);
+    char host[FLY_NAME_SIZE];
     struct app_refusal why;
 
-    for (size_t i = 0; i < r->table.count; i++) {
-        const Fly__V1__App *app = r->table.entries[i]->app;
-        const Fly__V1__AppProcess *p =
-            strcmp(app->owner, owner) == 0 ? volume_guard_live_user(app, name) : NULL;
-        if (p != NULL && p->slice != 0 && members_is_forgotten(r, p->slice)) {
-            (void)volume_guard_refuse_loss(app, name, &why);
-            front_turn_away(call, why.status, why.reason, false, why.hint, "%s", why.text);
-            return false;
-        }
+    (void)volume_lookup_host(f, place.record, host);
+    if (place.verdict == VOLUME_IS_UNLISTED) {
+        front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
+                        "try again in a moment",
+                        "host %s has not said yet what became of its volume '%s'", host, key->name);
+    } else if (place.verdict == VOLUME_HAS_VANISHED) {
+        front_turn_away(call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false, NULL,
+                        "volume '%s' has vanished from the host %s: mount its disk, restore a "
+                        "backup, or replace it with `flyrpc volume import`",
+                        key->name, host);
+    } else if (app != NULL) {
+        (void)volume_guard_refuse_loss(app, key->name, &why);
+        front_turn_away(call, why.status, why.reason, false, why.hint, "%s", why.text);
+    } else {
+        front_turn_away(call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_INVALID_SPEC, false,
+                        NULL,
+                        "volume '%s' was lost with its host %s: if it has a backup, run `flyrpc "
+                        "backup restore --volume %s`, or start empty after `flyrpc volume remove "
+                        "%s`",
+                        key->name, host, key->name, key->name);
     }
-    return true;
 }
 
-static bool all_hosts_answered(const struct front *f, struct rpc_call *call, const char *name,
-                               const Fly__V1__VolumesReply *told)
+/* `is_pinned`: an app's record keeps the volume on its host, whether or not that answers. */
+static bool may_mount(const struct volume_lookup *l, struct rpc_call *call, const char *owner,
+                      const char *name, bool is_pinned)
 {
-    uint32_t slices[STREAMS_MAX];
-    char host[FLY_NAME_SIZE];
-    char hint[REFUSAL_TEXT_SIZE];
-    const bool is_silent = told->n_unreachable > 0;
+    const struct volume_key key = volume_key_of(owner, name);
 
-    if (!is_silent && front_volumes_unasked(f, slices) == 0) {
+    if (is_listed(l->told, name)) {
         return true;
     }
-    (void)snprintf(hint, sizeof hint,
-                   "start or remove the host; for a new, empty volume, run `tar -c -T /dev/null | "
-                   "flyrpc volume import %s%s`",
-                   name, is_silent ? " --machine NAME" : "");
-    front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true, hint,
-                    "host %s is %s and may have volume '%s'",
-                    is_silent ? told->unreachable[0] : front_host_name(f, slices[0], host),
-                    is_silent ? "unreachable" : "not running", name);
-    return false;
-}
-
-static bool has_lost_a_host(struct front *f)
-{
-    const struct seen *seen = f->config.seen;
-
-    for (uint32_t i = 0; seen != NULL && i < seen_count(seen); i++) {
-        const uint32_t slice = seen_at(seen, i)->tag;
-        if (members_is_forgotten(reconciler_of(f), slice) &&
-            !publish_never_hosted(front_ledger(f), slice)) {
-            return true;
-        }
+    if (!is_pinned && volume_lookup_refuses_absence(l, call, &key)) {
+        return false;
     }
-    return false;
-}
-
-/* For a volume that may have had data, while no record says on which host. */
-static bool no_host_took_it(struct front *f, struct rpc_call *call, const char *name)
-{
-    if (!has_lost_a_host(f)) {
+    const struct volume_place place = volume_table_find(&l->table, &key);
+    if (place.verdict == VOLUME_IS_NEW || place.verdict == VOLUME_IS_AWAY) {
         return true;
     }
-    front_turn_away(call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_INVALID_SPEC, false,
-                    NULL,
-                    "no host has volume '%s', which may have been lost with its host: restore it, "
-                    "or start empty with `tar -c -T /dev/null | flyrpc volume import %s`",
-                    name, name);
+    refuse_loss(l->front, call, &key, place);
     return false;
 }
 
 bool new_volumes_allow_launch(struct front *f, struct rpc_call *call, const Fly__V1__Workload *w,
                               const Fly__V1__VolumesReply *told)
 {
+    struct volume_lookup lookup;
+
+    volume_lookup_begin(&lookup, f, told);
     for (size_t i = 0; i < w->n_volumes; i++) {
-        const Fly__V1__Volume *v = w->volumes[i];
-        /* A one-off command mounts an app's volumes, of which the app's record knows. */
-        const bool is_of_app = v->shared || v->concurrent;
-        if (!is_listed(told, v->name) && !(is_not_lost(f, call, w->owner, v->name) &&
-                                           all_hosts_answered(f, call, v->name, told) &&
-                                           (is_of_app || no_host_took_it(f, call, v->name)))) {
+        if (!may_mount(&lookup, call, w->owner, w->volumes[i]->name, false)) {
             return false;
         }
     }
     return true;
 }
 
-/* A release that returns had data in its volumes. */
-static bool may_return_without(struct front *f, struct rpc_call *call,
-                               const Fly__V1__AppRollout *rollout, const char *name)
-{
-    return (rollout->purpose != FLY__V1__APP_PURPOSE__APP_PURPOSE_ROLLBACK &&
-            rollout->purpose != FLY__V1__APP_PURPOSE__APP_PURPOSE_TRASH_RESTORE) ||
-           no_host_took_it(f, call, name);
-}
-
 bool new_volumes_allow_deploy(struct front *f, struct rpc_call *call, const char *owner,
                               const Fly__V1__App *app, const Fly__V1__AppRollout *rollout,
                               const Fly__V1__VolumesReply *told)
 {
+    struct volume_lookup lookup;
+
+    volume_lookup_begin(&lookup, f, told);
     for (size_t i = 0; i < rollout->release->n_processes; i++) {
         const Fly__V1__AppProcess *p = rollout->release->processes[i];
         for (size_t k = 0; k < p->n_volumes; k++) {
-            const char *name = p->volumes[k];
-            if (is_listed(told, name)) {
-                continue;
-            }
-            /* The record keeps a mounted volume on its host, whether or not that answers. */
-            const bool is_added = volume_guard_live_user(app, name) == NULL;
-            if (!is_not_lost(f, call, owner, name) ||
-                (is_added && !(all_hosts_answered(f, call, name, told) &&
-                               may_return_without(f, call, rollout, name)))) {
+            const bool is_pinned = volume_guard_live_user(app, p->volumes[k]) != NULL;
+            if (!may_mount(&lookup, call, owner, p->volumes[k], is_pinned)) {
                 return false;
             }
         }
     }
     return true;
+}
+
+/* `release` may be NULL. */
+static void adopt_release(struct front *f, const char *owner, const Fly__V1__AppRelease *release)
+{
+    for (size_t i = 0; release != NULL && i < release->n_processes; i++) {
+        const Fly__V1__AppProcess *p = release->processes[i];
+        if (p->n_volumes == 0 || p->slice == 0 || !volume_lookup_is_removed(f, p->slice)) {
+            continue;
+        }
+        for (size_t k = 0; k < p->n_volumes; k++) {
+            const struct volume_key key = volume_key_of(owner, p->volumes[k]);
+            volume_table_adopt(front_ledger(f), p->slice, &key);
+        }
+    }
+}
+
+void new_volumes_adopt_lost(struct front *f)
+{
+    struct reconciler *r = reconciler_of(f);
+    const uint64_t versions = r->table.version + r->members_version +
+                              ledger_kind_version(front_ledger(f), LEDGER_PEER_GONE) + 1;
+
+    if (r->adopted == versions) {
+        return;
+    }
+    r->adopted = versions;
+    for (size_t i = 0; i < r->table.count; i++) {
+        const Fly__V1__App *app = r->table.entries[i]->app;
+        adopt_release(f, app->owner, app->current);
+        adopt_release(f, app->owner, app->trashed != NULL ? app->trashed->release : NULL);
+    }
 }

@@ -1,7 +1,6 @@
 /*
- * new_volumes - whether a launch or a deploy may create a volume. No table says where a volume is,
- * so an empty one must not take the place of one that the hosts could not list. The loop's thread
- * only.
+ * new_volumes - whether a launch or a deploy may create a volume. An empty one must not take the
+ * place of one that the hosts could not list. The loop's thread only.
  */
 #ifndef FLY_NODE_APPS_RECORDS_NEW_VOLUMES_H
 #define FLY_NODE_APPS_RECORDS_NEW_VOLUMES_H
@@ -19,5 +18,7 @@ bool new_volumes_allow_launch(struct front *f, struct rpc_call *call, const Fly_
 bool new_volumes_allow_deploy(struct front *f, struct rpc_call *call, const char *owner,
                               const Fly__V1__App *app, const Fly__V1__AppRollout *rollout,
                               const Fly__V1__VolumesReply *told);
+/* Records the volumes that apps have used on hosts that were removed before they stated any. */
+void new_volumes_adopt_lost(struct front *f);
 
 #endif

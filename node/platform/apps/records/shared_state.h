@@ -73,6 +73,7 @@ struct reconciler {
     struct outage outage;
     uint64_t members_version; /* changes when a decision could */
     int64_t members_ms;       /* of the next look */
+    uint64_t adopted;         /* the versions for which new_volumes_adopt_lost has run, added up */
     bool coordinates;
     unsigned outlook; /* the last store_outlook_key */
 

@@ -8,7 +8,10 @@
 #include "node/platform/apps/records/app_names.h"
 #include "node/platform/platform_base/front_round.h"
 #include "node/platform/storage/storage.h"
+#include "node/platform/storage/volume_lookup.h"
+#include "node/platform/storage/volume_records.h"
 #include "node/server/pool.h"
+#include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/model/mounts.h"
 
@@ -32,8 +35,11 @@ static const ProtobufCMessage *make_request(uint32_t slice, const void *what)
 static void complete(const struct front *f, char *machine, ProtobufCMessage *message)
 {
     const Fly__V1__TrashReply *reply = (const Fly__V1__TrashReply *)message;
+    const bool is_full =
+        reply->n_entries > 0 && f->config.platform->trash_is_full(f->config.agent_user);
 
     for (size_t i = 0; i < reply->n_entries; i++) {
+        reply->entries[i]->trash_is_full = is_full;
         reply->entries[i]->machine = machine;
         reply->entries[i]->slice = f->config.tag;
     }
@@ -46,22 +52,96 @@ static const struct round_kind kind = {.reply = &fly__v1__trash_reply__descripto
                                        .complete = complete,
                                        .paged = true};
 
-/* Asks this host's agent, and unless `only_here` all other hosts. */
-static void ask(struct front *f, struct rpc_call *call, const Fly__V1__TrashQuestion *q,
-                bool only_here)
+static void begin_round(struct front *f, struct rpc_call *call, const Fly__V1__TrashQuestion *q,
+                        bool only_here)
 {
     uint8_t packed[QUESTION_MAX];
-
-    if (q->n_ids > IDS_MAX || fly__v1__trash_question__get_packed_size(q) > sizeof packed) {
-        front_turn_away(call, FLY_INVALID_ARGUMENT, NO_REASON, false, NULL,
-                        "a request is limited to %d ids and %d bytes", IDS_MAX, QUESTION_MAX);
-        return;
-    }
     const struct agent_upload about = {.bytes = {packed, fly__v1__trash_question__pack(q, packed)}};
+
     if (only_here) {
         front_round_here(f, call, &kind, &about);
     } else {
         (void)front_round(f, call, &kind, q, &about, front_round_answer, NULL);
+    }
+}
+
+/* --- a restore, before which the entry's host records the volume --- */
+
+struct restore {
+    struct front *front;
+    uint64_t ticket;
+    Fly__V1__TrashQuestion *question;
+    bool only_here;
+};
+
+static void continue_restore(struct front *f, void *user)
+{
+    struct restore *r = user;
+    struct rpc_call *call = front_slot_give(&f->served, r->ticket);
+
+    if (call != NULL) {
+        begin_round(f, call, r->question, r->only_here);
+    }
+    message_free(r->question);
+    free(r);
+}
+
+static void on_entry(void *user, uint64_t ticket, const struct agent_told *told)
+{
+    struct restore *r = user;
+    Fly__V1__TrashReply *reply =
+        fly__v1__trash_reply__unpack(NULL, told->bytes.size, told->bytes.data);
+    const Fly__V1__TrashEntry *entry =
+        reply != NULL && reply->n_entries > 0 ? reply->entries[0] : NULL;
+    const char *name = r->question->name;
+    uint64_t plan = 0;
+
+    (void)ticket;
+    if (entry != NULL &&
+        (name[0] != '\0' || entry->kind == FLY__V1__TRASH_KIND__TRASH_KIND_VOLUME)) {
+        plan = volume_records_plan(r->front, entry->subject, name[0] != '\0' ? name : entry->name);
+    }
+    fly__v1__trash_reply__free_unpacked(reply, NULL);
+    volume_records_await(r->front, plan, continue_restore, r);
+}
+
+static void begin_restore(struct front *f, struct rpc_call *call, const Fly__V1__TrashQuestion *q,
+                          bool only_here)
+{
+    Fly__V1__TrashQuestion look = FLY__V1__TRASH_QUESTION__INIT;
+    uint8_t packed[QUESTION_MAX];
+    const uint64_t ticket = front_slot_take(&f->served, call);
+
+    if (ticket == 0) {
+        front_refuse_overloaded(call, "calls");
+        return;
+    }
+    struct restore *r = malloc(sizeof *r);
+    FLY_CHECK(r != NULL);
+    *r = (struct restore){f, ticket, message_copy(&q->base), only_here};
+    look.subject = q->subject;
+    look.ids = q->ids;
+    look.n_ids = q->n_ids;
+    look.with_written = true;
+    const struct agent_upload about = {
+        .bytes = {packed, fly__v1__trash_question__pack(&look, packed)}};
+    if (!fetch_ask(f->config.platform->fetch, AGENT_TRASH, &about, on_entry, r, 0)) {
+        continue_restore(f, r); /* the agent then refuses the restore too */
+    }
+}
+
+/* Asks this host's agent, and unless `only_here` all other hosts. */
+static void ask(struct front *f, struct rpc_call *call, const Fly__V1__TrashQuestion *q,
+                bool only_here)
+{
+    if (q->n_ids > IDS_MAX || fly__v1__trash_question__get_packed_size(q) > QUESTION_MAX) {
+        front_turn_away(call, FLY_INVALID_ARGUMENT, NO_REASON, false, NULL,
+                        "a request is limited to %d ids and %d bytes", IDS_MAX, QUESTION_MAX);
+    } else if ((q->action == ACTION(RESTORE) || q->action == ACTION(KEEP_FILES)) &&
+               f->config.platform->fetch != NULL) {
+        begin_restore(f, call, q, only_here);
+    } else {
+        begin_round(f, call, q, only_here);
     }
 }
 
@@ -262,14 +342,12 @@ static void on_volumes(struct front *f, struct rpc_call *call, const ProtobufCMe
             return;
         }
     }
-    if (told->n_unreachable > 0) {
-        front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
-                        "try again; if that host is permanently lost, use `flyrpc machines remove`",
-                        "host %s is unreachable, and may have a volume '%s'", told->unreachable[0],
-                        q.name);
-        return;
+    const struct volume_key key = volume_key_of(q.subject, q.name);
+    struct volume_lookup lookup;
+    volume_lookup_begin(&lookup, f, told);
+    if (!volume_lookup_refuses_absence(&lookup, call, &key)) {
+        ask(f, call, &q, false);
     }
-    ask(f, call, &q, false);
 }
 
 static void restore_entry(struct front *f, const struct front_request *in)

@@ -80,7 +80,7 @@ static void test_place(void **state)
          "must be on one host"},
         {"larger", 1, {{"db", "ann", "SIN", 3, 2000000000}}, NULL, 0, "with size 2 GB"},
         {"smaller, so it grows", 1, {{"db", "ann", "SIN", 3, 5000000}}, NULL, 3, NULL},
-        {"who is silent may have it", 1, {{0}}, "pc-2", 0, "pc-2 is unreachable"},
+        {"the records say whether a silent host has it", 1, {{0}}, "pc-2", 0, NULL},
         {"who is silent does not matter", 1, {{"db", "ann", "SIN", 7, 0}}, "pc-2", 7, NULL},
     };
 

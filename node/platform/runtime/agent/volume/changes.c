@@ -7,6 +7,7 @@
 
 #include "node/platform/runtime/agent/volume/volume.h"
 #include "proto/base/check.h"
+#include "proto/base/id.h"
 #include "proto/base/time.h"
 #include "proto/model/workload.h"
 
@@ -18,6 +19,7 @@ struct order {
     uint64_t number; /* of a snapshot, or a size; 0: none */
     bool trashes;    /* the volume goes to the trash */
     bool purges;     /* the whole volume is deleted at once */
+    bool overwrites; /* the replaced data is deleted at once */
 };
 
 /* --- checks. False: v->failed says why not. --- */
@@ -64,7 +66,7 @@ static bool may_snapshot(struct agent *a, struct volume *v)
     return is_created(v) && has_space(a, v, v->stored_bytes, "a copy");
 }
 
-static bool may_restore(struct agent *a, struct volume *v, uint32_t number)
+static bool may_restore(struct agent *a, struct volume *v, uint32_t number, bool purge)
 {
     struct fly_error error;
     uint64_t bytes = v->pb.size_bytes;
@@ -73,6 +75,7 @@ static bool may_restore(struct agent *a, struct volume *v, uint32_t number)
         bytes = v->snapshots[i].number == number ? v->snapshots[i].bytes : bytes;
     }
     return has_snapshot(v, number) && has_space(a, v, bytes, "a copy") &&
+           (purge || trash_has_room(a) || refuse(v, VOLUME_NO_TRASH_FOR_REPLACED)) &&
            (volume_release(a, v->owner, v->name, &error) == FLY_OK || refuse(v, "%s", error.text));
 }
 
@@ -115,8 +118,9 @@ static bool may_change(struct agent *a, struct volume *v, const Fly__V1__ChangeV
     }
     if (q->change == FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_RESTORE) {
         *out = (struct order){.verb = "restore",
-                              .number = q->snapshot != 0 ? q->snapshot : last_snapshot(v)};
-        return may_restore(a, v, (uint32_t)out->number);
+                              .number = q->snapshot != 0 ? q->snapshot : last_snapshot(v),
+                              .overwrites = q->purge};
+        return may_restore(a, v, (uint32_t)out->number, q->purge);
     }
     if (q->change == FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_GROW) {
         *out = (struct order){.verb = "grow", .number = q->size_bytes};
@@ -166,7 +170,7 @@ static void begin(struct agent *a, struct volume *v, struct order order)
     struct volume_change *c = calloc(1, sizeof *c);
 
     FLY_CHECK(c != NULL);
-    const char *const more[] = {number, c->trash_id, NULL};
+    const char *const more[] = {number, order.overwrites ? "purge" : c->trash_id, NULL};
     if (order.trashes && !trash_begin_volume(a, v, c->trash_id)) {
         (void)refuse(v, NO_TRASH);
         free(c);
@@ -212,6 +216,10 @@ static void answer(struct agent *a, const Fly__V1__ChangeVolumeRequest *q, uint6
     if (found && q->change != FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_NONE &&
         may_change(a, &v, q, &order)) {
         begin(a, &v, order);
+    }
+    if (here && !found && q->change == FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_REMOVE &&
+        q->snapshot == 0 && fly_name_ok(q->subject) && volume_name_ok(q->name)) {
+        volume_witness_drop(a, q->subject, q->name); /* the user gives a vanished volume up */
     }
     volume_tell(a, found ? &v : NULL, ticket);
 }

@@ -283,6 +283,9 @@ static enum fly_status check_import(struct transfer *t, const Fly__V1__OpenVolum
     if (v != NULL && v->pb.size_bytes != 0 && !q->replace) {
         return fly_error_set(error, FLY_ALREADY_EXISTS, "volume '%s' already exists", q->name);
     }
+    if (v != NULL && v->pb.size_bytes != 0 && !q->purge && !trash_has_room(t->agent)) {
+        return fly_error_set(error, FLY_FAILED_PRECONDITION, VOLUME_NO_TRASH_FOR_REPLACED);
+    }
     if (v != NULL && volume_release(t->agent, v->owner, v->name, error) != FLY_OK) {
         return error->status;
     }
@@ -297,9 +300,12 @@ static bool start_script(struct transfer *t, const Fly__V1__OpenVolumeTransfer *
 {
     char number[VOLUME_NUMBER_SIZE];
     char words[VOLUME_NUMBER_SIZE + sizeof "/proc/self/fd/"];
-    const char *const more[] = {q->format == FLY__V1__VOLUME_FORMAT__VOLUME_FORMAT_TAR ? "tar"
-                                                                                       : "image",
-                                number, q->replace ? "1" : "0", t->id, NULL};
+    const char *const more[] = {
+        q->format == FLY__V1__VOLUME_FORMAT__VOLUME_FORMAT_TAR ? "tar" : "image", number,
+        !q->replace ? ""
+        : q->purge  ? "purge"
+                    : "trash",
+        t->id, NULL};
     int ends[2];
 
     t->words = memfd_create("words", MFD_CLOEXEC);

@@ -41,6 +41,9 @@
 #include "node/platform/runtime/trash/store.h"
 #include "proto/model/mounts.h"
 
+#define VOLUME_NO_TRASH_FOR_REPLACED                                                               \
+    "the host cannot keep the present data in its trash: free disk space there, or add --purge"
+
 enum {
     VOLUME_PATH_SIZE = FLY_SUBJECT_SIZE + VOLUME_NAME_SIZE + 64, /* below `volumes` */
     VOLUME_USERS_MAX = 32,                                       /* that a reply names */

@@ -46,11 +46,14 @@ keep() {
     flush new && mv new "$1" && flush . || fail "cannot write to the host's disk"
 }
 
-# replace_disk DETAIL - with `new`. The trash gets the replaced data.
+# replace_disk DETAIL [purge] - with `new`. The trash gets the replaced data. `new` has taken space since the agent's
+# check, so the entry might now be evicted at once.
 replace_disk() {
-    flush new && rm -f unserved || fail "cannot write to the host's disk"
-    [ ! -e disk ] || "$tool" volume trash disk snapshot "$1" "" 2>/dev/null ||
-        fail "the host cannot keep the present data in its trash: free disk space there"
+    flush new || fail "cannot write to the host's disk"
+    [ ! -e disk ] || [ "$2" = purge ] ||
+        { "$tool" volume make-room 0 && "$tool" volume trash disk snapshot "$1" ""; } 2>/dev/null ||
+        fail "the host cannot keep the present data in its trash: free disk space there, or add --purge"
+    rm -f unserved || fail "cannot write to the host's disk"
     keep disk
     rm -f grow
 }
@@ -397,13 +400,13 @@ snapshot) # FOLDER NUMBER
     capture
     keep "snapshot-$2"
     ;;
-restore) # FOLDER NUMBER - the volume keeps its size
+restore) # FOLDER NUMBER [purge] - the volume keeps its size
     enter "$1"
     no_standby
     alone 20
     trap 'rm -f new' EXIT
     copy_snapshot "snapshot-$2"
-    replace_disk "before the restore of snapshot $2"
+    replace_disk "before the restore of snapshot $2" "$3"
     ;;
 grow) # FOLDER SIZE
     enter "$1"
@@ -427,18 +430,18 @@ moment) # DIRECTORY 'NAME:STAMP ...' PAUSE-LIMIT-MS - exports several volumes of
     "$tool" volume moment "$@" || exit 1
     trap - EXIT
     ;;
-import) # FOLDER tar|image SIZE REPLACE ID - the agent creates commit-ID when the client has sent all
+import) # FOLDER tar|image SIZE trash|purge|"" ID - the agent creates commit-ID when the client has sent all
     enter "$1"
     import=$5
     trap discard EXIT
     no_standby
     if [ -e disk ]; then
-        [ "$4" = 1 ] || fail "the volume already exists"
+        [ -n "$4" ] || fail "the volume already exists"
         alone 20
     fi
     if [ "$2" = image ]; then import_image; else import_tar "$3"; fi
     [ -e "commit-$5" ] || fail "the import was interrupted"
-    replace_disk "before an import"
+    replace_disk "before an import" "$4"
     rm -f words
     ;;
 trash-snapshot) # FOLDER NUMBER
