@@ -13,8 +13,9 @@ two_hosts() { flyrpc machines --json >"$out" 2>"$err" </dev/null && jq -e 'map(.
 forgotten() { flyrpc slice forget "$slice" --yes >"$out" 2>"$err" </dev/null; }
 deploy() { flyrpc deploy "$tmp/app" --name "$1" --region NRT,any --volume "$1:/v:20MB" "${@:2}"; }
 
+a_ports=$vm_ports
 cluster_init a --region SIN
-start_member a --host --vm-ports "$vm_ports"
+start_member a --host --vm-ports "$a_ports"
 cluster_join b --roles peer,edge --region NRT
 take_vm_ports
 start_member b --host --vm-ports "$vm_ports"
@@ -79,6 +80,15 @@ expect_exit 64 deploy gone
 expect_text "$err" "volume 'gone' was lost with its host b"
 expect_exit 0 flyrpc volume list
 expect_text "$err" "volume 'gone' of admin was lost with host b"
+
+step "the apps' records name the volumes of a host that has never stated any, as before an upgrade"
+stop_node a
+rm "$tmp/a/state/machine-ledger"
+start_member a --host --vm-ports "$a_ports"
+is_lost() { flyrpc volume list 2>&1 </dev/null | grep "volume '$1' of admin was lost" >/dev/null; }
+wait_for 60 "the destroyed app's volume to be lost" is_lost gone
+is_lost shop || fail "the volume of a live app is not lost"
+expect_exit 64 deploy gone
 
 step "volume remove gives a lost volume up, unless an app mounts it"
 expect_exit 1 flyrpc volume remove shop
