@@ -168,6 +168,7 @@ static void sum_up(struct replicas_message *m)
     }
 }
 
+/* A store has one member after a rescue, or while the others cannot join it. */
 static void name_needed_nodes(struct replicas_message *m)
 {
     const size_t used = strlen(m->summary);
@@ -178,6 +179,12 @@ static void name_needed_nodes(struct replicas_message *m)
         (void)snprintf(end, room, " A peer is gone, so its slice stays in etcd.");
     } else if (m->health.state == STORE_STATE(UNAVAILABLE) && m->off[0] != '\0') {
         (void)snprintf(end, room, " Start %s.", m->awaited);
+    } else if (m->together > 0 && m->pb.n_replicas == 1 && m->up == 1 && m->led > 1) {
+        (void)fly_copy_string(m->health.last_member, sizeof m->health.last_member,
+                              m->replicas[0].node);
+        (void)snprintf(end, room,
+                       " Only %s stores the slices: if it stops, the other nodes wait for it.",
+                       m->replicas[0].node);
     }
 }
 

@@ -115,10 +115,11 @@ static void refused_learners_cause_no_outage(void **state)
     for (size_t i = 1; i <= 2; i++) {
         members[i].meta.etcd_too_old = members[i].meta.member_learns = true;
     }
-    expect_summary("If one more etcd member dies, slices are unavailable until one is back. The "
-                   "etcd on n2, n3 "
-                   "is older than the other members, and cannot join them: install Flylight's "
-                   "package or a newer etcd there.");
+    expect_summary(
+        "If one more etcd member dies, slices are unavailable until one is back. Only n1 "
+        "stores the slices: if it stops, the other nodes wait for it. The etcd on n2, n3 "
+        "is older than the other members, and cannot join them: install Flylight's "
+        "package or a newer etcd there.");
 }
 
 static void a_log_at_home_has_no_copy(void **state)
@@ -154,6 +155,18 @@ static void a_replaced_member_counts_no_more(void **state)
     members[0].meta.store_flags = 0;
     expect_summary("If one more etcd member dies, slices are unavailable until one is back; "
                    "unreachable: n3, n4.");
+}
+
+/* Stored data can have a store that has shrunk. */
+static void the_last_member_is_named(void **state)
+{
+    (void)state;
+    members[2].meta.store_flags = GOSSIP_STORE_VOTERS_RUN;
+    members[0].state = members[1].state = GOSSIP_LEFT;
+    members[2].meta.slice_count = 3;
+    expect_summary(
+        "If one more etcd member dies, slices are unavailable until one is back. Only n3 "
+        "stores the slices: if it stops, the other nodes wait for it.");
 }
 
 static void the_others_name_the_node_that_they_wait_for(void **state)
@@ -224,6 +237,7 @@ int main(void)
         cmocka_unit_test_setup(a_log_at_home_has_no_copy, three_copies),
         cmocka_unit_test_setup(the_stopped_peers_are_named, three_copies),
         cmocka_unit_test_setup(a_replaced_member_counts_no_more, three_copies),
+        cmocka_unit_test_setup(the_last_member_is_named, three_copies),
         cmocka_unit_test_setup(the_others_name_the_node_that_they_wait_for, three_copies),
         cmocka_unit_test_setup(a_lost_first_node_leaves_its_slice_in_etcd, three_copies),
         cmocka_unit_test_setup(what_a_node_lacks_for_a_copy_is_named, three_copies),
