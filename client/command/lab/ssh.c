@@ -18,6 +18,7 @@
 #include "client/lib/output/holding.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/auth/token_chain.h"
+#include "proto/base/append.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 
@@ -251,12 +252,13 @@ static void add_key_alias(struct ssh_command *s, const struct ssh_login *server)
 /* Whatever the user's settings say, ssh connects to this host. */
 static void add_host(struct ssh_command *s, const char *host)
 {
-    char *at = stpcpy(s->host_option, "HostName=");
+    size_t size = 0;
 
+    fly_text_append(s->host_option, sizeof s->host_option, &size, "HostName=");
     for (const char *c = host; *c != '\0'; c++) {
-        at = *c == '%' ? stpcpy(at, "%%") : mempcpy(at, c, 1);
+        fly_text_append(s->host_option, sizeof s->host_option, &size, "%c%s", *c,
+                        *c == '%' ? "%" : "");
     }
-    *at = '\0';
     add(s, "-o", s->host_option);
 }
 
