@@ -169,6 +169,7 @@ struct api_need {
     uint64_t memory_bytes;
     bool runs;         /* a program: only where a node runs them */
     const char *where; /* conditions on labels; may be NULL */
+    int64_t until_ms;  /* as in placing_spec */
 };
 /* The dash's own region is one that it knows. */
 bool api_at_home(struct api *api);

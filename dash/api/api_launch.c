@@ -16,6 +16,7 @@
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/time.h"
+#include "proto/model/booking.h"
 #include "proto/model/workload.h"
 
 enum { CORES_MAX = 1024, COUNT_MAX = 1000, LOCATION_SIZE = 64, NAME_TEXT_SIZE = 256 };
@@ -403,6 +404,10 @@ static bool resolve_near(struct api *api, struct http_call *call, struct order *
         (void)fly_copy_string(order->region, sizeof order->region, before);
         return true;
     }
+    const struct vm_terms times = {.lease_s = order->choices.lease_s,
+                                   .until_s = (uint32_t)(order->choices.ends_ms / 1000)};
+
+    order->need.until_ms = stay_end_ms(&times, order->choices.ttl_s, fly_clock_wall_ms());
     if (!api_near(api, order->placed ? &order->place : NULL, &order->need, code)) {
         bool lost = !order->placed && !api_at_home(api);
         api_refuse(

@@ -103,8 +103,10 @@ static void decide_region(const struct picture *p, uint32_t index, const struct 
 /* In pieces: the node's loop waits for the lock. */
 static void find_fits(struct dash_state *state, const struct api_need *need, struct weighed *w)
 {
-    const struct placing_spec spec = {
-        .cores = need->cores, .memory_bytes = need->memory_bytes, .where = need->where};
+    const struct placing_spec spec = {.cores = need->cores,
+                                      .memory_bytes = need->memory_bytes,
+                                      .where = need->where,
+                                      .until_ms = need->until_ms};
     uint32_t at = 0;
     bool more = w->undecided > 0;
 
