@@ -170,7 +170,7 @@ const Fly__V1__ListAppsReply *backup_list_apps(struct backup_job *job, bool with
     return all;
 }
 
-const Fly__V1__ListMachinesReply *backup_list_hosts(struct backup_job *job)
+static const Fly__V1__ListMachinesReply *list_machines(struct backup_job *job, bool only_hosts)
 {
     Fly__V1__ListMachinesReply *all =
         backup_message(job, &fly__v1__list_machines_reply__descriptor);
@@ -183,13 +183,27 @@ const Fly__V1__ListMachinesReply *backup_list_hosts(struct backup_job *job)
             return NULL;
         }
         for (size_t i = 0; i < page->n_machines; i++) {
-            if (page->machines[i]->programs) {
+            if (page->machines[i]->programs || !only_hosts) {
                 BACKUP_APPEND(job, all, machines, page->machines[i]);
             }
+        }
+        if (page->n_unheard > 0) {
+            all->unheard = page->unheard;
+            all->n_unheard = page->n_unheard;
         }
         request.after = page->next;
     } while (request.after[0] != '\0');
     return all;
+}
+
+const Fly__V1__ListMachinesReply *backup_list_hosts(struct backup_job *job)
+{
+    return list_machines(job, true);
+}
+
+const Fly__V1__ListMachinesReply *backup_list_machines(struct backup_job *job)
+{
+    return list_machines(job, false);
 }
 
 static void add_once(struct backup_job *job, Fly__V1__VolumesReply *silent, char *name)

@@ -58,6 +58,10 @@ void *backup_call(struct backup_job *job, const struct rpc_method *method,
 const Fly__V1__ListAppsReply *backup_list_apps(struct backup_job *job, bool with_failed);
 /* The machines that run programs, as one page. */
 const Fly__V1__ListMachinesReply *backup_list_hosts(struct backup_job *job);
+/* The same for all machines. */
+const Fly__V1__ListMachinesReply *backup_list_machines(struct backup_job *job);
+/* `all` and the result may be NULL. */
+Fly__V1__SavedMachine *backup_find_machine(const Fly__V1__SavedHoldings *all, const char *name);
 /* `unreachable` also has the nodes that were shut down, until their slices are forgotten. */
 const Fly__V1__VolumesReply *backup_list_volumes(struct backup_job *job);
 /* For a record in a backup. The `current` of an app without a release is its app_preset_release. */

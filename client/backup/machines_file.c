@@ -48,8 +48,9 @@ void save_machines_file(struct saving *s)
     failure_fini(&failure);
 }
 
-/* *out gets only the reply's numbers. */
-static bool apply(struct restoring *r, bool plan, Fly__V1__ApplyMachinesReply *out)
+/* `rows_from` selects the rows of a plan. *out gets them, and the reply's numbers. */
+static bool apply(struct restoring *r, bool plan, size_t rows_from,
+                  Fly__V1__ApplyMachinesReply *out)
 {
     Fly__V1__ApplyMachinesRequest request = FLY__V1__APPLY_MACHINES_REQUEST__INIT;
     struct rpc_reply reply = {0};
@@ -57,17 +58,41 @@ static bool apply(struct restoring *r, bool plan, Fly__V1__ApplyMachinesReply *o
     char *text = r->manifest->machines_file;
 
     request.text = (ProtobufCBinaryData){strlen(text), (uint8_t *)text};
+    request.name = backup_text(r->job, "the backup's machines file");
     request.plan = plan;
+    request.restores = true;
+    request.rows_from = (uint32_t)rows_from;
     request.replaces = r->plan.machines_file_version;
     request.confirmed = r->job->request->overwrite;
     const bool done = machines_file_apply(&r->job->command->session, &request, BACKUP_CALL_MS,
                                           &reply, &failure) == FLY_OK;
     if (done) {
-        *out = *(const Fly__V1__ApplyMachinesReply *)reply.message;
-        out->n_changes = out->n_warnings = 0;
+        const ProtobufCBinaryData packed = backup_pack(r->job, reply.message);
+        *out = *(const Fly__V1__ApplyMachinesReply *)backup_unpack(
+            r->job, reply.message->descriptor, packed.data, packed.len);
     }
     rpc_reply_fini(&reply);
     return done || backup_fail_call(r->job, &failure);
+}
+
+/* Also decides which machines the restore closes. */
+static bool make_plan(struct restoring *r, Fly__V1__ApplyMachinesReply *plan)
+{
+    Fly__V1__ApplyMachinesReply all = FLY__V1__APPLY_MACHINES_REPLY__INIT;
+
+    do {
+        if (!apply(r, true, all.n_rows, plan)) {
+            return false;
+        }
+        if (plan->n_rows == 0) {
+            return backup_fail(r->job, FLY_UNAVAILABLE,
+                               "a peer is too old to close restored machines: finish the upgrade");
+        }
+        for (size_t i = 0; i < plan->n_rows; i++) {
+            BACKUP_APPEND(r->job, &all, rows, plan->rows[i]);
+        }
+    } while (all.n_rows < plan->machines);
+    return restore_plan_holdings(r, all.rows, all.n_rows);
 }
 
 /* If the peers cannot be asked now, the restore later replaces only version 0, which is no file. */
@@ -77,13 +102,16 @@ bool restore_plan_machines_file(struct restoring *r)
     const struct fly_error before = r->job->error;
 
     if (r->manifest->machines_file[0] == '\0' ||
-        (apply(r, true, &plan) && !plan.damaged &&
+        (make_plan(r, &plan) && !plan.damaged &&
          plan.added + plan.changed + plan.renamed + plan.removed == 0)) {
         return false;
     }
     r->job->error = before;
     r->restores_machines_file = true;
     r->plan.machines_file_version = plan.version;
+    for (size_t i = 0; i < plan.n_warnings && !r->job->request->skip_existing; i++) {
+        restore_note(r, backup_text(r->job, "warning: %s", plan.warnings[i]));
+    }
     if (plan.removed > 0 && !r->job->request->skip_existing) {
         restore_note(r, backup_text(r->job,
                                     "the backup's machines file removes %u of today's machines",
@@ -94,11 +122,18 @@ bool restore_plan_machines_file(struct restoring *r)
 
 void restore_machines_file(struct restoring *r)
 {
-    Fly__V1__ApplyMachinesReply applied;
+    Fly__V1__ApplyMachinesReply reply;
 
-    if (r->restores_machines_file && apply(r, false, &applied)) {
-        restore_done(r, "machines", "file", "");
-    } else if (r->restores_machines_file) {
-        (void)restore_problem(r, "machines", "file", "");
+    if (r->restores_machines_file && !r->has_planned_machines && make_plan(r, &reply)) {
+        restore_note_holdings(r);
     }
+    if ((r->restores_machines_file && !r->has_planned_machines) || !restore_close_machines(r) ||
+        (r->restores_machines_file && !apply(r, false, 0, &reply))) {
+        (void)restore_problem(r, "machines", "file", "");
+        return;
+    }
+    if (r->restores_machines_file) {
+        restore_done(r, "machines", "file", "");
+    }
+    restore_bookings(r);
 }

@@ -72,6 +72,7 @@ static void describe_plan(struct restoring *r)
         (void)json_array_append_new(planned, json_sprintf("app %s of %s", app->name, app->owner));
     }
     restore_note_domains(r);
+    restore_note_holdings(r);
     for (size_t i = 0; i < r->plan.n_volumes; i++) {
         const Fly__V1__SavedVolume *v = r->plan.volumes[i];
         say_age(r, "volume", v->name, v->time_ms);

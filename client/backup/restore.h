@@ -9,6 +9,7 @@
 #define FLY_CLIENT_BACKUP_RESTORE_H
 
 #include "client/backup/repository.h"
+#include "fly/v1/machines_file.pb-c.h"
 #include "fly/v1/standby.pb-c.h"
 #include "proto/model/app/databases.h"
 #include "proto/model/summary/stored.h"
@@ -29,10 +30,13 @@ struct restoring {
     struct backup_job *job;
     const struct backup_snapshot *backup;
     const Fly__V1__BackupManifest *manifest;
-    Fly__V1__BackupManifest plan;   /* the apps, volumes and queues that are to be restored */
-    bool *volume_tried;             /* for each volume of the plan */
-    struct database_list databases; /* in the manifest: those that are restored with the app */
-    bool restores_machines_file;    /* over the version that `plan` names */
+    Fly__V1__BackupManifest plan;       /* the apps, volumes and queues that are to be restored */
+    bool *volume_tried;                 /* for each volume of the plan */
+    struct database_list databases;     /* in the manifest: those that are restored with the app */
+    bool restores_machines_file;        /* over the version that `plan` names */
+    struct restored_machine **machines; /* that it closes, cordons or books */
+    size_t n_machines;
+    bool has_planned_machines;
     /* The cluster, before the restore: */
     const Fly__V1__ListAppsReply *apps;
     const Fly__V1__App **records; /* of these apps, and of the backup's apps that do not exist */
@@ -73,6 +77,16 @@ const Fly__V1__Machine *restore_find_host(const struct restoring *r, uint32_t sl
 /* machines_file.c. True: the backup's file would replace another one. */
 bool restore_plan_machines_file(struct restoring *r);
 void restore_machines_file(struct restoring *r);
+
+/* restore_holdings.c. Fills in `machines` from the rows of the backup's file. */
+bool restore_plan_holdings(struct restoring *r, Fly__V1__MachineRow *const *rows, size_t count);
+/* The cluster keeps its own file, so the restore adds no machine. */
+void restore_drop_new_machines(struct restoring *r);
+void restore_note_holdings(struct restoring *r);
+/* Precedes the machines file. */
+bool restore_close_machines(struct restoring *r);
+/* Follows it, and notes the outcome. */
+void restore_bookings(struct restoring *r);
 
 /* restore_resume.c. The first two look at the unfinished restores that the request is about. */
 bool restore_continues(const struct restoring *r, const Fly__V1__App *record);

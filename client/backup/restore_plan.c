@@ -314,6 +314,9 @@ static void select_all(struct restoring *r)
     select_volumes(r, named != NULL ? named->record : NULL);
     if (!names_one(q) && restore_plan_machines_file(r)) {
         r->restores_machines_file = meets(r, "machines", "file", "");
+        if (!r->restores_machines_file) {
+            restore_drop_new_machines(r);
+        }
     }
     /* A queue only gains the jobs that it lacks. In the cluster that made the backup, or if the
      * queue has forgotten finished jobs, those may have run already. */

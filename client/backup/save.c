@@ -160,7 +160,7 @@ static bool store(struct saving *s)
     }
     save_machines_file(s);
     save_skip_vms(s);
-    save_skip_bookings(s);
+    save_holdings(s);
     char *id = repository_write_manifest(job, s->manifest, s->sequence);
     job->outcome.backup = id != NULL ? id : job->outcome.backup;
     return id != NULL;

@@ -31,8 +31,9 @@ static inline void saving_problem(struct saving *s, char *text)
 void save_skip(struct saving *s, char *owner, char *app, char *text);
 void save_skip_host_paths(struct saving *s, const Fly__V1__App *app, const Fly__V1__Workload *w);
 void save_skip_vms(struct saving *s);
-/* A restore makes no booking, so this list is how an admin can make them again. */
-void save_skip_bookings(struct saving *s);
+
+/* save_holdings.c. Follows save_machines_file. */
+void save_holdings(struct saving *s);
 
 /* save_images.c. NULL: the manifest does not have the volume. */
 Fly__V1__SavedVolume *save_find_volume(const Fly__V1__BackupManifest *m, const char *owner,

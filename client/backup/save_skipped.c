@@ -2,7 +2,6 @@
 #include <string.h>
 
 #include "client/backup/save.h"
-#include "client/lib/output/holding.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/model/container/host_access.h"
 
@@ -111,35 +110,4 @@ void save_skip_vms(struct saving *s)
             return;
         }
     }
-}
-
-void save_skip_bookings(struct saving *s)
-{
-    Fly__V1__ListRequest request = FLY__V1__LIST_REQUEST__INIT;
-    char *none = backup_text(s->job, "%s", "");
-    char text[HOLDING_TEXT_SIZE];
-
-    request.state = FLY__V1__VM_STATE__VM_STATE_BOOKED;
-    request.limit = PAGE_VMS;
-    do {
-        const Fly__V1__ListReply *page = backup_call(s->job, &rpc_edge_list, &request.base);
-        if (page == NULL) {
-            save_skip(
-                s, none, none,
-                backup_text(s->job, "any bookings; listing them failed: %s", s->job->error.text));
-            return;
-        }
-        for (size_t i = 0; i < page->n_vms; i++) {
-            if (!page->vms[i]->missed) {
-                save_skip(s, page->vms[i]->subject, none,
-                          backup_text(s->job, "%s", holding_text_utc(page->vms[i], text)));
-            }
-        }
-        for (size_t i = 0; i < page->n_unreachable; i++) {
-            save_skip(s, none, none,
-                      backup_text(s->job, "any bookings of slice %s, which does not answer",
-                                  page->unreachable[i]));
-        }
-        request.after = page->next;
-    } while (request.after != 0);
 }

@@ -2,7 +2,7 @@
  * holdings - what a user, a machine or a node has.
  *
  * Whatever removes or changes one of the three asks here, so no operation has a list of its own
- * that a new kind could be missing from. tests/e2e/lib/holdings/table.py crosses each kind with
+ * that a new kind could be missing from. tests/e2e/lib/holdings.sh crosses each kind with
  * each such operation.
  */
 #ifndef FLY_CLIENT_LIB_HOLDINGS_H

@@ -291,6 +291,13 @@ void front_cordons_begin(struct front *f, const struct front_request *in, struct
                         "another slice may use %s too, so it stays cordoned", machine);
         return;
     }
+    if (!order.cordon && slot != SLICE_NONE && slice_machine_at(s, slot)->clean_s != 0 &&
+        slice_machine_at(s, slot)->vm_count == 0 &&
+        cordons_await_opening(front_ledger(f), slice, machine)) {
+        front_turn_away(in->call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_BUSY, true, "try again",
+                        "the restored machine %s is not marked for its cleaning yet", machine);
+        return;
+    }
     *c = (struct front_cordons){
         .call = in->call, .slice = slice, .cordon = order.cordon, .began_ms = in->now.boot_ms};
     c->spares_cluster_file = order.cordon && order.spares_cluster_file;

@@ -6,7 +6,7 @@
 #include "node/server/handler.h"
 
 extern const struct front_method cordon_methods[], machine_methods[], move_methods[],
-    quota_methods[], setting_methods[];
+    quota_methods[], restore_methods[], setting_methods[];
 
 static void create(struct front *f)
 {
@@ -42,7 +42,7 @@ static void abandon(struct front *f, struct owner_now now)
 
 const struct feature admin_feature = {
     .methods = FEATURE_METHODS(cordon_methods, machine_methods, move_methods, quota_methods,
-                               setting_methods),
+                               restore_methods, setting_methods),
     .state_size = sizeof(struct admin_state),
     .create = create,
     .turn = turn,

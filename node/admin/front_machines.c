@@ -141,7 +141,7 @@ static struct cordon_note note_of(const struct page *page, uint32_t slice,
     return m->cordoned ? cordons_note(page->ledger, slice, m->name) : (struct cordon_note){"", ""};
 }
 
-enum { CARE_BYTES = 26 }; /* `clean_s`, `check_stamp` and `booked_at_ms` */
+enum { CARE_BYTES = 34 }; /* `clean_s`, `check_stamp`, `booked_at_ms` and the kinds of cordon */
 
 /* From `at` on, until the page is full (then true: *at is behind the last one) or the slice ends.
  */
@@ -286,6 +286,10 @@ static void send_page(struct front *f, struct rpc_call *call, const struct page 
         machines[i].of_cluster_file =
             (ledger_flags(front_ledger(f), page->slices[i], m->name) & LEDGER_OF_CLUSTER) != 0;
         const struct cordon_note note = note_of(page, page->slices[i], m);
+        machines[i].own_cordon =
+            m->cordoned && cordons_hold_own(page->ledger, page->slices[i], m->name);
+        machines[i].closed_by_restore =
+            m->cordoned && cordons_await_opening(page->ledger, page->slices[i], m->name);
         machines[i].cordoned_by = (char *)note.author;
         machines[i].cordon_reason = (char *)note.reason;
         machines[i].labels = (char *)m->labels;

@@ -21,6 +21,7 @@
 #include "proto/base/log.h"
 
 enum { APPLIES_MAX = 4, DECIDE_MS = 20000, ROWS_PER_MS = 8, NAME_MAX_BYTES = 100 };
+enum { ROWS_BYTES_MAX = 400 << 10 };
 
 struct applying {
     struct front_timer timer;
@@ -153,6 +154,25 @@ static void refuse_file(struct applying *x)
                        (struct fly_bytes){detail, fly__v1__refusal__pack(&refusal, detail)});
 }
 
+/* A restore closes machines before their rows exist, and only this reader knows the rows. */
+static void list_rows(struct applying *x)
+{
+    const size_t count = x->inventory.machine_count;
+    size_t bytes = 0;
+
+    x->reply.rows = (Fly__V1__MachineRow **)pool_take(&x->pool, count + 1, sizeof(void *));
+    for (size_t i = x->request->rows_from; i < count && bytes < ROWS_BYTES_MAX; i++) {
+        const struct inventory_machine *row = &x->inventory.machines[i];
+        Fly__V1__MachineRow *m = pool_message(&x->pool, &fly__v1__machine_row__descriptor);
+        m->name = pool_text(&x->pool, row->name);
+        m->region = pool_text(&x->pool, row->region);
+        m->address = pool_text(&x->pool, row->address);
+        m->clean_s = row->clean_s;
+        bytes += fly__v1__machine_row__get_packed_size(m) + 3;
+        x->reply.rows[x->reply.n_rows++] = m;
+    }
+}
+
 static void compare(struct applying *x, bool damaged)
 {
     struct file_replica *r = x->replica;
@@ -165,6 +185,9 @@ static void compare(struct applying *x, bool damaged)
         refuse_file(x);
         finish(x);
         return;
+    }
+    if (x->request->restores && x->request->plan) {
+        list_rows(x);
     }
     struct file_content *content =
         file_content_pack(&x->inventory, file_authors_derive(&r->shown, &x->inventory, x->by));

@@ -112,7 +112,7 @@ static void examine(struct fences *f, const struct ledger *l, int64_t now_ms)
          e = ledger_next(l, e)) {
         if (e->kind == LEDGER_FENCE && e->ended) {
             end_fence(f->ends, e->slice, e->machine.name);
-        } else if (e->kind == LEDGER_FENCE) {
+        } else if (e->kind == LEDGER_FENCE && !cordons_is_of_restore(e)) {
             const int64_t end_ms =
                 now_ms + (e->number < LEASE_MAX_MS ? (int64_t)e->number : LEASE_MAX_MS);
             postpone_end(f, LEDGER_FENCE, e->slice, e->machine, end_ms);

@@ -127,6 +127,24 @@ static void drop_missed_bookings(const struct reconcile *r, uint32_t slot, struc
     }
 }
 
+/* The cleaning can be claimed only once an admin has opened the machine. It counts like a VM, so a
+ * claim that another slice may still win gets none. */
+static void soil_if_restored(const struct reconcile *r, uint32_t slot, struct owner_now now)
+{
+    const struct slice_machine *m = slice_machine_at(reconcile_state(r), slot);
+
+    if (m->cordoned && m->clean_s != 0 && m->vm_count == 0 &&
+        cordons_await_opening(r->terms.ledger, r->slice, m->name)) {
+        const struct care_step soil = {.action = CARE_SOIL};
+        struct owner_call call = {.kind = OWNER_MACHINE,
+                                  .machine_change = OWNER_MACHINE_CARE,
+                                  .ticket = ticket_encode((struct ticket){.kind = TICKET_QUIET}),
+                                  .care = &soil};
+        memcpy(call.name, m->name, sizeof call.name);
+        r->access.call(r->access.user, &call, now);
+    }
+}
+
 static void review_slot(struct claims_pass *pass, struct reconcile *r, uint32_t slot,
                         struct owner_now now)
 {
@@ -173,6 +191,9 @@ static void review_slot(struct claims_pass *pass, struct reconcile *r, uint32_t 
     const struct inventory_machine *row = reconcile_row(r, slot);
     if (m.dropped || (row != NULL && strcmp(row->name, there->name) != 0)) {
         drop_missed_bookings(r, slot, now);
+    }
+    if (action == DUPLICATE_KEEP && is_held && (pass->view.fresh || r->terms.alone) && !m.dropped) {
+        soil_if_restored(r, slot, now);
     }
     if (action == DUPLICATE_OPEN && has_logged_twin(pass, r, slot)) {
         return;

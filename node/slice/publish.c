@@ -6,8 +6,14 @@
 #include "node/slice/moves.h"
 
 enum { UNOWNED_NAMES_MAX = 8 };
-/* The flags of LEDGER_PEER, which are stored and sent. Without either, its past is unknown. */
-enum { PEER_NEVER_HOSTED = 1 << 0, PEER_HAS_HOSTED = 1 << 1 };
+/* The flags of LEDGER_PEER, which are stored and sent. Without the first two, its past is unknown.
+ */
+enum {
+    PEER_NEVER_HOSTED = 1 << 0,
+    PEER_HAS_HOSTED = 1 << 1,
+    PEER_LOST_LEDGER = 1 << 2, /* and has cordoned machines whose rows it cannot judge yet */
+};
+enum { EARLIEST_MS = 1 };
 
 static uint32_t source_flag(const struct inventory_machine *row)
 {
@@ -90,18 +96,27 @@ static void adopt_known(struct ledger *l, const struct reconcile *r, int64_t wal
     }
 }
 
-/* A lost ledger takes the admins' cordons with it, and a cluster's only peer has nobody to ask. The
- * log still has each cordon, and one that no row explains was an admin's. */
+static bool has_lost_ledger(const struct ledger *l, uint32_t slice)
+{
+    const struct ledger_entry *peer = ledger_find(l, LEDGER_PEER, slice, "");
+
+    return peer == NULL || (peer->flags & PEER_LOST_LEDGER) != 0;
+}
+
+/* A lost ledger takes the admins' cordons with it, and the other peers may have lost theirs too.
+ * The log still has each cordon, and one that no row explains was an admin's. Any decision that
+ * another peer still knows is later than such a guess, and overrules it. */
 static void adopt_cordons(struct ledger *l, const struct reconcile *r, int64_t wall_ms)
 {
     const struct slice_state *s = reconcile_state(r);
+    const bool adopts = r->terms.alone || has_lost_ledger(l, r->slice);
 
-    for (uint32_t slot = 0; r->terms.alone && slot < slice_machine_slots(s); slot++) {
+    for (uint32_t slot = 0; adopts && slot < slice_machine_slots(s); slot++) {
         const struct slice_machine *m = slice_machine_at(s, slot);
         if (m->cordoned && (r->marks[slot] == RECONCILE_OPEN || r->marks[slot] == RECONCILE_KEPT) &&
             m->name[0] != '\0' && ledger_find(l, LEDGER_MACHINE, r->slice, m->name) == NULL &&
             !cordons_hold(l, r->slice, assign_locate(l, s, slot))) {
-            cordons_inherit(l, r->slice, m->name, wall_ms);
+            cordons_inherit(l, r->slice, m->name, r->terms.alone ? wall_ms : EARLIEST_MS);
         }
     }
 }
@@ -178,10 +193,25 @@ static uint32_t peer_flags(const struct ledger *l, const struct reconcile *r, bo
                : PEER_NEVER_HOSTED;
 }
 
+static uint32_t loss_flag(const struct ledger *l, const struct reconcile *r)
+{
+    const struct slice_state *s = reconcile_state(r);
+    const uint32_t slots = has_lost_ledger(l, r->slice) ? slice_machine_slots(s) : 0;
+
+    for (uint32_t slot = 0; slot < slots; slot++) {
+        const struct slice_machine *m = slice_machine_at(s, slot);
+        if (m->name[0] != '\0' && m->cordoned && r->marks[slot] == RECONCILE_UNMARKED) {
+            return PEER_LOST_LEDGER;
+        }
+    }
+    return 0;
+}
+
 void publish_peer(struct ledger *l, const struct reconcile *r, bool has_host_data, int64_t wall_ms)
 {
-    const struct ledger_entry peer = {
-        .kind = LEDGER_PEER, .slice = r->slice, .flags = peer_flags(l, r, has_host_data)};
+    const struct ledger_entry peer = {.kind = LEDGER_PEER,
+                                      .slice = r->slice,
+                                      .flags = peer_flags(l, r, has_host_data) | loss_flag(l, r)};
 
     ledger_put(l, peer, wall_ms);
     for (size_t place = 0; place < r->inventory->machine_count; place++) {

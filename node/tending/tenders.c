@@ -2,6 +2,8 @@
 #include <string.h>
 
 #include "fly/v1/tending.rpc.h"
+#include "node/ledger/core/cordons.h"
+#include "node/ledger/ledger_sync.h"
 #include "node/server/machine_details.h"
 #include "node/tending/feature_state.h"
 
@@ -52,8 +54,9 @@ static void add_work(struct work *work, const char *name, uint32_t failures)
     work->failures[at] = failures;
 }
 
-static void find_work(const struct catalog *c, const struct tender *t, struct work *out)
+static void find_work(const struct front *f, const struct tender *t, struct work *out)
 {
+    const struct catalog *c = f->config.catalog;
     struct catalog_machine m;
     uint32_t cursor = 0;
 
@@ -63,7 +66,8 @@ static void find_work(const struct catalog *c, const struct tender *t, struct wo
         if (m.care->phase == CARE_WAITING && has_room(out, m.care->failures) &&
             catalog_slice_reachable(c, slice) &&
             (t->region[0] == '\0' || strcmp(t->region, m.region) == 0) &&
-            where_matches(t->where, m.labels, m.name)) {
+            where_matches(t->where, m.labels, m.name) &&
+            !(m.cordoned && cordons_await_opening(front_ledger(f), slice, m.name))) {
             add_work(out, m.name, m.care->failures);
         }
     }
@@ -80,7 +84,7 @@ static void offer(struct front *f, struct tender *t, bool anyway)
         front_turn_away(t->call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
                         "try another edge", "this edge reaches too few peers");
     } else {
-        find_work(f->config.catalog, t, &work);
+        find_work(f, t, &work);
         if (work.count == 0 && !anyway) {
             return;
         }

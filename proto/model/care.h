@@ -61,7 +61,8 @@ enum care_action {
     CARE_DECLARE,
     CARE_FAIL_CHECK,
     CARE_PASS_CHECK,
-    CARE_ACTION_LAST = CARE_PASS_CHECK
+    CARE_SOIL, /* a machine without VMs needs a cleaning after a holder whom the log never knew */
+    CARE_ACTION_LAST = CARE_SOIL
 };
 
 /* One request about a machine's care. */

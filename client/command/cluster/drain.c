@@ -342,7 +342,7 @@ static int move_all(struct drain *d)
         const Fly__V1__ListReply *page = (const Fly__V1__ListReply *)pages[i].message;
         code = check_complete(d, page);
         for (size_t j = 0; j < page->n_vms && code == EXIT_DONE && !session_interrupted(); j++) {
-            if (is_there(d, page->vms[j])) {
+            if (is_there(d, page->vms[j]) && !page->vms[j]->missed) {
                 code = move(d, page->vms[j]);
             }
         }

@@ -78,7 +78,8 @@ static void find_fence(void *user, const struct ledger_entry *e, bool by_address
     struct decisions *d = user;
 
     (void)by_address;
-    if (!e->ended && (d->only_slice == 0 || e->slice == d->only_slice) && concerns(d, e)) {
+    if (!e->ended && (d->only_slice == 0 || e->slice == d->only_slice) && concerns(d, e) &&
+        (d->latest == NULL || !cordons_is_of_restore(d->latest))) {
         d->latest = e;
     }
 }
@@ -100,6 +101,31 @@ bool cordons_hold(const struct ledger *l, uint32_t slice, struct ledger_machine 
     return in_force(decisions_about(l, LEDGER_CORDON, slice, machine)) != NULL ||
            in_force(decisions_about(l, LEDGER_PEER_CORDON, slice, machine)) != NULL ||
            cordons_fence(l, slice, machine) != NULL;
+}
+
+bool cordons_await_opening(const struct ledger *l, uint32_t slice, const char *name)
+{
+    const struct ledger_entry *fence = cordons_fence(l, slice, ledger_locate(l, slice, name));
+
+    return fence != NULL && cordons_is_of_restore(fence);
+}
+
+bool cordons_hold_own(const struct ledger *l, uint32_t slice, const char *name)
+{
+    return in_force(decisions_about(l, LEDGER_CORDON, slice, ledger_locate(l, slice, name))) !=
+           NULL;
+}
+
+bool cordons_begin_restored(struct ledger *l, struct ledger_machine machine, const char *reason,
+                            int64_t wall_ms)
+{
+    const struct ledger_entry e = {.kind = LEDGER_FENCE,
+                                   .slice = CORDONS_RESTORE_SLICE,
+                                   .machine = machine,
+                                   .note = {CORDON_BY_CLUSTER, reason}};
+
+    ledger_put(l, e, wall_ms);
+    return ledger_find(l, e.kind, e.slice, machine.name) != NULL;
 }
 
 /* The stamp overrules every known decision, whatever the clocks say. */
@@ -173,6 +199,15 @@ static void end_entry(struct ledger *l, struct ledger_entry e, int64_t wall_ms)
     e.ended = true;
     e.note = (struct cordon_note){"", ""};
     ledger_put(l, e, wall_ms);
+}
+
+void cordons_end_restored(struct ledger *l, const char *name, int64_t wall_ms)
+{
+    const struct ledger_entry *fence = ledger_find(l, LEDGER_FENCE, CORDONS_RESTORE_SLICE, name);
+
+    if (fence != NULL) {
+        end_entry(l, *fence, wall_ms);
+    }
 }
 
 static void end_kind(struct ledger *l, enum ledger_kind kind, uint32_t slice, const char *name,

@@ -14,6 +14,25 @@
 
 enum { CORDON_INHERITED = 1 << 0 }; /* the only flag of a cordon's entry, which is stored */
 
+/* A restore closes a machine with a fence that only an admin ends. No slice has this number, so the
+ * fence is the same entry on every peer, and no lease's fence replaces it. */
+enum { CORDONS_RESTORE_SLICE = 1 << 24 };
+
+static inline bool cordons_is_of_restore(const struct ledger_entry *e)
+{
+    return e->kind == LEDGER_FENCE && e->slice == CORDONS_RESTORE_SLICE && !e->ended;
+}
+
+/* False: the ledger is full. */
+bool cordons_begin_restored(struct ledger *l, struct ledger_machine machine, const char *reason,
+                            int64_t wall_ms);
+/* `name` is the one that the restore has given. */
+void cordons_end_restored(struct ledger *l, const char *name, int64_t wall_ms);
+/* Whether a restore has closed the machine. */
+bool cordons_await_opening(const struct ledger *l, uint32_t slice, const char *name);
+/* Whether the machine has a cordon apart from its peer's and from any fence. */
+bool cordons_hold_own(const struct ledger *l, uint32_t slice, const char *name);
+
 /* A fence (fences.h) that closes the machine; NULL: there is none. */
 const struct ledger_entry *cordons_fence(const struct ledger *l, uint32_t slice,
                                          struct ledger_machine machine);

@@ -99,7 +99,8 @@ declare -A scope_of=([Edge/Regions]=regions [Edge/Launch]=launch [Edge/Cancel]="
     [Line/Detach]=launch [Line/ListDetached]="launch read" [Line/Withdraw]=launch [Edge/Notices]="launch read"
     [Notifications/SetNotices]=admin
     [Line/Wait]="launch run" [Line/Leave]="launch run" [Line/List]="launch run read"
-    [MachinesFile/Apply]=admin [MachinesFile/Export]=admin
+    [MachinesFile/Apply]=admin [MachinesFile/Export]=admin [MachinesFile/CloseRestored]=admin
+    [MachinesFile/OpenRestored]=admin [MachinesFile/RestoreBooking]=admin
     [Edge/MoveSlice]=admin [Edge/Quotas]=read [Edge/Set]=admin)
 declare -A roles_of=([Council/Carry]=peer [Council/Sit]=peer [Council/Copy]=peer
     [Work/At]=edge [Work/Keep]=peer [Work/Cron]=peer
@@ -195,7 +196,7 @@ for role in edge peer dash; do
         fi
     done
     for method in "${!scope_of[@]}"; do
-        if [[ $role = edge && $method =~ ^(Admin/Reach|Deploys/(Upload|Get|Cancel)|VolumeTransfers/.*|BackupNodes/ReadFile)$ ]]; then
+        if [[ $role = edge && $method =~ ^(Admin/Reach|MachinesFile/.*Restore.*|Deploys/(Upload|Get|Cancel)|VolumeTransfers/.*|BackupNodes/ReadFile)$ ]]; then
             answers "$role" 16 TOKEN_UNKNOWN "$method" # an edge forwards these with the user's token
         else
             answers "$role" 7 ROLE "$method"

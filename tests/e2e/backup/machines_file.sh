@@ -24,7 +24,7 @@ expect_exit 0 flyrpc backup setup "$tmp/repository" --every 365d
 expect_exit 0 flyrpc cluster destroy-policy everyone
 expect_exit 0 flyrpc backup now
 
-step "a backup lists a user's booking, with its machine and times"
+step "a backup has a user's booking, and so does not skip it"
 ana=$(user_token ana)
 is_free() { machines_are 'any(.[]; .name == "m1" and .state == "free")'; }
 wait_for 60 "the machine" is_free
@@ -32,7 +32,7 @@ FLYRPC_TOKEN=$ana wait_for 60 "the cluster's version" has_usage
 FLYRPC_TOKEN=$ana expect_exit 0 flyrpc reserve m1 --at +2h --until +1h --json
 booking=$(json_get .id)
 expect_exit 0 flyrpc backup now --json
-expect_json '.skipped | length == 1 and (tostring | test("ana.s booking .*" + $id + ". on m1, from .* until "))' --arg id "$booking"
+expect_json '.skipped == []'
 FLYRPC_TOKEN=$ana expect_exit 0 flyrpc destroy "$booking" --yes
 
 step "a later file is replaced only with --yes"
@@ -55,3 +55,5 @@ expect_exit 0 flyrpc backup restore "$tmp/repository"
 expect_exit 0 flyrpc cluster destroy-policy --json
 expect_json '.destroy_policy == "everyone"'
 expect_equal "$(flyrpc machines export)" "$saved" "the restored file"
+expect_exit 0 flyrpc list --booked --json
+expect_json 'length == 1 and .[0].subject == "ana" and .[0].machine == "m1"'

@@ -33,9 +33,8 @@ export interface Plan {
   readonly renamed: number
   readonly removed: number
   readonly replaces_damaged: boolean
-  readonly erases_addresses: boolean
-  readonly erases_labels: boolean
-  readonly erases_devices: boolean
+  readonly erased: readonly { readonly title: string; readonly contents: string }[]
+  readonly holdings: readonly { readonly kind: string; readonly text: string }[]
   readonly changes: readonly RowChange[]
   readonly warnings: readonly string[]
 }

@@ -31,9 +31,7 @@
   const losses = $derived(
     [
       plan?.removed && `remove ${plural(plan.removed, 'machine')}`,
-      plan?.erases_addresses && 'erase all addresses',
-      plan?.erases_labels && 'erase all labels',
-      plan?.erases_devices && 'erase all devices',
+      ...(plan?.erased.map(({ contents }) => `erase all ${contents}`) ?? []),
       plan?.replaces_damaged && 'replace a damaged file',
     ].filter((one) => one),
   )
@@ -130,6 +128,7 @@
       {#each plan.warnings as warning, i (i)}<p class="note warn">{inWords(warning)}</p>{/each}
       {#if plan.replaces_damaged}<p class="note warn">Most peers have lost their copies of the stored file, so this file may also remove machines that the plan does not list.</p>{/if}
       {#if busy > 0}<p class="note warn">{plural(busy, 'machine')} that this file changes {busy === 1 ? 'is' : 'are'} in use. No reservation ends, and a machine keeps its name until it has no VMs.</p>{/if}
+      {#each plan.holdings.filter(({ kind }) => kind === 'booking') as booking, i (i)}<p class="note warn">This booking still starts, and keeps its machine until then: {booking.text}</p>{/each}
       {#if total > 0}
         <!-- svelte-ignore a11y_no_noninteractive_tabindex -->
         <ul class="small" tabindex="0" aria-label="Changes">

@@ -40,6 +40,8 @@
   let chosen = $state.raw<User | null>(null)
   /** What the chosen user has besides apps. A text says why that is unknown. */
   let holdings = $state.raw<VmPage | string | null>(null)
+  /** The bookings and waiters that the removal cancels. */
+  let plans = $state.raw<{ texts: readonly string[]; complete: boolean } | null>(null)
   let releases = $state(false)
   let withdrawn = $state.raw<{ user: string; invite: Grant } | null>(null)
   let question: Question
@@ -107,12 +109,22 @@
     holdings = chosen?.name === user.name ? found : holdings
   }
 
+  async function readPlans(user: User): Promise<void> {
+    const kinds = ['booking', 'waiter', 'detached_waiter']
+    const found = await get<{ holdings: { kind: string; text: string }[]; incomplete: string[] }>(`/v1/holdings?user=${encodeURIComponent(user.name)}`).catch(() => null)
+    if (chosen?.name === user.name) {
+      const texts = found?.holdings.filter(({ kind }) => kinds.includes(kind)).map(({ text }) => text) ?? []
+      plans = { texts, complete: found?.incomplete.some((kind) => kinds.includes(kind)) === false }
+    }
+  }
+
   function askToRemove(user: User): void {
     chosen = user
-    holdings = null
+    holdings = plans = null
     releases = false
     question.open()
     void readHoldings(user)
+    void readPlans(user)
   }
 
   async function withdraw(): Promise<string> {
@@ -220,6 +232,16 @@
     {#if chosen.shared_apps.length > 0}<p>{chosen.name} also stops being a collaborator on {chosen.shared_apps.join(', ')}.</p>{/if}
     <AddedEntrances user={chosen.name} />
     {#if chosen.apps.length > 0}<p class="note warn">These apps keep running, and anybody whom you later invite as {chosen.name} gets them: {chosen.apps.join(', ')}</p>{/if}
+    {#if plans !== null && plans.texts.length > 0}
+      <div class="note warn" data-plans>
+        <p>The removal cancels:</p>
+        <ul>
+          {#each plans.texts.slice(0, VMS_NAMED) as text, i (i)}<li>{text}</li>{/each}
+          {#if plans.texts.length > VMS_NAMED}<li>and {plans.texts.length - VMS_NAMED} more</li>{/if}
+        </ul>
+      </div>
+    {/if}
+    {#if plans?.complete === false}<p class="note warn">The removal also cancels any bookings and waiters that cannot be listed now.</p>{/if}
     {#if holdings === null}
       <p class="muted">Looking for reservations…</p>
     {:else if typeof holdings === 'string'}
@@ -251,7 +273,8 @@
   .about {
     margin-top: var(--s4);
   }
-  [data-holdings] ul {
+  [data-holdings] ul,
+  [data-plans] ul {
     margin: var(--s1) 0 0;
     padding-left: var(--s4);
     list-style: disc;

@@ -201,6 +201,29 @@ static bool claim(struct step *t, uint32_t slot, const struct care_step *step)
     return is_new;
 }
 
+static void soil_without_reservation(struct step *t, uint32_t slot)
+{
+    struct slice_machine *m = state_machine_write(t->s, slot);
+    struct slice_care *care = state_care_write(t->s, slot);
+
+    m->soiled = true;
+    care->last = (struct cleaning){.ended_ms = t->head->wall_ms,
+                                   .memory_bytes = m->memory_bytes,
+                                   .cores = m->cores,
+                                   .limit_s = m->clean_s,
+                                   .whole = true};
+    slice_machine_devices(t->s, slot, &care->last.devices);
+    care->since_ms = t->head->wall_ms;
+    m->sealed = m->vm_count > m->cleanings; /* only the end of a VM lifts it */
+    if (!m->sealed) {
+        m->down = false; /* the cleaning ends with a check */
+        drop_shares(t->s, slot);
+        state_clean_whole(t->s, slot);
+        forget_failures(care);
+        offer_next(care, m);
+    }
+}
+
 /* Returns what the event says; 0 for a new row's time. */
 static enum care_change change(struct step *t, uint32_t slot, const struct care_step *step)
 {
@@ -223,6 +246,9 @@ static enum care_change change(struct step *t, uint32_t slot, const struct care_
         state_machine_write(t->s, slot)->down = false;
         forget_failures(care);
         return CARE_CHANGE_UP;
+    case CARE_SOIL:
+        soil_without_reservation(t, slot);
+        return CARE_CHANGE_DUE;
     case CARE_SUCCEED:
     case CARE_FAIL:
     case CARE_GIVE_UP:
@@ -265,20 +291,6 @@ void apply_lead_cares(struct step *t)
     }
 }
 
-static void soil_without_reservation(struct step *t, uint32_t slot)
-{
-    struct slice_machine *m = state_machine_write(t->s, slot);
-    struct slice_care *care = state_care_write(t->s, slot);
-
-    m->soiled = true;
-    care->last = (struct cleaning){.ended_ms = t->head->wall_ms,
-                                   .memory_bytes = m->memory_bytes,
-                                   .cores = m->cores,
-                                   .limit_s = m->clean_s,
-                                   .whole = true};
-    slice_machine_devices(t->s, slot, &care->last.devices);
-}
-
 /* No event tells of it, because the gap in the numbers makes every follower read a snapshot. */
 void apply_loss_cares(struct step *t)
 {
@@ -287,16 +299,5 @@ void apply_loss_cares(struct step *t)
             continue; /* a whole machine is being cleaned, or will be after its holder */
         }
         soil_without_reservation(t, slot);
-        struct slice_machine *m = state_machine_write(t->s, slot);
-        struct slice_care *care = state_care_write(t->s, slot);
-        care->since_ms = t->head->wall_ms;
-        m->sealed = m->vm_count > m->cleanings; /* only the end of a VM lifts it */
-        if (!m->sealed) {
-            m->down = false; /* the cleaning ends with a check */
-            drop_shares(t->s, slot);
-            state_clean_whole(t->s, slot);
-            forget_failures(care);
-            offer_next(care, m);
-        }
     }
 }

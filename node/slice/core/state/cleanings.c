@@ -109,6 +109,8 @@ bool slice_care_moves(const struct slice_state *s, uint32_t machine, const struc
         return m->vm_count == 0 && !m->down;
     case CARE_PASS_CHECK:
         return m->down;
+    case CARE_SOIL:
+        return m->clean_s != 0 && m->vm_count == 0;
     default:
         return false;
     }

@@ -123,7 +123,8 @@ http("DELETE /v1/credentials", OWNER, "/v1/credentials?subject=ada&target={crede
 # --- the cluster's machines file ---
 rpc("MachinesFileNodes/Poll MachinesFileNodes/Fetch MachinesFileNodes/Apply MachinesFileNodes/Export", NODES)
 rpc("MachinesFile/Apply", ADMIN, {"plan": True}, unmet="is empty")
-rpc("MachinesFile/Export", ADMIN)
+rpc("MachinesFile/Export MachinesFile/CloseRestored MachinesFile/OpenRestored", ADMIN)
+rpc("MachinesFile/RestoreBooking", ADMIN, unmet="a booking needs")
 http("POST /v1/machines/{name}/cordon", ADMIN, "/v1/machines/nothing/cordon", unmet="no machine")
 http("POST /v1/machines/{name}/uncordon", ADMIN, "/v1/machines/a/uncordon")
 http("POST /v1/machines/{name}/ready", ADMIN, "/v1/machines/nothing/ready", unmet="no machine")

@@ -1,0 +1,139 @@
+# holdings.sh - each kind of holding, crossed with each operation on users, machines and nodes.
+#
+# To add a kind to client/lib/holdings.h, write make_KIND and a cell for each operation. To add an operation, write
+# do_OPERATION and a cell for each kind. placement/holdings_complete.sh fails until then, and placement/holdings.sh runs
+# the table in one cluster of the peers a and b.
+# shellcheck shell=bash disable=SC2016,SC2034,SC2154
+
+mapfile -t kinds < <(sed -n 's/^ *ROW(HOLDING_[A-Z_]*, "\([a-z_]*\)").*/\1/p' "$root/client/lib/holdings.h")
+
+# OPERATION:USER, in the order in which they run. Each user has one holding of each kind, on a machine of its own. An
+# operation that uses its holdings up needs its own user.
+operations=(report_user:ana report_machine:ana report_node:ana delete_row:ana revoke_tokens:dee remove_user:ben
+    move_row:cy remove_node:ana restore:ana)
+
+# --- the table ---
+
+declare -A checks reasons
+
+# cell OPERATION KINDS CHECK - the check sees $kind, $user, $machine, $id, and the operation's output in the file $said
+cell() { for kind in $2; do checks[$1:$kind]=$3; done; }
+# none OPERATION KINDS REASON
+none() { for kind in $2; do reasons[$1:$kind]=$3; done; }
+
+started="reservation vm"
+waiting="waiter detached_waiter"
+
+cell report_user "$started booking missed_booking $waiting cleaning" 'is_listed "user=$user"'
+cell report_user cordon 'is_listed user=admin'
+
+cell report_machine "$started booking missed_booking $waiting cleaning cordon" 'is_listed "machine=$machine"'
+
+cell report_node "$started booking missed_booking detached_waiter cleaning cordon" 'is_listed node=b && ! is_listed node=a'
+none report_node waiter "its client goes to another edge by itself"
+
+cell delete_row "$started booking" 'says "$id"'
+cell delete_row "$waiting" 'says "waiter $id for $machine"'
+cell delete_row cleaning 'says "cleaning of $machine"'
+cell delete_row missed_booking '! says "$id"'
+none delete_row cordon "it holds when the row returns, which cordon_reasons.sh and row_identity.sh check"
+
+cell revoke_tokens "$started booking" 'says "does not destroy .*$id" && exists'
+cell revoke_tokens "$waiting" '! exists'
+cell revoke_tokens "missed_booking cleaning cordon" exists
+
+cell remove_user "$started" 'says "does not destroy .*$id" && exists'
+cell remove_user "booking missed_booking $waiting" 'says "cancelled .*$id" && ! exists'
+cell remove_user "cleaning cordon" exists
+
+cell move_row "$started booking" 'says "$id" && exists && machine_is ".cordoned and .region == \"SIN\""'
+cell move_row missed_booking 'machine_is ".state == \"free\" and .region == \"NRT\""'
+cell move_row "$waiting" 'says "waiter $id" && exists'
+cell move_row cleaning 'says "cleaning of $machine" && exists'
+cell move_row cordon 'machine_is ".region == \"NRT\" and .cordon_reason == \"broken\""'
+
+cell remove_node "reservation booking" 'says "vm:$id" && ! exists'
+cell remove_node vm 'flyrpc list --json | jq -e "any(.name == \"$user-vm\")"'
+cell remove_node missed_booking '! says "$id"'
+cell remove_node waiter exists
+cell remove_node detached_waiter 'says "waiter $id .* moves" && is_listed node=a && ! grep -aqF "${tokens[$user]}" "$tmp/b/state/detached"'
+cell remove_node cleaning 'says "cleaning of $machine" && machine_is ".cordon_reason | test(\"not cleaned\")"'
+cell remove_node cordon 'machine_is ".cordon_reason == \"broken\""'
+
+cell restore "$started" 'says "$machine stays closed.*$id" && machine_is .cordoned'
+cell restore booking 'is_listed "user=$user" && machine_is ".state == \"free\""'
+cell restore missed_booking '! is_listed "user=$user"'
+none restore "$waiting" "a backup must not have their tokens, and a wait ends within a day"
+cell restore cleaning 'says "$machine stays closed" && exists && machine_is .cordoned'
+cell restore cordon 'machine_is ".cordoned_by == \"admin\" and .cordon_reason == \"broken\""'
+
+# --- what the checks use ---
+
+says() { grep -q -- "$1" "$said"; }
+machine_is() { flyrpc machines --json | jq -e --arg name "$machine" "map(select(.name == \$name)) | length == 1 and (.[0] | $1)"; }
+# is_listed QUERY
+is_listed() {
+    dash GET "/v1/holdings?$1"
+    http_is 200
+    jq -e --arg kind "$kind" --arg machine "$machine" 'any(.holdings[]; .kind == $kind and .machine == $machine)' "$out"
+}
+exists() { is_listed "machine=$machine"; }
+
+# --- the kinds: each function makes one holding of $user on $machine, and sets $id ---
+
+# The machines of these kinds belong to a, which stays. All others belong to b.
+of_staying_peer=$waiting
+with_clean="missed_booking cleaning"
+
+as_user() { FLYRPC_TOKEN=${tokens[$user]} "$@"; }
+take_id() { as_user expect_exit 0 flyrpc "$@" --json && id=$(json_get .id); }
+occupy() { id=$user-${kind//_/-} && expect_exit 0 flyrpc reserve "$machine" --ttl 2h; }
+
+make_reservation() { take_id reserve "$machine" --ttl 1h; }
+make_vm() { take_id launch --region SIN --candidates "$machine" --cores 1 --memory 1 --name "$user-vm"; }
+make_booking() { take_id reserve "$machine" --at +2h --until +1h; }
+make_missed_booking() { make_cleaning && take_id reserve "$machine" --at +3s --until +1s; }
+make_waiter() { occupy && as_user waits "$id" reserve "$machine" --ttl 1h; }
+make_detached_waiter() {
+    occupy
+    FLYRPC_ADDR=127.0.0.1:${node_port[b]} as_user expect_exit 0 \
+        flyrpc reserve "$machine" --name "$id" --ttl 1h --wait-for-room 1h --detach
+}
+make_cleaning() { take_id reserve "$machine" && as_user expect_exit 0 flyrpc destroy "$id" --yes; }
+make_cordon() { id=$machine && expect_exit 0 flyrpc machines cordon "$machine" --reason broken; }
+
+# A kind may have a second step, which runs once all holdings are made.
+finish_missed_booking() {
+    wait_for 30 "$id to be missed" exists >/dev/null
+    expect_exit 0 flyrpc machines ready "$machine"
+}
+
+# --- the operations: each leaves its output in $out and $err ---
+
+machines_of_user() { for kind in "${kinds[@]}"; do echo "${machine_of[$user:$kind]}"; done | paste -sd'|'; }
+
+do_report_user() { :; }
+do_report_machine() { :; }
+do_report_node() { :; }
+do_delete_row() {
+    grep -vE "^($(machines_of_user))," "$file" >"$tmp/fewer.csv"
+    expect_exit 0 flyrpc machines apply "$tmp/fewer.csv" --plan
+}
+do_revoke_tokens() { expect_exit 0 flyrpc token revoke --subject "$user"; }
+do_remove_user() { expect_exit 0 flyrpc users remove "$user"; }
+do_move_row() {
+    sed -Ei "s/^($(machines_of_user)),SIN/\1,NRT/" "$file"
+    expect_exit 0 flyrpc machines apply "$file" --detach
+}
+do_remove_node() {
+    expect_exit 1 flyrpc machines remove b --yes --json
+    expect_text "$err" "flyrpc usage --since"
+    expect_exit 0 flyrpc machines remove b --yes --accept-loss "$(grep -o 'vm:[0-9a-z]*' "$err" | sort -u | paste -sd,)"
+}
+do_restore() {
+    stop_node a
+    cluster_init c
+    start_member c --http "${dash_url#*//}"
+    use_edges "$all_scopes" c
+    expect_exit 0 flyrpc backup restore "$tmp/repository"
+}
