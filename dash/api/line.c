@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/lib/output/expected_start.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/shape_line.h"
 #include "dash/api/ask.h"
@@ -75,15 +76,17 @@ static void reply_place(struct ask *ask, struct http_call *call)
         api_append(&holders, api_vm(reply->holders[i]));
     }
     api_reply(call, 200, NULL,
-              json_pack("{s:o,s:b,s:o,s:I,s:o,s:I,s:o,s:o,s:b,s:b,s:b}", "ticket",
-                        shape_text(reply->ticket), "turn", reply->turn, "candidates",
-                        shape_machine_names(reply->candidates, reply->n_candidates), "position",
-                        (json_int_t)reply->position, "arrived_at",
-                        shape_time_or_null(reply->arrived_at_ms), "machine_count",
-                        (json_int_t)reply->machine_count, "machines",
-                        shape_machine_names(reply->machines, reply->n_machines), "holders", holders,
-                        "holders_incomplete", reply->holders_incomplete, "fixed_end",
-                        reply->fixed_end, "at_quota", reply->at_quota));
+              shape_expected_start(
+                  json_pack("{s:o,s:b,s:o,s:I,s:o,s:I,s:o,s:o,s:b,s:b,s:b}", "ticket",
+                            shape_text(reply->ticket), "turn", reply->turn, "candidates",
+                            shape_machine_names(reply->candidates, reply->n_candidates), "position",
+                            (json_int_t)reply->position, "arrived_at",
+                            shape_time_or_null(reply->arrived_at_ms), "machine_count",
+                            (json_int_t)reply->machine_count, "machines",
+                            shape_machine_names(reply->machines, reply->n_machines), "holders",
+                            holders, "holders_incomplete", reply->holders_incomplete, "fixed_end",
+                            reply->fixed_end, "at_quota", reply->at_quota),
+                  reply->expected_start_ms, reply->no_start));
 }
 
 /* Repeating the call is always safe, so no outcome is unknown. */

@@ -6,6 +6,7 @@
 #include "fly/v1/edge.rpc.h"
 #include "fly/v1/line.rpc.h"
 #include "node/detached/waiter.h"
+#include "node/placement/core/together.h"
 #include "proto/base/check.h"
 #include "proto/base/clock_watch.h"
 #include "proto/base/log.h"
@@ -23,6 +24,8 @@ enum {
     /* Replies arrive on another thread, which cannot wake the loop. */
     POLL_MS = 10,
     WAIT_POLL_MS = 100,
+    KEYS_OF_LAUNCH = TOGETHER_MAX + 1,
+    RACE_PAUSE_MAX_MS = 4000, /* its place must outlast the pause */
     HELLO_MAX = TOKEN_TEXT_MAX + 64,
 };
 
@@ -73,12 +76,21 @@ static bool has_several(const Fly__V1__Demand *demand)
     return demand->count > 1 || demand->n_more_parts > 0;
 }
 
+/* An undone launch uses up its keys. The next ones are derived, so that every edge which has the
+ * request arrives at the same ones. */
+static struct fly_key present_key(const struct waiter *w)
+{
+    return key_next(&w->key, (int32_t)(w->pb->lost_races * KEYS_OF_LAUNCH));
+}
+
 static void call_launch(struct waiter *w)
 {
     const Fly__V1__Demand *demand = w->pb->demand;
     Fly__V1__LaunchRequest launch = *demand->launch;
     Fly__V1__RunRequest many = FLY__V1__RUN_REQUEST__INIT;
+    struct fly_key key = present_key(w);
 
+    launch.key = (ProtobufCBinaryData){sizeof key.bytes, key.bytes};
     launch.only_existing = w->step == STEP_PROBE;
     launch.ticket = w->ticket;
     launch.newcomer = true;
@@ -97,6 +109,7 @@ static void call_step(struct waiter *w)
     Fly__V1__WaitRequest wait = FLY__V1__WAIT_REQUEST__INIT;
     Fly__V1__CancelRequest cancel = FLY__V1__CANCEL_REQUEST__INIT;
     Fly__V1__LeaveLineRequest leave = FLY__V1__LEAVE_LINE_REQUEST__INIT;
+    struct fly_key key = present_key(w);
 
     if (w->step == STEP_WAIT) {
         wait.demand = w->pb->demand;
@@ -105,7 +118,7 @@ static void call_step(struct waiter *w)
         wait.refused = w->was_refused;
         call(w, &rpc_line_wait, &wait.base);
     } else if (w->step == STEP_CANCEL) {
-        cancel.key = w->pb->demand->launch->key;
+        cancel.key = (ProtobufCBinaryData){sizeof key.bytes, key.bytes};
         call(w, &rpc_edge_cancel, &cancel.base);
     } else if (w->step == STEP_LEAVE) {
         leave.ticket = w->ticket;
@@ -125,6 +138,8 @@ static void end(struct front *f, struct waiter *w, Fly__V1__DetachedWaiter pb, s
     pb.ended_at_ms = front_wall_ms(f, now);
     pb.position = 0;
     pb.at_quota = false;
+    pb.expected_start_ms = 0;
+    pb.no_start = FLY__V1__NO_START__NO_START_UNKNOWN;
     fly_log_info("detached.ended", F_STR("subject", pb.subject),
                  F_STR("key", pb.demand->detached->key), F_STR("state", state->name));
     waiter_update(f, w, &pb);
@@ -171,6 +186,8 @@ static void take_place(struct front *f, struct waiter *w, const Fly__V1__WaitRep
     w->was_refused = w->has_returned = false;
     w->pb->position = reply->position;
     w->pb->at_quota = reply->at_quota;
+    w->pb->expected_start_ms = reply->expected_start_ms;
+    w->pb->no_start = reply->no_start;
     w->step = reply->turn ? STEP_LAUNCH : STEP_WAIT;
     if (is_new) {
         w->pb->arrived_at_ms = reply->arrived_at_ms;
@@ -257,6 +274,17 @@ static bool is_clock_in_doubt(void)
     return steady_clock_doubts(&clock);
 }
 
+/* Another launch was faster, and the edge has destroyed the first VMs again. That may cause
+ * cleanings, so the tries become rarer. */
+static void lose_race(struct front *f, struct waiter *w, struct owner_now now)
+{
+    w->pb->lost_races++;
+    waiter_update(f, w, w->pb);
+    w->was_refused = true;
+    w->step = STEP_WAIT;
+    w->due_ms = now.boot_ms + earlier_ms((int64_t)w->pb->lost_races * RETRY_MS, RACE_PAUSE_MAX_MS);
+}
+
 static void take_refusal(struct front *f, struct waiter *w, Fly__V1__Refusal *r,
                          struct owner_now now)
 {
@@ -268,6 +296,10 @@ static void take_refusal(struct front *f, struct waiter *w, Fly__V1__Refusal *r,
     if (step == STEP_WAIT && w->ticket[0] != '\0' &&
         (r->reason == REASON(KEY_EXPIRED) || r->reason == REASON(KEY_INVALID))) {
         return_to_line(f, w, now);
+        return;
+    }
+    if (r->settled && step == STEP_LAUNCH && (r->retryable || lacks_room(r))) {
+        lose_race(f, w, now);
         return;
     }
     if (step != STEP_PROBE) {

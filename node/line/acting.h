@@ -46,6 +46,6 @@ void acting_list(struct acting *a, const struct front_request *in);
 void acting_turn(struct acting *a, struct owner_now now,
                  void (*wake_here)(struct front *f, uint64_t place));
 int64_t acting_deadline(const struct acting *a);
-const struct line *acting_line(const struct acting *a);
+struct line *acting_line(struct acting *a);
 
 #endif

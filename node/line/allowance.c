@@ -25,7 +25,7 @@ static bool add_part(const struct front *f, const struct line_demand *d, struct 
         names[i] = d->candidates[i];
     }
     (void)front_named_confine(f, names, d->candidate_count, &spec);
-    return front_quota_want(f, &a->quota, &spec, demand_needs(d), &a->wanted);
+    return front_quota_want(f, &a->core.limit, &spec, demand_needs(d), &a->core.wanted);
 }
 
 static bool is_same_quota(const struct quota *a, const struct quota *b)
@@ -43,15 +43,14 @@ static bool measure(struct allowance *a, const struct front *f, const struct rea
     bool may_fit = true;
 
     *a = (struct allowance){true,
-                            read->quota,
-                            nothing,
+                            {read->quota, nothing, nothing},
                             catalog_version(f->config.catalog),
                             read->parts[0].stay_s,
                             read->until_s};
     for (uint32_t i = 0; i < read->part_count && may_fit; i++) {
         may_fit = add_part(f, &read->parts[i], a);
     }
-    return may_fit && quota_judge(&a->quota, &nothing, &a->wanted) != QUOTA_NEVER;
+    return may_fit && quota_judge(&a->core.limit, &nothing, &a->core.wanted) != QUOTA_NEVER;
 }
 
 void allowance_measure(struct allowance *a, const struct front *f, const struct read_demand *read)
@@ -77,11 +76,12 @@ bool allowance_update(struct allowance *a, const struct front *f, const struct f
         return false;
     }
     a->stay_s = read->parts[0].stay_s;
-    if (a->has_quota && a->catalog_version == version && is_same_quota(&a->quota, &read->quota)) {
+    if (a->has_quota && a->catalog_version == version &&
+        is_same_quota(&a->core.limit, &read->quota)) {
         return true;
     }
     if (!measure(a, f, read)) {
-        front_quota_say_never(in->user->subject, &a->quota, &r);
+        front_quota_say_never(in->user->subject, &a->core.limit, &r);
         refusal_send(in->call, &r);
         return false;
     }
@@ -95,23 +95,22 @@ static int64_t end_ms_of(const struct allowance *a, const struct front *f)
                        front_wall_ms(f, host_now()));
 }
 
-bool allowance_is_used_up(const struct allowance *a, const struct front *f, const char *subject)
+bool allowance_count(struct allowance *a, const struct front *f, struct line_place *p)
 {
-    struct quota_use used;
+    struct line_quota *q = &a->core;
 
-    return a->has_quota && front_uses_recent(f, subject, &a->quota, end_ms_of(a, f), &used) &&
-           quota_judge(&a->quota, &used, &a->wanted) != QUOTA_FITS;
+    p->quota = a->has_quota ? q : NULL;
+    return a->has_quota && front_uses_recent(f, p->subject, &q->limit, end_ms_of(a, f), &q->used) &&
+           quota_judge(&q->limit, &q->used, &q->wanted) != QUOTA_FITS;
 }
 
-bool allowance_is_saved(const struct allowance *a, const struct front *f,
-                        const struct line_place *waiter, const struct allowance *its,
-                        const struct line_view *view, int64_t now_ms)
+bool allowance_is_saved(const struct line *l, const struct line_view *view,
+                        const struct line_place *p, int64_t now_ms)
 {
-    struct quota_use used;
-    const struct saving saving = {waiter, &its->quota, &used, &its->wanted};
+    const struct line_quota *q = p->quota;
+    const struct line_place *waiter = q != NULL ? saving_waiter(l, p) : NULL;
 
-    return a->has_quota && its->has_quota &&
-           front_uses_recent(f, waiter->subject, &its->quota, end_ms_of(a, f), &used) &&
-           quota_judge(&its->quota, &used, &a->wanted) == QUOTA_FITS &&
-           saving_holds_back(&saving, view, now_ms, &a->wanted);
+    return waiter != NULL && waiter->quota != NULL &&
+           quota_judge(&q->limit, &q->used, &q->wanted) == QUOTA_FITS &&
+           saving_holds_back(waiter, view, now_ms, &q->wanted);
 }

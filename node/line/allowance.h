@@ -8,8 +8,7 @@
 /* All zero: there is no quota. */
 struct allowance {
     bool has_quota;
-    struct quota quota;
-    struct quota_use wanted; /* the least that its VMs count */
+    struct line_quota core;
     uint64_t catalog_version;
     uint32_t stay_s; /* these two: as in its demand */
     uint32_t until_s;
@@ -21,11 +20,11 @@ bool allowance_update(struct allowance *a, const struct front *f, const struct f
                       const struct read_demand *read);
 /* For a launch, which the line never refuses for a quota. */
 void allowance_measure(struct allowance *a, const struct front *f, const struct read_demand *read);
-/* Whether VMs of the user must end first. If the use is unknown, the launch decides. */
-bool allowance_is_used_up(const struct allowance *a, const struct front *f, const char *subject);
+/* Counts the user's VMs, and sets the place's `quota`. Returns whether some of those must end
+ * first. If the use is unknown, the launch decides. */
+bool allowance_count(struct allowance *a, const struct front *f, struct line_place *p);
 /* Whether the quota has room, but an earlier waiter of the same user saves that room. */
-bool allowance_is_saved(const struct allowance *a, const struct front *f,
-                        const struct line_place *waiter, const struct allowance *its,
-                        const struct line_view *view, int64_t now_ms);
+bool allowance_is_saved(const struct line *l, const struct line_view *view,
+                        const struct line_place *p, int64_t now_ms);
 
 #endif

@@ -211,8 +211,7 @@ static bool read_part(struct front *f, const struct front_request *in,
         return false;
     }
     (void)fly_copy_string(d->where, sizeof d->where, where);
-    /* Only the edge's question before a launch can fix an end. */
-    d->ttl_s = d->reserves ? out->ttl_s : 0;
+    d->ttl_s = !message->program ? out->ttl_s : 0;
     d->until_s = out->until_s;
     if (!message->program && d->until_s == 0) {
         d->stay_s = stay_seconds(out->ttl_s == 0 && out->has_quota ? out->quota.ttl_s : out->ttl_s,

@@ -41,8 +41,13 @@ static void follow_directory(struct front *f, int64_t now_ms)
             : s->location == LINE_NOWHERE) {
         return;
     }
+    const uint32_t awaited_term = presence_term(f, now_ms);
+
     acting_destroy(s->acting);
     s->acting = is_here ? acting_create(f, &s->occupancy, now_ms) : NULL;
+    if (is_here && awaited_term != 0) {
+        line_expect_waiters(acting_line(s->acting), awaited_term);
+    }
     s->location = is_here ? LINE_HERE : m != NULL ? LINE_ELSEWHERE : LINE_NOWHERE;
     if (s->location == LINE_ELSEWHERE) {
         s->acting_id = m->credential.id;
@@ -62,6 +67,11 @@ static void ask_for_launch(struct front *f, struct line_question *question, stru
 {
     follow_directory(f, now.boot_ms);
     launches_begin(f, question, now);
+}
+
+static bool has_waiters(struct front *f, struct owner_now now)
+{
+    return presence_term(f, now.boot_ms) != 0;
 }
 
 static void relay(struct front *f, struct rpc_call *call, const struct rpc_reply *reply)
@@ -134,9 +144,17 @@ static void serve_forwarded_wait(struct front *f, const struct front_request *fo
     struct front_request in = *forwarded;
     struct acting_answer answer;
 
-    if (unwrap(f, &in, q->request, q->token_hash, WAITER_SCOPES) &&
-        (q->launching ? acting_judge(line_state(f)->acting, &in, &answer)
-                      : acting_wait(line_state(f)->acting, &in, &edge->node.id, &answer))) {
+    if (!unwrap(f, &in, q->request, q->token_hash, WAITER_SCOPES)) {
+        return;
+    }
+    struct acting *acting = line_state(f)->acting;
+
+    if (q->awaited_term != 0) {
+        line_expect_waiters(acting_line(acting), q->awaited_term);
+    }
+    if (q->launching ? acting_judge(acting, &in, &answer)
+                     : acting_wait(acting, &in, &edge->node.id, &answer)) {
+        answer.pb.state = presence_state(f, in.now.boot_ms);
         links_want(f->config.links, &edge->node.id, in.now.boot_ms); /* to wake it */
         rpc_call_reply(in.call, &answer.pb.base);
     }
@@ -167,6 +185,9 @@ static void serve_wake(struct front *f, const struct front_request *in)
     const Fly__V1__WakeRequest *q = in->message;
     const Fly__V1__WakeReply reply = FLY__V1__WAKE_REPLY__INIT;
 
+    if (q->state != NULL) {
+        presence_hear(f, q->state, in->now.boot_ms);
+    }
     for (size_t i = 0; i < q->n_places && i < LINE_PLACES_MAX; i++) {
         waits_wake(f, q->places[i]);
     }
@@ -189,11 +210,12 @@ static const struct front_method line_methods[] = {
 
 static void create(struct front *f)
 {
+    occupancy_init(&line_state(f)->occupancy, f);
     fly_list_init(&line_state(f)->waits);
     line_state(f)->waits_due_ms = INT64_MAX;
     fly_list_init(&line_state(f)->launches);
     line_state(f)->launches_due_ms = INT64_MAX;
-    front_line_attach(f, ask_for_launch);
+    front_line_attach(f, (struct front_line){ask_for_launch, has_waiters});
 }
 
 static void turn(struct front *f, struct owner_now now)
@@ -204,14 +226,16 @@ static void turn(struct front *f, struct owner_now now)
     }
     waits_turn(f, now);
     launches_turn(f, now);
+    presence_turn(f, now.boot_ms);
 }
 
 static int64_t deadline(const struct front *f)
 {
     const struct line_state *s = line_state(f);
 
-    return earlier_ms(earlier_ms(s->waits_due_ms, s->launches_due_ms),
-                      s->acting != NULL ? acting_deadline(s->acting) : INT64_MAX);
+    return earlier_ms(
+        earlier_ms(earlier_ms(s->waits_due_ms, s->launches_due_ms), presence_deadline(f)),
+        s->acting != NULL ? acting_deadline(s->acting) : INT64_MAX);
 }
 
 static void stop(struct front *f)

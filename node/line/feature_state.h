@@ -3,6 +3,7 @@
 #define FLY_NODE_LINE_FEATURE_STATE_H
 
 #include "node/line/occupancy.h"
+#include "node/line/presence.h"
 #include "node/server/handler.h"
 
 struct line_state {
@@ -13,6 +14,7 @@ struct line_state {
     uint64_t directory_updates;
     bool was_in_minority;
     struct occupancy occupancy; /* of `acting`, which its calls may outlive */
+    struct presence presence;
 
     /* waits.c */
     struct fly_list waits;

@@ -5,7 +5,7 @@
 
 bool line_read_figures(const struct front *f, struct owner_now now, struct line_figures *out)
 {
-    const struct acting *a = line_state(f)->acting;
+    struct acting *a = line_state(f)->acting;
 
     if (a == NULL) {
         return false;

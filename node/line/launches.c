@@ -5,12 +5,14 @@
 #include "fly/v1/line_nodes.rpc.h"
 #include "node/line/acting.h"
 #include "node/line/feature_state.h"
+#include "node/line/view.h"
 #include "node/server/forward.h"
 #include "proto/base/check.h"
 
 enum {
-    SETTLE_MS = 2000,   /* for which earlier launches may finish, and a new line may open */
-    PATIENCE_MS = 1000, /* with an acting node that cannot be asked */
+    SETTLE_MS = 2000,       /* for which earlier launches may finish, and a new line may open */
+    PATIENCE_MS = 1000,     /* with an acting node that cannot be asked */
+    KEEPER_WAIT_MS = 30000, /* for the next acting node, if there were waiters */
     ASK_AGAIN_MS = 25,
     ASKING_MAX = 128, /* other calls need room on the link too */
 };
@@ -22,6 +24,7 @@ struct asking {
     int64_t began_ms;
     int64_t latest_ms;  /* the launch needs the rest of its caller's time */
     int64_t give_up_ms; /* with a line that does not answer */
+    bool awaits_line;   /* it must not go on without an answer */
     int64_t ask_ms;     /* LINE_NEVER: a question is under way */
 };
 
@@ -49,8 +52,47 @@ static void ask_again(struct front *f, struct asking *k, int64_t now_ms)
 
 static int64_t give_up_ms(const struct front *f, const struct asking *k, int64_t now_ms)
 {
-    return earlier_ms(now_ms + PATIENCE_MS + directory_peer_allowance_ms(f->config.directory),
-                      k->latest_ms + PATIENCE_MS / 10);
+    const int64_t patient_ms =
+        now_ms + PATIENCE_MS + directory_peer_allowance_ms(f->config.directory);
+
+    return earlier_ms(patient_ms, k->latest_ms + PATIENCE_MS / 10);
+}
+
+/* The line's waiters are out of sight, and the launch might take their machines. */
+static void await_line(struct front *f, struct asking *k, struct owner_now now)
+{
+    struct front_request in = front_request_of(k->question->call, now);
+    const int64_t deadline_ms = rpc_call_deadline_ms(in.call);
+    struct read_demand read;
+
+    if (!k->awaits_line) {
+        if (!demand_read(f, &in, &k->question->demand, &read)) {
+            front_line_drop(asking_end(f, k));
+            return;
+        }
+        if (!view_has_listed(f, &read)) {
+            front_line_answer(f, asking_end(f, k), NULL, now);
+            return;
+        }
+        if (!k->question->lacks_vms) {
+            front_line_probe(f, asking_end(f, k), now);
+            return;
+        }
+        k->awaits_line = true;
+        k->latest_ms = earlier_ms(k->question->began_ms + KEEPER_WAIT_MS,
+                                  deadline_ms != 0 ? deadline_ms - (deadline_ms - now.boot_ms) / 8
+                                                   : INT64_MAX);
+    }
+    if (now.boot_ms + ASK_AGAIN_MS < k->latest_ms && !rpc_call_cancelled(in.call)) {
+        k->give_up_ms = give_up_ms(f, k, now.boot_ms);
+        k->began_ms = now.boot_ms - ASK_AGAIN_MS; /* the next line gets its time to settle */
+        ask_again(f, k, now.boot_ms);
+        return;
+    }
+    front_turn_away(in.call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
+                    "try again in a moment; `flyrpc members` shows which nodes are down",
+                    "others wait in the line, and this edge cannot reach the node that keeps it");
+    front_line_drop(asking_end(f, k));
 }
 
 /* `answer` is NULL if there was none. */
@@ -59,6 +101,10 @@ static void take_answer(struct front *f, struct asking *k, const Fly__V1__NodeWa
 {
     const int64_t wait_ms = answer != NULL && answer->unsettled ? SETTLE_MS : 0;
 
+    if (answer != NULL ? answer->awaits_waiters : presence_term(f, now.boot_ms) != 0) {
+        await_line(f, k, now);
+        return;
+    }
     if (answer != NULL) {
         k->give_up_ms = give_up_ms(f, k, now.boot_ms);
     }
@@ -83,9 +129,19 @@ static void on_answered(void *user, uint64_t id, struct rpc_reply *reply)
     while (k != NULL && k->id != id) {
         k = asking_at(s, k->link.next);
     }
-    if (k != NULL) {
-        take_answer(f, k, reply->status == FLY_OK && answer->reply != NULL ? answer : NULL,
-                    host_now());
+    answer = reply->status == FLY_OK && answer->reply != NULL ? answer : NULL;
+    if (answer != NULL) {
+        presence_hear(f, answer->state, host_now().boot_ms);
+    }
+    if (k != NULL && answer != NULL && answer->state == NULL &&
+        !front_line_applies(&k->question->demand)) {
+        front_line_answer(f, asking_end(f, k), NULL,
+                          host_now()); /* by the previous release's rules */
+    } else if (k != NULL && reply->status == FLY_INVALID_ARGUMENT && reply->detail.size > 0) {
+        front_relay(f, k->question->call, reply);
+        front_line_drop(asking_end(f, k));
+    } else if (k != NULL) {
+        take_answer(f, k, answer, host_now());
     }
     rpc_reply_fini(reply);
 }
@@ -115,6 +171,7 @@ static void ask(struct front *f, struct asking *k, struct owner_now now)
     request.wait_ms = (uint32_t)(now.boot_ms - k->began_ms);
     forwarded.request = &request;
     forwarded.launching = true;
+    forwarded.awaited_term = presence_term(f, now.boot_ms);
     if (s->location == LINE_HERE) {
         ask_here(f, k, &request, now);
         return;

@@ -1,8 +1,9 @@
 /*
- * launches - the edge's question to the line before it launches a reservation.
+ * launches - the edge's question to the line before it launches an allocation.
  *
- * The edge asks again while the answer is about to change, and launches without one if the line
- * cannot be reached.
+ * The edge asks again while the answer is about to change. If the line cannot be reached, the
+ * launch goes on without it, unless the line last had waiters (presence.h). The launch then waits
+ * for the next acting node, and for those waiters to return to it.
  */
 #ifndef FLY_NODE_LINE_LAUNCHES_H
 #define FLY_NODE_LINE_LAUNCHES_H

@@ -1,32 +1,48 @@
 /*
- * occupancy - the VMs on each machine, from which the line learns who holds it, and until when.
+ * occupancy - the VMs and bookings of each machine, from which the line learns who has it until
+ * when.
  *
- * The catalog knows only free capacity. While somebody waits, the acting node therefore lists the
- * VMs of each slice, and again after that slice's events, less often the more VMs it has.
+ * The catalog knows only free capacity. The acting node therefore asks the owners about the
+ * machines that matter to the line, and about each of those again once it has changed. Machines are
+ * known by their places in the catalog.
  */
 #ifndef FLY_NODE_LINE_OCCUPANCY_H
 #define FLY_NODE_LINE_OCCUPANCY_H
 
-#include "node/line/core/demand.h"
+#include "node/line/core/view.h"
 #include "node/server/handler.h"
 
-/* All zero: empty. */
+enum { OCCUPANCY_BUCKETS = 256 };
+
 struct occupancy {
-    struct slice_occupancy *slices;
+    struct front *front;
+    struct machine_occupancy *machines;
     size_t count;
-    uint64_t version; /* changes whenever lent holdings become invalid */
-    uint64_t last_fetch;
+    uint64_t *current; /* the set of machines whose lists are */
+    uint64_t changes;  /* of the catalog, that were read */
+    struct fly_list by_user[OCCUPANCY_BUCKETS];
+    struct slice_listing *slices;
+    size_t slice_count;
+    uint64_t last_listing;
+    int64_t due_ms; /* when a list has arrived, or may be asked for */
 };
 
-/* Lists the slices that are due. `o` must last as long as the node's links. */
-void occupancy_turn(struct occupancy *o, struct front *f, int64_t now_ms);
-int64_t occupancy_deadline(const struct occupancy *o, const struct front *f);
-/* Whether a slice has yet to answer for the first time. */
-bool occupancy_is_loading(const struct occupancy *o);
-/* NULL: nothing is known of the slice. */
-const struct slice_occupancy *occupancy_of(const struct occupancy *o, uint32_t slice);
-/* Lends the machine its holdings. `s` may be NULL. */
-void occupancy_describe(const struct slice_occupancy *s, struct line_machine *m);
+/* `o` must last as long as the node's links. */
+void occupancy_init(struct occupancy *o, struct front *f);
 void occupancy_clear(struct occupancy *o);
+
+/* Reads the catalog's changes. Returns whether a machine of the set has changed. */
+bool occupancy_follow(struct occupancy *o, const uint64_t *set, size_t set_count);
+/* Asks for the lists that are not current, of all machines if `set` is NULL. This node's own slices
+ * answer at once. */
+void occupancy_fetch(struct occupancy *o, const uint64_t *set, int64_t now_ms);
+/* Whether a slice has yet to answer for a machine that was never listed. */
+bool occupancy_is_loading(const struct occupancy *o);
+
+/* Lends the machine its holdings, until the next turn of the loop or occupancy_fetch. */
+void occupancy_describe(const struct occupancy *o, size_t place, struct line_machine *m);
+/* As line_source.next_held. */
+const struct line_holding *occupancy_next_held(const struct occupancy *o, uint64_t user,
+                                               const struct line_holding *after);
 
 #endif

@@ -4,60 +4,89 @@
 #include <string.h>
 
 #include "node/admin/row_status.h"
+#include "node/cluster/core/catalog/places.h"
 #include "proto/base/check.h"
-#include "proto/base/clock.h"
-#include "proto/model/machine_labels.h"
+#include "proto/base/fnv.h"
+#include "proto/model/preference.h"
 
-enum {
-    AGE_MAX_MS = 1000, /* no event tells of a host's memory, or of a withheld machine */
-    PAUSE_MIN_MS = 2,
-    PAUSE_FACTOR = 20,
-    REFRESH_MAX_MS = 300, /* a silent owner is not awaited for longer */
-};
+enum { REFRESH_MAX_MS = 300 }; /* a silent owner is not awaited for longer */
 
 struct view_host {
+    uint32_t place;
     struct host_facts facts;
     struct host_message message;
     struct catalog_host host;
 };
 
+static const struct view *view_of(const struct line_view *core)
+{
+    return FLY_CONTAINER(core, const struct view, core);
+}
+
+static bool read_machine(const struct line_view *core, size_t index, struct line_machine *out)
+{
+    const struct view *v = view_of(core);
+    const struct catalog_place at =
+        catalog_place_read(v->front->config.catalog, (uint32_t)index, &out->machine);
+
+    if (at.slice == 0) {
+        return false;
+    }
+    out->host = NULL;
+    for (size_t i = 0; i < v->host_count; i++) {
+        out->host = v->hosts[i].place == index ? &v->hosts[i].host : out->host;
+    }
+    out->closed = !at.reachable || out->machine.cordoned || out->machine.withheld ||
+                  machine_care_state(out->machine.care) == CARE_DOWN ||
+                  (out->host == NULL && catalog_region_offline(at.region));
+    out->region_open = catalog_region_open(at.region);
+    out->is_foreseen = false;
+    if (v->occupancy != NULL) {
+        occupancy_describe(v->occupancy, index, out);
+    }
+    return true;
+}
+
+static const struct line_holding *next_held(const struct line_view *core, uint64_t user,
+                                            const struct line_holding *after)
+{
+    return occupancy_next_held(view_of(core)->occupancy, user, after);
+}
+
+static bool find_suitable(const struct line_view *core, const struct line_demand *d, uint64_t *set)
+{
+    const struct view *v = view_of(core);
+
+    for (size_t i = 0; d->spec.runs && i < v->host_count; i++) {
+        line_set_add(set, v->hosts[i].place);
+    }
+    for (uint32_t i = 0; i < d->candidate_count; i++) {
+        catalog_add_named(v->front->config.catalog, d->candidates[i], set);
+    }
+    return d->spec.runs || d->candidate_count > 0 ||
+           catalog_add_matching(v->front->config.catalog, d->where, set);
+}
+
+static void find_best(const struct line_view *core, const struct line_demand *d, uint32_t count,
+                      uint64_t *set)
+{
+    const struct vm_terms terms = {
+        .whole = d->spec.whole, .reserved = d->reserves, .devices = d->spec.devices};
+    struct placing_spec spec = d->spec;
+
+    spec.where = d->where;
+    catalog_add_best(view_of(core)->front->config.catalog, &spec,
+                     preference_of(&terms, spec.packing, RESERVED(&spec).millicores).order, count,
+                     set);
+}
+
+static const struct line_source catalog_source = {read_machine, next_held, find_suitable,
+                                                  find_best};
+
 static uint64_t mix(uint64_t hash, uint64_t value)
 {
     hash = (hash ^ value) * UINT64_C(0x9e3779b97f4a7c15);
     return hash ^ hash >> 32;
-}
-
-static uint64_t mix_text(uint64_t hash, const char *text)
-{
-    const size_t size = strlen(text);
-
-    for (size_t at = 0; at < size; at += sizeof(uint64_t)) {
-        uint64_t word = 0;
-        memcpy(&word, text + at, size - at < sizeof word ? size - at : sizeof word);
-        hash = mix(hash, word);
-    }
-    return mix(hash, size);
-}
-
-/* Every change of a machine is an event of its slice. */
-static uint64_t stamp_of(const struct front *f, const struct occupancy *o)
-{
-    uint64_t stamp = mix(mix(1, o->version), catalog_version(f->config.catalog));
-
-    for (uint32_t i = 0; i < streams_count(f->config.streams); i++) {
-        const struct stream *st = streams_at(f->config.streams, i);
-        uint64_t first = 0;
-        uint64_t last = 0;
-        stream_range(st, &first, &last);
-        stamp = mix(mix(mix(stamp, last), st->resets),
-                    catalog_slice_reachable(f->config.catalog, st->tag));
-    }
-    return stamp;
-}
-
-int64_t view_deadline(const struct view *v, const struct front *f, const struct occupancy *o)
-{
-    return v->copied_ms + (v->stamp != stamp_of(f, o) ? v->pause_ms : AGE_MAX_MS + v->pause_ms);
 }
 
 /* NULL: no host has reported for the slice. */
@@ -74,115 +103,84 @@ static const struct host_facts *find_host(const struct front *f, uint32_t slice)
     return NULL;
 }
 
-static const struct catalog_host *copy_host(const struct front *f, uint32_t slice,
-                                            struct view_host *out)
+/* Returns the layout with the hosts mixed in. */
+static uint64_t copy_hosts(struct view *v, const struct front *f, uint64_t layout)
 {
-    const struct host_facts *facts = find_host(f, slice);
+    uint32_t count = 0;
+    const struct host_facts *all = hosts_all(f->config.hosts, &count);
 
-    if (facts == NULL) {
-        return NULL;
+    v->hosts = reallocarray(v->hosts, count + 1, sizeof *v->hosts);
+    FLY_CHECK(v->hosts != NULL);
+    v->host_count = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        struct view_host *h = &v->hosts[v->host_count];
+        h->place = catalog_place_of(f->config.catalog, all[i].slice, all[i].machine);
+        if (h->place == CATALOG_NO_PLACE) {
+            continue;
+        }
+        v->host_count++;
+        h->facts = all[i];
+        host_facts_fill(&h->message, &h->facts);
+        h->host = (struct catalog_host){h->facts.machine, &h->message.pb,
+                                        front_slice_runs(f, all[i].slice)};
+        layout = fly_fnv64_text(mix(mix(layout, h->place), h->host.runs), h->message.pb.arch);
     }
-    out->facts = *facts;
-    host_facts_fill(&out->message, &out->facts);
-    out->host =
-        (struct catalog_host){out->facts.machine, &out->message.pb, front_slice_runs(f, slice)};
-    return &out->host;
+    return layout;
 }
 
-static void add_machine(struct view *v, const struct line_machine *m)
-{
-    uint64_t layout = v->core.layout;
-
-    if (v->core.count == v->machines_max) {
-        v->machines_max = 2 * v->machines_max + 64;
-        v->machines = reallocarray(v->machines, v->machines_max, sizeof *v->machines);
-        FLY_CHECK(v->machines != NULL);
-    }
-    v->machines[v->core.count++] = *m;
-    layout = mix_text(mix_text(layout, m->machine.name), m->machine.region);
-    layout = mix_text(layout, m->machine.labels);
-    layout = mix(mix(layout, m->machine.cores), m->machine.memory_bytes);
-    layout = mix(mix(layout, m->closed), m->region_open);
-    if (m->machine.booked_s != 0) {
-        layout = mix(mix(layout, m->machine.booked_s), m->machine.care->clean_s);
-    }
-    for (size_t i = 0; i < FLY_DEVICE_KINDS_MAX && m->machine.devices.kinds[i].count > 0; i++) {
-        const struct device_kind *kind = &m->machine.devices.kinds[i];
-        layout = mix(mix_text(layout, kind->name), kind->count);
-    }
-    if (m->host != NULL) {
-        layout = mix(mix_text(layout, m->host->facts->arch), m->host->runs);
-    }
-    v->core.layout = layout;
-}
-
-static void copy_slice(struct view *v, const struct front *f, uint32_t slice,
-                       const struct catalog_host *host, const struct slice_occupancy *occupancy)
+bool view_update(struct view *v, const struct front *f, const struct occupancy *o)
 {
     const struct catalog *c = f->config.catalog;
-    const bool reachable = catalog_slice_reachable(c, slice);
-    const struct catalog_region *region = NULL;
-    struct line_machine m;
+    const size_t count = catalog_place_count(c);
+    const uint64_t former_stamp = v->stamp;
+    uint64_t layout = copy_hosts(v, f, mix(1, catalog_layout(c)));
 
-    for (uint64_t at = 0; catalog_machine_next(c, slice, &at, &m.machine);) {
-        if (region == NULL || strcmp(region->code, m.machine.region) != 0) {
-            region = catalog_region_find(c, m.machine.region);
-        }
-        m.host = host != NULL && strcmp(host->name, m.machine.name) == 0 ? host : NULL;
-        m.closed = !reachable || m.machine.cordoned || m.machine.withheld ||
-                   machine_care_state(m.machine.care) == CARE_DOWN ||
-                   (m.host == NULL && catalog_region_offline(region));
-        m.region_open = region != NULL && catalog_region_open(region);
-        occupancy_describe(occupancy, &m);
-        add_machine(v, &m);
+    if (v->memory == NULL || count != v->core.count) {
+        free(v->memory);
+        v->memory = calloc(1, line_view_size(count));
+        FLY_CHECK(v->memory != NULL);
+        line_view_init(&v->core, v->memory, count);
     }
-}
-
-bool view_update(struct view *v, const struct front *f, const struct occupancy *o, int64_t now_ms)
-{
-    const uint64_t stamp = stamp_of(f, o);
-    uint32_t slices[STREAMS_MAX];
-
-    if (v->core.layout != 0 && v->stamp == stamp && now_ms < v->copied_ms + AGE_MAX_MS) {
-        return false;
+    v->stamp = 0;
+    for (uint32_t i = 0; i < catalog_region_count(c); i++) {
+        layout = mix(layout, catalog_region_open(catalog_region_at(c, i)));
+        v->stamp = mix(v->stamp + 1, catalog_region_offline(catalog_region_at(c, i)));
     }
-    const int64_t start_ms = fly_clock_boot_ms();
-    const uint32_t count = front_slices_from(f, 0, slices);
-
-    if (count > v->hosts_max) {
-        free(v->hosts);
-        v->hosts = calloc(count, sizeof *v->hosts);
-        v->hosts_max = count;
-        FLY_CHECK(v->hosts != NULL);
+    for (uint32_t i = 0; i < streams_count(f->config.streams); i++) {
+        v->stamp =
+            mix(v->stamp + 1, catalog_slice_reachable(c, streams_at(f->config.streams, i)->tag));
     }
-    v->core.count = 0;
-    v->core.layout = 1;
-    for (uint32_t i = 0; i < count; i++) {
-        copy_slice(v, f, slices[i], copy_host(f, slices[i], &v->hosts[i]),
-                   occupancy_of(o, slices[i]));
-    }
-    v->core.layout |= 1;
-    v->core.machines = v->machines;
+    v->stamp = mix(v->stamp, layout);
+    v->front = f;
+    v->occupancy = o;
+    v->core.source = &catalog_source;
+    v->core.layout = layout | 1;
     v->core.clock_ms = f->config.directory->clock_ms;
-    v->core.wall_ms = now_ms + v->core.clock_ms;
-    v->core.sets =
-        reallocarray(v->core.sets, LINE_SETS * line_set_words(v->core.count), sizeof *v->core.sets);
-    v->core.needed_ms =
-        reallocarray(v->core.needed_ms, v->core.count + 1, sizeof *v->core.needed_ms);
-    FLY_CHECK(v->core.sets != NULL && v->core.needed_ms != NULL);
-    v->stamp = stamp;
-    v->copied_ms = now_ms;
-    v->pause_ms = PAUSE_MIN_MS + PAUSE_FACTOR * (fly_clock_boot_ms() - start_ms);
-    return true;
+    return v->stamp != former_stamp;
 }
 
 void view_clear(struct view *v)
 {
-    free(v->machines);
+    free(v->memory);
     free(v->hosts);
-    free(v->core.sets);
-    free(v->core.needed_ms);
-    *v = (struct view){.machines = NULL};
+    *v = (struct view){.memory = NULL};
+}
+
+bool view_has_listed(const struct front *f, const struct read_demand *read)
+{
+    struct view v = {.front = f};
+    struct line_machine m = {.host = NULL};
+    bool is_found = false;
+
+    (void)copy_hosts(&v, f, 0);
+    for (size_t i = 0; i < catalog_place_count(f->config.catalog) && !is_found; i++) {
+        const bool is_listed = read_machine(&v.core, i, &m) && m.host == NULL;
+        for (uint32_t part = 0; is_listed && part < read->part_count; part++) {
+            is_found = is_found || demand_capacity(&read->parts[part], &m) > 0;
+        }
+    }
+    view_clear(&v);
+    return is_found;
 }
 
 static bool are_all_peers_heard(const struct front *f)

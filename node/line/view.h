@@ -1,29 +1,29 @@
-/* view - the acting node's copy of the catalog's machines, by which the line decides. */
+/* view - lets the line read the catalog's machines where they are. */
 #ifndef FLY_NODE_LINE_VIEW_H
 #define FLY_NODE_LINE_VIEW_H
 
 #include "node/line/core/line.h"
+#include "node/line/demand_wire.h"
 #include "node/line/occupancy.h"
 #include "node/server/handler.h"
 
 /* All zero: empty. */
 struct view {
     struct line_view core;
-    struct line_machine *machines;
-    size_t machines_max;
-    struct view_host *hosts; /* one for each slice */
-    size_t hosts_max;
-    uint64_t stamp; /* of the catalog that was copied */
-    int64_t copied_ms;
-    int64_t pause_ms; /* keeps the copying of a large catalog from filling the loop */
+    void *memory;
+    const struct front *front;
+    const struct occupancy *occupancy; /* NULL: no holdings are known */
+    struct view_host *hosts;           /* that have reported */
+    size_t host_count;
+    uint64_t stamp; /* of the layout, and of what closes whole slices and regions */
 };
 
-/* When the next copy is due, on the boot clock. */
-int64_t view_deadline(const struct view *v, const struct front *f, const struct occupancy *o);
-/* Copies the catalog unless the copy is current. Its labels and holdings stay valid until their
- * source changes. Returns whether it has copied. */
-bool view_update(struct view *v, const struct front *f, const struct occupancy *o, int64_t now_ms);
+/* Must precede the use of `core` after a change of the catalog. Returns whether more than single
+ * machines have changed. O(slices + regions). */
+bool view_update(struct view *v, const struct front *f, const struct occupancy *o);
 void view_clear(struct view *v);
+/* Whether a listed machine could take a VM of the demand. */
+bool view_has_listed(const struct front *f, const struct read_demand *read);
 /* Whether the catalog has every machine that the demand could get. An absent peer may return with
  * more, and a row may be waiting to be added. */
 bool view_is_complete(const struct front *f, const struct line_demand *d);

@@ -149,6 +149,7 @@ static void on_answered(void *user, uint64_t id, struct rpc_reply *reply)
         }
         w->is_asking = false;
         if (reply->status == FLY_OK && answer->reply != NULL) {
+            presence_hear(f, answer->state, now_ms);
             take_answer(f, w, answer, now_ms);
         } else if (is_passing(reply)) {
             ask_later(f, w, now_ms);

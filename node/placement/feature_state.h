@@ -9,7 +9,10 @@
 
 struct placement_state {
     const struct launch_parts *parts;
-    front_line_ask *ask_line; /* NULL: this node has no line */
+    /* For the refusal of a front_line_probe. True: its key has no VM, and the call goes on. */
+    bool (*resume_probe)(struct front *f, struct rpc_call *call, const struct launch_spec *spec,
+                         const struct refusal *r);
+    struct front_line line; /* all NULL: this node has no line */
     struct launch_slot *launches;
     struct fly_list running;
     struct fly_list free_launches;

@@ -92,6 +92,10 @@ static uint32_t find_failed_slice(const struct launch_result *result)
 
 void front_launch_refuse(struct front *f, struct launch_slot *slot, struct refusal *r)
 {
+    if (slot->launch.spec.probed_ms != 0 &&
+        placement_state(f)->resume_probe(f, slot->call, &slot->launch.spec, r)) {
+        return;
+    }
     if (r->status == FLY_UNAVAILABLE && !r->settled &&
         f->config.defer(f->config.agent_user, slot->call,
                         find_failed_slice(&slot->launch.result))) {

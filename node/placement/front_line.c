@@ -9,13 +9,15 @@
 #include "node/placement/front_named.h"
 #include "node/placement/front_times.h"
 #include "node/placement/launch.h"
+#include "node/slice/host.h"
 #include "proto/base/check.h"
+#include "proto/model/devices.h"
 
 enum { TICKET_TEXT_MAX = 256 };
 
-void front_line_attach(struct front *f, front_line_ask *ask)
+void front_line_attach(struct front *f, struct front_line line)
 {
-    placement_state(f)->ask_line = ask;
+    placement_state(f)->line = line;
 }
 
 bool front_line_applies(const Fly__V1__Demand *demand)
@@ -55,8 +57,20 @@ static void begin(struct front *f, struct rpc_call *call, struct launch_spec *sp
     front_launch_begin(f, call, spec, now);
 }
 
-void front_line_launch(struct front *f, const struct front_request *in,
-                       const Fly__V1__Demand *demand)
+/* An admin's plain launch for another user is a drain's, which only moves a VM. */
+static bool must_ask(struct front *f, const Fly__V1__Demand *demand, const struct launch_spec *spec,
+                     struct owner_now now)
+{
+    const struct front_line *line = &placement_state(f)->line;
+
+    return line->ask != NULL && !spec->only_existing &&
+           (front_line_applies(demand) ||
+            (demand->launch->owner[0] == '\0' && line->has_waiters(f, now)));
+}
+
+/* `probed_ms`: when the call arrived, if its key has been found to have no VM; or 0. */
+static void launch_demand(struct front *f, const struct front_request *in,
+                          const Fly__V1__Demand *demand, int64_t probed_ms)
 {
     struct launch_spec spec = {.cancel = false};
 
@@ -67,18 +81,22 @@ void front_line_launch(struct front *f, const struct front_request *in,
         !front_multipart_read(f, in->call, demand, &spec)) {
         return;
     }
-    if (!front_line_applies(demand) || spec.only_existing || placement_state(f)->ask_line == NULL) {
+    if (!must_ask(f, demand, &spec, in->now)) {
         begin(f, in->call, &spec, in->now);
         return;
     }
     struct line_question *question = malloc(sizeof *question);
 
     FLY_CHECK(question != NULL);
-    *question = (struct line_question){.call = in->call, .demand = *demand, .spec = spec};
-    placement_state(f)->ask_line(f, question, in->now);
+    *question = (struct line_question){.call = in->call,
+                                       .demand = *demand,
+                                       .spec = spec,
+                                       .began_ms = probed_ms != 0 ? probed_ms : in->now.boot_ms,
+                                       .lacks_vms = probed_ms != 0 || spec.keyless};
+    placement_state(f)->line.ask(f, question, in->now);
 }
 
-void front_launch(struct front *f, const struct front_request *in)
+static void launch_call(struct front *f, const struct front_request *in, int64_t probed_ms)
 {
     Fly__V1__Demand demand = FLY__V1__DEMAND__INIT;
 
@@ -92,7 +110,33 @@ void front_launch(struct front *f, const struct front_request *in)
     } else {
         demand.launch = (Fly__V1__LaunchRequest *)(uintptr_t)rpc_call_request(in->call);
     }
-    front_line_launch(f, in, &demand);
+    launch_demand(f, in, &demand, probed_ms);
+}
+
+void front_launch(struct front *f, const struct front_request *in)
+{
+    launch_call(f, in, 0);
+}
+
+static bool resume_probe(struct front *f, struct rpc_call *call, const struct launch_spec *spec,
+                         const struct refusal *r)
+{
+    if (!spec->only_existing || r->settled || f->stopping ||
+        r->reason != FLY__V1__REASON__REASON_REGION_FULL) {
+        return false;
+    }
+    const struct front_request in = front_request_of(call, host_now());
+
+    launch_call(f, &in, spec->probed_ms);
+    return true;
+}
+
+void front_line_probe(struct front *f, struct line_question *question, struct owner_now now)
+{
+    placement_state(f)->resume_probe = resume_probe;
+    question->spec.only_existing = true;
+    question->spec.probed_ms = question->began_ms;
+    front_line_answer(f, question, NULL, now);
 }
 
 static void obey(const struct front *f, const Fly__V1__NodeWaitReply *answer,
@@ -106,6 +150,10 @@ static void obey(const struct front *f, const Fly__V1__NodeWaitReply *answer,
         spec->terms.waited_ms = waited_ms < UINT32_MAX ? (uint32_t)waited_ms : UINT32_MAX;
     }
     spec->terms.fixed_end = reply->fixed_end;
+    /* The log fixes only the end of a reservation. */
+    if (reply->fixed_end && !vm_terms_given(&spec->terms)) {
+        spec->terms.reserved = spec->was_plain = true;
+    }
     spec->quota_saved = reply->at_quota;
     if (spec->parts != NULL) {
         front_multipart_follow(answer, spec->parts);

@@ -8,6 +8,8 @@ foreach(source ${benches})
 endforeach()
 target_sources(bench_dev PRIVATE control.c figure.c)
 target_sources(bench_lasting PRIVATE figure.c)
+target_sources(bench_line_waits PRIVATE ../sim/line/farm.c)
+target_link_libraries(bench_line_waits PRIVATE m)
 target_sources(bench_lookups PRIVATE figure.c)
 
 add_library(fly_turns MODULE turns.c)

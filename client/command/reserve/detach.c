@@ -7,6 +7,7 @@
 #include "client/cli/print.h"
 #include "client/command/reserve/reserved_text.h"
 #include "client/lib/moment_text.h"
+#include "client/lib/output/expected_start.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/shape_line.h"
 #include "client/lib/output/text.h"
@@ -33,6 +34,7 @@ static void put_waiting(const struct command *command, const struct launch_input
     char position[48] = ", and has no place in the line yet";
     char line[RPC_TEXT_SIZE + KEY_SIZE];
     char clean[sizeof line];
+    char start[EXPECTED_START_SIZE];
 
     (void)moment_text(detached->until_ms, session_wall_ms(&command->session), MOMENT_DOWN, until);
     if (waiter->position > 0) {
@@ -42,6 +44,10 @@ static void put_waiting(const struct command *command, const struct launch_input
                    detached->node, until, position, detached->key);
     text_clean(line, clean, sizeof clean);
     (void)puts(clean);
+    if (expected_start_text(waiter->expected_start_ms, waiter->no_start,
+                            session_wall_ms(&command->session), start)[0] != '\0') {
+        command_say(command, "%s", start);
+    }
     if (waiter->at_quota) {
         command_say(command, "your quota is used up, so this waits for your own VMs to end");
     }

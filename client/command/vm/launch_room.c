@@ -5,29 +5,18 @@
 
 #include "client/cli/print.h"
 #include "client/command/vm/line_place.h"
-#include "client/lib/output/holding.h"
-#include "client/lib/watching.h"
+#include "client/command/vm/line_report.h"
+#include "client/command/vm/room_watch.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/model/cause.h"
 
 enum {
     SPACING_MS = 250, /* between two tries, however many events arrive */
-    POLL_MS = 1000,
     QUIET_MS = 15000, /* no event tells that a peer is back, or that a reservation has expired */
-    REPORT_MS = 10000,
-    HOLDERS_MS = 60000, /* between two looks at the holders, while the position stays */
-    HOLDERS_SHOWN = 4,
-    DOUBT_MS = 5000, /* between two looks for a VM that an unanswered try may have launched */
-    CONNECT_MS = 2000,
+    DOUBT_MS = 5000,  /* between two looks for a VM that an unanswered try may have launched */
     FIRST_CONNECT_MS = 5000,
     FAILOVER_MS = 10000, /* for which a waiter believes that a silent line will be back */
-};
-
-static const Fly__V1__EventType hopeful_events[] = {
-    FLY__V1__EVENT_TYPE__EVENT_VM_DESTROYED,    FLY__V1__EVENT_TYPE__EVENT_MACHINE_ADDED,
-    FLY__V1__EVENT_TYPE__EVENT_MACHINE_RESIZED, FLY__V1__EVENT_TYPE__EVENT_MACHINE_UNCORDONED,
-    FLY__V1__EVENT_TYPE__EVENT_MACHINE_CHANGED, FLY__V1__EVENT_TYPE__EVENT_VM_UNBOOKED,
 };
 
 struct room_wait {
@@ -45,17 +34,8 @@ struct room_wait {
     bool awaits_machines; /* the present ones are too few, so the line gives it no place */
     bool doubts;          /* a try with the user's key may have launched a VM, or may still do so */
 
-    /* Without the line. */
-    struct session session; /* of the watch, because a launch may replace its own connection */
-    struct watching watching;
-    bool watches;
-    bool polls;
-
-    int64_t report_ms;
-    int64_t holders_ms;
-    char reported[RPC_TEXT_SIZE];
-    uint32_t reported_position;
-    char reported_holders[HOLDERS_SHOWN][HOLDING_TEXT_SIZE];
+    struct room_watch watch; /* without the line */
+    struct line_report report;
 };
 
 enum try_kind {
@@ -236,69 +216,7 @@ static void try_first(struct room_wait *wait, struct launching_result *result)
     wait->spec->timeout_ms = timeout_ms;
 }
 
-/* --- reports --- */
-
-static void report_refusal(struct room_wait *wait, const char *message)
-{
-    if (strcmp(message, wait->reported) != 0 && fly_clock_boot_ms() >= wait->report_ms) {
-        command_say(wait->command, "waiting for room: %s", message);
-        (void)fly_copy_string(wait->reported, sizeof wait->reported, message);
-        wait->report_ms = fly_clock_boot_ms() + REPORT_MS;
-    }
-}
-
-static bool is_report_due(const struct room_wait *wait)
-{
-    const int64_t now_ms = fly_clock_boot_ms();
-
-    return wait->reported_position == 0 || now_ms >= wait->holders_ms + HOLDERS_MS ||
-           (wait->place.position != wait->reported_position &&
-            now_ms >= wait->holders_ms + REPORT_MS);
-}
-
-static void report_position(struct room_wait *wait)
-{
-    const Fly__V1__WaitReply *answer = wait->place.answer;
-    char holders[HOLDERS_SHOWN][HOLDING_TEXT_SIZE] = {""};
-    size_t count = 0;
-
-    for (; count < answer->n_holders && count < HOLDERS_SHOWN; count++) {
-        (void)holding_text(answer->holders[count], holders[count]);
-    }
-    if (answer->position != wait->reported_position) {
-        command_say(wait->command, "position %u in the line", answer->position);
-    }
-    if (memcmp(holders, wait->reported_holders, sizeof holders) != 0 && count > 0) {
-        for (size_t i = 0; i < count; i++) {
-            command_say(wait->command, "in use: %s", holders[i]);
-        }
-        if (count < answer->n_holders || answer->holders_incomplete ||
-            answer->n_machines < answer->machine_count) {
-            command_say(wait->command, "`flyrpc list` shows all VMs");
-        }
-    }
-    memcpy(wait->reported_holders, holders, sizeof holders);
-    wait->reported_position = answer->position;
-    wait->holders_ms = fly_clock_boot_ms();
-}
-
 /* --- waiting --- */
-
-static void begin_watch(struct room_wait *wait)
-{
-    const struct command *command = wait->command;
-    const char *regions = wait->spec->region;
-    const bool one_region = strchr(regions, ',') == NULL && !region_is_any(regions);
-    struct fly_error error;
-
-    session_init(&wait->session, command->session.addr, command->session.token);
-    wait->session.ca_pem = command->session.ca_pem;
-    FLY_CHECK(watching_init(&wait->watching, &wait->session, "", one_region ? regions : "",
-                            CONNECT_MS, &error) == FLY_OK);
-    wait->watching.types = hopeful_events;
-    wait->watching.type_count = FLY_ARRAY_COUNT(hopeful_events);
-    wait->watches = true;
-}
 
 static void pause_within(const struct room_wait *wait, int64_t pause_ms)
 {
@@ -309,39 +227,6 @@ static void pause_within(const struct room_wait *wait, int64_t pause_ms)
     }
 }
 
-/* Waits for POLL_MS, or returns true as soon as something may have made room. */
-static bool await_change(struct room_wait *wait)
-{
-    const int64_t due_ms = fly_clock_boot_ms() + POLL_MS;
-    struct watching *watching = &wait->watching;
-    const bool is_first = !wait->watches; /* the watch misses what happened before it began */
-    bool changed = false;
-
-    if (is_first) {
-        begin_watch(wait);
-    }
-    while (!changed && !session_interrupted()) {
-        const int64_t left_ms =
-            (due_ms < wait->until_ms ? due_ms : wait->until_ms) - fly_clock_boot_ms();
-        if (left_ms <= 0) {
-            return is_first || wait->polls || watching->lost;
-        }
-        if (wait->polls) {
-            (void)session_pause(left_ms);
-            continue;
-        }
-        watching->patience_ms = left_ms;
-        const enum watching_step step = watching_next(watching);
-        if (step == WATCHING_MESSAGE) {
-            changed = watching->message->n_events > 0 || watching->message->reset;
-            watching_taken(watching);
-        }
-        changed = changed || step == WATCHING_BACK;
-        wait->polls = step == WATCHING_END;
-    }
-    return changed;
-}
-
 /* A waiter without a place stays behind all others, and keeps asking for one. */
 static enum line_advice wait_behind_line(struct room_wait *wait)
 {
@@ -349,13 +234,13 @@ static enum line_advice wait_behind_line(struct room_wait *wait)
         command_say(wait->command, "waiting behind the line: %s", wait->place.failure.message);
         wait->said_no_place = true;
     }
-    pause_within(wait, POLL_MS);
+    pause_within(wait, ROOM_POLL_MS);
     return line_place_look(&wait->place, wait->spec->timeout_ms);
 }
 
 static enum line_advice ask_line(struct room_wait *wait, const char *refusal)
 {
-    const bool reports = is_report_due(wait);
+    const bool reports = line_report_is_due(&wait->report, wait->place.answer);
     const bool was_taken = wait->place.is_taken;
     const int64_t left_ms = wait->until_ms - fly_clock_boot_ms();
     const enum line_advice given =
@@ -367,18 +252,19 @@ static enum line_advice ask_line(struct room_wait *wait, const char *refusal)
         wait->trust_ms = fly_clock_boot_ms() + FAILOVER_MS;
     }
     if (advice != ADVICE_LAUNCH && advice != ADVICE_NEVER_FITS && !session_interrupted()) {
-        report_refusal(wait, refusal);
+        line_report_refusal(&wait->report, refusal);
     }
     if (given == ADVICE_WAIT && wait->place.answer->at_quota && !wait->said_at_quota) {
         command_say(wait->command, "your quota is used up, so this waits for your own VMs to end");
         wait->said_at_quota = true;
     }
     if (advice == ADVICE_WAIT && reports) {
-        report_position(wait);
+        line_report_place(&wait->report, wait->place.answer);
     } else if (advice == ADVICE_PLACE_LOST && was_taken) {
         command_say(wait->command, "this launch was away for too long, and takes a new place");
-        wait->reported_position = 0;
+        wait->report.position = 0;
     }
+    line_report_beat(&wait->report, wait->place.answer);
     return advice == ADVICE_NO_PLACE ? wait_behind_line(wait) : advice;
 }
 
@@ -419,7 +305,8 @@ static enum line_advice await_turn(struct room_wait *wait, const char *refusal)
             pause_within(wait, start_ms + wait->least_ms - now_ms);
             return advice;
         } else if (is_silent) {
-            changed = await_change(wait);
+            changed =
+                room_watch_await(&wait->watch, wait->command, wait->spec->region, wait->until_ms);
         }
     }
 }
@@ -504,6 +391,7 @@ void launch_when_room(struct launch_input *input, struct command *command,
     if (input->wait_for_room_ms > 0) {
         session_limit(&command->session, 0, 0);
     }
+    line_report_init(&wait.report, command);
     line_place_init(&wait.place, &command->session, spec);
     try_first(&wait, result);
     if (input->wait_for_room_ms > 0 && may_find_room(spec, result, false)) {
@@ -513,10 +401,7 @@ void launch_when_room(struct launch_input *input, struct command *command,
         result->end = OUTCOME_UNKNOWN;
     }
     line_place_fini(&wait.place);
-    if (wait.watches) {
-        watching_fini(&wait.watching);
-        session_fini(&wait.session);
-    }
+    room_watch_fini(&wait.watch);
     if (input->wait_for_room_ms > 0 && spec->key_given && was_undone(result)) {
         command_say(command,
                     "cannot wait any longer: a try that got too few VMs has used up the key");

@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "client/cli/print.h"
+#include "client/lib/output/expected_start.h"
 #include "client/lib/output/shape_line.h"
 #include "client/lib/output/text.h"
 #include "fly/v1/line.rpc.h"
@@ -102,11 +103,15 @@ static void add_row(struct table *table, const Fly__V1__Waiter *waiter)
     char candidates[WANTS_SIZE] = "";
     char since[FLY_TIME_TEXT_SIZE];
     char until[FLY_TIME_TEXT_SIZE] = "";
+    char start[FLY_TIME_TEXT_SIZE] = "";
     const Fly__V1__Detachment *detached = waiter->demand->detached;
     size_t used = 0;
 
     if (detached != NULL) {
         fly_time_format(detached->until_ms, until);
+    }
+    if (waiter->expected_start_ms != 0) {
+        fly_time_format(waiter->expected_start_ms, start);
     }
     (void)snprintf(position, sizeof position, "%u", waiter->position);
     describe_wants(waiter->demand, wants);
@@ -116,7 +121,8 @@ static void add_row(struct table *table, const Fly__V1__Waiter *waiter)
         table_add(table, (const char *const[]){position, waiter->subject, state_of(waiter), since,
                                                launch->region[0] != '\0' ? launch->region : "any",
                                                launch->where, candidates, launch->name, wants,
-                                               detached != NULL ? detached->key : "", until}));
+                                               detached != NULL ? detached->key : "", until, start,
+                                               no_start_code(waiter->no_start)}));
 }
 
 static void put_waiters(const struct command *command, const struct waiting_filter *filter,
@@ -125,7 +131,8 @@ static void put_waiters(const struct command *command, const struct waiting_filt
     static const struct table_column columns[] = {
         {"POSITION", true}, {"OWNER", false},        {"STATE", false},      {"SINCE", false},
         {"REGION", false},  {"WHERE", false},        {"CANDIDATES", false}, {"NAME", false},
-        {"WANTS", false},   {"DETACHED KEY", false}, {"UNTIL", false}};
+        {"WANTS", false},   {"DETACHED KEY", false}, {"UNTIL", false},      {"START", false},
+        {"NO START", false}};
     struct table *table = command->json ? NULL : table_create(columns, FLY_ARRAY_COUNT(columns));
     size_t count = 0;
 
@@ -143,7 +150,8 @@ static void put_waiters(const struct command *command, const struct waiting_filt
         command_end_json_elements(count);
         return;
     }
-    TABLE_OPTIONAL(table, "DETACHED KEY", "UNTIL");
+    TABLE_OPTIONAL(table, "DETACHED KEY", "UNTIL", "START", "NO START");
+    table_set_content(table, "START", TABLE_ENDS);
     table_set_content(table, "UNTIL", TABLE_ENDS);
     TABLE_RANK(table, "UNTIL", "NAME", "CANDIDATES", "REGION", "STATE", "SINCE");
     table_set_content(table, "SINCE", TABLE_TIMES);

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "client/lib/output/expected_start.h"
 #include "client/lib/output/shape.h"
 #include "proto/base/check.h"
 #include "proto/model/notice_words.h"
@@ -58,7 +59,7 @@ json_t *shape_waiter(const Fly__V1__Waiter *waiter)
                                                    "urgent", demand->launch->urgent, "at_quota",
                                                    waiter->at_quota, "and", more));
     (void)json_object_set_new(object, "detached", shape_detachment(demand->detached));
-    return object;
+    return shape_expected_start(object, waiter->expected_start_ms, waiter->no_start);
 }
 
 /* --- detached waiters and notices --- */
@@ -95,6 +96,8 @@ json_t *shape_detached(const Fly__V1__DetachedWaiter *w, vm_shaper *vm_json)
     place.arrived_at_ms = w->arrived_at_ms;
     place.position = w->position;
     place.at_quota = w->at_quota;
+    place.expected_start_ms = w->expected_start_ms;
+    place.no_start = w->no_start;
     for (size_t i = 0; i < w->n_vms; i++) {
         (void)json_array_append_new(vms, vm_json(w->vms[i]));
     }

@@ -6,9 +6,7 @@
 #include "proto/model/booking.h"
 #include "proto/model/devices.h"
 #include "proto/model/machine.h"
-#include "proto/model/machine_labels.h"
 #include "proto/model/preference.h"
-#include "proto/model/quota/quota.h"
 
 enum { UNWANTED = REGION_LIST_MAX + 1, REST_BITS = 64 - 5 - PREFERENCE_MERIT_BITS };
 
@@ -50,6 +48,7 @@ void line_machine_keep(struct line_machine *m, line_stays *stays, const void *us
     struct catalog_machine *later = &m->machine;
 
     catalog_machine_vacate(later);
+    m->is_foreseen = true;
     for (size_t i = 0; i < m->holding_count; i++) {
         if (stays(user, &m->holdings[i])) {
             line_machine_take(m, &m->holdings[i].share);
@@ -90,35 +89,9 @@ static uint32_t order_of(const struct line_demand *d, const struct line_machine 
     return d->candidate_count > 0 ? UNWANTED : order;
 }
 
-static uint64_t fits_on(const struct line_demand *d, const struct catalog_machine *m,
-                        const struct catalog_host *host)
+int64_t line_machine_clean_ms(const struct line_machine *m)
 {
-    struct placing_spec spec = d->spec;
-
-    spec.arch = d->arch[0] != '\0' ? d->arch : NULL;
-    const uint64_t fits = catalog_machine_fits(m, host, &spec);
-    const uint64_t most = d->one_each ? 1 : d->count;
-    return fits < most ? fits : most;
-}
-
-bool demand_suits(const struct line_demand *d, const struct line_machine *m)
-{
-    return order_of(d, m) != UNWANTED &&
-           (!d->spec.whole || size_limit_allows(&d->largest, m->machine.cores,
-                                                m->machine.memory_bytes, &m->machine.devices)) &&
-           where_matches(d->where, m->machine.labels, m->machine.name);
-}
-
-int64_t demand_last_start_ms(const struct line_demand *d, const struct line_machine *m)
-{
-    const struct machine_care *care = m->machine.care;
-    const int64_t boundary_ms =
-        booking_boundary_ms(m->machine.booked_s, care != NULL ? care->clean_s : 0);
-
-    if (boundary_ms == STAY_ENDLESS || d->until_s != 0) {
-        return booking_ms(d->until_s) <= boundary_ms ? INT64_MAX : INT64_MIN;
-    }
-    return d->stay_s != 0 ? boundary_ms - booking_ms(d->stay_s) : INT64_MIN;
+    return m->machine.care != NULL ? booking_ms(m->machine.care->clean_s) : 0;
 }
 
 struct line_share demand_share(const struct line_demand *d)
@@ -126,37 +99,75 @@ struct line_share demand_share(const struct line_demand *d)
     return (struct line_share){RESERVED(&d->spec), d->spec.devices, d->spec.whole};
 }
 
-uint64_t demand_would_fit(const struct line_demand *d, const struct line_machine *m)
+bool demand_names(const struct line_demand *d, const struct line_machine *m)
 {
-    struct catalog_machine open = m->machine;
+    return order_of(d, m) != UNWANTED;
+}
 
-    open.cordoned = false;
-    open.withheld = false;
-    if (m->host == NULL) {
-        return fits_on(d, &open, NULL);
-    }
-    Fly__V1__Host facts = *m->host->facts;
-    struct catalog_host host = *m->host;
+/* A cleaning counts only as capacity that is not free, so that an outlook can end it. */
+static struct placing_machine describe_machine(const struct line_machine *m)
+{
+    struct placing_machine out = catalog_machine_describe(&m->machine, m->host);
 
-    facts.memory_free_bytes = UINT64_MAX;
-    host.facts = &facts;
-    return fits_on(d, &open, &host);
+    out.unreachable = m->closed;
+    out.cordoned = out.down = out.cleaning = false;
+    out.host_memory_free_bytes = m->is_foreseen ? UINT64_MAX : out.host_memory_free_bytes;
+    return out;
+}
+
+static struct placing_spec describe_demand(const struct line_demand *d, int64_t wall_ms)
+{
+    struct placing_spec spec = d->spec;
+
+    spec.arch = d->arch[0] != '\0' ? d->arch : NULL;
+    spec.now_ms = wall_ms;
+    spec.until_ms = d->until_s != 0  ? booking_ms(d->until_s)
+                    : d->stay_s != 0 ? wall_ms + booking_ms(d->stay_s)
+                                     : STAY_ENDLESS;
+    return spec;
+}
+
+static uint64_t count_fits(const struct line_demand *d, const struct line_machine *m,
+                           const struct placing_spec *spec)
+{
+    const struct placing_machine machine = describe_machine(m);
+    const uint64_t fits = placing_judge(&machine, spec).fits;
+    const uint64_t most = d->one_each ? 1 : d->count;
+
+    return fits < most ? fits : most;
 }
 
 uint64_t demand_capacity(const struct line_demand *d, const struct line_machine *m)
 {
-    if (!demand_suits(d, m)) {
+    if (!demand_names(d, m)) {
         return 0;
     }
+    struct placing_spec spec = describe_demand(d, 0);
     struct line_machine empty = *m;
 
+    spec.where = d->where;
+    spec.largest = &d->largest;
     catalog_machine_vacate(&empty.machine);
-    return demand_would_fit(d, &empty);
+    empty.machine.booked_s = 0;
+    empty.closed = false;
+    empty.is_foreseen = true;
+    return count_fits(d, &empty, &spec);
 }
 
-uint64_t demand_fits(const struct line_demand *d, const struct line_machine *m)
+uint64_t demand_fits(const struct line_demand *d, const struct line_machine *m, int64_t wall_ms)
 {
-    return m->closed ? 0 : fits_on(d, &m->machine, m->host);
+    const struct placing_spec spec = describe_demand(d, wall_ms);
+
+    return count_fits(d, m, &spec);
+}
+
+bool demand_meets_booking(const struct line_demand *d, const struct line_machine *m,
+                          int64_t wall_ms)
+{
+    const struct placing_spec spec = describe_demand(d, wall_ms);
+    const struct placing_machine machine = describe_machine(m);
+
+    return (placing_judge(&machine, &spec).lacks & PLACING_BIT(PLACING_BOOKED)) != 0;
 }
 
 /* Among equal machines, a reservation takes the one whose last event is the oldest. */

@@ -1,11 +1,16 @@
 /*
- * demand - what a waiter is going to launch, and how many of its VMs a machine takes. Pure.
+ * demand - what a waiter is going to launch, and how many of its VMs a machine takes.
+ *
+ * proto/model/placing.h judges. This file only describes the demand and the machine to it. Pure.
  */
 #ifndef FLY_NODE_LINE_CORE_DEMAND_H
 #define FLY_NODE_LINE_CORE_DEMAND_H
 
 #include "node/cluster/core/catalog/lookup.h"
+#include "proto/base/list.h"
 #include "proto/model/region_list.h"
+
+#define LINE_NEVER INT64_MAX
 
 /* What a VM occupies. */
 struct line_share {
@@ -14,13 +19,15 @@ struct line_share {
     bool whole;
 };
 
-/* A VM on a machine. Its times are on the cluster's wall clock. */
+/* A VM or a booking of a machine. Its times are on the cluster's wall clock. */
 struct line_holding {
     uint64_t user; /* line_user_id */
     int64_t since_ms;
     int64_t end_ms; /* 0: it has none, so it may end at any moment */
     bool fixed_end;
+    bool is_booking;
     struct line_share share;
+    struct fly_list link; /* for its source */
 };
 
 /* A machine as the line sees it. */
@@ -29,9 +36,13 @@ struct line_machine {
     const struct catalog_host *host; /* NULL: it is a listed machine */
     bool closed;                     /* cordoned, down, unreachable, or in an offline region */
     bool region_open;                /* `any` includes its region */
-    /* These may lag behind the machine's free capacity. */
-    const struct line_holding *holdings;
+    bool
+        is_foreseen; /* its free capacity is assumed, so its host's present memory does not count */
+    bool is_unlisted;                    /* its holdings are not known yet */
+    bool is_stale;                       /* it has changed since they were listed */
+    const struct line_holding *holdings; /* its VMs, and then its bookings */
     size_t holding_count;
+    size_t booking_count;
 };
 
 /* One part of a request. Unused bytes are zero, so equal demands have equal bytes. */
@@ -43,10 +54,10 @@ struct line_demand {
     char candidates[REGION_LIST_MAX][FLY_NAME_SIZE];
     uint32_t region_count;
     uint32_t candidate_count;
-    uint32_t count;   /* of VMs; at least 1 */
-    uint32_t ttl_s;   /* of a reservation, which may pass waiters with it; 0: it has no end */
-    uint32_t stay_s;  /* for which it needs a booked machine (stay_seconds) */
-    uint32_t until_s; /* wall; not 0: it needs the machine until then instead */
+    uint32_t count;            /* of VMs; at least 1 */
+    uint32_t ttl_s;            /* of an allocation; 0: it has no end */
+    uint32_t stay_s;           /* for which it needs a booked machine (stay_seconds) */
+    uint32_t until_s;          /* wall; not 0: it needs the machine until then instead */
     struct size_limit largest; /* of the whole machines that its user's quota could ever allow */
     bool any_region;
     bool partial;
@@ -68,20 +79,18 @@ typedef bool line_stays(const void *user, const struct line_holding *holding);
 /* Changes the copy as if only some VMs stayed. What is free now remains free. */
 void line_machine_keep(struct line_machine *m, line_stays *stays, const void *user);
 
-/* Whether the machine is in a wanted region, and has the wanted name and labels, and the quota
- * allows it. */
-bool demand_suits(const struct line_demand *d, const struct line_machine *m);
-/* The last wall time at which its VM could begin there, and end before the machine's next booking.
- * INT64_MAX: any time. */
-int64_t demand_last_start_ms(const struct line_demand *d, const struct line_machine *m);
+int64_t line_machine_clean_ms(const struct line_machine *m);
+
 struct line_share demand_share(const struct line_demand *d);
-/* How many of the VMs a suitable machine would take if it were open, and nothing but VMs used it.
- */
-uint64_t demand_would_fit(const struct line_demand *d, const struct line_machine *m);
-/* How many of the VMs the machine would take if it were open and empty. */
+/* Whether it names the machine's region, and the machine itself if it names any. */
+bool demand_names(const struct line_demand *d, const struct line_machine *m);
+/* How many of the VMs the machine would take if it were open, empty and without bookings. */
 uint64_t demand_capacity(const struct line_demand *d, const struct line_machine *m);
-/* How many of them a machine with some capacity takes now. */
-uint64_t demand_fits(const struct line_demand *d, const struct line_machine *m);
+/* How many of them a machine with some capacity takes, if they start at this time. */
+uint64_t demand_fits(const struct line_demand *d, const struct line_machine *m, int64_t wall_ms);
+/* Whether VMs that start at this time would run into the machine's next booking. */
+bool demand_meets_booking(const struct line_demand *d, const struct line_machine *m,
+                          int64_t wall_ms);
 /* The launch prefers the machine with the higher value. */
 uint64_t demand_preference(const struct line_demand *d, const struct line_machine *m);
 /* Whether the launch may be confined to candidates. Those are filled in order, which would defeat

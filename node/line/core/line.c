@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "node/line/core/sets.h"
+#include "node/line/core/decision.h"
 #include "proto/base/check.h"
 
 static struct line_place *place_of(const struct line *l, const struct fly_list *link)
@@ -19,6 +19,13 @@ void line_open(struct line *l, uint32_t term, int64_t now_ms)
     l->quiet_until_ms = now_ms + LINE_OPENING_MS;
     l->due_ms = LINE_NEVER;
     l->expiry_ms = LINE_NEVER;
+}
+
+void line_expect_waiters(struct line *l, uint32_t term)
+{
+    if (term != l->term) {
+        l->quiet_until_ms = l->opened_ms + LINE_LEASE_MS;
+    }
 }
 
 struct line_ticket line_arrive(struct line *l, uint64_t place, uint64_t demand, struct line_now now)
@@ -86,7 +93,7 @@ void line_insert(struct line *l, struct line_place *p)
         before = before->prev;
     }
     fly_list_prepend(before, &p->link);
-    p->offered_ms = LINE_NEVER;
+    p->offered_ms = p->launched_ms = LINE_NEVER;
     p->user = line_user_id(p->subject);
 }
 
@@ -101,10 +108,7 @@ enum line_admission line_enter(struct line *l, struct line_place *p, struct line
     if (l->count >= LINE_PLACES_MAX) {
         return LINE_FULL;
     }
-    /* There was a line before this one, and its waiters have one lease to return. */
-    if (p->ticket.term != l->term) {
-        l->quiet_until_ms = l->opened_ms + LINE_LEASE_MS;
-    }
+    line_expect_waiters(l, p->ticket.term);
     if (p->ticket.arrived_us > l->last_arrival_us) {
         l->last_arrival_us = p->ticket.arrived_us;
     }
@@ -131,7 +135,7 @@ void line_note_refusal(struct line *l, struct line_place *p, int64_t now_ms)
     p->refused_ms = now_ms;
     p->unused_ms = 0;
     p->refused_room = 0;
-    p->offered_ms = LINE_NEVER;
+    p->offered_ms = p->launched_ms = LINE_NEVER;
     l->due_ms = now_ms;
 }
 

@@ -1,56 +1,53 @@
 #include "node/line/core/room.h"
 
-#include "node/line/core/sets.h"
+#include <string.h>
+
+#include "node/line/core/decision.h"
 
 #define NO_MACHINE UINT32_MAX
 #define NO_VM UINT32_MAX
+
+/* Up to so many machines are quicker to examine than to look up. */
+enum { EXAMINED_MAX = 256 };
 
 struct matching {
     const struct line_view *view;
     const struct line_place *place;
     const struct outlook *outlook;
+    bool chooses; /* the best machines, and not just any */
     uint32_t count;
     uint32_t parts[FLY_PARTS_VMS_MAX];
     uint32_t machines[FLY_PARTS_VMS_MAX];
 };
 
-/* The set `wanted` is the union of all parts. */
-static bool part_wants(const struct line_place *p, const struct line_demand *part,
-                       const struct line_machine *m)
+static struct line_machine foresee(const struct line_view *view, const struct outlook *outlook,
+                                   size_t index)
 {
-    return p->more_count == 0 || demand_suits(part, m);
-}
+    struct line_machine m = view_read(view, index);
 
-static struct line_machine foresee(const struct outlook *outlook, struct line_machine m)
-{
-    if (outlook->stays != NULL) {
-        line_machine_keep(&m, outlook->stays, outlook->user);
+    if (outlook->foresee != NULL) {
+        outlook->foresee(outlook->user, index, &m);
     }
     return m;
 }
 
-static uint64_t fits_in(const struct outlook *outlook, const struct line_demand *part,
-                        const struct line_machine *foreseen)
+static uint64_t fits_on(const struct line_view *view, const struct outlook *outlook,
+                        const struct line_demand *part, size_t index)
 {
-    if (outlook->stays == NULL) {
-        return demand_fits(part, foreseen);
-    }
-    return foreseen->closed && !outlook->with_closed ? 0 : demand_would_fit(part, foreseen);
+    const struct line_machine m = foresee(view, outlook, index);
+
+    return demand_fits(part, &m, outlook->wall_ms);
 }
 
-static bool fits_alone(const struct line_view *view, const struct line_place *p,
-                       const struct line_demand *part, const struct outlook *outlook)
+static bool fits_alone(const struct line_view *view, const struct line_place *p, uint32_t part,
+                       const struct outlook *outlook)
 {
     uint64_t sum = 0;
 
-    EACH_WANTED(i, p, outlook->except)
+    EACH_IN(i, p, part_set(view, p, part), outlook->except)
     {
-        if (!part_wants(p, part, &view->machines[i])) {
-            continue;
-        }
-        const struct line_machine m = foresee(outlook, view->machines[i]);
-        sum += fits_in(outlook, part, &m);
-        if (sum >= demand_needs(part)) {
+        sum += fits_on(view, outlook, line_part(p, part), i);
+        if (sum >= demand_needs(line_part(p, part))) {
             return true;
         }
     }
@@ -64,10 +61,10 @@ static bool takes(const struct matching *mt, uint32_t machine, uint32_t vm, uint
 {
     const struct line_demand *part = line_part(mt->place, mt->parts[vm]);
 
-    if (!demand_suits(part, &mt->view->machines[machine])) {
+    if (!line_set_has(part_set(mt->view, mt->place, mt->parts[vm]), machine)) {
         return false;
     }
-    struct line_machine m = foresee(mt->outlook, mt->view->machines[machine]);
+    struct line_machine m = foresee(mt->view, mt->outlook, machine);
 
     for (uint32_t other = 0; other < mt->count; other++) {
         if (mt->machines[other] != machine || other == leaving) {
@@ -79,7 +76,7 @@ static bool takes(const struct matching *mt, uint32_t machine, uint32_t vm, uint
         const struct line_share share = demand_share(line_part(mt->place, mt->parts[other]));
         line_machine_take(&m, &share);
     }
-    return fits_in(mt->outlook, part, &m) > 0;
+    return demand_fits(part, &m, mt->outlook->wall_ms) > 0;
 }
 
 /* Whether the path from `vm` back to the new VM leads over the machine. */
@@ -100,15 +97,16 @@ static uint32_t find_machine(const struct matching *mt, const uint32_t *pushed_b
     uint32_t best = NO_MACHINE;
     uint64_t best_preference = 0;
 
-    EACH_WANTED(i, mt->place, mt->outlook->except)
+    EACH_IN(i, mt->place, part_set(mt->view, mt->place, mt->parts[vm]), mt->outlook->except)
     {
         if (is_on_path(mt, pushed_by, vm, (uint32_t)i) || !takes(mt, (uint32_t)i, vm, NO_VM)) {
             continue;
         }
-        if (mt->outlook->stays != NULL) {
-            return (uint32_t)i; /* nothing is launched there */
+        if (!mt->chooses) {
+            return (uint32_t)i;
         }
-        const uint64_t preference = demand_preference(part, &mt->view->machines[i]);
+        const struct line_machine m = foresee(mt->view, mt->outlook, i);
+        const uint64_t preference = demand_preference(part, &m);
         if (best == NO_MACHINE || preference > best_preference) {
             best = (uint32_t)i;
             best_preference = preference;
@@ -174,7 +172,7 @@ uint32_t room_lacks(const struct line_view *view, const struct line_place *p,
                     const struct outlook *outlook)
 {
     for (uint32_t part = 0; part <= p->more_count; part++) {
-        if (!fits_alone(view, p, line_part(p, part), outlook)) {
+        if (!fits_alone(view, p, part, outlook)) {
             return 1 + part;
         }
     }
@@ -186,20 +184,19 @@ uint32_t room_lacks(const struct line_view *view, const struct line_place *p,
     return match(&mt);
 }
 
-uint32_t room_choose(const struct line_view *view, const struct line_place *p,
-                     const struct line_demand *part, const uint64_t *except,
-                     uint32_t out[static REGION_LIST_MAX])
+uint32_t room_choose(const struct line_view *view, const struct line_place *p, uint32_t part,
+                     const struct outlook *outlook, uint32_t out[static REGION_LIST_MAX])
 {
     uint64_t preferences[REGION_LIST_MAX] = {0};
     uint32_t count = 0;
 
-    EACH_WANTED(i, p, except)
+    EACH_IN(i, p, part_set(view, p, part), outlook->except)
     {
-        const struct line_machine *m = &view->machines[i];
-        if (!part_wants(p, part, m) || demand_fits(part, m) == 0) {
+        const struct line_machine m = foresee(view, outlook, i);
+        if (demand_fits(line_part(p, part), &m, outlook->wall_ms) == 0) {
             continue;
         }
-        const uint64_t preference = demand_preference(part, m);
+        const uint64_t preference = demand_preference(line_part(p, part), &m);
         if (count == REGION_LIST_MAX && preference <= preferences[count - 1]) {
             continue;
         }
@@ -214,20 +211,102 @@ uint32_t room_choose(const struct line_view *view, const struct line_place *p,
     return count;
 }
 
-void room_plan(const struct line_view *view, const struct line_place *p, const uint64_t *except,
-               struct line_plan *out)
+/* The matching is not exact for shares, so the best machines may fail where the first ones do. */
+static struct matching match_best(const struct line_view *view, const struct line_place *p,
+                                  const struct outlook *outlook)
 {
-    uint64_t *barred = set_bar(view, p, except);
-    const struct outlook now = {.except = barred};
-    struct matching mt = {.view = view, .place = p, .outlook = &now};
+    struct matching mt = {.view = view, .place = p, .outlook = outlook, .chooses = true};
 
-    (void)match(&mt);
+    if (match(&mt) != 0) {
+        mt = (struct matching){.view = view, .place = p, .outlook = outlook};
+        (void)match(&mt);
+    }
+    return mt;
+}
+
+/* Returns how many of the `left` VMs remain. */
+static uint64_t fill_machine(const struct line_view *view, const struct line_place *p,
+                             const struct outlook *outlook, size_t machine, uint64_t left,
+                             room_taker *take)
+{
+    const uint64_t fits = left > 0 ? fits_on(view, outlook, &p->demand, machine) : 0;
+    const uint64_t count = fits < left ? fits : left;
+
+    if (count > 0) {
+        take(outlook->user, machine, &p->demand, count);
+    }
+    return left - count;
+}
+
+void room_fill(const struct line_view *view, const struct line_place *p,
+               const struct outlook *outlook, room_taker *take)
+{
+    if (p->more_count > 0) {
+        const struct matching mt = match_best(view, p, outlook);
+        for (uint32_t vm = 0; vm < mt.count; vm++) {
+            take(outlook->user, mt.machines[vm], line_part(p, mt.parts[vm]), 1);
+        }
+        return;
+    }
+    uint32_t best[REGION_LIST_MAX];
+    const uint32_t count = room_choose(view, p, 0, outlook, best);
+    uint64_t left = demand_needs(&p->demand);
+
+    for (uint32_t k = 0; k < count; k++) {
+        left = fill_machine(view, p, outlook, best[k], left, take);
+    }
+    for (size_t i = 0; left > 0 && (i = next_in(p, p->wanted, outlook->except, i)) != SIZE_MAX;
+         i++) {
+        bool is_filled = false;
+        for (uint32_t k = 0; k < count; k++) {
+            is_filled = is_filled || best[k] == i;
+        }
+        left = is_filled ? left : fill_machine(view, p, outlook, i, left, take);
+    }
+}
+
+void room_assign(const struct line_view *view, const struct line_place *p,
+                 const struct outlook *outlook, struct line_assignment *out)
+{
+    const struct matching mt = match_best(view, p, outlook);
+    uint64_t *used = set_of(view, SET_NARROWED);
+    const struct outlook others = {.except = used, .wall_ms = outlook->wall_ms};
+
+    /* A claimed machine was judged only for the VMs that it gets now. */
+    EACH_WORD(w, p)
+    {
+        used[w] = outlook->except[w] | set_of(view, SET_CLAIMED)[w];
+    }
     for (uint32_t vm = 0; vm < mt.count; vm++) {
         out->machines[vm] = mt.machines[vm];
-        set_add(barred, mt.machines[vm]);
+        line_set_add(used, mt.machines[vm]);
     }
     for (uint32_t part = 0; part <= p->more_count; part++) {
-        out->spare_counts[part] =
-            room_choose(view, p, line_part(p, part), barred, out->spares[part]);
+        out->spare_counts[part] = room_choose(view, p, part, &others, out->spares[part]);
     }
+}
+
+struct outlook room_narrow(const struct line_view *view, const struct line_place *p,
+                           struct outlook outlook)
+{
+    uint64_t *set = set_of(view, SET_NARROWED);
+    const struct outlook narrowed = {.except = set, .wall_ms = outlook.wall_ms};
+    uint32_t count = 2 * REGION_LIST_MAX;
+
+    if (p->wanted_count <= EXAMINED_MAX || view->source->find_best == NULL ||
+        wants_only(p, outlook.except)) {
+        return outlook;
+    }
+    memset(set, 0, line_set_words(view->count) * sizeof *set);
+    for (uint32_t part = 0; part <= p->more_count; part++) {
+        count += line_part(p, part)->count;
+    }
+    for (uint32_t part = 0; part <= p->more_count; part++) {
+        view->source->find_best(view, line_part(p, part), count, set);
+    }
+    EACH_WORD(w, p)
+    {
+        set[w] = ~set[w] | outlook.except[w];
+    }
+    return room_lacks(view, p, &narrowed) == 0 ? narrowed : outlook;
 }

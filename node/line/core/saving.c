@@ -17,20 +17,18 @@ struct line_place *saving_waiter(const struct line *l, const struct line_place *
     return NULL;
 }
 
-static struct quota_use sum_later_vms(const struct saving *s, const struct line_view *view,
+static struct quota_use sum_later_vms(const struct line_place *waiter, const struct line_view *view,
                                       int64_t now_ms)
 {
-    const int64_t until_ms = line_ahead_until_ms((int64_t)(s->waiter->ticket.arrived_us / 1000),
-                                                 now_ms + view->clock_ms);
-    struct quota_use sum = quota_nothing(s->quota);
+    const int64_t until_ms =
+        line_ahead_until_ms((int64_t)(waiter->ticket.arrived_us / 1000), now_ms + view->clock_ms);
+    struct quota_use sum = quota_nothing(&waiter->quota->limit);
 
-    for (size_t i = 0; i < view->count; i++) {
-        for (size_t k = 0; k < view->machines[i].holding_count; k++) {
-            const struct line_holding *h = &view->machines[i].holdings[k];
-            if (h->user == s->waiter->user && h->since_ms > until_ms) {
-                quota_add_vms(&sum, 1, h->share.size.millicores, h->share.size.memory_bytes,
-                              &h->share.devices);
-            }
+    for (const struct line_holding *h = NULL;
+         (h = view->source->next_held(view, waiter->user, h)) != NULL;) {
+        if (!h->is_booking && h->since_ms > until_ms) {
+            quota_add_vms(&sum, 1, h->share.size.millicores, h->share.size.memory_bytes,
+                          &h->share.devices);
         }
     }
     return sum;
@@ -50,17 +48,19 @@ static uint64_t amount(const struct quota *quota, const struct quota_use *use, u
     return kind != NULL ? kind->count : 0;
 }
 
-bool saving_holds_back(const struct saving *s, const struct line_view *view, int64_t now_ms,
-                       const struct quota_use *request)
+bool saving_holds_back(const struct line_place *waiter, const struct line_view *view,
+                       int64_t now_ms, const struct quota_use *request)
 {
-    const struct quota *quota = s->quota;
-    const struct quota_use later = sum_later_vms(s, view, now_ms);
+    const struct quota *quota = &waiter->quota->limit;
+    const struct quota_use *used = &waiter->quota->used;
+    const struct quota_use *wanted = &waiter->quota->wanted;
+    const struct quota_use later = sum_later_vms(waiter, view, now_ms);
     bool competes = false;
 
     for (uint32_t i = 0; i < FIRST_KIND + quota->max.devices.kind_count; i++) {
         const uint64_t max = amount(quota, &quota->max, i);
-        const uint64_t needed = amount(quota, s->used, i) + amount(quota, s->wanted, i);
-        if (needed <= max || (max == 0 && i < FIRST_KIND) || amount(quota, s->wanted, i) == 0) {
+        const uint64_t needed = amount(quota, used, i) + amount(quota, wanted, i);
+        if (needed <= max || (max == 0 && i < FIRST_KIND) || amount(quota, wanted, i) == 0) {
             continue;
         }
         if (needed - max > amount(quota, &later, i)) {

@@ -10,17 +10,10 @@
 #include "node/line/core/line.h"
 #include "proto/model/quota/quota.h"
 
-struct saving {
-    const struct line_place *waiter;
-    const struct quota *quota;
-    const struct quota_use *used; /* by all VMs of its user */
-    const struct quota_use *wanted;
-};
-
 /* The place that may save quota against `p`; NULL: there is none. */
 struct line_place *saving_waiter(const struct line *l, const struct line_place *p);
 /* Whether a later request must wait, because it would take some of what the waiter saves. */
-bool saving_holds_back(const struct saving *s, const struct line_view *view, int64_t now_ms,
-                       const struct quota_use *request);
+bool saving_holds_back(const struct line_place *waiter, const struct line_view *view,
+                       int64_t now_ms, const struct quota_use *request);
 
 #endif

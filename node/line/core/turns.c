@@ -6,224 +6,134 @@
  */
 #include <string.h>
 
-#include "node/line/core/passing.h"
+#include "node/line/core/agenda.h"
+#include "node/line/core/claims.h"
 #include "node/line/core/room.h"
-#include "node/line/core/sets.h"
+#include "node/line/core/stalls.h"
+#include "proto/base/check.h"
 #include "proto/base/fnv.h"
-#include "proto/model/booking.h"
-
-size_t line_next_wanted(const struct line_place *p, size_t from)
-{
-    return next_wanted(p, NULL, from);
-}
-
-/* --- what a place wants --- */
-
-static bool knows_wanted(const struct line_view *view, const struct line_place *p)
-{
-    return p->layout == view->layout && view->wall_ms <= p->wanted_until_ms;
-}
-
-/* Most waiters want the same as another one, whose set saves a pass over all machines. */
-static bool copy_wanted(const struct line *l, const struct line_view *view, struct line_place *p)
-{
-    for (const struct line_place *q = line_next(l, NULL); q != NULL; q = line_next(l, q)) {
-        if (knows_wanted(view, q) && q->ticket.demand == p->ticket.demand &&
-            q->more_count + p->more_count == 0 &&
-            memcmp((const uint8_t *)&q->demand, (const uint8_t *)&p->demand, sizeof p->demand) ==
-                0) {
-            memcpy(p->wanted, q->wanted, line_set_words(view->count) * sizeof *p->wanted);
-            p->wanted_count = q->wanted_count;
-            p->wanted_until_ms = q->wanted_until_ms;
-            p->capacity = q->capacity;
-            p->can_ever_fit = q->can_ever_fit;
-            p->can_fit = q->can_fit;
-            p->first_word = q->first_word;
-            p->end_word = q->end_word;
-            return true;
-        }
-    }
-    return false;
-}
-
-static uint64_t capacity_of(const struct line_place *p, const struct line_machine *m)
-{
-    uint64_t sum = 0;
-
-    for (uint32_t part = 0; part <= p->more_count; part++) {
-        sum += demand_capacity(line_part(p, part), m);
-    }
-    return sum;
-}
-
-static uint64_t capacity_in_open_region(const struct line_place *p, struct line_machine m)
-{
-    m.region_open = true;
-    return capacity_of(p, &m);
-}
-
-static bool nothing_stays(const void *user, const struct line_holding *holding)
-{
-    (void)user;
-    (void)holding;
-    return false;
-}
-
-uint32_t line_impossible_part(const struct line_view *view, const struct line_place *p)
-{
-    return room_lacks(view, p, &(struct outlook){.stays = nothing_stays, .with_closed = true});
-}
-
-static void find_wanted(const struct line_view *view, struct line_place *p)
-{
-    uint64_t later = 0; /* in closed regions, and after bookings */
-
-    memset(p->wanted, 0, line_set_words(view->count) * sizeof *p->wanted);
-    p->wanted_count = 0;
-    p->wanted_until_ms = INT64_MAX;
-    p->capacity = 0;
-    p->first_word = p->end_word = 0;
-    for (size_t i = 0; i < view->count; i++) {
-        const uint64_t capacity = capacity_of(p, &view->machines[i]);
-        const int64_t last_ms = demand_last_start_ms(&p->demand, &view->machines[i]);
-        if (capacity > 0 && last_ms < view->wall_ms) {
-            later += capacity;
-        } else if (capacity > 0) {
-            set_add(p->wanted, i);
-            p->wanted_until_ms = last_ms < p->wanted_until_ms ? last_ms : p->wanted_until_ms;
-            p->first_word = p->wanted_count++ == 0 ? i / 64 : p->first_word;
-            p->end_word = i / 64 + 1;
-            p->capacity += capacity;
-        } else if (!view->machines[i].region_open) {
-            later += capacity_in_open_region(p, view->machines[i]);
-        }
-    }
-    p->capacity += later;
-    p->can_fit = room_lacks(view, p, &(struct outlook){.stays = nothing_stays}) == 0;
-    p->can_ever_fit = p->more_count == 0 ? p->capacity >= demand_needs(&p->demand)
-                                         : later > 0 || line_impossible_part(view, p) == 0;
-}
-
-static void update_wanted(const struct line *l, const struct line_view *view, struct line_place *p)
-{
-    if (!knows_wanted(view, p) && !copy_wanted(l, view, p)) {
-        find_wanted(view, p);
-    }
-    p->layout = view->layout;
-}
 
 /* --- room --- */
 
-static bool fits(const struct line_view *view, const struct line_place *p, const uint64_t *except)
+static bool fits(const struct decision *d, const struct line_place *p, const uint64_t *except)
 {
-    return room_lacks(view, p, &(struct outlook){.except = except}) == 0;
-}
-
-/* How many VMs of its parts the machine takes now, if each part had it alone. */
-static uint64_t room_on(const struct line_place *p, const struct line_machine *m)
-{
-    uint64_t sum = 0;
-
-    for (uint32_t i = 0; i <= p->more_count; i++) {
-        const struct line_demand *part = line_part(p, i);
-        sum += p->more_count == 0 || demand_suits(part, m) ? demand_fits(part, m) : 0;
-    }
-    return sum;
+    return room_lacks(d->view, p, &(struct outlook){.except = except, .wall_ms = d->wall_ms}) == 0;
 }
 
 /* A hash of the room that the place has, whoever claims it; 0: its VMs do not fit. */
-static uint64_t hash_room(const struct line_view *view, const struct line_place *p)
+static uint64_t hash_room(const struct decision *d, const struct line_place *p)
 {
     uint64_t hash = 0;
 
-    if (!fits(view, p, NULL)) {
+    if (!fits(d, p, NULL)) {
         return 0;
     }
     EACH_WANTED(i, p, NULL)
     {
-        if (room_on(p, &view->machines[i]) > 0) {
-            hash = (hash ^ (i + 1)) * FLY_FNV64_PRIME + view->machines[i].machine.memory_free_bytes;
+        if (claims_room_on(d, p, i) > 0) {
+            hash = (hash ^ (i + 1)) * FLY_FNV64_PRIME +
+                   view_read(d->view, i).machine.memory_free_bytes;
         }
     }
     return hash | 1;
 }
 
-static bool could_take_any_of(const struct line_view *view, const struct line_place *p,
+static bool could_take_any_of(const struct decision *d, const struct line_place *p,
                               const uint64_t *set)
 {
-    EACH_WANTED(i, p, NULL)
+    EACH_WANTED(i, p, set_of(d->view, SET_FULL))
     {
-        if (set_has(set, i) && demand_fits(&p->demand, &view->machines[i]) > 0) {
+        if (line_set_has(set, i) && claims_room_on(d, p, i) > 0) {
             return true;
         }
     }
     return false;
 }
 
-/* Names the best of the other machines with room. False: those do not take enough VMs. */
-static bool choose_candidates(const struct line_view *view, struct line_place *p,
-                              const uint64_t *barred)
+/* Names the best machines with room. False: those do not take enough VMs. A machine with a plan is
+ * no spare, because the line must know which of those get a VM. */
+static bool choose_candidates(const struct decision *d, struct line_place *p,
+                              const struct outlook *outlook)
 {
-    const uint32_t count = room_choose(view, p, &p->demand, barred, p->candidates);
+    uint32_t best[REGION_LIST_MAX];
+    const uint32_t count = room_choose(d->view, p, 0, outlook, best);
     uint64_t sum = 0;
 
+    p->candidate_count = 0;
     for (uint32_t i = 0; i < count; i++) {
-        sum += demand_fits(&p->demand, &view->machines[p->candidates[i]]);
+        if (sum < p->demand.count || decision_note(d, best[i])->planned_ms == LINE_NEVER) {
+            p->candidates[p->candidate_count++] = best[i];
+            sum += claims_room_on(d, p, best[i]);
+        }
     }
-    p->candidate_count = sum >= demand_needs(&p->demand) ? count : 0;
+    p->candidate_count = sum >= demand_needs(&p->demand) ? p->candidate_count : 0;
     return p->candidate_count > 0;
 }
 
-/* Whether its launch would succeed, and take none of the barred machines. */
-static bool may_launch(const struct line_view *view, struct line_place *p, const uint64_t *barred)
+/* Whether its launch would succeed, and take none of the machines in SET_BARRED. */
+static bool may_launch(const struct decision *d, struct line_place *p)
 {
-    if (p->more_count > 0) {
-        const bool has_room = fits(view, p, barred);
-        if (has_room && p->plan != NULL) {
-            room_plan(view, p, barred, p->plan);
-        }
-        return has_room;
+    const uint64_t *barred = set_of(d->view, SET_BARRED);
+    const struct outlook outlook =
+        room_narrow(d->view, p, (struct outlook){.except = barred, .wall_ms = d->wall_ms});
+
+    if (!fits(d, p, outlook.except)) {
+        return false;
     }
-    if (!wants_any_of(p, barred)) {
-        return fits(view, p, barred);
+    if (p->more_count > 0 && p->assignment != NULL) {
+        room_assign(d->view, p, &outlook, p->assignment);
     }
-    return (demand_takes_candidates(&p->demand) && choose_candidates(view, p, barred)) ||
-           (fits(view, p, barred) && !could_take_any_of(view, p, barred));
+    return p->more_count > 0 || !wants_any_of(p, set_of(d->view, SET_CLAIMED)) ||
+           (demand_takes_candidates(&p->demand) && choose_candidates(d, p, &outlook)) ||
+           !could_take_any_of(d, p, barred);
 }
 
-/* It passes a waiter only if it must, and a fixed end is the last resort. */
-static bool find_turn(struct passing *pass, struct line_place *p)
+/* It passes a waiter only if it must. It rather takes a fixed end than delay a plan. */
+static bool find_turn(struct decision *d, struct line_place *p)
 {
-    const struct line_view *view = pass->view;
-    const uint64_t *claimed = set_of(view, p->passes_stalled ? SET_FIRM : SET_CLAIMED);
+    static const struct way {
+        enum line_right right;
+        bool fixed_end;
+    } ways[] = {{PASSES_NOBODY, false},   {PASSES_UNPLANNED, false},   {PASSES_NOBODY, true},
+                {PASSES_UNPLANNED, true}, {PASSES_ALL_STALLED, false}, {PASSES_ALL_STALLED, true}};
+    const int64_t end_ms = agenda_end_ms(&p->demand, NULL, d->wall_ms);
+    const bool may_stay = agenda_quota_allows(d, p, LINE_NEVER);
+    bool has_tried = false;
 
-    if (may_launch(view, p, set_of(view, SET_CLAIMED)) ||
-        (p->passes_stalled && !passing_finds_all_full(pass, p) && may_launch(view, p, claimed))) {
-        return true;
+    p->yields_quota = !may_stay && !agenda_quota_allows(d, p, end_ms);
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(ways) && !p->yields_quota; i++) {
+        const struct way way = ways[i];
+        if (way.right > p->right || (way.fixed_end ? end_ms == LINE_NEVER : !may_stay)) {
+            continue;
+        }
+        if ((claims_bar(d, p, way.right, way.fixed_end) || !has_tried) && may_launch(d, p)) {
+            p->fixed_end = way.fixed_end;
+            return true;
+        }
+        has_tried = true;
     }
-    const uint64_t *barred = passing_backfill(pass, p, claimed);
-
-    p->fixed_end = barred != NULL && may_launch(view, p, barred);
-    return p->fixed_end;
+    return false;
 }
 
 /* --- decisions --- */
 
 static void decide_again_at(struct line *l, int64_t due_ms)
 {
-    l->due_ms = due_ms < l->due_ms ? due_ms : l->due_ms;
+    l->due_ms = line_earlier(l->due_ms, due_ms);
 }
 
 /* Draws the consequences of the place's earlier turns. Returns when it may have the next one. */
-static int64_t review_turns(const struct line_view *view, struct line_place *p, int64_t now_ms)
+static int64_t review_turns(const struct decision *d, struct line_place *p)
 {
+    const int64_t now_ms = d->now_ms;
+
     p->unused_ms += p->offered_ms != LINE_NEVER ? now_ms - p->offered_ms : 0;
     p->offered_ms = LINE_NEVER;
     p->yields = false;
     if (p->unused_ms == 0 && p->refusals == 0) {
         return now_ms;
     }
-    const uint64_t room = hash_room(view, p);
+    const uint64_t room = hash_room(d, p);
     if (room == 0 || p->at_quota) { /* that explains the refusals: another launch was faster */
         p->unused_ms = 0;
         p->refusals = 0;
@@ -243,74 +153,72 @@ static int64_t review_turns(const struct line_view *view, struct line_place *p, 
     return next_ms;
 }
 
-static void claim(struct passing *pass, struct line_place *p)
+/* Edges do not know of each other's launches, so two turns could together exceed a quota. */
+static bool awaits_own_turn(const struct decision *d, const struct line_place *p)
 {
-    const struct line_view *view = pass->view;
-    uint64_t *claimed = set_of(view, SET_CLAIMED);
+    const uint64_t launching = decision_user(d->line, p->user)->launching;
 
-    p->claims_all = p->can_fit && !p->yields && !p->at_quota;
-    if (p->claims_all) {
-        const bool is_stalled = !p->turn && passing_judge_stalled(pass, p);
-        uint64_t *kind = set_of(view, is_stalled ? SET_STALLED : SET_FIRM);
-        for (size_t w = p->first_word; w < p->end_word; w++) {
-            claimed[w] |= p->wanted[w];
-            kind[w] |= p->wanted[w];
-        }
-        return;
+    return p->quota != NULL && launching != 0 && launching != p->ticket.place;
+}
+
+/* Returns when the place may have its next turn. */
+static int64_t judge(struct decision *d, struct line_place *p, bool is_open)
+{
+    const int64_t next_ms = review_turns(d, p);
+
+    d->is_unsettled = false;
+    p->candidate_count = 0;
+    p->fixed_end = p->yields_quota = false;
+    p->right = stalls_right_of(d, p);
+    p->turn = is_open && !p->at_quota && next_ms <= d->now_ms && !awaits_own_turn(d, p) &&
+              find_turn(d, p);
+    if (p->turn && !p->fixed_end) {
+        stalls_note_turn(d, p);
     }
-    p->senior_ms = LINE_NEVER; /* others may pass it for now, and are then ahead of it */
-    /* A closed machine stays claimed, because others may learn sooner that it has opened. */
-    EACH_WANTED(i, p, claimed)
-    {
-        const struct line_machine *m = &view->machines[i];
-        if (!p->at_quota && (p->can_fit ? room_on(p, m) == 0 : m->closed)) {
-            set_add(claimed, i);
-        }
+    return next_ms;
+}
+
+static void offer_turn(const struct decision *d, struct line_place *p)
+{
+    p->offered_ms = d->now_ms;
+    p->had_turn = true;
+    if (!p->yields) {
+        decision_user(d->line, p->user)->launching = p->ticket.place;
+        decide_again_at(d->line, d->now_ms + LINE_TURN_MS - p->unused_ms);
     }
 }
 
-/* `looking` is judged by whether it would overtake anybody, even if it finds no room. */
-static void decide(struct line *l, const struct line_view *view, struct line_place *looking,
-                   int64_t now_ms)
+/* Decides for the places before `end`, or for all if that is NULL. */
+static struct decision decide(struct line *l, const struct line_view *view,
+                              const struct line_place *end, int64_t now_ms)
 {
     const bool quiet = now_ms < l->quiet_until_ms;
-    struct passing pass = passing_begin(l, view, now_ms);
+    struct decision d = decision_begin(l, view, now_ms);
 
     l->due_ms = l->count == 0 ? LINE_NEVER : quiet ? l->quiet_until_ms : now_ms + LINE_REVIEW_MS;
-    memset(view->sets, 0, LINE_SETS * line_set_words(view->count) * sizeof *view->sets);
-    for (struct line_place *p = line_next(l, NULL); p != NULL; p = line_next(l, p)) {
-        update_wanted(l, view, p);
-        const int64_t next_ms = review_turns(view, p, now_ms);
-        p->candidate_count = 0;
-        p->fixed_end = false;
-        p->passes_stalled = passing_may_pass_stalled(&pass, p);
-        p->turn =
-            (!quiet || p == looking) && !p->at_quota && next_ms <= now_ms && find_turn(&pass, p);
-        if (p->turn && !p->fixed_end) {
-            passing_note_turn(&pass, p);
-        }
-        if (p == looking) {
-            p->lacking_part = p->turn || p->more_count == 0
-                                  ? 0
-                                  : room_lacks(view, p, &(struct outlook){.except = NULL});
-            p->turn = p->turn || (!p->at_quota && !wants_any_of(p, set_of(view, SET_CLAIMED)));
-            return;
-        }
+    for (struct line_place *p = line_next(l, NULL); p != end; p = line_next(l, p)) {
+        view_find_wanted(view, p);
+        const int64_t next_ms = judge(&d, p, !quiet);
         if (next_ms > now_ms) {
             decide_again_at(l, next_ms);
         }
         if (p->turn) {
-            p->offered_ms = now_ms;
-            p->had_turn = true;
-            decide_again_at(l, p->yields ? LINE_NEVER : now_ms + LINE_TURN_MS - p->unused_ms);
+            offer_turn(&d, p);
+        } else if (d.is_unsettled) {
+            decide_again_at(l, now_ms + LINE_RETRY_MS);
         }
-        claim(&pass, p);
+        if (!p->turn || line_next(l, p) != NULL) { /* a turn claims only against later places */
+            claims_add(&d, p);
+        }
+        p->start_ms = p->turn ? 0 : p->start_ms;
     }
+    return d;
 }
 
 void line_decide(struct line *l, const struct line_view *view, int64_t now_ms)
 {
-    decide(l, view, NULL, now_ms);
+    line_find_wanted(l, view);
+    (void)decide(l, view, NULL, now_ms);
 }
 
 uint32_t line_position(const struct line *l, const struct line_place *p)
@@ -319,31 +227,38 @@ uint32_t line_position(const struct line *l, const struct line_place *p)
 
     for (const struct line_place *q = line_next(l, NULL); q != NULL && line_precedes(q, p);
          q = line_next(l, q)) {
-        position += !q->at_quota && compete(q, p);
+        position += (!line_lacks_quota(q) || q->start_ms != 0) && compete(q, p);
     }
     return position;
 }
 
-uint32_t line_passed_by_booking(const struct line *l, const struct line_view *view,
-                                const struct line_demand *booking, int64_t starts_ms)
+uint32_t line_passed_by_booking(const struct line *l, const struct line_view *view, size_t machine,
+                                int64_t starts_ms, int64_t now_ms)
 {
-    const bool is_soon = starts_ms < view->wall_ms + booking_ms(BOOKING_NOTICE_S);
+    const int64_t wall_ms = now_ms + view->clock_ms;
+    const bool is_soon = starts_ms < wall_ms + booking_ms(BOOKING_NOTICE_S);
+    const struct line_machine m = view_read(view, machine);
     uint32_t count = 0;
 
-    for (size_t i = 0; i < view->count; i++) {
-        const bool is_booked = demand_suits(booking, &view->machines[i]);
-        for (const struct line_place *q = is_booked ? line_next(l, NULL) : NULL; q != NULL;
-             q = line_next(l, q)) {
-            count +=
-                !q->at_quota && set_has(q->wanted, i) && (is_soon || starts_ms < q->waits_until_ms);
+    for (const struct line_place *q = line_next(l, NULL); q != NULL; q = line_next(l, q)) {
+        if (!line_set_has(q->wanted, machine)) {
+            continue;
         }
+        bool delays_plan = false;
+        for (uint32_t k = 0; k < q->planned_count && q->start_ms != 0; k++) {
+            delays_plan = delays_plan || (q->planned[k] == machine &&
+                                          starts_ms < agenda_end_ms(&q->demand, &m, q->start_ms));
+        }
+        count += (delays_plan && q->demand.ttl_s != 0) ||
+                 (!q->at_quota && !demand_meets_booking(&q->demand, &m, wall_ms) &&
+                  (is_soon || starts_ms < q->waits_until_ms));
     }
     return count;
 }
 
 void line_use_turn(const struct line *l, const struct line_view *view, struct line_place *p)
 {
-    update_wanted(l, view, p);
+    view_find_wanted(view, p);
     for (const struct line_place *q = line_next(l, NULL); q != NULL && line_precedes(q, p);
          q = line_next(l, q)) {
         if (q->turn && strcmp(q->subject, p->subject) == 0 && compete(q, p)) {
@@ -362,12 +277,77 @@ bool line_look(struct line *l, const struct line_view *view, struct line_place *
     const struct line_place *own = line_find(l, p->ticket.place);
 
     p->senior_ms = own != NULL ? own->senior_ms : p->senior_ms;
+    view_find_wanted(view, p);
     line_insert(l, p);
-    decide(l, view, p, now_ms);
+    struct decision d = decide(l, view, p, now_ms);
+
+    /* A launch without a place is not the line's doing, so it needs no turn within its quota. */
+    if (own == NULL) {
+        decision_user(l, p->user)->launching = 0;
+    }
+    EACH_WORD(w, p)
+    {
+        const uint64_t exempt = p->may_take_hosts ? set_of(view, SET_HOSTS)[w] : 0;
+        set_of(view, SET_CLAIMED)[w] &= ~exempt;
+        set_of(view, SET_OFFERED)[w] &= ~exempt;
+    }
+    (void)judge(&d, p, true);
+    p->lacking_part = p->turn || p->more_count == 0
+                          ? 0
+                          : room_lacks(view, p, &(struct outlook){.wall_ms = d.wall_ms});
+    if (!p->turn && !line_lacks_quota(p) && !awaits_own_turn(&d, p) &&
+        !wants_any_of(p, set_of(view, SET_CLAIMED))) {
+        p->turn = true; /* it seems to find no room, but it would overtake nobody */
+        p->fixed_end = !agenda_quota_allows(&d, p, LINE_NEVER);
+    }
+    is_unsettled = is_unsettled || (!p->turn && (d.is_unsettled || awaits_own_turn(&d, p) ||
+                                                 wants_any_of(p, set_of(view, SET_LAUNCHING))));
     for (const struct line_place *q = line_next(l, NULL); q != p && !p->turn; q = line_next(l, q)) {
         is_unsettled = is_unsettled || (q->turn && !q->yields && compete(q, p));
     }
     fly_list_drop(&p->link);
-    decide(l, view, NULL, now_ms);
+    l->due_ms = l->count > 0 ? now_ms : LINE_NEVER;
     return is_unsettled;
+}
+
+static void await_launch(const void *user, size_t machine, const struct line_demand *part,
+                         uint64_t count)
+{
+    const struct decision *d = user;
+    struct machine_note *note = &d->view->notes[machine];
+
+    (void)part;
+    (void)count;
+    note->launch_seq = view_read(d->view, machine).machine.seq;
+    note->launch_until_ms = d->wall_ms + LINE_DOUBT_MS;
+}
+
+void line_note_launch(struct line *l, const struct line_view *view, const struct line_place *p,
+                      int64_t now_ms)
+{
+    const struct decision d = {.line = l, .view = view, .wall_ms = now_ms + view->clock_ms};
+    struct line_place *own = line_find(l, p->ticket.place);
+
+    if (own != NULL && own->turn) { /* the first waiter also tries where it seems to find no room */
+        own->launched_ms = now_ms;
+    }
+    if (l->count == (own != NULL) || !wants_any_of(p, set_of(view, SET_WANTED))) {
+        return;
+    }
+    /* The owner shares the line's preference, so it will most likely choose the same machines. */
+    uint64_t *others = set_of(view, SET_BARRED);
+
+    for (uint32_t i = 0; p->candidate_count > 0 && i < line_set_words(view->count); i++) {
+        others[i] = UINT64_MAX;
+    }
+    for (uint32_t i = 0; i < p->candidate_count; i++) {
+        line_set_drop(others, p->candidates[i]);
+    }
+    struct outlook outlook =
+        room_narrow(view, p, (struct outlook){.except = others, .wall_ms = d.wall_ms});
+
+    outlook.user = &d;
+    if (room_lacks(view, p, &outlook) == 0) {
+        room_fill(view, p, &outlook, await_launch);
+    }
 }

@@ -520,7 +520,7 @@ void launch_digest(const struct launch_spec *spec, struct fly_digest *out)
     if (spec->where[0] != '\0') { /* in a second step, because the text above may be full */
         digest_more(spec, spec->where, out);
     }
-    if (vm_terms_given(&spec->terms)) {
+    if (vm_terms_given(&spec->terms) && !spec->was_plain) {
         digest_terms(spec, out);
     }
     if (spec->terms.until_s != 0) {

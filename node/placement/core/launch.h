@@ -153,6 +153,8 @@ struct launch_spec {
     uint32_t ahead;              /* earlier waiters that keep it off some or all machines */
     bool quota_saved;            /* one of them is its own user's, and waits for the quota */
     bool keeps_end;              /* the user gave `terms.until_s`, and not a time to live */
+    bool was_plain;              /* the line has made it a reservation, to fix its end */
+    int64_t probed_ms;           /* not 0: front_line_probe, for a call that arrived then */
     /* The quota sets these, so they are not in the digest. */
     struct size_limit largest;
     uint32_t max_ttl_s; /* the time of a launch without `ttl_s`; 0: any */

@@ -39,16 +39,17 @@ refuse_text "$out" cleo
 FLYRPC_TOKEN=$blind expect_line little
 expect_exit 64 flyrpc list --waiting --state started
 
-step "reserve respects the line, but a retry, a plain launch and other machines do not wait"
+step "reserve and launch respect the line, but a retry and other machines do not wait"
 expect_exit 2 flyrpc reserve --where gpu "${small[@]}" --json
 expect_json '.error.reason == "REGION_FULL" and (.error.message | test("2 earlier launches"))'
 expect_exit 2 flyrpc reserve --where gpu "${small[@]}" --count 2 --key unspent --wait-for-room 1s
 FLYRPC_TOKEN=$ana expect_exit 0 flyrpc reserve --where gpu --cores 2 --memory 1 --ttl 2h --key anas \
     --wait-for-room 10m --json
 expect_json '.replayed and .id == $id' --arg id "$anas"
-expect_exit 0 flyrpc launch --where gpu "${small[@]}" --label passing
-expect_exit 0 flyrpc launch --where gpu "${small[@]}" --label passing --wait-for-room 1s
-release --label passing
+expect_exit 2 flyrpc launch --where gpu "${small[@]}"
+expect_exit 2 flyrpc launch --where gpu "${small[@]}" --wait-for-room 1s
+expect_exit 0 flyrpc launch "${small[@]}" --label passing --json
+expect_json '.machine != "g1"'
 expect_exit 0 flyrpc reserve "${small[@]}" --binpack --label passing --json
 expect_json '.machine != "g1"'
 release --label passing

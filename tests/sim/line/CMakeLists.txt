@@ -1,6 +1,6 @@
 # The line of waiters: a few seeds, many, and faults that the checks must find.
 
-add_executable(sim_line main.c lab.c)
+add_executable(sim_line main.c farm.c lab.c)
 target_link_libraries(sim_line PRIVATE fly_line fly_options fly_sanitize)
 
 fly_test(NAME sim.line COMMAND sim_line 1 12)

@@ -5,8 +5,8 @@
  * Machines are cleaned, the catalog lags, waiters give up, and the acting node fails. A naive model
  * checks that:
  *
- *   - a turn takes an earlier waiter's machine only with a fixed end, or for a user who holds one;
- *   - a fixed end, with its cleaning, precedes the start of a waiter at the front;
+ *   - a turn takes a machine that an earlier waiter claims only for a user who holds one, or with
+ *     a fixed end that, with its cleaning, precedes that waiter's start;
  *   - a plan has a machine of its own for each VM;
  *   - a waiter at its quota delays nobody;
  *   - the lab never stands still, and every waiter is served although the stream goes on.
@@ -19,6 +19,7 @@
 
 #include "node/line/core/line.h"
 #include "proto/base/check.h"
+#include "tests/sim/line/table.h"
 
 enum {
     MACHINES_MAX = 8,
@@ -58,7 +59,7 @@ struct request {
     int64_t delayed_since_ms;
     struct line_place place;
     struct line_demand second;
-    uint64_t wanted;
+    uint64_t wanted[3];
 };
 
 struct job {
@@ -77,9 +78,7 @@ static struct {
     struct machine_care cares[MACHINES_MAX];
     struct line_holding holdings[MACHINES_MAX];
     struct line_machine machines[MACHINES_MAX];
-    uint64_t sets[LINE_SETS];
-    int64_t needed_ms[MACHINES_MAX];
-    struct line_view view;
+    struct table_view table;
     int64_t catalog_ms;
     struct line line;
     int64_t moved_ms; /* when something last ran, or was cleaned */
@@ -216,23 +215,39 @@ static bool seems_to_hold(uint32_t user)
     return false;
 }
 
+static bool plans_on(const struct request *r, uint32_t m)
+{
+    for (uint32_t k = 0; k < r->place.planned_count; k++) {
+        if (r->place.planned[k] == m) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Whether the waiter's claim keeps the grant off the machine. */
+static bool is_delayed(const struct request *first, const struct request *r, uint32_t m,
+                       bool fixed_end)
+{
+    const int64_t end_ms = now().wall_ms + ((int64_t)r->ttl_s + lab.cares[m].clean_s) * 1000;
+
+    if (first->place.start_ms != 0) {
+        return plans_on(first, m) && (!fixed_end || end_ms > first->place.start_ms);
+    }
+    return !fixed_end ||
+           ((wanted_ahead_of(first) & wanted_by(first)) == 0 && fits_on(first, free_by(end_ms)));
+}
+
 static void check_grant(const struct request *r, uint32_t taken, bool fixed_end)
 {
-    const bool passes = (taken & wanted_ahead_of(r)) != 0;
-
-    require(!passes || fixed_end || seems_to_hold(r->user), "a turn overtakes nobody");
     require(!fixed_end || r->ttl_s != 0, "only a request with an end has a fixed one");
-    totals.passed += passes && !fixed_end;
-    for (size_t i = 0; i < (size_t)2 * JOBS && fixed_end && !seems_to_hold(r->user); i++) {
+    for (size_t i = 0; i < (size_t)2 * JOBS; i++) {
         const struct request *first = request_at(i);
-        if (!is_ahead(first, r) || (wanted_ahead_of(first) & wanted_by(first)) != 0) {
-            continue;
-        }
-        for (uint32_t m = 0; m < lab.machine_count; m++) {
-            const int64_t end_ms =
-                now().wall_ms + ((int64_t)r->ttl_s + lab.cares[m].clean_s) * 1000;
-            require((taken & wanted_by(first) & 1U << m) == 0 || !fits_on(first, free_by(end_ms)),
-                    "a backfill delays nobody");
+        for (uint32_t m = 0; m < lab.machine_count && is_ahead(first, r); m++) {
+            const bool passes =
+                (taken & wanted_by(first) & 1U << m) != 0 && is_delayed(first, r, m, fixed_end);
+            require(!passes || seems_to_hold(r->user), "a turn delays no earlier waiter");
+            totals.passed += passes;
         }
     }
 }
@@ -280,7 +295,7 @@ static void describe(struct request *r, struct line_place *p, uint64_t *wanted)
 static void call(struct request *r)
 {
     if (!r->is_entered) {
-        describe(r, &r->place, &r->wanted);
+        describe(r, &r->place, r->wanted);
         r->place.at_quota = is_over_quota(r);
         require(line_enter(&lab.line, &r->place, now()) == LINE_ADMITTED, "a waiter is admitted");
         r->is_entered = true;
@@ -329,7 +344,7 @@ static uint32_t choose_machines(const struct request *r, const struct line_place
     uint32_t count = 0;
 
     for (uint32_t vm = 0; r->part_count > 1 && vm < count_vms(r); vm++) {
-        const uint32_t m = p->plan->machines[vm];
+        const uint32_t m = p->assignment->machines[vm];
         require(m < lab.machine_count && (taken & 1U << m) == 0 &&
                     part_wants(r, vm >= r->counts[0], m),
                 "a plan has a suitable machine for each VM");
@@ -351,12 +366,12 @@ static uint32_t choose_machines(const struct request *r, const struct line_place
 static void launch(struct request *r)
 {
     static struct line_place look;
-    struct line_plan plan;
-    uint64_t wanted = 0;
+    struct line_assignment plan;
+    uint64_t wanted[3];
 
-    describe(r, &look, &wanted);
-    look.plan = &plan;
-    (void)line_look(&lab.line, &lab.view, &look, lab.now_ms);
+    describe(r, &look, wanted);
+    look.assignment = &plan;
+    (void)line_look(&lab.line, &lab.table.view, &look, lab.now_ms);
     const uint32_t taken =
         look.turn && look.lacking_part == 0 && !is_over_quota(r) ? choose_machines(r, &look) : 0;
 
@@ -542,7 +557,7 @@ static void step(bool faulty)
         update_catalog();
     }
     if (lab.now_ms >= lab.line.due_ms) {
-        line_decide(&lab.line, &lab.view, lab.now_ms);
+        line_decide(&lab.line, &lab.table.view, lab.now_ms);
     }
     for (size_t i = 0; i < (size_t)2 * JOBS; i++) {
         check_delay(request_at(i));
@@ -567,13 +582,7 @@ static void build_lab(uint64_t seed)
                                                 .holdings = &lab.holdings[m]};
         (void)snprintf(lab.machines[m].machine.name, EVENT_NAME_SIZE, "m%u", m);
     }
-    lab.view = (struct line_view){.machines = lab.machines,
-                                  .count = lab.machine_count,
-                                  .layout = 1,
-                                  .clock_ms = WALL_MS,
-                                  .wall_ms = WALL_MS,
-                                  .sets = lab.sets,
-                                  .needed_ms = lab.needed_ms};
+    table_view_init(&lab.table, lab.machines, lab.machine_count, WALL_MS);
     line_open(&lab.line, 0, 0);
     update_catalog();
 }

@@ -10,7 +10,8 @@
  *   - a dead waiter's place ends with its lease, and a living waiter is never turned away;
  *   - every waiter is served once the faults end, although the stream goes on.
  *
- * Each seed also plays a lab, with the rules for reservations (lab.c).
+ * Each seed also plays a lab, with the rules for reservations (lab.c), and a farm of GPU
+ * servers, with the rules for plans (farm.c).
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,7 +19,9 @@
 
 #include "node/line/core/line.h"
 #include "proto/base/check.h"
+#include "tests/sim/line/farm.h"
 #include "tests/sim/line/lab.h"
+#include "tests/sim/line/table.h"
 
 enum {
     MACHINES_MAX = 70,
@@ -65,9 +68,7 @@ static struct world {
     uint32_t group_of[MACHINES_MAX];
     uint32_t cores_free[MACHINES_MAX]; /* as the owners know it */
     struct line_machine machines[MACHINES_MAX];
-    uint64_t sets[2 * LINE_SETS];
-    int64_t needed_ms[MACHINES_MAX];
-    struct line_view view;
+    struct table_view table;
     int64_t catalog_ms; /* when the catalog catches up next */
     struct line line;
     int64_t outage_until_ms;
@@ -353,7 +354,6 @@ static bool has_patient_waiter(void)
 static void set_cordon(uint32_t m, bool cordoned)
 {
     w.machines[m].closed = w.machines[m].machine.cordoned = cordoned;
-    w.view.layout++;
     w.line.due_ms = 0;
 }
 
@@ -383,7 +383,7 @@ static void step(bool faulty)
         x->is_entered = false;
     }
     if (w.now_ms >= w.line.due_ms) {
-        line_decide(&w.line, &w.view, w.now_ms);
+        line_decide(&w.line, &w.table.view, w.now_ms);
     }
     check();
 }
@@ -404,13 +404,7 @@ static void build_world(uint64_t seed)
         machine->labels = labels[w.group_of[m]];
         w.machines[m].region_open = true;
     }
-    w.view = (struct line_view){.machines = w.machines,
-                                .count = w.machine_count,
-                                .layout = 1,
-                                .clock_ms = INT64_C(1700000000000),
-                                .wall_ms = INT64_C(1700000000000),
-                                .sets = w.sets,
-                                .needed_ms = w.needed_ms};
+    table_view_init(&w.table, w.machines, w.machine_count, INT64_C(1700000000000));
     line_open(&w.line, 0, 0);
 }
 
@@ -446,6 +440,7 @@ int main(int argc, char **argv)
     const uint64_t count = argc > 2 ? strtoull(argv[2], NULL, 10) : 1;
 
     for (uint64_t seed = first; seed < first + count; seed++) {
+        farm_run(seed);
         lab_run(seed);
         run(seed);
     }
@@ -454,6 +449,7 @@ int main(int argc, char **argv)
                  (unsigned long long)totals.served, (unsigned long long)totals.confined,
                  (unsigned long long)totals.refusals, (unsigned long long)totals.deaths,
                  (unsigned long long)totals.failovers);
+    require(farm_report() || count < 10, "the runs cover the rules of plans");
     require(lab_report() || count < 10, "the runs cover the rules of a lab");
     require(count < 10 || (totals.served > 20 * count && totals.confined > 0 &&
                            totals.refusals > 0 && totals.deaths > 0 && totals.failovers > 0),

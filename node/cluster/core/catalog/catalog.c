@@ -6,6 +6,7 @@
 #include "node/cluster/core/catalog/catalog_parts.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
+#include "proto/model/devices.h"
 
 static size_t aligned(size_t size)
 {
@@ -300,11 +301,33 @@ bool catalog_has_bookings(const struct catalog *c)
     return c->booked_count > 0;
 }
 
+static void set_size(struct catalog *c, struct machine *m, uint32_t cores, uint64_t memory_bytes)
+{
+    c->layout += m->cores != cores || m->memory_bytes != memory_bytes;
+    m->cores = cores;
+    m->memory_bytes = memory_bytes;
+}
+
+static void set_details(struct catalog *c, struct machine *m, const char *labels,
+                        const char *address)
+{
+    c->layout += strcmp(c->label_sets[m->label_set].text, labels != NULL ? labels : "") != 0;
+    catalog_describe(c, m, labels, address);
+}
+
+static void set_devices(struct catalog *c, struct machine *m, const struct devices *devices)
+{
+    c->layout += (m->has_devices || devices_given(devices)) &&
+                 !devices_same_counts(catalog_devices(c, m), devices);
+    catalog_equip(c, m, devices);
+}
+
 /* An event of a machine that is there and whose seq is right. */
 static void fold(struct catalog *c, struct machine *m, const struct event *e)
 {
     catalog_fold_lease(m, e);
     if (e->type == EVENT_VM_CHANGED) {
+        catalog_note_change(c, m);
         return;
     }
     catalog_count(c, m, false);
@@ -314,11 +337,10 @@ static void fold(struct catalog *c, struct machine *m, const struct event *e)
         return;
     }
     if (e->type == EVENT_MACHINE_ADDED || e->type == EVENT_MACHINE_RESIZED) {
-        m->cores = e->cores;
-        m->memory_bytes = e->memory_bytes;
+        set_size(c, m, e->cores, e->memory_bytes);
     }
     if (e->type == EVENT_MACHINE_ADDED || e->type == EVENT_MACHINE_CHANGED) {
-        catalog_describe(c, m, e->details.labels, e->details.address);
+        set_details(c, m, e->details.labels, e->details.address);
     }
     if (e->type == EVENT_MACHINE_ADDED) {
         m->cordoned = false; /* as every new one is */
@@ -329,7 +351,7 @@ static void fold(struct catalog *c, struct machine *m, const struct event *e)
     m->cores_free = e->machine_cores_free;
     m->extra_millicores_free = e->machine_extra_millicores_free;
     m->memory_free_bytes = e->machine_memory_free_bytes;
-    catalog_equip(c, m, &e->machine_devices);
+    set_devices(c, m, &e->machine_devices);
     catalog_set_care(c, m, &e->care);
     set_booked(c, m, e->machine_booked_s);
     m->used = e->type == EVENT_VM_STARTED || e->type == EVENT_VM_DESTROYED ? ++c->uses : m->used;
@@ -346,6 +368,11 @@ static bool of_machine(const struct event *e)
 enum fly_status catalog_apply(struct catalog *c, const struct event *e)
 {
     if (!of_machine(e)) {
+        const struct machine *changed = /* a VM may have got another end */
+            e->type == EVENT_VM_CHANGED ? catalog_machine_find(c, e->slice, e->machine) : NULL;
+        if (changed != NULL) {
+            catalog_note_change(c, changed);
+        }
         return FLY_OK; /* nothing about a machine, or a newer node's */
     }
     struct slice *s = slice_of_log(c, e->slice, e->incarnation);
@@ -396,15 +423,14 @@ enum fly_status catalog_snapshot_put(struct catalog *c, uint32_t slice,
     c->version += m->cordoned != from->cordoned;
     m->generation = s->generation;
     m->seq = 0; /* until the end tells it */
-    m->cores = from->cores;
+    set_size(c, m, from->cores, from->memory_bytes);
     m->cores_free = from->cores_free;
     m->extra_millicores_free = from->extra_millicores_free;
-    m->memory_bytes = from->memory_bytes;
     m->memory_free_bytes = from->memory_free_bytes;
     m->cordoned = from->cordoned;
     m->lease_s = from->lease_s < FLY_LEASE_MAX_S ? from->lease_s : FLY_LEASE_MAX_S;
-    catalog_describe(c, m, from->labels, from->address);
-    catalog_equip(c, m, &from->devices);
+    set_details(c, m, from->labels, from->address);
+    set_devices(c, m, &from->devices);
     catalog_set_care(c, m, from->care);
     set_booked(c, m, from->booked_s);
     catalog_count(c, m, true);

@@ -6,6 +6,7 @@
 #define FLY_NODE_CLUSTER_CORE_CATALOG_CATALOG_PARTS_H
 
 #include "node/cluster/core/catalog/catalog.h"
+#include "node/cluster/core/catalog/places.h"
 #include "proto/base/index.h"
 #include "proto/base/rooms_search.h"
 #include "proto/model/label_index.h"
@@ -112,7 +113,15 @@ struct catalog {
     struct rooms_search *search;
     struct label_index *label_index; /* of the machines in the tree */
     uint64_t version;
+    uint64_t layout;
+    uint64_t change_count;
+    uint32_t changes[CATALOG_CHANGES_KEPT]; /* a ring of places */
 };
+
+static inline void catalog_note_change(struct catalog *c, const struct machine *m)
+{
+    c->changes[c->change_count++ % CATALOG_CHANGES_KEPT] = (uint32_t)(m - c->machines);
+}
 
 struct slice *catalog_slice_find(const struct catalog *c, uint32_t tag);
 /* The region's place, or region_count. */

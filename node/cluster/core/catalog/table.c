@@ -203,6 +203,9 @@ void catalog_count(struct catalog *c, const struct machine *m, bool in)
     if (!m->uncounted) {
         count_in_region(c, m, in);
     }
+    if (!in) { /* also before a machine is dropped */
+        catalog_note_change(c, m);
+    }
     if (in && m->has_copies) {
         count_once(c, m->name);
     }
@@ -273,6 +276,7 @@ static struct machine *machine_add(struct catalog *c, struct slice *s, const cha
     count_once(c, m->name);
     s->sums.machines++;
     c->version++;
+    c->layout++;
     return m;
 }
 
@@ -306,6 +310,7 @@ void catalog_machine_drop(struct catalog *c, struct machine *m)
     *m = (struct machine){.shard = CATALOG_NONE, .next = c->machine_free};
     c->machine_free = place;
     c->version++;
+    c->layout++;
 }
 
 void catalog_drop_older(struct catalog *c, const struct slice *s, uint32_t generation)

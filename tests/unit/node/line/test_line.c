@@ -11,6 +11,7 @@
 
 #include "node/line/core/line.h"
 #include "node/line/core/saving.h"
+#include "tests/sim/line/table.h"
 
 enum { MACHINES = 12, PLACES = LINE_PLACES_MAX + 1, GB = 1000000000, START_MS = 100000 };
 
@@ -19,11 +20,10 @@ enum { MACHINES = 12, PLACES = LINE_PLACES_MAX + 1, GB = 1000000000, START_MS = 
 static const uint8_t key[LINE_KEY_SIZE] = {1, 2, 3};
 static struct line line;
 static struct line_machine machines[MACHINES];
-static uint64_t sets[LINE_SETS];
-static int64_t needed_ms[MACHINES];
-static struct line_view view;
+static struct table_view table;
+static const struct line_view *const view = &table.view;
 static struct line_place places[PLACES];
-static uint64_t wanted[PLACES];
+static uint64_t wanted[PLACES][3];
 static size_t place_count;
 static struct line_now now;
 
@@ -52,12 +52,7 @@ static int set_up(void **state)
         (void)snprintf(machines[m].machine.name, sizeof machines[m].machine.name, "m%zu", m);
     }
     memcpy(machines[MACHINES - 1].machine.region, "AMS", 4);
-    view = (struct line_view){.machines = machines,
-                              .count = MACHINES,
-                              .layout = 1,
-                              .clock_ms = WALL_MS - START_MS,
-                              .sets = sets,
-                              .needed_ms = needed_ms};
+    table_view_init(&table, machines, MACHINES, WALL_MS - START_MS);
     place_count = 0;
     now = (struct line_now){START_MS, WALL_MS};
     line_open(&line, 1, 0);
@@ -68,7 +63,7 @@ static struct line_place *newcomer(const char *where, uint32_t cores, uint32_t c
 {
     struct line_place *p = &places[place_count];
 
-    *p = (struct line_place){.wanted = &wanted[place_count], .subject = "ada"};
+    *p = (struct line_place){.wanted = wanted[place_count], .subject = "ada"};
     place_count++;
     p->ticket = line_arrive(&line, place_count, place_count, now);
     p->demand.spec.cores = cores;
@@ -87,7 +82,7 @@ static struct line_place *enter(struct line_place *p)
 
 static void decide(void)
 {
-    line_decide(&line, &view, now.boot_ms);
+    line_decide(&line, view, now.boot_ms);
 }
 
 static void a_ticket_proves_its_user_and_every_bit(void **state)
@@ -203,11 +198,11 @@ static void a_confined_turn_follows_the_regions_and_the_packing(void **state)
     }
     decide();
     memcpy(newer->demand.regions[newer->demand.region_count++], "AMS", 4);
-    assert_false(line_look(&line, &view, newer, now.boot_ms));
+    assert_false(line_look(&line, view, newer, now.boot_ms));
     assert_true(newer->turn && newer->candidate_count == REGION_LIST_MAX);
     assert_true(newer->candidates[0] == MACHINES - 1 && newer->candidates[1] == 9);
     newer->demand.spec.packing = PACKING_BINPACK;
-    (void)line_look(&line, &view, newer, now.boot_ms);
+    (void)line_look(&line, view, newer, now.boot_ms);
     assert_int_equal(newer->candidates[1], 5);
 }
 
@@ -235,14 +230,14 @@ static void a_look_waits_for_a_launching_place(void **state)
 
     (void)state;
     decide();
-    assert_false(line_look(&line, &view, look, now.boot_ms) || look->turn);
+    assert_false(line_look(&line, view, look, now.boot_ms) || look->turn);
     set_free(0, 8);
     decide();
-    assert_true(line_look(&line, &view, look, now.boot_ms) && !look->turn);
+    assert_true(line_look(&line, view, look, now.boot_ms) && !look->turn);
     (void)line_leave(&line, first->ticket.place);
     set_free(0, 0);
     decide();
-    assert_false(line_look(&line, &view, look, now.boot_ms));
+    assert_false(line_look(&line, view, look, now.boot_ms));
     assert_true(look->turn); /* without room, but it overtakes nobody */
 }
 
@@ -332,7 +327,7 @@ static void hold(size_t m, const char *user, int64_t left_ms)
 static bool may_go(struct line_place *p)
 {
     decide();
-    (void)line_look(&line, &view, p, now.boot_ms);
+    (void)line_look(&line, view, p, now.boot_ms);
     return p->turn;
 }
 
@@ -435,10 +430,10 @@ static void a_waiter_at_its_quota_saves_what_later_vms_set_free(void **state)
     struct line_holding job = {.user = line_user_id("ci"), .since_ms = now.wall_ms - 1};
     struct line_place *big = enter(reserver("ci", "gpu", 1, 0));
     struct line_place *small = reserver("ci", "gpu", 1, 0);
-    const struct saving saving = {big, &quota, &one, &two};
 
     (void)state;
     one.devices.kinds[0].count = 1;
+    big->quota = &(struct line_quota){quota, one, two};
     job.share.devices = (struct devices){.kinds = {{.name = "gpu", .count = 1}}};
     machines[0].holdings = &job;
     machines[0].holding_count = 1;
@@ -449,11 +444,11 @@ static void a_waiter_at_its_quota_saves_what_later_vms_set_free(void **state)
     small->nested = true;
     assert_null(saving_waiter(&line, small));
 
-    assert_false(saving_holds_back(&saving, &view, now.boot_ms, &one));
+    assert_false(saving_holds_back(big, view, now.boot_ms, &one));
     job.since_ms = now.wall_ms + 1000;
-    assert_true(saving_holds_back(&saving, &view, now.boot_ms + 1000, &one));
-    assert_false(saving_holds_back(&saving, &view, now.boot_ms + 1000, &board));
-    assert_false(saving_holds_back(&saving, &view, now.boot_ms + 2000 + LINE_AGEING_MS, &one));
+    assert_true(saving_holds_back(big, view, now.boot_ms + 1000, &one));
+    assert_false(saving_holds_back(big, view, now.boot_ms + 1000, &board));
+    assert_false(saving_holds_back(big, view, now.boot_ms + 2000 + LINE_AGEING_MS, &one));
 }
 
 static void holders_pass_a_waiter_that_only_all_of_them_stall(void **state)
@@ -485,7 +480,7 @@ static void a_launch_without_a_ticket_uses_only_its_own_users_turn(void **state)
     decide();
     for (int own = 0; own < 2; own++) {
         struct line_place *launch = reserver(own ? "ana" : "ben", "gpu", 1, 0);
-        line_use_turn(&line, &view, launch);
+        line_use_turn(&line, view, launch);
         assert_int_equal(may_go(launch), own);
     }
 }
@@ -500,10 +495,9 @@ static void a_waiter_leaves_a_machine_whose_booking_comes_too_soon(void **state)
     set_free(0, 8);
     brief->demand.stay_s = 3000;
     (void)enter(brief);
-    view.wall_ms = WALL_MS;
     decide();
     assert_true(!endless->turn && endless->can_ever_fit && brief->turn && !brief->fixed_end);
-    view.wall_ms += 601000;
+    pass(601000);
     decide();
     assert_false(brief->turn);
 }
@@ -511,22 +505,106 @@ static void a_waiter_leaves_a_machine_whose_booking_comes_too_soon(void **state)
 static void a_booking_passes_waiters_only_with_notice(void **state)
 {
     struct line_place *waiter = enter(newcomer("gpu", 8, 1));
-    struct line_demand booking = {.candidates = {"m1"}, .candidate_count = 1, .any_region = true};
 
     (void)state;
-    view.wall_ms = WALL_MS;
     decide();
-    assert_int_equal(line_passed_by_booking(&line, &view, &booking, WALL_MS + 3599000), 1);
-    assert_int_equal(line_passed_by_booking(&line, &view, &booking, WALL_MS + 3600000), 0);
+    assert_int_equal(line_passed_by_booking(&line, view, 1, WALL_MS + 3599000, START_MS), 1);
+    assert_int_equal(line_passed_by_booking(&line, view, 1, WALL_MS + 3600000, START_MS), 0);
     waiter->waits_until_ms = WALL_MS + 7200000;
-    assert_int_equal(line_passed_by_booking(&line, &view, &booking, WALL_MS + 3600000), 1);
-    booking.candidates[0][1] = '2';
-    assert_int_equal(line_passed_by_booking(&line, &view, &booking, WALL_MS), 0);
+    assert_int_equal(line_passed_by_booking(&line, view, 1, WALL_MS + 3600000, START_MS), 1);
+    assert_int_equal(line_passed_by_booking(&line, view, 2, WALL_MS, START_MS), 0);
+}
+
+static bool starts_in(const struct line_place *p, int64_t seconds)
+{
+    return llabs(p->start_ms - now.wall_ms - seconds * 1000) < 1000;
+}
+
+static void a_plan_claims_only_its_machine_and_its_period(void **state)
+{
+    struct line_place *later = NULL;
+
+    (void)state;
+    hold(0, "ana", 600000);
+    hold(1, "ana", 900000);
+    set_free(2, 8);
+    set_free(3, 8);
+    struct line_place *first = enter(reserver("ben", "name!=m1", 3, 100));
+    struct line_place *second = enter(reserver("cleo", "gpu", 1, 1000));
+    struct line_place *both = reserver("dan", "name=m1", 1, 50);
+    both->more = &second->demand;
+    both->more_count = 1;
+    enter(both);
+    decide();
+    assert_true(starts_in(first, 600) && starts_in(second, 700) && starts_in(both, 1700));
+    assert_true(may_go(later = reserver("ci", "name=m2", 1, 500)) && later->fixed_end);
+    hold(0, "ana", 0);
+    decide();
+    assert_true(first->start_ms == 0 && first->no_start == NO_START_NO_END);
+    assert_true(starts_in(second, 900) && both->no_start == NO_START_BEHIND);
+}
+
+static void only_a_job_that_may_be_deadlocked_delays_a_plan(void **state)
+{
+    struct line_place *again = NULL;
+
+    (void)state;
+    hold(0, "ana", 600000);
+    set_free(1, 8);
+    enter(reserver("ben", "gpu", 2, 0));
+    assert_false(may_go(again = reserver("ana", "gpu", 1, 900)));
+    again->nested = true;
+    assert_true(may_go(again) && !again->fixed_end);
+    assert_true(may_go(reserver("ana", "name=m1", 1, 900)));
+    assert_false(may_go(reserver("ci", "name=m1", 1, 900)));
+}
+
+static void a_plan_waits_for_its_quota_and_keeps_it(void **state)
+{
+    const struct line_quota one_of_two = {.limit.max.vms = 2, .used.vms = 1, .wanted.vms = 1};
+    const struct line_quota both = {.limit.max.vms = 2, .used.vms = 1, .wanted.vms = 2};
+    struct line_place *big = reserver("ci", "gpu", 2, 100);
+    struct line_place *small = reserver("ci", "name=m3", 1, 900);
+
+    (void)state;
+    hold(2, "ci", 600000);
+    set_free(0, 8);
+    set_free(1, 8);
+    set_free(3, 8);
+    big->quota = &both;
+    big->at_quota = true;
+    small->quota = &one_of_two;
+    enter(big);
+    assert_true(!may_go(small) && small->yields_quota && starts_in(big, 600));
+    small->demand.ttl_s = 500;
+    assert_true(may_go(small) && small->fixed_end);
+}
+
+static void two_launches_do_not_get_the_same_room_beside_a_plan(void **state)
+{
+    const struct line_holding half = {.end_ms = WALL_MS + 600000,
+                                      .share.size = {5000, UINT64_C(5) * GB}};
+    struct line_place *small = NULL;
+
+    (void)state;
+    machines[0].holdings = &half;
+    machines[0].holding_count = 1;
+    set_free(0, 3);
+    enter(newcomer("name=m0", 7, 1));
+    assert_true(may_go(small = newcomer("name=m0", 1, 1)) && !small->fixed_end);
+    line_note_launch(&line, view, small, now.boot_ms);
+    assert_false(may_go(small = newcomer("name=m0", 1, 1)));
+    pass(LINE_DOUBT_MS); /* that launch has failed */
+    assert_true(may_go(small));
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup(a_plan_claims_only_its_machine_and_its_period, set_up),
+        cmocka_unit_test_setup(only_a_job_that_may_be_deadlocked_delays_a_plan, set_up),
+        cmocka_unit_test_setup(a_plan_waits_for_its_quota_and_keeps_it, set_up),
+        cmocka_unit_test_setup(two_launches_do_not_get_the_same_room_beside_a_plan, set_up),
         cmocka_unit_test_setup(a_waiter_leaves_a_machine_whose_booking_comes_too_soon, set_up),
         cmocka_unit_test_setup(a_booking_passes_waiters_only_with_notice, set_up),
         cmocka_unit_test_setup(a_ticket_proves_its_user_and_every_bit, set_up),
