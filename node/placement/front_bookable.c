@@ -5,6 +5,7 @@
 
 #include "fly/v1/slice.rpc.h"
 #include "node/cluster/core/catalog/lookup.h"
+#include "node/placement/front_times.h"
 #include "node/server/forward.h"
 #include "node/server/machine_vms.h"
 #include "node/slice/host.h"
@@ -101,10 +102,13 @@ static const char *list_here(struct owner *owner, const Fly__V1__BookableRequest
     struct fly_error error;
 
     if (q->starts_s == 0 || q->limit == 0 || q->limit > CANDIDATES_MAX ||
+        q->calendar > CALENDAR_ADMIN ||
+        !fly_copy_string(booking.subject, sizeof booking.subject, q->subject) ||
         !fly_copy_string(booking.where, sizeof booking.where, q->where) ||
         devices_parse(q->devices, &booking.terms.devices, &error) != FLY_OK) {
         return "the request is invalid";
     }
+    booking.terms.calendar = (uint8_t)q->calendar;
     struct best best = {.request = q, .found = calloc(2 * (size_t)q->limit, sizeof *best.found)};
     int64_t *scratch = calloc(slice_machine_slots(owner_state(owner)) + 1, sizeof *scratch);
 
@@ -226,6 +230,8 @@ void front_bookable_fetch(struct front *f, struct rpc_call *call, Fly__V1__Booka
     uint32_t slices[STREAMS_MAX];
     const uint32_t count = front_slices_from(f, 0, slices);
 
+    request.subject = (char *)(uintptr_t)front_user(call)->subject;
+    request.calendar = front_calendar(f, front_user(call));
     if (ticket == 0) {
         front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_BUSY, true, "try again",
                         "this edge is waiting for too many other nodes");

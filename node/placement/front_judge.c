@@ -21,7 +21,10 @@ struct placing_spec front_judge_spec(const struct front *f, const struct launch_
                                  .now_ms = front_wall_ms(f, host_now()),
                                  .starts_ms = booking_ms(spec->terms.starts_s),
                                  .until_ms = front_times_end_ms(f, spec),
-                                 .keeps_end = spec->keeps_end};
+                                 .keeps_end = spec->keeps_end,
+                                 .calendar = spec->terms.starts_s != 0
+                                                 ? spec->terms.calendar
+                                                 : (uint8_t)front_calendar(f, NULL)};
 }
 
 struct judged_slice front_judge_slice(const struct front *f, uint32_t slice)

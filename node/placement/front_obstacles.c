@@ -7,6 +7,7 @@
 #include "node/cluster/core/catalog/lookup.h"
 #include "node/placement/front_judge.h"
 #include "node/placement/front_multipart.h"
+#include "node/placement/front_times.h"
 #include "node/placement/front_where.h"
 #include "node/placement/obstacle.h"
 #include "node/server/machine_details.h"
@@ -122,6 +123,11 @@ static bool shows_booked_machine(const struct front *f, const struct pending *p)
 
 /* --- the answer --- */
 
+static bool may_read(const struct rpc_call *call)
+{
+    return (front_user(call)->scopes & TOKEN_SCOPE_READ) != 0;
+}
+
 static void send_with_tags(const struct front *f, struct rpc_call *call,
                            const struct launch_spec *spec, struct refusal r)
 {
@@ -154,6 +160,35 @@ static void advise(const struct obstacle_list *list, char hint[static REFUSAL_TE
     }
 }
 
+/* False: the launch is no booking, or has met no limit of its machine's calendar. */
+static bool say_limit(const struct pending *p, const struct machine_vms *vms, struct refusal *r)
+{
+    const struct booking_limits limits = booking_limits_of(p->spec.terms.calendar);
+
+    if (p->spec.terms.starts_s == 0 || vms == NULL) {
+        return false;
+    }
+    size_t own = 0;
+    for (size_t i = 0; i < vms->booking_count; i++) {
+        own += strcmp(vms->bookings[i].subject, p->spec.subject) == 0;
+    }
+    if (vms->booking_count >= limits.all) {
+        (void)snprintf(r->message, sizeof r->message, "%s already has the limit of %u bookings%s",
+                       p->names[0], limits.all,
+                       p->spec.terms.calendar == CALENDAR_SHORT ? "; " FRONT_CALENDAR_HINT : "");
+    } else if (own >= limits.own) {
+        (void)snprintf(r->message, sizeof r->message,
+                       "%s already has %zu bookings of %s, the limit for one user", p->spec.subject,
+                       own, p->names[0]);
+    } else {
+        return false;
+    }
+    (void)fly_copy_string(
+        r->hint, sizeof r->hint,
+        "book another machine, or try again once one of these has started or is cancelled");
+    return true;
+}
+
 static void send_obstacles(const struct front *f, struct rpc_call *call,
                            const struct machine_vms *vms, const struct pending *p)
 {
@@ -173,17 +208,15 @@ static void send_obstacles(const struct front *f, struct rpc_call *call,
     r.obstacles_shown = list.shown_count;
     r.obstacle_count = p->count;
     r.unknown_keys = p->unknown_keys;
-    if (spec.starts_ms != 0 && vms != NULL && vms[0].booking_count == BOOKINGS_MAX) {
-        (void)snprintf(r.message, sizeof r.message, "%s already has the limit of %d bookings",
-                       p->names[0], BOOKINGS_MAX);
-    } else if (list.shown_count > 0) {
+    const bool is_at_limit = say_limit(p, vms, &r);
+    if (!is_at_limit && list.shown_count > 0) {
         const bool replaces = p->replaces && p->count == p->spec.region_count &&
                               obstacle_words_cover(&list, sizeof r.message);
         r.summary = replaces ? "" : p->refusal.message;
         (void)fly_copy_string(r.message, sizeof r.message, r.summary);
         obstacle_words_add(&list, r.message, sizeof r.message);
     }
-    if (spec.starts_ms != 0) {
+    if (!is_at_limit && spec.starts_ms != 0) {
         advise(&list, r.hint);
     }
     send_with_tags(f, call, &p->spec, r);
@@ -193,8 +226,13 @@ static void send_obstacles(const struct front *f, struct rpc_call *call,
 static void answer(struct front *f, struct rpc_call *call, const struct machine_vms *vms,
                    void *user)
 {
-    if (call != NULL) {
-        send_obstacles(f, call, vms, user);
+    struct pending *p = user;
+
+    if (call != NULL && may_read(call)) {
+        send_obstacles(f, call, vms, p);
+    } else if (call != NULL) {
+        (void)say_limit(p, vms, &p->refusal);
+        send_with_tags(f, call, &p->spec, p->refusal);
     }
     free(user);
 }
@@ -224,8 +262,7 @@ void front_obstacles_refuse(struct front *f, struct rpc_call *call,
     const bool explains = has_obstacles(f, spec, refusal);
     const char *names[SHOWN];
 
-    if ((front_user(call)->scopes & TOKEN_SCOPE_READ) == 0 ||
-        (!explains && spec->where[0] == '\0')) {
+    if ((!may_read(call) && spec->terms.starts_s == 0) || (!explains && spec->where[0] == '\0')) {
         send_with_tags(f, call, spec, *refusal);
         return;
     }

@@ -17,6 +17,7 @@
 #include "node/slice/core/state/machine_room.h"
 #include "node/vms/vm.h"
 #include "proto/base/check.h"
+#include "proto/model/booking.h"
 #include "proto/model/env.h"
 #include "proto/model/failover.h"
 
@@ -114,6 +115,9 @@ static bool user_agrees(struct front *f, struct rpc_call *call, struct owner *ow
     if ((c->kind == OWNER_OPEN || c->kind == OWNER_HOLD) &&
         !front_may_be_in(call, user, c->region)) {
         return false;
+    }
+    if (c->terms.calendar == CALENDAR_LONG && (user->scopes & TOKEN_SCOPE_ADMIN) != 0) {
+        c->terms.calendar = CALENDAR_ADMIN;
     }
     if (c->kind == OWNER_DESTROY && !undoes) { /* it may come without: the token tells */
         memcpy(c->subject, user->subject, sizeof c->subject);

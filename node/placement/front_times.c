@@ -1,12 +1,20 @@
 #include "node/placement/front_times.h"
 
+#include "node/server/version_gate.h"
 #include "node/slice/host.h"
-#include "proto/model/booking.h"
 #include "proto/model/workload.h"
 
 static int64_t wall_now_ms(const struct front *f)
 {
     return front_wall_ms(f, host_now());
+}
+
+enum booking_calendar front_calendar(const struct front *f, const struct gate_peer *user)
+{
+    if (!front_allows(f, CHANGE_LONG_CALENDARS)) {
+        return CALENDAR_SHORT;
+    }
+    return user != NULL && (user->scopes & TOKEN_SCOPE_ADMIN) != 0 ? CALENDAR_ADMIN : CALENDAR_LONG;
 }
 
 static const char *judge_booking(const Fly__V1__LaunchRequest *q, int64_t until_s, int64_t now_s)
@@ -23,7 +31,7 @@ static const char *judge_booking(const Fly__V1__LaunchRequest *q, int64_t until_
     if (until_s <= q->starts_at_ms / 1000) {
         return "a booking must end after its start";
     }
-    return until_s > now_s + BOOKING_AHEAD_MAX_S ? "a booking must end within 30 days" : NULL;
+    return NULL;
 }
 
 /* What is wrong with the times; NULL: nothing. */
@@ -57,6 +65,14 @@ bool front_times_read(const struct front *f, struct rpc_call *call, const Fly__V
     const int64_t until_s = q->ends_at_ms != 0 ? q->ends_at_ms / 1000 : starts_s + q->ttl_s;
     const char *fault = judge(q, until_s, now_s);
 
+    terms->calendar = (uint8_t)(starts_s != 0 ? front_calendar(f, front_user(call)) : 0);
+    const uint32_t ahead_s = booking_limits_of(terms->calendar).ahead_s;
+    if (starts_s != 0 && until_s > now_s + ahead_s) {
+        front_refuse(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false,
+                     terms->calendar == CALENDAR_SHORT ? FRONT_CALENDAR_HINT : NULL,
+                     "a booking must end within %u days", ahead_s / (24 * 3600));
+        return false;
+    }
     if (fault != NULL) {
         front_refuse(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false, NULL,
                      "%s", fault);

@@ -10,17 +10,53 @@
 #include "proto/model/placement.h"
 
 enum {
-    BOOKINGS_MAX = 32,                    /* of one machine */
-    BOOKING_AHEAD_MAX_S = 30 * 24 * 3600, /* from now to its end */
-    BOOKING_PAST_MAX_S = 300,             /* a start so long ago counts as now */
-    BOOKING_OPEN_LEASE_S = 3600,          /* a lease without a limit is assumed to go on so long */
-    BOOKING_NOTICE_S = 3600,              /* one that starts sooner may not pass a waiter */
+    BOOKINGS_SHARED_MAX = 128, /* of one machine */
+    BOOKINGS_OWN_MAX = 64,     /* of one user there */
+    BOOKINGS_ADMIN_EXTRA = 2,  /* beyond either */
+    BOOKINGS_MAX = BOOKINGS_SHARED_MAX + BOOKINGS_ADMIN_EXTRA,
+    BOOKING_AHEAD_MAX_S = 90 * 24 * 3600, /* from now to its end */
+    BOOKINGS_SHORT_MAX = 32,              /* these two: of CALENDAR_SHORT */
+    BOOKING_AHEAD_SHORT_S = 30 * 24 * 3600,
+    BOOKING_PAST_MAX_S = 300,    /* a start so long ago counts as now */
+    BOOKING_OPEN_LEASE_S = 3600, /* a lease without a limit is assumed to go on so long */
+    BOOKING_NOTICE_S = 3600,     /* one that starts sooner may not pass a waiter */
     /* Slice time drifts against the wall clock, which must not part a booking from a reservation
      * that was made to end at its start. */
     BOOKING_SLACK_MS = 1000,
 };
 
 #define STAY_ENDLESS INT64_MAX
+
+/* Which limits hold for a new booking. Its log entry stores this, so other counts need a new value.
+ */
+enum booking_calendar {
+    CALENDAR_SHORT, /* until the cluster has CHANGE_LONG_CALENDARS */
+    CALENDAR_LONG,
+    CALENDAR_ADMIN,
+};
+
+struct booking_limits {
+    uint32_t all; /* bookings of the machine, with the new one and those that are missed */
+    uint32_t own; /* the user's among them */
+    uint32_t ahead_s;
+};
+
+static inline struct booking_limits booking_limits_of(uint8_t calendar)
+{
+    const uint32_t extra = calendar == CALENDAR_ADMIN ? BOOKINGS_ADMIN_EXTRA : 0;
+
+    return calendar == CALENDAR_SHORT
+               ? (struct booking_limits){BOOKINGS_SHORT_MAX, BOOKINGS_SHORT_MAX,
+                                         BOOKING_AHEAD_SHORT_S}
+               : (struct booking_limits){BOOKINGS_SHARED_MAX + extra, BOOKINGS_OWN_MAX + extra,
+                                         BOOKING_AHEAD_MAX_S};
+}
+
+/* `all` and `own` are the counts without the new booking. */
+static inline bool booking_calendar_is_full(uint8_t calendar, size_t all, size_t own)
+{
+    return all >= booking_limits_of(calendar).all || own >= booking_limits_of(calendar).own;
+}
 
 static inline int64_t booking_ms(uint32_t wall_s)
 {

@@ -31,6 +31,7 @@ enum {
     ALLOWS(CHANGE_PURGING_RESTORES, 21, "a restore or an import with --purge")                     \
     ALLOWS(CHANGE_TIMED_CANDIDATES, 21, "listing the machines that are free at a time")            \
     ALLOWS(CHANGE_JOB_CANCELLERS, 21, "recording who has cancelled a job")                         \
+    ALLOWS(CHANGE_LONG_CALENDARS, 21, "a longer calendar of bookings")                             \
     MIGRATES(CHANGE_CORDONS_FILE, 19, "the ledger replaces the file `cordons`")
 
 enum cluster_change {

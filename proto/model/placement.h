@@ -69,6 +69,7 @@ struct vm_terms {
     bool whole;         /* a listed machine for itself; the launch then has no size */
     bool reserved;      /* a drain leaves it. The other terms imply this */
     bool fixed_end;     /* it passes a waiter, so nothing moves its end later */
+    uint8_t calendar;   /* of a booking: enum booking_calendar */
     uint32_t lease_s;   /* not 0: it is held, and ends unless its holder renews it */
     uint32_t waited_ms; /* in the line. It is no wish: only the first event has it */
     uint32_t starts_s;  /* wall; not 0: it is a booking (booking.h) */

@@ -130,10 +130,13 @@ static int64_t gap_end(const struct placing_machine *m, int64_t start_ms)
     return end_ms;
 }
 
-static uint32_t lacks_for_booking(const struct placing_machine *m, int64_t start_ms)
+static uint32_t lacks_for_booking(const struct placing_machine *m, const struct placing_spec *spec,
+                                  int64_t start_ms)
 {
     return bit(is_held_beyond(m->schedule, start_ms - booking_ms(m->clean_s)), PLACING_IN_USE) |
-           bit(m->schedule->booking_count >= BOOKINGS_MAX, PLACING_CALENDAR_FULL);
+           bit(booking_calendar_is_full(spec->calendar, m->schedule->booking_count,
+                                        m->own_bookings),
+               PLACING_CALENDAR_FULL);
 }
 
 static uint64_t count_fits(const struct placing_machine *m, const struct placing_spec *spec,
@@ -225,7 +228,8 @@ static int64_t moved_end(const struct placing_spec *spec, int64_t from_ms)
 static bool is_too_far(const struct placing_spec *spec, int64_t from_ms)
 {
     return spec->starts_ms != 0 &&
-           moved_end(spec, from_ms) > spec->now_ms + booking_ms(BOOKING_AHEAD_MAX_S);
+           moved_end(spec, from_ms) >
+               spec->now_ms + booking_ms(booking_limits_of(spec->calendar).ahead_s);
 }
 
 /* Gaps begin where a booking's period ends. */
@@ -296,7 +300,7 @@ struct placing_verdict placing_judge(const struct placing_machine *m,
         lacks |= lacks_now(m, spec, needs, lacks);
         until_ms = booking_boundary_ms(m->booked_s, m->clean_s);
     } else if (m->schedule != NULL) {
-        lacks |= lacks_for_booking(m, start_ms);
+        lacks |= lacks_for_booking(m, spec, start_ms);
         until_ms = gap_end(m, start_ms);
     }
     struct placing_verdict v = {.lacks = lacks | bit(end_of(spec) > until_ms, PLACING_BOOKED),
@@ -336,7 +340,7 @@ void placing_round(struct placing_verdict *v, const struct placing_spec *spec)
 int64_t placing_bookable_until(const struct placing_machine *m, const struct placing_spec *spec,
                                const struct placing_verdict *v)
 {
-    const int64_t last_ms = spec->now_ms + booking_ms(BOOKING_AHEAD_MAX_S);
+    const int64_t last_ms = spec->now_ms + booking_ms(booking_limits_of(spec->calendar).ahead_s);
     const int64_t end_ms = moved_end(spec, v->from_ms);
     struct placing_spec booking = *spec;
 

@@ -30,9 +30,11 @@ struct placing_spec {
     const char *where;                /* conditions; may be NULL */
     const struct size_limit *largest; /* of a whole machine, by the user's quota; may be NULL */
     int64_t now_ms;
-    int64_t starts_ms; /* not 0: it is a booking. A start in the past counts as now */
-    int64_t until_ms;  /* it needs the machine no longer; 0 or STAY_ENDLESS: it has no end */
-    bool keeps_end;    /* the user gave `until_ms`, and not a length, so it may start later */
+    int64_t starts_ms;   /* not 0: it is a booking. A start in the past counts as now */
+    int64_t until_ms;    /* it needs the machine no longer; 0 or STAY_ENDLESS: it has no end */
+    bool keeps_end;      /* the user gave `until_ms`, and not a length, so it may start later */
+    uint8_t calendar;    /* enum booking_calendar: the limits if it is booked */
+    const char *subject; /* whose `own_bookings` a machine has; may be NULL */
 };
 
 /* A living VM. */
@@ -79,7 +81,8 @@ struct placing_machine {
     const char *arch;                /* NULL: its host has reported nothing */
     uint64_t host_memory_free_bytes; /* counts only with `arch` */
     uint32_t clean_s;
-    uint32_t booked_s; /* the start of its next booking that is not missed; 0: it has none */
+    uint32_t booked_s;     /* the start of its next booking that is not missed; 0: it has none */
+    uint32_t own_bookings; /* those of the request's user; only the slice's owner knows them */
     /* NULL: not known. A booking is then judged without its times, and no later start is found. */
     const struct placing_schedule *schedule;
 };

@@ -5,6 +5,7 @@
 #include "node/slice/core/base/limits.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
+#include "proto/model/booking.h"
 #include "proto/model/machine_labels.h"
 
 enum { INTERN_MAX = 256, INTERN_SIZE = 160 };
@@ -57,6 +58,7 @@ static void terms_fill(struct slice_call_message *m, const struct owner_call *ca
     m->pb.waited_ms = call->terms.waited_ms;
     m->pb.starts_s = call->terms.starts_s;
     m->pb.until_s = call->terms.until_s;
+    m->pb.long_calendar = call->terms.calendar != CALENDAR_SHORT;
     if (devices_given(&call->terms.devices)) {
         m->pb.devices = devices_message_fill(&m->devices, &call->terms.devices);
     }
@@ -183,6 +185,7 @@ static bool terms_read(const Fly__V1__SliceCallRequest *pb, struct owner_call *c
     c->terms.waited_ms = pb->waited_ms;
     c->terms.starts_s = pb->starts_s;
     c->terms.until_s = pb->until_s;
+    c->terms.calendar = pb->long_calendar && pb->starts_s != 0 ? CALENDAR_LONG : CALENDAR_SHORT;
     c->largest =
         (struct size_limit){.millicores = pb->max_millicores, .memory_bytes = pb->max_memory_bytes};
     c->max_ttl_s = pb->max_ttl_s;

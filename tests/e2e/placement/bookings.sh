@@ -49,7 +49,7 @@ soon=$(($(date +%s) + 7200))
 step "bad times are refused at once"
 for bad in "--at 14:00" "--at +1h --until +1h --ttl 1h" "--at noon --until +1h" "--at 2020-01-01T10:00 --until +1h" \
     "--until 2020-01-01T10:00" "--at +1h --until +1h --cores 1 --memory 1" "--at +1h --until +1h --wait-for-room 1m" \
-    "--at +40d --until +1h" "--at +1h --until +1h -- true"; do
+    "--at +91d --until +1h" "--at +1h --until +1h -- true"; do
     read -r -a options <<<"$bad"
     expect_exit 64 as ana reserve "$rig" "${options[@]}"
 done

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "proto/base/check.h"
+#include "proto/model/booking.h"
 
 #define HOUR_MS INT64_C(3600000)
 
@@ -69,8 +70,27 @@ static void book(struct lone *l)
     (void)snprintf(call.machine, sizeof call.machine, "m%u",
                    (unsigned)sim_below(w, AGENDA_MACHINES));
     call.terms.whole = call.terms.reserved = true;
+    call.terms.calendar = CALENDAR_LONG;
     call.terms.starts_s = pick_time_s(w, true_wall_s(w) - 300, sim_chance(w, 500) ? 1800 : 18000);
     call.terms.until_s = pick_time_s(w, call.terms.starts_s, 2400);
+    (void)lone_launch(l, call);
+}
+
+/* Users fill one calendar, several at once. "old" comes through an edge that lacks the version. */
+static void crowd(struct lone *l)
+{
+    static const char *const users[] = {"ben", "ben", "ben", "ben", "cid", "dan", "old", "root"};
+    struct sim_world *w = l->w;
+    struct owner_call call = {.commit = true, .ttl_s = 1, .machine = "m2"};
+    const char *user = users[sim_below(w, FLY_ARRAY_COUNT(users))];
+
+    (void)fly_copy_string(call.subject, sizeof call.subject, user);
+    call.terms.whole = call.terms.reserved = true;
+    call.terms.calendar = user[0] == 'o'   ? CALENDAR_SHORT
+                          : user[0] == 'r' ? CALENDAR_ADMIN
+                                           : CALENDAR_LONG;
+    call.terms.starts_s = pick_time_s(w, true_wall_s(w) + 24 * 3600, 3 * 24 * 3600);
+    call.terms.until_s = call.terms.starts_s + 300;
     (void)lone_launch(l, call);
 }
 
@@ -138,6 +158,9 @@ static void act(struct office *o)
     }
     if (sim_chance(w, 50)) {
         book(l);
+    }
+    for (unsigned left = w->seed % 5 == 0 && sim_chance(w, 60) ? 6 : 0; left > 0; left--) {
+        crowd(l);
     }
     if (sim_chance(w, 60)) {
         launch(l);

@@ -8,7 +8,7 @@
 
 #include "tests/sim/launch/lone.h"
 
-enum { AGENDA_MACHINES = 3, AGENDA_ENTRIES_MAX = 64, AGENDA_CORES = 4 };
+enum { AGENDA_MACHINES = 3, AGENDA_ENTRIES_MAX = 160, AGENDA_CORES = 4 };
 
 enum agenda_case {
     AGENDA_ON_TIME,
@@ -21,12 +21,16 @@ enum agenda_case {
     AGENDA_EXTENSION_REFUSED,
     AGENDA_LEASE_CUT_SHORT,
     AGENDA_LEASE_OVERRUNS,
+    AGENDA_OWN_LIMIT, /* these three: a booking has taken the last place */
+    AGENDA_SHARED_LIMIT,
+    AGENDA_ADMIN_LIMIT,
     AGENDA_CASES
 };
 
 /* A booking, or a VM that has the machine. */
 struct agenda_entry {
     uint64_t vm;
+    char owner[EVENT_NAME_SIZE]; /* of a booking */
     bool holds;
     bool missed;
     bool is_senior; /* the machine had no booking when it began */

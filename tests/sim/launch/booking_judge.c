@@ -1,4 +1,6 @@
 /* booking_judge - who has a machine and who has booked it, and whether the two ever collide. */
+#include <string.h>
+
 #include "proto/base/check.h"
 #include "proto/model/vmid.h"
 #include "tests/sim/launch/booking.h"
@@ -52,6 +54,28 @@ static int64_t slice_time_of(const struct lone *l, const struct event *e, int64_
     return wall_ms - e->time_ms + slice_totals(l->follower)->slice_ms;
 }
 
+static void judge_limits(struct lone *l, const struct agenda *a, const struct event *e)
+{
+    const uint32_t extra = strcmp(e->owner, "root") == 0 ? 2 : 0;
+    const uint32_t most = strcmp(e->owner, "old") == 0 ? 32 : 128 + extra;
+    uint32_t all = 1;
+    uint32_t own = 1;
+
+    for (const struct agenda_entry *b = a->entries; b < a->entries + a->count; b++) {
+        all += !b->holds;
+        own += !b->holds && strcmp(b->owner, e->owner) == 0;
+    }
+    if (all > most || own > 64 + extra) {
+        sim_fail(l->w, "%s has %u of the %u bookings of %s", e->owner, own, all, e->machine);
+    }
+    if (own == 64) {
+        agenda_note(AGENDA_OWN_LIMIT);
+    }
+    if (all == most && most >= 128) {
+        agenda_note(extra != 0 ? AGENDA_ADMIN_LIMIT : AGENDA_SHARED_LIMIT);
+    }
+}
+
 static void judge_booking(struct lone *l, struct agenda *a, const struct event *e)
 {
     const int64_t starts_ms = e->starts_s * INT64_C(1000);
@@ -65,7 +89,9 @@ static void judge_booking(struct lone *l, struct agenda *a, const struct event *
             sim_fail(l->w, "%s is booked for a time at which a holder has it", e->machine);
         }
     }
+    judge_limits(l, a, e);
     struct agenda_entry *booking = add(a, e->vm);
+    memcpy(booking->owner, e->owner, sizeof booking->owner);
     booking->starts_ms = starts_ms;
     booking->until_ms = e->ends_ms;
 }

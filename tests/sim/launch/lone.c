@@ -56,7 +56,9 @@ uint64_t lone_launch(struct lone *l, struct owner_call call)
 
     (void)snprintf(text, sizeof text, "%llu", (unsigned long long)l->tickets);
     FLY_CHECK(key_from_text(text, &call.key));
-    (void)fly_copy_string(call.subject, sizeof call.subject, "ana");
+    if (call.subject[0] == '\0') {
+        (void)fly_copy_string(call.subject, sizeof call.subject, "ana");
+    }
     (void)fly_copy_string(call.region, sizeof call.region, "FRA");
     call.kind = OWNER_OPEN;
     call.ticket = lone_post(l, call, (struct care_step){.action = 0});

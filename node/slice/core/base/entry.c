@@ -4,6 +4,7 @@
 
 #include "proto/base/check.h"
 #include "proto/base/id.h"
+#include "proto/model/booking.h"
 #include "proto/model/devices.h"
 #include "proto/model/machine_labels.h"
 
@@ -247,11 +248,14 @@ static bool has_terms(const struct command *c)
            (vm_terms_given(&c->terms) || c->by[0] != '\0');
 }
 
+enum { TERM_CALENDAR_SHIFT = 4 }; /* the bits above TERM_FIXED_END */
+
 static void terms_put(struct fly_writer *w, const struct command *c)
 {
     fly_put_u8(w, (c->terms.whole ? TERM_WHOLE : 0) | (c->terms.reserved ? TERM_RESERVED : 0) |
                       (c->terms.waited_ms != 0 ? TERM_WAITED : 0) |
-                      (c->terms.fixed_end ? TERM_FIXED_END : 0));
+                      (c->terms.fixed_end ? TERM_FIXED_END : 0) |
+                      c->terms.calendar << TERM_CALENDAR_SHIFT);
     fly_put_u32(w, c->terms.lease_s);
     devices_put(w, &c->terms.devices);
     fly_put_string8(w, c->by);
@@ -270,6 +274,7 @@ static void termed_get(struct fly_reader *r, struct command *c)
     c->terms.whole = (flags & TERM_WHOLE) != 0;
     c->terms.reserved = (flags & TERM_RESERVED) != 0;
     c->terms.fixed_end = (flags & TERM_FIXED_END) != 0;
+    c->terms.calendar = (uint8_t)(flags >> TERM_CALENDAR_SHIFT);
     c->terms.lease_s = fly_get_u32(r);
     devices_get(r, &c->terms.devices);
     fly_get_string8(r, c->by, sizeof c->by);
@@ -277,7 +282,7 @@ static void termed_get(struct fly_reader *r, struct command *c)
         c->terms.waited_ms = fly_get_u32(r);
         r->failed = r->failed || c->terms.waited_ms == 0;
     }
-    r->failed = r->failed || flags >= 2 * TERM_FIXED_END || !has_terms(c) ||
+    r->failed = r->failed || c->terms.calendar > CALENDAR_ADMIN || !has_terms(c) ||
                 (c->labels[0] != '\0' && !labels_ok(c->labels)) ||
                 (c->by[0] != '\0' && !fly_name_ok(c->by));
 }

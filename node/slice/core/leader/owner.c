@@ -473,9 +473,10 @@ void owner_tick(struct owner *o, struct owner_now now)
         o->counters.holds_expired++;
     }
     if (owner_may_speak(o)) {
+        /* First, because a booking cannot expire until it is marked as missed. */
+        owner_booking_tick(o, now);
         owner_ending_tick(o, now.boot_ms, owner_slice_ms(o, now));
         owner_care_tick(o, now.boot_ms, owner_slice_ms(o, now));
-        owner_booking_tick(o, now);
         desk_tick(&o->desk, now.boot_ms, owner_slice_ms(o, now));
     }
     if (o->renewals_due_ms <= now.boot_ms) {

@@ -80,6 +80,8 @@ struct placing_spec owner_spec(const struct owner *o, const struct owner_call *c
                                  .largest = &c->largest,
                                  .now_ms = o->called.wall_ms,
                                  .starts_ms = booking_ms(c->terms.starts_s),
+                                 .calendar = c->terms.calendar,
+                                 .subject = c->subject,
                                  .until_ms = stay_end_ms(&c->terms, c->ttl_s, o->called.wall_ms)};
 }
 
@@ -90,6 +92,7 @@ struct placing_machine owner_describe(const struct owner *o, uint32_t slot,
 
     m.is_host =
         spec->whole && (strcmp(m.name, o->own_machine) == 0 || strcmp(m.name, o->host) == 0);
+    m.own_bookings = spec->starts_ms != 0 ? slice_own_bookings(o->state, slot, spec->subject) : 0;
     return m;
 }
 

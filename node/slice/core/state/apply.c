@@ -168,7 +168,7 @@ static bool is_in_time(const struct slice_state *s, const struct command *c)
     const struct slice_now now = slice_now(s);
 
     if (c->terms.starts_s != 0) {
-        return slice_may_book(s, c->machine, &c->terms, now);
+        return slice_may_book(s, c->machine, c->subject, &c->terms, now);
     }
     const int64_t end_ms = stay_end_ms(&c->terms, c->ttl_s, now.wall_ms);
     return end_ms > now.wall_ms && end_ms <= slice_boundary_ms(s, c->machine);

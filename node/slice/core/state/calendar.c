@@ -86,7 +86,7 @@ static bool is_time_free(const struct slice_state *s, uint32_t machine, uint32_t
             return false;
         }
     }
-    return slice_machine_at(s, machine)->bookings < BOOKINGS_MAX;
+    return true;
 }
 
 void slice_last_ends(const struct slice_state *s, struct slice_now now, uint32_t first,
@@ -131,8 +131,19 @@ uint32_t booking_start_s(const struct vm_terms *terms, int64_t wall_ms)
     return terms->starts_s > wall_ms / 1000 ? terms->starts_s : (uint32_t)(wall_ms / 1000);
 }
 
-bool slice_may_book(const struct slice_state *s, uint32_t machine, const struct vm_terms *terms,
-                    struct slice_now now)
+uint32_t slice_own_bookings(const struct slice_state *s, uint32_t machine, const char *subject)
+{
+    const uint32_t count = slice_machine_at(s, machine)->bookings;
+    uint32_t own = 0;
+
+    for (uint32_t i = 0; count >= BOOKINGS_OWN_MAX && i < count; i++) {
+        own += slice_vm_is_of(s, slice_vm_find(s, slice_booking_at(s, machine, i)->vm), subject);
+    }
+    return own;
+}
+
+bool slice_may_book(const struct slice_state *s, uint32_t machine, const char *subject,
+                    const struct vm_terms *terms, struct slice_now now)
 {
     const uint32_t clean_s = slice_machine_at(s, machine)->clean_s;
     const uint32_t starts_s = booking_start_s(terms, now.wall_ms);
@@ -140,6 +151,8 @@ bool slice_may_book(const struct slice_state *s, uint32_t machine, const struct 
 
     return terms->whole && terms->lease_s == 0 && starts_s < terms->until_s &&
            is_time_free(s, machine, starts_s, terms->until_s, clean_s) &&
+           !booking_calendar_is_full(terms->calendar, slice_machine_at(s, machine)->bookings,
+                                     slice_own_bookings(s, machine, subject)) &&
            !is_held_beyond(s, machine, now, boundary_ms + BOOKING_SLACK_MS);
 }
 
@@ -161,9 +174,11 @@ static void note_next(struct slice_state *s, uint32_t machine)
 
 bool calendar_add(struct slice_state *s, const struct slice_record *r)
 {
-    const struct booking b = {r->vm, r->tenure.starts_s, r->tenure.until_s, r->tenure.missed};
+    const struct booking b = {r->vm & INT64_MAX, r->tenure.missed, r->tenure.starts_s,
+                              r->tenure.until_s};
 
-    if (!is_time_free(s, r->machine, b.starts_s, b.until_s, 0)) {
+    if (slice_machine_at(s, r->machine)->bookings == BOOKINGS_MAX ||
+        !is_time_free(s, r->machine, b.starts_s, b.until_s, 0)) {
         return false;
     }
     struct calendar *c = chunks_write(&s->calendars, r->machine);

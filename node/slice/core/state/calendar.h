@@ -14,10 +14,10 @@
 #include "proto/model/booking.h"
 
 struct booking {
-    uint64_t vm;
+    uint64_t vm : 63; /* an id has 60 bits, and every booked machine has a whole calendar */
+    bool missed : 1;
     uint32_t starts_s;
     uint32_t until_s;
-    bool missed;
 };
 
 struct calendar {
@@ -66,8 +66,10 @@ uint32_t booking_start_s(const struct vm_terms *terms, int64_t wall_ms);
 void slice_last_ends(const struct slice_state *s, struct slice_now now, uint32_t first,
                      uint32_t count, int64_t *ends_ms);
 /* For applying a stored entry, whose result must never change. Everybody else asks placing.h. */
-bool slice_may_book(const struct slice_state *s, uint32_t machine, const struct vm_terms *terms,
-                    struct slice_now now);
+bool slice_may_book(const struct slice_state *s, uint32_t machine, const char *subject,
+                    const struct vm_terms *terms, struct slice_now now);
+/* The subject's bookings of the machine; 0 while it has too few for a user's limit to matter. */
+uint32_t slice_own_bookings(const struct slice_state *s, uint32_t machine, const char *subject);
 /* Whether COMMAND_START would give the booking its machine. */
 bool slice_booking_may_start(const struct slice_state *s, uint32_t machine, const struct booking *b,
                              int64_t wall_ms);

@@ -306,6 +306,13 @@ struct slice_use slice_use_of(const struct slice_state *s, const char *subject)
     return s->uses.sums[shared_find(&s->strings, subject, strlen(subject))];
 }
 
+bool slice_vm_is_of(const struct slice_state *s, uint32_t slot, const char *subject)
+{
+    const struct packed_record *p = item_at(&s->records, slot, false);
+
+    return p->subject == shared_find(&s->strings, subject, strlen(subject));
+}
+
 static const uint32_t *lists_of(const struct slice_state *s, const char *subject)
 {
     return s->uses.first_vm[shared_find(&s->strings, subject, strlen(subject))];

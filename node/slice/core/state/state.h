@@ -323,6 +323,8 @@ int64_t slice_vm_ends(const struct slice_state *s, uint32_t slot);
 uint32_t slice_vm_machine(const struct slice_state *s, uint32_t slot);
 /* Of the VM that is in this slot; likewise. */
 uint64_t slice_vm_id(const struct slice_state *s, uint32_t slot);
+/* Whether that VM is the subject's; likewise. */
+bool slice_vm_is_of(const struct slice_state *s, uint32_t slot, const char *subject);
 /* Slots that there can be, brief records aside. */
 uint32_t slice_records_max(const struct slice_config *config);
 /* Whether the record's launch was of this spec. */

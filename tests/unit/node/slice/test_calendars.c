@@ -201,7 +201,7 @@ static void play_round(void)
     assert_null(owner_list_bookable(owner, &any, now, scratch, note_bookable, free_until_ms));
     for (uint32_t i = 0; i < MACHINES; i++) {
         const bool is_free = free_until_ms[i] != 0;
-        assert_int_equal(is_free, slice_may_book(owner_state(owner), i, &any.terms,
+        assert_int_equal(is_free, slice_may_book(owner_state(owner), i, any.subject, &any.terms,
                                                  slice_now(owner_state(owner))));
         assert_int_equal(is_free, is_granted(i, spec.starts_ms, spec.until_ms));
         if (is_free && free_until_ms[i] != STAY_ENDLESS) {
