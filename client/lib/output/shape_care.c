@@ -72,9 +72,11 @@ json_t *shape_tending(const ProtobufCMessage *message)
     for (size_t i = 0; i < reply->n_tenders; i++) {
         const Fly__V1__Tender *t = reply->tenders[i];
         (void)json_array_append_new(
-            tenders, json_pack("{s:o,s:o,s:b,s:b,s:I}", "subject", shape_text(t->subject), "where",
-                               shape_text(t->where), "cleans", t->cleans, "checks", t->checks,
-                               "silent_ms", (json_int_t)t->silent_ms));
+            tenders,
+            json_pack("{s:o,s:o,s:b,s:b,s:I,s:I,s:I}", "subject", shape_text(t->subject), "where",
+                      shape_text(t->where), "cleans", t->cleans, "checks", t->checks, "silent_ms",
+                      (json_int_t)t->silent_ms, "failing_checks", (json_int_t)t->failing_checks,
+                      "unrunnable_checks", (json_int_t)t->unrunnable_checks));
     }
     for (size_t i = 0; i < reply->n_overdue; i++) {
         const Fly__V1__Machine *m = reply->overdue[i];
