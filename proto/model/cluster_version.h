@@ -32,6 +32,8 @@ enum {
     ALLOWS(CHANGE_TIMED_CANDIDATES, 21, "listing the machines that are free at a time")            \
     ALLOWS(CHANGE_JOB_CANCELLERS, 21, "recording who has cancelled a job")                         \
     ALLOWS(CHANGE_LONG_CALENDARS, 21, "a longer calendar of bookings")                             \
+    ALLOWS(CHANGE_SSH_KEYS, 21, "keeping SSH keys in the cluster")                                 \
+    ALLOWS(CHANGE_GUESTS, 21, "a guest or a hand-over")                                            \
     MIGRATES(CHANGE_CORDONS_FILE, 19, "the ledger replaces the file `cordons`")
 
 enum cluster_change {
