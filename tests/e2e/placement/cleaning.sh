@@ -44,12 +44,25 @@ start_member a --roles peer,edge,dash --http "${dash_url#http://}"
 use_edges regions,launch,read,destroy,admin,watch a
 
 step "the column, and the scope"
+expect_exit 64 flyrpc machines apply "$file" --yes
+expect_text "$err" ":3: clean: 'yes' must be the time"
+sed -i 's/,yes$/,/' "$file"
 expect_exit 0 flyrpc machines apply "$file" --plan
 expect_text "$out" "1m30s"
 expect_exit 0 flyrpc machines apply "$file"
-expect_text "$err" "machine m2 is not cleaned"
 settles 3
 becomes m1 '.clean_s == 600'
+
+# applies CODE SED-SCRIPT [OPTION...] - to a changed copy of the file
+applies() { sed -E "$2" "$file" >"$tmp/copy.csv" && expect_exit "$1" flyrpc machines apply "$tmp/copy.csv" "${@:3}"; }
+applies 64 's/,[^,]*$//' --yes
+expect_text "$err" "column 'clean' is missing"
+applies 1 '2,$s/[^,]*$//'
+expect_text "$err" "erases all cleaning times"
+applies 64 's/,2,90s/,two,90s/' --yes
+expect_text "$err" "machine m3 would lose its devices"
+applies 0 's/,,10m/,two,10m/' --plan
+expect_text "$err" "machine m1 gets no GPUs"
 expect_exit 0 flyrpc machines export
 expect_text "$out" ",devices,clean"
 tend=$(flyrpc token create --subject tender --scope tend --ttl 1h </dev/null) || fail "an admin cannot grant tend"
