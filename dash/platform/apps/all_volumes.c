@@ -46,6 +46,19 @@ static json_t *names_json(char *const *names, size_t count)
     return list;
 }
 
+static json_t *missing_json(const Fly__V1__VolumesReply *reply)
+{
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < reply->n_missing; i++) {
+        const Fly__V1__MissingVolume *v = reply->missing[i];
+        api_append(&list, json_pack("{s:o,s:o,s:o,s:b}", "name", shape_text(v->name), "owner",
+                                    shape_text(v->subject), "host", shape_text(v->host), "lost",
+                                    !volume_is_away(v)));
+    }
+    return list;
+}
+
 static json_t *list_json(const ProtobufCMessage *message)
 {
     const Fly__V1__VolumesReply *reply = (const Fly__V1__VolumesReply *)message;
@@ -60,8 +73,8 @@ static json_t *list_json(const ProtobufCMessage *message)
                              shape_text_or_null(v->last_mount != NULL ? v->last_mount->app : ""),
                              "disk", all_volumes_disk(v)));
     }
-    return json_pack("{s:o,s:o}", "volumes", list, "unreachable",
-                     names_json(reply->unreachable, reply->n_unreachable));
+    return json_pack("{s:o,s:o,s:o}", "volumes", list, "missing", missing_json(reply),
+                     "unreachable", names_json(reply->unreachable, reply->n_unreachable));
 }
 
 static json_t *old_copies_json(const Fly__V1__ListStandbysReply *reply)
