@@ -38,6 +38,17 @@ ana=$(user_token ana)
 ben=$(user_token ben)
 ci=$(user_token ci)
 
+step "a detached request for several machines keeps waiting when its launch is undone"
+expect_exit 0 flyrpc launch --candidates g2 --cores 1 --memory 1 --label db
+expect_exit 0 flyrpc reserve --where gpu --cores 9 --memory 1 --count 2 --not-with db --label pair --ttl 1h \
+    --wait-for-room 1h --detach --key pair
+has_lost() { flyrpc rpc call fly.v1.Line/ListDetached '{}' | jq -e '.waiters[0] | (.lost_races // .lostRaces) > 0' >/dev/null; }
+wait_for 30 "an undone launch" has_lost
+release --label db
+has_pair() { flyrpc notices --json | jq -e '.waiters[0] | .state == "reserved" and (.vms | length) == 2' >/dev/null; }
+wait_for 60 "both machines" has_pair
+release --label pair
+
 step "a waiter claims one server from its expected start on"
 FLYRPC_TOKEN=$ana expect_exit 0 flyrpc reserve g1 --device gpu=1 --ttl 1h --name soon
 FLYRPC_TOKEN=$ana expect_exit 0 flyrpc reserve g2 --device gpu=1 --ttl 10h --name late
