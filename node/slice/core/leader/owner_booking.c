@@ -42,7 +42,7 @@ uint32_t owner_choose_booking(const struct owner *o, const struct owner_call *c)
     }
     /* A restore brings bookings back while a fence, and perhaps a cordon, closes their machine. */
     if (c->by[0] != '\0' && o->is_fenced != NULL && o->is_fenced(o->fence_user, o->state, slot)) {
-        return slice_may_book(o->state, slot, &c->terms, now) ? slot : SLICE_NONE;
+        return slice_may_book(o->state, slot, c->subject, &c->terms, now) ? slot : SLICE_NONE;
     }
     slice_last_ends(o->state, now, slot, 1, &end_ms);
     return judge(o, slot, &spec, now, end_ms).lacks == 0 ? slot : SLICE_NONE;
