@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/lib/moment.h"
 #include "dash/api/api_key.h"
 #include "dash/api/task.h"
 #include "fly/v1/edge.rpc.h"
@@ -40,6 +41,16 @@ bool api_take_seconds(struct http_call *call, const char *name, const json_t *va
     return true;
 }
 
+bool api_take_moment(struct http_call *call, const char *name, const json_t *value, int64_t *out_ms)
+{
+    if (!json_is_string(value) || !moment_parse_exact(json_string_value(value), out_ms)) {
+        api_refuse_input(call, "", "%s must be a time with an offset, such as 2026-11-01T09:30:00Z",
+                         name);
+        return false;
+    }
+    return true;
+}
+
 bool api_take_flag(struct http_call *call, const char *name, const json_t *value, bool *out)
 {
     *out = json_is_true(value);
@@ -65,8 +76,16 @@ bool api_take_flag_param(struct http_call *call, const char *name, const char *t
 
 struct time_field {
     const char *name;
-    uint32_t *out;
+    uint32_t *out;   /* of a duration */
+    int64_t *out_ms; /* or of a time */
 };
+
+static bool take_field(struct http_call *call, const struct time_field *field, const json_t *value,
+                       uint32_t max_s)
+{
+    return field->out != NULL ? api_take_seconds(call, field->name, value, max_s, field->out)
+                              : api_take_moment(call, field->name, value, field->out_ms);
+}
 
 /* Reads a body whose only field is one of these times, which `names` lists for people. */
 static bool take_body(struct http_call *call, const struct time_field *fields, size_t count,
@@ -80,8 +99,7 @@ static bool take_body(struct http_call *call, const struct time_field *fields, s
         field = json_object_get(object, fields[i].name) != NULL ? &fields[i] : field;
     }
     const bool good =
-        field != NULL && api_take_seconds(call, field->name, json_object_get(object, field->name),
-                                          max_s, field->out);
+        field != NULL && take_field(call, field, json_object_get(object, field->name), max_s);
     if (field == NULL) {
         api_refuse_input(call, "", "the body must be a JSON object with only the field %s", names);
     }
@@ -110,14 +128,17 @@ static json_t *lease_json(const ProtobufCMessage *message)
 void api_extend_vm(struct api *api, struct http_call *call, const char *id)
 {
     Fly__V1__ExtendRequest request = FLY__V1__EXTEND_REQUEST__INIT;
-    const struct time_field times[] = {
-        {"ttl", &request.ttl_s}, {"at_least", &request.at_least_s}, {"add", &request.add_s}};
+    const struct time_field times[] = {{"ttl", .out = &request.ttl_s},
+                                       {"at_least", .out = &request.at_least_s},
+                                       {"add", .out = &request.add_s},
+                                       {"ends_at", .out_ms = &request.ends_at_ms},
+                                       {"until", .out_ms = &request.until_ms}};
     char vm[API_VM_SIZE];
     struct keytext key;
     bool has_key = false;
 
     if (!api_params(call, NULL, 0) || !api_take_vm(call, id, vm) ||
-        !take_body(call, times, FLY_ARRAY_COUNT(times), "ttl, at_least or add",
+        !take_body(call, times, FLY_ARRAY_COUNT(times), "ttl, at_least, add, ends_at or until",
                    WORKLOAD_TTL_MAX_S) ||
         (request.add_s != 0 && !api_key_take(call, &key, &has_key))) {
         return;
@@ -140,7 +161,7 @@ void api_renew_lease(struct api *api, struct http_call *call, const char *id)
     char vm[API_VM_SIZE];
 
     if (api_params(call, NULL, 0) && api_take_vm(call, id, vm) &&
-        take_body(call, &(struct time_field){"lease", &request.lease_s}, 1, "lease",
+        take_body(call, &(struct time_field){"lease", .out = &request.lease_s}, 1, "lease",
                   FLY_LEASE_MAX_S)) {
         request.vm = vm;
         api_forward(api, call, &rpc_edge_lease, &request.base, lease_json);

@@ -8,6 +8,9 @@
 /* A number of seconds, or a text such as "10m". `max_s` is a number of whole days. */
 bool api_take_seconds(struct http_call *call, const char *name, const json_t *value, uint32_t max_s,
                       uint32_t *out);
+/* A time of RFC 3339. */
+bool api_take_moment(struct http_call *call, const char *name, const json_t *value,
+                     int64_t *out_ms);
 bool api_take_flag(struct http_call *call, const char *name, const json_t *value, bool *out);
 /* The same for the text of a query parameter, which is false if it is absent. */
 bool api_take_flag_param(struct http_call *call, const char *name, const char *text,

@@ -2,6 +2,7 @@
 #include "fly/v1/line.rpc.h"
 #include "fly/v1/line_nodes.rpc.h"
 #include "node/detached/waiter.h"
+#include "proto/base/clock_watch.h"
 
 enum { TIDY_MS = 600000 };
 
@@ -37,7 +38,8 @@ static void turn(struct front *f, struct owner_now now)
         struct waiter *w = s->all[i];
         due_ms = earlier_ms(due_ms, earlier_ms(waiter_turn(f, w, now), now.boot_ms + TIDY_MS));
         if (w->step == STEP_DONE &&
-            front_wall_ms(f, now) - w->pb->ended_at_ms >= DETACHED_KEPT_MS) {
+            front_wall_ms(f, now) - w->pb->ended_at_ms >= DETACHED_KEPT_MS &&
+            clock_watch_steady().held_ms >= STEADY_CLOCK_HOLD_MS) {
             waiter_remove(f, w);
         } else {
             i++;

@@ -10,6 +10,7 @@
 #include "node/admin/front_settings.h"
 #include "node/server/handler.h"
 #include "node/server/machine_vms.h"
+#include "node/server/version_gate.h"
 #include "node/slice/host.h"
 #include "node/vms/extend_quota.h"
 #include "node/vms/replacement.h"
@@ -24,7 +25,18 @@ static uint32_t max_ttl_of(const struct front *f, const struct gate_peer *user)
     return (user->scopes & TOKEN_SCOPE_ADMIN) != 0 ? 0 : front_quota_ttl_s(f, user->subject);
 }
 
-/* Of a valid request, which has only one. */
+/* Of a valid request, in whole seconds; 0: it names a duration. */
+static uint32_t end_of(const Fly__V1__ExtendRequest *q)
+{
+    return (uint32_t)((q->ends_at_ms | q->until_ms) / 1000);
+}
+
+static bool keeps_later(const Fly__V1__ExtendRequest *q)
+{
+    return q->ttl_s == 0 && q->ends_at_ms == 0;
+}
+
+/* Of a valid request, which has only one; 0: it names an end. */
 static uint32_t time_of(const Fly__V1__ExtendRequest *q)
 {
     return q->ttl_s | q->at_least_s | q->add_s;
@@ -48,9 +60,10 @@ static bool passes_bar(const struct front *f, const Fly__V1__ExtendRequest *q,
                        const struct extension_bar *bar)
 {
     const int64_t from_ms = q->add_s != 0 ? bar->vm.until_ms : front_wall_ms(f, host_now());
+    const int64_t end_ms =
+        end_of(q) != 0 ? booking_ms(end_of(q)) : from_ms + booking_ms(time_of(q));
 
-    return (q->ttl_s != 0 || !bar->vm.open_ended) &&
-           from_ms + booking_ms(time_of(q)) > bar->clash.at_ms;
+    return (!keeps_later(q) || !bar->vm.open_ended) && end_ms > bar->clash.at_ms;
 }
 
 /* The bar as a longest life, which the log then enforces like a quota's time limit. */
@@ -75,8 +88,11 @@ static void ask_owner(struct front *f, struct rpc_call *call, struct extension e
             extend_quota_refuse(f, call, bar);
             return;
         }
-        c.ttl_s = time_of(q);
-        c.keeps_later = q->ttl_s == 0;
+        const int64_t left_s = end_of(q) - front_wall_ms(f, host_now()) / 1000;
+        c.ttl_s = end_of(q) == 0 ? time_of(q) : left_s > 1 ? (uint32_t)left_s : 1;
+        c.terms.until_s = end_of(q);
+        c.terms.reserved = end_of(q) != 0; /* other terms cannot have an end on the wire */
+        c.keeps_later = keeps_later(q);
         c.addition = q->add_s != 0 ? addition_of(q) : 0;
         c.max_ttl_s = max_ttl_of(f, front_user(call));
     } else {
@@ -135,14 +151,22 @@ static void refuse_invalid(struct rpc_call *call, const char *message)
 static void extend(struct front *f, const struct front_request *in)
 {
     const Fly__V1__ExtendRequest *q = in->message;
+    const int64_t end_ms = q->ends_at_ms | q->until_ms;
+    const int64_t left_s = end_ms / 1000 - front_wall_ms(f, in->now) / 1000;
 
-    if ((q->ttl_s != 0) + (q->at_least_s != 0) + (q->add_s != 0) > 1) {
-        refuse_invalid(in->call, "set only one of ttl_s, at_least_s and add_s");
-    } else if (time_of(q) == 0 || time_of(q) > WORKLOAD_TTL_MAX_S) {
+    if ((q->ttl_s != 0) + (q->at_least_s != 0) + (q->add_s != 0) + (q->ends_at_ms != 0) +
+            (q->until_ms != 0) >
+        1) {
+        refuse_invalid(in->call,
+                       "set only one of ttl_s, at_least_s, add_s, ends_at_ms and until_ms");
+    } else if (end_ms != 0 &&
+               (left_s < 1 || left_s > WORKLOAD_TTL_MAX_S || end_ms / 1000 > UINT32_MAX)) {
+        refuse_invalid(in->call, "the end must be in the future, and at most 366 days from now");
+    } else if (end_ms == 0 && (time_of(q) == 0 || time_of(q) > WORKLOAD_TTL_MAX_S)) {
         refuse_invalid(in->call, "the time must be from 1 second to 366 days");
     } else if ((q->add_s != 0) != (q->key[0] != '\0') || strlen(q->key) > FLY_KEY_TEXT_MAX) {
         refuse_invalid(in->call, "add_s needs a key of 1 to 256 bytes, and nothing else takes one");
-    } else {
+    } else if (end_ms == 0 || front_requires(f, in->call, CHANGE_EXTEND_UNTIL)) {
         find(f, in, q->vm);
     }
 }

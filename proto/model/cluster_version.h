@@ -34,6 +34,8 @@ enum {
     ALLOWS(CHANGE_LONG_CALENDARS, 21, "a longer calendar of bookings")                             \
     ALLOWS(CHANGE_SSH_KEYS, 21, "keeping SSH keys in the cluster")                                 \
     ALLOWS(CHANGE_GUESTS, 21, "a guest or a hand-over")                                            \
+    ALLOWS(CHANGE_EXTEND_UNTIL, 21, "an extension to a time")                                      \
+    ALLOWS(CHANGE_STEADY_STAMPS, 21, "dating events by a clock that ignores short jumps")          \
     MIGRATES(CHANGE_CORDONS_FILE, 19, "the ledger replaces the file `cordons`")
 
 enum cluster_change {

@@ -8,20 +8,23 @@
 #include "client/cli/print.h"
 #include "client/cli/vm_word.h"
 #include "client/command/reserve/reserved_text.h"
+#include "client/command/reserve/times.h"
 #include "client/lib/output/holding.h"
 #include "client/lib/output/shape.h"
 #include "fly/v1/edge.rpc.h"
+#include "proto/base/clock.h"
 #include "proto/base/id.h"
 #include "proto/base/time.h"
 #include "proto/model/workload.h"
 
-enum { KEY_SHORTEN = 0x200, KEY_KEY, RANDOM_SIZE = 8 };
+enum { KEY_SHORTEN = 0x200, KEY_KEY, KEY_UNTIL, RANDOM_SIZE = 8 };
 
 struct extend {
     struct command command;
     Fly__V1__ExtendRequest request;
     bool shortens;
-    const char *key; /* of --key; NULL: none */
+    const char *until; /* NULL: the time is a duration */
+    const char *key;   /* of --key; NULL: none */
     char random_key[2 * RANDOM_SIZE + 1];
 };
 
@@ -31,6 +34,8 @@ static void take(int key, const char *value, void *user)
 
     if (key == KEY_SHORTEN) {
         e->shortens = true;
+    } else if (key == KEY_UNTIL) {
+        e->until = command_plain(value);
     } else if (value[0] == '\0' || strlen(value) > FLY_KEY_TEXT_MAX) {
         command_usage("--key: a key has 1 to %d bytes", FLY_KEY_TEXT_MAX);
     } else {
@@ -38,16 +43,33 @@ static void take(int key, const char *value, void *user)
     }
 }
 
-static void read_time(struct extend *e)
+static void read_end(struct extend *e)
 {
+    if (e->command.word_count > 1) {
+        command_usage("--until and the duration '%.40s' both set the end: give only one",
+                      e->command.words[1]);
+    }
+    if (e->key != NULL) {
+        command_usage("--key is only for a time with +: any other is safe to repeat");
+    }
+    *(e->shortens ? &e->request.ends_at_ms : &e->request.until_ms) =
+        times_end(e->until, 0, fly_clock_wall_ms());
+}
+
+static void read_duration(struct extend *e)
+{
+    if (e->command.word_count < 2) {
+        command_usage("the time is missing: give a duration such as 4h, or --until 18:00");
+    }
     const char *word = command_plain(e->command.words[1]);
     const bool adds = word[0] == '+';
     uint8_t random[RANDOM_SIZE];
     int64_t ms = 0;
 
     if (!fly_duration_parse(word + adds, &ms) || ms < 1000 || ms / 1000 > WORKLOAD_TTL_MAX_S) {
-        command_usage("invalid duration '%.40s': must be 1s to %dd, such as 10m or +2h", word,
-                      WORKLOAD_TTL_MAX_S / 86400);
+        command_usage("invalid duration '%.40s': must be 1s to %dd, such as 10m or +2h; a time of "
+                      "day needs --until",
+                      word, WORKLOAD_TTL_MAX_S / 86400);
     }
     if (adds && e->shortens) {
         command_usage("--shorten takes a time from now, without +");
@@ -82,6 +104,8 @@ static int put_answer(const struct extend *e, const Fly__V1__Vm *vm, bool unchan
     }
     if (unchanged && holding_end_ms(vm) == 0) {
         command_say(command, "it has no end, and stays so: to give it one, use --shorten");
+    } else if (unchanged && e->until != NULL) {
+        command_say(command, "it already lasts until then: to end it earlier, use --shorten");
     } else if (unchanged && e->request.add_s == 0) {
         command_say(command,
                     "its end is already later, and stays: to add to the end, write +%s; "
@@ -100,6 +124,9 @@ static int send_request(struct extend *e)
     struct failure failure = {0};
     int code = EXIT_DONE;
 
+    if (e->until != NULL && !command_requires(command, CHANGE_EXTEND_UNTIL, &code)) {
+        return code;
+    }
     if (command_try(command, &rpc_edge_extend, &e->request.base, &reply, &failure) == FLY_OK) {
         const Fly__V1__ExtendReply *answer = (const Fly__V1__ExtendReply *)reply.message;
         command_did(command, answer->unchanged ? "VM %s keeps its end" : "VM %s has a new end",
@@ -120,20 +147,22 @@ static int send_request(struct extend *e)
 COMMAND_MAIN(command_extend)
 {
     static const struct argp_option options[] = {
+        {"until", KEY_UNTIL, "WHEN", 0,
+         "Instead of TIME: last at least until then, such as 18:00 or \"fri 9:30\"", 0},
         {"shorten", KEY_SHORTEN, NULL, 0, "Set the end even if that makes it earlier", 0},
         {"key", KEY_KEY, "TEXT", 0, "With +TIME: add the time only once for this key", 0},
         {0}};
     static struct extend e = {.request = FLY__V1__EXTEND_REQUEST__INIT};
     const struct command_spec spec = {
         .name = "flyrpc extend",
-        .args_doc = "VM TIME",
+        .args_doc = "VM [TIME]",
         .doc = "Lets a reservation last at least this time from now, such as 4h, or adds to its "
                "end, as with +2h.\v"
                "A later end stays, unless you pass --shorten. For a reservation that a command "
                "holds, this changes the limit of the total time. Only the owner or an admin may "
                "extend a VM, and a VM that has ended stays ended. Exit code 75 means that the "
                "response was lost: run the command again, with the --key that it names.",
-        .words_min = 2,
+        .words_min = 1,
         .words_max = 2,
         .options = options,
         .take = take,
@@ -143,7 +172,11 @@ COMMAND_MAIN(command_extend)
     char passed_over[VMID_TEXT_SIZE];
 
     command_begin(&e.command, &spec, argc, argv);
-    read_time(&e);
+    if (e.until != NULL) {
+        read_end(&e);
+    } else {
+        read_duration(&e);
+    }
     e.request.vm = (char *)(uintptr_t)command_vm_word_strict(&e.command, 0, id, passed_over);
     return command_end(&e.command, send_request(&e));
 }

@@ -3,6 +3,7 @@
 #include "node/cluster_file/cluster_file.h"
 #include "node/loop/cluster/parts.h"
 #include "node/server/handler.h"
+#include "proto/model/cluster_version.h"
 
 /* An owner changes its machines before it serves. What it has is known once it was heard after
  * that, and it is asked at once. */
@@ -70,6 +71,9 @@ static void allow_formats(const struct node *n, struct host *host)
 {
     if (n->directory.has_served || host_founded(host)) {
         host_allow_formats(host);
+    }
+    if (cluster_version_has(n->directory.version, CHANGE_STEADY_STAMPS)) {
+        host_allow_stamps(host);
     }
 }
 

@@ -1054,6 +1054,8 @@ static enum slice_code run(struct oracle *o, const struct command *c, struct ora
     case COMMAND_MACHINE_CORDON_NOTED: /* see test_sharing.c */
     case COMMAND_CARE:                 /* see tests/sim/launch/cleaning.h */
     case COMMAND_DATED:
+    case COMMAND_STAMP:
+    case COMMAND_UNTIL:
     case COMMAND_START: /* see tests/sim/launch/booking.h */
     case COMMAND_CLOCK: /* only a node with a timeline proposes it: see test_slice_clock.c */
     default:

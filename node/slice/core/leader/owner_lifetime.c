@@ -3,6 +3,7 @@
  */
 #include "node/slice/core/leader/owner_parts.h"
 #include "proto/base/check.h"
+#include "proto/model/booking.h"
 #include "proto/model/lifetime.h"
 
 /* A renewal that gains less is answered from the lease that the log already has. */
@@ -49,7 +50,8 @@ void owner_refuse_prolong(struct owner *o, uint64_t ticket, const struct command
 static void extend(struct owner *o, const struct owner_call *c, const struct slice_record *r,
                    struct owner_now now)
 {
-    const int64_t wanted_ms = (int64_t)c->ttl_s * 1000;
+    const int64_t wanted_ms =
+        c->terms.until_s != 0 ? booking_ms(c->terms.until_s) - now.wall_ms : booking_ms(c->ttl_s);
     const int64_t end_ms = slice_record_end(r);
     const int64_t most_ms = owner_allowed_ms(c, r, now);
     struct command command = owner_command_of(c, c->keeps_later ? COMMAND_PROLONG : COMMAND_EXTEND);
@@ -66,6 +68,7 @@ static void extend(struct owner *o, const struct owner_call *c, const struct sli
                              "time, so it cannot be extended");
         return;
     }
+    command.end_s = c->terms.until_s;
     if (c->keeps_later) {
         command.addition = c->addition;
         /* Rounded up, or a quota of 8h would refuse 4h more for a launch of 4h. */

@@ -15,6 +15,8 @@
 /* A script that repeats one extension as its heartbeat causes an event only this often. */
 enum { ANNOUNCE_EVERY_MS = 60000 };
 
+enum { DRIFT_MS = 100 };
+
 static int64_t now_of(const struct step *t)
 {
     return t->s->core.totals.slice_ms;
@@ -25,9 +27,27 @@ static void set_end(struct slice_record *r, int64_t end_ms)
     *(r->tenure.held ? &r->tenure.limit_ms : &r->ends_ms) = end_ms;
 }
 
-static void extend(struct step *t, struct slice_record *r, uint32_t ttl_s)
+/* Of an extension that adds nothing. Slice time drifts against the wall clock, which must not make
+ * a repeated time look like another one. */
+static int64_t wanted_end_ms(const struct step *t, const struct command *c,
+                             const struct slice_record *r)
 {
-    const int64_t end_ms = now_of(t) + (int64_t)ttl_s * 1000;
+    if (c->end_s == 0) {
+        return now_of(t) + (int64_t)c->ttl_s * 1000;
+    }
+    const int64_t end_ms = slice_time_at(slice_now(t->s), booking_ms(c->end_s));
+    const int64_t moved_ms = end_ms - slice_record_end(r);
+
+    if (moved_ms > -DRIFT_MS && moved_ms < DRIFT_MS) {
+        return slice_record_end(r);
+    }
+    return end_ms > now_of(t) ? end_ms : now_of(t) + 1;
+}
+
+static void extend(struct step *t, struct slice_record *r, const struct command *c)
+{
+    const uint32_t ttl_s = c->ttl_s;
+    const int64_t end_ms = wanted_end_ms(t, c, r);
     const bool shortens = slice_record_end(r) == 0 || end_ms < slice_record_end(r);
     const bool repeats = ttl_s == r->tenure.extended_s && end_ms >= slice_record_end(r) &&
                          now_of(t) - r->tenure.announced_ms < ANNOUNCE_EVERY_MS;
@@ -56,7 +76,7 @@ static enum slice_code prolong(struct step *t, const struct command *c, uint32_t
 {
     const struct slice_record *r = slice_record_at(t->s, slot);
     const int64_t end_ms =
-        (c->addition != 0 ? slice_record_end(r) : now_of(t)) + (int64_t)c->ttl_s * 1000;
+        c->addition != 0 ? slice_record_end(r) + (int64_t)c->ttl_s * 1000 : wanted_end_ms(t, c, r);
 
     if (slice_record_end(r) == 0 || end_ms <= slice_record_end(r) || r->tenure.fixed_end ||
         has_added(&r->tenure, c->addition)) {
@@ -69,7 +89,7 @@ static enum slice_code prolong(struct step *t, const struct command *c, uint32_t
         return SLICE_NO_ROOM;
     }
     if (c->addition == 0) {
-        extend(t, state_record_write(t->s, slot), c->ttl_s);
+        extend(t, state_record_write(t->s, slot), c);
         return SLICE_OK;
     }
     if (r->tenure.additions[0] == 0 && !state_has_room_for_remarks(t->s)) {
@@ -122,12 +142,11 @@ enum slice_code apply_lifetime(struct step *t, const struct command *c)
     if (c->type == COMMAND_PROLONG) {
         return prolong(t, c, slot);
     }
-    if (c->type == COMMAND_EXTEND &&
-        slice_record_must_end_before(r, now_of(t) + (int64_t)c->ttl_s * 1000)) {
+    if (c->type == COMMAND_EXTEND && slice_record_must_end_before(r, wanted_end_ms(t, c, r))) {
         return SLICE_REPLAYED; /* an earlier entry has shortened it since the leader looked */
     }
     if (c->type == COMMAND_EXTEND &&
-        slice_booking_forbids_end(t->s, r, slice_now(t->s), now_of(t) + (int64_t)c->ttl_s * 1000)) {
+        slice_booking_forbids_end(t->s, r, slice_now(t->s), wanted_end_ms(t, c, r))) {
         return SLICE_IN_USE;
     }
     if (c->type == COMMAND_REVOKE && !state_has_room_for_tenure(t->s)) {
@@ -135,7 +154,7 @@ enum slice_code apply_lifetime(struct step *t, const struct command *c)
     }
     struct slice_record *w = state_record_write(t->s, slot);
     if (c->type == COMMAND_EXTEND) {
-        extend(t, w, c->ttl_s);
+        extend(t, w, c);
     } else if (c->type == COMMAND_RENEW) {
         w->ends_ms = slice_lease_end(t->s, w, slice_now(t->s), c->ttl_s);
     } else if (c->type == COMMAND_LENGTHEN) {

@@ -212,6 +212,8 @@ enum slice_code apply_machine(struct step *t, const struct command *c)
     case COMMAND_EXPIRE:
     case COMMAND_DATED:
     case COMMAND_START:
+    case COMMAND_STAMP:
+    case COMMAND_UNTIL:
     default:
         FLY_UNREACHABLE();
     }
