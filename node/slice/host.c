@@ -6,6 +6,7 @@
 #include "node/slice/host_parts.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/base/clock_watch.h"
 #include "proto/base/log.h"
 
 enum {
@@ -453,11 +454,20 @@ void host_call(struct host *h, const struct owner_call *call, struct owner_now n
     h->config.hooks.answer(h->config.user, &refused);
 }
 
+/* Usage takes the length of a reservation from these dates. */
+static int64_t choose_stamp_ms(const struct host *h)
+{
+    const struct steady_clock clock = clock_watch_steady();
+
+    return h->allows_stamps && clock.wall_ms != clock.last.wall_ms ? clock.wall_ms : 0;
+}
+
 static void append_waiting(struct host *h, struct owner_now now)
 {
     struct fly_error error;
     size_t size = 0;
 
+    owner_set_stamp(h->owner, choose_stamp_ms(h));
     while (!gather_waits(&h->gather, host_log_free(&h->log), now.boot_ms) &&
            (size = owner_next_batch(h->owner, now, h->batch, sizeof h->batch)) > 0) {
         failpoint_pass(FAILPOINT_OWNER_BEFORE_APPEND);

@@ -118,6 +118,8 @@ int64_t host_deadline(const struct host *h);
 /* The node has served, or has founded the slice, so the log may take this release's formats. Until
  * then it gets no snapshot. Call it in every turn: it also lets the owner bound its memory. */
 void host_allow_formats(struct host *h);
+/* The cluster has CHANGE_STEADY_STAMPS. */
+void host_allow_stamps(struct host *h);
 /* Replaces `root_tag`, as owner_set_key_home does. */
 void host_set_key_home(struct host *h, uint32_t tag);
 /* The slice was founded by this process: it had no log before. */

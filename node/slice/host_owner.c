@@ -94,6 +94,11 @@ void host_die(struct host *h, const struct fly_error *error)
     }
 }
 
+void host_allow_stamps(struct host *h)
+{
+    h->allows_stamps = true;
+}
+
 void host_allow_formats(struct host *h)
 {
     h->allows_formats = true;

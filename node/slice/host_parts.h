@@ -85,6 +85,7 @@ struct host {
     int64_t reopen_ms; /* pause before the next opening; 0 once the slice is ready */
     bool reopening;    /* after a failure */
     bool allows_formats;
+    bool allows_stamps;
     bool standby;
     bool wanted;  /* to lead */
     bool reading; /* the log: nobody is told of it before all is read */

@@ -4,6 +4,7 @@
 
 #include "proto/base/check.h"
 #include "proto/base/id.h"
+#include "proto/base/timeline.h"
 #include "proto/model/booking.h"
 #include "proto/model/devices.h"
 #include "proto/model/machine_labels.h"
@@ -309,6 +310,19 @@ static void explained_get(struct fly_reader *r, struct command *c)
     r->failed = r->failed || !is_explained(c) || !note_ok(c->note);
 }
 
+static bool has_end(const struct command *c)
+{
+    return (c->type == COMMAND_EXTEND || c->type == COMMAND_PROLONG) && c->end_s != 0;
+}
+
+/* What stands before the body of an extension to a time. */
+static void until_get(struct fly_reader *r, struct command *c)
+{
+    *c = (struct command){.type = (enum command_type)fly_get_u8(r)};
+    c->end_s = fly_get_u32(r);
+    r->failed = r->failed || !has_end(c);
+}
+
 /* The type under which the command stands in a batch. */
 static enum command_type wire_type(const struct command *c)
 {
@@ -317,6 +331,9 @@ static enum command_type wire_type(const struct command *c)
     }
     if (is_explained(c)) {
         return COMMAND_EXPLAINED;
+    }
+    if (has_end(c)) {
+        return COMMAND_UNTIL;
     }
     if (has_terms(c)) {
         return c->terms.until_s != 0 ? COMMAND_DATED : COMMAND_TERMED;
@@ -467,6 +484,9 @@ static void body_put(struct fly_writer *w, const struct command *c)
         break;
     case COMMAND_SERIES:
         break;
+    case COMMAND_STAMP:
+        fly_put_u64(w, (uint64_t)c->stamp_ms);
+        break;
     case COMMAND_CLOCK:
     case COMMAND_LOSS:
     case COMMAND_MEMORY:
@@ -512,6 +532,7 @@ static void body_put(struct fly_writer *w, const struct command *c)
     case COMMAND_TERMED:
     case COMMAND_DATED:
     case COMMAND_EXPLAINED:
+    case COMMAND_UNTIL:
     default:
         FLY_UNREACHABLE();
     }
@@ -540,6 +561,10 @@ static bool body_get(struct fly_reader *r, struct command *c)
         machine_get(r, c);
         return true;
     case COMMAND_SERIES:
+        return true;
+    case COMMAND_STAMP:
+        c->stamp_ms = (int64_t)fly_get_u64(r);
+        r->failed = r->failed || !timeline_is_possible(c->stamp_ms);
         return true;
     case COMMAND_CLOCK:
     case COMMAND_LOSS:
@@ -586,6 +611,7 @@ static bool body_get(struct fly_reader *r, struct command *c)
     case COMMAND_TERMED:
     case COMMAND_DATED:
     case COMMAND_EXPLAINED:
+    case COMMAND_UNTIL:
     default:
         return false;
     }
@@ -620,6 +646,10 @@ bool entry_put(struct fly_writer *w, const struct command *command)
 
     if (command->follows) {
         fly_put_u32(&b, command->machine);
+    } else if (type == COMMAND_UNTIL) {
+        fly_put_u8(&b, (uint8_t)command->type);
+        fly_put_u32(&b, command->end_s);
+        body_put(&b, command);
     } else {
         if (type != command->type) {
             fly_put_u8(&b, (uint8_t)command->type);
@@ -751,6 +781,8 @@ static enum fly_status command_get(struct fly_reader *r, struct command *out,
         dated_get(&b, out);
     } else if (type == COMMAND_EXPLAINED) {
         explained_get(&b, out);
+    } else if (type == COMMAND_UNTIL) {
+        until_get(&b, out);
     } else {
         *out = (struct command){.type = (enum command_type)type};
     }

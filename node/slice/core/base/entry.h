@@ -74,7 +74,9 @@ enum command_type {
     COMMAND_CARE = 38,      /* a step in cleaning or checking a machine */
     COMMAND_DATED = 39, /* TERMED with an end on the wall clock, or a start too: only on the wire */
     COMMAND_START = 40, /* a booking takes its machine if it may, or is marked as missed */
-    COMMAND_LAST = COMMAND_START
+    COMMAND_STAMP = 41, /* the wall clock is in doubt: another time dates the rest of the batch */
+    COMMAND_UNTIL = 42, /* an EXTEND or PROLONG to a time on the wall clock: only on the wire */
+    COMMAND_LAST = COMMAND_UNTIL
 };
 
 /* Time that slice time has omitted. It counts for the VMs and jobs up to these numbers. */
@@ -138,9 +140,11 @@ struct command {
         struct machine_details details; /* MACHINE_DESCRIBE MACHINE_ADD_DESCRIBED */
         char note[FLY_NOTE_SIZE];       /* MACHINE_CORDON_NOTED DESTROY REVOKE */
         struct care_step care;          /* CARE */
+        int64_t stamp_ms;               /* STAMP */
         struct {                        /* PROLONG */
             uint64_t addition; /* not 0: `ttl_s` is added to the end, once for this number */
             uint32_t most_s;   /* refused if it moves the end further from now than this */
+            uint32_t end_s; /* EXTEND too; not 0: the end on the wall clock, in place of `ttl_s` */
         };
         struct {
             struct vm_conditions conditions; /* LAUNCH LAUNCH_FOR RUN */

@@ -86,6 +86,9 @@ const struct owner_counters *owner_counters(const struct owner *o)
 
 /* --- the log's side --- */
 
+/* A STAMP takes less room than so many launches that follow another. */
+enum { STAMP_ROOM = 2 };
+
 size_t owner_next_batch(struct owner *o, struct owner_now now, uint8_t *out, size_t max)
 {
     struct flight *f =
@@ -108,6 +111,9 @@ size_t owner_next_batch(struct owner *o, struct owner_now now, uint8_t *out, siz
     o->batch_ms = now.boot_ms;
     o->renewals_due_ms = 0;
     entry_begin(&w, out, max, &head);
+    if (o->stamp_ms != 0 && entry_has_room(&w, f->behind + STAMP_ROOM)) {
+        FLY_CHECK(entry_put(&w, &(struct command){.type = COMMAND_STAMP, .stamp_ms = o->stamp_ms}));
+    }
     for (; f != NULL && entry_has_room(&w, f->behind) && entry_put_asked(&w, asker, &f->command);
          f = book_first(&o->book, FLIGHT_WAITING)) {
         f->batch = o->batch;
@@ -436,8 +442,9 @@ static enum fly_status apply(struct owner *o, const uint8_t *data, size_t size,
     for (uint32_t i = 0; i < e->result_count; i++) {
         struct flight *f = book_first(&o->book, FLIGHT_PROPOSED);
         FLY_CHECK(f != NULL && f->batch == e->head.batch);
-        if (e->types[i] == COMMAND_RELEASE && f->command.type != COMMAND_RELEASE) {
-            continue; /* it only tells who asks */
+        if (e->types[i] == COMMAND_STAMP ||
+            (e->types[i] == COMMAND_RELEASE && f->command.type != COMMAND_RELEASE)) {
+            continue; /* it only tells the time, or who asks */
         }
         FLY_CHECK(f->command.type == e->types[i]);
         if (e->types[i] == COMMAND_LEAD && e->results[i].code == SLICE_OK) {

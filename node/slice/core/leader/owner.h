@@ -78,6 +78,10 @@ void owner_bound_memory(struct owner *o, uint64_t memory_max, uint32_t whole_max
 /* Likewise SERIES, once the slice has brief records. */
 void owner_allow_series(struct owner *o);
 
+/* The time that dates the next batch's events and VMs, because the wall clock is in doubt; 0: the
+ * wall clock does. It needs CHANGE_STEADY_STAMPS. */
+void owner_set_stamp(struct owner *o, int64_t stamp_ms);
+
 /* Until this call, the owner stores no format that its log has not used yet, so that a node can
  * return to its earlier release. It refuses the launches that need one. */
 void owner_allow_formats(struct owner *o);

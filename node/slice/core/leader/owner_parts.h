@@ -40,6 +40,7 @@ struct owner {
     struct owner_now called;  /* the time of the present call */
     bool upkeep_asked;        /* a MEMORY, SERIES or CLOCK is under way */
     char host[FLY_NAME_SIZE]; /* machine that runs workloads; "": none */
+    int64_t stamp_ms;         /* as owner_set_stamp has it */
     bool formats_allowed;
     bool awaits_labels;
     bool awaits_devices;

@@ -50,6 +50,11 @@ void owner_stamp_time(struct owner *o, struct owner_now now)
     }
 }
 
+void owner_set_stamp(struct owner *o, int64_t stamp_ms)
+{
+    o->stamp_ms = timeline_is_possible(stamp_ms) ? stamp_ms : 0;
+}
+
 bool owner_skip_time(struct owner *o, struct skipped_time skipped)
 {
     struct command clock = {.type = COMMAND_CLOCK, .skipped = skipped};

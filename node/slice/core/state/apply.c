@@ -277,7 +277,7 @@ static enum slice_code apply_launch(struct step *t, const struct command *c)
     r->reservation = c->reservation;
     memcpy(r->machine_name, m->name, sizeof r->machine_name);
     memcpy(r->region, m->region, sizeof r->region);
-    r->created_ms = t->head->wall_ms;
+    r->created_ms = t->stamp_ms;
     if (c->terms.starts_s != 0) {
         apply_book(t, &c->terms, r);
     } else {
@@ -392,7 +392,7 @@ static enum slice_code apply_destroy(struct step *t, const struct command *c)
     memset(&r->tenure.devices, 0, sizeof r->tenure.devices);
     r->ends_ms = 0;
     r->tenure.limit_ms = 0;
-    r->destroyed_ms = t->head->wall_ms;
+    r->destroyed_ms = t->stamp_ms;
     totals(t)->vms_started--;
     start_last_life(t, slot);
     return SLICE_OK;
@@ -520,6 +520,8 @@ static enum slice_code apply_command(struct step *t, const struct command *c)
         return apply_memory(t, c);
     case COMMAND_CLOCK:
         return apply_clock(t, c);
+    case COMMAND_STAMP:
+        return SLICE_OK;
     case COMMAND_SERIES:
         totals(t)->series = true;
         return SLICE_OK;
@@ -559,6 +561,7 @@ static enum slice_code apply_command(struct step *t, const struct command *c)
     case COMMAND_TERMED:
     case COMMAND_DATED:
     case COMMAND_EXPLAINED:
+    case COMMAND_UNTIL:
     default:
         FLY_UNREACHABLE();
     }
@@ -621,11 +624,12 @@ enum fly_status slice_apply(struct slice_state *s, const uint8_t *data, size_t s
     if (status != FLY_OK) {
         return status;
     }
-    const struct step first = {.s = s,
-                               .head = &out->head,
-                               .out = out,
-                               .before_slice_ms = s->core.totals.slice_ms,
-                               .before_wall_ms = s->core.totals.wall_ms};
+    struct step first = {.s = s,
+                         .stamp_ms = out->head.wall_ms,
+                         .head = &out->head,
+                         .out = out,
+                         .before_slice_ms = s->core.totals.slice_ms,
+                         .before_wall_ms = s->core.totals.wall_ms};
     apply_time(s, &out->head);
     state_shorten(s); /* before the commands: what they tell of a record's slot holds until later */
     purge(s);
@@ -639,6 +643,7 @@ enum fly_status slice_apply(struct slice_state *s, const uint8_t *data, size_t s
         t.result = &out->results[i];
         const bool has_row_author = c.vm == ENTRY_ROW_AUTHOR && entry_asker(&c);
         entry_command_read(&r, &c);
+        first.stamp_ms = c.type == COMMAND_STAMP ? c.stamp_ms : first.stamp_ms;
         t.by = asker_of(&c, has_row_author, asker);
         *t.result =
             (struct slice_result){.record = SLICE_NONE, .event = SLICE_NONE, .machine = SLICE_NONE};

@@ -38,7 +38,7 @@ bool apply_unbook(struct step *t, const struct command *c, uint32_t slot)
     r->state = VM_DESTROYED;
     r->seq = step_emit_end(t, EVENT_VM_UNBOOKED, r);
     r->ends_ms = 0;
-    r->destroyed_ms = t->head->wall_ms;
+    r->destroyed_ms = t->stamp_ms;
     return true;
 }
 
@@ -65,7 +65,7 @@ static void start(struct step *t, struct slice_record *r)
     r->ends_ms = end_of(t, r);
     r->tenure.extended_s = r->tenure.until_s - r->tenure.starts_s; /* COMMAND_CLOCK spares it */
     r->tenure.until_s = 0;
-    r->created_ms = t->head->wall_ms; /* usage and the quota's time count from here */
+    r->created_ms = t->stamp_ms; /* usage and the quota's time count from here */
     t->by = r->subject;
     t->s->core.totals.vms_started++;
     r->seq = step_emit_vm(t, EVENT_VM_STARTED, r);

@@ -22,7 +22,7 @@ struct event *step_emit(struct step *t, enum event_type type)
         .incarnation = totals->incarnation,
         .seq = ++totals->seq,
         .type = (uint8_t)type,
-        .time_ms = t->head->wall_ms,
+        .time_ms = t->stamp_ms,
     };
     return e;
 }
@@ -71,7 +71,7 @@ uint64_t step_emit_vm(struct step *t, enum event_type type, const struct slice_r
     }
     const int64_t ends_ms = slice_record_end(r);
     if (ends_ms != 0) {
-        e->ends_ms = ends_ms - t->s->core.totals.slice_ms + t->head->wall_ms;
+        e->ends_ms = ends_ms - t->s->core.totals.slice_ms + t->stamp_ms;
     }
     e->revoked = type == EVENT_VM_CHANGED && r->tenure.revoked_by[0] != '\0';
     e->machine_leases = m->leases;

@@ -16,6 +16,7 @@ struct step {
     struct slice_result *result;
     const char *by;          /* who asked for it; "": not known */
     const char *reason;      /* for which that user ends a VM; NULL: none */
+    int64_t stamp_ms;        /* dates events and VMs: the head's wall time, or that of a STAMP */
     int64_t before_slice_ms; /* these two: of the entry before this one */
     int64_t before_wall_ms;
 };

@@ -103,6 +103,13 @@ static struct command some_command(enum command_type type)
         c = some_command(COMMAND_REVOKE);
         memcpy(c.note, "new fans", 9);
         return c;
+    case COMMAND_STAMP:
+        c.stamp_ms = 1800000000123;
+        return c;
+    case COMMAND_UNTIL:
+        c = some_command(COMMAND_EXTEND);
+        c.end_s = 1800003600;
+        return c;
     case COMMAND_PROLONG:
         c.vm = 1234567;
         c.ttl_s = 60;
