@@ -14,7 +14,7 @@
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/time.h"
-#include "proto/model/notice_words.h"
+#include "proto/events/notice_words.h"
 
 enum { KEY_ALL = 0x400 };
 

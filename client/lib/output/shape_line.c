@@ -5,7 +5,7 @@
 #include "client/lib/output/expected_start.h"
 #include "client/lib/output/shape.h"
 #include "proto/base/check.h"
-#include "proto/model/notice_words.h"
+#include "proto/events/notice_words.h"
 
 json_t *shape_machine_names(char *const *names, size_t count)
 {

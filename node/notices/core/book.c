@@ -146,7 +146,7 @@ struct noticed noticed_of(const struct event *e)
     return of;
 }
 
-static void take_reservation(struct notice_book *b, const struct event *e)
+void notice_book_take_reservation(struct notice_book *b, const struct event *e)
 {
     const bool ends = e->type == EVENT_VM_DESTROYED || e->revoked;
     const struct watched_end *known = *link_of(b, e->vm);
@@ -167,21 +167,8 @@ static void take_reservation(struct notice_book *b, const struct event *e)
     }
 }
 
-void notice_book_take_event(struct notice_book *b, const struct event *e)
+void notice_book_drop_ends(struct notice_book *b, uint32_t tag)
 {
-    if (e->vm != 0 && !e->tenure.reserved) {
-        return;
-    }
-    notice_bookings_take_event(b, e);
-    if (e->type == EVENT_VM_STARTED || e->type == EVENT_VM_CHANGED ||
-        e->type == EVENT_VM_DESTROYED) {
-        take_reservation(b, e);
-    }
-}
-
-void notice_book_drop_slice(struct notice_book *b, uint32_t tag)
-{
-    notice_bookings_drop(b, tag);
     for (size_t i = 0; i < NOTICE_BUCKETS && b->end_count > 0; i++) {
         for (struct watched_end **link = &b->ends[i]; *link != NULL;) {
             if (vmid_tag((*link)->of.vm) == tag) {
@@ -213,9 +200,8 @@ void notice_book_pass_time(struct notice_book *b, int64_t now_ms)
     b->due_ms = b->due_ms > now_ms + SCAN_MS ? b->due_ms : now_ms + SCAN_MS;
 }
 
-void notice_book_clear(struct notice_book *b)
+void notice_book_clear_ends_and_notices(struct notice_book *b)
 {
-    notice_bookings_drop(b, 0);
     for (size_t i = 0; i < NOTICE_BUCKETS; i++) {
         while (b->ends[i] != NULL) {
             b->ends[i]->is_told = false;

@@ -1,4 +1,4 @@
-/* bookings - the notices for the owner of a booking that has not started. */
+/* bookings - the notices about bookings that have not started. Other events go on to book.c. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -53,7 +53,8 @@ static void unlink_booking(struct notice_book *b, struct watched_booking **link)
     free(gone);
 }
 
-void notice_bookings_drop(struct notice_book *b, uint32_t tag)
+/* `tag` 0: those of all slices. */
+static void drop_bookings(struct notice_book *b, uint32_t tag)
 {
     for (size_t i = 0; i < NOTICE_BUCKETS; i++) {
         for (struct watched_booking **link = &b->bookings[i]; *link != NULL;) {
@@ -64,6 +65,18 @@ void notice_bookings_drop(struct notice_book *b, uint32_t tag)
             }
         }
     }
+}
+
+void notice_book_drop_slice(struct notice_book *b, uint32_t tag)
+{
+    drop_bookings(b, tag);
+    notice_book_drop_ends(b, tag);
+}
+
+void notice_book_clear(struct notice_book *b)
+{
+    drop_bookings(b, 0);
+    notice_book_clear_ends_and_notices(b);
 }
 
 static void withdraw(struct notice_book *b, enum notice_kind kind, uint64_t vm, uint64_t before_seq)
@@ -120,8 +133,15 @@ static void take_booking(struct notice_book *b, const struct event *e)
     }
 }
 
-void notice_bookings_take_event(struct notice_book *b, const struct event *e)
+void notice_book_take_event(struct notice_book *b, const struct event *e)
 {
+    if (e->vm != 0 && !e->tenure.reserved) {
+        return;
+    }
+    if (e->type == EVENT_VM_STARTED || e->type == EVENT_VM_CHANGED ||
+        e->type == EVENT_VM_DESTROYED) {
+        notice_book_take_reservation(b, e);
+    }
     if (e->starts_s != 0) {
         take_booking(b, e);
     } else if (e->type == EVENT_MACHINE_CHANGED && e->care_change != 0) {

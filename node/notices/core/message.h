@@ -3,7 +3,7 @@
 #define FLY_NODE_NOTICES_CORE_MESSAGE_H
 
 #include "node/notices/core/book.h"
-#include "proto/model/notice_words.h"
+#include "proto/events/notice_words.h"
 #include "proto/model/vmid.h"
 
 enum { NOTICE_ID_SIZE = 48 };

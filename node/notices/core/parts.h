@@ -1,10 +1,9 @@
-/* parts - what the files of the book share. */
+/* parts - what book.c offers to bookings.c. */
 #ifndef FLY_NODE_NOTICES_CORE_PARTS_H
 #define FLY_NODE_NOTICES_CORE_PARTS_H
 
 #include "node/notices/core/book.h"
 
-/* book.c */
 /* The VM's next older notice, or its latest one if `later` is NULL. NULL: there is none. */
 struct notice *notice_book_earlier(const struct notice_book *b, uint64_t vm,
                                    const struct notice *later);
@@ -14,10 +13,9 @@ struct notice *notice_book_tell(struct notice_book *b, enum notice_kind kind,
                                 const char *reason);
 /* The VM of an event. */
 struct noticed noticed_of(const struct event *e);
-
-/* bookings.c */
-void notice_bookings_take_event(struct notice_book *b, const struct event *e);
-/* `tag` 0: those of all slices. */
-void notice_bookings_drop(struct notice_book *b, uint32_t tag);
+/* The parts of notice_book_take_event, _drop_slice and _clear that are not about bookings. */
+void notice_book_take_reservation(struct notice_book *b, const struct event *e);
+void notice_book_drop_ends(struct notice_book *b, uint32_t tag);
+void notice_book_clear_ends_and_notices(struct notice_book *b);
 
 #endif

@@ -370,6 +370,11 @@ static struct slice_stay stay_at(const struct slice_state *s, uint32_t slot)
         .open_ended = renews && run->tenure.limit_ms == 0};
 }
 
+static bool has_end(const struct slice_state *s, uint32_t slot)
+{
+    return ((const struct packed_record *)item_at(&s->records, slot, false))->over_ms != 0;
+}
+
 bool slice_next_stay(const struct slice_state *s, const char *subject, struct slice_stay *stay)
 {
     const bool goes_on = stay->vm != 0;
@@ -378,7 +383,7 @@ bool slice_next_stay(const struct slice_state *s, const char *subject, struct sl
                             : USES_BOOKED;
     uint32_t at = goes_on ? s->uses.vm_links[stay->slot + 1].next : lists_of(s, subject)[list];
 
-    while (at != 0 ? slice_vm_ends(s, at - 1) == 0 : list + 1 < USES_UNLISTED) {
+    while (at != 0 ? !has_end(s, at - 1) : list + 1 < USES_UNLISTED) {
         at = at != 0 ? s->uses.vm_links[at].next : lists_of(s, subject)[++list];
     }
     if (at != 0) {

@@ -50,7 +50,7 @@ static void deliver(struct alerts *t, const struct alert *a)
     json_t *body = json_loads(text, 0, NULL);
 
     assert_string_equal(json_string_value(json_object_get(body, "owner")), "ana");
-    received[atoi(json_string_value(json_object_get(body, "machine")))]++;
+    received[strtoul(json_string_value(json_object_get(body, "machine")), NULL, 10)]++;
     json_decref(body);
     free(text);
     alerts_sent(t, a->key, a->sent + 1);

@@ -163,10 +163,11 @@ static struct event step_of(char letter, uint64_t seq)
                     : letter == 'l' ? CARE_CHANGE_CLEANED
                     : letter == 'p' ? CARE_CHANGE_UP
                                     : 0;
-    strcpy(e.by, strchr("cCuxh", letter) != NULL ? "ben"
-                 : strchr("ok", letter) != NULL  ? "ana"
-                                                 : "");
-    strcpy(e.machine, letter == 'C' ? "m2" : "m1");
+    (void)fly_copy_string(e.by, sizeof e.by,
+                          strchr("cCuxh", letter) != NULL ? "ben"
+                          : strchr("ok", letter) != NULL  ? "ana"
+                                                          : "");
+    (void)fly_copy_string(e.machine, sizeof e.machine, letter == 'C' ? "m2" : "m1");
     e.slice = TAG;
     e.seq = seq;
     e.time_ms = start_ms;
@@ -188,7 +189,7 @@ static const char *told_of_booking(int64_t after_ms)
     char id[VMID_TEXT_SIZE];
 
     vmid_format(vmid_make(TAG, 1), id);
-    strcpy(all, told(after_ms));
+    (void)fly_copy_string(all, sizeof all, told(after_ms));
     for (char *at = NULL; (at = strstr(all, id)) != NULL; memcpy(at, "VM", 2)) {
         memmove(at + 2, at + strlen(id), strlen(at + strlen(id)) + 1);
     }

@@ -1,4 +1,4 @@
-#include "proto/model/notice_words.h"
+#include "proto/events/notice_words.h"
 
 #include <stdio.h>
 

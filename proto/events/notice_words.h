@@ -1,7 +1,7 @@
 /* notice_words - what a notice tells its owner. An edge and a client differ only in the zone. Pure.
  */
-#ifndef FLY_PROTO_MODEL_NOTICE_WORDS_H
-#define FLY_PROTO_MODEL_NOTICE_WORDS_H
+#ifndef FLY_EVENTS_NOTICE_WORDS_H
+#define FLY_EVENTS_NOTICE_WORDS_H
 
 #include "fly/v1/edge.pb-c.h"
 
