@@ -262,7 +262,8 @@ static void add_host(struct ssh_command *s, const char *host)
     add(s, "-o", s->host_option);
 }
 
-/* Returns the machine's name if the user's settings for it lead to the host, and else the host. */
+/* Returns the machine's name if the user's settings for it lead to the host, and else the host. A
+ * host that is only an alias has no other address than the one that those settings give it. */
 static const char *choose_destination(struct ssh_command *s, const char *host,
                                       struct ssh_settings *settings)
 {
@@ -273,14 +274,21 @@ static const char *choose_destination(struct ssh_command *s, const char *host,
     if (row_address_read(name, &as_host) && strcmp(as_host.target, name) == 0) {
         read_settings(s, name, settings);
     }
-    const bool is_literal = strcasecmp(settings->server.target, host) == 0;
-    const bool uses_name = is_literal || (has_own_settings(s, name, settings) &&
-                                          ssh_hosts_are_same(settings->server.target, host));
-    if (uses_name && !is_literal && !settings->has_key_alias) {
-        add_key_alias(s, &settings->server);
-    }
-    add_host(s, host);
+    const char *target = settings->server.target;
+    const bool uses_name = strcasecmp(target, host) == 0 || (has_own_settings(s, name, settings) &&
+                                                             ssh_hosts_are_same(target, host));
     if (!uses_name) {
+        read_settings(s, host, settings);
+    }
+    if (strcasecmp(target, host) == 0) {
+        add_host(s, host);
+    } else if (uses_name || ssh_hosts_are_same(target, host)) {
+        if (!settings->has_key_alias) {
+            add_key_alias(s, &settings->server);
+        }
+        add_host(s, host);
+    } else if (ssh_host_resolves(host)) {
+        add_host(s, host);
         read_settings(s, host, settings);
     }
     return uses_name ? name : host;
@@ -312,7 +320,7 @@ static int run_ssh(struct ssh_command *s)
     char *line = ssh_remote_line(command->program, lacks_separator, s->has_terminal);
     add(s, s->has_terminal ? "-tt" : "-T", "--");
     add(s, destination, line);
-    const int error = ssh_child_start(s->argv, settings.has_proxy);
+    const int error = ssh_child_start(s->argv, &settings);
     free(line);
     if (error != 0) {
         (void)snprintf(message, sizeof message, "cannot start ssh: %s", strerror(error));

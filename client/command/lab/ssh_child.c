@@ -82,8 +82,25 @@ static void remove_link(void)
     }
 }
 
-int ssh_child_start(const char *const *argv, bool has_proxy)
+/* ssh keeps the first value of an option. */
+static const char **with_first_option(const char *const *argv, const char *option)
 {
+    size_t count = 0;
+
+    while (argv[count] != NULL) {
+        count++;
+    }
+    const char **words = calloc(count + 2, sizeof *words);
+    FLY_CHECK(words != NULL);
+    words[0] = argv[0];
+    words[1] = option;
+    memcpy((void *)(words + 2), (const void *)(argv + 1), (count - 1) * sizeof *words);
+    return words;
+}
+
+int ssh_child_start(const char *const *argv, const struct ssh_settings *settings)
+{
+    const bool has_proxy = settings != NULL && settings->has_proxy;
     const struct sigaction ours = {.sa_handler = on_signal, .sa_flags = SA_RESTART};
     const struct sigaction ignore = {.sa_handler = SIG_IGN}; /* as under nohup */
     const pid_t self = getpid();
@@ -101,6 +118,9 @@ int ssh_child_start(const char *const *argv, bool has_proxy)
     (void)pthread_sigmask(SIG_SETMASK, &all, &mask);
     const pid_t pid = fork();
     if (pid == 0) {
+        if (has_proxy && settings->proxy_option[0] != '\0') {
+            argv = with_first_option(argv, settings->proxy_option);
+        }
         become_ssh(program != NULL ? program : argv[0], argv, self, &mask);
     }
     const int error = pid < 0 ? errno : 0;

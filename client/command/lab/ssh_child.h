@@ -5,13 +5,15 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "client/command/lab/ssh_settings.h"
+
 /* Forks the supervisor, which is outside the job, so that no suspension reaches it. Call it before
  * the first connection, because that starts threads. */
 void ssh_child_create_supervisor(int (*await_end)(void *user), void *user, void *order,
                                  size_t size);
-/* ssh ends with this process. With `has_proxy`, its proxies share no connection. Returns an errno.
- * One of the next two functions follows a success. */
-int ssh_child_start(const char *const *argv, bool has_proxy);
+/* ssh ends with this process. The proxies of `settings`, which may be NULL, share no connection.
+ * Returns an errno. One of the next two functions follows a success. */
+int ssh_child_start(const char *const *argv, const struct ssh_settings *settings);
 /* Starts the supervisor with a copy of `order`. If its `await_end` returns, with a code from 1 to
  * 255, ssh is ended, and *was_ended is true. Returns that code, or else ssh's as a shell reports
  * it. */

@@ -54,18 +54,21 @@ static struct ssh_arguments read_arguments(int argc, char **argv)
 }
 
 /* Another host, such as a power switch, may have no shell for the watcher. */
-static bool is_the_machine(const struct ssh_login *server)
+static bool is_the_machine(const char *destination, const struct ssh_login *server)
 {
+    const char *at = strrchr(destination, '@');
+    const char *typed = at != NULL ? at + 1 : destination; /* may be an alias */
     const char *name = getenv("FLY_MACHINE");
     const char *address = getenv("FLY_MACHINE_ADDRESS");
     static struct ssh_login row;
 
-    if (name != NULL && name[0] != '\0' && strcasecmp(server->target, name) == 0) {
+    if (name != NULL && name[0] != '\0' &&
+        (strcasecmp(typed, name) == 0 || strcasecmp(server->target, name) == 0)) {
         return true;
     }
     return address != NULL && row_address_read(address, &row) &&
            (row.port[0] == '\0' || row_address_port(row.port) == row_address_port(server->port)) &&
-           ssh_hosts_are_same(server->target, row.target);
+           (strcasecmp(typed, row.target) == 0 || ssh_hosts_are_same(server->target, row.target));
 }
 
 int ssh_plain_main(int argc, char **argv)
@@ -81,7 +84,8 @@ int ssh_plain_main(int argc, char **argv)
         ssh_settings_read((const char *const *)argv + 1, (size_t)given.command - 1, NULL,
                           &settings);
     }
-    const bool is_watched = !given.runs_nothing && is_the_machine(&settings.server);
+    const bool is_watched =
+        !given.runs_nothing && is_the_machine(argv[given.destination], &settings.server);
     const char **words = calloc((size_t)argc + 4, sizeof *words);
     FLY_CHECK(words != NULL);
     words[count++] = "ssh";
@@ -94,7 +98,7 @@ int ssh_plain_main(int argc, char **argv)
     if (is_watched) {
         words[count] = line = ssh_remote_line(argv + given.command, true, false);
     }
-    const int error = ssh_child_start(words, is_watched && settings.has_proxy);
+    const int error = ssh_child_start(words, is_watched ? &settings : NULL);
     free(line);
     free((void *)words);
     if (error != 0) {

@@ -14,6 +14,8 @@
  *   may contain the server itself, so only our process group ends then.
  * - The session also has the jobs with a group of their own, as below `timeout`. BusyBox often
  *   lacks pkill, and `others` then finds those groups.
+ * - `pgrep sleep` must not find the pause. bash and BusyBox wait for a pipe, after a first line has
+ *   shown that they can. dash cannot, and runs sleep under another name, which BusyBox's refuses.
  * - A command that ends by itself may leave daemons, as under ssh. */
 static const char before_command[] =
     "connected() { kill -0 $PPID 2>/dev/null || [ -d /proc/$PPID ]; }; "
@@ -22,7 +24,10 @@ static const char before_command[] =
     "[ $5 = $s ] && case \" $d \" in *\" $4 \"*) ;; *) d=\"$d $4\"; kill -$1 -$4;; esac; done; }; "
     "stop() { case $s in \"\"|$$|$PPID) pkill -$1 -s 0 || { others $1; kill -$1 0; };; "
     "*) kill -$1 -$$;; esac; }; "
-    "while connected; do sleep 0.5 || sleep 1; done; stop TERM; sleep 1; stop KILL"
+    "nap() { echo x | { l=; read -t 0.5 l <&4; [ \"$l\" = x ] && ! read -t 0.5 l <&4; } "
+    "4<>/proc/self/fd/0 || (cd /proc/self/fd && exec ./3 0.5 3<\"$(command -v sleep)\") || "
+    "sleep 0.5 || sleep 1; }; "
+    "while connected; do nap; done; stop TERM; sleep 1; stop KILL"
     ") </dev/null >/dev/null 2>&1 & (";
 static const char after_command[] = "); set -- $? $!; connected && kill -KILL $2; exit $1";
 

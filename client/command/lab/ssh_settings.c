@@ -8,9 +8,24 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "client/command/lab/ssh_link.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/base/process.h"
+
+/* The link in PATH does not catch such a command. */
+static void take_proxy_command(const char *command, struct ssh_settings *out)
+{
+    const size_t start = strncmp(command, "exec ", strlen("exec ")) == 0 ? strlen("exec ") : 0;
+    const size_t end = start + strcspn(command + start, " \t");
+    const size_t tail = strlen("/ssh");
+
+    if (end >= start + tail && memcmp(command + end - tail, "/ssh", tail) == 0 &&
+        snprintf(out->proxy_option, sizeof out->proxy_option, "-oProxyCommand=%.*s %s%s", (int)end,
+                 command, SSH_UNSHARED, command + end) >= (int)sizeof out->proxy_option) {
+        out->proxy_option[0] = '\0';
+    }
+}
 
 static void read_lines(FILE *lines, struct ssh_settings *out)
 {
@@ -31,6 +46,8 @@ static void read_lines(FILE *lines, struct ssh_settings *out)
             (void)fly_copy_string(out->server.target, sizeof out->server.target, value);
         } else if (strcmp(key, "port") == 0) {
             (void)fly_copy_string(out->server.port, sizeof out->server.port, value);
+        } else if (strcmp(key, "proxycommand") == 0) {
+            take_proxy_command(value, out);
         }
         out->has_proxy =
             out->has_proxy || strcmp(key, "proxyjump") == 0 || strcmp(key, "proxycommand") == 0;
@@ -69,6 +86,17 @@ void ssh_settings_read(const char *const *words, size_t count, const char *desti
         (void)fly_process_wait(pid);
     }
     free((void *)argv);
+}
+
+bool ssh_host_resolves(const char *host)
+{
+    struct addrinfo *found = NULL;
+
+    if (getaddrinfo(host, NULL, &(struct addrinfo){.ai_socktype = SOCK_STREAM}, &found) != 0) {
+        return false;
+    }
+    freeaddrinfo(found);
+    return true;
 }
 
 bool ssh_hosts_are_same(const char *one, const char *other)

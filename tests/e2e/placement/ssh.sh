@@ -117,7 +117,7 @@ cat >"$tmp/wipe" <<'SCRIPT'
 ssh -l lab 10.0.2.2 -o Port=22 -- echo '"a  b"' '$FLY_MACHINE'
 echo 'echo from input' | ssh lab@10.0.2.2
 ssh lab@10.0.2.1 'echo "other ${FLY_MACHINE-host}"'
-flyrpc ssh -l lab -- 'echo wrapped $(pgrep -c -U lab -xf "sh -c .__")'
+flyrpc ssh -l lab -- 'echo wrapped $(pgrep -c -P $(ps -o sid= $$) -xf "sh -c .__")'
 ssh -V 2>&1 | cut -c 1-7
 ssh -qllab 10.0.2.2 "$STUBBORN"
 SCRIPT
@@ -126,7 +126,7 @@ start_as admin env STUBBORN="$stubborn" TMPDIR="$tmp/scratch" flyrpc machines te
 tend=$!
 wait_for 60 "the remote work" grep -q working "$tmp/work"
 expect_equal "$(sed -n 's/^flyrpc[^:]*: pi-02: //p' "$tmp/work")" \
-    $'a  b pi-02\nfrom input\nother host\nwrapped 2\nOpenSSH\nworking'
+    $'a  b pi-02\nfrom input\nother host\nwrapped 1\nOpenSSH\nworking'
 expect_exit 0 flyrpc machines ready pi-02
 wait_for 1 "the remote work to have ended" has_no_process 2 lab
 kill -TERM "$tend"

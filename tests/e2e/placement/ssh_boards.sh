@@ -73,6 +73,10 @@ cmp "$tmp/words" "$out" || fail "BusyBox has changed the words"
 
 step "pgrep and pkill do not find the wrapper"
 expect_exit 1 ana ssh lab@pi-01 -- pgrep -U lab -f 'openocd|eval|connected|FLY|pi-01'
+for board in pi-01 pi-03; do
+    prints "" ana ssh "lab@$board" -- \
+        'sleep 1; for f in /proc/[0-9]*/cmdline; do tr "\0" " " <$f; echo; done | grep -x "sleep 0.5 "; true'
+done
 expect_exit 1 ana ssh lab@pi-01 -- 'pkill -U lab -f openocd'
 
 step "without --, the words are joined as under ssh, so that rsync works"
@@ -99,7 +103,8 @@ expect_exit 64 ana ssh pi-01 -o hostname=10.0.2.2 -- true
 
 step "no jump host's connection is shared"
 mkdir "$tmp/masters" "$tmp/scratch"
-for proxy in 'ProxyCommand ssh -W %h:%p ana@10.0.2.2' 'ProxyJump ana@10.0.2.2,lab@10.0.2.2' 'ProxyJump ana@10.0.2.2'; do
+for proxy in "ProxyCommand $(command -v ssh) -F $tmp/home/ana/ssh_config -W %h:%p ana@10.0.2.2" \
+    'ProxyCommand ssh -W %h:%p ana@10.0.2.2' 'ProxyJump ana@10.0.2.2,lab@10.0.2.2' 'ProxyJump ana@10.0.2.2'; do
     configure 'ControlMaster auto' "ControlPath $tmp/masters/%h" 'ControlPersist 60' 'Host 10.0.2.1' "$proxy"
     TMPDIR=$tmp/scratch prints lab@pi-01 ana ssh lab@pi-01 -- "$who"
     expect_equal "$(find "$tmp/masters" "$tmp/scratch" -mindepth 1)" "" "what is left with $proxy"
@@ -162,3 +167,17 @@ wait_for 60 "the checks" grep -q pi-03 "$tmp/checked"
 kill -TERM "$tend"
 expect_end "$tend" 0
 expect_equal "$(sort -u "$tmp/checked")" $'pi-01 none\npi-02 7\npi-03 none'
+
+step "a row's address may be an alias, for flyrpc ssh and for a cleaning's ssh"
+sed -i 's/10.0.2.2/alias/' "$file"
+expect_exit 0 flyrpc machines apply "$file"
+has_alias() { flyrpc machines --name pi-02 --json | jq -e '.[0].address == "alias"' >/dev/null; }
+wait_for 30 "the new address" has_alias
+start_as admin flyrpc machines tend --clean "ssh lab@alias printenv FLY_MACHINE >$tmp/wiped" >"$tmp/tend" 2>&1
+tend=$!
+configure 'Host alias' 'HostName 10.0.2.2' 'User lab'
+prints lab@pi-02 ana reserve pi-02 --wait-for-room 60s -- flyrpc ssh -- "$who"
+wait_for 60 "the cleaning" grep -q cleaned "$tmp/tend"
+expect_equal "$(cat "$tmp/wiped")" pi-02
+kill -TERM "$tend"
+expect_end "$tend" 0
