@@ -173,15 +173,43 @@ static struct process *list_descendants(size_t *found_count)
     return all;
 }
 
-void descendants_terminate(enum descendants_part part, pid_t group, int had)
+/* Options and numbers are too common to say anything. */
+static bool shares_argument(pid_t process, const char *words)
+{
+    char path[32];
+    char *argument = NULL;
+    size_t room = 0;
+    bool shares = false;
+
+    (void)snprintf(path, sizeof path, "/proc/%d/cmdline", (int)process);
+    FILE *arguments = fopen(path, "re");
+    if (arguments == NULL) {
+        return false;
+    }
+    while (!shares && getdelim(&argument, &room, '\0', arguments) > 0) {
+        const char *name = basename(argument);
+        shares = argument[0] != '-' && name[strspn(name, "0123456789.")] != '\0' &&
+                 strstr(words, name) != NULL;
+    }
+    free(argument);
+    (void)fclose(arguments);
+    return shares;
+}
+
+static bool is_handling(const struct process *process, const struct descendants_reached *reached)
+{
+    return reached->signal != 0 && (process->ignored >> (reached->signal - 1) & 1) == 0 &&
+           (reached->words != NULL ? shares_argument(process->pid, reached->words)
+                                   : process->group == reached->group);
+}
+
+void descendants_terminate(enum descendants_part part, const struct descendants_reached *reached)
 {
     size_t found = 0;
     struct process *all = list_descendants(&found);
 
     for (size_t i = 0; i < found; i++) {
-        const bool handles =
-            had != 0 && all[i].group == group && (all[i].ignored >> (had - 1) & 1) == 0;
-        if (handles == (part == DESCENDANTS_HANDLING)) {
+        if (is_handling(&all[i], reached) == (part == DESCENDANTS_HANDLING)) {
             (void)kill(all[i].pid, SIGTERM);
         }
     }

@@ -19,10 +19,15 @@ bool descendants_only_children(pid_t one, pid_t other);
 /* Returns how many there are, without zombies. *refused becomes one that may not be signalled, and
  * otherwise stays. `refused` may be NULL. */
 size_t descendants_signal(int number, pid_t *refused);
-/* Sends SIGTERM either to the members of `group` that are still handling the signal `had`, which
- * may be 0, or to all others. */
+/* Whom a signal has reached already. */
+struct descendants_reached {
+    int signal; /* 0: nobody */
+    pid_t group;
+    const char *words; /* not NULL: no group, but each process with an argument that occurs here */
+};
+/* Sends SIGTERM either to those that are still handling that signal, or to all others. */
 enum descendants_part { DESCENDANTS_HANDLING, DESCENDANTS_OTHERS };
-void descendants_terminate(enum descendants_part part, pid_t group, int had);
+void descendants_terminate(enum descendants_part part, const struct descendants_reached *reached);
 /* Replaces this process's name and arguments, so that `pkill -f flyrpc` does not find it. */
 void descendants_rename_self(const char *name);
 /* Replaces only the arguments. A long text overwrites the environment, and is cut at its end. */

@@ -14,11 +14,16 @@
 #include "client/command/reserve/descendants.h"
 #include "client/command/reserve/guard_parts.h"
 #include "client/command/reserve/guard_witness.h"
+#include "proto/base/append.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/program.h"
 
-enum { REMINDER_MS = 1000 }; /* before SIGKILL */
+enum {
+    REMINDER_MS = 1000, /* before SIGKILL */
+    TWIN_DELAY_MS = 50, /* spares short commands the fork */
+    WORDS_SIZE = 4096,
+};
 
 struct guard {
     int socket; /* -1: the client has died */
@@ -33,11 +38,16 @@ struct guard {
     int signals; /* a signalfd */
     struct witness witness;
     struct witness twin;
+    int64_t twin_ms; /* when to start it */
     struct relay relay;
     bool passed_suspension; /* so the next SIGCONT must follow it */
     int cancellation;       /* the last SIGHUP, SIGINT or SIGTERM for the job's group */
     int64_t cancelled_ms;
-    int64_t reminder_ms; /* when the processes that handle it get SIGTERM after all */
+    int match; /* the last of these for the twin */
+    int64_t matched_ms;
+    char words[WORDS_SIZE]; /* of the command */
+    struct descendants_reached spared;
+    int64_t reminder_ms; /* when the spared processes get SIGTERM after all */
 };
 
 void hold_guard_set_alarm(int alarm, int64_t at_ms)
@@ -88,6 +98,9 @@ static void start_command(struct guard *guard, char *const *program, const sigse
         hold_timer_stop(&guard->timer, HOLD_EXITED, fly_clock_boot_ms());
         return;
     }
+    for (size_t i = 0, size = 0; program[i] != NULL; i++) {
+        fly_text_append(guard->words, sizeof guard->words, &size, "%s ", program[i]);
+    }
     descendants_rename_self("flyguard");
     /* After the command, so that the witness sees no signal that the command has missed. A sender
      * that waits for each process in turn then also comes to the command first. */
@@ -97,7 +110,17 @@ static void start_command(struct guard *guard, char *const *program, const sigse
     (void)setsid();
     while (witness_read_signal(guard->signals, &early)) { /* these came to it as a member */
     }
-    witness_start(&guard->twin, guard->command);
+    guard->twin_ms = fly_clock_boot_ms() + TWIN_DELAY_MS;
+}
+
+static void start_twin_when_due(struct guard *guard)
+{
+    if (fly_clock_boot_ms() >= guard->twin_ms) {
+        guard->twin_ms = INT64_MAX;
+        if (guard->timer.cause == HOLD_RUNNING) {
+            witness_start(&guard->twin, guard->command);
+        }
+    }
 }
 
 static void report(struct guard *guard, enum guard_news news, pid_t process)
@@ -134,6 +157,19 @@ static void pass_signal(struct guard *guard, int number, enum relay_reach reach)
     (void)kill(of_job && group == guard->command ? -group : guard->command, number);
 }
 
+static bool cancels(int number)
+{
+    return number == SIGHUP || number == SIGINT || number == SIGTERM;
+}
+
+static void note_match(struct guard *guard, int number)
+{
+    if (cancels(number)) {
+        guard->match = number;
+        guard->matched_ms = fly_clock_boot_ms();
+    }
+}
+
 static void take_sightings(struct guard *guard)
 {
     struct relay_signal signal;
@@ -143,10 +179,11 @@ static void take_sightings(struct guard *guard)
     }
     while (witness_next(&guard->twin, &signal)) {
         relay_seen(&guard->relay, RELAY_TWIN, signal, fly_clock_boot_ms());
+        note_match(guard, signal.number);
     }
     while (witness_next(&guard->witness, &signal)) {
         relay_seen(&guard->relay, RELAY_WITNESS, signal, fly_clock_boot_ms());
-        if (signal.number == SIGHUP || signal.number == SIGINT || signal.number == SIGTERM) {
+        if (cancels(signal.number)) {
             guard->cancellation = signal.number;
             guard->cancelled_ms = fly_clock_boot_ms();
         }
@@ -240,14 +277,27 @@ static void take_orders(struct guard *guard)
  * SIGHUP may have gone back to work, however, and so may the children of one that has not. */
 static void terminate(struct guard *guard, int64_t now_ms)
 {
-    const bool spares = now_ms - guard->cancelled_ms < HOLD_GRACE_MAX_S * 1000LL &&
-                        (guard->command == 0 || guard->cancellation == SIGTERM);
+    const int64_t recent_ms = now_ms - HOLD_GRACE_MAX_S * 1000LL;
     const int64_t half_ms = (guard->timer.kill_ms - now_ms) / 2;
 
-    descendants_terminate(DESCENDANTS_OTHERS, guard->client_group,
-                          spares ? guard->cancellation : 0);
+    /* The twin can end with the command before the sender comes to it. The client's own signal is
+     * then still waiting. */
+    if (guard->command == 0 && WIFSIGNALED(guard->status) &&
+        relay_due_ms(&guard->relay) != INT64_MAX) {
+        note_match(guard, WTERMSIG(guard->status));
+    }
+    if (guard->cancellation != 0 && guard->cancelled_ms > recent_ms &&
+        (guard->command == 0 || guard->cancellation == SIGTERM)) {
+        guard->spared = (struct descendants_reached){.signal = guard->cancellation,
+                                                     .group = guard->client_group};
+    } else if (guard->matched_ms > recent_ms && guard->command == 0) {
+        /* The pattern is unknown, so this is a guess, which the reminder makes safe. */
+        guard->spared = (struct descendants_reached){.signal = guard->match, .words = guard->words};
+    }
+    descendants_terminate(DESCENDANTS_OTHERS, &guard->spared);
     (void)descendants_signal(SIGCONT, NULL); /* a suspended process could not clean up */
-    if (spares && guard->cancellation != SIGTERM) {
+    if (guard->spared.signal != 0 &&
+        (guard->spared.signal != SIGTERM || guard->spared.words != NULL)) {
         guard->reminder_ms = guard->timer.kill_ms - (half_ms < REMINDER_MS ? half_ms : REMINDER_MS);
     }
 }
@@ -275,7 +325,7 @@ static int64_t act(struct guard *guard)
     }
     if (now_ms >= guard->reminder_ms) {
         guard->reminder_ms = INT64_MAX;
-        descendants_terminate(DESCENDANTS_HANDLING, guard->client_group, guard->cancellation);
+        descendants_terminate(DESCENDANTS_HANDLING, &guard->spared);
     }
     if (action == HOLD_TERMINATE) {
         terminate(guard, now_ms);
@@ -301,6 +351,7 @@ _Noreturn void hold_guard_process_run(int socket, struct guard_shared *shared, c
                           .client_group = getpgrp(),
                           .witness = {.socket = -1},
                           .twin = {.socket = -1},
+                          .twin_ms = INT64_MAX,
                           .reminder_ms = INT64_MAX};
     struct guard_order order;
     sigset_t all;
@@ -327,8 +378,10 @@ _Noreturn void hold_guard_process_run(int socket, struct guard_shared *shared, c
     }
     while (reap(&guard)) {
         take_orders(&guard);
+        start_twin_when_due(&guard);
         const int64_t relay_ms = relay_signals(&guard);
         next_ms = act(&guard);
+        next_ms = guard.twin_ms < next_ms ? guard.twin_ms : next_ms;
         hold_guard_set_alarm(alarm, relay_ms < next_ms ? relay_ms : next_ms);
         struct pollfd fds[] = {{.fd = guard.socket, .events = POLLIN},
                                {.fd = guard.signals, .events = POLLIN},

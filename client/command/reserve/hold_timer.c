@@ -60,14 +60,14 @@ void hold_timer_renewed(struct hold_timer *timer, const struct hold_grant *grant
 void hold_timer_stop(struct hold_timer *timer, enum hold_cause cause, int64_t now_ms)
 {
     const int64_t terminate_ms = cause == HOLD_EXITED ? now_ms + HOLD_LINGER_MS : now_ms;
+    const int64_t most_ms = cause == HOLD_ENDED ? HOLD_ENDED_GRACE_MS : INT64_MAX;
 
     FLY_CHECK(cause != HOLD_RUNNING);
     if (timer->cause == HOLD_RUNNING) {
         timer->cause = cause;
     }
     timer->terminate_ms = least(timer->terminate_ms, terminate_ms);
-    timer->kill_ms = least(timer->kill_ms,
-                           cause == HOLD_ENDED ? now_ms : terminate_ms + grace_ms(&timer->grant));
+    timer->kill_ms = least(timer->kill_ms, terminate_ms + least(most_ms, grace_ms(&timer->grant)));
 }
 
 enum hold_action hold_timer_step(struct hold_timer *timer, int64_t now_ms, int64_t *next_ms)

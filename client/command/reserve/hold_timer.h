@@ -19,9 +19,10 @@ enum {
     HOLD_LEASE_DEFAULT_S = 60,
     HOLD_LEASE_MIN_S = 5,
     HOLD_LEASE_MAX_S = 86400,
-    HOLD_INTERVAL_MAX_S = 10, /* a renewal also brings the news of a destroy */
-    HOLD_GRACE_MAX_S = 10,    /* between SIGTERM and SIGKILL */
-    HOLD_LINGER_MS = 1000,    /* for processes that outlive the command, such as a `tee` */
+    HOLD_INTERVAL_MAX_S = 10,   /* a renewal also brings the news of a destroy */
+    HOLD_GRACE_MAX_S = 10,      /* between SIGTERM and SIGKILL */
+    HOLD_ENDED_GRACE_MS = 1000, /* the same, if the machine may have its next holder */
+    HOLD_LINGER_MS = 1000,      /* for processes that outlive the command, such as a `tee` */
 };
 
 /* Why the processes have to stop. The first cause stays. */

@@ -83,6 +83,24 @@ for pattern, words in [("counter.py", ["python3", "counter.py"]), ("counter.py",
     jobs.pkill(job, pattern=pattern)
     expect_log(job, ["SIGTERM"])
 
+with open("slow.py", "w", encoding="utf-8") as script:
+    script.write(SLOW_CLEAN_UP)
+with open("job.sh", "w", encoding="utf-8") as script:
+    script.write("python3 slow.py; true\n")
+for pattern, words in ("slow.py", ["-c", "python3 slow.py; true"]), ("job.sh", ["job.sh"]):
+    print("the child of a shell finishes its clean-up after pkill -f", pattern, flush=True)
+    job = hold("sh", *words)
+    jobs.wait_for("the twin", lambda: jobs.matching(job, "^flyguard: sh "))
+    jobs.pkill(job, pattern=pattern)
+    expect_end(job, -signal.SIGTERM)
+    assert log() == ["cleaned"], log()
+
+print("SIGTERM comes first also after destroy --force", flush=True)
+job = hold("python3", "counter.py", options=["--name", "forced", "--lease", "20s"])
+subprocess.run(["flyrpc", "destroy", "--force", "--yes", "forced"], check=True)
+expect_end(job, 75)
+assert log() == ["SIGTERM"], log()
+
 print("a command that has handled SIGINT gets SIGTERM when its time ends", flush=True)
 job = hold("python3", "counter.py", options=["--ttl", "10s"])
 jobs.gitlab(job, signal.SIGINT)

@@ -8,7 +8,7 @@
 write_rows 1
 cluster_init p1
 start_member p1 --machines "$file"
-use_edges launch,read p1
+use_edges launch,read,destroy p1
 settles 1
 cd "$tmp" || fail "cannot enter $tmp"
 call_s=300 expect_exit 0 python3 -B "$root/tests/e2e/lib/held_signals.py" "${node_pid[p1]}"
