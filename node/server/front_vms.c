@@ -292,11 +292,15 @@ void front_tell_vms(struct rpc_call *call, struct owner *owner, const Fly__V1__S
     struct vm_message *vms = calloc(shown + 1, sizeof *vms);
     Fly__V1__Vm **pointers = calloc(shown + 1, sizeof(Fly__V1__Vm *));
     FLY_CHECK(vms != NULL && pointers != NULL);
-    for (size_t i = 0; i < shown; i++) {
+    for (size_t i = 0, bytes = 0; i < shown; i++) {
         struct vm vm;
         FLY_CHECK(owner_vm_at(owner, found[i].slot, &vm));
         vm_message_fill(&vms[i], &vm);
         pointers[i] = &vms[i].pb;
+        bytes += fly__v1__vm__get_packed_size(pointers[i]);
+        if (bytes > VM_PAGE_BYTES && q->keys.len == 0) { /* a list by keys has no next page */
+            shown = i;
+        }
     }
     reply.incarnation = slice_totals(state)->incarnation;
     reply.seq = slice_totals(state)->seq;

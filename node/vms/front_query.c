@@ -49,6 +49,7 @@ struct query {
     uint32_t next_tag;
     struct vm *vms; /* limit of them */
     uint32_t count;
+    size_t bytes;  /* of their messages */
     uint64_t next; /* where the next page begins; 0: not in a slice that was asked */
     uint32_t unreachable[STREAMS_MAX];
     uint32_t unreachable_count;
@@ -182,8 +183,13 @@ static void ask_here(struct query *q, struct owner *owner)
     size_t count = front_find_vms(owner_state(owner), &q->what, left + 1, &found);
 
     for (size_t i = 0; i < count && i < left; i++) {
+        struct vm_message message;
         FLY_CHECK(owner_vm_at(owner, found[i].slot, &q->vms[q->count]));
-        q->count++;
+        vm_message_fill(&message, &q->vms[q->count++]);
+        q->bytes += fly__v1__vm__get_packed_size(&message.pb);
+        if (q->bytes > VM_PAGE_BYTES) {
+            left = i + 1;
+        }
     }
     if (count > left) {
         q->next = place(q->tags[q->next_tag - 1], found[left - 1].number);
@@ -222,8 +228,13 @@ static void asked(void *user, uint64_t context, struct rpc_reply *reply)
         struct fly_error error;
         if (reply->status != FLY_OK) {
             missing(q, tag);
+        } else {
+            q->bytes += protobuf_c_message_get_packed_size(reply->message);
         }
-        for (size_t i = 0; reply->status == FLY_OK && i < r->n_vms && q->count < q->limit; i++) {
+        /* An owner's page can only be taken whole, so the next page asks for it again. */
+        const bool fits = q->count == 0 || q->bytes <= VM_PAGE_BYTES;
+        for (size_t i = 0; fits && reply->status == FLY_OK && i < r->n_vms && q->count < q->limit;
+             i++) {
             const struct vm *vm = &q->vms[q->count];
             if (vm_read(r->vms[i], &q->vms[q->count], &error) != FLY_OK ||
                 vmid_tag(vm->id) != tag) {
@@ -233,7 +244,10 @@ static void asked(void *user, uint64_t context, struct rpc_reply *reply)
             }
         }
         /* a page that goes back would make the list endless */
-        if (reply->status == FLY_OK && r->next > q->what.after && r->next <= VMID_NUMBER_MAX) {
+        if (reply->status == FLY_OK && !fits) {
+            q->next = place(tag, 0);
+        } else if (reply->status == FLY_OK && r->next > q->what.after &&
+                   r->next <= VMID_NUMBER_MAX) {
             q->next = place(tag, r->next);
         }
         query_run(f, q, now);

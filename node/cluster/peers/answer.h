@@ -23,6 +23,8 @@
 #include "proto/rpc/server.h"
 
 enum { SLICE_TEXT_SIZE = 7, ADDRESS_TEXT_SIZE = 48 };
+/* Of the VMs in one page of a list. The rest of a frame is for what the edge adds. */
+enum { VM_PAGE_BYTES = 768 << 10 };
 
 struct vm_message {
     Fly__V1__Vm pb;
