@@ -8,11 +8,13 @@
 #include <string.h>
 #include <strings.h>
 
+#include "client/lib/holdings.h"
 #include "client/lib/output/shape.h"
 #include "dash/api/api_internal.h"
 #include "dash/api/conditions.h"
 #include "dash/api/machine_page.h"
 #include "dash/api/machine_search.h"
+#include "dash/api/reading.h"
 #include "dash/api/task.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -375,4 +377,63 @@ void api_get_limits(struct api *api, struct http_call *call, const char *rest)
                         (json_int_t)left.left, "retry_after_ms", (json_int_t)left.retry_ms,
                         "vms_max", vms_max, "vms", vms, "cooldown_success_ms",
                         API_COOLDOWN_SUCCESS_MS, "cooldown_failure_ms", API_COOLDOWN_FAILURE_MS));
+}
+
+/* --- what a user, a machine or a node has --- */
+
+static const char *name_in(const struct reading *reading, const char *param)
+{
+    return json_object_get(reading->body, param) != NULL ? reading->name : NULL;
+}
+
+static void list_holdings(struct task *task, struct session *session)
+{
+    struct reading *reading = task->user;
+    const char *machine = name_in(reading, "machine");
+    const struct holdings_query query = {.kinds = HOLDINGS_ALL,
+                                         .user = name_in(reading, "user"),
+                                         .machines = machine != NULL ? &machine : NULL,
+                                         .machine_count = machine != NULL,
+                                         .node = name_in(reading, "node"),
+                                         .timeout_ms = API_TIMEOUT_MS / 2};
+    struct holdings holdings = {.count = 0};
+    const enum fly_status status = holdings_fetch(&holdings, session, &query);
+
+    /* What is known still helps while the line or a slice cannot be asked. */
+    if (status == FLY_OK || (status == FLY_UNAVAILABLE && holdings.incomplete != HOLDINGS_ALL)) {
+        task->status = FLY_OK;
+        reading->result = shape_holdings(&holdings);
+    } else {
+        task->status = status;
+        task->failure = holdings.failure;
+        holdings.failure = (struct failure){0};
+    }
+    holdings_fini(&holdings);
+}
+
+void api_get_holdings(struct api *api, struct http_call *call, const char *rest)
+{
+    char names[3][FLY_NAME_SIZE] = {""};
+    const struct api_param params[] = {{"user", names[0], sizeof names[0]},
+                                       {"machine", names[1], sizeof names[1]},
+                                       {"node", names[2], sizeof names[2]}};
+    size_t count = 0;
+    size_t at = 0;
+
+    (void)rest;
+    if (!api_params(call, params, FLY_ARRAY_COUNT(params))) {
+        return;
+    }
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(params); i++) {
+        count += names[i][0] != '\0';
+        at = names[i][0] != '\0' ? i : at;
+    }
+    if (count != 1) {
+        api_refuse_input(call, "/v1/holdings?user=ada",
+                         "give exactly one of user, machine and node");
+        return;
+    }
+    reading_start(api, call, names[at],
+                  &(struct reading){.body = json_pack("{s:b}", params[at].name, true)},
+                  list_holdings);
 }

@@ -257,6 +257,18 @@ static struct care_message *fill_cares(const struct front *f, const struct page 
     return cares;
 }
 
+static void fill_cordon(const struct page *page, uint32_t index, Fly__V1__Machine *out)
+{
+    const struct catalog_machine *m = &page->machines[index];
+    const uint32_t slice = page->slices[index];
+    const struct cordon_note note = note_of(page, slice, m);
+
+    out->own_cordon = m->cordoned && cordons_hold_own(page->ledger, slice, m->name);
+    out->closed_by_restore = m->cordoned && cordons_await_opening(page->ledger, slice, m->name);
+    out->cordoned_by = (char *)note.author;
+    out->cordon_reason = (char *)note.reason;
+}
+
 static void send_page(struct front *f, struct rpc_call *call, const struct page *page,
                       const char *next)
 {
@@ -285,13 +297,7 @@ static void send_page(struct front *f, struct rpc_call *call, const struct page 
         machines[i].cordoned = m->cordoned;
         machines[i].of_cluster_file =
             (ledger_flags(front_ledger(f), page->slices[i], m->name) & LEDGER_OF_CLUSTER) != 0;
-        const struct cordon_note note = note_of(page, page->slices[i], m);
-        machines[i].own_cordon =
-            m->cordoned && cordons_hold_own(page->ledger, page->slices[i], m->name);
-        machines[i].closed_by_restore =
-            m->cordoned && cordons_await_opening(page->ledger, page->slices[i], m->name);
-        machines[i].cordoned_by = (char *)note.author;
-        machines[i].cordon_reason = (char *)note.reason;
+        fill_cordon(page, i, &machines[i]);
         machines[i].labels = (char *)m->labels;
         (void)fly_copy_string(addresses[i], sizeof addresses[i], m->address);
         front_complete_address(f, page->slices[i], m->name, addresses[i]);

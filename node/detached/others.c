@@ -27,15 +27,6 @@ static bool is_outdated(const Fly__V1__EdgeWaiters *edge, int64_t wall_ms)
     return true;
 }
 
-void others_add(struct front *f, const Fly__V1__EdgeWaiters *edge)
-{
-    struct detached_state *s = detached_state(f);
-
-    if (edge->n_waiters > 0 && s->other_count < DETACHED_EDGES_MAX) {
-        s->others[s->other_count++] = message_copy(&edge->base);
-    }
-}
-
 void others_hear(struct front *f, const struct front_request *in)
 {
     const struct peer *caller = rpc_call_peer(in->call);

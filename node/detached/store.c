@@ -167,6 +167,15 @@ void waiters_save(struct front *f)
     pool_free(&pool);
 }
 
+void others_add(struct front *f, const Fly__V1__EdgeWaiters *edge)
+{
+    struct detached_state *s = detached_state(f);
+
+    if (edge->n_waiters > 0 && s->other_count < DETACHED_EDGES_MAX) {
+        s->others[s->other_count++] = message_copy(&edge->base);
+    }
+}
+
 void waiters_load(struct front *f)
 {
     Fly__V1__StoredWaiters *record = record_file_read_message(&f->config.identity->folder, &format,

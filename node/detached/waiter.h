@@ -113,6 +113,8 @@ void waiter_remove(struct front *f, struct waiter *w);
 /* Stores the waiter with a copy of `pb`, which may borrow from the present message. */
 void waiter_update(struct front *f, struct waiter *w, const Fly__V1__DetachedWaiter *pb);
 bool waiter_is_stored(const struct front *f, const struct waiter *w);
+/* Copies what another edge has announced. */
+void others_add(struct front *f, const Fly__V1__EdgeWaiters *edge);
 
 /* steps.c */
 /* Returns when the waiter needs its next turn. */
@@ -127,7 +129,6 @@ front_handler detached_adopt;
 
 /* others.c */
 front_handler others_hear;
-void others_add(struct front *f, const Fly__V1__EdgeWaiters *edge);
 void others_turn(struct front *f, int64_t now_ms);
 int64_t others_deadline(const struct front *f);
 
