@@ -21,7 +21,7 @@ COMMAND("backup backups", command_backup, "Back up and restore volumes, apps or 
         NULL)
 COMMAND("protect", command_protect, "Make an app survive the loss of a host", "shop")
 COMMAND("machines machine", command_machines, "List, add, drain, remove or upgrade machines", NULL)
-COMMAND("users user", command_users, "List, invite or remove users, and set their quotas", NULL)
+COMMAND("users user", command_users, "Manage users, their quotas and their SSH keys", NULL)
 COMMAND("doctor", command_doctor, "Check the cluster for problems and suggest fixes", NULL)
 COMMAND("dash dashboard", command_dash, "Show the address of the dashboard", "--open")
 COMMAND("login", command_login, "Sign in with an invite code", "fly-invite-1.…")

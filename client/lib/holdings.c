@@ -6,9 +6,11 @@
 #include "client/lib/output/holding.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/shape_line.h"
+#include "client/lib/ssh_keys.h"
 #include "fly/v1/admin.rpc.h"
 #include "fly/v1/edge.rpc.h"
 #include "fly/v1/line.rpc.h"
+#include "fly/v1/ssh_keys.rpc.h"
 #include "proto/base/append.h"
 #include "proto/base/check.h"
 #include "proto/model/machine.h"
@@ -48,8 +50,8 @@ static const void *ask(const struct search *s, uint32_t kinds, const struct rpc_
     out->replies = make_room(out->replies, out->reply_count, sizeof *out->replies);
     struct rpc_reply *reply = &out->replies[out->reply_count++];
     *reply = (struct rpc_reply){0};
-    if (session_call_again(s->session, method, request, s->query->timeout_ms, reply, &failure) ==
-        FLY_OK) {
+    if ((method == &rpc_ssh_keys_list ? ssh_keys_ask : session_call_again)(
+            s->session, method, request, s->query->timeout_ms, reply, &failure) == FLY_OK) {
         return reply->message;
     }
     out->incomplete |= kinds & s->query->kinds;
@@ -120,7 +122,8 @@ static bool find_slice(struct search *s)
 {
     const Fly__V1__SlicesRequest request = FLY__V1__SLICES_REQUEST__INIT;
     const Fly__V1__SlicesReply *all =
-        ask(s, HOLDINGS_ALL & ~HOLDINGS_WAITING, &rpc_admin_slices, &request.base);
+        ask(s, HOLDINGS_ALL & ~(HOLDINGS_WAITING | HOLDINGS_OF(HOLDING_SSH_KEY)), &rpc_admin_slices,
+            &request.base);
 
     s->slice = "";
     for (size_t i = 0; all != NULL && i < all->n_slices; i++) {
@@ -295,6 +298,22 @@ static void list_waiters(const struct search *s)
     }
 }
 
+/* --- the key holders --- */
+
+static void list_keys(const struct search *s)
+{
+    Fly__V1__ListSshKeysRequest request = FLY__V1__LIST_SSH_KEYS_REQUEST__INIT;
+
+    request.users = (char **)(uintptr_t)&s->query->user;
+    request.n_users = s->query->user != NULL;
+    request.all = s->query->user == NULL;
+    const Fly__V1__ListSshKeysReply *list =
+        ask(s, HOLDINGS_OF(HOLDING_SSH_KEY), &rpc_ssh_keys_list, &request.base);
+    for (size_t i = 0; list != NULL && i < list->n_keys; i++) {
+        add(s, (struct holding){HOLDING_SSH_KEY, list->keys[i]->user, "", .key = list->keys[i]});
+    }
+}
+
 enum fly_status holdings_fetch(struct holdings *out, struct session *session,
                                const struct holdings_query *query)
 {
@@ -309,6 +328,10 @@ enum fly_status holdings_fetch(struct holdings *out, struct session *session,
     list_waiters(&s);
     if (has_slices && (query->kinds & HOLDINGS_CLOSING) != 0) {
         list_machines(&s);
+    }
+    if ((query->kinds & HOLDINGS_OF(HOLDING_SSH_KEY)) != 0 && query->node == NULL &&
+        query->machines == NULL) {
+        list_keys(&s);
     }
     return out->failure.status;
 }
@@ -334,6 +357,14 @@ const char *holding_describe(const struct holding *h, char out[static HOLDING_TE
 
     if (h->vm != NULL) {
         return holding_text(h->vm, out);
+    }
+    if (h->key != NULL) {
+        fly_text_append(out, HOLDING_TEXT_SIZE, &used, "%s's SSH key %s", h->owner,
+                        h->key->fingerprint);
+        if (h->key->title[0] != '\0') {
+            fly_text_append(out, HOLDING_TEXT_SIZE, &used, " (%s)", h->key->title);
+        }
+        return out;
     }
     if (h->closed != NULL) {
         fly_text_append(out, HOLDING_TEXT_SIZE, &used, "the %s of %s%s%s", words[h->kind],
@@ -364,7 +395,10 @@ static json_t *text_or_null(const char *text)
 json_t *shape_holding(const struct holding *h)
 {
     const Fly__V1__Detachment *detached = h->demand != NULL ? h->demand->detached : NULL;
-    const char *id = h->vm != NULL ? h->vm->id : detached != NULL ? detached->key : "";
+    const char *id = h->vm != NULL      ? h->vm->id
+                     : h->key != NULL   ? h->key->fingerprint
+                     : detached != NULL ? detached->key
+                                        : "";
     const char *name = h->vm != NULL       ? h->vm->name
                        : h->demand != NULL ? h->demand->launch->name
                                            : "";

@@ -12,6 +12,7 @@
 
 #include "client/lib/session/session.h"
 #include "fly/v1/line.pb-c.h"
+#include "fly/v1/ssh_keys.pb-c.h"
 #include "proto/model/holding_end.h"
 
 /* The words are part of the JSON. */
@@ -23,7 +24,8 @@
     ROW(HOLDING_WAITER, "waiter")                                                                  \
     ROW(HOLDING_DETACHED_WAITER, "detached_waiter")                                                \
     ROW(HOLDING_CLEANING, "cleaning")                                                              \
-    ROW(HOLDING_CORDON, "cordon")
+    ROW(HOLDING_CORDON, "cordon")                                                                  \
+    ROW(HOLDING_SSH_KEY, "ssh_key")
 
 enum holding_kind {
 #define ROW(name, word) name,
@@ -54,10 +56,11 @@ struct holding {
     enum holding_kind kind;
     const char *owner;   /* of a cleaning: the last holder; of a cordon: its author. May be "" */
     const char *machine; /* of a waiter: the first that it names, or "" */
-    /* One of these three is set. */
+    /* One of these four is set. */
     const Fly__V1__Vm *vm;
     const Fly__V1__Demand *demand;
     const Fly__V1__Machine *closed;
+    const Fly__V1__SshKey *key;
 };
 
 /* Start with {0}. The items borrow from the replies. */

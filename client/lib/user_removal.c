@@ -14,11 +14,31 @@ enum {
     MACHINES_PER_PAGE = 4000,
 };
 
+/* Nothing may delay a revocation for long. */
+static int64_t briefly_ms(int64_t timeout_ms)
+{
+    return timeout_ms / 4 < WAITERS_MS ? timeout_ms / 4 : WAITERS_MS;
+}
+
+json_t *user_removal_list_keys(struct session *session, const char *user, int64_t timeout_ms)
+{
+    const struct holdings_query query = {HOLDINGS_OF(HOLDING_SSH_KEY), .user = user,
+                                         .timeout_ms = briefly_ms(timeout_ms) / 2};
+    struct holdings keys = {.count = 0};
+    json_t *list = holdings_fetch(&keys, session, &query) == FLY_OK ? json_array() : NULL;
+
+    for (size_t i = 0; i < keys.count; i++) {
+        (void)json_array_append_new(list, shape_holding(&keys.items[i]));
+    }
+    holdings_fini(&keys);
+    return list;
+}
+
 static void find_waiters(const struct user_removal *r, struct session *session,
                          struct holdings *out)
 {
-    const int64_t time_ms = r->timeout_ms / 4 < WAITERS_MS ? r->timeout_ms / 4 : WAITERS_MS;
-    const struct holdings_query query = {HOLDINGS_WAITING, .user = r->user, .timeout_ms = time_ms};
+    const struct holdings_query query = {HOLDINGS_WAITING, .user = r->user,
+                                         .timeout_ms = briefly_ms(r->timeout_ms)};
 
     (void)holdings_fetch(out, session, &query);
 }

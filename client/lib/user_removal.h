@@ -17,6 +17,9 @@ struct user_removal {
     bool has_waiters;
 };
 
+/* The SSH keys that revoking the user's tokens will erase, as an array of shape_holding. NULL: no
+ * key holder has answered soon. */
+json_t *user_removal_list_keys(struct session *session, const char *user, int64_t timeout_ms);
 /* Notes the waiters, which no list has after the revocation. It delays that only briefly. */
 void user_removal_begin(struct user_removal *removal, struct session *session);
 /* Cancels the bookings, and waits for the waiters to leave. Unless it returns FLY_OK, a booking may

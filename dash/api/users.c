@@ -14,11 +14,14 @@ static void remove_user(struct task *task, struct session *session)
 
     request.kind = FLY__V1__TOKEN_NOTE_KIND__TOKEN_NOTE_SUBJECT;
     request.value = reading->name;
+    request.removes_user = true;
+    json_t *keys = user_removal_list_keys(session, reading->name, API_TIMEOUT_MS);
     user_removal_begin(&removal, session);
     if (reading_call(task, session, &rpc_edge_revoke_token, &request.base)) {
         task->status = user_removal_finish(&removal, session, &task->failure);
     }
-    reading->result = json_pack("{s:b,s:O}", "revoked", true, "cancelled", removal.cancelled);
+    reading->result = json_pack("{s:b,s:O,s:o*}", "revoked", true, "cancelled", removal.cancelled,
+                                "erased_keys", keys);
     user_removal_fini(&removal);
 }
 

@@ -237,6 +237,7 @@ static void make_invite(struct front *f, const struct front_request *in)
     (void)invite_encode(&invite, word);
     invite_id_format(&invite, id);
     front_invite_note(f, &invite, 0);
+    token_end_removal(f, invite.subject);
     fly_log_info("node.invited", F_STR("subject", invite.subject), F_STR("id", id),
                  F_STR("by", in->user->subject));
     reply.invite = word;

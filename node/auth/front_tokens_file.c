@@ -25,6 +25,8 @@ void token_note_fill(struct note_message *m, const struct token_note *note)
     m->pb.revoked_at_ms = note->revoked_ms;
     m->pb.used_at_ms = note->used_ms;
     m->pb.issued_at_ms = note->issued_ms;
+    m->pb.removed_at_ms = note->removed_ms;
+    m->pb.ended_removal_ms = note->ended_removal_ms;
     m->pb.set_at_ms = note->set_ms;
     m->pb.setting = (ProtobufCBinaryData){note->setting_size, (uint8_t *)note->setting};
 }
@@ -36,6 +38,8 @@ bool token_note_read(const Fly__V1__TokenNote *pb, struct token_note *out)
                                .revoked_ms = pb->revoked_at_ms,
                                .used_ms = pb->used_at_ms,
                                .issued_ms = pb->issued_at_ms > 0 ? pb->issued_at_ms : 0,
+                               .removed_ms = pb->removed_at_ms,
+                               .ended_removal_ms = pb->ended_removal_ms,
                                .set_ms = pb->set_at_ms};
     if (pb->setting.len > TOKEN_SETTING_MAX) {
         return false;
@@ -50,7 +54,8 @@ bool token_note_read(const Fly__V1__TokenNote *pb, struct token_note *out)
     return fly_copy_string(out->value, sizeof out->value, pb->value) &&
            fly_copy_string(out->subject, sizeof out->subject, pb->subject) && token_note_ok(out) &&
            out->expires_ms > 0 && out->set_ms < TIME_MAX_MS && out->revoked_ms >= 0 &&
-           out->revoked_ms < TIME_MAX_MS && out->used_ms >= 0;
+           out->revoked_ms < TIME_MAX_MS && out->used_ms >= 0 && out->ended_removal_ms >= 0 &&
+           out->ended_removal_ms <= out->removed_ms && out->removed_ms <= out->revoked_ms;
 }
 
 Fly__V1__TokenNote **token_notes_all(const struct token_book *book, struct note_message **out)

@@ -6,6 +6,7 @@
 #include "node/auth/auth.h"
 #include "node/auth/feature_state.h"
 #include "node/auth/front_tokens_parts.h"
+#include "node/server/version_gate.h"
 #include "node/statedir/renewal.h"
 #include "proto/base/clock_watch.h"
 #include "proto/base/log.h"
@@ -51,6 +52,26 @@ void token_keep_revoked(struct front *f, const char *id, const char *subject, co
     token_book_keep(auth_state(f)->tokens->book, id, subject, kid, clock_watch_passed_ms());
 }
 
+bool front_user_is_present(const struct front *f, struct rpc_call *call, const char *user)
+{
+    const bool is_removed = token_book_has_removed(front_tokens_book(f), user);
+
+    if (is_removed) {
+        front_turn_away(call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false,
+                        "an admin must invite the user again", "the user %s was removed", user);
+    }
+    return !is_removed;
+}
+
+void token_end_removal(struct front *f, const char *user)
+{
+    if (token_book_has_removed(front_tokens_book(f), user)) {
+        struct token_note note = *token_book_find(front_tokens_book(f), TOKEN_NOTE_SUBJECT, user);
+        note.ended_removal_ms = note.removed_ms;
+        (void)token_note_down(auth_state(f)->tokens, &note);
+    }
+}
+
 /* A wrong clock may have dated a token after the revocation, so the ids are revoked too. */
 static void revoke_known_tokens(struct front *f, const char *subject, struct owner_now now)
 {
@@ -85,7 +106,8 @@ static void revoke_tokens(struct front *f, const struct front_request *in)
         }
         note.kind = TOKEN_NOTE_ID;
     }
-    if (!fly_copy_string(note.value, sizeof note.value, q->value) || !token_note_ok(&note)) {
+    if (!fly_copy_string(note.value, sizeof note.value, q->value) || !token_note_ok(&note) ||
+        (q->removes_user && note.kind != TOKEN_NOTE_SUBJECT)) {
         front_turn_away(in->call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false,
                         NULL, "invalid token id, subject or issuer key");
         return;
@@ -94,6 +116,8 @@ static void revoke_tokens(struct front *f, const struct front_request *in)
     if (before != NULL && before->revoked_ms >= note.revoked_ms) {
         note.revoked_ms = before->revoked_ms + 1;
     }
+    /* The revocation itself must not wait for an upgrade. */
+    note.removed_ms = q->removes_user && front_allows(f, CHANGE_SSH_KEYS) ? note.revoked_ms : 0;
     if (note.kind == TOKEN_NOTE_SUBJECT) {
         revoke_known_tokens(f, note.value, in->now);
     }

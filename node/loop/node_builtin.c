@@ -29,6 +29,7 @@
 #include "fly/v1/reflection.rpc.h"
 #include "fly/v1/sign_in_codes.rpc.h"
 #include "fly/v1/slice.rpc.h"
+#include "fly/v1/ssh_keys.rpc.h"
 #include "fly/v1/standby.rpc.h"
 #include "fly/v1/standby_nodes.rpc.h"
 #include "fly/v1/tending.rpc.h"
@@ -105,6 +106,7 @@ enum fly_status node_builtin_make(struct node *n, struct fly_error *error)
     describe(b, rpc_upgrade_nodes_serve(NULL, NULL));
     describe(b, rpc_credentials_serve(NULL, NULL));
     describe(b, rpc_credential_nodes_serve(NULL, NULL));
+    describe(b, rpc_ssh_keys_serve(NULL, NULL));
     describe(b, rpc_builtin_health(b->board));
     describe(b, rpc_builtin_metrics());
     set_all(b, false);

@@ -29,6 +29,7 @@
 #include "fly/v1/reflection.rpc.h"
 #include "fly/v1/sign_in_codes.rpc.h"
 #include "fly/v1/slice.rpc.h"
+#include "fly/v1/ssh_keys.rpc.h"
 #include "fly/v1/standby.rpc.h"
 #include "fly/v1/standby_nodes.rpc.h"
 #include "fly/v1/tending.rpc.h"
@@ -59,6 +60,7 @@ const struct rpc_method *const rpc_methods[] = {
     RPC_MACHINES_FILE_METHODS, RPC_MACHINES_FILE_NODES_METHODS,
     RPC_LINE_METHODS,          RPC_LINE_NODES_METHODS,
     RPC_TENDING_METHODS,       RPC_TENDING_NODES_METHODS,
+    RPC_SSH_KEYS_METHODS,
 };
 const size_t rpc_method_count = FLY_ARRAY_COUNT(rpc_methods);
 
@@ -100,6 +102,7 @@ static const struct rpc_method *const known[] = {
     RPC_LINE_NODES_METHODS,
     RPC_TENDING_METHODS,
     RPC_TENDING_NODES_METHODS,
+    RPC_SSH_KEYS_METHODS,
 };
 
 const struct rpc_method *const *rpc_methods_known(size_t *count)

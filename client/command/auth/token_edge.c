@@ -335,16 +335,28 @@ static int finish_removal(struct command *command, struct user_removal *removal)
     return code;
 }
 
+static void say_erased_keys(const struct command *command, const char *user, const json_t *keys)
+{
+    if (keys == NULL) {
+        command_say(command, "the SSH keys of %.63s are erased too, but could not be listed", user);
+    }
+    for (size_t i = 0; i < json_array_size(keys); i++) {
+        command_say(command, "erased %s",
+                    json_string_value(json_object_get(json_array_get(keys, i), "text")));
+    }
+}
+
 static void report_revocation(struct command *command, const Fly__V1__RevokeTokenRequest *request,
-                              json_t *cancelled)
+                              json_t *cancelled, json_t *keys)
 {
     const bool of_user = request->kind == FLY__V1__TOKEN_NOTE_KIND__TOKEN_NOTE_SUBJECT;
     json_t *entrances = of_user ? say_remains(command, request->value) : NULL;
     json_t *vms = of_user ? say_remaining_vms(command, request->value) : NULL;
 
     if (command->json) {
-        command_put_json(json_pack("{ss,sb,sO*,sO*,sO*}", "id", request->value, "revoked", 1,
-                                   "entrances", entrances, "vms", vms, "cancelled", cancelled));
+        command_put_json(json_pack("{ss,sb,sO*,sO*,sO*,sO*}", "id", request->value, "revoked", 1,
+                                   "entrances", entrances, "vms", vms, "cancelled", cancelled,
+                                   "erased_keys", keys));
     } else {
         command_put_line("revoked", request->value);
     }
@@ -352,10 +364,9 @@ static void report_revocation(struct command *command, const Fly__V1__RevokeToke
     json_decref(vms);
 }
 
-/* `removes`: the request names a user, whose bookings end too. */
-static int send_revocation(struct command *command, const Fly__V1__RevokeTokenRequest *request,
-                           bool removes)
+static int send_revocation(struct command *command, const Fly__V1__RevokeTokenRequest *request)
 {
+    const bool removes = request->removes_user;
     const bool of_user = request->kind == FLY__V1__TOKEN_NOTE_KIND__TOKEN_NOTE_SUBJECT;
     struct user_removal removal = {.user = request->value, .timeout_ms = command->timeout_ms};
     struct rpc_reply reply = {0};
@@ -367,17 +378,24 @@ static int send_revocation(struct command *command, const Fly__V1__RevokeTokenRe
                     "'flyrpc users'",
                     request->value);
     }
+    json_t *keys =
+        of_user ? user_removal_list_keys(&command->session, request->value, command->timeout_ms)
+                : NULL;
     if (removes) {
         user_removal_begin(&removal, &command->session);
     }
     if (command_call(command, &rpc_edge_revoke_token, &request->base, true, &reply, &code) ==
         FLY_OK) {
         command_did(command, "%s was revoked", request->value);
+        if (of_user) {
+            say_erased_keys(command, request->value, keys);
+        }
         code = removes ? finish_removal(command, &removal) : EXIT_DONE;
     }
     if (code == EXIT_DONE) {
-        report_revocation(command, request, removal.cancelled);
+        report_revocation(command, request, removal.cancelled, keys);
     }
+    json_decref(keys);
     user_removal_fini(&removal);
     rpc_reply_fini(&reply);
     return code;
@@ -391,7 +409,8 @@ int token_revoke(int argc, char **argv)
         .args_doc = "[ID]",
         .doc = "Revokes a token by id or id prefix, or all tokens of a user.\v"
                "Every reachable edge rejects the token within a second, even on open connections. "
-               "--subject also removes the user's stored credentials. Needs the admin scope.",
+               "--subject also removes the user's stored credentials and SSH keys. Needs the admin "
+               "scope.",
         .words_max = 1,
         .options = revoke_options,
         .take = take_revoke,
@@ -417,7 +436,7 @@ int token_revoke(int argc, char **argv)
             return command_end(&command, code);
         }
     }
-    return command_end(&command, send_revocation(&command, &request, false));
+    return command_end(&command, send_revocation(&command, &request));
 }
 
 int token_remove_user(int argc, char **argv)
@@ -427,9 +446,9 @@ int token_remove_user(int argc, char **argv)
         .args_doc = "USER",
         .doc = "Revokes all tokens and invites of a user, and cancels the user's bookings and "
                "waiters.\v"
-               "The user's stored credentials go too. Apps and VMs stay, and a new invite for that "
-               "name "
-               "gives them back. Needs a token with the scopes admin, read and destroy.",
+               "The user's stored credentials and SSH keys go too, and no gate admits the user. "
+               "Apps, VMs and open logins stay, and a new invite for that name gives them back. "
+               "Needs a token with the scopes admin, read and destroy.",
         .words_min = 1,
         .words_max = 1,
     };
@@ -439,5 +458,6 @@ int token_remove_user(int argc, char **argv)
     command_begin(&command, &spec, argc, argv);
     request.kind = FLY__V1__TOKEN_NOTE_KIND__TOKEN_NOTE_SUBJECT;
     request.value = (char *)(uintptr_t)command.words[0];
-    return command_end(&command, send_revocation(&command, &request, true));
+    request.removes_user = true;
+    return command_end(&command, send_revocation(&command, &request));
 }

@@ -13,7 +13,7 @@
 #include "proto/base/check.h"
 #include "proto/base/time.h"
 
-command_main command_invite, command_quota;
+command_main command_users_key, command_invite, command_quota;
 
 enum { CELL_SIZE = 96, DATE_LENGTH = 10, NAMES_SHOWN = 4 };
 
@@ -218,9 +218,11 @@ COMMAND_MAIN(command_users)
         {"invite", command_invite, "Create a one-time invite code for a user", "ada"},
         {"withdraw", withdraw, "Withdraw a user's open invites", "ada"},
         {"remove", token_remove_user, "End a user's access; the user's apps keep running", "ada"},
+        {"key keys", command_users_key, "Manage your public SSH keys", NULL},
         {"quota quotas", command_quota, "Manage per-user resource limits", NULL},
     };
 
-    return command_dispatch("flyrpc users", "Manages the users of the cluster. For admins.",
+    return command_dispatch("flyrpc users",
+                            "Manages the users of the cluster. All but 'key' is for admins.",
                             commands, FLY_ARRAY_COUNT(commands), argc, argv);
 }

@@ -11,6 +11,7 @@
 #include "client/cli/print.h"
 #include "client/cli/time_argument.h"
 #include "client/cli/vm_word.h"
+#include "client/command/vm/history_keys.h"
 #include "client/lib/app_output/shape_app.h"
 #include "client/lib/output/event_words.h"
 #include "client/lib/output/holding.h"
@@ -124,6 +125,8 @@ struct history {
     size_t apps_taken;
     struct rpc_reply first; /* the page that has the events of nodes */
     size_t members_taken;
+    struct key_events keys;
+    size_t keys_taken;
     int64_t from_ms;
     struct table *table;
     json_t *array;
@@ -185,7 +188,31 @@ static void add_app_events_after(struct history *h, int64_t time_ms)
     }
 }
 
-/* Adds the events of nodes and of apps that came after this time. */
+/* Adds the events of SSH keys and of apps that came after this time. */
+static void add_key_events_after(struct history *h, int64_t time_ms)
+{
+    char time[FLY_TIME_TEXT_SIZE];
+    char note[RPC_TEXT_SIZE];
+
+    while (h->keys_taken < h->keys.count && h->keys.events[h->keys_taken].time_ms > time_ms) {
+        const struct key_event *event = &h->keys.events[h->keys_taken++];
+        add_app_events_after(h, event->time_ms);
+        if (is_full(h) || event->time_ms < h->from_ms ||
+            (h->input->by != NULL && strcmp(event->by, h->input->by) != 0)) {
+            continue;
+        }
+        fly_time_format(event->time_ms, time);
+        (void)snprintf(note, sizeof note, "  key %.60s%s", event->key->fingerprint,
+                       event->by[0] == '\0' ? ": its user's tokens were revoked" : "");
+        FLY_CHECK(table_add(h->table, (const char *const[]){time, event->by, key_event_type(event),
+                                                            "", event->key->user, "", ""}) &&
+                  table_add_note(h->table, note) &&
+                  json_array_append_new(h->array, shape_key_event(event)) == 0);
+    }
+    add_app_events_after(h, time_ms);
+}
+
+/* The same with the events of nodes. */
 static void add_others_after(struct history *h, int64_t time_ms)
 {
     const Fly__V1__HistoryReply *first = (const Fly__V1__HistoryReply *)h->first.message;
@@ -194,7 +221,7 @@ static void add_others_after(struct history *h, int64_t time_ms)
     while (first != NULL && h->members_taken < first->n_members &&
            first->members[h->members_taken]->time_ms > time_ms) {
         const Fly__V1__MemberEvent *event = first->members[h->members_taken++];
-        add_app_events_after(h, event->time_ms);
+        add_key_events_after(h, event->time_ms);
         if (!is_full(h)) {
             fly_time_format(event->time_ms, time);
             FLY_CHECK(
@@ -203,7 +230,7 @@ static void add_others_after(struct history *h, int64_t time_ms)
             FLY_CHECK(json_array_append_new(h->array, shape_member_event(event)) == 0);
         }
     }
-    add_app_events_after(h, time_ms);
+    add_key_events_after(h, time_ms);
 }
 
 static void describe_replica(const Fly__V1__Event *event, char *out, size_t max)
@@ -402,6 +429,10 @@ static int read_history(struct history *h, struct input *input)
     request.machine = (char *)input->machine;
     request.owner = (char *)input->owner;
     request.members = command->word_count == 0 && input->by == NULL && input->app_kinds == 0;
+    if (command->word_count == 0 && input->app_kinds == 0 && input->type_count == 0 &&
+        input->region[0] == '\0' && input->machine[0] == '\0') {
+        key_events_read(command, input->owner, &h->keys);
+    }
     if (input->app_kinds == 0 || input->type_count > 0) {
         code = read_pages(h, &request);
     }
@@ -419,7 +450,8 @@ COMMAND_MAIN(command_history)
         .name = "flyrpc history",
         .args_doc = "[VM|APP]",
         .app = &app_argument_explicit,
-        .doc = "Lists past events of apps, VMs, machines and nodes and who caused them, newest "
+        .doc = "Lists past events of apps, VMs, machines, nodes and SSH keys, and who caused them, "
+               "newest "
                "first.\v"
                "History survives restarts. Events of VMs and machines are kept for 90 days, up to "
                "1 GB per slice, and an app keeps its latest events. The events of VMs and "
@@ -462,5 +494,6 @@ COMMAND_MAIN(command_history)
     json_decref(h.array);
     rpc_reply_fini(&h.first);
     app_events_fini(&h.apps);
+    key_events_fini(&h.keys);
     return command_end(&command, code == EXIT_DONE && h.incomplete ? EXIT_TRY_AGAIN : code);
 }

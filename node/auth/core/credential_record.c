@@ -54,6 +54,9 @@ static bool prevails(const Fly__V1__CredentialEntry *a, const Fly__V1__Credentia
     order = order != 0 ? order : strcmp(x->user, y->user);
     order = order != 0 ? order : strcmp(x->host_key, y->host_key);
     order = order != 0 ? order : strcmp(x->public_key, y->public_key);
+    order = order != 0 ? order : strcmp(x->added_by, y->added_by);
+    order = order != 0 ? order : strcmp(y->removed_by, x->removed_by);
+    order = order != 0 ? order : (x->added_ms > y->added_ms) - (x->added_ms < y->added_ms);
     return order != 0 ? order < 0 : x->verified && !y->verified;
 }
 

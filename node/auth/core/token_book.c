@@ -112,8 +112,13 @@ static uint64_t digest_of(const struct token_note *note)
     fly_store_u64(bytes + 1 + TOKEN_ID_SIZE, (uint64_t)note->expires_ms);
     fly_store_u64(bytes + 9 + TOKEN_ID_SIZE, (uint64_t)(note->revoked_ms + note->set_ms));
     memcpy(bytes + TIMES_END, note->setting, note->setting_size);
-    (void)crypto_generichash(hash, sizeof hash, bytes, TIMES_END + (size_t)note->setting_size, NULL,
-                             0);
+    size_t size = TIMES_END + (size_t)note->setting_size;
+    if (note->kind == TOKEN_NOTE_SUBJECT && note->removed_ms != 0) { /* it has no setting */
+        fly_store_u64(bytes + TIMES_END, (uint64_t)note->removed_ms);
+        fly_store_u64(bytes + TIMES_END + 8, (uint64_t)note->ended_removal_ms);
+        size = TIMES_END + 16;
+    }
+    (void)crypto_generichash(hash, sizeof hash, bytes, size, NULL, 0);
     return fly_load_u64(hash);
 }
 
@@ -191,6 +196,8 @@ static bool merge_into(struct token_book *book, struct token_note *have,
     both.revoked_ms = later(have->revoked_ms, note->revoked_ms);
     both.used_ms = later(have->used_ms, note->used_ms);
     both.issued_ms = later(have->issued_ms, note->issued_ms);
+    both.removed_ms = later(have->removed_ms, note->removed_ms);
+    both.ended_removal_ms = later(have->ended_removal_ms, note->ended_removal_ms);
     if (have->subject[0] == '\0') {
         memcpy(both.subject, note->subject, sizeof both.subject);
         both.scopes = note->scopes;
@@ -200,7 +207,9 @@ static bool merge_into(struct token_book *book, struct token_note *have,
     } else if (have->set_ms != 0 ||
                (both.expires_ms == have->expires_ms && both.revoked_ms == have->revoked_ms &&
                 both.used_ms == have->used_ms && both.issued_ms == have->issued_ms &&
-                both.scopes == have->scopes && strcmp(both.subject, have->subject) == 0)) {
+                both.removed_ms == have->removed_ms &&
+                both.ended_removal_ms == have->ended_removal_ms && both.scopes == have->scopes &&
+                strcmp(both.subject, have->subject) == 0)) {
         return false;
     }
     count_note(book, have, false);
@@ -218,6 +227,8 @@ bool token_book_merge(struct token_book *book, const struct token_note *note, bo
                                .revoked_ms = note->revoked_ms,
                                .used_ms = note->used_ms,
                                .issued_ms = note->issued_ms,
+                               .removed_ms = note->removed_ms,
+                               .ended_removal_ms = note->ended_removal_ms,
                                .set_ms = note->set_ms,
                                .setting_size = note->setting_size};
 
@@ -395,6 +406,13 @@ int64_t token_book_revoked(const struct token_book *book, const char *id, const 
         return 0;
     }
     return known.subject_ms != 0 && issued_ms <= known.subject_ms ? known.subject_ms : known.key_ms;
+}
+
+bool token_book_has_removed(const struct token_book *book, const char *subject)
+{
+    const struct token_note *note = token_book_find(book, TOKEN_NOTE_SUBJECT, subject);
+
+    return note != NULL && note->removed_ms > note->ended_removal_ms;
 }
 
 bool token_book_invites(const struct token_book *book, const struct token_note *note,

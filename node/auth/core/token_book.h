@@ -52,6 +52,8 @@ struct token_note {
     int64_t revoked_ms;               /* what was issued until then is void; 0: nothing is */
     int64_t used_ms;                  /* ID: as in fly.v1.TokenNote; not in the digest */
     int64_t issued_ms;                /* likewise */
+    int64_t removed_ms;               /* SUBJECT: the `revoked_ms` of the user's last removal */
+    int64_t ended_removal_ms;         /* SUBJECT: the `removed_ms` that an invite has ended */
     int64_t set_ms;                   /* of a setting; 0: it is about tokens */
     uint8_t setting_size;             /* 0: it was taken back */
     uint8_t setting[TOKEN_SETTING_MAX];
@@ -102,6 +104,8 @@ struct token_revocations token_book_revocations(const struct token_book *book, c
  * subject and key, and one with an earlier subject mark is older. O(points). */
 int64_t token_book_revoked(const struct token_book *book, const char *id, const char *subject,
                            const char *kid, int64_t issued_ms);
+/* Whether the user was removed, and has not been invited since. No clock decides that. */
+bool token_book_has_removed(const struct token_book *book, const char *subject);
 /* Whether the note is of an invite that is neither used, revoked nor expired. NULL is fine. */
 bool token_book_invites(const struct token_book *book, const struct token_note *note,
                         int64_t wall_ms);

@@ -10,7 +10,8 @@
 
 struct front;
 
-/* For a backup: all credentials, without removals. Valid until the node's next turn or call. */
+/* For a backup: all credentials and SSH keys, without removals. Valid until the node's next turn or
+ * call. */
 Fly__V1__CredentialRecord credentials_stored(struct front *f, struct pool *pool);
 
 #endif

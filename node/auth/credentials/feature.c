@@ -39,7 +39,7 @@ static void destroy(struct front *f)
 }
 
 const struct feature credentials_feature = {
-    .methods = FEATURE_METHODS(credential_methods),
+    .methods = FEATURE_METHODS(credential_methods, ssh_key_methods),
     .state_size = sizeof(struct credentials),
     .create = create,
     .turn = turn,

@@ -6,8 +6,10 @@
 #include "node/auth/auth.h"
 #include "node/auth/credentials/credentials.h"
 #include "node/auth/credentials/parts.h"
+#include "node/server/version_gate.h"
 #include "node/server/worker_pass.h"
 #include "proto/base/log.h"
+#include "proto/model/ssh_key.h"
 
 static void refuse_input(struct rpc_call *call, const char *text)
 {
@@ -37,7 +39,8 @@ static void list(struct front *f, const struct front_request *in)
     reply.credentials =
         (Fly__V1__Credential **)pool_take(&pool, stored.n_entries + 1, sizeof(void *));
     for (size_t i = 0; i < stored.n_entries; i++) {
-        if (q->all || strcmp(stored.entries[i]->credential->owner, in->user->subject) == 0) {
+        if (ssh_key_fingerprint_of(stored.entries[i]->credential) == NULL &&
+            (q->all || strcmp(stored.entries[i]->credential->owner, in->user->subject) == 0)) {
             reply.credentials[reply.n_credentials++] = stored.entries[i]->credential;
         }
     }
@@ -119,8 +122,8 @@ static bool may_add(struct front *f, const struct front_request *in,
     return credentials_are_current(credentials_of(f), in);
 }
 
-static void add(struct front *f, const struct front_request *in, Fly__V1__Credential *credential,
-                char *secret)
+void credentials_add(struct front *f, const struct front_request *in,
+                     Fly__V1__Credential *credential, char *secret)
 {
     Fly__V1__CredentialEntry entry = FLY__V1__CREDENTIAL_ENTRY__INIT;
     struct fly_error error;
@@ -146,8 +149,20 @@ static void store(struct front *f, const struct front_request *in)
         credential.changed_ms =
             credential_record_next_ms(credentials_of(f)->record, front_tokens_book(f), &credential,
                                       token_latest_ms(f, in->now));
-        add(f, in, &credential, q->entry->secret);
+        credentials_add(f, in, &credential, q->entry->secret);
     }
+}
+
+/* False: refused here. */
+static bool may_restore(struct front *f, const struct front_request *in,
+                        const Fly__V1__CredentialEntry *saved)
+{
+    if (saved->credential == NULL || !ssh_key_credential_ok(saved->credential, saved->secret)) {
+        return may_add(f, in, saved);
+    }
+    return front_may_be_in(in->call, in->user, "") &&
+           front_requires(f, in->call, CHANGE_SSH_KEYS) &&
+           credentials_are_current(credentials_of(f), in);
 }
 
 /* The entry keeps its time, so any change after the backup prevails, even one that is still
@@ -157,7 +172,7 @@ static void restore(struct front *f, const struct front_request *in)
     const Fly__V1__CredentialEntry *saved = in->message;
     Fly__V1__RestoreCredentialReply reply = FLY__V1__RESTORE_CREDENTIAL_REPLY__INIT;
 
-    if (!may_add(f, in, saved)) {
+    if (!may_restore(f, in, saved)) {
         return;
     }
     Fly__V1__Credential *credential = saved->credential;
@@ -175,7 +190,7 @@ static void restore(struct front *f, const struct front_request *in)
     if (live != NULL || reply.removed) {
         rpc_call_reply(in->call, &reply.base);
     } else {
-        add(f, in, credential, saved->secret);
+        credentials_add(f, in, credential, saved->secret);
     }
 }
 

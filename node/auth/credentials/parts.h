@@ -72,7 +72,15 @@ front_handler credentials_serve_set;
 void credentials_poll_sets(struct credentials *c, int64_t now_ms);
 void credentials_abandon_sets(struct credentials *c);
 
-extern const struct front_method credential_methods[];
+/* methods.c. Like credentials_commit, within the limits of the record. */
+void credentials_add(struct front *f, const struct front_request *in,
+                     Fly__V1__Credential *credential, char *secret);
+
+/* ssh_keys.c */
+void ssh_keys_reply_change(struct rpc_call *call, const Fly__V1__Credential *credential,
+                           uint32_t copies);
+
+extern const struct front_method credential_methods[], ssh_key_methods[];
 extern const struct feature credentials_feature;
 
 static inline struct credentials *credentials_of(const struct front *f)

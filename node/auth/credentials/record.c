@@ -11,6 +11,7 @@
 #include "node/auth/credentials/parts.h"
 #include "node/statedir/record_file.h"
 #include "proto/base/clock_watch.h"
+#include "proto/model/ssh_key.h"
 
 enum {
     EXCHANGE_MS = 10000,
@@ -200,8 +201,13 @@ static void reply_change(struct rpc_call *call, const struct credential_waiter *
 
     restored.copies = change.copies = copies;
     change.credential = w->credential;
-    rpc_call_reply(call, rpc_call_method(call) == &rpc_credential_nodes_restore ? &restored.base
-                                                                                : &change.base);
+    if (rpc_call_method(call) == &rpc_credential_nodes_restore) {
+        rpc_call_reply(call, &restored.base);
+    } else if (ssh_key_fingerprint_of(w->credential) != NULL) {
+        ssh_keys_reply_change(call, w->credential, copies);
+    } else {
+        rpc_call_reply(call, &change.base);
+    }
 }
 
 /* Waits for every live holder. When the time is up, a second copy suffices. */

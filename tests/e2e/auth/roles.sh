@@ -81,6 +81,7 @@ declare -A scope_of=([Edge/Regions]=regions [Edge/Launch]=launch [Edge/Cancel]="
     [BackupNodes/RestoreDomain]=admin
     [Credentials/Set]=run [Credentials/List]=read [Credentials/Remove]=run [CredentialNodes/Lend]=run
     [CredentialNodes/Store]=run [CredentialNodes/Restore]=admin
+    [SshKeys/Add]="launch admin" [SshKeys/Remove]="launch admin" [SshKeys/List]="read admin" [SshKeys/Removed]="read admin"
     [Domains/List]="read run" [Domains/Change]=run
     [Standby/List]="read run" [Standby/RemoveOld]=run
     [Edge/Status]=read [Edge/Destroy]=destroy [Edge/Watch]=watch [Edge/History]=watch [Edge/Usage]=watch

@@ -165,6 +165,7 @@ boards_up() {
     for name in host admin "${@:2}"; do
         ssh-keygen -q -t ed25519 -N '' -f "$tmp/keys/$name" || fail ssh-keygen
         mkdir -p "$tmp/home/$name"
+        install -D -m 644 "$tmp/keys/$name.pub" "$tmp/home/$name/.ssh/id_ed25519.pub"
         # The default key exchange costs a tenth of a second.
         printf '%s\n' "IdentityFile $tmp/keys/$name" "UserKnownHostsFile $tmp/keys/known" 'BatchMode yes' \
             'IdentityAgent none' 'KexAlgorithms curve25519-sha256' >"$tmp/home/$name/ssh_config"

@@ -67,6 +67,16 @@ none restore "$waiting" "a backup must not have their tokens, and a wait ends wi
 cell restore cleaning 'says "$machine stays closed" && exists && machine_is .cordoned'
 cell restore cordon 'machine_is ".cordoned_by == \"admin\" and .cordon_reason == \"broken\""'
 
+cell report_user ssh_key has_key
+none report_machine ssh_key "a key opens whatever its user holds"
+none report_node ssh_key "every key holder has it"
+cell delete_row ssh_key '! says "$id"'
+cell revoke_tokens ssh_key 'grep -qF "erased $user'\''s SSH key $id" "$said" && ! has_key'
+cell remove_user ssh_key 'grep -qF "erased $user'\''s SSH key $id" "$said" && ! has_key'
+cell move_row ssh_key has_key
+cell remove_node ssh_key has_key
+cell restore ssh_key has_key
+
 # --- what the checks use ---
 
 says() { grep -q -- "$1" "$said"; }
@@ -78,6 +88,7 @@ is_listed() {
     jq -e --arg kind "$kind" --arg machine "$machine" 'any(.holdings[]; .kind == $kind and .machine == $machine)' "$out"
 }
 exists() { is_listed "machine=$machine"; }
+has_key() { dash GET "/v1/holdings?user=$user" && jq -e --arg id "$id" 'any(.holdings[]; .id == $id)' "$out"; }
 
 # --- the kinds: each function makes one holding of $user on $machine, and sets $id ---
 
@@ -101,6 +112,10 @@ make_detached_waiter() {
 }
 make_cleaning() { take_id reserve "$machine" && as_user expect_exit 0 flyrpc destroy "$id" --yes; }
 make_cordon() { id=$machine && expect_exit 0 flyrpc machines cordon "$machine" --reason broken; }
+make_ssh_key() {
+    ssh-keygen -q -t ed25519 -N '' -f "$tmp/$user"
+    expect_exit 0 flyrpc users key add "$tmp/$user.pub" --user "$user" --json && id=$(json_get .fingerprint)
+}
 
 # A kind may have a second step, which runs once all holdings are made.
 finish_missed_booking() {

@@ -7,7 +7,7 @@
 . "$root/tests/e2e/lib/line.sh"
 . "$root/tests/e2e/lib/dash.sh"
 . "$root/tests/e2e/lib/holdings.sh"
-needs restic openssl
+needs restic openssl ssh-keygen
 export RESTIC_PASSWORD=battery-staple
 
 declare -A tokens machine_of id_of
