@@ -22,8 +22,12 @@ stamp_of() {
     FLYRPC_TOKEN=$tend flyrpc rpc call fly.v1.Edge/Machines "{\"name_prefix\": \"$1\"}" |
         jq -er '.machines[0] | .check_stamp // .checkStamp'
 }
+take_stamp() { current=$(stamp_of "$1"); }
 report() {
-    tending Report "{\"results\": [{\"machine\": \"$1\", \"passed\": $2, \"stamp\": ${3:-$(stamp_of "$1")},
+    local current=${3:-}
+    # No command has promised that the edge offers the machine for a check yet.
+    [ -n "$current" ] || wait_for 60 "the stamp of $1" take_stamp "$1"
+    tending Report "{\"results\": [{\"machine\": \"$1\", \"passed\": $2, \"stamp\": $current,
         \"output\": \"no route\"}]}"
 }
 is_stopping() {
