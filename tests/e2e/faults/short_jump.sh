@@ -22,12 +22,14 @@ reserve() {
 
 write_rows 2
 cluster_init p
+set_clock -600 # so that the token is valid while the clock is behind
+ana=$(shifted flyrpc token create --state "$tmp/p/state" --subject ana --ttl 12h --scope regions,launch,read,destroy,watch)
 set_clock 0
 shifted start_member p --machines "$file"
 use_edges regions,launch,read,destroy,watch,admin p
 settles 2
 wait_for 30 "the cluster's version" logged cluster.version 1
-FLYRPC_TOKEN=$(flyrpc token create --state "$tmp/p/state" --subject ana --ttl 12h --scope regions,launch,read,destroy,watch)
+FLYRPC_TOKEN=$ana
 
 step "reservations end while the clock is ahead or behind, and one begins"
 reserve m1
@@ -49,7 +51,7 @@ expect_json 'all(.[]; [.time, .started_at] | map(sub("\\.\\d+"; "") | fromdate) 
 
 step "a waiter outlasts jumps past its deadline and its token's expiry, and before the token's start"
 expect_exit 0 flyrpc reserve m2 --ttl 1h --wait-for-room 8h --detach --key tonight
-for hours in 13 -13; do
+for hours in 13 -14; do # the log omits a jump of the same size as the last
     jump $((hours * hour))
     sleep 2 # for a call of the waiter, which leaves no sign
     jump 0

@@ -2,9 +2,11 @@
 # `doctor` names a node that answers gossip but takes no connection.
 # Labels: slow cost=15
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
+needs_root
 needs nft
+[ -n "${FLY_ISOLATED:-}" ] || skip "needs tests/runner/isolate"
 
-findings_are() { run flyrpc doctor --json; jq -e "[.[] | select(.code == \"node_link_down\") | .subject] == $1" "$out" >/dev/null; }
+findings_are() { run flyrpc doctor --json; jq -e "[.[] | select(.code == \"node_link_down\") | .subject.name] == $1" "$out" >/dev/null; }
 
 cluster_init p
 start_member p
