@@ -259,7 +259,7 @@ static enum line_advice ask_line(struct room_wait *wait, const char *refusal)
         wait->said_at_quota = true;
     }
     if (advice == ADVICE_WAIT && reports) {
-        line_report_place(&wait->report, wait->place.answer);
+        line_report_place(&wait->report, wait->spec, wait->place.answer);
     } else if (advice == ADVICE_PLACE_LOST && was_taken) {
         command_say(wait->command, "this launch was away for too long, and takes a new place");
         wait->report.position = 0;

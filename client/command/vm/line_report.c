@@ -51,8 +51,11 @@ bool line_report_is_due(const struct line_report *r, const Fly__V1__WaitReply *l
            (age_ms >= REPORT_MS && (has_new_start || last->position != r->position));
 }
 
-void line_report_place(struct line_report *r, const Fly__V1__WaitReply *answer)
+void line_report_place(struct line_report *r, const struct launching_spec *spec,
+                       const Fly__V1__WaitReply *answer)
 {
+    const struct free_times times = free_times_of_waiter(
+        answer->obstacles, answer->n_obstacles, spec, answer->position == 1 && !answer->at_quota);
     char holders[LINE_REPORT_HOLDERS][HOLDING_TEXT_SIZE] = {""};
     char start[EXPECTED_START_SIZE];
     size_t count = 0;
@@ -76,6 +79,10 @@ void line_report_place(struct line_report *r, const Fly__V1__WaitReply *answer)
             command_say(r->command, "`flyrpc list` shows all VMs");
         }
     }
+    if (memcmp(&times, &r->times, sizeof times) != 0) {
+        free_times_say(r->command, &times);
+    }
+    r->times = times;
     memcpy(r->holders, holders, sizeof holders);
     r->position = answer->position;
     r->place_ms = fly_clock_boot_ms();

@@ -3,6 +3,7 @@
 #define FLY_CLIENT_COMMAND_VM_LINE_REPORT_H
 
 #include "client/cli/command.h"
+#include "client/cli/free_times.h"
 #include "client/lib/output/expected_start.h"
 #include "client/lib/output/holding.h"
 
@@ -20,6 +21,7 @@ struct line_report {
     uint32_t position; /* 0: none */
     char start[EXPECTED_START_SIZE];
     char holders[LINE_REPORT_HOLDERS][HOLDING_TEXT_SIZE];
+    struct free_times times;
 };
 
 void line_report_init(struct line_report *r, struct command *command);
@@ -27,7 +29,8 @@ void line_report_refusal(struct line_report *r, const char *message);
 /* Whether the next answer should have the holders, for line_report_place. `last` may be NULL. */
 bool line_report_is_due(const struct line_report *r, const Fly__V1__WaitReply *last);
 /* Says what has changed. */
-void line_report_place(struct line_report *r, const Fly__V1__WaitReply *answer);
+void line_report_place(struct line_report *r, const struct launching_spec *spec,
+                       const Fly__V1__WaitReply *answer);
 /* Says every five minutes that the wait goes on, because CI systems kill silent jobs. `last` is
  * NULL without a place. */
 void line_report_beat(struct line_report *r, const Fly__V1__WaitReply *last);
