@@ -64,7 +64,8 @@ static int compare_with_row(const void *name, const void *row)
     return strcmp(name, ((const struct inventory_machine *)row)->name);
 }
 
-/* The ledger has no devices. False: this node lacks the row's file, so the row may have any. */
+/* The ledger says only whether a row has devices. False: it has some, and this node lacks its file.
+ */
 static bool read_devices(const struct cluster_file *file, const struct ledger_entry *e,
                          struct devices *out)
 {
@@ -74,6 +75,10 @@ static bool read_devices(const struct cluster_file *file, const struct ledger_en
             : NULL;
     struct fly_error error;
 
+    if (row == NULL && (e->flags & LEDGER_NO_DEVICES) != 0) {
+        *out = (struct devices){0};
+        return true;
+    }
     return row != NULL && (row->untold & COLUMN_BIT(COLUMN_DEVICES)) == 0 &&
            devices_parse(row->devices, out, &error) == FLY_OK;
 }

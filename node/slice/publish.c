@@ -132,6 +132,9 @@ static void publish_row(struct ledger *l, const struct reconcile *r, size_t plac
     uint32_t holder = 0;
 
     e.flags = source_flag(row) | (row->cordoned ? LEDGER_CLOSED : 0);
+    if (row->devices[0] == '\0' && (row->untold & COLUMN_BIT(COLUMN_DEVICES)) == 0) {
+        e.flags |= LEDGER_NO_DEVICES;
+    }
     if (reconcile_lacks(r, place)) {
         if (awaits_joins && moves_is_awaited(r, catalog, row) &&
             ledger_find(l, LEDGER_MACHINE, r->slice, row->name) == NULL) {

@@ -58,6 +58,7 @@ enum {
     LEDGER_NEW_ADDRESS = 1 << 10, /* it got its address in 0.19.0 or later */
     LEDGER_ESTABLISHED = 1 << 11, /* it has not, and no other file governs it (row_identity.h) */
     LEDGER_WAS_OPEN = 1 << 12,    /* only a fence has closed it, so it needs no claim to open */
+    LEDGER_NO_DEVICES = 1 << 13,  /* the row of a machine that is to come lists none */
 };
 
 /* The flags of LEDGER_VOLUME. With the first two, `number` is the time on the host's boot clock. */
