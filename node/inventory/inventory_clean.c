@@ -14,7 +14,11 @@ bool inventory_take_clean(struct csv_table *table, struct inventory_machine *mac
     if (field->fault == NULL && (field->text[0] == '\0' || strcmp(field->text, "-") == 0)) {
         return true;
     }
-    if (field->fault != NULL || !fly_duration_parse_stored(field->text, &ms) ||
+    /* A peer reads its own file again at each start, so that one keeps its meaning. */
+    const bool is_new = table->warn_to->for_cluster;
+    if (field->fault != NULL ||
+        !((is_new && fly_duration_parse(field->text, &ms)) ||
+          fly_duration_parse_stored(field->text, &ms)) ||
         ms > CARE_CLEAN_MAX_S * INT64_C(1000)) {
         csv_warn(table,
                  "machine %s keeps its cleaning time, if it has one: 'clean' must be the time that "

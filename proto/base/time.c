@@ -90,6 +90,7 @@ static size_t parse_thousandths(const char *text, uint64_t *out)
 }
 
 struct duration {
+    bool is_stored; /* its text was written for a grammar without bare minutes */
     uint64_t ms;
     uint64_t last_unit_ms;
     bool has_thousands; /* a comma before three digits */
@@ -100,8 +101,8 @@ struct duration {
 /* The minutes of "1h30". */
 static bool is_bare_minutes(const char *text, const struct duration *d)
 {
-    return d->last_unit_ms == 3600000 && strspn(text, "0123456789") == 2 && text[0] < '6' &&
-           *skip_blanks(text + 2) == '\0';
+    return !d->is_stored && d->last_unit_ms == 3600000 && strspn(text, "0123456789") == 2 &&
+           text[0] < '6' && *skip_blanks(text + 2) == '\0';
 }
 
 /* Adds one number with its unit. Returns where it ends; NULL: it is none. */
@@ -141,7 +142,7 @@ static const char *parse_part(const char *text, struct duration *d)
 
 static bool parse_duration(const char *text, bool is_stored, int64_t *out_ms)
 {
-    struct duration d = {0};
+    struct duration d = {.is_stored = is_stored};
 
     text = skip_blanks(text);
     do {
