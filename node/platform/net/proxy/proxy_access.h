@@ -17,7 +17,6 @@ struct proxy_access {
     bool known;      /* the agent has decided, or the host has no routed replica */
     bool checking;   /* the agent should be asked again soon */
     uint32_t subnet; /* 0: the path does not work */
-    struct private_set old_keepers;
     bool warned;
     uint64_t version; /* grows with each change */
 };

@@ -74,7 +74,6 @@ struct agent_folder {
     bool there;
     bool held;               /* its keeper lives */
     bool outdated;           /* that keeper is of another release */
-    bool needs_relay;        /* it does not let the proxy connect through the router */
     bool remove;             /* the VM is to go when it has ended for good … */
     uint32_t ttl_s;          /* … or is so old; 0: never */
     bool once;               /* never start it a second time */

@@ -383,7 +383,6 @@ static void read_keeper(const json_t *state, struct agent_folder *out)
 
     out->keeper_release = software_parse(release);
     out->outdated = strcmp(release, FLY_VERSION) != 0;
-    out->needs_relay = json_integer_value(json_object_get(state, "keeper")) < STATE_KEEPER_REVISION;
 }
 
 bool vm_state_decode(const char *text, const struct vm_file *file, const char *boot_id,

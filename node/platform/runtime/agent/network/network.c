@@ -48,23 +48,6 @@ struct network {
     uint64_t ticket;
 };
 
-/* Returns their number. The caller frees *out. */
-static size_t list_old_keepers(const struct agent *a, uint32_t **out)
-{
-    size_t count = 0;
-
-    *out = NULL;
-    for (const struct fly_list *at = a->locals.next; at != &a->locals; at = at->next) {
-        const struct local *l = FLY_CONTAINER(at, struct local, link);
-        if (l->found.held && l->found.needs_relay) {
-            *out = reallocarray(*out, count + 1, sizeof **out);
-            FLY_CHECK(*out != NULL);
-            (*out)[count++] = private_address(l->id);
-        }
-    }
-    return count;
-}
-
 /* NAT and the proxy's link start only behind the router's rules. Each has a part of the report,
  * and protobuf merges the two messages. */
 static void tell_report(const struct agent *a, uint64_t ticket)
@@ -78,7 +61,6 @@ static void tell_report(const struct agent *a, uint64_t ticket)
         proxy.proxy_subnet = n->proxy.subnet;
         proxy.proxy_obstacle = n->proxy.obstacle;
         proxy.proxy_checking = n->proxy.checking;
-        proxy.n_old_keepers = list_old_keepers(a, &proxy.old_keepers);
     }
     uint8_t *report = malloc(NAT_REPORT_MAX + fly__v1__network_report__get_packed_size(&proxy));
     FLY_CHECK(report != NULL);
@@ -86,7 +68,6 @@ static void tell_report(const struct agent *a, uint64_t ticket)
     size += fly__v1__network_report__pack(&proxy, report + size);
     a->hooks.told(a->hooks.user, ticket, &(struct agent_told){.bytes = {report, size}});
     free(report);
-    free(proxy.old_keepers);
 }
 
 static void tell(const struct agent *a, uint64_t ticket, const struct fly_error *error)

@@ -23,7 +23,7 @@
 
 enum { STATE_SIZE = 4096, STATE_REASON_SIZE = LIFE_REASON_SIZE + 128, STATE_BOOT_SIZE = 40 };
 
-/* The state's "keeper". The proxy reaches a keeper of a lower revision only through its relay. */
+/* The state's "keeper". Only the agent of 0.20.0 reads it, after a rollback. */
 enum { STATE_KEEPER_REVISION = 3 };
 
 /* These stand in the reason when a VM wanted more than it has. */
