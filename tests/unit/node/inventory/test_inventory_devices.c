@@ -95,7 +95,7 @@ static void test_clean(void **state)
         {FILE_WITH("clean", "500ms"), 1, 0},   {FILE_WITH("clean", ""), 0, 0},
         {FILE_WITH("clean", "-"), 0, 0},       {FILE_WITH("clean", "yes"), 0, 1},
         {FILE_WITH("clean", "10"), 0, 1},      {FILE_WITH("clean", "25h"), 0, 1},
-        {FILE_WITH("clean", "caf\351"), 0, 1},
+        {FILE_WITH("clean", "caf\351"), 0, 1}, {FILE_WITH("clean", "1h30"), 0, 1},
     };
 
     (void)state;
