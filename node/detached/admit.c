@@ -169,6 +169,11 @@ static bool answer(struct front *f, const struct held_call *a, int64_t age_ms)
          f->stopping)) {
         w->is_accepted = true;
         rpc_call_reply(a->call, &w->pb->base);
+        if (w->pb->n_obstacles > 0) { /* they would soon be outdated */
+            Fly__V1__DetachedWaiter pb = *w->pb;
+            pb.n_obstacles = 0;
+            waiter_update(f, w, &pb);
+        }
         return true;
     }
     if (w != NULL && age_ms < DISK_MS && !f->stopping) {

@@ -116,6 +116,7 @@ static void call_step(struct waiter *w)
         wait.ticket = w->ticket;
         wait.wait_ms = WAIT_MS;
         wait.refused = w->was_refused;
+        wait.holders = !w->is_accepted && w->pb->position == 0;
         call(w, &rpc_line_wait, &wait.base);
     } else if (w->step == STEP_CANCEL) {
         cancel.key = (ProtobufCBinaryData){sizeof key.bytes, key.bytes};
@@ -190,8 +191,11 @@ static void take_place(struct front *f, struct waiter *w, const Fly__V1__WaitRep
     w->pb->no_start = reply->no_start;
     w->step = reply->turn ? STEP_LAUNCH : STEP_WAIT;
     if (is_new) {
-        w->pb->arrived_at_ms = reply->arrived_at_ms;
-        waiter_update(f, w, w->pb);
+        Fly__V1__DetachedWaiter pb = *w->pb;
+        pb.arrived_at_ms = reply->arrived_at_ms;
+        pb.obstacles = reply->obstacles;
+        pb.n_obstacles = w->is_accepted ? 0 : reply->n_obstacles;
+        waiter_update(f, w, &pb);
     }
 }
 

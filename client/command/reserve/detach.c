@@ -4,6 +4,7 @@
 #include <string.h>
 #include <sys/random.h>
 
+#include "client/cli/free_times.h"
 #include "client/cli/print.h"
 #include "client/command/reserve/reserved_text.h"
 #include "client/lib/moment_text.h"
@@ -29,6 +30,9 @@ void detach_check(const struct launch_input *input, const struct command *comman
 static void put_waiting(const struct command *command, const struct launch_input *input,
                         const Fly__V1__DetachedWaiter *waiter)
 {
+    const struct launching_spec spec = launch_spec(input, command, (struct fly_bytes){0});
+    const struct free_times times = free_times_of_waiter(
+        waiter->obstacles, waiter->n_obstacles, &spec, waiter->position == 1 && !waiter->at_quota);
     const Fly__V1__Detachment *detached = waiter->demand->detached;
     char until[MOMENT_TEXT_SIZE];
     char position[48] = ", and has no place in the line yet";
@@ -55,6 +59,7 @@ static void put_waiting(const struct command *command, const struct launch_input
         command_say(command, "note: the wait ends so early because your token expires, or the "
                              "reservation's own end comes");
     }
+    free_times_say(command, &times);
     command_say(command, "hint: 'flyrpc notices' tells what has happened, and 'flyrpc cancel KEY' "
                          "ends the wait");
 }
