@@ -38,6 +38,9 @@ bool acting_wait(struct acting *a, const struct front_request *in, const struct 
 /* Judges a launch that an edge is about to make. The request is a look, whose `wait_ms` says since
  * when the edge has been asking. False: as above. */
 bool acting_judge(struct acting *a, const struct front_request *in, struct acting_answer *out);
+/* Gives each machine its line_awaited_until. */
+void acting_find_awaited(struct acting *a, const Fly__V1__AwaitedRequest *q, int64_t now_ms,
+                         int64_t *until_ms);
 /* These two answer the call. */
 void acting_leave(struct acting *a, const struct front_request *in);
 void acting_list(struct acting *a, const struct front_request *in);

@@ -57,6 +57,24 @@ static void judge_booking(struct acting *a, const struct read_demand *read, int6
     out->pb.awaits_waiters = line_awaits_waiters(&a->line, now_ms);
 }
 
+void acting_find_awaited(struct acting *a, const Fly__V1__AwaitedRequest *q, int64_t now_ms,
+                         int64_t *until_ms)
+{
+    const struct catalog *c = a->front->config.catalog;
+
+    if (a->line.count > 0) {
+        acting_follow(a);
+    }
+    for (size_t i = 0; i < q->n_machines; i++) {
+        struct catalog_machine m;
+        const uint32_t slice =
+            a->line.count > 0 ? catalog_machine_lookup(c, q->machines[i], &m) : 0;
+        until_ms[i] = slice != 0 ? line_awaited_until(&a->line, &a->view.core,
+                                                      catalog_place_of(c, slice, m.name), now_ms)
+                                 : 0;
+    }
+}
+
 /* A ticket that has ended, or is for another demand, proves nothing. The launch is still answered,
  * because its key may have a VM. */
 bool acting_judge(struct acting *a, const struct front_request *in, struct acting_answer *out)

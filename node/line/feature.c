@@ -1,4 +1,6 @@
 /* feature - the line of launches that wait for room, which the edge with the lowest id keeps. */
+#include <stdlib.h>
+
 #include "fly/v1/line.rpc.h"
 #include "fly/v1/line_nodes.rpc.h"
 #include "node/line/acting.h"
@@ -6,6 +8,8 @@
 #include "node/line/launches.h"
 #include "node/line/waits.h"
 #include "node/server/forward.h"
+#include "node/slice/host.h"
+#include "proto/base/check.h"
 
 enum {
     FORWARD_MS = 3000,
@@ -72,6 +76,19 @@ static void ask_for_launch(struct front *f, struct line_question *question, stru
 static bool has_waiters(struct front *f, struct owner_now now)
 {
     return presence_term(f, now.boot_ms) != 0;
+}
+
+static bool find_awaited(struct front *f, const Fly__V1__AwaitedRequest *q, int64_t *until_ms,
+                         const struct gossip_member **keeper)
+{
+    const int64_t now_ms = host_now().boot_ms;
+
+    follow_directory(f, now_ms);
+    *keeper = line_remote_node(f);
+    if (line_state(f)->location == LINE_HERE) {
+        acting_find_awaited(line_state(f)->acting, q, now_ms, until_ms);
+    }
+    return line_state(f)->location == LINE_HERE;
 }
 
 static void relay(struct front *f, struct rpc_call *call, const struct rpc_reply *reply)
@@ -180,6 +197,23 @@ static void serve_forwarded_list(struct front *f, const struct front_request *fo
     }
 }
 
+static void serve_awaited(struct front *f, const struct front_request *in)
+{
+    const Fly__V1__AwaitedRequest *q = in->message;
+    Fly__V1__AwaitedReply reply = FLY__V1__AWAITED_REPLY__INIT;
+    const struct gossip_member *keeper = NULL;
+
+    reply.n_until_ms = q->n_machines;
+    reply.until_ms = calloc(q->n_machines + 1, sizeof *reply.until_ms);
+    FLY_CHECK(reply.until_ms != NULL);
+    if (find_awaited(f, q, reply.until_ms, &keeper)) {
+        rpc_call_reply(in->call, &reply.base);
+    } else {
+        line_refuse_unreachable(in->call);
+    }
+    free(reply.until_ms);
+}
+
 static void serve_wake(struct front *f, const struct front_request *in)
 {
     const Fly__V1__WakeRequest *q = in->message;
@@ -202,6 +236,7 @@ static const struct front_method line_methods[] = {
     {&rpc_line_nodes_wait, .roles = NODE_ROLE_EDGE, .handle = serve_forwarded_wait},
     {&rpc_line_nodes_leave, .roles = NODE_ROLE_EDGE, .handle = serve_forwarded_leave},
     {&rpc_line_nodes_list, .roles = NODE_ROLE_EDGE, .handle = serve_forwarded_list},
+    {&rpc_line_nodes_awaited, .roles = NODE_ROLE_EDGE, .handle = serve_awaited},
     {&rpc_line_nodes_wake, .roles = NODE_ROLE_EDGE, .handle = serve_wake},
     {.method = NULL},
 };
@@ -215,7 +250,7 @@ static void create(struct front *f)
     line_state(f)->waits_due_ms = INT64_MAX;
     fly_list_init(&line_state(f)->launches);
     line_state(f)->launches_due_ms = INT64_MAX;
-    front_line_attach(f, (struct front_line){ask_for_launch, has_waiters});
+    front_line_attach(f, (struct front_line){ask_for_launch, has_waiters, find_awaited});
 }
 
 static void turn(struct front *f, struct owner_now now)

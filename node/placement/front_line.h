@@ -29,6 +29,9 @@ typedef void front_line_ask(struct front *f, struct line_question *question, str
 struct front_line {
     front_line_ask *ask;
     bool (*has_waiters)(struct front *f, struct owner_now now);
+    /* Answers as LineNodes.Awaited. False: `keeper` must be asked, which may be NULL. */
+    bool (*find_awaited)(struct front *f, const Fly__V1__AwaitedRequest *q, int64_t *until_ms,
+                         const struct gossip_member **keeper);
 };
 
 void front_line_attach(struct front *f, struct front_line line);

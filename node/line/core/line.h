@@ -267,6 +267,9 @@ void line_note_launch(struct line *l, const struct line_view *view, const struct
 /* How many waiters a booking of the machine would pass, if it starts at this wall time. */
 uint32_t line_passed_by_booking(const struct line *l, const struct line_view *view, size_t machine,
                                 int64_t starts_ms, int64_t now_ms);
+/* The first wall time at which such a booking passes nobody; 0: any. */
+int64_t line_awaited_until(const struct line *l, const struct line_view *view, size_t machine,
+                           int64_t now_ms);
 /* The number of a part that would not fit on empty machines, counted from 1; 0: there is none. */
 uint32_t line_impossible_part(const struct line_view *view, const struct line_place *p);
 

@@ -232,28 +232,48 @@ uint32_t line_position(const struct line *l, const struct line_place *p)
     return position;
 }
 
+/* A booking of the machine that starts before the result would pass this waiter. */
+static int64_t awaited_until(const struct line_place *q, size_t machine,
+                             const struct line_machine *m, int64_t wall_ms)
+{
+    int64_t until_ms = 0;
+
+    if (!line_set_has(q->wanted, machine)) {
+        return 0;
+    }
+    if (!q->at_quota && !demand_meets_booking(&q->demand, m, wall_ms)) {
+        until_ms = line_later(wall_ms + booking_ms(BOOKING_NOTICE_S), q->waits_until_ms);
+    }
+    for (uint32_t k = 0; k < q->planned_count && q->start_ms != 0 && q->demand.ttl_s != 0; k++) {
+        if (q->planned[k] == machine) {
+            until_ms = line_later(until_ms, agenda_end_ms(&q->demand, m, q->start_ms));
+        }
+    }
+    return until_ms;
+}
+
 uint32_t line_passed_by_booking(const struct line *l, const struct line_view *view, size_t machine,
                                 int64_t starts_ms, int64_t now_ms)
 {
-    const int64_t wall_ms = now_ms + view->clock_ms;
-    const bool is_soon = starts_ms < wall_ms + booking_ms(BOOKING_NOTICE_S);
     const struct line_machine m = view_read(view, machine);
     uint32_t count = 0;
 
     for (const struct line_place *q = line_next(l, NULL); q != NULL; q = line_next(l, q)) {
-        if (!line_set_has(q->wanted, machine)) {
-            continue;
-        }
-        bool delays_plan = false;
-        for (uint32_t k = 0; k < q->planned_count && q->start_ms != 0; k++) {
-            delays_plan = delays_plan || (q->planned[k] == machine &&
-                                          starts_ms < agenda_end_ms(&q->demand, &m, q->start_ms));
-        }
-        count += (delays_plan && q->demand.ttl_s != 0) ||
-                 (!q->at_quota && !demand_meets_booking(&q->demand, &m, wall_ms) &&
-                  (is_soon || starts_ms < q->waits_until_ms));
+        count += starts_ms < awaited_until(q, machine, &m, now_ms + view->clock_ms);
     }
     return count;
+}
+
+int64_t line_awaited_until(const struct line *l, const struct line_view *view, size_t machine,
+                           int64_t now_ms)
+{
+    const struct line_machine m = view_read(view, machine);
+    int64_t until_ms = 0;
+
+    for (const struct line_place *q = line_next(l, NULL); q != NULL; q = line_next(l, q)) {
+        until_ms = line_later(until_ms, awaited_until(q, machine, &m, now_ms + view->clock_ms));
+    }
+    return until_ms;
 }
 
 void line_use_turn(const struct line *l, const struct line_view *view, struct line_place *p)
