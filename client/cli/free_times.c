@@ -22,6 +22,12 @@ void free_times_reword(struct failure *failure)
         const struct obstacle_list list = list_of(r->obstacles, r->n_obstacles, r->obstacle_count);
         (void)fly_copy_string(failure->message, sizeof failure->message, r->summary);
         obstacle_words_add(&list, failure->message, sizeof failure->message);
+    } else if (r != NULL && r->period_starts_at_ms != 0) {
+        char period[HOLDING_TEXT_SIZE];
+        size_t used = 0;
+        fly_text_append(failure->message, sizeof failure->message, &used, "%s %s", r->summary,
+                        holding_period_by(holding_user_clock(), r->period_starts_at_ms,
+                                          r->period_ends_at_ms, period));
     }
 }
 
@@ -98,6 +104,19 @@ struct free_times free_times_of_waiter(Fly__V1__Obstacle *const *obstacles, size
 
     advise_end(&list, spec, is_first && is_single(spec), times.lines[0]);
     advise_start(&list, spec, false, times.lines[1]);
+    return times;
+}
+
+struct free_times free_times_of_extension(const Fly__V1__Refusal *refusal)
+{
+    const struct launching_spec spec = {.reserves = true};
+    struct free_times times = {{"", ""}};
+
+    if (refusal != NULL) {
+        const struct obstacle_list list =
+            list_of(refusal->obstacles, refusal->n_obstacles, refusal->obstacle_count);
+        advise_end(&list, &spec, true, times.lines[0]);
+    }
     return times;
 }
 

@@ -6,7 +6,7 @@
 #include "client/lib/launching.h"
 #include "proto/model/obstacle_words.h"
 
-/* Words the message of a launch's refusal again from its fields. */
+/* Words the message of a refusal again from its fields. */
 void free_times_reword(struct failure *failure);
 
 /* At most one sentence about an end, and one about a start. Unused ones are empty. */
@@ -20,6 +20,8 @@ struct free_times free_times_of_refusal(const Fly__V1__Refusal *refusal,
 /* The same for a waiter, who gets options only while nobody is ahead. */
 struct free_times free_times_of_waiter(Fly__V1__Obstacle *const *obstacles, size_t count,
                                        const struct launching_spec *spec, bool is_first);
+/* The latest end of a refused extension. */
+struct free_times free_times_of_extension(const Fly__V1__Refusal *refusal);
 /* Prints them as hints. */
 void free_times_say(const struct command *command, const struct free_times *times);
 

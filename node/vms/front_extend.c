@@ -17,6 +17,7 @@
 #include "node/vms/vm.h"
 #include "proto/base/time.h"
 #include "proto/model/holding_end.h"
+#include "proto/model/placing.h"
 #include "proto/model/vmid.h"
 #include "proto/model/workload.h"
 
@@ -239,7 +240,8 @@ static void refuse_ended(struct front *f, struct rpc_call *call, const struct vm
 }
 
 /* The answer has the booking, which may be the very VM that was to be extended. */
-static void refuse_booked(struct rpc_call *call, const struct owner_answer *a)
+static void refuse_booked(const struct front *f, struct rpc_call *call,
+                          const struct owner_answer *a)
 {
     const bool may_read = (front_user(call)->scopes & TOKEN_SCOPE_READ) != 0;
     Fly__V1__Obstacle obstacle = FLY__V1__OBSTACLE__INIT;
@@ -247,6 +249,7 @@ static void refuse_booked(struct rpc_call *call, const struct owner_answer *a)
     char period[HOLDING_TEXT_SIZE];
     char left[FLY_TIME_TEXT_SIZE];
     struct machine_booking booking;
+    struct catalog_machine m;
     struct refusal r;
 
     machine_booking_of(&a->vm, &booking);
@@ -269,6 +272,14 @@ static void refuse_booked(struct rpc_call *call, const struct owner_answer *a)
     obstacle.bookings = (Fly__V1__Holder *[]){&holder};
     obstacle.n_bookings = 1;
     obstacle.holders_incomplete = true;
+    obstacle.why_not = (char *[]){(char *)(uintptr_t)placing_code(PLACING_BOOKED)};
+    obstacle.n_why_not = 1;
+    obstacle.no_time = FLY__V1__NO_TIME__NO_TIME_UNKNOWN; /* an extension has no later start */
+    if (catalog_machine_lookup(f->config.catalog, a->vm.machine, &m) != 0) {
+        obstacle.clean_s = m.care->clean_s;
+        obstacle.free_until_ms =
+            a->left_ms >= 1000 ? booking_boundary_ms(a->vm.starts_s, obstacle.clean_s) : 0;
+    }
     r.obstacles = (Fly__V1__Obstacle *[]){&obstacle};
     r.obstacles_shown = r.obstacle_count = may_read;
     refusal_send(call, &r);
@@ -286,7 +297,7 @@ static void answered(struct front *f, struct rpc_call *call, const struct owner_
     if (a->code == OWNER_REFUSED && a->status == FLY_OUT_OF_RANGE) {
         extend_quota_check(f, call, (struct extension){a->vm_id, a->left_ms}, refuse_too_long);
     } else if (a->code == OWNER_REFUSED && a->status == FLY_ALREADY_EXISTS && a->vm.id != 0) {
-        refuse_booked(call, a);
+        refuse_booked(f, call, a);
     } else if (a->code != OWNER_VM) {
         front_change_refuse(f, call, a);
     } else if (extends && (a->vm.state == VM_DESTROYED || a->vm.revoked_by[0] != '\0')) {

@@ -5,6 +5,7 @@
 
 #include "client/cli/arguments.h"
 #include "client/cli/dispatch.h"
+#include "client/cli/free_times.h"
 #include "client/cli/print.h"
 #include "client/cli/vm_word.h"
 #include "client/command/reserve/reserved_text.h"
@@ -133,7 +134,12 @@ static int send_request(struct extend *e)
                     e->request.vm);
         code = put_answer(e, answer->vm, answer->unchanged);
     } else {
+        const struct free_times times = free_times_of_extension(failure.refusal);
+        free_times_reword(&failure);
         code = command_fail_vm(command, &failure, true);
+        if (!command->json) {
+            free_times_say(command, &times);
+        }
         if (e->request.key == e->random_key && (code == EXIT_TRY_AGAIN || session_interrupted())) {
             command_say(command, "to add the time only once, repeat the command with --key %s",
                         e->random_key);
