@@ -4,7 +4,6 @@
 #include <stdlib.h>
 
 #include "proto/base/check.h"
-#include "proto/model/holding_end.h"
 #include "proto/model/vmid.h"
 
 void timetable_free(struct timetable *t)
@@ -175,12 +174,10 @@ const char *timetable_clash_text(const struct quota *quota, const struct quota_c
 {
     const struct quota_span *b = &clash->booking;
     char used[QUOTA_TEXT_SIZE];
-    char period[HOLDING_TEXT_SIZE];
     char id[VMID_TEXT_SIZE];
 
     vmid_format(b->vm, id);
-    (void)snprintf(out, QUOTA_TEXT_SIZE + TIMETABLE_TEXT_SIZE,
-                   "%s, with the booking %s of %s %.80s", quota_format(quota, &clash->used, used),
-                   id, b->machine, holding_period(b->from_ms, b->until_ms, period));
+    (void)snprintf(out, QUOTA_TEXT_SIZE + TIMETABLE_TEXT_SIZE, "%s, with the booking %s of %s",
+                   quota_format(quota, &clash->used, used), id, b->machine);
     return out;
 }

@@ -60,7 +60,8 @@ struct quota_use timetable_peak(const struct timetable *t, const struct quota_wi
 bool timetable_clash(const struct timetable *t, const struct quota_window *window,
                      const struct quota *quota, const struct quota_use *wanted,
                      struct quota_clash *out);
-/* "gpu=4, with the booking 7hqfrtagnwsk of gpu-01 from … until …". Returns `out`. */
+/* "gpu=4, with the booking 7hqfrtagnwsk of gpu-01", which its period should follow. Returns `out`.
+ */
 const char *timetable_clash_text(const struct quota *quota, const struct quota_clash *clash,
                                  char out[static QUOTA_TEXT_SIZE + TIMETABLE_TEXT_SIZE]);
 

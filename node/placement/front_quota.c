@@ -392,6 +392,7 @@ static bool say_booked(const struct front_quota *q, const struct launch_spec *sp
                 spec->terms.starts_s != 0 ? "booking" : "launch", q->subject,
                 quota_format(&q->quota, &q->quota.max, max),
                 timetable_clash_text(&q->quota, &clash, text));
+    refusal_add_period(r, clash.booking.from_ms, clash.booking.until_ms);
     r->cause = FLY__V1__CAUSE__CAUSE_QUOTA_IN_USE;
     return true;
 }

@@ -98,14 +98,17 @@ void extend_quota_refuse(struct front *f, struct rpc_call *call, const struct ex
     char clash[QUOTA_TEXT_SIZE + TIMETABLE_TEXT_SIZE];
     char left[FLY_TIME_TEXT_SIZE];
     char max[QUOTA_TEXT_SIZE];
+    struct refusal r;
 
     if (left_s >= 60) { /* whole minutes still fit when the user has typed them */
         fly_duration_format((uint32_t)(left_s / 60 * 60), left);
         (void)snprintf(hint, sizeof hint,
                        "it can end at most %s from now, unless you cancel that booking", left);
     }
-    front_refuse(call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_QUOTA, false, hint,
-                 "the extension exceeds %s's quota of %s; also in use then: %s",
-                 front_user(call)->subject, quota_format(&bar->quota, &bar->quota.max, max),
-                 timetable_clash_text(&bar->quota, &bar->clash, clash));
+    refusal_set(&r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_QUOTA, false, hint,
+                "the extension exceeds %s's quota of %s; also in use then: %s",
+                front_user(call)->subject, quota_format(&bar->quota, &bar->quota.max, max),
+                timetable_clash_text(&bar->quota, &bar->clash, clash));
+    refusal_add_period(&r, bar->clash.booking.from_ms, bar->clash.booking.until_ms);
+    refusal_send(call, &r);
 }

@@ -16,7 +16,6 @@
 #include "node/vms/replacement.h"
 #include "node/vms/vm.h"
 #include "proto/base/time.h"
-#include "proto/model/holding_end.h"
 #include "proto/model/placing.h"
 #include "proto/model/vmid.h"
 #include "proto/model/workload.h"
@@ -246,7 +245,6 @@ static void refuse_booked(const struct front *f, struct rpc_call *call,
     const bool may_read = (front_user(call)->scopes & TOKEN_SCOPE_READ) != 0;
     Fly__V1__Obstacle obstacle = FLY__V1__OBSTACLE__INIT;
     char hint[REFUSAL_TEXT_SIZE] = "reserve another machine";
-    char period[HOLDING_TEXT_SIZE];
     char left[FLY_TIME_TEXT_SIZE];
     struct machine_booking booking;
     struct catalog_machine m;
@@ -264,9 +262,9 @@ static void refuse_booked(const struct front *f, struct rpc_call *call,
         (void)snprintf(hint, sizeof hint, "it can end at most %s from now", left);
     }
     refusal_set(&r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_BOOKED, false, hint,
-                "%s is booked%s%s %s", a->vm.machine, may_read ? " by " : "",
-                may_read ? booking.subject : "",
-                holding_period(booking.starts_ms, booking.ends_ms, period));
+                "%s is booked%s%s", a->vm.machine, may_read ? " by " : "",
+                may_read ? booking.subject : "");
+    refusal_add_period(&r, booking.starts_ms, booking.ends_ms);
     Fly__V1__Holder holder = machine_booking_message(&booking);
     obstacle.machine = (char *)(uintptr_t)a->vm.machine;
     obstacle.bookings = (Fly__V1__Holder *[]){&holder};

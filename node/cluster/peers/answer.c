@@ -5,10 +5,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/base/append.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/model/booking.h"
 #include "proto/model/cause.h"
+#include "proto/model/holding_end.h"
 #include "proto/wire/trace.h"
 
 enum { DETAIL_MAX = 16 * 1024 };
@@ -231,6 +233,7 @@ void refusal_set(struct refusal *r, enum fly_status status, Fly__V1__Reason reas
     r->replaced_by[0] = '\0';
     r->unknown_keys = NULL;
     r->summary = NULL;
+    r->period.starts_ms = 0;
     r->obstacles = NULL;
     r->obstacles_shown = 0;
     r->obstacle_count = 0;
@@ -242,10 +245,23 @@ void refusal_set(struct refusal *r, enum fly_status status, Fly__V1__Reason reas
     va_end(args);
 }
 
+void refusal_add_period(struct refusal *r, int64_t starts_ms, int64_t ends_ms)
+{
+    char period[HOLDING_TEXT_SIZE];
+    size_t used = strlen(r->message);
+
+    r->period.starts_ms = starts_ms;
+    r->period.ends_ms = ends_ms;
+    r->period.at = used;
+    fly_text_append(r->message, sizeof r->message, &used, " %s",
+                    holding_period(starts_ms, ends_ms, period));
+}
+
 size_t refusal_pack(const struct refusal *r, uint8_t *out, size_t max)
 {
     Fly__V1__Refusal pb = FLY__V1__REFUSAL__INIT;
     Fly__V1__SettingAdvice advice = FLY__V1__SETTING_ADVICE__INIT;
+    char summary[sizeof r->message];
 
     pb.reason = r->reason;
     pb.message = (char *)r->message;
@@ -262,6 +278,12 @@ size_t refusal_pack(const struct refusal *r, uint8_t *out, size_t max)
     pb.obstacles = r->obstacles;
     pb.n_obstacles = r->obstacles_shown;
     pb.obstacle_count = r->obstacle_count;
+    if (r->period.starts_ms != 0) {
+        (void)snprintf(summary, sizeof summary, "%.*s", (int)r->period.at, r->message);
+        pb.summary = summary;
+        pb.period_starts_at_ms = r->period.starts_ms;
+        pb.period_ends_at_ms = r->period.ends_ms;
+    }
     if (r->advice.setting != NULL) {
         advice.setting = (char *)r->advice.setting;
         advice.value = (char *)r->advice.value;

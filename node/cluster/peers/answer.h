@@ -68,6 +68,11 @@ struct refusal {
     bool settled;                   /* of a launch: nothing will ever come of its key */
     Fly__V1__Cause cause;
     char replaced_by[VMID_TEXT_SIZE]; /* the VM that a drain has launched instead; or empty */
+    struct {
+        int64_t starts_ms; /* 0: there is none */
+        int64_t ends_ms;
+        size_t at; /* in `message`, which it ends */
+    } period;
     /* Borrowed, and as in fly.v1.Refusal; each may be NULL. */
     const char *unknown_keys;
     const char *summary;
@@ -97,6 +102,8 @@ bool slice_parse(const char *text, uint32_t *tag);
 __attribute__((format(printf, 6, 7))) void refusal_set(struct refusal *r, enum fly_status status,
                                                        Fly__V1__Reason reason, bool retryable,
                                                        const char *hint, const char *format, ...);
+/* Ends the message with " from … until …" in UTC, which a client can word again in its zone. */
+void refusal_add_period(struct refusal *r, int64_t starts_ms, int64_t ends_ms);
 /* Ends the call with it. */
 void refusal_send(struct rpc_call *call, const struct refusal *r);
 /* Ends with it a call of which nothing was done: the caller is told that too. */
