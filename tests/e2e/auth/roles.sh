@@ -118,7 +118,7 @@ declare -A roles_of=([Council/Carry]=peer [Council/Sit]=peer [Council/Copy]=peer
     [TendingNodes/Claim]=edge [TendingNodes/Renew]=edge [TendingNodes/Finish]=edge [TendingNodes/Report]=edge
     [TendingNodes/DeclareReady]=edge [TendingNodes/Tenders]=edge
     [LineNodes/Wait]=edge [LineNodes/Leave]=edge [LineNodes/List]=edge [LineNodes/Wake]=edge [LineNodes/Detached]=edge
-    [LineNodes/Announce]=edge [LineNodes/Adopt]=edge
+    [LineNodes/Announce]=edge [LineNodes/Adopt]=edge [LineNodes/Awaited]=edge
     [MachinesFileNodes/Apply]=edge [MachinesFileNodes/Export]=edge
     [DomainNodes/Store]=peer [DomainNodes/Sync]="edge peer" [DomainNodes/Report]=edge [DomainNodes/Commit]=edge
     [Slice/Exec]=edge [Slice/Stats]=edge [Slice/DeleteLog]=edge [Slice/Upload]=edge [Slice/Replay]="edge peer dash"

@@ -97,6 +97,7 @@ static const struct {
     {"fly.v1.LineNodes/Wait", SOME, 0, NODE_ROLE_EDGE},
     {"fly.v1.LineNodes/Leave", SOME, 0, NODE_ROLE_EDGE},
     {"fly.v1.LineNodes/List", SOME, 0, NODE_ROLE_EDGE},
+    {"fly.v1.LineNodes/Awaited", SOME, 0, NODE_ROLE_EDGE},
     {"fly.v1.LineNodes/Wake", SOME, 0, NODE_ROLE_EDGE},
     {"fly.v1.Edge/Upload", SOME, TOKEN_SCOPE_RUN, 0},
     {"fly.v1.Edge/Images", SOME, TOKEN_SCOPE_READ, 0},
