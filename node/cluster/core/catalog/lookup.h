@@ -8,9 +8,8 @@
 #ifndef FLY_NODE_CLUSTER_CORE_CATALOG_LOOKUP_H
 #define FLY_NODE_CLUSTER_CORE_CATALOG_LOOKUP_H
 
-#include "fly/v1/edge.pb-c.h"
 #include "node/cluster/core/catalog/catalog.h"
-#include "proto/model/placing.h"
+#include "proto/model/placing_wire.h"
 
 enum { CANDIDATES_MAX = 1000 };
 

@@ -9,9 +9,9 @@
 enum { LOOK_EVERY_MS = 1000, STARTS_MAX = 512, BUSY_MS = 5 };
 
 /* `end_ms` is the machine's slice_last_ends. */
-static struct placing_verdict judge(const struct owner *o, uint32_t slot,
-                                    const struct placing_spec *spec, struct slice_now now,
-                                    int64_t end_ms)
+struct placing_verdict owner_judge_booking(const struct owner *o, uint32_t slot,
+                                           const struct placing_spec *spec, struct slice_now now,
+                                           int64_t end_ms)
 {
     const bool has_end = end_ms != INT64_MIN && end_ms != STAY_ENDLESS;
     const struct placing_holder last = {
@@ -45,33 +45,7 @@ uint32_t owner_choose_booking(const struct owner *o, const struct owner_call *c)
         return slice_may_book(o->state, slot, c->subject, &c->terms, now) ? slot : SLICE_NONE;
     }
     slice_last_ends(o->state, now, slot, 1, &end_ms);
-    return judge(o, slot, &spec, now, end_ms).lacks == 0 ? slot : SLICE_NONE;
-}
-
-const char *owner_list_bookable(const struct owner *o, const struct owner_call *c,
-                                struct owner_now at, int64_t *scratch, owner_bookable *visit,
-                                void *user)
-{
-    const struct slice_now now = owner_slice_now(o, at);
-    const uint32_t slots = slice_machine_slots(o->state);
-    const char *hindrance = o->leading && o->ready && o->quarantine_status == FLY_OK && !o->stopped
-                                ? owner_hindrance(o, c)
-                                : "the slice's owner takes no bookings at the moment";
-    struct placing_spec spec = owner_spec(o, c);
-
-    if (hindrance != NULL) {
-        return hindrance;
-    }
-    spec.now_ms = now.wall_ms;
-    slice_last_ends(o->state, now, 0, slots, scratch);
-    for (uint32_t slot = 0; slot < slots; slot++) {
-        const struct slice_machine *m = slice_machine_at(o->state, slot);
-        const struct placing_verdict v = judge(o, slot, &spec, now, scratch[slot]);
-        if (v.lacks == 0 && m->name[0] != '\0') {
-            visit(user, m, v.until_ms);
-        }
-    }
-    return NULL;
+    return owner_judge_booking(o, slot, &spec, now, end_ms).lacks == 0 ? slot : SLICE_NONE;
 }
 
 void owner_refuse_booked(struct owner *o, uint64_t ticket, uint32_t slot)

@@ -97,6 +97,10 @@ static inline struct slice_now owner_slice_now(const struct owner *o, struct own
 
 /* owner_booking.c. The machine that a booking names, if it may have it; or SLICE_NONE. */
 uint32_t owner_choose_booking(const struct owner *o, const struct owner_call *c);
+/* `end_ms` is the machine's result of slice_last_ends. */
+struct placing_verdict owner_judge_booking(const struct owner *o, uint32_t slot,
+                                           const struct placing_spec *spec, struct slice_now now,
+                                           int64_t end_ms);
 /* Refuses an extension of the VM in `slot`, which is a booking or would run into one. */
 void owner_refuse_booked(struct owner *o, uint64_t ticket, uint32_t slot);
 void owner_booking_tick(struct owner *o, struct owner_now now);
