@@ -100,7 +100,9 @@ static int work_cancel(int argc, char **argv)
         &(struct about){.name = "flyrpc work cancel",
                         .doc =
                             "Cancels an unfinished job.\v"
-                            "The job is marked as failed. A later result from a worker is ignored.",
+                            "The job is marked as failed. A later result from a worker is ignored. "
+                            "Only the user who put the job or an admin may cancel it, unless the "
+                            "destroy policy is everyone.",
                         .kind = FLY__V1__WORK_KIND__WORK_KIND_CANCEL,
                         .did = "cancelled"});
 }

@@ -1,11 +1,13 @@
 /*
  * front_work_access - who may change a cron schedule or an app's queue: the owner, an admin, or
- * a collaborator of the app.
+ * a collaborator of the app. The destroy policy says who may cancel any other job.
  */
 #include <string.h>
 
+#include "node/admin/front_settings.h"
 #include "node/platform/apps/records/apps.h"
 #include "node/platform/jobs/front_work_parts.h"
+#include "node/server/version_gate.h"
 #include "proto/base/check.h"
 #include "proto/model/app_cron.h"
 
@@ -121,14 +123,19 @@ bool work_authorize(const struct front_work *w, struct rpc_call *call, const str
         work_refuse(call, WORK_NOT_FOUND, vmid_parse(q->id, &id) ? id : 0);
         return false;
     }
+    const bool cancels = c->type == WORK_CANCEL;
+    if (cancels && front_allows(w->front, CHANGE_JOB_CANCELLERS)) {
+        c->type = WORK_CANCEL_BY;
+        (void)fly_copy_string(c->who, sizeof c->who, user->subject);
+    }
     const char *queue = work_queue_at(work, job->queue)->name;
     if (work_app_owner(queue, owner)) {
         return work_may_use_queue(w, call, user, queue) &&
                (job->place != WORK_PLANNED || may_edit_plans(w, call, queue));
     }
-    if (job->place != WORK_PLANNED) {
+    if (job->place != WORK_PLANNED && !(cancels && front_only_owners_destroy(w->front))) {
         return true;
     }
     (void)work_read_who(work, job->data, job->data_size, owner);
-    return acts_for(call, user, owner, "cron schedule");
+    return acts_for(call, user, owner, job->place == WORK_PLANNED ? "cron schedule" : "job");
 }

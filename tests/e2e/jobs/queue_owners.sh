@@ -1,5 +1,6 @@
 #!/bin/bash
 # jobs/queue_owners.sh - only the owner or an admin changes a cron schedule or an app's queue.
+# shellcheck disable=SC2016
 . "$(dirname "$0")/../lib/lib.sh"
 
 free_port
@@ -28,9 +29,29 @@ forbidden DELETE "$plan"
 allowed cron --json
 expect_json 'map(.times) == ["0 3 1 1 *"]'
 
-step "ordinary queues stay shared"
+step "the destroy policy says who cancels a job, and the job names that user"
+# cancelled_by USER
+cancelled_by() {
+    allowed list reports --json
+    expect_json 'map(select(.id == $id).error) == ["it was cancelled by " + $user]' --arg id "$job" --arg user "$1"
+}
 allowed put reports --data x
-FLYRPC_TOKEN=$bob expect_exit 0 flyrpc work cancel "$(cat "$out")"
+job=$(cat "$out")
+denied cancel "$job"
+forbidden DELETE "$job"
+allowed cancel "$job"
+cancelled_by ada
+allowed retry "$job"
+expect_exit 0 flyrpc work cancel "$job"
+allowed retry "$job"
+expect_exit 0 flyrpc cluster destroy-policy everyone
+FLYRPC_TOKEN=$bob expect_exit 0 flyrpc work cancel "$job"
+stop_node a
+start_node a --http "$http"
+use a run,read,admin
+cancelled_by bob
+
+step "ordinary queues stay shared"
 FLYRPC_TOKEN=$bob expect_exit 0 flyrpc work cron reports other @monthly
 expect_exit 0 flyrpc work cancel "$(cat "$out")"
 

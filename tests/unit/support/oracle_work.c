@@ -483,7 +483,7 @@ static enum work_code due(const struct apply *a, struct oracle_job *job)
 static enum work_code person(const struct apply *a, const struct work_command *c,
                              struct oracle_job *job)
 {
-    static const char cancelled[] = "it was cancelled";
+    char cancelled[128] = "it was cancelled";
 
     if (c->type == WORK_RETRY) {
         if (job->place != WORK_FAILED) {
@@ -500,6 +500,9 @@ static enum work_code person(const struct apply *a, const struct work_command *c
     if (job->place == WORK_PLANNED) {
         forget(a->o, job);
         return WORK_OK;
+    }
+    if (c->type == WORK_CANCEL_BY) {
+        (void)snprintf(cancelled, sizeof cancelled, "it was cancelled by %s", c->who);
     }
     set_result(a->o, job, job->worker, cancelled, strlen(cancelled), false);
     job->lease = 0;
@@ -542,9 +545,10 @@ static enum work_code apply(const struct apply *a, const struct work_command *c,
         return WORK_NOT_FOUND;
     }
     *number = job->number;
-    return c->type == WORK_DUE                               ? due(a, job)
-           : c->type == WORK_RETRY || c->type == WORK_CANCEL ? person(a, c, job)
-                                                             : leased(a, c, job);
+    return c->type == WORK_DUE ? due(a, job)
+           : c->type == WORK_RETRY || c->type == WORK_CANCEL || c->type == WORK_CANCEL_BY
+               ? person(a, c, job)
+               : leased(a, c, job);
 }
 
 unsigned oracle_work_apply(struct oracle_work *o, const uint8_t *data, size_t size,

@@ -118,13 +118,14 @@ enum work_command_type {
     WORK_SET = 11,
     WORK_GIVE_BACK = 12, /* nobody took the lease: it was no attempt */
     WORK_PLAN = 13,      /* instead of the one with this key */
+    WORK_CANCEL_BY = 14, /* as WORK_CANCEL, and the job's error names `who` */
 };
 
 /* Which fields count is told by the type. */
 struct work_command {
     enum work_command_type type;
     char queue[WORK_NAME_SIZE];
-    char who[WORK_NAME_SIZE];   /* PUT PLAN: the user; LEASE: the worker */
+    char who[WORK_NAME_SIZE];   /* PUT PLAN CANCEL_BY: the user; LEASE: the worker */
     char plan[WORK_NAME_SIZE];  /* PLAN: its name */
     char times[WORK_NAME_SIZE]; /* PLAN: as cron_parse takes them */
     uint8_t key[WORK_KEY_SIZE]; /* PUT; zero: none */

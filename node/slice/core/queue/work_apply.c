@@ -6,6 +6,7 @@
 
 #include "node/slice/core/queue/work_entry.h"
 #include "node/slice/core/queue/work_parts.h"
+#include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/model/vmid.h"
 
@@ -216,7 +217,12 @@ static enum work_code apply_person(struct work_step *t, const struct work_comman
         t->result->slot = UINT32_MAX;
         return WORK_OK;
     }
-    say(t->w, slot, "it was cancelled");
+    char text[sizeof "it was cancelled by " + WORK_NAME_SIZE] = "it was cancelled";
+    if (c->type == WORK_CANCEL_BY) {
+        (void)fly_append_string(text, sizeof text, " by ");
+        (void)fly_append_string(text, sizeof text, c->who);
+    }
+    say(t->w, slot, text);
     work_job_write(t->w, slot)->lease = 0;
     fail(t, slot);
     return WORK_OK;
@@ -269,8 +275,9 @@ static enum work_code apply_command(struct work_step *t, const struct work_comma
     if (c->type == WORK_DUE) {
         return apply_due(t, slot);
     }
-    return c->type == WORK_RETRY || c->type == WORK_CANCEL ? apply_person(t, c, slot)
-                                                           : apply_leased(t, c, slot);
+    return c->type == WORK_RETRY || c->type == WORK_CANCEL || c->type == WORK_CANCEL_BY
+               ? apply_person(t, c, slot)
+               : apply_leased(t, c, slot);
 }
 
 /* The whole batch can be read, or nothing of it is applied. */

@@ -108,6 +108,10 @@ static void put_body(struct fly_writer *w, const struct work_command *c)
     case WORK_CANCEL:
         fly_put_u64(w, c->number);
         break;
+    case WORK_CANCEL_BY:
+        fly_put_u64(w, c->number);
+        fly_put_string8(w, c->who);
+        break;
     case WORK_EXTEND:
     case WORK_DUE:
     case WORK_GIVE_BACK:
@@ -175,6 +179,10 @@ static bool get_body(struct fly_reader *r, struct work_command *c)
     case WORK_RETRY:
     case WORK_CANCEL:
         c->number = fly_get_u64(r);
+        return true;
+    case WORK_CANCEL_BY:
+        c->number = fly_get_u64(r);
+        fly_get_string8(r, c->who, sizeof c->who);
         return true;
     case WORK_EXTEND:
     case WORK_DUE:

@@ -465,7 +465,7 @@ http("PUT /v1/work/{id}/result", USERS, "/v1/work/{leased_job}/result?lease={lea
 http("GET /v1/work/{id}", USERS, "/v1/work/{job}", holds={"url": "/v1/work/{job}?wait=2m"})
 http("GET /v1/work/{id}/result", USERS, "/v1/work/{done_job}/result")
 http("POST /v1/work/{id}/retry", USERS, "/v1/work/{failed_job}/retry")
-http("DELETE /v1/work/{id}", USERS, "/v1/work/{job}")
+http("DELETE /v1/work/{id}", OWNER, "/v1/work/{job}")
 http("DELETE /v1/work/{id}", OWNER, "/v1/work/{schedule}")
 http("POST /api/v1/work", USERS, body={"data": 1})
 http("GET /api/v1/work", USERS, unmet="")

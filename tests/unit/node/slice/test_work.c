@@ -100,6 +100,9 @@ static void random_command(struct duel *d, struct work_command *c, uint8_t *data
         c->key[0] = (uint8_t)(1 + below(d, 30));
         c->key[15] = below(d, 9) == 0;
     }
+    if (c->type == WORK_CANCEL && strlen(c->who) % 2 == 0) {
+        c->type = WORK_CANCEL_BY;
+    }
     c->priority = (uint8_t)below(d, 3);
     c->attempts = (uint8_t)below(d, 4);
     c->away = below(d, 9) == 0;
