@@ -121,9 +121,9 @@ void app_say_guard(const struct command *command, const Fly__V1__AppStatus *stat
     }
     if (has_old_keeper) {
         command_say(command,
-                    "warning: a host port of %s needs no password, because its replica is older "
-                    "than this release: run `flyrpc restart %s`",
-                    name, name);
+                    "warning: a host port of %s needs no password until its host has restarted "
+                    "the replica, whose keeper is too old",
+                    name);
     }
 }
 

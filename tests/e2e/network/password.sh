@@ -4,6 +4,7 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/run.sh"
 . "$root/tests/e2e/lib/names.sh"
+. "$root/tests/e2e/lib/patched.sh"
 needs setpriv
 
 start() { start_node one --host --region SIN --names "$at" --domain apps.test; }
@@ -46,6 +47,10 @@ protect() {
 
 mkdir "$tmp/site"
 echo one >"$tmp/site/index.html"
+mkdir "$tmp/bin"
+ln -s "$FLY_BIN"/fly* "$tmp/bin"
+patch_program flynode # a node runs the programs that are beside its own file
+PATH=$tmp/bin:$PATH
 start
 use one regions,launch,run,exec,read,destroy,watch
 expect_exit 0 flyrpc deploy "$tmp/site" --disk 20MB --name shop
@@ -81,3 +86,22 @@ expect_closed shop
 step "they open again without the password"
 expect_exit 0 flyrpc domains add shop shop.example.org --no-password
 expect_open shop
+
+step "a password replaces the keepers that are too old to know it, and only those"
+# old_keepers APP COUNT - those that record no release stand in for them
+old_keepers() {
+    local vm count=0
+    for vm in $(flyrpc ps "$1" --json | jq -r '.[].id'); do
+        [ -n "$(jq -r '.release // ""' "$tmp/one/state/vms/$vm/state.json")" ] || count=$((count + 1))
+    done
+    [ "$count" = "$2" ]
+}
+patch_program flykeeper "$own_release" ""
+expect_exit 0 flyrpc deploy "$tmp/site" --disk 20MB --name wiki --count 2
+expect_exit 0 flyrpc deploy "$tmp/site" --disk 20MB --name open
+patch_program flykeeper
+old_keepers wiki 2 || fail "the keepers are not old"
+protect wiki
+wait_for 60 "new keepers" old_keepers wiki 0
+wait_for 30 "the closed ports" answers wiki "403 403 403 000 000 000"
+old_keepers open 1 || fail "an app without a password was restarted"

@@ -9,6 +9,7 @@
 #include "fly/v1/trash.pb-c.h"
 #include "node/platform/apps/host/destroyed.h"
 #include "node/platform/apps/host/feature_state.h"
+#include "node/platform/apps/host/host_ports.h"
 #include "node/platform/apps/host/progress.h"
 #include "node/platform/apps/host/release_fetch.h"
 #include "node/platform/apps/records/shared_state.h"
@@ -210,6 +211,9 @@ bool actions_run(struct reconciler *r, struct app_entry *entry, const struct app
                     : action->kind == APP_DESTROY                    ? 0
                     : action->replica->vm->want == (int)VM_WANT_STOP ? VM_WANT_RUN
                                                                      : VM_WANT_RESTART;
+    }
+    if (action->kind == APP_RESTART) {
+        host_ports_note_restart(r->f, call.vm, now.boot_ms);
     }
     const uint32_t slice = action->kind == APP_LAUNCH ? host->slice : action->replica->slice;
     struct flight *flight = begin(r, entry, action);

@@ -10,6 +10,7 @@
 #include "node/platform/apps/host/feature_state.h"
 #include "node/platform/apps/records/app_guard.h"
 #include "node/platform/apps/records/apps.h"
+#include "node/platform/apps/records/shared_state.h"
 #include "node/platform/images/fetch.h"
 #include "node/platform/net/proxy/ingress.h"
 #include "node/platform/platform_base/handler.h"
@@ -21,7 +22,8 @@
 #include "proto/model/vmid.h"
 
 enum {
-    LOOK_MS = 2000, /* addresses change, old keepers end, and failed writes are repeated */
+    LOOK_MS = 2000,     /* addresses change, old keepers end, and failed writes are repeated */
+    REPLACE_MS = 60000, /* for one keeper, before the next is replaced or it is tried again */
     LINE_SIZE = FLY_SUBJECT_SIZE + FLY_NAME_SIZE + 2,
     TEXT_MAX = ARCHIVE_PIECE_MAX - 2 * LINE_SIZE, /* the host ports of further apps stay limited */
 };
@@ -41,6 +43,8 @@ enum { LAN_LIMIT, GUARD, FILES };
 
 struct host_ports {
     struct port_file files[FILES];
+    uint64_t replaced_vm; /* whose old keeper was last told to go */
+    int64_t replaced_ms;
     bool destroyed; /* the agent's last answer frees it */
 };
 
@@ -185,6 +189,9 @@ static void update(struct front *f, size_t which, uint64_t version, int64_t now_
         file->version = version;
         file->look_ms = now_ms + LOOK_MS;
         file->sent = is_current ? NULL : text;
+        if (which == GUARD && !is_current && file->old_keeper_count > 0) {
+            reconciler_of(f)->shares_version++; /* see host_ports_mark_unguarded */
+        }
     }
     if (file->sent == NULL) {
         free(text);
@@ -222,6 +229,46 @@ static bool has_line(const struct port_file *file, const char *line)
     return file->confirmed != NULL && strstr(file->confirmed, line) != NULL;
 }
 
+static bool is_guarded(const struct port_file *guard, const char *owner, const char *name)
+{
+    char line[LINE_SIZE + 1];
+
+    (void)snprintf(line, sizeof line, "\n%s/%s\n", owner, name);
+    return has_line(guard, line) || has_line(guard, "\n" PORT_GUARD_ALL "\n");
+}
+
+void host_ports_mark_unguarded(const struct front *f, const Fly__V1__App *app,
+                               Fly__V1__AppReplica *const *replicas, size_t count, int64_t now_ms)
+{
+    const struct host_ports *h = app_host_state(f)->host_ports;
+    uint64_t vm = 0;
+
+    if (h == NULL || h->files[GUARD].old_keeper_count == 0 ||
+        !is_guarded(&h->files[GUARD], app->owner, app->name) ||
+        (has_old_keeper(&h->files[GUARD], h->replaced_vm) &&
+         now_ms < h->replaced_ms + REPLACE_MS)) {
+        return;
+    }
+    for (size_t i = 0; i < count; i++) {
+        const Fly__V1__Vm *one = replicas[i]->vm;
+        if (one->state == FLY__V1__VM_STATE__VM_STATE_STARTED && vmid_parse(one->id, &vm) &&
+            has_old_keeper(&h->files[GUARD], vm)) {
+            replicas[i]->ignores_guard = true;
+            return;
+        }
+    }
+}
+
+void host_ports_note_restart(struct front *f, uint64_t vm, int64_t now_ms)
+{
+    struct host_ports *h = app_host_state(f)->host_ports;
+
+    if (h != NULL && has_old_keeper(&h->files[GUARD], vm)) {
+        h->replaced_vm = vm;
+        h->replaced_ms = now_ms;
+    }
+}
+
 void host_ports_report(const struct front *f, Fly__V1__AppReport *report)
 {
     const struct host_ports *h = app_host_state(f)->host_ports;
@@ -235,7 +282,7 @@ void host_ports_report(const struct front *f, Fly__V1__AppReport *report)
     const struct port_file *guard = &h->files[GUARD];
     (void)snprintf(line, sizeof line, "\n%s/%s\n", report->owner, report->name);
     const bool limited = has_line(limit, "\n") && !has_line(limit, line);
-    const bool guarded = has_line(guard, line) || has_line(guard, "\n" PORT_GUARD_ALL "\n");
+    const bool guarded = is_guarded(guard, report->owner, report->name);
     for (size_t i = 0; i < report->n_replicas; i++) {
         Fly__V1__AppReplica *replica = report->replicas[i];
         if (vmid_parse(replica->vm->id, &vm) && vmid_tag(vm) == f->config.tag) {

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/platform/apps/host/host_ports.h"
 #include "node/platform/apps/records/local.h"
 #include "node/platform/apps/records/members.h"
 #include "node/platform/apps/records/shared_state.h"
@@ -271,6 +272,7 @@ struct app_share progress_share(struct reconciler *r, struct app_entry *entry,
                                               : NULL;
         share.replicas[i]->runs_database = state != NULL && (state->flags & START_DATABASE) != 0;
     }
+    host_ports_mark_unguarded(r->f, app, share.replicas, share.replica_count, now_ms);
     share.away_ms = share.standby ? members_away_ms(r, slice->tag, now_ms) : 0;
     return share;
 }

@@ -194,6 +194,8 @@ static void keep(const struct app_share *s, const Fly__V1__AppProcess *p,
             (void)add(out, APP_STOP, p, r);
         }
         out->busy = out->busy || !app_vm_exited(r->vm);
+    } else if (r->ignores_guard && !wants_stop) { /* a restart replaces an old keeper */
+        (void)add(out, APP_RESTART, p, r);
     } else if (p->service != NULL && !retries) {
         keep_service(s, p, r, out);
     } else if (retries || (s->revives && (wants_stop || is_ailing))) {
