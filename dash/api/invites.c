@@ -1,10 +1,28 @@
 /* invites - creates the code with which a person signs in for the first time. */
+#include "client/lib/user_legacy.h"
+#include "dash/api/api_internal.h"
 #include "dash/api/input.h"
 #include "dash/api/reading.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"
 #include "proto/model/invite.h"
+
+static bool passes_nothing_on(struct task *task, struct session *session, const char *user)
+{
+    json_t *legacy = user_legacy_list(session, user, API_TIMEOUT_MS, &task->failure);
+    const bool is_clear = legacy != NULL && json_array_size(legacy) == 0;
+
+    if (json_array_size(legacy) > 0) {
+        user_legacy_refuse(legacy, user,
+                           "choose another name, or confirm this with `flyrpc users invite --yes` "
+                           "or the field \"yes\"",
+                           &task->failure);
+    }
+    task->status = is_clear ? FLY_OK : task->failure.status;
+    json_decref(legacy);
+    return is_clear;
+}
 
 static void run_invite(struct task *task, struct session *session)
 {
@@ -13,6 +31,10 @@ static void run_invite(struct task *task, struct session *session)
     char expires[FLY_TIME_TEXT_SIZE];
 
     request.subject = input_text(reading->body, "subject");
+    if (!json_is_true(json_object_get(reading->body, "yes")) &&
+        !passes_nothing_on(task, session, request.subject)) {
+        return;
+    }
     request.scope = input_text(reading->body, "scope");
     request.life_s = (uint32_t)input_number(reading->body, "ttl_s");
     request.session_s = (uint32_t)input_number(reading->body, "session_s");
@@ -31,6 +53,7 @@ void api_create_invite(struct api *api, struct http_call *call, const char *rest
     static const struct input_field fields[] = {
         {"subject", .type = INPUT_TEXT},
         {"scope", .type = INPUT_TEXT},
+        {"yes", .type = INPUT_BOOLEAN},
         {"ttl_s", INPUT_NUMBER, 1, INVITE_LIFE_MAX_MS / 1000},
         {"session_s", INPUT_NUMBER, INVITE_SESSION_MIN_MS / 1000, INVITE_SESSION_MAX_MS / 1000}};
     json_t *body =

@@ -13,13 +13,14 @@
 #include "client/lib/config/context.h"
 #include "client/lib/config/own_node.h"
 #include "client/lib/config/sign_in.h"
+#include "client/lib/user_legacy.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/auth/token_chain.h"
 #include "proto/base/clock.h"
 #include "proto/base/id.h"
 #include "proto/base/time.h"
 
-enum { KEY_SCOPE = 1, KEY_LIFE, KEY_SESSION, KEY_NAME, LOGIN_MS = 10000 };
+enum { KEY_SCOPE = 1, KEY_LIFE, KEY_SESSION, KEY_NAME, KEY_YES, LOGIN_MS = 10000 };
 
 /* --- invite --- */
 
@@ -32,6 +33,7 @@ static const struct argp_option invite_options[] = {
     {"life", KEY_LIFE, NULL, OPTION_ALIAS, NULL, 0},
     {"session", KEY_SESSION, "TIME", 0,
      "Sign the user out after this idle time, such as 7d (default 30d)", 0},
+    {"yes", KEY_YES, NULL, 0, "Give the new user what a removed user of this name still has", 0},
     {0},
 };
 
@@ -39,13 +41,16 @@ struct invite_input {
     uint32_t scopes;
     int64_t life_ms;
     int64_t session_ms;
+    bool yes;
 };
 
 static void take_invite(int key, const char *value, void *user)
 {
     struct invite_input *input = user;
 
-    if (key == KEY_SCOPE) {
+    if (key == KEY_YES) {
+        input->yes = true;
+    } else if (key == KEY_SCOPE) {
         input->scopes = command_scopes(value);
     } else if (key == KEY_LIFE && (!fly_duration_parse(value, &input->life_ms) ||
                                    input->life_ms < 1000 || input->life_ms > INVITE_LIFE_MAX_MS)) {
@@ -108,6 +113,27 @@ static void replace_expired_login(struct command *command)
     explicit_bzero(&own, sizeof own);
 }
 
+static int check_legacy(struct command *command, bool yes)
+{
+    const char *user = command->words[0];
+    struct failure failure = {0};
+    json_t *legacy = user_legacy_list(&command->session, user, command->timeout_ms, &failure);
+    const bool refuses = !yes && (legacy == NULL || json_array_size(legacy) > 0);
+
+    for (size_t i = 0; yes && i < json_array_size(legacy); i++) {
+        command_say(command, "the new %s gets %s", user,
+                    json_string_value(json_array_get(legacy, i)));
+    }
+    if (refuses && legacy != NULL) {
+        user_legacy_refuse(legacy, user, "choose another name, or confirm this with --yes",
+                           &failure);
+    }
+    const int code = refuses ? command_fail(command, &failure) : EXIT_DONE;
+    json_decref(legacy);
+    failure_fini(&failure);
+    return code;
+}
+
 COMMAND_MAIN(command_invite)
 {
     struct invite_input input = {0};
@@ -137,6 +163,10 @@ COMMAND_MAIN(command_invite)
     }
     replace_expired_login(&command);
     if (!command_connect(&command, &code)) {
+        return command_end(&command, code);
+    }
+    code = check_legacy(&command, input.yes);
+    if (code != EXIT_DONE) {
         return command_end(&command, code);
     }
     token_scopes_format(input.scopes != 0 ? input.scopes : own_scopes(command.settings.token), ' ',

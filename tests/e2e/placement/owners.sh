@@ -129,6 +129,16 @@ expect_exit 0 flyrpc users remove ben --json
 expect_json '(.vms | length) == 2 and (.vms | index($id)) != null' --arg id "$bens"
 expect_text "$err" "ben's allocation board"
 
+step "an invite of that name needs --yes, and names them too"
+expect_exit 1 flyrpc users invite ben
+expect_text "$err" "ben's allocation board"
+expect_text "$err" --yes
+expect_exit 0 flyrpc users invite ben --yes
+expect_text "$err" "the new ben gets"
+expect_exit 0 flyrpc users invite ana
+expect_exit 0 flyrpc users remove dora
+expect_exit 0 flyrpc users invite dora
+
 step "wrong guesses get hints"
 while IFS='|' read -r typed advice; do
     read -ra words <<<"$typed"
