@@ -24,6 +24,11 @@ bool advice_has_command_line(void)
     return current_entrance == ADVICE_COMMAND_LINE;
 }
 
+bool advice_is_for_branch(void)
+{
+    return current_entrance == ADVICE_BRANCH;
+}
+
 /* --- a setting as an option, or as a field of a form --- */
 
 struct advice {

@@ -55,6 +55,7 @@ void advice_set_entrance(enum advice_entrance entrance);
 /* Whether the app is a Compose project, whose settings are in its Compose file. */
 void advice_set_project(bool is_project);
 bool advice_has_command_line(void);
+bool advice_is_for_branch(void);
 
 /* `name` is a row of app_settings.h. `value` is NULL for a flag, or if the user chooses it. */
 struct advice_text advice_of_setting(const char *name, const char *value);

@@ -35,6 +35,7 @@ enum fly_status dir_pack(struct dir *dir, struct fly_error *error);
 struct dir_part {
     const char *name;
     const char *path;    /* of a file or directory; NULL: `content` */
+    json_t *withheld;    /* below `path`, as in struct context; may be NULL */
     const char *content; /* of a file; NULL: an empty directory */
     size_t content_size; /* 0: `content` ends with a NUL */
     const char *inner;   /* not NULL: the entry is a directory with only the file, by this name */

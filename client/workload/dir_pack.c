@@ -239,7 +239,7 @@ static enum fly_status put_part_entry(void *user, const FTSENT *entry, const cha
 
 static enum fly_status put_part(struct packing *p, const struct dir_part *part)
 {
-    const struct context context = {.root = part->path};
+    const struct context context = {.root = part->path, .withheld = part->withheld};
     const bool wraps = part->inner != NULL || (part->path == NULL && part->content == NULL);
     enum fly_status status = wraps ? put_entry(p, ARCHIVE_FOLDER, part->name, 0) : FLY_OK;
 

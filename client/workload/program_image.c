@@ -155,6 +155,10 @@ static _Noreturn void refuse(struct program *program, struct command *command,
     }
     (void)snprintf(failure.message, sizeof failure.message, "%.200s %s", program->image_from,
                    error->text);
+    if (program->image.can_stay) {
+        (void)snprintf(failure.hint, sizeof failure.hint, "%.200s keeps the running image",
+                       ADVISE_SETTING("pull", "missing"));
+    }
     exit(command_end(
         command,
         command_fail_as(command, &failure, session_interrupted() ? EXIT_INTERRUPTED : EXIT_ERROR)));
@@ -177,13 +181,6 @@ void program_take_image(struct program *program, struct command *command)
             : image_read_registry(image, from, program->arch, program->live, &error);
     if (status != FLY_OK) {
         refuse(program, command, &error);
-    }
-    if (image->unchecked) {
-        command_say(command, "%.200s %s", from, error.text);
-        command_say(command,
-                    "warning: the app keeps its version of %.200s, although the tag may have "
-                    "moved; with '--pull always', the deploy fails instead",
-                    from);
     }
     take_command(program, command);
     const struct image_merge merge = {.config = image->config,

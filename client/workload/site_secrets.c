@@ -172,17 +172,6 @@ static const char *find_link_reason(const struct search *s, const FTSENT *entry)
     return find_reason(s, entry->fts_name, target);
 }
 
-/* A pattern such as "!public" is not a decision about this file. */
-static bool is_named_by_user(const struct ignore *ignore, const char *path)
-{
-    for (size_t i = 0; i < ignore->count; i++) {
-        if (ignore->rules[i].includes && strcmp(ignore->rules[i].pattern, path) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static bool is_never_served(const FTSENT *entry)
 {
     for (; entry->fts_level > 0; entry = entry->fts_parent) {
@@ -205,7 +194,7 @@ static enum fly_status check_entry(void *user, const FTSENT *entry, const char *
         s->image ? entry->fts_info == FTS_SL || (s->keeps_env && strcmp(path, ".env") == 0)
                  : is_never_served(entry);
     if ((entry->fts_info != FTS_F && entry->fts_info != FTS_SL) || harmless ||
-        is_named_by_user(s->ignore, path)) {
+        ignore_names(s->ignore, path)) {
         return FLY_OK;
     }
     const char *reason = entry->fts_info == FTS_SL

@@ -250,7 +250,8 @@ static enum fly_status copy_context(const struct builder_inputs *in, const char 
     struct context context = {.root = build->context,
                               .dockerfile = build->file,
                               .ignorefile = build->ignorefile,
-                              .untrusted = in->untrusted};
+                              .untrusted = in->untrusted,
+                              .withheld = json_incref(build->withheld)};
     enum fly_status status = build->files != NULL ? FLY_OK : context_load(&context, error);
 
     if (status == FLY_OK) {

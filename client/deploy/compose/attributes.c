@@ -97,7 +97,7 @@ static void put_untracked(FILE *records, const char *directory)
 
 bool attributes_add(const struct stack *stack, struct stack_source *source)
 {
-    const struct context context = {.root = source->part.path};
+    const struct context context = {.root = source->part.path, .withheld = source->part.withheld};
     char *records = NULL;
     size_t size = 0;
 

@@ -20,11 +20,13 @@
 #include "client/deploy/kept/persistent.h"
 #include "client/deploy/kept/record.h"
 #include "client/deploy/prepare/from_file.h"
+#include "client/deploy/prepare/left_out.h"
 #include "client/deploy/prepare/redeploy.h"
 #include "client/deploy/prepare/take_settings.h"
 #include "client/deploy/prepare/whole_app.h"
 #include "client/deploy/rollout/front_page.h"
 #include "client/lib/advice.h"
+#include "client/source/files/secret_files.h"
 #include "proto/base/check.h"
 #include "proto/model/cause.h"
 
@@ -279,7 +281,14 @@ static void note_overridden(const struct job *job, const char *option, const cha
 static void note_unused_choices(const struct job *job)
 {
     const struct app_choices *choices = &job->d->choices;
+    struct fly_error error = {0};
 
+    if (job->d->redeploy.version == NULL && json_array_size(choices->other_keys) > 0 &&
+        app_choices_check_others(job->d->plan.source.path,
+                                 "a Compose service is private if it has no ports",
+                                 &error) != FLY_OK) {
+        command_usage("%s", error.text);
+    }
     note_overridden(job, "file", "compose_files", choices->compose_files);
     note_overridden(job, "profile", "profiles", choices->profiles);
     for (size_t i = 0; i < json_array_size(choices->other_keys); i++) {
@@ -401,6 +410,36 @@ static int translate_for_app(struct job *job)
     return code;
 }
 
+/* Only the choices about secret files are read from a mounted directory's ignore files. */
+static void withhold_mounted_secrets(struct stack_service *service, struct deploy *d, json_t *said)
+{
+    for (size_t i = 0; i < service->source_count; i++) {
+        struct stack_source *source = &service->sources[i];
+        const bool untrusted = service->stack->root != NULL;
+        struct context choices = {
+            .root = source->part.path, .ignorefile = ".flylightignore", .untrusted = untrusted};
+        struct context files = {.root = source->part.path, .untrusted = untrusted};
+        struct fly_error ignored = {0};
+        if (!source->is_mount || source->part.path == NULL) {
+            continue;
+        }
+        (void)context_load(&choices, &ignored);
+        const struct left_out left = {
+            .files = persistent_hold(secret_files_withhold(&files, &choices.ignore, false)),
+            .root = files.root,
+            .shown = source->shown,
+            .is_running =
+                d->target.current != NULL && deploy_target_live(&d->target, service->name) != NULL};
+        source->part.withheld = persistent_hold(json_incref(files.withheld));
+        context_fini(&choices);
+        context_fini(&files);
+        if (json_object_get(said, source->shown) == NULL) {
+            (void)json_object_set_new(said, source->shown, json_true());
+            left_out_report(d, &left, NULL);
+        }
+    }
+}
+
 static void watch_mounted_files(const struct stack_service *service, struct deploy_target *t)
 {
     for (size_t i = 0; i < json_array_size(service->mounts); i++) {
@@ -425,7 +464,9 @@ static int translate(struct deploy *d)
     if (code != EXIT_DONE) {
         return code;
     }
+    json_t *said = persistent_hold(json_object());
     for (size_t i = 0; i < stack->count; i++) {
+        withhold_mounted_secrets(&stack->services[i], d, said);
         sources_pack(&stack->services[i], d->target.live);
         watch_mounted_files(&stack->services[i], &d->target);
     }

@@ -7,14 +7,17 @@
 #include "client/cli/say.h"
 #include "client/deploy/builder/host_build.h"
 #include "client/deploy/compose/local_path.h"
+#include "client/deploy/compose/mount_list.h"
 #include "client/deploy/compose/service_arguments.h"
 #include "client/deploy/compose/values.h"
 #include "client/deploy/kept/persistent.h"
 #include "client/deploy/kept/untracked_files.h"
+#include "client/deploy/prepare/left_out.h"
 #include "client/deploy/rollout/front_page.h"
 #include "client/deploy/source/source.h"
 #include "client/lib/advice.h"
 #include "client/source/files/placeholders.h"
+#include "client/source/files/secret_files.h"
 #include "client/source/image/edge_fetch.h"
 #include "client/workload/host_arch.h"
 
@@ -25,6 +28,7 @@ struct loading {
     const struct deploy_plan *plan;
     struct deploy_target *target;
     const char *pull; /* overrides each service's pull_policy; may be NULL */
+    struct deploy *deploy;
 };
 
 /* In the order of loading: a later service may use the image of an earlier one. */
@@ -166,6 +170,23 @@ static const char *inline_text(const struct stack_service *service)
     return json_string_value(stack_get(SERVICE_KEY(service, "build", "dockerfile_inline")));
 }
 
+/* A clone has only tracked files, so it has no .env that a release could lose. */
+static json_t *withhold_from_clone(const struct loading *l, const struct stack_service *service,
+                                   const struct build_paths *paths)
+{
+    struct context context = {.root = paths->context, .dockerfile = paths->file};
+    struct fly_error ignored = {0}; /* the build reports it */
+
+    (void)context_load(&context, &ignored);
+    json_t *files = persistent_hold(secret_files_withhold(&context, &context.ignore, false));
+    left_out_report(l->deploy,
+                    &(struct left_out){files, context.root,
+                                       .shown = stack_format("%s's repository", service->name)},
+                    NULL);
+    context_fini(&context);
+    return files;
+}
+
 static enum fly_status build(const struct loading *l, const struct stack_service *service,
                              struct image *image, struct fly_error *error)
 {
@@ -182,6 +203,8 @@ static enum fly_status build(const struct loading *l, const struct stack_service
     const struct dockerfile_build job = {
         .context = paths.context,
         .file = paths.file,
+        .withheld =
+            has_git_context(service) ? withhold_from_clone(l, service, &paths) : service->withheld,
         .text = inline_text(service),
         .target = target[0] != '\0' ? target : NULL,
         .args = collect_arguments(l, service),
@@ -314,6 +337,10 @@ static int load(const struct loading *l, struct stack_service *service, bool bui
         service->image = image;
         return EXIT_DONE;
     }
+    if (image->can_stay) {
+        (void)snprintf(failure.hint, sizeof failure.hint, "%.200s keeps the running image",
+                       ADVISE_SETTING("pull", "missing"));
+    }
     (void)snprintf(failure.message, sizeof failure.message, "%.150s: %s",
                    stack_origin(SERVICE_KEY(service, built ? "build" : "image")), error.text);
     return command_fail_as(l->command, &failure,
@@ -324,7 +351,8 @@ static int load(const struct loading *l, struct stack_service *service, bool bui
 
 static struct loading loading_of(const struct stack *stack, struct deploy *d)
 {
-    return (struct loading){stack, d->command, d->plan.input.arch, &d->plan, &d->target, d->pull};
+    return (struct loading){stack,   d->command, d->plan.input.arch, &d->plan, &d->target,
+                            d->pull, d};
 }
 
 static const char *why_not_buildable(const struct stack_service *service)
@@ -374,11 +402,29 @@ bool images_load_context(const struct stack_service *service, struct context *co
     return context_load(context, &ignored) == FLY_OK;
 }
 
+/* Compose has made the path absolute. */
+static const char *show_context(const struct stack_service *service, const char *root)
+{
+    const char *below = mount_path_below(root, service->stack->directory);
+
+    return below == NULL ? root : below[0] == '\0' ? "." : below;
+}
+
 static void survey_context(struct stack_service *service, struct deploy *d)
 {
     struct context context;
 
     if (images_load_context(service, &context)) {
+        const Fly__V1__Workload *live = deploy_target_find_workload(&d->target, service->name);
+        const struct left_out left = {
+            .files = persistent_hold(secret_files_withhold(&context, &context.ignore, false)),
+            .root = context.root,
+            .shown = show_context(service, context.root),
+            .is_running =
+                d->target.current != NULL && deploy_target_live(&d->target, service->name) != NULL,
+            .live = live != NULL ? live->release : NULL};
+        left_out_report(d, &left, NULL);
+        service->withheld = left.files;
         front_page_add_source(&d->target, &context);
         service->process.untracked = untracked_files_find(&context, service->stack->is_clone);
     }

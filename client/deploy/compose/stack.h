@@ -30,6 +30,7 @@ struct stack_service {
     const char *name;
     json_t *config;
     const struct image *image; /* NULL: it has not been read */
+    json_t *withheld;          /* from its build, as in struct context; may be NULL */
     json_t *builder;           /* for --plan (builder_describe); NULL: the service is not built */
 
     struct deploy_process process; /* a count or size that the file does not state is a default */

@@ -192,8 +192,12 @@ static void add_mounts(struct collection *c, const struct stack_service *service
     }
     for (size_t i = 0; i < service->source_count; i++) {
         const struct stack_source *source = &service->sources[i];
-        if (source->is_mount && source->follows) {
-            add_path(c, source->shown);
+        const bool is_kept = source->is_mount && source->follows;
+        const struct context files = {
+            .root = is_kept ? local_path_find(c->stack, source->shown).real : NULL,
+            .withheld = source->part.withheld};
+        if (files.root != NULL) {
+            add_context(c, source->shown, &files);
         }
     }
 }

@@ -83,7 +83,12 @@ static void enter(struct deploy *d, const char *path)
 static void enter_from_file(struct deploy *d)
 {
     const json_t *others = d->choices.other_keys;
+    struct fly_error error = {0};
 
+    if (app_choices_check_others(d->plan.source.path, "move it to the subdirectory's " CHOICES_FILE,
+                                 &error) != FLY_OK) {
+        command_usage("%s", error.text);
+    }
     for (size_t i = 0; i < json_array_size(others); i++) {
         command_note(d->command, "%s is ignored: move it to %s/" CHOICES_FILE,
                      json_string_value(json_array_get(others, i)), d->choices.subdirectory);

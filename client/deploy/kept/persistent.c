@@ -105,6 +105,9 @@ void persistent_keep(struct variables *now, const struct variables *before)
         } else if (given && variables_get(now, old->name)->secret) {
             variables_refuse_erasure(old, variables_get(now, old->name));
             remove_name(now, old->name);
+        } else if (given && old->secret && !env_is_withheld(old->name)) {
+            (void)variables_drop(now, old->name);
+            variables_replace(now, old);
         }
     }
 }

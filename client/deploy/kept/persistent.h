@@ -17,7 +17,8 @@ bool persistent_has(const struct variables *v, const char *name);
 void persistent_set(struct variables *v, const Fly__V1__Variable *variable);
 /* Removes any variable. False: there was none of this name. */
 bool persistent_unset(struct variables *v, const char *name);
-/* Adds those of `before` to `now`. A value from the command line takes precedence. */
+/* Adds those of `before` to `now`. A value from the command line takes precedence, but only a
+ * secret replaces a secret. */
 void persistent_keep(struct variables *now, const struct variables *before);
 /* Removes all of them. */
 void persistent_clear(struct variables *v);

@@ -28,6 +28,7 @@ static struct dockerfile_build build_of(const struct deploy_plan *plan)
         .file = generated ? "the generated Dockerfile" : source->context.dockerfile,
         .text = source->generated,
         .files = generated ? &source->context : NULL,
+        .withheld = source->context.withheld,
         .ignorefile = source->context.ignorefile,
         .target = source->build_target,
         .args = generated ? source->generated_args : source->build_args,

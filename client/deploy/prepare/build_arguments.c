@@ -3,6 +3,7 @@
 #include "client/deploy/kept/built_with.h"
 #include "client/deploy/kept/persistent.h"
 #include "client/deploy/kept/record.h"
+#include "client/lib/advice.h"
 #include "client/source/dockerfile/arguments.h"
 
 static json_t *describe_unreached(const struct build_arguments *build, const char *name, int line)
@@ -51,9 +52,17 @@ void build_arguments_note_dropped(const struct deploy *d, const json_t *passed, 
     }
     json_t *record = record_read(&d->target.previous->variables);
     const json_t *names = json_object_get(record, "build_args");
+    /* These promise the same build, and nobody may be reading their warnings. */
+    const bool is_repetition = d->redeploy.version != NULL || advice_is_for_branch();
 
     for (size_t i = 0; json_is_string(json_array_get(names, i)); i++) {
         const char *name = json_string_value(json_array_get(names, i));
+        if (json_object_get(passed, name) == NULL && is_repetition && !d->inherit.only_plan) {
+            command_usage("release %u was built with the argument %s, whose value is not kept: set "
+                          "it under build.args in the app's files, or deploy once with flyrpc "
+                          "without it",
+                          d->target.current->number, name);
+        }
         if (json_object_get(passed, name) == NULL) {
             (void)json_array_append_new(
                 notes, json_sprintf("warning: this deploy drops the build argument %s of release "

@@ -16,7 +16,8 @@ struct build_arguments {
 
 /* Each ARG that gets no argument, but has the name of a variable. */
 void build_arguments_note_unreached(const struct build_arguments *build, json_t *notes);
-/* Each --build-arg of the live release that is not among `passed`. */
+/* Each --build-arg of the live release that is not among `passed`. In a redeploy, or for a
+ * followed branch, it calls command_usage instead. */
 void build_arguments_note_dropped(const struct deploy *d, const json_t *passed, json_t *notes);
 /* The variables that a program will have, with null for each secret. The command owns the result.
  */

@@ -41,6 +41,7 @@ struct deploy {
     bool protects;
     bool protects_sync;
     Fly__V1__AppPublic public_ports; /* --public or --unset public */
+    bool unsets_private;             /* ends all limits of a failed first deploy */
     bool failover_given;
     Fly__V1__AppFailover failover;
     uint32_t failover_s;
@@ -54,6 +55,7 @@ struct deploy {
     bool guessed_project;       /* a new app is a Compose project only because of its files */
     json_t *alternative;        /* for a plan: the other kind that the source allows; or NULL */
     json_t *built;              /* see client/deploy/kept/built_with.h; NULL: nothing to record */
+    json_t *left_out;           /* keys: see client/deploy/prepare/left_out.h; may be NULL */
     const json_t *wishes;       /* the file's flags by name, for deploy_wish; may be NULL */
     bool is_unreachable;        /* deploy_look_up has found no edge */
     bool found;                 /* deploy_look_up has read the app */

@@ -11,6 +11,7 @@
 #include "client/deploy/kept/publishing.h"
 #include "client/deploy/kept/record.h"
 #include "client/deploy/prepare/release_files.h"
+#include "client/deploy/rollout/first_limits.h"
 #include "client/lib/advice.h"
 #include "client/source/files/tool.h"
 #include "client/worker/push.h"
@@ -212,6 +213,23 @@ static void keep_options(struct deploy_inherit *in, const json_t *record, json_t
     json_decref(earlier);
 }
 
+/* first_limits_check refuses a retry whose options or files ask for the opposite. */
+static void keep_private(const struct deploy_inherit *in)
+{
+    struct deploy_plan *plan = in->plan;
+
+    if (!first_limits_are_private(in->target) || is_decided(in, "private") ||
+        is_decided(in, "publish") || json_object_get(plan->app.scalars, "private") != NULL) {
+        return;
+    }
+    json_t *earlier = json_object();
+    record_set(earlier, "private", NULL);
+    (void)json_array_append_new(plan->kept, json_string("--private of the failed deploy"));
+    (void)json_object_update(plan->options, earlier);
+    record_apply(earlier, &plan->input, in->target->command);
+    json_decref(earlier);
+}
+
 /* A primary_region gives "SIN,any", and follows the files. */
 void deploy_inherit_region(const struct deploy_inherit *in)
 {
@@ -252,6 +270,7 @@ void deploy_inherit_settings(struct deploy_inherit *in)
         keep_options(in, in->record, in->notes);
         deploy_inherit_region(in);
     }
+    keep_private(in);
     plan->of_copy = r->current != NULL && isolation_originals(in->record, in->unset) != NULL;
     if (plan->of_copy) {
         isolation_close_files(&plan->app, &r->previous->workload);
@@ -354,16 +373,14 @@ int deploy_inherit_secrets(struct deploy_inherit *in)
     {
         const bool is_given = variables_is_given(given, name);
         const char *in_file = json_string_value(json_object_get(in->plan->app.env, name));
-        if (is_given && !variables_get(given, name)->secret) {
-            command_say(t->command,
-                        "warning: --env or --env-file replaces the secret %s with an ordinary "
-                        "variable, which the next deploy drops; %s keeps it secret",
-                        name, ADVISE_SETTING("secret", NULL));
-        } else if (in_file != NULL && strcmp(in_file, json_string_value(value)) != 0) {
+        const bool is_variable = is_given && !variables_get(given, name)->secret;
+        if (is_variable || (in_file != NULL && strcmp(in_file, json_string_value(value)) != 0)) {
             char text[RPC_TEXT_SIZE];
-            (void)snprintf(text, sizeof text,
-                           "the secret %s takes precedence over its value in the app's files",
-                           name);
+            (void)snprintf(text, sizeof text, "the secret %s takes precedence over its value %s",
+                           name,
+                           is_variable ? "among this deploy's variables; `flyrpc secrets` changes "
+                                         "or removes it"
+                                       : "in the app's files");
             command_say(t->command, "%s", text);
             deploy_target_ignore(t, "variable", name, text);
         }
@@ -405,7 +422,6 @@ void deploy_inherit_variables(struct deploy_inherit *in)
     struct deploy_target *r = in->target;
     struct variables *now = &plan->input.program.variables;
     const struct variables *before = &r->previous->variables;
-    json_t *given = in->keeps_env ? find_given(now) : NULL;
 
     for (size_t i = 0; i < now->count; i++) {
         const Fly__V1__Variable *old = variables_get(before, now->list[i]->name);
@@ -419,7 +435,7 @@ void deploy_inherit_variables(struct deploy_inherit *in)
             persistent_keep(&r->processes[i].program->variables, before);
         }
     }
-    make_persistent(r, given);
+    make_persistent(r, in->keeps_env ? find_given(now) : NULL);
     const struct secrets_process first = {.name = "", .program = &plan->input.program};
     (void)service_secrets_write(&in->secrets, &first, 1);
 }

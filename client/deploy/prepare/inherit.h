@@ -32,8 +32,8 @@ void deploy_inherit_settings(struct deploy_inherit *in);
 void deploy_inherit_region(const struct deploy_inherit *in);
 /* After deploy_plan_pack: the command of an image whose previous release has no record. */
 void deploy_inherit_image_command(struct deploy_inherit *in);
-/* Before deploy_inherit_variables: says which secrets the deploy replaces or sets aside. Returns an
- * exit code, and has shown any failure. */
+/* Before deploy_inherit_variables: says which secrets win over variables, or are set aside. Returns
+ * an exit code, and has shown any failure. */
 int deploy_inherit_secrets(struct deploy_inherit *in);
 /* Adds the app's persistent variables to each process. */
 void deploy_inherit_variables(struct deploy_inherit *in);

@@ -13,6 +13,7 @@
 #include "client/deploy/kept/built_with.h"
 #include "client/deploy/kept/persistent.h"
 #include "client/deploy/kept/record.h"
+#include "client/deploy/prepare/left_out.h"
 #include "client/lib/app_source.h"
 #include "client/lib/scratch.h"
 #include "proto/base/check.h"
@@ -250,6 +251,7 @@ void redeploy_note_options(const struct deploy *d, struct variables *variables)
     json_t *record = record_read(variables);
     json_t *env = json_array();
     json_t *build_args = json_array();
+    json_t *left_out = json_array();
     const char *name = NULL;
     const json_t *value = NULL;
 
@@ -262,10 +264,16 @@ void redeploy_note_options(const struct deploy *d, struct variables *variables)
     {
         (void)json_array_append_new(build_args, json_string(name));
     }
+    json_object_foreach(d->left_out, name, value)
+    {
+        (void)json_array_append_new(left_out, json_string(name));
+    }
+    const bool lacks_files = add_names(record, LEFT_OUT_MEMBER, left_out);
     const bool has_env = add_names(record, "env", env);
     const bool has_build = json_object_set(record, BUILT_MEMBER, d->built) == 0;
     const bool has_file_values = record_add_file_values(record, d->plan.from_file);
-    if (add_names(record, "build_args", build_args) || has_env || has_build || has_file_values) {
+    if (add_names(record, "build_args", build_args) || has_env || has_build || has_file_values ||
+        lacks_files) {
         set_record(variables, RECORD_VARIABLE, record);
     }
     json_decref(record);

@@ -190,6 +190,7 @@ static void take_unset(struct deploy *d, const struct request_value *value)
             command_usage("--unset %s: %s", word, reason);
         }
         record_set(d->inherit.unset, setting->name, NULL);
+        d->unsets_private = d->unsets_private || strcmp(setting->name, "private") == 0;
     } while (word_list_next(&rest, word));
 }
 
@@ -433,6 +434,9 @@ void deploy_refuse_settings(const struct deploy *d, enum setting_entry entry, bo
     }
     json_object_foreach(d->inherit.unset, name, unused)
     {
+        if (entry == SETTING_IN_DEPLOY && strcmp(name, "private") == 0) {
+            continue; /* a project's failed first deploy has limits too */
+        }
         refuse_setting("--unset ", app_setting_named(name),
                        entry == SETTING_IN_DEPLOY ? SETTING_IN_UNSET : entry, is_project);
     }

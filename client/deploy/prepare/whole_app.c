@@ -285,13 +285,20 @@ static void add_audiences(const struct deploy *d, json_t *summary)
     (void)json_object_set_new(summary, "audiences", list);
 }
 
+static void check_first_limits(const struct deploy *d)
+{
+    if (!d->unsets_private) {
+        first_limits_check(&d->target, d->inherit.only_plan);
+    }
+}
+
 void deploy_choose_app_settings(struct deploy *d)
 {
     deploy_network_choose(&d->target);
     deploy_choose_failover(d);
     choose_protection(d);
     choose_public(d);
-    first_limits_warn(&d->target);
+    check_first_limits(d);
 }
 
 /* --- plans --- */
@@ -336,7 +343,7 @@ json_t *deploy_summarise(struct deploy *d, deploy_outline *outline, void *user)
     take_failover(d);
     choose_protection(d);
     choose_public(d);
-    first_limits_warn(&d->target);
+    check_first_limits(d);
     (void)additions_keep(&d->target, d->plan.kept);
     json_t *summary = deploy_target_summarise_plan(&d->target, outline, user);
     if (d->target.live != NULL) {

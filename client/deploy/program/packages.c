@@ -16,6 +16,7 @@
 #include "client/deploy/deploy_calls.h"
 #include "client/deploy/plan/app_image.h"
 #include "client/lib/advice.h"
+#include "client/source/files/secret_files.h"
 #include "client/source/image/image.h"
 #include "client/workload/site_secrets.h"
 #include "fly/v1/edge.rpc.h"
@@ -251,6 +252,13 @@ static int release_program(struct packages *p, bool *installs)
     *installs = status == FLY_INVALID_ARGUMENT;
     if (*installs) {
         command_say(p->command, "each replica will install the packages itself");
+        struct context *files = &p->plan->source.context;
+        json_t *borrowed = secret_files_withhold(files, &files->ignore, false);
+        if (json_object_size(borrowed) > 0) {
+            command_say(p->command, "the deploy leaves out .npmrc, which has a token; to include "
+                                    "the file, add '!.npmrc' to .flylightignore");
+        }
+        json_decref(borrowed);
         status = pack(p, source);
     }
     if (p->cache.arch[0] != '\0') {

@@ -16,6 +16,7 @@
 #include "client/deploy/plan/app_image.h"
 #include "client/deploy/prepare/beside.h"
 #include "client/deploy/prepare/from_file.h"
+#include "client/deploy/prepare/left_out.h"
 #include "client/deploy/prepare/redeploy.h"
 #include "client/deploy/prepare/stated.h"
 #include "client/deploy/prepare/whole_app.h"
@@ -34,6 +35,7 @@
 #include "client/lib/advice.h"
 #include "client/lib/output/shape_summary.h"
 #include "client/source/compose/compose.h"
+#include "client/source/files/secret_files.h"
 #include "proto/base/check.h"
 
 /* Where the files want the app, if the cluster has that; else anywhere. */
@@ -98,6 +100,26 @@ static void refuse_guessed_site(const struct deploy *d)
     }
 }
 
+static void report_left_out(struct deploy *d)
+{
+    struct deploy_source *source = &d->plan.source;
+    const struct app *app = &d->plan.app;
+
+    /* Replicas that install their packages would keep the .npmrc that a build only borrows. */
+    if (app->kind == APP_PROGRAM && app->npm[0] != '\0' && !d->inherit.only_plan &&
+        !deploy_packages_may(&d->plan, d->command)) {
+        (void)json_object_update_new(
+            source->left_out,
+            secret_files_withhold(&source->context, &source->context.ignore, false));
+    }
+    left_out_report(d,
+                    &(struct left_out){.files = source->left_out,
+                                       .root = source->path,
+                                       .is_running = d->target.current != NULL,
+                                       .live = d->target.previous->workload.release},
+                    app->notes);
+}
+
 /* Completes the plan with what the app keeps. */
 static int inherit(struct deploy *d)
 {
@@ -114,6 +136,9 @@ static int inherit(struct deploy *d)
                     "variables, volumes and options are not kept",
                     t->live->number);
     }
+    if (d->plan.app.slip.status != FLY_OK) {
+        command_usage("%s", d->plan.app.slip.text);
+    }
     deploy_inherit_settings(&d->inherit);
     deploy_drop_unfit_settings(d);
     deploy_take_file_settings(d, d->plan.app.settings, d->plan.app.places, d->plan.app.notes);
@@ -126,6 +151,7 @@ static int inherit(struct deploy *d)
     refuse_guessed_site(d);
     beside_note_left_out(d);
     deploy_plan_finish(&d->plan, d->command, first);
+    report_left_out(d);
     workspace_check(d);
     build_inputs_take_arguments(d);
     if (d->pull != NULL && d->plan.app.kind != APP_BUILD &&

@@ -103,44 +103,64 @@ bool first_limits_are_new(const struct deploy_target *t)
                            all->n_loopback_ports > earlier->n_loopback_ports);
 }
 
-static void warn_of_ports(const struct deploy_target *t, const struct deploy_process *p)
+bool first_limits_are_private(const struct deploy_target *t)
+{
+    return earlier_limits(t)->is_private;
+}
+
+static json_t *find_opened_port(const struct deploy_target *t, const struct deploy_process *p)
 {
     const Fly__V1__AppAccessLimits *earlier = earlier_limits(t);
     const Fly__V1__Workload *w = &p->program->workload;
 
     if (has_service(earlier, p->name) && is_exposed(w)) {
-        command_say(t->command,
-                    "warning: the failed deploy kept the service %s private or on 127.0.0.1, but "
-                    "this deploy opens it to other computers",
-                    p->name);
-        return;
+        return json_sprintf("the failed deploy kept the service %s private or on 127.0.0.1, but "
+                            "this deploy opens it to other computers",
+                            p->name);
     }
     for (size_t i = 0; i < w->n_publish; i++) {
         if (!w->publish[i]->loopback && has_port(earlier, w->publish[i])) {
-            command_say(t->command,
-                        "warning: the failed deploy limited port %u/%s to 127.0.0.1, but this "
-                        "deploy opens it to everyone",
-                        w->publish[i]->port, published_protocol(w->publish[i]->udp));
+            return json_sprintf("the failed deploy limited port %u/%s to 127.0.0.1, but this "
+                                "deploy opens it to everyone",
+                                w->publish[i]->port, published_protocol(w->publish[i]->udp));
         }
     }
+    return NULL;
 }
 
-void first_limits_warn(const struct deploy_target *t)
+/* A sentence about the first limit that the wanted release lacks; NULL: it has all. */
+static json_t *find_lost_limit(const struct deploy_target *t)
 {
     const Fly__V1__AppAccessLimits *earlier = earlier_limits(t);
+    const Fly__V1__Workload *first = &t->processes[0].program->workload;
+    json_t *lost = NULL;
 
-    if (earlier->is_private && !t->processes[0].program->workload.unpublished) {
-        command_say(t->command,
-                    "warning: the failed deploy of %s was private, but this deploy is not, so the "
-                    "app will accept visitors: to prevent that, cancel it, and deploy with %s",
-                    t->name, ADVISE_SETTING("private", NULL));
-    } else if (earlier->is_not_public && deploy_target_is_public(t)) {
-        command_say(t->command,
-                    "warning: the failed deploy of %s was not public, but this deploy is: to "
-                    "prevent that, cancel it, and deploy with %s",
-                    t->name, ADVISE_SETTING("unset", "public"));
+    if (earlier->is_private && !first->unpublished) {
+        return json_sprintf("the failed deploy of %s was private, but this deploy is not", t->name);
     }
-    for (size_t i = 0; i < t->process_count && t->processes[i].program != NULL; i++) {
-        warn_of_ports(t, &t->processes[i]);
+    if (earlier->is_not_public && deploy_target_is_public(t)) {
+        return json_sprintf("the failed deploy of %s was not public, but this deploy is", t->name);
     }
+    for (size_t i = 0; lost == NULL && i < t->process_count && t->processes[i].program != NULL;
+         i++) {
+        lost = find_opened_port(t, &t->processes[i]);
+    }
+    return lost;
+}
+
+void first_limits_check(const struct deploy_target *t, bool only_plan)
+{
+    json_t *lost = find_lost_limit(t);
+    char text[RPC_TEXT_SIZE + ADVICE_TEXT_SIZE];
+
+    if (lost == NULL) {
+        return;
+    }
+    (void)snprintf(text, sizeof text, "%s: keep that limit, or confirm the change with %s",
+                   json_string_value(lost), ADVISE_SETTING("unset", "private"));
+    json_decref(lost);
+    if (!only_plan) {
+        command_usage("%s", text);
+    }
+    command_say(t->command, "%s", text);
 }

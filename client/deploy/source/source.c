@@ -20,6 +20,7 @@
 #include "client/lib/advice.h"
 #include "client/lib/scratch.h"
 #include "client/source/detect/app.h"
+#include "client/source/files/secret_files.h"
 #include "client/source/files/tool.h"
 #include "client/source/image/image.h"
 #include "client/worker/push.h"
@@ -491,6 +492,12 @@ void deploy_source_survey(struct deploy_source *source, struct app *app, const j
         site_secrets_withhold(&source->context, &source->context, variables, app->notes);
     } else if (app->generated && app->kind != APP_SITE) {
         site_secrets_withhold_from_image(&source->context, variables, app->notes);
+    }
+    if (app->kind != APP_SITE) { /* a site never serves a hidden file */
+        json_decref(source->left_out);
+        source->left_out =
+            secret_files_withhold(&source->context, &source->context.ignore,
+                                  app->generated || (!builds && app->npm[0] != '\0'));
     }
     source->survey = context_survey(&source->context);
     json_t *warning = context_survey_warning(source->survey, app_has_dockerfile(app));

@@ -38,7 +38,8 @@ struct deploy_source {
 
     /* deploy_source_survey fills these. */
     struct context context;
-    json_t *survey; /* see context_survey; NULL: the app is an image */
+    json_t *survey;   /* see context_survey; NULL: the app is an image */
+    json_t *left_out; /* see secret_files_withhold; may be NULL */
     json_t *build_args;
     const char *build_target; /* NULL: the last stage */
 

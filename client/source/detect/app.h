@@ -162,7 +162,10 @@ struct app {
     json_t *cron;                 /* by name: "TIMES\nCOMMAND" */
     json_t *mounts;               /* of volumes: "NAME:/PATH:SIZE" */
     json_t *notes;                /* "fly.toml:12: …": what is not as the files want it */
-    json_t *folds;                /* of the notes that need no action: see note_folds.h */
+    /* A mistake in flylight.toml that could publish a private app. It prevents only a deploy, so
+     * app_find does not fail. */
+    struct fly_error slip;
+    json_t *folds; /* of the notes that need no action: see note_folds.h */
     /* Where a setting is written, such as "fly.toml:12: internal_port". The key is the option that
      * overrides the setting, "env NAME" or "process NAME". */
     json_t *places;

@@ -18,6 +18,10 @@ struct app_choices {
 /* INVALID_ARGUMENT: the file or one of these keys is wrong. */
 enum fly_status app_choices_read(struct app_choices *choices, const char *folder,
                                  struct fly_error *error);
+/* For a file whose `other_keys` are ignored. INVALID_ARGUMENT: one of them is unknown or wrong, or
+ * asks for a private app. `remedy` says where to ask for that. */
+enum fly_status app_choices_check_others(const char *folder, const char *remedy,
+                                         struct fly_error *error);
 void app_choices_fini(struct app_choices *choices);
 
 /* Why `path` names no directory inside `folder`; NULL: it names one. */

@@ -39,6 +39,7 @@ const struct app_rule fly_toml_rules[] = {
     {"build", TABLE, NULL, "the table [build]"},
     {"build.image", VALUE, NULL, "the name of an image"},
     {"build.dockerfile", VALUE, NULL, "a path"},
+    {"build.@(build-target|ignorefile)", VALUE, NULL, "a non-empty string"},
     {"build.args", TABLE, NULL, "the table [build.args]"},
     {"build.args.*", VALUE, NULL, "a string, a number, a boolean or { variable = \"NAME\" }"},
     {"build.@(" APP_SHORT_TAGS "|" APP_DENY_HASHES ")", VALUE, NULL, "true or false"},

@@ -157,14 +157,20 @@ static bool is_satisfied(const struct app_rule *rule, const json_t *value)
     return is_unsupported(rule) && text[0] == '\0';
 }
 
-static void report(const struct app_file *file, const struct entry *entry,
-                   const struct app_rule *rule)
+static const struct app_rule *find_rule(const struct app_rule *rule, const struct entry *entry)
 {
-    const char *reason = reason_for(file->settings, entry);
-
     while (rule->pattern != NULL && fnmatch(rule->pattern, entry->path, FNM_EXTMATCH) != 0) {
         rule++;
     }
+    return rule;
+}
+
+static void report(const struct app_file *file, const struct entry *entry,
+                   const struct app_rule *rules)
+{
+    const char *reason = reason_for(file->settings, entry);
+    const struct app_rule *rule = find_rule(rules, entry);
+
     if (rule->pattern != NULL && is_satisfied(rule, entry->value)) {
         return;
     }
@@ -185,6 +191,46 @@ static void report(const struct app_file *file, const struct entry *entry,
     }
 }
 
+static bool is_unused(const struct app_settings *s, const struct entry *entry)
+{
+    return !entry->is_table && json_object_get(s->entries[entry->parent].value, entry->key) != NULL;
+}
+
+/* A table that is ignored as a whole may have keys that only its reader knows. The rules know all
+ * keys of [build], which an image leaves unread. */
+static bool is_unknown(const struct app_settings *s, const struct entry *entry,
+                       const struct app_rule *rules)
+{
+    return is_unused(s, entry) && find_rule(rules, entry)->pattern == NULL &&
+           (reason_for(s, entry) == NULL || strcmp(s->entries[entry->parent].path, "build") == 0);
+}
+
+/* A line at the end of the file belongs to the last table, where it may pass as a variable. */
+static bool is_misplaced_private(const struct app_settings *s, const struct entry *entry)
+{
+    return entry->parent != 0 && strcmp(entry->key, "private") == 0 &&
+           (json_is_boolean(entry->value) || is_unused(s, entry));
+}
+
+static void find_slip(const struct app_file *file, const struct app_rule *rules)
+{
+    const struct app_settings *s = file->settings;
+    struct app_file into_app = *file;
+
+    into_app.error = &file->app->slip;
+    for (size_t i = 1; i < s->count && file->app->slip.status == FLY_OK; i++) {
+        const struct entry *entry = &s->entries[i];
+        if (is_misplaced_private(s, entry)) {
+            (void)app_file_refuse(&into_app, entry->line,
+                                  "private is in the table [%s]: move it above the first table",
+                                  s->entries[entry->parent].path);
+        } else if (is_unknown(s, entry, rules)) {
+            (void)app_file_refuse(&into_app, entry->line, "unknown key %s: correct or remove it",
+                                  entry->path);
+        }
+    }
+}
+
 static int compare_lines(const void *a, const void *b)
 {
     const struct entry *x = *(const struct entry *const *)a;
@@ -201,11 +247,12 @@ void app_settings_end(struct app_file *file, const struct app_rule *rules)
 
     FLY_CHECK(unused != NULL);
     for (size_t i = 1; i < s->count; i++) {
-        const struct entry *entry = &s->entries[i];
-        if (!entry->is_table &&
-            json_object_get(s->entries[entry->parent].value, entry->key) != NULL) {
-            unused[count++] = entry;
+        if (is_unused(s, &s->entries[i])) {
+            unused[count++] = &s->entries[i];
         }
+    }
+    if (strcmp(file->name, "flylight.toml") == 0) {
+        find_slip(file, rules);
     }
     qsort((void *)unused, count, sizeof(void *), compare_lines);
     for (size_t i = 0; i < count; i++) {

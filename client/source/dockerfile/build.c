@@ -285,13 +285,16 @@ static enum fly_status refuse_local_image(const struct job *job, const char *tex
 static enum fly_status prepare_context(struct job *job, const char *text)
 {
     const struct dockerfile_build *build = job->build;
-    struct context context = {
-        .root = build->context, .dockerfile = build->file, .ignorefile = build->ignorefile};
+    struct context context = {.root = build->context,
+                              .dockerfile = build->file,
+                              .ignorefile = build->ignorefile,
+                              .withheld = json_incref(build->withheld)};
     enum fly_status status = build->files != NULL ? FLY_OK : context_load(&context, job->error);
 
     (void)snprintf(job->file, sizeof job->file, "%s/Dockerfile", job->directory);
     (void)snprintf(job->context, sizeof job->context, "%s", build->context);
-    if (status == FLY_OK && (build->files != NULL || context.ignore.count > 0)) {
+    if (status == FLY_OK && (build->files != NULL || context.ignore.count > 0 ||
+                             json_object_size(context.withheld) > 0)) {
         (void)snprintf(job->context, sizeof job->context, "%s/context", job->directory);
         status =
             context_copy(build->files != NULL ? build->files : &context, job->context, job->error);

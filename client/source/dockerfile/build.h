@@ -15,6 +15,7 @@ struct dockerfile_build {
     const char *text;    /* the Dockerfile's text, for which `file` is only a name; or NULL */
     const char *ignorefile;      /* replaces .dockerignore; relative to `context`; NULL: none */
     const struct context *files; /* loaded; replaces `context` and its ignore files; or NULL */
+    json_t *withheld;            /* as in struct context; may be NULL */
     const char *target;          /* a stage; NULL: the last one */
     json_t *args;     /* strings by name; null takes the environment's value; may be NULL */
     const char *arch; /* "arm64"; NULL: this machine's */

@@ -8,7 +8,7 @@
 #include "client/lib/output/progress.h"
 #include "client/lib/output/text.h"
 #include "client/source/files/context.h"
-#include "client/source/files/tool.h"
+#include "client/source/files/secret_files.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 
@@ -27,42 +27,6 @@ struct survey {
     json_t *git_ignored; /* keys: paths, with a slash after a directory; NULL: git did not answer */
     json_t *found;       /* array: those that the context includes */
 };
-
-/* The untracked files that git ignores. Untracked .env files count even without a .gitignore. */
-static json_t *list_git_ignored(const char *root)
-{
-    const char *const argv[] = {"git",
-                                "-C",
-                                root,
-                                "ls-files",
-                                "-z",
-                                "--others",
-                                "--ignored",
-                                "--exclude-standard",
-                                "--exclude=.env",
-                                "--exclude=.env.local",
-                                "--exclude=.env.*.local",
-                                "--directory",
-                                NULL};
-    FILE *output = tool_ask(argv);
-    char *path = NULL;
-    size_t room = 0;
-
-    if (output == NULL) {
-        return NULL;
-    }
-    json_t *paths = json_object();
-    while (getdelim(&path, &room, '\0', output) > 0) {
-        (void)json_object_set_new_nocheck(paths, path, json_true());
-    }
-    free(path);
-    (void)fclose(output);
-    if (json_object_get(paths, "./") != NULL) { /* an enclosing repository ignores the whole root */
-        json_decref(paths);
-        return NULL;
-    }
-    return paths;
-}
 
 /* File names need not be UTF-8. */
 static json_t *printable(const char *path)
@@ -85,37 +49,12 @@ static bool is_env_file(const char *name)
            (size > 6 && strncmp(name, ".env.", 5) == 0 && strcmp(name + size - 6, ".local") == 0);
 }
 
-/* CI systems write their token there, as a header or in the remote's URL. */
-static bool has_git_login(const char *config)
-{
-    FILE *file = fopen(config, "re");
-    char *line = NULL;
-    size_t room = 0;
-    bool found = false;
-
-    while (file != NULL && !found && getline(&line, &room, file) > 0) {
-        const char *url = strstr(line, "http");
-        const char *host = url != NULL ? strstr(url, "://") : NULL;
-        found = strcasestr(line, "authorization:") != NULL ||
-                (host != NULL && host[3 + strcspn(host + 3, "@/")] == '@');
-    }
-    if (file != NULL) {
-        (void)fclose(file);
-    }
-    free(line);
-    return found;
-}
-
 /* Reports each git-ignored path once. Without git's answer, .env files count as ignored. */
 static void check_git(struct survey *s, const FTSENT *entry, const char *path)
 {
     const size_t size = strlen(path);
     char prefix[PATH_MAX];
 
-    if (entry->fts_info == FTS_F && strcmp(path, ".git/config") == 0 &&
-        has_git_login(entry->fts_accpath)) {
-        (void)json_array_append_new(s->found, printable(path));
-    }
     if (s->git_ignored == NULL) {
         if (is_env_file(entry->fts_name)) {
             (void)json_array_append_new(s->found, printable(path));
@@ -173,7 +112,7 @@ static int by_size(const void *left, const void *right)
 
 json_t *context_survey(const struct context *context)
 {
-    struct survey s = {.git_ignored = context->untrusted ? NULL : list_git_ignored(context->root),
+    struct survey s = {.git_ignored = secret_files_list_git_ignored(context),
                        .found = json_array()};
     struct total all = {.files = 0};
     struct fly_error ignored = {0};

@@ -273,3 +273,13 @@ void ignore_fini(struct ignore *ignore)
     free(ignore->rules);
     *ignore = (struct ignore){0};
 }
+
+bool ignore_names(const struct ignore *ignore, const char *path)
+{
+    for (size_t i = 0; i < ignore->count; i++) {
+        if (ignore->rules[i].includes && strcmp(ignore->rules[i].pattern, path) == 0) {
+            return true;
+        }
+    }
+    return false;
+}

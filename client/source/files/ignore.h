@@ -30,6 +30,8 @@ void ignore_fini(struct ignore *ignore);
 
 /* `path` is relative to the root, such as "src/main.c". */
 bool ignore_excludes(const struct ignore *ignore, const char *path);
+/* Whether a line is "!PATH". A pattern such as "!public" is no decision about one file. */
+bool ignore_names(const struct ignore *ignore, const char *path);
 /* Whether a "!" pattern may match something in this directory. */
 bool ignore_may_include(const struct ignore *ignore, const char *directory);
 

@@ -6,7 +6,6 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 
-#include "client/cli/source_failure.h"
 #include "client/source/image/layout.h"
 #include "client/source/image/pulled.h"
 #include "client/source/image/registry.h"
@@ -134,6 +133,7 @@ enum fly_status image_read_registry(struct image *image, const char *name, const
 {
     const struct manifest_wish wish = wish_for(arch);
     const Fly__V1__Workload *w = live.workload;
+    bool can_stay = false;
 
     if (w != NULL && w->image != NULL && w->release != NULL && strcmp(w->image->name, name) == 0 &&
         (arch == NULL || strcmp(arch, w->release->arch) == 0)) {
@@ -142,15 +142,19 @@ enum fly_status image_read_registry(struct image *image, const char *name, const
         if (live.pull == IMAGE_PULL_MISSING) {
             return recorded ? FLY_OK : read_unrecorded(image, &wish, error);
         }
+        can_stay = recorded;
         if (recorded && is_still_preferred(image, &wish)) {
-            /* Nobody reads a follower's warning, and it tries a failed commit again. */
-            const bool must = live.pull == IMAGE_PULL_ALWAYS || source_failure_is_asked();
-            return strchr(name, '@') != NULL ? FLY_OK : registry_refresh(image, &wish, must, error);
+            const enum fly_status status =
+                strchr(name, '@') != NULL ? FLY_OK : registry_refresh(image, &wish, error);
+            image->can_stay = status != FLY_OK;
+            return status;
         }
         image_fini(image);
     }
     *image = (struct image){.name = name};
-    return registry_read(image, name, &wish, error);
+    const enum fly_status status = registry_read(image, name, &wish, error);
+    image->can_stay = can_stay && status != FLY_OK;
+    return status;
 }
 
 enum fly_status image_read(struct image *image, const char *from, const char *arch,

@@ -52,13 +52,13 @@ struct image {
     /* Only an image of a registry has these, as in fly.v1.Release. */
     char manifest[IMAGE_DIGEST_TEXT_SIZE];
     char tag_digest[IMAGE_DIGEST_TEXT_SIZE];
-    bool built;     /* by a host, which sent only the layers that no live release has */
-    bool unchecked; /* it is the live image, because the registry did not say what the tag names */
+    bool built;    /* by a host, which sent only the layers that no live release has */
+    bool can_stay; /* after a failure: IMAGE_PULL_MISSING would have kept the live image */
 };
 
 enum image_pull {
-    IMAGE_PULL_IF_POSSIBLE, /* look up the tag, but keep the live image if the registry is down */
-    IMAGE_PULL_ALWAYS,
+    IMAGE_PULL_TAG,     /* look up the tag */
+    IMAGE_PULL_ALWAYS,  /* and those of a build's base images */
     IMAGE_PULL_MISSING, /* keep the live image */
 };
 
@@ -75,7 +75,7 @@ struct image_live {
 enum fly_status image_read(struct image *image, const char *from, const char *arch,
                            struct fly_error *error);
 /* The same for a name in a registry, even if a local file has that name. It asks the registry only
- * for what `live` does not tell. If the image is `unchecked`, `error` says why. */
+ * for what `live` does not tell. */
 enum fly_status image_read_registry(struct image *image, const char *name, const char *arch,
                                     struct image_live live, struct fly_error *error);
 /* From now on, image_read without `arch` calls `source` when it must choose among several images.

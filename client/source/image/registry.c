@@ -167,28 +167,22 @@ enum fly_status registry_read(struct image *image, const char *name,
     return finish(status == FLY_OK ? read_config(&skopeo, image, config, wish, error) : status);
 }
 
-/* `moved` is set once the registry has shown that the tag has another digest. */
 static enum fly_status look_up(struct skopeo *skopeo, const struct image *image,
                                const struct manifest_wish *wish, struct image *latest,
-                               struct image_layer *config, bool *moved, struct fly_error *error)
+                               struct image_layer *config, struct fly_error *error)
 {
     char digest[IMAGE_DIGEST_TEXT_SIZE] = "";
     const bool answered =
         image->manifest[0] != '\0' && head_find_digest(&skopeo->reference, digest);
 
     *latest = (struct image){.name = image->name};
-    *moved =
-        answered && strcmp(digest, image->tag_digest) != 0 && strcmp(digest, image->manifest) != 0;
-    if (answered && !*moved) {
+    if (answered &&
+        (strcmp(digest, image->tag_digest) == 0 || strcmp(digest, image->manifest) == 0)) {
         memcpy(latest->manifest, image->manifest, sizeof latest->manifest);
         memcpy(latest->tag_digest, digest, sizeof latest->tag_digest);
         return FLY_OK;
     }
-    skopeo->hurries = skopeo->hurries && !*moved;
-    const enum fly_status status =
-        read_manifest(skopeo, latest, config, image->manifest, wish, error);
-    *moved = *moved || latest->manifest[0] != '\0';
-    return status;
+    return read_manifest(skopeo, latest, config, image->manifest, wish, error);
 }
 
 enum fly_status registry_check(const struct image *image, const struct manifest_wish *wish,
@@ -196,36 +190,27 @@ enum fly_status registry_check(const struct image *image, const struct manifest_
 {
     struct skopeo skopeo;
     struct image_layer config = {.fd = -1};
-    bool moved = false;
 
     skopeo_init(&skopeo, image->name);
-    return look_up(&skopeo, image, wish, latest, &config, &moved, error);
+    return look_up(&skopeo, image, wish, latest, &config, error);
 }
 
-enum fly_status registry_refresh(struct image *image, const struct manifest_wish *wish, bool must,
+enum fly_status registry_refresh(struct image *image, const struct manifest_wish *wish,
                                  struct fly_error *error)
 {
     struct image *latest = malloc(sizeof *latest);
     struct skopeo skopeo;
     struct image_layer config = {.fd = -1};
-    bool moved = false;
 
     FLY_CHECK(latest != NULL);
     skopeo_init(&skopeo, image->name);
-    skopeo.hurries = !must;
-    enum fly_status status = look_up(&skopeo, image, wish, latest, &config, &moved, error);
-    skopeo.hurries = false;
+    enum fly_status status = look_up(&skopeo, image, wish, latest, &config, error);
     if (status == FLY_OK && strcmp(latest->manifest, image->manifest) == 0) {
         memcpy(image->tag_digest, latest->tag_digest, sizeof image->tag_digest);
     } else if (status == FLY_OK) {
         json_decref(image->config);
         *image = *latest;
         status = read_config(&skopeo, image, config, wish, error);
-    } else if (!must && !moved && !session_interrupted() &&
-               (skopeo.fault == SKOPEO_INTERRUPTION || skopeo.fault == SKOPEO_UNREACHABLE ||
-                skopeo.fault == SKOPEO_RATE_LIMIT)) {
-        image->unchecked = true;
-        status = FLY_OK;
     }
     free(latest);
     return finish(status);

@@ -9,9 +9,8 @@
 /* As image_read, without the layers' bytes. */
 enum fly_status registry_read(struct image *image, const char *name,
                               const struct manifest_wish *wish, struct fly_error *error);
-/* Replaces an image that a release has recorded if its tag has moved. Unless `must`, a registry
- * that is unavailable leaves the image as it is, sets `unchecked`, and `error` says why. */
-enum fly_status registry_refresh(struct image *image, const struct manifest_wish *wish, bool must,
+/* Replaces an image that a release has recorded if its tag has moved. */
+enum fly_status registry_refresh(struct image *image, const struct manifest_wish *wish,
                                  struct fly_error *error);
 /* Finds the manifest that the image's tag names now. The image needs only `name` and its digests,
  * which may be empty. `latest` receives the digests, and the layers unless the manifest is the

@@ -55,7 +55,7 @@ expect_exit 0 flyrpc apps destroy shop --purge
 expect_exit 0 flyrpc apps destroy hidden --purge
 admin expect_exit 0 flyrpc backup restore
 expect_exit 0 flyrpc deploy "$tmp/app" --name hidden --plan
-expect_text "$err" "the failed deploy of hidden was private"
+expect_text "$out" "--private of the failed deploy"
 bob app_is shop "$only_failed"
 app_is shop '.state != "pending"'
 

@@ -159,7 +159,7 @@ mkdir "$tmp/plain"
 printf 'app: sleep 1000\nmigrate: sleep 1000\n' >"$tmp/plain/Procfile"
 fly 0 deploy "$tmp/plain" --name shop --unset compose --worker --stop-timeout 1s --env TOKEN=1 --env PW=open
 expect_text "$err" "removed service postgres are kept"
-expect_text "$err" "replaces the secret PW"
+expect_text "$err" "the secret PW takes precedence"
 fly 0 deploy "$shop" --name shop --profile db --secret PW=hunter2-d -f compose.yaml
 inside postgres 'echo $OWN' hunter2-db
 inside app 'echo ${OWN-none}' none

@@ -1,5 +1,6 @@
 #!/bin/bash
-# deploy --plan: ignore files decide what is uploaded, and files that git ignores cause a warning.
+# deploy --plan: ignore files decide what is uploaded, secret files are left out, and slips in flylight.toml are refused.
+# shellcheck disable=SC2016
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 
 needs git
@@ -8,15 +9,61 @@ app=$tmp/app
 plan() { flyrpc deploy --plan --edge "tcp://127.0.0.1:$port" --timeout 100ms "$@"; }
 uploads() { expect_json "[.upload.entries[].path] | sort == $1"; }
 
-step "a git-ignored file is uploaded with a warning"
+step "a git-ignored .env is left out, and any other such file is uploaded with a warning"
 mkdir -p "$app/logs/old" "$app/src"
 echo 'web: ./run' >"$app/Procfile"
 printf '.env\nlogs\n' >"$app/.gitignore"
 echo A=1 | tee "$app/.env" "$app/logs/a" "$app/logs/old/keep" "$app/src/.env" >/dev/null
 git -C "$app" init -q
 expect_exit 0 plan "$app" --json
-expect_json '.upload | .files == 6 and .bytes == 37 and .git_ignored == [".env", "logs/", "src/.env"]'
-expect_text "$err" "may be private: .env, logs/, src/.env"
+expect_json '.upload | .files == 4 and .bytes == 29 and .git_ignored == ["logs/"]'
+expect_text "$err" "may be private: logs/"
+expect_text "$err" "leaves out .env, which git ignores; --env-file .env passes its variables"
+expect_text "$err" "add '!src/.env' to .flylightignore"
+
+step "so are logins and tokens at any depth, also from a Dockerfile, and without git's answer"
+keys=$tmp/keys
+mkdir -p "$keys/"{.git,a,b,c,d}
+printf 'FROM scratch\nCOPY . /\n' >"$keys/Dockerfile"
+echo 'url = https://ci:sesame@git.example/a' >"$keys/.git/config"
+echo '//npm.example/:_authToken=sesame' | tee "$keys/.npmrc" >"$keys/a/.npmrc"
+printf '#_auth=old\n//npm.example/:_authToken=${NPM_TOKEN}\n' >"$keys/b/.npmrc"
+echo '.env*' >"$keys/.gitignore"
+echo A=1 | tee "$keys/c/.env.production" >"$keys/d/.env.example"
+expect_exit 0 plan "$keys" --json
+filled() { expect_json "[.upload.entries[] | select(.files > 0).path] | sort == $1"; }
+filled '[".gitignore", "Dockerfile", "b/", "d/"]'
+for path in .git/config .npmrc a/.npmrc c/.env.production; do expect_text "$err" "leaves out $path,"; done
+printf '!.npmrc\n!a\n' >"$keys/.flylightignore"
+expect_exit 0 plan "$keys" --json
+filled '[".flylightignore", ".gitignore", ".npmrc", "Dockerfile", "b/", "d/"]'
+
+step "flylight.toml refuses a slip that could publish a private app, and fly.toml does not"
+slip=$tmp/slip
+mkdir -p "$slip/sub"
+echo 'web: ./run' | tee "$slip/Procfile" >"$slip/sub/Procfile"
+while IFS='|' read -r text refusal; do
+    printf '%b\n' "$text" >"$slip/flylight.toml"
+    expect_exit 64 plan "$slip"
+    expect_text "$err" "flylight.toml:$refusal"
+done <<'END'
+privat = true|1: unknown key privat
+[env]\nprivate = true|2: private is in the table [env]
+[build]\nimage = "web:1"\nprivate = true|3: private is in the table [build]
+[build]\nimage = "web:1"\nprivat = true|3: unknown key build.privat
+[http_service]\nprivate = "true"|2: private is in the table [http_service]
+subdirectory = "sub"\nprivate = true|2: private has no effect here
+subdirectory = "sub"\nprivat = true|2: unknown key privat
+END
+printf 'swap_size_mb = 1\n[env]\nprivate = "yes"\n[build]\nimage = "web:1"\nignorefile = "a"\n' >"$slip/flylight.toml"
+expect_exit 0 plan "$slip"
+echo 'services: {web: {image: "web:1", ports: ["80:80"]}}' >"$slip/compose.yaml"
+printf 'compose_files = ["compose.yaml"]\nprivate = true\n' >"$slip/flylight.toml"
+expect_exit 64 plan "$slip"
+expect_text "$err" "a Compose service is private if it has no ports"
+rm "$slip/"{flylight.toml,compose.yaml}
+printf 'privat = true\n[env]\nprivate = true\n' >"$slip/fly.toml"
+expect_exit 0 plan "$slip"
 
 step "an untracked .env causes a warning without a .gitignore, and an unused .npmrc is not uploaded"
 mkdir "$tmp/plain"

@@ -158,6 +158,16 @@ expect_equal "$(cat "$out")" 'hush "1" $HOME|hush2|hush3' "the arguments"
 inside followed 'cat /processes'
 expect_text "$out" "--build-arg"
 refuse_text "$out" hush
+
+step "a followed branch refuses to drop them"
+git -C "$tmp/cloned" -c user.name=a -c user.email=a@example.org commit -q --allow-empty -m a
+flyrpc deploy --follow "$(git -C "$tmp/cloned" branch --show-current)" "file://$tmp/cloned" --name followed \
+    --build-arg BASE=golang:1.22 >"$tmp/follow.log" 2>&1 </dev/null &
+client=$!
+wait_for 120 "the refusal" grep -qs "was built with the argument PLAIN" "$tmp/follow.log"
+kill "$client" 2>/dev/null || true
+inside followed 'cat /args'
+expect_text "$out" hush2
 expect_exit 0 flyrpc apps destroy followed
 
 step "a repository's arguments reach the ONBUILD instructions of a base image and of a stage"
@@ -179,7 +189,7 @@ inside triggered 'cat /args'
 expect_equal "$(cat "$out")" $'red\n9 hush' "the arguments"
 expect_exit 0 flyrpc apps destroy triggered
 
-step "the password of a repository's URL stays out of the image, and one in a checkout is reported"
+step "the password of a repository's URL stays out of the image, and so does one in a checkout"
 git config --global "url.file://$tmp/.insteadOf" https://ada:sesame@git.example/
 printf 'FROM golang:1.22\nCOPY .git/config /\n' >"$tmp/cloned/Dockerfile"
 git -C "$tmp/cloned" -c user.name=a -c user.email=a@example.org commit -q -a -m a
@@ -188,8 +198,12 @@ inside cloned 'cat /config'
 expect_text "$out" "url = https://git.example/cloned"
 refuse_text "$out" sesame
 git -C "$tmp/cloned" remote add origin https://ada:sesame@git.example/cloned
-expect_exit 0 deploy "$tmp/cloned" --name cloned --plan
-expect_json '.upload.git_ignored == [".git/config"]'
+printf 'FROM golang:1.22\nCOPY .git /git\n' >"$tmp/cloned/Dockerfile"
+expect_exit 0 deploy "$tmp/cloned" --name cloned
+expect_text "$err" "leaves out .git/config, which has a login"
+inside cloned 'echo /git/*'
+expect_text "$out" HEAD
+refuse_text "$out" config
 expect_exit 0 flyrpc apps destroy cloned
 
 step "syntax that buildah lacks is named, or built with Docker"

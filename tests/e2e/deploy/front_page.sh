@@ -93,6 +93,7 @@ expect_text "$err" "if you had completed it, bring the app's files back now"
 step "a private file of the source is named only if the app serves its content"
 git init -q -b main "$app"
 echo KEY=hidden >"$app/.env"
+echo '!.env' >"$app/.flylightignore"
 deploy leaky --health-cmd true
 expect_text "$err" "/.env: keep .env out of the web server's directory"
 expect_exit 1 was_asked leaky /.git/HEAD
@@ -100,6 +101,38 @@ refuse_text "$err" hidden
 deploy fallback
 expect_exit 0 was_asked fallback /.env
 refuse_text "$err" "can download"
+
+step "a release loses its git-ignored .env only after the owner has chosen"
+has_env() { wait_for 30 "$1 to have .env" flyrpc exec "$1" -- test -e .env; }
+lacks_env() { wait_for 30 "$1 to lack .env" flyrpc exec "$1" -- test ! -e .env; }
+rm "$app/.flylightignore"
+echo MORE=1 >>"$app/.env"
+expect_exit 64 flyrpc deploy "$app" --name leaky
+expect_text "$err" "the running release may need .env"
+expect_exit 0 flyrpc restart leaky
+has_env leaky
+expect_exit 0 flyrpc deploy "$app" --name leaky --env KIND=fallback --env-file "$app/.env"
+lacks_env leaky
+expect_exit 0 flyrpc exec leaky -- printenv MORE
+expect_exit 0 flyrpc deploy "$app" --name leaky --env KIND=fallback
+expect_text "$err" "the deploy leaves out .env"
+expect_exit 0 flyrpc rollback leaky 1
+has_env leaky
+
+step "a file that the running release never had needs no choice"
+echo .env >"$app/.flylightignore"
+echo A=1 >"$app/.env.local"
+expect_exit 0 flyrpc deploy "$app" --name fallback --env KIND=fallback --secret KEY=real
+expect_text "$err" "the deploy leaves out .env.local"
+lacks_env fallback
+
+step "a secret outlasts a variable of its name"
+expect_exit 0 flyrpc deploy "$app" --name fallback --env KIND=fallback --env-file "$app/.env"
+expect_text "$err" "the secret KEY takes precedence"
+expect_exit 0 flyrpc exec fallback -- printenv KEY MORE
+expect_equal "$(xargs <"$out")" "real 1" "the variables"
+expect_exit 0 flyrpc secrets list fallback
+expect_text "$out" KEY
 
 for name in "${deployed[@]}"; do expect_exit 0 flyrpc apps destroy "$name"; done
 stop_node a

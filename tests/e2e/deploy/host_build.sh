@@ -140,6 +140,18 @@ wait_for 240 "the deploy" change_is .ended
 expect_json '.exit_code == 0'
 expect_text "$out" "drops the build argument ONCE"
 prints stack/app 'cat /word' stored
+
+step "a redeploy refuses to drop a build argument"
+printf 'ARG ONCE\nRUN echo $ONCE >/once\n' >>"$tmp/stack/app/Dockerfile"
+upload stack "$tmp/stack" ',"build_args":{"ONCE":"2"}'
+wait_for 240 "the deploy" change_is .ended
+expect_json '.exit_code == 0'
+dash GET /v1/apps/stack/source
+dash POST /v1/apps --json "{\"name\":\"stack\",\"source_version\":\"$(json_get .version)\"}"
+id=$(json_get .change)
+wait_for 240 "the redeploy" change_is .ended
+expect_json '.exit_code == 64'
+expect_text "$out" "was built with the argument ONCE"
 expect_exit 0 flyrpc apps destroy stack
 
 step "a step has a replica's name server, and can open its output as any user"

@@ -99,10 +99,19 @@ prints shop/one 'echo $COLOUR $(cat /version)' "red 2"
 expect_exit 0 flyrpc apps outdated --json
 expect_json '[.images[] | "\(.app)/\(.process) \(.state)"] == ["shop/one moved", "shop/two moved", "tools/worker moved"]'
 
-step "without the registry, a deploy says that it keeps the image"
+step "without the registry, a deploy that looks up a tag fails, and nothing else does"
 touch "$hub/down"
-counted 0 deploy "$image"
-expect_text "$err" "warning: the app keeps its version of $image"
+counted 1 deploy "$image"
+expect_text "$err" "--pull missing keeps the running image"
+counted 1 deploy "$tmp/shop" --pull always
+expect_text "$err" "--pull missing keeps the running image"
+counted 0 deploy "$image" --pull missing
+counted 0 deploy "$tmp/shop"
+for words in "restart tools" "env set tools A=1" "secrets set tools B=2" "rollback tools" "scale tools 1"; do
+    read -ra command <<<"$words"
+    counted 0 "${command[@]}"
+    requested 0 .
+done
 mv "$hub/down" "$hub/limited"
 counted 1 deploy "$image" --pull always
 expect_text "$err" "the rate limit of $registry is used up"

@@ -1,12 +1,12 @@
 #!/bin/bash
-# After a failed first deploy, flyrpc reports the app as it is, prints a command that works, and warns of a retry that
-# opens the app. Its advice for a slow start and for a database can be followed.
+# After a failed first deploy, flyrpc reports the app as it is, prints a command that works, and lets no retry
+# open the app unasked. Its advice for a slow start and for a database can be followed.
 # Labels: slow no-asan
 # shellcheck disable=SC2016,SC2154
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/run.sh"
 . "$root/tests/e2e/lib/database_images.sh"
-needs script skopeo umoci
+needs git script skopeo umoci
 call_s=$((3 * call_s))
 
 in_terminal() { expect_exit 0 script -qec "stty cols 80 rows 24; flyrpc $1" /dev/null; }
@@ -53,20 +53,29 @@ expect_text "$err" "'flyrpc apps' lists"
 expect_exit 1 flyrpc cp api/Procfile shop:/app/
 expect_exit 0 flyrpc cp api/Procfile "shop:$(sed -n 's/.*writable copy is //p' "$err")"
 
-step "each retry without --private warns before its rollout"
+step "each retry keeps --private, until it is unset"
 expect_exit 1 flyrpc deploy api --private -- sh -c 'exit 7' --password swordfish https://me:marlin@example.test/ \
     'https://example.test/?v=1&sig=tuna'
 [[ $(tail -n 1 "$err") = *--private*--password* ]] || fail "the command is incomplete"
 [[ ! $(tail -n 1 "$err") =~ swordfish|marlin|tuna ]] || fail "the command has a password"
 expect_exit 1 flyrpc deploy api --timeout 10s "${quick[@]}" -- sleep 1000
-expect_text "$err" "the failed deploy of api was private"
+expect_text "$err" "keeping --private of the failed deploy"
 expect_text "$err" "--health-start-period 5m in place of --timeout"
 serves api
 expect_exit 0 flyrpc deploy api --plan
+expect_text "$out" "--private of the failed deploy"
+echo 'private = false' >api/flylight.toml
+expect_exit 64 flyrpc deploy api
 expect_text "$err" "the failed deploy of api was private"
+rm api/flylight.toml
+expect_exit 0 flyrpc deploy api --plan --unset private
+refuse_text "$out" "the failed deploy"
+refuse_text "$err" "the failed deploy"
 expect_exit 0 flyrpc deploy api --worker "${quick[@]}" -- sleep infinity
 expect_exit 0 flyrpc deploy api --unset worker --unset command --health-start-period 5m
 refuse_text "$err" "the failed deploy"
+expect_exit 0 flyrpc apps settings api --json
+expect_json 'from_entries.private == "on"'
 
 step "so does a retry after a refusal, which otherwise leaves no record"
 flyrpc deploy api --name huge --cores 64 2>"$err" && fail "the host has room"
@@ -75,7 +84,7 @@ refuse_text "$out" huge
 flyrpc deploy api --name huge --cores 64 --private 2>"$err" && fail "the host has room"
 expect_text "$err" "--cores 64 --private"
 expect_exit 0 flyrpc deploy api --name huge --plan
-expect_text "$err" "the failed deploy of huge was private"
+expect_text "$out" "--private of the failed deploy"
 
 step "so does a retry after an interruption while the image is fetched"
 expect_exit 130 python3 -c '
@@ -89,7 +98,7 @@ registry.close()
 connection.close()
 sys.exit(deploy.wait())'
 expect_exit 0 flyrpc deploy api --name cut --plan
-expect_text "$err" "the failed deploy of cut was private"
+expect_text "$out" "--private of the failed deploy"
 
 step "so does a project that loses a file with a loopback port"
 project() {
@@ -100,9 +109,21 @@ project() {
 project '[sh, -c, "exit 7"]' 127.0.0.1:18053:53/udp >stack/closed.yaml
 project '[sleep, "1000"]' 18053:53/udp >stack/compose.yaml
 expect_exit 1 flyrpc deploy stack --file stack/closed.yaml --timeout 20s
-expect_exit 0 flyrpc deploy stack --min-uptime 1s
+expect_exit 64 flyrpc deploy stack --min-uptime 1s
 expect_text "$err" "the failed deploy kept the service db private or on 127.0.0.1"
 refuse_text "$err" "kept the service mailer"
+expect_exit 0 flyrpc deploy stack --min-uptime 1s --unset private
+
+step "a mounted directory loses its git-ignored .env only after the owner has chosen"
+mkdir stack/www
+echo A=1 | tee stack/www/.env >stack/www/page
+git -C stack init -q
+sed -i 's|^  mailer: {|&volumes: ["./www:/www:ro"], |' stack/compose.yaml
+expect_exit 64 flyrpc deploy stack --min-uptime 1s
+expect_text "$err" "may need ./www/.env"
+echo .env >stack/www/.flylightignore
+expect_exit 0 flyrpc deploy stack --min-uptime 1s
+expect_exit 0 flyrpc exec stack/mailer -- sh -c '[ -e /www/page ] && [ ! -e /www/.env ]'
 for words in stats "stats stack"; do
     in_terminal "$words"
     expect_text "$out" mailer
