@@ -156,6 +156,7 @@ void event_message_fill(struct event_message_pb *m, const struct event *event)
     m->pb.machine_address = m->event.details.address;
     m->pb.ends_at_ms = event->ends_ms;
     m->pb.revoked = event->revoked;
+    m->pb.shortened = event->shortened;
     m->pb.lease_s = event->lease_s;
     *(event->vm != 0 ? &m->pb.end_reason : &m->pb.cordon_reason) = m->event.note;
     device_texts_fill(&m->devices, &event->machine_devices);
