@@ -226,7 +226,7 @@ http("POST /v1/vms", USERS, body={"region": "SIN", "cores": 1, "memory": 10**7})
 rpc("LineNodes/Wait LineNodes/Leave LineNodes/List LineNodes/Wake LineNodes/Detached", NODES)
 rpc("""TendingNodes/Claim TendingNodes/Renew TendingNodes/Finish TendingNodes/Report TendingNodes/DeclareReady
     TendingNodes/Tenders""", NODES)
-rpc("LineNodes/Announce LineNodes/Adopt", NODES)
+rpc("LineNodes/Announce LineNodes/Adopt LineNodes/Awaited", NODES)
 http("GET /v1/holdings", USERS, "/v1/holdings?user=somebody")
 rpc("Tending/Status", USERS)
 http("GET /v1/tending", USERS)
