@@ -6,6 +6,7 @@
 #include "client/lib/output/expected_start.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/shape_line.h"
+#include "client/lib/output/shape_obstacles.h"
 #include "dash/api/ask.h"
 #include "dash/api/conditions.h"
 #include "dash/api/launch_order.h"
@@ -77,7 +78,7 @@ static void reply_place(struct ask *ask, struct http_call *call)
     }
     api_reply(call, 200, NULL,
               shape_expected_start(
-                  json_pack("{s:o,s:b,s:o,s:I,s:o,s:I,s:o,s:o,s:b,s:b,s:b}", "ticket",
+                  json_pack("{s:o,s:b,s:o,s:I,s:o,s:I,s:o,s:o,s:b,s:b,s:b,s:o}", "ticket",
                             shape_text(reply->ticket), "turn", reply->turn, "candidates",
                             shape_machine_names(reply->candidates, reply->n_candidates), "position",
                             (json_int_t)reply->position, "arrived_at",
@@ -85,7 +86,8 @@ static void reply_place(struct ask *ask, struct http_call *call)
                             (json_int_t)reply->machine_count, "machines",
                             shape_machine_names(reply->machines, reply->n_machines), "holders",
                             holders, "holders_incomplete", reply->holders_incomplete, "fixed_end",
-                            reply->fixed_end, "at_quota", reply->at_quota),
+                            reply->fixed_end, "at_quota", reply->at_quota, "obstacles",
+                            shape_obstacles(reply->obstacles, reply->n_obstacles)),
                   reply->expected_start_ms, reply->no_start));
 }
 

@@ -6,6 +6,7 @@
 
 #include "fly/v1/common.pb-c.h"
 
+json_t *shape_obstacles(Fly__V1__Obstacle *const *obstacles, size_t count);
 /* Adds `obstacles`, `obstacle_count` and `unknown_keys`, as far as the refusal has them. `refusal`
  * may be NULL. */
 void shape_add_obstacles(json_t *error, const Fly__V1__Refusal *refusal);
