@@ -81,8 +81,8 @@ static int list(struct command *command, bool all)
         } else {
             put_table((const void *)notices.message, detached);
         }
-        for (size_t i = 0; i < detached->n_unreachable; i++) {
-            command_say(command, "note: the edge %s does not answer, so its waiters are missing",
+        for (size_t i = 0; !command->json && i < detached->n_unreachable; i++) {
+            command_say(command, "note: the edge %s does not answer, so its waiters may be missing",
                         detached->unreachable[i]);
         }
     }
