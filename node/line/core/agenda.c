@@ -114,6 +114,25 @@ static void add_bookings(struct decision *d, uint32_t profile, const struct line
     }
 }
 
+/* Notes when a share runs, and when its cleaning does. A whole machine's amount tells enough. */
+static void add_phases(struct decision *d, uint32_t profile, const struct line_machine *m,
+                       const struct line_share *share, int64_t from_ms, int64_t cleaned_ms)
+{
+    const int64_t clean_ms = line_machine_clean_ms(m);
+
+    if (clean_ms == 0 || share->whole) {
+        return;
+    }
+    const int64_t end_ms =
+        cleaned_ms != LINE_NEVER ? line_later(cleaned_ms - clean_ms, d->wall_ms + 1) : LINE_NEVER;
+
+    profile_add(&d->profiles, profile, from_ms, end_ms, &(struct amount){{[AMOUNT_VMS] = 1}});
+    if (end_ms < cleaned_ms) {
+        profile_add(&d->profiles, profile, end_ms, cleaned_ms,
+                    &(struct amount){{[AMOUNT_CLEANINGS] = 1}});
+    }
+}
+
 static uint32_t machine_profile(struct decision *d, size_t index, const struct line_machine *m)
 {
     struct machine_note *note = decision_note(d, index);
@@ -132,7 +151,9 @@ static uint32_t machine_profile(struct decision *d, size_t index, const struct l
     for (size_t k = 0; k < m->holding_count; k++) {
         const struct line_holding *h = &m->holdings[k];
         const struct amount held = share_of(&m->machine, &h->share, 1);
-        profile_add(&d->profiles, profile, 0, expect_end(d, h->end_ms, clean_ms), &held);
+        const int64_t cleaned_ms = expect_end(d, h->end_ms, clean_ms);
+        profile_add(&d->profiles, profile, 0, cleaned_ms, &held);
+        add_phases(d, profile, m, &h->share, 0, cleaned_ms);
         subtract(&rest, &held);
     }
     if (care == CARE_CLEANING || care == CARE_CLEANING_SHARES) {
@@ -141,6 +162,42 @@ static uint32_t machine_profile(struct decision *d, size_t index, const struct l
     profile_add(&d->profiles, profile, 0, rest_until_ms, &rest);
     add_bookings(d, profile, m);
     return profile;
+}
+
+bool agenda_meets_cleaning(struct decision *d, size_t machine, const struct line_machine *m,
+                           const struct line_demand *part, int64_t start_ms)
+{
+    const int64_t clean_ms = line_machine_clean_ms(m);
+
+    if (clean_ms == 0 || part->spec.whole) {
+        return false;
+    }
+    const uint32_t profile = machine_profile(d, machine, m);
+    const struct amount at_start = profile_peak(&d->profiles, profile, start_ms, start_ms + 1);
+    const int64_t cleaned_ms = agenda_end_ms(part, m, start_ms);
+    const int64_t end_ms = cleaned_ms - clean_ms;
+
+    if (at_start.of[AMOUNT_VMS] == 0 && at_start.of[AMOUNT_CLEANINGS] > 0) {
+        return true;
+    }
+    return cleaned_ms != LINE_NEVER &&
+           profile_peak(&d->profiles, profile, end_ms, end_ms + 1).of[AMOUNT_VMS] == 0 &&
+           profile_peak(&d->profiles, profile, end_ms, cleaned_ms).of[AMOUNT_VMS] > 0;
+}
+
+/* The next start at which the stay begins in another step, or its VMs end in one. */
+static int64_t next_start(struct decision *d, uint32_t profile, const struct profile_stay *stay,
+                          int64_t clean_ms, int64_t start_ms)
+{
+    const int64_t next_ms = profile_next_change(&d->profiles, profile, start_ms);
+
+    if (stay->until_ms != 0 || stay->length_ms == LINE_NEVER) {
+        return next_ms;
+    }
+    const int64_t run_ms = stay->length_ms - clean_ms;
+    const int64_t end_ms = profile_next_change(&d->profiles, profile, start_ms + run_ms);
+
+    return end_ms != LINE_NEVER ? line_earlier(next_ms, end_ms - run_ms) : next_ms;
 }
 
 struct attempt {
@@ -163,9 +220,16 @@ int64_t agenda_first_start(struct decision *d, size_t machine, const struct line
     struct line_machine m = view_read(d->view, machine);
     const struct profile_stay stay = stay_of(part, &m);
     const uint32_t profile = machine_profile(d, machine, &m);
-    const int64_t start_ms = profile_first_gap(&d->profiles, profile, from_ms, &stay, fits_machine,
-                                               &(struct attempt){part, &m, d->wall_ms});
+    int64_t start_ms = from_ms;
 
+    while (start_ms != LINE_NEVER) {
+        start_ms = profile_first_gap(&d->profiles, profile, start_ms, &stay, fits_machine,
+                                     &(struct attempt){part, &m, d->wall_ms});
+        if (start_ms == LINE_NEVER || !agenda_meets_cleaning(d, machine, &m, part, start_ms)) {
+            break;
+        }
+        start_ms = next_start(d, profile, &stay, line_machine_clean_ms(&m), start_ms);
+    }
     return start_ms == LINE_NEVER ||
                    (part->until_s != 0 && start_ms >= booking_ms(part->until_s)) ||
                    profile_end_ms(&stay, start_ms) > decision_note(d, machine)->needed_ms
@@ -195,10 +259,12 @@ void agenda_add_plan(struct decision *d, size_t machine, const struct line_deman
     const struct line_machine m = view_read(d->view, machine);
     const struct line_share share = demand_share(part);
     const struct amount amount = share_of(&m.machine, &share, count);
+    const uint32_t profile = machine_profile(d, machine, &m);
+    const int64_t cleaned_ms = agenda_end_ms(part, &m, start_ms);
     struct machine_note *note = decision_note(d, machine);
 
-    profile_add(&d->profiles, machine_profile(d, machine, &m), start_ms,
-                agenda_end_ms(part, &m, start_ms), &amount);
+    profile_add(&d->profiles, profile, start_ms, cleaned_ms, &amount);
+    add_phases(d, profile, &m, &share, start_ms, cleaned_ms);
     note->planned_ms = line_earlier(note->planned_ms, start_ms);
 }
 

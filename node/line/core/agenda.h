@@ -17,6 +17,10 @@ int64_t agenda_end_ms(const struct line_demand *part, const struct line_machine 
 /* The first start from `from_ms` on at which one VM fits on the machine; LINE_NEVER: none. */
 int64_t agenda_first_start(struct decision *d, size_t machine, const struct line_demand *part,
                            int64_t from_ms);
+/* A machine's last VM leaves a cleaning of the whole machine. Returns whether a share that starts
+ * then would start during one, or leave one during which a plan starts. */
+bool agenda_meets_cleaning(struct decision *d, size_t machine, const struct line_machine *m,
+                           const struct line_demand *part, int64_t start_ms);
 /* Leaves the copy of the machine what stays free throughout the period. */
 void agenda_foresee(struct decision *d, size_t machine, int64_t from_ms, int64_t until_ms,
                     struct line_machine *m);

@@ -197,6 +197,11 @@ static bool may_use(struct decision *d, const struct line_place *p, size_t machi
         d->is_unsettled = true;
         return false;
     }
+    for (uint32_t part = 0; part <= p->more_count && note->planned_ms != LINE_NEVER; part++) {
+        if (agenda_meets_cleaning(d, machine, &m, line_part(p, part), d->wall_ms)) {
+            return false;
+        }
+    }
     return end_ms <= needed_ms &&
            (until_ms <= note->planned_ms || fits_beside_plans(d, p, machine, &m, until_ms));
 }

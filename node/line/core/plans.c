@@ -94,6 +94,11 @@ static void foresee_period(const void *user, size_t index, struct line_machine *
 
     agenda_foresee(draft->decision, index, draft->start_ms,
                    agenda_end_ms(&draft->place->demand, m, draft->start_ms), m);
+    for (uint32_t part = 0; part <= draft->place->more_count; part++) {
+        m->closed =
+            m->closed || agenda_meets_cleaning(draft->decision, index, m,
+                                               line_part(draft->place, part), draft->start_ms);
+    }
 }
 
 static void add_to_plan(const void *user, size_t machine, const struct line_demand *part,

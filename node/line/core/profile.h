@@ -10,7 +10,14 @@
 #include "node/line/core/demand.h"
 
 /* The devices follow, in the order in which the machine or the quota has their kinds. */
-enum amount_kind { AMOUNT_BOOKINGS, AMOUNT_VMS, AMOUNT_MILLICORES, AMOUNT_MEMORY, AMOUNT_DEVICES };
+enum amount_kind {
+    AMOUNT_BOOKINGS,
+    AMOUNT_VMS, /* these two: of a machine, only its shares, and only if it is cleaned */
+    AMOUNT_CLEANINGS,
+    AMOUNT_MILLICORES,
+    AMOUNT_MEMORY,
+    AMOUNT_DEVICES,
+};
 enum { AMOUNT_KINDS = AMOUNT_DEVICES + FLY_DEVICE_KINDS_MAX };
 
 struct amount {

@@ -24,7 +24,8 @@ struct run {
     int64_t end_ms; /* as the owner has it; 0: it has none */
     uint32_t server;
     bool fixed_end;
-    int64_t told_ms; /* its expected start since it is the first; 0: none */
+    bool cleans_whole; /* it was the last on its server */
+    int64_t told_ms;   /* its expected start since it is the first; 0: none */
     struct line_place place;
     struct line_quota quota;
     uint64_t wanted;
@@ -84,12 +85,17 @@ static bool occupies(size_t j)
     return farm.runs[j].state >= LAUNCHING && farm.runs[j].state <= CLEANING;
 }
 
+static uint32_t count_held(size_t j)
+{
+    return farm.runs[j].cleans_whole ? FARM_GPUS : farm.jobs[j].gpus;
+}
+
 static uint32_t count_free(uint32_t server)
 {
     uint32_t free = FARM_GPUS;
 
     for (size_t j = 0; j < FARM_JOBS; j++) {
-        free -= occupies(j) && farm.runs[j].server == server ? farm.jobs[j].gpus : 0;
+        free -= occupies(j) && farm.runs[j].server == server ? count_held(j) : 0;
     }
     return free;
 }
@@ -131,7 +137,7 @@ static uint32_t count_used_at(uint32_t server, int64_t at_ms, size_t later)
                                                : from_ms + farm.jobs[j].ttl_s * INT64_C(1000);
         if ((occupies(j) ? r->server == server : j < later && is_planned_on(j, server)) &&
             from_ms <= at_ms && at_ms < until_ms) {
-            gpus += farm.jobs[j].gpus;
+            gpus += count_held(j);
         }
     }
     return gpus;
@@ -172,7 +178,7 @@ static void update_catalog(void)
             if (r->server != s || (r->state != RUNNING && r->state != CLEANING)) {
                 continue;
             }
-            const uint32_t gpus = farm.jobs[j].gpus;
+            const uint32_t gpus = count_held(j);
             const int64_t end_ms = r->state == CLEANING ? r->due_ms - clean_ms(s) : r->end_ms;
             free -= gpus;
             farm.holdings[s][m->holding_count++] =
@@ -285,6 +291,30 @@ static void begin(size_t j)
     totals.served++;
 }
 
+static void break_promises(void)
+{
+    for (size_t j = 0; j < FARM_JOBS; j++) {
+        farm.runs[j].told_ms = 0;
+    }
+}
+
+/* One cleaning of the whole server replaces those of its shares. */
+static void clean_whole_after(struct run *last)
+{
+    for (const struct run *r = farm.runs; r < farm.runs + FARM_JOBS; r++) {
+        if (r->server == last->server && (r->state == LAUNCHING || r->state == RUNNING)) {
+            return;
+        }
+    }
+    for (struct run *r = farm.runs; r < farm.runs + FARM_JOBS; r++) {
+        if (r != last && r->server == last->server && r->state == CLEANING) {
+            r->state = DONE;
+            r->due_ms = INT64_MAX;
+        }
+    }
+    last->cleans_whole = true;
+}
+
 static void end(size_t j)
 {
     struct run *r = &farm.runs[j];
@@ -293,12 +323,16 @@ static void end(size_t j)
     if (done_ms <= farm.now_ms || r->fixed_end) {
         r->state = CLEANING;
         r->due_ms = farm.now_ms + clean_ms(r->server);
+        if (clean_ms(r->server) > 0) {
+            clean_whole_after(r);
+        }
+        if (clean_ms(r->server) > 0 && farm.now_ms != r->end_ms) {
+            break_promises(); /* the server may now empty just before a plan */
+        }
         return;
     }
     r->due_ms = r->end_ms = done_ms;
-    for (size_t other = 0; other < FARM_JOBS; other++) {
-        farm.runs[other].told_ms = 0;
-    }
+    break_promises();
     totals.extended++;
 }
 

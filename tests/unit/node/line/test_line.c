@@ -598,11 +598,44 @@ static void two_launches_do_not_get_the_same_room_beside_a_plan(void **state)
     assert_true(may_go(small));
 }
 
+static struct line_place *sharer(uint32_t cores, uint32_t ttl_s)
+{
+    struct line_place *p = newcomer("name=m0", cores, 1);
+
+    p->demand.ttl_s = ttl_s;
+    return p;
+}
+
+static void a_plan_for_a_share_counts_the_cleaning_after_the_last_vm(void **state)
+{
+    const struct machine_care care = {.clean_s = 300};
+    const struct line_holding shares[] = {
+        {.end_ms = WALL_MS + 600000, .share.size = {4000, UINT64_C(4) * GB}},
+        {.end_ms = WALL_MS + 700000, .share.size = {2000, UINT64_C(2) * GB}}};
+    struct line_place *waiter = enter(sharer(4, 1000));
+
+    (void)state;
+    machines[0].machine.care = &care;
+    machines[0].holdings = shares;
+    machines[0].holding_count = 2;
+    set_free(0, 2);
+    decide();
+    assert_true(starts_in(waiter, 1000));
+    assert_true(may_go(sharer(1, 650)));
+    assert_false(may_go(sharer(1, 800))); /* the machine would be cleaned until 1100 */
+    assert_true(may_go(sharer(1, 1100)));
+
+    struct line_place *later = enter(sharer(1, 800));
+    decide();
+    assert_true(!later->turn && starts_in(waiter, 1000) && later->start_ms > now.wall_ms);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(a_plan_claims_only_its_machine_and_its_period, set_up),
         cmocka_unit_test_setup(only_a_job_that_may_be_deadlocked_delays_a_plan, set_up),
+        cmocka_unit_test_setup(a_plan_for_a_share_counts_the_cleaning_after_the_last_vm, set_up),
         cmocka_unit_test_setup(a_plan_waits_for_its_quota_and_keeps_it, set_up),
         cmocka_unit_test_setup(two_launches_do_not_get_the_same_room_beside_a_plan, set_up),
         cmocka_unit_test_setup(a_waiter_leaves_a_machine_whose_booking_comes_too_soon, set_up),
