@@ -102,19 +102,34 @@ static int refuse_vm(struct command *command, const char *vm)
 }
 
 /* A detached waiter would learn of its cancelled key by itself, but only some seconds later.
- * Returns whether one has this key. */
-static bool wake_waiter(struct command *command, const struct keytext *text)
+ * Returns the one with this key, which `reply` owns, or NULL. */
+static const Fly__V1__DetachedWaiter *
+wake_waiter(struct command *command, const struct keytext *text, struct rpc_reply *reply)
 {
     Fly__V1__WithdrawRequest request = FLY__V1__WITHDRAW_REQUEST__INIT;
-    struct rpc_reply reply = {0};
 
     request.key = (char *)(uintptr_t)text->text;
-    const bool exists =
-        command->session.hello != NULL &&
-        command_try(command, &rpc_line_withdraw, &request.base, &reply, NULL) == FLY_OK &&
-        ((const Fly__V1__ListDetachedReply *)reply.message)->n_waiters > 0;
-    rpc_reply_fini(&reply);
-    return exists;
+    if (command->session.hello == NULL ||
+        command_try(command, &rpc_line_withdraw, &request.base, reply, NULL) != FLY_OK) {
+        return NULL;
+    }
+    const Fly__V1__ListDetachedReply *found = (const void *)reply->message;
+
+    return found->n_waiters > 0 ? found->waiters[0] : NULL;
+}
+
+/* After a lost race, the user's key has only the destroyed VMs of that launch. */
+static Fly__V1__CancelReply outcome_of(const Fly__V1__DetachedWaiter *waiter)
+{
+    Fly__V1__CancelReply outcome = FLY__V1__CANCEL_REPLY__INIT;
+
+    if (waiter->n_vms > 0) {
+        outcome.launched = true;
+        outcome.vm = waiter->vms[0];
+        outcome.others = waiter->vms + 1;
+        outcome.n_others = waiter->n_vms - 1;
+    }
+    return outcome;
 }
 
 /* The key of a request of the caller that waits with this name. */
@@ -207,6 +222,7 @@ static int cancel(struct command *command, const struct keytext *text)
 {
     Fly__V1__CancelRequest request = FLY__V1__CANCEL_REQUEST__INIT;
     struct rpc_reply reply = {0};
+    struct rpc_reply withdrawal = {0};
     struct failure failure = {0};
     struct fly_key key;
     char vm[VMID_TEXT_SIZE];
@@ -225,8 +241,16 @@ static int cancel(struct command *command, const struct keytext *text)
             rpc_reply_fini(&reply);
             return refuse_vm(command, vm);
         }
-        if (!wake_waiter(command, text) && !launched &&
-            is_name(command, text->text, failure.message)) {
+        const Fly__V1__DetachedWaiter *waiter = wake_waiter(command, text, &withdrawal);
+        Fly__V1__CancelReply outcome;
+        if (waiter != NULL && waiter->lost_races > 0 &&
+            waiter->state != FLY__V1__DETACHED_STATE__DETACHED_STATE_WAITING) {
+            outcome = outcome_of(waiter);
+            message = &outcome;
+            launched = outcome.launched;
+        }
+        if (waiter == NULL && !launched && is_name(command, text->text, failure.message)) {
+            rpc_reply_fini(&withdrawal);
             rpc_reply_fini(&reply);
             failure.status = FLY_INVALID_ARGUMENT;
             failure.connected = true;
@@ -243,6 +267,7 @@ static int cancel(struct command *command, const struct keytext *text)
             put_text(command, message);
         }
     }
+    rpc_reply_fini(&withdrawal);
     rpc_reply_fini(&reply);
     return code;
 }

@@ -37,6 +37,7 @@ use_edges regions,launch,read,destroy,admin,watch "$(printf '%s\n' e1 e2 | grep 
 ana=$(user_token ana)
 ben=$(user_token ben)
 ci=$(user_token ci)
+dee=$(user_token dee)
 
 step "a detached request for several machines keeps waiting when its launch is undone"
 expect_exit 0 flyrpc launch --candidates g2 --cores 1 --memory 1 --label db
@@ -47,7 +48,22 @@ wait_for 30 "an undone launch" has_lost
 release --label db
 has_pair() { flyrpc notices --json | jq -e '.waiters[0] | .state == "reserved" and (.vms | length) == 2' >/dev/null; }
 wait_for 60 "both machines" has_pair
+expect_exit 0 flyrpc cancel pair --json
+expect_json '[.vm, .others[]] | length == 2 and all(.state != "destroyed")'
 release --label pair
+
+step "a plan keeps its user's quota free for a booking, and only for that time"
+expect_exit 0 flyrpc users quota set dee --device gpu=4
+FLYRPC_TOKEN=$ana expect_exit 0 flyrpc reserve g1 --ttl 1h --name first
+FLYRPC_TOKEN=$dee expect_exit 0 flyrpc reserve g2 --at +3h --until +1h --json
+booking=$(json_get .id)
+FLYRPC_TOKEN=$dee waits fits reserve g1 --device gpu=1 --ttl 1h
+FLYRPC_TOKEN=$dee waits overlaps reserve g1 --device gpu=1 --ttl 150m
+wait_for 30 "the plan before the booking" starts_in fits 60
+wait_for 30 "the plan after the booking" starts_in overlaps 240
+for name in fits overlaps; do gives_up "$name"; done
+release "$booking"
+FLYRPC_TOKEN=$ana release first
 
 step "a waiter claims one server from its expected start on"
 FLYRPC_TOKEN=$ana expect_exit 0 flyrpc reserve g1 --device gpu=1 --ttl 1h --name soon
