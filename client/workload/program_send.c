@@ -13,12 +13,14 @@
 #include "client/workload/program.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/clock.h"
+#include "proto/model/cause.h"
 
 enum {
     ROUNDS_MAX = 8,       /* hosts that may turn out to be full meanwhile */
     PART_MS = 60000,      /* the host may begin anew meanwhile, and the last part waits for its
                              disk */
     KEY_KEPT_MS = 600000, /* slices forget a minted key after a quarter of an hour */
+    LINE_WAIT_MS = 30000, /* for the next node that keeps the line */
 };
 
 /* One archive that the host may lack. */
@@ -156,13 +158,30 @@ enum fly_status program_send(struct program *program, struct command *command, u
     return send_all(&sending);
 }
 
+/* The edge waits for the line only within one call's time, which by default is shorter than a
+ * takeover. */
+static void launch_past_takeover(struct command *command, const struct launching_spec *spec,
+                                 struct launching_result *result)
+{
+    const int64_t until_ms = fly_clock_boot_ms() + LINE_WAIT_MS;
+
+    launching_run(&command->session, spec, result);
+    while (result->end == OUTCOME_NOT_DONE && result->failure.status == FLY_UNAVAILABLE &&
+           failure_cause(&result->failure) == CAUSE(EARLIER_WAITERS) &&
+           command->timeout_given_ms == 0 && !session_interrupted() &&
+           fly_clock_boot_ms() + spec->timeout_ms <= until_ms) {
+        launching_result_fini(result);
+        launching_run(&command->session, spec, result);
+    }
+}
+
 void program_launch(struct program *program, struct command *command, struct launching_spec *spec,
                     struct launching_result *result)
 {
     int64_t minted_ms = fly_clock_boot_ms();
 
     for (unsigned round = 0;; round++) {
-        launching_run(&command->session, spec, result);
+        launch_past_takeover(command, spec, result);
         free_times_reword(&result->failure);
         if (result->end != OUTCOME_NOT_DONE || round == ROUNDS_MAX ||
             (program->dir.archive == NULL && program->image.layer_count == 0) ||

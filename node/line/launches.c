@@ -89,9 +89,13 @@ static void await_line(struct front *f, struct asking *k, struct owner_now now)
         ask_again(f, k, now.boot_ms);
         return;
     }
-    front_turn_away(in.call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
-                    "try again in a moment; `flyrpc members` shows which nodes are down",
-                    "others wait in the line, and this edge cannot reach the node that keeps it");
+    struct refusal r;
+
+    refusal_set(&r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
+                "try again in a moment; `flyrpc members` shows which nodes are down",
+                "others wait in the line, and this edge cannot reach the node that keeps it");
+    r.cause = FLY__V1__CAUSE__CAUSE_EARLIER_WAITERS;
+    refusal_turn_away(in.call, &r);
     front_line_drop(asking_end(f, k));
 }
 
