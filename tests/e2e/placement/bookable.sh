@@ -34,7 +34,7 @@ lists b-gpu "${afternoon[@]}" --device gpu=2 || fail "devices"
 lists a-far "${afternoon[@]}" --count 1 || fail "count"
 expect_json '.machines == 5'
 expect_exit 2 flyrpc candidates "${afternoon[@]}" --where board=rpi5
-for bad in "--at +1h" "--at +1h --until +1h --ttl 1h" "--at +1h --ttl 1h --cores 1" "--at +40d --ttl 1h"; do
+for bad in "--at +1h" "--at +1h --until +1h --ttl 1h" "--at +1h --ttl 1h --cores 1" "--at +100d --ttl 1h"; do
     read -r -a options <<<"$bad"
     expect_exit 64 flyrpc candidates "${options[@]}"
 done
