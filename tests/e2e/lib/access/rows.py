@@ -120,6 +120,16 @@ http("GET /v1/credentials", OWNER, lambda w: w.credential() and "/v1/credentials
 http("GET /v1/credentials", ADMIN, "/v1/credentials?all=true")
 http("DELETE /v1/credentials", OWNER, "/v1/credentials?subject=ada&target={credential}")
 
+# --- SSH keys: these users' tokens are no logins, so auth/ssh_keys.sh has the changes of one's own keys ---
+SSH_KEY = {"user": "ada", "key": "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI" + "A" * 43}
+FINGERPRINT = "SHA256:" + "A" * 43
+rpc("SshKeys/Add", ADMIN, SSH_KEY)
+rpc("SshKeys/Remove", ADMIN, {"user": "ada", "fingerprint": FINGERPRINT}, unmet="has no SSH key")
+rpc("SshKeys/List SshKeys/Removed", USERS, {"users": ["ada"]})
+http("GET /v1/ssh-keys", USERS, "/v1/ssh-keys?user=ada")
+http("POST /v1/ssh-keys", ADMIN, body=SSH_KEY)
+http("DELETE /v1/ssh-keys", ADMIN, "/v1/ssh-keys?user=ada&fingerprint=" + FINGERPRINT, unmet="has no SSH key")
+
 # --- the cluster's machines file ---
 rpc("MachinesFileNodes/Poll MachinesFileNodes/Fetch MachinesFileNodes/Apply MachinesFileNodes/Export", NODES)
 rpc("MachinesFile/Apply", ADMIN, {"plan": True}, unmet="is empty")
