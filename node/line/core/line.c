@@ -5,6 +5,9 @@
 #include "node/line/core/decision.h"
 #include "proto/base/check.h"
 
+/* A decision plans for all places, so one for each of many arrivals would stall the node. */
+enum { SHORT_LINE_MAX = 256, PLACES_PER_PAUSE_MS = 20 };
+
 static struct line_place *place_of(const struct line *l, const struct fly_list *link)
 {
     return link != &l->places ? FLY_CONTAINER(link, struct line_place, link) : NULL;
@@ -116,6 +119,7 @@ enum line_admission line_enter(struct line *l, struct line_place *p, struct line
     /* A new line does not know which VMs have come from earlier places. */
     p->senior_ms = p->ticket.term != l->term ? LINE_NEVER : (int64_t)(p->ticket.arrived_us / 1000);
     l->count++;
+    l->rested_ms = l->count > SHORT_LINE_MAX ? l->decided_ms + l->count / PLACES_PER_PAUSE_MS : 0;
     l->due_ms = now.boot_ms;
     line_renew(l, p, now);
     return LINE_ADMITTED;

@@ -164,7 +164,9 @@ struct line {
     uint32_t term;
     int64_t opened_ms;
     int64_t quiet_until_ms;
-    int64_t due_ms;    /* when to decide again, even if nothing changes */
+    int64_t due_ms; /* when to decide again, even if nothing changes */
+    int64_t decided_ms;
+    int64_t rested_ms; /* until then, a long line gathers arrivals for one decision */
     int64_t expiry_ms; /* no place expires earlier */
     uint64_t last_arrival_us;
     uint64_t left_count;
@@ -239,7 +241,8 @@ struct line_place *line_expire(struct line *l, int64_t now_ms);
 
 /* Finds the machines that the places want. A decision does that too. */
 void line_find_wanted(const struct line *l, const struct line_view *view);
-/* Call it when `due_ms` has come, and after a change of the view. */
+/* Call it when `due_ms` has come, and after a change of the view. Just after an arrival, a long
+ * line may only move `due_ms`. */
 void line_decide(struct line *l, const struct line_view *view, int64_t now_ms);
 
 /* The rest needs line_find_wanted. */

@@ -218,6 +218,11 @@ static struct decision decide(struct line *l, const struct line_view *view,
 void line_decide(struct line *l, const struct line_view *view, int64_t now_ms)
 {
     line_find_wanted(l, view);
+    if (now_ms < l->rested_ms) {
+        l->due_ms = l->rested_ms;
+        return;
+    }
+    l->decided_ms = now_ms;
     (void)decide(l, view, NULL, now_ms);
 }
 

@@ -630,12 +630,35 @@ static void a_plan_for_a_share_counts_the_cleaning_after_the_last_vm(void **stat
     assert_true(!later->turn && starts_in(waiter, 1000) && later->start_ms > now.wall_ms);
 }
 
+static void a_long_line_decides_once_for_many_arrivals(void **state)
+{
+    struct line_place *last = NULL;
+
+    (void)state;
+    set_free(2, 8);
+    for (int i = 0; i < 500; i++) {
+        enter(reserver(i % 2 == 0 ? "ana" : "ben", "gpu", 1, 60));
+    }
+    decide();
+    const uint64_t decisions = line.decisions;
+    for (int i = 0; i < 10; i++) {
+        last = enter(reserver("ci", i < 9 ? "gpu" : "name=m2", 1, 60));
+        decide();
+    }
+    assert_true(line.decisions == decisions && last->can_ever_fit);
+    assert_in_range(line.due_ms - now.boot_ms, 1, 50);
+    pass(line.due_ms - now.boot_ms);
+    decide();
+    assert_true(last->turn);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(a_plan_claims_only_its_machine_and_its_period, set_up),
         cmocka_unit_test_setup(only_a_job_that_may_be_deadlocked_delays_a_plan, set_up),
         cmocka_unit_test_setup(a_plan_for_a_share_counts_the_cleaning_after_the_last_vm, set_up),
+        cmocka_unit_test_setup(a_long_line_decides_once_for_many_arrivals, set_up),
         cmocka_unit_test_setup(a_plan_waits_for_its_quota_and_keeps_it, set_up),
         cmocka_unit_test_setup(two_launches_do_not_get_the_same_room_beside_a_plan, set_up),
         cmocka_unit_test_setup(a_waiter_leaves_a_machine_whose_booking_comes_too_soon, set_up),
