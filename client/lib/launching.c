@@ -354,7 +354,9 @@ static struct outcome_try describe(const struct run *run, enum fly_status status
         return ended;
     }
     ended.reason = failure->reason;
-    ended.retryable = failure->retryable;
+    /* The edge has already waited for the line's next keeper. */
+    ended.retryable =
+        failure->retryable && failure_cause(failure) != FLY__V1__CAUSE__CAUSE_EARLIER_WAITERS;
     ended.connected = failure->connected;
     ended.sent = failure->sent;
     ended.settled = failure->refusal != NULL && failure->refusal->settled;
