@@ -225,6 +225,22 @@ static int by_name(const void *a, const void *b)
     return order != 0 ? order : strcmp(x->id, y->id);
 }
 
+static void describe_member(struct node *n, const struct gossip_member *m, struct owner_now now,
+                            struct member_message *out)
+{
+    fill_member(out, m, now.boot_ms);
+    fill_credential(out, &m->credential, now.wall_ms);
+    fill_clock(out, &n->directory, m);
+    fill_leader(out, &n->directory, m);
+    node_fallback_describe(n, &m->credential.id, now.boot_ms, &out->pb);
+    const char *fault =
+        n->links != NULL ? links_fault(n->links, &m->credential.id, now.boot_ms) : NULL;
+    out->pb.link_fault = (char *)(fault != NULL ? fault : "");
+    if (n->gossip != NULL) {
+        out->pb.rtt_us = gossip_thread_rtt_us(n->gossip, &m->credential.id);
+    }
+}
+
 static void members(struct node *n, struct rpc_call *call, struct owner_now now)
 {
     /* without gossip, or before its first word */
@@ -238,18 +254,7 @@ static void members(struct node *n, struct rpc_call *call, struct owner_now now)
 
     FLY_CHECK(messages != NULL && order != NULL && pointers != NULL);
     for (uint32_t i = 0; i < n->directory.member_count; i++) {
-        const struct gossip_member *m = &n->directory.members[i];
-        fill_member(&messages[i], m, now.boot_ms);
-        fill_credential(&messages[i], &m->credential, now.wall_ms);
-        fill_clock(&messages[i], &n->directory, m);
-        fill_leader(&messages[i], &n->directory, m);
-        node_fallback_describe(n, &m->credential.id, now.boot_ms, &messages[i].pb);
-        const char *fault =
-            n->links != NULL ? links_fault(n->links, &m->credential.id, now.boot_ms) : NULL;
-        messages[i].pb.link_fault = (char *)(fault != NULL ? fault : "");
-        if (n->gossip != NULL) {
-            messages[i].pb.rtt_us = gossip_thread_rtt_us(n->gossip, &m->credential.id);
-        }
+        describe_member(n, &n->directory.members[i], now, &messages[i]);
         order[i] = &messages[i];
     }
     if (alone) {
