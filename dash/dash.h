@@ -19,7 +19,7 @@
 #include "dash/live/cordon_notes.h"
 #include "proto/base/status.h"
 #include "proto/events/event.h"
-#include "proto/model/host_facts.h"
+#include "proto/model/host/host_facts.h"
 
 struct dash;
 struct dash_state;

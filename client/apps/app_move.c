@@ -9,7 +9,7 @@
 #include "client/cli/say.h"
 #include "proto/base/clock.h"
 #include "proto/model/cause.h"
-#include "proto/model/host_tie.h"
+#include "proto/model/host/host_tie.h"
 #include "proto/model/service.h"
 
 struct move {

@@ -9,9 +9,9 @@
 #include "client/deploy/deploy_calls.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
+#include "proto/model/app/retention.h"
 #include "proto/model/cluster_version.h"
 #include "proto/model/env.h"
-#include "proto/model/retention.h"
 
 static bool contradicts(const Fly__V1__AppRelease *known, const Fly__V1__Release *of)
 {

@@ -15,7 +15,7 @@
 #include "dash/core/shared.h"
 #include "dash/live/cordon_notes.h"
 #include "proto/events/event.h"
-#include "proto/model/host_facts.h"
+#include "proto/model/host/host_facts.h"
 
 enum { DASH_EVENTS_MAX = 1024 }; /* the latest, kept for who comes */
 

@@ -10,7 +10,7 @@
 
 #include <sys/types.h>
 
-#include "proto/model/host_facts.h"
+#include "proto/model/host/host_facts.h"
 
 struct facts {
     struct host_facts fixed; /* what does not change */

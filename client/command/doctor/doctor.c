@@ -37,7 +37,7 @@
 #include "proto/base/check.h"
 #include "proto/base/time.h"
 #include "proto/model/check_worker.h"
-#include "proto/model/host_advice.h"
+#include "proto/model/host/host_advice.h"
 
 /* A worker's findings must fit into one reply. Its alerts are complete. */
 enum { WORKER_FINDINGS_MAX = 300 };

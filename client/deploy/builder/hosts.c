@@ -8,7 +8,7 @@
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/bytes.h"
 #include "proto/base/clock.h"
-#include "proto/model/host_facts.h"
+#include "proto/model/host/host_facts.h"
 
 enum { PAGE_MACHINES = 4000, PAGES_MAX = 250, WAIT_MS = 15000, PAUSE_MS = 200 };
 enum { PENDING_MS = 60000 }; /* a busy host takes long to try its runtimes after a start */

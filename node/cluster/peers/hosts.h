@@ -9,7 +9,7 @@
 
 #include "node/cluster/peers/directory.h"
 #include "node/cluster/peers/links.h"
-#include "proto/model/host_facts.h"
+#include "proto/model/host/host_facts.h"
 
 struct hosts;
 

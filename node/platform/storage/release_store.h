@@ -15,7 +15,7 @@ struct front;
 struct release_result {
     const Fly__V1__Workload *workload;
     bool fetching;     /* the error is file_fetch's, and not the agent's (see agent_store) */
-    uint32_t runtimes; /* that a stored workload needs, as in proto/model/runtimes.h */
+    uint32_t runtimes; /* that a stored workload needs, as in proto/model/host/runtimes.h */
 };
 
 typedef void release_stored(void *user, const struct fly_error *error,

@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 #include "proto/base/check.h"
-#include "proto/model/host_facts.h"
+#include "proto/model/host/host_facts.h"
 #include "proto/wire/validate.h"
 
 static void fill_text(char *out, size_t size)

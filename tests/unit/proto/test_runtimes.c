@@ -1,5 +1,5 @@
 /* runtimes: which language runtimes a command takes from its host. */
-#include "proto/model/runtimes.h"
+#include "proto/model/host/runtimes.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

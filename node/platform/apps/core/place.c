@@ -9,7 +9,7 @@
 #include "node/platform/apps/core/unit.h"
 #include "proto/base/text.h"
 #include "proto/base/time.h"
-#include "proto/model/host_advice.h"
+#include "proto/model/host/host_advice.h"
 #include "proto/model/region_list.h"
 #include "proto/model/word_list.h"
 

@@ -11,7 +11,7 @@
 #include "node/platform/net/proxy/proxy_access.h"
 #include "node/platform/net/tunnel/tunnel.h"
 #include "node/platform/runtime/agent/agent.h"
-#include "proto/model/host_facts.h"
+#include "proto/model/host/host_facts.h"
 
 struct private_network;
 

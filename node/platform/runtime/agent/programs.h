@@ -2,7 +2,7 @@
 #ifndef FLY_NODE_RUNTIME_AGENT_PROGRAMS_H
 #define FLY_NODE_RUNTIME_AGENT_PROGRAMS_H
 
-#include "proto/model/runtimes.h"
+#include "proto/model/host/runtimes.h"
 
 struct agent;
 

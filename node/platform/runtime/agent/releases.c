@@ -22,8 +22,8 @@
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/id.h"
+#include "proto/model/app/retention.h"
 #include "proto/model/archive.h"
-#include "proto/model/retention.h"
 #include "proto/model/workload.h"
 
 enum {

@@ -12,7 +12,7 @@
 #include "node/platform/apps/core/standby/protection.h"
 #include "node/platform/apps/core/standby/standbys.h"
 #include "node/platform/apps/core/survival/streams.h"
-#include "proto/model/host_tie.h"
+#include "proto/model/host/host_tie.h"
 
 #define QUORUM_AT_RISK "the loss of another peer would end the quorum that failover needs"
 

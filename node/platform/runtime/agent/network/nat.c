@@ -19,7 +19,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/file.h"
 #include "proto/base/host_features.h"
-#include "proto/model/host_facts.h"
+#include "proto/model/host/host_facts.h"
 
 enum {
     WORKING_MS = 5000,

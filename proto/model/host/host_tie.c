@@ -1,4 +1,4 @@
-#include "proto/model/host_tie.h"
+#include "proto/model/host/host_tie.h"
 
 #include <stdio.h>
 

@@ -4,8 +4,8 @@
  * A set of runtimes is a bit mask. Agents send it to their nodes, so the order of the names is
  * fixed.
  */
-#ifndef FLY_PROTO_MODEL_RUNTIMES_H
-#define FLY_PROTO_MODEL_RUNTIMES_H
+#ifndef FLY_PROTO_MODEL_HOST_RUNTIMES_H
+#define FLY_PROTO_MODEL_HOST_RUNTIMES_H
 
 #include <stdbool.h>
 #include <stddef.h>

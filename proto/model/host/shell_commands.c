@@ -1,4 +1,4 @@
-#include "proto/model/shell_commands.h"
+#include "proto/model/host/shell_commands.h"
 
 #include <stdbool.h>
 #include <string.h>

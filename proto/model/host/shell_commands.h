@@ -1,8 +1,8 @@
 /*
  * shell_commands - the programs that a shell script always runs, as far as its text shows. Pure.
  */
-#ifndef FLY_PROTO_MODEL_SHELL_COMMANDS_H
-#define FLY_PROTO_MODEL_SHELL_COMMANDS_H
+#ifndef FLY_PROTO_MODEL_HOST_SHELL_COMMANDS_H
+#define FLY_PROTO_MODEL_HOST_SHELL_COMMANDS_H
 
 #include <stddef.h>
 

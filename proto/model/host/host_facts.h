@@ -1,8 +1,8 @@
 /*
  * host_facts - what a machine is that its node stands on: fly.v1.Host as plain C. Pure.
  */
-#ifndef FLY_WIRE_HOST_FACTS_H
-#define FLY_WIRE_HOST_FACTS_H
+#ifndef FLY_PROTO_MODEL_HOST_HOST_FACTS_H
+#define FLY_PROTO_MODEL_HOST_HOST_FACTS_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -6,8 +6,8 @@
  * Release.made_of identifies a deploy: `secrets` and `scale` leave it unchanged. Its first bytes
  * identify the code. Before 0.13.0 they differed for every deploy.
  */
-#ifndef FLY_PROTO_RETENTION_H
-#define FLY_PROTO_RETENTION_H
+#ifndef FLY_PROTO_MODEL_APP_RETENTION_H
+#define FLY_PROTO_MODEL_APP_RETENTION_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,6 +1,6 @@
 /* host_tie - says what keeps a process on its host, apart from its volumes. Pure. */
-#ifndef FLY_PROTO_MODEL_HOST_TIE_H
-#define FLY_PROTO_MODEL_HOST_TIE_H
+#ifndef FLY_PROTO_MODEL_HOST_HOST_TIE_H
+#define FLY_PROTO_MODEL_HOST_HOST_TIE_H
 
 #include "fly/v1/apps.pb-c.h"
 

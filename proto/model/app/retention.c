@@ -1,4 +1,4 @@
-#include "proto/model/retention.h"
+#include "proto/model/app/retention.h"
 
 #include <string.h>
 

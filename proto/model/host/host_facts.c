@@ -1,4 +1,4 @@
-#include "proto/model/host_facts.h"
+#include "proto/model/host/host_facts.h"
 
 #include <string.h>
 

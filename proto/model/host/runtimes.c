@@ -1,4 +1,4 @@
-#include "proto/model/runtimes.h"
+#include "proto/model/host/runtimes.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -6,7 +6,7 @@
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/base/start_script.h"
-#include "proto/model/shell_commands.h"
+#include "proto/model/host/shell_commands.h"
 
 enum { SCRIPT_SIZE = 4096 };
 
