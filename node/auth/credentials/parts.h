@@ -76,10 +76,6 @@ void credentials_abandon_sets(struct credentials *c);
 void credentials_add(struct front *f, const struct front_request *in,
                      Fly__V1__Credential *credential, char *secret);
 
-/* ssh_keys.c */
-void ssh_keys_reply_change(struct rpc_call *call, const Fly__V1__Credential *credential,
-                           uint32_t copies);
-
 extern const struct front_method credential_methods[], ssh_key_methods[];
 extern const struct feature credentials_feature;
 

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "fly/v1/credential_nodes.rpc.h"
+#include "fly/v1/ssh_keys.pb-c.h"
 #include "node/auth/auth.h"
 #include "node/auth/credentials/credentials.h"
 #include "node/auth/credentials/parts.h"
@@ -194,6 +195,17 @@ static void take_reply(struct front *f, size_t index, const ProtobufCMessage *me
 
 /* --- changes --- */
 
+static void reply_key_change(struct rpc_call *call, const Fly__V1__Credential *credential,
+                             uint32_t copies)
+{
+    Fly__V1__SshKeyChange change = FLY__V1__SSH_KEY_CHANGE__INIT;
+
+    change.user = credential->owner;
+    change.fingerprint = (char *)(uintptr_t)ssh_key_fingerprint_of(credential);
+    change.copies = copies;
+    rpc_call_reply(call, &change.base);
+}
+
 static void reply_change(struct rpc_call *call, const struct credential_waiter *w, uint32_t copies)
 {
     Fly__V1__RestoreCredentialReply restored = FLY__V1__RESTORE_CREDENTIAL_REPLY__INIT;
@@ -204,7 +216,7 @@ static void reply_change(struct rpc_call *call, const struct credential_waiter *
     if (rpc_call_method(call) == &rpc_credential_nodes_restore) {
         rpc_call_reply(call, &restored.base);
     } else if (ssh_key_fingerprint_of(w->credential) != NULL) {
-        ssh_keys_reply_change(call, w->credential, copies);
+        reply_key_change(call, w->credential, copies);
     } else {
         rpc_call_reply(call, &change.base);
     }

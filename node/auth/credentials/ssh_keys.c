@@ -144,17 +144,6 @@ static void remove_key(struct front *f, const struct front_request *in)
     }
 }
 
-void ssh_keys_reply_change(struct rpc_call *call, const Fly__V1__Credential *credential,
-                           uint32_t copies)
-{
-    Fly__V1__SshKeyChange change = FLY__V1__SSH_KEY_CHANGE__INIT;
-
-    change.user = credential->owner;
-    change.fingerprint = (char *)(uintptr_t)ssh_key_fingerprint_of(credential);
-    change.copies = copies;
-    rpc_call_reply(call, &change.base);
-}
-
 static bool is_asked_for(const struct front_request *in, const char *user)
 {
     const Fly__V1__ListSshKeysRequest *q = in->message;
