@@ -271,6 +271,18 @@ const Fly__V1__VolumesReply *backup_list_volumes(struct backup_job *job)
     return found;
 }
 
+const Fly__V1__MissingVolume *backup_find_missing(const Fly__V1__VolumesReply *list,
+                                                  const char *owner, const char *name)
+{
+    for (size_t i = 0; i < list->n_missing; i++) {
+        if (strcmp(list->missing[i]->subject, owner) == 0 &&
+            strcmp(list->missing[i]->name, name) == 0) {
+            return list->missing[i];
+        }
+    }
+    return NULL;
+}
+
 /* `release` may be NULL. */
 static const Fly__V1__AppProcess *user_in(const Fly__V1__AppRelease *release, const char *volume)
 {

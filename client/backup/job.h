@@ -64,6 +64,9 @@ const Fly__V1__ListMachinesReply *backup_list_machines(struct backup_job *job);
 Fly__V1__SavedMachine *backup_find_machine(const Fly__V1__SavedHoldings *all, const char *name);
 /* `unreachable` also has the nodes that were shut down, until their slices are forgotten. */
 const Fly__V1__VolumesReply *backup_list_volumes(struct backup_job *job);
+/* The cluster's record of a volume that no host has listed; NULL: there is none. */
+const Fly__V1__MissingVolume *backup_find_missing(const Fly__V1__VolumesReply *list,
+                                                  const char *owner, const char *name);
 /* For a record in a backup. The `current` of an app without a release is its app_preset_release. */
 bool backup_app_is_pending(const Fly__V1__App *saved);
 /* Likewise, whether app_is_listed was true at the time of the backup. */

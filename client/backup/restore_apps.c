@@ -269,6 +269,13 @@ static const char *lost_volume(const struct app_restore *a)
             return v->name;
         }
     }
+    for (size_t i = 0; i < a->r->volumes->n_missing; i++) { /* or that the backup does not know */
+        const Fly__V1__MissingVolume *v = a->r->volumes->missing[i];
+        if (backup_volume_user(a->app, v->subject, v->name) != NULL &&
+            restore_find_volume(a->r, v->subject, v->name) == NULL) {
+            return v->name;
+        }
+    }
     return NULL;
 }
 

@@ -7,6 +7,7 @@
 
 #include "client/backup/restore.h"
 #include "client/lib/advice.h"
+#include "client/lib/volume/missing.h"
 #include "fly/v1/admin.rpc.h"
 #include "fly/v1/standby.rpc.h"
 
@@ -68,7 +69,7 @@ static bool refuse_silence(const struct checking *c, uint32_t slice, const char 
                   : backup_text(job, "`flyrpc cluster slice forget %06x`", slice));
 }
 
-/* The record of an app says which host has the volume. Without an app, any host may have it. */
+/* The record of an app says which host has the volume, or else the volume's own record. */
 static bool check_host(const struct checking *c, const Fly__V1__SavedVolume *v)
 {
     const struct restoring *r = c->r;
@@ -83,7 +84,9 @@ static bool check_host(const struct checking *c, const Fly__V1__SavedVolume *v)
             return !is_silent(c, p->slice) || refuse_silence(c, p->slice, "volume", v->name);
         }
     }
-    if (restore_find_volume(r, v->owner, v->name) != NULL) {
+    const Fly__V1__MissingVolume *missing = backup_find_missing(r->volumes, v->owner, v->name);
+    if (restore_find_volume(r, v->owner, v->name) != NULL ||
+        (r->volumes->all_recorded && (missing == NULL || !volume_is_away(missing)))) {
         return true;
     }
     for (size_t i = 0; i < c->slices->n_slices; i++) {
@@ -97,6 +100,29 @@ static bool check_host(const struct checking *c, const Fly__V1__SavedVolume *v)
                        "host %s does not answer, and may have volume %s: start the host, or give "
                        "it up as `flyrpc doctor` describes",
                        r->volumes->unreachable[0], v->name);
+}
+
+/* An app whose volume the backup lacks must return to the host that has that volume. */
+static bool check_unsaved_volumes(const struct restoring *r)
+{
+    for (size_t i = 0; i < r->volumes->n_missing; i++) {
+        const Fly__V1__MissingVolume *v = r->volumes->missing[i];
+        bool is_needed = false;
+        for (size_t k = 0; k < r->plan.n_apps && !is_needed; k++) {
+            is_needed = backup_volume_user(r->plan.apps[k]->record, v->subject, v->name) != NULL;
+        }
+        for (size_t k = 0; k < r->plan.n_volumes && is_needed; k++) {
+            is_needed = strcmp(r->plan.volumes[k]->owner, v->subject) != 0 ||
+                        strcmp(r->plan.volumes[k]->name, v->name) != 0;
+        }
+        if (is_needed && volume_is_away(v)) {
+            return backup_fail(r->job, FLY_UNAVAILABLE,
+                               "host %s does not answer, and has volume %s: start the host, or "
+                               "give it up with `flyrpc machines remove %s`",
+                               v->host, v->name, v->host);
+        }
+    }
+    return true;
 }
 
 /* --- standbys --- */
@@ -311,5 +337,5 @@ bool restore_check_obstacles(struct restoring *r)
         const Fly__V1__SavedVolume *v = r->plan.volumes[i];
         ok = check_host(&c, v) && check_standby(&c, v);
     }
-    return ok;
+    return ok && check_unsaved_volumes(r);
 }

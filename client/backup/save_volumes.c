@@ -52,7 +52,7 @@ static bool lists_volume(const Fly__V1__VolumesReply *list, const char *owner, c
 }
 
 /* A volume that no host lists was removed only if all hosts answer, and its own host is one of
- * them. The last copy from a host that was given up stays. */
+ * them, and the cluster has no record of it. The last copy from a host that was given up stays. */
 static void keep_absent(struct saving *s, const Fly__V1__VolumesReply *found)
 {
     const char *silent = found->n_unreachable > 0
@@ -77,8 +77,15 @@ static void keep_absent(struct saving *s, const Fly__V1__VolumesReply *found)
     }
     for (size_t i = 0; i < s->previous->n_volumes; i++) {
         const Fly__V1__SavedVolume *old = s->previous->volumes[i];
-        if (old->image != NULL && save_find_volume(s->manifest, old->owner, old->name) == NULL &&
-            !answers(s, found, old->slice)) {
+        if (old->image == NULL || save_find_volume(s->manifest, old->owner, old->name) != NULL) {
+            continue;
+        }
+        const Fly__V1__MissingVolume *missing = backup_find_missing(found, old->owner, old->name);
+        if (missing != NULL &&
+            missing->cause == FLY__V1__MISSING_VOLUME_CAUSE__MISSING_VOLUME_VANISHED) {
+            save_keep_previous(s, old->owner, old->name,
+                               backup_text(s->job, "it has vanished from host %s", missing->host));
+        } else if (missing != NULL || !answers(s, found, old->slice)) {
             save_keep_previous(s, old->owner, old->name, silent);
         }
     }

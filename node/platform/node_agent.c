@@ -177,6 +177,9 @@ bool node_agent_upload(void *user, const struct agent_upload *part, uint64_t tic
  * those out. Other questions leave room for launches. */
 static uint32_t job_limit(enum agent_question question)
 {
+    if (question == AGENT_EXPECT_VOLUMES) { /* it is part of a launch */
+        return AGENT_JOBS_MAX;
+    }
     return question == AGENT_STANDBY || question == AGENT_DISK_ERROR ? NODE_AGENT_JOBS_MAX
                                                                      : AGENT_JOBS_MAX / 2;
 }
@@ -188,7 +191,8 @@ bool node_agent_ask(void *user, enum agent_question question, const struct agent
     const bool room = n->platform->agent.jobs < job_limit(question);
 
     /* A failed disk lists volumes that have left it, and omits those that it cannot read. */
-    if (question == AGENT_VOLUMES && n->platform->disk.failed) {
+    if ((question == AGENT_VOLUMES || question == AGENT_VANISHED_VOLUMES) &&
+        n->platform->disk.failed) {
         return false;
     }
     return count_job(n, room && n->platform->agent.agent != NULL &&

@@ -82,7 +82,7 @@ static void store(struct node *n, const struct owner_call *call, struct owner_no
     run->call = *call;
     run->call.description = run->call.env = (struct fly_bytes){.size = 0};
     const bool full = n->platform->programs.count >= AGENT_PROGRAMS_MAX;
-    if (full || a->jobs >= AGENT_JOBS_MAX ||
+    if (full || !volume_records_expect(n->front, call->subject, w) || a->jobs >= AGENT_JOBS_MAX ||
         !agent_store(a->agent, call->subject, &call->workload, call->description, call->env,
                      (uint64_t)(uintptr_t)run)) {
         run->call.host_status = FLY_RESOURCE_EXHAUSTED;

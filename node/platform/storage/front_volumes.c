@@ -5,7 +5,6 @@
 #include "fly/v1/edge.rpc.h"
 #include "fly/v1/slice.rpc.h"
 #include "fly/v1/volume_transfers.rpc.h"
-#include "node/ledger/ledger_sync.h"
 #include "node/platform/platform_base/front_round.h"
 #include "node/platform/platform_base/handler.h"
 #include "node/platform/storage/storage.h"
@@ -13,7 +12,6 @@
 #include "node/platform/storage/volume_records.h"
 #include "node/platform/storage/volume_users.h"
 #include "node/server/absence.h"
-#include "node/slice/publish.h"
 
 enum { QUESTION_MAX = 512 };
 
@@ -125,40 +123,6 @@ static Fly__V1__VolumesReply copy_of(const ProtobufCMessage *all, struct pool *p
         reply.volumes[i] = &copies[i];
     }
     return reply;
-}
-
-/* A removal empties the slice that records text keys, and leaves it to another peer. */
-static bool may_have_volumes(const struct front *f, uint32_t slice)
-{
-    const struct catalog *catalog = f->config.catalog;
-    struct catalog_slice_state state;
-    struct catalog_slice_sums sums;
-    const bool is_emptied = catalog_slice_read(catalog, slice, &state) &&
-                            state.stale_ms < CATALOG_SILENT_MS &&
-                            !catalog_slice_unheard(catalog, slice) &&
-                            catalog_slice_sums(catalog, slice, &sums) && sums.machines == 0;
-
-    return !is_emptied && !streams_find(f->config.streams, slice)->retired &&
-           !publish_never_hosted(front_ledger(f), slice);
-}
-
-/* A round asks no host that was shut down, or that gossip has not listed since this node started.
- * A node that is starting does not say yet whether it is a host. */
-uint32_t front_volumes_unasked(const struct front *f, uint32_t slices[static STREAMS_MAX])
-{
-    const uint32_t total = front_slices_from(f, 0, slices);
-    uint32_t count = 0;
-
-    for (uint32_t i = 0; i < total; i++) {
-        const struct gossip_member *m = directory_host(f->config.directory, slices[i]);
-        if (slices[i] != f->config.tag &&
-            (m == NULL || (m->meta.runs ? m->state == GOSSIP_LEFT
-                                        : m->state == GOSSIP_ALIVE && !m->meta.serving)) &&
-            may_have_volumes(f, slices[i])) {
-            slices[count++] = slices[i];
-        }
-    }
-    return count;
 }
 
 static void find_unasked(const struct front *f, struct absent_peers *out)

@@ -10,8 +10,10 @@
 #include "node/server/front_timers.h"
 #include "node/server/pool.h"
 #include "node/server/version_gate.h"
+#include "proto/base/append.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
+#include "proto/model/workload.h"
 
 enum {
     /* The pause between two listings doubles, from the last sign of a change on. */
@@ -32,6 +34,7 @@ static bool may_record(const struct front *f)
 /* The agent may answer after the front has gone. */
 struct listing_call {
     struct front *front; /* NULL: it has */
+    enum agent_question question;
     struct volume_listing listing;
 };
 
@@ -99,6 +102,18 @@ static void take_page(struct volume_listing *listing, const Fly__V1__VolumesRepl
     }
 }
 
+static void take_vanished(struct front *f, const Fly__V1__VolumesReply *page)
+{
+    struct volume_lookup lookup;
+
+    volume_lookup_begin(&lookup, f, NULL);
+    for (size_t i = 0; i < page->n_volumes; i++) {
+        const struct volume_key key =
+            volume_key_of(page->volumes[i]->subject, page->volumes[i]->name);
+        volume_table_note_vanished(&lookup.table, &key);
+    }
+}
+
 static void ask_page(struct listing_call *call, uint64_t cursor);
 
 static void on_page(void *user, uint64_t ticket, const struct agent_told *told)
@@ -114,10 +129,17 @@ static void on_page(void *user, uint64_t ticket, const struct agent_told *told)
         end_listing(call, false);
         return;
     }
-    take_page(&call->listing, page);
+    if (call->question == AGENT_VOLUMES) {
+        take_page(&call->listing, page);
+    } else {
+        take_vanished(call->front, page);
+    }
     fly__v1__volumes_reply__free_unpacked(page, NULL);
     if (told->comes) {
         ask_page(call, told->have);
+    } else if (call->question != AGENT_VOLUMES) {
+        call->question = AGENT_VOLUMES;
+        ask_page(call, 0);
     } else {
         end_listing(call, true);
     }
@@ -128,7 +150,7 @@ static void ask_page(struct listing_call *call, uint64_t cursor)
 {
     const struct agent_upload about = {.offset = cursor};
 
-    if (!fetch_ask(call->front->config.platform->fetch, AGENT_VOLUMES, &about, on_page, call, 0)) {
+    if (!fetch_ask(call->front->config.platform->fetch, call->question, &about, on_page, call, 0)) {
         end_listing(call, false);
     }
 }
@@ -155,6 +177,10 @@ void volume_records_turn(struct front *f, int64_t now_ms)
     w->call = calloc(1, sizeof *w->call);
     FLY_CHECK(w->call != NULL);
     w->call->front = f;
+    /* Only the agent knows what has vanished before the host's first statement. */
+    w->call->question = volume_table_covers(front_ledger(f), f->config.tag)
+                            ? AGENT_VOLUMES
+                            : AGENT_VANISHED_VOLUMES;
     w->call->listing = (struct volume_listing){.begun_ms = now_ms, .started_ms = w->started_ms};
     ask_page(w->call, 0);
 }
@@ -184,6 +210,36 @@ void volume_records_verify(struct front *f)
 }
 
 /* --- plans and removals --- */
+
+/* The agent works in order, so the launch need not wait for the answer. */
+static void on_expected(void *user, uint64_t ticket, const struct agent_told *told)
+{
+    (void)user;
+    (void)ticket;
+    (void)told;
+}
+
+bool volume_records_expect(struct front *f, const char *owner, const Fly__V1__Workload *w)
+{
+    char lines[WORKLOAD_VOLUMES_MAX * sizeof(struct volume_key) + 1];
+    struct agent_upload about = {.bytes.data = (const uint8_t *)lines};
+    struct volume_lookup lookup;
+
+    if (w == NULL || w->n_volumes == 0 || !may_record(f)) {
+        return true;
+    }
+    FLY_CHECK(w->n_volumes <= WORKLOAD_VOLUMES_MAX);
+    volume_lookup_begin(&lookup, f, NULL);
+    for (size_t i = 0; i < w->n_volumes; i++) {
+        const struct volume_key key = volume_key_of(owner, w->volumes[i]->name);
+        if (volume_table_has_had(&lookup.table, &key)) {
+            (void)fly_text_append(lines, sizeof lines, &about.bytes.size, "%s/%s\n", key.owner,
+                                  key.name);
+        }
+    }
+    return about.bytes.size == 0 ||
+           fetch_ask(f->config.platform->fetch, AGENT_EXPECT_VOLUMES, &about, on_expected, NULL, 0);
+}
 
 uint64_t volume_records_plan(struct front *f, const char *owner, const char *name)
 {

@@ -5,10 +5,16 @@
 #ifndef FLY_NODE_STORAGE_VOLUME_RECORDS_H
 #define FLY_NODE_STORAGE_VOLUME_RECORDS_H
 
+#include <stdbool.h>
 #include <stdint.h>
+
+#include "fly/v1/common.pb-c.h"
 
 struct front;
 
+/* Before a launch: tells the agent which of its volumes this host has had, because the agent may
+ * have lost that knowledge with them. `w` may be NULL. False: the agent is too busy. */
+bool volume_records_expect(struct front *f, const char *owner, const Fly__V1__Workload *w);
 /* Before this host may create the volume. Returns what to pass to volume_records_await; of several
  * results, the highest. */
 uint64_t volume_records_plan(struct front *f, const char *owner, const char *name);

@@ -7,10 +7,11 @@
 #include "node/platform/apps/records/shared_state.h"
 #include "node/platform/storage/volume_lookup.h"
 
+/* An unfinished import has only a directory, in which a VM would create an empty volume. */
 static bool is_listed(const Fly__V1__VolumesReply *told, const char *name)
 {
     for (size_t i = 0; i < told->n_volumes; i++) {
-        if (strcmp(told->volumes[i]->name, name) == 0) {
+        if (strcmp(told->volumes[i]->name, name) == 0 && told->volumes[i]->size_bytes != 0) {
             return true;
         }
     }

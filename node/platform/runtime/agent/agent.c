@@ -127,6 +127,10 @@ static void answer(struct agent *a, const struct job *job)
         store_answer_links(a, &job->upload.digest, job->ticket);
     } else if (job->question == AGENT_OLD_PROCESSES) {
         old_processes_answer(a, job->ticket);
+    } else if (job->question == AGENT_EXPECT_VOLUMES) {
+        volumes_expect(a, job->upload.bytes, job->ticket);
+    } else if (job->question == AGENT_VANISHED_VOLUMES) {
+        volumes_tell_vanished(a, job->upload.offset, job->ticket);
     } else if (job->question == AGENT_STAGE) {
         stage_answer(a, job->upload.bytes, job->ticket);
     } else if (job->question == AGENT_FOLDER_GET) {

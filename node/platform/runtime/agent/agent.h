@@ -97,9 +97,13 @@ enum agent_question {
     AGENT_LINKS, /* `digest`: a workload. The answer is a fly.v1.Workload with only its links */
     AGENT_OLD_PROCESSES, /* the answer is a fly.v1.OldProcessesReply */
     AGENT_PORT_GUARD,    /* as AGENT_LAN_LIMIT, for PORT_GUARD_FILE */
+    /* `bytes`: a line "OWNER/NAME" for each volume that no VM may create, because the host had it.
+     */
+    AGENT_EXPECT_VOLUMES,
+    AGENT_VANISHED_VOLUMES, /* those that VMs had, and that are gone; in pages, as AGENT_VOLUMES */
 };
 enum {
-    AGENT_QUESTION_LAST = AGENT_PORT_GUARD,
+    AGENT_QUESTION_LAST = AGENT_VANISHED_VOLUMES,
     AGENT_USAGE_MAX = 3072, /* VMs in one question */
     /* Of a question or an answer: a workload with its variables, and the fields around them. */
     AGENT_BYTES_MAX = WORKLOAD_BYTES_MAX + ENV_SEALED_MAX + 2048,

@@ -408,6 +408,10 @@ enum fly_status volumes_check_disk(struct agent *a, const Fly__V1__Workload *w,
  */
 enum fly_status volumes_check_present(const struct agent *a, const Fly__V1__Workload *w,
                                       struct fly_error *error);
+/* AGENT_EXPECT_VOLUMES */
+void volumes_expect(struct agent *a, struct fly_bytes lines, uint64_t ticket);
+/* AGENT_VANISHED_VOLUMES */
+void volumes_tell_vanished(struct agent *a, uint64_t cursor, uint64_t ticket);
 /* The VM has them from now on, whether they were made yet or not. */
 enum fly_status volumes_take(struct agent *a, const struct agent_vm *vm, const Fly__V1__Workload *w,
                              struct fly_error *error);

@@ -164,13 +164,27 @@ void volume_table_adopt(struct ledger *l, uint32_t slice, const struct volume_ke
 
 /* --- a host's own records --- */
 
-const struct ledger_entry *volume_table_plan(const struct volume_table *t,
-                                             const struct volume_key *key)
+bool volume_table_has_had(const struct volume_table *t, const struct volume_key *key)
 {
     const struct ledger_entry *own = record_at(t, t->slice, key);
 
+    return own != NULL && (own->flags & UNFINISHED) == 0;
+}
+
+void volume_table_note_vanished(const struct volume_table *t, const struct volume_key *key)
+{
+    const struct ledger_entry *own = record_at(t, t->slice, key);
+
+    if (own == NULL || (own->flags & LEDGER_VOLUME_PLANNED) != 0) {
+        put_own(t, key, LEDGER_VOLUME_MISSING);
+    }
+}
+
+const struct ledger_entry *volume_table_plan(const struct volume_table *t,
+                                             const struct volume_key *key)
+{
     /* A missing volume stays missing unless it appears, and then the next listing finds it. */
-    if (own != NULL && (own->flags & UNFINISHED) == 0) {
+    if (volume_table_has_had(t, key)) {
         return NULL;
     }
     put_own(t, key, LEDGER_VOLUME_PLANNED);
@@ -211,6 +225,8 @@ static void state_listed(const struct volume_table *t, const struct volume_listi
         put_own(t, &v->key, 0);
     } else if (own == NULL || (own->flags & LEDGER_VOLUME_LEAVING) != 0) {
         put_own(t, &v->key, LEDGER_VOLUME_PLANNED);
+    } else if (own->flags == 0) {
+        put_own(t, &v->key, LEDGER_VOLUME_MISSING);
     }
     /* After a failover or a restore, the copies of other hosts are outdated. */
     if (v->created && t->home(t->user, &v->key) == t->slice) {

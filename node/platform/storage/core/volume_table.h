@@ -75,6 +75,10 @@ void volume_table_adopt(struct ledger *l, uint32_t slice, const struct volume_ke
 
 /* --- for a host --- */
 
+/* Whether the host has created the volume, and nobody has asked it to remove that. */
+bool volume_table_has_had(const struct volume_table *t, const struct volume_key *key);
+/* For a volume that the host has had and lacks, and of which it may have no record yet. */
+void volume_table_note_vanished(const struct volume_table *t, const struct volume_key *key);
 /* Before the host may create the volume. Returns the record that other peers should have by then,
  * or NULL if they know the name already. */
 const struct ledger_entry *volume_table_plan(const struct volume_table *t,

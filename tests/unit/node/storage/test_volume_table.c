@@ -146,6 +146,28 @@ static void test_vanished_volume_keeps_its_name(void **state)
     assert_int_equal(verdict(), VOLUME_IS_UNLISTED);
 }
 
+static void test_directory_is_no_volume(void **state)
+{
+    (void)state;
+    (void)publish(A, &created);
+    (void)publish(A, &empty_directory);
+    assert_int_equal(verdict(), VOLUME_HAS_VANISHED);
+    assert_true(volume_table_has_had(at(A), &data));
+    volume_table_note_removal(at(A), &data);
+    assert_false(volume_table_has_had(at(A), &data));
+}
+
+static void test_volume_vanishes_before_the_first_listing(void **state)
+{
+    (void)state;
+    (void)volume_table_plan(at(A), &data);
+    assert_false(volume_table_has_had(at(A), &data));
+    volume_table_note_vanished(at(A), &data);
+    world.now_ms += VOLUME_PLAN_MS;
+    (void)publish(A, NULL);
+    assert_int_equal(verdict(), VOLUME_HAS_VANISHED);
+}
+
 static void test_removal(void **state)
 {
     (void)state;
@@ -232,6 +254,8 @@ int main(void)
         TEST(test_plan_counts_until_it_is_over),
         TEST(test_plan_outlasts_a_reboot),
         TEST(test_vanished_volume_keeps_its_name),
+        TEST(test_directory_is_no_volume),
+        TEST(test_volume_vanishes_before_the_first_listing),
         TEST(test_removal),
         TEST(test_refused_removal),
         TEST(test_move_has_no_gap),

@@ -290,7 +290,10 @@ static enum fly_status check_import(struct transfer *t, const Fly__V1__OpenVolum
         return error->status;
     }
     hurry_earlier_imports(t);
-    const enum fly_status status = volume_open(t->agent, q->subject, q->name, &directory, error);
+    enum fly_status status = volume_open(t->agent, q->subject, q->name, &directory, error);
+    if (status == FLY_OK && v == NULL) {
+        status = folder_write(&directory, VOLUME_IMPORTING, "", 0, error);
+    }
     folder_close(&directory);
     return status;
 }

@@ -41,6 +41,9 @@
 #include "node/platform/runtime/trash/store.h"
 #include "proto/model/mounts.h"
 
+/* In a directory that an import has made, until there is a `disk`. */
+#define VOLUME_IMPORTING "importing"
+
 #define VOLUME_NO_TRASH_FOR_REPLACED                                                               \
     "the host cannot keep the present data in its trash: free disk space there, or add --purge"
 

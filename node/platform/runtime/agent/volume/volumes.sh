@@ -44,6 +44,7 @@ no_standby() {
 keep() {
     [ "$1" != disk ] || rm -f merge # it describes the previous data
     flush new && mv new "$1" && flush . || fail "cannot write to the host's disk"
+    [ "$1" != disk ] || rm -f importing
 }
 
 # replace_disk DETAIL [purge] - with `new`. The trash gets the replaced data. `new` has taken space since the agent's
