@@ -11,6 +11,7 @@ extern const struct front_method cordon_methods[], machine_methods[], move_metho
 static void create(struct front *f)
 {
     admin_state(f)->machines_nonce = fly_rng_next(&f->rng);
+    fly_list_init(&admin_state(f)->quota_turns);
     front_settings_load(f);
     front_cordons_create(f);
     front_settings_turn(f);

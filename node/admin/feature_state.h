@@ -3,6 +3,7 @@
 #define FLY_NODE_ADMIN_FEATURE_STATE_H
 
 #include "node/server/feature.h"
+#include "proto/base/list.h"
 
 struct admin_state {
     struct front_cordons *cordons;
@@ -11,6 +12,7 @@ struct admin_state {
     uint64_t machines_nonce; /* of this run: places in its pages of machines are its own */
     uint64_t regions_version;
     bool has_quotas;
+    struct fly_list quota_turns;
     struct known_uses *known_uses; /* NULL: this node keeps none */
 };
 

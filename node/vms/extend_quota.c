@@ -6,13 +6,18 @@
 #include "fly/v1/edge.rpc.h"
 #include "node/admin/front_settings.h"
 #include "node/admin/front_uses.h"
+#include "node/admin/quota_turn.h"
+#include "node/server/front_timers.h"
 #include "node/slice/host.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"
 
 struct check {
     struct uses uses;
+    struct quota_turn turn;
+    struct front_timer timer;
     uint64_t ticket; /* of the call, in front.served */
+    uint64_t change; /* its later one, in front.directs; or 0 */
     char subject[FLY_SUBJECT_SIZE];
     char *name; /* points at it */
     struct quota quota;
@@ -39,6 +44,20 @@ static bool find_bar(const struct check *c, struct extension_bar *out)
     return timetable_clash(&c->table, &window, &c->quota, &vm->use, &out->clash);
 }
 
+/* The next count must see the new end. */
+static void await_change(struct front *f, struct front_timer *timer)
+{
+    struct check *c = FLY_CONTAINER(timer, struct check, timer);
+
+    if (c->change != 0 && !f->stopping && front_slot_peek(&f->directs, c->change) != NULL) {
+        front_timer_set(f, timer, QUOTA_TURN_LOOK_MS, await_change);
+        return;
+    }
+    quota_turn_end(&c->turn);
+    timetable_free(&c->table);
+    free(c);
+}
+
 /* An incomplete count matters only to a user with bookings. A release that would keep its VM must
  * not fail, so it goes by what is known. */
 static void on_counted(struct uses *u)
@@ -53,10 +72,30 @@ static void on_counted(struct uses *u)
         front_uses_say_undecided(u, &r);
         refusal_send(call, &r);
     } else if (call != NULL) {
-        c->done(u->front, call, c->extension, find_bar(c, &bar) ? &bar : NULL);
+        c->change = c->done(u->front, call, c->extension, find_bar(c, &bar) ? &bar : NULL);
     }
-    timetable_free(&c->table);
-    free(c);
+    await_change(u->front, &c->timer);
+}
+
+static void await_turn(struct front *f, struct front_timer *timer)
+{
+    struct check *c = FLY_CONTAINER(timer, struct check, timer);
+
+    if (f->stopping) {
+        struct rpc_call *call = front_slot_give(&f->served, c->ticket);
+        if (call != NULL) {
+            front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_STOPPING, true, NULL,
+                            "the node is stopping");
+        }
+        await_change(f, timer);
+    } else if (!quota_turn_has_come(f, &c->turn)) {
+        front_timer_set(f, timer, QUOTA_TURN_LOOK_MS, await_turn);
+    } else if (c->turn.is_alone) {
+        front_uses_count(&c->uses);
+    } else {
+        c->change = c->done(f, front_slot_give(&f->served, c->ticket), c->extension, NULL);
+        await_change(f, timer);
+    }
 }
 
 void extend_quota_check(struct front *f, struct rpc_call *call, struct extension extension,
@@ -66,9 +105,8 @@ void extend_quota_check(struct front *f, struct rpc_call *call, struct extension
     struct quota quota;
 
     if (!front_quota_of(f, subject, &quota) ||
-        !(quota.max.vms != 0 || quota_limits_sizes(&quota)) ||
-        !front_uses_may_have_bookings(f, subject)) {
-        done(f, call, extension, NULL);
+        !(quota.max.vms != 0 || quota_limits_sizes(&quota))) {
+        (void)done(f, call, extension, NULL);
         return;
     }
     const uint64_t ticket = front_slot_take(&f->served, call);
@@ -88,7 +126,8 @@ void extend_quota_check(struct front *f, struct rpc_call *call, struct extension
                             .count = 1,
                             .table = &c->table,
                             .with_ends = true};
-    front_uses_count(&c->uses);
+    quota_turn_queue(f, &c->turn, c->subject, false);
+    await_turn(f, &c->timer);
 }
 
 void extend_quota_refuse(struct front *f, struct rpc_call *call, const struct extension_bar *bar)

@@ -18,9 +18,10 @@ struct extension {
     uint64_t left_ms;
 };
 
-/* Must answer the call. `bar` NULL: no booking is in the way, or the VM is another user's. */
-typedef void extend_quota_done(struct front *f, struct rpc_call *call, struct extension extension,
-                               const struct extension_bar *bar);
+/* Answers the call and returns 0, or returns its ticket in front.directs. `bar` NULL: no booking is
+ * in the way, or the VM is another user's. */
+typedef uint64_t extend_quota_done(struct front *f, struct rpc_call *call,
+                                   struct extension extension, const struct extension_bar *bar);
 /* Runs `done` at once unless the caller has a quota and bookings, and never if the call ends. */
 void extend_quota_check(struct front *f, struct rpc_call *call, struct extension extension,
                         extend_quota_done *done);

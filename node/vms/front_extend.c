@@ -74,8 +74,8 @@ static uint32_t life_within(const struct extension_bar *bar, uint32_t max_ttl_s)
     return life_s < 1 ? 1 : max_ttl_s != 0 && max_ttl_s < life_s ? max_ttl_s : (uint32_t)life_s;
 }
 
-static void ask_owner(struct front *f, struct rpc_call *call, struct extension extension,
-                      const struct extension_bar *bar)
+static uint64_t ask_owner(struct front *f, struct rpc_call *call, struct extension extension,
+                          const struct extension_bar *bar)
 {
     const uint64_t vm = extension.vm;
     struct owner *owner = router_owner(f->config.router, vmid_tag(vm));
@@ -86,7 +86,7 @@ static void ask_owner(struct front *f, struct rpc_call *call, struct extension e
         /* Only the log knows whether an addition is a repeat. */
         if (bar != NULL && q->add_s == 0 && passes_bar(f, q, bar)) {
             extend_quota_refuse(f, call, bar);
-            return;
+            return 0;
         }
         const int64_t left_s = end_of(q) - front_wall_ms(f, host_now()) / 1000;
         c.ttl_s = end_of(q) == 0 ? time_of(q) : left_s > 1 ? (uint32_t)left_s : 1;
@@ -110,6 +110,7 @@ static void ask_owner(struct front *f, struct rpc_call *call, struct extension e
     if (owner == NULL || front_owns_vm(call, owner, front_user(call), vm)) {
         front_change_begin(f, call, &c, host_now());
     }
+    return c.ticket;
 }
 
 static void begin(struct front *f, struct rpc_call *call, uint64_t vm)
@@ -118,7 +119,7 @@ static void begin(struct front *f, struct rpc_call *call, uint64_t vm)
         ((const Fly__V1__LeaseRequest *)rpc_call_request(call))->keep_s != 0) {
         extend_quota_check(f, call, (struct extension){.vm = vm}, ask_owner);
     } else {
-        ask_owner(f, call, (struct extension){.vm = vm}, NULL);
+        (void)ask_owner(f, call, (struct extension){.vm = vm}, NULL);
     }
 }
 
@@ -199,8 +200,8 @@ static void lease(struct front *f, const struct front_request *in)
     }
 }
 
-static void refuse_too_long(struct front *f, struct rpc_call *call, struct extension extension,
-                            const struct extension_bar *bar)
+static uint64_t refuse_too_long(struct front *f, struct rpc_call *call, struct extension extension,
+                                const struct extension_bar *bar)
 {
     const uint64_t left_ms = extension.left_ms;
     const struct gate_peer *user = front_user(call);
@@ -210,11 +211,11 @@ static void refuse_too_long(struct front *f, struct rpc_call *call, struct exten
 
     if (bar != NULL && life_within(bar, max_ttl_of(f, user)) != max_ttl_of(f, user)) {
         extend_quota_refuse(f, call, bar);
-        return;
+        return 0;
     }
     if (max_ttl_of(f, user) == 0) {
         refuse_invalid(call, "the end must be at most 366 days from now");
-        return;
+        return 0;
     }
     fly_duration_format(max_ttl_of(f, user), limit);
     fly_duration_format((uint32_t)(left_ms / 1000), left);
@@ -223,6 +224,7 @@ static void refuse_too_long(struct front *f, struct rpc_call *call, struct exten
     }
     front_refuse(call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_QUOTA, false, hint,
                  "%s's quota limits a reservation to %s from its start", user->subject, limit);
+    return 0;
 }
 
 static void refuse_ended(struct front *f, struct rpc_call *call, const struct vm *vm)

@@ -74,6 +74,27 @@ for edge in p e; do # the first leads the slice, and the second asks for its cou
     for vm in "$vm" "$booking" "$next_week"; do release "$vm"; done
 done
 
+step "of a booking and an extension that arrive together, only one gets the remaining quota"
+for _ in 1 2 3; do
+    gets g3 --ttl 1h
+    freeze p # so that the edge has both requests before any answer
+    as_ana extend "$vm" 6h >/dev/null 2>&1 &
+    extender=$!
+    as_ana reserve g1 --at +3h --ttl 1h --json >"$tmp/booking" 2>/dev/null &
+    booker=$!
+    sleep 0.5
+    thaw p
+    extended=0 booked=0
+    wait "$extender" || extended=$?
+    wait "$booker" || booked=$?
+    case $extended$booked in
+    02) ;;
+    20) release "$(jq -r .id "$tmp/booking")" ;;
+    *) fail "the extension exits with $extended, and the booking with $booked" ;;
+    esac
+    release "$vm"
+done
+
 step "a started booking counts like any reservation"
 gets g1 --at now --ttl 1h
 has_started() { as_ana status "$vm" --json | jq -e '.state == "started"' >/dev/null; }
