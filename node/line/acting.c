@@ -9,6 +9,7 @@
 #include "node/server/forward.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/base/clock_watch.h"
 
 enum {
     AGE_MAX_MS = 1000, /* of a decision: no event tells of a host's memory, or of a quota's use */
@@ -29,10 +30,20 @@ static uint64_t random_id(void)
     return id;
 }
 
+/* No arrival is dated before an earlier one, so a wrong date would outlast the clock's jump. */
 struct line_ticket acting_arrive(struct acting *a, const struct read_demand *read,
                                  struct line_now now)
 {
-    return line_arrive(&a->line, random_id(), read->digest, now);
+    const struct steady_clock clock = clock_watch_steady();
+    struct line_now steady = now;
+
+    if (llabs(now.wall_ms - clock.last.wall_ms) <= TIMELINE_JUMP_MS) { /* the cluster follows it */
+        steady.wall_ms += clock.wall_ms - clock.last.wall_ms;
+    }
+    struct line_ticket ticket = line_arrive(&a->line, random_id(), read->digest, steady);
+
+    ticket.renewed_ms = now.wall_ms;
+    return ticket;
 }
 
 struct acting *acting_create(struct front *f, struct occupancy *occupancy, int64_t now_ms)

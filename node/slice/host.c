@@ -454,12 +454,16 @@ void host_call(struct host *h, const struct owner_call *call, struct owner_now n
     h->config.hooks.answer(h->config.user, &refused);
 }
 
-/* Usage takes the length of a reservation from these dates. */
-static int64_t choose_stamp_ms(const struct host *h)
+/* Usage takes the length of a reservation from these dates. The clock may have jumped back since
+ * `now`. */
+static int64_t choose_stamp_ms(const struct host *h, struct owner_now now)
 {
     const struct steady_clock clock = clock_watch_steady();
 
-    return h->allows_stamps && clock.wall_ms != clock.last.wall_ms ? clock.wall_ms : 0;
+    return h->allows_stamps && steady_clock_doubts(&clock) &&
+                   llabs(clock.wall_ms - now.wall_ms) > TIMELINE_JUMP_MS
+               ? clock.wall_ms
+               : 0;
 }
 
 static void append_waiting(struct host *h, struct owner_now now)
@@ -467,7 +471,6 @@ static void append_waiting(struct host *h, struct owner_now now)
     struct fly_error error;
     size_t size = 0;
 
-    owner_set_stamp(h->owner, choose_stamp_ms(h));
     while (!gather_waits(&h->gather, host_log_free(&h->log), now.boot_ms) &&
            (size = owner_next_batch(h->owner, now, h->batch, sizeof h->batch)) > 0) {
         failpoint_pass(FAILPOINT_OWNER_BEFORE_APPEND);
@@ -527,6 +530,7 @@ void host_turn(struct host *h, struct owner_now now)
         return;
     }
     downtime_turn(h->downtime, h->owner, now);
+    owner_set_stamp(h->owner, choose_stamp_ms(h, now));
     host_owner_tick(h, now);
     host_hand_out(h);
     if (h->owner != NULL) {

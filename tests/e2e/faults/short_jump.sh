@@ -1,5 +1,5 @@
 #!/bin/bash
-# A clock that is wrong for a moment hides no usage or history, changes no reservation's length, and ends no waiter.
+# A clock that is wrong for a moment hides no usage or history, and changes no reservation, booking or waiter.
 # Labels: slow cost=20
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/rows.sh"
@@ -20,14 +20,14 @@ reserve() {
     vm=$(json_get .id)
 }
 
-write_rows 2
+write_rows 3
 cluster_init p
 set_clock -600 # so that the token is valid while the clock is behind
 ana=$(shifted flyrpc token create --state "$tmp/p/state" --subject ana --ttl 12h --scope regions,launch,read,destroy,watch)
 set_clock 0
 shifted start_member p --machines "$file"
 use_edges regions,launch,read,destroy,watch,admin p
-settles 2
+settles 3
 wait_for 30 "the cluster's version" logged cluster.version 1
 FLYRPC_TOKEN=$ana
 
@@ -49,8 +49,24 @@ expect_json 'length == 2'
 # shellcheck disable=SC2016 # jq's variable
 expect_json 'all(.[]; [.time, .started_at] | map(sub("\\.\\d+"; "") | fromdate) as [$to, $from] | $to - $from | . >= 0 and . < 100)'
 
+step "a jump neither starts nor misses a booking, and misdates no later waiter"
+expect_exit 0 flyrpc reserve m3 --at +1h --ttl 1h
+expect_exit 0 flyrpc reserve m3 --at +150m --ttl 1h
+jump $((3 * hour))
+expect_exit 0 flyrpc list --waiting
+run flyrpc reserve m2 --ttl 1h --wait-for-room 2s # the leader looks at its calendars meanwhile
+jump 0
+expect_exit 0 flyrpc list --booked --json
+expect_json 'length == 2'
+expect_exit 0 flyrpc notices --json
+expect_json 'all(.notices[]; .machine != "m3")'
+expect_exit 0 flyrpc history --since 100s --type vm_unbooked --json
+expect_json 'length == 0'
+
 step "a waiter outlasts jumps past its deadline and its token's expiry, and before the token's start"
 expect_exit 0 flyrpc reserve m2 --ttl 1h --wait-for-room 8h --detach --key tonight
+wait_for 30 "the waiter's place" has_place
+expect_json ".[0].arrived_at[:19] + \"Z\" | fromdate <= $(date +%s)"
 for hours in 13 -14; do # the log omits a jump of the same size as the last
     jump $((hours * hour))
     sleep 2 # for a call of the waiter, which leaves no sign

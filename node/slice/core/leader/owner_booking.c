@@ -82,6 +82,15 @@ static bool may_have_lost_holder(const struct owner *o, uint32_t slot)
            (o->is_fenced != NULL && o->is_fenced(o->fence_user, o->state, slot));
 }
 
+/* While the wall clock is in doubt, a booking changes only if the steady clock agrees. */
+static bool is_time_in_doubt(const struct owner *o, uint32_t slot, const struct booking *b,
+                             int64_t wall_ms)
+{
+    return o->stamp_ms != 0 && (booking_is_over(b, o->stamp_ms) != booking_is_over(b, wall_ms) ||
+                                slice_booking_may_start(o->state, slot, b, o->stamp_ms) !=
+                                    slice_booking_may_start(o->state, slot, b, wall_ms));
+}
+
 static void look_at(struct owner *o, uint32_t slot, int64_t wall_ms, uint32_t flights_max)
 {
     const struct slice_machine *m = slice_machine_at(o->state, slot);
@@ -91,7 +100,8 @@ static void look_at(struct owner *o, uint32_t slot, int64_t wall_ms, uint32_t fl
         const struct booking *b = slice_booking_at(o->state, slot, i);
         const bool starts = slice_booking_may_start(o->state, slot, b, wall_ms) &&
                             book_is_empty(&o->book, slot) && !may_have_lost_holder(o, slot);
-        if (starts || b->missed != booking_is_over(b, wall_ms)) {
+        if ((starts || b->missed != booking_is_over(b, wall_ms)) &&
+            !is_time_in_doubt(o, slot, b, wall_ms)) {
             const struct command start = {.type = COMMAND_START, .vm = b->vm};
             (void)book_add(&o->book, &start, FLIGHT_WAITING, starts ? &all : NULL);
         }
