@@ -145,6 +145,22 @@ static void soil_if_restored(const struct reconcile *r, uint32_t slot, struct ow
     }
 }
 
+/* Only the event of a cordon tells the owners of bookings, so a deletion repeats an earlier one. */
+static void note_closure(struct reconcile *r, uint32_t slot, bool is_held, struct owner_now now)
+{
+    const struct slice_machine *m = slice_machine_at(reconcile_state(r), slot);
+    const enum reconcile_mark mark = r->marks[slot];
+
+    if (m->cordoned && m->booked_s != 0 && credit_is_new_deletion(r, slot)) {
+        reconcile_change(r, slot, OWNER_MACHINE_CORDON, now);
+    }
+    credit_note_closure(r, slot,
+                        mark == RECONCILE_DELETED ? CLOSURE_DELETION
+                        : is_held                 ? CLOSURE_LEDGER
+                        : reconcile_closes(mark)  ? CLOSURE_ROW
+                                                  : CLOSURE_UNKNOWN);
+}
+
 static void review_slot(struct claims_pass *pass, struct reconcile *r, uint32_t slot,
                         struct owner_now now)
 {
@@ -182,10 +198,7 @@ static void review_slot(struct claims_pass *pass, struct reconcile *r, uint32_t 
     const enum duplicate_action action = decide(pass, r, identity, m, false);
 
     if (must_close || !there->cordoned) {
-        credit_note_closure(r, slot,
-                            is_held                  ? CLOSURE_LEDGER
-                            : reconcile_closes(mark) ? CLOSURE_ROW
-                                                     : CLOSURE_UNKNOWN);
+        note_closure(r, slot, is_held, now);
     }
     review_delays(pass, r, slot);
     const struct inventory_machine *row = reconcile_row(r, slot);

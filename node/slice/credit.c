@@ -20,6 +20,12 @@ static enum closure closure_of(const struct reconcile *r, uint32_t slot)
                                                            : CLOSURE_UNKNOWN;
 }
 
+bool credit_is_new_deletion(const struct reconcile *r, uint32_t slot)
+{
+    return r->marks[slot] == RECONCILE_DELETED && r->terms.closures != NULL &&
+           closure_of(r, slot) != CLOSURE_DELETION;
+}
+
 /* Nobody is known to have edited a peer's own file. */
 static const char *row_author(const struct reconcile *r, const struct inventory_machine *row,
                               uint32_t slot, const char *name)
@@ -67,15 +73,16 @@ static const char *cordon_author(const struct reconcile *r, uint32_t slot, const
 {
     const struct ledger *l = r->terms.ledger;
 
+    if (slot != SLICE_NONE && r->marks[slot] == RECONCILE_DELETED) {
+        call->note = "its row was deleted, renamed or moved";
+        return or_cluster(of_row);
+    }
     if (cordons_hold(l, r->slice, ledger_locate(l, r->slice, call->name))) {
         const struct cordon_note note = cordons_note(l, r->slice, call->name);
         call->note = note.reason;
         return or_cluster(note.author);
     }
     if (slot != SLICE_NONE && reconcile_closes(r->marks[slot])) {
-        if (r->marks[slot] == RECONCILE_DELETED) {
-            call->note = "its row was deleted, renamed or moved";
-        }
         return or_cluster(of_row);
     }
     return closure_of(r, slot) == CLOSURE_CLAIM ? "" : CORDON_BY_CLUSTER;
@@ -89,9 +96,10 @@ static const char *uncordon_author(const struct reconcile *r, uint32_t slot, con
     if (closure == CLOSURE_CLAIM) {
         return "";
     }
-    return or_cluster(closure == CLOSURE_ROW ? of_row
-                                             : cordons_ended_by(r->terms.ledger, r->slice, name,
-                                                                wall_ms - UNCORDON_FRESH_MS));
+    return or_cluster(
+        closure == CLOSURE_ROW || closure == CLOSURE_DELETION
+            ? of_row
+            : cordons_ended_by(r->terms.ledger, r->slice, name, wall_ms - UNCORDON_FRESH_MS));
 }
 
 void credit_change(const struct reconcile *r, const struct inventory_machine *row, int64_t wall_ms,

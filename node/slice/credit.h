@@ -10,8 +10,10 @@
 #include "node/slice/reconcile.h"
 
 /* Why a machine is cordoned, as far as this leader has seen. */
-enum closure { CLOSURE_UNKNOWN, CLOSURE_CLAIM, CLOSURE_ROW, CLOSURE_LEDGER };
+enum closure { CLOSURE_UNKNOWN, CLOSURE_CLAIM, CLOSURE_ROW, CLOSURE_LEDGER, CLOSURE_DELETION };
 
+/* Whether the machine's row is deleted, and this leader has not noted that as its closure. */
+bool credit_is_new_deletion(const struct reconcile *r, uint32_t slot);
 void credit_note_closure(const struct reconcile *r, uint32_t slot, enum closure closure);
 /* Names the author in the call, which has its change and its machine. `row` is that machine's row,
  * or NULL. */

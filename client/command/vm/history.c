@@ -249,7 +249,7 @@ static void describe_replica(const Fly__V1__Event *event, char *out, size_t max)
 static void add_tenure_note(struct history *h, const Fly__V1__Event *event)
 {
     char end[MOMENT_TEXT_SIZE];
-    char note[sizeof "  extended: it ends at " + MOMENT_TEXT_SIZE];
+    char note[sizeof "  shortened: it ends at " + MOMENT_TEXT_SIZE];
 
     if (event->revoked) {
         FLY_CHECK(table_add_note(h->table, "  destroyed: it ends when its holder has stopped"));
@@ -257,7 +257,8 @@ static void add_tenure_note(struct history *h, const Fly__V1__Event *event)
         (void)snprintf(note, sizeof note, "  renewed: its lease lasts %u s", event->lease_s);
         FLY_CHECK(table_add_note(h->table, note));
     } else if (event->type == FLY__V1__EVENT_TYPE__EVENT_VM_CHANGED && event->ends_at_ms != 0) {
-        (void)snprintf(note, sizeof note, "  extended: it ends at %s",
+        (void)snprintf(note, sizeof note, "  %s: it ends at %s",
+                       event->shortened ? "shortened" : "extended",
                        command_time_text(event->ends_at_ms, end));
         FLY_CHECK(table_add_note(h->table, note));
     }

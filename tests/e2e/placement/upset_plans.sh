@@ -49,6 +49,8 @@ expect_exit 0 flyrpc extend "$vm" 11d
 expect_exit 0 flyrpc extend "$vm" 2d --shorten
 wait_for 30 "the notice" has "$vm" shortened '.by == "admin" and .ends_at != null'
 expect_json '.notices | length == 1'
+expect_exit 0 flyrpc history "$vm"
+[ "$(grep -oE '(shortened|extended):' "$out" | xargs)" = "shortened: extended: shortened:" ] || fail "the history's words"
 
 step "a cordon of a machine that was booked before the edge started, until the cordon ends"
 book m2
@@ -70,6 +72,14 @@ wait_for 30 "the notice" has "$vm" ended "$dated and (.text | test(\"admin has c
 step "a deleted row"
 book m5
 write_rows 4
+expect_exit 0 flyrpc machines apply "$file" --yes
+wait_for 30 "the notice" has "$vm" cordoned "$dated and (.reason | contains(\"row was deleted\"))"
+
+step "also that of a machine which is cordoned already"
+book m4
+expect_exit 0 flyrpc machines cordon m4 --reason 'until Monday'
+wait_for 30 "the notice" has "$vm" cordoned '.reason == "until Monday"'
+write_rows 3
 expect_exit 0 flyrpc machines apply "$file" --yes
 wait_for 30 "the notice" has "$vm" cordoned "$dated and (.reason | contains(\"row was deleted\"))"
 
