@@ -82,7 +82,7 @@ try {
     headers: { Authorization: `Bearer ${process.env.ANA_TOKEN}`, 'Content-Type': 'application/json' },
     body: JSON.stringify({ region: 'any', whole_machine: true, candidates: ['m3'], starts_at: inHours(0.001), ends_at: inHours(1) }),
   })
-  check(answer.ok, await answer.text())
+  check(answer.ok, await answer.clone().text())
   await shows(ana, '[data-notice]', 'Your booking of m3 has begun')
 
   now = 'a user is told of a shortening, of a cordon on a booked machine, and of a cancelled booking'
