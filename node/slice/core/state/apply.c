@@ -491,17 +491,8 @@ static enum slice_code apply_loss(struct step *t, const struct command *c)
     return SLICE_OK;
 }
 
-static enum slice_code apply_command(struct step *t, const struct command *c)
+static enum slice_code apply_by_type(struct step *t, const struct command *c)
 {
-    if (c->type == COMMAND_FOUND) {
-        return apply_found(t, c);
-    }
-    if (c->type == COMMAND_LEAD) {
-        return apply_lead(t, c);
-    }
-    if (t->head->boot != totals(t)->boot || totals(t)->tag == 0) {
-        return SLICE_STALE; /* proposed by a leader that has been followed by another */
-    }
     switch (c->type) {
     case COMMAND_MACHINE_ADD:
     case COMMAND_MACHINE_RESIZE:
@@ -565,6 +556,20 @@ static enum slice_code apply_command(struct step *t, const struct command *c)
     default:
         FLY_UNREACHABLE();
     }
+}
+
+static enum slice_code apply_command(struct step *t, const struct command *c)
+{
+    if (c->type == COMMAND_FOUND) {
+        return apply_found(t, c);
+    }
+    if (c->type == COMMAND_LEAD) {
+        return apply_lead(t, c);
+    }
+    if (t->head->boot != totals(t)->boot || totals(t)->tag == 0) {
+        return SLICE_STALE; /* proposed by a leader that has been followed by another */
+    }
+    return apply_by_type(t, c);
 }
 
 /* The whole batch decodes, or nothing of it is applied. */
