@@ -286,10 +286,15 @@ static bool trash_keeps_written_files(const struct app_restore *a)
     struct rpc_reply written = {0};
     struct failure failure = {0};
     struct app_view view = {0};
+    const enum fly_status status =
+        app_try_get(job->command, a->app->owner, a->app->name, &view, &failure);
     bool keeps = true;
 
-    if (app_try_get(job->command, a->app->owner, a->app->name, &view, &failure) == FLY_OK) {
+    if (status == FLY_OK) {
         written_find(job->command, view.status, &written);
+    } else {
+        keeps = backup_fail(job, status, "cannot read the app that it would replace: %s",
+                            failure.message);
     }
     const Fly__V1__TrashReply *told = (const Fly__V1__TrashReply *)written.message;
     for (size_t i = 0; told != NULL && i < told->n_entries && keeps; i++) {
