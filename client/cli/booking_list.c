@@ -6,12 +6,12 @@
 
 #include "client/cli/print.h"
 #include "client/cli/vm_search.h"
+#include "client/lib/holdings.h"
 #include "client/lib/output/holding.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 #include "proto/model/care_wire.h"
 #include "proto/model/cordon_note.h"
-#include "client/lib/holdings.h"
 
 static int by_start(const void *a, const void *b)
 {
@@ -50,10 +50,9 @@ struct table *booking_table(const Fly__V1__Vm **vms, size_t count)
 
 void booking_warn_of_cordon(struct command *command, const char *machine, uint32_t slice)
 {
-    const struct holdings_query query = {HOLDINGS_OF(HOLDING_BOOKING),
-                                         .machines = slice == 0 ? &machine : NULL,
-                                         .machine_count = slice == 0,
-                                         .timeout_ms = command->timeout_ms};
+    const struct holdings_query query = {
+        HOLDINGS_OF(HOLDING_BOOKING), .machines = slice == 0 ? &machine : NULL,
+        .machine_count = slice == 0, .timeout_ms = command->timeout_ms};
     struct holdings found = {.count = 0};
     char text[HOLDING_TEXT_SIZE];
 
