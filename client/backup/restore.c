@@ -357,6 +357,7 @@ static void apply_plan(struct restoring *r)
     restore_domains(r);
     if (whole && !session_interrupted()) {
         restore_quotas(r);
+        restore_teams(r);
         restore_destroy_policy(r);
     }
     for (size_t i = 0; whole && i < r->manifest->n_problems; i++) {

@@ -76,6 +76,7 @@ const Fly__V1__Machine *restore_find_host(const struct restoring *r, uint32_t sl
 
 /* machines_file.c. True: the backup's file would replace another one. */
 bool restore_plan_machines_file(struct restoring *r);
+void restore_teams(struct restoring *r);
 void restore_machines_file(struct restoring *r);
 
 /* restore_holdings.c. Fills in `machines` from the rows of the backup's file. */

@@ -141,7 +141,7 @@ static bool save_settings(struct saving *s)
     m->credentials = s->job->order->credentials;
     m->n_credentials = s->job->order->n_credentials;
     m->cluster = s->job->order->cluster;
-    return save_keys(s);
+    return save_teams(s) && save_keys(s);
 }
 
 static bool store(struct saving *s)

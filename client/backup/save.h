@@ -42,6 +42,7 @@ Fly__V1__SavedVolume *save_find_volume(const Fly__V1__BackupManifest *m, const c
 void save_keep_previous(struct saving *s, char *owner, char *name, const char *error);
 
 /* machines_file.c */
+bool save_teams(struct saving *s);
 void save_machines_file(struct saving *s);
 
 /* These return false if the backup cannot go on. */

@@ -72,6 +72,7 @@ int machine_list_fetch(struct command *command, const char *region, const char *
                 command,
                 "the edge returned an invalid page: too many results, or a repeated cursor");
         }
+        list->caller_teams = page->caller_teams;
         drop_told_again(list, first, page);
         for (size_t i = 0; i < page->n_machines; i++) {
             keep(list, page->machines[i]);

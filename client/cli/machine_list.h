@@ -17,6 +17,7 @@
 /* Zero: empty. The pages own the machines. */
 struct machine_list {
     char where[FLY_WHERE_SIZE]; /* only machines that meet these conditions are fetched */
+    const char *caller_teams;   /* NULL: nothing was fetched */
     struct rpc_reply *pages;
     size_t page_count;
     const Fly__V1__Machine **machines;

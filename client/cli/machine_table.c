@@ -104,7 +104,7 @@ static void add_machine(struct table *table, const Fly__V1__Machine *m,
     FLY_CHECK(table_add(table,
                         (const char *const[]){m->name, m->region, m->slice, room.cores, room.memory,
                                               state_of(m), host, m->address, m->labels, cordon,
-                                              owners, end, devices, care_text(m, care)}));
+                                              owners, end, devices, care_text(m, care), m->teams}));
 }
 
 struct table *machine_table(const struct machine_list *list, const struct holders *holders)
@@ -122,14 +122,15 @@ struct table *machine_table(const struct machine_list *list, const struct holder
                                                   {"OWNER", false},
                                                   {"ENDS", false},
                                                   {"DEVICES FREE/TOTAL", false},
-                                                  {"CARE", false}};
+                                                  {"CARE", false},
+                                                  {"TEAMS", false}};
     struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
     bool has_listed_address = false;
 
-    TABLE_OPTIONAL(table, "HOST", "LABELS", "CORDON", "OWNER", "ENDS", "DEVICES FREE/TOTAL",
-                   "CARE");
-    TABLE_RANK(table, "OWNER", "ENDS", "CARE", "CORDON", "DEVICES FREE/TOTAL", "MEMORY FREE/TOTAL",
-               "CORES FREE/TOTAL", "REGION", "LABELS", "ADDRESS", "SLICE");
+    TABLE_OPTIONAL(table, "HOST", "LABELS", "CORDON", "OWNER", "ENDS", "DEVICES FREE/TOTAL", "CARE",
+                   "TEAMS");
+    TABLE_RANK(table, "OWNER", "ENDS", "CARE", "CORDON", "TEAMS", "DEVICES FREE/TOTAL",
+               "MEMORY FREE/TOTAL", "CORES FREE/TOTAL", "REGION", "LABELS", "ADDRESS", "SLICE");
     table_set_content(table, "LABELS", TABLE_SENTENCES);
     table_set_content(table, "HOST", TABLE_EXPLANATIONS);
     table_set_content(table, "CORDON", TABLE_SENTENCES);

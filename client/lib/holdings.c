@@ -54,6 +54,11 @@ static const void *ask(const struct search *s, uint32_t kinds, const struct rpc_
             s->session, method, request, s->query->timeout_ms, reply, &failure) == FLY_OK) {
         return reply->message;
     }
+    /* A cluster with an edge of the previous release has no teams. */
+    if (method == &rpc_edge_teams && failure.status == FLY_UNIMPLEMENTED) {
+        failure_fini(&failure);
+        return NULL;
+    }
     out->incomplete |= kinds & s->query->kinds;
     if (out->failure.status == FLY_OK) {
         out->failure = failure;
@@ -122,8 +127,10 @@ static bool find_slice(struct search *s)
 {
     const Fly__V1__SlicesRequest request = FLY__V1__SLICES_REQUEST__INIT;
     const Fly__V1__SlicesReply *all =
-        ask(s, HOLDINGS_ALL & ~(HOLDINGS_WAITING | HOLDINGS_OF(HOLDING_SSH_KEY)), &rpc_admin_slices,
-            &request.base);
+        ask(s,
+            HOLDINGS_ALL &
+                ~(HOLDINGS_WAITING | HOLDINGS_OF(HOLDING_SSH_KEY) | HOLDINGS_OF(HOLDING_TEAM)),
+            &rpc_admin_slices, &request.base);
 
     s->slice = "";
     for (size_t i = 0; all != NULL && i < all->n_slices; i++) {
@@ -314,6 +321,22 @@ static void list_keys(const struct search *s)
     }
 }
 
+/* --- the edge --- */
+
+static void list_teams(const struct search *s)
+{
+    const Fly__V1__TeamsRequest request = FLY__V1__TEAMS_REQUEST__INIT;
+    const Fly__V1__TeamsReply *all =
+        ask(s, HOLDINGS_OF(HOLDING_TEAM), &rpc_edge_teams, &request.base);
+
+    for (size_t i = 0; all != NULL && i < all->n_memberships; i++) {
+        const Fly__V1__Membership *m = all->memberships[i];
+        if (m->teams[0] != '\0') {
+            add(s, (struct holding){HOLDING_TEAM, m->user, "", .membership = m});
+        }
+    }
+}
+
 enum fly_status holdings_fetch(struct holdings *out, struct session *session,
                                const struct holdings_query *query)
 {
@@ -332,6 +355,10 @@ enum fly_status holdings_fetch(struct holdings *out, struct session *session,
     if ((query->kinds & HOLDINGS_OF(HOLDING_SSH_KEY)) != 0 && query->node == NULL &&
         query->machines == NULL) {
         list_keys(&s);
+    }
+    if ((query->kinds & HOLDINGS_OF(HOLDING_TEAM)) != 0 && query->node == NULL &&
+        query->machines == NULL) {
+        list_teams(&s);
     }
     return out->failure.status;
 }
@@ -366,6 +393,11 @@ const char *holding_describe(const struct holding *h, char out[static HOLDING_TE
         }
         return out;
     }
+    if (h->membership != NULL) {
+        fly_text_append(out, HOLDING_TEXT_SIZE, &used, "%s's membership of %s", h->owner,
+                        h->membership->teams);
+        return out;
+    }
     if (h->closed != NULL) {
         fly_text_append(out, HOLDING_TEXT_SIZE, &used, "the %s of %s%s%s", words[h->kind],
                         h->machine, h->owner[0] != '\0' ? before_owner : "", h->owner);
@@ -395,10 +427,11 @@ static json_t *text_or_null(const char *text)
 json_t *shape_holding(const struct holding *h)
 {
     const Fly__V1__Detachment *detached = h->demand != NULL ? h->demand->detached : NULL;
-    const char *id = h->vm != NULL      ? h->vm->id
-                     : h->key != NULL   ? h->key->fingerprint
-                     : detached != NULL ? detached->key
-                                        : "";
+    const char *id = h->vm != NULL           ? h->vm->id
+                     : h->key != NULL        ? h->key->fingerprint
+                     : h->membership != NULL ? h->membership->teams
+                     : detached != NULL      ? detached->key
+                                             : "";
     const char *name = h->vm != NULL       ? h->vm->name
                        : h->demand != NULL ? h->demand->launch->name
                                            : "";

@@ -25,6 +25,7 @@
     ROW(HOLDING_DETACHED_WAITER, "detached_waiter")                                                \
     ROW(HOLDING_CLEANING, "cleaning")                                                              \
     ROW(HOLDING_CORDON, "cordon")                                                                  \
+    ROW(HOLDING_TEAM, "team") /* a membership; a machine's teams are part of its row */            \
     ROW(HOLDING_SSH_KEY, "ssh_key")
 
 enum holding_kind {
@@ -56,11 +57,12 @@ struct holding {
     enum holding_kind kind;
     const char *owner;   /* of a cleaning: the last holder; of a cordon: its author. May be "" */
     const char *machine; /* of a waiter: the first that it names, or "" */
-    /* One of these four is set. */
+    /* One of these five is set. */
     const Fly__V1__Vm *vm;
     const Fly__V1__Demand *demand;
     const Fly__V1__Machine *closed;
     const Fly__V1__SshKey *key;
+    const Fly__V1__Membership *membership; /* with all teams of its user */
 };
 
 /* Start with {0}. The items borrow from the replies. */

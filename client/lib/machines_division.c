@@ -93,11 +93,12 @@ static void note_machine(struct watch *w, const Fly__V1__Machine *m)
     if (!s->obeys) {
         (void)fly_copy_string(s->slice, sizeof s->slice, m->slice);
         s->is_renamed = busy && strcmp(m->name, row->name) != 0;
-        s->obeys = !(w->all_changed || json_is_true(json_object_get(w->changes, row->name))) ||
-                   (m->cordoned == row->unavailable && (busy || strcmp(m->name, row->name) == 0) &&
-                    (row->address[0] == '\0' || strcmp(m->address, row->address) == 0) &&
-                    m->cores == row->cores - row->cores_allocated &&
-                    m->memory_bytes == row->memory_bytes - row->memory_allocated_bytes);
+        s->obeys =
+            !(w->all_changed || json_is_true(json_object_get(w->changes, row->name))) ||
+            (m->cordoned == row->unavailable && (busy || strcmp(m->name, row->name) == 0) &&
+             (row->address[0] == '\0' || strcmp(m->address, row->address) == 0) &&
+             strcmp(m->teams, row->teams) == 0 && m->cores == row->cores - row->cores_allocated &&
+             m->memory_bytes == row->memory_bytes - row->memory_allocated_bytes);
     }
 }
 

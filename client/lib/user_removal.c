@@ -119,6 +119,23 @@ static void cancel_booking(struct user_removal *r, struct session *session,
     rpc_reply_fini(&reply);
 }
 
+/* Whoever is later invited under this name must not find the teams. */
+static void leave_teams(struct user_removal *r, struct session *session,
+                        const struct holding *membership, struct failure *failure)
+{
+    Fly__V1__ChangeTeamRequest request = FLY__V1__CHANGE_TEAM_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+
+    request.users = &((Fly__V1__Membership *)(uintptr_t)membership->membership)->user;
+    request.n_users = 1;
+    request.remove = true;
+    if (session_call_again(session, &rpc_edge_change_team, &request.base, r->timeout_ms, &reply,
+                           failure->status == FLY_OK ? failure : NULL) == FLY_OK) {
+        (void)json_array_append_new(r->cancelled, shape_holding(membership));
+    }
+    rpc_reply_fini(&reply);
+}
+
 static void explain(const struct user_removal *r, struct failure *failure)
 {
     char cause[sizeof failure->message];
@@ -136,8 +153,8 @@ static void explain(const struct user_removal *r, struct failure *failure)
 enum fly_status user_removal_finish(struct user_removal *r, struct session *session,
                                     struct failure *failure)
 {
-    const struct holdings_query query = {HOLDINGS_BOOKED, .user = r->user,
-                                         .timeout_ms = r->timeout_ms};
+    const struct holdings_query query = {HOLDINGS_BOOKED | HOLDINGS_OF(HOLDING_TEAM),
+                                         .user = r->user, .timeout_ms = r->timeout_ms};
     const int64_t until_ms = fly_clock_boot_ms() + LEAVE_MS;
     struct holdings found = {.count = 0};
 
@@ -145,7 +162,8 @@ enum fly_status user_removal_finish(struct user_removal *r, struct session *sess
     *failure = found.failure;
     found.failure = (struct failure){0};
     for (size_t i = 0; i < found.count; i++) {
-        cancel_booking(r, session, &found.items[i], failure);
+        (found.items[i].kind == HOLDING_TEAM ? leave_teams : cancel_booking)(
+            r, session, &found.items[i], failure);
     }
     if (failure->status == FLY_OK && found.silent_count > 0 &&
         silence_hides_bookings(r, session, &found)) {

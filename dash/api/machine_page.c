@@ -13,6 +13,7 @@
 #include "proto/base/id.h"
 #include "proto/model/care_wire.h"
 #include "proto/model/machine.h"
+#include "proto/model/teams.h"
 
 struct fetching {
     struct machine_page page;
@@ -71,7 +72,8 @@ static void put_machine(struct json_out *out, const struct machine_page *page,
     json_out_number(out, "memory_free", status.memory_free_bytes);
     json_out_bool(out, "cordoned", m->cordoned);
     json_out_text(out, "state", status.state);
-    json_out_labels(out, "labels", row->details.labels);
+    json_out_labels(out, "labels", labels_without_teams(row->details.labels));
+    json_out_teams(out, "teams", row->details.labels);
     json_out_text_or_null(out, "address", facts != NULL ? facts->address : row->details.address);
     put_extras(out, row, facts);
     json_out_bool(out, "is_host", row->is_host);

@@ -7,6 +7,7 @@
 #include "dash/api/line.h"
 #include "dash/api/quotas.h"
 #include "dash/api/task.h"
+#include "dash/api/teams.h"
 #include "fly/v1/edge.rpc.h"
 #include "fly/v1/tending.rpc.h"
 
@@ -152,6 +153,11 @@ const struct api_route api_routes[] = {
     {HTTP_POST, "/v1/vms/{id}/start", TOKEN_SCOPE_RUN, "startVm", start_vm},
     {HTTP_POST, "/v1/vms/{id}/stop", TOKEN_SCOPE_RUN, "stopVm", stop_vm},
     {HTTP_POST, "/v1/vms/{id}/restart", TOKEN_SCOPE_RUN, "restartVm", restart_vm},
+    {HTTP_GET, "/v1/teams", TOKEN_SCOPE_READ, "listTeams", api_list_teams},
+    {HTTP_GET, "/v1/team-changes", TOKEN_SCOPE_READ, "listTeamChanges", api_list_team_changes},
+    {HTTP_POST, "/v1/teams/{name}/add", TOKEN_SCOPE_ADMIN, "addToTeam", api_add_to_team},
+    {HTTP_POST, "/v1/teams/{name}/remove", TOKEN_SCOPE_ADMIN, "removeFromTeam",
+     api_remove_from_team},
     {HTTP_GET, "/v1/quotas", TOKEN_SCOPE_READ, "listQuotas", api_list_quotas},
     {HTTP_PUT, "/v1/quotas/{name}", TOKEN_SCOPE_ADMIN, "setQuota", api_set_quota},
     {HTTP_PUT, "/v1/default-quota", TOKEN_SCOPE_ADMIN, "setDefaultQuota", api_set_default_quota},

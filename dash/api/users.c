@@ -1,10 +1,17 @@
-/* users - the routes that remove a user, or withdraw an open invite. */
+/* users - the routes that remove a user, withdraw an open invite, or change the members of teams.
+ */
+#include <stdlib.h>
 #include <string.h>
 
+#include "client/lib/output/shape_teams.h"
 #include "client/lib/user_removal.h"
 #include "dash/api/api_internal.h"
 #include "dash/api/reading.h"
+#include "dash/api/task.h"
+#include "dash/api/teams.h"
 #include "fly/v1/edge.rpc.h"
+#include "proto/base/check.h"
+#include "proto/model/teams.h"
 
 static void remove_user(struct task *task, struct session *session)
 {
@@ -52,4 +59,76 @@ void api_withdraw_invite(struct api *api, struct http_call *call, const char *id
         request.value = (char *)(uintptr_t)id;
         api_forward(api, call, &rpc_edge_revoke_token, &request.base, revoked_json);
     }
+}
+
+/* --- teams --- */
+
+void api_list_teams(struct api *api, struct http_call *call, const char *rest)
+{
+    const Fly__V1__TeamsRequest request = FLY__V1__TEAMS_REQUEST__INIT;
+
+    (void)rest;
+    if (api_params(call, NULL, 0)) {
+        api_forward(api, call, &rpc_edge_teams, &request.base, shape_teams);
+    }
+}
+
+void api_list_team_changes(struct api *api, struct http_call *call, const char *rest)
+{
+    Fly__V1__TeamsRequest request = FLY__V1__TEAMS_REQUEST__INIT;
+
+    (void)rest;
+    request.with_changes = true;
+    if (api_params(call, NULL, 0)) {
+        api_forward(api, call, &rpc_edge_teams, &request.base, shape_team_changes);
+    }
+}
+
+static json_t *changed_json(const ProtobufCMessage *message)
+{
+    (void)message;
+    return json_object();
+}
+
+static void change_team(struct api *api, struct http_call *call, const char *team, bool removes)
+{
+    Fly__V1__ChangeTeamRequest request = FLY__V1__CHANGE_TEAM_REQUEST__INIT;
+
+    if (!api_params(call, NULL, 0)) {
+        return;
+    }
+    const struct fly_bytes body = http_body(call);
+    json_t *object = json_loadb((const char *)body.data, body.size, JSON_REJECT_DUPLICATES, NULL);
+    const json_t *users = json_object_get(object, "users");
+    bool is_valid = json_is_array(users) && json_object_size(object) == 1;
+
+    request.team = (char *)(uintptr_t)team;
+    request.remove = removes;
+    request.n_users = json_array_size(users);
+    request.users = (char **)calloc(request.n_users + 1, sizeof(char *));
+    FLY_CHECK(request.users != NULL);
+    for (size_t i = 0; i < request.n_users; i++) {
+        request.users[i] = (char *)(uintptr_t)json_string_value(json_array_get(users, i));
+        is_valid = is_valid && request.users[i] != NULL;
+    }
+    if (!team_name_ok(team)) {
+        api_refuse_input(call, "", "a team's name must be " TEAM_NAME_FORM);
+    } else if (!is_valid) {
+        api_refuse_input(call, "{\"users\": [\"ana\"]}",
+                         "the body must have only the field users, a list of names");
+    } else {
+        api_forward(api, call, &rpc_edge_change_team, &request.base, changed_json);
+    }
+    free((void *)request.users);
+    json_decref(object);
+}
+
+void api_add_to_team(struct api *api, struct http_call *call, const char *team)
+{
+    change_team(api, call, team, false);
+}
+
+void api_remove_from_team(struct api *api, struct http_call *call, const char *team)
+{
+    change_team(api, call, team, true);
 }

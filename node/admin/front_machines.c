@@ -16,6 +16,7 @@
 
 #include "fly/v1/edge.rpc.h"
 #include "node/admin/feature_state.h"
+#include "node/admin/front_teams.h"
 #include "node/admin/row_status.h"
 #include "node/cluster/core/catalog/lookup.h"
 #include "node/ledger/core/cordons.h"
@@ -277,6 +278,7 @@ static void send_page(struct front *f, struct rpc_call *call, const struct page 
     Fly__V1__Machine **pointers = calloc(page->count + 1, sizeof *pointers);
     char(*slices)[SLICE_TEXT_SIZE] = calloc(page->count + 1, sizeof *slices);
     char(*addresses)[FLY_MACHINE_ADDRESS_SIZE] = calloc(page->count + 1, sizeof *addresses);
+    char(*teams)[FLY_TEAMS_SIZE] = calloc(page->count + 1, sizeof *teams);
     struct device_texts *devices = calloc(page->count + 1, sizeof *devices);
     char cursor[CURSORS_TEXT_SIZE];
     char unknown_keys[FLY_WHERE_SIZE];
@@ -284,7 +286,7 @@ static void send_page(struct front *f, struct rpc_call *call, const struct page 
     struct absent_peers absent;
 
     FLY_CHECK(machines != NULL && pointers != NULL && slices != NULL && addresses != NULL &&
-              devices != NULL);
+              teams != NULL && devices != NULL);
     for (uint32_t i = 0; i < page->count; i++) {
         struct catalog_machine *m = &page->machines[i];
         slice_format(page->slices[i], slices[i]);
@@ -298,7 +300,8 @@ static void send_page(struct front *f, struct rpc_call *call, const struct page 
         machines[i].of_cluster_file =
             (ledger_flags(front_ledger(f), page->slices[i], m->name) & LEDGER_OF_CLUSTER) != 0;
         fill_cordon(page, i, &machines[i]);
-        machines[i].labels = (char *)m->labels;
+        machines[i].labels = (char *)labels_without_teams(m->labels);
+        machines[i].teams = teams_of_labels(m->labels, teams[i]);
         (void)fly_copy_string(addresses[i], sizeof addresses[i], m->address);
         front_complete_address(f, page->slices[i], m->name, addresses[i]);
         machines[i].address = addresses[i];
@@ -322,6 +325,7 @@ static void send_page(struct front *f, struct rpc_call *call, const struct page 
     reply.next = (char *)next;
     reply.cursor = cursor;
     reply.where = (char *)page->where;
+    reply.caller_teams = front_teams_of(f, front_user(call)->subject, teams[page->count]);
     reply.unknown_keys = front_unknown_keys(f, page->where, unknown_keys);
     front_slices_fill(f, catalog_slice_unheard, true, &unheard);
     reply.n_unheard = unheard.count;
@@ -334,6 +338,7 @@ static void send_page(struct front *f, struct rpc_call *call, const struct page 
     free(cares);
     free(slices);
     free(addresses);
+    free(teams);
     free(devices);
     free(pointers);
     free(machines);

@@ -19,6 +19,7 @@
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/base/log.h"
+#include "proto/model/teams.h"
 #include "proto/model/vmid.h"
 
 enum { CLOSED_MAX = 1000, OPENED_MAX = 4096, FORWARD_MS = 10000, SAVE_MS = 5000, LOOK_MS = 5 };
@@ -337,6 +338,7 @@ static void restore_booking(struct front *f, const struct front_request *in)
         return;
     }
     (void)fly_copy_string(call.by, sizeof call.by, admin->subject);
+    (void)fly_copy_string(call.teams, sizeof call.teams, TEAMS_ALL); /* it was accepted before */
     const uint32_t slice = catalog_machine_lookup(f->config.catalog, call.machine, &m);
     if (slice == 0) {
         refuse_busy(in->call, "no peer has added the machine yet");

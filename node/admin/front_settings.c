@@ -6,6 +6,7 @@
 #include "fly/v1/edge.rpc.h"
 #include "node/admin/admin.h"
 #include "node/admin/feature_state.h"
+#include "node/admin/front_teams.h"
 #include "node/auth/auth.h"
 #include "node/config/config.h"
 #include "proto/base/check.h"
@@ -408,5 +409,8 @@ static void front_set(struct front *f, const struct front_request *in)
 
 const struct front_method setting_methods[] = {
     {&rpc_edge_set, .scope = TOKEN_SCOPE_ADMIN, .route = ROUTE_EDGE, .handle = front_set},
+    {&rpc_edge_teams, .scope = TOKEN_SCOPE_READ, .route = ROUTE_EDGE, .handle = front_teams},
+    {&rpc_edge_change_team, .scope = TOKEN_SCOPE_ADMIN, .route = ROUTE_EDGE,
+     .handle = front_change_team},
     {.method = NULL},
 };

@@ -28,6 +28,9 @@ int64_t front_tokens_unheard_ms(const struct front *f, int64_t now_ms);
 /* Puts it into the book, and answers the call when the disk has it. False: refused here. */
 bool front_tokens_note(struct front *f, struct rpc_call *call, const struct token_note *note,
                        struct owner_now now);
+/* The same for several settings, or none. The book must have room for them. */
+bool front_tokens_notes(struct front *f, struct rpc_call *call, const struct token_note *notes,
+                        size_t count, struct owner_now now);
 /* Puts in what another node has told. */
 void front_tokens_learn(struct front *f, const struct token_note *note);
 

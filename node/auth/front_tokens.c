@@ -174,8 +174,9 @@ static void answer_waiting(struct front *f, int64_t now_ms, bool ends)
             continue;
         }
         if (durable >= w->version) {
-            rpc_call_reply(w->call,
-                           rpc_call_method(w->call) == &rpc_edge_set ? &set.base : &revoked.base);
+            rpc_call_reply(w->call, rpc_call_method(w->call) == &rpc_edge_revoke_token
+                                        ? &revoked.base
+                                        : &set.base);
         } else {
             rpc_call_fail(
                 w->call, FLY_UNAVAILABLE,
@@ -226,15 +227,25 @@ void front_tokens_abandon(struct front *f, struct owner_now now)
 bool front_tokens_note(struct front *f, struct rpc_call *call, const struct token_note *note,
                        struct owner_now now)
 {
+    return front_tokens_notes(f, call, note, 1, now);
+}
+
+bool front_tokens_notes(struct front *f, struct rpc_call *call, const struct token_note *notes,
+                        size_t count, struct owner_now now)
+{
     struct front_tokens *t = auth_state(f)->tokens;
-    const bool sets = note->set_ms != 0;
+    const bool sets = count == 0 || notes[0].set_ms != 0;
+    bool fits = true;
     uint32_t i = 0;
 
     if (t->waiting_count == TOKEN_WAITING_MAX) {
         front_refuse_overloaded(call, sets ? "settings" : "revocations");
         return false;
     }
-    if (!token_note_down(t, note)) {
+    for (size_t k = 0; k < count; k++) {
+        fits = token_note_down(t, &notes[k]) && fits;
+    }
+    if (!fits) {
         front_turn_away(call, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_TABLE_FULL, false,
                         sets ? "a removed quota frees its entry after a month"
                              : "revoke all tokens of a subject with one entry: --subject",

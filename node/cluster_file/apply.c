@@ -13,6 +13,7 @@
 #include "node/cluster_file/authors.h"
 #include "node/cluster_file/calls.h"
 #include "node/cluster_file/plan.h"
+#include "node/cluster_file/team_rows.h"
 #include "node/config/config.h"
 #include "node/server/front_timers.h"
 #include "proto/base/append.h"
@@ -116,11 +117,13 @@ static bool needs_decision(const struct applying *x, const struct file_content *
         rpc_call_reply(x->call, &plan->base);
     } else if (x->request->replaces != plan->version) {
         refuse_version(x);
-    } else if (!x->request->confirmed && (plan->removed > 0 || plan->damaged || erases)) {
+    } else if (!x->request->confirmed &&
+               (plan->removed > 0 || plan->damaged || erases || plan->opened > 0)) {
         front_turn_away(x->call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false,
                         "look at the plan, and then confirm it",
                         "this file %s, which needs a confirmation",
-                        plan->damaged       ? "replaces a damaged one"
+                        plan->opened > 0    ? "opens machines of teams to everybody"
+                        : plan->damaged     ? "replaces a damaged one"
                         : plan->removed > 0 ? "removes machines"
                                             : "erases a whole column");
     } else {
@@ -183,6 +186,10 @@ static void compare(struct applying *x, bool damaged)
     if (file_plan(&r->shown, r->f->config.catalog, &x->inventory, &x->reply, &x->pool, &x->error) !=
         FLY_OK) {
         refuse_file(x);
+        finish(x);
+        return;
+    }
+    if (!team_rows_check(r->f, x->call, &x->inventory)) {
         finish(x);
         return;
     }

@@ -1,10 +1,15 @@
 #include "node/cluster_file/column_rules.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "node/inventory/inventory_columns.h"
+#include "proto/base/append.h"
 #include "proto/base/check.h"
+#include "proto/model/teams.h"
+
+enum { OPENED_NAMED = 8 };
 
 /* What the row's machine has now. The catalog knows those that come from a peer's own file, or from
  * a stored file that is damaged. NULL: the machine is new. */
@@ -19,7 +24,29 @@ static const struct inventory_machine *present_row(const struct file_change *cha
     }
     *memory = (struct inventory_machine){.clean_s = m.care->clean_s};
     (void)devices_format(&m.devices, memory->devices);
+    (void)teams_of_labels(m.labels, memory->teams);
     return memory;
+}
+
+static int compare_with_name(const void *name, const void *row)
+{
+    return strcmp(name, ((const struct inventory_machine *)row)->name);
+}
+
+/* As present_row, but a row that gets the name of a guarded one counts too, whatever its address.
+ */
+static const struct inventory_machine *guarded_row(const struct file_change *change,
+                                                   const struct machine_column *c, size_t index,
+                                                   struct inventory_machine *memory)
+{
+    const struct inventory_machine *now = present_row(change, index, memory);
+    const struct cluster_file *stored = change->stored;
+
+    if ((now != NULL && column_has_value(c, now)) || stored->count == 0) {
+        return now;
+    }
+    return bsearch(change->next->machines[index].name, stored->rows, stored->count,
+                   sizeof stored->rows[0], compare_with_name);
 }
 
 static enum fly_status refuse_lack(const struct inventory *next, const struct machine_column *c,
@@ -51,6 +78,12 @@ static void refuse_cell(struct inventory *next, const struct machine_column *c,
     }
 }
 
+static void note_teams(void *found, const char *labels, uint32_t machines)
+{
+    (void)machines;
+    *(bool *)found |= labels_have_teams(labels);
+}
+
 static enum fly_status check_column(const struct file_change *change, enum column_id id,
                                     struct fly_error *error)
 {
@@ -63,14 +96,16 @@ static enum fly_status check_column(const struct file_change *change, enum colum
     for (size_t i = 0; i < next->machine_count; i++) {
         struct inventory_machine *row = &next->machines[i];
         const struct inventory_machine *now =
-            (row->untold & COLUMN_BIT(id)) != 0 ? present_row(change, i, &memory) : NULL;
+            (c->rules & RULE_GUARDS) != 0 && next->of_backup ? guarded_row(change, c, i, &memory)
+            : (row->untold & COLUMN_BIT(id)) != 0            ? present_row(change, i, &memory)
+                                                             : NULL;
         row->untold &= ~COLUMN_BIT(id);
         if (now == NULL || !column_has_value(c, now)) {
             continue;
         }
         if (next->of_backup) {
+            kept += column_differs(c, row, now);
             column_copy(c, row, now);
-            kept++;
         } else if (is_missing) {
             return refuse_lack(next, c, row->name, error);
         } else {
@@ -78,14 +113,22 @@ static enum fly_status check_column(const struct file_change *change, enum colum
         }
     }
     if (kept > 0) {
-        inventory_warn(next, "the backup has no '%s' for %zu machine%s, so today's %s stay",
-                       c->title, kept, kept == 1 ? "" : "s", c->contents);
+        inventory_warn(next, "the backup has %s '%s' for %zu machine%s, so today's %s stay",
+                       (c->rules & RULE_GUARDS) != 0 ? "other" : "no", c->title, kept,
+                       kept == 1 ? "" : "s", c->contents);
     }
     /* A machine whose name and address have both changed looks like a new one. */
     const bool must_stay = is_missing && (c->rules & RULE_COLUMN_STAYS) != 0 && !next->of_backup;
     for (size_t i = 0; must_stay && i < change->stored->count; i++) {
         if (column_has_value(c, &change->stored->rows[i])) {
             return refuse_lack(next, c, change->stored->rows[i].name, error);
+        }
+    }
+    if (must_stay && id == COLUMN_TEAMS && change->stored->count == 0) { /* the file was lost */
+        bool has_teams = false;
+        catalog_visit_labels(change->catalog, note_teams, &has_teams);
+        if (has_teams) {
+            return refuse_lack(next, c, "of the lost file", error);
         }
     }
     return next->bad_line_count > 0 ? error->status : FLY_OK;
@@ -107,8 +150,8 @@ static bool is_erased(const struct file_change *change, enum column_id id)
     const struct machine_column *c = &machine_columns[id];
     bool had_value = false;
 
-    if ((c->rules & RULE_STATES_NONE) != 0 &&
-        (change->next->filled_columns & COLUMN_BIT(id)) != 0) {
+    if ((c->rules & RULE_GUARDS) != 0 || ((c->rules & RULE_STATES_NONE) != 0 &&
+                                          (change->next->filled_columns & COLUMN_BIT(id)) != 0)) {
         return false;
     }
     for (size_t i = 0; i < change->next->machine_count; i++) {
@@ -118,6 +161,34 @@ static bool is_erased(const struct file_change *change, enum column_id id)
         had_value |= change->before[i] != NULL && column_has_value(c, change->before[i]);
     }
     return had_value;
+}
+
+void column_rules_find_opened(const struct file_change *change, Fly__V1__ApplyMachinesReply *reply,
+                              struct pool *pool)
+{
+    const struct machine_column *c = &machine_columns[COLUMN_TEAMS];
+    struct inventory_machine memory;
+    char text[OPENED_NAMED * (FLY_NAME_SIZE + 2) + 100] = "";
+    size_t used = 0;
+
+    reply->opened_names = (char **)pool_take(pool, OPENED_NAMED, sizeof(char *));
+    fly_text_append(text, sizeof text, &used, "the file opens these machines to everybody");
+    for (size_t i = 0; i < change->next->machine_count; i++) {
+        const struct inventory_machine *row = &change->next->machines[i];
+        const struct inventory_machine *now =
+            column_has_value(c, row) ? NULL : guarded_row(change, c, i, &memory);
+        if (now != NULL && column_has_value(c, now) && reply->opened++ < OPENED_NAMED) {
+            fly_text_append(text, sizeof text, &used, "%s%s", reply->opened > 1 ? ", " : ": ",
+                            row->name);
+            reply->opened_names[reply->n_opened_names++] = pool_text(pool, row->name);
+        }
+    }
+    if (reply->opened > OPENED_NAMED) {
+        fly_text_append(text, sizeof text, &used, " and %u more", reply->opened - OPENED_NAMED);
+    }
+    if (reply->opened > 0) {
+        reply->warnings[reply->n_warnings++] = pool_text(pool, text);
+    }
 }
 
 void column_rules_find_erased(const struct file_change *change, Fly__V1__ApplyMachinesReply *reply,

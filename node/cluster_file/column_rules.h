@@ -19,5 +19,8 @@ enum fly_status column_rules_check(const struct file_change *change, struct fly_
 /* Lists the erased columns, and appends a warning for each, for which the reply must have room. */
 void column_rules_find_erased(const struct file_change *change, Fly__V1__ApplyMachinesReply *reply,
                               struct pool *pool);
+/* Likewise for the machines that would lose all their teams, with one warning. */
+void column_rules_find_opened(const struct file_change *change, Fly__V1__ApplyMachinesReply *reply,
+                              struct pool *pool);
 
 #endif

@@ -25,6 +25,7 @@ static bool read_row(const Fly__V1__MachineRow *m, struct inventory_machine *row
            fly_copy_string(row->region, sizeof row->region, m->region) &&
            fly_copy_string(row->address, sizeof row->address, m->address) &&
            fly_copy_string(row->labels, sizeof row->labels, m->labels) &&
+           fly_copy_string(row->teams, sizeof row->teams, m->teams) &&
            fly_copy_string(row->devices, sizeof row->devices, m->devices);
 }
 

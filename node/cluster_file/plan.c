@@ -8,7 +8,7 @@
 #include "node/cluster_file/row.h"
 #include "node/inventory/inventory_sheet.h"
 
-enum { OWN_WARNINGS_MAX = 2 + COLUMN_COUNT };
+enum { OWN_WARNINGS_MAX = 3 + COLUMN_COUNT };
 
 typedef const struct inventory_machine *row_pointer;
 
@@ -145,6 +145,7 @@ static void add_warnings(const struct file_change *change, Fly__V1__ApplyMachine
     }
     check_numbers(next, reply, pool);
     column_rules_find_erased(change, reply, pool);
+    column_rules_find_opened(change, reply, pool);
 }
 
 /* A long list is cut, so each kind of change begins with the machines that somebody relies on. */

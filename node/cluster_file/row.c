@@ -23,6 +23,7 @@ Fly__V1__MachineRow *file_row_message(const struct inventory_machine *row, struc
     m->region = (char *)(uintptr_t)row->region;
     m->address = (char *)(uintptr_t)row->address;
     m->labels = (char *)(uintptr_t)row->labels;
+    m->teams = (char *)(uintptr_t)row->teams;
     m->devices = (char *)(uintptr_t)row->devices;
     m->cores = row->cores + row->cores_reserved;
     m->cores_allocated = row->cores_reserved;

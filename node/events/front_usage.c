@@ -24,6 +24,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/timeline.h"
 #include "proto/events/event_glance.h"
+#include "proto/model/teams.h"
 
 enum { USAGE_CALLS_MAX = 4, DEFAULT_DAYS = 30, LIST_MS = 3000, CATCH_UP_MS = 2000, PAUSE_MS = 20 };
 
@@ -75,7 +76,7 @@ static bool complete_item(const struct report *r, struct usage_item *item)
         catalog_machine_lookup(r->front->config.catalog, item->machine, &m) != 0 &&
         m.labels != NULL;
 
-    item->machine_labels = has_labels ? m.labels : "";
+    item->machine_labels = has_labels ? labels_without_teams(m.labels) : "";
     return history_query_is(r->owner, item->owner) && history_query_is(r->machine, item->machine);
 }
 

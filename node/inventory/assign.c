@@ -215,6 +215,16 @@ static void take_peer_rows(struct selection *s)
     }
 }
 
+/* A peer's own row that overrules the cluster's must not open the machine. */
+static void pass_teams(struct selection *s, const struct inventory_machine *row, uint32_t place)
+{
+    struct inventory *rows = &s->out->rows;
+
+    if (row->teams[0] != '\0' && place < rows->machine_count && place + 1 != rows->host) {
+        memcpy(rows->machines[place].teams, row->teams, sizeof row->teams);
+    }
+}
+
 /* A cordoned peer keeps its machines. They would otherwise open at the other peers. */
 static void take_cluster_rows(struct selection *s)
 {
@@ -226,6 +236,7 @@ static void take_cluster_rows(struct selection *s)
         const struct inventory_machine *row = &from->cluster_rows[i];
         uint32_t place = RESERVED;
         if (set_find(&s->listed, assign_identity(row), &place)) {
+            pass_teams(s, row, place);
             continue;
         }
         const uint32_t slice = assign_slice(from->peers, row->name);

@@ -6,6 +6,7 @@
 #include "node/inventory/inventory_devices.h"
 #include "node/inventory/inventory_sizes.h"
 #include "proto/model/machine_labels.h"
+#include "proto/model/teams.h"
 
 static bool take_labels(struct csv_table *table, struct inventory_machine *machine)
 {
@@ -22,6 +23,16 @@ static bool take_labels(struct csv_table *table, struct inventory_machine *machi
     return problem == NULL;
 }
 
+/* The labels have been read, and share their room with the teams. */
+static bool take_teams(struct csv_table *table, struct inventory_machine *machine)
+{
+    const struct csv_field *field = &table->fields[TEAMS];
+    char both[FLY_MACHINE_LABELS_SIZE];
+
+    return field->fault == NULL && teams_parse(field->text, machine->teams) &&
+           labels_with_teams(machine->teams, machine->labels, both);
+}
+
 #define TEXT(member) .offset = offsetof(struct inventory_machine, member)
 #define NUMBER(member) TEXT(member), .size = sizeof((struct inventory_machine *)NULL)->member
 
@@ -36,6 +47,11 @@ const struct machine_column machine_columns[COLUMN_COUNT] = {
                       "the time that a cleaning may take, such as 90s or 10m, and at most 24h",
                       .slots = 1U << CLEAN, .rules = RULE_COLUMN_STAYS | RULE_CELL_READABLE,
                       NUMBER(clean_s), .read = inventory_take_clean},
+    [COLUMN_TEAMS] =
+        {"teams", "teams",
+         "up to 32 names of a-z, 0-9 and -, in at most 207 characters, or 255 with the labels",
+         .slots = 1U << TEAMS, .rules = RULE_COLUMN_STAYS | RULE_CELL_READABLE | RULE_GUARDS,
+         TEXT(teams), .read = take_teams},
     [COLUMN_STATUS] = {"status", "statuses", .slots = 1U << STATUS, .rules = RULE_STATES_NONE,
                        NUMBER(cordoned)},
     [COLUMN_CORES_ALLOCATED] = {"cores_allocated", "allocated cores",
@@ -100,6 +116,11 @@ enum fly_status columns_take_row(struct csv_table *table, struct inventory_machi
         const int slot = note_column(table, id);
         if (slot < 0) {
             machine->untold |= (c->rules & RULE_COLUMN_STAYS) != 0 ? COLUMN_BIT(id) : 0;
+        } else if ((c->rules & RULE_GUARDS) != 0 && !inventory->for_cluster &&
+                   !csv_empty(table, slot)) {
+            return csv_refuse_value(
+                table, slot,
+                "is allowed only in the cluster's machines file: see `flyrpc machines apply`");
         } else if (c->read != NULL && !c->read(table, machine)) {
             if ((c->rules & RULE_CELL_READABLE) != 0 && inventory->for_cluster &&
                 !inventory->of_backup) {

@@ -16,6 +16,9 @@ enum column_rule {
     RULE_CELL_READABLE = 1 << 1,    /* an unreadable cell is refused */
     RULE_CELL_KEEPS_VALUE = 1 << 2, /* the same, but only if its machine has a value */
     RULE_STATES_NONE = 1 << 3,      /* a cell such as "available" or 0 is a value, and no erasure */
+    /* The value keeps users out. Emptying one cell needs a confirmation, a restore changes no
+     * value, and a peer's own file with a value is refused, because nobody confirms its changes. */
+    RULE_GUARDS = 1 << 4,
 };
 
 struct machine_column {

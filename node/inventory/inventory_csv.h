@@ -15,7 +15,7 @@
 
 #include "node/inventory/inventory.h"
 
-enum { CSV_SLOTS_MAX = 15, CSV_TITLE_SIZE = 64, CSV_UNIT_SIZE = 8 };
+enum { CSV_SLOTS_MAX = 16, CSV_TITLE_SIZE = 64, CSV_UNIT_SIZE = 8 };
 enum { CSV_QUOTED_SIZE = 44 };
 
 /* A title and the slot that its fields go to. Several titles may share one slot: the first of the

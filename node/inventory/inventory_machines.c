@@ -2,9 +2,9 @@
  * inventory_machines - rows of a machines file.
  *
  * Ours: name,region,cores,memory_bytes, and optional address, cores_allocated, memory_allocated,
- * status, labels, devices, gpus, clean. A hostname is a name where there is none. The ancestor's
- * has neither: the name is made from region and address, so that it stays the same when rows are
- * moved, added or taken out.
+ * status, labels, devices, gpus, clean, teams. A hostname is a name where there is none. The
+ * ancestor's has neither: the name is made from region and address, so that it stays the same when
+ * rows are moved, added or taken out.
  */
 #include <ctype.h>
 #include <stdio.h>
@@ -69,6 +69,7 @@ static const struct csv_column columns[] = {
     {"devices", DEVICES | CSV_SPARE | CSV_LENIENT | CSV_LIST},
     {"gpus", GPUS | CSV_SPARE | CSV_LENIENT},
     {"clean", CLEAN | CSV_SPARE | CSV_LENIENT},
+    {"teams", TEAMS | CSV_LENIENT | CSV_LIST},
     /* the ancestor's, of no use here */
     {"scheme", CSV_DROPPED},
     {"datacenter", CSV_DROPPED},
@@ -95,6 +96,7 @@ static const struct csv_hint hints[] = {
     {"clean_time", "clean", false},
     {"cleaning_time", "clean", false},
     {"clean_min", "clean", false},
+    {"team", "teams", false},
     {NULL, NULL, false},
 };
 
@@ -447,7 +449,10 @@ static enum fly_status keep_spare(struct inventory *inventory, struct csv_table 
         return no_memory(table);
     }
     take_status(table, machine);
-    (void)columns_take_row(table, machine); /* which refuses no peer's own file */
+    const enum fly_status status = columns_take_row(table, machine);
+    if (status != FLY_OK) {
+        return status;
+    }
     inventory_unwarn(inventory, warnings);
     inventory->warnings_lost = lost;
     inventory->spare[inventory->spare_count++] = *machine;

@@ -25,6 +25,7 @@ enum {
     DEVICES,
     GPUS,
     CLEAN,
+    TEAMS,
 };
 
 /* MEMORY_WITH_UNIT if the file has none. */

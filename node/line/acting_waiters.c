@@ -1,5 +1,6 @@
 /* acting_waiters - Line.Wait and Line.Leave at the acting node. */
 #include "node/line/acting_parts.h"
+#include "node/placement/front_barred.h"
 
 enum { DETACHED_MAX_MS = 24 * 3600 * 1000 };
 
@@ -32,6 +33,22 @@ static void refuse_entry(const struct front_request *in, enum line_admission adm
                      "`flyrpc list --waiting` shows them", "the line already has %d places",
                      LINE_PLACES_MAX);
     }
+}
+
+/* False: no part is kept out by teams alone. */
+static bool refuse_barred(const struct front *f, const struct front_request *in,
+                          const struct line_place *p)
+{
+    struct refusal r;
+
+    for (uint32_t i = 0; i <= p->more_count && !p->demand.spec.runs; i++) {
+        const struct launch_spec spec = demand_as_launch(f, i == 0 ? &p->demand : &p->more[i - 1]);
+        if (front_barred_say(f, &spec, in->user->subject, &r)) {
+            refusal_send(in->call, &r);
+            return true;
+        }
+    }
+    return false;
 }
 
 static void refuse_impossible(struct rpc_call *call, const struct line_place *p)
@@ -125,7 +142,9 @@ static bool answer_place(struct acting *a, const struct front_request *in, struc
     }
     const int64_t undecided_ms = until_impossible_ms(a, p, in->now.boot_ms);
     if (undecided_ms == 0) {
-        refuse_impossible(in->call, &p->core);
+        if (!refuse_barred(a->front, in, &p->core)) {
+            refuse_impossible(in->call, &p->core);
+        }
         drop_place(a, p);
         return false;
     }

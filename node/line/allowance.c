@@ -4,27 +4,14 @@
 
 #include "node/admin/front_uses.h"
 #include "node/line/core/saving.h"
-#include "node/placement/front_named.h"
 #include "node/placement/front_quota.h"
 #include "node/slice/host.h"
 
 static bool add_part(const struct front *f, const struct line_demand *d, struct allowance *a)
 {
-    struct launch_spec spec = {.cores = d->spec.cores,
-                               .memory_bytes = d->spec.memory_bytes,
-                               .reservation = d->spec.reservation,
-                               .any = d->any_region,
-                               .region_count = d->region_count,
-                               .terms = {.whole = d->spec.whole, .devices = d->spec.devices}};
-    const char *names[REGION_LIST_MAX];
+    struct launch_spec spec = demand_as_launch(f, d);
 
     spec.terms.reserved = true; /* the time is judged apart */
-    memcpy(spec.where, d->where, sizeof spec.where);
-    for (uint32_t i = 0; i < REGION_LIST_MAX; i++) {
-        memcpy(spec.regions[i].code, d->regions[i], sizeof spec.regions[i].code);
-        names[i] = d->candidates[i];
-    }
-    (void)front_named_confine(f, names, d->candidate_count, &spec);
     return front_quota_want(f, &a->core.limit, &spec, demand_needs(d), &a->core.wanted);
 }
 

@@ -3,11 +3,13 @@
 #include <string.h>
 
 #include "node/admin/front_settings.h"
+#include "node/admin/front_teams.h"
 #include "node/admin/row_status.h"
 #include "node/line/core/ticket.h"
 #include "node/placement/core/together.h"
 #include "node/placement/front_line.h"
 #include "node/placement/front_multipart.h"
+#include "node/placement/front_named.h"
 #include "node/placement/front_size.h"
 #include "node/placement/front_terms.h"
 #include "node/placement/front_times.h"
@@ -211,6 +213,9 @@ static bool read_part(struct front *f, const struct front_request *in,
         return false;
     }
     (void)fly_copy_string(d->where, sizeof d->where, where);
+    if (!message->program) {
+        front_teams_of_launch(f, in->user, part.launch, d->teams);
+    }
     d->ttl_s = !message->program ? out->ttl_s : 0;
     d->until_s = out->until_s;
     if (!message->program && d->until_s == 0) {
@@ -223,6 +228,26 @@ static bool read_part(struct front *f, const struct front_request *in,
     }
     return read_candidates(f, in->call, part.launch, d) &&
            read_regions(f, in, part.launch->region, d);
+}
+
+struct launch_spec demand_as_launch(const struct front *f, const struct line_demand *d)
+{
+    struct launch_spec spec = {.cores = d->spec.cores,
+                               .memory_bytes = d->spec.memory_bytes,
+                               .reservation = d->spec.reservation,
+                               .any = d->any_region,
+                               .region_count = d->region_count,
+                               .terms = {.whole = d->spec.whole, .devices = d->spec.devices}};
+    const char *names[REGION_LIST_MAX];
+
+    memcpy(spec.where, d->where, sizeof spec.where);
+    memcpy(spec.teams, d->teams, sizeof spec.teams);
+    for (uint32_t i = 0; i < REGION_LIST_MAX; i++) {
+        memcpy(spec.regions[i].code, d->regions[i], sizeof spec.regions[i].code);
+        names[i] = d->candidates[i];
+    }
+    (void)front_named_confine(f, names, d->candidate_count, &spec);
+    return spec;
 }
 
 bool demand_read(struct front *f, const struct front_request *in, const Fly__V1__Demand *message,

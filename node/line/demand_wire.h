@@ -4,6 +4,7 @@
 
 #include "fly/v1/line.pb-c.h"
 #include "node/line/core/demand.h"
+#include "node/placement/core/launch.h"
 #include "node/server/handler.h"
 #include "proto/model/quota/quota.h"
 
@@ -27,5 +28,7 @@ struct read_demand {
 /* `message` may be NULL. False: the call has been refused. */
 bool demand_read(struct front *f, const struct front_request *in, const Fly__V1__Demand *message,
                  struct read_demand *out);
+/* What one part asks of a machine, without its times. */
+struct launch_spec demand_as_launch(const struct front *f, const struct line_demand *d);
 
 #endif

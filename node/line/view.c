@@ -75,6 +75,7 @@ static void find_best(const struct line_view *core, const struct line_demand *d,
     struct placing_spec spec = d->spec;
 
     spec.where = d->where;
+    spec.teams = d->teams;
     catalog_add_best(view_of(core)->front->config.catalog, &spec,
                      preference_of(&terms, spec.packing, RESERVED(&spec).millicores).order, count,
                      set);

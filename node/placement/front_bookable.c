@@ -105,6 +105,7 @@ static const char *list_here(struct owner *owner, const Fly__V1__BookableRequest
         q->calendar > CALENDAR_ADMIN ||
         !fly_copy_string(booking.subject, sizeof booking.subject, q->subject) ||
         !fly_copy_string(booking.where, sizeof booking.where, q->where) ||
+        !fly_copy_string(booking.teams, sizeof booking.teams, q->teams) ||
         devices_parse(q->devices, &booking.terms.devices, &error) != FLY_OK) {
         return "the request is invalid";
     }

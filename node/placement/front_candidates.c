@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/admin/front_teams.h"
 #include "node/admin/row_status.h"
 #include "node/cluster/core/catalog/lookup.h"
 #include "node/placement/front_bookable.h"
@@ -38,6 +39,7 @@ struct lookup {
     const struct catalog *catalog;
     struct catalog_lookup search;
     struct vm_terms terms;
+    char teams[FLY_TEAMS_SIZE];
     struct match next; /* has the slice and the region that are being searched */
     const char *regions[REGION_LIST_MAX];
     uint32_t region_count;
@@ -147,6 +149,7 @@ static bool read_request(struct front *f, struct rpc_call *call, struct lookup *
                                                 .runs = q->program || q->arch[0] != '\0',
                                                 .arch = q->arch[0] != '\0' ? q->arch : NULL,
                                                 .packing = (enum vm_packing)q->packing};
+    lookup->search.spec.teams = front_teams_of(f, front_user(call)->subject, lookup->teams);
     lookup->search.limit = q->count != 0 ? q->count : REGION_LIST_MAX;
     return read_times(f, call, q, lookup) &&
            front_take_where(call, q->where, lookup->search.where) &&
@@ -288,6 +291,7 @@ static bool has_matching_machine(const struct front *f, const struct lookup *loo
 {
     const struct catalog *catalog = f->config.catalog;
     const struct catalog_wish wish = {.where = lookup->search.where,
+                                      .teams = lookup->teams,
                                       .terms = &lookup->terms,
                                       .host_of = front_where_host,
                                       .user = f};
@@ -407,7 +411,7 @@ static void reply(const struct front *f, struct rpc_call *call, struct lookup *l
         candidate->fits = match->fits;
         candidate->age_ms = match->age_ms;
         candidate->free_until_ms = match->free_until_ms;
-        candidate->labels = (char *)match->machine.labels;
+        candidate->labels = (char *)labels_without_teams(match->machine.labels);
         (void)fly_copy_string(rows[i].address, sizeof rows[i].address, match->machine.address);
         front_complete_address(f, match->slice, match->machine.name, rows[i].address);
         candidate->address = rows[i].address;
@@ -494,6 +498,7 @@ static void ask_owners(struct front *f, struct rpc_call *call, struct lookup *lo
     request.starts_s = lookup->terms.starts_s;
     request.until_s = lookup->terms.until_s;
     request.where = lookup->search.where;
+    request.teams = lookup->teams;
     request.devices = devices;
     request.largest_first = !packing_takes_least(lookup->search.spec.packing, true);
     request.limit = lookup->search.limit;

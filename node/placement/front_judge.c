@@ -18,6 +18,7 @@ struct placing_spec front_judge_spec(const struct front *f, const struct launch_
                                  .devices = spec->terms.devices,
                                  .where = spec->where,
                                  .largest = &spec->largest,
+                                 .teams = spec->teams,
                                  .now_ms = front_wall_ms(f, host_now()),
                                  .starts_ms = booking_ms(spec->terms.starts_s),
                                  .until_ms = front_times_end_ms(f, spec),

@@ -9,6 +9,7 @@
 #include "fly/v1/edge.rpc.h"
 #include "node/placement/core/together.h"
 #include "node/placement/feature_state.h"
+#include "node/placement/front_barred.h"
 #include "node/placement/front_key.h"
 #include "node/placement/front_line.h"
 #include "node/placement/front_named.h"
@@ -101,6 +102,7 @@ void front_launch_refuse(struct front *f, struct launch_slot *slot, struct refus
                         find_failed_slice(&slot->launch.result))) {
         return;
     }
+    front_barred_explain(f, &slot->launch.spec, r);
     front_obstacles_refuse(f, slot->call, &slot->launch.spec, r);
 }
 

@@ -129,6 +129,7 @@ static void describe(const struct launch_spec *part, struct launch_spec *spec)
     memcpy(spec->labels, part->labels, sizeof spec->labels);
     memcpy(spec->not_with, part->not_with, sizeof spec->not_with);
     memcpy(spec->where, part->where, sizeof spec->where);
+    memcpy(spec->teams, part->teams, sizeof spec->teams);
     spec->region_count = part->region_count;
     spec->any = part->any;
     spec->offline = part->offline;

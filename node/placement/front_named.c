@@ -200,6 +200,7 @@ static const struct {
     {PLACING_BIT(PLACING_DEVICES), {PROSPECT_NO_MATCH, "lacks the devices"}},
     {PLACING_BIT(PLACING_HOST), {PROSPECT_NO_MATCH, "is a host, which is never reserved whole"}},
     {LACKS_VOLUME, {PROSPECT_NEVER, "does not have the volume"}},
+    {PLACING_BIT(PLACING_TEAM), {PROSPECT_NO_MATCH, "serves only other teams"}},
     {PLACING_BIT(PLACING_UNREACHABLE), {PROSPECT_UNREACHABLE, "is unreachable"}},
     {PLACING_BIT(PLACING_NO_PROGRAMS), {PROSPECT_NEVER, "runs no programs"}},
     {PLACING_BIT(PLACING_CORDONED), {PROSPECT_CORDONED, "is cordoned"}},

@@ -25,6 +25,18 @@ static bool placeable(const struct launch_spec *spec)
     return spec->cores <= SLICE_CORES_MAX && spec->memory_bytes <= SLICE_VM_MEMORY_MAX;
 }
 
+/* Of the machines that admit the launch's user. */
+static struct catalog_sizes sizes_for(const struct front *f, const struct launch_spec *spec,
+                                      const char *region)
+{
+    const struct catalog_wish wish = {.where = "",
+                                      .teams = spec->teams,
+                                      .cores = launch_cores(spec),
+                                      .memory_bytes = launch_memory(spec)};
+
+    return catalog_wish_sizes(f->config.catalog, region, &wish);
+}
+
 /* Somebody who may have room was not heard: the region is neither full nor too small. */
 static void say_silent(const struct front *f, const struct launch *l, uint32_t silent,
                        const char *hint, struct refusal *r)
@@ -120,8 +132,7 @@ static void say_region(const struct front *f, const struct launch *l, struct ref
     const struct launch_spec *spec = &l->spec;
     const char *region = launch_region(l)->code;
     const uint32_t silent = l->result.full[l->result.region].silent;
-    const struct catalog_sizes sizes =
-        catalog_region_sizes(f->config.catalog, region, launch_cores(spec), launch_memory(spec));
+    const struct catalog_sizes sizes = sizes_for(f, spec, region);
     const struct catalog_region *near =
         catalog_nearest_fit(f->config.catalog, region, launch_cores(spec), launch_memory(spec));
     const enum why why = why_full(spec, &l->result.full[l->result.region], &sizes);
@@ -197,9 +208,7 @@ static const char *room_words(const struct front *f, const struct launch *l, uin
         [OF_CORDONS] = "is cordoned",
         [OF_SIZE] = "has no machine large enough",
     };
-    const struct catalog_sizes sizes =
-        catalog_region_sizes(f->config.catalog, l->spec.regions[region].code,
-                             launch_cores(&l->spec), launch_memory(&l->spec));
+    const struct catalog_sizes sizes = sizes_for(f, &l->spec, l->spec.regions[region].code);
 
     *why = why_full(&l->spec, &l->result.full[region], &sizes);
     return words[*why];
@@ -212,8 +221,7 @@ static void meet_all(const struct front *f, const struct launch_spec *spec, bool
     const struct launch_full unheard = {.silent = 0};
 
     for (uint32_t i = 0; i < catalog_region_count(c); i++) {
-        const struct catalog_sizes sizes = catalog_region_sizes(
-            c, catalog_region_at(c, i)->code, launch_cores(spec), launch_memory(spec));
+        const struct catalog_sizes sizes = sizes_for(f, spec, catalog_region_at(c, i)->code);
         met[why_full(spec, &unheard, &sizes)] = true;
     }
 }
@@ -231,10 +239,8 @@ static uint32_t find_silent(const struct front *f, const struct launch *l)
     }
     for (uint32_t i = 0; i < count && silent == 0; i++) {
         const char *code = spec->any ? catalog_region_at(c, i)->code : spec->regions[i].code;
-        silent =
-            workload_given(&spec->workload)
-                ? front_absent_host(f, code, spec)
-                : catalog_region_sizes(c, code, launch_cores(spec), launch_memory(spec)).silent;
+        silent = workload_given(&spec->workload) ? front_absent_host(f, code, spec)
+                                                 : sizes_for(f, spec, code).silent;
     }
     return placeable(spec) ? silent : 0;
 }

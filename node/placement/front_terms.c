@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "node/admin/front_teams.h"
 #include "node/placement/front_times.h"
 #include "node/placement/front_where.h"
 #include "node/slice/host.h"
@@ -59,6 +60,9 @@ bool front_terms_read(struct front *f, struct rpc_call *call, const Fly__V1__Lau
     }
     if (q->holder != 0 && q->lease_s == 0) {
         return refuse(call, "only a VM with a lease has a holder", "set lease_s");
+    }
+    if (!workload_given(&spec->workload)) { /* a host has no teams */
+        front_teams_of_launch(f, front_user(call), q, spec->teams);
     }
     spec->terms.reserved = q->reserved;
     spec->terms.lease_s = q->lease_s;

@@ -35,6 +35,7 @@ struct catalog_wish front_where_wish(const struct front *f, const struct launch_
 {
     return (struct catalog_wish){
         .where = spec->where,
+        .teams = spec->teams,
         .cores = launch_cores(spec),
         .memory_bytes = launch_memory(spec),
         .packing = spec->packing,

@@ -11,6 +11,7 @@
 #include "proto/base/check.h"
 #include "proto/base/log.h"
 #include "proto/model/machine_labels.h"
+#include "proto/model/teams.h"
 
 _Static_assert((int)INVENTORY_MACHINES_MAX <= (int)TICKET_PLACES_MAX &&
                    (int)SLICE_MACHINES_MAX <= (int)TICKET_PLACES_MAX,
@@ -174,12 +175,28 @@ static void refuse(struct reconcile *r, const struct inventory_machine *m, const
     }
 }
 
+/* Only the cluster's current file opens a machine, also one that a peer's own row governs. */
+static const char *teams_of(const struct reconcile *r, const struct inventory_machine *m,
+                            char memory[static FLY_TEAMS_SIZE])
+{
+    const struct slice_state *s = state_of(r);
+
+    if (s == NULL || (r->terms.current && r->terms.has_file)) {
+        return m->teams;
+    }
+    const uint32_t slot = slice_machine_find(s, m->name);
+    const char *logged = slot != SLICE_NONE ? slice_machine_details(s, slot)->labels : "";
+
+    return labels_have_teams(logged) ? teams_of_labels(logged, memory) : m->teams;
+}
+
 static struct machine_details details_of(const struct reconcile *r,
                                          const struct inventory_machine *m)
 {
     struct machine_details details = {.labels = ""};
+    char teams[FLY_TEAMS_SIZE];
 
-    (void)fly_copy_string(details.labels, sizeof details.labels, m->labels);
+    (void)labels_with_teams(teams_of(r, m, teams), m->labels, details.labels);
     if (strcmp(m->name, r->host_name) != 0) { /* gossip has a host's current address */
         (void)fly_copy_string(details.address, sizeof details.address, m->address);
     }

@@ -14,6 +14,7 @@
 #include "node/tending/feature_state.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
+#include "proto/model/teams.h"
 
 /* What the four requests have in common. */
 struct order {
@@ -143,7 +144,8 @@ static void reply_claim(struct rpc_call *call, const struct slice_state *s, uint
         cleaning.machine = vm.vm.machine;
         cleaning.region = vm.vm.region;
         cleaning.address = vm.vm.machine_address;
-        cleaning.labels = (char *)(uintptr_t)slice_machine_details(s, slot)->labels;
+        cleaning.labels =
+            (char *)(uintptr_t)labels_without_teams(slice_machine_details(s, slot)->labels);
         cleaning.share = !machine_cleans_whole(m);
         cleaning.limit_s = m->clean_s != 0 ? m->clean_s : claimed->limit_s;
         cleaning.failures = slice_care_at(s, slot)->failures;

@@ -111,10 +111,14 @@ static void put_in(struct rooms *r, uint32_t at, const struct room *room)
     }
 }
 
+static bool same_place(const struct room *a, const struct room *b)
+{
+    return a->section == b->section && memcmp(a->region, b->region, sizeof a->region) == 0;
+}
+
 static bool same_room(const struct room *a, const struct room *b)
 {
-    return a->cores == b->cores && a->memory_bytes == b->memory_bytes &&
-           memcmp(a->region, b->region, sizeof a->region) == 0;
+    return a->cores == b->cores && a->memory_bytes == b->memory_bytes && same_place(a, b);
 }
 
 void rooms_put(struct rooms *r, uint32_t machine, const struct room *room)
@@ -185,8 +189,7 @@ uint32_t rooms_find(const struct rooms *r, const struct room *wanted, bool least
     from.cores = least ? wanted->cores : UINT32_MAX;
     uint32_t at = nearest(r, &from, least ? 0 : UINT64_MAX, least ? HIGH : LOW, memory_bytes);
     const struct room *room = &r->nodes[at].room;
-    bool fits = at != 0 && memcmp(room->region, wanted->region, sizeof room->region) == 0 &&
-                room->cores >= wanted->cores;
+    bool fits = at != 0 && same_place(room, wanted) && room->cores >= wanted->cores;
 
     return fits ? at - 1 : UINT32_MAX;
 }
@@ -202,7 +205,5 @@ uint32_t rooms_last(const struct rooms *r, const struct room *region)
         found = before ? at : found;
         at = r->nodes[at].child[before ? HIGH : LOW];
     }
-    return found != 0 && memcmp(r->nodes[found].room.region, end.region, sizeof end.region) == 0
-               ? found - 1
-               : UINT32_MAX;
+    return found != 0 && same_place(&r->nodes[found].room, &end) ? found - 1 : UINT32_MAX;
 }

@@ -22,6 +22,7 @@ enum { ROOMS_REGION_SIZE = 16 };
 struct room {
     char region[ROOMS_REGION_SIZE]; /* padded with zeros */
     uint32_t cores;                 /* in any unit */
+    uint32_t section;               /* a part of the region that a search finds only if it asks */
     uint64_t memory_bytes;
 };
 

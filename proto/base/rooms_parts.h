@@ -40,6 +40,9 @@ static inline int rooms_compare(const struct room *a, uint64_t a_turn, const str
             return x < y ? -1 : 1;
         }
     }
+    if (a->section != b->section) {
+        return a->section < b->section ? -1 : 1;
+    }
     if (a->cores != b->cores) {
         return a->cores < b->cores ? -1 : 1;
     }

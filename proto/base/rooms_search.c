@@ -37,7 +37,9 @@ struct walk {
     const struct view *view;
     struct rooms_summary *summaries;
     const struct walk *base; /* NULL: the view has none */
+    struct room start;       /* these two: the range in the present section */
     struct room end;
+    uint32_t sections_left; /* of the query's further ones */
     size_t depth;
     struct branch stack[DEPTH_MAX];
 };
@@ -238,10 +240,21 @@ static void begin(struct walk *w, struct walk *base, struct rooms_search *s,
         look_through(base, s, q, w->view->base);
         w->base = base;
     }
-    w->end = q->wanted;
+    w->start = w->end = q->wanted;
     w->end.cores = UINT32_MAX;
+    w->sections_left = q->more.count;
     w->depth = 0;
     push(w, s->config.rooms->root, 0);
+}
+
+/* Whether a branch is left. After one section, the walk goes on with the next. */
+static bool goes_on(struct walk *w)
+{
+    if (w->depth == 0 && w->sections_left > 0) {
+        w->start.section = w->end.section = w->q->more.all[--w->sections_left];
+        push(w, w->config->rooms->root, 0);
+    }
+    return w->depth > 0;
 }
 
 /* Queues the children that reach into the range, so that the side `first` comes next. Returns
@@ -250,7 +263,7 @@ static uint8_t descend(struct walk *w, struct branch b, unsigned first)
 {
     const struct rooms_node *n = &w->nodes[b.at];
 
-    if ((b.inside & 1 << LOW) == 0 && rooms_compare(&n->room, 0, &w->q->wanted, 0) < 0) {
+    if ((b.inside & 1 << LOW) == 0 && rooms_compare(&n->room, 0, &w->start, 0) < 0) {
         push(w, n->child[HIGH], b.inside);
         return 0;
     }
@@ -309,7 +322,7 @@ struct rooms_total rooms_count(struct rooms_search *s, const struct rooms_query 
     struct walk base;
 
     FLY_CHECK(q->wanted.memory_bytes > 0);
-    for (begin(&w, &base, s, q); w.depth > 0;) {
+    for (begin(&w, &base, s, q); goes_on(&w);) {
         const struct branch b = w.stack[--w.depth];
         if (b.inside == INSIDE && count_branch(&q->wanted, summary_of(&w, b.at), &total)) {
             continue;
@@ -393,7 +406,7 @@ uint32_t rooms_rank(struct rooms_search *s, const struct rooms_query *q, uint32_
     struct walk base;
 
     FLY_CHECK(max > 0);
-    for (begin(&w, &base, s, q); w.depth > 0;) {
+    for (begin(&w, &base, s, q); goes_on(&w);) {
         const struct branch b = w.stack[--w.depth];
         if (b.inside == INSIDE) {
             const struct rooms_summary *sum = summary_of(&w, b.at);

@@ -44,9 +44,15 @@ struct rooms_search_config {
     bool (*exceptions)(const void *user, const char *filter, struct rooms_exceptions *out);
 };
 
+struct rooms_sections {
+    const uint32_t *all;
+    uint32_t count;
+};
+
 struct rooms_query {
     struct room wanted;
-    const char *filter; /* empty: every machine passes */
+    struct rooms_sections more; /* of the region, to search besides that of `wanted` */
+    const char *filter;         /* empty: every machine passes */
     /* The rest is for rooms_rank. */
     bool least;     /* the fewest free cores come first */
     unsigned order; /* not 0: `ranks_before` alone decides */

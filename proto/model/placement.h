@@ -30,11 +30,12 @@ enum {
     FLY_MACHINE_LABELS_SIZE = 256,
     FLY_MACHINE_ADDRESS_SIZE = 128,
     FLY_WHERE_SIZE = 128,
+    FLY_TEAMS_SIZE = 208,
 };
 
 /* What a machine's row says besides its name, region and size. */
 struct machine_details {
-    char labels[FLY_MACHINE_LABELS_SIZE]; /* "gpu=a100,ssd" */
+    char labels[FLY_MACHINE_LABELS_SIZE]; /* "gpu=a100,ssd", behind its teams (teams.h) */
     char address[FLY_MACHINE_ADDRESS_SIZE];
 };
 
@@ -313,14 +314,15 @@ struct owner_call {
     char where[FLY_WHERE_SIZE];            /* OPEN HOLD: conditions on the machine's labels */
     const struct machine_details *details; /* MACHINE add and describe; borrowed, may be NULL */
     const struct care_step *care;          /* MACHINE add and care; likewise */
-    struct vm_terms terms;     /* OPEN HOLD RENEW; MACHINE add and equip: the row's devices */
-    struct size_limit largest; /* OPEN HOLD of a whole machine */
-    char by[FLY_SUBJECT_SIZE]; /* the admin who launches for `subject`; "": the subject does */
-    uint32_t max_ttl_s;        /* EXTEND: the longest life that the quota allows; 0: any */
-    bool releases;             /* DESTROY of a held VM: its holder has stopped */
-    bool time_is_up;           /* with `releases`: it has stopped because the total time ends */
-    const char *note;          /* MACHINE cordon, DESTROY: why; borrowed, may be NULL */
-    bool keeps_later;          /* EXTEND: a later end stays */
+    struct vm_terms terms;      /* OPEN HOLD RENEW; MACHINE add and equip: the row's devices */
+    struct size_limit largest;  /* OPEN HOLD of a whole machine */
+    char teams[FLY_TEAMS_SIZE]; /* OPEN HOLD: those of `subject`, or TEAMS_ALL */
+    char by[FLY_SUBJECT_SIZE];  /* the admin who launches for `subject`; "": the subject does */
+    uint32_t max_ttl_s;         /* EXTEND: the longest life that the quota allows; 0: any */
+    bool releases;              /* DESTROY of a held VM: its holder has stopped */
+    bool time_is_up;            /* with `releases`: it has stopped because the total time ends */
+    const char *note;           /* MACHINE cordon, DESTROY: why; borrowed, may be NULL */
+    bool keeps_later;           /* EXTEND: a later end stays */
     uint64_t addition; /* with `keeps_later`; not 0: `ttl_s` is added, once for this number */
     uint32_t skip;     /* LOSS: numbers to skip beyond the least margin; 0: a random count */
 };

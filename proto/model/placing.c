@@ -6,6 +6,7 @@
 #include "proto/model/devices.h"
 #include "proto/model/machine_labels.h"
 #include "proto/model/quota/quota.h"
+#include "proto/model/teams.h"
 
 enum {
     SECOND_MS = 1000,
@@ -70,6 +71,7 @@ static uint32_t lacks_for_good(const struct placing_machine *m, const struct pla
            bit(spec->where != NULL && spec->where[0] != '\0' &&
                    !where_matches(spec->where, m->labels, m->name),
                PLACING_NO_MATCH) |
+           bit(!teams_admit(m->labels, spec->teams), PLACING_TEAM) |
            bit(spec->whole && spec->largest != NULL &&
                    !size_limit_allows(spec->largest, m->cores, m->memory_bytes, devices_of(m)),
                PLACING_QUOTA);
@@ -388,6 +390,7 @@ static const struct {
     [PLACING_AVOIDED] = {"avoided", "excluded by --not-with"},
     [PLACING_CALENDAR_FULL] = {"calendar_full", "too many bookings"},
     [PLACING_OVER] = {"over", "the end has passed"},
+    [PLACING_TEAM] = {"team", "serves only other teams"},
 };
 
 const char *placing_code(enum placing_lack lack)

@@ -29,6 +29,7 @@ struct placing_spec {
     struct devices devices;
     const char *where;                /* conditions; may be NULL */
     const struct size_limit *largest; /* of a whole machine, by the user's quota; may be NULL */
+    const char *teams; /* of its user (teams.h). NULL is no wildcard: the user has none */
     int64_t now_ms;
     int64_t starts_ms;   /* not 0: it is a booking. A start in the past counts as now */
     int64_t until_ms;    /* it needs the machine no longer; 0 or STAY_ENDLESS: it has no end */
@@ -62,8 +63,8 @@ struct placing_schedule {
 };
 
 struct placing_machine {
-    const char *name; /* this and `labels` may be NULL if the request has no conditions */
-    const char *labels;
+    const char *name;   /* may be NULL if the request has no conditions */
+    const char *labels; /* likewise, if it has no teams, which stand at their front */
     uint32_t cores;
     uint64_t memory_bytes;
     uint64_t millicores_free;
@@ -110,6 +111,7 @@ enum placing_lack {
     PLACING_AVOIDED,
     PLACING_CALENDAR_FULL,
     PLACING_OVER, /* the request's end has passed */
+    PLACING_TEAM, /* it serves only teams to which the user does not belong */
     PLACING_LACKS,
 };
 
@@ -118,7 +120,7 @@ enum placing_lack {
 #define PLACING_UNSUITED                                                                           \
     (PLACING_BIT(PLACING_CORES) | PLACING_BIT(PLACING_MEMORY) | PLACING_BIT(PLACING_NO_PROGRAMS) | \
      PLACING_BIT(PLACING_ARCH) | PLACING_BIT(PLACING_HOST) | PLACING_BIT(PLACING_DEVICES) |        \
-     PLACING_BIT(PLACING_NO_MATCH) | PLACING_BIT(PLACING_QUOTA))
+     PLACING_BIT(PLACING_NO_MATCH) | PLACING_BIT(PLACING_QUOTA) | PLACING_BIT(PLACING_TEAM))
 /* It takes nothing until somebody acts. */
 #define PLACING_CLOSED                                                                             \
     (PLACING_BIT(PLACING_UNREACHABLE) | PLACING_BIT(PLACING_CORDONED) | PLACING_BIT(PLACING_DOWN))

@@ -6,6 +6,7 @@
 #include "proto/model/devices.h"
 #include "proto/model/machine.h"
 #include "proto/model/preference.h"
+#include "proto/model/teams.h"
 
 static struct devices devices_of(const Fly__V1__Machine *m)
 {
@@ -45,8 +46,13 @@ struct placing_verdict placing_judge_message(const Fly__V1__Machine *m,
 {
     const bool counts = devices_given(&spec->devices) || spec->largest != NULL;
     const struct devices devices = counts ? devices_of(m) : (struct devices){0};
-    const struct placing_machine machine = machine_of(m, &devices);
+    struct placing_machine machine = machine_of(m, &devices);
+    char labels[FLY_MACHINE_LABELS_SIZE];
 
+    if (m->teams[0] != '\0') {
+        (void)labels_with_teams(m->teams, m->labels, labels);
+        machine.labels = labels;
+    }
     return placing_judge(&machine, spec);
 }
 

@@ -13,7 +13,7 @@
 #include "proto/base/check.h"
 #include "proto/base/time.h"
 
-command_main command_users_key, command_invite, command_quota;
+command_main command_users_key, command_invite, command_quota, command_team;
 
 enum { CELL_SIZE = 96, DATE_LENGTH = 10, NAMES_SHOWN = 4 };
 
@@ -219,6 +219,7 @@ COMMAND_MAIN(command_users)
         {"withdraw", withdraw, "Withdraw a user's open invites", "ada"},
         {"remove", token_remove_user, "End a user's access; the user's apps keep running", "ada"},
         {"key keys", command_users_key, "Manage your public SSH keys", NULL},
+        {"team teams", command_team, "Manage who may use the machines of a team", NULL},
         {"quota quotas", command_quota, "Manage per-user resource limits", NULL},
     };
 

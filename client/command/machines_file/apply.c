@@ -30,7 +30,7 @@ static const struct argp_option options[] = {
     {"plan", KEY_PLAN, NULL, 0, "Show what would change, and change nothing", 0},
     {"region", KEY_REGION, "CODE", 0, "Region of the rows that have none", 0},
     {"replaces", KEY_REPLACES, "VERSION", 0, "Replace only this version (0: there is no file)", 0},
-    {"yes", KEY_YES, NULL, 0, "Let the file remove machines, or erase a whole column", 0},
+    {"yes", KEY_YES, NULL, 0, "Let the file remove or open machines, or erase a column", 0},
     {"detach", KEY_DETACH, NULL, 0, "Do not wait for the peers to divide the rows", 0},
     {0},
 };
@@ -140,7 +140,7 @@ static void put_counts(const Fly__V1__ApplyMachinesReply *plan, const char *tens
     }
 }
 
-enum { CELLS = 9 };
+enum { CELLS = 10 };
 
 struct cells {
     char cores[16];
@@ -156,7 +156,8 @@ static void fill_cells(const Fly__V1__MachineRow *row, struct cells *out)
                                    row->address[0] != '\0' ? row->address : "-",
                                    row->labels[0] != '\0' ? row->labels : "-",
                                    row->devices[0] != '\0' ? row->devices : "-",
-                                   row->clean_s != 0 ? out->clean : "-"}};
+                                   row->clean_s != 0 ? out->clean : "-",
+                                   row->teams[0] != '\0' ? row->teams : "-"}};
     if (row->clean_s != 0) {
         fly_duration_format(row->clean_s, out->clean);
     }
@@ -197,7 +198,7 @@ static void put_plan(const struct command *command, const struct input *input,
     static const struct table_column columns[1 + CELLS] = {
         {"ACTION", false},  {"NAME", false},   {"REGION", false},  {"CORES", true},
         {"MEMORY", true},   {"STATUS", false}, {"ADDRESS", false}, {"LABELS", false},
-        {"DEVICES", false}, {"CLEAN", false}};
+        {"DEVICES", false}, {"CLEAN", false},  {"TEAMS", false}};
 
     if (command->json) {
         command_put_json(shape_outcome(input, plan));
@@ -205,7 +206,7 @@ static void put_plan(const struct command *command, const struct input *input,
     }
     if (plan->n_changes > 0) {
         struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
-        TABLE_OPTIONAL(table, "DEVICES", "CLEAN");
+        TABLE_OPTIONAL(table, "DEVICES", "CLEAN", "TEAMS");
         for (size_t i = 0; i < plan->n_changes; i++) {
             add_change(table, plan->changes[i]);
         }
@@ -402,6 +403,24 @@ static int confirm_erasure(struct command *command, const Fly__V1__ApplyMachines
     return session_interrupted() ? EXIT_INTERRUPTED : EXIT_ERROR;
 }
 
+/* The plan's warning has named the machines. */
+static int confirm_opening(struct command *command, const Fly__V1__ApplyMachinesReply *plan)
+{
+    const char *plural = plan->opened == 1 ? "" : "s";
+
+    if (!command_asks(command)) {
+        struct failure refusal = {
+            .status = FLY_FAILED_PRECONDITION, .connected = true, .hint = UNCONFIRMED_HINT};
+        (void)snprintf(refusal.message, sizeof refusal.message,
+                       "the file empties the teams of %u machine%s", plan->opened, plural);
+        return command_fail(command, &refusal);
+    }
+    if (command_confirm(command, "Open %u machine%s to everybody?", plan->opened, plural)) {
+        return EXIT_DONE;
+    }
+    return session_interrupted() ? EXIT_INTERRUPTED : EXIT_ERROR;
+}
+
 static int store(struct command *command, struct input *input, Fly__V1__ApplyMachinesReply *plan)
 {
     Fly__V1__ApplyMachinesRequest *request = &input->request;
@@ -410,11 +429,17 @@ static int store(struct command *command, struct input *input, Fly__V1__ApplyMac
 
     request->plan = false;
     request->replaces = plan->version;
-    if (!request->confirmed && (plan->removed > 0 || plan->damaged)) {
+    const bool asks = !request->confirmed;
+    if (asks && plan->opened > 0) {
+        code = confirm_opening(command, plan);
+        request->confirmed = true;
+    }
+    if (asks && code == EXIT_DONE && (plan->removed > 0 || plan->damaged)) {
         code = confirm(command, plan);
         request->confirmed = true;
-    } else if (!request->confirmed && (plan->n_erased > 0 || plan->erases_addresses ||
-                                       plan->erases_labels || plan->erases_devices)) {
+    } else if (asks && code == EXIT_DONE &&
+               (plan->n_erased > 0 || plan->erases_addresses || plan->erases_labels ||
+                plan->erases_devices)) {
         code = confirm_erasure(command, plan);
         request->confirmed = true;
     }

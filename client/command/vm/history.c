@@ -19,6 +19,7 @@
 #include "client/lib/output/shape_care.h"
 #include "client/lib/output/shape_member_event.h"
 #include "client/lib/output/shape_summary.h"
+#include "client/lib/output/shape_teams.h"
 #include "client/lib/output/text.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/append.h"
@@ -127,6 +128,8 @@ struct history {
     size_t members_taken;
     struct key_events keys;
     size_t keys_taken;
+    struct rpc_reply teams;
+    size_t team_changes_taken;
     int64_t from_ms;
     struct table *table;
     json_t *array;
@@ -188,7 +191,36 @@ static void add_app_events_after(struct history *h, int64_t time_ms)
     }
 }
 
-/* Adds the events of SSH keys and of apps that came after this time. */
+/* Adds the changes of teams and the events of apps that came after this time. */
+static void add_team_changes_after(struct history *h, int64_t time_ms)
+{
+    const Fly__V1__TeamsReply *all = (const Fly__V1__TeamsReply *)h->teams.message;
+    const struct input *input = h->input;
+    char time[FLY_TIME_TEXT_SIZE];
+    char note[RPC_TEXT_SIZE];
+
+    while (all != NULL && h->team_changes_taken < all->n_changes &&
+           all->changes[h->team_changes_taken]->time_ms > time_ms) {
+        const Fly__V1__TeamChange *change = all->changes[h->team_changes_taken++];
+        add_app_events_after(h, change->time_ms);
+        if (is_full(h) || change->time_ms < h->from_ms ||
+            (input->by != NULL && strcmp(change->by, input->by) != 0) ||
+            (input->owner[0] != '\0' && strcmp(change->user, input->owner) != 0)) {
+            continue;
+        }
+        fly_time_format(change->time_ms, time);
+        (void)snprintf(note, sizeof note, "  %s%.63s",
+                       change->team[0] != '\0' ? "team " : "every team", change->team);
+        FLY_CHECK(
+            table_add(h->table, (const char *const[]){time, change->by, team_change_type(change),
+                                                      "", change->user, "", ""}) &&
+            table_add_note(h->table, note) &&
+            json_array_append_new(h->array, shape_team_change(change)) == 0);
+    }
+    add_app_events_after(h, time_ms);
+}
+
+/* The same with the events of SSH keys. */
 static void add_key_events_after(struct history *h, int64_t time_ms)
 {
     char time[FLY_TIME_TEXT_SIZE];
@@ -196,7 +228,7 @@ static void add_key_events_after(struct history *h, int64_t time_ms)
 
     while (h->keys_taken < h->keys.count && h->keys.events[h->keys_taken].time_ms > time_ms) {
         const struct key_event *event = &h->keys.events[h->keys_taken++];
-        add_app_events_after(h, event->time_ms);
+        add_team_changes_after(h, event->time_ms);
         if (is_full(h) || event->time_ms < h->from_ms ||
             (h->input->by != NULL && strcmp(event->by, h->input->by) != 0)) {
             continue;
@@ -209,7 +241,7 @@ static void add_key_events_after(struct history *h, int64_t time_ms)
                   table_add_note(h->table, note) &&
                   json_array_append_new(h->array, shape_key_event(event)) == 0);
     }
-    add_app_events_after(h, time_ms);
+    add_team_changes_after(h, time_ms);
 }
 
 /* The same with the events of nodes. */
@@ -400,6 +432,22 @@ static int read_pages(struct history *h, Fly__V1__HistoryRequest *request)
     return code;
 }
 
+/* A token without the scope read sees none, and an edge of the previous release has none. */
+static void read_team_changes(struct history *h)
+{
+    Fly__V1__TeamsRequest request = FLY__V1__TEAMS_REQUEST__INIT;
+    struct failure failure = {0};
+
+    request.with_changes = true;
+    const enum fly_status status =
+        command_try(h->command, &rpc_edge_teams, &request.base, &h->teams, &failure);
+    if (status != FLY_OK && status != FLY_PERMISSION_DENIED && status != FLY_UNIMPLEMENTED &&
+        failure.connected) {
+        command_say(h->command, "warning: the changes of teams are missing: %s", failure.message);
+    }
+    failure_fini(&failure);
+}
+
 static int read_history(struct history *h, struct input *input)
 {
     Fly__V1__HistoryRequest request = FLY__V1__HISTORY_REQUEST__INIT;
@@ -433,6 +481,7 @@ static int read_history(struct history *h, struct input *input)
     if (command->word_count == 0 && input->app_kinds == 0 && input->type_count == 0 &&
         input->region[0] == '\0' && input->machine[0] == '\0') {
         key_events_read(command, input->owner, &h->keys);
+        read_team_changes(h);
     }
     if (input->app_kinds == 0 || input->type_count > 0) {
         code = read_pages(h, &request);
@@ -496,5 +545,6 @@ COMMAND_MAIN(command_history)
     rpc_reply_fini(&h.first);
     app_events_fini(&h.apps);
     key_events_fini(&h.keys);
+    rpc_reply_fini(&h.teams);
     return command_end(&command, code == EXIT_DONE && h.incomplete ? EXIT_TRY_AGAIN : code);
 }

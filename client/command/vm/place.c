@@ -252,6 +252,7 @@ COMMAND_MAIN(command_place_vm)
     launch_check(&input);
     take_spec(&ask);
     int code = fetch(&ask, input.region);
+    ask.spec.teams = ask.list.caller_teams;
     if (code == EXIT_DONE) {
         for (size_t i = 0; i < ask.named_count; i++) {
             (void)group_of(&regions, ask.named[i], 0);
@@ -422,6 +423,7 @@ COMMAND_MAIN(command_why)
     }
     if (code == EXIT_DONE) {
         code = fetch(&ask, vm != NULL ? vm->region : input.region);
+        ask.spec.teams = ask.list.caller_teams;
     }
     if (code == EXIT_DONE) {
         if (ask.command.json) {

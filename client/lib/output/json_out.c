@@ -7,6 +7,7 @@
 #include "proto/base/check.h"
 #include "proto/base/time.h"
 #include "proto/model/placement.h"
+#include "proto/model/teams.h"
 
 /* Writes what precedes a value, and returns where its `size` bytes go. */
 static char *begin_value(struct json_out *out, const char *key, size_t size)
@@ -150,6 +151,15 @@ void json_out_labels(struct json_out *out, const char *key, const char *list)
         at += size;
     }
     json_out_close(out);
+}
+
+void json_out_teams(struct json_out *out, const char *key, const char *labels)
+{
+    char teams[FLY_TEAMS_SIZE];
+
+    if (labels_have_teams(labels)) {
+        json_out_labels(out, key, teams_of_labels(labels, teams));
+    }
 }
 
 void json_out_number(struct json_out *out, const char *key, uint64_t value)

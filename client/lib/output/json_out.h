@@ -38,6 +38,8 @@ void json_out_text_or_null(struct json_out *out, const char *key, const char *te
 void json_out_text_if_any(struct json_out *out, const char *key, const char *text);
 /* An array of the items of a list with commas. */
 void json_out_labels(struct json_out *out, const char *key, const char *list);
+/* The teams at the front of a machine's labels, if it has any. */
+void json_out_teams(struct json_out *out, const char *key, const char *labels);
 void json_out_number(struct json_out *out, const char *key, uint64_t value);
 void json_out_bool(struct json_out *out, const char *key, bool value);
 void json_out_null(struct json_out *out, const char *key);

@@ -18,6 +18,7 @@
 #include "proto/model/key.h"
 #include "proto/model/machine.h"
 #include "proto/model/placement.h"
+#include "proto/model/teams.h"
 #include "proto/model/word_list.h"
 
 static const struct {
@@ -262,6 +263,11 @@ json_t *shape_labels(const char *list)
     return json_out_take_tree(&out);
 }
 
+json_t *shape_teams_if_any(const char *list)
+{
+    return list[0] != '\0' ? shape_labels(list) : NULL;
+}
+
 static void put_labels_if_any(struct json_out *out, const char *key, const char *list)
 {
     if (list != NULL && list[0] != '\0') {
@@ -301,6 +307,7 @@ json_t *shape_machine(const Fly__V1__Machine *machine)
     }
     put(&object, "state", shape_text_or_null(machine->state));
     put(&object, "labels", shape_labels(machine->labels));
+    put_if_any(&object, "teams", shape_teams_if_any(machine->teams));
     put(&object, "address", shape_text_or_null(machine->address));
     put_if_any(&object, "devices", shape_device_shares(machine->devices, machine->devices_free));
     put_if_any(&object, "clean_s", shape_clean_time(machine->clean_s));
@@ -556,7 +563,8 @@ void shape_put_event(struct json_out *out, const Fly__V1__Event *event, const ch
     put_reservation(out, RESERVATION_OF(event));
     json_out_number(out, "machine_cores_free", event->machine_cores_free);
     json_out_number(out, "machine_memory_free_bytes", event->machine_memory_free_bytes);
-    put_labels_if_any(out, "machine_labels", event->machine_labels);
+    put_labels_if_any(out, "machine_labels", labels_without_teams(event->machine_labels));
+    json_out_teams(out, "machine_teams", event->machine_labels);
     if (event->machine_address != NULL && event->machine_address[0] != '\0') {
         json_out_text(out, "machine_address", event->machine_address);
     }

@@ -33,6 +33,8 @@ json_t *shape_host(const Fly__V1__Host *host);
 json_t *shape_machine(const Fly__V1__Machine *machine);
 /* An array of labels or conditions, which is empty for an empty list. */
 json_t *shape_labels(const char *list);
+/* NULL for an empty list. */
+json_t *shape_teams_if_any(const char *list);
 json_t *shape_vm(const Fly__V1__Vm *vm);
 /* The HTTP API publishes neither `key` nor `seq`, and has "" for a missing name. */
 enum shape_reader { SHAPE_FOR_COMMAND, SHAPE_FOR_HTTP };

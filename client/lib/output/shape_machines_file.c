@@ -21,14 +21,15 @@ json_t *shape_machine_row(const Fly__V1__MachineRow *row)
     if (row == NULL) {
         return json_null();
     }
-    return json_pack("{s:o,s:o,s:o,s:I,s:I,s:I,s:I,s:s,s:o,s:o*,s:o*}", "name",
+    return json_pack("{s:o,s:o,s:o,s:I,s:I,s:I,s:I,s:s,s:o,s:o*,s:o*,s:o*}", "name",
                      shape_text(row->name), "region", shape_text(row->region), "address",
                      row->address[0] != '\0' ? shape_text(row->address) : json_null(), "cores",
                      (json_int_t)row->cores, "memory_bytes", (json_int_t)row->memory_bytes,
                      "cores_allocated", (json_int_t)row->cores_allocated, "memory_allocated_bytes",
                      (json_int_t)row->memory_allocated_bytes, "status", status_of(row), "labels",
                      shape_labels(row->labels), "devices", shape_device_counts(row->devices),
-                     "clean_s", shape_clean_time(row->clean_s));
+                     "clean_s", shape_clean_time(row->clean_s), "teams",
+                     shape_teams_if_any(row->teams));
 }
 
 json_t *shape_machines_file(const Fly__V1__ExportMachinesReply *file)
@@ -71,14 +72,15 @@ json_t *shape_machines_applied(const Fly__V1__ApplyMachinesReply *reply, bool pl
             erased, json_pack("{s:o,s:o}", "title", shape_text(reply->erased[i]->title), "contents",
                               shape_text(reply->erased[i]->contents)));
     }
-    return json_pack("{s:b,s:I,s:I,s:I,s:I,s:I,s:I,s:b,s:o,s:o,s:I,s:b,s:b,s:b,s:o}", "plan", plan,
-                     "version", (json_int_t)reply->version, "machines", (json_int_t)reply->machines,
-                     "added", (json_int_t)reply->added, "changed", (json_int_t)reply->changed,
-                     "renamed", (json_int_t)reply->renamed, "removed", (json_int_t)reply->removed,
-                     "replaces_damaged", reply->damaged, "changes", changes, "warnings", warnings,
-                     "numeric_addresses", (json_int_t)reply->numeric_addresses, "erases_addresses",
-                     reply->erases_addresses, "erases_labels", reply->erases_labels,
-                     "erases_devices", reply->erases_devices, "erased", erased);
+    return json_pack(
+        "{s:b,s:I,s:I,s:I,s:I,s:I,s:I,s:b,s:o,s:o,s:I,s:b,s:b,s:b,s:o,s:I}", "plan", plan,
+        "version", (json_int_t)reply->version, "machines", (json_int_t)reply->machines, "added",
+        (json_int_t)reply->added, "changed", (json_int_t)reply->changed, "renamed",
+        (json_int_t)reply->renamed, "removed", (json_int_t)reply->removed, "replaces_damaged",
+        reply->damaged, "changes", changes, "warnings", warnings, "numeric_addresses",
+        (json_int_t)reply->numeric_addresses, "erases_addresses", reply->erases_addresses,
+        "erases_labels", reply->erases_labels, "erases_devices", reply->erases_devices, "erased",
+        erased, "opened", (json_int_t)reply->opened);
 }
 
 json_t *shape_bad_rows(const Fly__V1__Refusal *refusal)
@@ -97,6 +99,7 @@ char *shape_machines_csv(const Fly__V1__ExportMachinesReply *file)
     size_t size = 0;
     bool has_devices = false;
     bool has_clean = false;
+    bool has_teams = false;
     FILE *out = open_memstream(&text, &size);
 
     FLY_CHECK(out != NULL);
@@ -106,8 +109,10 @@ char *shape_machines_csv(const Fly__V1__ExportMachinesReply *file)
     for (size_t i = 0; i < file->n_rows; i++) {
         has_devices = has_devices || file->rows[i]->devices[0] != '\0';
         has_clean = has_clean || file->rows[i]->clean_s != 0;
+        has_teams = has_teams || file->rows[i]->teams[0] != '\0';
     }
-    (void)fprintf(out, "%s%s\n", has_devices ? ",devices" : "", has_clean ? ",clean" : "");
+    (void)fprintf(out, "%s%s%s\n", has_devices ? ",devices" : "", has_clean ? ",clean" : "",
+                  has_teams ? ",teams" : "");
     for (size_t i = 0; i < file->n_rows; i++) {
         const Fly__V1__MachineRow *row = file->rows[i];
         const char *const cells[] = {row->name, row->region, row->address};
@@ -126,7 +131,11 @@ char *shape_machines_csv(const Fly__V1__ExportMachinesReply *file)
         if (row->clean_s != 0) {
             fly_duration_format(row->clean_s, clean);
         }
-        (void)fprintf(out, "%s%s\n", has_clean ? "," : "", clean);
+        (void)fprintf(out, "%s%s%s", has_clean ? "," : "", clean, has_teams ? "," : "");
+        if (has_teams) {
+            csv_put_cell(out, row->teams, ' ');
+        }
+        (void)fputc('\n', out);
     }
     FLY_CHECK(fclose(out) == 0);
     return text;

@@ -9,7 +9,10 @@
 #include "proto/base/index.h"
 #include "proto/base/timeline.h"
 
-enum { NOTES_MAX = TOKEN_BOOK_MAX + TOKEN_BOOK_SETTINGS_MAX };
+enum {
+    NOTES_MAX = TOKEN_BOOK_MAX + TOKEN_BOOK_SETTINGS_MAX + TOKEN_BOOK_MEMBERSHIPS_MAX +
+                TOKEN_BOOK_TEAM_CHANGES_MAX
+};
 
 /* Twice this is the longest life that any version accepts for a note. */
 #define EXTENSION_MS (183 * INT64_C(86400000))
@@ -23,6 +26,8 @@ struct token_book {
     uint32_t made;  /* notes of tokens that nobody revoked */
     uint32_t broad; /* revocations of subjects and keys */
     uint32_t settings;
+    uint32_t memberships; /* these two: of those */
+    uint32_t team_changes;
     struct index by_value;
     struct token_note notes[NOTES_MAX];
 };
@@ -64,7 +69,8 @@ bool token_note_ok(const struct token_note *note)
 {
     bool value = note->value[0] != '\0' && printable(note->value);
     const bool sets = note->kind == TOKEN_NOTE_QUOTA || note->kind == TOKEN_NOTE_REGION ||
-                      note->kind == TOKEN_NOTE_AUDIENCE;
+                      note->kind == TOKEN_NOTE_AUDIENCE || note->kind == TOKEN_NOTE_TEAMS ||
+                      note->kind == TOKEN_NOTE_TEAM_CHANGE;
 
     if (sets ? note->set_ms <= 0 || note->revoked_ms != 0 || note->setting_size > TOKEN_SETTING_MAX
              : note->set_ms != 0 || note->setting_size != 0) {
@@ -73,6 +79,9 @@ bool token_note_ok(const struct token_note *note)
     switch (note->kind) {
     case TOKEN_NOTE_QUOTA:
         return fly_name_ok(note->value) || strcmp(note->value, TOKEN_DEFAULT_QUOTA) == 0;
+    case TOKEN_NOTE_TEAMS:
+        return fly_name_ok(note->value);
+    case TOKEN_NOTE_TEAM_CHANGE:
     case TOKEN_NOTE_REGION:
     case TOKEN_NOTE_AUDIENCE:
         return value;
@@ -167,6 +176,8 @@ static void count_note(struct token_book *book, const struct token_note *note, b
         book->broad = in ? book->broad + 1 : book->broad - 1;
     }
     book->settings += note->set_ms != 0 ? (in ? 1 : UINT32_MAX) : 0;
+    book->memberships += note->kind == TOKEN_NOTE_TEAMS ? (in ? 1 : UINT32_MAX) : 0;
+    book->team_changes += note->kind == TOKEN_NOTE_TEAM_CHANGE ? (in ? 1 : UINT32_MAX) : 0;
     book->settings_version += note->set_ms != 0;
 }
 
@@ -219,6 +230,18 @@ static bool merge_into(struct token_book *book, struct token_note *have,
     return true;
 }
 
+static bool has_room(const struct token_book *book, const struct token_note *note)
+{
+    if (note->kind == TOKEN_NOTE_TEAMS || note->kind == TOKEN_NOTE_TEAM_CHANGE) {
+        return token_book_team_room(book, note->kind) > 0;
+    }
+    if (note->set_ms != 0) {
+        return book->settings - book->memberships - book->team_changes < TOKEN_BOOK_SETTINGS_MAX;
+    }
+    return book->count - book->settings < TOKEN_BOOK_MAX &&
+           (!is_made(note) || book->made < TOKEN_BOOK_MADE_MAX);
+}
+
 bool token_book_merge(struct token_book *book, const struct token_note *note, bool *full)
 {
     struct token_note clean = {.kind = note->kind,
@@ -237,11 +260,7 @@ bool token_book_merge(struct token_book *book, const struct token_note *note, bo
     memcpy(clean.value, note->value, strlen(note->value));
     memcpy(clean.subject, note->subject, strlen(note->subject));
     uint32_t i = slot_of(book, note->kind, note->value);
-    const bool no_room = note->set_ms != 0
-                             ? book->settings == TOKEN_BOOK_SETTINGS_MAX
-                             : book->count - book->settings == TOKEN_BOOK_MAX ||
-                                   (is_made(note) && book->made >= TOKEN_BOOK_MADE_MAX);
-    const bool none_left = i == UINT32_MAX && no_room;
+    const bool none_left = i == UINT32_MAX && !has_room(book, note);
     if (full != NULL) {
         *full = none_left;
     }
@@ -359,6 +378,17 @@ const struct token_note *token_book_at(const struct token_book *book, size_t i)
 size_t token_book_count(const struct token_book *book)
 {
     return book->count;
+}
+
+size_t token_book_memberships(const struct token_book *book)
+{
+    return book->memberships;
+}
+
+size_t token_book_team_room(const struct token_book *book, enum token_note_kind kind)
+{
+    return kind == TOKEN_NOTE_TEAMS ? TOKEN_BOOK_MEMBERSHIPS_MAX - book->memberships
+                                    : TOKEN_BOOK_TEAM_CHANGES_MAX - book->team_changes;
 }
 
 uint64_t token_book_digest(const struct token_book *book)

@@ -2,8 +2,8 @@
  * token_book - what a cluster knows of its users' tokens: those that a node made, and what was
  * revoked: a token by its id, or all tokens that a subject has, or that a key signed, until then.
  *
- * What admins set for all nodes travels with them: quotas, regions, and who reaches automatic
- * ports.
+ * What admins set for all nodes travels with them: quotas, teams, regions, and who reaches
+ * automatic ports.
  *
  * Every node has a copy. Copies are put together in any order, any number of times, and become
  * equal: of a note the later times win (a join semilattice). The note of a token is forgotten when
@@ -25,7 +25,10 @@ enum {
     TOKEN_BOOK_MAX = 8192,
     TOKEN_BOOK_MADE_MAX = 6144,    /* the rest is for what was revoked */
     TOKEN_BOOK_SETTINGS_MAX = 512, /* beside all these */
-    TOKEN_BOOK_LASTING_MAX = 1024, /* revocations that outlast their tokens */
+    TOKEN_BOOK_MEMBERSHIPS_MAX =
+        1024, /* likewise. They never expire, so they crowd out no setting */
+    TOKEN_BOOK_TEAM_CHANGES_MAX = 2048, /* likewise */
+    TOKEN_BOOK_LASTING_MAX = 1024,      /* revocations that outlast their tokens */
     TOKEN_SETTING_MAX = 208,
 };
 
@@ -41,6 +44,8 @@ enum token_note_kind {
     TOKEN_NOTE_REGION = 5,     /* one about a region */
     TOKEN_NOTE_INVITE = 6,     /* by its id; `revoked_ms`: when it was used */
     TOKEN_NOTE_AUDIENCE = 395, /* a setting of the whole cluster, such as who reaches ports */
+    TOKEN_NOTE_TEAMS = 3100,   /* a setting for a subject; `subject`: the admin who has set it */
+    TOKEN_NOTE_TEAM_CHANGE = 3101, /* a setting that only the history reads; `subject`: likewise */
 };
 
 struct token_note {
@@ -85,6 +90,10 @@ void token_book_expire(struct token_book *book, int64_t passed_ms);
 /* In no order; NULL past the end. Lent until the next change. */
 const struct token_note *token_book_at(const struct token_book *book, size_t i);
 size_t token_book_count(const struct token_book *book);
+/* How many of the notes are TOKEN_NOTE_TEAMS. */
+size_t token_book_memberships(const struct token_book *book);
+/* For so many further notes of one of the two kinds about teams. */
+size_t token_book_team_room(const struct token_book *book, enum token_note_kind kind);
 /* NULL: there is none. */
 const struct token_note *token_book_find(const struct token_book *book, enum token_note_kind kind,
                                          const char *value);

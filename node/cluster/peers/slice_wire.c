@@ -63,6 +63,7 @@ static void terms_fill(struct slice_call_message *m, const struct owner_call *ca
         m->pb.devices = devices_message_fill(&m->devices, &call->terms.devices);
     }
     m->pb.by = (char *)call->by;
+    m->pb.teams = (char *)call->teams;
     m->pb.max_millicores = call->largest.millicores;
     m->pb.max_memory_bytes = call->largest.memory_bytes;
     if (call->largest.devices.kind_count > 0) {
@@ -199,7 +200,8 @@ static bool terms_read(const Fly__V1__SliceCallRequest *pb, struct owner_call *c
            note_ok(pb->reason) && wish_read(pb, &c->terms.devices) &&
            device_counts_message_read(pb->max_devices, &c->largest.devices) &&
            (pb->by[0] == '\0' || fly_name_ok(pb->by)) &&
-           fly_copy_string(c->by, sizeof c->by, pb->by);
+           fly_copy_string(c->by, sizeof c->by, pb->by) &&
+           fly_copy_string(c->teams, sizeof c->teams, pb->teams);
 }
 
 enum fly_status slice_call_read(const Fly__V1__SliceCallRequest *pb, struct owner_call *out,

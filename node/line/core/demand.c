@@ -120,6 +120,7 @@ static struct placing_spec describe_demand(const struct line_demand *d, int64_t 
     struct placing_spec spec = d->spec;
 
     spec.arch = d->arch[0] != '\0' ? d->arch : NULL;
+    spec.teams = d->teams;
     spec.now_ms = wall_ms;
     spec.until_ms = d->until_s != 0  ? booking_ms(d->until_s)
                     : d->stay_s != 0 ? wall_ms + booking_ms(d->stay_s)

@@ -50,6 +50,7 @@ struct line_demand {
     struct placing_spec spec; /* without `arch` */
     char arch[FLY_ARCH_SIZE];
     char where[FLY_WHERE_SIZE];
+    char teams[FLY_TEAMS_SIZE]; /* as in owner_call */
     char regions[REGION_LIST_MAX][FLY_REGION_SIZE];
     char candidates[REGION_LIST_MAX][FLY_NAME_SIZE];
     uint32_t region_count;

@@ -155,6 +155,7 @@ struct launch_spec {
     bool keeps_end;              /* the user gave `terms.until_s`, and not a time to live */
     bool was_plain;              /* the line has made it a reservation, to fix its end */
     int64_t probed_ms;           /* not 0: front_line_probe, for a call that arrived then */
+    char teams[FLY_TEAMS_SIZE];  /* as in owner_call */
     /* The quota sets these, so they are not in the digest. */
     struct size_limit largest;
     uint32_t max_ttl_s; /* the time of a launch without `ttl_s`; 0: any */
@@ -174,10 +175,10 @@ static inline uint64_t launch_memory(const struct launch_spec *spec)
     return RESERVED(spec).memory_bytes;
 }
 
-/* Whether only some of the machines with room may take the VM. */
+/* Whether the machines that may take the VM differ from those that take any VM of its size. */
 static inline bool launch_selects(const struct launch_spec *spec)
 {
-    return spec->where[0] != '\0' || vm_terms_select(&spec->terms);
+    return spec->where[0] != '\0' || spec->teams[0] != '\0' || vm_terms_select(&spec->terms);
 }
 
 /* Whether the launch names its machines. */

@@ -54,6 +54,7 @@ static void fill_spec(const struct launch *l, struct owner_call *c)
     memcpy(c->region, launch_region(l)->code, sizeof c->region);
     memcpy(c->machine, launch_region(l)->machine, sizeof c->machine);
     memcpy(c->where, l->spec.where, sizeof c->where);
+    memcpy(c->teams, l->spec.teams, sizeof c->teams);
     memcpy(c->name, l->spec.name, sizeof c->name);
     memcpy(c->arch, l->spec.arch, sizeof c->arch);
     memcpy(c->labels, l->spec.labels, sizeof c->labels);

@@ -77,6 +77,16 @@ cell move_row ssh_key has_key
 cell remove_node ssh_key has_key
 cell restore ssh_key has_key
 
+cell report_user team is_member
+cell report_machine team has_team
+none report_node team "every node has the memberships, and every peer has the machines file"
+cell delete_row team '! says membership'
+cell revoke_tokens team is_member
+cell remove_user team 'says "cancelled $user.s membership of $id" && ! is_member && has_team'
+cell move_row team 'is_member && has_team && machine_is ".region == \"NRT\""'
+cell remove_node team 'is_member && has_team'
+cell restore team 'is_member && has_team'
+
 # --- what the checks use ---
 
 says() { grep -q -- "$1" "$said"; }
@@ -87,6 +97,8 @@ is_listed() {
     http_is 200
     jq -e --arg kind "$kind" --arg machine "$machine" 'any(.holdings[]; .kind == $kind and .machine == $machine)' "$out"
 }
+is_member() { dash GET "/v1/holdings?user=$user" && jq -e --arg id "$id" 'any(.holdings[]; .kind == "team" and .id == $id)' "$out"; }
+has_team() { machine_is ".teams == [\"$id\"]"; }
 exists() { is_listed "machine=$machine"; }
 has_key() { dash GET "/v1/holdings?user=$user" && jq -e --arg id "$id" 'any(.holdings[]; .id == $id)' "$out"; }
 
@@ -111,6 +123,12 @@ make_detached_waiter() {
         flyrpc reserve "$machine" --name "$id" --ttl 1h --wait-for-room 1h --detach
 }
 make_cleaning() { take_id reserve "$machine" && as_user expect_exit 0 flyrpc destroy "$id" --yes; }
+make_team() {
+    id=team-of-$user
+    sed -i "s/^$machine,SIN,4,8,/&$id/" "$file"
+    expect_exit 0 flyrpc machines apply "$file"
+    expect_exit 0 flyrpc users team add "$id" "$user"
+}
 make_cordon() { id=$machine && expect_exit 0 flyrpc machines cordon "$machine" --reason broken; }
 make_ssh_key() {
     ssh-keygen -q -t ed25519 -N '' -f "$tmp/$user"

@@ -46,7 +46,7 @@ cluster_join b --roles peer,edge
 start_member b
 use_edges "$all_scopes" a
 wait_for 30 "all nodes" members_are alive a b
-{ echo name,region,cores,memory_gb,clean && seq -f 'm%g,SIN,4,8,' "$count"; } >"$file"
+{ echo name,region,cores,memory_gb,teams,clean && seq -f 'm%g,SIN,4,8,,' "$count"; } >"$file"
 expect_exit 0 flyrpc machines apply "$file"
 has_part() { [ "$(names_in "$(slice_led_by b)" | wc -l)" -ge $((count / 3)) ]; }
 wait_for 60 "the rows of b" has_part

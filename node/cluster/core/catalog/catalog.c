@@ -27,6 +27,7 @@ size_t catalog_size(const struct catalog_config *config)
            aligned(config->machines_max * sizeof(struct devices)) +
            aligned((config->machines_max + (size_t)1) * sizeof(struct listed_care)) +
            aligned(label_index_size(config->machines_max)) +
+           aligned(team_sets_size(config->machines_max)) +
            aligned(rooms_size(config->machines_max)) +
            aligned(rooms_search_size(config->machines_max)) +
            aligned(index_size(CATALOG_SLICES_MAX)) + 2 * aligned(index_size(config->machines_max));
@@ -102,6 +103,8 @@ struct catalog *catalog_init(void *memory, const struct catalog_config *config)
     p += aligned(rooms_search_size(config->machines_max));
     c->label_index = label_index_init(p);
     p += aligned(label_index_size(config->machines_max));
+    c->team_sets = team_sets_init(p, config->machines_max);
+    p += aligned(team_sets_size(config->machines_max));
     index_init(&c->by_tag, p, CATALOG_SLICES_MAX);
     p += aligned(index_size(CATALOG_SLICES_MAX));
     index_init(&c->by_name, p, config->machines_max);

@@ -107,6 +107,7 @@ struct catalog_machine {
 /* What a launch with conditions asks of a machine. */
 struct catalog_wish {
     const char *where;
+    const char *teams; /* as in placing_spec */
     uint32_t cores;
     uint64_t memory_bytes;
     enum vm_packing packing;
@@ -219,6 +220,13 @@ uint32_t catalog_machine_lookup(const struct catalog *c, const char *name,
                                 struct catalog_machine *out);
 /* Whether any machine has a label with this key. O(different sets of labels) if none has. */
 bool catalog_has_label_key(const struct catalog *c, const char *key);
+/* Visits each set of labels, with the number of its machines. */
+void catalog_visit_labels(const struct catalog *c,
+                          void (*visit)(void *user, const char *labels, uint32_t machines),
+                          void *user);
+/* False: no machine has a team. Questions without a wish or a spec see only the machines that have
+ * none, except for those about sizes. */
+bool catalog_may_have_teams(const struct catalog *c);
 /* Moves on whenever a machine comes, goes, is cordoned or uncordoned, or a slice goes, or tells
  * another time of founding. */
 uint64_t catalog_version(const struct catalog *c);

@@ -11,6 +11,7 @@
 #include "proto/base/rooms_search.h"
 #include "proto/model/label_index.h"
 #include "proto/model/placing.h"
+#include "proto/model/team_sets.h"
 
 /* No machine, shard or slice. */
 #define CATALOG_NONE UINT32_MAX
@@ -112,6 +113,7 @@ struct catalog {
     struct catalog_order *order;
     struct rooms_search *search;
     struct label_index *label_index; /* of the machines in the tree */
+    struct team_sets *team_sets;     /* their sections there */
     uint64_t version;
     uint64_t layout;
     uint64_t change_count;

@@ -10,6 +10,7 @@
 #include "proto/model/machine.h"
 #include "proto/model/machine_filter.h"
 #include "proto/model/preference.h"
+#include "proto/model/teams.h"
 
 /* How far a slice's owner may be relied on. */
 enum trust { NOT_PLACED, DOUBTFUL, LIVE };
@@ -88,6 +89,7 @@ static struct placing_spec spec_of(const struct catalog_wish *wish)
     struct placing_spec spec = {.cores = wish->cores,
                                 .memory_bytes = wish->memory_bytes,
                                 .where = wish->where,
+                                .teams = wish->teams,
                                 .until_ms = wish->until_ms};
 
     if (wish->terms != NULL) {
@@ -148,7 +150,8 @@ struct catalog_sizes catalog_matching_sizes(const struct catalog *c, const char 
                                             const char *where, uint32_t cores,
                                             uint64_t memory_bytes)
 {
-    const struct catalog_wish wish = {.where = where, .cores = cores, .memory_bytes = memory_bytes};
+    const struct catalog_wish wish = {
+        .where = where, .teams = TEAMS_ALL, .cores = cores, .memory_bytes = memory_bytes};
 
     return catalog_wish_sizes(c, region, &wish);
 }
@@ -540,6 +543,7 @@ static enum catalog_match shard_match(const struct catalog *c, const struct shar
 
     *merit = 0;
     catalog_sort(c);
+    q.more = team_sets_admitting(c->team_sets, wish->teams);
     if (placeable && preference_search(&preference, c->search, q, describe_machine, c, &best)) {
         const uint32_t free = c->machines[best].cores_free;
         const uint32_t cores = free < UINT16_MAX ? free : UINT16_MAX;

@@ -135,6 +135,17 @@ bool catalog_machine_matches(const struct catalog *c, const struct machine *m, c
     return where_matches(where, c->label_sets[m->label_set].text, m->name);
 }
 
+void catalog_visit_labels(const struct catalog *c,
+                          void (*visit)(void *user, const char *labels, uint32_t machines),
+                          void *user)
+{
+    for (uint32_t set = 1; set <= c->label_set_last; set++) {
+        if (c->label_sets[set].machines > 0) {
+            visit(user, c->label_sets[set].text, c->label_sets[set].machines);
+        }
+    }
+}
+
 bool catalog_has_label_key(const struct catalog *c, const char *key)
 {
     for (uint32_t set = 1; set <= c->label_set_last; set++) {

@@ -3,6 +3,7 @@
 #include "node/cluster/core/catalog/catalog_parts.h"
 #include "proto/model/machine.h"
 #include "proto/model/machine_filter.h"
+#include "proto/model/teams.h"
 
 /* Both forms of a machine have these members. */
 #define NUMBERS_OF(m)                                                                              \
@@ -91,12 +92,14 @@ static void search_shard(const struct catalog *c, const struct shard *shard,
     char filter[ROOMS_FILTER_SIZE];
     const struct rooms_query q = {
         .wanted = catalog_room(c, shard, GROUP_OPEN, needs.millicores, needs.memory_bytes),
+        .more = team_sets_admitting(c->team_sets, spec->teams),
         .filter = machine_filter_format(lookup->where, &terms, filter),
         .least = packing_takes_least(spec->packing, spec->whole)};
     const struct rooms_total total = rooms_count(c->search, &q);
     const bool counts_host = spec->whole && own != NULL && &c->shards[own->shard] == shard &&
                              !own->cordoned && !own->withheld && own->booked_s == 0 &&
-                             catalog_machine_limit(c, own, filter) > 0;
+                             catalog_machine_limit(c, own, filter) > 0 &&
+                             teams_admit(c->label_sets[own->label_set].text, spec->teams);
     uint32_t best[CANDIDATES_MAX + 1];
     /* The host ranks last for an allocation, so another machine may have to take its place. */
     const uint32_t count = rooms_rank(c->search, &q, best, lookup->limit + (own != NULL));
@@ -124,6 +127,12 @@ static void search_booked(const struct catalog *c, const struct shard *shard,
             lookup->fits += fits;
         }
     }
+}
+
+bool catalog_may_have_teams(const struct catalog *c)
+{
+    catalog_sort(c);
+    return team_sets_any(c->team_sets);
 }
 
 bool catalog_may_match(const struct catalog *c, uint32_t slice, const char *where)

@@ -90,6 +90,7 @@ void catalog_add_best(const struct catalog *c, const struct placing_spec *spec, 
     uint32_t best[CANDIDATES_MAX];
 
     catalog_sort(c);
+    q.more = team_sets_admitting(c->team_sets, spec->teams);
     for (uint32_t i = 0; i < c->shard_places; i++) {
         if (c->shards[i].slice != CATALOG_NONE) {
             q.wanted =

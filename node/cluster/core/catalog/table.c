@@ -115,8 +115,9 @@ void catalog_sort(const struct catalog *c)
         const uint32_t place = c->order->unsorted[--c->order->unsorted_count];
         struct machine *m = &c->machines[place];
         if (m->unsorted) { /* otherwise it was dropped */
-            const struct room room = catalog_room(c, &c->shards[m->shard], group_of(m),
-                                                  MILLICORES_FREE(m), m->memory_free_bytes);
+            struct room room = catalog_room(c, &c->shards[m->shard], group_of(m),
+                                            MILLICORES_FREE(m), m->memory_free_bytes);
+            room.section = team_sets_put(c->team_sets, place, c->label_sets[m->label_set].text);
             rooms_put(&c->order->rooms, place, &room);
             m->unsorted = false;
             label_index_put(c->label_index, place, c->label_sets[m->label_set].text, m->name);

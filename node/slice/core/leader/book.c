@@ -23,7 +23,7 @@ size_t book_size(uint32_t flights_max, uint32_t machines_max)
            aligned(rooms_size(machines_max)) + aligned(rooms_search_size(machines_max)) +
            2 * aligned(machines_max * sizeof(bool)) +
            aligned(machines_max * sizeof(struct devices)) + aligned(labels_size()) +
-           aligned(label_index_size(machines_max));
+           aligned(label_index_size(machines_max)) + aligned(team_sets_size(machines_max));
 }
 
 bool book_is_empty(const struct book *b, uint32_t machine)
@@ -126,6 +126,8 @@ void book_init(struct book *b, void *memory, const struct slice_state *state, co
     p += aligned(rooms_search_size(machines_max));
     b->label_index = label_index_init(p);
     p += aligned(label_index_size(machines_max));
+    b->team_sets = team_sets_init(p, machines_max);
+    p += aligned(team_sets_size(machines_max));
     labels_init(&b->labels, p, hash_seed);
     for (unsigned i = 0; i < FLY_ARRAY_COUNT(b->lists); i++) {
         fly_list_init(&b->lists[i]);
@@ -325,16 +327,17 @@ static struct room room_of(const char *region, bool booked, uint32_t millicores,
 void book_look(struct book *b, uint32_t machine)
 {
     const struct slice_machine *m = slice_machine_at(b->state, machine);
-    const struct room room = room_of(m->region, m->booked_s != 0, millicores_free(b, m, machine),
-                                     memory_free(b, m, machine));
+    const char *labels = slice_machine_details(b->state, machine)->labels;
+    struct room room = room_of(m->region, m->booked_s != 0, millicores_free(b, m, machine),
+                               memory_free(b, m, machine));
     bool takes = m->name[0] != '\0' && !m->cordoned && !machine_is_shut(m) &&
                  strcmp(m->name, b->apart) != 0 && !book_withholds(b, machine);
 
-    rooms_put(&b->rooms, machine, takes ? &room : NULL);
     if (takes) {
-        label_index_put(b->label_index, machine, slice_machine_details(b->state, machine)->labels,
-                        m->name);
+        room.section = team_sets_put(b->team_sets, machine, labels);
+        label_index_put(b->label_index, machine, labels, m->name);
     }
+    rooms_put(&b->rooms, machine, takes ? &room : NULL);
 }
 
 uint32_t book_choose(const struct book *b, const char *region, struct reservation amount,

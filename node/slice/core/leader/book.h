@@ -19,6 +19,7 @@
 #include "proto/model/placement.h"
 #include "proto/model/placing.h"
 #include "proto/model/preference.h"
+#include "proto/model/team_sets.h"
 
 enum flight_state { FLIGHT_FREE = 0, FLIGHT_HELD, FLIGHT_WAITING, FLIGHT_PROPOSED };
 
@@ -72,6 +73,7 @@ struct book {
     bool only_offered;
     struct rooms rooms;              /* of the machines that take VMs, but the one apart */
     struct label_index *label_index; /* of the machines in `rooms` */
+    struct team_sets *team_sets;     /* their sections there */
     struct rooms_search *search;
     struct labels labels; /* of VMs that are there, and of flights */
     const struct slice_state *state;
@@ -119,8 +121,8 @@ struct placing_machine book_describe(const struct book *b, uint32_t machine,
 bool book_is_empty(const struct book *b, uint32_t machine);
 /* Whether the book has room to note that these devices are promised. */
 bool book_can_hold(const struct book *b, uint32_t machine, const struct devices *wish);
-/* Of the machines that can take the spec, but the one apart, that with the most free cores, or with
- * the least; SLICE_NONE when none can. O(log machines). */
+/* Of the machines without teams that can take the spec, but the one apart, that with the most free
+ * cores, or with the least; SLICE_NONE when none can. O(log machines). */
 uint32_t book_choose(const struct book *b, const char *region, struct reservation amount,
                      bool least);
 

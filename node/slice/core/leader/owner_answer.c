@@ -6,6 +6,7 @@
 #include "node/slice/core/leader/owner_parts.h"
 #include "proto/base/check.h"
 #include "proto/model/devices.h"
+#include "proto/model/teams.h"
 #include "proto/model/vmid.h"
 
 struct command owner_command_of(const struct owner_call *c, enum command_type type)
@@ -111,8 +112,8 @@ static void tell_tenure(const struct slice_state *s, const struct slice_record *
         out->limit_ms = slice_lease_boundary_ms(s, r);
     }
     if (tenure->reserved && r->state != VM_DESTROYED) {
-        memcpy(out->machine_labels, slice_machine_details(s, r->machine)->labels,
-               sizeof out->machine_labels);
+        (void)fly_copy_string(out->machine_labels, sizeof out->machine_labels,
+                              labels_without_teams(slice_machine_details(s, r->machine)->labels));
     }
     if (tenure->whole && r->state != VM_DESTROYED) {
         slice_machine_devices(s, r->machine, &out->devices);

@@ -132,7 +132,7 @@ static uint32_t choose(struct owner *o, const struct owner_call *c)
         return owner_choose_booking(o, c);
     }
     if (c->not_with[0] != '\0' || c->where[0] != '\0' || c->machine[0] != '\0' ||
-        vm_terms_given(&c->terms)) {
+        c->teams[0] != '\0' || vm_terms_given(&c->terms)) {
         return owner_choose_apart(o, c);
     }
     if (!workload_given(&c->workload)) {

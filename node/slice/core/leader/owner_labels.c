@@ -78,6 +78,7 @@ struct placing_spec owner_spec(const struct owner *o, const struct owner_call *c
                                  .devices = c->terms.devices,
                                  .where = c->where,
                                  .largest = &c->largest,
+                                 .teams = c->teams,
                                  .now_ms = o->called.wall_ms,
                                  .starts_ms = booking_ms(c->terms.starts_s),
                                  .calendar = c->terms.calendar,
@@ -134,6 +135,7 @@ uint32_t owner_choose_apart(const struct owner *o, const struct owner_call *c)
     const struct preference preference =
         preference_of(&c->terms, c->packing, RESERVED(c).millicores);
     const struct rooms_query query = {.filter = machine_filter_format(c->where, &c->terms, filter),
+                                      .more = team_sets_admitting(o->book.team_sets, c->teams),
                                       .least = packing_takes_least(c->packing, c->terms.whole),
                                       .accepts = accepts,
                                       .user = &choice};

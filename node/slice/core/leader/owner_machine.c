@@ -10,6 +10,7 @@
 #include "proto/base/check.h"
 #include "proto/model/devices.h"
 #include "proto/model/machine_labels.h"
+#include "proto/model/teams.h"
 
 /* What a machine is about to lose is reserved, so that nothing is promised of it meanwhile.
  * False: answered. */
@@ -130,6 +131,12 @@ void owner_call_machine(struct owner *o, const struct owner_call *c)
     if (c->details != NULL && !machine_details_ok(c->details)) {
         owner_answer_refused(o, c->ticket, c->kind, FLY_INVALID_ARGUMENT,
                              "the machine's labels or address are not printable");
+        return;
+    }
+    /* Without its labels, the machine would serve everybody. */
+    if (c->details != NULL && labels_have_teams(c->details->labels) &&
+        !owner_stores_conditions(o)) {
+        owner_answer_refused(o, c->ticket, c->kind, FLY_UNAVAILABLE, OWNER_STARTS);
         return;
     }
     if (c->note != NULL && !note_ok(c->note)) {
@@ -253,7 +260,8 @@ static void survey(const struct owner *o, const char *region, const char *only,
                    const struct placing_spec *spec, struct owner_room *out)
 {
     const uint32_t uncounted = PLACING_BIT(PLACING_UNREACHABLE) | PLACING_BIT(PLACING_NO_MATCH) |
-                               PLACING_BIT(PLACING_DEVICES) | PLACING_BIT(PLACING_HOST);
+                               PLACING_BIT(PLACING_DEVICES) | PLACING_BIT(PLACING_HOST) |
+                               PLACING_BIT(PLACING_TEAM);
     const uint32_t first = only != NULL ? slice_machine_find(o->state, only) : 0;
     const uint32_t end =
         only != NULL && first != SLICE_NONE ? first + 1 : slice_machine_slots(o->state);

@@ -14,6 +14,7 @@
 #include "proto/model/devices.h"
 #include "proto/model/machine_labels.h"
 #include "proto/model/placing_wire.h"
+#include "proto/model/teams.h"
 
 enum { MACHINES = 300, SLICES = 2, ROWS = 30, STEPS = 4000 };
 
@@ -63,6 +64,7 @@ static void change(struct catalog *c, uint64_t seq)
                                             EVENT_MACHINE_CHANGED,  EVENT_MACHINE_REMOVED,
                                             EVENT_MACHINE_CORDONED, EVENT_MACHINE_UNCORDONED,
                                             EVENT_VM_STARTED};
+    static const char *const teams[] = {"", "", "", "", "@fw,", "@fw,@ml,", "@fwx,", "@ml,"};
     const uint32_t number = below(MACHINES);
     /* Half of the machines keep their room, so that only their labels change. */
     struct event e = {.slice = 1 + number % SLICES,
@@ -91,9 +93,9 @@ static void change(struct catalog *c, uint64_t seq)
     }
     (void)snprintf(e.machine, sizeof e.machine, "m%u", number);
     (void)snprintf(e.region, sizeof e.region, "%s", below(5) == 0 ? "AMS" : "SIN");
-    (void)snprintf(e.details.labels, sizeof e.details.labels, "%srack=%u,row=%u%s",
-                   below(3) == 0 ? "gpu," : "", below(6), below(ROWS),
-                   below(100) == 0 ? ",name=m7,spare" : "");
+    (void)snprintf(e.details.labels, sizeof e.details.labels, "%s%srack=%u,row=%u%s",
+                   teams[below(FLY_ARRAY_COUNT(teams))], below(3) == 0 ? "gpu," : "", below(6),
+                   below(ROWS), below(100) == 0 ? ",name=m7,spare" : "");
     assert_int_equal(catalog_apply(c, &e), FLY_OK);
     catalog_withhold(c, e.slice, e.machine, below(10) == 0);
 }
@@ -107,6 +109,8 @@ static uint64_t scan(const struct catalog *c, uint32_t slice, const struct catal
     for (uint64_t at = 0; catalog_machine_next(c, slice, &at, &m);) {
         Fly__V1__Machine machine = FLY__V1__MACHINE__INIT;
         struct device_texts texts;
+        char teams[FLY_TEAMS_SIZE];
+        machine.teams = teams_of_labels(m.labels, teams);
         DEVICE_TEXTS_SET(&machine, &texts, &m.devices);
         machine.cores = m.cores;
         machine.cores_free = m.cores_free;
@@ -158,6 +162,7 @@ static bool compare(const struct catalog *c)
         "",       "",       "",       "gpu",     "gpu",     "ssd",        "rack=0",
         "rack=1", "rack=2", "rack=3", "rack!=0", "rack!=1", "gpu,rack=4", "gpu,rack!=5"};
     static const char *const devices[] = {"gpu", "gpu=2", "gpu=3 tpu", "fpga"};
+    static const char *const teams[] = {NULL, "", "fw", "f", "fw,ml", "ml,qa", TEAMS_ALL};
     static struct answer got, want;
     Fly__V1__Host facts = FLY__V1__HOST__INIT;
     char name[16];
@@ -189,6 +194,7 @@ static bool compare(const struct catalog *c)
             devices_parse(devices[below(FLY_ARRAY_COUNT(devices))], &lookup.spec.devices, NULL),
             FLY_OK);
     }
+    lookup.spec.teams = teams[below(FLY_ARRAY_COUNT(teams))];
     got.region = want.region = regions[below(FLY_ARRAY_COUNT(regions))];
     got.count = want.count = 0;
     catalog_look_up(c, 1 + number % SLICES, &host, &lookup);
