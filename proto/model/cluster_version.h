@@ -33,7 +33,6 @@ enum {
     ALLOWS(CHANGE_JOB_CANCELLERS, 21, "recording who has cancelled a job")                         \
     ALLOWS(CHANGE_LONG_CALENDARS, 21, "a longer calendar of bookings")                             \
     ALLOWS(CHANGE_SSH_KEYS, 21, "keeping SSH keys in the cluster")                                 \
-    ALLOWS(CHANGE_GUESTS, 21, "a guest or a hand-over")                                            \
     ALLOWS(CHANGE_EXTEND_UNTIL, 21, "an extension to a time")                                      \
     ALLOWS(CHANGE_STEADY_STAMPS, 21, "dating events by a clock that ignores short jumps")          \
     ALLOWS(CHANGE_TEAMS, 21, "a team")                                                             \
