@@ -282,6 +282,7 @@ static bool describe_booking(const Fly__V1__Vm *b, int64_t wall_ms, struct owner
     }
     out->terms = (struct vm_terms){.whole = true,
                                    .reserved = true,
+                                   .calendar = CALENDAR_ADMIN, /* as full as it can have been */
                                    .starts_s = (uint32_t)(b->starts_at_ms / 1000),
                                    .until_s = (uint32_t)(b->ends_at_ms / 1000)};
     out->ttl_s = (uint32_t)(b->ends_at_ms / 1000 - from_ms / 1000);
@@ -328,7 +329,7 @@ static void restore_booking(struct front *f, const struct front_request *in)
     struct owner_call call = {.kind = OWNER_OPEN, .purpose = PURPOSE_VM, .commit = true};
     struct catalog_machine m;
 
-    if (admin == NULL) {
+    if (admin == NULL || !front_requires(f, in->call, CHANGE_LONG_CALENDARS)) {
         return;
     }
     if (q->booking == NULL || !describe_booking(q->booking, in->now.wall_ms, &call)) {

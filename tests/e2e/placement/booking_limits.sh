@@ -5,13 +5,16 @@
 . "$root/tests/e2e/lib/rows.sh"
 . "$root/tests/e2e/lib/held.sh"
 
+needs restic openssl
+export RESTIC_PASSWORD=battery-staple
 write_rows 1
 cluster_init p
-start_member p --machines "$file"
+start_member p
 cluster_join e --roles edge
 start_member e --roles edge
 use_edges regions,launch,read,destroy,watch,admin p
 wait_for 30 "all nodes" members_are alive p e
+expect_exit 0 flyrpc machines apply "$file"
 settles 1
 declare -A tokens=([ana]=$(user_token ana) [ben]=$(user_token ben) [cid]=$(user_token cid) [admin]=$FLYRPC_TOKEN
     [blind]=$(user_token ana regions,launch))
@@ -50,10 +53,22 @@ is_refused admin "m1 already has the limit of 130 bookings"
 
 step "a restart keeps them, and a cancelled booking makes room"
 stop_node p
-start_member p --machines "$file"
+start_member p
 has_all() { run as ana list --booked --json && jq -e 'length == 130' "$out" >/dev/null; }
 wait_for 60 "the bookings" has_all
 expect_exit 0 flyrpc destroy --yes "$(json_get '.[0].id')"
 books admin 1
+
+step "a restore brings all of them back"
+python3 "$root/tests/e2e/lib/quick_repository.py" "$tmp/repository" "$RESTIC_PASSWORD"
+expect_exit 0 flyrpc backup setup "$tmp/repository" --every 365d --node p
+expect_exit 0 flyrpc backup now
 stop_node e
 stop_node p
+cluster_init c
+start_member c
+use_edges regions,launch,read,destroy,watch,admin c
+expect_exit 0 flyrpc backup restore "$tmp/repository"
+expect_exit 0 flyrpc list --booked --json
+expect_json 'length == 130'
+stop_node c
