@@ -418,7 +418,9 @@ static void withhold_mounted_secrets(struct stack_service *service, struct deplo
         const bool untrusted = service->stack->root != NULL;
         struct context choices = {
             .root = source->part.path, .ignorefile = ".flylightignore", .untrusted = untrusted};
-        struct context files = {.root = source->part.path, .untrusted = untrusted};
+        struct context files = {.root = source->part.path,
+                                .untrusted = untrusted,
+                                .is_commit = deploy_source_is_commit(&d->plan.source)};
         struct fly_error ignored = {0};
         if (!source->is_mount || source->part.path == NULL) {
             continue;
@@ -433,8 +435,10 @@ static void withhold_mounted_secrets(struct stack_service *service, struct deplo
         source->part.withheld = persistent_hold(json_incref(files.withheld));
         context_fini(&choices);
         context_fini(&files);
-        if (json_object_get(said, source->shown) == NULL) {
-            (void)json_object_set_new(said, source->shown, json_true());
+        /* A new service may share the directory with one that runs. */
+        const json_t *was_running = json_object_get(said, source->shown);
+        if (was_running == NULL || (left.is_running && json_is_false(was_running))) {
+            (void)json_object_set_new(said, source->shown, json_boolean(left.is_running));
             left_out_report(d, &left, NULL);
         }
     }

@@ -415,6 +415,7 @@ static void survey_context(struct stack_service *service, struct deploy *d)
     struct context context;
 
     if (images_load_context(service, &context)) {
+        context.is_commit = deploy_source_is_commit(&d->plan.source);
         const Fly__V1__Workload *live = deploy_target_find_workload(&d->target, service->name);
         const struct left_out left = {
             .files = persistent_hold(secret_files_withhold(&context, &context.ignore, false)),

@@ -117,10 +117,9 @@ enum fly_status project_read(struct stack *stack, const struct deploy *d, const 
 
     stack->directory = first != NULL ? real_directory(dirname(in_source(source, first))) : source;
     stack->root = d->plan.source.is_copy ? source : NULL;
-    stack->is_clone =
-        d->redeploy.record == NULL && d->plan.source.is_copy &&
-        ((d->plan.source.commit[0] != '\0' && strcmp(d->plan.source.commit, "archive") != 0) ||
-         access(stack_format("%s/.git", source), F_OK) == 0);
+    stack->is_clone = d->redeploy.record == NULL && d->plan.source.is_copy &&
+                      (deploy_source_is_commit(&d->plan.source) ||
+                       access(stack_format("%s/.git", source), F_OK) == 0);
     stack->isolated = d->plan.isolated;
     stack->private_files = d->redeploy.private_files;
     const bool in_copy = stack->root != NULL && value_text(first)[0] != '/';

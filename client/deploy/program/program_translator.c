@@ -297,8 +297,7 @@ static void choose_port_search(struct deploy *d)
 static void find_untracked(struct deploy *d)
 {
     const struct deploy_source *source = &d->plan.source;
-    const bool is_commit = d->redeploy.record == NULL && source->is_copy &&
-                           source->commit[0] != '\0' && strcmp(source->commit, "archive") != 0;
+    const bool is_commit = d->redeploy.record == NULL && deploy_source_is_commit(source);
 
     d->target.release_command.untracked = untracked_files_find(&source->context, is_commit);
     for (size_t i = 0; i < d->target.process_count; i++) {

@@ -467,6 +467,11 @@ static void load_context(struct deploy_source *source, const struct app *app)
     }
 }
 
+bool deploy_source_is_commit(const struct deploy_source *source)
+{
+    return source->is_copy && source->commit[0] != '\0' && strcmp(source->commit, "archive") != 0;
+}
+
 void deploy_source_survey(struct deploy_source *source, struct app *app, const json_t *options,
                           json_t *build_args, const char *const *without,
                           const struct variables *variables)
@@ -486,7 +491,8 @@ void deploy_source_survey(struct deploy_source *source, struct app *app, const j
                                        .dockerfile = builds ? dockerfile : NULL,
                                        .ignorefile = json_string_value(ignorefile),
                                        .without = builds ? NULL : without,
-                                       .untrusted = untrusted};
+                                       .untrusted = untrusted,
+                                       .is_commit = deploy_source_is_commit(source)};
     load_context(source, app);
     if (only_site) {
         site_secrets_withhold(&source->context, &source->context, variables, app->notes);

@@ -75,6 +75,8 @@ void deploy_source_tell(const struct deploy_source *source,
 const char *deploy_source_make_directory(void);
 /* Adds the value of a --build-arg to *args, which may be NULL at first. */
 void deploy_source_take_build_arg(json_t **args, const char *text);
+/* Whether the folder is a copy that has only the files of a commit. */
+bool deploy_source_is_commit(const struct deploy_source *source);
 /* Determines the build settings, and the files to upload or build. Adds warnings to the app's
  * notes. `without`: as in struct context. A static site leaves out the files that supplied
  * `variables`. May call command_usage. */

@@ -15,6 +15,7 @@ struct context {
     const char *ignorefile;     /* replaces .dockerignore; relative to `root`; NULL: none */
     const char *const *without; /* top-level names that are also excluded, up to a NULL; or NULL */
     bool untrusted;             /* git does not run in `root`, and ignore files must be inside it */
+    bool is_commit;             /* git tracks every file of `root`, so it ignores none */
 
     /* context_load fills these. */
     struct ignore ignore;

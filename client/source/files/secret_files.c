@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "client/source/detect/app.h"
 #include "client/source/files/tool.h"
@@ -16,8 +17,7 @@ struct search {
     const struct ignore *choices;
     bool lends_npmrc;
     bool has_asked_git;
-    json_t *git_ignored;     /* NULL: git did not answer */
-    struct ignore gitignore; /* then the top-level file decides */
+    json_t *git_ignored; /* NULL: git did not answer */
     json_t *found;
 };
 
@@ -93,31 +93,69 @@ static bool has_line(const char *path, bool (*matches)(const char *line))
     return found;
 }
 
-/* git does not run in an upload, or in a checkout that another user owns. */
-static void ask_git(struct search *s)
+/* The directories above an upload are not the user's. */
+static bool is_in_checkout(const struct context *context)
 {
-    const char *root = s->context->root;
+    char path[PATH_MAX];
+    char marker[PATH_MAX + sizeof "/.git"];
+    bool found = false;
+
+    for (char *end = realpath(context->root, path) != NULL ? strchr(path, '\0') : NULL;
+         end != NULL && !found; end = strrchr(path, '/')) {
+        *end = '\0';
+        (void)snprintf(marker, sizeof marker, "%s/.git", path);
+        found = access(marker, F_OK) == 0;
+        if (context->untrusted) {
+            break;
+        }
+    }
+    return found;
+}
+
+/* `below` is the part of `path` after the directory whose .gitignore is read. */
+static bool gitignore_lists(const char *root, const char *path, const char *below, const char *name)
+{
+    char file[PATH_MAX];
+    char *text = malloc(APP_FILE_MAX);
+    struct ignore rules = {0};
     struct fly_error ignored = {0};
 
-    s->has_asked_git = true;
-    s->git_ignored = secret_files_list_git_ignored(s->context);
-    if (s->git_ignored == NULL && !app_leaves(root, ".gitignore")) {
-        char *text = malloc(APP_FILE_MAX);
-        FLY_CHECK(text != NULL);
-        if (app_read(root, ".gitignore", text, &ignored) == FLY_OK) {
-            (void)ignore_add(&s->gitignore, text, &ignored);
-        }
-        free(text);
+    FLY_CHECK(text != NULL);
+    (void)snprintf(file, sizeof file, "%.*s.gitignore", (int)(below - path), path);
+    if (!app_leaves(root, file) && app_read(root, file, text, &ignored) == FLY_OK) {
+        (void)ignore_add(&rules, text, &ignored);
     }
+    const bool lists = ignore_excludes(&rules, below) || ignore_excludes(&rules, name);
+    ignore_fini(&rules);
+    free(text);
+    return lists;
+}
+
+/* git does not run in an upload, or in a checkout that another user owns. There, nothing shows that
+ * it tracks a file, and an untracked .env counts as ignored. */
+static bool may_be_git_ignored(const struct context *context, const char *name, const char *path)
+{
+    bool found = fnmatch(".env?(?(.*).local)", name, FNM_EXTMATCH) == 0 && is_in_checkout(context);
+
+    for (const char *below = path; !found && below != NULL;) {
+        const char *slash = strchr(below, '/');
+        found = gitignore_lists(context->root, path, below, name);
+        below = slash != NULL ? slash + 1 : NULL;
+    }
+    return found;
 }
 
 static bool is_git_ignored(struct search *s, const char *name, const char *path)
 {
+    if (s->context->is_commit) {
+        return false;
+    }
     if (!s->has_asked_git) {
-        ask_git(s);
+        s->has_asked_git = true;
+        s->git_ignored = secret_files_list_git_ignored(s->context);
     }
     if (s->git_ignored == NULL) {
-        return ignore_excludes(&s->gitignore, path) || ignore_excludes(&s->gitignore, name);
+        return may_be_git_ignored(s->context, name, path);
     }
     for (const char *slash = strchr(path, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
         if (json_object_getn(s->git_ignored, path, (size_t)(slash - path) + 1) != NULL) {
@@ -178,6 +216,5 @@ json_t *secret_files_withhold(struct context *context, const struct ignore *choi
         }
     }
     json_decref(s.git_ignored);
-    ignore_fini(&s.gitignore);
     return s.found;
 }

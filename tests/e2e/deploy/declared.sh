@@ -99,6 +99,18 @@ expect_exit 0 flyrpc env set new A=1
 plan --name new --runtime image
 expect_json '.runtime.images == ["oven/bun:1", "node:98"]'
 
+step "replicas that install their own packages get no token"
+enter installs
+write Procfile 'worker: sleep 1000'
+write word/package.json '{"name": "word", "version": "1.0.0"}'
+write package.json '{"dependencies": {"word": "file:word"}}'
+write .npmrc '//npm.example/:_authToken=sesame'
+FLYRPC_TOKEN=$(flyrpc token narrow --scope regions,launch,run,read,destroy) expect_exit 0 flyrpc deploy --runtime host
+expect_text "$err" "leaves out .npmrc, which has a token"
+expect_exit 0 flyrpc exec installs -- ls -A
+expect_text "$out" package.json
+refuse_text "$out" .npmrc
+
 step "a live program with a command does not become the project that its Compose file names"
 enter bot
 touch requirements.txt

@@ -38,6 +38,18 @@ printf '!.npmrc\n!a\n' >"$keys/.flylightignore"
 expect_exit 0 plan "$keys" --json
 filled '[".flylightignore", ".gitignore", ".npmrc", "Dockerfile", "b/", "d/"]'
 
+step "without git's answer, each .gitignore counts, and a checkout's .env may be untracked"
+mkdir -p "$tmp/"{loose/api,foreign/.git,foreign/app}
+echo 'web: ./run' | tee "$tmp/loose/Procfile" >"$tmp/foreign/app/Procfile"
+echo A=1 | tee "$tmp/loose/"{.env,api/.env} >"$tmp/foreign/app/.env"
+echo /.env >"$tmp/loose/api/.gitignore"
+expect_exit 0 plan "$tmp/loose" --json
+expect_text "$err" "leaves out api/.env,"
+uploads '[".env", "Procfile", "api/"]'
+expect_exit 0 plan "$tmp/foreign/app" --json
+expect_text "$err" "leaves out .env,"
+uploads '["Procfile"]'
+
 step "flylight.toml refuses a slip that could publish a private app, and fly.toml does not"
 slip=$tmp/slip
 mkdir -p "$slip/sub"

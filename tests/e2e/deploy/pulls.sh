@@ -112,6 +112,10 @@ for words in "restart tools" "env set tools A=1" "secrets set tools B=2" "rollba
     counted 0 "${command[@]}"
     requested 0 .
 done
+counted 0 apps destroy tools --json
+counted 0 trash restore "$(json_get .trash_id)"
+wait_for 60 "the restored app" flyrpc exec tools -- cat /version
+requested 0 .
 mv "$hub/down" "$hub/limited"
 counted 1 deploy "$image" --pull always
 expect_text "$err" "the rate limit of $registry is used up"

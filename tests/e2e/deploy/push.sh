@@ -72,6 +72,9 @@ echo "web: exec python3 -m http.server \$PORT" >Procfile
 printf 'hidden.txt export-ignore\nversion.txt export-subst\n' >.gitattributes
 echo here >hidden.txt
 echo '$Format:%H$' >version.txt
+echo TRACKED=1 >.env.test
+git add .env.test
+echo '.env*' >.gitignore
 commit one
 refused "certificate" flylight main
 git config --global "http.$dash/.sslCAInfo" "$tmp/ca.pem"
@@ -81,8 +84,9 @@ expect_exit 0 git -c "http.extraHeader=Host: 10.0.0.1" push flylight main # as f
 expect_text "$err" "remote: release 1 of shop is live at"
 refuse_text "$err" shop.localhost
 runs shop one
-expect_exit 0 flyrpc exec shop -- cat hidden.txt version.txt
+expect_exit 0 flyrpc exec shop -- cat hidden.txt version.txt .env.test
 expect_text "$out" "Format:%H"
+expect_text "$out" TRACKED=1
 
 step "the pushed checkout can be deployed without --name"
 expect_exit 0 flyrpc deploy --plan

@@ -119,8 +119,11 @@ mkdir stack/www
 echo A=1 | tee stack/www/.env >stack/www/page
 git -C stack init -q
 sed -i 's|^  mailer: {|&volumes: ["./www:/www:ro"], |' stack/compose.yaml
-expect_exit 64 flyrpc deploy stack --min-uptime 1s
-expect_text "$err" "may need ./www/.env"
+sed '/^  mailer: /{p;s/mailer/added/}' stack/compose.yaml >stack/more.yaml
+for file in compose.yaml more.yaml; do
+    expect_exit 64 flyrpc deploy stack --min-uptime 1s --file "stack/$file"
+    expect_text "$err" "may need ./www/.env"
+done
 echo .env >stack/www/.flylightignore
 expect_exit 0 flyrpc deploy stack --min-uptime 1s
 expect_exit 0 flyrpc exec stack/mailer -- sh -c '[ -e /www/page ] && [ ! -e /www/.env ]'
