@@ -145,7 +145,7 @@
           ],
           'muted',
         )}
-        {#if source.build_args.length > 0}<p class="note warn">The release was built with --build-arg {source.build_args.join(', ')}. A redeploy builds without these values.</p>{/if}
+        {#if source.build_args.length > 0}<p class="note warn">The release was built with --build-arg {source.build_args.join(', ')}. The values are not kept, so a redeploy is refused unless build.args in the app's files has them.</p>{/if}
         {#if outdated && page.doing === ''}
           <p class="note warn" role="alert" data-outdated>
             Release {latest.value?.release} has another source than the one that you are editing. Copy what you need, and then discard your edits to load it.

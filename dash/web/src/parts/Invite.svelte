@@ -1,7 +1,7 @@
 <!-- Invite - creates an invite, and shows its link once. -->
 <script lang="ts">
   import type { Domain } from '../app/types'
-  import { ask, get, reasonOf, text, time } from '../lib/api'
+  import { ApiError, ask, get, reasonOf, text, time } from '../lib/api'
   import { dayClock } from '../lib/format'
   import { inviteLink } from '../lib/invite'
   import { live } from '../lib/live.svelte'
@@ -18,13 +18,16 @@
   let dialog: HTMLDialogElement
   let name = $state('')
   let role = $state<'user' | 'reader' | 'admin'>('user')
+  /** The removed user's name for which the cluster wants a confirmation. */
+  let removed = $state('')
+  let confirmed = $state(false)
   let invite = $state.raw<{ name: string; code: string; url: string; local: boolean; expiresMs: number } | null>(null)
 
   /** An invite grants only scopes that the inviting token has. */
   const scopes = $derived((live.who?.scopes ?? []).filter((one) => role === 'admin' || (role === 'user' ? one !== 'admin' : READING.includes(one))))
 
   function open(): void {
-    name = ''
+    name = removed = ''
     role = 'user'
     invite = null
     asking.open()
@@ -33,12 +36,20 @@
     // without the list, the link has this page's address
     const { domains } = await get<{ domains: Domain[] }>('/v1/domains').catch(() => ({ domains: [] }))
     const urls = domains.flatMap((one) => (one.dashboard && one.state === 'active' && one.url !== null && !one.name.startsWith('*') ? [one.url] : []))
-    return ask('POST', '/v1/invites', { subject: name, scope: scopes.join(' ') }).then((answer) => {
+    const subject = name
+    return ask('POST', '/v1/invites', { subject, scope: scopes.join(' '), yes: confirmed && removed === subject }).then((answer) => {
       const code = text(answer, 'invite')
       invite = { name: text(answer, 'subject'), code, ...inviteLink(code, location.origin, urls), expiresMs: time(answer, 'expires_at') }
       oncreated?.()
       return ''
-    }, reasonOf)
+    }, (thrown: unknown) => {
+      if (!(thrown instanceof ApiError) || thrown.status !== 409) {
+        return reasonOf(thrown)
+      }
+      removed = subject
+      confirmed = false
+      return thrown.message
+    })
   }
 </script>
 
@@ -59,6 +70,9 @@
     </select>
     <span class="muted small">Scopes: {scopes.join(', ')}</span>
   </label>
+  {#if removed !== '' && removed === name}
+    <label class="check"><input type="checkbox" bind:checked={confirmed} data-inherit /> Give the new user what the removed {removed} still has</label>
+  {/if}
 </Question>
 
 <dialog bind:this={dialog} aria-label="The invite" onclose={() => (invite = null)}>
