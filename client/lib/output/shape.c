@@ -576,6 +576,7 @@ void shape_put_event(struct json_out *out, const Fly__V1__Event *event, const ch
     json_out_time_if_any(out, "machine_booked_at", event->machine_booked_at_ms);
     json_out_time_if_any(out, "ends_at", event->ends_at_ms);
     json_out_value_if_any(out, "revoked", event->revoked ? json_true() : NULL);
+    json_out_value_if_any(out, "shortened", event->shortened ? json_true() : NULL);
     json_out_value_if_any(out, "lease_s", event->lease_s != 0 ? number(event->lease_s) : NULL);
     check(&of_program, running_put_json(&running, of_program));
     json_out_members(out, of_program);
