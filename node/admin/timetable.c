@@ -104,20 +104,24 @@ static struct walk walk_begin(const struct timetable *t, const struct quota_wind
     return w;
 }
 
+static void apply(struct walk *w, const struct change *c)
+{
+    if (c->begins) {
+        (void)quota_add(&w->used, &c->span->use);
+    } else {
+        quota_subtract(&w->used, &c->span->use);
+    }
+    w->at_ms = c->at_ms;
+}
+
 /* Goes to the next moment at which the use grows. False: there is none. */
 static bool walk_on(struct walk *w)
 {
     bool has_grown = false;
 
     for (; w->next < w->count && !(has_grown && w->changes[w->next].at_ms != w->at_ms); w->next++) {
-        const struct change *c = &w->changes[w->next];
-        if (c->begins) {
-            (void)quota_add(&w->used, &c->span->use);
-        } else {
-            quota_subtract(&w->used, &c->span->use);
-        }
-        has_grown = c->begins;
-        w->at_ms = c->at_ms;
+        apply(w, &w->changes[w->next]);
+        has_grown = w->changes[w->next].begins;
     }
     return has_grown;
 }
@@ -167,6 +171,30 @@ bool timetable_clash(const struct timetable *t, const struct quota_window *windo
     }
     free(w.changes);
     return booking != NULL;
+}
+
+size_t timetable_spent(const struct timetable *t, int64_t now_ms, const struct quota *quota,
+                       const struct quota_use *wanted, struct placing_period *out)
+{
+    struct walk w =
+        walk_begin(t, &(struct quota_window){.now_ms = now_ms, .until_ms = STAY_ENDLESS});
+    bool was_spent = quota_fitting(quota, &w.used, wanted, 1) == 0;
+    size_t count = was_spent;
+
+    out[0] = (struct placing_period){.until_ms = STAY_ENDLESS};
+    for (size_t i = 0; i < w.count; i++) {
+        apply(&w, &w.changes[i]);
+        const bool is_spent = quota_fitting(quota, &w.used, wanted, 1) == 0;
+        if (is_spent && !was_spent) {
+            out[count++] = (struct placing_period){.from_ms = w.at_ms, .until_ms = STAY_ENDLESS};
+        } else if (was_spent && !is_spent) {
+            out[count - 1].until_ms = w.at_ms;
+            out[count - 1].open = w.changes[i].span->open_ended;
+        }
+        was_spent = is_spent;
+    }
+    free(w.changes);
+    return count;
 }
 
 const char *timetable_clash_text(const struct quota *quota, const struct quota_clash *clash,

@@ -7,7 +7,7 @@
 #ifndef FLY_NODE_ADMIN_TIMETABLE_H
 #define FLY_NODE_ADMIN_TIMETABLE_H
 
-#include "proto/model/booking.h"
+#include "proto/model/placing.h"
 #include "proto/model/quota/quota.h"
 
 enum { TIMETABLE_TEXT_SIZE = 200 };
@@ -60,6 +60,10 @@ struct quota_use timetable_peak(const struct timetable *t, const struct quota_wi
 bool timetable_clash(const struct timetable *t, const struct quota_window *window,
                      const struct quota *quota, const struct quota_use *wanted,
                      struct quota_clash *out);
+/* The periods from now on in which `wanted` does not fit. `out` has room for one more than the
+ * spans. Returns their number. */
+size_t timetable_spent(const struct timetable *t, int64_t now_ms, const struct quota *quota,
+                       const struct quota_use *wanted, struct placing_period *out);
 /* "gpu=4, with the booking 7hqfrtagnwsk of gpu-01", which its period should follow. Returns `out`.
  */
 const char *timetable_clash_text(const struct quota *quota, const struct quota_clash *clash,

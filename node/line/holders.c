@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "node/admin/front_settings.h"
+#include "node/admin/front_teams.h"
 #include "node/line/acting.h"
 #include "node/placement/obstacle.h"
 #include "node/server/machine_vms.h"
@@ -21,7 +22,8 @@ static size_t count_shown(const Fly__V1__WaitReply *reply)
 
 /* The line has checked the request already. */
 static struct placing_spec spec_of(const struct front *f, const struct rpc_call *call,
-                                   const Fly__V1__LaunchRequest *request)
+                                   const Fly__V1__LaunchRequest *request,
+                                   char teams[static FLY_TEAMS_SIZE])
 {
     const int64_t now_ms = front_wall_ms(f, host_now());
     const struct vm_terms times = {.lease_s = request->lease_s,
@@ -32,11 +34,13 @@ static struct placing_spec spec_of(const struct front *f, const struct rpc_call 
                                 .memory_bytes = request->memory_bytes,
                                 .reservation = RESERVATION_OF(request),
                                 .whole = request->whole_machine,
+                                .teams = teams,
                                 .now_ms = now_ms,
                                 .until_ms = stay_end_ms(&times, ttl_s, now_ms),
                                 .keeps_end = request->ends_at_ms != 0};
     struct fly_error error;
 
+    front_teams_of_launch(f, front_user(call), request, teams);
     (void)devices_parse(request->devices, &spec.devices, &error);
     return spec;
 }
@@ -47,12 +51,14 @@ static void add_obstacles(const struct front *f, const struct rpc_call *call,
                           Fly__V1__WaitReply *reply)
 {
     const Fly__V1__Demand *demand = ((const Fly__V1__WaitRequest *)rpc_call_request(call))->demand;
-    const struct placing_spec spec = spec_of(f, call, demand->launch);
+    char teams[FLY_TEAMS_SIZE] = "";
+    const struct placing_spec spec = spec_of(f, call, demand->launch, teams);
+    struct booking_bars none = {0};
 
     for (size_t m = 0; demand->n_more_parts == 0 && !demand->program && m < count_shown(reply);
          m++) {
         Fly__V1__Obstacle *o = &obstacles[m].pb;
-        if (!obstacle_fill(&obstacles[m], f, &spec, reply->machines[m], &machines[m])) {
+        if (!obstacle_fill(&obstacles[m], f, &spec, reply->machines[m], &machines[m], &none, m)) {
             continue;
         }
         o->bookable_until_ms = 0; /* a booking may not pass this very waiter */

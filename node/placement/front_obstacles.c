@@ -27,7 +27,8 @@ struct pending {
     char names[SHOWN][EVENT_NAME_SIZE];
     int64_t promises[SHOWN];
     uint32_t count; /* of all suitable machines */
-    bool replaces;  /* the message only says that the named machines have no room */
+    struct booking_bars bars;
+    bool replaces; /* the message only says that the named machines have no room */
 };
 
 static uint32_t count_shown(const struct pending *p)
@@ -92,6 +93,14 @@ static void offer_regions(const struct front *f, struct pending *p)
     }
 }
 
+/* The line or the quota has refused it, whatever its machines have. */
+static bool is_barred(const struct launch_spec *spec, const struct refusal *r)
+{
+    return (r->cause == FLY__V1__CAUSE__CAUSE_EARLIER_WAITERS && vm_terms_given(&spec->terms) &&
+            !spec->quota_saved && spec->parts == NULL && !r->settled) ||
+           (r->cause == FLY__V1__CAUSE__CAUSE_QUOTA_IN_USE && spec->terms.starts_s != 0);
+}
+
 /* A scheduler that fills a cluster gets many refusals, and those must stay cheap. Only a
  * reservation therefore costs a look at the VMs, and another launch is told only of cordons
  * and bookings. */
@@ -100,6 +109,9 @@ static bool has_obstacles(const struct front *f, const struct launch_spec *spec,
 {
     const bool is_cordoned = r->reason == FLY__V1__REASON__REASON_CORDONED;
 
+    if (is_barred(spec, r)) {
+        return true;
+    }
     if (spec->only_existing || spec->ahead > 0 || spec->offline || r->settled ||
         workload_given(&spec->workload)) {
         return false;
@@ -190,17 +202,20 @@ static bool say_limit(const struct pending *p, const struct machine_vms *vms, st
 }
 
 static void send_obstacles(const struct front *f, struct rpc_call *call,
-                           const struct machine_vms *vms, const struct pending *p)
+                           const struct machine_vms *vms, struct pending *p)
 {
-    const struct placing_spec spec = front_judge_spec(f, &p->spec);
+    struct placing_spec spec = front_judge_spec(f, &p->spec);
     struct obstacle *obstacles = calloc(count_shown(p) + 1, sizeof *obstacles);
     Fly__V1__Obstacle *pointers[SHOWN];
     struct obstacle_list list = {pointers, 0, p->count, holding_utc, spec.now_ms};
     struct refusal r = p->refusal;
 
     FLY_CHECK(obstacles != NULL);
+    spec.subject = p->spec.subject;
+    spec.is_behind = p->spec.ahead > 0;
     for (uint32_t i = 0; i < count_shown(p); i++) {
-        if (obstacle_fill(&obstacles[i], f, &spec, p->names[i], vms != NULL ? &vms[i] : NULL)) {
+        if (obstacle_fill(&obstacles[i], f, &spec, p->names[i], vms != NULL ? &vms[i] : NULL,
+                          &p->bars, i)) {
             pointers[list.shown_count++] = &obstacles[i].pb;
         }
     }
@@ -208,15 +223,15 @@ static void send_obstacles(const struct front *f, struct rpc_call *call,
     r.obstacles_shown = list.shown_count;
     r.obstacle_count = p->count;
     r.unknown_keys = p->unknown_keys;
-    const bool is_at_limit = say_limit(p, vms, &r);
-    if (!is_at_limit && list.shown_count > 0) {
+    const bool is_at_limit = !is_barred(&p->spec, &r) && say_limit(p, vms, &r);
+    if (!is_at_limit && !is_barred(&p->spec, &r) && list.shown_count > 0) {
         const bool replaces = p->replaces && p->count == p->spec.region_count &&
                               obstacle_words_cover(&list, sizeof r.message);
         r.summary = replaces ? "" : p->refusal.message;
         (void)fly_copy_string(r.message, sizeof r.message, r.summary);
         obstacle_words_add(&list, r.message, sizeof r.message);
     }
-    if (!is_at_limit && spec.starts_ms != 0) {
+    if (!is_at_limit && spec.starts_ms != 0 && r.reason != FLY__V1__REASON__REASON_QUOTA) {
         advise(&list, r.hint);
     }
     send_with_tags(f, call, &p->spec, r);
@@ -231,10 +246,31 @@ static void answer(struct front *f, struct rpc_call *call, const struct machine_
     if (call != NULL && may_read(call)) {
         send_obstacles(f, call, vms, p);
     } else if (call != NULL) {
-        (void)say_limit(p, vms, &p->refusal);
+        (void)say_limit(p, is_barred(&p->spec, &p->refusal) ? NULL : vms, &p->refusal);
         send_with_tags(f, call, &p->spec, p->refusal);
     }
-    free(user);
+    booking_bars_free(&p->bars);
+    free(p);
+}
+
+static void list_names(const struct pending *p, const char *out[static SHOWN])
+{
+    for (uint32_t i = 0; i < count_shown(p); i++) {
+        out[i] = p->names[i];
+    }
+}
+
+static void fetch_vms(struct front *f, struct rpc_call *call, struct booking_bars *bars)
+{
+    struct pending *p = FLY_CONTAINER(bars, struct pending, bars);
+    const char *names[SHOWN];
+
+    if (call == NULL) {
+        answer(f, NULL, NULL, p);
+        return;
+    }
+    list_names(p, names);
+    machine_vms_fetch(f, call, names, count_shown(p), answer, p);
 }
 
 /* The part that has no room, with the times of its request. Otherwise the request itself. */
@@ -270,6 +306,9 @@ void front_obstacles_refuse(struct front *f, struct rpc_call *call,
     FLY_CHECK(p != NULL);
     p->refusal = *refusal;
     p->spec = *spec;
+    if (spec->terms.starts_s != 0) { /* it holds for one period, and the bars hold for all */
+        p->spec.largest = (struct size_limit){0};
+    }
     p->replaces = launch_named(spec) && spec == request;
     (void)front_unknown_keys(f, spec->where, p->unknown_keys);
     if (explains) {
@@ -279,8 +318,7 @@ void front_obstacles_refuse(struct front *f, struct rpc_call *call,
         answer(f, call, NULL, p);
         return;
     }
-    for (uint32_t i = 0; i < count_shown(p); i++) {
-        names[i] = p->names[i];
-    }
-    machine_vms_fetch(f, call, names, count_shown(p), answer, p);
+    list_names(p, names);
+    booking_bars_fetch(&p->bars, f, call, names, count_shown(p), spec->terms.starts_s != 0,
+                       fetch_vms);
 }

@@ -8,7 +8,7 @@
 #include "proto/model/holding_end.h"
 #include "proto/model/machine.h"
 
-_Static_assert((int)PLACING_TIME_TOO_FAR == (int)FLY__V1__NO_TIME__NO_TIME_TOO_FAR,
+_Static_assert((int)PLACING_TIME_QUOTA == (int)FLY__V1__NO_TIME__NO_TIME_QUOTA,
                "the reasons are sent as they are");
 
 struct schedule {
@@ -36,8 +36,10 @@ static struct placing_holder holder_of(const struct vm *vm, const struct placing
 static void read_schedule(const struct machine_vms *vms, const struct placing_spec *spec,
                           struct schedule *out)
 {
-    out->all =
-        (struct placing_schedule){out->holders, vms->count, out->bookings, vms->booking_count};
+    out->all = (struct placing_schedule){.holders = out->holders,
+                                         .holder_count = vms->count,
+                                         .bookings = out->bookings,
+                                         .booking_count = vms->booking_count};
     for (size_t i = 0; i < vms->count; i++) {
         out->holders[i] = holder_of(&vms->vms[i], spec);
     }
@@ -127,7 +129,8 @@ static void fill_verdict(struct obstacle *o, const struct placing_machine *m,
 }
 
 bool obstacle_fill(struct obstacle *o, const struct front *f, const struct placing_spec *spec,
-                   const char *name, const struct machine_vms *vms)
+                   const char *name, const struct machine_vms *vms, struct booking_bars *bars,
+                   size_t index)
 {
     struct catalog_machine m;
     struct schedule schedule;
@@ -150,6 +153,10 @@ bool obstacle_fill(struct obstacle *o, const struct front *f, const struct placi
     }
     if (vms != NULL) {
         read_schedule(vms, spec, &schedule);
+        booking_bars_apply(bars, index, spec, &machine);
+        for (size_t i = 0; spec->subject != NULL && i < vms->booking_count; i++) {
+            machine.own_bookings += strcmp(vms->bookings[i].subject, spec->subject) == 0;
+        }
         fill_holders(o, &machine, spec, vms, &schedule);
         fill_bookings(o, &machine, spec, vms, &schedule);
         machine.schedule = vms->incomplete ? NULL : &schedule.all;

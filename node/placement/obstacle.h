@@ -2,6 +2,7 @@
 #ifndef FLY_NODE_PLACEMENT_OBSTACLE_H
 #define FLY_NODE_PLACEMENT_OBSTACLE_H
 
+#include "node/placement/booking_bars.h"
 #include "node/server/machine_vms.h"
 #include "proto/model/care_wire.h"
 #include "proto/model/placing.h"
@@ -18,9 +19,10 @@ struct obstacle {
     struct care_message care;
 };
 
-/* Borrows `name` and `vms`, which is NULL if nobody has asked for them. False: the machine has
- * gone. */
+/* Borrows `name` and `vms`, which is NULL if nobody has asked for them. `index` is the machine's
+ * in `bars`. False: the machine has gone. */
 bool obstacle_fill(struct obstacle *o, const struct front *f, const struct placing_spec *spec,
-                   const char *name, const struct machine_vms *vms);
+                   const char *name, const struct machine_vms *vms, struct booking_bars *bars,
+                   size_t index);
 
 #endif

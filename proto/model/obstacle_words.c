@@ -5,6 +5,7 @@
 #include "proto/base/append.h"
 #include "proto/model/booking.h"
 #include "proto/model/care_wire.h"
+#include "proto/model/placing.h"
 
 enum {
     CLAUSE_SIZE = 512,
@@ -151,6 +152,25 @@ void obstacle_words_add(const struct obstacle_list *list, char *message, size_t 
 
 /* --- what would work --- */
 
+enum { MINUTE_MS = 60000 };
+
+static bool lacks(const Fly__V1__Obstacle *o, enum placing_lack lack)
+{
+    for (size_t i = 0; i < o->n_why_not; i++) {
+        if (strcmp(o->why_not[i], placing_code(lack)) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Otherwise the quota does. */
+static bool booking_ends_gap(const Fly__V1__Obstacle *o)
+{
+    return o->n_bookings > 0 &&
+           o->bookings[0]->starts_at_ms - booking_ms(o->clean_s) < o->free_until_ms + MINUTE_MS;
+}
+
 const Fly__V1__Obstacle *obstacle_words_until(const struct obstacle_list *list,
                                               char out[static OBSTACLE_SENTENCE_SIZE])
 {
@@ -166,14 +186,17 @@ const Fly__V1__Obstacle *obstacle_words_until(const struct obstacle_list *list,
     if (best == NULL) {
         return NULL;
     }
-    fly_text_append(out, OBSTACLE_SENTENCE_SIZE, &used, "%s is free until %s", best->machine,
+    fly_text_append(out, OBSTACLE_SENTENCE_SIZE, &used, "%s %s until %s", best->machine,
+                    booking_ends_gap(best) || !lacks(best, PLACING_QUOTA_IN_USE)
+                        ? "is free"
+                        : "fits your quota",
                     list->clock(best->free_until_ms, HOLDING_EXACT, time));
-    if (best->n_bookings > 0 && best->clean_s != 0) {
+    if (booking_ends_gap(best) && best->clean_s != 0) {
         fly_text_append(out, OBSTACLE_SENTENCE_SIZE, &used,
                         ", because %s's booking at %s needs a cleaning first",
                         best->bookings[0]->subject,
                         list->clock(best->bookings[0]->starts_at_ms, HOLDING_EXACT, time));
-    } else if (best->n_bookings > 0) {
+    } else if (booking_ends_gap(best)) {
         fly_text_append(out, OBSTACLE_SENTENCE_SIZE, &used, ", when %s's booking starts",
                         best->bookings[0]->subject);
     }
@@ -210,15 +233,19 @@ const Fly__V1__Obstacle *obstacle_words_from(const struct obstacle_list *list,
     }
     /* A running command may outlast the end that a booking assumes for it. */
     const bool is_assumed = best->bookable_until_ms != 0 && find_endless(best, true) != NULL;
+    const char *bar = lacks(best, PLACING_AWAITED)        ? ", without passing a waiter"
+                      : lacks(best, PLACING_QUOTA_IN_USE) ? ", within your quota"
+                                                          : NULL;
     fly_text_append(out, OBSTACLE_SENTENCE_SIZE, &used, "%s %s from %s", best->machine,
-                    is_assumed ? "can be booked" : "is free",
+                    is_assumed || bar != NULL ? "can be booked" : "is free",
                     list->clock(best->free_from_ms, HOLDING_EXACT, time));
     if (best->free_from_until_ms != 0) {
         fly_text_append(out, OBSTACLE_SENTENCE_SIZE, &used, " until %s",
                         list->clock(best->free_from_until_ms, HOLDING_EXACT, time));
     }
-    if (best->clean_s != 0) {
-        fly_text_append(out, OBSTACLE_SENTENCE_SIZE, &used, ", after a cleaning");
+    if (bar != NULL || best->clean_s != 0) {
+        fly_text_append(out, OBSTACLE_SENTENCE_SIZE, &used, "%s",
+                        bar != NULL ? bar : ", after a cleaning");
     }
     return best;
 }
@@ -241,6 +268,11 @@ static bool word_no_time(const Fly__V1__Obstacle *o, char out[static OBSTACLE_SE
                         "no time works until a booking of %s has started or is destroyed; see "
                         "`flyrpc list --booked`",
                         o->machine);
+    } else if (o->no_time == FLY__V1__NO_TIME__NO_TIME_QUOTA) {
+        fly_text_append(
+            out, OBSTACLE_SENTENCE_SIZE, &used,
+            "no time works while your VMs without an end leave too little of your quota for %s",
+            o->machine);
     } else if (o->no_time == FLY__V1__NO_TIME__NO_TIME_TOO_FAR) {
         fly_text_append(out, OBSTACLE_SENTENCE_SIZE, &used,
                         "%s has no later gap that long within the %d days that can be booked",

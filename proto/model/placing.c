@@ -5,17 +5,31 @@
 #include "proto/base/append.h"
 #include "proto/model/devices.h"
 #include "proto/model/machine_labels.h"
-#include "proto/model/quota/quota.h"
 #include "proto/model/teams.h"
 
 enum {
     SECOND_MS = 1000,
     MINUTE_MS = 60 * SECOND_MS,
-    /* The assumed end of an open lease moves on while a user types the advised time. */
-    OPEN_LEASE_MARGIN_MS = 5 * MINUTE_MS,
+    /* The assumed end of an open lease, and the notice that waiters get, move on while a user types
+     * the advised time. */
+    MOVING_MARGIN_MS = 5 * MINUTE_MS,
 };
 
 static const struct devices no_devices;
+
+bool size_limit_allows(const struct size_limit *limit, uint32_t cores, uint64_t memory_bytes,
+                       const struct devices *devices)
+{
+    for (uint32_t i = 0; i < limit->devices.kind_count; i++) {
+        const struct device_kind *kind =
+            devices != NULL ? devices_find(devices, limit->devices.kinds[i].name) : NULL;
+        if (kind != NULL && kind->count > limit->devices.kinds[i].count) {
+            return false;
+        }
+    }
+    return (limit->millicores == 0 || (uint64_t)cores * MILLICORES <= limit->millicores) &&
+           (limit->memory_bytes == 0 || memory_bytes <= limit->memory_bytes);
+}
 
 static uint32_t bit(bool lacks, enum placing_lack lack)
 {
@@ -105,31 +119,47 @@ static bool is_held_beyond(const struct placing_schedule *s, int64_t boundary_ms
     return false;
 }
 
-/* The time in which a booking keeps others off its machine. A missed one needs no cleaning. */
-struct period {
-    int64_t from_ms;
-    int64_t until_ms;
-};
-
-static struct period period_of(const struct placing_machine *m, size_t index)
+static int64_t earlier(int64_t a, int64_t b)
 {
+    return a < b ? a : b;
+}
+
+static size_t count_periods(const struct placing_machine *m)
+{
+    return m->schedule->booking_count + m->spent_count;
+}
+
+/* A time that the request must avoid: first those of the bookings, and then those of the quota. A
+ * missed booking needs no cleaning. */
+static struct placing_period period_of(const struct placing_machine *m, size_t index)
+{
+    if (index >= m->schedule->booking_count) {
+        return m->spent[index - m->schedule->booking_count];
+    }
     const struct placing_booking *b = &m->schedule->bookings[index];
     const int64_t clean_ms = b->missed ? 0 : booking_ms(m->clean_s);
 
-    return (struct period){booking_ms(b->starts_s) - clean_ms, booking_ms(b->until_s) + clean_ms};
+    return (struct placing_period){.from_ms = booking_ms(b->starts_s) - clean_ms,
+                                   .until_ms = booking_ms(b->until_s) + clean_ms};
 }
 
-/* The latest end that the bookings leave to one that starts at `start_ms`. It is not after that
- * start if the start itself is taken. */
-static int64_t gap_end(const struct placing_machine *m, int64_t start_ms)
+/* The latest end that these periods leave to a booking that starts at `start_ms`. It is not after
+ * that start if the start itself is taken. */
+static int64_t end_before(const struct placing_machine *m, size_t first, size_t end,
+                          int64_t start_ms)
 {
     int64_t end_ms = STAY_ENDLESS;
 
-    for (size_t i = 0; i < m->schedule->booking_count; i++) {
-        const struct period taken = period_of(m, i);
-        end_ms = start_ms < taken.until_ms && taken.from_ms < end_ms ? taken.from_ms : end_ms;
+    for (size_t i = first; i < end; i++) {
+        const struct placing_period taken = period_of(m, i);
+        end_ms = start_ms < taken.until_ms ? earlier(taken.from_ms, end_ms) : end_ms;
     }
     return end_ms;
+}
+
+static int64_t gap_end(const struct placing_machine *m, int64_t start_ms)
+{
+    return end_before(m, 0, count_periods(m), start_ms);
 }
 
 static uint32_t lacks_for_booking(const struct placing_machine *m, const struct placing_spec *spec,
@@ -165,7 +195,7 @@ static int64_t left_ms(const struct placing_machine *m, const struct placing_hol
 {
     return h->end_ms == STAY_ENDLESS
                ? STAY_ENDLESS
-               : h->end_ms - BOOKING_SLACK_MS / 2 + (h->open ? OPEN_LEASE_MARGIN_MS : 0) +
+               : h->end_ms - BOOKING_SLACK_MS / 2 + (h->open ? MOVING_MARGIN_MS : 0) +
                      booking_ms(m->clean_s);
 }
 
@@ -234,15 +264,19 @@ static bool is_too_far(const struct placing_spec *spec, int64_t from_ms)
                spec->now_ms + booking_ms(booking_limits_of(spec->calendar).ahead_s);
 }
 
-/* Gaps begin where a booking's period ends. */
+/* Gaps begin where a period ends. STAY_ENDLESS: none is long enough. */
 static int64_t first_gap(const struct placing_machine *m, const struct placing_spec *spec,
                          int64_t from_ms)
 {
-    for (size_t i = 0; i < m->schedule->booking_count; i++) {
-        if (moved_end(spec, from_ms) <= gap_end(m, from_ms)) {
-            break;
+    while (from_ms != STAY_ENDLESS && moved_end(spec, from_ms) > gap_end(m, from_ms)) {
+        int64_t next_ms = STAY_ENDLESS;
+        for (size_t i = 0; i < count_periods(m); i++) {
+            const struct placing_period p = period_of(m, i);
+            if (p.until_ms > from_ms && p.until_ms != STAY_ENDLESS) {
+                next_ms = earlier(next_ms, p.until_ms + (p.open ? MOVING_MARGIN_MS : 0));
+            }
         }
-        from_ms = later(from_ms, period_of(m, i).until_ms);
+        from_ms = next_ms != STAY_ENDLESS ? round_up(next_ms, SECOND_MS) : STAY_ENDLESS;
     }
     return from_ms;
 }
@@ -271,9 +305,19 @@ static enum placing_no_time find_start(const struct placing_machine *m,
     if (free_ms == 0 && (v->lacks & PLACING_TAKEN) != 0) {
         return PLACING_TIME_UNKNOWN; /* such as the cleaning of a share, or a launch under way */
     }
+    /* Only a booking has a certain start behind waiters. */
+    const bool is_awaited = spec->whole && m->awaited_ms > start_of(spec);
+    if ((v->lacks & PLACING_BIT(PLACING_AWAITED)) != 0 && !is_awaited) {
+        return PLACING_TIME_UNKNOWN;
+    }
     const int64_t earliest_ms =
-        later(later(start_of(spec), free_ms), is_cleaning ? m->cleaned_ms : 0);
+        later(later(start_of(spec), free_ms),
+              later(is_cleaning ? m->cleaned_ms : 0,
+                    spec->whole && m->awaited_ms != 0 ? m->awaited_ms + MOVING_MARGIN_MS : 0));
     const int64_t from_ms = first_gap(m, spec, round_up(earliest_ms, SECOND_MS));
+    if (from_ms == STAY_ENDLESS) {
+        return PLACING_TIME_QUOTA;
+    }
     if (is_too_far(spec, from_ms)) {
         return PLACING_TIME_TOO_FAR;
     }
@@ -289,23 +333,28 @@ struct placing_verdict placing_judge(const struct placing_machine *m,
 {
     const struct reservation needs = RESERVED(spec);
     const int64_t start_ms = start_of(spec);
-    int64_t until_ms = STAY_ENDLESS;
-    uint32_t lacks = lacks_for_good(m, spec, needs) | bit(m->unreachable, PLACING_UNREACHABLE) |
-                     bit(m->cordoned, PLACING_CORDONED) | bit(m->down, PLACING_DOWN) |
-                     bit(m->avoided, PLACING_AVOIDED) |
-                     bit(end_of(spec) <= start_ms, PLACING_OVER) |
-                     bit(spec->runs && m->runs && m->arch != NULL &&
-                             m->host_memory_free_bytes < needs.memory_bytes,
-                         PLACING_HOST_MEMORY);
+    int64_t booked_ms = STAY_ENDLESS;
+    int64_t spent_ms = STAY_ENDLESS;
+    uint32_t lacks =
+        lacks_for_good(m, spec, needs) | bit(m->unreachable, PLACING_UNREACHABLE) |
+        bit(m->cordoned, PLACING_CORDONED) | bit(m->down, PLACING_DOWN) |
+        bit(m->avoided, PLACING_AVOIDED) | bit(end_of(spec) <= start_ms, PLACING_OVER) |
+        bit(spec->starts_ms != 0 ? start_ms < m->awaited_ms : spec->is_behind, PLACING_AWAITED) |
+        bit(spec->runs && m->runs && m->arch != NULL &&
+                m->host_memory_free_bytes < needs.memory_bytes,
+            PLACING_HOST_MEMORY);
 
     if (spec->starts_ms == 0) {
         lacks |= lacks_now(m, spec, needs, lacks);
-        until_ms = booking_boundary_ms(m->booked_s, m->clean_s);
+        booked_ms = booking_boundary_ms(m->booked_s, m->clean_s);
     } else if (m->schedule != NULL) {
         lacks |= lacks_for_booking(m, spec, start_ms);
-        until_ms = gap_end(m, start_ms);
+        booked_ms = end_before(m, 0, m->schedule->booking_count, start_ms);
+        spent_ms = end_before(m, m->schedule->booking_count, count_periods(m), start_ms);
     }
-    struct placing_verdict v = {.lacks = lacks | bit(end_of(spec) > until_ms, PLACING_BOOKED),
+    const int64_t until_ms = earlier(booked_ms, spent_ms);
+    struct placing_verdict v = {.lacks = lacks | bit(end_of(spec) > booked_ms, PLACING_BOOKED) |
+                                         bit(end_of(spec) > spent_ms, PLACING_QUOTA_IN_USE),
                                 .until_ms = lacks == 0 && until_ms > start_ms ? until_ms : 0};
 
     if (v.lacks != 0) {
@@ -390,6 +439,8 @@ static const struct {
     [PLACING_AVOIDED] = {"avoided", "excluded by --not-with"},
     [PLACING_CALENDAR_FULL] = {"calendar_full", "too many bookings"},
     [PLACING_OVER] = {"over", "the end has passed"},
+    [PLACING_AWAITED] = {"earlier_waiters", "others wait for it"},
+    [PLACING_QUOTA_IN_USE] = {"quota_in_use", "the quota is in use then"},
     [PLACING_TEAM] = {"team", "serves only other teams"},
 };
 

@@ -34,6 +34,7 @@ struct placing_spec {
     int64_t starts_ms;   /* not 0: it is a booking. A start in the past counts as now */
     int64_t until_ms;    /* it needs the machine no longer; 0 or STAY_ENDLESS: it has no end */
     bool keeps_end;      /* the user gave `until_ms`, and not a length, so it may start later */
+    bool is_behind;      /* the line has given the turn to earlier waiters */
     uint8_t calendar;    /* enum booking_calendar: the limits if it is booked */
     const char *subject; /* whose `own_bookings` a machine has; may be NULL */
 };
@@ -52,6 +53,12 @@ struct placing_booking {
     uint32_t starts_s;
     uint32_t until_s;
     bool missed;
+};
+
+struct placing_period {
+    int64_t from_ms;
+    int64_t until_ms; /* or STAY_ENDLESS */
+    bool open;        /* as in struct placing_holder */
 };
 
 /* Who has a machine, and who will. */
@@ -84,6 +91,10 @@ struct placing_machine {
     uint32_t clean_s;
     uint32_t booked_s;     /* the start of its next booking that is not missed; 0: it has none */
     uint32_t own_bookings; /* those of the request's user; only the slice's owner knows them */
+    int64_t awaited_ms;    /* a booking that starts earlier would pass a waiter */
+    /* When the quota has no room for the request. It counts only with a schedule. */
+    const struct placing_period *spent;
+    size_t spent_count;
     /* NULL: not known. A booking is then judged without its times, and no later start is found. */
     const struct placing_schedule *schedule;
 };
@@ -110,8 +121,10 @@ enum placing_lack {
     PLACING_QUOTA,    /* it is larger than the user's quota allows */
     PLACING_AVOIDED,
     PLACING_CALENDAR_FULL,
-    PLACING_OVER, /* the request's end has passed */
-    PLACING_TEAM, /* it serves only teams to which the user does not belong */
+    PLACING_OVER,         /* the request's end has passed */
+    PLACING_TEAM,         /* it serves only teams to which the user does not belong */
+    PLACING_AWAITED,      /* by earlier waiters */
+    PLACING_QUOTA_IN_USE, /* during the booking */
     PLACING_LACKS,
 };
 
@@ -138,6 +151,7 @@ enum placing_no_time {
     PLACING_TIME_ENDLESS_HOLDER,
     PLACING_TIME_CALENDAR_FULL,
     PLACING_TIME_TOO_FAR, /* no gap is long enough within the time that can be booked */
+    PLACING_TIME_QUOTA,
 };
 
 struct placing_verdict {
@@ -152,7 +166,7 @@ struct placing_verdict {
     enum placing_no_time no_time;
 };
 
-/* O(1) without a schedule. With one, O(bookings + holders), and holders² for a refused share. */
+/* O(1) without a schedule. With one, O(periods + holders), and their squares for a refusal. */
 struct placing_verdict placing_judge(const struct placing_machine *machine,
                                      const struct placing_spec *spec);
 
@@ -168,6 +182,10 @@ int64_t placing_bookable_until(const struct placing_machine *machine,
 /* A slice's owner prefers the machine with the highest rank, among those that lack nothing. Never
  * 0. */
 uint64_t placing_rank(const struct placing_machine *machine, const struct placing_spec *spec);
+
+/* Whether a whole machine is within the limit. `devices` may be NULL. */
+bool size_limit_allows(const struct size_limit *limit, uint32_t cores, uint64_t memory_bytes,
+                       const struct devices *devices);
 
 /* "cores_free": for programs. */
 const char *placing_code(enum placing_lack lack);

@@ -290,7 +290,9 @@ static int fail_with_times(const struct command *command, const struct launching
     const int code = command_fail(command, &bare);
 
     free_times_say(command, &times);
-    if (spec->starts_ms == 0 && failure->hint[0] != '\0') { /* a booking's has the same times */
+    /* Any other hint for a booking has the same times. */
+    if ((spec->starts_ms == 0 || failure->reason == FLY__V1__REASON__REASON_QUOTA) &&
+        failure->hint[0] != '\0') {
         command_say(command, "hint: %s", failure->hint);
     }
     return code;

@@ -312,18 +312,6 @@ struct size_limit quota_largest(const struct quota *quota, const struct quota_us
     return limit;
 }
 
-bool size_limit_allows(const struct size_limit *limit, uint32_t cores, uint64_t memory_bytes,
-                       const struct devices *devices)
-{
-    for (uint32_t i = 0; i < limit->devices.kind_count; i++) {
-        if (count_of(devices, limit->devices.kinds[i].name) > limit->devices.kinds[i].count) {
-            return false;
-        }
-    }
-    return (limit->millicores == 0 || (uint64_t)cores * MILLICORES <= limit->millicores) &&
-           (limit->memory_bytes == 0 || memory_bytes <= limit->memory_bytes);
-}
-
 void size_limit_spend(struct size_limit *limit, uint32_t cores, uint64_t memory_bytes,
                       const struct devices *devices)
 {

@@ -79,8 +79,6 @@ bool quota_limits_sizes(const struct quota *quota);
 
 /* The largest whole machine that fits beside `used`. */
 struct size_limit quota_largest(const struct quota *quota, const struct quota_use *used);
-bool size_limit_allows(const struct size_limit *limit, uint32_t cores, uint64_t memory_bytes,
-                       const struct devices *devices);
 /* Leaves what remains of the limit after such a machine. */
 void size_limit_spend(struct size_limit *limit, uint32_t cores, uint64_t memory_bytes,
                       const struct devices *devices);

@@ -8,6 +8,7 @@
 
 #include "proto/base/check.h"
 #include "proto/model/devices.h"
+#include "proto/model/placing.h"
 #include "proto/model/quota/quota.h"
 
 static struct quota quota_of(uint64_t vms, const char *devices)
