@@ -5,6 +5,7 @@
 
 #include "fly/v1/slice.rpc.h"
 #include "node/cluster/core/catalog/lookup.h"
+#include "node/placement/booking_bars.h"
 #include "node/placement/front_times.h"
 #include "node/server/forward.h"
 #include "node/server/machine_vms.h"
@@ -171,6 +172,8 @@ struct search {
     struct fanout fan;
     uint64_t ticket; /* of the call, in front.served */
     bookable_done *done;
+    struct placing_spec spec;
+    struct booking_bars bars;
     size_t count;
     struct bookable_slice slices[];
 };
@@ -192,18 +195,91 @@ static void on_reply(struct fanout *fan, uint64_t index, const struct rpc_reply 
     out->total = list->total;
 }
 
-static void on_done(struct fanout *fan)
+/* The owner has judged the machine itself, with its labels and teams. `index` is the machine's in
+ * the bars. */
+static bool passes_bars(struct search *s, struct bookable_slice *list,
+                        struct bookable_machine *found, size_t index)
 {
-    struct search *s = FLY_CONTAINER(fan, struct search, fan);
-    struct rpc_call *call = front_slot_give(&fan->front->served, s->ticket);
+    const struct placing_schedule schedule = {0};
+    struct catalog_machine m;
 
-    if (call != NULL) {
-        s->done(fan->front, call, s->slices, s->count);
+    if (catalog_machine_lookup(s->fan.front->config.catalog, found->name, &m) == 0) {
+        return false;
+    }
+    struct placing_machine machine = {.cores = m.cores,
+                                      .memory_bytes = m.memory_bytes,
+                                      .devices = &m.devices,
+                                      .schedule = &schedule};
+
+    booking_bars_apply(&s->bars, index, &s->spec, &machine);
+    const struct placing_verdict v = placing_judge(&machine, &s->spec);
+    list->over_quota += (v.lacks & PLACING_BIT(PLACING_QUOTA_IN_USE)) != 0;
+    list->awaited += (v.lacks & PLACING_BIT(PLACING_AWAITED)) != 0;
+    if (v.until_ms < (found->free_until_ms != 0 ? found->free_until_ms : STAY_ENDLESS)) {
+        found->free_until_ms = v.until_ms;
+    }
+    return v.lacks == 0;
+}
+
+static void drop_barred(struct search *s)
+{
+    size_t index = 0;
+
+    s->spec.now_ms = front_wall_ms(s->fan.front, host_now());
+    for (struct bookable_slice *list = s->slices; list < s->slices + s->count; list++) {
+        size_t kept = 0;
+        for (size_t i = 0; i < list->count; i++) {
+            if (passes_bars(s, list, &list->machines[i], index++)) {
+                list->machines[kept++] = list->machines[i];
+            }
+        }
+        list->total -= (uint32_t)(list->count - kept);
+        list->count = kept;
+    }
+}
+
+static void on_bars(struct front *f, struct rpc_call *call, struct booking_bars *bars)
+{
+    struct search *s = FLY_CONTAINER(bars, struct search, bars);
+    struct refusal r;
+
+    if (call != NULL && booking_bars_are_unknown(bars, &r)) {
+        refusal_send(call, &r);
+    } else if (call != NULL) {
+        drop_barred(s);
+        s->done(f, call, s->slices, s->count);
     }
     for (size_t i = 0; i < s->count; i++) {
         free(s->slices[i].machines);
     }
+    booking_bars_free(bars);
     free(s);
+}
+
+static void on_listed(struct fanout *fan)
+{
+    struct search *s = FLY_CONTAINER(fan, struct search, fan);
+    struct rpc_call *call = front_slot_give(&fan->front->served, s->ticket);
+    size_t count = 0;
+
+    if (call == NULL) {
+        on_bars(fan->front, NULL, &s->bars);
+        return;
+    }
+    for (size_t i = 0; i < s->count; i++) {
+        count += s->slices[i].count;
+    }
+    const char **names = (const char **)calloc(count + 1, sizeof *names);
+
+    FLY_CHECK(names != NULL);
+    count = 0;
+    for (size_t i = 0; i < s->count; i++) {
+        for (size_t k = 0; k < s->slices[i].count; k++) {
+            names[count++] = s->slices[i].machines[k].name;
+        }
+    }
+    booking_bars_fetch(&s->bars, fan->front, call, names, count, true, on_bars);
+    free((void *)names);
 }
 
 static void ask(struct search *s, struct rpc_call *call, const Fly__V1__BookableRequest *request,
@@ -241,10 +317,16 @@ void front_bookable_fetch(struct front *f, struct rpc_call *call, Fly__V1__Booka
     struct search *s = calloc(1, sizeof *s + count * sizeof s->slices[0]);
 
     FLY_CHECK(s != NULL);
-    s->fan = fanout_begin(f, on_reply, on_done);
+    s->fan = fanout_begin(f, on_reply, on_listed);
     s->ticket = ticket;
     s->done = done;
     s->count = count;
+    s->spec = (struct placing_spec){.whole = true,
+                                    .starts_ms = booking_ms(request.starts_s),
+                                    .until_ms = booking_ms(request.until_s)};
+    if (booking_bars_may_apply(f, call)) { /* the best ones may be barred */
+        request.limit = CANDIDATES_MAX;
+    }
     for (uint32_t i = 0; i < count; i++) {
         request.slice = s->slices[i].slice = slices[i];
         if (catalog_slice_reachable(f->config.catalog, slices[i]) &&

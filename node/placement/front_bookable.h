@@ -19,6 +19,8 @@ struct bookable_slice {
     uint32_t slice;
     bool answered;
     uint32_t total;
+    uint32_t over_quota; /* these two: as in CandidatesReply */
+    uint32_t awaited;
     size_t count; /* the best of them, up to the request's limit */
     struct bookable_machine *machines;
 };

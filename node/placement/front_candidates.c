@@ -9,11 +9,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/admin/front_settings.h"
 #include "node/admin/front_teams.h"
 #include "node/admin/row_status.h"
 #include "node/cluster/core/catalog/lookup.h"
 #include "node/placement/front_bookable.h"
 #include "node/placement/front_judge.h"
+#include "node/placement/front_quota.h"
 #include "node/placement/front_terms.h"
 #include "node/placement/front_times.h"
 #include "node/placement/front_where.h"
@@ -93,6 +95,7 @@ static bool read_times(const struct front *f, struct rpc_call *call,
     Fly__V1__LaunchRequest launch = FLY__V1__LAUNCH_REQUEST__INIT;
     struct placing_spec *spec = &lookup->search.spec;
     uint32_t ttl_s = 0;
+    struct quota quota;
 
     if (q->starts_at_ms == 0 && q->ends_at_ms == 0) {
         return true;
@@ -106,6 +109,13 @@ static bool read_times(const struct front *f, struct rpc_call *call,
     launch.ends_at_ms = q->ends_at_ms;
     if (!front_requires(f, call, CHANGE_TIMED_CANDIDATES) ||
         !front_times_read(f, call, &launch, &lookup->terms, &ttl_s)) {
+        return false;
+    }
+    if (q->starts_at_ms != 0 && front_quota_of(f, front_user(call)->subject, &quota) &&
+        quota_is_too_long(&quota, ttl_s, &lookup->terms)) {
+        struct refusal r;
+        front_quota_say_too_long(front_user(call)->subject, quota.ttl_s, &r);
+        refusal_send(call, &r);
         return false;
     }
     spec->now_ms = front_wall_ms(f, host_now());
@@ -435,6 +445,10 @@ static void reply(const struct front *f, struct rpc_call *call, struct lookup *l
     message.devices = devices;
     message.starts_at_ms = lookup->search.spec.starts_ms;
     message.ends_at_ms = lookup->search.spec.until_ms;
+    for (size_t i = 0; i < lookup->answer_count; i++) {
+        message.over_quota += lookup->answers[i].over_quota;
+        message.awaited += lookup->answers[i].awaited;
+    }
     message.no_match = (lookup->search.where[0] != '\0' || vm_terms_select(&lookup->terms)) &&
                        lookup->count == 0 && unheard.count == 0 &&
                        !has_matching_machine(f, lookup) && !has_waiting_row(f, lookup);

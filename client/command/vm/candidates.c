@@ -96,6 +96,14 @@ static int put_bookable(const struct command *command, const Fly__V1__Candidates
                         ? ""
                         : holding_local_period(reply->starts_at_ms, reply->ends_at_ms, period));
     }
+    if (reply->over_quota > 0 && !command->json) {
+        command_say(command, "note: %u free machine%s would exceed your quota then",
+                    reply->over_quota, reply->over_quota == 1 ? "" : "s");
+    }
+    if (reply->awaited > 0 && !command->json) {
+        command_say(command, "note: a booking of %u free machine%s would pass a waiter",
+                    reply->awaited, reply->awaited == 1 ? "" : "s");
+    }
     return reply->n_absent > 0       ? EXIT_TRY_AGAIN
            : reply->n_candidates > 0 ? EXIT_DONE
                                      : EXIT_NO_PLACEMENT;

@@ -70,6 +70,10 @@ json_t *shape_candidates(const ProtobufCMessage *message)
         (void)json_object_set_new(object, "starts_at", shape_time_or_null(reply->starts_at_ms));
         (void)json_object_set_new(object, "ends_at", shape_time_or_null(reply->ends_at_ms));
     }
+    if (reply->starts_at_ms != 0) {
+        (void)json_object_set_new(object, "over_quota", number(reply->over_quota));
+        (void)json_object_set_new(object, "awaited", number(reply->awaited));
+    }
     return shape_add_unknown_keys(object, reply->unknown_keys);
 }
 
