@@ -39,7 +39,8 @@ static void note(void *user, const char *name, const struct placing_verdict *ver
     }
 }
 
-static void survey_launch(const struct front *f, const struct launch_spec *spec, struct survey *s)
+/* False: the teams are not what keeps the launch out. */
+static bool survey_launch(const struct front *f, const struct launch_spec *spec, struct survey *s)
 {
     const struct catalog *c = f->config.catalog;
     const struct placing_spec judged = front_judge_spec(f, spec);
@@ -59,6 +60,22 @@ static void survey_launch(const struct front *f, const struct launch_spec *spec,
                                  &wish, &judged, note, s);
         }
     }
+    return !s->has_own && s->barred > 0;
+}
+
+static bool may_be_barred(const struct front *f, const struct launch_spec *spec)
+{
+    return !workload_given(&spec->workload) && catalog_may_have_teams(f->config.catalog);
+}
+
+char *front_barred_teams(const struct front *f, const struct launch_spec *spec,
+                         char out[static FLY_TEAMS_SIZE])
+{
+    struct survey s = {.catalog = f->config.catalog};
+    const bool is_barred = may_be_barred(f, spec) && survey_launch(f, spec, &s);
+
+    (void)fly_copy_string(out, FLY_TEAMS_SIZE, is_barred ? s.teams : "");
+    return out;
 }
 
 bool front_barred_say(const struct front *f, const struct launch_spec *spec, const char *user,
@@ -67,11 +84,7 @@ bool front_barred_say(const struct front *f, const struct launch_spec *spec, con
     static const char hint[] = "an admin can add a member with `flyrpc users team add TEAM USER`";
     struct survey s = {.catalog = f->config.catalog};
 
-    if (workload_given(&spec->workload) || !catalog_may_have_teams(s.catalog)) {
-        return false;
-    }
-    survey_launch(f, spec, &s);
-    if (s.has_own || s.barred == 0) {
+    if (!may_be_barred(f, spec) || !survey_launch(f, spec, &s)) {
         return false;
     }
     refusal_set(r, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_TEAM, false, hint,

@@ -5,6 +5,9 @@
 #include "node/placement/core/launch.h"
 #include "node/server/handler.h"
 
+/* The teams that the refusal below would name, or none. Returns `out`. */
+char *front_barred_teams(const struct front *f, const struct launch_spec *spec,
+                         char out[static FLY_TEAMS_SIZE]);
 /* Sets the refusal if no machine of this user could ever take the launch, and another team's
  * could. False: that is not so, and `r` has not changed. */
 bool front_barred_say(const struct front *f, const struct launch_spec *spec, const char *user,

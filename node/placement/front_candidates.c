@@ -13,6 +13,7 @@
 #include "node/admin/front_teams.h"
 #include "node/admin/row_status.h"
 #include "node/cluster/core/catalog/lookup.h"
+#include "node/placement/front_barred.h"
 #include "node/placement/front_bookable.h"
 #include "node/placement/front_judge.h"
 #include "node/placement/front_quota.h"
@@ -392,6 +393,24 @@ static void find_absent(const struct front *f, const struct lookup *lookup,
     }
 }
 
+static char *find_other_teams(const struct front *f, const struct lookup *lookup,
+                              char out[static FLY_TEAMS_SIZE])
+{
+    struct launch_spec spec = {.cores = lookup->search.spec.cores,
+                               .memory_bytes = lookup->search.spec.memory_bytes,
+                               .reservation = lookup->search.spec.reservation,
+                               .terms = lookup->terms,
+                               .any = lookup->any,
+                               .region_count = lookup->region_count};
+
+    memcpy(spec.where, lookup->search.where, sizeof spec.where);
+    memcpy(spec.teams, lookup->teams, sizeof spec.teams);
+    for (uint32_t i = 0; i < lookup->region_count; i++) {
+        (void)fly_copy_string(spec.regions[i].code, FLY_REGION_SIZE, lookup->regions[i]);
+    }
+    return front_barred_teams(f, &spec, out);
+}
+
 static void reply(const struct front *f, struct rpc_call *call, struct lookup *lookup)
 {
     Fly__V1__CandidatesReply message = FLY__V1__CANDIDATES_REPLY__INIT;
@@ -452,6 +471,10 @@ static void reply(const struct front *f, struct rpc_call *call, struct lookup *l
     message.no_match = (lookup->search.where[0] != '\0' || vm_terms_select(&lookup->terms)) &&
                        lookup->count == 0 && unheard.count == 0 &&
                        !has_matching_machine(f, lookup) && !has_waiting_row(f, lookup);
+    char other_teams[FLY_TEAMS_SIZE];
+    if (lookup->count == 0 && !lookup->search.spec.runs) {
+        message.other_teams = find_other_teams(f, lookup, other_teams);
+    }
     rpc_call_reply(call, &message.base);
     free(rows);
 }

@@ -276,7 +276,7 @@ static uint8_t descend(struct walk *w, struct branch b, unsigned first)
     if (n->room.memory_bytes < w->q->wanted.memory_bytes) {
         return 0;
     }
-    return b.inside == INSIDE ? w->summaries[b.at].own : limit_of(w, b.at);
+    return b.inside == INSIDE || is_current(w, b.at) ? w->summaries[b.at].own : limit_of(w, b.at);
 }
 
 /* --- counting --- */

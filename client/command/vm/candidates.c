@@ -117,6 +117,11 @@ static int put_reply(const struct command *command, bool whole,
     } else if (reply->n_candidates > 0) {
         table_finish(machine_table_of_candidates(reply), stdout);
     }
+    if (reply->other_teams[0] != '\0' && reply->n_absent == 0) {
+        command_say(command, "the suitable machines serve only other teams: %.200s",
+                    reply->other_teams);
+        return EXIT_NO_PLACEMENT;
+    }
     label_note_unknown_keys(command, reply->unknown_keys);
     if (reply->starts_at_ms != 0) {
         return put_bookable(command, reply);

@@ -77,6 +77,8 @@ as ben expect_exit 2 flyrpc launch --region FRA --cores 3 --memory 1
 as ben expect_exit 2 flyrpc launch --region any --cores 1 --memory 1 --count 2
 frees
 offers ben pool || fail "a lookup offers another team's machine"
+as ben expect_exit 2 flyrpc candidates --whole-machine --where rig
+expect_text "$err" "only other teams: fw,ml"
 offers ben pool --at +2h --until +1h || fail "a list for a booking offers another team's machine"
 as ben expect_exit 0 flyrpc why --region FRA --cores 1 --memory 1
 grep -q "fw-01 .*serves only other teams" "$out" || fail "why does not name the reason"
