@@ -40,7 +40,11 @@ static const struct token_note *find_note(const struct front *f, const char *use
 
 char *front_teams_of(const struct front *f, const char *user, char out[static FLY_TEAMS_SIZE])
 {
-    return read_note(find_note(f, user), out);
+    const struct token_note *note = find_note(f, user);
+
+    /* A removal may have been interrupted before it has emptied the note. */
+    return read_note(
+        note != NULL && !token_book_has_removed(f->config.gate.book, user) ? note : NULL, out);
 }
 
 void front_teams_of_launch(const struct front *f, const struct gate_peer *caller,
@@ -274,7 +278,7 @@ static bool plan_user(const struct front *f, const struct front_request *in, con
         return refuse(c, FLY_FAILED_PRECONDITION, "invite the user again first",
                       "the user %s was removed", user);
     }
-    const bool is_member = teams_have(front_teams_of(f, user, teams), q->team);
+    const bool is_member = teams_have(read_note(find_note(f, user), teams), q->team);
     if (q->team[0] == '\0') {
         if (teams[0] != '\0') {
             add_note(f, c, user, "", in->user->subject, front_wall_ms(f, in->now));

@@ -11,7 +11,7 @@
 #include "node/server/handler.h"
 #include "proto/model/teams.h"
 
-/* Returns `out`. Its unused bytes stay as they are. */
+/* A removed user has none. Returns `out`. Its unused bytes stay as they are. */
 char *front_teams_of(const struct front *f, const char *user, char out[static FLY_TEAMS_SIZE]);
 /* The teams that judge the caller's launch: those of the VM's owner, or TEAMS_ALL if an admin names
  * the machines. */

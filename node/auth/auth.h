@@ -44,7 +44,7 @@ struct token_revocations token_revocations_known(const struct front *f, const ch
 void token_revoke_id(struct front *f, const char *id, struct owner_now now);
 /* Whether the user may be given a key or a machine, which a removed one may not. False: refused. */
 bool front_user_is_present(const struct front *f, struct rpc_call *call, const char *user);
-/* The user is being invited. */
+/* The user is being invited. A removed name begins without teams. */
 void token_end_removal(struct front *f, const char *user);
 /* Something that this token began could resume. Call it at least twice a minute, and the token's
  * revocations never lapse. */

@@ -7,6 +7,7 @@
 #include "node/auth/feature_state.h"
 #include "node/auth/front_tokens_parts.h"
 #include "node/server/version_gate.h"
+#include "node/slice/host.h"
 #include "node/statedir/renewal.h"
 #include "proto/base/clock_watch.h"
 #include "proto/base/log.h"
@@ -63,9 +64,25 @@ bool front_user_is_present(const struct front *f, struct rpc_call *call, const c
     return !is_removed;
 }
 
+/* A removal leaves teams behind if it was interrupted, or if its edge had not heard of them. */
+static void empty_teams(struct front *f, const char *user)
+{
+    const struct token_note *left = token_book_find(front_tokens_book(f), TOKEN_NOTE_TEAMS, user);
+
+    if (left != NULL && left->setting_size > 0) {
+        const int64_t wall_ms = front_wall_ms(f, host_now());
+        struct token_note note = {.kind = TOKEN_NOTE_TEAMS,
+                                  .expires_ms = left->expires_ms,
+                                  .set_ms = wall_ms > left->set_ms ? wall_ms : left->set_ms + 1};
+        (void)fly_copy_string(note.value, sizeof note.value, user);
+        (void)token_note_down(auth_state(f)->tokens, &note);
+    }
+}
+
 void token_end_removal(struct front *f, const char *user)
 {
     if (token_book_has_removed(front_tokens_book(f), user)) {
+        empty_teams(f, user);
         struct token_note note = *token_book_find(front_tokens_book(f), TOKEN_NOTE_SUBJECT, user);
         note.ended_removal_ms = note.removed_ms;
         (void)token_note_down(auth_state(f)->tokens, &note);

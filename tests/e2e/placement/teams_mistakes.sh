@@ -87,6 +87,18 @@ is_barred ana m1
 expect_exit 0 flyrpc backup restore --yes
 expect_equal "$(members_of fw)" "ana ben" "the restored members"
 
+step "a removal that stops after the revocation leaves no team to the name's next user"
+expect_exit 0 flyrpc rpc call fly.v1.Edge/RevokeToken '{"kind": "TOKEN_NOTE_SUBJECT", "value": "ben", "removesUser": true}'
+expect_exit 0 flyrpc token create --subject ben --scope regions,launch,read
+next_token=$(cat "$out")
+FLYRPC_TOKEN=$next_token expect_exit 77 flyrpc reserve m1
+expect_text "$err" "ben is not a member"
+expect_exit 0 flyrpc users invite ben --yes
+expect_equal "$(members_of fw)" ana "the members after the invite"
+FLYRPC_TOKEN=$next_token expect_exit 77 flyrpc reserve m1
+expect_exit 0 flyrpc users team add fw ben
+FLYRPC_TOKEN=$next_token expect_exit 0 flyrpc reserve m1 -- true
+
 step "an empty cell with --yes opens"
 rows teams "" "" && expect_exit 0 flyrpc machines apply "$file" --yes
 for machine in m1 m2; do wait_for 30 "$machine to open" has_teams "$machine" null; done
