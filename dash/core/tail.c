@@ -284,7 +284,7 @@ static void put_event(struct fly_writer *w, const struct event *e)
     if (e->vm != 0) {
         vmid_format(e->vm, vm);
     }
-    (void)msgpack_pack_array(&to, changes_allocation ? 13 : 12);
+    (void)msgpack_pack_array(&to, !changes_allocation ? 12 : e->shortened ? 14 : 13);
     put_slice(&to, e->slice);
     put_uint(&to, e->seq);
     put_text(&to, dash_event_type(e->type));
@@ -299,6 +299,9 @@ static void put_event(struct fly_writer *w, const struct event *e)
     put_text(&to, e->by);
     if (changes_allocation) {
         (void)(e->revoked ? msgpack_pack_true(&to) : msgpack_pack_false(&to));
+    }
+    if (changes_allocation && e->shortened) {
+        (void)msgpack_pack_true(&to);
     }
 }
 

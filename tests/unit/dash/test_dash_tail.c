@@ -333,20 +333,23 @@ static void test_events(void **state)
 
 static void test_changed_allocation(void **state)
 {
-    const struct event ring[] = {{.slice = 1, .seq = 1, .type = EVENT_VM_CHANGED},
-                                 {.slice = 1, .seq = 2, .type = EVENT_VM_CHANGED, .revoked = true},
-                                 {.slice = 1, .seq = 3, .type = EVENT_VM_CHANGED, .want = 1}};
+    const struct event ring[] = {
+        {.slice = 1, .seq = 1, .type = EVENT_VM_CHANGED},
+        {.slice = 1, .seq = 2, .type = EVENT_VM_CHANGED, .revoked = true},
+        {.slice = 1, .seq = 3, .type = EVENT_VM_CHANGED, .want = 1},
+        {.slice = 1, .seq = 4, .type = EVENT_VM_CHANGED, .shortened = true}};
     uint8_t out[2000];
     struct dash_tail t;
     struct map m;
 
     (void)state;
     dash_tail_begin(&t, out, sizeof out);
-    dash_tail_put_events(&t, ring, 3, 0, 3);
+    dash_tail_put_events(&t, ring, 4, 0, 4);
     map_read(&m, dash_tail_end(&t));
     assert_false(row_of(list_of(&m, "e"), 0, 13)->ptr[12].via.boolean);
     assert_true(row_of(list_of(&m, "e"), 1, 13)->ptr[12].via.boolean);
     (void)row_of(list_of(&m, "e"), 2, 12);
+    assert_true(row_of(list_of(&m, "e"), 3, 14)->ptr[13].via.boolean);
     map_free(&m);
 }
 

@@ -75,7 +75,7 @@ export interface Change {
   /** Who asked for it; "": nobody did, or it is not known. */
   readonly by: string
   /** What a "vm_changed" has done to an allocation. */
-  readonly deed?: 'extended' | 'revoked'
+  readonly deed?: 'extended' | 'shortened' | 'revoked'
   /** Why `by` has destroyed the VM. Only the history tells it. */
   readonly endReason?: string
   /** When the allocation was to end, as of this change. Only the history tells it. */

@@ -371,7 +371,7 @@ function changeOfRow(row: Row): Change {
     memory: row.number(),
     state: VM_STATES[row.number()] ?? '',
     by: row.text(),
-    ...(row.hasFlag() ? { deed: row.flag() ? 'revoked' : 'extended' } : {}),
+    ...(row.hasFlag() ? { deed: row.flag() ? 'revoked' : row.hasFlag() && row.flag() ? 'shortened' : 'extended' } : {}),
   }
 }
 

@@ -25,7 +25,7 @@ function changeOf(from: Json): Change {
     memory: number(from, 'memory_bytes'),
     state: text(from, 'state'),
     by: text(from, 'by'),
-    ...(from['type'] === 'vm_changed' && from['want'] === undefined ? { deed: from['revoked'] === true ? 'revoked' : 'extended' } : {}),
+    ...(from['type'] === 'vm_changed' && from['want'] === undefined ? { deed: from['revoked'] === true ? 'revoked' : from['shortened'] === true ? 'shortened' : 'extended' } : {}),
     ...(from['end_reason'] === undefined ? {} : { endReason: text(from, 'end_reason') }),
     ...(from['cordon_reason'] === undefined ? {} : { cordonReason: text(from, 'cordon_reason') }),
     ...(from['ends_at'] === undefined ? {} : { endsMs: time(from, 'ends_at') }),
