@@ -5,7 +5,7 @@
 #define FLY_CLIENT_CLI_PRINT_H
 
 #include "client/cli/command.h"
-#include "client/lib/moment_text.h"
+#include "client/lib/moment/moment_text.h"
 #include "proto/base/reservation.h"
 
 /* Prints one JSON value and a newline on stdout, and frees it. NULL (no memory) ends the process.

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "client/cli/command.h"
-#include "client/lib/moment_words.h"
+#include "client/lib/moment/moment_words.h"
 #include "proto/base/append.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"

@@ -4,7 +4,7 @@
 
 #include <argp.h>
 
-#include "client/lib/moment.h"
+#include "client/lib/moment/moment.h"
 
 /* Calls command_usage if the option's text is no time. */
 int64_t time_argument(const char *option, const char *text, struct moment_frame frame);

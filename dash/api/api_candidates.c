@@ -1,7 +1,7 @@
 /* api_candidates - GET /v1/candidates: machines that probably have capacity for a VM. */
 #include <string.h>
 
-#include "client/lib/moment.h"
+#include "client/lib/moment/moment.h"
 #include "dash/api/conditions.h"
 #include "dash/api/task.h"
 #include "fly/v1/edge.rpc.h"

@@ -103,7 +103,7 @@ bool api_param_number(struct http_call *call, const char *name, const char *text
                       uint64_t max, uint64_t *out);
 /* A duration of a parameter that came: "30s", "5m", or seconds alone. False: answered. */
 bool api_param_time(struct http_call *call, const char *name, const char *text, uint64_t *ms);
-/* The same for a point in the past, as client/lib/moment.h reads it. */
+/* The same for a point in the past, as client/lib/moment/moment.h reads it. */
 bool api_param_moment(struct http_call *call, const char *name, const char *text, int64_t *out);
 /* Makes upper-case. False: it is no region code; answered. */
 bool api_region(struct http_call *call, char *code);

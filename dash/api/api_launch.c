@@ -5,7 +5,7 @@
 #include <strings.h>
 
 #include "client/lib/input/nametext.h"
-#include "client/lib/moment.h"
+#include "client/lib/moment/moment.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/shape_obstacles.h"
 #include "dash/api/api_key.h"

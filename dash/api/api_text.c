@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/lib/moment.h"
+#include "client/lib/moment/moment.h"
 #include "client/lib/output/exits.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/shape_cause.h"

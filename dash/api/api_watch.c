@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "client/lib/moment.h"
+#include "client/lib/moment/moment.h"
 #include "client/lib/output/shape.h"
 #include "dash/api/api_internal.h"
 #include "dash/api/sse.h"

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/lib/moment.h"
+#include "client/lib/moment/moment.h"
 #include "dash/api/api_key.h"
 #include "dash/api/task.h"
 #include "fly/v1/edge.rpc.h"

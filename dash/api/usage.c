@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/lib/moment.h"
+#include "client/lib/moment/moment.h"
 #include "client/lib/output/shape_usage.h"
 #include "dash/api/ask.h"
 #include "fly/v1/edge.rpc.h"

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/lib/moment.h"
+#include "client/lib/moment/moment.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"
 #include "proto/base/timeline.h"

@@ -7,7 +7,7 @@
 #include "client/cli/free_times.h"
 #include "client/cli/print.h"
 #include "client/command/reserve/reserved_text.h"
-#include "client/lib/moment_text.h"
+#include "client/lib/moment/moment_text.h"
 #include "client/lib/output/expected_start.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/shape_line.h"

@@ -18,7 +18,7 @@
 #include "client/command/reserve/reserved_text.h"
 #include "client/command/vm/launch.h"
 #include "client/lib/config/context_renew.h"
-#include "client/lib/moment_text.h"
+#include "client/lib/moment/moment_text.h"
 #include "proto/auth/token_chain.h"
 #include "proto/base/clock.h"
 #include "proto/base/program.h"

@@ -5,7 +5,7 @@
 
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
-#include "client/lib/moment_text.h"
+#include "client/lib/moment/moment_text.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/shape_line.h"
 #include "client/lib/output/text.h"

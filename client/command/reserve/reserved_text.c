@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "client/cli/print.h"
-#include "client/lib/moment_text.h"
+#include "client/lib/moment/moment_text.h"
 #include "client/lib/output/text.h"
 #include "proto/auth/token_chain.h"
 #include "proto/base/append.h"

@@ -7,7 +7,7 @@
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
 #include "client/cli/time_argument.h"
-#include "client/lib/moment.h"
+#include "client/lib/moment/moment.h"
 #include "client/lib/output/shape_usage.h"
 #include "client/lib/output/text.h"
 #include "fly/v1/edge.rpc.h"

@@ -2,7 +2,7 @@
 
 #include <stdio.h>
 
-#include "client/lib/moment_text.h"
+#include "client/lib/moment/moment_text.h"
 #include "client/lib/output/shape.h"
 #include "proto/base/check.h"
 

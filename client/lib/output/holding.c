@@ -2,7 +2,7 @@
 
 #include <stdio.h>
 
-#include "client/lib/moment_text.h"
+#include "client/lib/moment/moment_text.h"
 #include "proto/base/append.h"
 #include "proto/base/clock.h"
 

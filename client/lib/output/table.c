@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/lib/moment.h"
+#include "client/lib/moment/moment.h"
 #include "client/lib/output/text.h"
 #include "proto/base/append.h"
 #include "proto/base/check.h"

@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-#include "client/lib/moment.h"
+#include "client/lib/moment/moment.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"
 

@@ -10,8 +10,8 @@
 
 #include <cmocka.h>
 
-#include "client/lib/local_clock.h"
-#include "client/lib/moment.h"
+#include "client/lib/moment/local_clock.h"
+#include "client/lib/moment/moment.h"
 #include "proto/base/check.h"
 #include "proto/base/rng.h"
 #include "proto/base/time.h"

@@ -2,8 +2,8 @@
  * local_clock - converts between instants and the readings of the user's clock. A *reading* is what
  * that clock shows, counted in seconds like UTC. The caller has called tzset.
  */
-#ifndef FLY_CLIENT_LIB_LOCAL_CLOCK_H
-#define FLY_CLIENT_LIB_LOCAL_CLOCK_H
+#ifndef FLY_CLIENT_LIB_MOMENT_LOCAL_CLOCK_H
+#define FLY_CLIENT_LIB_MOMENT_LOCAL_CLOCK_H
 
 #include <stdint.h>
 

@@ -1,6 +1,6 @@
 /* moment_words - splits the text of a time into its parts, which moment.c resolves. Pure. */
-#ifndef FLY_CLIENT_LIB_MOMENT_WORDS_H
-#define FLY_CLIENT_LIB_MOMENT_WORDS_H
+#ifndef FLY_CLIENT_LIB_MOMENT_MOMENT_WORDS_H
+#define FLY_CLIENT_LIB_MOMENT_MOMENT_WORDS_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,12 +1,12 @@
 /* moment - reads a point in time, for every option and HTTP field. docs/reference/TIMES.md has the
  * grammar, and moment_text.h writes times for people. */
-#ifndef FLY_CLIENT_LIB_MOMENT_H
-#define FLY_CLIENT_LIB_MOMENT_H
+#ifndef FLY_CLIENT_LIB_MOMENT_MOMENT_H
+#define FLY_CLIENT_LIB_MOMENT_MOMENT_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "client/lib/moment_text.h"
+#include "client/lib/moment/moment_text.h"
 #include "proto/base/status.h"
 
 /* Decides which day "14:00" or "thu 14:00" means, and whether "+2h" or "2h" is a time. */

@@ -1,12 +1,12 @@
-#include "client/lib/moment.h"
+#include "client/lib/moment/moment.h"
 
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
 #include <time.h>
 
-#include "client/lib/local_clock.h"
-#include "client/lib/moment_words.h"
+#include "client/lib/moment/local_clock.h"
+#include "client/lib/moment/moment_words.h"
 #include "proto/base/time.h"
 
 enum { WEEK_DAYS = 7, THURSDAY = 4 /* the weekday of 1970-01-01 */, TEXT_MAX = 128 };

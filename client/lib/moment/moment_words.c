@@ -1,10 +1,10 @@
-#include "client/lib/moment_words.h"
+#include "client/lib/moment/moment_words.h"
 
 #include <string.h>
 #include <strings.h>
 #include <time.h>
 
-#include "client/lib/local_clock.h"
+#include "client/lib/moment/local_clock.h"
 #include "proto/base/check.h"
 
 #define DIGITS "0123456789"

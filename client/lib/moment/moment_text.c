@@ -1,10 +1,10 @@
-#include "client/lib/moment_text.h"
+#include "client/lib/moment/moment_text.h"
 
 #include <stdbool.h>
 #include <stdio.h>
 #include <time.h>
 
-#include "client/lib/local_clock.h"
+#include "client/lib/moment/local_clock.h"
 
 enum { MINUTE_MS = 60 * 1000, IMMINENT_MS = 2 * MINUTE_MS, COMING_S = 6 * LOCAL_DAY_S };
 

@@ -1,4 +1,4 @@
-#include "client/lib/local_clock.h"
+#include "client/lib/moment/local_clock.h"
 
 #include <stdbool.h>
 #include <time.h>

@@ -1,6 +1,6 @@
 /* moment_text - a start or an end as people read it: in their own zone, and with the weekday. */
-#ifndef FLY_CLIENT_LIB_MOMENT_TEXT_H
-#define FLY_CLIENT_LIB_MOMENT_TEXT_H
+#ifndef FLY_CLIENT_LIB_MOMENT_MOMENT_TEXT_H
+#define FLY_CLIENT_LIB_MOMENT_MOMENT_TEXT_H
 
 #include <stdint.h>
 
