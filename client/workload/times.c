@@ -1,4 +1,4 @@
-#include "client/command/reserve/times.h"
+#include "client/workload/times.h"
 
 #include "client/cli/time_argument.h"
 #include "proto/base/clock.h"

@@ -1,6 +1,6 @@
 /* times - the options --at and --until. */
-#ifndef FLY_CLIENT_COMMAND_RESERVE_TIMES_H
-#define FLY_CLIENT_COMMAND_RESERVE_TIMES_H
+#ifndef FLY_CLIENT_WORKLOAD_TIMES_H
+#define FLY_CLIENT_WORKLOAD_TIMES_H
 
 #include "client/workload/launch_options.h"
 
