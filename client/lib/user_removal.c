@@ -146,7 +146,7 @@ static void explain(const struct user_removal *r, struct failure *failure)
                    r->user, cause);
     (void)snprintf(failure->hint, sizeof failure->hint, "%s",
                    failure->status == FLY_PERMISSION_DENIED
-                       ? "repeat the removal with the scopes admin, read and destroy"
+                       ? "repeat the removal with the scopes admin and destroy"
                        : "repeat the removal when all peers answer");
 }
 

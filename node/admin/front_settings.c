@@ -409,7 +409,8 @@ static void front_set(struct front *f, const struct front_request *in)
 
 const struct front_method setting_methods[] = {
     {&rpc_edge_set, .scope = TOKEN_SCOPE_ADMIN, .route = ROUTE_EDGE, .handle = front_set},
-    {&rpc_edge_teams, .scope = TOKEN_SCOPE_READ, .route = ROUTE_EDGE, .handle = front_teams},
+    {&rpc_edge_teams, .scope = TOKEN_SCOPE_READ | TOKEN_SCOPE_ADMIN, .route = ROUTE_EDGE,
+     .handle = front_teams},
     {&rpc_edge_change_team, .scope = TOKEN_SCOPE_ADMIN, .route = ROUTE_EDGE,
      .handle = front_change_team},
     {.method = NULL},

@@ -42,8 +42,14 @@ static bool too_often(struct front *f, const struct front_method *row, struct rp
 static bool admits(struct front *f, const struct front_method *row, const struct peer *caller,
                    struct rpc_call *call, struct owner_now now)
 {
+    struct front_method widened;
     struct gate_refusal why;
 
+    if (row != NULL && row->admin_may != NULL && row->admin_may(rpc_call_request(call))) {
+        widened = *row;
+        widened.scope |= TOKEN_SCOPE_ADMIN;
+        row = &widened;
+    }
     if (method_permits(&f->gate, caller, row, front_wall_ms(f, now), &why) != FLY_OK) {
         front_turn_away(call, why.error.status, (Fly__V1__Reason)why.reason, false, NULL, "%s",
                         why.error.text);

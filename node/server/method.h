@@ -51,6 +51,8 @@ struct front_method {
     uint32_t scope;      /* a user needs one of these scopes; 0: users may not call */
     uint32_t roles;      /* a node needs one of these roles; 0: nodes may not call */
     uint32_t user_scope; /* ROUTE_LOCAL_*: the scopes of the user for whom the edge calls */
+    /* Whether the scope admin suffices for this request, although `scope` lacks it. */
+    bool (*admin_may)(const void *request);
     enum front_route route;
     const struct rpc_method *remote;
     front_handler *handle; /* NULL: the RPC layer answers */

@@ -476,8 +476,17 @@ void front_query_abandon(struct front *f)
     }
 }
 
+/* Who removes a user must learn whether a booking is left. */
+static bool lists_bookings_of_user(const void *message)
+{
+    const Fly__V1__ListRequest *request = message;
+
+    return request->state == FLY__V1__VM_STATE__VM_STATE_BOOKED && request->subject[0] != '\0';
+}
+
 const struct front_method query_methods[] = {
-    {&rpc_edge_list, .scope = TOKEN_SCOPE_READ, .route = ROUTE_EDGE, .handle = front_list},
+    {&rpc_edge_list, .scope = TOKEN_SCOPE_READ, .admin_may = lists_bookings_of_user,
+     .route = ROUTE_EDGE, .handle = front_list},
     {&rpc_edge_status, .scope = TOKEN_SCOPE_READ, .route = ROUTE_EDGE, .handle = front_status},
     {.method = NULL},
 };

@@ -448,7 +448,7 @@ int token_remove_user(int argc, char **argv)
                "waiters.\v"
                "The user's stored credentials and SSH keys go too, and no gate admits the user. "
                "Apps, VMs and open logins stay, and a new invite for that name gives them back. "
-               "Needs a token with the scopes admin, read and destroy.",
+               "Needs a token with the scope admin, and with destroy if the user has bookings.",
         .words_min = 1,
         .words_max = 1,
     };

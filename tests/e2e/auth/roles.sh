@@ -102,7 +102,8 @@ declare -A scope_of=([Edge/Regions]=regions [Edge/Launch]=launch [Edge/Cancel]="
     [Line/Wait]="launch run" [Line/Leave]="launch run" [Line/List]="launch run read"
     [MachinesFile/Apply]=admin [MachinesFile/Export]=admin [MachinesFile/CloseRestored]=admin
     [MachinesFile/OpenRestored]=admin [MachinesFile/RestoreBooking]=admin
-    [Edge/MoveSlice]=admin [Edge/Quotas]=read [Edge/Set]=admin [Edge/Teams]=read [Edge/ChangeTeam]=admin)
+    [Edge/MoveSlice]=admin [Edge/Quotas]=read [Edge/Set]=admin [Edge/Teams]="read admin"
+    [Edge/ChangeTeam]=admin)
 declare -A roles_of=([Council/Carry]=peer [Council/Sit]=peer [Council/Copy]=peer
     [Work/At]=edge [Work/Keep]=peer [Work/Cron]=peer
     [Work/Plans]=peer [Notifications/Exchange]="edge peer"
