@@ -134,7 +134,7 @@ static const struct {
     {"fly.v1.Edge/Login", ANYBODY, 0, 0},
     {"fly.v1.Edge/Renew", SOME, TOKEN_SCOPE_ALL, 0},
     {"fly.v1.Edge/Edges", SOME, TOKEN_SCOPE_ALL, 0},
-    {"fly.v1.Edge/Teams", SOME, TOKEN_SCOPE_READ, 0},
+    {"fly.v1.Edge/Teams", SOME, TOKEN_SCOPE_READ | TOKEN_SCOPE_ADMIN, 0},
     {"fly.v1.Edge/ChangeTeam", SOME, TOKEN_SCOPE_ADMIN, 0},
     {"fly.v1.Edge/Quotas", SOME, TOKEN_SCOPE_READ, 0},
     {"fly.v1.Edge/Set", SOME, TOKEN_SCOPE_ADMIN, 0},
