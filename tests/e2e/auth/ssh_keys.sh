@@ -85,8 +85,6 @@ expect_exit 0 flyrpc token revoke --subject ana
 stop_node a
 start_member a --http "${dash_url#*//}"
 wait_for 30 "the removal after a restart" prints '[true, 0]'
-# Just after the start, the invite is refused, because ana's reservations cannot be listed yet.
-invites() { run flyrpc users invite ana && [ "$code" = 0 ]; }
-wait_for 30 "the invite" invites
+expect_exit 0 flyrpc users invite ana
 prints '[false, 0]' || fail "an invite has not ended the removal"
 stop_node a
