@@ -36,7 +36,7 @@ static char *take_user(struct front *f, const struct front_request *in, char *na
     }
     if (in->user->narrowed || (!in->user->renews && !is_admin(in->user))) {
         front_turn_away(
-            in->call, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_SCOPE_MISSING, false,
+            in->call, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_NONE, false,
             "sign in with an invite, or ask an admin, who passes --user",
             "only a user's own login or an admin changes SSH keys, and this token is %s",
             in->user->narrowed ? "narrowed" : "no login");

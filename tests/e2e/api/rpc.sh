@@ -23,7 +23,7 @@ export FLYRPC_TOKEN=$token
 
 step "a token of any scope: services and methods, 80 columns wide"
 expect_exit 0 flyrpc rpc list --json
-expect_json '. == (["Admin", "AppLogs", "AppMetrics", "AppNodes", "Apps", "BackupNodes", "Backups", "Checks", "Council", "CredentialNodes", "Credentials", "Deploys", "DomainNodes", "Domains", "Edge", "Health", "Join", "Keys", "Line", "LineNodes", "MachinesFile", "MachinesFileNodes", "Metrics", "Notifications", "Reflection", "SignInCodes", "Slice", "Standby", "StandbyNodes", "Tending", "TendingNodes", "Trash", "TrashNodes", "Upgrade", "UpgradeNodes", "VolumeTransfers", "Work"] | map("fly.v1." + .))'
+expect_json '. == (["Admin", "AppLogs", "AppMetrics", "AppNodes", "Apps", "BackupNodes", "Backups", "Checks", "Council", "CredentialNodes", "Credentials", "Deploys", "DomainNodes", "Domains", "Edge", "Health", "Join", "Keys", "Line", "LineNodes", "MachinesFile", "MachinesFileNodes", "Metrics", "Notifications", "Reflection", "SignInCodes", "Slice", "SshKeys", "Standby", "StandbyNodes", "Tending", "TendingNodes", "Trash", "TrashNodes", "Upgrade", "UpgradeNodes", "VolumeTransfers", "Work"] | map("fly.v1." + .))'
 expect_exit 0 flyrpc rpc list fly.v1.Edge
 expect_text "$out" fly.v1.Edge/Launch
 expect_exit 0 flyrpc rpc describe

@@ -169,6 +169,8 @@ for scope in regions launch run exec read destroy watch admin tend; do
     for method in "${!scope_of[@]}"; do
         if [[ $scope = run && $method =~ ^CredentialNodes/(Lend|Store)$ ]]; then
             answers "$scope" 7 NONE "$method" # the caller has no worker's pass
+        elif [[ $scope = launch && $method =~ ^SshKeys/(Add|Remove)$ ]]; then
+            answers "$scope" 7 NONE "$method" # the token is no login
         elif [[ " ${scope_of[$method]} " == *" $scope "* ]]; then
             answers "$scope" '*' '*' "$method"
         else

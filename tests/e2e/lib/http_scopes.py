@@ -34,6 +34,8 @@ for method, path, needed in routes:
             right = status == 403
         elif (method, path) == ("DELETE", "/v1/apps/{name}"):  # its description adds the scope read
             right = status == 403
+        elif path == "/v1/ssh-keys" and method != "GET":  # only a login or an admin changes keys
+            right = status == 403
         else:  # with one of several scopes, the answer depends on the request
             right = len(needed) > 1 or status not in (401, 403, 429)
         if not right:

@@ -15,14 +15,15 @@ READS = names("""apps list, apps outdated, apps remote, apps settings, apps show
     work status, work result, work list, work dead, work workers, work stats, list, candidates, place, why,
     users quota list, top, dash, history, usage, trace, notify show, rpc list, rpc describe, rpc metrics, rpc health,
     version, doctor, members list, cluster store list, cluster slice list, cluster keys list, context list, users list,
-    token list, token inspect, credentials list, cluster join-token list, databases list, notices""")
+    token list, token inspect, credentials list, cluster join-token list, databases list, notices,
+    users key list, users key print, users team list""")
 REASONS = {
     "it only reads": READS,
     "it changes only the user's computer": names("login, context use, context remove, token narrow"),
     "it changes who may do what, and no running app": names("""users invite, users remove, token create, token revoke,
         credentials set, credentials remove, cluster join-token create, cluster join-token revoke, users quota set,
         users quota remove, cluster keys share, cluster keys rotate, cluster keys retire, members allow,
-        users withdraw, cluster destroy-policy"""),
+        users withdraw, cluster destroy-policy, users key add, users key remove, users team add, users team remove"""),
     "it changes a queue or a launch, which belong to no app": names("""work put, work cron, work run, work retry,
         work cancel, work set, cancel, reserve, extend"""),
     "it changes a setting or a cache that no running app uses": names("""notify set, notify test, notify heartbeat,
