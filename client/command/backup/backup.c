@@ -269,9 +269,8 @@ static int restore(int argc, char **argv)
                    "exists keeps its collaborators, followed branch, stopped services, standby "
                    "settings and volume sizes. A copy from --as has volumes of its own, and no "
                    "domains, published ports, schedules, links or host paths. A partly restored "
-                   "app cannot start. To continue "
-                   "an interrupted restore, repeat it with --skip-existing, which also finishes "
-                   "such apps, or with --yes, which writes everything again. " REPOSITORY_DOC,
+                   "app cannot start. Continue an interrupted restore with --skip-existing, or "
+                   "write everything again with --yes. " REPOSITORY_DOC,
             .options = options},
         ACTION(RESTORE), argc, argv);
     if (input.abandon) {

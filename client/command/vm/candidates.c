@@ -165,20 +165,17 @@ COMMAND_MAIN(command_candidates)
                                          "where",  "whole-machine", "device", "ttl"};
     static struct query query = {.input = {.region = "any"}};
     struct argp_option options[FLY_ARRAY_COUNT(shared) + 5] = {
-        {"count", KEY_COUNT, "N", 0, "Number of machines to list (default 8, at most 1000)", 0},
+        {"count", KEY_COUNT, "N", 0, "Machines to list (default 8, at most 1000)", 0},
         {"program", KEY_PROGRAM, NULL, 0, "List only hosts that run programs", 0},
-        {"at", KEY_AT, "WHEN", 0,
-         "List the whole machines that could be booked from this time, such as \"thu 13:00\"", 0},
-        {"until", KEY_UNTIL, "WHEN", 0, "The end of the booking or the VM, instead of --ttl", 0},
+        {"at", KEY_AT, "WHEN", 0, "List whole machines that are bookable from then", 0},
+        {"until", KEY_UNTIL, "WHEN", 0, "The booking's or VM's end, instead of --ttl", 0},
     };
     const struct command_spec spec = {
         .name = "flyrpc candidates",
         .over_nng = true,
         .doc = "Lists machines that probably have capacity for a VM, the best first.\v"
-               "The edge answers from its cache, or with --at asks the machines' owners, and "
-               "reserves nothing. FREE UNTIL is the latest end that a later booking allows. FITS "
-               "is the number of such "
-               "VMs that fit on the machine. AGE is the time since the edge heard from the "
+               "Reserves nothing. FITS is the number of such VMs that fit, FREE UNTIL the latest "
+               "end that a booking allows, and AGE the time since the edge heard from the "
                "machine's owner. 'flyrpc launch --candidates' tries machines in turn. Exits 2 if "
                "no machine has capacity, or 75 if an unavailable peer may have some.",
         .options = options,
