@@ -120,6 +120,7 @@ expect_json '.error.message | contains("revoked")'
 expect_exit 1 flyrpc users withdraw eve
 expect_text "$err" "no open invite"
 invite eve
-expect_exit 0 flyrpc users remove eve
+expect_exit 75 flyrpc users remove eve # the stopped peer may have a booking of hers
+expect_text "$err" "the tokens of eve are revoked"
 invites '.eve == 0' || fail "a removed user's invite is listed"
 stop_node a

@@ -46,6 +46,8 @@ expect_exit 0 flyrpc reserve m3 --at "$(date -d '-1 minute' +%R)" --ttl 1h --jso
 expect_json "(.starts_at // .created_at) < \"$(utc '+1 hour')\""
 
 step "a terminal has local times, and a pipe has UTC"
+has_started() { run flyrpc list --booked --json && jq -e 'length == 1' "$out" >/dev/null; }
+wait_for 30 "the start on m3, whose row would widen the column" has_started
 for width in 80 200; do
     in_terminal "$width" "list --booked"
     expect_text "$out" "$weekday 14:00  $weekday 18:00"
