@@ -158,7 +158,7 @@ static void try_launch(struct room_wait *wait, enum try_kind kind, struct launch
 
     memcpy(ticket, wait->place.ticket, sizeof ticket);
     spec.only_existing = kind == TRY_EXISTING;
-    spec.ticket = wait->edge_applies_line ? ticket : NULL;
+    spec.ticket = is_confined ? NULL : ticket; /* without it, its own place would be in the way */
     spec.newcomer = wait->edge_applies_line;
     if (is_confined) {
         spec.candidates = &wait->place.candidates;
