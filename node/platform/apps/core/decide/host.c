@@ -184,6 +184,8 @@ static void keep(const struct app_share *s, const Fly__V1__AppProcess *p,
     const bool retries = s->retries && deserves_retry(s, p, r->vm);
     const bool is_ailing = app_release_of(s->app, p) == s->app->current &&
                            state != APP_REPLICA_HEALTHY && state != APP_REPLICA_STARTING;
+    /* A restart also replaces an old keeper. */
+    const bool restarts = retries || (r->ignores_guard && !wants_stop);
 
     if (app_vm_given_up(r->vm)) {
         out->attention = true;
@@ -194,11 +196,9 @@ static void keep(const struct app_share *s, const Fly__V1__AppProcess *p,
             (void)add(out, APP_STOP, p, r);
         }
         out->busy = out->busy || !app_vm_exited(r->vm);
-    } else if (r->ignores_guard && !wants_stop) { /* a restart replaces an old keeper */
-        (void)add(out, APP_RESTART, p, r);
-    } else if (p->service != NULL && !retries) {
+    } else if (p->service != NULL && !restarts) {
         keep_service(s, p, r, out);
-    } else if (retries || (s->revives && (wants_stop || is_ailing))) {
+    } else if (restarts || (s->revives && (wants_stop || is_ailing))) {
         (void)add(out, APP_RESTART, p, r);
     }
     out->refused = out->refused || (!app_is_stopped(s->app, p) && deserves_retry(s, p, r->vm));
