@@ -8,6 +8,7 @@ import { apps } from './lib/apps.svelte'
 import { checks } from './lib/checks.svelte'
 import { fleet, live } from './lib/live.svelte'
 import { NAMED_MAX } from './lib/look.svelte'
+import { guardPresses } from './lib/press'
 import { route } from './lib/route.svelte'
 import { enterByCode } from './lib/session.svelte'
 import { theme } from './lib/theme.svelte'
@@ -46,6 +47,7 @@ async function show(target: HTMLElement): Promise<void> {
 }
 
 theme.apply()
+guardPresses()
 const target = document.getElementById('app')
 if (target !== null) {
   void enterByCode().then(() => show(target))

@@ -102,7 +102,7 @@
   {/if}
   {#if phase === 'open'}
     <div class="keys">
-      {#each Object.entries(KEYS) as [name, keys] (name)}<button type="button" class="button slim" onclick={() => screen?.type(keys)}>{name}</button>{/each}
+      {#each Object.entries(KEYS) as [name, keys] (name)}<button type="button" class="button slim" onclick={() => screen?.type(keys)} data-repeats>{name}</button>{/each}
     </div>
   {/if}
   <p class="muted small about">

@@ -6,20 +6,34 @@
   interface Props extends HTMLButtonAttributes {
     /** Why it is unavailable. Empty: it is available. */
     denied: string
-    onpress: () => void
+    /** If it returns a promise, the button ignores presses until that has settled. */
+    onpress: () => unknown
     children: Snippet
   }
   let { denied, onpress, children, class: look, ...rest }: Props = $props()
 
   let explains = $state(false)
+  let busy = $state(false)
+
+  function press(): void {
+    if (busy) {
+      return
+    }
+    explains = denied !== ''
+    const work = explains ? null : onpress()
+    if (work instanceof Promise) {
+      busy = true
+      void work.finally(() => (busy = false))
+    }
+  }
 </script>
 
 <button
   type="button"
   class={['button', look]}
-  aria-disabled={denied !== ''}
+  aria-disabled={busy || denied !== ''}
   title={denied || undefined}
-  onclick={() => (denied === '' ? onpress() : (explains = true))}
+  onclick={press}
   onblur={() => (explains = false)}
   {...rest}>{@render children()}</button
 >

@@ -378,12 +378,13 @@
 
 {#if !plain}
   <div class="tools" role="group" aria-label="Machine view controls">
-    <button class="button slim" onclick={() => zoom(ZOOM_STEP)} aria-label="Zoom in" title="Zoom in (+)">+</button>
+    <button class="button slim" onclick={() => zoom(ZOOM_STEP)} aria-label="Zoom in" title="Zoom in (+)" data-repeats>+</button>
     <button
       class="button slim"
       onclick={() => zoom(1 / ZOOM_STEP)}
       aria-label="Zoom out"
       title="Zoom out (−)"
+      data-repeats
       disabled={!zoomed}>−</button
     >
     <button class="button slim" onclick={fit} disabled={!zoomed} title="Show all machines (0)">Fit</button>
