@@ -32,6 +32,8 @@ enum {
     ALLOWS(CHANGE_TIMED_CANDIDATES, 21, "listing the machines that are free at a time")            \
     ALLOWS(CHANGE_JOB_CANCELLERS, 21, "recording who has cancelled a job")                         \
     ALLOWS(CHANGE_LONG_CALENDARS, 21, "a longer calendar of bookings")                             \
+    ALLOWS(CHANGE_WAITERS_OF_MACHINES, 21, "listing the waiters of a machine")                     \
+    ALLOWS(CHANGE_DEVICE_LISTS, 21, "a list of a machine's devices")                               \
     ALLOWS(CHANGE_SSH_KEYS, 21, "keeping SSH keys in the cluster")                                 \
     ALLOWS(CHANGE_EXTEND_UNTIL, 21, "an extension to a time")                                      \
     ALLOWS(CHANGE_STEADY_STAMPS, 21, "dating events by a clock that ignores short jumps")          \

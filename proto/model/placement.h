@@ -58,6 +58,7 @@ struct device_kind {
     char name[FLY_DEVICE_KIND_SIZE];
     uint32_t count;   /* 0: the entry is unused */
     uint64_t numbers; /* a bit for each */
+    uint64_t gaps;    /* the numbers that a machine's row leaves out, below its highest */
 };
 
 /* devices.h describes them. */

@@ -10,7 +10,7 @@
 #include "node/events/usage_tally.h"
 #include "proto/base/check.h"
 
-static const struct devices two_gpus = {.kinds = {{"gpu", 2, 3}}};
+static const struct devices two_gpus = {.kinds = {{"gpu", 2, 3, 0}}};
 
 static struct usage_item item_of(int64_t started_ms, int64_t ended_ms)
 {

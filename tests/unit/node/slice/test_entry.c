@@ -74,8 +74,9 @@ static struct command some_command(enum command_type type)
         return c;
     case COMMAND_TERMED:
         c = some_command(COMMAND_CONDITIONAL);
-        c.terms = (struct vm_terms){
-            .reserved = true, .lease_s = 60, .devices.kinds = {{"fpga", 1, 1}, {"gpu", 2, 3}}};
+        c.terms = (struct vm_terms){.reserved = true,
+                                    .lease_s = 60,
+                                    .devices.kinds = {{"fpga", 1, 1, 0}, {"gpu", 2, 3, 0}}};
         memcpy(c.by, "root", 5);
         return c;
     case COMMAND_DATED:
@@ -90,7 +91,7 @@ static struct command some_command(enum command_type type)
         return c;
     case COMMAND_MACHINE_EQUIP:
         memcpy(c.name, "sin-01", 7);
-        c.terms.devices.kinds[0] = (struct device_kind){"gpu", 4, 15};
+        c.terms.devices.kinds[0] = (struct device_kind){"gpu", 4, 15, 0};
         return c;
     case COMMAND_MACHINE_CORDON_NOTED:
         memcpy(c.name, "sin-01", 7);
