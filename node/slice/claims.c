@@ -241,6 +241,11 @@ static void review_row(struct claims_pass *pass, struct reconcile *r, size_t pla
         pass->pending = true;
         return;
     }
+    /* That file may give teams to the machine of a peer's own row. */
+    if (pass->awaits_file) {
+        r->undecided = pass->pending = true;
+        return;
+    }
     const bool of_cluster = row->source == INVENTORY_CLUSTER;
     if (decide(pass, r, assign_identity(row), m, of_cluster) != DUPLICATE_CLAIM) {
         return;
@@ -255,8 +260,19 @@ static void review_row(struct claims_pass *pass, struct reconcile *r, size_t pla
     }
 }
 
+static bool cluster_has_file(const struct reconcile_terms *terms)
+{
+    const struct ledger_entry *e = ledger_after(terms->ledger, 0);
+
+    while (e != NULL && (e->kind != LEDGER_MACHINE || (e->flags & LEDGER_OF_CLUSTER) == 0)) {
+        e = ledger_next(terms->ledger, e);
+    }
+    return terms->has_file || e != NULL;
+}
+
 bool claims_step(struct claims_pass *pass, struct reconcile *r, struct owner_now now)
 {
+    pass->awaits_file = !r->terms.current && cluster_has_file(&r->terms);
     for (uint32_t i = 0; i < LOOKS_MAX && r->waiting < RECONCILE_WAITING_MAX; i++) {
         if (pass->next_row == 0 && pass->next_slot < slice_machine_slots(reconcile_state(r))) {
             review_slot(pass, r, pass->next_slot++, now);

@@ -29,6 +29,7 @@ struct claims_pass {
     uint32_t next_slot;
     size_t next_row;
     struct claims_waiting waiting;
+    bool awaits_file; /* the cluster has a file, and this node may lack its latest version */
     bool claimed;     /* `view.fresh` does not hold for another pass */
     bool needs_round; /* a machine can now take its row's name or size */
     bool is_outdated; /* a row may belong to another peer by now, so a round precedes its claim */

@@ -20,6 +20,7 @@ struct test_peer {
     struct reconcile reconcile;
     struct owner *owner;
     uint64_t seq;
+    bool lacks_file;
 };
 
 static struct world {
@@ -41,7 +42,9 @@ static struct world {
 
 static struct rounds_file read_file(void *user)
 {
-    (void)user;
+    if (((const struct test_peer *)user)->lacks_file) {
+        return (struct rounds_file){.version = 0};
+    }
     return (struct rounds_file){.version = 1, .rows = world.rows, .count = ROWS, .current = true};
 }
 
@@ -148,8 +151,8 @@ static void join(void)
 
     assert_non_null(p);
     p->owner = owner_init(calloc(1, owner_size(&config)), &config);
-    p->node = (struct rounds_node){&hooks,          NULL,          tag, &world.no_rows,
-                                   &world.exchange, world.catalog, true};
+    p->node =
+        (struct rounds_node){&hooks, p, tag, &world.no_rows, &world.exchange, world.catalog, true};
     p->rounds = (struct rounds){.node = &p->node,
                                 .tag = tag,
                                 .slice = {p->owner, owner_of, owner_of, state_of, call_owner},
@@ -261,6 +264,27 @@ static void test_machines_wait_for_a_peer_that_claims_none(void **state)
     assert_int_equal(world.fewest_machines, ROWS - ROWS / 8);
 }
 
+static void test_an_own_row_waits_for_the_teams_in_the_file(void **state)
+{
+    struct inventory_machine row = world.rows[0];
+    const struct inventory own = {.machines = &row, .machine_count = 1};
+
+    (void)state;
+    (void)snprintf(world.rows[0].teams, sizeof row.teams, "fw");
+    join();
+    struct test_peer *p = world.peers[1];
+    p->node.inventory = &own;
+    p->lacks_file = true;
+    pass_time(SETTLE_MS);
+    assert_int_equal(slice_totals(owner_state(p->owner))->machines, 0);
+    p->lacks_file = false;
+    pass_time(SETTLE_MS);
+    const uint32_t slot = slice_machine_find(owner_state(p->owner), row.name);
+    assert_int_not_equal(slot, SLICE_NONE);
+    assert_string_equal(slice_machine_details(owner_state(p->owner), slot)->labels, "@fw");
+    assert_false(slice_machine_at(owner_state(p->owner), slot)->cordoned);
+}
+
 static void test_endless_joins_do_not_keep_the_machines(void **state)
 {
     struct joins joins = {0};
@@ -278,6 +302,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_many_joins_move_each_machine_once, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_machines_wait_for_a_peer_that_claims_none, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(test_an_own_row_waits_for_the_teams_in_the_file, set_up,
                                         tear_down),
         cmocka_unit_test(test_endless_joins_do_not_keep_the_machines),
     };
