@@ -13,6 +13,7 @@
 #include <strings.h>
 
 #include "node/inventory/inventory_sheet.h"
+#include "node/placement/core/nearest.h"
 #include "proto/base/check.h"
 #include "proto/base/text.h"
 
@@ -20,6 +21,7 @@ enum {
     UNITS_MAX = 16,
     RANKS = 2 * UNITS_MAX,  /* of a title: by its unit, and whether it is written as in the list */
     BUFFER_STEP = 64 << 10, /* by which libcsv grows its buffer for a long field */
+    MISSPELT_COST_MAX = NEAREST_EDIT_COST + NEAREST_SWAP_COST, /* as from "taem" to "teams" */
     NAMED_UNKNOWN_MAX = 16, /* further unknown columns would displace the warnings about rows */
 };
 
@@ -190,6 +192,10 @@ static enum fly_status take_header_column(struct parse *parse, const char *name,
         return FLY_OK;
     }
     csv_quote(name, strlen(name), shown);
+    if (table->vital != NULL && nearest_distance(name, strlen(name), table->vital,
+                                                 strlen(table->vital)) <= MISSPELT_COST_MAX) {
+        (void)fly_copy_string(table->misspelt, sizeof table->misspelt, shown);
+    }
     for (const struct csv_hint *hint = table->hints; hint != NULL && hint->title != NULL; hint++) {
         if (fly_text_same_name(name, hint->title)) {
             csv_warn(table,

@@ -70,11 +70,13 @@ struct csv_table {
     size_t known_count;
     struct inventory *warn_to;
     struct fly_error *error;
-    const struct csv_hint *hints; /* may be NULL */
-    uint32_t line;                /* of the row in hand */
-    char separator;               /* of the file's fields */
-    bool secretive;               /* the file has credential columns: no value is ever quoted */
-    bool loose;                   /* a column is missing, so that other titles count too */
+    const struct csv_hint *hints;  /* may be NULL */
+    const char *vital;             /* a title whose misspelling must be noticed; may be NULL */
+    char misspelt[CSV_TITLE_SIZE]; /* an unknown title that is nearly that one */
+    uint32_t line;                 /* of the row in hand */
+    char separator;                /* of the file's fields */
+    bool secretive;                /* the file has credential columns: no value is ever quoted */
+    bool loose;                    /* a column is missing, so that other titles count too */
     struct csv_field fields[CSV_SLOTS_MAX]; /* by slot */
 };
 

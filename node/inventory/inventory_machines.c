@@ -373,6 +373,12 @@ static enum fly_status take_header(void *user, struct csv_table *table)
         !csv_has(table, ADDRESS)) {
         return csv_refuse_row(table, "column 'name' is missing");
     }
+    if (table->misspelt[0] != '\0' && !csv_has(table, TEAMS)) {
+        return csv_refuse_row(table,
+                              "column 'teams' is missing, and '%s' would keep nobody off a "
+                              "machine: correct that title, or add an empty column 'teams'",
+                              table->misspelt);
+    }
     return FLY_OK;
 }
 
@@ -578,6 +584,7 @@ enum fly_status inventory_parse_machines(struct inventory *inventory, const char
         table->known = columns;
         table->known_count = FLY_ARRAY_COUNT(columns);
         table->hints = hints;
+        table->vital = inventory->for_cluster && !inventory->of_backup ? "teams" : NULL;
         table->warn_to = inventory;
         table->error = error;
         status = csv_parse_table(table, text, take_header, take_row, &rows);

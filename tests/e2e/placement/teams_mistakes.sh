@@ -25,6 +25,9 @@ printf '%s\n' name,region,cores,memory_gb,address own,FRA,4,8,10.9.0.9 >"$own"
 cluster_init a
 start_member a --machines "$own"
 use_edges regions,launch,read,destroy,watch,run,exec,admin a
+for title in team Taems; do
+    rows "$title" fw "" && is_refused "'$title' would keep nobody off" --yes
+done
 rows teams fw ""
 accepts_teams() { run flyrpc machines apply "$file" && [ "$code" = 0 ]; }
 wait_for 60 "the cluster's version" accepts_teams
