@@ -330,8 +330,8 @@ static void list_teams(const struct search *s)
         ask(s, HOLDINGS_OF(HOLDING_TEAM), &rpc_edge_teams, &request.base);
 
     for (size_t i = 0; all != NULL && i < all->n_memberships; i++) {
-        const Fly__V1__Membership *m = all->memberships[i];
-        if (m->teams[0] != '\0') {
+        const Fly__V1__TeamChange *m = all->memberships[i];
+        if (!m->removed) {
             add(s, (struct holding){HOLDING_TEAM, m->user, "", .membership = m});
         }
     }
@@ -395,7 +395,7 @@ const char *holding_describe(const struct holding *h, char out[static HOLDING_TE
     }
     if (h->membership != NULL) {
         fly_text_append(out, HOLDING_TEXT_SIZE, &used, "%s's membership of %s", h->owner,
-                        h->membership->teams);
+                        h->membership->team);
         return out;
     }
     if (h->closed != NULL) {
@@ -429,7 +429,7 @@ json_t *shape_holding(const struct holding *h)
     const Fly__V1__Detachment *detached = h->demand != NULL ? h->demand->detached : NULL;
     const char *id = h->vm != NULL           ? h->vm->id
                      : h->key != NULL        ? h->key->fingerprint
-                     : h->membership != NULL ? h->membership->teams
+                     : h->membership != NULL ? h->membership->team
                      : detached != NULL      ? detached->key
                                              : "";
     const char *name = h->vm != NULL       ? h->vm->name

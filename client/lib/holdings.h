@@ -62,7 +62,7 @@ struct holding {
     const Fly__V1__Demand *demand;
     const Fly__V1__Machine *closed;
     const Fly__V1__SshKey *key;
-    const Fly__V1__Membership *membership; /* with all teams of its user */
+    const Fly__V1__TeamChange *membership;
 };
 
 /* Start with {0}. The items borrow from the replies. */

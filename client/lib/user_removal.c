@@ -126,7 +126,7 @@ static void leave_teams(struct user_removal *r, struct session *session,
     Fly__V1__ChangeTeamRequest request = FLY__V1__CHANGE_TEAM_REQUEST__INIT;
     struct rpc_reply reply = {0};
 
-    request.users = &((Fly__V1__Membership *)(uintptr_t)membership->membership)->user;
+    request.users = &((Fly__V1__TeamChange *)(uintptr_t)membership->membership)->user;
     request.n_users = 1;
     request.remove = true;
     if (session_call_again(session, &rpc_edge_change_team, &request.base, r->timeout_ms, &reply,

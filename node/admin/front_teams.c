@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "node/auth/auth.h"
+#include "node/auth/core/memberships.h"
 #include "node/server/pool.h"
 #include "node/server/version_gate.h"
 #include "proto/base/check.h"
@@ -13,38 +14,16 @@
 #include "proto/base/log.h"
 #include "proto/model/word_list.h"
 
-_Static_assert((int)FLY_TEAMS_SIZE <= (int)TOKEN_SETTING_MAX, "a user's teams fit a note");
-
 #define HISTORY_MS (INT64_C(90) * 24 * 3600 * 1000)
-
-/* `note` may be NULL. A list that makes no sense is no membership. */
-static char *read_note(const struct token_note *note, char out[static FLY_TEAMS_SIZE])
-{
-    const size_t size =
-        note != NULL && note->setting_size < FLY_TEAMS_SIZE ? note->setting_size : 0;
-
-    if (size > 0) {
-        memcpy(out, note->setting, size);
-    }
-    out[size] = '\0';
-    out[strchr(out, TEAMS_ALL[0]) != NULL ? 0 : size] = '\0';
-    return out;
-}
-
-static const struct token_note *find_note(const struct front *f, const char *user)
-{
-    const struct token_book *book = f->config.gate.book;
-
-    return token_book_memberships(book) > 0 ? token_book_find(book, TOKEN_NOTE_TEAMS, user) : NULL;
-}
 
 char *front_teams_of(const struct front *f, const char *user, char out[static FLY_TEAMS_SIZE])
 {
-    const struct token_note *note = find_note(f, user);
-
-    /* A removal may have been interrupted before it has emptied the note. */
-    return read_note(
-        note != NULL && !token_book_has_removed(f->config.gate.book, user) ? note : NULL, out);
+    /* A removal may have been interrupted before it has ended the memberships. */
+    if (memberships_of(f->config.gate.book, user, out)[0] != '\0' &&
+        token_book_has_removed(f->config.gate.book, user)) {
+        out[0] = '\0';
+    }
+    return out;
 }
 
 void front_teams_of_launch(const struct front *f, const struct gate_peer *caller,
@@ -115,81 +94,58 @@ static void list_teams(const struct front *f, struct pool *pool, Fly__V1__TeamsR
 
 static int compare_memberships(const void *a, const void *b)
 {
-    return strcmp((*(Fly__V1__Membership *const *)a)->user,
-                  (*(Fly__V1__Membership *const *)b)->user);
-}
+    const Fly__V1__TeamChange *x = *(Fly__V1__TeamChange *const *)a;
+    const Fly__V1__TeamChange *y = *(Fly__V1__TeamChange *const *)b;
+    const int by_user = strcmp(x->user, y->user);
 
-/* The setting is "+USER TEAM" or "-USER TEAM". NULL: it makes no sense. */
-static Fly__V1__TeamChange *read_change(const struct token_note *note, struct pool *pool)
-{
-    char *text =
-        memcpy(pool_take(pool, note->setting_size + 2, 1), note->setting, note->setting_size);
-    char *gap = strchr(text + 1, ' ');
-    Fly__V1__TeamChange *change = pool_message(pool, &fly__v1__team_change__descriptor);
-
-    if (gap == NULL) {
-        return NULL;
-    }
-    *gap = '\0';
-    change->time_ms = note->set_ms;
-    change->by = pool_text(pool, note->subject);
-    change->removed = text[0] == '-';
-    change->user = text + 1;
-    change->team = gap + 1;
-    return change;
+    return by_user != 0 ? by_user : strcmp(x->team, y->team);
 }
 
 static int compare_changes(const void *a, const void *b)
 {
-    const Fly__V1__TeamChange *x = *(Fly__V1__TeamChange *const *)a;
-    const Fly__V1__TeamChange *y = *(Fly__V1__TeamChange *const *)b;
+    const int64_t x = (*(Fly__V1__TeamChange *const *)a)->time_ms;
+    const int64_t y = (*(Fly__V1__TeamChange *const *)b)->time_ms;
 
-    return x->time_ms != y->time_ms ? (x->time_ms < y->time_ms ? 1 : -1) : strcmp(x->user, y->user);
+    return x != y ? (x < y ? 1 : -1) : compare_memberships(a, b);
 }
 
-/* `only` is a user, or NULL for all. */
-static void list_changes(const struct token_book *book, const char *only, struct pool *pool,
-                         Fly__V1__TeamsReply *reply)
+/* The notes of one kind. `only` is a user, or NULL for all. */
+static Fly__V1__TeamChange **list_notes(const struct token_book *book, enum token_note_kind kind,
+                                        const char *only, struct pool *pool, size_t *count)
 {
-    reply->changes =
-        (Fly__V1__TeamChange **)pool_take(pool, TOKEN_BOOK_TEAM_CHANGES_MAX, sizeof(void *));
+    Fly__V1__TeamChange **all =
+        (Fly__V1__TeamChange **)pool_take(pool, token_book_count(book) + 1, sizeof(void *));
+    struct membership m;
+
     for (size_t i = 0; i < token_book_count(book); i++) {
         const struct token_note *note = token_book_at(book, i);
-        Fly__V1__TeamChange *change =
-            note->kind == TOKEN_NOTE_TEAM_CHANGE ? read_change(note, pool) : NULL;
-        if (change != NULL && (only == NULL || strcmp(change->user, only) == 0)) {
-            reply->changes[reply->n_changes++] = change;
+        if (note->kind == kind && membership_read(note, &m) &&
+            (only == NULL || strcmp(m.user, only) == 0)) {
+            Fly__V1__TeamChange *change = pool_message(pool, &fly__v1__team_change__descriptor);
+            change->time_ms = note->set_ms;
+            change->by = pool_text(pool, note->subject);
+            change->removed = m.has_left;
+            change->user = pool_text(pool, m.user);
+            change->team = pool_text(pool, m.team);
+            all[(*count)++] = change;
         }
     }
-    qsort((void *)reply->changes, reply->n_changes, sizeof(void *), compare_changes);
+    qsort((void *)all, *count, sizeof(void *),
+          kind == TOKEN_NOTE_TEAMS ? compare_memberships : compare_changes);
+    return all;
 }
 
 void front_teams(struct front *f, const struct front_request *in)
 {
     const struct token_book *book = f->config.gate.book;
-    const bool is_admin = (in->user->scopes & TOKEN_SCOPE_ADMIN) != 0;
+    const char *only = (in->user->scopes & TOKEN_SCOPE_ADMIN) != 0 ? NULL : in->user->subject;
     Fly__V1__TeamsReply reply = FLY__V1__TEAMS_REPLY__INIT;
-    Fly__V1__Membership *all[TOKEN_BOOK_MEMBERSHIPS_MAX];
-    char teams[FLY_TEAMS_SIZE];
     struct pool pool = {0};
 
-    for (size_t i = 0; i < token_book_count(book); i++) {
-        const struct token_note *note = token_book_at(book, i);
-        if (note->kind == TOKEN_NOTE_TEAMS &&
-            (is_admin || strcmp(note->value, in->user->subject) == 0)) {
-            Fly__V1__Membership *m = pool_message(&pool, &fly__v1__membership__descriptor);
-            m->user = pool_text(&pool, note->value);
-            m->teams = pool_text(&pool, read_note(note, teams));
-            m->changed_at_ms = note->set_ms;
-            m->changed_by = pool_text(&pool, note->subject);
-            all[reply.n_memberships++] = m;
-        }
-    }
-    qsort((void *)all, reply.n_memberships, sizeof(void *), compare_memberships);
-    reply.memberships = all;
+    reply.memberships = list_notes(book, TOKEN_NOTE_TEAMS, only, &pool, &reply.n_memberships);
     list_teams(f, &pool, &reply);
     if (((const Fly__V1__TeamsRequest *)in->message)->with_changes) {
-        list_changes(book, is_admin ? NULL : in->user->subject, &pool, &reply);
+        reply.changes = list_notes(book, TOKEN_NOTE_TEAM_CHANGE, only, &pool, &reply.n_changes);
     }
     rpc_call_reply(in->call, &reply.base);
     free((void *)reply.teams);
@@ -201,7 +157,7 @@ void front_teams(struct front *f, const struct front_request *in)
 struct change {
     struct token_note *notes;
     size_t count;
-    size_t new_users;
+    size_t new_pairs;
     struct refusal refusal;
 };
 
@@ -222,46 +178,46 @@ __attribute__((format(printf, 4, 5))) static bool refuse(struct change *c, enum 
     return false;
 }
 
-static void add_note(const struct front *f, struct change *c, const char *user, const char *teams,
-                     const char *by, int64_t set_ms)
+static void append(struct change *c, struct token_note note)
 {
-    const struct token_note *before = find_note(f, user);
-    struct token_note *note = &c->notes[c->count++];
-
-    *note = (struct token_note){.kind = TOKEN_NOTE_TEAMS,
-                                .expires_ms = INT64_MAX,
-                                .set_ms = set_ms,
-                                .setting_size = (uint8_t)strlen(teams)};
-    memcpy(note->setting, teams, note->setting_size);
-    (void)fly_copy_string(note->value, sizeof note->value, user);
-    (void)fly_copy_string(note->subject, sizeof note->subject, by);
-    if (before != NULL && before->set_ms >= set_ms) { /* by a clock that was ahead */
-        note->set_ms = before->set_ms + 1;
-    }
-    c->new_users += before == NULL;
+    c->notes = reallocarray(c->notes, c->count + 1, sizeof note);
+    FLY_CHECK(c->notes != NULL);
+    c->notes[c->count++] = note;
 }
 
 /* The notes keep their times, so that a later change wins even if this node lacks it. */
 static bool plan_restore(const struct front *f, const Fly__V1__ChangeTeamRequest *q,
                          struct change *c)
 {
+    const struct token_book *book = f->config.gate.book;
+
     if (q->team[0] != '\0' || q->n_users > 0 || q->remove) {
         return refuse(c, FLY_INVALID_ARGUMENT, NULL, "`restored` excludes the other fields");
     }
     for (size_t i = 0; i < q->n_restored; i++) {
-        const Fly__V1__Membership *m = q->restored[i];
-        if (!fly_name_ok(m->user) || !teams_ok(m->teams) || m->changed_at_ms <= 0 ||
-            m->changed_at_ms >= INT64_MAX / 4 ||
-            (m->changed_by[0] != '\0' && !fly_name_ok(m->changed_by))) {
+        const Fly__V1__TeamChange *m = q->restored[i];
+        if (!fly_name_ok(m->user) || !team_name_ok(m->team) || m->time_ms <= 0 ||
+            m->time_ms >= INT64_MAX / 4 || (m->by[0] != '\0' && !fly_name_ok(m->by))) {
             return refuse(c, FLY_INVALID_ARGUMENT, NULL, "restored membership %zu is invalid",
                           i + 1);
         }
-        if (find_note(f, m->user) == NULL &&
-            !token_book_has_removed(f->config.gate.book, m->user)) {
-            add_note(f, c, m->user, m->teams, m->changed_by, m->changed_at_ms);
+        if (!membership_is_known(book, m->user, m->team) &&
+            !token_book_has_removed(book, m->user)) {
+            append(c, membership_note(book, m->user, m->team, m->removed, m->by, m->time_ms));
+            c->new_pairs++;
         }
     }
     return true;
+}
+
+static void plan_pair(const struct front *f, const struct front_request *in, const char *user,
+                      const char *team, struct change *c)
+{
+    const bool removes = ((const Fly__V1__ChangeTeamRequest *)in->message)->remove;
+
+    append(c, membership_note(f->config.gate.book, user, team, removes, in->user->subject,
+                              front_wall_ms(f, in->now)));
+    c->new_pairs += !membership_is_known(f->config.gate.book, user, team);
 }
 
 static bool plan_user(const struct front *f, const struct front_request *in, const char *user,
@@ -269,6 +225,7 @@ static bool plan_user(const struct front *f, const struct front_request *in, con
 {
     const Fly__V1__ChangeTeamRequest *q = in->message;
     char teams[FLY_TEAMS_SIZE];
+    char team[WORD_LIST_WORD_SIZE];
 
     if (!fly_name_ok(user)) {
         return refuse(c, FLY_INVALID_ARGUMENT, NULL,
@@ -278,10 +235,10 @@ static bool plan_user(const struct front *f, const struct front_request *in, con
         return refuse(c, FLY_FAILED_PRECONDITION, "invite the user again first",
                       "the user %s was removed", user);
     }
-    const bool is_member = teams_have(read_note(find_note(f, user), teams), q->team);
+    const bool is_member = teams_have(memberships_of(f->config.gate.book, user, teams), q->team);
     if (q->team[0] == '\0') {
-        if (teams[0] != '\0') {
-            add_note(f, c, user, "", in->user->subject, front_wall_ms(f, in->now));
+        for (const char *at = teams; teams[0] != '\0' && word_list_next(&at, team);) {
+            plan_pair(f, in, user, team, c);
         }
         return true;
     }
@@ -290,16 +247,14 @@ static bool plan_user(const struct front *f, const struct front_request *in, con
         return refuse(c, FLY_NOT_FOUND, "`flyrpc users team list` shows the members",
                       "%s is not a member of team %s, so nothing was changed", user, q->team);
     }
-    if (q->remove) {
-        teams_remove(teams, q->team);
-    } else if (!teams_add(teams, q->team)) {
+    if (!q->remove && !teams_add(teams, q->team)) {
         return refuse(c, FLY_FAILED_PRECONDITION, NULL,
                       "%s cannot join another team: a user has at most %d, with %d characters in "
                       "total",
                       user, TEAMS_MAX, FLY_TEAMS_SIZE - 1);
     }
     if (q->remove || !is_member) {
-        add_note(f, c, user, teams, in->user->subject, front_wall_ms(f, in->now));
+        plan_pair(f, in, user, q->team, c);
     }
     return true;
 }
@@ -335,16 +290,14 @@ static bool plan(const struct front *f, const struct front_request *in, struct c
     const Fly__V1__ChangeTeamRequest *q = in->message;
     const size_t count = q->n_users + q->n_restored;
 
-    if (count <= TOKEN_BOOK_MEMBERSHIPS_MAX) {
-        c->notes = calloc(2 * count + 1, sizeof *c->notes);
-        FLY_CHECK(c->notes != NULL);
-        if (!(q->n_restored > 0 ? plan_restore(f, q, c) : plan_change(f, in, c))) {
-            return false;
-        }
+    if (count <= TOKEN_BOOK_MEMBERSHIPS_MAX &&
+        !(q->n_restored > 0 ? plan_restore(f, q, c) : plan_change(f, in, c))) {
+        return false;
     }
     return (count <= TOKEN_BOOK_MEMBERSHIPS_MAX &&
-            c->new_users <= token_book_team_room(f->config.gate.book, TOKEN_NOTE_TEAMS)) ||
-           refuse(c, FLY_FAILED_PRECONDITION, NULL, "at most %d users can have teams",
+            c->new_pairs <= token_book_team_room(f->config.gate.book, TOKEN_NOTE_TEAMS)) ||
+           refuse(c, FLY_FAILED_PRECONDITION, NULL,
+                  "a cluster has at most %d memberships, including former ones",
                   TOKEN_BOOK_MEMBERSHIPS_MAX);
 }
 
@@ -355,14 +308,11 @@ static void add_history(struct front *f, const Fly__V1__ChangeTeamRequest *q, st
     const size_t count = q->n_restored > 0 ? 0 : c->count < room ? c->count : room;
 
     for (size_t i = 0; i < count; i++) {
-        struct token_note *note = &c->notes[c->count++];
-        *note = c->notes[i];
-        note->kind = TOKEN_NOTE_TEAM_CHANGE;
-        note->expires_ms = note->set_ms + HISTORY_MS;
-        note->setting_size =
-            (uint8_t)snprintf((char *)note->setting, sizeof note->setting, "%c%.63s %.63s",
-                              q->remove ? '-' : '+', c->notes[i].value, q->team);
-        (void)snprintf(note->value, sizeof note->value, "%016" PRIx64, fly_rng_next(&f->rng));
+        struct token_note note = c->notes[i];
+        note.kind = TOKEN_NOTE_TEAM_CHANGE;
+        note.expires_ms = note.set_ms + HISTORY_MS;
+        (void)snprintf(note.value, sizeof note.value, "%016" PRIx64, fly_rng_next(&f->rng));
+        append(c, note);
     }
 }
 
@@ -370,7 +320,7 @@ void front_change_team(struct front *f, const struct front_request *in)
 {
     const struct gate_peer by = *in->user;
     struct change c = {.count = 0};
-    char teams[FLY_TEAMS_SIZE];
+    struct membership m;
 
     if (!front_requires(f, in->call, CHANGE_TEAMS)) {
         return;
@@ -384,9 +334,9 @@ void front_change_team(struct front *f, const struct front_request *in)
 
     add_history(f, in->message, &c);
     if (front_tokens_notes(f, in->call, c.notes, c.count, in->now)) {
-        for (size_t i = 0; i < changed; i++) {
-            fly_log_info("teams.set", F_STR("of", c.notes[i].value),
-                         F_STR("teams", read_note(&c.notes[i], teams)), F_STR("by", by.subject));
+        for (size_t i = 0; i < changed && membership_read(&c.notes[i], &m); i++) {
+            fly_log_info("teams.set", F_STR("of", m.user), F_STR("team", m.team),
+                         F_STR("change", m.has_left ? "left" : "joined"), F_STR("by", by.subject));
         }
     }
     free(c.notes);

@@ -1,9 +1,8 @@
 /*
  * front_teams - who belongs to which team (proto/model/teams.h).
  *
- * Each user's teams are one note in the book that all nodes have (node/auth/core/token_book.h). The
- * note stays when its list becomes empty, so that neither a node that was away nor a restore brings
- * a membership back. Without the book, nobody has a team.
+ * The memberships are notes in the book that all nodes have (node/auth/core/memberships.h). Without
+ * the book, nobody has a team.
  */
 #ifndef FLY_NODE_ADMIN_FRONT_TEAMS_H
 #define FLY_NODE_ADMIN_FRONT_TEAMS_H
@@ -11,7 +10,7 @@
 #include "node/server/handler.h"
 #include "proto/model/teams.h"
 
-/* A removed user has none. Returns `out`. Its unused bytes stay as they are. */
+/* A removed user has none. Returns `out`. */
 char *front_teams_of(const struct front *f, const char *user, char out[static FLY_TEAMS_SIZE]);
 /* The teams that judge the caller's launch: those of the VM's owner, or TEAMS_ALL if an admin names
  * the machines. */

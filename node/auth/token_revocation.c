@@ -4,6 +4,7 @@
 
 #include "fly/v1/edge.rpc.h"
 #include "node/auth/auth.h"
+#include "node/auth/core/memberships.h"
 #include "node/auth/feature_state.h"
 #include "node/auth/front_tokens_parts.h"
 #include "node/server/version_gate.h"
@@ -11,6 +12,7 @@
 #include "node/statedir/renewal.h"
 #include "proto/base/clock_watch.h"
 #include "proto/base/log.h"
+#include "proto/model/word_list.h"
 
 int64_t token_latest_ms(const struct front *f, struct owner_now now)
 {
@@ -67,14 +69,14 @@ bool front_user_is_present(const struct front *f, struct rpc_call *call, const c
 /* A removal leaves teams behind if it was interrupted, or if its edge had not heard of them. */
 static void empty_teams(struct front *f, const char *user)
 {
-    const struct token_note *left = token_book_find(front_tokens_book(f), TOKEN_NOTE_TEAMS, user);
+    const struct token_book *book = front_tokens_book(f);
+    char teams[FLY_TEAMS_SIZE];
+    char team[WORD_LIST_WORD_SIZE];
 
-    if (left != NULL && left->setting_size > 0) {
-        const int64_t wall_ms = front_wall_ms(f, host_now());
-        struct token_note note = {.kind = TOKEN_NOTE_TEAMS,
-                                  .expires_ms = left->expires_ms,
-                                  .set_ms = wall_ms > left->set_ms ? wall_ms : left->set_ms + 1};
-        (void)fly_copy_string(note.value, sizeof note.value, user);
+    for (const char *at = memberships_of(book, user, teams);
+         teams[0] != '\0' && word_list_next(&at, team);) {
+        const struct token_note note =
+            membership_note(book, user, team, true, "", front_wall_ms(f, host_now()));
         (void)token_note_down(auth_state(f)->tokens, &note);
     }
 }

@@ -101,19 +101,6 @@ bool teams_add(char list[static FLY_TEAMS_SIZE], const char *more)
            teams_parse(both, parsed) && fly_copy_string(list, FLY_TEAMS_SIZE, parsed);
 }
 
-void teams_remove(char list[static FLY_TEAMS_SIZE], const char *team)
-{
-    const char *removed = find(list, team, strlen(team));
-    char rest[FLY_TEAMS_SIZE] = "";
-
-    for (const char *at = list; *at != '\0'; at = next_item(at)) {
-        if (at != removed) {
-            (void)append(rest, sizeof rest, "", at);
-        }
-    }
-    memcpy(list, rest, sizeof rest);
-}
-
 bool labels_with_teams(const char *teams, const char *labels,
                        char out[static FLY_MACHINE_LABELS_SIZE])
 {

@@ -29,7 +29,6 @@ bool teams_ok(const char *list);
 bool teams_have(const char *list, const char *team);
 /* `more` may be a list too. False: the list is full, and has not changed. */
 bool teams_add(char list[static FLY_TEAMS_SIZE], const char *more);
-void teams_remove(char list[static FLY_TEAMS_SIZE], const char *team);
 
 static inline bool labels_have_teams(const char *labels)
 {

@@ -75,14 +75,15 @@ static int list(int argc, char **argv)
     return command_end(&command, code);
 }
 
-static const char *teams_of_user(const Fly__V1__TeamsReply *all, const char *user)
+static void read_teams(const Fly__V1__TeamsReply *all, const char *user,
+                       char out[static FLY_TEAMS_SIZE])
 {
+    out[0] = '\0';
     for (size_t i = 0; i < all->n_memberships; i++) {
-        if (strcmp(all->memberships[i]->user, user) == 0) {
-            return all->memberships[i]->teams;
+        if (!all->memberships[i]->removed && strcmp(all->memberships[i]->user, user) == 0) {
+            (void)teams_add(out, all->memberships[i]->team);
         }
     }
-    return "";
 }
 
 /* Whether the user had the machine only as a member of this team. */
@@ -117,7 +118,8 @@ static json_t *say_kept(struct command *command, const Fly__V1__ChangeTeamReques
         const struct holdings_query query = {HOLDINGS_STARTED | HOLDINGS_OF(HOLDING_BOOKING),
                                              .user = change->users[i],
                                              .timeout_ms = command->timeout_ms};
-        const char *remaining = teams_of_user((const void *)teams.message, query.user);
+        char remaining[FLY_TEAMS_SIZE];
+        read_teams((const void *)teams.message, query.user, remaining);
         (void)holdings_fetch(&found, &command->session, &query);
         is_complete = is_complete && found.incomplete == 0;
         if (found.count > 0 && machines.page_count == 0) {

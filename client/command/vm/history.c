@@ -209,8 +209,7 @@ static void add_team_changes_after(struct history *h, int64_t time_ms)
             continue;
         }
         fly_time_format(change->time_ms, time);
-        (void)snprintf(note, sizeof note, "  %s%.63s",
-                       change->team[0] != '\0' ? "team " : "every team", change->team);
+        (void)snprintf(note, sizeof note, "  team %.63s", change->team);
         FLY_CHECK(
             table_add(h->table, (const char *const[]){time, change->by, team_change_type(change),
                                                       "", change->user, "", ""}) &&

@@ -1,7 +1,6 @@
 #include "client/lib/output/shape_teams.h"
 
 #include "client/lib/output/shape.h"
-#include "proto/model/word_list.h"
 
 /* NULL: the name is no text. */
 static json_t *team_of(json_t *by_name, const char *name, uint32_t machines)
@@ -19,15 +18,14 @@ json_t *shape_teams(const ProtobufCMessage *reply)
     const Fly__V1__TeamsReply *all = (const Fly__V1__TeamsReply *)reply;
     json_t *by_name = json_object();
     json_t *teams = json_array();
-    char name[WORD_LIST_WORD_SIZE];
 
     for (size_t i = 0; i < all->n_teams; i++) {
         (void)team_of(by_name, all->teams[i]->name, all->teams[i]->machines);
     }
     for (size_t i = 0; i < all->n_memberships; i++) {
-        const Fly__V1__Membership *m = all->memberships[i];
-        for (const char *at = m->teams; m->teams[0] != '\0' && word_list_next(&at, name);) {
-            (void)json_array_append_new(json_object_get(team_of(by_name, name, 0), "members"),
+        const Fly__V1__TeamChange *m = all->memberships[i];
+        if (!m->removed) {
+            (void)json_array_append_new(json_object_get(team_of(by_name, m->team, 0), "members"),
                                         shape_text(m->user));
         }
     }
@@ -48,7 +46,7 @@ json_t *shape_team_change(const Fly__V1__TeamChange *change)
 {
     return json_pack("{s:s,s:o,s:o,s:o,s:o}", "type", team_change_type(change), "time",
                      shape_time_or_null(change->time_ms), "by", shape_text(change->by), "owner",
-                     shape_text(change->user), "team", shape_text_or_null(change->team));
+                     shape_text(change->user), "team", shape_text(change->team));
 }
 
 json_t *shape_team_changes(const ProtobufCMessage *reply)

@@ -80,7 +80,6 @@ bool token_note_ok(const struct token_note *note)
     case TOKEN_NOTE_QUOTA:
         return fly_name_ok(note->value) || strcmp(note->value, TOKEN_DEFAULT_QUOTA) == 0;
     case TOKEN_NOTE_TEAMS:
-        return fly_name_ok(note->value);
     case TOKEN_NOTE_TEAM_CHANGE:
     case TOKEN_NOTE_REGION:
     case TOKEN_NOTE_AUDIENCE:
@@ -102,10 +101,11 @@ static uint32_t hash_of(const struct token_book *book, enum token_note_kind kind
 {
     uint8_t text[1 + TOKEN_ID_SIZE];
     uint8_t hash[crypto_shorthash_BYTES];
-    size_t size = strlen(value);
+    const size_t size =
+        strnlen(value, kind == TOKEN_NOTE_TEAMS ? TOKEN_GROUP_LENGTH : TOKEN_ID_SIZE);
 
     text[0] = (uint8_t)kind;
-    memcpy(text + 1, value, size + 1);
+    memcpy(text + 1, value, size);
     (void)crypto_shorthash(hash, text, 1 + size, book->hash_key);
     return fly_load_u32(hash);
 }
@@ -164,6 +164,16 @@ const struct token_note *token_book_find(const struct token_book *book, enum tok
     uint32_t i = slot_of(book, kind, value);
 
     return i != UINT32_MAX ? &book->notes[i] : NULL;
+}
+
+struct index_cursor token_book_search_group(const struct token_book *book, const char *group)
+{
+    return index_search(&book->by_value, hash_of(book, TOKEN_NOTE_TEAMS, group));
+}
+
+const struct token_note *token_book_next(const struct token_book *book, struct index_cursor *at)
+{
+    return token_book_at(book, index_next(&book->by_value, at));
 }
 
 /* --- changes --- */

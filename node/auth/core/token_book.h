@@ -19,6 +19,7 @@
 
 #include "proto/auth/token_claims.h"
 #include "proto/auth/token_mark.h"
+#include "proto/base/index.h"
 #include "proto/base/status.h"
 
 enum {
@@ -26,10 +27,11 @@ enum {
     TOKEN_BOOK_MADE_MAX = 6144,    /* the rest is for what was revoked */
     TOKEN_BOOK_SETTINGS_MAX = 512, /* beside all these */
     TOKEN_BOOK_MEMBERSHIPS_MAX =
-        1024, /* likewise. They never expire, so they crowd out no setting */
+        4096, /* likewise. They never expire, so they crowd out no setting */
     TOKEN_BOOK_TEAM_CHANGES_MAX = 2048, /* likewise */
     TOKEN_BOOK_LASTING_MAX = 1024,      /* revocations that outlast their tokens */
     TOKEN_SETTING_MAX = 208,
+    TOKEN_GROUP_LENGTH = 32, /* the values of one user's memberships begin alike for so long */
 };
 
 /* The value of the default quota's note. No subject has this name. */
@@ -44,7 +46,7 @@ enum token_note_kind {
     TOKEN_NOTE_REGION = 5,     /* one about a region */
     TOKEN_NOTE_INVITE = 6,     /* by its id; `revoked_ms`: when it was used */
     TOKEN_NOTE_AUDIENCE = 395, /* a setting of the whole cluster, such as who reaches ports */
-    TOKEN_NOTE_TEAMS = 3100,   /* a setting for a subject; `subject`: the admin who has set it */
+    TOKEN_NOTE_TEAMS = 3100,   /* a setting (memberships.h); `subject`: the admin who has set it */
     TOKEN_NOTE_TEAM_CHANGE = 3101, /* a setting that only the history reads; `subject`: likewise */
 };
 
@@ -97,6 +99,10 @@ size_t token_book_team_room(const struct token_book *book, enum token_note_kind 
 /* NULL: there is none. */
 const struct token_note *token_book_find(const struct token_book *book, enum token_note_kind kind,
                                          const char *value);
+/* These two list the TOKEN_NOTE_TEAMS whose values begin with `group`, and perhaps further notes.
+ */
+struct index_cursor token_book_search_group(const struct token_book *book, const char *group);
+const struct token_note *token_book_next(const struct token_book *book, struct index_cursor *at);
 /* Equal for equal books, whatever the order; 0 for an empty one. */
 uint64_t token_book_digest(const struct token_book *book);
 /* Another number after each change. */

@@ -143,6 +143,6 @@ step "the history has each change, and a removed user leaves every team"
 expect_exit 0 flyrpc users remove ana
 expect_text "$err" "cancelled ana's membership of fw"
 expect_exit 0 flyrpc history --owner ana --json
-expect_json 'map(select(.type | startswith("team_")) | [.type, .team, .by]) == [["team_left", null, "admin"], ["team_joined", "fw", "admin"]]'
+expect_json 'map(select(.type | startswith("team_")) | [.type, .team, .by]) == [["team_left", "fw", "admin"], ["team_joined", "fw", "admin"]]'
 stop_node b
 stop_node a
