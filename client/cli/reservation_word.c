@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "client/cli/vm_end.h"
+#include "client/lib/name_group.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/append.h"
 
@@ -41,15 +42,10 @@ bool machine_word_exists(struct command *command, const char *name)
 {
     Fly__V1__ListMachinesRequest request = FLY__V1__LIST_MACHINES_REQUEST__INIT;
     struct rpc_reply reply = {0};
-    bool exists = false;
 
     request.name_prefix = (char *)(uintptr_t)name;
-    if (command_try_once(command, &rpc_edge_machines, &request.base, &reply)) {
-        const Fly__V1__ListMachinesReply *page = (const Fly__V1__ListMachinesReply *)reply.message;
-        for (size_t i = 0; i < page->n_machines; i++) {
-            exists = exists || strcasecmp(page->machines[i]->name, name) == 0;
-        }
-    }
+    const bool exists = command_try_once(command, &rpc_edge_machines, &request.base, &reply) &&
+                        name_is_among_machines(name, &reply);
     rpc_reply_fini(&reply);
     return exists;
 }

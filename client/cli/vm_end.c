@@ -75,6 +75,24 @@ bool vm_end_on_machine(struct command *command, const char *machine, const char 
     return search(command, request, end);
 }
 
+bool vm_end_is_ruled_out(struct command *command, const char *name, const char *user,
+                         int64_t since_ms)
+{
+    Fly__V1__HistoryRequest request = FLY__V1__HISTORY_REQUEST__INIT;
+    struct vm_end end;
+
+    request.name = (char *)(uintptr_t)name;
+    request.owner = (char *)(uintptr_t)user;
+    request.since_ms = since_ms;
+    const bool found = search(command, request, &end);
+    const Fly__V1__HistoryReply *last = (const Fly__V1__HistoryReply *)end.page.message;
+    const bool is_ruled_out = !found && end.page.status == FLY_OK && last != NULL &&
+                              last->next[0] == '\0' && last->n_unreachable == 0;
+
+    vm_end_fini(&end);
+    return is_ruled_out;
+}
+
 void vm_end_fini(struct vm_end *end)
 {
     rpc_reply_fini(&end->page);

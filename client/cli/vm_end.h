@@ -25,6 +25,9 @@ bool vm_end_of_name(struct command *command, const char *name, const char *user,
 bool vm_end_on_machine(struct command *command, const char *machine, const char *user,
                        struct vm_end *end);
 void vm_end_fini(struct vm_end *end);
+/* Whether the history shows that no reservation of this name and user has ended since then. */
+bool vm_end_is_ruled_out(struct command *command, const char *name, const char *user,
+                         int64_t since_ms);
 
 /* "expired" or "destroyed by ben: new fans"; empty if the event does not say. Returns `out`. */
 const char *vm_end_words(const Fly__V1__Event *event, char out[static RPC_TEXT_SIZE]);

@@ -49,6 +49,7 @@ struct search {
     int64_t ended_ms;
     char passed_over[VMID_TEXT_SIZE]; /* for that one: the only living VM of the name */
     struct machine_word on_machine;   /* of that name */
+    struct vm_group_rivals rivals;    /* of the caller's bookings */
     struct vm_search listing;
     struct failure failure;
 };
@@ -199,6 +200,9 @@ static enum fly_status look_for_own_first(struct command *command, struct search
     struct search own = *search;
     enum fly_status status = look(command, search, failure);
 
+    own.rivals = search->rivals =
+        (struct vm_group_rivals){.has_namesake = search->named_count > search->own_count,
+                                 .begins_id = search->count > search->named_count};
     if (status == FLY_OK && search->own_count == 0 && search->copy_count == 0 &&
         !search->only_app && !search->listing.is_partial) {
         search->on_machine =
@@ -270,7 +274,7 @@ static void explain_not_found(struct command *command, struct search *search)
     if (!search->only_app && search->caller[0] != '\0' &&
         booked_word_find(command, search->name, search->caller, booking)) {
         (void)snprintf(failure->hint, sizeof failure->hint,
-                       "your booking has not started, so name it by its id, %s", booking);
+                       "your booking %s has not started; see 'flyrpc list --booked'", booking);
     } else if (has_ended) {
         (void)snprintf(failure->hint, sizeof failure->hint,
                        "your VM of that name, %s, has already ended", search->ended);
@@ -382,8 +386,70 @@ bool command_word_is_reservation(struct command *command, const char *word)
     return search.count > 0 || search.on_machine.other[0] != '\0';
 }
 
+/* Who cannot list VMs knows no names. Of others the beginning of an id may be a name that was not
+ * seen. */
+static bool is_sure_id(const struct command *command, const char *id)
+{
+    return strlen(id) == VMID_DIGITS || (id[0] != '\0' && command->nameless);
+}
+
+/* Whether the name covers the caller's bookings, or several VMs that are all reservations. */
+static bool take_group(struct command *command, const struct search *search, enum vm_group_use use,
+                       struct vm_group *group)
+{
+    const bool is_several = search->own_count > 1 && search->count == search->own_count &&
+                            search->on_machine.own_count == 0;
+
+    if ((!is_several && search->own_count > 0) || search->copy_count > 0 || search->only_app ||
+        search->listing.is_partial || search->caller[0] == '\0' ||
+        !vm_group_take(command, search->name, use, search->rivals, group)) {
+        return false;
+    }
+    if (is_several && (group->named.is_booked || group->named.count != search->own_count)) {
+        name_group_fini(&group->named);
+        return false;
+    }
+    command->found_vm = true;
+    return true;
+}
+
+/* Puts the one VM that the search has found into `out`, which is its `id`, or ends the process. */
+static void take_one(struct command *command, struct search *search, bool is_listed,
+                     char out[static VMID_TEXT_SIZE])
+{
+    const bool sure = is_sure_id(command, out);
+
+    if (command->takes_copies && search->copy_count > 0) { /* an app's name comes first */
+        search->count = (uint32_t)search->copy_count;
+        (void)memcpy(search->found, search->copies[0], sizeof search->found);
+    }
+    if (command->takes_copies && search->copy_count > 1) {
+        command->copies = search->copies;
+        command->copy_count = search->copy_count;
+        memcpy(out, search->copies[0], VMID_TEXT_SIZE);
+        return;
+    }
+    free(search->copies);
+    if (search->takes_ended && search->count == 0 && is_listed && !search->only_app &&
+        !search->listing.is_partial) {
+        search->count = ended_word_find(command, search->name, search->caller, search->found);
+    }
+    const bool may_be_name = search->found[0] != '\0' || !sure;
+    if (search->count > 1 || (search->listing.is_partial && may_be_name) ||
+        (search->count == 0 && (out[0] == '\0' || (!sure && is_known_name(command, search))))) {
+        refuse(command, search);
+    }
+    if (search->found[0] != '\0') {
+        command->found_vm = true;
+        (void)memcpy(out, search->found, sizeof search->found);
+    }
+    /* else the beginning of an id: the edge counts those of destroyed VMs too */
+}
+
+/* `group` is NULL for a command that takes only one VM. */
 static const char *resolve(struct command *command, int index, enum meaning meaning,
-                           char out[static VMID_TEXT_SIZE], char passed_over[static VMID_TEXT_SIZE])
+                           char out[static VMID_TEXT_SIZE], enum vm_group_use use,
+                           struct vm_group *group)
 {
     const int64_t begun_ms = fly_clock_boot_ms();
     const bool no_app = strncmp(command->words[index], "vm/", 3) == 0;
@@ -415,40 +481,17 @@ static const char *resolve(struct command *command, int index, enum meaning mean
         return out;
     }
     enum fly_status status = look_for_own_first(command, &search, &failure);
-    /* Who cannot list VMs knows no names. Of others the beginning of an id may be a name that was
-     * not seen. */
     command->nameless = status == FLY_PERMISSION_DENIED;
-    const bool sure = strlen(out) == VMID_DIGITS || (out[0] != '\0' && command->nameless);
-    if (status != FLY_OK && !sure) {
+    if (status != FLY_OK && !is_sure_id(command, out)) {
         exit(command_end(command, command_fail(command, &failure)));
     }
     failure_fini(&failure);
-    memcpy(passed_over, search.passed_over, VMID_TEXT_SIZE);
-    if (command->takes_copies && search.copy_count > 0) { /* an app's name comes first */
-        search.count = (uint32_t)search.copy_count;
-        (void)memcpy(search.found, search.copies[0], sizeof search.found);
+    if (group == NULL || status != FLY_OK || !named || !take_group(command, &search, use, group)) {
+        take_one(command, &search, status == FLY_OK, out);
     }
-    if (command->takes_copies && search.copy_count > 1) {
-        command->copies = search.copies;
-        command->copy_count = search.copy_count;
-        take_time(command, begun_ms);
-        return memcpy(out, search.copies[0], VMID_TEXT_SIZE);
+    if (group != NULL && group->named.count == 0) {
+        memcpy(group->passed_over, search.passed_over, VMID_TEXT_SIZE);
     }
-    free(search.copies);
-    if (search.takes_ended && search.count == 0 && status == FLY_OK && !search.only_app &&
-        !search.listing.is_partial) {
-        search.count = ended_word_find(command, search.name, search.caller, search.found);
-    }
-    const bool may_be_name = search.found[0] != '\0' || !sure;
-    if (search.count > 1 || (search.listing.is_partial && may_be_name) ||
-        (search.count == 0 && (out[0] == '\0' || (!sure && is_known_name(command, &search))))) {
-        refuse(command, &search);
-    }
-    if (search.found[0] != '\0') {
-        command->found_vm = true;
-        (void)memcpy(out, search.found, sizeof search.found);
-    }
-    /* else the beginning of an id: the edge counts those of destroyed VMs too */
     take_time(command, begun_ms);
     return out;
 }
@@ -456,22 +499,17 @@ static const char *resolve(struct command *command, int index, enum meaning mean
 const char *command_vm_word_or_ended(struct command *command, int index,
                                      char out[static VMID_TEXT_SIZE])
 {
-    char passed_over[VMID_TEXT_SIZE];
-
-    return resolve(command, index, MEANING_MAY_HAVE_ENDED, out, passed_over);
+    return resolve(command, index, MEANING_MAY_HAVE_ENDED, out, VM_GROUP_SHOW, NULL);
 }
 
 const char *command_vm_word(struct command *command, int index, char out[static VMID_TEXT_SIZE])
 {
-    char passed_over[VMID_TEXT_SIZE];
-
-    return resolve(command, index, MEANING_NAME_FIRST, out, passed_over);
+    return resolve(command, index, MEANING_NAME_FIRST, out, VM_GROUP_SHOW, NULL);
 }
 
-const char *command_vm_word_strict(struct command *command, int index,
-                                   char out[static VMID_TEXT_SIZE],
-                                   char passed_over[static VMID_TEXT_SIZE])
+void command_vm_group(struct command *command, int index, enum vm_group_use use,
+                      struct vm_group *out)
 {
-    passed_over[0] = '\0';
-    return resolve(command, index, MEANING_STRICT, out, passed_over);
+    (void)resolve(command, index, use == VM_GROUP_SHOW ? MEANING_MAY_HAVE_ENDED : MEANING_STRICT,
+                  out->id, use, out);
 }

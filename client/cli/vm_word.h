@@ -4,7 +4,7 @@
 #ifndef FLY_CLIENT_CLI_VM_WORD_H
 #define FLY_CLIENT_CLI_VM_WORD_H
 
-#include "client/cli/command.h"
+#include "client/cli/vm_group.h"
 
 /* The VM that a word of the command line means, by id, beginning of an id or name, as an edge takes
  * it. A name means the caller's own VM first, then the caller's reservation on the machine of that
@@ -13,13 +13,12 @@ const char *command_vm_word(struct command *command, int index, char out[static 
 /* The same, but if no living VM fits, the word may mean a reservation that has ended. */
 const char *command_vm_word_or_ended(struct command *command, int index,
                                      char out[static VMID_TEXT_SIZE]);
-/* Like command_vm_word, but a name that also begins another VM's id means several VMs, and the
- * caller's own VM comes first even if it has ended. As a command's only word, the name of an ended
- * VM counts only if it would otherwise mean another VM. If that is the only living VM of the name,
- * `passed_over` gets its id, and else "". */
-const char *command_vm_word_strict(struct command *command, int index,
-                                   char out[static VMID_TEXT_SIZE],
-                                   char passed_over[static VMID_TEXT_SIZE]);
+/* Like command_vm_word, but a name also covers several reservations of the caller, or else the
+ * caller's bookings. Unless the use is to show them, a name that also begins another VM's id means
+ * several VMs, and the caller's own VM comes first even if it has ended. As a command's only word,
+ * the name of an ended VM counts only if it would otherwise mean another VM. */
+void command_vm_group(struct command *command, int index, enum vm_group_use use,
+                      struct vm_group *out);
 /* Whether that word is, or may be, the name of a VM or the beginning of its id. */
 bool command_word_may_be_vm(struct command *command, int index);
 /* Whether a living reservation has this name, or is on a machine of this name. */

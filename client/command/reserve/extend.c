@@ -26,6 +26,7 @@ struct extend {
     bool shortens;
     const char *until; /* NULL: the time is a duration */
     const char *key;   /* of --key; NULL: none */
+    json_t *results;   /* of a group, with --json; else NULL */
     char random_key[2 * RANDOM_SIZE + 1];
 };
 
@@ -88,6 +89,15 @@ static void read_duration(struct extend *e)
     }
 }
 
+static void put_json(const struct extend *e, json_t *object)
+{
+    if (e->results != NULL) {
+        (void)json_array_append_new(e->results, object);
+    } else {
+        command_put_json(object);
+    }
+}
+
 static int put_answer(const struct extend *e, const Fly__V1__Vm *vm, bool unchanged)
 {
     const struct command *command = &e->command;
@@ -98,7 +108,7 @@ static int put_answer(const struct extend *e, const Fly__V1__Vm *vm, bool unchan
     if (command->json) {
         json_t *object = shape_vm(vm);
         (void)json_object_set_new(object, "unchanged", json_boolean(unchanged));
-        command_put_json(object);
+        put_json(e, object);
     } else {
         reserved_put(stdout, command, vm);
         (void)fflush(stdout);
@@ -118,36 +128,81 @@ static int put_answer(const struct extend *e, const Fly__V1__Vm *vm, bool unchan
     return EXIT_DONE;
 }
 
-static int send_request(struct extend *e)
+static int put_refusal(struct extend *e, struct failure *failure)
+{
+    struct command *command = &e->command;
+    const struct free_times times = free_times_of_extension(failure->refusal);
+    const bool json = command->json;
+
+    free_times_reword(failure);
+    command->json = json && e->results == NULL; /* the error becomes an element of the array */
+    const int code = command_fail_vm(command, failure, true);
+    command->json = json;
+    if (e->results != NULL) {
+        json_t *error = shape_error(failure);
+        (void)json_object_set_new(error, "id", json_string(e->request.vm));
+        put_json(e, error);
+    }
+    if (!json) {
+        free_times_say(command, &times);
+    }
+    return code;
+}
+
+static int extend_one(struct extend *e, const char *id)
 {
     struct command *command = &e->command;
     struct rpc_reply reply = {0};
     struct failure failure = {0};
     int code = EXIT_DONE;
 
-    if (e->until != NULL && !command_requires(command, CHANGE_EXTEND_UNTIL, &code)) {
-        return code;
-    }
+    e->request.vm = (char *)(uintptr_t)id;
     if (command_try(command, &rpc_edge_extend, &e->request.base, &reply, &failure) == FLY_OK) {
         const Fly__V1__ExtendReply *answer = (const Fly__V1__ExtendReply *)reply.message;
-        command_did(command, answer->unchanged ? "VM %s keeps its end" : "VM %s has a new end",
-                    e->request.vm);
+        command_did(command, answer->unchanged ? "VM %s keeps its end" : "VM %s has a new end", id);
         code = put_answer(e, answer->vm, answer->unchanged);
     } else {
-        const struct free_times times = free_times_of_extension(failure.refusal);
-        free_times_reword(&failure);
-        code = command_fail_vm(command, &failure, true);
-        if (!command->json) {
-            free_times_say(command, &times);
-        }
-        if (e->request.key == e->random_key && (code == EXIT_TRY_AGAIN || session_interrupted())) {
-            command_say(command, "to add the time only once, repeat the command with --key %s",
-                        e->random_key);
-        }
+        code = put_refusal(e, &failure);
     }
     rpc_reply_fini(&reply);
     failure_fini(&failure);
     return code;
+}
+
+/* A refusal spares none of the others. An unknown outcome needs a repeat, so its code wins. */
+static int extend_group(struct extend *e, const struct vm_group *group)
+{
+    struct command *command = &e->command;
+    const size_t count = vm_group_count(group);
+    size_t extended = 0;
+    int code = EXIT_DONE;
+    int last = EXIT_DONE;
+
+    if (e->until != NULL && !command_requires(command, CHANGE_EXTEND_UNTIL, &code)) {
+        return code;
+    }
+    e->results = count > 1 && command->json ? json_array() : NULL;
+    for (size_t i = 0; i < count && last != EXIT_NO_EDGE && (i == 0 || !session_interrupted());
+         i++) {
+        last = extend_one(e, vm_group_id(group, i));
+        extended += last == EXIT_DONE;
+        code = code == EXIT_DONE || last == EXIT_TRY_AGAIN ? last : code;
+    }
+    if (e->results != NULL) {
+        command_put_json_lines(e->results);
+    }
+    if (extended == count) {
+        return EXIT_DONE;
+    }
+    if (extended > 0) {
+        command_say(command, "only %zu of %zu VMs have the new end", extended, count);
+    }
+    if (e->request.key == e->random_key &&
+        (code == EXIT_TRY_AGAIN || session_interrupted() || extended > 0)) {
+        command_say(command, "to add the time only once, repeat the command with --key %s",
+                    e->random_key);
+    }
+    return code == EXIT_DONE ? EXIT_INTERRUPTED : code;
 }
 
 COMMAND_MAIN(command_extend)
@@ -164,7 +219,8 @@ COMMAND_MAIN(command_extend)
         .args_doc = "VM [TIME]",
         .doc = "Lets a reservation last at least this time from now, such as 4h, or adds to its "
                "end, as with +2h.\v"
-               "A later end stays, unless you pass --shorten. For a reservation that a command "
+               "A name covers all your reservations that have it. A later end stays, unless you "
+               "pass --shorten. For a reservation that a command "
                "holds, this changes the limit of the total time. Only the owner or an admin may "
                "extend a VM, and a VM that has ended stays ended. Exit code 75 means that the "
                "response was lost: run the command again, with the --key that it names.",
@@ -174,8 +230,7 @@ COMMAND_MAIN(command_extend)
         .take = take,
         .user = &e,
     };
-    char id[VMID_TEXT_SIZE];
-    char passed_over[VMID_TEXT_SIZE];
+    struct vm_group group = {.id = ""};
 
     command_begin(&e.command, &spec, argc, argv);
     if (e.until != NULL) {
@@ -183,6 +238,8 @@ COMMAND_MAIN(command_extend)
     } else {
         read_duration(&e);
     }
-    e.request.vm = (char *)(uintptr_t)command_vm_word_strict(&e.command, 0, id, passed_over);
-    return command_end(&e.command, send_request(&e));
+    command_vm_group(&e.command, 0, VM_GROUP_CHANGE, &group);
+    const int code = extend_group(&e, &group);
+    vm_group_fini(&group);
+    return command_end(&e.command, code);
 }

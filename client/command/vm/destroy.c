@@ -22,14 +22,15 @@
 #include "proto/model/cordon_note.h"
 #include "proto/model/placement.h"
 
-enum { KEY_YES = 0x200, KEY_LABEL, KEY_REASON, KEY_FORCE, WORDS_MAX = 1024, LABELLED_SHOWN = 10 };
+enum { KEY_YES = 0x200, KEY_LABEL, KEY_REASON, KEY_FORCE, KEY_BOOKED };
+enum { WORDS_MAX = 1024, LABELLED_SHOWN = 10 };
 _Static_assert((int)WORDS_MAX <= (int)COMMAND_VARIABLE_WORDS_MAX,
                "a command has room for the words");
 
 struct target {
     const char *word;                 /* NULL: it has the label */
     char id[VMID_TEXT_SIZE];          /* or a prefix */
-    char passed_over[VMID_TEXT_SIZE]; /* as command_vm_word_strict sets it */
+    char passed_over[VMID_TEXT_SIZE]; /* as in struct vm_group */
     /* As the VM was before the destroy: */
     char about[HOLDING_TEXT_SIZE]; /* empty: unknown */
     int64_t end_ms;
@@ -43,6 +44,7 @@ struct destroy {
     const char *reason; /* "": none */
     bool yes;
     bool force;
+    bool booked;
     struct target *targets;
     size_t count;
     size_t room;
@@ -164,6 +166,45 @@ static int check_owner(struct destroy *d, struct target *target)
     return code;
 }
 
+static void add_group(struct destroy *d, const char *word, const struct name_group *group)
+{
+    for (size_t i = 0; i < group->count; i++) {
+        struct target *target = add_target(d, word, group->vms[i]->id);
+        if (group->count > 1) {
+            (void)holding_text(group->vms[i], target->about);
+        }
+    }
+    if (group->hidden_bookings > 0) {
+        command_say(&d->command,
+                    "bookings of that name stay, unless you run 'flyrpc destroy %.63s --booked'",
+                    word);
+    }
+}
+
+/* Of the command's first word. */
+static int choose_by_word(struct destroy *d)
+{
+    struct command *command = &d->command;
+    struct vm_group group = {.id = ""};
+    int code = EXIT_DONE;
+
+    if (d->booked) {
+        vm_group_of_bookings(command, command->words[0], &group);
+    } else {
+        command_vm_group(command, 0, VM_GROUP_RELEASE, &group);
+    }
+    if (group.named.count > 0) {
+        add_group(d, command->words[0], &group.named);
+    } else {
+        struct target *target = add_target(d, command->words[0], group.id);
+        memcpy(target->passed_over, group.passed_over, sizeof group.passed_over);
+        code = command->word_count > 1 ? check_prefix(command, group.id) : EXIT_DONE;
+        code = code == EXIT_DONE && !d->booked ? check_owner(d, target) : code;
+    }
+    vm_group_fini(&group);
+    return code;
+}
+
 /* Resolves every word before anything is destroyed. The functions for words read the first one. */
 static int choose_by_words(struct destroy *d)
 {
@@ -171,20 +212,12 @@ static int choose_by_words(struct destroy *d)
     int code = EXIT_DONE;
 
     for (int i = 0; i < command->word_count && code == EXIT_DONE; i++) {
-        char id[VMID_TEXT_SIZE];
-        char passed_over[VMID_TEXT_SIZE];
         if (i > 0) {
             renew_limit(command);
         }
         command->words[0] = command->words[i];
-        code = refuse_app(command);
-        if (code == EXIT_DONE) {
-            (void)command_vm_word_strict(command, 0, id, passed_over);
-            struct target *target = add_target(d, command->words[0], id);
-            memcpy(target->passed_over, passed_over, sizeof passed_over);
-            code = command->word_count > 1 ? check_prefix(command, id) : EXIT_DONE;
-            code = code == EXIT_DONE ? check_owner(d, target) : code;
-        }
+        code = d->booked ? EXIT_DONE : refuse_app(command);
+        code = code == EXIT_DONE ? choose_by_word(d) : code;
     }
     return code;
 }
@@ -214,6 +247,7 @@ static int choose_by_label(struct destroy *d)
     d->search = (struct vm_search){.visit = add_labelled, .user = d};
     filter.subject = claims.subject;
     filter.label = (char *)(uintptr_t)d->label;
+    filter.state = d->booked ? FLY__V1__VM_STATE__VM_STATE_BOOKED : filter.state;
     if (vm_search_run(command, &d->search, filter, &failure) != FLY_OK) {
         code = command_fail(command, &failure);
     } else if (!knows_caller) {
@@ -221,7 +255,8 @@ static int choose_by_label(struct destroy *d)
     } else if (d->replica_count > 0) {
         command_say(command, "%zu replicas of apps have the label, and stay", d->replica_count);
     } else if (d->count == 0 && !d->search.is_partial) {
-        command_say(command, "none of your VMs has the label %s", d->label);
+        command_say(command, "none of your %s has the label %s", d->booked ? "bookings" : "VMs",
+                    d->label);
     }
     failure_fini(&failure);
     return code;
@@ -489,8 +524,8 @@ static void take(int key, const char *value, void *user)
         d->yes = true;
         return;
     }
-    if (key == KEY_FORCE) {
-        d->force = true;
+    if (key == KEY_FORCE || key == KEY_BOOKED) {
+        *(key == KEY_FORCE ? &d->force : &d->booked) = true;
         return;
     }
     if (key == KEY_REASON) {
@@ -514,6 +549,9 @@ COMMAND_MAIN(command_destroy)
 {
     static const struct argp_option options[] = {
         {"label", KEY_LABEL, "WORD", 0, "Destroy all of your own VMs that have this label", 0},
+        {"booked", KEY_BOOKED, NULL, 0,
+         "Cancel only bookings: all of yours that have the name or the label, whatever their times",
+         0},
         {"reason", KEY_REASON, "TEXT", 0, "Tell the owner why, in one line", 0},
         {"force", KEY_FORCE, NULL, 0,
          "End a held reservation at once, although its command may still run", 0},
@@ -526,7 +564,8 @@ COMMAND_MAIN(command_destroy)
         .doc = "Permanently destroys VMs or releases reservations, given their names, ids or id "
                "prefixes.\v"
                "By default, only its owner or an admin may destroy a VM. A name means your own VM "
-               "first, even one that has ended recently. "
+               "first, even one that has ended recently. It covers all your reservations of that "
+               "name, or else your bookings. "
                "The name of an app is refused: use 'flyrpc apps destroy'. The cluster replaces a "
                "replica that you destroy by its id. "
                "Destroying a VM twice is not an error. Exit code 75 means that the response was "
@@ -543,7 +582,7 @@ COMMAND_MAIN(command_destroy)
     }
     int code = d.label != NULL ? choose_by_label(&d) : choose_by_words(&d);
     if (code == EXIT_DONE) {
-        code = d.command.word_count == 1 ? destroy_one(&d) : destroy_several(&d);
+        code = d.command.word_count == 1 && d.count == 1 ? destroy_one(&d) : destroy_several(&d);
     }
     free(d.targets);
     return command_end(&d.command, code);

@@ -18,6 +18,7 @@
 #include "client/cli/node_command.h"
 #include "client/cli/print.h"
 #include "client/cli/say.h"
+#include "client/cli/vm_table.h"
 #include "client/cli/vm_word.h"
 #include "client/command/apps/orders.h"
 #include "client/command/vm/app_word.h"
@@ -277,12 +278,32 @@ static bool show_app(struct command *command, const struct command_about *about,
     return done;
 }
 
+/* True: the name covers several VMs, which are shown. Otherwise `vm` gets the id of the one. */
+static bool show_group(struct command *command, char vm[static VMID_TEXT_SIZE])
+{
+    struct vm_group group = {.id = ""};
+    const struct name_group *named = &group.named;
+
+    command_vm_group(command, 0, VM_GROUP_SHOW, &group);
+    const bool is_several = vm_group_count(&group) > 1;
+    (void)fly_copy_string(vm, VMID_TEXT_SIZE, vm_group_id(&group, 0));
+    if (is_several && command->json) {
+        for (size_t i = 0; i < named->count; i++) {
+            command_put_json_element(shape_vm(named->vms[i]), i);
+        }
+        command_end_json_elements(named->count);
+    } else if (is_several) {
+        table_finish((named->is_booked ? booking_table : vm_table)(named->vms, named->count),
+                     stdout);
+    }
+    vm_group_fini(&group);
+    return is_several;
+}
+
 static int run(struct command *command, const struct command_about *about, bool waits)
 {
     const bool asks = about->want == FLY__V1__VM_WANT__VM_WANT_NONE;
     const bool is_status = asks && about->show == NULL;
-    const char *(*const find_vm)(struct command *, int, char[static VMID_TEXT_SIZE]) =
-        is_status ? command_vm_word_or_ended : command_vm_word;
     Fly__V1__StatusRequest status = FLY__V1__STATUS_REQUEST__INIT;
     Fly__V1__WantRequest want = FLY__V1__WANT_REQUEST__INIT;
     struct rpc_reply reply = {0};
@@ -295,9 +316,12 @@ static int run(struct command *command, const struct command_about *about, bool 
         return command_end(command, code);
     }
     command->takes_copies = about->copies != NULL || about->show != NULL;
+    if (is_status && show_group(command, vm)) {
+        return command_end(command, EXIT_DONE);
+    }
     status.vm = want.vm = command->copies != NULL ? command->copies[0]
                           : vm[0] != '\0'         ? vm
-                                                  : (char *)(uintptr_t)find_vm(command, 0, vm);
+                                          : (char *)(uintptr_t)command_vm_word(command, 0, vm);
     want.want = about->want;
     if (command->copy_count > 1 && about->copies != NULL) {
         return command_end(command, about->copies(command));
@@ -358,14 +382,15 @@ int command_about_vm(int argc, char **argv, const struct command_about *about)
 
 COMMAND_MAIN(command_status)
 {
-    return command_about_vm(argc, argv,
-                            &(struct command_about){
-                                .name = "flyrpc status",
-                                .doc =
-                                    "Shows an app, or a VM given by its name, id or id prefix.\v"
-                                    "A machine's name means your reservation on it. A reservation "
-                                    "that has ended is shown with the cause of its end.",
-                            });
+    return command_about_vm(
+        argc, argv,
+        &(struct command_about){
+            .name = "flyrpc status",
+            .doc = "Shows an app, or a VM given by its name, id or id prefix.\v"
+                   "A name covers all your reservations that have it, or else your bookings. "
+                   "A machine's name means your reservation on it. A reservation "
+                   "that has ended is shown with the cause of its end.",
+        });
 }
 
 COMMAND_MAIN(command_stop)

@@ -1,0 +1,212 @@
+#include "client/cli/vm_group.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "client/cli/booking_list.h"
+#include "client/cli/vm_end.h"
+#include "client/cli/vm_search.h"
+#include "client/lib/input/keytext.h"
+#include "client/lib/input/nametext.h"
+#include "fly/v1/edge.rpc.h"
+#include "proto/auth/token_chain.h"
+#include "proto/model/destroy_policy.h"
+
+/* A slice remembers an ended VM at least this long. */
+enum { REMEMBERED_MS = 10 * 60 * 1000 };
+
+size_t vm_group_count(const struct vm_group *group)
+{
+    return group->named.count > 0 ? group->named.count : 1;
+}
+
+const char *vm_group_id(const struct vm_group *group, size_t index)
+{
+    return group->named.count > 0 ? group->named.vms[index]->id : group->id;
+}
+
+void vm_group_fini(struct vm_group *group)
+{
+    name_group_fini(&group->named);
+}
+
+void vm_group_list(const struct command *command, const struct name_group *group)
+{
+    if (!command->json) {
+        table_finish(booking_table(group->vms, group->count), stderr);
+    }
+}
+
+static _Noreturn void end_with(struct command *command, struct vm_group *group,
+                               struct failure *failure)
+{
+    const int code = command_fail(command, failure);
+
+    failure_fini(failure);
+    vm_group_fini(group);
+    exit(command_end(command, code));
+}
+
+static struct token_claims claims_of(const struct command *command)
+{
+    struct token_claims claims;
+
+    return token_claims_peek(command->settings.token, &claims)
+               ? claims
+               : (struct token_claims){.subject = ""};
+}
+
+static void fetch(struct command *command, struct name_query query, struct vm_group *group)
+{
+    struct failure failure = {0};
+
+    query.timeout_ms = command->timeout_ms;
+    command_limit(command);
+    if (name_group_fetch(&group->named, &command->session, &query, &failure) != FLY_OK) {
+        end_with(command, group, &failure);
+    }
+}
+
+/* --- what a script may have meant --- */
+
+struct ended {
+    const char *name;
+    bool found;
+};
+
+/* A booking that was cancelled or moved has never been a reservation. */
+static void look_at_ended(void *user, const Fly__V1__Vm *vm)
+{
+    struct ended *e = user;
+    const bool never_started = vm->ends_at_ms != 0 && vm->created_at_ms < vm->starts_at_ms;
+
+    e->found = e->found || (strcasecmp(vm->name, e->name) == 0 && !never_started);
+}
+
+/* A late or repeated clean-up finds its reservation gone, and must not cancel tomorrow's. */
+static bool may_have_ended(struct command *command, const char *name, const char *user,
+                           const struct name_group *bookings)
+{
+    Fly__V1__ListRequest request = FLY__V1__LIST_REQUEST__INIT;
+    struct ended ended = {.name = name};
+    struct vm_search search = {.visit = look_at_ended, .user = &ended};
+    int64_t booked_ms = INT64_MAX;
+
+    request.name_prefix = (char *)(uintptr_t)name;
+    request.subject = (char *)(uintptr_t)user;
+    request.state = FLY__V1__VM_STATE__VM_STATE_DESTROYED;
+    (void)vm_search_run(command, &search, request, NULL);
+    for (size_t i = 0; i < bookings->count; i++) {
+        const int64_t created_ms = bookings->vms[i]->created_at_ms;
+        booked_ms = created_ms < booked_ms ? created_ms : booked_ms;
+    }
+    return ended.found || search.is_partial ||
+           (session_wall_ms(&command->session) - booked_ms > REMEMBERED_MS &&
+            !vm_end_is_ruled_out(command, name, user, booked_ms));
+}
+
+static bool may_destroy_others(struct command *command, const struct token_claims *claims)
+{
+    const Fly__V1__QuotasRequest request = FLY__V1__QUOTAS_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    const bool may = (claims->scopes & TOKEN_SCOPE_ADMIN) != 0 ||
+                     !command_try_once(command, &rpc_edge_quotas, &request.base, &reply) ||
+                     strcmp(((const Fly__V1__QuotasReply *)reply.message)->destroy_policy,
+                            DESTROY_POLICY_EVERYONE) == 0;
+
+    rpc_reply_fini(&reply);
+    return may;
+}
+
+/* Why a plain destroy leaves these bookings alone; NULL: it cancels them. */
+static const char *find_doubt(struct command *command, const char *name,
+                              struct vm_group_rivals rivals, const struct name_group *bookings)
+{
+    const struct token_claims claims = claims_of(command);
+
+    if (!name_group_has_one_time(bookings)) {
+        return "has bookings with different times";
+    }
+    if (rivals.begins_id || (rivals.has_namesake && may_destroy_others(command, &claims))) {
+        return "may mean another VM as well as a booking";
+    }
+    return may_have_ended(command, name, claims.subject, bookings)
+               ? "may mean a reservation that has already ended, as well as a booking"
+               : NULL;
+}
+
+bool vm_group_take(struct command *command, const char *name, enum vm_group_use use,
+                   struct vm_group_rivals rivals, struct vm_group *group)
+{
+    const struct token_claims claims = claims_of(command);
+    struct failure failure = {.status = FLY_FAILED_PRECONDITION, .connected = true};
+
+    fetch(command, (struct name_query){.name = name, .user = claims.subject}, group);
+    const char *doubt = use == VM_GROUP_RELEASE && group->named.is_booked
+                            ? find_doubt(command, name, rivals, &group->named)
+                            : NULL;
+    if (doubt == NULL) {
+        return group->named.count > 0;
+    }
+    vm_group_list(command, &group->named);
+    (void)snprintf(failure.message, sizeof failure.message,
+                   "the name %.63s %s, so nothing was destroyed", name, doubt);
+    (void)snprintf(failure.hint, sizeof failure.hint,
+                   "give ids, or cancel all of its bookings with 'flyrpc destroy %.63s --booked'",
+                   name);
+    end_with(command, group, &failure);
+}
+
+/* --- only bookings --- */
+
+static void take_booking_by_id(struct command *command, const char *word, struct vm_group *group)
+{
+    Fly__V1__StatusRequest request = FLY__V1__STATUS_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    struct failure failure = {.status = FLY_NOT_FOUND, .connected = true};
+    const Fly__V1__Vm *vm = NULL;
+
+    request.vm = group->id;
+    if (keytext_vm(word, group->id) &&
+        command_try(command, &rpc_edge_status, &request.base, &reply, &failure) == FLY_OK) {
+        vm = ((const Fly__V1__StatusReply *)reply.message)->vm;
+    }
+    /* As for any VM, a second destroy is no error. */
+    if (vm != NULL &&
+        (vm->state == FLY__V1__VM_STATE__VM_STATE_BOOKED ||
+         (vm->state == FLY__V1__VM_STATE__VM_STATE_DESTROYED && vm->starts_at_ms != 0))) {
+        (void)fly_copy_string(group->id, sizeof group->id, vm->id);
+        rpc_reply_fini(&reply);
+        return;
+    }
+    if (vm != NULL || failure.status == FLY_NOT_FOUND) {
+        failure_fini(&failure);
+        failure =
+            (struct failure){.status = FLY_NOT_FOUND,
+                             .reason = FLY__V1__REASON__REASON_NOT_FOUND,
+                             .connected = true,
+                             .hint = "'flyrpc list --booked' shows those that have not started"};
+        (void)snprintf(failure.message, sizeof failure.message,
+                       "you have no booking with the name or the id '%.63s'", word);
+    }
+    rpc_reply_fini(&reply);
+    end_with(command, group, &failure);
+}
+
+void vm_group_of_bookings(struct command *command, const char *word, struct vm_group *group)
+{
+    const struct token_claims claims = claims_of(command);
+    struct fly_error error;
+    char name[FLY_NAME_SIZE];
+
+    if (nametext_read(word, name, &error) == FLY_OK) {
+        fetch(command,
+              (struct name_query){
+                  .name = name, .user = claims.subject, .only_booked = true, .with_missed = true},
+              group);
+    }
+    if (group->named.count == 0) {
+        take_booking_by_id(command, word, group);
+    }
+}
