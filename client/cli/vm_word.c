@@ -274,7 +274,7 @@ static void explain_not_found(struct command *command, struct search *search)
     if (!search->only_app && search->caller[0] != '\0' &&
         booked_word_find(command, search->name, search->caller, booking)) {
         (void)snprintf(failure->hint, sizeof failure->hint,
-                       "your booking %s has not started; see 'flyrpc list --booked'", booking);
+                       "your booking has not started, so name it by its id, %s", booking);
     } else if (has_ended) {
         (void)snprintf(failure->hint, sizeof failure->hint,
                        "your VM of that name, %s, has already ended", search->ended);
