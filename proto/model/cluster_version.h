@@ -38,6 +38,8 @@ enum {
     ALLOWS(CHANGE_EXTEND_UNTIL, 21, "an extension to a time")                                      \
     ALLOWS(CHANGE_STEADY_STAMPS, 21, "dating events by a clock that ignores short jumps")          \
     ALLOWS(CHANGE_TEAMS, 21, "a team")                                                             \
+    ALLOWS(CHANGE_GUESTS, 21, "a guest or a hand-over")                                            \
+    ALLOWS(CHANGE_MOVED_BOOKINGS, 21, "moving a booking")                                          \
     MIGRATES(CHANGE_CORDONS_FILE, 19, "the ledger replaces the file `cordons`")
 
 enum cluster_change {

@@ -615,6 +615,7 @@ void top_model_apply(struct top_model *model, const Fly__V1__Event *event)
         break;
     case FLY__V1__EVENT_TYPE__EVENT_VM_BOOKED:
     case FLY__V1__EVENT_TYPE__EVENT_VM_UNBOOKED:
+    case FLY__V1__EVENT_TYPE__EVENT_VM_ACCESS:
     case FLY__V1__EVENT_TYPE__EVENT_MACHINE_CHANGED:
     case FLY__V1__EVENT_TYPE__EVENT_NONE:
     case _FLY__V1__EVENT_TYPE_IS_INT_SIZE:
