@@ -40,6 +40,8 @@ enum {
     ALLOWS(CHANGE_TEAMS, 21, "a team")                                                             \
     ALLOWS(CHANGE_GUESTS, 21, "a guest or a hand-over")                                            \
     ALLOWS(CHANGE_MOVED_BOOKINGS, 21, "moving a booking")                                          \
+    ALLOWS(CHANGE_MAINTENANCES, 21, "a maintenance")                                               \
+    ALLOWS(CHANGE_IDLE_RESERVATIONS, 21, "shortening idle reservations")                           \
     MIGRATES(CHANGE_CORDONS_FILE, 19, "the ledger replaces the file `cordons`")
 
 enum cluster_change {

@@ -179,6 +179,8 @@ struct vm {
     struct devices devices;
     uint32_t starts_s; /* wall, of a booking */
     bool missed;
+    bool maintenance;
+    int64_t former_end_ms; /* wall, or STAY_ENDLESS: before it was shortened for being idle; or 0 */
 };
 
 /* A key at home here whose VM is elsewhere, or may be. */
@@ -268,6 +270,13 @@ enum call_purpose {
     PURPOSE_WORKLOAD, /* brings the host a description to keep; ELSEWHERE tells what it lacks */
 };
 
+/* Of an EXTEND that never moves the end later. */
+enum shortening {
+    SHORTENS_NOT,
+    SHORTENS_FOR_ADMIN, /* with the call's `note` */
+    SHORTENS_IDLE,      /* `ttl_s` is the grace, and the owner may undo it */
+};
+
 struct care_step;
 
 struct owner_call {
@@ -325,7 +334,9 @@ struct owner_call {
     const char *note;           /* MACHINE cordon, DESTROY: why; borrowed, may be NULL */
     bool keeps_later;           /* EXTEND: a later end stays */
     uint64_t addition; /* with `keeps_later`; not 0: `ttl_s` is added, once for this number */
-    uint32_t skip;     /* LOSS: numbers to skip beyond the least margin; 0: a random count */
+    enum shortening shortens;
+    uint32_t firm_ttl_s; /* EXTEND: like `max_ttl_s`, but a former end does not lift it */
+    uint32_t skip;       /* LOSS: numbers to skip beyond the least margin; 0: a random count */
 };
 
 enum owner_code {
