@@ -42,6 +42,7 @@ enum {
     ALLOWS(CHANGE_MOVED_BOOKINGS, 21, "moving a booking")                                          \
     ALLOWS(CHANGE_MAINTENANCES, 21, "a maintenance")                                               \
     ALLOWS(CHANGE_IDLE_RESERVATIONS, 21, "shortening idle reservations")                           \
+    ALLOWS(CHANGE_GROUP_BOOKINGS, 21, "a booking of anything but one named machine")               \
     MIGRATES(CHANGE_CORDONS_FILE, 19, "the ledger replaces the file `cordons`")
 
 enum cluster_change {
