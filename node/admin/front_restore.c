@@ -280,11 +280,13 @@ static bool describe_booking(const Fly__V1__Vm *b, int64_t wall_ms, struct owner
         b->ends_at_ms / 1000 > UINT32_MAX) {
         return false;
     }
-    out->terms = (struct vm_terms){.whole = true,
-                                   .reserved = true,
-                                   .calendar = CALENDAR_ADMIN, /* as full as it can have been */
-                                   .starts_s = (uint32_t)(b->starts_at_ms / 1000),
-                                   .until_s = (uint32_t)(b->ends_at_ms / 1000)};
+    out->terms =
+        (struct vm_terms){.whole = true,
+                          .reserved = true,
+                          /* It is as full as it can have been. */
+                          .calendar = b->maintenance ? CALENDAR_MAINTENANCE : CALENDAR_ADMIN,
+                          .starts_s = (uint32_t)(b->starts_at_ms / 1000),
+                          .until_s = (uint32_t)(b->ends_at_ms / 1000)};
     out->ttl_s = (uint32_t)(b->ends_at_ms / 1000 - from_ms / 1000);
     return b->subject[0] != '\0' && cordon_reason_ok(b->subject) && fly_name_ok(b->machine) &&
            (b->name[0] == '\0' || fly_name_ok(b->name)) &&

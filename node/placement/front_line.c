@@ -63,7 +63,7 @@ static bool must_ask(struct front *f, const Fly__V1__Demand *demand, const struc
 {
     const struct front_line *line = &placement_state(f)->line;
 
-    return line->ask != NULL && !spec->only_existing &&
+    return line->ask != NULL && !spec->only_existing && !is_maintenance(&spec->terms) &&
            (front_line_applies(demand) ||
             (demand->launch->owner[0] == '\0' && line->has_waiters(f, now)));
 }

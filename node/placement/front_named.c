@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "node/admin/row_status.h"
+#include "node/ledger/ledger_sync.h"
 #include "node/placement/front_judge.h"
 #include "node/placement/launch.h"
 #include "node/server/absence.h"
@@ -53,6 +54,21 @@ static bool check_region(struct rpc_call *call, const struct launch_spec *spec,
                    machine->name, machine->region, spec->asked);
     return front_may_be_in(call, front_user(call), machine->region) &&
            (listed || refuse(call, message));
+}
+
+/* Only a cordon keeps launches off a machine that another slice may have too. False: refused here.
+ */
+static bool check_settled(const struct front *f, struct rpc_call *call,
+                          const struct launch_spec *spec, uint32_t slice,
+                          const struct catalog_machine *machine)
+{
+    if (is_maintenance(&spec->terms) &&
+        (ledger_flags(front_ledger(f), slice, machine->name) & LEDGER_CLAIMED) != 0) {
+        front_refuse(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_BUSY, true,
+                     "try again in a moment", "a peer is still adding %s", machine->name);
+        return false;
+    }
+    return true;
 }
 
 static struct launch_region entry_of(uint32_t slice, const struct catalog_machine *machine)
@@ -110,7 +126,7 @@ static bool take_candidates(const struct front *f, struct rpc_call *call,
             count = 1;
             break;
         }
-        if (!check_region(call, spec, &machine)) {
+        if (!check_region(call, spec, &machine) || !check_settled(f, call, spec, slice, &machine)) {
             return false;
         }
         named[count++] = entry_of(slice, &machine);

@@ -68,6 +68,9 @@ static uint32_t scope_of(const struct owner_call *c, uint32_t run, bool undoes)
         return TOKEN_SCOPE_DESTROY | (c->releases ? TOKEN_SCOPE_LAUNCH : 0) |
                (undoes ? TOKEN_SCOPE_LAUNCH | TOKEN_SCOPE_RUN : 0);
     case OWNER_EXTEND:
+        return c->shortens == SHORTENS_NOT
+                   ? TOKEN_SCOPE_LAUNCH
+                   : TOKEN_SCOPE_ADMIN | (c->shortens == SHORTENS_IDLE ? TOKEN_SCOPE_TEND : 0);
     case OWNER_RENEW:
         return TOKEN_SCOPE_LAUNCH;
     case OWNER_WANT:
@@ -104,7 +107,8 @@ static bool user_agrees(struct front *f, struct rpc_call *call, struct owner *ow
         return true;
     }
     const bool for_other = c->by[0] != '\0';
-    const bool is_personal = c->kind == OWNER_EXTEND || c->kind == OWNER_RENEW || c->releases;
+    const bool is_personal = (c->kind == OWNER_EXTEND && c->shortens == SHORTENS_NOT) ||
+                             c->kind == OWNER_RENEW || c->releases;
     const struct gate_peer *user =
         front_presented(f, call, for_other ? TOKEN_SCOPE_ADMIN : scope, hash, now);
     if (user == NULL || (is_personal && !front_owns_vm(call, owner, user, c->vm)) ||

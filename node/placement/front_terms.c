@@ -3,9 +3,11 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "fly/v1/edge.rpc.h"
 #include "node/admin/front_teams.h"
 #include "node/placement/front_times.h"
 #include "node/placement/front_where.h"
+#include "node/server/version_gate.h"
 #include "node/slice/host.h"
 #include "proto/base/append.h"
 #include "proto/base/id.h"
@@ -43,6 +45,18 @@ static bool take_owner(struct front *f, struct rpc_call *call, const char *owner
     return true;
 }
 
+/* Like any launch for a named user, it then passes the quota. */
+static bool take_maintenance(struct front *f, struct rpc_call *call,
+                             const Fly__V1__LaunchRequest *q, struct launch_spec *spec)
+{
+    if (q->starts_at_ms == 0 || q->n_candidates != 1 || q->owner[0] != '\0' ||
+        rpc_call_method(call) != &rpc_edge_launch) {
+        return refuse(call, "a maintenance is the caller's own booking of one named machine", NULL);
+    }
+    return take_owner(f, call, front_user(call)->subject, spec) &&
+           front_requires(f, call, CHANGE_MAINTENANCES);
+}
+
 bool front_terms_read(struct front *f, struct rpc_call *call, const Fly__V1__LaunchRequest *q,
                       struct launch_spec *spec)
 {
@@ -60,6 +74,9 @@ bool front_terms_read(struct front *f, struct rpc_call *call, const Fly__V1__Lau
     }
     if (q->holder != 0 && q->lease_s == 0) {
         return refuse(call, "only a VM with a lease has a holder", "set lease_s");
+    }
+    if (q->maintenance && !take_maintenance(f, call, q, spec)) {
+        return false;
     }
     if (!workload_given(&spec->workload)) { /* a host has no teams */
         front_teams_of_launch(f, front_user(call), q, spec->teams);

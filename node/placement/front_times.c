@@ -65,7 +65,9 @@ bool front_times_read(const struct front *f, struct rpc_call *call, const Fly__V
     const int64_t until_s = q->ends_at_ms != 0 ? q->ends_at_ms / 1000 : starts_s + q->ttl_s;
     const char *fault = judge(q, until_s, now_s);
 
-    terms->calendar = (uint8_t)(starts_s != 0 ? front_calendar(f, front_user(call)) : 0);
+    terms->calendar = (uint8_t)(starts_s == 0    ? 0
+                                : q->maintenance ? CALENDAR_MAINTENANCE
+                                                 : front_calendar(f, front_user(call)));
     const uint32_t ahead_s = booking_limits_of(terms->calendar).ahead_s;
     if (starts_s != 0 && until_s > now_s + ahead_s) {
         front_refuse(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false,

@@ -53,8 +53,8 @@ static void destroy(struct front *f)
 }
 
 const struct feature tending_feature = {
-    .methods =
-        FEATURE_METHODS(care_step_methods, check_methods, tender_methods, tending_status_methods),
+    .methods = FEATURE_METHODS(care_step_methods, check_methods, shorten_methods, tender_methods,
+                               tending_status_methods),
     .state_size = sizeof(struct tending_state),
     .create = create,
     .turn = turn,

@@ -41,8 +41,8 @@ struct tending_state {
 };
 
 extern const struct feature tending_feature;
-extern const struct front_method care_step_methods[], check_methods[], tender_methods[],
-    tending_status_methods[];
+extern const struct front_method care_step_methods[], check_methods[], shorten_methods[],
+    tender_methods[], tending_status_methods[];
 
 static inline struct tending_state *tending_state(const struct front *f)
 {

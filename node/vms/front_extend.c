@@ -106,6 +106,7 @@ static uint64_t ask_owner(struct front *f, struct rpc_call *call, struct extensi
     }
     if (bar != NULL) {
         c.max_ttl_s = life_within(bar, c.max_ttl_s);
+        c.firm_ttl_s = life_within(bar, 0);
     }
     if (owner == NULL || front_owns_vm(call, owner, front_user(call), vm)) {
         front_change_begin(f, call, &c, host_now());

@@ -352,9 +352,9 @@ static bool parse_prefix(const char *text, size_t *digits, uint64_t *value)
     return *digits == 0 || (*digits <= VMID_DIGITS && fly_crockford_decode(text, *digits, value));
 }
 
-static void front_list(struct front *f, const struct front_request *in)
+void front_list_vms(struct front *f, const struct front_request *in,
+                    const Fly__V1__ListRequest *request)
 {
-    const Fly__V1__ListRequest *request = in->message;
     const struct catalog_region *region = NULL;
     size_t digits = 0;
     uint64_t prefix = 0;
@@ -405,6 +405,11 @@ static void front_list(struct front *f, const struct front_request *in)
         q->what.after = request->after & ((UINT64_C(1) << PLACE_BITS) - 1);
     }
     query_run(f, q, in->now);
+}
+
+static void front_list(struct front *f, const struct front_request *in)
+{
+    front_list_vms(f, in, in->message);
 }
 
 bool front_vm_is_gone(const struct front *f, uint64_t vm)

@@ -11,6 +11,10 @@ typedef void front_vm_found(struct front *f, const struct front_request *in, con
 void front_look_up(struct front *f, struct rpc_call *call, front_vm_found *found, const char *text,
                    struct rpc_reply *first, struct owner_now now);
 
+/* Answers the call with a ListReply. The call must keep what `request` points to. */
+void front_list_vms(struct front *f, const struct front_request *in,
+                    const Fly__V1__ListRequest *request);
+
 /* Whether the user may destroy this VM of the owner's slice. False: refused here. */
 bool front_may_destroy(const struct front *f, struct rpc_call *call, struct owner *owner,
                        const struct gate_peer *user, uint64_t vm);

@@ -64,6 +64,8 @@ enum {
     FIELD_STARTS = 60,
     FIELD_MACHINE_BOOKED = 61,
     FIELD_SHORTENED = 62,
+    FIELD_MAINTENANCE = 70,
+    FIELD_IDLE = 71,
 };
 
 enum { KIND_ITEMS = 3 }; /* of each array in FIELD_DEVICE_KINDS */
@@ -280,9 +282,9 @@ __attribute__((noinline)) static size_t pack_care(msgpack_packer *packer, const 
 static size_t pack_bookings(msgpack_packer *packer, const struct event *event)
 {
     const struct number_field bookings[] = {
-        {FIELD_STARTS, event->starts_s},
-        {FIELD_MACHINE_BOOKED, event->machine_booked_s},
-        {FIELD_SHORTENED, event->shortened},
+        {FIELD_STARTS, event->starts_s},     {FIELD_MACHINE_BOOKED, event->machine_booked_s},
+        {FIELD_SHORTENED, event->shortened}, {FIELD_MAINTENANCE, event->maintenance},
+        {FIELD_IDLE, event->idle},
     };
 
     if (packer != NULL) {
@@ -526,6 +528,10 @@ static void get_rare(struct fly_reader *r, unsigned key, struct event *event)
     case FIELD_REVOKED:
     case FIELD_SHORTENED:
         *(key == FIELD_REVOKED ? &event->revoked : &event->shortened) = mp_get_uint_max(r, 1) == 1;
+        break;
+    case FIELD_MAINTENANCE:
+    case FIELD_IDLE:
+        *(key == FIELD_IDLE ? &event->idle : &event->maintenance) = mp_get_uint_max(r, 1) == 1;
         break;
     case FIELD_DEVICES:
     case FIELD_DEVICES_FREE:

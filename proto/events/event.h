@@ -18,7 +18,7 @@
  *               47 waited_ms, 50 clean_s,
  *               51 care_state, 52 care_phase, 53 care_since_ms, 54 care_failures, 55 care_last_vm,
  *               56 care_change, 57 care_last_owner, 58 care_output, 60 starts_s,
- *               61 machine_booked_s, 62 shortened}
+ *               61 machine_booked_s, 62 shortened, 70 maintenance, 71 idle}
  *   EVENTS     {0: 1, 1 slice, 2 incarnation, 3 from, 4 to, 5 [body, ...]}   to - from + 1 bodies
  *   HEARTBEAT  {0: 3, 1 slice, 2 incarnation, 4 to}
  *
@@ -103,7 +103,7 @@ struct event {
     int64_t ends_ms; /* wall: when an allocation's time is up; of a held one, its limit */
     bool revoked;    /* EVENT_VM_CHANGED: a held VM waits for its holder to stop */
     struct devices machine_devices; /* after the change */
-    char note[FLY_NOTE_SIZE];       /* why `by` has cordoned, revoked or destroyed it; UTF-8 */
+    char note[FLY_NOTE_SIZE];       /* why `by` has cordoned, shortened or destroyed it; UTF-8 */
     uint32_t lease_s;        /* a held VM has started with this lease, or has got this longer one */
     uint32_t machine_leases; /* of VM events: the machine's held VMs after the change */
     char owner[EVENT_NAME_SIZE]; /* of VM events, unless an earlier release has made them */
@@ -114,6 +114,8 @@ struct event {
     uint32_t starts_s;         /* wall, of a booking */
     uint32_t machine_booked_s; /* the start of its next booking after the change; 0: none */
     bool shortened;            /* EVENT_VM_CHANGED: its end is earlier than before, or its first */
+    bool idle;                 /* with `shortened`: that is why */
+    bool maintenance;
 };
 
 /* Of a VM's event. */

@@ -33,6 +33,7 @@ enum booking_calendar {
     CALENDAR_SHORT, /* until the cluster has CHANGE_LONG_CALENDARS */
     CALENDAR_LONG,
     CALENDAR_ADMIN,
+    CALENDAR_MAINTENANCE, /* an admin's limits; only another booking can be in its way */
 };
 
 struct booking_limits {
@@ -43,7 +44,7 @@ struct booking_limits {
 
 static inline struct booking_limits booking_limits_of(uint8_t calendar)
 {
-    const uint32_t extra = calendar == CALENDAR_ADMIN ? BOOKINGS_ADMIN_EXTRA : 0;
+    const uint32_t extra = calendar >= CALENDAR_ADMIN ? BOOKINGS_ADMIN_EXTRA : 0;
 
     return calendar == CALENDAR_SHORT
                ? (struct booking_limits){BOOKINGS_SHORT_MAX, BOOKINGS_SHORT_MAX,
@@ -56,6 +57,11 @@ static inline struct booking_limits booking_limits_of(uint8_t calendar)
 static inline bool booking_calendar_is_full(uint8_t calendar, size_t all, size_t own)
 {
     return all >= booking_limits_of(calendar).all || own >= booking_limits_of(calendar).own;
+}
+
+static inline bool is_maintenance(const struct vm_terms *terms)
+{
+    return terms->calendar == CALENDAR_MAINTENANCE;
 }
 
 static inline int64_t booking_ms(uint32_t wall_s)

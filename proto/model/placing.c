@@ -352,6 +352,7 @@ struct placing_verdict placing_judge(const struct placing_machine *m,
         booked_ms = end_before(m, 0, m->schedule->booking_count, start_ms);
         spent_ms = end_before(m, m->schedule->booking_count, count_periods(m), start_ms);
     }
+    lacks &= spec->calendar == CALENDAR_MAINTENANCE ? ~PLACING_PASSED_BY_MAINTENANCE : lacks;
     const int64_t until_ms = earlier(booked_ms, spent_ms);
     struct placing_verdict v = {.lacks = lacks | bit(end_of(spec) > booked_ms, PLACING_BOOKED) |
                                          bit(end_of(spec) > spent_ms, PLACING_QUOTA_IN_USE),

@@ -142,6 +142,11 @@ enum placing_lack {
     (PLACING_BIT(PLACING_CORES_FREE) | PLACING_BIT(PLACING_MEMORY_FREE) |                          \
      PLACING_BIT(PLACING_IN_USE) | PLACING_BIT(PLACING_DEVICES_FREE))
 
+/* None of these keeps a maintenance from being booked. */
+#define PLACING_PASSED_BY_MAINTENANCE                                                              \
+    (PLACING_BIT(PLACING_CORDONED) | PLACING_BIT(PLACING_DOWN) | PLACING_BIT(PLACING_IN_USE) |     \
+     PLACING_BIT(PLACING_TEAM) | PLACING_BIT(PLACING_AWAITED))
+
 /* Why no start is known at which the request would fit. Values equal fly.v1.NoTime. */
 enum placing_no_time {
     PLACING_HAS_TIME,

@@ -457,6 +457,9 @@ static void put_tenure(struct json_out *out, const Fly__V1__Vm *vm)
     json_out_time_if_any(out, "limit_at", vm->limit_at_ms);
     json_out_time_if_any(out, "starts_at", vm->starts_at_ms);
     json_out_value_if_any(out, "missed", vm->missed ? json_true() : NULL);
+    json_out_value_if_any(out, "maintenance", vm->maintenance ? json_true() : NULL);
+    json_out_time_if_any(out, "former_end_at", vm->former_end_at_ms);
+    json_out_value_if_any(out, "formerly_endless", vm->formerly_endless ? json_true() : NULL);
     json_out_value_if_any(out, "devices", shape_device_numbers(vm->devices));
 }
 
@@ -577,6 +580,8 @@ void shape_put_event(struct json_out *out, const Fly__V1__Event *event, const ch
     json_out_time_if_any(out, "ends_at", event->ends_at_ms);
     json_out_value_if_any(out, "revoked", event->revoked ? json_true() : NULL);
     json_out_value_if_any(out, "shortened", event->shortened ? json_true() : NULL);
+    json_out_value_if_any(out, "idle", event->idle ? json_true() : NULL);
+    json_out_value_if_any(out, "maintenance", event->maintenance ? json_true() : NULL);
     json_out_value_if_any(out, "lease_s", event->lease_s != 0 ? number(event->lease_s) : NULL);
     check(&of_program, running_put_json(&running, of_program));
     json_out_members(out, of_program);

@@ -81,6 +81,9 @@ void vm_message_fill(struct vm_message *m, const struct vm *vm)
         m->pb.fixed_end = vm->fixed_end;
         m->pb.starts_at_ms = booking_ms(vm->starts_s);
         m->pb.missed = vm->missed;
+        m->pb.maintenance = vm->maintenance;
+        m->pb.formerly_endless = vm->former_end_ms == STAY_ENDLESS;
+        m->pb.former_end_at_ms = m->pb.formerly_endless ? 0 : vm->former_end_ms;
         m->pb.limit_at_ms = vm->limit_ms;
         (void)devices_format_numbers(&vm->devices, m->devices);
         m->pb.devices = m->devices;
@@ -157,6 +160,8 @@ void event_message_fill(struct event_message_pb *m, const struct event *event)
     m->pb.ends_at_ms = event->ends_ms;
     m->pb.revoked = event->revoked;
     m->pb.shortened = event->shortened;
+    m->pb.idle = event->idle;
+    m->pb.maintenance = event->maintenance;
     m->pb.lease_s = event->lease_s;
     *(event->vm != 0 ? &m->pb.end_reason : &m->pb.cordon_reason) = m->event.note;
     device_texts_fill(&m->devices, &event->machine_devices);

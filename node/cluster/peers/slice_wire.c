@@ -77,6 +77,9 @@ static void terms_fill(struct slice_call_message *m, const struct owner_call *ca
     }
     m->pb.keeps_later = call->keeps_later;
     m->pb.addition = call->addition;
+    m->pb.maintenance = is_maintenance(&call->terms);
+    m->pb.shortens = call->shortens;
+    m->pb.firm_ttl_s = call->firm_ttl_s;
 }
 
 void slice_call_fill(struct slice_call_message *m, uint32_t slice, const struct owner_call *call,
@@ -187,6 +190,11 @@ static bool terms_read(const Fly__V1__SliceCallRequest *pb, struct owner_call *c
     c->terms.starts_s = pb->starts_s;
     c->terms.until_s = pb->until_s;
     c->terms.calendar = pb->long_calendar && pb->starts_s != 0 ? CALENDAR_LONG : CALENDAR_SHORT;
+    if (pb->maintenance && pb->starts_s != 0) {
+        c->terms.calendar = CALENDAR_MAINTENANCE;
+    }
+    c->shortens = (enum shortening)pb->shortens;
+    c->firm_ttl_s = pb->firm_ttl_s;
     c->largest =
         (struct size_limit){.millicores = pb->max_millicores, .memory_bytes = pb->max_memory_bytes};
     c->max_ttl_s = pb->max_ttl_s;
@@ -197,6 +205,7 @@ static bool terms_read(const Fly__V1__SliceCallRequest *pb, struct owner_call *c
     c->addition = pb->addition;
     const bool is_dated = pb->starts_s < pb->until_s && pb->reserved && pb->ttl_s != 0;
     return (is_dated || (pb->starts_s | pb->until_s) == 0) && pb->lease_s <= FLY_LEASE_MAX_S &&
+           pb->shortens <= SHORTENS_IDLE && (!pb->maintenance || pb->by[0] != '\0') &&
            note_ok(pb->reason) && wish_read(pb, &c->terms.devices) &&
            device_counts_message_read(pb->max_devices, &c->largest.devices) &&
            (pb->by[0] == '\0' || fly_name_ok(pb->by)) &&
@@ -362,6 +371,8 @@ enum fly_status vm_read(const Fly__V1__Vm *pb, struct vm *out, struct fly_error 
                     .fixed_end = pb->fixed_end,
                     .starts_s = (uint32_t)(pb->starts_at_ms / 1000),
                     .missed = pb->missed,
+                    .maintenance = pb->maintenance,
+                    .former_end_ms = pb->formerly_endless ? STAY_ENDLESS : pb->former_end_at_ms,
                     .held = pb->held,
                     .limit_ms = pb->limit_at_ms,
                     .created_ms = pb->created_at_ms,

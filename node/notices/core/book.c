@@ -156,8 +156,9 @@ void notice_book_take_reservation(struct notice_book *b, const struct event *e)
     /* Events name a lease only when it begins or grows. A kept VM has lost its lease. */
     of.held = of.held || (known != NULL && known->of.held && (ends || e->machine_leases > 0));
     notice_book_watch(b, &of);
-    if (e->shortened && event_is_by_another(e)) {
-        (void)notice_book_tell(b, NOTICE_SHORTENED, &of, e, "");
+    /* A tend or a maintenance may act in the owner's own name, but always has a reason. */
+    if (e->shortened && (event_is_by_another(e) || e->note[0] != '\0')) {
+        (void)notice_book_tell(b, NOTICE_SHORTENED, &of, e, e->note);
     } else if (e->type == EVENT_VM_STARTED && e->starts_s != 0) {
         (void)add(b, NOTICE_BOOKING, &of, 0, e->time_ms);
     } else if (e->type == EVENT_VM_STARTED && e->tenure.waited_ms >= NOTICE_WAITED_MIN_MS) {

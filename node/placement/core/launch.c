@@ -5,6 +5,7 @@
 
 #include "proto/base/check.h"
 #include "proto/base/id.h"
+#include "proto/model/booking.h"
 
 static void finish(struct launch *l, enum launch_end end, enum owner_code code)
 {
@@ -525,7 +526,8 @@ void launch_digest(const struct launch_spec *spec, struct fly_digest *out)
     }
     if (spec->terms.until_s != 0) {
         char text[16];
-        (void)snprintf(text, sizeof text, "@%u", spec->terms.starts_s);
+        (void)snprintf(text, sizeof text, "@%u%s", spec->terms.starts_s,
+                       is_maintenance(&spec->terms) ? "!" : "");
         digest_more(spec, text, out);
     }
     if (spec->purpose == PURPOSE_WORKLOAD) { /* it is no retry of a launch with the same key */

@@ -96,6 +96,7 @@ declare -A scope_of=([Edge/Regions]=regions [Edge/Launch]=launch [Edge/Cancel]="
     [Deploys/Start]=run [Deploys/Upload]=run [Deploys/Get]="read run" [Deploys/Cancel]=run [Deploys/GetHook]=run
     [Edge/Tokens]=admin [Edge/Users]=admin [Edge/RevokeToken]=admin [Edge/Cordon]=admin [Edge/Trace]=read
     [Tending/Work]="admin tend" [Tending/Claim]="admin tend" [Tending/Renew]="admin tend" [Tending/Finish]="admin tend"
+    [Tending/Reservations]="admin tend" [Tending/Shorten]="admin tend"
     [Tending/Report]="admin tend" [Tending/DeclareReady]=admin [Tending/Status]="read admin tend"
     [Line/Detach]=launch [Line/ListDetached]="launch read" [Line/Withdraw]=launch [Edge/Notices]="launch read"
     [Notifications/SetNotices]=admin

@@ -56,6 +56,7 @@ static const char *const type_names[TYPES] = {
     [COMMAND_CARE] = "CARE",
     [COMMAND_DATED] = "DATED",
     [COMMAND_START] = "START",
+    [COMMAND_SHORTEN] = "SHORTEN",
 };
 static const char *const result_names[RESULTS] = {
     "OK",         "REPLAYED",    "BOUND",      "DONE_ELSEWHERE", "CANCELLED",

@@ -217,6 +217,23 @@ static void lifetime_get(struct fly_reader *r, struct command *c)
     }
 }
 
+static void shorten_put(struct fly_writer *w, const struct command *c)
+{
+    fly_put_u64(w, c->vm);
+    fly_put_u32(w, c->ttl_s);
+    fly_put_u32(w, c->shorten.end_s);
+    fly_put_string8(w, c->shorten.reason);
+}
+
+static void shorten_get(struct fly_reader *r, struct command *c)
+{
+    c->vm = fly_get_u64(r);
+    c->ttl_s = fly_get_u32(r);
+    c->shorten.end_s = fly_get_u32(r);
+    fly_get_string8(r, c->shorten.reason, sizeof c->shorten.reason);
+    r->failed = r->failed || c->ttl_s == 0 || !note_ok(c->shorten.reason);
+}
+
 /* Of what runs in VMs. */
 static void run_put(struct fly_writer *w, const struct command *c)
 {
@@ -414,6 +431,8 @@ static struct codec codec_of(enum command_type type)
     case COMMAND_EXPIRE:
     case COMMAND_START:
         return (struct codec){lifetime_put, lifetime_get};
+    case COMMAND_SHORTEN:
+        return (struct codec){shorten_put, shorten_get};
     case COMMAND_RELEASE:
         return (struct codec){release_put, release_get};
     case COMMAND_LAUNCH_NEXT:

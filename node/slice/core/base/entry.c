@@ -36,7 +36,8 @@ bool command_is_asked(enum command_type type)
     return type == COMMAND_DESTROY || type == COMMAND_WANT || type == COMMAND_EXTEND ||
            type == COMMAND_REVOKE || type == COMMAND_MACHINE_CORDON ||
            type == COMMAND_MACHINE_CORDON_NOTED || type == COMMAND_MACHINE_UNCORDON ||
-           type == COMMAND_CARE || type == COMMAND_PROLONG || type == COMMAND_KEEP;
+           type == COMMAND_CARE || type == COMMAND_PROLONG || type == COMMAND_KEEP ||
+           type == COMMAND_SHORTEN;
 }
 
 bool command_follows_row(enum command_type type)
@@ -104,7 +105,7 @@ static void termed_get(struct fly_reader *r, struct command *c)
         c->terms.waited_ms = fly_get_u32(r);
         r->failed = r->failed || c->terms.waited_ms == 0;
     }
-    r->failed = r->failed || c->terms.calendar > CALENDAR_ADMIN || !has_terms(c) ||
+    r->failed = r->failed || c->terms.calendar > CALENDAR_MAINTENANCE || !has_terms(c) ||
                 (c->labels[0] != '\0' && !labels_ok(c->labels)) ||
                 (c->by[0] != '\0' && !fly_name_ok(c->by));
 }

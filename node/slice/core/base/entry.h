@@ -76,7 +76,8 @@ enum command_type {
     COMMAND_START = 40, /* a booking takes its machine if it may, or is marked as missed */
     COMMAND_STAMP = 41, /* the wall clock is in doubt: another time dates the rest of the batch */
     COMMAND_UNTIL = 42, /* an EXTEND or PROLONG to a time on the wall clock: only on the wire */
-    COMMAND_LAST = COMMAND_UNTIL
+    COMMAND_SHORTEN = 43, /* a reservation ends no later than a time */
+    COMMAND_LAST = COMMAND_SHORTEN
 };
 
 /* Time that slice time has omitted. It counts for the VMs and jobs up to these numbers. */
@@ -141,7 +142,11 @@ struct command {
         char note[FLY_NOTE_SIZE];       /* MACHINE_CORDON_NOTED DESTROY REVOKE */
         struct care_step care;          /* CARE */
         int64_t stamp_ms;               /* STAMP */
-        struct {                        /* PROLONG */
+        struct {                        /* SHORTEN */
+            uint32_t end_s; /* on the wall clock; 0: it is idle, and `ttl_s` is its grace */
+            char reason[FLY_NOTE_SIZE];
+        } shorten;
+        struct {               /* PROLONG */
             uint64_t addition; /* not 0: `ttl_s` is added to the end, once for this number */
             uint32_t most_s;   /* refused if it moves the end further from now than this */
             uint32_t end_s; /* EXTEND too; not 0: the end on the wall clock, in place of `ttl_s` */

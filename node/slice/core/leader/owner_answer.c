@@ -98,7 +98,14 @@ static void tell_tenure(const struct slice_state *s, const struct slice_record *
     out->reserved = tenure->reserved;
     out->held = tenure->held;
     out->fixed_end = tenure->fixed_end;
-    const int64_t limit_ms = tenure->fixed_end ? slice_record_end(r) : tenure->limit_ms;
+    out->maintenance = tenure->maintenance;
+    const bool may_return = tenure->former_end_ms > slice_record_end(r) + BOOKING_SLACK_MS;
+    const int64_t fixed_ms = may_return ? tenure->former_end_ms : slice_record_end(r);
+    const int64_t limit_ms = tenure->fixed_end ? fixed_ms : tenure->limit_ms;
+    if (may_return) {
+        out->former_end_ms =
+            fixed_ms == STAY_ENDLESS ? STAY_ENDLESS : fixed_ms - sum->slice_ms + sum->wall_ms;
+    }
     out->limit_ms = limit_ms == 0 ? 0 : limit_ms - sum->slice_ms + sum->wall_ms;
     memcpy(out->revoked_by, tenure->revoked_by, sizeof out->revoked_by);
     memcpy(out->end_reason, tenure->end_reason, sizeof out->end_reason);

@@ -49,7 +49,8 @@ void owner_ending_applied(struct owner *o)
         const bool sharing = slice_totals(o->state)->sharing;
         if (type == COMMAND_LAUNCH_FOR || (type == COMMAND_LAUNCH && sharing) ||
             type == COMMAND_PROLONG || type == COMMAND_EXTEND || type == COMMAND_RENEW ||
-            type == COMMAND_LENGTHEN || type == COMMAND_KEEP || type == COMMAND_START) {
+            type == COMMAND_LENGTHEN || type == COMMAND_KEEP || type == COMMAND_SHORTEN ||
+            type == COMMAND_START) {
             ending_drop(&o->ending, e->results[i].record);
             put(o, e->results[i].record);
         } else if (command_destroys(type)) {

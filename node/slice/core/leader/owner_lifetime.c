@@ -4,6 +4,7 @@
 #include "node/slice/core/leader/owner_parts.h"
 #include "proto/base/check.h"
 #include "proto/model/booking.h"
+#include "proto/model/idle.h"
 #include "proto/model/lifetime.h"
 
 /* A renewal that gains less is answered from the lease that the log already has. */
@@ -19,13 +20,32 @@ bool owner_stores_sharing(const struct owner *o)
     return o->formats_allowed || slice_totals(o->state)->sharing;
 }
 
+/* `max_ttl_s` 0: there is no limit. */
+static int64_t life_left_ms(uint32_t max_ttl_s, const struct slice_record *r, struct owner_now now)
+{
+    const int64_t age_ms = now.wall_ms > r->created_ms ? now.wall_ms - r->created_ms : 0;
+    const int64_t left_ms = (int64_t)max_ttl_s * 1000 - age_ms;
+
+    return max_ttl_s == 0 ? WORKLOAD_TTL_MAX_S * INT64_C(1000) : left_ms > 0 ? left_ms : 0;
+}
+
 int64_t owner_allowed_ms(const struct owner_call *c, const struct slice_record *r,
                          struct owner_now now)
 {
-    const int64_t age_ms = now.wall_ms > r->created_ms ? now.wall_ms - r->created_ms : 0;
-    const int64_t left_ms = (int64_t)c->max_ttl_s * 1000 - age_ms;
+    return life_left_ms(c->max_ttl_s, r, now);
+}
 
-    return c->max_ttl_s == 0 ? WORKLOAD_TTL_MAX_S * INT64_C(1000) : left_ms > 0 ? left_ms : 0;
+/* An owner may take back the time that was lost for being idle, whatever the time limit says. */
+static int64_t extension_max_ms(const struct owner *o, const struct owner_call *c,
+                                const struct slice_record *r, struct owner_now now)
+{
+    const int64_t allowed_ms = owner_allowed_ms(c, r, now);
+    const int64_t firm_ms = life_left_ms(c->firm_ttl_s, r, now);
+    const int64_t former_ms = r->tenure.former_end_ms - owner_slice_ms(o, now);
+    const int64_t back_ms =
+        former_ms < firm_ms - BOOKING_SLACK_MS ? former_ms + BOOKING_SLACK_MS : firm_ms;
+
+    return r->tenure.former_end_ms != 0 && back_ms > allowed_ms ? back_ms : allowed_ms;
 }
 
 static void refuse_too_long(struct owner *o, uint64_t ticket, uint64_t vm, int64_t left_ms)
@@ -53,7 +73,7 @@ static void extend(struct owner *o, const struct owner_call *c, const struct sli
     const int64_t wanted_ms =
         c->terms.until_s != 0 ? booking_ms(c->terms.until_s) - now.wall_ms : booking_ms(c->ttl_s);
     const int64_t end_ms = slice_record_end(r);
-    const int64_t most_ms = owner_allowed_ms(c, r, now);
+    const int64_t most_ms = extension_max_ms(o, c, r, now);
     struct command command = owner_command_of(c, c->keeps_later ? COMMAND_PROLONG : COMMAND_EXTEND);
 
     if (!owner_stores_sharing(o)) {
@@ -61,8 +81,9 @@ static void extend(struct owner *o, const struct owner_call *c, const struct sli
         return;
     }
     if (slice_record_must_end_before(
-            r,
-            (c->keeps_later && c->addition != 0 ? end_ms : owner_slice_ms(o, now)) + wanted_ms)) {
+            r, slice_extended_end(
+                   r, (c->keeps_later && c->addition != 0 ? end_ms : owner_slice_ms(o, now)) +
+                          wanted_ms))) {
         owner_answer_refused(o, c->ticket, c->kind, FLY_FAILED_PRECONDITION,
                              "this reservation has passed a waiter in the line because it ends in "
                              "time, so it cannot be extended");
@@ -78,6 +99,25 @@ static void extend(struct owner *o, const struct owner_call *c, const struct sli
         return;
     }
     o->has_extended |= owner_propose(o, c, &command, NULL) != NULL;
+}
+
+static void shorten(struct owner *o, const struct owner_call *c, const struct slice_record *r)
+{
+    const bool is_idle = c->shortens == SHORTENS_IDLE;
+    struct command command = owner_command_of(c, COMMAND_SHORTEN);
+
+    if (is_idle ? c->ttl_s < IDLE_GRACE_MIN_S : c->terms.until_s == 0) {
+        owner_answer_refused(o, c->ticket, c->kind, FLY_INVALID_ARGUMENT,
+                             "the time is out of bounds");
+    } else if (!r->tenure.reserved || r->state == VM_BOOKED) {
+        owner_answer_refused(o, c->ticket, c->kind, FLY_FAILED_PRECONDITION,
+                             "only a reservation that has started can be shortened");
+    } else {
+        command.shorten.end_s = is_idle ? 0 : c->terms.until_s;
+        (void)fly_copy_string(command.shorten.reason, sizeof command.shorten.reason,
+                              c->note != NULL ? c->note : "");
+        o->has_extended |= owner_propose(o, c, &command, NULL) != NULL;
+    }
 }
 
 /* A routine renewal waits for others if an entry has just been written, so that they share a sync.
@@ -148,6 +188,8 @@ void owner_call_lifetime(struct owner *o, const struct owner_call *c, struct own
                              "this VM runs a program, whose time to live is fixed at its launch");
     } else if (r->state == VM_DESTROYED || r->tenure.revoked_by[0] != '\0') {
         (void)owner_answer_record(o, c->ticket, c->kind, slot, true);
+    } else if (!renews && c->shortens != SHORTENS_NOT) {
+        shorten(o, c, r);
     } else if (!renews && r->state == VM_BOOKED) {
         owner_refuse_booked(o, c->ticket, slot);
     } else if (!renews) {

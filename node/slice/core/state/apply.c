@@ -179,7 +179,8 @@ static enum slice_code judge_machine(const struct slice_state *s, const struct c
     const struct slice_machine *m = slice_machine_at(s, c->machine);
 
     if (strlen(c->name) + strlen(c->labels) > FLY_NAMED_MAX || m->name[0] == '\0' || c->cores < 1 ||
-        c->memory_bytes < 1 || c->cores > SLICE_MACHINE_CORES_MAX || machine_is_shut(m) ||
+        c->memory_bytes < 1 || c->cores > SLICE_MACHINE_CORES_MAX ||
+        (machine_is_shut(m) && !(is_maintenance(&c->terms) && c->terms.starts_s != 0)) ||
         (!c->terms.whole && !machine_has_room(m, RESERVED(c)))) {
         return SLICE_NO_ROOM;
     }
@@ -392,6 +393,7 @@ static enum slice_code apply_destroy(struct step *t, const struct command *c)
     memset(&r->tenure.devices, 0, sizeof r->tenure.devices);
     r->ends_ms = 0;
     r->tenure.limit_ms = 0;
+    r->tenure.former_end_ms = 0;
     r->destroyed_ms = t->stamp_ms;
     totals(t)->vms_started--;
     start_last_life(t, slot);
@@ -536,6 +538,8 @@ static enum slice_code apply_by_type(struct step *t, const struct command *c)
         return apply_start(t, c);
     case COMMAND_KEEP:
         return apply_keep(t, c);
+    case COMMAND_SHORTEN:
+        return apply_shorten(t, c);
     case COMMAND_PROLONG:
     case COMMAND_EXTEND:
     case COMMAND_RENEW:

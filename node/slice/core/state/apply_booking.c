@@ -14,6 +14,7 @@ void apply_book(struct step *t, const struct vm_terms *terms, struct slice_recor
     r->state = VM_BOOKED;
     r->tenure = (struct vm_tenure){.whole = true,
                                    .reserved = true,
+                                   .maintenance = is_maintenance(terms),
                                    .starts_s = booking_start_s(terms, t->head->wall_ms),
                                    .until_s = terms->until_s};
     /* A new leader whose clock is ahead by less than a day moves slice time too. */

@@ -33,6 +33,7 @@ static void tell_tenure(const struct slice_record *r, struct event *e)
     e->tenure.reserved = true;
     e->tenure.whole = r->tenure.whole;
     e->starts_s = r->tenure.starts_s;
+    e->maintenance = r->tenure.maintenance;
     if (r->tenure.until_s != 0) {
         e->ends_ms = booking_ms(r->tenure.until_s);
     } else {

@@ -35,7 +35,8 @@ static int64_t wanted_end_ms(const struct step *t, const struct command *c,
     if (c->end_s == 0) {
         return now_of(t) + (int64_t)c->ttl_s * 1000;
     }
-    const int64_t end_ms = slice_time_at(slice_now(t->s), booking_ms(c->end_s));
+    const int64_t end_ms =
+        slice_extended_end(r, slice_time_at(slice_now(t->s), booking_ms(c->end_s)));
     const int64_t moved_ms = end_ms - slice_record_end(r);
 
     if (moved_ms > -DRIFT_MS && moved_ms < DRIFT_MS) {
@@ -52,6 +53,9 @@ static void extend(struct step *t, struct slice_record *r, const struct command 
     const bool repeats = ttl_s == r->tenure.extended_s && end_ms >= slice_record_end(r) &&
                          now_of(t) - r->tenure.announced_ms < ANNOUNCE_EVERY_MS;
 
+    if (shortens && strcmp(t->by, r->subject) != 0) {
+        r->tenure.former_end_ms = 0; /* an admin's end is not the owner's to undo */
+    }
     set_end(r, end_ms);
     r->tenure.extended_s = ttl_s;
     if (!repeats) {
@@ -78,8 +82,8 @@ static enum slice_code prolong(struct step *t, const struct command *c, uint32_t
     const int64_t end_ms =
         c->addition != 0 ? slice_record_end(r) + (int64_t)c->ttl_s * 1000 : wanted_end_ms(t, c, r);
 
-    if (slice_record_end(r) == 0 || end_ms <= slice_record_end(r) || r->tenure.fixed_end ||
-        has_added(&r->tenure, c->addition)) {
+    if (slice_record_end(r) == 0 || end_ms <= slice_record_end(r) ||
+        slice_record_must_end_before(r, end_ms) || has_added(&r->tenure, c->addition)) {
         return SLICE_REPLAYED;
     }
     if (slice_booking_forbids_end(t->s, r, slice_now(t->s), end_ms)) {
@@ -100,6 +104,9 @@ static enum slice_code prolong(struct step *t, const struct command *c, uint32_t
     memmove(additions + 1, additions, (SLICE_ADDITIONS_MAX - 1) * sizeof *additions);
     additions[0] = c->addition;
     set_end(w, end_ms);
+    if (w->tenure.former_end_ms != 0) { /* COMMAND_SHORTEN now spares it for a while */
+        w->tenure.announced_ms = now_of(t);
+    }
     w->seq = step_emit_vm(t, EVENT_VM_CHANGED, w);
     return SLICE_OK;
 }

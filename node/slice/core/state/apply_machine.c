@@ -208,6 +208,7 @@ enum slice_code apply_machine(struct step *t, const struct command *c)
     case COMMAND_RENEW:
     case COMMAND_LENGTHEN:
     case COMMAND_KEEP:
+    case COMMAND_SHORTEN:
     case COMMAND_REVOKE:
     case COMMAND_EXPIRE:
     case COMMAND_DATED:

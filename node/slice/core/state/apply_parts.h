@@ -60,6 +60,7 @@ void apply_end_cause(struct step *t, const struct command *c, struct slice_recor
 /* EXTEND, PROLONG, RENEW, REVOKE. */
 enum slice_code apply_lifetime(struct step *t, const struct command *c);
 enum slice_code apply_keep(struct step *t, const struct command *c);
+enum slice_code apply_shorten(struct step *t, const struct command *c);
 /* A new leader's first entry is applied. O(records), once the log has used tenures. */
 void apply_lead_lifetimes(struct step *t);
 /* WANT, OBSERVE. */

@@ -14,13 +14,15 @@ const struct booking *slice_booking_at(const struct slice_state *s, uint32_t mac
                : NULL;
 }
 
-/* The first booking that is not missed, among those with a lower creation number. */
+/* The first booking that is not missed, among maintenances and those with a lower creation number.
+ */
 static const struct booking *next_older(const struct slice_state *s, uint32_t machine,
                                         uint64_t number)
 {
     const struct booking *b = slice_booking_at(s, machine, 0);
 
-    for (uint32_t i = 1; b != NULL && (b->missed || vmid_number(b->vm) >= number); i++) {
+    for (uint32_t i = 1;
+         b != NULL && (b->missed || (!b->maintenance && vmid_number(b->vm) >= number)); i++) {
         b = slice_booking_at(s, machine, i);
     }
     return b;
@@ -72,6 +74,16 @@ bool slice_booking_forbids_end(const struct slice_state *s, const struct slice_r
 {
     return end_ms > slice_record_end(r) &&
            end_ms > slice_time_at(now, slice_boundary_ms(s, r->machine));
+}
+
+int64_t slice_extended_end(const struct slice_record *r, int64_t end_ms)
+{
+    const int64_t beyond_ms = end_ms - r->tenure.former_end_ms;
+
+    return r->tenure.former_end_ms > slice_record_end(r) && beyond_ms > 0 &&
+                   beyond_ms <= BOOKING_SLACK_MS
+               ? r->tenure.former_end_ms
+               : end_ms;
 }
 
 /* A missed booking needs no cleaning, but keeps its time in case the clock was wrong. */
@@ -153,7 +165,8 @@ bool slice_may_book(const struct slice_state *s, uint32_t machine, const char *s
            is_time_free(s, machine, starts_s, terms->until_s, clean_s) &&
            !booking_calendar_is_full(terms->calendar, slice_machine_at(s, machine)->bookings,
                                      slice_own_bookings(s, machine, subject)) &&
-           !is_held_beyond(s, machine, now, boundary_ms + BOOKING_SLACK_MS);
+           (is_maintenance(terms) ||
+            !is_held_beyond(s, machine, now, boundary_ms + BOOKING_SLACK_MS));
 }
 
 bool slice_booking_may_start(const struct slice_state *s, uint32_t machine, const struct booking *b,
@@ -174,8 +187,8 @@ static void note_next(struct slice_state *s, uint32_t machine)
 
 bool calendar_add(struct slice_state *s, const struct slice_record *r)
 {
-    const struct booking b = {r->vm & INT64_MAX, r->tenure.missed, r->tenure.starts_s,
-                              r->tenure.until_s};
+    const struct booking b = {r->vm & (UINT64_MAX >> 2), r->tenure.missed, r->tenure.maintenance,
+                              r->tenure.starts_s, r->tenure.until_s};
 
     if (slice_machine_at(s, r->machine)->bookings == BOOKINGS_MAX ||
         !is_time_free(s, r->machine, b.starts_s, b.until_s, 0)) {

@@ -14,8 +14,9 @@
 #include "proto/model/booking.h"
 
 struct booking {
-    uint64_t vm : 63; /* an id has 60 bits, and every booked machine has a whole calendar */
+    uint64_t vm : 62; /* an id has 60 bits, and every booked machine has a whole calendar */
     bool missed : 1;
+    bool maintenance : 1;
     uint32_t starts_s;
     uint32_t until_s;
 };
@@ -50,8 +51,8 @@ const struct booking *slice_next_booking(const struct slice_state *s, uint32_t m
 int64_t slice_boundary_ms(const struct slice_state *s, uint32_t machine);
 /* The end of a held VM's lease after a renewal at this time, whatever is booked. */
 int64_t slice_renewed_end(const struct slice_record *r, int64_t slice_ms, uint32_t lease_s);
-/* The wall time at which the renewals of this held VM stop, or STAY_ENDLESS. Only bookings that
- * were made before the VM count, and only if it has no limit of its own. */
+/* The wall time at which the renewals of this held VM stop, or STAY_ENDLESS. Only maintenances and
+ * the bookings that were made before the VM count, and only if it has no limit of its own. */
 int64_t slice_lease_boundary_ms(const struct slice_state *s, const struct slice_record *r);
 /* slice_renewed_end within that boundary. */
 int64_t slice_lease_end(const struct slice_state *s, const struct slice_record *r,
@@ -59,6 +60,8 @@ int64_t slice_lease_end(const struct slice_state *s, const struct slice_record *
 /* Whether a booking keeps the VM from ending at this slice time. */
 bool slice_booking_forbids_end(const struct slice_state *s, const struct slice_record *r,
                                struct slice_now now, int64_t end_ms);
+/* The end that a request for this one gets. A former end was told in whole seconds. */
+int64_t slice_extended_end(const struct slice_record *r, int64_t end_ms);
 /* A start in the past counts as now. */
 uint32_t booking_start_s(const struct vm_terms *terms, int64_t wall_ms);
 /* The slice time by which all VMs have left, for each of `count` machine slots from `first` on:

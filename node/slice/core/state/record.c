@@ -221,11 +221,13 @@ static void take_tenure(struct slice_state *s, const struct slice_record *r, str
     run->held = tenure->held;
     run->fixed_end = tenure->fixed_end;
     run->missed = tenure->missed;
-    run->tenure = (struct packed_tenure){.announced_ms = tenure->announced_ms,
-                                         .limit_ms = tenure->limit_ms,
-                                         .extended_s = tenure->extended_s,
-                                         .starts_s = tenure->starts_s,
-                                         .until_s = tenure->until_s};
+    run->maintenance = tenure->maintenance;
+    run->tenure =
+        (struct packed_tenure){.announced_ms = tenure->announced_ms,
+                               .limit_ms = tenure->held ? tenure->limit_ms : tenure->former_end_ms,
+                               .extended_s = tenure->extended_s,
+                               .starts_s = tenure->starts_s,
+                               .until_s = tenure->until_s};
     run->tenure.strings[0] = shared_take(&s->strings, devices, head);
     run->tenure.strings[1] = shared_take(&s->strings, devices + head, w.size - head);
     run->tenure.strings[2] =
@@ -234,6 +236,7 @@ static void take_tenure(struct slice_state *s, const struct slice_record *r, str
         take_remarks(s, tenure, run->tenure.strings + TENURE_STRINGS);
     }
     s->core.totals.sharing = true;
+    s->core.totals.extras |= tenure->maintenance || tenure->former_end_ms != 0;
     s->core.totals.dated = s->core.totals.dated || tenure->starts_s != 0;
 }
 
@@ -245,7 +248,8 @@ static void open_tenure(const struct slice_state *s, const struct packed_run *ru
     out->fixed_end = run->fixed_end;
     out->held = run->held;
     out->announced_ms = run->tenure.announced_ms;
-    out->limit_ms = run->tenure.limit_ms;
+    *(run->held ? &out->limit_ms : &out->former_end_ms) = run->tenure.limit_ms;
+    out->maintenance = run->maintenance;
     out->extended_s = run->tenure.extended_s;
     out->starts_s = run->tenure.starts_s;
     out->until_s = run->tenure.until_s;
@@ -295,7 +299,7 @@ static void count_use(struct slice_state *s, uint32_t slot, const struct packed_
 {
     if (p->kind == RECORD_VM && p->state != VM_DESTROYED) {
         const struct packed_run *run = item_at(&s->runs, slot, false);
-        if (p->state != VM_BOOKED || !run->missed) {
+        if (run == NULL || !(run->missed || run->maintenance)) {
             uses_count(&s->uses, p->subject, slot, amount_of(p, run), list_of(p, run), in);
         }
     }

@@ -43,7 +43,7 @@ struct packed_record {
 
 struct packed_tenure {
     int64_t announced_ms;
-    int64_t limit_ms;
+    int64_t limit_ms; /* unless it is held: its `former_end_ms` */
     uint32_t extended_s;
     uint32_t starts_s;
     uint32_t until_s;
@@ -67,6 +67,7 @@ struct packed_run {
     bool held : 1;
     bool fixed_end : 1;
     bool missed : 1;
+    bool maintenance : 1;
 };
 
 /* `pictured`: as it was when the view was taken; also from another thread. */

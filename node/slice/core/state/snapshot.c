@@ -19,7 +19,7 @@
 #define TTL_MAX_MS (INT64_C(1000) * UINT32_MAX)
 
 enum {
-    VERSION = SNAPSHOT_REMARKS,
+    VERSION = SNAPSHOT_EXTRAS,
     VERSION_FIRST = 1,
     HEAD_SERIES = 1 << 0,
     HEAD_TENDING = 1 << 1,
@@ -28,6 +28,7 @@ enum {
     RECORD_BYTES_MAX = 576,
     TENURE_BYTES_MAX = 29 + FLY_SUBJECT_SIZE + DEVICES_BYTES_MAX,
     REMARKS_BYTES_MAX = FLY_NOTE_SIZE + 8 * SLICE_ADDITIONS_MAX,
+    EXTRAS_BYTES_MAX = 1 + 8,
     FINISHED_BYTES_MIN = 1 + FLY_KEY_RANDOM_SIZE,
     FINISHED_BYTES_MAX = 32 + FLY_SUBJECT_SIZE,
 };
@@ -41,6 +42,7 @@ size_t snapshot_size_max(const struct slice_view *view)
 {
     const size_t record = RECORD_BYTES_MAX +
                           (view->core.totals.sharing ? (size_t)TENURE_BYTES_MAX : 1) +
+                          (view->core.totals.extras ? (size_t)EXTRAS_BYTES_MAX : 0) +
                           (view->core.totals.remarks ? (size_t)REMARKS_BYTES_MAX : 0);
 
     return HEAD_BYTES + (size_t)view->core.machines_used * MACHINE_BYTES_MAX +
@@ -55,14 +57,21 @@ uint64_t snapshot_size_settled(const struct slice_totals *sum)
     return (uint64_t)sum->finished * FINISHED_BYTES_MIN;
 }
 
+/* A log has what these versions add only once the cluster's version allows it. */
+static unsigned version_of(const struct slice_totals *sum)
+{
+    if (sum->extras) {
+        return SNAPSHOT_EXTRAS;
+    }
+    return sum->remarks || sum->tending || sum->dated ? SNAPSHOT_REMARKS : SNAPSHOT_SHARING;
+}
+
 static void put_head(struct fly_writer *w, const struct slice_core *core)
 {
     const struct slice_totals *sum = &core->totals;
 
     fly_put_u32(w, MAGIC);
-    /* A log has remarks, cares and bookings only once the cluster's version allows them. */
-    fly_put_u16(w,
-                sum->remarks || sum->tending || sum->dated ? SNAPSHOT_REMARKS : SNAPSHOT_SHARING);
+    fly_put_u16(w, (uint16_t)version_of(sum));
     fly_put_u32(w, sum->tag);
     fly_put_u64(w, sum->incarnation);
     fly_put_u32(w, sum->machines_max);
@@ -150,14 +159,14 @@ static void put_records(struct fly_writer *w, const struct slice_view *view)
     for (uint32_t slot = 0; slot < core->records_used; slot++) {
         record_open(view->state, slot, true, &r);
         if (r.kind != RECORD_FREE && r.expires_ms == 0) {
-            snapshot_record_put(w, &before, &r);
+            snapshot_record_put(w, version_of(&view->core.totals), &before, &r);
         }
     }
     for (unsigned q = 0; q < QUEUE_COUNT; q++) {
         for (uint32_t slot = core->queues[q].head; slot != SLICE_NONE;
              slot = state_queue_next(view, slot)) {
             record_open(view->state, slot, true, &r);
-            snapshot_record_put(w, &before, &r);
+            snapshot_record_put(w, version_of(&view->core.totals), &before, &r);
         }
     }
     put_finished(w, view, &before);

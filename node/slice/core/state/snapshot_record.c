@@ -120,7 +120,34 @@ enum {
     TENURE_MISSED = 128,
 };
 
-static void put_tenure(struct fly_writer *w, const struct vm_tenure *tenure)
+enum {
+    EXTRA_MAINTENANCE = 1,
+    EXTRA_FORMER_END = 2,
+    EXTRA_LAST = EXTRA_FORMER_END,
+};
+
+static void put_extras(struct fly_writer *w, const struct vm_tenure *tenure)
+{
+    fly_put_u8(w, (tenure->maintenance ? EXTRA_MAINTENANCE : 0) |
+                      (tenure->former_end_ms != 0 ? EXTRA_FORMER_END : 0));
+    if (tenure->former_end_ms != 0) {
+        fly_put_u64(w, (uint64_t)tenure->former_end_ms);
+    }
+}
+
+static void get_extras(struct fly_reader *r, struct vm_tenure *out)
+{
+    const unsigned flags = fly_get_u8(r);
+
+    out->maintenance = (flags & EXTRA_MAINTENANCE) != 0;
+    if ((flags & EXTRA_FORMER_END) != 0) {
+        out->former_end_ms = (int64_t)fly_get_u64(r);
+        r->failed = r->failed || out->former_end_ms <= 0 || out->held || !out->reserved;
+    }
+    r->failed = r->failed || flags >= 2 * EXTRA_LAST || (out->maintenance && out->starts_s == 0);
+}
+
+static void put_tenure(struct fly_writer *w, unsigned version, const struct vm_tenure *tenure)
 {
     if (!vm_tenure_given(tenure)) {
         fly_put_u8(w, 0);
@@ -146,6 +173,9 @@ static void put_tenure(struct fly_writer *w, const struct vm_tenure *tenure)
     if (tenure->starts_s != 0) {
         fly_put_u32(w, tenure->starts_s);
         fly_put_u32(w, tenure->until_s);
+    }
+    if (version >= SNAPSHOT_EXTRAS) {
+        put_extras(w, tenure);
     }
 }
 
@@ -183,12 +213,15 @@ static void get_tenure(struct fly_reader *r, unsigned version, struct vm_tenure 
         out->until_s = fly_get_u32(r);
         r->failed = r->failed || out->starts_s == 0;
     }
+    if (version >= SNAPSHOT_EXTRAS) {
+        get_extras(r, out);
+    }
     const unsigned unknown = version >= SNAPSHOT_REMARKS ? 2 * TENURE_MISSED : TENURE_REMARKS;
     r->failed =
         r->failed || flags >= unknown || (flags & TENURE_GIVEN) == 0 || !vm_tenure_given(out);
 }
 
-static void put_vm(struct fly_writer *w, const struct slice_record *r)
+static void put_vm(struct fly_writer *w, unsigned version, const struct slice_record *r)
 {
     reservation_put_size(w, r->cores, r->memory_bytes, r->reservation);
     fly_put_u64(w, r->seq);
@@ -209,7 +242,7 @@ static void put_vm(struct fly_writer *w, const struct slice_record *r)
     if (workload_given(&r->workload)) {
         put_run(w, r);
     } else {
-        put_tenure(w, &r->tenure);
+        put_tenure(w, version, &r->tenure);
     }
 }
 
@@ -245,7 +278,7 @@ static void get_vm(struct fly_reader *r, unsigned version, bool runs, struct sli
     }
 }
 
-void snapshot_record_put(struct fly_writer *w, struct snapshot_before *before,
+void snapshot_record_put(struct fly_writer *w, unsigned version, struct snapshot_before *before,
                          const struct slice_record *r)
 {
     bool subject = strcmp(before->subject, r->subject) == 0;
@@ -267,7 +300,7 @@ void snapshot_record_put(struct fly_writer *w, struct snapshot_before *before,
     fly_put_u64(w, r->vm);
     fly_put_u64(w, (uint64_t)r->created_ms);
     if (r->kind == RECORD_VM) {
-        put_vm(w, r);
+        put_vm(w, version, r);
     } else {
         fly_put_u32(w, r->generation);
     }

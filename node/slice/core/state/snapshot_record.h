@@ -21,6 +21,7 @@ enum {
     SNAPSHOT_CONDITIONS = 9,   /* with the details of machines and the conditions of VMs */
     SNAPSHOT_SHARING = 10,     /* with the devices of machines and the tenures of VMs */
     SNAPSHOT_REMARKS = 11,     /* like 10, but with the remarks of tenures, cares and bookings */
+    SNAPSHOT_EXTRAS = 12,      /* like 11, but a tenure ends with a second byte of flags */
 };
 
 /* What the next record may have in common with the last one; zeroed at first. */
@@ -30,7 +31,7 @@ struct snapshot_before {
     struct finished finished;
 };
 
-void snapshot_record_put(struct fly_writer *w, struct snapshot_before *before,
+void snapshot_record_put(struct fly_writer *w, unsigned version, struct snapshot_before *before,
                          const struct slice_record *r);
 /* Fails the reader where nothing can be made of the bytes; whether a log could have made the record
  * is another question. The name of a VM that was given none is left out from version 4 on. */

@@ -104,6 +104,10 @@ struct vm_tenure {
     uint32_t starts_s;
     uint32_t until_s;
     bool missed;
+    bool maintenance;
+    /* Never of a held VM: its latest end before it was shortened for being idle, in slice time.
+     * INT64_MAX: it had none; 0: it was not. */
+    int64_t former_end_ms;
     /* Its remarks: */
     char end_reason[FLY_NOTE_SIZE];
     uint64_t additions[SLICE_ADDITIONS_MAX]; /* of its last PROLONGs, newest first; then zeros */
@@ -169,7 +173,7 @@ static inline int64_t slice_record_end(const struct slice_record *r)
 /* Whether a fixed end forbids this one. */
 static inline bool slice_record_must_end_before(const struct slice_record *r, int64_t end_ms)
 {
-    return r->tenure.fixed_end && end_ms > slice_record_end(r);
+    return r->tenure.fixed_end && end_ms > slice_record_end(r) && end_ms > r->tenure.former_end_ms;
 }
 
 /* What became of one command. */
@@ -224,6 +228,7 @@ struct slice_totals {
     bool remarks;         /* likewise the remarks of a tenure */
     bool tending;         /* likewise the care of a machine */
     bool dated;           /* likewise a booking */
+    bool extras;          /* likewise what only SNAPSHOT_EXTRAS has of a tenure */
     uint32_t share_cleanings;
     uint32_t bookings;
     uint32_t machines;

@@ -86,6 +86,8 @@ static const struct {
     {"fly.v1.Tending/Renew", SOME, TOKEN_SCOPE_TEND | TOKEN_SCOPE_ADMIN, 0},
     {"fly.v1.Tending/Finish", SOME, TOKEN_SCOPE_TEND | TOKEN_SCOPE_ADMIN, 0},
     {"fly.v1.Tending/Report", SOME, TOKEN_SCOPE_TEND | TOKEN_SCOPE_ADMIN, 0},
+    {"fly.v1.Tending/Reservations", SOME, TOKEN_SCOPE_TEND | TOKEN_SCOPE_ADMIN, 0},
+    {"fly.v1.Tending/Shorten", SOME, TOKEN_SCOPE_TEND | TOKEN_SCOPE_ADMIN, 0},
     {"fly.v1.Tending/DeclareReady", SOME, TOKEN_SCOPE_ADMIN, 0},
     {"fly.v1.Tending/Status", SOME, TOKEN_SCOPE_TEND | TOKEN_SCOPE_ADMIN | TOKEN_SCOPE_READ, 0},
     {"fly.v1.TendingNodes/Claim", SOME, 0, NODE_ROLE_EDGE},

@@ -104,6 +104,12 @@ static struct command some_command(enum command_type type)
         c = some_command(COMMAND_REVOKE);
         memcpy(c.note, "new fans", 9);
         return c;
+    case COMMAND_SHORTEN:
+        c.vm = 1234567;
+        c.ttl_s = 60;
+        c.shorten.end_s = 1800000000;
+        memcpy(c.shorten.reason, "new fans", 9);
+        return c;
     case COMMAND_STAMP:
         c.stamp_ms = 1800000000123;
         return c;

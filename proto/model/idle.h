@@ -1,0 +1,16 @@
+/* idle - which reservations `tend --idle` may shorten, as the client and the slice agree. Pure. */
+#ifndef FLY_PROTO_MODEL_IDLE_H
+#define FLY_PROTO_MODEL_IDLE_H
+
+#include <stdbool.h>
+
+enum { IDLE_GRACE_MIN_S = 15 * 60 };
+
+/* A command ends its own reservation, and a booking's time was promised. A maintenance is a booking
+ * too. Stored entries are applied by this rule, so it must stay. */
+static inline bool idle_spares(bool is_held, bool was_booked)
+{
+    return is_held || was_booked;
+}
+
+#endif
