@@ -143,6 +143,8 @@ rpc("Tending/Work", ADMIN, {"tender": {"id": 1}})
 rpc("Tending/Claim Tending/Renew", ADMIN, {"machine": "a", "claim": 1, "lease_s": 1})
 rpc("Tending/Finish", ADMIN, {"machine": "a", "claim": 1, "outcome": "CLEANING_STOPPED"})
 rpc("Tending/Report", ADMIN)
+rpc("Tending/Reservations", ADMIN)
+rpc("Tending/Shorten", ADMIN)
 http("GET /v1/machines/file", ADMIN)
 http("PUT /v1/machines/file", ADMIN, "/v1/machines/file?plan=true", b"name,region,cores,memory\nm1,SIN,4,8GB\n")
 
