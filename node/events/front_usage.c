@@ -3,7 +3,8 @@
  *
  * A slice's owner first lists the running ones. The slice's events are then read backwards from the
  * end of that list to the start of the period, because the last event of a reservation has all that
- * its usage needs. One turn of the loop handles one page of each slice.
+ * its usage needs. The same events tell when each machine was listed, down or cordoned. One turn of
+ * the loop handles one page of each slice.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -17,7 +18,7 @@
 #include "node/events/front_watch_parts.h"
 #include "node/events/history_query.h"
 #include "node/events/stored_events.h"
-#include "node/events/usage_tally.h"
+#include "node/events/usage_machines.h"
 #include "node/server/forward.h"
 #include "node/server/front_timers.h"
 #include "proto/base/check.h"
@@ -41,6 +42,8 @@ struct part {
     int64_t catch_up_ms;         /* until then, the edge's ring may still reach the list's end */
     int64_t oldest_ms;           /* of the last event that was read */
     struct stored_events stored; /* `upto` is the next event to read; 0: there is none */
+    bool is_past_period;         /* it reads on only for the doubts of `machines` */
+    struct usage_machines machines;
 };
 
 struct report {
@@ -49,6 +52,7 @@ struct report {
     char owner[FLY_NAME_SIZE];
     char machine[FLY_NAME_SIZE];
     struct usage_tally tally;
+    bool has_utilization;
     int64_t uncovered_ms;
     uint32_t pending;
     uint32_t count;
@@ -67,17 +71,79 @@ static const struct stream *stream_of(const struct part *p)
     return streams_find(p->report->front->config.streams, p->stored.tag);
 }
 
+static const char *labels_of(const struct report *r, const char *machine)
+{
+    struct catalog_machine m;
+    const bool has_labels = r->tally.by == FLY__V1__USAGE_GROUP__USAGE_GROUP_MACHINE_LABEL &&
+                            catalog_machine_lookup(r->front->config.catalog, machine, &m) != 0 &&
+                            m.labels != NULL;
+
+    return has_labels ? labels_without_teams(m.labels) : "";
+}
+
 /* False: the request leaves it out. */
 static bool complete_item(const struct report *r, struct usage_item *item)
 {
-    struct catalog_machine m;
-    const bool has_labels =
-        r->tally.by == FLY__V1__USAGE_GROUP__USAGE_GROUP_MACHINE_LABEL &&
-        catalog_machine_lookup(r->front->config.catalog, item->machine, &m) != 0 &&
-        m.labels != NULL;
-
-    item->machine_labels = has_labels ? labels_without_teams(m.labels) : "";
+    item->machine_labels = labels_of(r, item->machine);
     return history_query_is(r->owner, item->owner) && history_query_is(r->machine, item->machine);
+}
+
+static void count_item(struct part *p, const struct usage_item *item)
+{
+    usage_tally_add(&p->report->tally, item);
+    if (p->report->has_utilization) {
+        usage_machines_reserve(&p->machines, item);
+    }
+}
+
+/* --- machines --- */
+
+static bool follows_machine(const struct report *r, const char *name)
+{
+    return r->has_utilization && name[0] != '\0' && history_query_is(r->machine, name);
+}
+
+/* The catalog is no newer than the list that follows, so the events have every later change. */
+static void begin_machines(struct part *p)
+{
+    const struct report *r = p->report;
+    struct catalog_machine m;
+
+    p->machines =
+        (struct usage_machines){.since_ms = r->tally.since_ms, .until_ms = r->tally.until_ms};
+    for (uint64_t at = 0; r->has_utilization &&
+                          catalog_machine_next(r->front->config.catalog, p->stored.tag, &at, &m);) {
+        if (follows_machine(r, m.name)) {
+            usage_machines_begin(&p->machines, &m);
+        }
+    }
+}
+
+static const char *host_of(const struct part *p)
+{
+    uint32_t count = 0;
+    const struct host_facts *hosts = hosts_all(p->report->front->config.hosts, &count);
+
+    for (uint32_t i = 0; i < count; i++) {
+        if (hosts[i].slice == p->stored.tag) {
+            return hosts[i].machine;
+        }
+    }
+    return "";
+}
+
+/* A host without reservations is not unused: its programs do not count. */
+static void count_machines(struct report *r, const struct part *p)
+{
+    const char *host = host_of(p);
+    struct machine_times times;
+
+    for (uint32_t i = 0; i < p->machines.count; i++) {
+        const char *name = usage_machines_sum(&p->machines, i, &times);
+        if (times.listed_ms > 0 && (times.used_ms > 0 || strcmp(name, host) != 0)) {
+            usage_tally_add_machine(&r->tally, name, labels_of(r, name), &times);
+        }
+    }
 }
 
 /* --- running reservations --- */
@@ -100,7 +166,7 @@ static void count_running(struct part *p, const struct vm *vm)
     }
     p->running[p->running_count++] = vm->id;
     if (complete_item(p->report, &item)) {
-        usage_tally_add(&p->report->tally, &item);
+        count_item(p, &item);
     }
 }
 
@@ -195,6 +261,13 @@ static void note_uncovered(struct report *r, int64_t until_ms)
     r->uncovered_ms = until_ms > r->uncovered_ms ? until_ms : r->uncovered_ms;
 }
 
+static void note_gap(struct part *p)
+{
+    if (!p->is_past_period) {
+        note_uncovered(p->report, p->oldest_ms);
+    }
+}
+
 static int compare_ids(const void *a, const void *b)
 {
     return (*(const uint64_t *)a > *(const uint64_t *)b) -
@@ -227,7 +300,7 @@ static void count_event(struct part *p, const struct event *e)
     } else if (e->type == EVENT_VM_STARTED) {
         usage_tally_add_wait(&r->tally, &item, e->tenure.waited_ms);
     } else if (e->type == EVENT_VM_DESTROYED && !was_listed(p, e->vm)) {
-        usage_tally_add(&r->tally, &item);
+        count_item(p, &item);
     }
 }
 
@@ -238,41 +311,59 @@ static bool may_count(const struct report *r, const struct event_glance *glance)
            (glance->type == EVENT_VM_STARTED && history_query_is(r->machine, glance->machine));
 }
 
+static void read_event(struct part *p, struct fly_bytes body, const struct event_glance *glance,
+                       enum history_age age)
+{
+    const bool counts = age == HISTORY_IN_PERIOD && may_count(p->report, glance);
+    const bool tells_state = p->is_past_period ? usage_machines_doubt(&p->machines, glance->machine)
+                                               : glance->type != EVENT_VM_CHANGED &&
+                                                     follows_machine(p->report, glance->machine);
+    struct event e;
+
+    if (age != HISTORY_MISDATED && timeline_is_possible(glance->time_ms)) {
+        p->oldest_ms = glance->time_ms;
+    }
+    if (!counts && !tells_state) {
+        return;
+    }
+    FLY_CHECK(event_decode(body.data, body.size, p->stored.tag, p->stored.incarnation, &e, NULL) ==
+              FLY_OK);
+    if (tells_state) {
+        usage_machines_take(&p->machines, &e, p->is_past_period ? 0 : p->oldest_ms);
+    }
+    if (counts) {
+        count_event(p, &e);
+    }
+}
+
 /* The ring has events up to `upto`, or ends before it. */
 static void read_ring(struct part *p, const struct retain *ring)
 {
     struct stored_events *s = &p->stored;
     struct event_glance glance;
-    struct event e;
 
     if (ring->last < s->upto) {
-        note_uncovered(p->report, p->oldest_ms);
+        note_gap(p);
         s->upto = ring->last;
     }
     for (uint32_t i = 0; i < STORED_EVENTS_MAX && s->upto >= retain_first(ring); i++, s->upto--) {
         const struct fly_bytes body = retain_at(ring, s->upto);
         event_glance(body, &glance);
-        const enum history_age age =
-            history_age(ring, s->upto, glance.time_ms, p->report->tally.since_ms);
-        if (age == HISTORY_OVER) {
+        const enum history_age age = p->is_past_period ? HISTORY_OVER
+                                                       : history_age(ring, s->upto, glance.time_ms,
+                                                                     p->report->tally.since_ms);
+        p->is_past_period = age == HISTORY_OVER;
+        if (p->is_past_period && p->machines.doubts == 0) {
             s->upto = 0;
             return;
         }
-        if (age == HISTORY_MISDATED) {
-            continue;
-        }
-        p->oldest_ms = timeline_is_possible(glance.time_ms) ? glance.time_ms : p->oldest_ms;
-        if (may_count(p->report, &glance)) {
-            FLY_CHECK(event_decode(body.data, body.size, s->tag, s->incarnation, &e, NULL) ==
-                      FLY_OK);
-            count_event(p, &e);
-        }
+        read_event(p, body, &glance, age);
     }
 }
 
 static void give_up(struct part *p)
 {
-    note_uncovered(p->report, p->oldest_ms);
+    note_gap(p);
     p->stored.upto = 0;
 }
 
@@ -280,7 +371,7 @@ static void on_stored(struct stored_events *s)
 {
     struct part *p = FLY_CONTAINER(s, struct part, stored);
 
-    p->unreachable |= s->silent;
+    p->unreachable |= s->silent && !p->is_past_period;
     if (s->ring.count > 0) {
         read_ring(p, &s->ring);
     } else {
@@ -306,7 +397,7 @@ static void read_page(struct front *f, struct part *p)
     } else if (stored_events_ask(f, &p->stored)) {
         return;
     } else {
-        p->unreachable = true;
+        p->unreachable |= !p->is_past_period;
         give_up(p);
     }
     go_on(p, 0);
@@ -319,6 +410,9 @@ static void answer(struct report *r, struct rpc_call *call)
     Fly__V1__UsageReply reply = FLY__V1__USAGE_REPLY__INIT;
     struct slice_texts silent;
 
+    for (const struct part *p = r->parts; p < r->parts + r->count; p++) {
+        count_machines(r, p);
+    }
     usage_tally_tell(&r->tally, &reply);
     if (r->uncovered_ms > reply.since_ms) {
         reply.uncovered_until_ms =
@@ -349,6 +443,7 @@ static void release(struct report *r)
     }
     for (uint32_t i = 0; i < r->count; i++) {
         free(r->parts[i].running);
+        usage_machines_fini(&r->parts[i].machines);
     }
     events_state(r->front)->usage_count--;
     usage_tally_fini(&r->tally);
@@ -426,6 +521,9 @@ static void front_usage(struct front *f, const struct front_request *in)
     *r = (struct report){.front = f, .ticket = ticket, .tally = tally, .pending = 1};
     (void)fly_copy_string(r->owner, sizeof r->owner, q->owner);
     (void)fly_copy_string(r->machine, sizeof r->machine, q->machine);
+    r->has_utilization =
+        q->owner[0] == '\0' && (q->by == FLY__V1__USAGE_GROUP__USAGE_GROUP_MACHINE ||
+                                q->by == FLY__V1__USAGE_GROUP__USAGE_GROUP_MACHINE_LABEL);
     events_state(f)->usage_count++;
     note_forgotten(r, f->config.peers);
     for (uint32_t i = 0; i < streams_count(f->config.streams); i++) {
@@ -437,6 +535,7 @@ static void front_usage(struct front *f, const struct front_request *in)
         *p = (struct part){.report = r,
                            .oldest_ms = in->now.wall_ms,
                            .stored = {.tag = st->tag, .done = on_stored}};
+        begin_machines(p);
         r->pending++;
         go_on(p, 0);
     }

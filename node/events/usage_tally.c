@@ -8,8 +8,9 @@
 enum { ROW_FRAME_BYTES = 4 }; /* a row's tag and length */
 
 struct share {
-    const struct usage_item *item; /* NULL: only a wait */
+    const struct usage_item *item; /* NULL: only a wait, or a machine */
     uint64_t ms;
+    const struct machine_times *times;
 };
 
 static Fly__V1__UsageRow *new_row(struct usage_tally *t, const char *name)
@@ -74,10 +75,27 @@ static Fly__V1__DeviceUsage *kind_of(struct usage_tally *t, Fly__V1__UsageRow *r
     return all[at];
 }
 
+static void add_times(struct usage_tally *t, Fly__V1__UsageRow *row, const struct machine_times *m)
+{
+    if (row->utilization == NULL) {
+        row->utilization = pool_message(&t->pool, &fly__v1__utilization__descriptor);
+    }
+    Fly__V1__Utilization *sum = row->utilization;
+
+    sum->listed_ms += m->listed_ms;
+    sum->used_ms += m->used_ms;
+    sum->down_ms += m->down_ms;
+    sum->cordoned_ms += m->cordoned_ms;
+    sum->fraction = sum->listed_ms > 0 ? (double)sum->used_ms / (double)sum->listed_ms : 0;
+}
+
 static void add_to_row(struct usage_tally *t, Fly__V1__UsageRow *row, struct share share)
 {
     const struct usage_item *item = share.item;
 
+    if (share.times != NULL) {
+        add_times(t, row, share.times);
+    }
     if (item == NULL) {
         row->waited_ms += share.ms;
         return;
@@ -124,22 +142,42 @@ static bool began_within(const struct usage_tally *t, const struct usage_item *i
     return item->started_ms >= t->since_ms && item->started_ms < t->until_ms;
 }
 
+uint64_t usage_item_ms(const struct usage_item *item, int64_t since_ms, int64_t until_ms)
+{
+    const int64_t from_ms = item->started_ms > since_ms ? item->started_ms : since_ms;
+    const int64_t to_ms = item->ended_ms < until_ms ? item->ended_ms : until_ms;
+
+    return from_ms < to_ms ? (uint64_t)(to_ms - from_ms) : 0;
+}
+
 void usage_tally_add(struct usage_tally *t, const struct usage_item *item)
 {
-    const int64_t from_ms = item->started_ms > t->since_ms ? item->started_ms : t->since_ms;
-    const int64_t to_ms = item->ended_ms < t->until_ms ? item->ended_ms : t->until_ms;
+    const uint64_t ms = usage_item_ms(item, t->since_ms, t->until_ms);
 
     /* After a takeover, another clock may have dated the end before the start. */
-    if (from_ms < to_ms || began_within(t, item)) {
-        add(t, item, (struct share){item, from_ms < to_ms ? (uint64_t)(to_ms - from_ms) : 0});
+    if (ms > 0 || began_within(t, item)) {
+        add(t, item, (struct share){.item = item, .ms = ms});
     }
 }
 
 void usage_tally_add_wait(struct usage_tally *t, const struct usage_item *item, uint32_t waited_ms)
 {
     if (waited_ms != 0 && began_within(t, item)) {
-        add(t, item, (struct share){NULL, waited_ms});
+        add(t, item, (struct share){.ms = waited_ms});
     }
+}
+
+void usage_tally_add_machine(struct usage_tally *t, const char *name, const char *labels,
+                             const struct machine_times *times)
+{
+    const struct usage_item machine = {.machine = name, .machine_labels = labels};
+
+    add(t, &machine, (struct share){.times = times});
+}
+
+static bool is_used(const Fly__V1__UsageRow *row)
+{
+    return row->reservations > 0 || row->waited_ms > 0;
 }
 
 static uint64_t device_ms(const Fly__V1__UsageRow *row)
@@ -156,8 +194,10 @@ static int largest_first(const void *left, const void *right)
 {
     const Fly__V1__UsageRow *a = *(Fly__V1__UsageRow *const *)left;
     const Fly__V1__UsageRow *b = *(Fly__V1__UsageRow *const *)right;
-    const uint64_t pairs[][2] = {
-        {a->machine_ms, b->machine_ms}, {device_ms(a), device_ms(b)}, {a->core_ms, b->core_ms}};
+    const uint64_t pairs[][2] = {{is_used(a), is_used(b)},
+                                 {a->machine_ms, b->machine_ms},
+                                 {device_ms(a), device_ms(b)},
+                                 {a->core_ms, b->core_ms}};
 
     for (size_t i = 0; i < FLY_ARRAY_COUNT(pairs); i++) {
         if (pairs[i][0] != pairs[i][1]) {
@@ -170,6 +210,7 @@ static int largest_first(const void *left, const void *right)
 void usage_tally_tell(struct usage_tally *t, Fly__V1__UsageReply *reply)
 {
     size_t bytes = 0;
+    size_t count = 0;
 
     if (t->count > 0) {
         qsort((void *)t->rows, t->count, sizeof(void *), largest_first);
@@ -179,13 +220,16 @@ void usage_tally_tell(struct usage_tally *t, Fly__V1__UsageReply *reply)
     reply->by = t->by;
     reply->total = total_of(t);
     reply->rows = t->rows;
-    for (reply->n_rows = 0; reply->n_rows < t->count; reply->n_rows++) {
-        bytes += ROW_FRAME_BYTES + fly__v1__usage_row__get_packed_size(t->rows[reply->n_rows]);
+    for (reply->n_rows = 0; count < t->count; count++) {
+        bytes += ROW_FRAME_BYTES + fly__v1__usage_row__get_packed_size(t->rows[count]);
         if (bytes > USAGE_ROWS_BYTES_MAX) {
             break;
         }
+        reply->n_rows += is_used(t->rows[count]);
     }
-    reply->omitted_rows = (uint32_t)(t->count - reply->n_rows);
+    reply->n_unused = count - reply->n_rows;
+    reply->unused = reply->n_unused > 0 ? t->rows + reply->n_rows : NULL;
+    reply->omitted_rows = (uint32_t)(t->count - count);
 }
 
 void usage_tally_fini(struct usage_tally *t)

@@ -15,7 +15,7 @@
 #include "proto/base/check.h"
 
 enum { KEY_SINCE = 1, KEY_UNTIL, KEY_BY, KEY_OWNER, KEY_MACHINE, KEY_CSV };
-enum { NUMBER_SIZE = 32, DEVICES_TEXT_SIZE = 1024, REPORT_MS = 120000 };
+enum { NUMBER_SIZE = 32, DEVICES_TEXT_SIZE = 1024, UTILIZATION_COLUMNS = 3, REPORT_MS = 120000 };
 
 static const struct argp_option options[] = {
     {"since", KEY_SINCE, "WHEN", 0,
@@ -65,6 +65,7 @@ static void add_row(struct table *table, const char *name, const Fly__V1__UsageR
     const uint64_t times[] = {row->machine_ms, row->core_ms, row->waited_ms};
     char hours[FLY_ARRAY_COUNT(times)][NUMBER_SIZE];
     char counts[2][NUMBER_SIZE];
+    char spent[UTILIZATION_COLUMNS][NUMBER_SIZE] = {""};
     char devices[DEVICES_TEXT_SIZE] = "";
     size_t size = 0;
 
@@ -77,8 +78,14 @@ static void add_row(struct table *table, const char *name, const Fly__V1__UsageR
         fly_text_append(devices, sizeof devices, &size, "%s%s=%.2f", i > 0 ? "," : "",
                         row->devices[i]->kind, usage_hours(row->devices[i]->ms));
     }
-    FLY_CHECK(table_add(table, (const char *const[]){name, counts[0], counts[1], hours[0], hours[1],
-                                                     hours[2], devices}));
+    if (row->utilization != NULL) {
+        (void)snprintf(spent[0], NUMBER_SIZE, "%.1f%%", 100 * row->utilization->fraction);
+        (void)snprintf(spent[1], NUMBER_SIZE, "%.2f", usage_hours(row->utilization->down_ms));
+        (void)snprintf(spent[2], NUMBER_SIZE, "%.2f", usage_hours(row->utilization->cordoned_ms));
+    }
+    FLY_CHECK(
+        table_add(table, (const char *const[]){name, counts[0], counts[1], hours[0], hours[1],
+                                               hours[2], devices, spent[0], spent[1], spent[2]}));
 }
 
 /* Always with its date, because the report's period has begun. */
@@ -100,14 +107,18 @@ static void print_table(const struct command *command, const Fly__V1__UsageReply
                                            {"MACHINE-H", true},
                                            {"CORE-H", true},
                                            {"WAITED-H", true},
-                                           {"DEVICE-H", false}};
-    struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
+                                           {"DEVICE-H", false},
+                                           {"USED", true},
+                                           {"DOWN-H", true},
+                                           {"CORDONED-H", true}};
+    const size_t omitted = report->total->utilization != NULL ? 0 : UTILIZATION_COLUMNS;
+    struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns) - omitted);
     char since[MOMENT_TEXT_SIZE];
     char until[MOMENT_TEXT_SIZE];
 
     TABLE_RANK(table, "CORE-H", "WAITED-H", "RESERVATIONS", "RUNNING");
-    for (size_t i = 0; i < report->n_rows; i++) {
-        add_row(table, report->rows[i]->name, report->rows[i]);
+    for (size_t i = 0; i < report->n_rows + report->n_unused; i++) {
+        add_row(table, usage_row_at(report, i)->name, usage_row_at(report, i));
     }
     add_row(table, "(total)", report->total);
     table_finish(table, stdout);
@@ -167,7 +178,9 @@ COMMAND_MAIN(command_usage_report)
             "Sums the machine hours, core hours, device hours and waiting time of reservations.\v"
             "Running reservations count until now. Machine hours are those of whole machines, "
             "which also count with all their cores and devices. A reservation counts for each "
-            "of its labels, or for each label that its machine has now. Needs scope watch.",
+            "of its labels, or for each label that its machine has now. --by machine and "
+            "machine-label also show unused machines, utilization, and the time down or cordoned. "
+            "Needs scope watch.",
         .options = options,
         .take = take,
         .user = &input,

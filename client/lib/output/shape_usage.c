@@ -39,6 +39,15 @@ static json_t *time_json(int64_t ms)
     return json_string(text);
 }
 
+static json_t *utilization_json(const Fly__V1__Utilization *u)
+{
+    return u == NULL ? json_null()
+                     : json_pack("{s:f,s:f,s:f,s:f,s:f}", "fraction", u->fraction, "listed_hours",
+                                 usage_hours(u->listed_ms), "used_hours", usage_hours(u->used_ms),
+                                 "down_hours", usage_hours(u->down_ms), "cordoned_hours",
+                                 usage_hours(u->cordoned_ms));
+}
+
 static json_t *row_json(const Fly__V1__UsageRow *row)
 {
     json_t *devices = json_object();
@@ -47,11 +56,22 @@ static json_t *row_json(const Fly__V1__UsageRow *row)
         (void)json_object_set_new(devices, row->devices[i]->kind,
                                   json_real(usage_hours(row->devices[i]->ms)));
     }
-    return json_pack("{s:o,s:I,s:I,s:f,s:f,s:o,s:f}", "name", shape_text_or_null(row->name),
+    return json_pack("{s:o,s:I,s:I,s:f,s:f,s:o,s:f,s:o}", "name", shape_text_or_null(row->name),
                      "reservations", (json_int_t)row->reservations, "running",
                      (json_int_t)row->running, "machine_hours", usage_hours(row->machine_ms),
                      "core_hours", usage_hours(row->core_ms), "device_hours", devices,
-                     "waiting_hours", usage_hours(row->waited_ms));
+                     "waiting_hours", usage_hours(row->waited_ms), "utilization",
+                     utilization_json(row->utilization));
+}
+
+static json_t *rows_json(Fly__V1__UsageRow *const *rows, size_t count)
+{
+    json_t *array = json_array();
+
+    for (size_t i = 0; i < count; i++) {
+        (void)json_array_append_new(array, row_json(rows[i]));
+    }
+    return array;
 }
 
 json_t *shape_usage(const ProtobufCMessage *message)
@@ -61,21 +81,18 @@ json_t *shape_usage(const ProtobufCMessage *message)
     if (report->total == NULL) {
         return NULL;
     }
-    json_t *rows = json_array();
     json_t *unreachable = json_array();
-    for (size_t i = 0; i < report->n_rows; i++) {
-        (void)json_array_append_new(rows, row_json(report->rows[i]));
-    }
     for (size_t i = 0; i < report->n_unreachable; i++) {
         (void)json_array_append_new(unreachable, shape_text(report->unreachable[i]));
     }
-    return json_pack("{s:o,s:o,s:s,s:o,s:I,s:o,s:o,s:o}", "since", time_json(report->since_ms),
-                     "until", time_json(report->until_ms), "by", shape_usage_group(report->by),
-                     "rows", rows, "omitted_rows", (json_int_t)report->omitted_rows, "total",
-                     row_json(report->total), "uncovered_until",
-                     report->uncovered_until_ms != 0 ? time_json(report->uncovered_until_ms)
-                                                     : json_null(),
-                     "unreachable", unreachable);
+    return json_pack(
+        "{s:o,s:o,s:s,s:o,s:o,s:I,s:o,s:o,s:o}", "since", time_json(report->since_ms), "until",
+        time_json(report->until_ms), "by", shape_usage_group(report->by), "rows",
+        rows_json(report->rows, report->n_rows), "unused",
+        rows_json(report->unused, report->n_unused), "omitted_rows",
+        (json_int_t)report->omitted_rows, "total", row_json(report->total), "uncovered_until",
+        report->uncovered_until_ms != 0 ? time_json(report->uncovered_until_ms) : json_null(),
+        "unreachable", unreachable);
 }
 
 /* Both rows have their kinds sorted, and the total has them all. */
@@ -88,6 +105,16 @@ static void put_devices(FILE *out, const Fly__V1__UsageRow *row, const Fly__V1__
             own < row->n_devices && strcmp(row->devices[own]->kind, total->devices[i]->kind) == 0;
         (void)fprintf(out, ",%.6f", usage_hours(has ? row->devices[own++]->ms : 0));
     }
+}
+
+static void put_utilization(FILE *out, const Fly__V1__Utilization *u)
+{
+    if (u == NULL) {
+        (void)fputs(",,,,,", out);
+        return;
+    }
+    (void)fprintf(out, ",%.6f,%.6f,%.6f,%.6f,%.6f", u->fraction, usage_hours(u->listed_ms),
+                  usage_hours(u->used_ms), usage_hours(u->down_ms), usage_hours(u->cordoned_ms));
 }
 
 char *shape_usage_csv(const Fly__V1__UsageReply *report)
@@ -116,14 +143,20 @@ char *shape_usage_csv(const Fly__V1__UsageReply *report)
         (void)fputc(',', out);
         csv_put_cell(out, title, ',');
     }
+    if (report->total->utilization != NULL) {
+        (void)fputs(",utilization,listed_hours,used_hours,down_hours,cordoned_hours", out);
+    }
     (void)fputc('\n', out);
-    for (size_t i = 0; i < report->n_rows; i++) {
-        const Fly__V1__UsageRow *row = report->rows[i];
+    for (size_t i = 0; i < report->n_rows + report->n_unused; i++) {
+        const Fly__V1__UsageRow *row = usage_row_at(report, i);
         csv_put_name(out, row->name);
         (void)fprintf(out, ",%s,%s,%s,%u,%u,%.6f,%.6f,%.6f", since, until, complete,
                       row->reservations, row->running, usage_hours(row->waited_ms),
                       usage_hours(row->machine_ms), usage_hours(row->core_ms));
         put_devices(out, row, report->total);
+        if (report->total->utilization != NULL) {
+            put_utilization(out, row->utilization);
+        }
         (void)fputc('\n', out);
     }
     FLY_CHECK(fclose(out) == 0);

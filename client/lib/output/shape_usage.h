@@ -17,6 +17,12 @@ static inline double usage_hours(uint64_t ms)
     return (double)ms / 3600000;
 }
 
+/* Tables have the unused rows behind the others. */
+static inline const Fly__V1__UsageRow *usage_row_at(const Fly__V1__UsageReply *report, size_t index)
+{
+    return index < report->n_rows ? report->rows[index] : report->unused[index - report->n_rows];
+}
+
 shape_reply shape_usage; /* UsageReply */
 /* Each row says from when its sums are complete, because CSV has no place for a note. The caller
  * frees the text. */
