@@ -39,11 +39,19 @@ void api_list_waiters(struct api *api, struct http_call *call, const char *rest)
 {
     Fly__V1__ListWaitersRequest request = FLY__V1__LIST_WAITERS_REQUEST__INIT;
     char after[NUMBER_SIZE] = "";
-    const struct api_param params[] = {{"after", after, sizeof after}};
+    char list[FLY_PARTS_VMS_MAX * FLY_NAME_SIZE] = "";
+    char *machines[FLY_PARTS_VMS_MAX + 1]; /* the edge refuses one too many */
+    const struct api_param params[] = {{"after", after, sizeof after},
+                                       {"machine", list, sizeof list}};
 
     (void)rest;
     if (api_params(call, params, FLY_ARRAY_COUNT(params)) &&
         api_param_number(call, "after", after, 0, INT64_MAX, &request.after)) {
+        request.machines = machines;
+        for (char *at = list[0] != '\0' ? list : NULL;
+             at != NULL && request.n_machines < FLY_ARRAY_COUNT(machines);) {
+            machines[request.n_machines++] = strsep(&at, ",");
+        }
         api_forward(api, call, &rpc_line_list, &request.base, waiters_json);
     }
 }

@@ -8,6 +8,7 @@
 #include "node/line/launches.h"
 #include "node/line/waits.h"
 #include "node/server/forward.h"
+#include "node/server/version_gate.h"
 #include "node/slice/host.h"
 #include "proto/base/check.h"
 
@@ -128,7 +129,10 @@ static void serve_leave(struct front *f, const struct front_request *in)
 
 static void serve_list(struct front *f, const struct front_request *in)
 {
-    if (is_served_here(f, in, &rpc_line_nodes_list)) {
+    const Fly__V1__ListWaitersRequest *q = in->message;
+
+    if ((q->n_machines == 0 || front_requires(f, in->call, CHANGE_WAITERS_OF_MACHINES)) &&
+        is_served_here(f, in, &rpc_line_nodes_list)) {
         acting_list(line_state(f)->acting, in);
     }
 }

@@ -6,6 +6,7 @@
 #include "client/cli/arguments.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/free_times.h"
+#include "client/cli/machine_waiters.h"
 #include "client/cli/print.h"
 #include "client/cli/vm_word.h"
 #include "client/command/reserve/reserved_text.h"
@@ -27,6 +28,8 @@ struct extend {
     const char *until; /* NULL: the time is a duration */
     const char *key;   /* of --key; NULL: none */
     json_t *results;   /* of a group, with --json; else NULL */
+    struct machine_waiters waiters;
+    bool knows_waiters;
     char random_key[2 * RANDOM_SIZE + 1];
 };
 
@@ -108,7 +111,7 @@ static int put_answer(const struct extend *e, const Fly__V1__Vm *vm, bool unchan
     if (command->json) {
         json_t *object = shape_vm(vm);
         (void)json_object_set_new(object, "unchanged", json_boolean(unchanged));
-        put_json(e, object);
+        put_json(e, machine_waiters_shape(&e->waiters, vm, object));
     } else {
         reserved_put(stdout, command, vm);
         (void)fflush(stdout);
@@ -149,7 +152,17 @@ static int put_refusal(struct extend *e, struct failure *failure)
     return code;
 }
 
-static int extend_one(struct extend *e, const char *id)
+/* Only after the first extension, which a silent line must not delay. */
+static void find_waiters(struct extend *e, const struct name_group *named, const Fly__V1__Vm *vm)
+{
+    if (!e->knows_waiters) {
+        machine_waiters_fetch(&e->waiters, &e->command, named->count > 0 ? named->vms : &vm,
+                              named->count > 0 ? named->count : 1);
+    }
+    e->knows_waiters = true;
+}
+
+static int extend_one(struct extend *e, const struct name_group *named, const char *id)
 {
     struct command *command = &e->command;
     struct rpc_reply reply = {0};
@@ -160,6 +173,7 @@ static int extend_one(struct extend *e, const char *id)
     if (command_try(command, &rpc_edge_extend, &e->request.base, &reply, &failure) == FLY_OK) {
         const Fly__V1__ExtendReply *answer = (const Fly__V1__ExtendReply *)reply.message;
         command_did(command, answer->unchanged ? "VM %s keeps its end" : "VM %s has a new end", id);
+        find_waiters(e, named, answer->vm);
         code = put_answer(e, answer->vm, answer->unchanged);
     } else {
         code = put_refusal(e, &failure);
@@ -184,13 +198,17 @@ static int extend_group(struct extend *e, const struct vm_group *group)
     e->results = count > 1 && command->json ? json_array() : NULL;
     for (size_t i = 0; i < count && last != EXIT_NO_EDGE && (i == 0 || !session_interrupted());
          i++) {
-        last = extend_one(e, vm_group_id(group, i));
+        last = extend_one(e, &group->named, vm_group_id(group, i));
         extended += last == EXIT_DONE;
         code = code == EXIT_DONE || last == EXIT_TRY_AGAIN ? last : code;
     }
     if (e->results != NULL) {
         command_put_json_lines(e->results);
     }
+    if (!command->json) {
+        machine_waiters_say(&e->waiters, command);
+    }
+    machine_waiters_fini(&e->waiters);
     if (extended == count) {
         return EXIT_DONE;
     }

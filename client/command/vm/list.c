@@ -30,7 +30,8 @@ enum {
 
 static const struct argp_option options[] = {
     {"region", KEY_REGION, "CODE", 0, "Filter by region", 0},
-    {"machine", KEY_MACHINE, "NAME", 0, "Filter by machine", 0},
+    {"machine", KEY_MACHINE, "NAME", 0,
+     "Filter by machine; with --waiting, by a machine that would suit", 0},
     {"name", KEY_NAME, "PREFIX", 0, "Filter by name prefix", 0},
     {"subject", KEY_SUBJECT, "NAME", 0, "Filter by owner", 0},
     {"label", KEY_LABEL, "WORD", 0, "Filter by label", 0},
@@ -191,11 +192,12 @@ COMMAND_MAIN(command_list)
         command_usage("--booked takes neither --waiting nor --state");
     }
     input.state = input.booked ? FLY__V1__VM_STATE__VM_STATE_BOOKED : input.state;
-    if (input.waiting && (input.machine[0] != '\0' || input.state != 0)) {
-        command_usage("--waiting takes neither --machine nor --state: a waiter has no VM yet");
+    if (input.waiting && input.state != 0) {
+        command_usage("--waiting takes no --state: a waiter has no VM yet");
     }
     if (input.waiting) {
-        const struct waiting_filter filter = {input.region, input.name, input.subject, input.label};
+        const struct waiting_filter filter = {input.region, input.name, input.subject, input.label,
+                                              input.machine};
         return command_end(&command, list_waiting(&command, &filter));
     }
     int code = fetch(&command, &input, &shown);

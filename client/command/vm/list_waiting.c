@@ -192,8 +192,14 @@ int list_waiting(struct command *command, const struct waiting_filter *filter)
     struct rpc_reply *pages = NULL;
     size_t page_count = 0;
     const Fly__V1__ListWaitersReply *page = NULL;
+    char *machine = (char *)(uintptr_t)filter->machine;
     int code = EXIT_DONE;
 
+    request.machines = &machine;
+    request.n_machines = machine[0] != '\0';
+    if (request.n_machines > 0 && !command_requires(command, CHANGE_WAITERS_OF_MACHINES, &code)) {
+        return code;
+    }
     do {
         struct rpc_reply *reply = command_next_page(&pages, &page_count);
         if (command_call(command, &rpc_line_list, &request.base, false, reply, &code) != FLY_OK) {

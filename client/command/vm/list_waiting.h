@@ -10,6 +10,7 @@ struct waiting_filter {
     const char *name_prefix;
     const char *subject;
     const char *label;
+    const char *machine; /* that it could use */
 };
 
 /* Returns the exit code. */

@@ -15,6 +15,7 @@
 #include "client/cli/booking_list.h"
 #include "client/cli/command.h"
 #include "client/cli/dispatch.h"
+#include "client/cli/machine_waiters.h"
 #include "client/cli/node_command.h"
 #include "client/cli/print.h"
 #include "client/cli/say.h"
@@ -283,21 +284,48 @@ static bool show_group(struct command *command, char vm[static VMID_TEXT_SIZE])
 {
     struct vm_group group = {.id = ""};
     const struct name_group *named = &group.named;
+    struct machine_waiters waiters;
 
     command_vm_group(command, 0, VM_GROUP_SHOW, &group);
     const bool is_several = vm_group_count(&group) > 1;
     (void)fly_copy_string(vm, VMID_TEXT_SIZE, vm_group_id(&group, 0));
+    machine_waiters_fetch(&waiters, command, named->vms, is_several ? named->count : 0);
     if (is_several && command->json) {
         for (size_t i = 0; i < named->count; i++) {
-            command_put_json_element(shape_vm(named->vms[i]), i);
+            command_put_json_element(
+                machine_waiters_shape(&waiters, named->vms[i], shape_vm(named->vms[i])), i);
         }
         command_end_json_elements(named->count);
     } else if (is_several) {
         table_finish((named->is_booked ? booking_table : vm_table)(named->vms, named->count),
                      stdout);
+        (void)fflush(stdout);
+        machine_waiters_say(&waiters, command);
     }
+    machine_waiters_fini(&waiters);
     vm_group_fini(&group);
     return is_several;
+}
+
+static int show_status(struct command *command, const Fly__V1__Vm *vm)
+{
+    struct machine_waiters waiters;
+
+    if (vm == NULL || vm->id[0] == '\0') {
+        return command_show_vm(command, vm); /* which says what is wrong */
+    }
+    machine_waiters_fetch(&waiters, command, &vm, 1);
+    if (command->json) {
+        command_put_json(machine_waiters_shape(&waiters, vm, shape_vm(vm)));
+    } else {
+        (void)command_show_vm(command, vm);
+        put_app_address(command, vm);
+        command_put_volumes(command, vm);
+        booking_put_delay(command, vm);
+        machine_waiters_put(&waiters, command);
+    }
+    machine_waiters_fini(&waiters);
+    return EXIT_DONE;
 }
 
 static int run(struct command *command, const struct command_about *about, bool waits)
@@ -344,13 +372,9 @@ static int run(struct command *command, const struct command_about *about, bool 
             say_scheduled_runs(command, told);
         }
         /* of an answer without a VM the latter says what is wrong */
-        code = told != NULL && about->show != NULL ? about->show(command, told)
-                                                   : show_changed(command, told, false);
-        if (is_status && code == EXIT_DONE && !command->json) {
-            put_app_address(command, told);
-            command_put_volumes(command, told);
-            booking_put_delay(command, told);
-        }
+        code = is_status                             ? show_status(command, told)
+               : told != NULL && about->show != NULL ? about->show(command, told)
+                                                     : show_changed(command, told, false);
     }
     rpc_reply_fini(&reply);
     failure_fini(&failure);

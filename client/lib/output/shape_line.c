@@ -60,6 +60,10 @@ json_t *shape_waiter(const Fly__V1__Waiter *waiter)
                                                    "urgent", demand->launch->urgent, "at_quota",
                                                    waiter->at_quota, "and", more));
     (void)json_object_set_new(object, "detached", shape_detachment(demand->detached));
+    if (waiter->n_machines > 0) {
+        (void)json_object_set_new(object, "machines",
+                                  shape_machine_names(waiter->machines, waiter->n_machines));
+    }
     return shape_expected_start(object, waiter->expected_start_ms, waiter->no_start);
 }
 

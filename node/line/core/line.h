@@ -207,6 +207,12 @@ static inline bool line_lacks_quota(const struct line_place *p)
     return p->at_quota || p->yields_quota;
 }
 
+/* False: only its user's quota keeps it waiting, and it has no plan, so it claims no machine. */
+static inline bool line_awaits_machines(const struct line_place *p)
+{
+    return !line_lacks_quota(p) || p->start_ms != 0;
+}
+
 /* Whether the waiters of an earlier line still have time to return. */
 static inline bool line_awaits_waiters(const struct line *l, int64_t now_ms)
 {

@@ -232,7 +232,7 @@ uint32_t line_position(const struct line *l, const struct line_place *p)
 
     for (const struct line_place *q = line_next(l, NULL); q != NULL && line_precedes(q, p);
          q = line_next(l, q)) {
-        position += (!line_lacks_quota(q) || q->start_ms != 0) && compete(q, p);
+        position += line_awaits_machines(q) && compete(q, p);
     }
     return position;
 }
