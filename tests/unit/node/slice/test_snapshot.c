@@ -403,7 +403,7 @@ static void test_refusals(void **unused)
         {"more memory", {.machines_max = 9, .records_max = 640}, VERSION, FLY_OK},
         {"fewer machines", {.machines_max = 3, .records_max = 64}, VERSION, FLY_RESOURCE_EXHAUSTED},
         {"fewer records", {.machines_max = 4, .records_max = 63}, VERSION, FLY_RESOURCE_EXHAUSTED},
-        {"a newer version", {.machines_max = 4, .records_max = 64}, 12, FLY_UNIMPLEMENTED},
+        {"a newer version", {.machines_max = 4, .records_max = 64}, 13, FLY_UNIMPLEMENTED},
         {"a version that never was", {.machines_max = 4, .records_max = 64}, 0, FLY_DATA_LOSS},
     };
     struct slice_state *s = some_state(false);
