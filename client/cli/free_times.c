@@ -55,7 +55,7 @@ static void advise_end(const struct obstacle_list *list, const struct launching_
     }
 }
 
-/* A booking takes neither a command nor conditions, so the advice is a whole new command. */
+/* A booking takes no command, so the advice is a whole new one. */
 static void advise_start(const struct obstacle_list *list, const struct launching_spec *spec,
                          bool has_options, char out[static LINE_SIZE])
 {
@@ -81,15 +81,42 @@ static void advise_start(const struct obstacle_list *list, const struct launchin
     }
 }
 
+static void advise_period(const Fly__V1__Refusal *refusal, const struct launching_spec *spec,
+                          char out[static LINE_SIZE])
+{
+    char lead[OBSTACLE_SENTENCE_SIZE];
+    char time[HOLDING_TIME_SIZE];
+    size_t used = 0;
+
+    (void)holding_user_clock()(refusal->bookable_from_ms, HOLDING_EXACT, time);
+    fly_text_append(out, LINE_SIZE, &used, "%s for as long from %s: use --at \"%s\"",
+                    obstacle_words_group(launching_count(spec), lead), time, time);
+    if (spec->ttl_s == 0) {
+        fly_text_append(out, LINE_SIZE, &used, " --until \"%s\"",
+                        holding_user_clock()(refusal->bookable_until_ms, HOLDING_EXACT, time));
+    }
+}
+
 struct free_times free_times_of_refusal(const Fly__V1__Refusal *refusal,
                                         const struct launching_spec *spec)
 {
     struct free_times times = {{"", ""}};
 
-    if (refusal != NULL) {
-        const struct obstacle_list list =
-            list_of(refusal->obstacles, refusal->n_obstacles, refusal->obstacle_count);
+    if (refusal == NULL) {
+        return times;
+    }
+    const struct obstacle_list list =
+        list_of(refusal->obstacles, refusal->n_obstacles, refusal->obstacle_count);
+    const bool is_group = spec->starts_ms != 0 && !is_single(spec);
+
+    if (!is_group) {
         advise_end(&list, spec, is_single(spec), times.lines[0]);
+    }
+    if (refusal->bookable_from_ms != 0) {
+        advise_period(refusal, spec, times.lines[1]);
+    } else if (is_group) {
+        (void)obstacle_words_no_time(&list, times.lines[1]);
+    } else {
         advise_start(&list, spec, is_single(spec), times.lines[1]);
     }
     return times;

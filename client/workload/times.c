@@ -42,10 +42,16 @@ static void check_booking(const struct launch_input *input, bool has_end)
     if (input->lease_s != 0) {
         command_usage("--at books a machine for later, and runs no command: omit what follows --");
     }
-    if (input->candidates.count != 1 || !input->whole_machine || input->count > 1 ||
-        input->more_count > 0) {
-        command_usage("--at books one whole machine by its name, as in: flyrpc reserve rig-01 --at "
-                      "\"thu 14:00\" --until 18:00");
+    for (size_t i = 0; i <= input->more_count; i++) {
+        if (!(i == 0 ? input : &input->more[i - 1])->whole_machine) {
+            command_usage("--at books only whole machines: omit the size, or let --device select "
+                          "them with --whole-machine");
+        }
+    }
+    if (input->candidates.count == 0 && input->where[0] == '\0' && input->devices[0] == '\0' &&
+        input->count == 0 && input->more_count == 0) {
+        command_usage("--at needs machines' names, --where or --count, as in: flyrpc reserve "
+                      "rig-01 --at \"thu 14:00\" --until 18:00");
     }
     if (input->wait_for_room_ms > 0) {
         command_usage("a booking does not wait in the line: omit --wait-for-room or --at");

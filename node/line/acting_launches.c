@@ -33,14 +33,16 @@ static void describe_lack(const struct acting *a, const struct line_place *p,
                             !line_part_matches(&a->view.core, p, out->pb.lacking_part - 1);
 }
 
-static void judge_booking(struct acting *a, const struct read_demand *read, int64_t starts_ms,
-                          int64_t now_ms, struct acting_answer *out)
+/* An edge that chooses the machines of a booking leaves the awaited ones out by itself. */
+static void judge_booking(struct acting *a, const struct read_demand *read, bool chooses,
+                          int64_t starts_ms, int64_t now_ms, struct acting_answer *out)
 {
     const struct catalog *c = a->front->config.catalog;
     const struct line_demand *d = &read->parts[0];
     uint32_t passed = 0;
 
-    for (uint32_t i = 0; a->line.count > 0 && !read->urgent && i < d->candidate_count; i++) {
+    for (uint32_t i = 0; a->line.count > 0 && !read->urgent && !chooses && i < d->candidate_count;
+         i++) {
         struct catalog_machine m;
         const uint32_t slice = catalog_machine_lookup(c, d->candidates[i], &m);
         if (slice != 0) {
@@ -90,7 +92,10 @@ bool acting_judge(struct acting *a, const struct front_request *in, struct actin
         return false;
     }
     if (demand->launch->starts_at_ms != 0) {
-        judge_booking(a, &read, demand->launch->starts_at_ms, now.boot_ms, out);
+        judge_booking(a, &read,
+                      demand->launch->n_candidates != 1 || demand->count > 1 ||
+                          demand->n_more_parts > 0,
+                      demand->launch->starts_at_ms, now.boot_ms, out);
         return true;
     }
     const bool has_ticket =

@@ -23,11 +23,13 @@ static bool read_quota(const struct front *f, const struct rpc_call *call, struc
            (out->max.vms != 0 || quota_limits_sizes(out));
 }
 
-bool booking_bars_may_apply(struct front *f, const struct rpc_call *call)
+bool booking_bars_may_apply(const struct booking_bars *bars, struct front *f,
+                            const struct rpc_call *call)
 {
     struct quota quota;
 
-    return has_waiters(f) || read_quota(f, call, &quota);
+    return (!bars->ignores_line && has_waiters(f)) ||
+           (!bars->ignores_quota && read_quota(f, call, &quota));
 }
 
 static void on_awaited(struct fanout *fan, uint64_t unused, const struct rpc_reply *reply)
@@ -95,9 +97,9 @@ void booking_bars_fetch(struct booking_bars *bars, struct front *f, struct rpc_c
                         booking_bars_done *done)
 {
     const char *subject = front_user(call)->subject;
-    const bool asks_line = count > 0 && has_waiters(f);
+    const bool asks_line = count > 0 && !bars->ignores_line && has_waiters(f);
     /* Without bookings, a user's use only falls from now on. */
-    const bool counts = count > 0 && read_quota(f, call, &bars->quota) &&
+    const bool counts = count > 0 && !bars->ignores_quota && read_quota(f, call, &bars->quota) &&
                         (is_booking || front_uses_may_have_bookings(f, subject));
 
     bars->ticket = asks_line || counts ? front_slot_take(&f->served, call) : 0;
@@ -135,12 +137,27 @@ bool booking_bars_are_unknown(const struct booking_bars *bars, struct refusal *o
 
 static bool is_same_use(const struct quota_use *a, const struct quota_use *b)
 {
-    bool is_same = a->millicores == b->millicores && a->memory_bytes == b->memory_bytes;
+    bool is_same =
+        a->vms == b->vms && a->millicores == b->millicores && a->memory_bytes == b->memory_bytes;
 
     for (uint32_t i = 0; i < a->devices.kind_count; i++) {
         is_same = is_same && a->devices.kinds[i].count == b->devices.kinds[i].count;
     }
     return is_same;
+}
+
+void booking_bars_spend(struct booking_bars *bars, const struct quota_use *wanted, int64_t now_ms,
+                        struct placing_machine *machine)
+{
+    if (bars->spent == NULL || !is_same_use(wanted, &bars->wanted)) {
+        bars->wanted = *wanted;
+        bars->spent = reallocarray(bars->spent, bars->table.count + 1, sizeof *bars->spent);
+        FLY_CHECK(bars->spent != NULL);
+        bars->spent_count =
+            timetable_spent(&bars->table, now_ms, &bars->quota, wanted, bars->spent);
+    }
+    machine->spent = bars->spent;
+    machine->spent_count = bars->spent_count;
 }
 
 void booking_bars_apply(struct booking_bars *bars, size_t index, const struct placing_spec *spec,
@@ -159,15 +176,7 @@ void booking_bars_apply(struct booking_bars *bars, size_t index, const struct pl
     } else {
         quota_add_vms(&wanted, 1, share.millicores, share.memory_bytes, &spec->devices);
     }
-    if (bars->spent == NULL || !is_same_use(&wanted, &bars->wanted)) {
-        bars->wanted = wanted;
-        bars->spent = reallocarray(bars->spent, bars->table.count + 1, sizeof *bars->spent);
-        FLY_CHECK(bars->spent != NULL);
-        bars->spent_count =
-            timetable_spent(&bars->table, spec->now_ms, &bars->quota, &wanted, bars->spent);
-    }
-    machine->spent = bars->spent;
-    machine->spent_count = bars->spent_count;
+    booking_bars_spend(bars, &wanted, spec->now_ms, machine);
 }
 
 void booking_bars_free(struct booking_bars *bars)

@@ -13,6 +13,9 @@ typedef void booking_bars_done(struct front *f, struct rpc_call *call, struct bo
 
 /* Embed it, all zero. Nothing is then barred. */
 struct booking_bars {
+    bool ignores_line; /* the caller may set these two before the fetch */
+    bool ignores_quota;
+
     struct fanout fan;
     uint64_t ticket; /* of the call, in front.served */
     booking_bars_done *done;
@@ -33,7 +36,8 @@ struct booking_bars {
 };
 
 /* Whether anything may bar this user. Needs no call. */
-bool booking_bars_may_apply(struct front *f, const struct rpc_call *call);
+bool booking_bars_may_apply(const struct booking_bars *bars, struct front *f,
+                            const struct rpc_call *call);
 /* Holds the call, and runs `done` once, possibly before it returns. `is_booking` is false for a
  * request whose quota has room now. */
 void booking_bars_fetch(struct booking_bars *bars, struct front *f, struct rpc_call *call,
@@ -43,6 +47,9 @@ void booking_bars_fetch(struct booking_bars *bars, struct front *f, struct rpc_c
 bool booking_bars_are_unknown(const struct booking_bars *bars, struct refusal *out);
 /* Completes the machine with this index, which borrows until the next call. */
 void booking_bars_apply(struct booking_bars *bars, size_t index, const struct placing_spec *spec,
+                        struct placing_machine *machine);
+/* Gives the machine the times at which the quota has no room for `wanted`. Needs `has_quota`. */
+void booking_bars_spend(struct booking_bars *bars, const struct quota_use *wanted, int64_t now_ms,
                         struct placing_machine *machine);
 void booking_bars_free(struct booking_bars *bars);
 

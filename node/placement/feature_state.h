@@ -2,6 +2,7 @@
 #ifndef FLY_NODE_PLACEMENT_FEATURE_STATE_H
 #define FLY_NODE_PLACEMENT_FEATURE_STATE_H
 
+#include "node/placement/core/group.h"
 #include "node/placement/core/sweep.h"
 #include "node/placement/front_line.h"
 #include "node/server/feature.h"
@@ -20,6 +21,7 @@ struct placement_state {
     uint32_t running_count;
     int64_t next_due_ms; /* of the launches */
     struct sweep sweep;
+    struct group_turn group_turn;
     struct fly_list quotas; /* of those who launch now */
     uint32_t quota_waiting;
 };

@@ -15,9 +15,11 @@
 
 /* --- the owner --- */
 
+_Static_assert((int)CANDIDATES_MAX <= (int)OWNER_BOOKABLE_MAX, "an owner can rank a whole list");
+
 struct found {
-    uint32_t region_order;
-    uint32_t cores;
+    int64_t from_ms;
+    uint64_t rank;
     const char *name;
     int64_t until_ms;
 };
@@ -32,16 +34,15 @@ struct best {
     uint32_t region_order;
 };
 
-/* The order of placing_rank for whole machines, and then the name. */
 static int compare_found(const void *left, const void *right)
 {
     const struct found *a = left;
     const struct found *b = right;
 
-    if (a->region_order != b->region_order) {
-        return a->region_order < b->region_order ? -1 : 1;
+    if (a->from_ms != b->from_ms) {
+        return a->from_ms < b->from_ms ? -1 : 1;
     }
-    return a->cores != b->cores ? (a->cores < b->cores ? -1 : 1) : strcmp(a->name, b->name);
+    return a->rank != b->rank ? (a->rank < b->rank ? -1 : 1) : strcmp(a->name, b->name);
 }
 
 static void trim(struct best *best)
@@ -62,7 +63,27 @@ static uint32_t region_order(const Fly__V1__BookableRequest *q, const char *regi
     return UINT32_MAX;
 }
 
-static void add_found(void *user, const struct slice_machine *m, int64_t until_ms)
+/* The order of placing_rank for whole machines. A plan leaves devices to those who ask for them,
+ * and holders and other bookings the room to grow. Named machines keep their order. */
+static uint64_t rank_of(const struct best *best, const struct slice_machine *m)
+{
+    const Fly__V1__BookableRequest *q = best->request;
+    uint64_t tier = 0;
+
+    for (size_t i = 0; i < q->n_machines; i++) {
+        if (strcmp(q->machines[i], m->name) == 0) {
+            return i;
+        }
+    }
+    if (q->order == FLY__V1__BOOKABLE_ORDER__BOOKABLE_ORDER_IDLE) {
+        tier = (m->has_devices && q->devices[0] == '\0' ? 4U : 0U) | (m->vm_count > 0 ? 2U : 0U) |
+               (m->booked_s != 0 ? 1U : 0U);
+    }
+    return (uint64_t)best->region_order << 35 | tier << 32 |
+           (q->largest_first ? UINT32_MAX - m->cores : m->cores);
+}
+
+static void add_found(void *user, const struct slice_machine *m, const struct placing_verdict *v)
 {
     struct best *best = user;
     const uint32_t limit = best->request->limit;
@@ -71,12 +92,11 @@ static void add_found(void *user, const struct slice_machine *m, int64_t until_m
         best->region = m->region;
         best->region_order = region_order(best->request, m->region);
     }
-    const struct found found = {best->region_order,
-                                best->request->largest_first ? UINT32_MAX - m->cores : m->cores,
-                                m->name, until_ms};
+    const struct found found = {v->lacks != 0 ? v->from_ms : 0, rank_of(best, m), m->name,
+                                v->from_until_ms != STAY_ENDLESS ? v->from_until_ms : 0};
 
-    best->total += found.region_order != UINT32_MAX;
-    if (found.region_order == UINT32_MAX ||
+    best->total += best->region_order != UINT32_MAX;
+    if (best->region_order == UINT32_MAX ||
         (best->trimmed && compare_found(&found, &best->found[limit - 1]) >= 0)) {
         return;
     }
@@ -86,46 +106,71 @@ static void add_found(void *user, const struct slice_machine *m, int64_t until_m
     }
 }
 
-static void keep(struct bookable_slice *out, const char *name, int64_t free_until_ms)
+static void keep(struct bookable_slice *out, struct found found)
 {
     struct bookable_machine *m = &out->machines[out->count++];
 
-    (void)fly_copy_string(m->name, sizeof m->name, name);
-    m->free_until_ms = free_until_ms;
+    (void)fly_copy_string(m->name, sizeof m->name, found.name);
+    m->free_until_ms = found.until_ms;
+    m->rank = found.rank;
+    m->from_ms = found.from_ms;
+}
+
+static bool read_request(const Fly__V1__BookableRequest *q, struct owner_call *booking)
+{
+    struct fly_error error;
+
+    *booking = (struct owner_call){.packing = q->largest_first ? PACKING_SPREAD : PACKING_NONE,
+                                   .terms = {.whole = true,
+                                             .reserved = true,
+                                             .calendar = (uint8_t)q->calendar,
+                                             .starts_s = q->starts_s,
+                                             .until_s = q->until_s}};
+    for (size_t i = 0; i < q->n_regions; i++) {
+        if (strlen(q->regions[i]) >= FLY_REGION_SIZE) {
+            return false;
+        }
+    }
+    return q->starts_s != 0 && q->limit != 0 && q->limit <= CANDIDATES_MAX &&
+           q->calendar <= CALENDAR_ADMIN && q->n_machines <= REGION_LIST_MAX &&
+           fly_copy_string(booking->subject, sizeof booking->subject, q->subject) &&
+           fly_copy_string(booking->where, sizeof booking->where, q->where) &&
+           strchr(q->where, ' ') == NULL && /* a blank ends the conditions in a filter */
+           fly_copy_string(booking->teams, sizeof booking->teams, q->teams) &&
+           devices_parse(q->devices, &booking->terms.devices, &error) == FLY_OK;
 }
 
 /* Returns why there is no answer, or NULL. The caller frees `out->machines`. */
 static const char *list_here(struct owner *owner, const Fly__V1__BookableRequest *q,
                              struct bookable_slice *out)
 {
-    struct owner_call booking = {
-        .terms = {.whole = true, .reserved = true, .starts_s = q->starts_s, .until_s = q->until_s}};
-    struct fly_error error;
+    struct owner_call booking;
 
-    if (q->starts_s == 0 || q->limit == 0 || q->limit > CANDIDATES_MAX ||
-        q->calendar > CALENDAR_ADMIN ||
-        !fly_copy_string(booking.subject, sizeof booking.subject, q->subject) ||
-        !fly_copy_string(booking.where, sizeof booking.where, q->where) ||
-        !fly_copy_string(booking.teams, sizeof booking.teams, q->teams) ||
-        devices_parse(q->devices, &booking.terms.devices, &error) != FLY_OK) {
+    if (!read_request(q, &booking)) {
         return "the request is invalid";
     }
-    booking.terms.calendar = (uint8_t)q->calendar;
     struct best best = {.request = q, .found = calloc(2 * (size_t)q->limit, sizeof *best.found)};
-    int64_t *scratch = calloc(slice_machine_slots(owner_state(owner)) + 1, sizeof *scratch);
+    const struct bookable_search search = {
+        .machines = (const char *const *)q->machines,
+        .machine_count = q->n_machines,
+        .enough = q->order == FLY__V1__BOOKABLE_ORDER__BOOKABLE_ORDER_IDLE ? q->limit : 0,
+        .regions = (const char *const *)q->regions,
+        .region_count = q->n_regions,
+        .with_later = q->order == FLY__V1__BOOKABLE_ORDER__BOOKABLE_ORDER_START,
+        .scratch = malloc((slice_machine_slots(owner_state(owner)) + 1) * sizeof(int64_t)),
+        .visit = add_found,
+        .user = &best};
 
     out->machines = calloc(q->limit, sizeof *out->machines);
-    FLY_CHECK(best.found != NULL && scratch != NULL && out->machines != NULL);
-    const char *hindrance =
-        owner_list_bookable(owner, &booking, host_now(), scratch, add_found, &best);
+    FLY_CHECK(best.found != NULL && search.scratch != NULL && out->machines != NULL);
+    const char *hindrance = owner_list_bookable(owner, &booking, host_now(), &search);
     trim(&best);
     for (size_t i = 0; i < best.count; i++) {
-        const int64_t until_ms = best.found[i].until_ms;
-        keep(out, best.found[i].name, until_ms != STAY_ENDLESS ? until_ms : 0);
+        keep(out, best.found[i]);
     }
     out->answered = hindrance == NULL;
     out->total = best.total;
-    free(scratch);
+    free(search.scratch);
     free(best.found);
     return hindrance;
 }
@@ -135,14 +180,21 @@ static void reply(struct rpc_call *call, struct bookable_slice *list)
     Fly__V1__BookableReply message = FLY__V1__BOOKABLE_REPLY__INIT;
     char *names[CANDIDATES_MAX];
     int64_t ends_ms[CANDIDATES_MAX];
+    int64_t starts_ms[CANDIDATES_MAX];
+    uint64_t ranks[CANDIDATES_MAX];
 
     for (size_t i = 0; i < list->count; i++) {
         names[i] = list->machines[i].name;
         ends_ms[i] = list->machines[i].free_until_ms;
+        starts_ms[i] = list->machines[i].from_ms;
+        ranks[i] = list->machines[i].rank;
     }
+    message.from_ms = starts_ms;
+    message.ranks = ranks;
     message.machines = names;
     message.free_until_ms = ends_ms;
-    message.n_machines = message.n_free_until_ms = list->count;
+    message.n_machines = message.n_free_until_ms = message.n_from_ms = message.n_ranks =
+        list->count;
     message.total = list->total;
     rpc_call_reply(call, &message.base);
 }
@@ -178,21 +230,27 @@ struct search {
     struct bookable_slice slices[];
 };
 
-static void on_reply(struct fanout *fan, uint64_t index, const struct rpc_reply *reply)
+void front_bookable_take(const struct rpc_reply *reply, struct bookable_slice *out)
 {
-    struct bookable_slice *out = &FLY_CONTAINER(fan, struct search, fan)->slices[index];
     const Fly__V1__BookableReply *list = (const Fly__V1__BookableReply *)reply->message;
 
-    if (reply->status != FLY_OK || list->n_machines != list->n_free_until_ms) {
+    if (reply->status != FLY_OK || list->n_machines != list->n_free_until_ms ||
+        list->n_machines != list->n_ranks || list->n_machines != list->n_from_ms) {
         return;
     }
     out->machines = calloc(list->n_machines + 1, sizeof *out->machines);
     FLY_CHECK(out->machines != NULL);
     for (size_t i = 0; i < list->n_machines; i++) {
-        keep(out, list->machines[i], list->free_until_ms[i]);
+        keep(out, (struct found){list->from_ms[i], list->ranks[i], list->machines[i],
+                                 list->free_until_ms[i]});
     }
     out->answered = true;
     out->total = list->total;
+}
+
+static void on_reply(struct fanout *fan, uint64_t index, const struct rpc_reply *reply)
+{
+    front_bookable_take(reply, &FLY_CONTAINER(fan, struct search, fan)->slices[index]);
 }
 
 /* The owner has judged the machine itself, with its labels and teams. `index` is the machine's in
@@ -282,10 +340,11 @@ static void on_listed(struct fanout *fan)
     free((void *)names);
 }
 
-static void ask(struct search *s, struct rpc_call *call, const Fly__V1__BookableRequest *request,
-                size_t index)
+void front_bookable_ask(struct fanout *fan, struct rpc_call *call,
+                        const Fly__V1__BookableRequest *request, uint64_t context,
+                        struct bookable_slice *out)
 {
-    struct front *f = s->fan.front;
+    struct front *f = fan->front;
     struct owner *owner = router_owner(f->config.router, request->slice);
     const struct remote_call remote = {.to = directory_owner(f->config.directory, request->slice),
                                        .method = &rpc_slice_bookable,
@@ -293,10 +352,14 @@ static void ask(struct search *s, struct rpc_call *call, const Fly__V1__Bookable
                                        .parent = call,
                                        .timeout_ms = machine_vms_owner_ms(call)};
 
+    out->slice = request->slice;
+    if (!catalog_slice_reachable(f->config.catalog, request->slice)) {
+        return;
+    }
     if (owner != NULL) {
-        (void)list_here(owner, request, &s->slices[index]);
+        (void)list_here(owner, request, out);
     } else if (remote.timeout_ms > 0) {
-        (void)fanout_send(&s->fan, &remote, index);
+        (void)fanout_send(fan, &remote, context);
     }
 }
 
@@ -324,14 +387,13 @@ void front_bookable_fetch(struct front *f, struct rpc_call *call, Fly__V1__Booka
     s->spec = (struct placing_spec){.whole = true,
                                     .starts_ms = booking_ms(request.starts_s),
                                     .until_ms = booking_ms(request.until_s)};
-    if (booking_bars_may_apply(f, call)) { /* the best ones may be barred */
+    if (booking_bars_may_apply(&s->bars, f, call)) { /* the best ones may be barred */
         request.limit = CANDIDATES_MAX;
     }
     for (uint32_t i = 0; i < count; i++) {
         request.slice = s->slices[i].slice = slices[i];
-        if (catalog_slice_reachable(f->config.catalog, slices[i]) &&
-            catalog_may_match(f->config.catalog, slices[i], request.where)) {
-            ask(s, call, &request, i);
+        if (catalog_may_match(f->config.catalog, slices[i], request.where)) {
+            front_bookable_ask(&s->fan, call, &request, i, &s->slices[i]);
         }
     }
     fanout_release(&s->fan);

@@ -8,11 +8,14 @@
 #define FLY_NODE_PLACEMENT_FRONT_BOOKABLE_H
 
 #include "fly/v1/slice.pb-c.h"
+#include "node/server/forward.h"
 #include "node/server/handler.h"
 
 struct bookable_machine {
     char name[FLY_NAME_SIZE];
     int64_t free_until_ms; /* 0: no booking follows */
+    uint64_t rank;         /* these two: as in BookableReply */
+    int64_t from_ms;
 };
 
 struct bookable_slice {
@@ -32,6 +35,13 @@ typedef void bookable_done(struct front *f, struct rpc_call *call,
  * possibly before it returns. The request needs no `slice`. */
 void front_bookable_fetch(struct front *f, struct rpc_call *call, Fly__V1__BookableRequest request,
                           bookable_done *done);
+
+/* Asks the owner of one slice, if that is reachable. The answer of this node's own is in `out` at
+ * once, and the fan-out gets any other with `context`. The caller frees `out->machines`. */
+void front_bookable_ask(struct fanout *fan, struct rpc_call *call,
+                        const Fly__V1__BookableRequest *request, uint64_t context,
+                        struct bookable_slice *out);
+void front_bookable_take(const struct rpc_reply *reply, struct bookable_slice *out);
 
 /* Slice.Bookable */
 front_handler front_slice_bookable;

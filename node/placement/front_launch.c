@@ -23,6 +23,7 @@
 #include "node/server/handler.h"
 #include "node/server/machine_details.h"
 #include "node/server/steps.h"
+#include "node/server/version_gate.h"
 #include "node/slice/core/base/limits.h"
 #include "node/slice/failpoint.h"
 #include "node/slice/host.h"
@@ -59,7 +60,7 @@ static uint32_t count_of(const struct rpc_call *call)
     return rpc_call_method(call) != &rpc_edge_launch_many ? 0 : q->count > 0 ? q->count : 1;
 }
 
-static void reply_vm(struct front *f, struct launch_slot *slot)
+void front_launch_reply(struct front *f, struct launch_slot *slot)
 {
     const struct launch_result *result = &slot->launch.result;
     char keys[FLY_WHERE_SIZE];
@@ -120,7 +121,7 @@ static void launch_finish(struct front *f, struct launch_slot *slot)
         return;
     }
     if (result->end == LAUNCH_OK) {
-        reply_vm(f, slot);
+        front_launch_reply(f, slot);
     } else if (launch_kept(&slot->launch)) {
         const Fly__V1__KeepReleaseReply reply = FLY__V1__KEEP_RELEASE_REPLY__INIT;
         rpc_call_reply(slot->call, &reply.base);
@@ -226,9 +227,9 @@ static void begin(struct front *f, struct rpc_call *call, struct launch_spec *sp
     if (spec->keyless) {
         front_key_generate(f, spec, 0, now);
     }
-    slot->may_change_key = spec->keyless && spec->together == 0;
+    slot->may_change_key = spec->keyless && spec->together == 0 && !spec->plans;
     slot->together = NULL;
-    if (spec->together != 0) {
+    if (spec->together != 0 || spec->plans) {
         placement_state(f)->parts->begin(f, slot, spec);
     }
     front_launch_again(f, slot, spec, now);
@@ -242,6 +243,14 @@ void front_launch_begin(struct front *f, struct rpc_call *call, struct launch_sp
     }
 }
 
+void front_launch_nowhere(struct launch_spec *spec)
+{
+    spec->only = LAUNCH_NOWHERE;
+    spec->region_count = 1;
+    spec->regions[0].candidate_count = 0;
+    spec->regions[0].unlikely_count = 0;
+}
+
 void front_launch_again(struct front *f, struct launch_slot *slot, struct launch_spec *spec,
                         struct owner_now now)
 {
@@ -250,10 +259,7 @@ void front_launch_again(struct front *f, struct launch_slot *slot, struct launch
     }
     /* Home alone knows whether this key has a VM. */
     if (spec->only_existing || spec->offline || (spec->bounded && spec->allowed == 0)) {
-        spec->only = LAUNCH_NOWHERE;
-        spec->region_count = 1;
-        spec->regions[0].candidate_count = 0;
-        spec->regions[0].unlikely_count = 0;
+        front_launch_nowhere(spec);
     }
     slot->generation++;
     const struct ticket first = {.kind = TICKET_LAUNCH,
@@ -297,8 +303,8 @@ bool front_launch_read(struct front *f, struct rpc_call *call, const Fly__V1__La
                        "for example, --ttl 10m or --ttl 2h");
         return false;
     }
-    if (q->starts_at_ms != 0 && count_of(call) != 0) {
-        refuse_invalid(call, "a booking is one machine", "book each machine with its own request");
+    spec->plans = q->starts_at_ms != 0 && (q->n_candidates != 1 || count_of(call) != 0);
+    if (spec->plans && !front_requires(f, call, CHANGE_GROUP_BOOKINGS)) {
         return false;
     }
     if (q->packing < FLY__V1__PACKING__PACKING_NONE ||
@@ -355,6 +361,9 @@ void front_launch_choose(struct front *f, struct launch_spec *spec)
 {
     uint32_t left = LAUNCH_CANDIDATES_MAX;
 
+    if (spec->plans) {
+        return;
+    }
     if ((launch_selects(spec) || vm_terms_given(&spec->terms) ||
          front_times_may_use_gap(f, spec)) &&
         !launch_named(spec)) {
@@ -392,6 +401,14 @@ struct launch_slot *front_launch_of(struct front *f, uint64_t ticket)
     return slot->call != NULL && slot->generation == of.generation ? slot : NULL;
 }
 
+/* A late answer must not end a launch again, while the slot waits between two parts. */
+static struct launch_slot *running_launch_of(struct front *f, uint64_t ticket)
+{
+    struct launch_slot *slot = front_launch_of(f, ticket);
+
+    return slot != NULL && slot->launch.result.end == LAUNCH_RUNNING ? slot : NULL;
+}
+
 static void pass_failpoint(const struct launch *l, const struct owner_answer *answer)
 {
     if (l->at == LAUNCH_AT_OPEN && answer->code == OWNER_ELSEWHERE) {
@@ -407,7 +424,7 @@ static void pass_failpoint(const struct launch *l, const struct owner_answer *an
 
 void front_launch_answer(struct front *f, const struct owner_answer *answer, struct owner_now now)
 {
-    struct launch_slot *slot = front_launch_of(f, answer->ticket);
+    struct launch_slot *slot = running_launch_of(f, answer->ticket);
 
     if (slot != NULL) {
         rpc_call_prefetch(slot->call);
@@ -419,7 +436,7 @@ void front_launch_answer(struct front *f, const struct owner_answer *answer, str
 
 void front_launch_not_sent(struct front *f, uint64_t ticket, struct owner_now now)
 {
-    struct launch_slot *slot = front_launch_of(f, ticket);
+    struct launch_slot *slot = running_launch_of(f, ticket);
 
     if (slot != NULL) {
         launch_not_sent(&slot->launch, ticket, now.boot_ms);
@@ -429,7 +446,7 @@ void front_launch_not_sent(struct front *f, uint64_t ticket, struct owner_now no
 
 void front_launch_lost(struct front *f, uint64_t ticket, struct owner_now now)
 {
-    struct launch_slot *slot = front_launch_of(f, ticket);
+    struct launch_slot *slot = running_launch_of(f, ticket);
 
     if (slot != NULL) {
         launch_lost(&slot->launch, ticket, now.boot_ms);

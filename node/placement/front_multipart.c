@@ -49,6 +49,10 @@ bool front_multipart_check(struct rpc_call *call, const Fly__V1__Demand *demand)
             return refuse(call, "only the first part has the key, the times, the holder, the owner "
                                 "and the place in the line");
         }
+        if (demand->launch != NULL && demand->launch->starts_at_ms != 0 &&
+            !part->launch->whole_machine) {
+            return refuse(call, "only whole machines can be booked");
+        }
         total += count_or_one(part->count);
     }
     if (demand->n_more_parts >= FLY_PARTS_MAX || total > FLY_PARTS_VMS_MAX) {

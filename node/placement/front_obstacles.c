@@ -26,7 +26,9 @@ struct pending {
     char unknown_keys[FLY_WHERE_SIZE];
     char names[SHOWN][EVENT_NAME_SIZE];
     int64_t promises[SHOWN];
-    uint32_t count; /* of all suitable machines */
+    uint32_t count;                /* of all suitable machines */
+    char (*spared)[FLY_NAME_SIZE]; /* sorted, and borrowed while the machines are offered */
+    size_t spared_count;
     struct booking_bars bars;
     bool replaces; /* the message only says that the named machines have no room */
 };
@@ -38,6 +40,11 @@ static uint32_t count_shown(const struct pending *p)
 
 /* --- the machines --- */
 
+static int by_name(const void *a, const void *b)
+{
+    return strcmp(a, b);
+}
+
 /* Shows the machines that are free for longest, then the other open ones, each in their order. */
 static void offer(void *user, const char *name, const struct placing_verdict *verdict)
 {
@@ -46,7 +53,9 @@ static void offer(void *user, const char *name, const struct placing_verdict *ve
     const int64_t promise = launch_named(&p->spec) ? 0 : is_open ? verdict->until_ms : -1;
     uint32_t at = count_shown(p);
 
-    if ((verdict->lacks & PLACING_UNSUITED) != 0) {
+    if ((verdict->lacks & PLACING_UNSUITED) != 0 ||
+        (p->spared_count > 0 &&
+         bsearch(name, p->spared, p->spared_count, sizeof *p->spared, by_name) != NULL)) {
         return;
     }
     p->count++;
@@ -177,7 +186,7 @@ static bool say_limit(const struct pending *p, const struct machine_vms *vms, st
 {
     const struct booking_limits limits = booking_limits_of(p->spec.terms.calendar);
 
-    if (p->spec.terms.starts_s == 0 || vms == NULL) {
+    if (p->spec.terms.starts_s == 0 || vms == NULL || p->count > 1) {
         return false;
     }
     size_t own = 0;
@@ -231,7 +240,9 @@ static void send_obstacles(const struct front *f, struct rpc_call *call,
         (void)fly_copy_string(r.message, sizeof r.message, r.summary);
         obstacle_words_add(&list, r.message, sizeof r.message);
     }
-    if (!is_at_limit && spec.starts_ms != 0 && r.reason != FLY__V1__REASON__REASON_QUOTA) {
+    /* One machine's times say nothing of a group. */
+    if (!is_at_limit && spec.starts_ms != 0 && r.reason != FLY__V1__REASON__REASON_QUOTA &&
+        r.bookable.from_ms == 0 && p->spec.together <= 1) {
         advise(&list, r.hint);
     }
     send_with_tags(f, call, &p->spec, r);
@@ -293,6 +304,13 @@ static const struct launch_spec *lacking_spec(const struct launch_spec *request,
 void front_obstacles_refuse(struct front *f, struct rpc_call *call,
                             const struct launch_spec *request, const struct refusal *refusal)
 {
+    front_obstacles_refuse_group(f, call, request, refusal, NULL, 0);
+}
+
+void front_obstacles_refuse_group(struct front *f, struct rpc_call *call,
+                                  const struct launch_spec *request, const struct refusal *refusal,
+                                  char (*spared)[FLY_NAME_SIZE], size_t spared_count)
+{
     struct launch_spec part;
     const struct launch_spec *spec = lacking_spec(request, refusal, &part);
     const bool explains = has_obstacles(f, spec, refusal);
@@ -306,10 +324,15 @@ void front_obstacles_refuse(struct front *f, struct rpc_call *call,
     FLY_CHECK(p != NULL);
     p->refusal = *refusal;
     p->spec = *spec;
+    p->spared = spared;
+    p->spared_count = spared_count;
+    if (spared_count > 0) {
+        qsort(spared, spared_count, sizeof *spared, by_name);
+    }
     if (spec->terms.starts_s != 0) { /* it holds for one period, and the bars hold for all */
         p->spec.largest = (struct size_limit){0};
     }
-    p->replaces = launch_named(spec) && spec == request;
+    p->replaces = launch_named(spec) && spec == request && spared_count == 0;
     (void)front_unknown_keys(f, spec->where, p->unknown_keys);
     if (explains) {
         (launch_named(spec) ? offer_candidates : offer_regions)(f, p);

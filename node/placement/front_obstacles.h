@@ -13,5 +13,10 @@
  * named the holders. Copies what it needs. */
 void front_obstacles_refuse(struct front *f, struct rpc_call *call, const struct launch_spec *spec,
                             const struct refusal *refusal);
+/* The same for a part of a group's booking, whose refusal has its own advice. The machines in
+ * `spared` could be booked, and so are no obstacles. It sorts them. */
+void front_obstacles_refuse_group(struct front *f, struct rpc_call *call,
+                                  const struct launch_spec *part, const struct refusal *refusal,
+                                  char (*spared)[FLY_NAME_SIZE], size_t spared_count);
 
 #endif

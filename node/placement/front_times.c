@@ -19,8 +19,8 @@ enum booking_calendar front_calendar(const struct front *f, const struct gate_pe
 
 static const char *judge_booking(const Fly__V1__LaunchRequest *q, int64_t until_s, int64_t now_s)
 {
-    if (!q->whole_machine || q->n_candidates != 1 || q->lease_s != 0) {
-        return "a booking is one whole machine, which it names, and has no lease";
+    if (!q->whole_machine || q->lease_s != 0) {
+        return "a booking takes whole machines, and has no lease";
     }
     if (q->ends_at_ms == 0 && q->ttl_s == 0) {
         return "a booking needs an end";

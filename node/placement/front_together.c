@@ -9,6 +9,7 @@
 #include "fly/v1/edge.rpc.h"
 #include "node/placement/core/together.h"
 #include "node/placement/feature_state.h"
+#include "node/placement/front_group.h"
 #include "node/placement/front_key.h"
 #include "node/placement/front_multipart.h"
 #include "node/placement/front_quota.h"
@@ -21,10 +22,11 @@
 
 struct together_run {
     struct together t;
-    struct launch_spec spec; /* of the first part */
-    bool in_one;             /* an owner may make several with one entry */
-    bool choose;             /* other slices before the next part */
-    uint32_t chosen_at;      /* `made` when the present ones were chosen */
+    struct launch_spec spec;   /* of the first part */
+    struct front_group *group; /* NULL: the spec does not plan */
+    bool in_one;               /* an owner may make several with one entry */
+    bool choose;               /* other slices before the next part */
+    uint32_t chosen_at;        /* `made` when the present ones were chosen */
     int64_t spreads_until_ms;
     bool replayed;
     uint32_t tries;
@@ -59,9 +61,7 @@ void front_launch_many(struct front *f, const struct front_request *in)
 static void check_fit(const struct front *f, const Fly__V1__RunRequest *q, struct together_run *run,
                       struct launch_spec *first)
 {
-    const bool may_soil = first->terms.reserved && first->terms.starts_s == 0;
-
-    if (!(q->only_if_all_fit || may_soil) || first->together < 2 || q->partial ||
+    if (!(q->only_if_all_fit || first->terms.reserved) || first->together < 2 || q->partial ||
         first->only != 0 || first->parts != NULL || first->ahead != 0) {
         return;
     }
@@ -72,32 +72,36 @@ static void check_fit(const struct front *f, const Fly__V1__RunRequest *q, struc
     if (run->never_fits || (fits.count > 0 && fits.count < first->together &&
                             (q->only_if_all_fit || fits.cleaned || fits.booked))) {
         run->too_few = (uint32_t)(run->never_fits ? named : fits.count);
-        first->only = LAUNCH_NOWHERE;
-        first->region_count = 1;
-        first->regions[0].candidate_count = 0;
-        first->regions[0].unlikely_count = 0;
+        front_launch_nowhere(first);
     }
 }
 
 static void begin(struct front *f, struct launch_slot *slot, struct launch_spec *spec)
 {
-    struct together_run *run = calloc(1, sizeof *run + spec->together * sizeof run->vms[0]);
+    const Fly__V1__RunRequest *many =
+        rpc_call_method(slot->call) == &rpc_edge_launch_many
+            ? (const Fly__V1__RunRequest *)rpc_call_request(slot->call)
+            : NULL;
+    const uint32_t wanted = spec->together > 0 ? spec->together : 1;
+    struct together_run *run = calloc(1, sizeof *run + wanted * sizeof run->vms[0]);
 
     FLY_CHECK(run != NULL);
     if (spec->cancel) {
         together_init_cancel(&run->t);
     } else {
-        together_init(&run->t, spec->together,
-                      ((const Fly__V1__RunRequest *)rpc_call_request(slot->call))->partial != 0);
+        together_init(&run->t, wanted, many != NULL && many->partial);
     }
-    run->in_one =
-        spec->packing != PACKING_SPREAD && spec->parts == NULL && !workload_given(&spec->workload);
+    run->in_one = spec->packing != PACKING_SPREAD && spec->parts == NULL && !spec->plans &&
+                  !workload_given(&spec->workload);
     spec->count = run->in_one ? spec->together : 0;
     run->spec = *spec;
     run->spec.only_existing = false; /* a launch that has its first VM is completed */
     run->replayed = true;
-    if (!spec->cancel) {
-        check_fit(f, (const Fly__V1__RunRequest *)rpc_call_request(slot->call), run, spec);
+    if (spec->plans) {
+        run->group = front_group_create(f, slot->call, spec, run->t.partial);
+        front_group_aim(run->group, 0, spec);
+    } else if (many != NULL) {
+        check_fit(f, many, run, spec);
     }
     const int64_t now_ms = host_now().boot_ms;
     run->spreads_until_ms = now_ms + (spec->deadline_ms - now_ms) / 4;
@@ -140,7 +144,9 @@ static void launch_part(struct front *f, struct launch_slot *slot, struct owner_
     spec.key = key_next(&spec.key, (int32_t)run->t.made);
     spec.cancel = run->t.step == TOGETHER_CANCEL;
     spec.count = run->in_one ? run->t.wanted - run->t.made : 0;
-    if (spec.packing == PACKING_SPREAD) {
+    if (run->group != NULL) {
+        front_group_aim(run->group, run->t.made, &spec);
+    } else if (spec.packing == PACKING_SPREAD) {
         turn_candidates(&spec, run->t.made);
     }
     front_launch_again(f, slot, &spec, now);
@@ -240,30 +246,51 @@ static void say_ended_earlier(struct together_run *run)
                    "check the capacity with flyrpc regions, then launch again with a fresh key");
 }
 
+static void refuse(struct front *f, struct launch_slot *slot)
+{
+    struct together_run *run = slot->together;
+
+    if (run->t.made > 0 && run->why.reason == FLY__V1__REASON__REASON_KEY_CANCELLED) {
+        say_ended_earlier(run);
+    } else if (run->t.made > 0 && run->why.reason != FLY__V1__REASON__REASON_FOLDER_MISSING) {
+        if (run->group == NULL) {
+            say_how_many(run);
+        }
+        run->why.settled = true; /* with those VMs went the key */
+    }
+    if (run->group != NULL) {
+        front_group_refuse(run->group, slot, &run->why);
+    } else {
+        front_launch_refuse(f, slot, &run->why);
+    }
+}
+
+static void release(struct front *f, struct launch_slot *slot)
+{
+    struct together_run *run = slot->together;
+
+    slot->together = NULL;
+    front_group_free(run->group);
+    free(run->spec.parts);
+    free(run);
+    front_launch_over(f, slot);
+}
+
 static void answer(struct front *f, struct launch_slot *slot)
 {
     struct together_run *run = slot->together;
     struct refusal r;
 
     if (run->t.end == LAUNCH_OK) {
-        reply(f, slot);
+        (run->spec.together == 0 ? front_launch_reply : reply)(f, slot);
     } else if (run->t.end == LAUNCH_NOT_DONE) {
-        if (run->t.made > 0 && run->why.reason == FLY__V1__REASON__REASON_KEY_CANCELLED) {
-            say_ended_earlier(run);
-        } else if (run->t.made > 0 && run->why.reason != FLY__V1__REASON__REASON_FOLDER_MISSING) {
-            say_how_many(run);
-            run->why.settled = true; /* with those VMs went the key */
-        }
-        front_launch_refuse(f, slot, &run->why);
+        refuse(f, slot);
     } else {
         front_launch_say_unknown(f, &slot->launch, &r);
         front_key_advise(&run->spec, &r);
         refusal_send(slot->call, &r);
     }
-    slot->together = NULL;
-    free(run->spec.parts);
-    free(run);
-    front_launch_over(f, slot);
+    release(f, slot);
 }
 
 static void keep_vms(struct together_run *run, const struct launch_result *result)
@@ -279,35 +306,56 @@ static void keep_vms(struct together_run *run, const struct launch_result *resul
     }
 }
 
+static void take_vms(struct front *f, struct launch_slot *slot)
+{
+    struct together_run *run = slot->together;
+    const struct launch_result *result = &slot->launch.result;
+
+    FLY_CHECK(run->t.made + 1 + result->more <= run->t.wanted);
+    keep_vms(run, result);
+    run->replayed = run->replayed && result->replayed;
+    if (run->spec.allowed > 0 && !result->replayed) {
+        run->spec.allowed -= 1 + result->more;
+    }
+    for (uint32_t i = 0; i <= result->more && !result->replayed; i++) {
+        front_quota_spend(f, &run->spec, &run->vms[run->t.made + i]);
+    }
+    const bool stays = run->spec.spreads && run->spec.packing == PACKING_NONE &&
+                       result->slice == launch_region(&slot->launch)->candidates[0];
+    run->choose = !workload_given(&run->spec.workload) && !stays && !run->t.cancel &&
+                  run->spec.packing != PACKING_SPREAD;
+}
+
+/* A launch has found no room. The VMs before it may have filled its slices. */
+static bool chooses_again(struct together_run *run)
+{
+    if (run->group != NULL) {
+        return front_group_plans_again(run->group, run->t.made, &run->spec);
+    }
+    const bool is_stale = !workload_given(&run->spec.workload) && run->chosen_at != run->t.made;
+
+    run->choose = run->choose || is_stale;
+    return is_stale;
+}
+
 static void ended(struct front *f, struct launch_slot *slot)
 {
     struct together_run *run = slot->together;
     const struct launch_result *result = &slot->launch.result;
-    bool launching = run->t.step == TOGETHER_LAUNCH;
-
-    bool runs = workload_given(&run->spec.workload);
+    const bool launching = run->t.step == TOGETHER_LAUNCH;
+    const bool lacks_room =
+        launching && result->end == LAUNCH_NOT_DONE && result->code == OWNER_ELSEWHERE;
 
     run->tries += result->tries;
-    if (launching && result->end == LAUNCH_NOT_DONE && result->code == OWNER_ELSEWHERE && !runs &&
-        run->chosen_at != run->t.made) { /* the VMs before may have filled these slices */
-        run->choose = true;
+    if (lacks_room && chooses_again(run)) {
         placement_state(f)->next_due_ms = 0;
         return;
     }
     if (result->end == LAUNCH_OK &&
         (result->code == OWNER_VM || result->code == OWNER_VM_ELSEWHERE)) {
-        FLY_CHECK(run->t.made + 1 + result->more <= run->t.wanted);
-        keep_vms(run, result);
-        run->replayed = run->replayed && result->replayed;
-        if (run->spec.allowed > 0 && !result->replayed) {
-            run->spec.allowed -= 1 + result->more;
-        }
-        for (uint32_t i = 0; i <= result->more && !result->replayed; i++) {
-            front_quota_spend(f, &run->spec, &run->vms[run->t.made + i]);
-        }
-        const bool stays = run->spec.spreads && run->spec.packing == PACKING_NONE &&
-                           result->slice == launch_region(&slot->launch)->candidates[0];
-        run->choose = !runs && !stays && !run->t.cancel && run->spec.packing != PACKING_SPREAD;
+        take_vms(f, slot);
+    } else if (lacks_room && run->group != NULL) {
+        front_group_say(run->group, slot, run->t.made, &run->why);
     } else if (run->never_fits && run->t.made == 0 && result->code == OWNER_ELSEWHERE) {
         refusal_set(&run->why, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_TOO_LARGE, false,
                     "name more machines, or request fewer",
@@ -338,6 +386,9 @@ static void turn(struct front *f, struct launch_slot *slot, struct owner_now now
 {
     struct together_run *run = slot->together;
 
+    if (run->group != NULL && front_group_is_planning(run->group, now)) {
+        return;
+    }
     if (run->t.step != TOGETHER_UNDO) {
         launch_part(f, slot, now);
     } else if (run->undo_left == 0) {
@@ -362,6 +413,10 @@ void front_together_undone(struct front *f, uint64_t ticket, bool sure)
 
 static void abandon(struct front *f, struct launch_slot *slot)
 {
+    if (slot->together->group != NULL && front_group_has_lent_call(slot->together->group)) {
+        release(f, slot);
+        return;
+    }
     slot->launch.result.text = "the node is stopping";
     slot->launch.result.blamed = 0;
     slot->together->t.end = LAUNCH_UNKNOWN;

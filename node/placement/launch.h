@@ -47,6 +47,10 @@ void front_launch_begin(struct front *f, struct rpc_call *call, struct launch_sp
                         struct owner_now now);
 /* The slices to try for an allocation, in each of its regions. */
 void front_launch_choose(struct front *f, struct launch_spec *spec);
+/* Leaves it no machine, so that it only asks whether its key has a VM. */
+void front_launch_nowhere(struct launch_spec *spec);
+/* Answers an Edge.Launch that has its VM. */
+void front_launch_reply(struct front *f, struct launch_slot *slot);
 /* Goes on with another part of it. */
 void front_launch_again(struct front *f, struct launch_slot *slot, struct launch_spec *spec,
                         struct owner_now now);

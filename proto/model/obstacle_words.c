@@ -292,3 +292,17 @@ const Fly__V1__Obstacle *obstacle_words_no_time(const struct obstacle_list *list
     }
     return NULL;
 }
+
+const char *obstacle_words_group(uint32_t count, char out[static OBSTACLE_SENTENCE_SIZE])
+{
+    size_t used = 0;
+
+    if (count > 2) {
+        fly_text_append(out, OBSTACLE_SENTENCE_SIZE, &used, "all %u machines", count);
+    } else {
+        fly_text_append(out, OBSTACLE_SENTENCE_SIZE, &used, "%s",
+                        count == 2 ? "both machines" : "a machine");
+    }
+    fly_text_append(out, OBSTACLE_SENTENCE_SIZE, &used, " can be booked");
+    return out;
+}

@@ -38,4 +38,8 @@ const Fly__V1__Obstacle *obstacle_words_from(const struct obstacle_list *list,
 const Fly__V1__Obstacle *obstacle_words_no_time(const struct obstacle_list *list,
                                                 char out[static OBSTACLE_SENTENCE_SIZE]);
 
+/* "all 6 machines can be booked", which a refusal's period for the whole request follows. Returns
+ * `out`. */
+const char *obstacle_words_group(uint32_t count, char out[static OBSTACLE_SENTENCE_SIZE]);
+
 #endif

@@ -149,10 +149,11 @@ static double time_lookups(struct bench *b)
     return sum_us / ROUNDS;
 }
 
-static void count_bookable(void *user, const struct slice_machine *m, int64_t until_ms)
+static void count_bookable(void *user, const struct slice_machine *m,
+                           const struct placing_verdict *v)
 {
     (void)m;
-    (void)until_ms;
+    (void)v;
     ++*(uint32_t *)user;
 }
 
@@ -167,8 +168,9 @@ static double time_bookable(struct bench *b)
     booking.terms.until_s = booking.terms.starts_s + 3600;
     for (uint32_t i = 0; i < SCANS; i++) {
         uint32_t count = 0;
-        FLY_CHECK(owner_list_bookable(b->owner, &booking, now, scratch, count_bookable, &count) ==
-                  NULL);
+        const struct bookable_search search = {
+            .scratch = scratch, .visit = count_bookable, .user = &count};
+        FLY_CHECK(owner_list_bookable(b->owner, &booking, now, &search) == NULL);
         FLY_CHECK(count == OPEN);
     }
     return (cpu_us() - begin_us) / SCANS;

@@ -12,5 +12,8 @@ void parts_begin_next(struct launch_input *input);
 void parts_take(int key, const char *value, struct launch_input *input);
 /* Gives each part its defaults, and checks it. */
 void parts_complete(struct launch_input *input);
+/* Takes the machines that the arguments name, all of which are wanted. Precedes parts_complete. */
+void parts_take_machines(struct launch_input *input, const char *const *words, size_t count,
+                         bool books);
 
 #endif

@@ -23,7 +23,7 @@ static const char *until_text;
 static bool detaches;
 
 static const char doc[] =
-    "Reserves a whole listed machine, by its name or in any region, or a share of a machine with "
+    "Reserves whole listed machines, by their names or in any region, or a share of a machine with "
     "--cores and --memory, or --device.\v"
     "With a command after --, the reservation lasts while that command runs on this computer. The "
     "command gets FLY_VM, FLY_MACHINE and FLY_MACHINE_ADDRESS, and is stopped if the reservation "
@@ -79,7 +79,8 @@ static const struct argp_option *list_options(void)
         "whole-machine", "device",    "urgent"};
     static struct argp_option options[6 + FLY_ARRAY_COUNT(shared) + 1] = {
         {"at", KEY_AT, "WHEN", 0,
-         "Book the named machine from this time on, such as 14:00, \"thu 14:00\", 2026-11-01T09:30 "
+         "Book whole machines, all or none, from this time on, such as 14:00, \"thu 14:00\", "
+         "2026-11-01T09:30 "
          "or +2h",
          0},
         {"until", KEY_UNTIL, "WHEN", 0,
@@ -121,11 +122,8 @@ static void complete_input(struct launch_input *input, const struct command *com
         FLY_CHECK(getrandom(&input->holder, sizeof input->holder, 0) ==
                   (ssize_t)sizeof input->holder);
     }
-    if (command->word_count > 0 && input->more_count > 0) {
-        command_usage("with --and, name the machine of a part with --candidates");
-    }
     if (command->word_count > 0) {
-        launch_take_machine(input, command->words[0]);
+        parts_take_machines(input, command->words, (size_t)command->word_count, at_text != NULL);
     }
     parts_complete(input);
     times_complete(input, at_text, until_text);
@@ -156,8 +154,8 @@ COMMAND_MAIN(command_reserve)
     const struct command_spec spec = {
         .name = "flyrpc reserve",
         .over_nng = true,
-        .args_doc = "[MACHINE] [-- COMMAND [ARGUMENT...]]",
-        .words_max = 1,
+        .args_doc = "[MACHINE...] [-- COMMAND [ARGUMENT...]]",
+        .words_max = FLY_PARTS_VMS_MAX,
         .doc = doc,
         .usual = " where ttl at until wait-for-room detach device ",
         .options = list_options(),

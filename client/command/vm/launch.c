@@ -317,6 +317,12 @@ static int put_not_done(struct command *command, const struct launch_input *inpu
         (failure_cause(failure) == CAUSE(EARLIER_WAITERS) && input->starts_ms == 0)) {
         launch_advise_line(input, failure);
     }
+    if (failure->reason == FLY__V1__REASON__REASON_NO_MATCH && command->word_count > 1 &&
+        command->program == NULL && input->starts_ms == 0) {
+        (void)snprintf(
+            failure->hint, sizeof failure->hint,
+            "each argument names a machine of `flyrpc machines`; give a command after --");
+    }
     if (failure->refusal != NULL) {
         label_note_unknown_keys(command, failure->refusal->unknown_keys);
     }
@@ -390,6 +396,10 @@ int launch_perform(struct command *command, struct launch_input *input, launch_g
     }
     launch.more = more;
     launch.nested = is_in_held_command();
+    if (input->starts_ms != 0 && (launching_count(&launch) > 1 || input->candidates.count != 1) &&
+        !command_requires(command, CHANGE_GROUP_BOOKINGS, &code)) {
+        return code;
+    }
     if (input->key_given) {
         int64_t start_ms = fly_clock_boot_ms();
         if (settle_key(command, &input->key, &launch.key, &code) != FLY_OK) {

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "client/cli/booking_list.h"
 #include "client/cli/print.h"
 #include "client/cli/vm_table.h"
 #include "client/lib/output/shape.h"
@@ -48,7 +49,9 @@ int launch_many_put(struct command *command, const struct launch_input *input,
     if (command->json) {
         put_json(result, vms);
     } else {
-        table_finish(vm_table(vms, many->n_vms), stdout);
+        table_finish(
+            (input->starts_ms != 0 && gone == 0 ? booking_table : vm_table)(vms, many->n_vms),
+            stdout);
     }
     for (size_t i = 0; i < many->n_vms; i++) {
         int ended = launch_wait_end(&waits[i], command);

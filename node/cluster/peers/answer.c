@@ -284,6 +284,9 @@ size_t refusal_pack(const struct refusal *r, uint8_t *out, size_t max)
     pb.obstacles = r->obstacles;
     pb.n_obstacles = r->obstacles_shown;
     pb.obstacle_count = r->obstacle_count;
+    pb.bookable_count = r->bookable.count;
+    pb.bookable_from_ms = r->bookable.from_ms;
+    pb.bookable_until_ms = r->bookable.until_ms;
     if (r->period.starts_ms != 0) {
         (void)snprintf(summary, sizeof summary, "%.*s", (int)r->period.at, r->message);
         pb.summary = summary;

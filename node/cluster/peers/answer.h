@@ -73,6 +73,11 @@ struct refusal {
         int64_t ends_ms;
         size_t at; /* in `message`, which it ends */
     } period;
+    struct {
+        uint32_t count;
+        int64_t from_ms;
+        int64_t until_ms;
+    } bookable; /* as in fly.v1.Refusal */
     /* Borrowed, and as in fly.v1.Refusal; each may be NULL. */
     const char *unknown_keys;
     const char *summary;

@@ -153,6 +153,7 @@ struct launch_spec {
     uint32_t ahead;              /* earlier waiters that keep it off some or all machines */
     bool quota_saved;            /* one of them is its own user's, and waits for the quota */
     bool keeps_end;              /* the user gave `terms.until_s`, and not a time to live */
+    bool plans;                  /* a booking whose machines the edge chooses (group.h) */
     bool was_plain;              /* the line has made it a reservation, to fix its end */
     int64_t probed_ms;           /* not 0: front_line_probe, for a call that arrived then */
     char teams[FLY_TEAMS_SIZE];  /* as in owner_call */

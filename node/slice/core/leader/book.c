@@ -366,3 +366,10 @@ uint32_t book_choose_matching(const struct book *b, const char *region, struct r
     (void)preference_search(preference, b->search, query, describe_machine, b, &best);
     return best;
 }
+
+uint32_t book_rank(const struct book *b, const char *region, bool booked, struct rooms_query query,
+                   uint32_t *out, uint32_t max)
+{
+    query.wanted = room_of(region, booked, 0, 0);
+    return rooms_rank(b->search, &query, out, max);
+}

@@ -132,5 +132,9 @@ uint32_t book_choose(const struct book *b, const char *region, struct reservatio
 uint32_t book_choose_matching(const struct book *b, const char *region, struct reservation amount,
                               const struct preference *preference, struct rooms_query query,
                               bool booked);
+/* Writes the best machines of one of these two groups, whatever room they have. Returns how many.
+ */
+uint32_t book_rank(const struct book *b, const char *region, bool booked, struct rooms_query query,
+                   uint32_t *out, uint32_t max);
 
 #endif

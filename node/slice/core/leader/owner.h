@@ -178,13 +178,29 @@ int64_t owner_slice_ms(const struct owner *o, struct owner_now now);
 /* The BOUND or DONE key of a record slot whose last life has not begun; false: none is there. */
 bool owner_away_at(const struct owner *o, uint32_t slot, struct key_away *out);
 
-typedef void owner_bookable(void *user, const struct slice_machine *m, int64_t until_ms);
-/* Visits each machine, in any region, that this booking would get if it named that machine, with
- * the latest end that it could have there. `scratch` has room for slice_machine_slots. Returns why
- * the owner cannot tell now, or NULL. O(machines + records). */
+enum { OWNER_BOOKABLE_MAX = 1000 };
+
+struct placing_verdict;
+
+/* Without `machines` and `enough`, it visits all regions in O(machines + records). */
+struct bookable_search {
+    const char *const *machines; /* only these */
+    size_t machine_count;
+    /* Not 0: only `regions`, and in each at least the best so many, up to OWNER_BOOKABLE_MAX. That
+     * takes O(log machines) for each, while enough are empty and have no other booking. */
+    uint32_t enough;
+    const char *const *regions;
+    size_t region_count;
+    bool with_later;  /* also those that lack something, but have a later start */
+    int64_t *scratch; /* has room for slice_machine_slots */
+    void (*visit)(void *user, const struct slice_machine *m, const struct placing_verdict *verdict);
+    void *user;
+};
+
+/* Visits the machines that this booking would get if it named them. Returns why the owner cannot
+ * tell now, or NULL. */
 const char *owner_list_bookable(const struct owner *o, const struct owner_call *booking,
-                                struct owner_now now, int64_t *scratch, owner_bookable *visit,
-                                void *user);
+                                struct owner_now now, const struct bookable_search *search);
 /* What the book has given away on a machine: committed + proposed + held. For invariants. */
 void owner_book(const struct owner *o, uint32_t machine, uint64_t *millicores,
                 uint64_t *memory_bytes);

@@ -14,8 +14,10 @@ struct placing_verdict owner_judge_booking(const struct owner *o, uint32_t slot,
                                            int64_t end_ms)
 {
     const bool has_end = end_ms != INT64_MIN && end_ms != STAY_ENDLESS;
-    const struct placing_holder last = {
-        .end_ms = has_end ? end_ms - now.slice_ms + now.wall_ms : end_ms, .whole = true};
+    const struct placing_holder last = {.end_ms =
+                                            has_end ? end_ms - now.slice_ms + now.wall_ms : end_ms,
+                                        .open = end_ms == holder_end_ms(true, 0, 0, now.slice_ms),
+                                        .whole = true};
     struct placing_booking bookings[BOOKINGS_MAX];
     const struct placing_schedule schedule = {&last, end_ms != INT64_MIN, bookings,
                                               slice_machine_at(o->state, slot)->bookings};

@@ -181,9 +181,10 @@ static void check_advice(uint32_t slot, const struct placing_spec *spec, bool is
     }
 }
 
-static void note_bookable(void *user, const struct slice_machine *m, int64_t until_ms)
+static void note_bookable(void *user, const struct slice_machine *m,
+                          const struct placing_verdict *v)
 {
-    ((int64_t *)user)[slice_machine_find(owner_state(owner), m->name)] = until_ms;
+    ((int64_t *)user)[slice_machine_find(owner_state(owner), m->name)] = v->until_ms;
 }
 
 static void play_round(void)
@@ -197,8 +198,17 @@ static void play_round(void)
     const struct owner_call any = request(0, spec.starts_ms, spec.until_ms);
     int64_t free_until_ms[MACHINES] = {0};
     int64_t scratch[MACHINES];
+    int64_t by_tree_ms[MACHINES] = {0};
+    struct bookable_search search = {
+        .scratch = scratch, .visit = note_bookable, .user = free_until_ms};
 
-    assert_null(owner_list_bookable(owner, &any, now, scratch, note_bookable, free_until_ms));
+    assert_null(owner_list_bookable(owner, &any, now, &search));
+    search.regions = (const char *const[]){any.region};
+    search.region_count = 1;
+    search.enough = MACHINES;
+    search.user = by_tree_ms;
+    assert_null(owner_list_bookable(owner, &any, now, &search));
+    assert_memory_equal(by_tree_ms, free_until_ms, sizeof by_tree_ms);
     for (uint32_t i = 0; i < MACHINES; i++) {
         const bool is_free = free_until_ms[i] != 0;
         assert_int_equal(is_free, slice_may_book(owner_state(owner), i, any.subject, &any.terms,
