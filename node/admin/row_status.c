@@ -80,7 +80,7 @@ static bool read_devices(const struct cluster_file *file, const struct ledger_en
         return true;
     }
     return row != NULL && (row->untold & COLUMN_BIT(COLUMN_DEVICES)) == 0 &&
-           devices_parse(row->devices, out, &error) == FLY_OK;
+           devices_parse_row(row->devices, out, &error) == FLY_OK;
 }
 
 static bool would_suit(const struct wait_search *s, const struct ledger_entry *e)

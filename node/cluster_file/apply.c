@@ -16,10 +16,12 @@
 #include "node/cluster_file/team_rows.h"
 #include "node/config/config.h"
 #include "node/server/front_timers.h"
+#include "node/server/version_gate.h"
 #include "proto/base/append.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
+#include "proto/model/devices.h"
 
 enum { APPLIES_MAX = 4, DECIDE_MS = 20000, ROWS_PER_MS = 8, NAME_MAX_BYTES = 100 };
 enum { ROWS_BYTES_MAX = 400 << 10 };
@@ -176,6 +178,20 @@ static void list_rows(struct applying *x)
     }
 }
 
+/* False: refused here. */
+static bool check_device_lists(const struct applying *x)
+{
+    struct devices devices;
+
+    for (size_t i = 0; i < x->inventory.machine_count; i++) {
+        if (devices_parse_row(x->inventory.machines[i].devices, &devices, NULL) == FLY_OK &&
+            devices_have_gaps(&devices)) {
+            return front_requires(x->replica->f, x->call, CHANGE_DEVICE_LISTS);
+        }
+    }
+    return true;
+}
+
 static void compare(struct applying *x, bool damaged)
 {
     struct file_replica *r = x->replica;
@@ -189,7 +205,7 @@ static void compare(struct applying *x, bool damaged)
         finish(x);
         return;
     }
-    if (!team_rows_check(r->f, x->call, &x->inventory)) {
+    if (!team_rows_check(r->f, x->call, &x->inventory) || !check_device_lists(x)) {
         finish(x);
         return;
     }

@@ -94,11 +94,21 @@ static bool describes_gpu(const struct word *w)
     return strstr(known, wanted) != NULL;
 }
 
+/* Where the list of "gpu=[0 1 3]" or "GPU [0, 1, 3]" begins; NULL: the item is none. */
+static const char *find_list(const char *item)
+{
+    const size_t name_size = strcspn(item, " ,;=:[");
+    const char *bracket = item + name_size + strspn(item + name_size, " =:");
+
+    return name_size > 0 && bracket[0] == '[' ? bracket : NULL;
+}
+
 /* Whether the word is the first of another count, and so no part of a model's name. */
 static bool begins_count(const struct word *w)
 {
-    return sign_of_count(w->text) != NULL || is_leading_count(w->text) ||
-           is_trailing_count(w->text) || is_trailing_count(word_at(w->end).text);
+    return find_list(w->text) != NULL || sign_of_count(w->text) != NULL ||
+           is_leading_count(w->text) || is_trailing_count(w->text) ||
+           is_trailing_count(word_at(w->end).text);
 }
 
 static enum fly_status add(struct devices *d, const char *kind, size_t kind_size, const char *count,
@@ -135,6 +145,20 @@ static const char *read_model(const char **at, struct word *first)
         *at = w.end;
     }
     return is_gpu && !has_remark ? "gpu" : count == 1 ? kind_of(first->text) : NULL;
+}
+
+/* Reads one kind with its list, and moves *at behind it. */
+static enum fly_status read_list(const char **at, const char *list, struct devices *d,
+                                 struct fly_error *error)
+{
+    const struct word first = word_at(*at);
+    const size_t size = strcspn(list, "]") + (strchr(list, ']') != NULL);
+    char text[DEVICE_NUMBERS_SIZE];
+
+    (void)snprintf(text, sizeof text, "%.*s=%.*s", (int)strcspn(first.text, "=:["), first.text,
+                   (int)size, list);
+    *at = list + size;
+    return devices_add_row(d, text, error);
 }
 
 /* Reads one kind with its count, and moves *at behind it. */
@@ -178,11 +202,39 @@ enum fly_status device_cell_read(const char *cell, struct devices *out, struct f
     *out = sum;
     cell += strcmp(cell, "-") == 0;
     for (cell += strspn(cell, " ,;"); *cell != '\0'; cell += strspn(cell, " ,;")) {
-        const enum fly_status status = read_count(&cell, &sum, error);
+        const char *list = find_list(cell);
+        const enum fly_status status =
+            list != NULL ? read_list(&cell, list, &sum, error) : read_count(&cell, &sum, error);
         if (status != FLY_OK) {
             return status;
         }
     }
     *out = sum;
     return FLY_OK;
+}
+
+/* "0,1", "0 1" or "0-3" */
+static bool begins_with_two_numbers(const char *text)
+{
+    const size_t first = strspn(text, digits);
+    const size_t gap = strspn(text + first, " ,;/+-");
+    const size_t second = strspn(text + first + gap, digits);
+
+    return first > 0 && gap > 0 && second > 0 &&
+           strchr(" ,;/+-)}", text[first + gap + second]) != NULL;
+}
+
+bool device_cell_resembles_list(const char *cell)
+{
+    for (const char *at = cell; *at != '\0'; at++) {
+        const bool is_bracket = *at == '[';
+        const bool is_sign = *at == '=' || *at == ':';
+        const char *rest = at + is_bracket + is_sign;
+        rest += strspn(rest, " ({");
+        if (is_bracket ? strchr("0123456789]", *rest) != NULL
+                       : (is_sign || at == cell) && begins_with_two_numbers(rest)) {
+            return true;
+        }
+    }
+    return false;
 }

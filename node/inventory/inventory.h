@@ -73,7 +73,7 @@ struct inventory_machine {
     char address[128];                    /* may be empty in our own form */
     char labels[FLY_MACHINE_LABELS_SIZE]; /* as machine_labels_parse writes them */
     char teams[FLY_TEAMS_SIZE];           /* as teams_parse writes them; empty: everybody */
-    char devices[DEVICE_COUNTS_SIZE];     /* as devices_format writes them */
+    char devices[DEVICE_COUNTS_SIZE];     /* as devices_format_row writes them */
     uint32_t clean_s;                     /* how long a cleaning may take; 0: it gets none */
     uint32_t cores;
     uint32_t cores_reserved;

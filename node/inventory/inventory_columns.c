@@ -42,7 +42,8 @@ const struct machine_column machine_columns[COLUMN_COUNT] = {
                        .read = take_labels},
     [COLUMN_DEVICES] = {"devices", "devices", "a list such as gpu=4 fpga=1, or a count in 'gpus'",
                         .slots = 1U << DEVICES | 1U << GPUS, .rules = RULE_CELL_KEEPS_VALUE,
-                        TEXT(devices), .read = inventory_take_devices},
+                        TEXT(devices), .read = inventory_take_devices,
+                        .refuse = inventory_refuse_device_list},
     [COLUMN_CLEAN] = {"clean", "cleaning times",
                       "the time that a cleaning may take, such as 90s or 10m, and at most 24h",
                       .slots = 1U << CLEAN, .rules = RULE_COLUMN_STAYS | RULE_CELL_READABLE,
@@ -122,9 +123,12 @@ enum fly_status columns_take_row(struct csv_table *table, struct inventory_machi
                 table, slot,
                 "is allowed only in the cluster's machines file: see `flyrpc machines apply`");
         } else if (c->read != NULL && !c->read(table, machine)) {
-            if ((c->rules & RULE_CELL_READABLE) != 0 && inventory->for_cluster &&
-                !inventory->of_backup) {
+            const bool is_applied = inventory->for_cluster && !inventory->of_backup;
+            if ((c->rules & RULE_CELL_READABLE) != 0 && is_applied) {
                 return csv_refuse_value(table, slot, "must be %s", c->form);
+            }
+            if (c->refuse != NULL && is_applied && c->refuse(table) != FLY_OK) {
+                return FLY_INVALID_ARGUMENT;
             }
             machine->untold |=
                 (c->rules & (RULE_CELL_READABLE | RULE_CELL_KEEPS_VALUE)) != 0 ? COLUMN_BIT(id) : 0;

@@ -32,6 +32,9 @@ struct machine_column {
     /* False: the cell is unreadable, and has got a warning. NULL: the reader takes the cell with
      * the row's name or size. */
     bool (*read)(struct csv_table *table, struct inventory_machine *machine);
+    /* May be NULL. Refuses those unreadable cells that an apply never takes, whatever `rules` say.
+     */
+    enum fly_status (*refuse)(struct csv_table *table);
 };
 
 extern const struct machine_column machine_columns[COLUMN_COUNT];

@@ -7,6 +7,9 @@
 #include "node/inventory/inventory_sheet.h"
 #include "node/inventory/inventory_sizes.h"
 
+#define LIST_FORM                                                                                  \
+    "must list different numbers below 64 in brackets, as in gpu=[0 1 3], in the column 'devices'"
+
 /* False: the cell is unreadable. */
 static bool take_list(struct csv_table *table, const char *machine, struct devices *out)
 {
@@ -18,7 +21,9 @@ static bool take_list(struct csv_table *table, const char *machine, struct devic
         csv_warn(table, "machine %s gets no %s: the value %s", machine, what, field->fault);
     } else if (device_cell_read(field->text, out, &error) != FLY_OK) {
         csv_warn(table, "machine %s gets no %s: %s", machine, what,
-                 table->secretive ? "write them as in gpu=4 fpga=1" : error.text);
+                 device_cell_resembles_list(field->text) ? "the value " LIST_FORM
+                 : table->secretive                      ? "write them as in gpu=4 fpga=1"
+                                                         : error.text);
     } else {
         return true;
     }
@@ -63,6 +68,27 @@ bool inventory_take_devices(struct csv_table *table, struct inventory_machine *m
     const bool has_list = take_list(table, machine->name, &devices);
     const bool has_count = take_gpus(table, machine->name, &devices);
 
-    (void)devices_format(&devices, machine->devices);
+    if (!devices_format_row(&devices, machine->devices)) {
+        csv_warn(table, "machine %s gets no devices: its lists are too long", machine->name);
+        return false;
+    }
     return has_list && has_count;
+}
+
+enum fly_status inventory_refuse_device_list(struct csv_table *table)
+{
+    struct devices devices;
+    char text[DEVICE_COUNTS_SIZE];
+    const bool is_read = device_cell_read(table->fields[DEVICES].text, &devices, NULL) == FLY_OK;
+
+    if (is_read && !devices_format_row(&devices, text)) {
+        return csv_refuse_value(table, DEVICES, "has lists of more than %d characters",
+                                DEVICE_COUNTS_SIZE - 1);
+    }
+    if (!is_read && device_cell_resembles_list(table->fields[DEVICES].text)) {
+        return csv_refuse_value(table, DEVICES, LIST_FORM);
+    }
+    return device_cell_resembles_list(table->fields[GPUS].text)
+               ? csv_refuse_value(table, GPUS, "is not a count: a row " LIST_FORM)
+               : FLY_OK;
 }

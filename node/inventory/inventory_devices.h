@@ -6,5 +6,8 @@
 
 /* False: a cell is unreadable, and has got a warning. */
 bool inventory_take_devices(struct csv_table *table, struct inventory_machine *machine);
+/* After that has failed: refuses a cell that was meant as a list of numbers. Its machine would lose
+ * all its devices instead of one. */
+enum fly_status inventory_refuse_device_list(struct csv_table *table);
 
 #endif

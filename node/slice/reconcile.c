@@ -219,6 +219,18 @@ static bool review_details(struct reconcile *r, const struct inventory_machine *
     return owner_stores_conditions(owner);
 }
 
+/* The previous release would ignore the gaps of a list, and hand out a number that is left out.
+ * Returns whether the row has to do without some devices for that reason. */
+static bool cut_devices(const struct reconcile *r, struct devices *wanted)
+{
+    const bool cuts = !r->terms.lists_devices && devices_have_gaps(wanted);
+
+    if (cuts) {
+        devices_cut_at_gaps(wanted);
+    }
+    return cuts;
+}
+
 /* The machine's devices, and those that its row wants. The ledger has no devices, so the row of
  * another peer wants no change. */
 static void read_devices(const struct reconcile *r, const struct inventory_machine *m,
@@ -229,7 +241,7 @@ static void read_devices(const struct reconcile *r, const struct inventory_machi
     slice_machine_devices(reconcile_state(r), slot, has);
     if (m->source == INVENTORY_OTHER_PEER ||
         ((m->untold & COLUMN_BIT(COLUMN_DEVICES)) != 0 && devices_given(has)) ||
-        devices_parse(m->devices, wanted, &error) != FLY_OK) {
+        devices_parse_row(m->devices, wanted, &error) != FLY_OK) {
         *wanted = *has;
     }
 }
@@ -242,7 +254,16 @@ static bool review_devices(struct reconcile *r, const struct inventory_machine *
     struct devices wanted;
 
     read_devices(r, m, slot, &has, &wanted);
-    if (devices_same_counts(&has, &wanted)) {
+    if (devices_same_rows(&has, &wanted)) {
+        return false;
+    }
+    if (cut_devices(r, &wanted) && !r->has_cut_devices) {
+        r->has_cut_devices = true;
+        fly_log_warn("inventory.warning", F_STR("machine", m->name),
+                     F_STR("text", "a machine offers no device behind a gap in its list until "
+                                   "every node runs this release"));
+    }
+    if (devices_same_rows(&has, &wanted)) {
         return false;
     }
     if (!owner_stores_sharing(owner)) {
@@ -258,6 +279,7 @@ bool reconcile_devices_fit(const struct reconcile *r, uint32_t slot)
     struct devices wanted;
 
     read_devices(r, reconcile_row(r, slot), slot, &has, &wanted);
+    (void)cut_devices(r, &wanted);
     return devices_resize(&has, &wanted);
 }
 
@@ -298,7 +320,8 @@ static void change(struct reconcile *r, struct owner_now now, enum owner_machine
                               .memory_bytes = m->memory_bytes};
     struct fly_error error;
 
-    (void)devices_parse(m->devices, &call.terms.devices, &error);
+    (void)devices_parse_row(m->devices, &call.terms.devices, &error);
+    (void)cut_devices(r, &call.terms.devices);
     (void)fly_copy_string(call.name, sizeof call.name, m->name);
     (void)fly_copy_string(call.region, sizeof call.region, m->region);
     credit_change(r, kind == TICKET_LISTED ? m : reconcile_row(r, (uint32_t)place), now.wall_ms,

@@ -54,12 +54,13 @@ struct slice_access {
 /* What a round may rely on. */
 struct reconcile_terms {
     const struct ledger *ledger;
-    bool alone;     /* the cluster has no other slice, so the round adds rows itself */
-    bool stands_in; /* for the slice's peer, whose own machines stay as they are */
-    bool retired;   /* that peer was removed: busy machines close, and empty ones leave */
-    bool has_file;  /* this node has a copy */
-    bool current;   /* that copy, or its absence, and the ledger are up to date */
-    bool repeats;   /* an earlier round has logged the warnings about these files */
+    bool alone;         /* the cluster has no other slice, so the round adds rows itself */
+    bool stands_in;     /* for the slice's peer, whose own machines stay as they are */
+    bool retired;       /* that peer was removed: busy machines close, and empty ones leave */
+    bool has_file;      /* this node has a copy */
+    bool current;       /* that copy, or its absence, and the ledger are up to date */
+    bool repeats;       /* an earlier round has logged the warnings about these files */
+    bool lists_devices; /* the cluster has CHANGE_DEVICE_LISTS */
     /* These three may be NULL. The first answers as row_authors_find does for the cluster's file.
      */
     const char *(*row_author)(void *user, const char *name);
@@ -93,12 +94,13 @@ struct reconcile {
     uint32_t refused;
     char refusal[FLY_NAME_SIZE * 2]; /* why the first refused row was refused */
     uint32_t refused_line;
-    bool has_kept_clean; /* one warning serves a round */
-    bool has_claimed;    /* a machine has got a new address, and opens like a claimed one */
-    bool undecided;      /* a machine waits for the current rows */
-    bool details_due;    /* the log could not take the labels or the address of a row yet */
-    bool devices_due;    /* likewise its devices */
-    bool interrupted;    /* the slice is not as the round has assumed: begin another one */
+    bool has_kept_clean;  /* one warning serves a round */
+    bool has_claimed;     /* a machine has got a new address, and opens like a claimed one */
+    bool undecided;       /* a machine waits for the current rows */
+    bool details_due;     /* the log could not take the labels or the address of a row yet */
+    bool devices_due;     /* likewise its devices */
+    bool has_cut_devices; /* a row has gaps, which `terms` do not allow */
+    bool interrupted;     /* the slice is not as the round has assumed: begin another one */
 };
 
 static inline const struct slice_state *reconcile_state(const struct reconcile *r)

@@ -110,6 +110,7 @@ static void begin_round(struct rounds *a, int64_t now_ms)
         .has_file = versions.file != 0,
         .current = versions.current != 0,
         .repeats = a->repeats && versions.file == a->sources.file && !r->undecided,
+        .lists_devices = a->lists_devices,
         .row_author = find_row_author,
         .user = a,
         .closures = a->closures};
@@ -319,7 +320,8 @@ void rounds_turn(struct rounds *a, struct owner_now now)
         a->state = ROUNDS_DUE;
         a->due_ms = now.boot_ms + PAUSE_MS;
     }
-    if (a->state == ROUNDS_PAUSE && reconcile_details_due(r)) {
+    if (a->state == ROUNDS_PAUSE &&
+        (reconcile_details_due(r) || (r->has_cut_devices && a->lists_devices))) {
         a->state = ROUNDS_DUE;
         a->due_ms = now.boot_ms;
     }

@@ -74,13 +74,14 @@ struct row_versions {
     uint64_t current;
 };
 
-/* The caller maintains the first five members, and zeroes the others at first. */
+/* The caller maintains the first six members, and zeroes the others at first. */
 struct rounds {
     const struct rounds_node *node;
     uint32_t tag;
     struct slice_access slice;
     struct reconcile *reconcile;
-    bool runs; /* the slice has an owner, which may decide */
+    bool runs;          /* the slice has an owner, which may decide */
+    bool lists_devices; /* for reconcile_terms */
 
     struct assignment assignment;
     struct row_versions sources; /* of `assignment` */

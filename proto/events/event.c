@@ -166,7 +166,7 @@ static void pack_device_kinds(msgpack_packer *packer, const struct devices *devi
         (void)msgpack_pack_str(packer, strlen(kind->name));
         (void)msgpack_pack_str_body(packer, kind->name, strlen(kind->name));
         (void)msgpack_pack_uint32(packer, kind->count);
-        (void)msgpack_pack_uint64(packer, kind->numbers);
+        (void)msgpack_pack_uint64(packer, device_kind_told(kind));
     }
 }
 
@@ -444,8 +444,7 @@ static void get_held_devices(struct fly_reader *r, struct event *event)
     r->failed = r->failed || count > FLY_DEVICE_KINDS_MAX;
     for (size_t i = 0; i < count && !r->failed; i++) {
         const struct device_kind *kind = &event->machine_devices.kinds[i];
-        const uint64_t all = kind->count < 64 ? (UINT64_C(1) << kind->count) - 1 : UINT64_MAX;
-        const uint64_t numbers = mp_get_uint_max(r, all);
+        const uint64_t numbers = mp_get_uint(r); /* the row may have gaps */
         if (numbers != 0) {
             *held = *kind;
             held->numbers = numbers;
@@ -453,6 +452,7 @@ static void get_held_devices(struct fly_reader *r, struct event *event)
             for (uint64_t rest = numbers; rest != 0; rest &= rest - 1) {
                 held->count++;
             }
+            r->failed = r->failed || held->count > kind->count;
             held++;
         }
     }

@@ -5,6 +5,8 @@
 #include "proto/base/append.h"
 #include "proto/base/check.h"
 
+enum { LISTED_RUN_MAX = 8 }; /* a longer run of numbers is written as a range */
+
 static const char separators[] = " ,;";
 
 size_t devices_kind_count(const struct devices *d)
@@ -30,6 +32,17 @@ static uint32_t bits(uint64_t numbers)
         count++;
     }
     return count;
+}
+
+/* Of a machine, free or not. */
+static uint64_t all_of(const struct device_kind *kind)
+{
+    return lowest(kind->count + bits(kind->gaps)) & ~kind->gaps;
+}
+
+static uint64_t gaps_of(uint64_t numbers)
+{
+    return numbers != 0 ? lowest(DEVICES_MAX - (uint32_t)__builtin_clzll(numbers)) & ~numbers : 0;
 }
 
 static size_t place_of(const struct devices *d, const char *kind)
@@ -108,7 +121,32 @@ static bool take_name(const char **text, struct device_kind *out)
     return true;
 }
 
-static enum fly_status add_item(struct devices *d, const char **text, struct fly_error *error)
+/* Reads "[0 1 4-7]", and moves behind it. 0: it is no such list, or names a number twice. */
+static uint64_t take_list(const char **text)
+{
+    uint64_t numbers = 0;
+
+    for (*text += 1 + strspn(*text + 1, separators); **text != ']';
+         *text += strspn(*text, separators)) {
+        const int first = take_number(text);
+        const bool is_range = **text == '-';
+        *text += is_range;
+        const int last = is_range ? take_number(text) : first;
+        if (first < 0 || last < first || last >= DEVICES_MAX) {
+            return 0;
+        }
+        const uint64_t range = lowest((uint32_t)last + 1) & ~lowest((uint32_t)first);
+        if ((numbers & range) != 0) {
+            return 0;
+        }
+        numbers |= range;
+    }
+    ++*text;
+    return numbers;
+}
+
+static enum fly_status add_item(struct devices *d, const char **text, bool of_row,
+                                struct fly_error *error)
 {
     struct device_kind kind;
     int count = 1;
@@ -119,7 +157,17 @@ static enum fly_status add_item(struct devices *d, const char **text, struct fly
                              "letter, as in gpu=2",
                              FLY_DEVICE_KIND_SIZE - 1);
     }
-    if (**text == '=') {
+    if (of_row && strncmp(*text, "=[", 2) == 0) {
+        ++*text;
+        const uint64_t numbers = take_list(text);
+        if (numbers == 0) {
+            return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                                 "list different numbers from 0 to %d, as in %s=[0 1 3]",
+                                 DEVICES_MAX - 1, kind.name);
+        }
+        count = (int)bits(numbers);
+        kind.gaps = gaps_of(numbers);
+    } else if (**text == '=') {
         ++*text;
         count = take_number(text);
     }
@@ -133,7 +181,7 @@ static enum fly_status add_item(struct devices *d, const char **text, struct fly
                              kind.name);
     }
     kind.count = (uint32_t)count;
-    kind.numbers = lowest(kind.count);
+    kind.numbers = all_of(&kind);
     if (!insert(d, &kind) || total_of(d) > DEVICES_MAX) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
                              "a machine has at most %d devices of %d kinds", DEVICES_MAX,
@@ -142,18 +190,68 @@ static enum fly_status add_item(struct devices *d, const char **text, struct fly
     return FLY_OK;
 }
 
-enum fly_status devices_add_text(struct devices *d, const char *text, struct fly_error *error)
+static enum fly_status add_items(struct devices *d, const char *text, bool of_row,
+                                 struct fly_error *error)
 {
     struct devices sum = *d;
 
     for (text += strspn(text, separators); *text != '\0'; text += strspn(text, separators)) {
-        const enum fly_status status = add_item(&sum, &text, error);
+        const enum fly_status status = add_item(&sum, &text, of_row, error);
         if (status != FLY_OK) {
             return status;
         }
     }
     *d = sum;
     return FLY_OK;
+}
+
+enum fly_status devices_add_text(struct devices *d, const char *text, struct fly_error *error)
+{
+    return add_items(d, text, false, error);
+}
+
+enum fly_status devices_add_row(struct devices *d, const char *text, struct fly_error *error)
+{
+    return add_items(d, text, true, error);
+}
+
+enum fly_status devices_parse_row(const char *text, struct devices *out, struct fly_error *error)
+{
+    memset(out, 0, sizeof *out);
+    return text[0] == '\0' ? FLY_OK : devices_add_row(out, text, error);
+}
+
+static void append_list(uint64_t numbers, char out[static DEVICE_NUMBERS_SIZE], size_t *size)
+{
+    for (char mark = '['; numbers != 0; mark = ' ') {
+        const uint32_t first = (uint32_t)__builtin_ctzll(numbers);
+        const uint32_t run = (uint32_t)__builtin_ctzll(~(numbers >> first));
+        fly_text_append(out, DEVICE_NUMBERS_SIZE, size, "%c%u", mark, first);
+        if (run > LISTED_RUN_MAX) {
+            fly_text_append(out, DEVICE_NUMBERS_SIZE, size, "-%u", first + run - 1);
+        }
+        numbers &= ~lowest(first + (run > LISTED_RUN_MAX ? run : 1));
+    }
+    fly_text_append(out, DEVICE_NUMBERS_SIZE, size, "]");
+}
+
+bool devices_format_row(const struct devices *row, char out[static DEVICE_COUNTS_SIZE])
+{
+    char text[DEVICE_NUMBERS_SIZE] = "";
+    size_t size = 0;
+
+    for (size_t i = 0; i < devices_kind_count(row); i++) {
+        const struct device_kind *kind = &row->kinds[i];
+        fly_text_append(text, sizeof text, &size, "%s%s=", i > 0 ? "," : "", kind->name);
+        if (kind->gaps != 0) {
+            append_list(all_of(kind), text, &size);
+        } else {
+            fly_text_append(text, sizeof text, &size, "%u", kind->count);
+        }
+    }
+    const bool fits = strlen(text) < DEVICE_COUNTS_SIZE;
+    (void)fly_copy_string(out, DEVICE_COUNTS_SIZE, fits ? text : "");
+    return fits;
 }
 
 enum fly_status devices_parse(const char *text, struct devices *out, struct fly_error *error)
@@ -275,6 +373,11 @@ bool devices_parse_numbers(const char *text, struct devices *out)
 
 /* --- between nodes --- */
 
+uint64_t device_kind_told(const struct device_kind *kind)
+{
+    return kind->gaps != 0 ? lowest(bits(kind->numbers)) : kind->numbers;
+}
+
 bool devices_add_kind(struct devices *d, const char *name, uint32_t count, uint64_t numbers)
 {
     struct device_kind kind = {.count = count, .numbers = numbers};
@@ -317,6 +420,13 @@ void devices_get(struct fly_reader *r, struct devices *out)
     r->failed = r->failed || total_of(out) > DEVICES_MAX;
 }
 
+void devices_find_gaps(struct devices *machine)
+{
+    for (size_t i = 0; i < devices_kind_count(machine); i++) {
+        machine->kinds[i].gaps = gaps_of(machine->kinds[i].numbers);
+    }
+}
+
 /* --- counting --- */
 
 bool devices_same_counts(const struct devices *a, const struct devices *b)
@@ -330,6 +440,39 @@ bool devices_same_counts(const struct devices *a, const struct devices *b)
         }
     }
     return count == devices_kind_count(b);
+}
+
+bool devices_same_rows(const struct devices *a, const struct devices *b)
+{
+    for (size_t i = 0; i < devices_kind_count(a); i++) {
+        if (a->kinds[i].gaps != b->kinds[i].gaps) {
+            return false;
+        }
+    }
+    return devices_same_counts(a, b);
+}
+
+bool devices_have_gaps(const struct devices *row)
+{
+    for (size_t i = 0; i < devices_kind_count(row); i++) {
+        if (row->kinds[i].gaps != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void devices_cut_at_gaps(struct devices *row)
+{
+    const struct devices whole = *row;
+
+    memset(row, 0, sizeof *row);
+    for (size_t i = 0; i < devices_kind_count(&whole); i++) {
+        const struct device_kind *kind = &whole.kinds[i];
+        const uint32_t count =
+            kind->gaps != 0 ? (uint32_t)__builtin_ctzll(kind->gaps) : kind->count;
+        FLY_CHECK(count == 0 || devices_add_kind(row, kind->name, count, lowest(count)));
+    }
 }
 
 uint32_t devices_fits(const struct devices *machine, const struct devices *wish)
@@ -355,7 +498,7 @@ bool devices_suffice(const struct devices *machine, const struct devices *wish)
 void devices_set_free(struct devices *machine, bool free)
 {
     for (size_t i = 0; i < devices_kind_count(machine); i++) {
-        machine->kinds[i].numbers = free ? lowest(machine->kinds[i].count) : 0;
+        machine->kinds[i].numbers = free ? all_of(&machine->kinds[i]) : 0;
     }
 }
 
@@ -404,7 +547,7 @@ bool devices_resize(struct devices *machine, const struct devices *row)
     devices_set_free(&next, true);
     for (size_t i = 0; i < devices_kind_count(machine); i++) {
         struct devices held = {.kinds = {machine->kinds[i]}};
-        held.kinds[0].numbers = lowest(held.kinds[0].count) & ~held.kinds[0].numbers;
+        held.kinds[0].numbers = all_of(&held.kinds[0]) & ~held.kinds[0].numbers;
         if (held.kinds[0].numbers != 0 && !devices_claim(&next, &held)) {
             return false;
         }

@@ -2,8 +2,8 @@
  * devices - the numbered devices of a machine, and those that a launch wants or a VM holds.
  *
  * One type serves all three (placement.h). Its kinds are sorted, and unused entries come last. A
- * machine numbers the devices of each kind from 0. Clients, edges and owners share these rules.
- * Pure.
+ * machine numbers the devices of each kind from 0, unless its row leaves gaps. Only its slice knows
+ * those. Clients, edges and owners share these rules. Pure.
  *
  *            count            numbers
  *   machine  all of its row   the free ones
@@ -57,6 +57,11 @@ bool device_kind_ok(const char *name, size_t size);
 enum fly_status devices_add_text(struct devices *d, const char *text, struct fly_error *error);
 /* The same into an empty set. An empty text is valid. */
 enum fly_status devices_parse(const char *text, struct devices *out, struct fly_error *error);
+/* The same two for a row, in which a kind may also list its numbers: "gpu=[0 1 3]", "tty=[1-8]". */
+enum fly_status devices_add_row(struct devices *d, const char *text, struct fly_error *error);
+enum fly_status devices_parse_row(const char *text, struct devices *out, struct fly_error *error);
+/* "fpga=1,gpu=[0 1 3]", with a list only for a kind with gaps. False: it is too long. */
+bool devices_format_row(const struct devices *row, char out[static DEVICE_COUNTS_SIZE]);
 /* A machine's devices from the texts of the next two functions. Their numbers are made up. */
 bool devices_parse_machine(const char *counts, const char *free, struct devices *out);
 /* "fpga=1,gpu=4". Each of these returns `out`. */
@@ -84,6 +89,8 @@ bool devices_parse_numbers(const char *text, struct devices *out);
 
 /* --- between nodes --- */
 
+/* The kind's `numbers` as others learn them: as if it had no gaps. */
+uint64_t device_kind_told(const struct device_kind *kind);
 /* Adds a kind of a machine or a wish. False: it is invalid or one too many, and `d` is as it was.
  */
 bool devices_add_kind(struct devices *d, const char *name, uint32_t count, uint64_t numbers);
@@ -94,6 +101,8 @@ size_t devices_kind_count(const struct devices *d);
 void devices_put(struct fly_writer *w, const struct devices *d);
 /* An impossible set fails the reader. */
 void devices_get(struct fly_reader *r, struct devices *out);
+/* A machine is stored with all its devices free. This restores its gaps from those numbers. */
+void devices_find_gaps(struct devices *machine);
 
 /* --- counting --- */
 
@@ -101,6 +110,11 @@ void devices_get(struct fly_reader *r, struct devices *out);
 const struct device_kind *devices_find(const struct devices *d, const char *kind);
 /* Whether both have the same kinds and counts. */
 bool devices_same_counts(const struct devices *a, const struct devices *b);
+/* Whether they have the same gaps too. */
+bool devices_same_rows(const struct devices *a, const struct devices *b);
+bool devices_have_gaps(const struct devices *row);
+/* Drops every number behind a gap. */
+void devices_cut_at_gaps(struct devices *row);
 /* How often the wish fits into the machine's free devices; UINT32_MAX for an empty wish. */
 uint32_t devices_fits(const struct devices *machine, const struct devices *wish);
 /* Whether the wish would fit if all devices were free. */
@@ -113,8 +127,7 @@ void devices_take(struct devices *machine, const struct devices *wish, struct de
 /* Takes exactly the VM's numbers. False: one is not free, and nothing has changed. */
 bool devices_claim(struct devices *machine, const struct devices *vm);
 void devices_give_back(struct devices *machine, const struct devices *vm);
-/* Gives the machine the counts of its row. False: a held device would go, so nothing has changed.
- */
+/* Gives the machine its row's devices. False: a held one would go, so nothing has changed. */
 bool devices_resize(struct devices *machine, const struct devices *row);
 
 /* A tally sums wishes by kind. False: it has no room for another kind, and has not changed. */

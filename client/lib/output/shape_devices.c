@@ -38,8 +38,17 @@ json_t *shape_device_counts(const char *counts)
     struct devices devices;
     struct fly_error error;
 
-    return counts != NULL && devices_parse(counts, &devices, &error) == FLY_OK
+    return counts != NULL && devices_parse_row(counts, &devices, &error) == FLY_OK
                ? by_kind(&devices, count_of)
+               : NULL;
+}
+
+json_t *shape_device_lists(const char *counts)
+{
+    struct devices devices;
+
+    return devices_parse_row(counts, &devices, NULL) == FLY_OK && devices_have_gaps(&devices)
+               ? by_kind(&devices, numbers_of)
                : NULL;
 }
 

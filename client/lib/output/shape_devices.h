@@ -7,6 +7,8 @@
 
 /* Of a row: {"gpu": 4} */
 json_t *shape_device_counts(const char *counts);
+/* Of a row that leaves a number out, and else NULL: {"gpu": [0, 1, 3]} */
+json_t *shape_device_lists(const char *counts);
 /* Of a machine: {"gpu": {"total": 4, "free": 2}} */
 json_t *shape_device_shares(const char *counts, const char *free);
 /* Of a VM: {"gpu": [2, 3]} */

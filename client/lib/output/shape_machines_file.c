@@ -21,15 +21,15 @@ json_t *shape_machine_row(const Fly__V1__MachineRow *row)
     if (row == NULL) {
         return json_null();
     }
-    return json_pack("{s:o,s:o,s:o,s:I,s:I,s:I,s:I,s:s,s:o,s:o*,s:o*,s:o*}", "name",
+    return json_pack("{s:o,s:o,s:o,s:I,s:I,s:I,s:I,s:s,s:o,s:o*,s:o*,s:o*,s:o*}", "name",
                      shape_text(row->name), "region", shape_text(row->region), "address",
                      row->address[0] != '\0' ? shape_text(row->address) : json_null(), "cores",
                      (json_int_t)row->cores, "memory_bytes", (json_int_t)row->memory_bytes,
                      "cores_allocated", (json_int_t)row->cores_allocated, "memory_allocated_bytes",
                      (json_int_t)row->memory_allocated_bytes, "status", status_of(row), "labels",
                      shape_labels(row->labels), "devices", shape_device_counts(row->devices),
-                     "clean_s", shape_clean_time(row->clean_s), "teams",
-                     shape_teams_if_any(row->teams));
+                     "device_numbers", shape_device_lists(row->devices), "clean_s",
+                     shape_clean_time(row->clean_s), "teams", shape_teams_if_any(row->teams));
 }
 
 json_t *shape_machines_file(const Fly__V1__ExportMachinesReply *file)

@@ -23,7 +23,7 @@ Fly__V1__DeviceKinds *devices_message_fill(struct devices_message *m, const stru
 {
     m->pb = (Fly__V1__DeviceKinds)FLY__V1__DEVICE_KINDS__INIT;
     for (size_t i = 0; i < devices_kind_count(d); i++) {
-        add_kind(m, d->kinds[i].name, d->kinds[i].count)->numbers = d->kinds[i].numbers;
+        add_kind(m, d->kinds[i].name, d->kinds[i].count)->numbers = device_kind_told(&d->kinds[i]);
     }
     return &m->pb;
 }

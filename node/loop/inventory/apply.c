@@ -3,11 +3,13 @@
 #include "node/ledger/ledger_sync.h"
 #include "node/loop/cluster/parts.h"
 #include "node/server/handler.h"
+#include "proto/model/cluster_version.h"
 
 static void apply(struct node *n, struct rounds *a, struct owner_now now)
 {
     const bool was_claiming = a->claiming;
 
+    a->lists_devices = cluster_version_has(n->directory.version, CHANGE_DEVICE_LISTS);
     rounds_turn(a, now);
     n->inventory_applied = n->applying.has_applied;
     if (a->claiming != was_claiming) {

@@ -46,6 +46,12 @@ void share_draw_row(struct sim_world *w, struct owner_call *call)
     if (sim_chance(w, 800)) {
         draw_devices(w, 4, &call->terms.devices);
     }
+    /* Some of the rows with four GPUs lose one. Another draw would change all later ones. */
+    const struct device_kind *gpus = devices_find(&call->terms.devices, "gpu");
+    if (gpus != NULL && gpus->count == 4 && call->cores % 2 == 1) {
+        FLY_CHECK(devices_parse_row(call->cores % 4 == 1 ? "gpu=[0 1 3]" : "gpu=[1-4]",
+                                    &call->terms.devices, NULL) == FLY_OK);
+    }
     if (call->machine_change == OWNER_MACHINE_UNCORDON && sim_chance(w, 600)) {
         call->machine_change = OWNER_MACHINE_EQUIP;
     }

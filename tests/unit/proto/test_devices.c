@@ -45,6 +45,68 @@ static void test_syntax(void **state)
     assert_string_equal(devices_format(&d, text), "fpga=2,gpu=4,usb_3=1");
 }
 
+static struct devices row_of(const char *text)
+{
+    struct devices d;
+
+    assert_int_equal(devices_parse_row(text, &d, NULL), FLY_OK);
+    return d;
+}
+
+static void test_a_row_may_leave_numbers_out(void **state)
+{
+    const struct devices broken = row_of("gpu=[0 1 3]");
+    const struct devices three = of("gpu=3");
+    struct devices machine = of("gpu=4");
+    struct devices cut = row_of("a=[1 2] b=[0 1 3] c=4");
+    struct devices vm;
+
+    (void)state;
+    assert_int_not_equal(devices_parse("gpu=[0 1 3]", &vm, NULL), FLY_OK); /* as a wish */
+    assert_true(devices_same_counts(&broken, &three) && !devices_same_rows(&broken, &three));
+    devices_take(&machine, &three, &vm);
+    assert_false(devices_resize(&machine, &broken));
+    devices_give_back(&machine, &vm);
+    assert_true(devices_resize(&machine, &broken));
+    devices_take(&machine, &three, &vm);
+    assert_numbers(&vm, "gpu=0,1,3");
+    assert_false(devices_resize(&machine, &three));
+    assert_true(devices_resize(&machine, &broken));
+    devices_set_free(&machine, true);
+    assert_numbers(&machine, "gpu=0,1,3");
+    assert_int_equal(device_kind_told(&machine.kinds[0]), 7);
+    devices_cut_at_gaps(&cut);
+    assert_numbers(&cut, "b=0,1 c=0,1,2,3");
+}
+
+static void test_any_row_survives_its_text_and_its_bytes(void **state)
+{
+    struct fly_rng rng;
+    size_t fitting = 0;
+
+    (void)state;
+    fly_rng_seed(&rng, 1);
+    for (int i = 0; i < 20000; i++) {
+        const uint64_t broken = UINT64_C(1) << fly_rng_below(&rng, 64);
+        const uint64_t numbers =
+            (i % 2 == 0 ? fly_rng_next(&rng) | 1 : ~broken) >> fly_rng_below(&rng, 63) |
+            (i % 2 == 0);
+        struct devices row = {
+            .kinds = {{"gpu", (uint32_t)__builtin_popcountll(numbers), numbers, 0}}};
+        char text[DEVICE_COUNTS_SIZE];
+        devices_find_gaps(&row);
+        devices_set_free(&row, true);
+        assert_int_equal(row.kinds[0].numbers, numbers);
+        if (devices_format_row(&row, text)) {
+            assert_int_equal(row_of(text).kinds[0].numbers, numbers);
+            fitting++;
+        } else {
+            assert_true(i % 2 == 0 && row.kinds[0].count > 30);
+        }
+    }
+    assert_true(fitting > 19000);
+}
+
 static void test_a_row_keeps_its_held_numbers(void **state)
 {
     struct devices machine = of("fpga gpu=4");
@@ -137,6 +199,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_syntax),
+        cmocka_unit_test(test_a_row_may_leave_numbers_out),
+        cmocka_unit_test(test_any_row_survives_its_text_and_its_bytes),
         cmocka_unit_test(test_a_row_keeps_its_held_numbers),
         cmocka_unit_test(test_the_longest_texts_fit),
         cmocka_unit_test(test_random_texts),

@@ -325,11 +325,11 @@ static bool size_is_sane(const struct command *c)
 
 /* --- devices: which are free is never kept, but looked up in the VMs --- */
 
-static uint32_t count_in(const struct devices *devices, const char *kind)
+static uint64_t numbers_in(const struct devices *devices, const char *kind)
 {
     for (int i = 0; i < FLY_DEVICE_KINDS_MAX; i++) {
         if (strcmp(devices->kinds[i].name, kind) == 0) {
-            return devices->kinds[i].count;
+            return devices->kinds[i].numbers;
         }
     }
     return 0;
@@ -360,8 +360,9 @@ static bool pick_devices(const struct oracle *o, uint32_t machine, const struct 
     for (struct device_kind *k = out->kinds; k < out->kinds + FLY_DEVICE_KINDS_MAX; k++) {
         uint32_t left = k->count;
         k->numbers = 0;
-        for (uint32_t n = 0; left > 0 && n < count_in(&o->rows[machine], k->name); n++) {
-            if (!is_held(o, machine, k->name, n)) {
+        for (uint32_t n = 0; left > 0 && n < 64; n++) {
+            if ((numbers_in(&o->rows[machine], k->name) >> n & 1) &&
+                !is_held(o, machine, k->name, n)) {
                 k->numbers |= UINT64_C(1) << n;
                 left--;
             }
@@ -386,10 +387,11 @@ static enum slice_code equip(struct oracle *o, uint32_t machine, const struct de
 
     for (int i = 0; i < FLY_DEVICE_KINDS_MAX; i++) {
         const struct device_kind *had = &o->rows[machine].kinds[i];
-        same =
-            same && strcmp(had->name, row->kinds[i].name) == 0 && had->count == row->kinds[i].count;
-        for (uint32_t n = count_in(row, had->name); n < had->count; n++) {
-            if (is_held(o, machine, had->name, n)) {
+        same = same && strcmp(had->name, row->kinds[i].name) == 0 &&
+               had->numbers == row->kinds[i].numbers;
+        for (uint32_t n = 0; n < 64; n++) {
+            if (((had->numbers & ~numbers_in(row, had->name)) >> n & 1) &&
+                is_held(o, machine, had->name, n)) {
                 return SLICE_IN_USE;
             }
         }

@@ -100,16 +100,18 @@ static enum slice_code describe(struct step *t, const struct command *c)
 static enum slice_code equip(struct step *t, const struct command *c)
 {
     const uint32_t slot = slice_machine_find(t->s, c->name);
+    struct devices row = c->terms.devices;
     struct devices devices;
 
     if (slot == SLICE_NONE) {
         return SLICE_NOT_FOUND;
     }
     slice_machine_devices(t->s, slot, &devices);
-    if (devices_same_counts(&devices, &c->terms.devices)) {
+    devices_find_gaps(&row);
+    if (devices_same_rows(&devices, &row)) {
         return SLICE_REPLAYED;
     }
-    if (!devices_resize(&devices, &c->terms.devices)) {
+    if (!devices_resize(&devices, &row)) {
         return SLICE_IN_USE;
     }
     if (slice_machine_at(t->s, slot)->whole) { /* its VM holds them through `whole` */

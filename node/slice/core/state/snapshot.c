@@ -280,7 +280,7 @@ static enum fly_status get_machines(struct slice_state *s, struct fly_reader *r,
         struct devices devices = {0};
         if (version >= SNAPSHOT_SHARING) {
             devices_get(r, &devices);
-            devices_set_free(&devices, true);
+            devices_find_gaps(&devices);
         }
         if (r->failed || cordoned > 1 || slot >= s->core.totals.machines_max || m.name[0] == '\0' ||
             (i > 0 && slot < s->core.machines_used) ||

@@ -28,6 +28,11 @@ size_t snapshot_cares_size_max(const struct slice_view *view)
 
 static void put_cleaning(struct fly_writer *w, const struct cleaning *c)
 {
+    struct devices devices = c->devices;
+
+    if (c->whole) { /* shares may have held some when the machine was soiled */
+        devices_set_free(&devices, true);
+    }
     fly_put_u64(w, c->vm);
     fly_put_u64(w, (uint64_t)c->ended_ms);
     reservation_put_size(w, c->cores, c->memory_bytes, c->reservation);
@@ -35,7 +40,7 @@ static void put_cleaning(struct fly_writer *w, const struct cleaning *c)
     fly_put_u8(w, c->whole);
     fly_put_string8(w, c->subject);
     fly_put_string8(w, c->name);
-    devices_put(w, &c->devices);
+    devices_put(w, &devices);
 }
 
 static bool is_time(int64_t ms)
@@ -54,6 +59,9 @@ static bool get_cleaning(struct fly_reader *r, struct cleaning *c)
     fly_get_string8(r, c->subject, sizeof c->subject);
     fly_get_string8(r, c->name, sizeof c->name);
     devices_get(r, &c->devices);
+    if (c->whole) {
+        devices_find_gaps(&c->devices);
+    }
     return !r->failed && whole <= 1 && c->vm >> 60 == 0 && is_time(c->ended_ms) && c->cores >= 1 &&
            c->cores <= SLICE_MACHINE_CORES_MAX && c->memory_bytes >= 1 &&
            mp_text_ok(c->subject, strlen(c->subject));

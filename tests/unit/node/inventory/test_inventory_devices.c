@@ -84,6 +84,58 @@ static void test_columns(void **state)
     }
 }
 
+/* What `machines apply` makes of a cell, also for a new machine. NULL: it is refused. */
+static void test_lists(void **state)
+{
+    static const struct {
+        const char *text;
+        const char *devices;
+    } files[] = {
+        {FILE_WITH("devices", "gpu=[0 1 3]"), "gpu=[0 1 3]"},
+        {FILE_WITH("devices", "\"GPU = [3, 1, 0], fpga=1\""), "fpga=1,gpu=[0 1 3]"},
+        {FILE_WITH("devices", "gpu:[0;1;3]"), "gpu=[0 1 3]"},
+        {FILE_WITH("devices", "gpu[ 0\u00a01\u00a03 ]"), "gpu=[0 1 3]"},
+        {FILE_WITH("devices", "2x A100 fpga=[1]"), "fpga=[1],gpu=2"},
+        {FILE_WITH("devices", "gpu=[0-2 4-7]"), "gpu=[0 1 2 4 5 6 7]"},
+        {FILE_WITH("devices", "tty=[0-6 8-63]"), "tty=[0 1 2 3 4 5 6 8-63]"},
+        {FILE_WITH("devices", "gpu=[0 1 2]"), "gpu=3"},
+        {FILE_WITH("gpus,devices", "4,gpu=[0 1 3]"), "gpu=[0 1 3]"},
+        {FILE_WITH("devices", "4x A100 [ordered]"), ""},
+        {FILE_WITH("devices", "\"gpu=0,1,3\""), NULL},
+        {FILE_WITH("devices", "gpu=0 1 3"), NULL},
+        {FILE_WITH("devices", "gpu=0;1;3"), NULL},
+        {FILE_WITH("devices", "gpu=1-3"), NULL},
+        {FILE_WITH("devices", "gpu=(0 1 3)"), NULL},
+        {FILE_WITH("devices", "[0 1 3]"), NULL},
+        {FILE_WITH("devices", "gpu=[0 1 3"), NULL},
+        {FILE_WITH("devices", "gpu=[0 1 3]x"), NULL},
+        {FILE_WITH("devices", "gpu=[0 1 1]"), NULL},
+        {FILE_WITH("devices", "gpu=[3-1]"), NULL},
+        {FILE_WITH("devices", "gpu=[0 64]"), NULL},
+        {FILE_WITH("devices", "gpu=[013]"), NULL},
+        {FILE_WITH("devices", "gpu=[]"), NULL},
+        {FILE_WITH("gpus", "[0 1 3]"), NULL},
+        {FILE_WITH("gpus", "0 1 3"), NULL},
+        {FILE_WITH("gpus", "\"0,1,3\""), NULL},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(files); i++) {
+        const struct fly_bytes bytes = {(const uint8_t *)files[i].text, strlen(files[i].text)};
+        struct inventory inventory = {.for_cluster = true};
+        struct fly_error error = {0};
+        assert_int_equal(inventory_load_regions(&inventory, "", &error), FLY_OK);
+        const bool is_read = inventory_parse_machines(&inventory, "m.csv", bytes, &error) == FLY_OK;
+        if (files[i].devices == NULL
+                ? is_read || strstr(error.text, "gpu=[0 1 3], in the column") == NULL
+                : !is_read || strcmp(inventory.machines[0].devices, files[i].devices) != 0) {
+            fail_msg("%s gives '%s'", files[i].text,
+                     is_read ? inventory.machines[0].devices : error.text);
+        }
+        inventory_fini(&inventory);
+    }
+}
+
 static void test_clean(void **state)
 {
     static const struct {
@@ -113,7 +165,7 @@ static void test_clean(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_columns),
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_columns), cmocka_unit_test(test_lists),
                                        cmocka_unit_test(test_clean)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
