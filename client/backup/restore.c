@@ -217,6 +217,7 @@ static void restore_quotas(struct restoring *r)
         Fly__V1__SetRequest set = FLY__V1__SET_REQUEST__INIT;
         set.quota = r->manifest->quotas[i];
         set.sets_ttl = set.sets_devices = true;
+        set.confirmed = true; /* the machines may come later */
         bool stays =
             !has_limit(set.quota) || (set.quota->is_default && live != NULL &&
                                       live->default_quota != NULL && !r->job->request->overwrite);

@@ -380,6 +380,19 @@ static int doubtful_code(const struct failure *failure)
                : exit_code(failure->status, failure->reason);
 }
 
+static int fail_call(struct command *command, struct failure *failure, bool doubtful)
+{
+    command_explain_old(command, failure);
+    return doubtful && !session_interrupted()
+               ? command_fail_as(command, failure, doubtful_code(failure))
+               : command_fail(command, failure);
+}
+
+int command_fail_doubtful(struct command *command, struct failure *failure)
+{
+    return fail_call(command, failure, true);
+}
+
 enum fly_status command_call(struct command *command, const struct rpc_method *method,
                              const ProtobufCMessage *request, bool doubtful,
                              struct rpc_reply *reply, int *code)
@@ -389,10 +402,7 @@ enum fly_status command_call(struct command *command, const struct rpc_method *m
 
     *code = EXIT_DONE;
     if (status != FLY_OK) {
-        command_explain_old(command, &failure);
-        *code = doubtful && !session_interrupted()
-                    ? command_fail_as(command, &failure, doubtful_code(&failure))
-                    : command_fail(command, &failure);
+        *code = fail_call(command, &failure, doubtful);
     }
     failure_fini(&failure);
     return status;

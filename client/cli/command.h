@@ -123,7 +123,9 @@ void command_limit(struct command *command);
 enum fly_status command_call(struct command *command, const struct rpc_method *method,
                              const ProtobufCMessage *request, bool doubtful,
                              struct rpc_reply *reply, int *code);
-/* The same, but the failure is the caller's to show and to finish; NULL: nobody asks why. */
+/* Shows the failure of such a doubtful call, and returns the exit code. */
+int command_fail_doubtful(struct command *command, struct failure *failure);
+/* As command_call, but the failure is the caller's to show and to finish; NULL: nobody asks why. */
 enum fly_status command_try(struct command *command, const struct rpc_method *method,
                             const ProtobufCMessage *request, struct rpc_reply *reply,
                             struct failure *failure);

@@ -7,6 +7,7 @@
 #include "node/admin/admin.h"
 #include "node/admin/feature_state.h"
 #include "node/admin/front_teams.h"
+#include "node/admin/quota_devices.h"
 #include "node/auth/auth.h"
 #include "node/config/config.h"
 #include "proto/base/check.h"
@@ -389,6 +390,9 @@ static void front_set(struct front *f, const struct front_request *in)
     if (wrong != NULL) {
         front_turn_away(in->call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false,
                         NULL, "%s", wrong);
+        return;
+    }
+    if (q->quota != NULL && !q->confirmed && !quota_devices_check(f, in->call, q->quota)) {
         return;
     }
     const struct token_note *before = token_book_find(f->config.gate.book, note.kind, note.value);

@@ -190,6 +190,7 @@ struct listing {
     struct pool pool;
     char *subjects[SUBJECTS_MAX];
     size_t count;
+    bool only_limits;
 };
 
 static Fly__V1__Quota *describe(const struct quota *quota, struct pool *pool)
@@ -208,6 +209,7 @@ static void on_listed(struct uses *u)
     struct rpc_call *call = front_slot_give(&u->front->served, l->ticket);
     Fly__V1__QuotasReply reply = FLY__V1__QUOTAS_REPLY__INIT;
     struct slice_texts silent;
+    struct absent_peers absent = {.count = 0};
     struct quota quota;
 
     reply.quotas = (Fly__V1__Quota **)pool_take(&l->pool, u->count + 1, sizeof(void *));
@@ -215,7 +217,7 @@ static void on_listed(struct uses *u)
         const bool limits = front_quota_of(u->front, l->subjects[i], &quota);
         Fly__V1__Quota *row = describe(&quota, &l->pool);
         row->subject = l->subjects[i];
-        row->used = message_of(&u->used[i], &l->pool);
+        row->used = l->only_limits ? NULL : message_of(&u->used[i], &l->pool);
         row->unlimited = !limits;
         reply.quotas[reply.n_quotas++] = row;
     }
@@ -226,7 +228,10 @@ static void on_listed(struct uses *u)
     for (uint32_t i = 0; i < u->silent_count; i++) {
         slice_format(u->silent[i], silent.texts[i]);
         silent.pointers[reply.n_unreachable++] = silent.texts[i];
+        absent_peers_add(&absent, u->front, u->silent[i]);
     }
+    reply.absent = absent.pointers;
+    reply.n_absent = absent.count;
     reply.destroy_policy =
         front_only_owners_destroy(u->front) ? DESTROY_POLICY_OWNER : DESTROY_POLICY_EVERYONE;
     reply.unreachable = silent.pointers;
@@ -269,7 +274,9 @@ static void list_everybody(const struct front *f, struct listing *l, int64_t wal
     const bool has_default = front_own_quota(f, TOKEN_DEFAULT_QUOTA, &quota);
     for (size_t i = 0; has_default && i < token_book_count(book); i++) {
         const struct token_note *note = token_book_at(book, i);
-        if (note->set_ms == 0 && note->revoked_ms == 0 && note->expires_ms > wall_ms) {
+        if (note->kind == TOKEN_NOTE_INVITE
+                ? token_book_invites(book, note, wall_ms)
+                : note->set_ms == 0 && note->revoked_ms == 0 && note->expires_ms > wall_ms) {
             list_subject(f, l, note->subject);
         }
     }
@@ -296,7 +303,8 @@ static void front_quotas(struct front *f, const struct front_request *in)
                             .used = pool_take(&l->pool, l->count + 1, sizeof(struct quota_use)),
                             .count = l->count,
                             .only_now = true};
-    front_uses_count(&l->uses);
+    l->only_limits = ((const Fly__V1__QuotasRequest *)in->message)->only_limits;
+    (l->only_limits ? on_listed : front_uses_count)(&l->uses);
 }
 
 const struct front_method quota_methods[] = {

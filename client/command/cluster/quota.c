@@ -3,8 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/cli/absent_peer.h"
 #include "client/cli/arguments.h"
 #include "client/cli/command.h"
+#include "client/cli/confirm.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
 #include "client/lib/output/shape_quota.h"
@@ -16,7 +18,7 @@
 #include "proto/model/quota/quota.h"
 #include "proto/model/workload.h"
 
-enum { KEY_VMS = 1, KEY_CORES, KEY_MEMORY, KEY_TTL, KEY_DEVICE, KEY_DEFAULT };
+enum { KEY_VMS = 1, KEY_CORES, KEY_MEMORY, KEY_TTL, KEY_DEVICE, KEY_YES, KEY_DEFAULT };
 enum { CELL_SIZE = 80, DEVICES_CELL_SIZE = 2 * QUOTA_DEVICES_TEXT_SIZE };
 
 /* --- list --- */
@@ -138,7 +140,9 @@ static int show(const struct command *command, const Fly__V1__QuotasReply *all)
                     "no quotas are set: create one with 'flyrpc users quota set NAME --vms 10'");
     }
     for (size_t i = 0; i < all->n_unreachable; i++) {
-        command_say(command, "slice %s does not answer: %s", all->unreachable[i],
+        char peer[ABSENT_PEER_TEXT_SIZE];
+        command_say(command, "%s does not answer: %s",
+                    absent_peer_text(all->unreachable[i], all->absent, all->n_absent, peer),
                     all->uncounted ? "its VMs are not counted"
                                    : "its VMs count as they were last known");
     }
@@ -177,6 +181,7 @@ static const struct argp_option options[] = {
     {"device", KEY_DEVICE, "KIND=N", 0,
      "Maximum number of devices of a kind, such as gpu=2; 0 allows none (repeatable)", 0},
     {"default", KEY_DEFAULT, NULL, 0, "Set the quota of each user who has none", 0},
+    {"yes", KEY_YES, NULL, 0, "Accept a kind of device that no machine has", 0},
     {0},
 };
 
@@ -220,6 +225,9 @@ static void take(int key, const char *value, void *user)
     Fly__V1__Use *max = quota->max;
 
     given[key] = true;
+    if (key == KEY_YES) {
+        return;
+    }
     if (key == KEY_DEFAULT) {
         quota->is_default = true;
     } else if (key == KEY_DEVICE) {
@@ -311,6 +319,37 @@ static void say_changed(struct command *command, const Fly__V1__Quota *quota, co
     }
 }
 
+/* Returns an exit code. */
+static int store(struct command *command, Fly__V1__SetRequest *request)
+{
+    struct rpc_reply reply = {0};
+    struct failure failure = {0};
+    enum fly_status status = command_try(command, &rpc_edge_set, &request->base, &reply, &failure);
+    const bool doubts =
+        status != FLY_OK && failure_cause(&failure) == FLY__V1__CAUSE__CAUSE_UNKNOWN_DEVICE;
+    int code = EXIT_DONE;
+
+    if (doubts && command_asks(command)) {
+        command_say(command, "%s", failure.message);
+        request->confirmed = command_confirm(command, "Set the quota all the same?");
+        if (request->confirmed) {
+            (void)command_call(command, &rpc_edge_set, &request->base, true, &reply, &code);
+        } else {
+            code = session_interrupted() ? EXIT_INTERRUPTED : EXIT_ERROR;
+        }
+    } else if (status != FLY_OK) {
+        if (doubts) {
+            (void)fly_copy_string(
+                failure.hint, sizeof failure.hint,
+                "nothing was changed: correct the name, or add --yes if such machines will come");
+        }
+        code = command_fail_doubtful(command, &failure);
+    }
+    failure_fini(&failure);
+    rpc_reply_fini(&reply);
+    return code;
+}
+
 static int change(int argc, char **argv, struct command_spec spec)
 {
     Fly__V1__SetRequest request = FLY__V1__SET_REQUEST__INIT;
@@ -318,7 +357,6 @@ static int change(int argc, char **argv, struct command_spec spec)
     Fly__V1__Use max = FLY__V1__USE__INIT;
     char devices[QUOTA_DEVICES_TEXT_SIZE] = "";
     const bool sets = spec.options == options;
-    struct rpc_reply reply = {0};
     struct command command;
     int code = EXIT_DONE;
 
@@ -344,11 +382,11 @@ static int change(int argc, char **argv, struct command_spec spec)
     if (sets) {
         code = keep_limits(&command, &quota);
     }
-    if (code == EXIT_DONE &&
-        command_call(&command, &rpc_edge_set, &request.base, true, &reply, &code) == FLY_OK) {
+    request.confirmed = given[KEY_YES];
+    code = code == EXIT_DONE ? store(&command, &request) : code;
+    if (code == EXIT_DONE) {
         say_changed(&command, &quota, sets ? "set" : "removed");
     }
-    rpc_reply_fini(&reply);
     return command_end(&command, code);
 }
 

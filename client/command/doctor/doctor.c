@@ -25,6 +25,7 @@
 #include "client/command/doctor/doctor_network.h"
 #include "client/command/doctor/doctor_nodes.h"
 #include "client/command/doctor/doctor_notify.h"
+#include "client/command/doctor/doctor_quotas.h"
 #include "client/command/doctor/doctor_slices.h"
 #include "client/command/doctor/doctor_standby.h"
 #include "client/command/doctor/doctor_tending.h"
@@ -112,6 +113,7 @@ static void look_at_runtimes(struct doctor *d, const Fly__V1__MembersReply *all)
     doctor_check_copies(d, &list);
     doctor_check_rows(d);
     doctor_check_tending(d, &list);
+    doctor_check_quotas(d, &list);
     doctor_check_slices(d, &list);
     machine_list_fini(&list);
 }

@@ -5,6 +5,7 @@
 
 #include "fly/v1/tending.rpc.h"
 #include "proto/base/append.h"
+#include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/model/care_wire.h"
 
@@ -104,8 +105,33 @@ static bool is_named_overdue(const Fly__V1__TendingStatusReply *told, const char
 }
 
 /* An admin who has cordoned a machine knows of its trouble. */
-static void report_down(struct doctor *d, const struct machine_list *list,
-                        const Fly__V1__TendingStatusReply *told)
+static bool is_down(const Fly__V1__Machine *m)
+{
+    return care_is_down(m->care) && !m->cordoned;
+}
+
+static bool fails_cleaning(const Fly__V1__Machine *m)
+{
+    struct machine_care care;
+
+    return !m->cordoned && care_message_read(m->care, m->clean_s, &care) &&
+           machine_care_fails(&care);
+}
+
+static const struct ailment {
+    bool (*test)(const Fly__V1__Machine *m);
+    enum finding_code code;
+    const char *state;
+    const char *fix;
+} ailments[] = {
+    {is_down, FINDING_MACHINE_DOWN, "down",
+     "repair or cordon the machine; it opens when it passes its check"},
+    {fails_cleaning, FINDING_CLEANING_FAILING, "failing its cleaning",
+     "read the output of `flyrpc machines tend`, and repair the machine or the command"},
+};
+
+static void report_ailment(struct doctor *d, const struct machine_list *list,
+                           const Fly__V1__TendingStatusReply *told, const struct ailment *ailment)
 {
     const Fly__V1__Machine *first = NULL;
     char care[CARE_TEXT_SIZE];
@@ -114,8 +140,7 @@ static void report_down(struct doctor *d, const struct machine_list *list,
 
     for (size_t i = 0; i < list->count; i++) {
         const Fly__V1__Machine *m = list->machines[i];
-        if (care_is_down(m->care) && !m->cordoned && !is_named_overdue(told, m->name) &&
-            count++ == 0) {
+        if (ailment->test(m) && !is_named_overdue(told, m->name) && count++ == 0) {
             first = m;
         }
     }
@@ -124,10 +149,10 @@ static void report_down(struct doctor *d, const struct machine_list *list,
                        count - 1);
     }
     if (first != NULL) {
-        doctor_put(d, FINDING_MACHINE_DOWN, first->name,
-                   doctor_text(d, "%.63s is down (%s)%s", first->name,
+        doctor_put(d, ailment->code, first->name,
+                   doctor_text(d, "%.63s is %s (%s)%s", first->name, ailment->state,
                                care_reason(first->care, care), more),
-                   "repair or cordon the machine; it opens when it passes its check");
+                   ailment->fix);
     }
 }
 
@@ -142,7 +167,9 @@ static void report(struct doctor *d, const struct machine_list *list,
     if (told->n_silent > 0) {
         doctor_unknown(d, "tending:checks/");
     }
-    report_down(d, list, told);
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(ailments); i++) {
+        report_ailment(d, list, told, &ailments[i]);
+    }
     if (told->untended_count > 0 && told->n_silent > 0) {
         doctor_put_incomplete(d, "tending",
                               doctor_text(d,

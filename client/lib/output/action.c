@@ -11,7 +11,7 @@ static bool needs_target(const char *kind)
     static const char *const without[] = {ACTION_ADD_MACHINE,    ACTION_BACK_UP,
                                           ACTION_LIMIT_AUDIENCE, ACTION_SET_UP_BACKUPS,
                                           ACTION_VIEW_BACKUPS,   ACTION_VIEW_NOTIFICATIONS,
-                                          ACTION_VIEW_TRASH};
+                                          ACTION_VIEW_TRASH,     ACTION_VIEW_USERS};
 
     for (size_t i = 0; i < FLY_ARRAY_COUNT(without); i++) {
         if (strcmp(kind, without[i]) == 0) {

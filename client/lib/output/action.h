@@ -13,6 +13,7 @@
 #define ACTION_VIEW_BACKUPS "view_backups"
 #define ACTION_VIEW_NOTIFICATIONS "view_notifications"
 #define ACTION_VIEW_TRASH "view_trash"
+#define ACTION_VIEW_USERS "view_users"
 /* The target is an app: */
 #define ACTION_PROTECT "protect"
 #define ACTION_VIEW_APP "view_app"

@@ -27,6 +27,7 @@ test.each([
   ['view_releases', 'notes', '/app/notes?tab=releases'],
   ['view_settings', 'notes', '/app/notes?tab=settings'],
   ['view_trash', null, '/trash'],
+  ['view_users', null, '/users'],
   ['view_vm', 'k3', '/vm/k3'],
   ['view_volumes', 'notes', '/app/notes?tab=volumes'],
   ['of_a_later_version', 'notes', undefined],

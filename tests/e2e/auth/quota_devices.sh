@@ -44,6 +44,26 @@ http_error 400 INVALID_SPEC
 expect_exit 0 flyrpc users quota list --json
 expect_json 'length == 0'
 
+step "a kind that no machine has needs a confirmation, and doctor names it"
+expect_exit 1 flyrpc users quota set ada --device gpus=2
+expect_text "$err" "(did you mean gpu?); the cluster has gpu"
+expect_text "$err" "--yes"
+dash PUT /v1/default-quota --json '{"devices_max": {"gpu": 1, "tpu": 1}}'
+expect_json '.error.cause == "UNKNOWN_DEVICE"'
+expect_exit 0 flyrpc users quota list --json
+expect_json 'length == 0'
+dash PUT '/v1/default-quota?confirm=true' --json '{"devices_max": {"tpu": 1}}'
+expect_exit 0 flyrpc users quota set ada --vms 2 # with the default's kind
+expect_exit 0 flyrpc users quota set ada --device gpus=2 --yes
+expect_exit 0 flyrpc users quota set ada --vms 3
+run flyrpc doctor --json
+expect_json 'map(select(.code == "quota_ineffective").summary | sub(" limits nothing.*"; "")) | sort ==
+    ["ada\u0027s quota on gpus", "ada\u0027s quota on tpu", "the default quota on tpu"]'
+expect_exit 0 flyrpc users quota remove ada
+expect_exit 0 flyrpc users quota remove --default
+run flyrpc doctor --json
+expect_json 'all(.code != "quota_ineffective")'
+
 step "the default limits devices, and a refusal says whether waiting helps"
 wait_for 30 "the cluster's version" flyrpc users quota set --default --device gpu=2 --ttl 8h
 never ada --device gpu=3
@@ -61,7 +81,7 @@ expect_exit 0 as ada reserve --where pi --name board
 expect_exit 0 as ada destroy two board
 
 step "a first quota begins as the default, and a whole machine counts with its devices"
-expect_exit 0 flyrpc users quota set bob --device gpu=5 --device fpga=0
+expect_exit 0 flyrpc users quota set bob --device gpu=5 --device fpga=0 --yes
 has bob '(.inherited | not) and .ttl_max_s == 28800 and .devices_max == {fpga: 0, gpu: 5}' || fail "bob's quota"
 never bob --where big --count 2
 expect_exit 0 as bob reserve --where big --count 3 --partial

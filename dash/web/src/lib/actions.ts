@@ -33,6 +33,7 @@ export function buttonOf(action: Action | null): Button | null {
     ['view_releases', { act: 'View releases', href: `/app/${target}?tab=releases` }],
     ['view_settings', { act: 'View settings', href: `/app/${target}?tab=settings` }],
     ['view_trash', { act: 'Open the trash', href: '/trash' }],
+    ['view_users', { act: 'View users', href: '/users', next: 'An admin can correct the quota.' }],
     ['view_vm', { act: 'View log', href: `/vm/${target}`, next: '' }],
     ['view_volumes', { act: 'View volumes', href: `/app/${target}?tab=volumes` }],
   ])
