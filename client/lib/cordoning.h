@@ -33,4 +33,10 @@ bool cordon_take_reply(struct cordon *cordon, const Fly__V1__CordonReply *reply)
 json_t *shape_cordon(const struct cordon *cordon);
 void cordon_fini(struct cordon *cordon);
 
+/* Opens the machines that a restore has closed, and appends their names to `opened`. It fails with
+ * UNAVAILABLE, after opening the others, if a peer has not added some of them yet. */
+enum fly_status cordon_open_restored(struct session *session, int64_t timeout_ms, json_t *opened,
+                                     struct failure *failure);
+json_t *shape_restored_opened(json_t *opened);
+
 #endif

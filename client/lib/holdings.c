@@ -5,6 +5,7 @@
 
 #include "client/lib/output/holding.h"
 #include "client/lib/output/shape.h"
+#include "client/lib/output/shape_devices.h"
 #include "client/lib/output/shape_line.h"
 #include "client/lib/ssh_keys.h"
 #include "fly/v1/admin.rpc.h"
@@ -424,6 +425,25 @@ static json_t *text_or_null(const char *text)
     return text[0] != '\0' ? shape_text(text) : json_null();
 }
 
+/* The members that only some holdings have. */
+static json_t *shape_particulars(const struct holding *h)
+{
+    static const char *const keepers[] = {NULL, "row", "other_slice", "removed_peer"};
+
+    if (h->vm != NULL) {
+        return json_pack("{s:o*,s:o*,s:o*}", "devices", shape_device_numbers(h->vm->devices),
+                         "held", h->vm->held ? json_true() : NULL, "has_program",
+                         h->vm->workload.len > 0 ? json_true() : NULL);
+    }
+    if (h->kind == HOLDING_CORDON) {
+        const size_t keeper = (size_t)h->closed->cordon_keeper;
+        return json_pack("{s:o*,s:s*}", "closed_by_restore",
+                         h->closed->closed_by_restore ? json_true() : NULL, "kept_by",
+                         keeper < FLY_ARRAY_COUNT(keepers) ? keepers[keeper] : NULL);
+    }
+    return json_object();
+}
+
 json_t *shape_holding(const struct holding *h)
 {
     const Fly__V1__Detachment *detached = h->demand != NULL ? h->demand->detached : NULL;
@@ -440,11 +460,14 @@ json_t *shape_holding(const struct holding *h)
                                                : 0;
     char text[HOLDING_TEXT_SIZE];
 
-    return json_pack("{s:s,s:o,s:o,s:o,s:o,s:o,s:o,s:o}", "kind", words[h->kind], "id",
-                     text_or_null(id), "name", text_or_null(name), "owner", text_or_null(h->owner),
-                     "machine", text_or_null(h->machine), "starts_at",
-                     shape_time_or_null(h->vm != NULL ? h->vm->starts_at_ms : 0), "ends_at",
-                     shape_time_or_null(ends_ms), "text", shape_text(holding_describe(h, text)));
+    json_t *object = json_pack(
+        "{s:s,s:o,s:o,s:o,s:o,s:o,s:o,s:o}", "kind", words[h->kind], "id", text_or_null(id), "name",
+        text_or_null(name), "owner", text_or_null(h->owner), "machine", text_or_null(h->machine),
+        "starts_at", shape_time_or_null(h->vm != NULL ? h->vm->starts_at_ms : 0), "ends_at",
+        shape_time_or_null(ends_ms), "text", shape_text(holding_describe(h, text)));
+
+    (void)json_object_update_new(object, shape_particulars(h));
+    return object;
 }
 
 json_t *shape_holdings(const struct holdings *holdings)

@@ -1,7 +1,10 @@
-/* cordon - the routes that cordon a machine, or all machines of a node, and open them again. */
+/* cordon - the routes that cordon a machine, or all machines of a node, and open them again, also
+ * after a restore. */
 #include <string.h>
 
 #include "client/lib/cordoning.h"
+#include "client/lib/holdings.h"
+#include "dash/api/cordon.h"
 #include "dash/api/input.h"
 #include "dash/api/reading.h"
 #include "fly/v1/edge.rpc.h"
@@ -60,4 +63,51 @@ void api_cordon_machine(struct api *api, struct http_call *call, const char *nam
 void api_uncordon_machine(struct api *api, struct http_call *call, const char *name)
 {
     begin(api, call, name, true);
+}
+
+/* --- after a restore --- */
+
+static void list_restored(struct task *task, struct session *session)
+{
+    struct reading *reading = task->user;
+    const struct holdings_query query = {HOLDINGS_OF(HOLDING_CORDON), .timeout_ms = API_TIMEOUT_MS};
+    struct holdings cordons = {.count = 0};
+    json_t *names = json_array();
+
+    task->status = holdings_fetch(&cordons, session, &query);
+    task->failure = cordons.failure;
+    cordons.failure = (struct failure){0};
+    for (size_t i = 0; i < cordons.count; i++) {
+        if (cordons.items[i].closed->closed_by_restore) {
+            api_append(&names, json_string(cordons.items[i].machine));
+        }
+    }
+    reading->result = json_pack("{s:o}", "machines", names);
+    holdings_fini(&cordons);
+}
+
+static void open_restored(struct task *task, struct session *session)
+{
+    struct reading *reading = task->user;
+    json_t *opened = json_array();
+
+    task->status = cordon_open_restored(session, API_TIMEOUT_MS, opened, &task->failure);
+    reading->result = shape_restored_opened(opened);
+    json_decref(opened);
+}
+
+void api_list_restored_machines(struct api *api, struct http_call *call, const char *rest)
+{
+    (void)rest;
+    if (api_params(call, NULL, 0)) {
+        reading_start(api, call, "", NULL, list_restored);
+    }
+}
+
+void api_open_restored_machines(struct api *api, struct http_call *call, const char *rest)
+{
+    (void)rest;
+    if (api_params(call, NULL, 0)) {
+        reading_start(api, call, "", NULL, open_restored);
+    }
 }

@@ -133,10 +133,29 @@ static bool is_claiming(const struct front *f, uint32_t slice)
 }
 
 /* Whether another slice has or may have this machine, so that opening it could overbook it. */
-static bool is_contested(const struct front *f, uint32_t slice, const struct slice_machine *m)
+static bool is_contested(const struct front *f, uint32_t slice, const char *machine, bool cordoned)
 {
-    return m->cordoned && (row_status_has_rival(f, slice, m->name) ||
-                           (is_claiming(f, slice) && !is_held(f, slice, m->name)));
+    return (ledger_flags(front_ledger(f), slice, machine) & LEDGER_CLAIMED) != 0 ||
+           (cordoned && (row_status_has_rival(f, slice, machine) ||
+                         (is_claiming(f, slice) && !is_held(f, slice, machine))));
+}
+
+/* An admin who names a machine overrules the status in its peer's own file. */
+static bool is_closed_by_row(const struct front *f, uint32_t slice, const char *machine,
+                             bool is_named)
+{
+    const uint32_t flags = ledger_flags(front_ledger(f), slice, machine);
+
+    return (flags & LEDGER_CLOSED) != 0 && (!is_named || (flags & LEDGER_UNAVAILABLE) == 0);
+}
+
+Fly__V1__CordonKeeper front_cordon_keeper(const struct front *f, uint32_t slice,
+                                          const char *machine)
+{
+    return is_contested(f, slice, machine, true) ? FLY__V1__CORDON_KEEPER__CORDON_KEEPER_OTHER_SLICE
+           : is_closed_by_row(f, slice, machine, true) ? FLY__V1__CORDON_KEEPER__CORDON_KEEPER_ROW
+           : front_ledger_is_retired(f, slice) ? FLY__V1__CORDON_KEEPER__CORDON_KEEPER_REMOVED_PEER
+                                               : FLY__V1__CORDON_KEEPER__CORDON_KEEPER_NONE;
 }
 
 static struct cordon_note note_of(const struct front *f)
@@ -179,12 +198,9 @@ static void open_machine(const struct front *f, const struct slice_machine *m, c
     struct front_cordons *c = admin_state(f)->cordons;
     struct ledger *l = front_ledger(f);
     const bool whole_peer = c->machine.text[0] == '\0';
-    const uint32_t flags = ledger_flags(l, c->slice, m->name);
-    /* An admin who names a machine overrules the status in its peer's own file. */
-    const bool closed =
-        (flags & LEDGER_CLOSED) != 0 && (whole_peer || (flags & LEDGER_UNAVAILABLE) == 0);
+    const bool closed = is_closed_by_row(f, c->slice, m->name, !whole_peer);
     /* node/slice/claims.h opens such a machine later. */
-    const bool waits = closed || (flags & LEDGER_CLAIMED) != 0 || is_contested(f, c->slice, m) ||
+    const bool waits = closed || is_contested(f, c->slice, m->name, m->cordoned) ||
                        front_ledger_is_retired(f, c->slice);
 
     /* A command cannot name a machine apart from the peer whose name it has. */
@@ -284,8 +300,7 @@ void front_cordons_begin(struct front *f, const struct front_request *in, struct
     const struct slice_state *s = owner_state(router_owner(f->config.router, slice));
     const uint32_t slot = slice_machine_find(s, machine);
     if (!order.cordon && slot != SLICE_NONE &&
-        (is_contested(f, slice, slice_machine_at(s, slot)) ||
-         (ledger_flags(front_ledger(f), slice, machine) & LEDGER_CLAIMED) != 0)) {
+        is_contested(f, slice, machine, slice_machine_at(s, slot)->cordoned)) {
         front_turn_away(in->call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_CORDONED, false,
                         "`flyrpc doctor` says what the machine waits for",
                         "another slice may use %s too, so it stays cordoned", machine);

@@ -8,6 +8,7 @@
 #ifndef FLY_NODE_ADMIN_CORDON_CHANGE_H
 #define FLY_NODE_ADMIN_CORDON_CHANGE_H
 
+#include "fly/v1/edge.pb-c.h"
 #include "node/server/method.h"
 #include "proto/model/cordon_note.h"
 
@@ -19,6 +20,10 @@ struct cordon_order {
     struct cordon_note note;
     bool spares_cluster_file; /* of a peer, whose slice is about to retire */
 };
+
+/* What would keep a cordoned machine so, if an admin uncordoned it by its name. */
+Fly__V1__CordonKeeper front_cordon_keeper(const struct front *f, uint32_t slice,
+                                          const char *machine);
 
 /* Answers the call, now or later. Copies the order's texts. */
 void front_cordons_begin(struct front *f, const struct front_request *in,

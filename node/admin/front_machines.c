@@ -15,6 +15,7 @@
 #include <strings.h>
 
 #include "fly/v1/edge.rpc.h"
+#include "node/admin/cordon_change.h"
 #include "node/admin/feature_state.h"
 #include "node/admin/front_teams.h"
 #include "node/admin/row_status.h"
@@ -300,6 +301,9 @@ static void send_page(struct front *f, struct rpc_call *call, const struct page 
         machines[i].of_cluster_file =
             (ledger_flags(front_ledger(f), page->slices[i], m->name) & LEDGER_OF_CLUSTER) != 0;
         fill_cordon(page, i, &machines[i]);
+        if (m->cordoned) {
+            machines[i].cordon_keeper = front_cordon_keeper(f, page->slices[i], m->name);
+        }
         machines[i].labels = (char *)labels_without_teams(m->labels);
         machines[i].teams = teams_of_labels(m->labels, teams[i]);
         (void)fly_copy_string(addresses[i], sizeof addresses[i], m->address);

@@ -6,14 +6,11 @@
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
 #include "client/command/cluster/cordon.h"
-#include "client/lib/holdings.h"
-#include "client/lib/output/shape_line.h"
 #include "fly/v1/edge.rpc.h"
-#include "fly/v1/machines_file.rpc.h"
 #include "proto/base/append.h"
 #include "proto/model/cordon_note.h"
 
-enum { KEY_REASON = 1, KEY_RESTORED, KEPT_SHOWN_MAX = 10, LOOK_MS = 200, LOOKS_MAX = 25 };
+enum { KEY_REASON = 1, KEY_RESTORED, KEPT_SHOWN_MAX = 10 };
 
 const char *cordon_take_reason(const char *value)
 {
@@ -77,77 +74,28 @@ static void put_result(const struct command *command, const struct cordon *cordo
     }
 }
 
-/* The leaders log the change a moment after the ledger has it. Until then, a list shows a cordon
- * without an author. */
-static void await_opening(struct command *command, const json_t *opened)
-{
-    const struct holdings_query query = {HOLDINGS_OF(HOLDING_CORDON),
-                                         .timeout_ms = command->timeout_ms};
-    struct holdings found = {.count = 0};
-    json_t *names = json_object();
-    bool waits = json_array_size(opened) > 0;
-
-    for (size_t i = 0; i < json_array_size(opened); i++) {
-        (void)json_object_set_new(names, json_string_value(json_array_get(opened, i)), json_true());
-    }
-    for (int looks = 0; waits && looks < LOOKS_MAX && session_pause(LOOK_MS); looks++) {
-        waits = false;
-        (void)holdings_fetch(&found, &command->session, &query);
-        for (size_t i = 0; i < found.count; i++) {
-            const Fly__V1__Machine *m = found.items[i].closed;
-            waits |= json_object_get(names, m->name) != NULL && !m->own_cordon &&
-                     (m->closed_by_restore || m->cordoned_by[0] == '\0');
-        }
-    }
-    holdings_fini(&found);
-    json_decref(names);
-}
-
 static int open_restored(struct command *command)
 {
-    const Fly__V1__OpenRestoredRequest request = FLY__V1__OPEN_RESTORED_REQUEST__INIT;
     json_t *opened = json_array();
-    uint32_t waiting = 0;
+    struct failure failure = {0};
+    const enum fly_status status =
+        cordon_open_restored(&command->session, command->timeout_ms, opened, &failure);
     int code = EXIT_DONE;
 
-    /* A peer needs a moment to add a restored machine, and to mark it for its cleaning. */
-    for (int looks = 0; code == EXIT_DONE && looks < LOOKS_MAX; looks++) {
-        struct rpc_reply reply = {0};
-        if (command_call(command, &rpc_machines_file_open_restored, &request.base, true, &reply,
-                         &code) == FLY_OK) {
-            const Fly__V1__OpenRestoredReply *page = (const void *)reply.message;
-            json_t *names = shape_machine_names(page->machines, page->n_machines);
-            (void)json_array_extend(opened, names);
-            json_decref(names);
-            waiting = page->waiting;
-            looks = page->n_machines > 0 ? 0 : looks;
-            looks = page->more || (waiting > 0 && session_pause(LOOK_MS)) ? looks : LOOKS_MAX;
-        }
-        rpc_reply_fini(&reply);
-    }
-    if (code == EXIT_DONE) {
-        await_opening(command, opened);
-    }
     for (size_t i = 0; !command->json && i < json_array_size(opened); i++) {
         command_put_line("opened", json_string_value(json_array_get(opened, i)));
     }
-    if (code == EXIT_DONE && waiting > 0) {
-        struct failure failure = {.status = FLY_UNAVAILABLE,
-                                  .connected = true,
-                                  .retryable = true,
-                                  .hint = "see `flyrpc doctor`, and repeat the command"};
-        (void)snprintf(failure.message, sizeof failure.message,
-                       "no peer has added %u of the restored machines yet, so those stay closed",
-                       waiting);
-        code = command_fail(command, &failure);
-    } else if (code == EXIT_DONE && command->json) {
-        command_put_json(json_pack("{sb,sO}", "cordoned", false, "machines", opened));
-    } else if (code == EXIT_DONE) {
+    if (status != FLY_OK) {
+        code = command_fail_doubtful(command, &failure);
+    } else if (command->json) {
+        command_put_json(shape_restored_opened(opened));
+    } else {
         command_say(command, "%s",
                     json_array_size(opened) == 0
                         ? "no machine awaits this after a restore"
                         : "a machine with `clean` is cleaned first, and an admin's cordon stays");
     }
+    failure_fini(&failure);
     json_decref(opened);
     return code;
 }
