@@ -125,6 +125,23 @@ static void set_care(struct picture *p, uint32_t i, const struct machine_care *c
     }
 }
 
+/* Either may be NULL. No VM gets the devices of a machine without free memory. */
+static struct picture_lab lab_of(const struct devices *devices, const struct machine_care *care,
+                                 uint64_t memory_free_bytes)
+{
+    struct picture_lab lab = {.down = machine_care_state(care) == CARE_DOWN,
+                              .failing = machine_care_fails(care)};
+
+    for (size_t i = 0; devices != NULL && i < devices_kind_count(devices); i++) {
+        const struct device_kind *kind = &devices->kinds[i];
+        lab.devices += (uint8_t)kind->count;
+        for (uint64_t left = memory_free_bytes != 0 ? kind->numbers : 0; left != 0; left >>= 1) {
+            lab.devices_free += (uint8_t)(left & 1);
+        }
+    }
+    return lab;
+}
+
 /* An event of a machine that is there and stays. */
 static void fold(struct picture *p, uint32_t i, const struct event *e)
 {
@@ -148,6 +165,7 @@ static void fold(struct picture *p, uint32_t i, const struct event *e)
     n.cores_free = e->machine_cores_free;
     n.extra_millicores_free = e->machine_extra_millicores_free;
     n.memory_free_bytes = e->machine_memory_free_bytes;
+    n.lab = lab_of(&e->machine_devices, &e->care, n.memory_free_bytes);
     picture_machine_set(p, i, &n);
 }
 
@@ -245,7 +263,8 @@ enum fly_status picture_snapshot_put(struct picture *p, uint32_t slice,
                                       .cores = m->cores,
                                       .cores_free = m->cores_free,
                                       .extra_millicores_free = m->extra_millicores_free,
-                                      .cordoned = m->cordoned};
+                                      .cordoned = m->cordoned,
+                                      .lab = lab_of(m->devices, m->care, m->memory_free_bytes)};
     picture_machine_set(p, i, &n);
     return FLY_OK;
 }
@@ -326,6 +345,8 @@ bool picture_machine(const struct picture *p, uint32_t index, struct picture_mac
                                     .extra_millicores_free = n.extra_millicores_free,
                                     .memory_bytes = n.memory_bytes,
                                     .memory_free_bytes = n.memory_free_bytes,
+                                    .device_count = n.lab.devices,
+                                    .devices_free = n.lab.devices_free,
                                     .cordoned = n.cordoned,
                                     .care = &p->cares[index],
                                     .booked_s = p->booked_s[index],

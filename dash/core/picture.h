@@ -35,8 +35,8 @@ enum {
 
 /* A machine in one byte. 0: no such machine (a hole). */
 enum {
-    PICTURE_CELL_LEVEL = 0x1f,    /* 0..31: of the scarcer of cores and memory, how much is taken;
-                                     0 nothing at all, 31 nothing is left, 1..29 in between:
+    PICTURE_CELL_LEVEL = 0x1f,    /* 0..31: how much is taken of the scarcest of cores, memory and
+                                     devices;    0 nothing at all, 31 nothing is left, 1..29 in between:
                                      1 + floor(29 * taken / total) */
     PICTURE_CELL_CORDONED = 0x20, /* takes no new VMs */
     PICTURE_CELL_MACHINE = 0x80,  /* always, unless it is a hole */
@@ -56,7 +56,9 @@ struct picture_machine {
     uint32_t extra_millicores_free;
     uint64_t memory_bytes;
     uint64_t memory_free_bytes;
-    uint32_t booked_s; /* as in catalog_machine */
+    uint32_t booked_s;    /* as in catalog_machine */
+    uint8_t device_count; /* of all kinds; these two are told by picture_machine */
+    uint8_t devices_free;
     bool cordoned;
     bool unreachable; /* told by picture_machine, by picture_hear of its slice */
     const struct machine_details *details; /* only for picture_snapshot_put; may be NULL */
@@ -76,6 +78,10 @@ struct picture_region {
     uint32_t machines;
     uint32_t cordoned;
     uint32_t unreachable; /* of the machines; sums hold them as they were last heard */
+    uint32_t down;
+    uint32_t failing; /* machine_care_fails */
+    uint32_t devices_total;
+    uint32_t devices_free;
     uint64_t cores_total;
     uint64_t cores_free;
     uint64_t extra_millicores_free;

@@ -16,6 +16,14 @@ enum {
     PICTURE_SLICE_WORDS = PICTURE_SLICES_MAX / 64,
 };
 
+/* What only the machines of a lab have. */
+struct picture_lab {
+    uint8_t devices; /* of all kinds */
+    uint8_t devices_free;
+    bool down;
+    bool failing;
+};
+
 /* What no browser reads as a column. An event touches all of it, and 100,000 machines do not fit a
  * cache: so one row instead of ten columns, and a row is two lines of memory. */
 struct picture_row {
@@ -36,7 +44,8 @@ struct picture_row {
     bool has_copies;    /* another slice has a machine of this name */
     bool counted;       /* in its region's sums, as one copy of each machine is */
     bool withheld;      /* it is unreachable even while its slice is heard */
-    uint8_t unused[12];
+    struct picture_lab lab;
+    uint8_t unused[8];
 };
 _Static_assert(sizeof(struct picture_row) == 2 * PICTURE_LINE, "two lines");
 
@@ -89,6 +98,7 @@ struct picture_numbers {
     uint32_t cores_free;
     uint32_t extra_millicores_free;
     bool cordoned;
+    struct picture_lab lab;
 };
 
 /* --- picture_table.c --- */

@@ -151,9 +151,11 @@ static uint8_t cell_of(const struct picture_numbers *n)
 {
     uint8_t cores = level_of(machine_millicores(n->cores, 0), MILLICORES_FREE(n));
     uint8_t memory = level_of(n->memory_bytes, n->memory_free_bytes);
+    uint8_t devices = n->lab.devices != 0 ? level_of(n->lab.devices, n->lab.devices_free) : 0;
+    uint8_t level = cores > memory ? cores : memory;
 
     return (uint8_t)(PICTURE_CELL_MACHINE | (n->cordoned ? PICTURE_CELL_CORDONED : 0) |
-                     (cores > memory ? cores : memory));
+                     (devices > level ? devices : level));
 }
 
 static void mark(struct picture *p, uint32_t index)
@@ -177,9 +179,13 @@ static void add_to_sums(struct picture *p, uint32_t index, bool in)
     r->machines += (uint32_t)sign;
     r->cores_total += sign * m->cores;
     r->memory_total_bytes += sign * m->memory_bytes;
+    r->devices_total += (uint32_t)sign * m->lab.devices;
+    r->down += (uint32_t)sign * m->lab.down;
+    r->failing += (uint32_t)sign * m->lab.failing;
     if (cordoned) {
         r->cordoned += (uint32_t)sign;
     } else {
+        r->devices_free += (uint32_t)sign * m->lab.devices_free;
         r->cores_free += sign * m->cores_free;
         r->extra_millicores_free += sign * m->extra_millicores_free;
         r->memory_free_bytes += sign * m->memory_free_bytes;
@@ -262,7 +268,8 @@ struct picture_numbers picture_machine_numbers(const struct picture *p, uint32_t
                                     .cores = m->cores,
                                     .cores_free = m->cores_free,
                                     .extra_millicores_free = m->extra_millicores_free,
-                                    .cordoned = (p->cells[index] & PICTURE_CELL_CORDONED) != 0};
+                                    .cordoned = (p->cells[index] & PICTURE_CELL_CORDONED) != 0,
+                                    .lab = m->lab};
 }
 
 void picture_machine_set(struct picture *p, uint32_t index, const struct picture_numbers *numbers)
@@ -274,7 +281,8 @@ void picture_machine_set(struct picture *p, uint32_t index, const struct picture
         if (was.cores == numbers->cores && MILLICORES_FREE(&was) == MILLICORES_FREE(numbers) &&
             was.memory_bytes == numbers->memory_bytes &&
             was.memory_free_bytes == numbers->memory_free_bytes &&
-            was.cordoned == numbers->cordoned) {
+            was.cordoned == numbers->cordoned &&
+            memcmp(&was.lab, &numbers->lab, sizeof was.lab) == 0) {
             return;
         }
         count(p, index, false);
@@ -284,6 +292,7 @@ void picture_machine_set(struct picture *p, uint32_t index, const struct picture
     m->extra_millicores_free = (uint16_t)numbers->extra_millicores_free;
     m->memory_bytes = numbers->memory_bytes;
     m->memory_free_bytes = numbers->memory_free_bytes;
+    m->lab = numbers->lab;
     p->cells[index] = cell_of(numbers);
     count(p, index, true);
     mark(p, index);

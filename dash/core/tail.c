@@ -10,6 +10,7 @@
 #include "proto/auth/token_claims.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
+#include "proto/events/event_kind.h"
 #include "proto/model/machine.h"
 #include "proto/model/vmid.h"
 
@@ -17,7 +18,7 @@ enum {
     TEXT_MAX = 255,
     /* No row is larger: its texts with 2 bytes each before them, its numbers with 9. */
     REGION_BYTES_MAX = 384,
-    EVENT_BYTES_MAX = 320,
+    EVENT_BYTES_MAX = 327,
     SLICE_TEXT_SIZE = 7,
 };
 
@@ -121,7 +122,7 @@ static void put_region(struct fly_writer *w, const struct picture *p, uint32_t i
     const struct picture_region *r = picture_region_at(p, index);
     msgpack_packer to = packer_over(w);
 
-    (void)msgpack_pack_array(&to, 16);
+    (void)msgpack_pack_array(&to, 20);
     put_uint(&to, index);
     put_text(&to, r->code);
     put_text(&to, r->city);
@@ -143,6 +144,10 @@ static void put_region(struct fly_writer *w, const struct picture *p, uint32_t i
     put_int(&to, r->stale_ms);
     put_uint(&to, r->unreachable);
     put_uint(&to, MILLICORES_FREE(r));
+    put_uint(&to, r->devices_total);
+    put_uint(&to, r->devices_free);
+    put_uint(&to, r->down);
+    put_uint(&to, r->failing);
 }
 
 enum { BITS_HEAD_BYTES = 7 }; /* the key "u", and the head of a binary with 32 bits' length */
@@ -284,7 +289,7 @@ static void put_event(struct fly_writer *w, const struct event *e)
     if (e->vm != 0) {
         vmid_format(e->vm, vm);
     }
-    (void)msgpack_pack_array(&to, !changes_allocation ? 12 : e->shortened ? 14 : 13);
+    (void)msgpack_pack_array(&to, !changes_allocation ? 15 : e->shortened ? 17 : 16);
     put_slice(&to, e->slice);
     put_uint(&to, e->seq);
     put_text(&to, dash_event_type(e->type));
@@ -303,6 +308,9 @@ static void put_event(struct fly_writer *w, const struct event *e)
     if (changes_allocation && e->shortened) {
         (void)msgpack_pack_true(&to);
     }
+    put_text(&to, event_kind_name(event_kind_of(e)));
+    put_int(&to, (int64_t)e->starts_s * 1000);
+    put_int(&to, e->ends_ms);
 }
 
 void dash_tail_put_events(struct dash_tail *t, const struct event *ring, size_t ring_max,
@@ -435,7 +443,7 @@ size_t dash_detail_make(const struct picture *p, const uint32_t *indices, uint32
         if (!picture_machine(p, indices[i], &m)) {
             continue;
         }
-        (void)msgpack_pack_array(&to, 11);
+        (void)msgpack_pack_array(&to, 14);
         put_uint(&to, indices[i]);
         put_text(&to, m.name);
         put_slice(&to, m.slice);
@@ -449,6 +457,9 @@ size_t dash_detail_make(const struct picture *p, const uint32_t *indices, uint32
         const struct machine_status status = MACHINE_STATUS(&m, true);
         put_uint(&to, status.millicores_free);
         put_text(&to, status.state);
+        put_uint(&to, m.device_count);
+        put_uint(&to, m.devices_free);
+        put_bool(&to, machine_care_fails(m.care));
     }
     return message_end(&w);
 }

@@ -24,7 +24,7 @@
 
 enum {
     DASH_TAIL_EVENTS_MAX = 64,         /* in one tail; with more, the newest */
-    DASH_MESSAGE_BYTES_MAX = 65 << 10, /* a detail of DASH_LOOK_MAX rows, as large as they can be */
+    DASH_MESSAGE_BYTES_MAX = 67 << 10, /* a detail of DASH_LOOK_MAX rows, as large as they can be */
     DASH_LOOK_MAX = 512,               /* machines that one browser looks at */
 };
 

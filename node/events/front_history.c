@@ -13,6 +13,7 @@
 #include "node/events/front_watch_parts.h"
 #include "node/events/history_query.h"
 #include "node/events/stored_events.h"
+#include "node/server/absence.h"
 #include "node/server/forward.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
@@ -135,6 +136,15 @@ static void answer(const struct page *p, struct rpc_call *call)
         reply.next = next;
         reply.unreachable = silent.pointers;
         reply.n_unreachable = silent.count;
+        struct absent_peers absent;
+        absent.count = 0;
+        for (const struct part *part = p->parts; part < p->parts + p->count; part++) {
+            if (part->stored.silent) {
+                absent_peers_add(&absent, p->front, part->stored.tag);
+            }
+        }
+        reply.absent = absent.pointers;
+        reply.n_absent = absent.count;
         if (q->members && q->before[0] == '\0') {
             watch_members_tell_past(p->front, q, &reply, &pool);
         }

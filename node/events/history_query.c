@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "proto/base/check.h"
+#include "proto/model/text_search.h"
 #include "proto/model/vmid.h"
 
 bool history_query_check_name(struct rpc_call *call, const char *filter, const char *name)
@@ -42,7 +43,7 @@ static bool has_text(const struct event *e, const char *search)
         vmid_format(e->vm, id);
     }
     for (size_t i = 0; i < FLY_ARRAY_COUNT(texts); i++) {
-        if (strcasestr(texts[i], search) != NULL) {
+        if (text_search_finds(search, texts[i])) {
             return true;
         }
     }
@@ -60,5 +61,5 @@ bool history_query_matches_node(const Fly__V1__HistoryRequest *q, const char *no
 {
     return q->vm[0] == '\0' && q->region[0] == '\0' && q->n_types == 0 && q->owner[0] == '\0' &&
            q->name[0] == '\0' && history_query_is(q->machine, node) &&
-           strcasestr(node, q->search) != NULL;
+           text_search_finds(q->search, node);
 }

@@ -47,6 +47,12 @@ static inline enum care_state machine_care_state(const struct machine_care *care
     return care != NULL ? (enum care_state)care->state : CARE_NONE;
 }
 
+/* Whether the last attempt of its cleaning has failed. */
+static inline bool machine_care_fails(const struct machine_care *care)
+{
+    return machine_care_state(care) != CARE_NONE && care->state != CARE_DOWN && care->failures > 0;
+}
+
 /* Logs store these values. */
 enum care_action {
     CARE_SET_TIME = 1, /* the row's `clean` */

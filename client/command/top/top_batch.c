@@ -150,6 +150,8 @@ static void put_events(const struct snapshot *shot)
         command_size_text(event->cores, event->memory_bytes, (struct reservation){0, 0}, size);
         if (event->running.want != FLY__V1__VM_WANT__VM_WANT_NONE) {
             shape_vm_words(&event->running, words);
+        } else if (event->type == FLY__V1__EVENT_TYPE__EVENT_MACHINE_CHANGED) {
+            (void)snprintf(words, sizeof words, "%s", event_kind_words(event->kind));
         }
         (void)printf("%s  %06x/%llu  %s  %s  %s%s%s  %s%s%s\n", time, event->slice,
                      (unsigned long long)event->seq, shape_event_type(event->type), event->region,

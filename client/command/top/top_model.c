@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/lib/output/event_words.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
 #include "client/lib/watching.h"
@@ -521,6 +522,7 @@ static void keep_event(struct top_model *model, const Fly__V1__Event *event, uin
     *kept = (struct top_event){
         .slice = slice,
         .type = (uint32_t)event->type,
+        .kind = event_kind_of_message(event),
         .running = running_of_event(event),
         .cores = event->cores,
         .machine_cores_free = event->machine_cores_free,

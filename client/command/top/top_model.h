@@ -21,6 +21,7 @@
 #include "fly/v1/edge.pb-c.h"
 #include "fly/v1/work.pb-c.h"
 #include "proto/base/index.h"
+#include "proto/events/event_kind.h"
 
 enum {
     TOP_NAME_SIZE = 64,
@@ -112,6 +113,7 @@ struct top_queue {
 struct top_event {
     uint32_t slice;
     uint32_t type; /* fly.v1.EventType */
+    enum event_kind kind;
     struct running running;
     uint32_t cores;
     uint32_t machine_cores_free;

@@ -246,6 +246,9 @@ static void draw_event(const struct top_drawing *d, const struct top_event *even
     column += TYPE_WIDTH;
     fly_size_format(event->memory_bytes, memory);
     running_why(&event->running, why);
+    if (event->type == FLY__V1__EVENT_TYPE__EVENT_MACHINE_CHANGED) {
+        (void)snprintf(why, sizeof why, "%s", event_kind_words(event->kind));
+    }
     top_print(d->screen, box.row, column, box.column + box.columns - column, style,
               "%-4s %s  %s  %u cores, %s%s%s", event->region, event->machine,
               event->vm[0] != '\0' ? event->vm : "machine", event->cores, memory,

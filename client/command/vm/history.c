@@ -5,6 +5,7 @@
 
 #include "client/apps/app_argument.h"
 #include "client/apps/app_events.h"
+#include "client/cli/absent_peer.h"
 #include "client/cli/arguments.h"
 #include "client/cli/command.h"
 #include "client/cli/dispatch.h"
@@ -344,7 +345,10 @@ static void add_event(struct history *h, const Fly__V1__Event *event)
 
     fly_time_format(event->time_ms, time);
     command_size_text(event->cores, event->memory_bytes, RESERVATION_OF(event), size);
-    (void)snprintf(what, sizeof what, "%s", shape_event_type(event->type));
+    /* Scripts read the type from a pipe. */
+    (void)snprintf(what, sizeof what, "%s",
+                   text_terminal_width(stdout) != SIZE_MAX ? event_words(event)
+                                                           : shape_event_type(event->type));
     if (event->vm[0] != '\0' && app_events_covers(&h->apps, event->name)) {
         describe_replica(event, what, sizeof what);
         if (event->type == FLY__V1__EVENT_TYPE__EVENT_VM_STARTED) {
@@ -372,9 +376,9 @@ static void add_event(struct history *h, const Fly__V1__Event *event)
 static bool take_page(struct history *h, const Fly__V1__HistoryReply *page)
 {
     for (size_t i = 0; i < page->n_unreachable; i++) {
-        command_say(h->command,
-                    "the node of slice %s does not answer: the slice's older events are missing",
-                    page->unreachable[i]);
+        char peer[ABSENT_PEER_TEXT_SIZE];
+        command_say(h->command, "%s does not answer: the slice's older events are missing",
+                    absent_peer_text(page->unreachable[i], page->absent, page->n_absent, peer));
         h->incomplete = true;
     }
     for (size_t i = 0; i < page->n_events; i++) {

@@ -13,6 +13,7 @@
 
 #include "client/cli/print.h"
 #include "client/command/watch/watch.h"
+#include "client/lib/output/event_words.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
 #include "proto/base/check.h"
@@ -72,7 +73,9 @@ void screen_event(struct screen *s, const Fly__V1__Event *e, int64_t now_ms)
     s->part_events[s->part % SCREEN_RATE_PARTS]++;
     s->events++;
     fly_time_format(e->time_ms, time);
-    if (running.want == FLY__V1__VM_WANT__VM_WANT_NONE) {
+    if (e->type == FLY__V1__EVENT_TYPE__EVENT_MACHINE_CHANGED) {
+        (void)snprintf(about, sizeof about, "%s", event_words(e));
+    } else if (running.want == FLY__V1__VM_WANT__VM_WANT_NONE) {
         command_size_text(e->cores, e->memory_bytes, RESERVATION_OF(e), about);
     } else {
         shape_vm_words(&running, about);

@@ -4,6 +4,31 @@
 
 #include "client/lib/output/shape.h"
 
+enum event_kind event_kind_of_message(const Fly__V1__Event *e)
+{
+    return event_kind_from(&(struct event_facts){
+        .type = (uint32_t)e->type,
+        .state = (uint32_t)e->state,
+        .end_cause = (uint32_t)e->end_cause,
+        .care_change = (uint32_t)e->care_change,
+        .care_state = e->machine_care != NULL ? (uint32_t)e->machine_care->state : 0,
+        .has_program = e->want != FLY__V1__VM_WANT__VM_WANT_NONE,
+        .reserved = e->reserved,
+        .booked = e->starts_at_ms != 0,
+        .revoked = e->revoked,
+        .shortened = e->shortened,
+        .has_lease = e->lease_s != 0,
+        .access_change = (uint32_t)e->access_change,
+        .idle = e->idle,
+        .maintenance = e->maintenance,
+        .has_predecessor = e->predecessor[0] != '\0'});
+}
+
+const char *event_words(const Fly__V1__Event *event)
+{
+    return event_kind_words(event_kind_of_message(event));
+}
+
 const char *end_words(const Fly__V1__Event *event, char out[static END_WORDS_SIZE])
 {
     const char *cause = event->end_cause == FLY__V1__END_CAUSE__END_CAUSE_LEASE_LOST

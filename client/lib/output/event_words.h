@@ -1,10 +1,15 @@
-/* event_words - why a VM has ended, for people. */
+/* event_words - what has happened in an event, and why a VM has ended, for people. */
 #ifndef FLY_CLIENT_LIB_OUTPUT_EVENT_WORDS_H
 #define FLY_CLIENT_LIB_OUTPUT_EVENT_WORDS_H
 
 #include "fly/v1/common.pb-c.h"
+#include "proto/events/event_kind.h"
 
 enum { END_WORDS_SIZE = 96 };
+
+enum event_kind event_kind_of_message(const Fly__V1__Event *event);
+/* "failed its cleaning" */
+const char *event_words(const Fly__V1__Event *event);
 
 /* "expired", "released by ana", "lease lost" or "destroyed by ben", of a VM's last event. Empty if
  * the event has no cause. Returns `out`. */

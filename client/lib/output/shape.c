@@ -5,6 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "client/lib/output/event_words.h"
 #include "client/lib/output/exits.h"
 #include "client/lib/output/shape_care.h"
 #include "client/lib/output/shape_devices.h"
@@ -553,6 +554,7 @@ void shape_put_event(struct json_out *out, const Fly__V1__Event *event, const ch
     json_out_text(out, "incarnation", incarnation_text(event->incarnation, incarnation));
     json_out_number(out, "seq", event->seq);
     json_out_text(out, "type", shape_event_type((uint32_t)event->type));
+    json_out_text(out, "kind", event_kind_name(event_kind_of_message(event)));
     json_out_time(out, "time", event->time_ms);
     json_out_text_or_null(out, "vm", event->vm);
     json_out_text_or_null(out, "machine", event->machine);

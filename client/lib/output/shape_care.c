@@ -1,5 +1,6 @@
 #include "client/lib/output/shape_care.h"
 
+#include "client/lib/output/event_words.h"
 #include "client/lib/output/shape.h"
 #include "fly/v1/tending.pb-c.h"
 #include "proto/base/append.h"
@@ -8,14 +9,13 @@
 
 const char *care_event_text(const Fly__V1__Event *event, char out[static CARE_EVENT_TEXT_SIZE])
 {
-    const char *change = care_change_name(event->care_change);
+    const bool is_step = event->care_change != 0;
     const Fly__V1__MachineCare *care = event->machine_care;
     char reason[CARE_TEXT_SIZE];
     size_t size = 0;
 
-    fly_text_append(out, CARE_EVENT_TEXT_SIZE, &size, "%s", change != NULL ? change : "");
-    if (care != NULL &&
-        (change != NULL || event->type == FLY__V1__EVENT_TYPE__EVENT_VM_DESTROYED)) {
+    fly_text_append(out, CARE_EVENT_TEXT_SIZE, &size, "%s", is_step ? event_words(event) : "");
+    if (care != NULL && (is_step || event->type == FLY__V1__EVENT_TYPE__EVENT_VM_DESTROYED)) {
         fly_text_append(out, CARE_EVENT_TEXT_SIZE, &size, "%snow %s: %s", size > 0 ? "; " : "",
                         care->state == FLY__V1__CARE_STATE__CARE_DOWN ? "down" : "cleaning",
                         care_reason(care, reason));

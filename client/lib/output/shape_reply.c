@@ -106,6 +106,7 @@ void shape_put_history(struct json_out *out, const ProtobufCMessage *message)
             json_out_text(out, NULL, page->unreachable[i]);
         }
         json_out_close(out);
+        json_out_value(out, "absent", shape_absent_peers(page->absent, page->n_absent));
     }
     json_out_close(out);
 }

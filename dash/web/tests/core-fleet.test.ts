@@ -216,7 +216,7 @@ describe('the store', () => {
 })
 
 describe('looking', () => {
-  const detail = (index: number, free: number): unknown[] => [index, `m${index}`, '00000a', 0, 8, free, 800, 300, false, free * 1000, 'free']
+  const detail = (index: number, free: number): unknown[] => [index, `m${index}`, '00000a', 0, 8, free, 800, 300, false, free * 1000, 'free', 0, 0, false]
   const looks = (rig: Rig): unknown[] => rig.socket.said.filter((m) => (m as { t: string }).t === 'look')
 
   it('asks for the union of what all viewers look at, once a frame', async () => {

@@ -200,7 +200,7 @@ describe('painting', () => {
 
   it('says what a level means', () => {
     expect(takenText(0x80)).toBe('unused')
-    expect(takenText(0x9f)).toBe('no free core or memory')
+    expect(takenText(0x9f)).toBe('no free core, memory or device')
     for (let taken = 1; taken < 1000; taken++) {
       const level = 1 + Math.floor((29 * taken) / 1000)
       expect(Math.abs(takenPercent(0x80 | level) - taken / 10)).toBeLessThanOrEqual(3)

@@ -67,7 +67,7 @@ describe('a frame', () => {
       {
         index: 3, code: 'SIN', city: 'City', country: 'Land', status: 'operational', latitude: 1.5,
         longitude: -2.5, machines: 1, cordoned: 0, coresTotal: 8, coresFree: 4, memoryTotal: 800,
-        memoryFree: 400, staleMs: 0, unreachable: 0,
+        memoryFree: 400, staleMs: 0, unreachable: 0, devices: 4, devicesFree: 1, down: 2, failing: 3,
       },
     ])
     expect(f.tail.changes?.[0]).toMatchObject({ slice: '00000a', seq: 5, type: 'vm_started', machine: 'm1' })
@@ -139,11 +139,11 @@ describe('a message', () => {
     expect(decodeMessage(messageBytes(helloMap(7)))).toMatchObject({
       kind: 'hello', boot: BOOT, seq: 7, node: 'n1', scopes: ['read', 'launch'], paceMs: 16,
     })
-    const rows = [[4, 'm4', '00000a', 2, 8, 3, 800, 300, true, 3250, 'cordoned']]
+    const rows = [[4, 'm4', '00000a', 2, 8, 3, 800, 300, true, 3250, 'cordoned', 4, 1, true]]
     expect(decodeMessage(messageBytes({ t: 'detail', rows }))).toEqual({
       kind: 'detail',
       rows: [
-        { index: 4, name: 'm4', slice: '00000a', region: 2, cores: 8, coresFree: 3.25, memory: 800, memoryFree: 300, cordoned: true, state: 'cordoned' },
+        { index: 4, name: 'm4', slice: '00000a', region: 2, cores: 8, coresFree: 3.25, memory: 800, memoryFree: 300, cordoned: true, state: 'cordoned', devices: 4, devicesFree: 1, failing: true },
       ],
     })
     expect(decodeMessage(messageBytes({ t: 'resync', why: 'slow' }))).toEqual({ kind: 'resync', why: 'slow' })
@@ -155,8 +155,8 @@ describe('a message', () => {
     ['a hello without boot', { ...helloMap(1), boot: undefined }],
     ['scopes that are numbers', { ...helloMap(1), scopes: [1] }],
     ['rows that are none', { t: 'detail', rows: 1 }],
-    ['a machine past all', { t: 'detail', rows: [[1 << 20, 'm', 'a', 0, 1, 1, 1, 1, false, 1000, 'free']] }],
-    ['a cordon that is no flag', { t: 'detail', rows: [[1, 'm', 'a', 0, 1, 1, 1, 1, 1, 1000, 'free']] }],
+    ['a machine past all', { t: 'detail', rows: [[1 << 20, 'm', 'a', 0, 1, 1, 1, 1, false, 1000, 'free', 0, 0, false]] }],
+    ['a cordon that is no flag', { t: 'detail', rows: [[1, 'm', 'a', 0, 1, 1, 1, 1, 1, 1000, 'free', 0, 0, false]] }],
   ]
   it.each(bad)('with %s is refused', (_what, map) => {
     expect(() => decodeMessage(messageBytes(map))).toThrow(WireError)

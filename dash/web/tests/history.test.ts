@@ -1,10 +1,10 @@
 /* What happened: pages without a hole, and who did what. */
 import { expect, test } from 'vitest'
 import type { Change } from '../src/core/types'
-import { byDay, deedOf, EMPTY, extended, heard, renewed, type Page } from '../src/lib/history'
+import { byDay, EMPTY, extended, heard, renewed, type Page } from '../src/lib/history'
 
 const change = (seq: number, more: Partial<Change> = {}): Change => ({
-  slice: '00000a', seq, type: 'vm_started', timeMs: seq, vm: 'v', name: '', machine: 'oak', region: 'FRA', cores: 1, memory: 1,
+  slice: '00000a', seq, type: 'vm_started', kind: 'launched', timeMs: seq, vm: 'v', name: '', machine: 'oak', region: 'FRA', cores: 1, memory: 1,
   state: 'creating', by: 'ada', ...more,
 })
 const page = (from: number, to: number, next = 'more'): Page => ({
@@ -37,20 +37,6 @@ test('each day is there once, though a clock was set back', () => {
   expect(byDay([change(9), change(21), change(8)], (ms) => `${Math.floor(ms / 10)}`).map((one) => one.day)).toEqual(['2', '0'])
 })
 
-test.each([
-  [{}, 'launched'],
-  [{ type: 'vm_changed', state: 'stopping' }, 'stopped'],
-  [{ type: 'vm_changed', state: 'stopping', by: '' }, 'stopping'],
-  [{ type: 'vm_changed' }, 'restarted'],
-  [{ type: 'vm_changed', state: 'failed', by: '' }, 'failed'],
-  [{ type: 'vm_destroyed', state: 'destroyed' }, 'destroyed'],
-  [{ type: 'machine_cordoned', state: '', by: '' }, 'cordoned'],
-  [{ type: 'vm_destroyed', endCause: 'lease_lost', reservation: { owner: 'ana', devices: '' } }, 'lost its lease'],
-  [{ type: 'moon_landed', state: '', by: '' }, 'moon landed'],
-])('%j', (more, did) => {
-  expect(deedOf(change(1, more)).did).toBe(did)
-})
-
 test('who may not read what was before has what was heard, by the same filter', () => {
   const changes = [change(3), change(2, { region: 'SIN' }), change(1, { type: 'vm_destroyed' })]
   const of = (type: string, region: string) => heard(changes, { type, region }).map((one) => one.seq)
@@ -58,14 +44,14 @@ test('who may not read what was before has what was heard, by the same filter', 
 })
 
 test('by day; machines that came together are one row', () => {
-  const came = ['FRA', 'SIN', 'FRA'].map((region, i) => change(17 - i, { type: 'machine_added', vm: '', region }))
+  const came = ['FRA', 'SIN', 'FRA'].map((region, i) => change(17 - i, { type: 'machine_added', kind: 'added', vm: '', machine: `m${i}`, region }))
   const days = byDay([...page(23, 18).changes, ...came, change(14)], (ms) => `${Math.floor(ms / 10)}`)
-  expect(days.map((one) => [one.day, ...one.rows.map((row) => row.more)])).toEqual([['2', 0, 0, 0, 0], ['1', 0, 0, 2, 0]])
+  expect(days.map((one) => [one.day, ...one.rows.map((row) => row.machines.size - 1)])).toEqual([['2', 0, 0, 0, 0], ['1', 0, 0, 2, 0]])
   expect([...(days[1]?.rows[2]?.regions ?? [])]).toEqual(['FRA', 'SIN'])
 })
 
 test('the cordons of two admins within a second are two rows', () => {
-  const cordon = (seq: number, by: string) => change(seq, { type: 'machine_cordoned', vm: '', by })
+  const cordon = (seq: number, by: string) => change(seq, { type: 'machine_cordoned', kind: 'cordoned', vm: '', machine: `m${seq}`, by })
   const [day] = byDay([cordon(3, 'bob'), cordon(2, 'ada'), cordon(1, 'ada')], () => 'today')
-  expect(day?.rows.map((row) => [row.change.by, row.more])).toEqual([['bob', 0], ['ada', 1]])
+  expect(day?.rows.map((row) => [row.change.by, row.machines.size - 1])).toEqual([['bob', 0], ['ada', 1]])
 })

@@ -23,6 +23,10 @@ function region(code: string, latitude: number | null, longitude: number | null)
     memoryFree: 1,
     staleMs: 0,
     unreachable: 0,
+    devices: 0,
+    devicesFree: 0,
+    down: 0,
+    failing: 0,
   }
 }
 const all = [region('SIN', 1.3, 103.8), region('FRA', 50.1, 8.7), region('SYD', -33.9, 151.2), region('SEA', 47.6, -122.3), region('GRU', -23.5, -46.7), region('XXX', null, null)]

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { vmOf } from '../src/lib/api'
 import { word } from '../src/lib/format'
-import { changeLook, cpuText, whyText } from '../src/lib/status'
+import { cpuText, whyText } from '../src/lib/status'
 
 const ended = { want: 'run', memory: 1e9, state: 'failed', exit_code: null, signal: null, reason: null, restarts: 0 }
 
@@ -34,12 +34,6 @@ test.each([
   [{ cores: 1, reserved_millicores: 250 }, '0.25 cores'],
   [{ cores: 1, reserved_millicores: 1000 }, '1 core'],
 ])('the CPU of %o', (vm, text) => expect(cpuText(vmOf(vm))).toBe(text))
-
-test('a change says what the VM is now', () => {
-  expect(changeLook('vm_changed', 'failed')).toEqual({ tone: 'bad', word: 'VM failed' })
-  expect(changeLook('vm_destroyed', 'destroyed').word).toBe('VM destroyed')
-  expect(changeLook('machine_added').word).toBe('machine added')
-})
 
 test.each([
   ['SIN', 'SIN'],

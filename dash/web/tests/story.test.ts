@@ -15,7 +15,7 @@ const history = [
 ]
 const change = (second: number, more: Partial<Change>): Change => ({
   slice: 'a', seq: second, type: 'vm_changed', timeMs: second * 1000, vm: `vm${second}`, name: 'api', machine: 'oak', region: 'FRA',
-  cores: 1, memory: 1, state: 'stopped', by: '', ...more,
+  cores: 1, memory: 1, state: 'stopped', kind: more.state ?? 'stopped', by: '', ...more,
 })
 
 test.each([

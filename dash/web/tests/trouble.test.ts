@@ -12,7 +12,7 @@ const node = (name: string, more: Partial<Member> = {}): Member => ({
 })
 const region = (code: string, unreachable: number): Region => ({
   index: 0, code, city: '', country: '', status: 'operational', latitude: null, longitude: null, machines: 9, cordoned: 0,
-  coresTotal: 9, coresFree: 9, memoryTotal: 9, memoryFree: 9, staleMs: 0, unreachable,
+  coresTotal: 9, coresFree: 9, memoryTotal: 9, memoryFree: 9, staleMs: 0, unreachable, devices: 0, devicesFree: 0, down: 0, failing: 0,
 })
 const vm = (more: object) =>
   vmOf({ id: '7hqf', name: 'photos', machine: 'oak', want: 'run', memory: 1e9, state: 'started', health: 'healthy', restarts: 0, ...more })
@@ -54,7 +54,7 @@ test('machines that nobody answers for are unwell without a dead node', () => {
 })
 
 const change = (seq: number, type: string, more: Partial<Change> = {}): Change => ({
-  slice: '00000a', seq, type, timeMs: seq, vm: '', name: '', machine: `m${seq}`, region: 'FRA', cores: 1, memory: 1, state: '', by: '', ...more,
+  slice: '00000a', seq, type, kind: more.state ?? type.replace(/^[a-z]+_/, ''), timeMs: seq, vm: '', name: '', machine: `m${seq}`, region: 'FRA', cores: 1, memory: 1, state: '', by: '', ...more,
 })
 const told = (changes: Change[], members: Member[] = []) =>
   news(changes, members, (id) => (id === '7hqf' ? 'ada' : ''), 9).map((one) => `${one.name} ${one.did}${one.who === '' ? '' : `, ${one.who}`}`)
@@ -67,7 +67,7 @@ test('news: a VM is told of once, with who launched it; machines that came toget
   expect(told([started, before, gone, ...came])).toEqual([
     'photos started on oak, ada',
     'old1 was destroyed',
-    '2 machines joined',
+    '2 machines were added',
     'm4 was cordoned, bob',
   ])
   expect(told([gone], [node('b', { state: 'dead', sinceMs: 8 })])).toEqual(['b is dead', 'old1 was destroyed'])
@@ -75,17 +75,17 @@ test('news: a VM is told of once, with who launched it; machines that came toget
 
 test('news: a run that reaches the end of what was heard has no number', () => {
   const came = Array.from({ length: 63 }, (_, i) => change(63 - i, 'machine_added'))
-  expect(told([change(64, 'machine_cordoned', { by: 'bob' }), ...came])).toEqual(['m64 was cordoned, bob', 'Many machines joined'])
-  expect(told(came)).toEqual(['63 machines joined'])
+  expect(told([change(64, 'machine_cordoned', { by: 'bob' }), ...came])).toEqual(['m64 was cordoned, bob', 'Many machines were added'])
+  expect(told(came)).toEqual(['63 machines were added'])
 })
 
 test('news: the cordon of a claim is left out, and that of an admin is not', () => {
   const oak = (seq: number, type: string, timeMs = seq, by = '') => change(seq, `machine_${type}`, { machine: 'oak', timeMs, by })
   const claim = [oak(3, 'uncordoned'), oak(2, 'cordoned', 1), oak(1, 'added')]
-  expect(told(claim)).toEqual(['oak joined'])
+  expect(told(claim)).toEqual(['oak was added'])
   expect(told(claim.slice(0, 1))).toEqual([])
-  expect(told([oak(5, 'uncordoned', 5, 'ada'), oak(4, 'cordoned', 4, 'ada'), ...claim])).toEqual(['oak was uncordoned, ada', 'oak was cordoned, ada', 'oak joined'])
-  expect(told([oak(2, 'cordoned', 2, 'ada'), oak(1, 'added')])).toEqual(['oak was cordoned, ada', 'oak joined'])
+  expect(told([oak(5, 'uncordoned', 5, 'ada'), oak(4, 'cordoned', 4, 'ada'), ...claim])).toEqual(['oak was uncordoned, ada', 'oak was cordoned, ada', 'oak was added'])
+  expect(told([oak(2, 'cordoned', 2, 'ada'), oak(1, 'added')])).toEqual(['oak was cordoned, ada', 'oak was added'])
 })
 
 test('news: the end of a replica is not the end of its app', () => {

@@ -19,6 +19,7 @@ function change(seq: number): Change {
     memory: 1e9,
     state: 'started',
     by: '',
+    kind: 'launched',
   }
 }
 

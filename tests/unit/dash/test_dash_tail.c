@@ -170,7 +170,7 @@ static void test_regions(void **state)
     expect_bits(&m, 3);
     const msgpack_object_array *rows = list_of(&m, "r");
     assert_int_equal(rows->size, 2);
-    const msgpack_object *o = row_of(rows, 0, 16)->ptr;
+    const msgpack_object *o = row_of(rows, 0, 20)->ptr;
     expect_number(&o[0], 0);
     expect_text(&o[1], "SIN");
     expect_text(&o[2], "Singapore");
@@ -185,7 +185,7 @@ static void test_regions(void **state)
     expect_number(&o[12], 1000);
     expect_number(&o[13], INT64_MAX);
     expect_number(&o[14], 1);
-    o = row_of(rows, 1, 16)->ptr;
+    o = row_of(rows, 1, 20)->ptr;
     expect_text(&o[1], "NRT");
     assert_true(o[5].type == MSGPACK_OBJECT_NIL && o[6].type == MSGPACK_OBJECT_NIL);
     map_free(&m);
@@ -317,7 +317,7 @@ static void test_events(void **state)
             fail_msg("%s: e or x", table[i].what);
         }
         for (uint32_t n = 0; n < table[i].told; n++) {
-            expect_number(&row_of(list_of(&m, "e"), n, 12)->ptr[1], table[i].first + n);
+            expect_number(&row_of(list_of(&m, "e"), n, 15)->ptr[1], table[i].first + n);
         }
         if (table[i].told != 0) {
             assert_int_equal(list_of(&m, "e")->size, table[i].told);
@@ -346,10 +346,10 @@ static void test_changed_allocation(void **state)
     dash_tail_begin(&t, out, sizeof out);
     dash_tail_put_events(&t, ring, 4, 0, 4);
     map_read(&m, dash_tail_end(&t));
-    assert_false(row_of(list_of(&m, "e"), 0, 13)->ptr[12].via.boolean);
-    assert_true(row_of(list_of(&m, "e"), 1, 13)->ptr[12].via.boolean);
-    (void)row_of(list_of(&m, "e"), 2, 12);
-    assert_true(row_of(list_of(&m, "e"), 3, 14)->ptr[13].via.boolean);
+    assert_false(row_of(list_of(&m, "e"), 0, 16)->ptr[12].via.boolean);
+    assert_true(row_of(list_of(&m, "e"), 1, 16)->ptr[12].via.boolean);
+    (void)row_of(list_of(&m, "e"), 2, 15);
+    assert_true(row_of(list_of(&m, "e"), 3, 17)->ptr[13].via.boolean);
     map_free(&m);
 }
 
@@ -365,7 +365,7 @@ static void test_one_event(void **state)
     dash_tail_begin(&t, out, sizeof out);
     dash_tail_put_events(&t, ring, 2, 0, 2);
     map_read(&m, dash_tail_end(&t));
-    const msgpack_object *o = row_of(list_of(&m, "e"), 0, 12)->ptr;
+    const msgpack_object *o = row_of(list_of(&m, "e"), 0, 15)->ptr;
     vmid_format(ring[0].vm, id);
     expect_text(&o[0], "0a0b0c");
     expect_number(&o[1], 1);
@@ -378,7 +378,8 @@ static void test_one_event(void **state)
     expect_number(&o[8], 4);
     expect_number(&o[9], 6000000000);
     expect_number(&o[10], 2);
-    o = row_of(list_of(&m, "e"), 1, 12)->ptr;
+    expect_text(&o[12], "launched");
+    o = row_of(list_of(&m, "e"), 1, 15)->ptr;
     expect_text(&o[0], "000001");
     expect_text(&o[2], "unknown"); /* of a newer node */
     expect_text(&o[4], "");        /* about no VM */
@@ -566,7 +567,7 @@ static void test_detail(void **state)
     message_read(&m, out, dash_detail_make(p, indices, DASH_LOOK_MAX, out), "detail");
     const msgpack_object_array *rows = list_of(&m, "rows");
     assert_int_equal(rows->size, DASH_LOOK_MAX - 2);
-    const msgpack_object *o = row_of(rows, 1, 11)->ptr;
+    const msgpack_object *o = row_of(rows, 1, 14)->ptr;
     expect_number(&o[0], 2);
     expect_text(&o[1], "000000000000000000000000000000000000000000000000000000000000002");
     expect_text(&o[2], "00f00d");

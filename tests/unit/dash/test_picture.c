@@ -714,16 +714,51 @@ static void test_regions_described_anew(void **state)
     free(p);
 }
 
+static void test_devices_and_care_count(void **state)
+{
+    struct picture *p = make(4);
+    struct event e = {.slice = 1,
+                      .incarnation = 1,
+                      .type = EVENT_MACHINE_ADDED,
+                      .machine = "gpu",
+                      .region = "FRA",
+                      .cores = 8,
+                      .memory_bytes = 8,
+                      .machine_cores_free = 8,
+                      .machine_memory_free_bytes = 8,
+                      .machine_devices = {.kinds = {{"gpu", 4, 0xf}}}};
+
+    (void)state;
+    assert_int_equal(picture_apply(p, &e), FLY_OK);
+    const struct picture_region *r = picture_region_at(p, 0);
+    assert_true(r->devices_total == 4 && r->devices_free == 4);
+    e.type = EVENT_VM_STARTED;
+    e.machine_devices.kinds[0].numbers = 0;
+    assert_int_equal(picture_apply(p, &e), FLY_OK);
+    assert_true(r->devices_free == 0 && r->cores_free == 8);
+    assert_int_equal(picture_cell(p, 0) & PICTURE_CELL_LEVEL, PICTURE_CELL_LEVEL);
+
+    e.type = EVENT_MACHINE_CHANGED;
+    e.care = (struct machine_care){.state = CARE_CLEANING, .failures = 1};
+    assert_int_equal(picture_apply(p, &e), FLY_OK);
+    assert_true(r->failing == 1 && r->down == 0);
+    e.type = EVENT_MACHINE_CORDONED;
+    e.care.state = CARE_DOWN;
+    assert_int_equal(picture_apply(p, &e), FLY_OK);
+    assert_true(r->failing == 0 && r->down == 1);
+    e.type = EVENT_MACHINE_REMOVED;
+    assert_int_equal(picture_apply(p, &e), FLY_OK);
+    assert_true(r->down == 0 && r->devices_total == 0);
+    free(p);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_cells),
-        cmocka_unit_test(test_conflation),
-        cmocka_unit_test(test_holes),
-        cmocka_unit_test(test_tell_all),
-        cmocka_unit_test(test_regions_described_anew),
-        cmocka_unit_test(test_full_tables),
-        cmocka_unit_test(test_against_the_naive),
+        cmocka_unit_test(test_cells),       cmocka_unit_test(test_devices_and_care_count),
+        cmocka_unit_test(test_conflation),  cmocka_unit_test(test_holes),
+        cmocka_unit_test(test_tell_all),    cmocka_unit_test(test_regions_described_anew),
+        cmocka_unit_test(test_full_tables), cmocka_unit_test(test_against_the_naive),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

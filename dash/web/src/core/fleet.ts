@@ -411,6 +411,10 @@ function unknownRegion(index: number): Region {
     memoryFree: 0,
     staleMs: 0,
     unreachable: 0,
+    devices: 0,
+    devicesFree: 0,
+    down: 0,
+    failing: 0,
   }
 }
 

@@ -12,7 +12,7 @@ import type { Block, Layout } from './layout'
 import type { Palette } from './palette'
 import { CELL_CORDONED } from './types'
 import type { Fleet, Region } from './types'
-import { isSilent, isUnreachable } from './words'
+import { isSilent, isUnreachable, regionTakenText } from './words'
 
 const LINES_FROM_PX = 5 // a cell must be so large for lines between them
 const MARKS_FROM_PX = 6
@@ -398,7 +398,7 @@ export class FleetPainter {
 
   private labelOf(block: Block): string {
     const region = this.fleet.regions[block.region]
-    return `${region?.code ?? '?'} ${block.count.toLocaleString('en')}${takenOf(region)}`
+    return `${region?.code ?? '?'} ${block.count.toLocaleString('en')}${regionTakenText(region)}`
   }
 
   private drawOver(): void {
@@ -584,7 +584,7 @@ export class FleetPainter {
   /** What a label says after the code, from the longest to the shortest. */
   private restsOf(block: Block, region: Region | undefined, stale: boolean): string[] {
     const count = block.count.toLocaleString('en')
-    const taken = takenOf(region)
+    const taken = regionTakenText(region)
     const city = region?.city ?? ''
     if (stale) {
       const word = isSilent(region) ? 'unreachable' : 'stale'
@@ -614,11 +614,3 @@ export class FleetPainter {
 
 // The alpha byte of a pixel, in this machine's order.
 const ALPHA = new Uint32Array(new Uint8Array([0, 0, 0, 255]).buffer)[0] as number
-
-/** " · 43 %" of its cores are taken; "": it has none. */
-function takenOf(region: Region | undefined): string {
-  if (region === undefined || region.coresTotal === 0) {
-    return ''
-  }
-  return ` · ${Math.round((100 * (region.coresTotal - region.coresFree)) / region.coresTotal)} %`
-}

@@ -28,6 +28,12 @@ export interface Region {
   readonly staleMs: number
   /** Of the machines: their owner cannot be asked, and the sums hold them as they were last heard. */
   readonly unreachable: number
+  /** Of all kinds. Like cores, those of a cordoned machine are not free. */
+  readonly devices: number
+  readonly devicesFree: number
+  /** The machines that are down, and those whose last cleaning has failed. */
+  readonly down: number
+  readonly failing: number
 }
 
 /** Exact numbers of one machine: told of those that somebody looks at (Fleet.look). */
@@ -43,6 +49,10 @@ export interface Detail {
   readonly cordoned: boolean
   /** "free", "full", "cleaning", "down" or "cordoned". Fleet.unreachable overrides it. */
   readonly state: string
+  readonly devices: number
+  readonly devicesFree: number
+  /** Its last cleaning has failed. */
+  readonly failing: boolean
 }
 
 /** Why a machine, or a part of it, is closed although nobody holds it. */
@@ -74,15 +84,21 @@ export interface Change {
   readonly state: string
   /** Who asked for it; "": nobody did, or it is not known. */
   readonly by: string
-  /** What a "vm_changed" has done to an allocation. */
-  readonly deed?: 'extended' | 'shortened' | 'revoked'
+  /** What has happened: a key of KINDS in lib/event-kinds.ts. */
+  readonly kind: string
+  /** Of a booking. */
+  readonly startsMs?: number
+  /** When the allocation was to end, as of this change. */
+  readonly endsMs?: number
   /** Why `by` has destroyed the VM. Only the history tells it. */
   readonly endReason?: string
-  /** When the allocation was to end, as of this change. Only the history tells it. */
-  readonly endsMs?: number
-  /** Likewise these three. The cause is "expired", "released", "lease_lost" or "destroyed". */
+  /** Likewise the rest. The cause is "expired", "released", "lease_lost" or "destroyed". */
   readonly endCause?: string
   readonly cordonReason?: string
+  /** Of a failed check or cleaning. */
+  readonly careOutput?: string
+  /** The guest, or the other party of a hand-over. */
+  readonly otherUser?: string
   readonly reservation?: { readonly owner: string; readonly devices: string }
 }
 

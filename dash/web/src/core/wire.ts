@@ -286,8 +286,12 @@ class Row {
     const v = this.values[this.at++]
     return typeof v === 'boolean' ? v : this.wrong('flag')
   }
-  hasFlag(): boolean {
-    return typeof this.values[this.at] === 'boolean'
+  /** Passes the flags that only earlier clients read. */
+  skipFlags(): this {
+    while (typeof this.values[this.at] === 'boolean') {
+      this.at++
+    }
+    return this
   }
   /** Passes a value that only earlier clients read. */
   skip(): this {
@@ -351,6 +355,10 @@ function regionOfRow(row: Row): Region {
     staleMs: row.number(),
     unreachable: row.number(),
     coresFree: row.number() / 1000,
+    devices: row.number(),
+    devicesFree: row.number(),
+    down: row.number(),
+    failing: row.number(),
   }
 }
 
@@ -371,7 +379,9 @@ function changeOfRow(row: Row): Change {
     memory: row.number(),
     state: VM_STATES[row.number()] ?? '',
     by: row.text(),
-    ...(row.hasFlag() ? { deed: row.flag() ? 'revoked' : row.hasFlag() && row.flag() ? 'shortened' : 'extended' } : {}),
+    kind: row.skipFlags().text(),
+    startsMs: row.number() || undefined,
+    endsMs: row.number() || undefined,
   }
 }
 
@@ -416,6 +426,9 @@ function detailOfRow(row: Row): Detail {
     cordoned: row.flag(),
     coresFree: row.number() / 1000,
     state: row.text(),
+    devices: row.number(),
+    devicesFree: row.number(),
+    failing: row.flag(),
   }
 }
 

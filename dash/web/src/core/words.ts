@@ -10,13 +10,24 @@ export function takenText(cell: number): string {
   if (level === 0) {
     return 'unused'
   }
-  return level === CELL_LEVEL ? 'no free core or memory' : `about ${takenPercent(cell)} % allocated`
+  return level === CELL_LEVEL ? 'no free core, memory or device' : `about ${takenPercent(cell)} % allocated`
 }
 
 /** 0 and 100 at the ends; else the middle of the level's step: level = 1 + floor(29 × part). */
 export function takenPercent(cell: number): number {
   const level = cell & CELL_LEVEL
   return level === 0 ? 0 : level === CELL_LEVEL ? 100 : Math.min(99, Math.round(((level - 0.5) / 29) * 100))
+}
+
+/** " · 43 %" of its cores or of its memory are taken, or " · 0 %, devices 100 %"; "": it has no cores. A few GPU
+ * servers among many boards would not show in one figure. */
+export function regionTakenText(region: Region | undefined): string {
+  if (region === undefined || region.coresTotal === 0) {
+    return ''
+  }
+  const percent = (free: number, total: number): number => Math.round((100 * (total - free)) / (total || 1))
+  const devices = region.devices > 0 ? `, devices ${percent(region.devicesFree, region.devices)} %` : ''
+  return ` · ${Math.max(percent(region.coresFree, region.coresTotal), percent(region.memoryFree, region.memoryTotal))} %${devices}`
 }
 
 export function isCordoned(cell: number): boolean {
@@ -61,9 +72,10 @@ export function bytesText(bytes: number): string {
 }
 
 export function detailText(detail: Detail): string {
-  const cordoned = detail.cordoned ? ', cordoned' : isTended(detail.state) ? `, ${detail.state}` : ''
+  const cordoned = detail.cordoned ? ', cordoned' : detail.failing ? ', cleaning fails' : isTended(detail.state) ? `, ${detail.state}` : ''
+  const devices = detail.devices > 0 ? `, ${detail.devicesFree} of ${detail.devices} devices free` : ''
   return (
     `${detail.coresFree} of ${detail.cores} ${detail.cores === 1 ? 'core' : 'cores'} free, ` +
-    `${bytesText(detail.memoryFree)} of ${bytesText(detail.memory)} memory free${cordoned}`
+    `${bytesText(detail.memoryFree)} of ${bytesText(detail.memory)} memory free${devices}${cordoned}`
   )
 }

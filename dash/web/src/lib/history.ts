@@ -2,8 +2,10 @@
  * history - what happened, in sentences and by day; and how pages of it become one list. Pure.
  */
 import type { Change } from '../core/types'
+import type { Incomplete } from './absent'
+import { timesOf, type Deed } from './event-kinds'
 import { isInternal } from './routine'
-import type { Tone } from './status'
+import { finds } from './search'
 import type { Happening } from './story'
 
 export interface NodeChange {
@@ -18,9 +20,13 @@ export interface Page {
   /** Where the next page begins; "": that was all that is kept. */
   readonly next: string
   readonly nodes?: readonly NodeChange[]
-  /** A peer has not answered, so older changes are missing. */
-  readonly isPartial?: boolean
+  /** The answers that lack a peer's older changes. */
+  readonly partial?: readonly Incomplete[]
 }
+
+/** The types that a filter can name. */
+export const VM_TYPES = ['vm_started', 'vm_changed', 'vm_destroyed', 'vm_booked', 'vm_unbooked', 'vm_access']
+export const MACHINE_TYPES = ['machine_added', 'machine_resized', 'machine_changed', 'machine_removed', 'machine_cordoned', 'machine_uncordoned']
 
 export const EMPTY: Page = { changes: [], next: '' }
 /** A list that is left open begins anew when it is longer. */
@@ -31,7 +37,7 @@ const keyOf = (change: Change): string => `${change.slice}:${change.seq}`
 /** Of what the page has heard by itself, what GET /v1/history would tell with this filter. */
 export function heard(changes: readonly Change[], { type, region, search = '' }: { type: string; region: string; search?: string }): readonly Change[] {
   const types = type.split(',')
-  const matches = (one: Change): boolean => [one.by, one.vm, one.name, one.machine].some((word) => word.toLowerCase().includes(search))
+  const matches = (one: Change): boolean => finds(search, [one.by, one.vm, one.name, one.machine])
   return changes.filter((one) => !isInternal(one) && (type === '' || types.includes(one.type)) && (region === '' || one.region.toUpperCase() === region) && matches(one))
 }
 
@@ -50,54 +56,14 @@ export function extended(list: Page, older: Page): Page {
   return { changes: [...list.changes, ...older.changes.filter((change) => !known.has(keyOf(change)))], next: older.next }
 }
 
-export interface Deed {
-  readonly tone: Tone
-  readonly did: string
-}
-
-const MACHINES: Readonly<Record<string, Deed>> = {
-  machine_added: { tone: 'ok', did: 'added' },
-  machine_resized: { tone: 'ok', did: 'resized' },
-  machine_changed: { tone: 'ok', did: 'changed' },
-  machine_removed: { tone: 'idle', did: 'removed' },
-  machine_cordoned: { tone: 'shut', did: 'cordoned' },
-  machine_uncordoned: { tone: 'ok', did: 'uncordoned' },
-}
-/** Of a VM in this state: what somebody did, and what happened by itself. */
-const STATES: Readonly<Record<string, readonly [tone: Tone, asked: string, alone: string]>> = {
-  creating: ['busy', 'restarted', 'restarting'],
-  started: ['ok', 'started', 'running'],
-  stopping: ['busy', 'stopped', 'stopping'],
-  stopped: ['idle', 'stopped', 'stopped'],
-  failed: ['bad', 'failed', 'failed'],
-}
-
-const ENDS: Readonly<Record<string, string>> = { released: 'released', lease_lost: 'lost its lease' }
-
-export function deedOf(change: Change): Deed {
-  if (change.type === 'vm_started') {
-    return { tone: 'ok', did: change.reservation === undefined ? 'launched' : 'reserved' }
-  }
-  if (change.type === 'vm_destroyed') {
-    return { tone: 'idle', did: change.endCause === 'expired' ? 'expired' : change.reservation === undefined ? 'destroyed' : (ENDS[change.endCause ?? ''] ?? 'destroyed') }
-  }
-  if (change.type === 'vm_booked' || change.type === 'vm_unbooked') {
-    return change.type === 'vm_booked' ? { tone: 'ok', did: 'booked' } : { tone: 'idle', did: change.by === '' ? 'missed its booked time' : 'unbooked' }
-  }
-  if (change.deed !== undefined) {
-    return { tone: change.deed === 'revoked' ? 'idle' : 'ok', did: change.deed }
-  }
-  const state = STATES[change.state]
-  return state === undefined
-    ? (MACHINES[change.type] ?? { tone: 'idle', did: change.type.replaceAll('_', ' ') })
-    : { tone: state[0], did: change.by === '' ? state[2] : state[1] }
-}
-
-/** What a row says besides its deed: whose reservation it is, and the reason that was given. */
-export function detailOf({ reservation, endReason, cordonReason }: Change): string {
+/** What a row says besides its deed: whose reservation it is, its times, and the reason that was given. */
+export function detailOf(change: Change): string {
+  const { reservation, otherUser, kind } = change
   const holding = reservation === undefined ? '' : `for ${reservation.owner}${reservation.devices === '' ? '' : `, with ${reservation.devices}`}`
-  const reason = endReason ?? cordonReason
-  return [holding, reason === undefined ? '' : `“${reason}”`].filter((part) => part !== '').join(': ')
+  const other = otherUser === undefined ? '' : `${kind === 'taken_over' ? 'from' : kind.startsWith('guest') ? 'guest' : 'to'} ${otherUser}`
+  const reason = change.endReason ?? change.cordonReason ?? (kind === 'down' || kind === 'cleaning_failed' ? change.careOutput : undefined)
+  const facts = [holding, other, timesOf(change)].filter((part) => part !== '').join(', ')
+  return [facts, reason === undefined ? '' : `“${reason}”`].filter((part) => part !== '').join(': ')
 }
 
 const NODES: Readonly<Record<string, Deed>> = {
@@ -112,17 +78,31 @@ export function nodeHappening({ name, type, timeMs }: NodeChange): Happening {
   return { key: `node:${name}:${timeMs}`, tone, app: `Node ${name}`, did, href: `/members?q=${name}`, by: '', timeMs }
 }
 
+/** Of GET /v1/team-changes. */
+export interface TeamChange {
+  readonly type: string
+  readonly time: string
+  readonly by: string
+  readonly owner: string
+  readonly team: string | null
+}
+
+export function teamHappening({ type, time, by, owner, team }: TeamChange): Happening {
+  const did = `${type === 'team_joined' ? 'joined' : 'left'} ${team === null ? 'every team' : `the team ${team}`}`
+  return { key: `team:${owner}:${team}:${time}`, tone: type === 'team_joined' ? 'ok' : 'idle', app: `User ${owner}`, did, href: '/users', by, timeMs: Date.parse(time) }
+}
+
 export interface Row {
   readonly change: Change
-  /** Other machines that the same happened to in the same moment. */
-  more: number
+  /** All that the same happened to in the same moment. */
+  readonly machines: Set<string>
   /** Of all of them. */
   readonly regions: Set<string>
 }
 const TOGETHER_MS = 1000
 
 function together(a: Change, b: Change): boolean {
-  return a.vm === '' && b.vm === '' && a.type === b.type && a.by === b.by && a.cordonReason === b.cordonReason && Math.abs(a.timeMs - b.timeMs) < TOGETHER_MS
+  return a.vm === '' && b.vm === '' && a.kind === b.kind && a.by === b.by && detailOf(a) === detailOf(b) && Math.abs(a.timeMs - b.timeMs) < TOGETHER_MS
 }
 
 /** Newest first, whatever the nodes' clocks did; machines that one user changed together are one row. */
@@ -132,11 +112,11 @@ export function byDay(changes: readonly Change[], dayOf: (timeMs: number) => str
     const day = dayOf(change.timeMs)
     const last = days.at(-1)
     const row = last?.rows.at(-1)
-    const alone = { change, more: 0, regions: new Set([change.region]) }
+    const alone = { change, machines: new Set([change.machine]), regions: new Set([change.region]) }
     if (last?.day !== day) {
       days.push({ day, rows: [alone] })
     } else if (row !== undefined && together(row.change, change)) {
-      row.more++
+      row.machines.add(change.machine)
       row.regions.add(change.region)
     } else {
       last.rows.push(alone)

@@ -2,7 +2,8 @@
  * history_api - reads GET /v1/history.
  */
 import type { Change } from '../core/types'
-import { ask, isObject, number, objects, text, texts, time, type Json } from './api'
+import type { Incomplete } from './absent'
+import { ask, careOf, isObject, number, objects, text, texts, time, type Json } from './api'
 import type { Page } from './history'
 
 /** "fpga 0, gpu 2,3" */
@@ -25,7 +26,10 @@ function changeOf(from: Json): Change {
     memory: number(from, 'memory_bytes'),
     state: text(from, 'state'),
     by: text(from, 'by'),
-    ...(from['type'] === 'vm_changed' && from['want'] === undefined ? { deed: from['revoked'] === true ? 'revoked' : from['shortened'] === true ? 'shortened' : 'extended' } : {}),
+    kind: text(from, 'kind'),
+    startsMs: time(from, 'starts_at') || undefined,
+    careOutput: careOf({ care: from['machine_care'] })?.output || undefined,
+    otherUser: text(from, 'access_user') || undefined,
     ...(from['end_reason'] === undefined ? {} : { endReason: text(from, 'end_reason') }),
     ...(from['cordon_reason'] === undefined ? {} : { cordonReason: text(from, 'cordon_reason') }),
     ...(from['ends_at'] === undefined ? {} : { endsMs: time(from, 'ends_at') }),
@@ -42,16 +46,18 @@ export async function history(about: Readonly<Record<string, string>>, atLeast =
   const query = new URLSearchParams(Object.entries(about).filter(([, value]) => value !== ''))
   const changes: Change[] = []
   const members: Json[] = []
-  let isPartial = false
+  const partial: Incomplete[] = []
   for (;;) {
     const answer = await ask('GET', `/v1/history?${query.toString()}`)
     const next = text(answer, 'next')
     changes.push(...objects(answer, 'changes').map(changeOf))
     members.push(...objects(answer, 'members'))
-    isPartial ||= texts(answer, 'unreachable').length > 0
+    if (texts(answer, 'unreachable').length > 0) {
+      partial.push(answer)
+    }
     if (changes.length >= atLeast || next === '' || !isWanted()) {
       const nodes = members.map((one) => ({ name: text(one, 'name'), type: text(one, 'type'), timeMs: time(one, 'time') }))
-      return { changes, next, nodes, isPartial }
+      return { changes, next, nodes, partial }
     }
     query.set('before', next)
   }

@@ -53,10 +53,12 @@ function stepOf({ timeMs, text }: Said, before: string): Step | null {
 }
 
 const ASKED: Readonly<Record<string, string>> = { creating: 'restarted the VM', stopping: 'stopped the VM' }
+/** By the kinds of an allocation's changes. */
+const TENURE: Readonly<Record<string, string>> = { extended: 'extended', renewed: 'extended', shortened: 'shortened', idle: 'shortened', revoked: 'revoked' }
 
 /** What somebody asked for after the launch; null: it happened by itself. */
-function askedOf({ timeMs, state, by, deed }: Change): Step | null {
-  const did = deed === undefined ? ASKED[state] : `${deed} the VM`
+function askedOf({ timeMs, state, by, kind }: Change): Step | null {
+  const did = Object.hasOwn(TENURE, kind) ? `${TENURE[kind]} the VM` : ASKED[state]
   return by === '' || did === undefined ? null : { timeMs, tone: 'idle', words: `${by} ${did}` }
 }
 
@@ -68,7 +70,7 @@ export function lifeOf(vm: Vm, said: readonly Said[], changes: readonly Change[]
   ]
   const own = changes.filter((change) => change.vm === vm.id)
   const changed = own.filter((change) => change.type === 'vm_changed')
-  const heard = changed.filter((change) => change.deed === undefined).map(({ timeMs, state }) => ({ timeMs, text: state }))
+  const heard = changed.filter((change) => !Object.hasOwn(TENURE, change.kind)).map(({ timeMs, state }) => ({ timeMs, text: state }))
   steps.push(...changed.flatMap((change) => askedOf(change) ?? []))
   const once = new Map((said.length > 0 ? said : heard).map((one) => [`${one.timeMs} ${one.text}`, one]))
   let before = ''

@@ -82,11 +82,11 @@ export function lookAtRegion(viewer: string, region: () => number | undefined): 
   }
 }
 
-/** How much of it is taken, of the scarcer of cores and memory: 0 to 100, and 100 only when nothing is left. */
+/** How much of it is taken, of the scarcest of cores, memory and devices: 0 to 100, and 100 only when nothing is left. */
 export function takenOf(machines: readonly Detail[]): number {
   let sum = 0
   for (const one of machines) {
-    sum += Math.max(1 - one.coresFree / (one.cores || 1), 1 - one.memoryFree / (one.memory || 1))
+    sum += Math.max(1 - one.coresFree / (one.cores || 1), 1 - one.memoryFree / (one.memory || 1), (one.devices - one.devicesFree) / (one.devices || 1))
   }
   return machines.length === 0 ? 0 : Math.floor((100 * sum) / machines.length + 1e-9)
 }

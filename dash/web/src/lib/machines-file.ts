@@ -3,6 +3,7 @@
  */
 import { bytes, count, plural } from './format'
 import { left } from './holding'
+import type { Holdings } from './holdings'
 
 export interface Row {
   readonly name: string
@@ -16,6 +17,7 @@ export interface Row {
   readonly labels: readonly string[]
   readonly devices?: Readonly<Record<string, number>>
   readonly clean_s?: number
+  readonly teams?: readonly string[]
 }
 
 export interface RowChange {
@@ -25,7 +27,8 @@ export interface RowChange {
   readonly in_use: boolean
 }
 
-export interface Plan {
+/** Its holdings are those of the machines whose rows are deleted or moved. */
+export interface Plan extends Holdings {
   readonly version: number
   readonly machines: number
   readonly added: number
@@ -34,7 +37,8 @@ export interface Plan {
   readonly removed: number
   readonly replaces_damaged: boolean
   readonly erased: readonly { readonly title: string; readonly contents: string }[]
-  readonly holdings: readonly { readonly kind: string; readonly text: string }[]
+  /** The machines that have teams, and would serve everybody. */
+  readonly opened: number
   readonly changes: readonly RowChange[]
   readonly warnings: readonly string[]
 }
@@ -64,6 +68,7 @@ function cellsOf(row: Row): (readonly [value: string, none: string])[] {
     [row.labels.join(' '), 'no labels'],
     [Object.entries(row.devices ?? {}).map(([kind, n]) => `${n} × ${kind}`).join(', '), 'no devices'],
     [row.clean_s ? `cleaned within ${left(row.clean_s * 1000)}` : '', 'not cleaned'],
+    [row.teams?.length ? `teams ${row.teams.join(', ')}` : '', 'for everybody'],
   ]
 }
 
@@ -84,10 +89,12 @@ export function nameText({ before, after }: RowChange): string {
   return [...new Set([before?.name, after?.name])].filter((name) => name).join(' → ')
 }
 
-/** "3 machines added, 1 removed" */
+export const STAYING = 'A machine whose row is deleted or moved stays until nothing keeps it, and its bookings still start. Such machines have:'
+
+/** "3 rows added, 1 removed" */
 export function countsText(plan: Plan): string {
   const counts = (['added', 'changed', 'renamed', 'removed'] as const).filter((verb) => plan[verb] > 0)
-  return counts.map((verb, i) => `${i === 0 ? plural(plan[verb], 'machine') : count(plan[verb])} ${verb}`).join(', ') || `${plural(plan.machines, 'machine')} unchanged`
+  return counts.map((verb, i) => `${i === 0 ? plural(plan[verb], 'row') : count(plan[verb])} ${verb}`).join(', ') || `${plural(plan.machines, 'row')} unchanged`
 }
 
 export function waitingText({ row, waits_for: cause, machine, peer }: WaitingRow): string {

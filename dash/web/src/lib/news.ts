@@ -3,9 +3,10 @@
  * and went. Many machines that came at once are one line. Pure.
  */
 import type { Change, Member } from '../core/types'
+import { deedOf, timesOf } from './event-kinds'
 import { count } from './format'
 import { isInternal, isRoutine } from './routine'
-import { changeLook, type Tone } from './status'
+import type { Tone } from './status'
 import type { Happening } from './story'
 
 export interface News {
@@ -20,36 +21,21 @@ export interface News {
   readonly timeMs: number
 }
 
-const MACHINES: Readonly<Record<string, readonly [one: string, many: string]>> = {
-  machine_added: ['joined', 'machines joined'],
-  machine_removed: ['was removed', 'machines were removed'],
-  machine_resized: ['was resized', 'machines were resized'],
-  machine_changed: ['has new labels or a new address', 'machines have new labels or addresses'],
-  machine_cordoned: ['was cordoned', 'machines were cordoned'],
-  machine_uncordoned: ['was uncordoned', 'machines were uncordoned'],
-}
+/** These kinds are no news once their machine has a later event. */
+const PASSING = ['cleaning_due', 'cleaning']
 /** The dash tells so many changes of before the page was opened: there may have been more. */
 const TOLD = 64
 
 /** The name of a VM in which a deploy builds or reads files (client/deploy/builder/side.c). */
 const TEMPORARY = /^flylight-temporary-[0-9a-f]{8}$/
 
-const VMS: Readonly<Record<string, string>> = {
-  creating: 'is starting',
-  started: 'started',
-  stopping: 'is stopping',
-  stopped: 'stopped',
-  failed: 'failed',
-}
-
 function ofVm(change: Change, who: string, replica: boolean): News {
-  const destroyed = change.type === 'vm_destroyed'
-  const did = destroyed ? 'was destroyed' : change.type.endsWith('booked') ? `was ${change.type.slice('vm_'.length)}` : change.deed !== undefined ? `was ${change.deed}` : (VMS[change.state] ?? change.state)
+  const { tone, did } = deedOf(change)
   return {
     key: `${change.slice}:${change.seq}`,
-    tone: changeLook(change.type, change.state).tone,
+    tone,
     name: replica ? `A replica of ${change.name}` : change.name || change.vm,
-    did: destroyed ? did : `${did} on ${change.machine}`,
+    did: change.type === 'vm_destroyed' ? did : `${did} on ${change.machine} ${timesOf(change)}`.trim(),
     href: `/vm/${change.vm}`,
     who: change.by !== '' || (change.state !== 'started' && change.state !== 'creating') ? change.by : who,
     timeMs: change.timeMs,
@@ -80,13 +66,12 @@ export function news(
       timeMs: member.sinceMs,
     }))
   found.push(...ofApps.map(({ key, tone, app, did, href, by, timeMs }) => ({ key, tone, name: `${app}:`, did, href, who: by, timeMs })))
-  const changes = heard.filter((one) => !isInternal(one))
+  const changes = heard.filter((one, i) => !isInternal(one) && !(PASSING.includes(one.kind) && heard.slice(0, i).some(({ machine }) => machine === one.machine)))
   const told = new Set<string>()
   for (let i = 0; i < changes.length; i++) {
     const change = changes[i] as Change
-    const machines = MACHINES[change.type]
-    if (machines === undefined) {
-      if (change.vm !== '' && !told.has(change.vm)) {
+    if (change.vm !== '') {
+      if (!told.has(change.vm)) {
         told.add(change.vm)
         if (!isRoutine(change, isApp) && !TEMPORARY.test(change.name)) {
           found.push(ofVm(change, whoLaunched(change.vm), isApp(change.name)))
@@ -95,16 +80,15 @@ export function news(
       continue
     }
     let end = i + 1
-    while (changes[end]?.type === change.type && changes[end]?.by === change.by) {
+    while (changes[end]?.kind === change.kind && changes[end]?.by === change.by) {
       end++
     }
-    const many = end - i
+    const many = new Set(changes.slice(i, end).map(({ machine }) => machine)).size
     const number = end === changes.length && heard.length >= TOLD ? 'Many' : count(many)
     found.push({
       key: `${change.slice}:${change.seq}`,
-      tone: changeLook(change.type).tone,
-      name: many === 1 ? change.machine : number,
-      did: many === 1 ? machines[0] : machines[1],
+      ...deedOf(change, many > 1),
+      name: many === 1 ? change.machine : `${number} machines`,
       href: many === 1 ? `/machine/${change.machine}` : '/machines',
       who: change.by,
       timeMs: change.timeMs,

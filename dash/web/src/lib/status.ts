@@ -54,7 +54,7 @@ export function machineLook(machine: Detail, unreachable: boolean, host?: HostUs
     return { tone: 'shut', word: 'cordoned' }
   }
   if (isTended(machine.state)) {
-    return { tone: careTone(machine.state), word: machine.state }
+    return machine.failing ? { tone: 'warn', word: 'cleaning fails' } : { tone: careTone(machine.state), word: machine.state }
   }
   if (machine.state === 'full') {
     return { tone: 'ok', word: 'full' }
@@ -150,6 +150,10 @@ export function leaderOf(members: readonly Member[], slice: string): Member | un
   return members.flatMap((member) => member.slices.filter((one) => one.slice === slice).map(({ epoch }) => ({ member, epoch }))).sort((a, b) => b.epoch - a.epoch)[0]?.member
 }
 
+export function slicesOf(members: readonly Member[], member: Member): Member['slices'] {
+  return member.slices.filter(({ slice }) => leaderOf(members, slice)?.name === member.name)
+}
+
 export function memberLook(member: Member): Look {
   switch (member.state) {
     case 'alive':
@@ -161,24 +165,4 @@ export function memberLook(member: Member): Look {
     default:
       return { tone: 'idle', word: member.state }
   }
-}
-
-const CHANGES: Readonly<Record<string, Look>> = {
-  vm_started: { tone: 'ok', word: 'VM started' },
-  vm_changed: { tone: 'ok', word: 'VM changed' },
-  vm_destroyed: { tone: 'idle', word: 'VM destroyed' },
-  machine_added: { tone: 'ok', word: 'machine added' },
-  machine_resized: { tone: 'ok', word: 'machine resized' },
-  machine_changed: { tone: 'ok', word: 'machine changed' },
-  machine_removed: { tone: 'idle', word: 'machine removed' },
-  machine_cordoned: { tone: 'shut', word: 'machine cordoned' },
-  machine_uncordoned: { tone: 'ok', word: 'machine uncordoned' },
-}
-
-/** `state`: of the VM that it is about, after it. */
-export function changeLook(type: string, state = ''): Look {
-  if (state !== '' && state !== 'destroyed') {
-    return { tone: vmLook(state).tone, word: `VM ${state}` }
-  }
-  return CHANGES[type] ?? { tone: 'idle', word: type.replaceAll('_', ' ') }
 }

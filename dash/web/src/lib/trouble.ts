@@ -2,6 +2,7 @@
  * trouble - what is unwell, from what the page knows: what it is, why, and where its remedy is. Pure.
  */
 import type { Member, Region, Vm } from '../core/types'
+import { AILMENT_CODES, ailingTroubles, type Ailing } from './ailing'
 import type { App } from './apps'
 import { adviceOf, HARMS, toneOf, type Finding, type Harm, type Level, type Subject } from './findings'
 import { age, count, plural } from './format'
@@ -90,7 +91,7 @@ function worstFirst(all: Trouble[]): Trouble[] {
   return all.sort((a, b) => HARMS.indexOf(a.harm) - HARMS.indexOf(b.harm) || tones.indexOf(a.tone) - tones.indexOf(b.tone))
 }
 
-export function troubles(members: readonly Member[], regions: readonly Region[], vms: readonly Vm[], now: number, apps: readonly App[] = []): Trouble[] {
+export function troubles(members: readonly Member[], regions: readonly Region[], vms: readonly Vm[], now: number, apps: readonly App[] = [], ailing: Ailing = {}): Trouble[] {
   const found: Trouble[] = []
   const unreachable = regions.reduce((sum, region) => sum + region.unreachable, 0)
   const owners = members.filter((member) => member.state === 'dead' && member.slices.length > 0)
@@ -113,7 +114,7 @@ export function troubles(members: readonly Member[], regions: readonly Region[],
       ended: null,
     })
   }
-  found.push(...apps.flatMap((app) => appTrouble(app) ?? []))
+  found.push(...ailingTroubles(regions, ailing, now), ...apps.flatMap((app) => appTrouble(app) ?? []))
   const names = new Set(apps.map((app) => app.name))
   for (const vm of vms.filter((one) => one.release === 0 || !names.has(one.name))) {
     const one = vmTrouble(vm)
@@ -155,7 +156,7 @@ function findingTrouble(finding: Finding, others: number): Trouble {
 /** Adds the problems and warnings that the live picture lacks. Findings with one code and one action are one trouble. */
 export function withFindings(known: readonly Trouble[], findings: readonly Finding[]): Trouble[] {
   const groups = new Map<string | Finding, { first: Finding; others: number }>()
-  for (const one of findings.filter((finding) => finding.level !== 'ok' && !known.some((trouble) => repeats(finding, trouble)))) {
+  for (const one of findings.filter((finding) => finding.level !== 'ok' && !AILMENT_CODES.includes(finding.code) && !known.some((trouble) => repeats(finding, trouble)))) {
     const key = one.action === null ? one : JSON.stringify([one.code, one.action.kind, one.action.target])
     const group = groups.get(key)
     groups.set(key, group === undefined ? { first: one, others: 0 } : { ...group, others: group.others + 1 })
@@ -183,5 +184,6 @@ export function verdict(all: readonly Trouble[]): string {
   const problems = findings.filter((one) => one.level === 'problem').length
   const warnings = findings.length - problems
   const checks = [...(problems > 0 ? [plural(problems, 'problem')] : []), ...(warnings > 0 ? [plural(warnings, 'warning')] : [])].join(' and ')
-  return parts.join(', ') || (of('machines')[0]?.what ?? (checks === '' ? 'Cluster is healthy' : `Cluster has ${checks}`))
+  const machines = of('machines').map((one) => one.what)
+  return parts.join(', ') || machines.join(', ') || (checks === '' ? 'Cluster is healthy' : `Cluster has ${checks}`)
 }

@@ -1,6 +1,7 @@
 /*
  * usage - the periods and the measures of the Usage page. The server computes every sum. Pure.
  */
+import type { Incomplete } from './absent'
 
 /** Of GET /v1/usage. */
 export interface UsageRow {
@@ -12,7 +13,7 @@ export interface UsageRow {
   readonly device_hours: Readonly<Record<string, number>>
   readonly waiting_hours: number
 }
-export interface Usage {
+export interface Usage extends Incomplete {
   readonly since: string
   readonly until: string
   readonly by: string
@@ -20,7 +21,6 @@ export interface Usage {
   readonly omitted_rows: number
   readonly total: UsageRow
   readonly uncovered_until: string | null
-  readonly unreachable: readonly string[]
 }
 
 export const PERIODS: Readonly<Record<string, string>> = {
@@ -37,6 +37,12 @@ export const GROUPS: Readonly<Record<string, string>> = { user: 'User', machine:
 export function periodQuery(period: string, now: Date): Record<string, string> {
   const first = (monthsAgo: number): string => new Date(now.getFullYear(), now.getMonth() - monthsAgo).toISOString()
   return period === 'month' ? { since: first(0) } : period === 'last-month' ? { since: first(1), until: first(0) } : { since: period }
+}
+
+/** The same as options of `flyrpc usage`, which reads a date in its user's zone. */
+export function periodOptions(period: string, now: Date): string {
+  const local = (time: Date): string => `${time.getFullYear()}-${String(time.getMonth() + 1).padStart(2, '0')}-01`
+  return Object.entries(periodQuery(period, now)).map(([name, value]) => `--${name} ${value === period ? value : local(new Date(value))}`).join(' ')
 }
 
 export interface Measure {

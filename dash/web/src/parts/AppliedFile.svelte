@@ -1,7 +1,8 @@
 <!-- AppliedFile - what has come of an uploaded machines file, and why some of its rows have no machine yet. -->
 <script lang="ts">
   import { count, plural } from '../lib/format'
-  import { countsText, waitingText, type Applied } from '../lib/machines-file'
+  import { countsText, STAYING, waitingText, type Applied } from '../lib/machines-file'
+  import HoldingList from './HoldingList.svelte'
 
   let { applied, onclose }: { applied: Applied; onclose: () => void } = $props()
 
@@ -21,6 +22,7 @@
     </p>
     {#if waiting}<p>{plural(waiting, 'row')} {waiting === 1 ? 'has' : 'have'} no machine yet.</p>{/if}
     {#each rows as row, i (i)}<p>{waitingText(row)}</p>{/each}
+    <div class="staying"><HoldingList heading={STAYING} all={applied.holdings} /></div>
   </div>
   <button class="button slim" onclick={onclose}>Dismiss</button>
 </div>
@@ -34,7 +36,8 @@
     margin-bottom: var(--s4);
     overflow-wrap: anywhere;
   }
-  p + p {
+  p + p,
+  .staying:not(:empty) {
     margin-top: var(--s1);
   }
   button {

@@ -1,14 +1,17 @@
 <!-- MachineActs - what a user can do with one machine: reserve it, extend or release it, and, as an admin, cordon it or declare it ready. -->
 <script lang="ts">
-  import type { Detail, Vm } from '../core/types'
-  import { isTended } from '../core/words'
+  import { untrack } from 'svelte'
+  import type { Care, Detail, Vm } from '../core/types'
   import { ask } from '../lib/api'
   import { isAllocation } from '../lib/holding'
+  import { keeperText, type Holdings } from '../lib/holdings'
   import { live } from '../lib/live.svelte'
   import { refusalText } from '../lib/refusal'
+  import { Resource } from '../lib/resource.svelte'
   import { denial } from '../lib/rights'
   import Act from './Act.svelte'
   import HolderActs from './HolderActs.svelte'
+  import HoldingList from './HoldingList.svelte'
   import Question from './Question.svelte'
   import Reason from './Reason.svelte'
 
@@ -17,9 +20,13 @@
     /** It is a row of a machines file, and not a host. */
     listed: boolean
     vms: readonly Vm[]
+    /** Unlike its state, this also tells of a machine that is cordoned too. */
+    care: Care | null
     onreserve: (machine: string) => void
   }
-  let { machine, listed, vms, onreserve }: Props = $props()
+  let { machine, listed, vms, care, onreserve }: Props = $props()
+
+  const EVERY_MS = 10_000
 
   let question: Question
   let ready: Question
@@ -33,6 +40,14 @@
   /** A cordon takes a node's name for all machines of that node. */
   const isNode = $derived(live.members.some((member) => member.name === machine.name && member.slices.length > 0))
 
+  const has = new Resource<Holdings>(() => `/v1/holdings?machine=${encodeURIComponent(machine.name)}`)
+  const mayOpen = $derived(machine.cordoned && live.has('admin'))
+  $effect(() => {
+    has.value = null
+    return mayOpen ? untrack(() => has.watch(EVERY_MS)) : undefined
+  })
+  const keeper = $derived(mayOpen && has.value !== null ? keeperText(has.value) : '')
+
   function post(act: string, body?: { reason?: string }): Promise<string> {
     return ask('POST', `/v1/machines/${encodeURIComponent(machine.name)}/${act}`, body).then(() => '', refusalText)
   }
@@ -41,6 +56,7 @@
     opens = machine.cordoned
     reason = ''
     question.open()
+    void has.refresh()
   }
 
   function submit(): Promise<string> {
@@ -54,8 +70,12 @@
     <Act class="slim" denied={denial(live.who, 'launch')} onpress={() => onreserve(machine.name)} aria-label="Reserve {machine.name}" data-reserve>Reserve…</Act>
   {/if}
   {#if live.has('admin')}
-    {#if isTended(machine.state)}<button class="button slim" onclick={() => ready.open()} aria-label="Declare ready: {machine.name}">Declare ready…</button>{/if}
-    <button class="button slim" onclick={askCordon} aria-label="{machine.cordoned ? 'Uncordon' : 'Cordon'} {machine.name}" data-cordon>{machine.cordoned ? 'Uncordon…' : 'Cordon…'}</button>
+    {#if care !== null}<button class="button slim" onclick={() => ready.open()} aria-label="Declare ready: {machine.name}">Declare ready…</button>{/if}
+    {#if keeper !== ''}
+      <p class="muted small" data-keeper>{keeper}</p>
+    {:else if !mayOpen || has.value !== null || has.error !== ''}
+      <button class="button slim" onclick={askCordon} aria-label="{machine.cordoned ? 'Uncordon' : 'Cordon'} {machine.name}" data-cordon>{machine.cordoned ? 'Uncordon…' : 'Cordon…'}</button>
+    {/if}
   {/if}
 </div>
 <Question bind:this={question} title="{opens ? 'Uncordon' : 'Cordon'} {machine.name}" verb={opens ? 'Uncordon' : 'Cordon'} {submit}>
@@ -63,7 +83,12 @@
     {opens ? 'The machine takes new VMs again.' : 'The machine takes no new VMs. Those that it has stay.'}
     {#if isNode}It has the name of its node, so this also applies to any listed machines that this node serves.{/if}
   </p>
-  {#if !opens}<Reason title="Reason, which everybody sees" bind:value={reason} />{/if}
+  {#if !opens}
+    <HoldingList heading="These bookings still start:" all={has.value?.holdings.filter(({ kind }) => kind === 'booking') ?? []} />
+    <Reason title="Reason, which everybody sees" bind:value={reason} />
+  {:else if has.value?.holdings.some((one) => one.closed_by_restore)}
+    <p class="note warn">A restore has closed this machine. Make sure that nobody still works on it.</p>
+  {/if}
 </Question>
 <Question bind:this={ready} title="Declare {machine.name} ready" verb="Declare ready" submit={() => post('ready')}>
   <p>You vouch that the machine is clean and works, and the next user may get it. A cleaning that runs is stopped first.</p>
@@ -75,6 +100,10 @@
     flex-wrap: wrap;
     gap: var(--s2);
     margin-top: var(--s3);
+  }
+  p[data-keeper] {
+    flex-basis: 100%;
+    order: 1;
   }
   .acts:empty {
     display: none;

@@ -4,10 +4,11 @@
   import { downloadCsv } from '../lib/download'
   import { count, plural } from '../lib/format'
   import { live } from '../lib/live.svelte'
-  import { changeText, nameText, type Applied, type Plan } from '../lib/machines-file'
+  import { changeText, nameText, STAYING, type Applied, type Plan } from '../lib/machines-file'
   import { refusalText } from '../lib/refusal'
   import { denial } from '../lib/rights'
   import Act from './Act.svelte'
+  import HoldingList from './HoldingList.svelte'
   import Question from './Question.svelte'
 
   /** `onapplied` gets null when another upload begins. */
@@ -32,6 +33,7 @@
     [
       plan?.removed && `remove ${plural(plan.removed, 'machine')}`,
       ...(plan?.erased.map(({ contents }) => `erase all ${contents}`) ?? []),
+      plan?.opened && `open ${plural(plan.opened, 'machine')} of teams to everybody`,
       plan?.replaces_damaged && 'replace a damaged file',
     ].filter((one) => one),
   )
@@ -82,12 +84,14 @@
     if (plan === null || file === null) {
       return planning ? 'The plan is not ready yet.' : 'Choose a file that has no errors.'
     }
+    const { version } = plan
     try {
-      onapplied(await sendFile<Applied>(path({ replaces: String(plan.version), confirm: String(accepted), wait: 'true' }), file))
+      onapplied(await sendFile<Applied>(path({ replaces: String(version), confirm: String(accepted), wait: 'true' }), file))
       return ''
     } catch (thrown) {
-      await makePlan() // another admin may have changed the file
-      return refusalText(thrown)
+      await makePlan()
+      const overtaken = thrown instanceof ApiError && thrown.status === 409 && (plan?.version ?? version) !== version
+      return overtaken ? 'Another admin has changed the machines file since your plan was made, so yours was not applied. The plan above is new, and shows what your file would change now.' : refusalText(thrown)
     }
   }
 
@@ -128,7 +132,8 @@
       {#each plan.warnings as warning, i (i)}<p class="note warn">{inWords(warning)}</p>{/each}
       {#if plan.replaces_damaged}<p class="note warn">Most peers have lost their copies of the stored file, so this file may also remove machines that the plan does not list.</p>{/if}
       {#if busy > 0}<p class="note warn">{plural(busy, 'machine')} that this file changes {busy === 1 ? 'is' : 'are'} in use. No reservation ends, and a machine keeps its name until it has no VMs.</p>{/if}
-      {#each plan.holdings.filter(({ kind }) => kind === 'booking') as booking, i (i)}<p class="note warn">This booking still starts, and keeps its machine until then: {booking.text}</p>{/each}
+      <HoldingList heading={STAYING} all={plan.holdings} />
+      {#if plan.incomplete.includes('booking')}<p class="note warn">A peer does not answer, so the deleted or moved machines may have further reservations and bookings.</p>{/if}
       {#if total > 0}
         <!-- svelte-ignore a11y_no_noninteractive_tabindex -->
         <ul class="small" tabindex="0" aria-label="Changes">

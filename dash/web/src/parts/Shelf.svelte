@@ -1,7 +1,7 @@
 <!-- Shelf - a machine as a card: its name, address and labels, its real use, how much of it is allocated, and what runs on it. -->
 <script lang="ts">
   import type { Snippet } from 'svelte'
-  import type { Detail, Vm } from '../core/types'
+  import type { Care, Detail, Vm } from '../core/types'
   import { bytes, count, plural } from '../lib/format'
   import { byEnd, careText, cordonText, isAllocation, shareText, untilText } from '../lib/holding'
   import { watchHost } from '../lib/host.svelte'
@@ -23,7 +23,7 @@
     /** Identifies its latest launch since the page was opened. */
     launch?: string | undefined
     /** Its buttons. */
-    acts?: Snippet<[machine: Detail, listed: boolean, vms: readonly Vm[]]> | undefined
+    acts?: Snippet<[machine: Detail, listed: boolean, vms: readonly Vm[], care: Care | null]> | undefined
   }
   let { machine, unreachable, vms, large = false, alone = false, launch, acts }: Props = $props()
 
@@ -100,7 +100,7 @@
       {#if vms.length > SHOWN}<li class="muted small">and {count(vms.length - SHOWN)} more</li>{/if}
     </ul>
   {/if}
-  {#if watched.facts !== undefined}{@render acts?.(machine, listed, vms)}{/if}
+  {#if watched.facts !== undefined}{@render acts?.(machine, listed, vms, watched.facts?.care ?? null)}{/if}
 </article>
 
 <style>

@@ -4,7 +4,7 @@
 -->
 <script lang="ts">
   import { untrack, type Snippet } from 'svelte'
-  import type { Change, Detail, Region, Vm } from '../core/types'
+  import type { Care, Change, Detail, Region, Vm } from '../core/types'
   import { isTended, isUnreachable } from '../core/words'
   import { fleet, live } from '../lib/live.svelte'
   import { SHELVES_MAX, takenOf } from '../lib/look.svelte'
@@ -18,7 +18,7 @@
     machines: readonly Detail[]
     /** On a page of their own: with names in the cells. */
     large?: boolean
-    acts?: Snippet<[machine: Detail, listed: boolean, vms: readonly Vm[]]>
+    acts?: Snippet<[machine: Detail, listed: boolean, vms: readonly Vm[], care: Care | null]>
   }
   let { machines, large = false, acts }: Props = $props()
 
@@ -111,7 +111,7 @@
       <Shelf {machine} {large} {acts} unreachable={unreachable(machine, live.regions)} vms={on.get(machine.name) ?? []} launch={launches.get(machine.name)} />
     {/each}
   </div>
-  <p class="key"><span><i class="taken"></i>allocated</span><span><i class="full"></i>no free core or memory</span><span><i></i>free</span></p>
+  <p class="key"><span><i class="taken"></i>allocated</span><span><i class="full"></i>no free core, memory or device</span><span><i></i>free</span></p>
 {:else}
   <div class="sites" class:large>
     {#each sites as site (site.code)}
@@ -139,7 +139,7 @@
   </div>
   <p class="key">
     <span>Each cell shows how much of a machine is allocated.</span>
-    <span><i class="full"></i>no free core or memory</span><span><i class="late"></i>unreachable</span><span><i class="shut"></i>cordoned: no new VMs</span>
+    <span><i class="full"></i>no free core, memory or device</span><span><i class="late"></i>unreachable</span><span><i class="shut"></i>cordoned: no new VMs</span>
     {#if machines.some((machine) => isTended(machine.state))}<span><i class="tended"></i>cleaning or down</span>{/if}
   </p>
 {/if}

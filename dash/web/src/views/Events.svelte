@@ -4,28 +4,31 @@
 -->
 <script lang="ts">
   import { onMount, untrack } from 'svelte'
+  import { absentOf, emptyText } from '../lib/absent'
   import { ApiError, type Json } from '../lib/api'
   import { appsOf } from '../lib/apps'
+  import { deedOf } from '../lib/event-kinds'
   import { clockMs, plural, stamp } from '../lib/format'
-  import { deedOf, detailOf, EMPTY, extended, heard, nodeHappening, renewed, withApps, type NodeChange, type Page } from '../lib/history'
+  import { detailOf, EMPTY, extended, heard, MACHINE_TYPES, nodeHappening, renewed, teamHappening, VM_TYPES, withApps, type NodeChange, type Page, type TeamChange } from '../lib/history'
   import { history } from '../lib/history_api'
   import { live } from '../lib/live.svelte'
   import { Resource } from '../lib/resource.svelte'
   import { route } from '../lib/route.svelte'
   import { isRoutine } from '../lib/routine'
-  import { changeLook } from '../lib/status'
+  import { finds } from '../lib/search'
+  import Absent from '../parts/Absent.svelte'
+  import OnlyName from '../parts/OnlyName.svelte'
   import Shape from '../parts/Shape.svelte'
 
-  const VMS = ['vm_started', 'vm_changed', 'vm_destroyed', 'vm_booked', 'vm_unbooked']
-  const MACHINES = ['machine_added', 'machine_resized', 'machine_changed', 'machine_removed', 'machine_cordoned', 'machine_uncordoned']
   const CALM_MS = 1000
   const APPS_MS = 3000
+  const TEAMS_MS = 15_000
   const TYPING_MS = 250
   const SEARCH_ROWS = 50
 
   let list = $state.raw<Page>(EMPTY)
   let nodes = $state.raw<readonly NodeChange[]>([])
-  let isPartial = $state(false)
+  let absent = $state.raw<readonly string[]>([])
   /** Questions under way. */
   let waits = $state(0)
   let error = $state.raw<ApiError | null>(null)
@@ -34,7 +37,7 @@
   let focused = $state(false)
 
   const kind = $derived(route.get('kind'))
-  const type = $derived(kind === 'vms' ? VMS.join(',') : kind === 'machines' ? MACHINES.join(',') : kind === 'apps' ? '' : kind)
+  const type = $derived(kind === 'vms' ? VM_TYPES.join(',') : kind === 'machines' ? MACHINE_TYPES.join(',') : kind === 'apps' ? '' : kind)
   const region = $derived(route.get('region').toUpperCase())
   const mayRead = $derived(live.who === null || live.has('watch'))
   const q = $derived(route.get('q').trim().toLowerCase())
@@ -53,14 +56,17 @@
   const answer = new Resource<Json[]>(() => (withEvents ? '/v1/apps?events=40' : ''))
   $effect(() => (withEvents ? untrack(() => answer.watch(() => (pointed || focused ? 10 * APPS_MS : APPS_MS))) : undefined))
   const apps = $derived(withEvents ? appsOf({ list: answer.value ?? [] }) : [])
+  const withTeams = $derived(withEvents && kind === '')
+  const teams = new Resource<{ changes: TeamChange[] }>(() => '/v1/team-changes')
+  $effect(() => (withTeams ? untrack(() => teams.watch(TEAMS_MS)) : undefined))
   const days = $derived.by(() => {
     const names = new Set(apps.map((app) => app.name))
-    const matches = (words: readonly string[]): boolean => words.some((word) => word.toLowerCase().includes(search))
+    const ofTeams = withTeams ? (teams.value?.changes ?? []).filter((one) => finds(search, [one.by, one.owner, one.team ?? ''])) : []
     // older events come with the page of changes that they belong between
     const sinceMs = kind === 'apps' || list.next === '' ? 0 : (list.changes.at(-1)?.timeMs ?? 0)
     return withApps(
       list.changes.filter((one) => kind !== 'apps' && !isRoutine(one, (name) => names.has(name))),
-      [...apps.flatMap((app) => app.events).filter((one) => matches([one.by, one.app, one.did])), ...(kind === '' ? nodes.map(nodeHappening) : [])].filter((one) => one.timeMs >= sinceMs),
+      [...apps.flatMap((app) => app.events).filter((one) => finds(search, [one.by, one.app, one.did])), ...ofTeams.map(teamHappening), ...(kind === '' ? nodes.map(nodeHappening) : [])].filter((one) => one.timeMs >= sinceMs),
       (ms) => day.format(ms),
     )
   })
@@ -81,7 +87,7 @@
           list = before === '' ? renewed(list, page) : extended(list, page)
         }
         nodes = before === '' ? (page.nodes ?? []) : nodes
-        isPartial ||= page.isPartial === true
+        absent = absentOf({ unreachable: absent }, ...(page.partial ?? []))
         error = null
       }
     } catch (thrown) {
@@ -98,7 +104,7 @@
     untrack(() => {
       list = EMPTY
       nodes = []
-      isPartial = false
+      absent = []
       void load('')
     })
   })
@@ -132,9 +138,9 @@
         <option value="">All events</option>
         <option value="apps">Apps</option>
         <option value="vms">VMs and replicas</option>
-        {#each VMS as one (one)}<option value={one}>&nbsp; {changeLook(one).word}</option>{/each}
+        {#each VM_TYPES as one (one)}<option value={one}>&nbsp; {one.replace('vm_', 'VM ')}</option>{/each}
         <option value="machines">Machines</option>
-        {#each MACHINES as one (one)}<option value={one}>&nbsp; {changeLook(one).word}</option>{/each}
+        {#each MACHINE_TYPES as one (one)}<option value={one}>&nbsp; {one.replace('_', ' ')}</option>{/each}
       </select>
     </label>
     <label>
@@ -164,7 +170,8 @@
   <p class="muted">This token lacks the scope "watch", so only recent events are shown.</p>
 {/if}
 {#if withEvents && answer.error !== ''}<p class="note warn">The events of apps could not be read: {answer.error}</p>{/if}
-{#if isPartial}<p class="note warn">A peer did not answer, so some older events are missing.</p>{/if}
+<Absent nodes={absent} what="older events" />
+<OnlyName names={list.changes.flatMap(({ machine, name, by }) => [machine, name, by])} />
 {#if error !== null}
   <p class="note bad" role="alert">
     {error.message} <span class="muted">{error.hint}</span>
@@ -191,8 +198,8 @@
         <tbody>
           {#each one.rows as row ('change' in row ? `${row.change.slice}:${row.change.seq}` : row.key)}
             {#if 'change' in row}
-              {@const { change, more, regions } = row}
-              {@const deed = deedOf(change)}
+              {@const { change, machines, regions } = row}
+              {@const deed = deedOf(change, machines.size > 1)}
               {@const where = regions.size > 1 ? plural(regions.size, 'region') : live.region(change.region)?.city || change.region}
               <tr data-seq={change.seq}>
                 <td class="numbers muted" title={stamp(change.timeMs)}>{clockMs(change.timeMs).slice(0, 8)}</td>
@@ -205,7 +212,7 @@
                     {:else}
                       <a class="name" href="/machine/{change.machine}">{change.machine}</a>
                     {/if}
-                    <span>{more > 0 ? `and ${plural(more, 'other machine')}: ${deed.did}` : deed.did}</span>
+                    <span>{machines.size > 1 ? `and ${plural(machines.size - 1, 'other machine')} ` : ''}{deed.did}</span>
                     <span class="detail muted" title={detailOf(change)}>{detailOf(change)}</span>
                   </span>
                   <span class="below muted small">{[change.by, change.vm !== '' ? `on ${change.machine}` : where].filter((word) => word !== '').join(', ')}</span>
@@ -232,7 +239,7 @@
   {:else}
     {#if error === null}
       <p class="muted none" role="status">
-        {waits > 0 || search !== q ? 'Loading…' : list.changes.length > 0 || search !== '' || kind !== '' || region !== '' ? 'No matching events.' : 'No events yet.'}
+        {waits > 0 || search !== q ? 'Loading…' : emptyText(absent, list.changes.length > 0 || search !== '' || kind !== '' || region !== '' ? 'No matching events.' : 'No events yet.')}
       </p>
     {/if}
   {/each}
@@ -283,8 +290,9 @@
   }
   .detail {
     flex: 1;
-    overflow: hidden;
-    text-overflow: ellipsis;
+    min-width: 0;
+    overflow-wrap: anywhere;
+    white-space: normal;
   }
   .below {
     display: none;

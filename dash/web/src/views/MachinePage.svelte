@@ -63,7 +63,7 @@
 {#if machine !== undefined}
   <div class="split">
     <Shelf {machine} unreachable={late} vms={on} large alone>
-      {#snippet acts(shown, listed, there)}<MachineActs machine={shown} {listed} vms={there} onreserve={() => reserve.open({ machines: [name] })} />{/snippet}
+      {#snippet acts(shown, listed, there, care)}<MachineActs machine={shown} {listed} {care} vms={there} onreserve={() => reserve.open({ machines: [name] })} />{/snippet}
     </Shelf>
     <dl class="facts">
       <div><dt>Cores</dt><dd class="numbers">{count(machine.coresFree)} of {count(machine.cores)} free{late ? ' when last heard' : ''}</dd></div>

@@ -13,12 +13,14 @@
   import type { Applied } from '../lib/machines-file'
   import { poll } from '../lib/poll'
   import { route } from '../lib/route.svelte'
-  import { trouble } from '../lib/unwell.svelte'
+  import { finds } from '../lib/search'
+  import { trouble, watchAiling } from '../lib/unwell.svelte'
   import AddMachine from '../parts/AddMachine.svelte'
   import AppliedFile from '../parts/AppliedFile.svelte'
   import MachineActs from '../parts/MachineActs.svelte'
   import MachinesFile from '../parts/MachinesFile.svelte'
   import Needs from '../parts/Needs.svelte'
+  import OnlyName from '../parts/OnlyName.svelte'
   import OwnReservations from '../parts/OwnReservations.svelte'
   import Reserve from '../parts/Reserve.svelte'
   import Shelves from '../parts/Shelves.svelte'
@@ -68,9 +70,10 @@
     }
     return text === '' || dots ? undefined : untrack(() => poll(search))
   })
-  const shown = $derived(machines.all.filter((one) => (one.name.includes(q.toLowerCase()) || found.indices.includes(one.index)) && (code === '' || one.region === region?.index)))
+  const shown = $derived(machines.all.filter((one) => (finds(q, [one.name]) || found.indices.includes(one.index)) && (code === '' || one.region === region?.index)))
   const ready = $derived(live.link !== 'connecting' && (dots || machines.all.length > 0 || sums.machines === 0))
   const unwell = $derived(trouble.all.filter((one) => one.view === 'machines' || one.view === 'members'))
+  watchAiling()
 </script>
 
 <div class="head">
@@ -113,13 +116,14 @@
 <OwnReservations />
 
 <div class="room">
+  <OnlyName names={shown.map(({ name }) => name)} />
   {#if code !== '' && region === undefined && live.regions.length > 0}
     <p>There is no region {code}. <a href="/machines">All machines</a></p>
   {:else if dots}
     <Fleet region={code} search={q} />
   {:else if shown.length > 0}
     <Shelves machines={shown} large>
-      {#snippet acts(machine, listed, vms)}<MachineActs {machine} {listed} {vms} onreserve={(name) => reserve.open({ machines: [name] })} />{/snippet}
+      {#snippet acts(machine, listed, vms, care)}<MachineActs {machine} {listed} {vms} {care} onreserve={(name) => reserve.open({ machines: [name] })} />{/snippet}
     </Shelves>
   {:else if sums.machines === 0 && live.link !== 'connecting'}
     <p class="muted">
@@ -129,7 +133,7 @@
   {:else if q !== '' && found.error !== ''}
     <p class="muted">The search for “{route.get('q')}” has failed: {found.error}</p>
   {:else if q !== '' && found.q === q}
-    <p class="muted">No machine matches “{route.get('q')}”. A search finds names, labels, addresses, devices, regions and owners, and takes conditions such as rack=3.</p>
+    <p class="muted">No machine matches “{route.get('q')}”. A search finds names, labels, addresses, devices, regions, owners and states such as down, and takes conditions such as rack=3.</p>
   {/if}
 </div>
 {#if ready}

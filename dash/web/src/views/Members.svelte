@@ -3,7 +3,8 @@
   import { age, plural, rtt, stamp } from '../lib/format'
   import { live } from '../lib/live.svelte'
   import { route } from '../lib/route.svelte'
-  import { memberLook } from '../lib/status'
+  import { finds } from '../lib/search'
+  import { memberLook, slicesOf } from '../lib/status'
   import { trouble } from '../lib/unwell.svelte'
   import AddMachine from '../parts/AddMachine.svelte'
   import Needs from '../parts/Needs.svelte'
@@ -19,15 +20,7 @@
 
   const q = $derived(route.get('q').trim().toLowerCase())
   const sorted = $derived([...live.members].sort((a, b) => RANK[a.state] - RANK[b.state] || (a.name < b.name ? -1 : 1)))
-  const shown = $derived(
-    q === ''
-      ? sorted
-      : sorted.filter((one) =>
-          [one.name, one.region, one.roles, one.state, one.address, one.note, one.version].some((word) =>
-            word.toLowerCase().includes(q),
-          ),
-        ),
-  )
+  const shown = $derived(sorted.filter((one) => finds(q, [one.name, one.region, one.roles, one.state, one.address, one.note, one.version])))
   const one = $derived(live.members.find((member) => member.name === q) ?? (q !== '' && shown.length === 1 ? shown[0] : undefined))
   const alive = $derived(live.members.filter((member) => member.state === 'alive').length)
 
@@ -91,7 +84,7 @@
       <div><dt>Region</dt><dd>{#if one.region !== ''}<a href="/machines?region={one.region}">{one.region}</a>{:else}–{/if}</dd></div>
       <div><dt>Address</dt><dd class="mono">{one.address || '–'}</dd></div>
       <div><dt>Round trip</dt><dd class="numbers">{one.self ? 'local' : rtt(one.rttUs)}</dd></div>
-      <div><dt>Slices</dt><dd class="mono">{one.slices.map((slice) => `${slice.slice} (epoch ${slice.epoch})`).join(', ') || '–'}</dd></div>
+      <div><dt>Slices</dt><dd class="mono">{slicesOf(live.members, one).map((slice) => `${slice.slice} (epoch ${slice.epoch})`).join(', ') || '–'}</dd></div>
       <div><dt>Version</dt><dd class="numbers">{one.version || '–'}, generation {one.generation}</dd></div>
       {#if one.note !== ''}<div><dt>Note</dt><dd>{one.note}</dd></div>{/if}
     </dl>

@@ -12,7 +12,7 @@
   import { apps } from '../lib/apps.svelte'
   import { news } from '../lib/news'
   import { vmTrouble } from '../lib/trouble'
-  import { trouble } from '../lib/unwell.svelte'
+  import { trouble, watchAiling } from '../lib/unwell.svelte'
   import { vms } from '../lib/vms.svelte'
   import AppTable from '../parts/AppTable.svelte'
   import Needs from '../parts/Needs.svelte'
@@ -25,6 +25,7 @@
   const NEWS = 7
 
   onMount(() => apps.watch())
+  watchAiling()
 
   const machines = lookAtRegion('overview', () => undefined)
   // a large cluster is drawn as dots, by the canvas, which comes later

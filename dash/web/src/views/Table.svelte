@@ -293,7 +293,7 @@
       <option value="any">any allocation</option>
       <option value="free">unused</option>
       <option value="high">over 85 %</option>
-      <option value="full">no free core or memory</option>
+      <option value="full">no free core, memory or device</option>
     </select>
     <label><input type="checkbox" bind:checked={cordoned} /> cordoned</label>
     <button type="button" onclick={repick} title="Sort and filter with current values">Refresh</button>

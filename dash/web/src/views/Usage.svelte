@@ -1,13 +1,15 @@
 <!-- Usage - the hours of reservations in a period, by user, machine or label, with bars for the chosen measure. -->
 <script lang="ts">
   import { untrack } from 'svelte'
+  import { absentOf } from '../lib/absent'
   import { reasonOf } from '../lib/api'
   import { downloadCsv } from '../lib/download'
   import { count, dayClock, plural } from '../lib/format'
   import { live } from '../lib/live.svelte'
   import { Resource } from '../lib/resource.svelte'
   import { route } from '../lib/route.svelte'
-  import { GROUPS, hours, measuresOf, periodQuery, PERIODS, type Usage, type UsageRow } from '../lib/usage'
+  import { GROUPS, hours, measuresOf, periodOptions, periodQuery, PERIODS, type Usage, type UsageRow } from '../lib/usage'
+  import Absent from '../parts/Absent.svelte'
 
   const EVERY_MS = 60_000
   const FIRST_ROWS = 100
@@ -81,9 +83,7 @@
   {#if usage.uncovered_until !== null}
     <p class="note warn" data-uncovered>The history does not cover the time before {when(usage.uncovered_until)}. Reservations that ended then may be missing.</p>
   {/if}
-  {#if usage.unreachable.length > 0}
-    <p class="note warn">{plural(usage.unreachable.length, 'peer')} did not answer, so some reservations may be missing.</p>
-  {/if}
+  <Absent nodes={absentOf(usage)} what="reservations" />
 
   {#if rows.length > 0}
     <div class="totals" role="group" aria-label="Measure of the bars">
@@ -130,7 +130,7 @@
   {/if}
 {/if}
 
-<p class="same">On the command line: <code>flyrpc usage --by {by}</code></p>
+<p class="same">On the command line: <code>flyrpc usage --by {by} {periodOptions(period, new Date())}</code></p>
 
 <style>
   .note {

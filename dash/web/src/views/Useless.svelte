@@ -55,6 +55,13 @@
   const target = $derived((near.for(USELESS.cores, USELESS.memory, true) ?? near.region)?.code)
 
   const pathOf = (region: Region): string => `/machines?region=${region.code}`
+  /** A glow covers the lights and names of neighbours. So a name counts first, and then the nearest light. */
+  function pressed({ currentTarget, clientX, clientY }: MouseEvent & { currentTarget: SVGGElement }): Region | undefined {
+    const name = document.elementsFromPoint(clientX, clientY).find((one) => one instanceof SVGTextElement)
+    const at = new DOMPoint(clientX, clientY).matrixTransform(currentTarget.getScreenCTM()?.inverse())
+    const away = ({ x, y }: { x: number; y: number }): number => Math.hypot(x - at.x, y - at.y)
+    return live.region(name?.parentElement?.dataset['light'] ?? '') ?? [...lights].sort((a, b) => away(a) - away(b))[0]?.region
+  }
   /** Empty: all its machines answer. A light keeps the region as it was when the map was laid out. */
   function lackOf(code: string): string {
     const region = live.region(code)
@@ -79,7 +86,7 @@
       {@const lack = lackOf(one.region.code)}
       <!-- The list below has the same links for the keyboard. -->
       <!-- svelte-ignore a11y_click_events_have_key_events, a11y_no_static_element_interactions -->
-      <g class:near={one.region.code === target} class:partly={lack !== ''} class:dark={lack === 'unreachable'} data-light={one.region.code} onclick={() => route.go(pathOf(one.region))}>
+      <g class:near={one.region.code === target} class:partly={lack !== ''} class:dark={lack === 'unreachable'} data-light={one.region.code} onclick={(event) => route.go(pathOf(pressed(event) ?? one.region))}>
         <title>{one.region.city || one.region.code}{lack && `: ${lack}`}</title>
         <circle class="glow" cx={one.x} cy={one.y} r="18" />
         <circle class="light" cx={one.x} cy={one.y} r="5.5" />

@@ -95,9 +95,9 @@ export function helloMap(seq: number, boot = BOOT): Record<string, unknown> {
 }
 
 export function regionRow(index: number, code: string, machines = 1, unreachable = 0): unknown[] {
-  return [index, code, 'City', 'Land', 'operational', 1.5, -2.5, machines, 0, 8, 4, 800, 400, 0, unreachable, 4000]
+  return [index, code, 'City', 'Land', 'operational', 1.5, -2.5, machines, 0, 8, 4, 800, 400, 0, unreachable, 4000, 4, 1, 2, 3]
 }
 
 export function changeRow(slice: string, seq: number): unknown[] {
-  return [slice, seq, 'vm_started', 1000 + seq, '000000000001', 'web', 'm1', 'SIN', 2, 1000, 2, 'ada']
+  return [slice, seq, 'vm_started', 1000 + seq, '000000000001', 'web', 'm1', 'SIN', 2, 1000, 2, 'ada', 'launched', 0, 0]
 }

@@ -58,7 +58,7 @@ function regions() {
     rows.push([
       r, code, (CITIES[r] ?? 'Town').replace('_', ' '), 'Land', 'operational', 10, 10, count, cordoned,
       16 * count, Math.round(16 * (count - taken)), 64e9 * count, Math.round(64e9 * (count - taken)),
-      r === stale ? 9000 : 100, r === stale ? count : 0, 1000 * Math.round(16 * (count - taken)),
+      r === stale ? 9000 : 100, r === stale ? count : 0, 1000 * Math.round(16 * (count - taken)), 0, 0, 0, 0,
     ])
   }
   return rows
@@ -178,7 +178,7 @@ server.on('upgrade', (request, socket) => {
           rows: said.machines.map((i) => {
             const free = 31 - (cells[i] & 31)
             const cordoned = (cells[i] & 0x20) !== 0
-            return [i, `m${i}`, '00000a', regionOf[i], 32, free, 128e9, free * 4e9, cordoned, free * 1000, cordoned ? 'cordoned' : free === 0 ? 'full' : 'free']
+            return [i, `m${i}`, '00000a', regionOf[i], 32, free, 128e9, free * 4e9, cordoned, free * 1000, cordoned ? 'cordoned' : free === 0 ? 'full' : 'free', 0, 0, false]
           }),
         })
       }

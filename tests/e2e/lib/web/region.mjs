@@ -11,7 +11,7 @@ try {
   const one = await page(chrome, { width: 1440, height: 720, scheme: 'light' })
   const shows = (selector, hasText) => one.locator(selector, { hasText }).first().waitFor()
   await signIn(one)
-  await shows('main', 'machines joined')
+  await shows('main', 'machines were added')
   check(!/(was|were) (un)?cordoned/.test(await one.locator('main').innerText()), 'a claim is no news')
 
   now = 'the cards during launches'

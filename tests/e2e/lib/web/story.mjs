@@ -28,7 +28,7 @@ try {
   check((await one.locator('tbody tr', { hasText: /destroyed|stopping/ }).count()) === 0, 'the history tells of replicas that merely ended')
   await lookAt(one, 'history')
   await one.goto(`${url}/history?kind=vms`)
-  await shows('tbody tr', /shop\s*destroyed/)
+  await shows('tbody tr', /shop\s*was destroyed/)
 
   step('a release that failed on the command line shows its cause')
   await one.goto(`${url}/app/shop`)

@@ -451,7 +451,7 @@ static void test_shapes(void **state)
     event.incarnation = UINT64_C(0xff00000000000001);
     check_json(shape_event(&event, "a1b2c3:ff:17"),
                "{\"slice\":\"a1b2c3\",\"incarnation\":\"ff00000000000001\",\"seq\":17,\"type\":"
-               "\"vm_started\","
+               "\"vm_started\",\"kind\":\"launched\","
                "\"time\":\"1970-01-01T00:00:00.000Z\",\"vm\":\"0123456789ab\","
                "\"machine\":\"sin-01\",\"region\":\"SIN\",\"name\":\"brave-heron-1\","
                "\"state\":\"started\",\"cores\":4,\"memory_bytes\":6,\"machine_cores_free\":28,"
