@@ -1,6 +1,7 @@
 /*
  * quotas - the answer of GET /v1/quotas, and a quota in words. Pure.
  */
+import type { Incomplete } from '../lib/absent'
 import { bytes, count } from '../lib/format'
 import { period } from '../lib/period'
 
@@ -20,10 +21,9 @@ export interface Quota {
   readonly devices?: Readonly<Record<string, number>>
 }
 
-export interface Quotas {
+export interface Quotas extends Incomplete {
   readonly quotas: readonly Quota[]
   readonly default: Quota | null
-  readonly unreachable: readonly string[]
   readonly uncounted: boolean
 }
 

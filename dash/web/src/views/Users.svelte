@@ -1,9 +1,8 @@
-<!-- Users - who can sign in, with their apps, rights and quotas. An admin invites, limits and removes them here. -->
+<!-- Users - who can sign in, with their apps, rights, teams and quotas. An admin invites, limits and removes them here. -->
 <script lang="ts">
   import { untrack } from 'svelte'
-  import type { Vm } from '../core/types'
-  import { ask, destroyVm, get, listVms, reasonOf, type VmPage } from '../lib/api'
-  import { changeApp, failureOf } from '../lib/change'
+  import { absentOf } from '../lib/absent'
+  import { ask, get, reasonOf } from '../lib/api'
   import { dayClock, plural } from '../lib/format'
   import { live } from '../lib/live.svelte'
   import { poll } from '../lib/poll'
@@ -11,57 +10,37 @@
   import { Resource } from '../lib/resource.svelte'
   import { denial } from '../lib/rights'
   import Act from '../parts/Act.svelte'
-  import AddedEntrances from '../parts/AddedEntrances.svelte'
   import Invite from '../parts/Invite.svelte'
   import Question from '../parts/Question.svelte'
   import QuotaQuestion from '../users/QuotaQuestion.svelte'
   import { limitsOf, type Quota, type Quotas } from '../users/quotas'
-
-  interface Grant {
-    readonly id: string
-    readonly scope: string
-    readonly expires_at: string | null
-  }
-  interface User {
-    readonly name: string
-    readonly apps: readonly string[]
-    readonly shared_apps: readonly string[]
-    readonly tokens: readonly Grant[]
-    readonly invites: readonly Grant[]
-    readonly revoked_at: string | null
-  }
+  import RemoveQuestion from '../users/RemoveQuestion.svelte'
+  import Teams from '../users/Teams.svelte'
+  import { isRemoved, type Grant, type Team, type User } from '../users/types'
 
   const EVERY_MS = 5000
-  const VMS_MAX = 1000
-  const VMS_NAMED = 10
   const denied = $derived(denial(live.who, 'admin'))
   let users = $state.raw<readonly User[] | null>(null)
   let error = $state('')
-  let chosen = $state.raw<User | null>(null)
-  /** What the chosen user has besides apps. A text says why that is unknown. */
-  let holdings = $state.raw<VmPage | string | null>(null)
-  /** The bookings and waiters that the removal cancels. */
-  let plans = $state.raw<{ texts: readonly string[]; complete: boolean } | null>(null)
-  let releases = $state(false)
   let withdrawn = $state.raw<{ user: string; invite: Grant } | null>(null)
-  let question: Question
+  let removing: RemoveQuestion
   let withdrawing: Question
   let limiting: QuotaQuestion
   let heading: HTMLElement | undefined
   let reads = 0
 
   const quotas = new Resource<Quotas>(() => '/v1/quotas')
+  const teams = new Resource<{ teams: Team[] }>(() => '/v1/teams')
+  const absent = $derived(absentOf(quotas.value))
   const fallback = $derived(quotas.value?.default ?? null)
   const quotaOf = (name: string): Quota | null => quotas.value?.quotas.find((one) => one.subject === name) ?? (fallback && { ...fallback, inherited: true })
   const unknownQuotas = $derived(quotas.value === null ? quotas.error || 'The quotas are loading.' : '')
   /** A user may have nothing but a quota. */
   const rows = $derived.by((): readonly User[] => {
     const names = new Set(users?.map((user) => user.name))
-    const others = users === null ? [] : (quotas.value?.quotas ?? []).flatMap(({ subject }) => (subject === null || names.has(subject) ? [] : subject))
+    const others = users === null ? [] : (quotas.value?.quotas ?? []).flatMap(({ subject, inherited }) => (subject === null || inherited || names.has(subject) ? [] : subject))
     return [...(users ?? []), ...others.map((name) => ({ name, apps: [], shared_apps: [], tokens: [], invites: [], revoked_at: null }))].sort((a, b) => (a.name < b.name ? -1 : 1))
   })
-  const held = $derived(holdings === null || typeof holdings === 'string' ? [] : holdings.vms.filter((vm) => vm.program === null))
-  const programs = $derived(holdings === null || typeof holdings === 'string' ? [] : holdings.vms.filter((vm) => vm.program !== null && vm.release === 0))
 
   async function read(): Promise<number> {
     const mine = ++reads
@@ -83,8 +62,7 @@
   }
   $effect(() => (denied === '' ? untrack(() => poll(read)) : undefined))
   $effect(() => (denied === '' ? untrack(() => quotas.watch(EVERY_MS)) : undefined))
-
-  const isRemoved = (user: User): boolean => user.revoked_at !== null && user.tokens.length + user.invites.length === 0
+  $effect(() => (denied === '' ? untrack(() => teams.watch(EVERY_MS)) : undefined))
 
   function roleOf(grants: readonly Grant[]): string {
     const scopes = grants.flatMap((grant) => grant.scope.split(/[ ,]/))
@@ -99,55 +77,15 @@
     return `${roleOf(user.tokens)}, ${plural(user.tokens.length, 'token')}, valid until ${until.slice(0, 10)}`
   }
 
-  function holdingOf({ machine, name, terms }: Vm): string {
-    const end = terms?.held ? 'while its command runs' : terms?.endsMs ? `until ${dayClock(terms.endsMs)}` : 'without an end'
-    return `${machine}${terms?.devices ? ` (${terms.devices.replaceAll('=', ' no. ')})` : ''}, as ${name}, ${end}`
-  }
-
-  async function readHoldings(user: User): Promise<void> {
-    const found = await listVms(VMS_MAX, user.name).catch(reasonOf)
-    holdings = chosen?.name === user.name ? found : holdings
-  }
-
-  async function readPlans(user: User): Promise<void> {
-    const kinds = ['booking', 'waiter', 'detached_waiter']
-    const found = await get<{ holdings: { kind: string; text: string }[]; incomplete: string[] }>(`/v1/holdings?user=${encodeURIComponent(user.name)}`).catch(() => null)
-    if (chosen?.name === user.name) {
-      const texts = found?.holdings.filter(({ kind }) => kinds.includes(kind)).map(({ text }) => text) ?? []
-      plans = { texts, complete: found?.incomplete.some((kind) => kinds.includes(kind)) === false }
-    }
-  }
-
-  function askToRemove(user: User): void {
-    chosen = user
-    holdings = plans = null
-    releases = false
-    question.open()
-    void readHoldings(user)
-    void readPlans(user)
-  }
-
   async function withdraw(): Promise<string> {
     const failure = await ask('DELETE', `/v1/invites/${withdrawn?.invite.id}`).then(() => '', refusalText)
     await Promise.all([read(), quotas.refresh()])
     return failure
   }
 
-  /** Revokes first, so that a share or a reservation which cannot be ended leaves no access. */
-  async function remove(user: User): Promise<string> {
-    await ask('POST', `/v1/users/${encodeURIComponent(user.name)}/revoke`)
-    const failures: string[] = []
-    for (const app of user.shared_apps) {
-      const failure = await changeApp('POST', `/v1/apps/${app}/collaborators`, { remove: [user.name] }, () => undefined).then(failureOf, reasonOf)
-      failures.push(...(failure === '' ? [] : [`is still a collaborator on ${app}: ${failure}`]))
-    }
-    for (const vm of releases ? held : []) {
-      const failure = await destroyVm(vm.id, 'its user was removed').then(() => '', refusalText)
-      failures.push(...(failure === '' ? [] : [`still has ${vm.machine}: ${failure}`]))
-    }
-    await Promise.all([read(), quotas.refresh(), failures.length > 0 && readHoldings(user)])
-    chosen = users?.find((one) => one.name === user.name) ?? user
-    return failures.length === 0 ? '' : `${user.name} can no longer sign in, but ${failures.join('; ')}`
+  async function reread(name: string): Promise<User | undefined> {
+    await Promise.all([read(), quotas.refresh(), teams.refresh()])
+    return users?.find((one) => one.name === name)
   }
 
   function refocus(): void {
@@ -168,12 +106,14 @@
 <section class="sect" aria-label="Users">
   {#if error !== ''}<p class="note warn" role="alert">The users could not be listed: {error}</p>{/if}
   {#if quotas.error !== ''}<p class="note warn" role="alert">The quotas could not be read: {quotas.error}</p>{/if}
-  {#if quotas.value !== null && quotas.value.unreachable.length > 0}
-    <p class="note warn" role="status">A peer does not answer. {quotas.value.uncounted ? 'Its VMs are not counted, so users with a quota get no new VM.' : 'Its VMs count as they were last known.'}</p>
+  {#if teams.error !== ''}<p class="note warn" role="alert">The teams could not be read: {teams.error}</p>{/if}
+  {#if absent.length > 0}
+    <p class="note warn" role="status">No answer from {absent.join(', ')}. {quotas.value?.uncounted ? 'The VMs there are not counted, so users with a quota get no new VM.' : 'The VMs there count as they were last known.'}</p>
   {/if}
   <ul class="items">
     {#each rows as user (user.name)}
       {@const quota = quotaOf(user.name)}
+      {@const joined = teams.value?.teams.filter(({ members }) => members.includes(user.name)) ?? []}
       {@const self = user.name === live.who?.subject}
       <li data-user={user.name}>
         <div class="what"><span><strong>{user.name}</strong>{#if self}<span class="muted">&nbsp;(you)</span>{/if}</span><span class="muted small">{accessOf(user)}</span></div>
@@ -181,14 +121,15 @@
           {@render named('Owns', user.apps)}
           {@render named('Collaborates on', user.shared_apps)}
           {#if user.apps.length + user.shared_apps.length === 0}<span class="muted">No apps</span>{/if}
+          {#if joined.length > 0}<span><span class="muted">Teams</span> {joined.map(({ name }) => name).join(', ')}</span>{/if}
           {#if quota !== null}<span data-quota><span class="muted">{quota.inherited ? 'Default quota' : 'Quota'}</span> {limitsOf(quota) || 'unlimited'}</span>{/if}
         </div>
         <div class="acts">
           <Act class="slim" denied={unknownQuotas} onpress={() => limiting.open(user.name, quota)} aria-label="Set the quota of {user.name}" data-limit>Quota…</Act>
           {#if isRemoved(user)}
-            <Act class="slim" denied="" onpress={() => askToRemove(user)} aria-label="Review what {user.name} still has" data-remove>Review…</Act>
+            <Act class="slim" denied="" onpress={() => removing.open(user)} aria-label="Review what {user.name} still has" data-remove>Review…</Act>
           {:else}
-            <Act class="slim" denied={self ? 'You would lock yourself out. Ask another admin.' : ''} onpress={() => askToRemove(user)} aria-label="Remove {user.name}" data-remove>Remove…</Act>
+            <Act class="slim" denied={self ? 'You would lock yourself out. Ask another admin.' : ''} onpress={() => removing.open(user)} aria-label="Remove {user.name}" data-remove>Remove…</Act>
           {/if}
         </div>
       </li>
@@ -212,6 +153,7 @@
     </ul>
   </section>
 {/if}
+{#if teams.value !== null}<Teams teams={teams.value.teams} users={rows.filter((user) => !isRemoved(user)).map(({ name }) => name)} onchanged={() => teams.refresh()} />{/if}
 {#if denied === ''}
   <section class="sect" aria-labelledby="default-title" data-default-quota>
     <div class="bar"><h2 id="default-title">Default quota</h2><span class="muted small">for each user who has no quota</span></div>
@@ -224,46 +166,9 @@
   </section>
 {/if}
 <p class="muted about">To sign in on another device or node, open your account's menu and choose <b>Add a device</b>.</p>
-<p class="same">Command line: <code>flyrpc users</code>, <code>flyrpc users invite NAME</code>, <code>flyrpc users quota</code>, <code>flyrpc users remove NAME</code></p>
+<p class="same">Command line: <code>flyrpc users</code>, <code>flyrpc users invite NAME</code>, <code>flyrpc users quota</code>, <code>flyrpc users team</code>, <code>flyrpc users remove NAME</code></p>
 
-<Question bind:this={question} title="Remove {chosen?.name}?" verb="Remove {chosen?.name}" danger submit={() => (chosen === null ? Promise.resolve('') : remove(chosen))} onclose={refocus}>
-  {#if chosen !== null}
-    <p>The cluster revokes this user's tokens, unused invites and stored credentials. The user's sessions end, and so do deploys from followed branches.</p>
-    {#if chosen.shared_apps.length > 0}<p>{chosen.name} also stops being a collaborator on {chosen.shared_apps.join(', ')}.</p>{/if}
-    <AddedEntrances user={chosen.name} />
-    {#if chosen.apps.length > 0}<p class="note warn">These apps keep running, and anybody whom you later invite as {chosen.name} gets them: {chosen.apps.join(', ')}</p>{/if}
-    {#if plans !== null && plans.texts.length > 0}
-      <div class="note warn" data-plans>
-        <p>The removal cancels:</p>
-        <ul>
-          {#each plans.texts.slice(0, VMS_NAMED) as text, i (i)}<li>{text}</li>{/each}
-          {#if plans.texts.length > VMS_NAMED}<li>and {plans.texts.length - VMS_NAMED} more</li>{/if}
-        </ul>
-      </div>
-    {/if}
-    {#if plans?.complete === false}<p class="note warn">The removal also cancels any bookings and waiters that cannot be listed now.</p>{/if}
-    {#if holdings === null}
-      <p class="muted">Looking for reservations…</p>
-    {:else if typeof holdings === 'string'}
-      <p class="note warn">The user's reservations could not be listed: {holdings}</p>
-    {:else}
-      {#if held.length > 0}
-        <div class="note warn" data-holdings>
-          <p>{chosen.name} has {plural(held.length, 'reservation')}, which the removal alone does not end:</p>
-          <ul>
-            {#each held.slice(0, VMS_NAMED) as vm (vm.id)}<li>{holdingOf(vm)}</li>{/each}
-            {#if held.length > VMS_NAMED}<li>and {held.length - VMS_NAMED} more</li>{/if}
-          </ul>
-        </div>
-        <label class="check"><input type="checkbox" bind:checked={releases} data-release /> Release {held.length === 1 ? 'it' : 'them'} now</label>
-      {:else if !holdings.more && holdings.unreachable.length === 0}
-        <p class="muted" data-holdings>{chosen.name} has no reservation.</p>
-      {/if}
-      {#if programs.length > 0}<p class="note warn">{plural(programs.length, 'VM with a program keeps', 'VMs with programs keep')} running: {programs.slice(0, VMS_NAMED).map((vm) => vm.name).join(', ')}</p>{/if}
-      {#if holdings.more || holdings.unreachable.length > 0}<p class="note warn">The user may have further reservations: {holdings.more ? 'the list is too long' : 'a peer does not answer'}.</p>{/if}
-    {/if}
-  {/if}
-</Question>
+<RemoveQuestion bind:this={removing} onremoved={reread} onclose={refocus} />
 <Question bind:this={withdrawing} title="Withdraw the invite for {withdrawn?.user}?" verb="Withdraw the invite" danger submit={withdraw} onclose={refocus}>
   <p>Its link and its code stop working. The user's tokens and other invites stay valid.</p>
 </Question>
@@ -272,12 +177,6 @@
 <style>
   .about {
     margin-top: var(--s4);
-  }
-  [data-holdings] ul,
-  [data-plans] ul {
-    margin: var(--s1) 0 0;
-    padding-left: var(--s4);
-    list-style: disc;
   }
   .acts {
     justify-content: end;
