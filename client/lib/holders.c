@@ -44,22 +44,12 @@ static void keep_page(struct holders *holders, struct rpc_reply *reply)
     rpc_reply_move(&holders->pages[holders->page_count++], reply);
 }
 
-void holders_fetch(struct holders *holders, struct session *session, const char *region,
-                   const char *const *machines, size_t count)
+static void fetch(struct holders *holders, struct session *session, Fly__V1__ListRequest request)
 {
-    Fly__V1__ListRequest request = FLY__V1__LIST_REQUEST__INIT;
     enum fly_status status = FLY_OK;
 
     *holders = (struct holders){0};
     request.reserved = true;
-    request.region = (char *)(uintptr_t)region;
-    if (machines != NULL && count == 0) {
-        return;
-    }
-    if (count <= FLY_LIST_MACHINES_MAX) { /* of more, one pass over the region is cheaper */
-        request.machines = (char **)(uintptr_t)machines;
-        request.n_machines = count;
-    }
     request.limit = PAGE_SIZE;
     while (status == FLY_OK && (holders->page_count == 0 || request.after != 0)) {
         struct rpc_reply reply = {0};
@@ -77,6 +67,30 @@ void holders_fetch(struct holders *holders, struct session *session, const char 
     if (holders->count > 0) {
         qsort(holders->vms, holders->count, sizeof(const Fly__V1__Vm *), by_place);
     }
+}
+
+void holders_fetch(struct holders *holders, struct session *session, const char *region,
+                   const char *const *machines, size_t count)
+{
+    Fly__V1__ListRequest request = FLY__V1__LIST_REQUEST__INIT;
+
+    *holders = (struct holders){0};
+    request.region = (char *)(uintptr_t)region;
+    if (count <= FLY_LIST_MACHINES_MAX) { /* of more, one pass over the region is cheaper */
+        request.machines = (char **)(uintptr_t)machines;
+        request.n_machines = count;
+    }
+    if (machines == NULL || count > 0) {
+        fetch(holders, session, request);
+    }
+}
+
+void holders_fetch_with_bookings(struct holders *holders, struct session *session)
+{
+    Fly__V1__ListRequest request = FLY__V1__LIST_REQUEST__INIT;
+
+    request.with_booked = true;
+    fetch(holders, session, request);
 }
 
 static bool is_silent(const struct holders *holders, const char *slice)

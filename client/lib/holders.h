@@ -32,6 +32,8 @@ struct machine_holders {
  * `machines` NULL, it fetches those of all machines. */
 void holders_fetch(struct holders *holders, struct session *session, const char *region,
                    const char *const *machines, size_t count);
+/* The same for all machines, and with their bookings. */
+void holders_fetch_with_bookings(struct holders *holders, struct session *session);
 /* Borrows from `holders`. */
 struct machine_holders holders_of(const struct holders *holders, const char *slice,
                                   const char *machine);

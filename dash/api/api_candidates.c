@@ -1,11 +1,11 @@
 /* api_candidates - GET /v1/candidates: machines that probably have capacity for a VM. */
 #include <string.h>
 
-#include "client/lib/moment/moment.h"
 #include "dash/api/conditions.h"
 #include "dash/api/task.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
+#include "proto/base/clock.h"
 
 enum { CORES_MAX = 1024, COUNT_MAX = 1000, NUMBER_SIZE = 24, TIME_SIZE = 64 };
 
@@ -37,20 +37,6 @@ static bool take_packing(struct http_call *call, const char *packing,
     return true;
 }
 
-/* False: answered. */
-static bool take_time(struct http_call *call, const char *name, const char *text, int64_t *out_ms)
-{
-    struct fly_error error;
-
-    if (text[0] != '\0' && moment_parse(text, (struct moment_frame){.zone = MOMENT_STATED}, out_ms,
-                                        &error) != FLY_OK) {
-        api_refuse_input(call, "give a time such as 2026-11-01T09:30:00Z, and encode + as %2B",
-                         "invalid time for %s: %s", name, error.text);
-        return false;
-    }
-    return true;
-}
-
 void api_get_candidates(struct api *api, struct http_call *call, const char *rest)
 {
     Fly__V1__CandidatesRequest request = FLY__V1__CANDIDATES_REQUEST__INIT;
@@ -66,6 +52,7 @@ void api_get_candidates(struct api *api, struct http_call *call, const char *res
     char devices[DEVICE_COUNTS_SIZE] = "";
     char starts[TIME_SIZE] = "";
     char ends[TIME_SIZE] = "";
+    char ttl[TIME_SIZE] = "";
     const struct api_param params[] = {{"region", region, sizeof region},
                                        {"cores", cores, sizeof cores},
                                        {"memory", memory, sizeof memory},
@@ -77,7 +64,9 @@ void api_get_candidates(struct api *api, struct http_call *call, const char *res
                                        {"whole_machine", whole, sizeof whole},
                                        {"devices", devices, sizeof devices},
                                        {"starts_at", starts, sizeof starts},
-                                       {"ends_at", ends, sizeof ends}};
+                                       {"ends_at", ends, sizeof ends},
+                                       {"ttl", ttl, sizeof ttl}};
+    uint64_t ttl_ms = 0;
     uint64_t core_count = 0;
     uint64_t limit = 0;
 
@@ -88,10 +77,19 @@ void api_get_candidates(struct api *api, struct http_call *call, const char *res
         !api_param_number(call, "count", count, 1, COUNT_MAX, &limit) ||
         !take_flag(call, "program", program, &request.program) ||
         !take_flag(call, "whole_machine", whole, &request.whole_machine) ||
-        !take_time(call, "starts_at", starts, &request.starts_at_ms) ||
-        !take_time(call, "ends_at", ends, &request.ends_at_ms) ||
-        !take_packing(call, packing, &request) || !api_check_where(call, where)) {
+        !api_param_exact_time(call, "starts_at", starts, &request.starts_at_ms) ||
+        !api_param_exact_time(call, "ends_at", ends, &request.ends_at_ms) ||
+        !api_param_time(call, "ttl", ttl, &ttl_ms) || !take_packing(call, packing, &request) ||
+        !api_check_where(call, where)) {
         return;
+    }
+    if (ttl[0] != '\0' && ends[0] != '\0') {
+        api_refuse_input(call, "", "give either ttl or ends_at");
+        return;
+    }
+    if (ttl[0] != '\0') {
+        request.ends_at_ms =
+            (starts[0] != '\0' ? request.starts_at_ms : fly_clock_wall_ms()) + (int64_t)ttl_ms;
     }
     request.whole_machine = request.whole_machine || (starts[0] != '\0' && whole[0] == '\0');
     if (devices[0] != '\0' && !request.whole_machine) { /* the defaults of a launch */

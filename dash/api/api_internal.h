@@ -105,6 +105,9 @@ bool api_param_number(struct http_call *call, const char *name, const char *text
 bool api_param_time(struct http_call *call, const char *name, const char *text, uint64_t *ms);
 /* The same for a point in the past, as client/lib/moment/moment.h reads it. */
 bool api_param_moment(struct http_call *call, const char *name, const char *text, int64_t *out);
+/* The same for a time with a date and an offset. */
+bool api_param_exact_time(struct http_call *call, const char *name, const char *text,
+                          int64_t *out_ms);
 /* Makes upper-case. False: it is no region code; answered. */
 bool api_region(struct http_call *call, char *code);
 /* An id or the beginning of one, made lower-case. False: it is none; answered. */

@@ -8,13 +8,11 @@
 #include <string.h>
 #include <strings.h>
 
-#include "client/lib/holdings.h"
 #include "client/lib/output/shape.h"
 #include "dash/api/api_internal.h"
 #include "dash/api/conditions.h"
 #include "dash/api/machine_page.h"
 #include "dash/api/machine_search.h"
-#include "dash/api/reading.h"
 #include "dash/api/task.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -111,22 +109,9 @@ static void scan_run(struct scan *scan, struct dash_state *state)
         for (uint32_t n = 0; n < API_SCAN_PIECE && scan->at < end && scan->count < scan->limit;
              n++) {
             struct machine_page_row *row = &scan->rows[scan->count];
-            const bool matches = wanted(scan, p, scan->at, &row->machine);
-            row->is_host =
-                matches && dash_state_is_host(state, &row->machine, picture_details(p, scan->at));
-            if (matches && !(row->is_host && scan->omits_hosts)) {
-                row->index = scan->at;
-                row->details = *picture_details(p, scan->at);
-                row->devices = *picture_devices(p, scan->at);
-                row->care = *row->machine.care;
-                row->machine.care = &row->care;
-                if (row->machine.cordoned) {
-                    row->cordon =
-                        dash_cordons_find(&state->cordons, row->machine.slice, row->machine.name);
-                }
-                (void)fly_copy_string(row->region, sizeof row->region,
-                                      picture_region_at(p, row->machine.region)->code);
-                scan->count++;
+            if (wanted(scan, p, scan->at, &row->machine)) {
+                machine_page_read_row(row, state, scan->at);
+                scan->count += !(row->is_host && scan->omits_hosts);
             }
             scan->at++;
             looked++;
@@ -135,18 +120,6 @@ static void scan_run(struct scan *scan, struct dash_state *state)
         (void)pthread_mutex_unlock(&state->lock);
         dash_state_give_way(state);
     }
-}
-
-/* All that the dash knows; the caller's. */
-static struct host_facts *copy_hosts(struct dash_state *state, uint32_t *count)
-{
-    (void)pthread_mutex_lock(&state->lock);
-    *count = state->host_count;
-    struct host_facts *copy = calloc(*count + 1, sizeof *copy);
-    FLY_CHECK(copy != NULL);
-    memcpy(copy, state->hosts, *count * sizeof *copy);
-    (void)pthread_mutex_unlock(&state->lock);
-    return copy;
 }
 
 /* Of what these slices have the picture holds nothing. */
@@ -180,7 +153,7 @@ static void reply_machines(struct api *api, struct http_call *call, struct scan 
     FLY_CHECK(scan->rows != NULL);
     scan_run(scan, api->state);
     page.count = scan->count;
-    page.hosts = copy_hosts(api->state, &page.host_count);
+    machine_page_read_hosts(&page, api->state);
     (void)snprintf(next, sizeof next, "%u", scan->at - 1);
     page.more = json_pack("{s:o,s:o,s:o*}", "next", scan->more ? json_string(next) : json_null(),
                           "unheard", unheard_of(api->state), "search_where",
@@ -195,7 +168,7 @@ static void find_holders(struct task *task, struct session *session)
 {
     struct scan *scan = task->user;
 
-    holders_fetch(&scan->search.holders, session, "", NULL, 0);
+    machine_search_fetch(&scan->search, session);
 }
 
 /* Without the holders, a search still finds everything else. */
@@ -377,63 +350,4 @@ void api_get_limits(struct api *api, struct http_call *call, const char *rest)
                         (json_int_t)left.left, "retry_after_ms", (json_int_t)left.retry_ms,
                         "vms_max", vms_max, "vms", vms, "cooldown_success_ms",
                         API_COOLDOWN_SUCCESS_MS, "cooldown_failure_ms", API_COOLDOWN_FAILURE_MS));
-}
-
-/* --- what a user, a machine or a node has --- */
-
-static const char *name_in(const struct reading *reading, const char *param)
-{
-    return json_object_get(reading->body, param) != NULL ? reading->name : NULL;
-}
-
-static void list_holdings(struct task *task, struct session *session)
-{
-    struct reading *reading = task->user;
-    const char *machine = name_in(reading, "machine");
-    const struct holdings_query query = {.kinds = HOLDINGS_ALL,
-                                         .user = name_in(reading, "user"),
-                                         .machines = machine != NULL ? &machine : NULL,
-                                         .machine_count = machine != NULL,
-                                         .node = name_in(reading, "node"),
-                                         .timeout_ms = API_TIMEOUT_MS / 2};
-    struct holdings holdings = {.count = 0};
-    const enum fly_status status = holdings_fetch(&holdings, session, &query);
-
-    /* What is known still helps while the line or a slice cannot be asked. */
-    if (status == FLY_OK || (status == FLY_UNAVAILABLE && holdings.incomplete != HOLDINGS_ALL)) {
-        task->status = FLY_OK;
-        reading->result = shape_holdings(&holdings);
-    } else {
-        task->status = status;
-        task->failure = holdings.failure;
-        holdings.failure = (struct failure){0};
-    }
-    holdings_fini(&holdings);
-}
-
-void api_get_holdings(struct api *api, struct http_call *call, const char *rest)
-{
-    char names[3][FLY_NAME_SIZE] = {""};
-    const struct api_param params[] = {{"user", names[0], sizeof names[0]},
-                                       {"machine", names[1], sizeof names[1]},
-                                       {"node", names[2], sizeof names[2]}};
-    size_t count = 0;
-    size_t at = 0;
-
-    (void)rest;
-    if (!api_params(call, params, FLY_ARRAY_COUNT(params))) {
-        return;
-    }
-    for (size_t i = 0; i < FLY_ARRAY_COUNT(params); i++) {
-        count += names[i][0] != '\0';
-        at = names[i][0] != '\0' ? i : at;
-    }
-    if (count != 1) {
-        api_refuse_input(call, "/v1/holdings?user=ada",
-                         "give exactly one of user, machine and node");
-        return;
-    }
-    reading_start(api, call, names[at],
-                  &(struct reading){.body = json_pack("{s:b}", params[at].name, true)},
-                  list_holdings);
 }

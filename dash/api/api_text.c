@@ -87,6 +87,13 @@ void api_reply_text(struct http_call *call, unsigned status, const char *headers
     free(text);
 }
 
+static json_t *period_json(const Fly__V1__Refusal *told)
+{
+    return json_pack("{s:o,s:o,s:o}", "summary", shape_text(told->summary), "starts_at",
+                     shape_time_or_null(told->period_starts_at_ms), "ends_at",
+                     shape_time_or_null(told->period_ends_at_ms));
+}
+
 void api_refuse(struct http_call *call, const struct api_refusal *refusal)
 {
     if (http_is_git(call)) {
@@ -121,8 +128,8 @@ void api_refuse(struct http_call *call, const struct api_refusal *refusal)
         shape_add_cause(error, refusal->told->cause);
     }
     shape_add_obstacles(error, refusal->told);
-    if (error != NULL && refusal->told != NULL) {
-        shape_add_cause(error, refusal->told->cause);
+    if (error != NULL && refusal->told != NULL && refusal->told->period_starts_at_ms != 0) {
+        (void)json_object_set_new(error, "period", period_json(refusal->told));
     }
     if (refusal->retry_after_ms > 0) {
         fly_text_append(headers, sizeof headers, &at, "Retry-After: %lld\r\n",
@@ -252,6 +259,20 @@ bool api_param_time(struct http_call *call, const char *name, const char *text, 
         return false;
     }
     *ms = (uint64_t)parsed;
+    return true;
+}
+
+bool api_param_exact_time(struct http_call *call, const char *name, const char *text,
+                          int64_t *out_ms)
+{
+    struct fly_error error;
+
+    if (text[0] != '\0' && moment_parse(text, (struct moment_frame){.zone = MOMENT_STATED}, out_ms,
+                                        &error) != FLY_OK) {
+        api_refuse_input(call, "give a time such as 2026-11-01T09:30:00Z, and encode + as %2B",
+                         "invalid time for %s: %s", name, error.text);
+        return false;
+    }
     return true;
 }
 

@@ -20,6 +20,34 @@ struct fetching {
     struct holders holders;
 };
 
+void machine_page_read_row(struct machine_page_row *row, const struct dash_state *state,
+                           uint32_t index)
+{
+    const struct picture *p = state->picture;
+
+    row->index = index;
+    row->details = *picture_details(p, index);
+    row->devices = *picture_devices(p, index);
+    row->is_host = dash_state_is_host(state, &row->machine, &row->details);
+    row->care = *row->machine.care;
+    row->machine.care = &row->care;
+    if (row->machine.cordoned) {
+        row->cordon = dash_cordons_find(&state->cordons, row->machine.slice, row->machine.name);
+    }
+    (void)fly_copy_string(row->region, sizeof row->region,
+                          picture_region_at(p, row->machine.region)->code);
+}
+
+void machine_page_read_hosts(struct machine_page *page, struct dash_state *state)
+{
+    (void)pthread_mutex_lock(&state->lock);
+    page->host_count = state->host_count;
+    page->hosts = calloc(page->host_count + 1, sizeof *page->hosts);
+    FLY_CHECK(page->hosts != NULL);
+    memcpy(page->hosts, state->hosts, page->host_count * sizeof *page->hosts);
+    (void)pthread_mutex_unlock(&state->lock);
+}
+
 static bool is_in_use(const struct machine_page_row *row)
 {
     const struct picture_machine *m = &row->machine;
@@ -49,7 +77,7 @@ static void put_extras(struct json_out *out, const struct machine_page_row *row,
     json_out_value_if_any(out, "care", shape_care(care_message_fill(&care, &row->care)));
 }
 
-static void put_machine(struct json_out *out, const struct machine_page *page,
+static void put_machine(struct json_out *out, const char *key, const struct machine_page *page,
                         const struct machine_page_row *row, const struct holders *holders)
 {
     const struct picture_machine *m = &row->machine;
@@ -60,7 +88,7 @@ static void put_machine(struct json_out *out, const struct machine_page *page,
     char slice[2 * sizeof tag + 1];
 
     fly_hex_encode(tag, sizeof tag, slice);
-    json_out_object(out, NULL);
+    json_out_object(out, key);
     json_out_number(out, "index", row->index);
     json_out_text(out, "name", m->name);
     json_out_text(out, "region", row->region);
@@ -83,6 +111,12 @@ static void put_machine(struct json_out *out, const struct machine_page *page,
     json_out_close(out);
 }
 
+void machine_page_put_row(struct json_out *out, const char *key, const struct machine_page *page,
+                          const struct machine_page_row *row)
+{
+    put_machine(out, key, page, row, &(struct holders){.count = 0});
+}
+
 /* Frees the page. `call` is NULL if its client has gone. */
 static void finish(struct http_call *call, const struct machine_page *page,
                    const struct holders *holders)
@@ -93,7 +127,7 @@ static void finish(struct http_call *call, const struct machine_page *page,
         json_out_object(&out, NULL);
         json_out_array(&out, "machines");
         for (uint32_t i = 0; i < page->count; i++) {
-            put_machine(&out, page, &page->rows[i], holders);
+            put_machine(&out, NULL, page, &page->rows[i], holders);
         }
         json_out_close(&out);
         json_out_members(&out, json_incref(page->more));

@@ -25,6 +25,14 @@ struct machine_page {
     bool omits_holders;
 };
 
+/* Completes a row that has its `machine`. The caller has the state's lock. */
+void machine_page_read_row(struct machine_page_row *row, const struct dash_state *state,
+                           uint32_t index);
+/* Takes the state's lock. */
+void machine_page_read_hosts(struct machine_page *page, struct dash_state *state);
+/* Writes a machine without its reservations. */
+void machine_page_put_row(struct json_out *out, const char *key, const struct machine_page *page,
+                          const struct machine_page_row *row);
 /* Takes over what `page` points to, and responds even if no edge answers. */
 void api_reply_machine_page(struct api *api, struct http_call *call, struct machine_page page);
 

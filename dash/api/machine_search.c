@@ -40,6 +40,13 @@ void machine_search_parse(struct machine_search *search, const char *text)
     }
 }
 
+void machine_search_fetch(struct machine_search *search, struct session *session)
+{
+    if (search->word_count > 0) {
+        holders_fetch_with_bookings(&search->holders, session);
+    }
+}
+
 static bool has_device(const struct devices *devices, const char *word)
 {
     for (size_t i = 0; i < FLY_ARRAY_COUNT(devices->kinds) && devices->kinds[i].count != 0; i++) {
@@ -55,7 +62,8 @@ static bool has_holder(const struct holders *holders, const struct picture_machi
 {
     char slice[8];
 
-    if (holders->count == 0 || machine->memory_free_bytes == machine->memory_bytes) {
+    if (holders->count == 0 ||
+        (machine->memory_free_bytes == machine->memory_bytes && machine->booked_s == 0)) {
         return false;
     }
     (void)snprintf(slice, sizeof slice, "%06x", machine->slice & 0xffffff);

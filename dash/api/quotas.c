@@ -23,9 +23,10 @@ static json_t *quotas_json(const ProtobufCMessage *message)
         api_append(&unreachable, shape_text(reply->unreachable[i]));
     }
     const bool has_default = reply->default_quota != NULL && reply->default_quota->max != NULL;
-    return json_pack("{s:o,s:o,s:o,s:b}", "quotas", quotas, "default",
+    return json_pack("{s:o,s:o,s:o,s:b,s:o}", "quotas", quotas, "default",
                      has_default ? shape_quota(reply->default_quota) : json_null(), "unreachable",
-                     unreachable, "uncounted", (int)reply->uncounted);
+                     unreachable, "uncounted", (int)reply->uncounted, "destroy_policy",
+                     shape_text(reply->destroy_policy));
 }
 
 void api_list_quotas(struct api *api, struct http_call *call, const char *rest)

@@ -7,6 +7,7 @@
 #include "node/placement/front_judge.h"
 #include "proto/model/holding_end.h"
 #include "proto/model/machine.h"
+#include "proto/model/placing_facts.h"
 
 _Static_assert((int)PLACING_TIME_QUOTA == (int)FLY__V1__NO_TIME__NO_TIME_QUOTA,
                "the reasons are sent as they are");
@@ -17,20 +18,15 @@ struct schedule {
     struct placing_booking bookings[BOOKINGS_MAX];
 };
 
-/* Only a booking assumes an end for a lease without a limit. */
 static struct placing_holder holder_of(const struct vm *vm, const struct placing_spec *spec)
 {
-    const bool renews = vm->held && vm->revoked_by[0] == '\0';
-    const bool open = renews && vm->limit_ms == 0;
+    struct placing_holder holder =
+        placing_holder_of(vm->held && vm->revoked_by[0] == '\0', vm->ends_ms, vm->limit_ms, spec);
 
-    return (struct placing_holder){
-        .end_ms = open && spec->starts_ms == 0
-                      ? STAY_ENDLESS
-                      : holder_end_ms(renews, vm->ends_ms, vm->limit_ms, spec->now_ms),
-        .open = open,
-        .whole = vm->whole,
-        .size = RESERVED(vm),
-        .devices = &vm->devices};
+    holder.whole = vm->whole;
+    holder.size = RESERVED(vm);
+    holder.devices = &vm->devices;
+    return holder;
 }
 
 static void read_schedule(const struct machine_vms *vms, const struct placing_spec *spec,

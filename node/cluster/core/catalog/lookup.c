@@ -3,6 +3,7 @@
 #include "node/cluster/core/catalog/catalog_parts.h"
 #include "proto/model/machine.h"
 #include "proto/model/machine_filter.h"
+#include "proto/model/placing_facts.h"
 #include "proto/model/teams.h"
 
 /* Both forms of a machine have these members. */
@@ -12,21 +13,13 @@
     .in_use = (m)->memory_free_bytes < (m)->memory_bytes, .unreachable = (m)->withheld,            \
     .cordoned = (m)->cordoned, .booked_s = (m)->booked_s
 
-static void add_care(const struct machine_care *care, struct placing_machine *out)
-{
-    out->down = care->state == CARE_DOWN;
-    out->cleaning = care->state == CARE_CLEANING;
-    out->cleaned_ms = out->cleaning ? care->since_ms + booking_ms(care->clean_s) : 0;
-    out->clean_s = care->clean_s;
-}
-
 struct placing_machine catalog_machine_facts(const struct catalog *c, const struct machine *m)
 {
     struct placing_machine out = {NUMBERS_OF(m), .labels = c->label_sets[m->label_set].text,
                                   .devices = m->has_devices ? catalog_devices(c, m) : NULL};
 
     if (m->has_care) {
-        add_care(catalog_care(c, m), &out);
+        placing_add_care(catalog_care(c, m), &out);
     }
     return out;
 }
@@ -39,7 +32,7 @@ struct placing_machine catalog_machine_describe(const struct catalog_machine *m,
                                   .runs = host != NULL && host->runs};
 
     if (m->care != NULL) {
-        add_care(m->care, &out);
+        placing_add_care(m->care, &out);
     }
     if (host != NULL && host->facts != NULL) {
         out.arch = host->facts->arch;
