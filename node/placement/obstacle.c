@@ -72,6 +72,7 @@ static void fill_holders(struct obstacle *o, const struct placing_machine *m,
         holder->subject = vm->subject;
         holder->ends_at_ms = holding_end_ms(vm);
         holder->held = vm->held;
+        holder->starts_at_ms = vm->starts_at_ms;
         holder->devices = vm->devices;
         if (spec->starts_ms == 0 || causes(*m, only, spec, PLACING_IN_USE)) {
             o->holder_pointers[o->pb.n_holders++] = holder;
