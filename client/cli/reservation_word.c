@@ -45,7 +45,7 @@ bool machine_word_exists(struct command *command, const char *name)
 
     request.name_prefix = (char *)(uintptr_t)name;
     const bool exists = command_try_once(command, &rpc_edge_machines, &request.base, &reply) &&
-                        name_is_among_machines(name, &reply);
+                        name_find_machine(name, &reply) != NULL;
     rpc_reply_fini(&reply);
     return exists;
 }

@@ -7,8 +7,6 @@
 #include "client/cli/booking_list.h"
 #include "client/cli/vm_end.h"
 #include "client/cli/vm_search.h"
-#include "client/lib/input/keytext.h"
-#include "client/lib/input/nametext.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/auth/token_chain.h"
 #include "proto/model/destroy_policy.h"
@@ -55,17 +53,6 @@ static struct token_claims claims_of(const struct command *command)
     return token_claims_peek(command->settings.token, &claims)
                ? claims
                : (struct token_claims){.subject = ""};
-}
-
-static void fetch(struct command *command, struct name_query query, struct vm_group *group)
-{
-    struct failure failure = {0};
-
-    query.timeout_ms = command->timeout_ms;
-    command_limit(command);
-    if (name_group_fetch(&group->named, &command->session, &query, &failure) != FLY_OK) {
-        end_with(command, group, &failure);
-    }
 }
 
 /* --- what a script may have meant --- */
@@ -140,9 +127,14 @@ bool vm_group_take(struct command *command, const char *name, enum vm_group_use 
                    struct vm_group_rivals rivals, struct vm_group *group)
 {
     const struct token_claims claims = claims_of(command);
-    struct failure failure = {.status = FLY_FAILED_PRECONDITION, .connected = true};
+    const struct name_query query = {
+        .name = name, .user = claims.subject, .timeout_ms = command->timeout_ms};
+    struct failure failure = {0};
 
-    fetch(command, (struct name_query){.name = name, .user = claims.subject}, group);
+    command_limit(command);
+    if (name_group_fetch(&group->named, &command->session, &query, &failure) != FLY_OK) {
+        end_with(command, group, &failure);
+    }
     const char *doubt = use == VM_GROUP_RELEASE && group->named.is_booked
                             ? find_doubt(command, name, rivals, &group->named)
                             : NULL;
@@ -150,6 +142,7 @@ bool vm_group_take(struct command *command, const char *name, enum vm_group_use 
         return group->named.count > 0;
     }
     vm_group_list(command, &group->named);
+    (void)failure_set(&failure, FLY_FAILED_PRECONDITION, "");
     (void)snprintf(failure.message, sizeof failure.message,
                    "the name %.63s %s, so nothing was destroyed", name, doubt);
     (void)snprintf(failure.hint, sizeof failure.hint,
@@ -160,53 +153,26 @@ bool vm_group_take(struct command *command, const char *name, enum vm_group_use 
 
 /* --- only bookings --- */
 
-static void take_booking_by_id(struct command *command, const char *word, struct vm_group *group)
-{
-    Fly__V1__StatusRequest request = FLY__V1__STATUS_REQUEST__INIT;
-    struct rpc_reply reply = {0};
-    struct failure failure = {.status = FLY_NOT_FOUND, .connected = true};
-    const Fly__V1__Vm *vm = NULL;
-
-    request.vm = group->id;
-    if (keytext_vm(word, group->id) &&
-        command_try(command, &rpc_edge_status, &request.base, &reply, &failure) == FLY_OK) {
-        vm = ((const Fly__V1__StatusReply *)reply.message)->vm;
-    }
-    /* As for any VM, a second destroy is no error. */
-    if (vm != NULL &&
-        (vm->state == FLY__V1__VM_STATE__VM_STATE_BOOKED ||
-         (vm->state == FLY__V1__VM_STATE__VM_STATE_DESTROYED && vm->starts_at_ms != 0))) {
-        (void)fly_copy_string(group->id, sizeof group->id, vm->id);
-        rpc_reply_fini(&reply);
-        return;
-    }
-    if (vm != NULL || failure.status == FLY_NOT_FOUND) {
-        failure_fini(&failure);
-        failure =
-            (struct failure){.status = FLY_NOT_FOUND,
-                             .reason = FLY__V1__REASON__REASON_NOT_FOUND,
-                             .connected = true,
-                             .hint = "'flyrpc list --booked' shows those that have not started"};
-        (void)snprintf(failure.message, sizeof failure.message,
-                       "you have no booking with the name or the id '%.63s'", word);
-    }
-    rpc_reply_fini(&reply);
-    end_with(command, group, &failure);
-}
-
 void vm_group_of_bookings(struct command *command, const char *word, struct vm_group *group)
 {
     const struct token_claims claims = claims_of(command);
-    struct fly_error error;
-    char name[FLY_NAME_SIZE];
+    const struct name_query query = {.name = word,
+                                     .user = claims.subject,
+                                     .only_booked = true,
+                                     .with_missed = true,
+                                     .timeout_ms = command->timeout_ms};
+    struct failure failure = {0};
 
-    if (nametext_read(word, name, &error) == FLY_OK) {
-        fetch(command,
-              (struct name_query){
-                  .name = name, .user = claims.subject, .only_booked = true, .with_missed = true},
-              group);
+    command_limit(command);
+    if (name_group_fetch_word(&group->named, &command->session, &query, &failure) != FLY_OK) {
+        end_with(command, group, &failure);
     }
-    if (group->named.count == 0) {
-        take_booking_by_id(command, word, group);
+    /* As for any VM, a second destroy is no error. */
+    if (!group->named.is_booked &&
+        group->named.vms[0]->state != FLY__V1__VM_STATE__VM_STATE_DESTROYED) {
+        (void)failure_set(&failure, FLY_FAILED_PRECONDITION, "");
+        (void)snprintf(failure.message, sizeof failure.message,
+                       "the VM %.63s has started, so --booked leaves it", word);
+        end_with(command, group, &failure);
     }
 }

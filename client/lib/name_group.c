@@ -5,8 +5,11 @@
 #include <string.h>
 #include <strings.h>
 
+#include "client/lib/input/keytext.h"
+#include "client/lib/input/nametext.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
+#include "proto/model/vmid.h"
 
 enum { VMS_PER_PAGE = 1000 };
 
@@ -40,6 +43,14 @@ static enum fly_status refuse_partial(const char *name, const Fly__V1__ListReply
     return FLY_UNAVAILABLE;
 }
 
+static struct rpc_reply *next_reply(struct name_group *group)
+{
+    group->replies = reallocarray(group->replies, group->reply_count + 1, sizeof *group->replies);
+    FLY_CHECK(group->replies != NULL);
+    group->replies[group->reply_count] = (struct rpc_reply){0};
+    return &group->replies[group->reply_count++];
+}
+
 /* Takes every VM that has a rank. */
 static enum fly_status list_named(struct name_group *out, struct session *session,
                                   const struct name_query *query, struct failure *failure)
@@ -53,10 +64,7 @@ static enum fly_status list_named(struct name_group *out, struct session *sessio
     request.reserved = true;
     request.limit = VMS_PER_PAGE;
     do {
-        out->replies = reallocarray(out->replies, out->reply_count + 1, sizeof *out->replies);
-        FLY_CHECK(out->replies != NULL);
-        struct rpc_reply *reply = &out->replies[out->reply_count++];
-        *reply = (struct rpc_reply){0};
+        struct rpc_reply *reply = next_reply(out);
         if (session_call_again(session, &rpc_edge_list, &request.base, query->timeout_ms, reply,
                                failure) != FLY_OK) {
             return failure->status;
@@ -108,16 +116,16 @@ static int by_start(const void *a, const void *b)
     return order != 0 ? order : strcmp(x->id, y->id);
 }
 
-bool name_is_among_machines(const char *name, const struct rpc_reply *reply)
+const Fly__V1__Machine *name_find_machine(const char *name, const struct rpc_reply *reply)
 {
     const Fly__V1__ListMachinesReply *page = (const Fly__V1__ListMachinesReply *)reply->message;
 
     for (size_t i = 0; i < page->n_machines; i++) {
         if (strcasecmp(page->machines[i]->name, name) == 0) {
-            return true;
+            return page->machines[i];
         }
     }
-    return false;
+    return NULL;
 }
 
 static enum fly_status drop_if_machine(struct name_group *group, struct session *session,
@@ -129,7 +137,7 @@ static enum fly_status drop_if_machine(struct name_group *group, struct session 
     request.name_prefix = (char *)(uintptr_t)query->name;
     const enum fly_status status = session_call_again(session, &rpc_edge_machines, &request.base,
                                                       query->timeout_ms, &reply, failure);
-    if (status == FLY_OK && name_is_among_machines(query->name, &reply)) {
+    if (status == FLY_OK && name_find_machine(query->name, &reply) != NULL) {
         name_group_fini(group);
     }
     rpc_reply_fini(&reply);
@@ -152,6 +160,66 @@ enum fly_status name_group_fetch(struct name_group *out, struct session *session
     }
     if (status != FLY_OK) {
         name_group_fini(out);
+    }
+    return status;
+}
+
+static enum fly_status fetch_id(struct name_group *out, struct session *session, char *id,
+                                int64_t timeout_ms, struct failure *failure)
+{
+    Fly__V1__StatusRequest request = FLY__V1__STATUS_REQUEST__INIT;
+
+    name_group_fini(out);
+    struct rpc_reply *reply = next_reply(out);
+
+    request.vm = id;
+    if (session_call_again(session, &rpc_edge_status, &request.base, timeout_ms, reply, failure) !=
+        FLY_OK) {
+        return failure->status;
+    }
+    const Fly__V1__Vm *vm = ((const Fly__V1__StatusReply *)reply->message)->vm;
+    if (vm == NULL) {
+        return FLY_NOT_FOUND;
+    }
+    out->vms = (const Fly__V1__Vm **)calloc(1, sizeof(const Fly__V1__Vm *));
+    FLY_CHECK(out->vms != NULL);
+    out->vms[out->count++] = vm;
+    out->is_booked = vm->state == FLY__V1__VM_STATE__VM_STATE_BOOKED;
+    return FLY_OK;
+}
+
+/* A mistyped name may look like the beginning of another user's id, but not like all of it. */
+enum fly_status name_group_fetch_word(struct name_group *out, struct session *session,
+                                      const struct name_query *query, struct failure *failure)
+{
+    struct name_query named = *query;
+    struct fly_error error;
+    char name[FLY_NAME_SIZE];
+    char id[VMID_TEXT_SIZE];
+    const bool may_be_id = keytext_vm(query->name, id);
+    const bool is_whole = may_be_id && strlen(id) == VMID_DIGITS;
+    enum fly_status status =
+        is_whole ? fetch_id(out, session, id, query->timeout_ms, failure) : FLY_NOT_FOUND;
+
+    named.name = name;
+    if (status == FLY_NOT_FOUND && nametext_read(query->name, name, &error) == FLY_OK) {
+        failure_fini(failure);
+        status = name_group_fetch(out, session, &named, failure);
+        status = status == FLY_OK && out->count == 0 ? FLY_NOT_FOUND : status;
+    }
+    if (status == FLY_NOT_FOUND && may_be_id && !is_whole) {
+        status = fetch_id(out, session, id, query->timeout_ms, failure);
+        status = status == FLY_OK && strcmp(out->vms[0]->subject, query->user) != 0 ? FLY_NOT_FOUND
+                                                                                    : status;
+    }
+    if (status == FLY_NOT_FOUND) {
+        failure_fini(failure);
+        (void)failure_set(failure, FLY_NOT_FOUND, "");
+        failure->reason = FLY__V1__REASON__REASON_NOT_FOUND;
+        (void)snprintf(failure->message, sizeof failure->message,
+                       "you have no booking with the name or the id '%.63s'", query->name);
+        (void)snprintf(failure->hint, sizeof failure->hint,
+                       "'flyrpc list --booked' shows those that have not started");
     }
     return status;
 }

@@ -28,13 +28,17 @@ struct name_group {
 /* Replaces `out`. A silent peer is a failure, because it may have a part of the group. */
 enum fly_status name_group_fetch(struct name_group *out, struct session *session,
                                  const struct name_query *query, struct failure *failure);
+/* For a command on bookings, where `query->name` is what the user has typed. If that covers
+ * nothing, the group is the one VM whose id begins so, in any state. It is never empty. */
+enum fly_status name_group_fetch_word(struct name_group *out, struct session *session,
+                                      const struct name_query *query, struct failure *failure);
 void name_group_fini(struct name_group *group);
 /* Whether all of them have one start and one end. */
 bool name_group_has_one_time(const struct name_group *group);
 /* Keeps the bookings that start first. Reservations all stay. */
 void name_group_keep_next(struct name_group *group);
 
-/* Whether this answer to Edge.Machines has a machine of that name. */
-bool name_is_among_machines(const char *name, const struct rpc_reply *reply);
+/* The machine of that name in an answer to Edge.Machines, or NULL. */
+const Fly__V1__Machine *name_find_machine(const char *name, const struct rpc_reply *reply);
 
 #endif

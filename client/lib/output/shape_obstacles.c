@@ -81,6 +81,15 @@ void shape_add_obstacles(json_t *error, const Fly__V1__Refusal *refusal)
                                   shape_obstacles(refusal->obstacles, refusal->n_obstacles));
         (void)json_object_set_new(error, "obstacle_count", json_integer(refusal->obstacle_count));
     }
+    if (refusal->bookable_count > 0) {
+        (void)json_object_set_new(error, "bookable_count", json_integer(refusal->bookable_count));
+    }
+    if (refusal->bookable_from_ms != 0) {
+        (void)json_object_set_new(error, "bookable_from",
+                                  shape_time_or_null(refusal->bookable_from_ms));
+        (void)json_object_set_new(error, "bookable_until",
+                                  shape_time_or_null(refusal->bookable_until_ms));
+    }
     (void)shape_add_unknown_keys(error, refusal->unknown_keys);
 }
 
