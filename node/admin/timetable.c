@@ -45,6 +45,16 @@ const struct quota_span *timetable_find(const struct timetable *t, uint64_t vm)
     return NULL;
 }
 
+void timetable_drop(struct timetable *t, uint64_t vm)
+{
+    const struct quota_span *span = timetable_find(t, vm);
+
+    if (span != NULL) {
+        t->bookings -= span->booked;
+        t->spans[span - t->spans] = t->spans[--t->count];
+    }
+}
+
 /* --- a walk through a window --- */
 
 static int64_t later_ms(int64_t a, int64_t b)

@@ -51,6 +51,8 @@ void timetable_free(struct timetable *t);
 void timetable_put(struct timetable *t, const struct quota_span *span);
 /* False: `more` lacks a kind of device, and `t` has not changed. */
 bool timetable_add(struct timetable *t, const struct timetable *more);
+/* Nothing happens if the VM has no span. */
+void timetable_drop(struct timetable *t, uint64_t vm);
 /* NULL: the VM has no span. */
 const struct quota_span *timetable_find(const struct timetable *t, uint64_t vm);
 

@@ -59,10 +59,10 @@ static bool check_request(struct front *f, const struct front_request *in)
                       "an edge waits only for a reservation");
     }
     if (launch->lease_s != 0 || launch->owner[0] != '\0' || launch->ticket[0] != '\0' ||
-        launch->only_existing || q->demand->detached != NULL) {
+        launch->only_existing || launch->take || q->demand->detached != NULL) {
         return refuse(
             in->call, NULL,
-            "a detached request takes no lease, owner, ticket, only_existing or detached");
+            "a detached request takes no lease, owner, ticket, only_existing, take or detached");
     }
     if (launch->starts_at_ms != 0) {
         return refuse(in->call, NULL, "a booking does not wait in the line");

@@ -98,6 +98,13 @@ bool acting_judge(struct acting *a, const struct front_request *in, struct actin
                       demand->launch->starts_at_ms, now.boot_ms, out);
         return true;
     }
+    /* A hand-over passes every waiter, but must then end when its predecessor would. */
+    if (demand->launch->take) {
+        judge_booking(a, &read, false, now.wall_ms, now.boot_ms, out);
+        out->reply.fixed_end = !out->reply.turn;
+        out->reply.turn = true;
+        return true;
+    }
     const bool has_ticket =
         line_ticket_parse(demand->launch->ticket, acting_key(a), in->user->subject, &ticket) &&
         ticket.demand == read.digest &&

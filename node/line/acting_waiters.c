@@ -173,9 +173,10 @@ bool acting_wait(struct acting *a, const struct front_request *in, const struct 
     if (!demand_read(a->front, in, q->demand, &read)) {
         return false;
     }
-    if (q->demand->launch->starts_at_ms != 0) {
+    if (q->demand->launch->starts_at_ms != 0 || q->demand->launch->take) {
         front_refuse(in->call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false,
-                     "launch it without a ticket", "a booking does not wait in the line");
+                     "launch it without a ticket", "a %s does not wait in the line",
+                     q->demand->launch->take ? "hand-over" : "booking");
         return false;
     }
     if (q->ticket[0] == '\0') {

@@ -106,7 +106,12 @@ static void take_answer(struct front *f, struct asking *k, const Fly__V1__NodeWa
     const int64_t wait_ms = answer != NULL && answer->unsettled ? SETTLE_MS : 0;
 
     if (answer != NULL ? answer->awaits_waiters : presence_term(f, now.boot_ms) != 0) {
-        await_line(f, k, now);
+        if (k->question->demand.launch->take) { /* it only had to learn whether somebody waits */
+            k->question->spec.terms.fixed_end = true;
+            front_line_answer(f, asking_end(f, k), NULL, now);
+        } else {
+            await_line(f, k, now);
+        }
         return;
     }
     if (answer != NULL) {

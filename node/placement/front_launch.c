@@ -16,6 +16,7 @@
 #include "node/placement/front_obstacles.h"
 #include "node/placement/front_quota.h"
 #include "node/placement/front_size.h"
+#include "node/placement/front_succession.h"
 #include "node/placement/front_terms.h"
 #include "node/placement/front_times.h"
 #include "node/placement/front_where.h"
@@ -285,7 +286,8 @@ static bool take_labels(struct rpc_call *call, const char *from, char out[static
 bool front_launch_read(struct front *f, struct rpc_call *call, const Fly__V1__LaunchRequest *q,
                        struct launch_spec *spec)
 {
-    if (!front_launch_size(call, q, spec) || !front_terms_read(f, call, q, spec)) {
+    if (!front_launch_size(call, q, spec) || !front_terms_read(f, call, q, spec) ||
+        !front_succession_read(f, call, q, spec)) {
         return false;
     }
     if (q->name[0] != '\0' && !fly_name_ok(q->name)) {

@@ -7,6 +7,7 @@
 #include "node/placement/feature_state.h"
 #include "node/placement/front_multipart.h"
 #include "node/placement/front_named.h"
+#include "node/placement/front_succession.h"
 #include "node/placement/front_times.h"
 #include "node/placement/launch.h"
 #include "node/slice/host.h"
@@ -63,9 +64,21 @@ static bool must_ask(struct front *f, const Fly__V1__Demand *demand, const struc
 {
     const struct front_line *line = &placement_state(f)->line;
 
-    return line->ask != NULL && !spec->only_existing && !is_maintenance(&spec->terms) &&
+    return line->ask != NULL && !spec->only_existing && !spec->succession.is_within &&
+           !is_maintenance(&spec->terms) &&
            (front_line_applies(demand) ||
             (demand->launch->owner[0] == '\0' && line->has_waiters(f, now)));
+}
+
+static void pass_line(struct front *f, struct line_question *question, struct owner_now now)
+{
+    if (question->call == NULL) {
+        front_line_drop(question);
+    } else if (must_ask(f, &question->demand, &question->spec, now)) {
+        placement_state(f)->line.ask(f, question, now);
+    } else {
+        front_line_answer(f, question, NULL, now);
+    }
 }
 
 /* `probed_ms`: when the call arrived, if its key has been found to have no VM; or 0. */
@@ -81,7 +94,7 @@ static void launch_demand(struct front *f, const struct front_request *in,
         !front_multipart_read(f, in->call, demand, &spec)) {
         return;
     }
-    if (!must_ask(f, demand, &spec, in->now)) {
+    if (!spec.succession.is_asked && !must_ask(f, demand, &spec, in->now)) {
         begin(f, in->call, &spec, in->now);
         return;
     }
@@ -93,7 +106,11 @@ static void launch_demand(struct front *f, const struct front_request *in,
                                        .spec = spec,
                                        .began_ms = probed_ms != 0 ? probed_ms : in->now.boot_ms,
                                        .lacks_vms = probed_ms != 0 || spec.keyless};
-    placement_state(f)->line.ask(f, question, in->now);
+    if (spec.succession.is_asked) {
+        front_succession_find(f, question, pass_line);
+    } else {
+        placement_state(f)->line.ask(f, question, in->now);
+    }
 }
 
 static void launch_call(struct front *f, const struct front_request *in, int64_t probed_ms)

@@ -7,6 +7,7 @@
 #include "node/cluster/core/catalog/lookup.h"
 #include "node/placement/front_judge.h"
 #include "node/placement/front_multipart.h"
+#include "node/placement/front_succession.h"
 #include "node/placement/front_times.h"
 #include "node/placement/front_where.h"
 #include "node/placement/obstacle.h"
@@ -253,13 +254,17 @@ static void answer(struct front *f, struct rpc_call *call, const struct machine_
                    void *user)
 {
     struct pending *p = user;
+    struct machine_vms *without_moved = front_succession_omit(vms, &p->spec);
 
+    vms = without_moved != NULL ? without_moved : vms;
+    timetable_drop(&p->bars.table, p->spec.terms.predecessor);
     if (call != NULL && may_read(call)) {
         send_obstacles(f, call, vms, p);
     } else if (call != NULL) {
         (void)say_limit(p, is_barred(&p->spec, &p->refusal) ? NULL : vms, &p->refusal);
         send_with_tags(f, call, &p->spec, p->refusal);
     }
+    free(without_moved);
     booking_bars_free(&p->bars);
     free(p);
 }

@@ -166,7 +166,8 @@ static struct quota_window window_of(const struct front_quota *q, const struct l
 {
     return (struct quota_window){.now_ms = front_wall_ms(q->uses.front, host_now()),
                                  .from_ms = booking_ms(spec->terms.starts_s),
-                                 .until_ms = front_times_end_ms(q->uses.front, spec)};
+                                 .until_ms = front_times_end_ms(q->uses.front, spec),
+                                 .omits = spec->terms.predecessor};
 }
 
 /* The most that the user had at one time of the launch, when it was counted. */

@@ -73,6 +73,8 @@ static uint32_t scope_of(const struct owner_call *c, uint32_t run, bool undoes)
                    : TOKEN_SCOPE_ADMIN | (c->shortens == SHORTENS_IDLE ? TOKEN_SCOPE_TEND : 0);
     case OWNER_RENEW:
         return TOKEN_SCOPE_LAUNCH;
+    case OWNER_ACCESS:
+        return TOKEN_SCOPE_LAUNCH | TOKEN_SCOPE_ADMIN;
     case OWNER_WANT:
         return TOKEN_SCOPE_RUN;
     case OWNER_CLOSE:
@@ -108,7 +110,7 @@ static bool user_agrees(struct front *f, struct rpc_call *call, struct owner *ow
     }
     const bool for_other = c->by[0] != '\0';
     const bool is_personal = (c->kind == OWNER_EXTEND && c->shortens == SHORTENS_NOT) ||
-                             c->kind == OWNER_RENEW || c->releases;
+                             c->kind == OWNER_RENEW || c->kind == OWNER_ACCESS || c->releases;
     const struct gate_peer *user =
         front_presented(f, call, for_other ? TOKEN_SCOPE_ADMIN : scope, hash, now);
     if (user == NULL || (is_personal && !front_owns_vm(call, owner, user, c->vm)) ||

@@ -89,8 +89,10 @@ bool front_times_read(const struct front *f, struct rpc_call *call, const Fly__V
 
 int64_t front_times_end_ms(const struct front *f, const struct launch_spec *spec)
 {
-    return stay_end_ms(&spec->terms, spec->ttl_s != 0 ? spec->ttl_s : spec->max_ttl_s,
-                       wall_now_ms(f));
+    const int64_t end_ms =
+        stay_end_ms(&spec->terms, spec->ttl_s != 0 ? spec->ttl_s : spec->max_ttl_s, wall_now_ms(f));
+
+    return spec->succession.end_ms != 0 ? earlier_ms(end_ms, spec->succession.end_ms) : end_ms;
 }
 
 bool front_times_may_use_gap(const struct front *f, const struct launch_spec *spec)

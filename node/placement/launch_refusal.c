@@ -4,6 +4,7 @@
 #include "node/placement/front_line.h"
 #include "node/placement/front_multipart.h"
 #include "node/placement/front_quota.h"
+#include "node/placement/front_succession.h"
 #include "node/placement/launch.h"
 #include "node/server/absence.h"
 #include "node/successor/key_home.h"
@@ -113,7 +114,9 @@ static void say_lacking_part(const struct request_parts *parts, struct refusal *
 /* No owner has taken the VM, or none was asked to. */
 static void say_nowhere(const struct front *f, const struct launch *l, struct refusal *r)
 {
-    if (l->spec.name_of[0] != '\0') {
+    if (l->spec.succession.lack != SUCCESSION_FOUND) {
+        front_succession_say(f, &l->spec, r);
+    } else if (l->spec.name_of[0] != '\0') {
         refusal_set(r, FLY_ALREADY_EXISTS, FLY__V1__REASON__REASON_NAME_TAKEN, false,
                     "launch the VM with another --name", "the name %s belongs to %s", l->spec.name,
                     l->spec.name_of);

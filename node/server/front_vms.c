@@ -12,6 +12,7 @@
 
 #include "node/server/handler.h"
 #include "proto/base/check.h"
+#include "proto/model/guests.h"
 #include "proto/model/word_list.h"
 
 enum { WALK_FACTOR = 4 }; /* ids that are tried for each VM of the page */
@@ -72,13 +73,19 @@ static bool has_wanted_state(const struct vm_query *q, const struct slice_record
            (q->state != 0 ? r->state == q->state : r->state != VM_DESTROYED);
 }
 
+static bool is_shared_as_wanted(const struct vm_query *q, const struct vm_access *access)
+{
+    return is_any(q->shared_with) || guests_have(access->guests, q->shared_with) ||
+           strcmp(access->offered_to, q->shared_with) == 0;
+}
+
 static bool vm_matches(const struct vm_query *q, const struct slice_record *r)
 {
     return r->kind == RECORD_VM && r->number > q->after && has_wanted_state(q, r) &&
            (!q->reserved || r->tenure.reserved) && (!q->running || workload_given(&r->workload)) &&
            id_starts_with(r->vm, q->prefix_digits, q->prefix) &&
            front_vm_named(q, r->region, r->machine_name, r->name, r->subject, r->labels) &&
-           is_on_wanted_machine(q, r->machine_name);
+           is_on_wanted_machine(q, r->machine_name) && is_shared_as_wanted(q, &r->tenure.access);
 }
 
 static bool wants_ended(const struct vm_query *q)
@@ -277,7 +284,8 @@ void front_tell_vms(struct rpc_call *call, struct owner *owner, const Fly__V1__S
                                    .machine_count = q->n_machines,
                                    .name_prefix = q->name_prefix,
                                    .subject = q->subject,
-                                   .label = q->label};
+                                   .label = q->label,
+                                   .shared_with = q->shared_with};
     uint32_t limit = q->limit == 0 || q->limit > FRONT_LIST_MAX ? FRONT_LIST_MAX : q->limit;
     if (q->prefix_digits > VMID_DIGITS) {
         rpc_call_fail(call, FLY_INVALID_ARGUMENT, "an id prefix must have at most 12 digits",

@@ -95,9 +95,10 @@ struct vm_query {
     const char *name_prefix;
     const char *subject;
     const char *label;
-    char *const *machines; /* on one of these, by their exact names */
-    size_t machine_count;  /* 0: on any */
-    size_t prefix_digits;  /* of the id, with their value */
+    const char *shared_with; /* a guest, or who has the offer; may be NULL */
+    char *const *machines;   /* on one of these, by their exact names */
+    size_t machine_count;    /* 0: on any */
+    size_t prefix_digits;    /* of the id, with their value */
     uint64_t prefix;
     uint64_t after; /* creation number */
 };

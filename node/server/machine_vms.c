@@ -20,8 +20,10 @@ struct search {
 
 void machine_booking_of(const struct vm *vm, struct machine_booking *out)
 {
-    *out = (struct machine_booking){
-        .starts_ms = booking_ms(vm->starts_s), .ends_ms = vm->ends_ms, .missed = vm->missed};
+    *out = (struct machine_booking){.starts_ms = booking_ms(vm->starts_s),
+                                    .ends_ms = vm->ends_ms,
+                                    .missed = vm->missed,
+                                    .maintenance = vm->maintenance};
     vmid_format(vm->id, out->id);
     memcpy(out->name, vm->name, sizeof out->name);
     memcpy(out->subject, vm->subject, sizeof out->subject);

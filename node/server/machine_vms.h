@@ -17,6 +17,7 @@ struct machine_booking {
     int64_t starts_ms;
     int64_t ends_ms;
     bool missed;
+    bool maintenance;
 };
 
 struct machine_vms {

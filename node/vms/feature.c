@@ -3,7 +3,8 @@
 #include "node/vms/feature_state.h"
 #include "node/vms/vm.h"
 
-extern const struct front_method extend_methods[], lifecycle_methods[], query_methods[];
+extern const struct front_method access_methods[], extend_methods[], lifecycle_methods[],
+    query_methods[];
 
 static void create(struct front *f)
 {
@@ -42,7 +43,7 @@ static void abandon(struct front *f, struct owner_now now)
 }
 
 const struct feature vms_feature = {
-    .methods = FEATURE_METHODS(extend_methods, lifecycle_methods, query_methods),
+    .methods = FEATURE_METHODS(access_methods, extend_methods, lifecycle_methods, query_methods),
     .state_size = sizeof(struct vms_state),
     .create = create,
     .turn = front_destroy_turn,

@@ -16,6 +16,7 @@
 #include "node/server/absence.h"
 #include "node/server/forward.h"
 #include "node/server/handler.h"
+#include "node/server/version_gate.h"
 #include "node/vms/feature_state.h"
 #include "node/vms/replacement.h"
 #include "node/vms/vm.h"
@@ -297,6 +298,9 @@ static bool ask_away(struct front *f, struct query *q, uint32_t tag, struct owne
     request.name_prefix = q->name_prefix;
     request.subject = q->subject;
     request.label = q->label;
+    if (q->what.shared_with != NULL) {
+        request.shared_with = (char *)(uintptr_t)q->what.shared_with;
+    }
     return front_send(f, &remote, asked, f, q->id);
 }
 
@@ -376,6 +380,9 @@ void front_list_vms(struct front *f, const struct front_request *in,
                      NULL, "a list can name at most %d machines", FLY_LIST_MACHINES_MAX);
         return;
     }
+    if (request->shared_with[0] != '\0' && !front_requires(f, in->call, CHANGE_GUESTS)) {
+        return;
+    }
     struct query *q = query_make(f, in->call, NULL, limit);
     if (q == NULL) {
         return;
@@ -394,6 +401,7 @@ void front_list_vms(struct front *f, const struct front_request *in,
     q->what.reserved = request->reserved;
     q->what.with_booked = request->with_booked;
     q->what.machines = request->machines; /* the call keeps its request */
+    q->what.shared_with = request->shared_with;
     q->what.machine_count = request->n_machines;
     q->what.prefix_digits = digits;
     q->what.prefix = prefix;
@@ -481,17 +489,18 @@ void front_query_abandon(struct front *f)
     }
 }
 
-/* Who removes a user must learn whether a booking is left. */
-static bool lists_bookings_of_user(const void *message)
+/* Who removes a user must learn whether a booking or any access is left. */
+static bool lists_for_removal(const void *message)
 {
     const Fly__V1__ListRequest *request = message;
 
-    return request->state == FLY__V1__VM_STATE__VM_STATE_BOOKED && request->subject[0] != '\0';
+    return (request->state == FLY__V1__VM_STATE__VM_STATE_BOOKED && request->subject[0] != '\0') ||
+           request->shared_with[0] != '\0';
 }
 
 const struct front_method query_methods[] = {
-    {&rpc_edge_list, .scope = TOKEN_SCOPE_READ, .admin_may = lists_bookings_of_user,
-     .route = ROUTE_EDGE, .handle = front_list},
+    {&rpc_edge_list, .scope = TOKEN_SCOPE_READ, .admin_may = lists_for_removal, .route = ROUTE_EDGE,
+     .handle = front_list},
     {&rpc_edge_status, .scope = TOKEN_SCOPE_READ, .route = ROUTE_EDGE, .handle = front_status},
     {.method = NULL},
 };

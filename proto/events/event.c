@@ -64,6 +64,9 @@ enum {
     FIELD_STARTS = 60,
     FIELD_MACHINE_BOOKED = 61,
     FIELD_SHORTENED = 62,
+    FIELD_ACCESS_CHANGE = 63,
+    FIELD_OTHER_VM = 64,
+    FIELD_ACCESS_USER = 65,
     FIELD_MAINTENANCE = 70,
     FIELD_IDLE = 71,
 };
@@ -283,14 +286,23 @@ static size_t pack_bookings(msgpack_packer *packer, const struct event *event)
 {
     const struct number_field bookings[] = {
         {FIELD_STARTS, event->starts_s},     {FIELD_MACHINE_BOOKED, event->machine_booked_s},
-        {FIELD_SHORTENED, event->shortened}, {FIELD_MAINTENANCE, event->maintenance},
+        {FIELD_SHORTENED, event->shortened}, {FIELD_ACCESS_CHANGE, event->access_change},
+        {FIELD_OTHER_VM, event->other_vm},
+    };
+    const struct text_field user = {FIELD_ACCESS_USER, event->access_user,
+                                    sizeof event->access_user};
+    const struct number_field marks[] = {
+        {FIELD_MAINTENANCE, event->maintenance},
         {FIELD_IDLE, event->idle},
     };
 
     if (packer != NULL) {
         pack_numbers(packer, bookings, FLY_ARRAY_COUNT(bookings));
+        pack_texts(packer, &user, 1);
+        pack_numbers(packer, marks, FLY_ARRAY_COUNT(marks));
     }
-    return count_numbers(bookings, FLY_ARRAY_COUNT(bookings));
+    return count_numbers(bookings, FLY_ARRAY_COUNT(bookings)) + count_texts(&user, 1) +
+           count_numbers(marks, FLY_ARRAY_COUNT(marks));
 }
 
 /* Flattened: the compiler then sees through the packer's callback. */
@@ -519,6 +531,23 @@ static void get_care(struct fly_reader *r, unsigned key, struct event *event)
     }
 }
 
+static void get_access(struct fly_reader *r, unsigned key, struct event *event)
+{
+    switch (key) {
+    case FIELD_ACCESS_CHANGE:
+        event->access_change = (uint8_t)mp_get_uint_max(r, UINT8_MAX);
+        break;
+    case FIELD_OTHER_VM:
+        event->other_vm = mp_get_uint_max(r, (UINT64_C(1) << 60) - 1);
+        break;
+    case FIELD_ACCESS_USER:
+        mp_get_text(r, event->access_user, sizeof event->access_user);
+        break;
+    default:
+        get_care(r, key, event);
+    }
+}
+
 static void get_rare(struct fly_reader *r, unsigned key, struct event *event)
 {
     switch (key) {
@@ -572,7 +601,7 @@ static void get_rare(struct fly_reader *r, unsigned key, struct event *event)
         get_tenure(r, key, event);
         break;
     default:
-        get_care(r, key, event);
+        get_access(r, key, event);
     }
 }
 

@@ -18,9 +18,9 @@
  *               47 waited_ms, 50 clean_s,
  *               51 care_state, 52 care_phase, 53 care_since_ms, 54 care_failures, 55 care_last_vm,
  *               56 care_change, 57 care_last_owner, 58 care_output, 60 starts_s,
- *               61 machine_booked_s, 62 shortened, 70 maintenance, 71 idle}
- *   EVENTS     {0: 1, 1 slice, 2 incarnation, 3 from, 4 to, 5 [body, ...]}   to - from + 1 bodies
- *   HEARTBEAT  {0: 3, 1 slice, 2 incarnation, 4 to}
+ *               61 machine_booked_s, 62 shortened, 63 access_change, 64 other_vm, 65 access_user,
+ * 70 maintenance, 71 idle} EVENTS     {0: 1, 1 slice, 2 incarnation, 3 from, 4 to, 5 [body, ...]}
+ * to - from + 1 bodies HEARTBEAT  {0: 3, 1 slice, 2 incarnation, 4 to}
  *
  * Reading allocates nothing, follows no nesting below a fixed depth and believes no count that the
  * remaining bytes cannot hold. Source: github.com/msgpack/msgpack spec.md; DESIGN 6. Pure.
@@ -61,10 +61,19 @@ enum event_type {
     EVENT_MACHINE_CHANGED = 9, /* its row or its care has changed */
     EVENT_VM_BOOKED = 10,
     EVENT_VM_UNBOOKED = 11, /* a booking is missed, or has ended without a start */
+    EVENT_VM_ACCESS = 12,   /* its guests or its offer have changed */
 };
 
 /* Values equal fly.v1.EndCause; 0: not known. */
-enum end_cause { END_EXPIRED = 1, END_RELEASED, END_LEASE_LOST, END_DESTROYED, END_MISSED };
+enum end_cause {
+    END_EXPIRED = 1,
+    END_RELEASED,
+    END_LEASE_LOST,
+    END_DESTROYED,
+    END_MISSED,
+    END_TAKEN,
+    END_MOVED,
+};
 
 /* What each event of a reservation tells of it, so that its last event alone gives its usage. */
 struct event_tenure {
@@ -116,6 +125,9 @@ struct event {
     bool shortened;            /* EVENT_VM_CHANGED: its end is earlier than before, or its first */
     bool idle;                 /* with `shortened`: that is why */
     bool maintenance;
+    uint8_t access_change; /* EVENT_VM_ACCESS, and the start of a hand-over: enum access_change */
+    char access_user[EVENT_NAME_SIZE];
+    uint64_t other_vm; /* the successor of a VM that ends, or the predecessor of one that begins */
 };
 
 /* Of a VM's event. */

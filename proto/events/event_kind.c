@@ -143,19 +143,22 @@ enum event_kind event_kind_from(const struct event_facts *e)
 
 enum event_kind event_kind_of(const struct event *e)
 {
-    return event_kind_from(&(struct event_facts){.type = e->type,
-                                                 .state = e->state,
-                                                 .end_cause = e->end_cause,
-                                                 .care_change = e->care_change,
-                                                 .care_state = e->care.state,
-                                                 .has_program = e->want != 0,
-                                                 .reserved = e->tenure.reserved,
-                                                 .booked = e->starts_s != 0,
-                                                 .revoked = e->revoked,
-                                                 .shortened = e->shortened,
-                                                 .has_lease = e->lease_s != 0,
-                                                 .idle = e->idle,
-                                                 .maintenance = e->maintenance});
+    return event_kind_from(
+        &(struct event_facts){.type = e->type,
+                              .state = e->state,
+                              .end_cause = e->end_cause,
+                              .care_change = e->care_change,
+                              .care_state = e->care.state,
+                              .has_program = e->want != 0,
+                              .reserved = e->tenure.reserved,
+                              .booked = e->starts_s != 0,
+                              .revoked = e->revoked,
+                              .shortened = e->shortened,
+                              .has_lease = e->lease_s != 0,
+                              .idle = e->idle,
+                              .access_change = e->access_change,
+                              .has_predecessor = e->other_vm != 0 && e->end_cause == 0,
+                              .maintenance = e->maintenance});
 }
 
 const char *event_kind_name(enum event_kind kind)

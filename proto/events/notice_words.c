@@ -9,7 +9,7 @@
 const char *notice_kind_word(Fly__V1__NoticeKind kind)
 {
     static const char *const words[] = {"unknown",   "turn",     "booking", "ending", "ended",
-                                        "shortened", "cordoned", "down",    "missed"};
+                                        "shortened", "cordoned", "down",    "missed", "moved"};
 
     return words[(size_t)kind < FLY_ARRAY_COUNT(words) ? kind : 0];
 }
@@ -45,6 +45,10 @@ const char *notice_words(const Fly__V1__OwnerNotice *n, const char *starts, cons
             lasts ? ", and lasts " : "", left);
     } else if (n->kind == FLY__V1__NOTICE_KIND__NOTICE_KIND_ENDING) {
         SAY("%s's reservation on %s ends in %s", n->owner, n->machine, lasts ? left : "a moment");
+    } else if (n->kind == FLY__V1__NOTICE_KIND__NOTICE_KIND_ENDED && n->taken) {
+        SAY("%s has taken over %s's reservation on %s", n->by, n->owner, n->machine);
+    } else if (n->kind == FLY__V1__NOTICE_KIND__NOTICE_KIND_MOVED) {
+        SAY("%s has moved a booking, which is now %s", n->by, booking);
     } else if (n->kind == FLY__V1__NOTICE_KIND__NOTICE_KIND_ENDED && n->starts_at_ms == 0) {
         SAY("%s has ended %s's reservation on %s", n->by, n->owner, n->machine);
     } else if (n->kind == FLY__V1__NOTICE_KIND__NOTICE_KIND_ENDED) {

@@ -31,6 +31,7 @@ enum {
     FLY_MACHINE_ADDRESS_SIZE = 128,
     FLY_WHERE_SIZE = 128,
     FLY_TEAMS_SIZE = 208,
+    FLY_GUESTS_SIZE = 159,
 };
 
 /* What a machine's row says besides its name, region and size. */
@@ -76,6 +77,9 @@ struct vm_terms {
     uint32_t waited_ms; /* in the line. It is no wish: only the first event has it */
     uint32_t starts_s;  /* wall; not 0: it is a booking (booking.h) */
     uint32_t until_s;   /* wall; not 0: its end, which `ttl_s` then only approximates */
+    /* Not 0: the launch ends this VM of its machine in the same step. A booking moves it, and any
+     * other launch takes its offer. */
+    uint64_t predecessor;
     struct devices devices;
 };
 
@@ -144,6 +148,22 @@ void vm_seen_get(struct fly_reader *r, struct vm_seen *out);
 /* Whether an agent may see `state` of a VM of which `want` (RUN or STOP) is wanted. */
 bool vm_state_follows(enum vm_want want, enum vm_state state);
 
+/* Who else may use a reservation, until it ends. */
+struct vm_access {
+    char guests[FLY_GUESTS_SIZE];      /* guests.h */
+    char offered_to[FLY_SUBJECT_SIZE]; /* who may take it over; "": nobody */
+    uint64_t continues;                /* after hand-overs: the first reservation */
+};
+
+/* Values equal fly.v1.AccessChange. */
+enum access_change {
+    ACCESS_ALLOWED = 1,
+    ACCESS_DISALLOWED,
+    ACCESS_OFFERED,
+    ACCESS_WITHDRAWN,
+    ACCESS_TAKEN, /* only in events */
+};
+
 /* A VM as an owner tells it. */
 struct vm {
     uint64_t id; /* vmid.h */
@@ -181,6 +201,7 @@ struct vm {
     bool missed;
     bool maintenance;
     int64_t former_end_ms; /* wall, or STAY_ENDLESS: before it was shortened for being idle; or 0 */
+    struct vm_access access;
 };
 
 /* A key at home here whose VM is elsewhere, or may be. */
@@ -261,6 +282,7 @@ enum owner_call_kind {
     /* Of allocations. The answer tells the VM, also one that is revoked or destroyed. */
     OWNER_EXTEND, /* it ends `ttl_s` from now */
     OWNER_RENEW,  /* its lease lasts `terms.lease_s` from now */
+    OWNER_ACCESS, /* the change `access` for the user `name` */
 };
 
 /* What an OPEN or a HOLD is for. Only the first makes a VM, and learns of the slice's room. */
@@ -337,6 +359,7 @@ struct owner_call {
     enum shortening shortens;
     uint32_t firm_ttl_s; /* EXTEND: like `max_ttl_s`, but a former end does not lift it */
     uint32_t skip;       /* LOSS: numbers to skip beyond the least margin; 0: a random count */
+    enum access_change access; /* ACCESS */
 };
 
 enum owner_code {

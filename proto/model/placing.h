@@ -31,12 +31,13 @@ struct placing_spec {
     const struct size_limit *largest; /* of a whole machine, by the user's quota; may be NULL */
     const char *teams; /* of its user (teams.h). NULL is no wildcard: the user has none */
     int64_t now_ms;
-    int64_t starts_ms;   /* not 0: it is a booking. A start in the past counts as now */
-    int64_t until_ms;    /* it needs the machine no longer; 0 or STAY_ENDLESS: it has no end */
-    bool keeps_end;      /* the user gave `until_ms`, and not a length, so it may start later */
-    bool is_behind;      /* the line has given the turn to earlier waiters */
-    uint8_t calendar;    /* enum booking_calendar: the limits if it is booked */
-    const char *subject; /* whose `own_bookings` a machine has; may be NULL */
+    int64_t starts_ms;    /* not 0: it is a booking. A start in the past counts as now */
+    int64_t until_ms;     /* it needs the machine no longer; 0 or STAY_ENDLESS: it has no end */
+    bool keeps_end;       /* the user gave `until_ms`, and not a length, so it may start later */
+    bool is_behind;       /* the line has given the turn to earlier waiters */
+    uint8_t calendar;     /* enum booking_calendar: the limits if it is booked */
+    const char *subject;  /* whose `own_bookings` a machine has; may be NULL */
+    uint64_t predecessor; /* the booking that it moves, which a caller omits from the machine */
 };
 
 /* A living VM. */

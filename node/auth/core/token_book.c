@@ -462,3 +462,15 @@ bool token_book_invites(const struct token_book *book, const struct token_note *
            note->expires_ms > wall_ms &&
            token_book_revoked(book, note->value, note->subject, "", note->issued_ms) == 0;
 }
+
+bool token_book_has_token(const struct token_book *book, const char *subject)
+{
+    for (size_t i = 0; i < token_book_count(book); i++) {
+        const struct token_note *note = token_book_at(book, i);
+        if (note->kind == TOKEN_NOTE_ID && strcmp(note->subject, subject) == 0 &&
+            token_book_revoked(book, note->value, "", "", INT64_MAX) == 0) {
+            return true;
+        }
+    }
+    return false;
+}

@@ -121,6 +121,8 @@ int64_t token_book_revoked(const struct token_book *book, const char *id, const 
                            const char *kid, int64_t issued_ms);
 /* Whether the user was removed, and has not been invited since. No clock decides that. */
 bool token_book_has_removed(const struct token_book *book, const char *subject);
+/* Whether a token of the user is on record, and not revoked. O(notes). */
+bool token_book_has_token(const struct token_book *book, const char *subject);
 /* Whether the note is of an invite that is neither used, revoked nor expired. NULL is fine. */
 bool token_book_invites(const struct token_book *book, const struct token_note *note,
                         int64_t wall_ms);

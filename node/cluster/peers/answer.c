@@ -87,6 +87,12 @@ void vm_message_fill(struct vm_message *m, const struct vm *vm)
         m->pb.limit_at_ms = vm->limit_ms;
         (void)devices_format_numbers(&vm->devices, m->devices);
         m->pb.devices = m->devices;
+        m->pb.guests = m->vm.access.guests;
+        m->pb.offered_to = m->vm.access.offered_to;
+    }
+    if (vm->access.continues != 0) {
+        vmid_format(vm->access.continues, m->continues);
+        m->pb.continues = m->continues;
     }
     if (workload_given(&vm->workload)) {
         m->pb.workload =
@@ -119,6 +125,16 @@ void vm_message_locate(struct vm_message *m, const struct directory *d, const ch
     (void)directory_vm_address(d, vmid_tag(m->vm.id), m->address, sizeof m->address);
     m->pb.node = m->node;
     m->pb.address = m->address;
+}
+
+static void fill_access(struct event_message_pb *m)
+{
+    m->pb.access_change = (Fly__V1__AccessChange)m->event.access_change;
+    m->pb.access_user = m->event.access_user;
+    if (m->event.other_vm != 0) {
+        vmid_format(m->event.other_vm, m->other_vm);
+        *(m->event.end_cause != 0 ? &m->pb.successor : &m->pb.predecessor) = m->other_vm;
+    }
 }
 
 void event_message_fill(struct event_message_pb *m, const struct event *event)
@@ -182,6 +198,7 @@ void event_message_fill(struct event_message_pb *m, const struct event *event)
         m->pb.labels = m->event.tenure.labels;
         m->pb.started_at_ms = event->tenure.started_ms;
         m->pb.waited_ms = event->tenure.waited_ms;
+        fill_access(m);
     }
 }
 

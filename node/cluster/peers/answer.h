@@ -33,6 +33,7 @@ struct vm_message {
     char node[FLY_NAME_SIZE];
     char address[ADDRESS_TEXT_SIZE];
     char devices[DEVICE_NUMBERS_SIZE];
+    char continues[VMID_TEXT_SIZE];
     struct vm vm;
 };
 
@@ -43,6 +44,7 @@ struct event_message_pb {
     struct device_texts devices;
     char held_devices[DEVICE_NUMBERS_SIZE];
     struct care_message care;
+    char other_vm[VMID_TEXT_SIZE];
     struct event event;
 };
 

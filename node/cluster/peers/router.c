@@ -282,7 +282,8 @@ void router_members(struct router *r, struct owner_now now)
 static struct rpc_call_options options_of(enum owner_call_kind kind, const struct rpc_call *parent)
 {
     bool begins = kind == OWNER_OPEN || kind == OWNER_HOLD || kind == OWNER_DESTROY ||
-                  kind == OWNER_WANT || kind == OWNER_EXTEND || kind == OWNER_RENEW;
+                  kind == OWNER_WANT || kind == OWNER_EXTEND || kind == OWNER_RENEW ||
+                  kind == OWNER_ACCESS;
     struct rpc_call_options options = {.timeout_ms = ROUTER_CALL_MS};
 
     if (parent != NULL && begins) {
@@ -384,6 +385,7 @@ static enum owner_code code_of_lost(enum owner_call_kind kind)
     case OWNER_OBSERVE:
     case OWNER_EXTEND:
     case OWNER_RENEW:
+    case OWNER_ACCESS:
         return OWNER_NOT_FOUND;
     case OWNER_HOLD:
         return OWNER_ELSEWHERE;

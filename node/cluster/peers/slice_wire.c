@@ -77,6 +77,8 @@ static void terms_fill(struct slice_call_message *m, const struct owner_call *ca
     }
     m->pb.keeps_later = call->keeps_later;
     m->pb.addition = call->addition;
+    m->pb.predecessor = call->terms.predecessor;
+    m->pb.access = (Fly__V1__AccessChange)call->access;
     m->pb.maintenance = is_maintenance(&call->terms);
     m->pb.shortens = call->shortens;
     m->pb.firm_ttl_s = call->firm_ttl_s;
@@ -155,7 +157,7 @@ static enum fly_status bad(struct fly_error *error, const char *field)
 static bool has_key(enum owner_call_kind kind)
 {
     return kind != OWNER_DESTROY && kind != OWNER_WANT && kind != OWNER_EXTEND &&
-           kind != OWNER_RENEW;
+           kind != OWNER_RENEW && kind != OWNER_ACCESS;
 }
 
 static bool bytes_read(ProtobufCBinaryData from, void *out, size_t size)
@@ -203,6 +205,8 @@ static bool terms_read(const Fly__V1__SliceCallRequest *pb, struct owner_call *c
     c->note = pb->reason;
     c->keeps_later = pb->keeps_later;
     c->addition = pb->addition;
+    c->terms.predecessor = pb->predecessor;
+    c->access = (enum access_change)pb->access; /* the owner judges it */
     const bool is_dated = pb->starts_s < pb->until_s && pb->reserved && pb->ttl_s != 0;
     return (is_dated || (pb->starts_s | pb->until_s) == 0) && pb->lease_s <= FLY_LEASE_MAX_S &&
            pb->shortens <= SHORTENS_IDLE && (!pb->maintenance || pb->by[0] != '\0') &&
@@ -226,7 +230,7 @@ enum fly_status slice_call_read(const Fly__V1__SliceCallRequest *pb, struct owne
                            .succeeds = pb->succeeds};
 
     if ((pb->kind < OWNER_OPEN || pb->kind > OWNER_RELEASE) && pb->kind != OWNER_WANT &&
-        pb->kind != OWNER_EXTEND && pb->kind != OWNER_RENEW) {
+        pb->kind != OWNER_EXTEND && pb->kind != OWNER_RENEW && pb->kind != OWNER_ACCESS) {
         return bad(error, "kind");
     }
     if (!purpose_read(pb, &c.purpose)) {
@@ -358,6 +362,13 @@ static bool run_read(const Fly__V1__Vm *pb, struct vm *vm)
             pb->want == FLY__V1__VM_WANT__VM_WANT_STOP);
 }
 
+static bool access_read(const Fly__V1__Vm *pb, struct vm_access *out)
+{
+    return fly_copy_string(out->guests, sizeof out->guests, pb->guests) &&
+           fly_copy_string(out->offered_to, sizeof out->offered_to, pb->offered_to) &&
+           (pb->continues[0] == '\0' || vmid_parse(pb->continues, &out->continues));
+}
+
 enum fly_status vm_read(const Fly__V1__Vm *pb, struct vm *out, struct fly_error *error)
 {
     struct vm vm = {.cores = pb->cores,
@@ -378,7 +389,7 @@ enum fly_status vm_read(const Fly__V1__Vm *pb, struct vm *out, struct fly_error 
                     .created_ms = pb->created_at_ms,
                     .destroyed_ms = pb->destroyed_at_ms};
 
-    if (!vmid_parse(pb->id, &vm.id) || !run_read(pb, &vm) ||
+    if (!vmid_parse(pb->id, &vm.id) || !run_read(pb, &vm) || !access_read(pb, &vm.access) ||
         !bytes_read(pb->key, vm.key.bytes, FLY_KEY_SIZE) ||
         !fly_copy_string(vm.name, sizeof vm.name, pb->name) ||
         !fly_copy_string(vm.region, sizeof vm.region, pb->region) ||

@@ -164,7 +164,7 @@ void notice_book_take_reservation(struct notice_book *b, const struct event *e)
     } else if (e->type == EVENT_VM_STARTED && e->tenure.waited_ms >= NOTICE_WAITED_MIN_MS) {
         (void)add(b, NOTICE_TURN, &of, 0, e->time_ms);
     } else if (ends && event_is_by_another(e)) {
-        (void)notice_book_tell(b, NOTICE_ENDED, &of, e, e->note);
+        notice_book_tell(b, NOTICE_ENDED, &of, e, e->note)->is_taken = e->end_cause == END_TAKEN;
     }
 }
 

@@ -26,6 +26,7 @@ enum notice_kind {
     NOTICE_CORDONED,
     NOTICE_DOWN,
     NOTICE_MISSED,
+    NOTICE_MOVED,
 };
 
 /* A reservation or a booking, as far as notices name it. */
@@ -44,6 +45,7 @@ struct notice {
     enum notice_kind kind;
     bool is_withdrawn; /* it has become untrue */
     bool stands;       /* it warns of a booking that still exists, so it does not expire */
+    bool is_taken;     /* NOTICE_ENDED: by a hand-over */
     uint64_t earlier;  /* the number + 1 of the notice before it in its bucket */
     uint64_t seq;      /* of its event, if one VM can have several of its kind; otherwise 0 */
     int64_t time_ms;

@@ -123,12 +123,15 @@ static void take_booking(struct notice_book *b, const struct event *e)
         notice_book_watch_booking(b, &of, e->seq);
     } else if (*link != NULL && e->type == EVENT_VM_STARTED) {
         (*link)->has_started = true;
-    } else if (*link != NULL && e->type != EVENT_VM_CHANGED) {
+    } else if (*link != NULL && (e->type == EVENT_VM_UNBOOKED || e->type == EVENT_VM_DESTROYED)) {
         unlink_booking(b, link);
     }
     if (e->type == EVENT_VM_UNBOOKED && e->end_cause == END_MISSED) {
         (void)notice_book_tell(b, NOTICE_MISSED, &of, e, "");
-    } else if (e->type == EVENT_VM_UNBOOKED && event_is_by_another(e)) {
+    } else if (e->type == EVENT_VM_BOOKED && e->other_vm != 0 && event_is_by_another(e)) {
+        (void)notice_book_tell(b, NOTICE_MOVED, &of, e, "");
+    } else if (e->type == EVENT_VM_UNBOOKED && e->end_cause != END_MOVED &&
+               event_is_by_another(e)) {
         (void)notice_book_tell(b, NOTICE_ENDED, &of, e, e->note);
     }
 }

@@ -53,6 +53,7 @@ Fly__V1__OwnerNotice *notice_message_fill(struct notice_message *m, const struct
     pb->by = m->notice.by;
     pb->reason = m->notice.reason;
     pb->held = n->of.held;
+    pb->taken = n->is_taken;
     (void)notice_words(pb, minute_text(pb->starts_at_ms, starts), minute_text(pb->ends_at_ms, ends),
                        m->text);
     pb->text = m->text;

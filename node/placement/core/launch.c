@@ -530,6 +530,11 @@ void launch_digest(const struct launch_spec *spec, struct fly_digest *out)
                        is_maintenance(&spec->terms) ? "!" : "");
         digest_more(spec, text, out);
     }
+    if (spec->succession.is_asked) {
+        char text[1 + FLY_NAME_SIZE];
+        (void)snprintf(text, sizeof text, ">%s", spec->regions[0].machine);
+        digest_more(spec, text, out);
+    }
     if (spec->purpose == PURPOSE_WORKLOAD) { /* it is no retry of a launch with the same key */
         digest_more(spec, "!workload", out);
     }

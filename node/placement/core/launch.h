@@ -105,6 +105,27 @@ struct launch_region {
     uint32_t unlikely_count; /* the last so many of them seem to have no room */
 };
 
+/* Why a launch that is to end a VM has none to end. */
+enum succession_lack {
+    SUCCESSION_FOUND,
+    SUCCESSION_UNKNOWN, /* the machine's slice has not answered */
+    SUCCESSION_NO_HOLDER,
+    SUCCESSION_OWN,
+    SUCCESSION_NO_OFFER,
+    SUCCESSION_NO_BOOKING,
+    SUCCESSION_STARTED,
+    SUCCESSION_MAINTENANCE,
+};
+
+/* Of a launch that takes or moves `terms.predecessor`. The digest has the machine instead of that
+ * VM, which a repetition no longer finds. */
+struct launch_succession {
+    bool is_asked;
+    enum succession_lack lack;
+    bool is_within; /* a move needs no time that its booking did not have */
+    int64_t end_ms; /* wall: a hand-over lasts no longer; 0: any */
+};
+
 struct launch_spec {
     struct fly_key key;
     int64_t allowance_ms; /* for distant owners, on top of LAUNCH_CALL_MS */
@@ -148,6 +169,7 @@ struct launch_spec {
     uint64_t holder;           /* tells two holders with one key apart */
     char by[FLY_SUBJECT_SIZE]; /* the admin who launches for `subject`; "": the subject does */
     uint64_t parts_hash;       /* stands for all parts of its request; 0: it has only one */
+    struct launch_succession succession;
     /* For the edge alone, and not in the digest. */
     struct request_parts *parts; /* NULL: one part. Whoever answers the call frees it */
     uint32_t ahead;              /* earlier waiters that keep it off some or all machines */

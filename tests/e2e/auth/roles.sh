@@ -70,6 +70,7 @@ declare -A scope_of=([Edge/Regions]=regions [Edge/Launch]=launch [Edge/Cancel]="
     [Edge/Machines]="read admin tend" [Edge/Run]="launch run" [Edge/LaunchMany]="launch run" [Edge/Want]=run
     [Edge/Logs]=run [Edge/DeleteLog]=run [AppMetrics/Read]=read [AppLogs/Retained]=run [Edge/Exec]=exec
     [Edge/Stats]=read [Edge/Upload]=run [Edge/Images]=read [Edge/PruneImages]=admin
+    [Edge/ChangeAccess]=launch
     [Edge/Extend]=launch [Edge/Lease]=launch [Edge/Edges]="regions launch run exec read destroy watch admin tend"
     [Edge/BuildCaches]=read [Edge/DeleteBuildCaches]=run
     [Edge/Volumes]=read [Edge/ChangeVolume]=run

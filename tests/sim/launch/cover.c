@@ -4,7 +4,7 @@
 
 #include "proto/base/check.h"
 
-enum { KINDS = OWNER_RENEW + 1, CODES = OWNER_UNKNOWN + 1 };
+enum { KINDS = OWNER_ACCESS + 1, CODES = OWNER_UNKNOWN + 1 };
 enum { TYPES = COMMAND_LAST + 1, RESULTS = SLICE_STALE + 1 };
 
 static uint64_t hits[COVER_COUNT];
@@ -15,8 +15,8 @@ static uint64_t commands[TYPES][RESULTS];
 static const char *const names[] = {COVER_LIST(COVER_NAME) COVER_RARE_LIST(COVER_NAME)};
 
 static const char *const kind_names[KINDS] = {
-    "",        "OPEN",    "COMMIT",  "HOLD", "BIND", "CLOSE",   "DONE",   "CANCEL",
-    "DESTROY", "RELEASE", "MACHINE", "LOSS", "WANT", "OBSERVE", "EXTEND", "RENEW",
+    "",        "OPEN",    "COMMIT", "HOLD", "BIND",    "CLOSE",  "DONE",  "CANCEL", "DESTROY",
+    "RELEASE", "MACHINE", "LOSS",   "WANT", "OBSERVE", "EXTEND", "RENEW", "ACCESS",
 };
 static const char *const code_names[CODES] = {
     "",          "VM",      "HELD", "ELSEWHERE",  "BOUND",       "VM_ELSEWHERE", "DEAD",
@@ -56,6 +56,7 @@ static const char *const type_names[TYPES] = {
     [COMMAND_CARE] = "CARE",
     [COMMAND_DATED] = "DATED",
     [COMMAND_START] = "START",
+    [COMMAND_ACCESS] = "ACCESS",
     [COMMAND_SHORTEN] = "SHORTEN",
 };
 static const char *const result_names[RESULTS] = {

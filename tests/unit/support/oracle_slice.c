@@ -1058,6 +1058,8 @@ static enum slice_code run(struct oracle *o, const struct command *c, struct ora
     case COMMAND_DATED:
     case COMMAND_STAMP:
     case COMMAND_UNTIL:
+    case COMMAND_ACCESS: /* see tests/sim/launch/handover.h for these two */
+    case COMMAND_SUCCEEDING:
     case COMMAND_SHORTEN: /* see test_shorten.c */
     case COMMAND_START:   /* see tests/sim/launch/booking.h */
     case COMMAND_CLOCK:   /* only a node with a timeline proposes it: see test_slice_clock.c */

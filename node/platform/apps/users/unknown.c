@@ -7,18 +7,6 @@
 #include "node/platform/apps/records/apps.h"
 #include "proto/model/app/app_life.h"
 
-static bool has_token(const struct token_book *book, const char *user)
-{
-    for (size_t i = 0; i < token_book_count(book); i++) {
-        const struct token_note *note = token_book_at(book, i);
-        if (note->kind == TOKEN_NOTE_ID && strcmp(note->subject, user) == 0 &&
-            token_book_revoked(book, note->value, "", "", INT64_MAX) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static bool owns_an_app(const struct front *f, const char *user)
 {
     for (size_t i = 0; i < apps_count(f); i++) {
@@ -34,7 +22,7 @@ static bool is_known(const struct front *f, const char *user)
     const struct token_book *book = front_tokens_book(f);
     const bool was_removed = token_book_find(book, TOKEN_NOTE_SUBJECT, user) != NULL;
 
-    return has_token(book, user) || (!was_removed && owns_an_app(f, user));
+    return token_book_has_token(book, user) || (!was_removed && owns_an_app(f, user));
 }
 
 void unknown_users_find(const struct front *f, const char *caller, Fly__V1__AppStatus *status,

@@ -4,6 +4,7 @@
 #include "proto/base/id.h"
 #include "proto/base/timeline.h"
 #include "proto/model/devices.h"
+#include "proto/model/guests.h"
 #include "proto/model/machine_labels.h"
 
 void hold_put(struct fly_writer *w, const struct hold_id *hold)
@@ -234,6 +235,21 @@ static void shorten_get(struct fly_reader *r, struct command *c)
     r->failed = r->failed || c->ttl_s == 0 || !note_ok(c->shorten.reason);
 }
 
+static void access_put(struct fly_writer *w, const struct command *c)
+{
+    fly_put_u64(w, c->vm);
+    fly_put_u8(w, (uint8_t)c->access);
+    fly_put_string8(w, c->name);
+}
+
+static void access_get(struct fly_reader *r, struct command *c)
+{
+    c->vm = fly_get_u64(r);
+    c->access = (enum access_change)fly_get_u8(r);
+    fly_get_string8(r, c->name, sizeof c->name);
+    r->failed = r->failed || !access_request_ok(c->access, c->name);
+}
+
 /* Of what runs in VMs. */
 static void run_put(struct fly_writer *w, const struct command *c)
 {
@@ -433,6 +449,8 @@ static struct codec codec_of(enum command_type type)
         return (struct codec){lifetime_put, lifetime_get};
     case COMMAND_SHORTEN:
         return (struct codec){shorten_put, shorten_get};
+    case COMMAND_ACCESS:
+        return (struct codec){access_put, access_get};
     case COMMAND_RELEASE:
         return (struct codec){release_put, release_get};
     case COMMAND_LAUNCH_NEXT:
@@ -442,6 +460,7 @@ static struct codec codec_of(enum command_type type)
     case COMMAND_DATED:
     case COMMAND_EXPLAINED:
     case COMMAND_UNTIL:
+    case COMMAND_SUCCEEDING:
     default:
         return (struct codec){NULL, NULL};
     }

@@ -37,7 +37,7 @@ bool command_is_asked(enum command_type type)
            type == COMMAND_REVOKE || type == COMMAND_MACHINE_CORDON ||
            type == COMMAND_MACHINE_CORDON_NOTED || type == COMMAND_MACHINE_UNCORDON ||
            type == COMMAND_CARE || type == COMMAND_PROLONG || type == COMMAND_KEEP ||
-           type == COMMAND_SHORTEN;
+           type == COMMAND_SHORTEN || type == COMMAND_ACCESS;
 }
 
 bool command_follows_row(enum command_type type)
@@ -119,6 +119,16 @@ static void dated_get(struct fly_reader *r, struct command *c)
                 c->terms.starts_s >= c->terms.until_s;
 }
 
+static void succeeding_get(struct fly_reader *r, struct command *c)
+{
+    const uint64_t predecessor = fly_get_u64(r);
+    const unsigned type = fly_get_u8(r);
+
+    (type == COMMAND_DATED ? dated_get : termed_get)(r, c);
+    c->terms.predecessor = predecessor;
+    r->failed = r->failed || predecessor == 0 || (type != COMMAND_DATED && type != COMMAND_TERMED);
+}
+
 static bool is_explained(const struct command *c)
 {
     return (c->type == COMMAND_DESTROY || c->type == COMMAND_REVOKE) && c->note[0] != '\0';
@@ -192,7 +202,13 @@ bool entry_put(struct fly_writer *w, const struct command *command)
     struct fly_writer b = fly_writer_over(body, sizeof body);
     unsigned count = batch_count(w);
     const enum command_type type = wire_type(command);
+    const bool succeeds =
+        !command->follows && has_terms(command) && command->terms.predecessor != 0;
 
+    if (succeeds) {
+        fly_put_u64(&b, command->terms.predecessor);
+        fly_put_u8(&b, (uint8_t)type);
+    }
     if (command->follows) {
         fly_put_u32(&b, command->machine);
     } else if (type == COMMAND_UNTIL) {
@@ -220,7 +236,7 @@ bool entry_put(struct fly_writer *w, const struct command *command)
     if (count >= SLICE_BATCH_COMMANDS_MAX || w->max - w->size < COMMAND_HEAD_SIZE + b.size) {
         return false;
     }
-    fly_put_u8(w, (uint8_t)type);
+    fly_put_u8(w, (uint8_t)(succeeds ? COMMAND_SUCCEEDING : type));
     fly_put_u16(w, (uint16_t)b.size);
     fly_put_bytes(w, body, b.size);
     set_count(w, count + 1);
@@ -328,6 +344,8 @@ static enum fly_status command_get(struct fly_reader *r, struct command *out,
         termed_get(&b, out);
     } else if (type == COMMAND_DATED) {
         dated_get(&b, out);
+    } else if (type == COMMAND_SUCCEEDING) {
+        succeeding_get(&b, out);
     } else if (type == COMMAND_EXPLAINED) {
         explained_get(&b, out);
     } else if (type == COMMAND_UNTIL) {

@@ -76,8 +76,10 @@ enum command_type {
     COMMAND_START = 40, /* a booking takes its machine if it may, or is marked as missed */
     COMMAND_STAMP = 41, /* the wall clock is in doubt: another time dates the rest of the batch */
     COMMAND_UNTIL = 42, /* an EXTEND or PROLONG to a time on the wall clock: only on the wire */
-    COMMAND_SHORTEN = 43, /* a reservation ends no later than a time */
-    COMMAND_LAST = COMMAND_SHORTEN
+    COMMAND_SHORTEN = 43,    /* a reservation ends no later than a time */
+    COMMAND_ACCESS = 44,     /* a reservation gains or loses a guest or its offer */
+    COMMAND_SUCCEEDING = 45, /* TERMED or DATED with a predecessor: only on the wire */
+    COMMAND_LAST = COMMAND_SUCCEEDING
 };
 
 /* Time that slice time has omitted. It counts for the VMs and jobs up to these numbers. */
@@ -142,6 +144,7 @@ struct command {
         char note[FLY_NOTE_SIZE];       /* MACHINE_CORDON_NOTED DESTROY REVOKE */
         struct care_step care;          /* CARE */
         int64_t stamp_ms;               /* STAMP */
+        enum access_change access;      /* ACCESS, for the user `name` */
         struct {                        /* SHORTEN */
             uint32_t end_s; /* on the wall clock; 0: it is idle, and `ttl_s` is its grace */
             char reason[FLY_NOTE_SIZE];

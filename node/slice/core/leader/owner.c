@@ -369,6 +369,8 @@ static void land(struct owner *o, struct flight *f, const struct slice_result *r
             owner_refuse_prolong(o, w->ticket, &f->command, r->record);
         } else if (w->kind == OWNER_EXTEND && r->code == SLICE_IN_USE) {
             owner_refuse_booked(o, w->ticket, r->record);
+        } else if (w->kind == OWNER_ACCESS && r->code == SLICE_NO_ROOM) {
+            owner_refuse_access(o, w->ticket, &f->command, r->record);
         } else if (missed_revocation(o, f, r)) {
             owner_answer_refused(o, w->ticket, w->kind, FLY_UNAVAILABLE,
                                  "the VM's command has just ended: try again");

@@ -112,6 +112,7 @@ static void tell_tenure(const struct slice_state *s, const struct slice_record *
     out->devices = tenure->devices;
     out->starts_s = tenure->starts_s;
     out->missed = tenure->missed;
+    out->access = tenure->access;
     if (tenure->until_s != 0) {
         out->ends_ms = booking_ms(tenure->until_s);
     } else if (tenure->held && r->state != VM_DESTROYED &&

@@ -19,14 +19,16 @@ struct placing_verdict owner_judge_booking(const struct owner *o, uint32_t slot,
                                         .open = end_ms == holder_end_ms(true, 0, 0, now.slice_ms),
                                         .whole = true};
     struct placing_booking bookings[BOOKINGS_MAX];
-    const struct placing_schedule schedule = {&last, end_ms != INT64_MIN, bookings,
-                                              slice_machine_at(o->state, slot)->bookings};
+    struct placing_schedule schedule = {&last, end_ms != INT64_MIN, bookings, 0};
     struct devices devices;
     struct placing_machine m = owner_describe(o, slot, spec, &devices);
 
-    for (uint32_t i = 0; i < schedule.booking_count; i++) {
+    for (uint32_t i = 0; i < slice_machine_at(o->state, slot)->bookings; i++) {
         const struct booking *b = slice_booking_at(o->state, slot, i);
-        bookings[i] = (struct placing_booking){b->starts_s, b->until_s, b->missed};
+        if (b->vm != spec->predecessor) {
+            bookings[schedule.booking_count++] =
+                (struct placing_booking){b->starts_s, b->until_s, b->missed};
+        }
     }
     m.schedule = &schedule;
     return placing_judge(&m, spec);

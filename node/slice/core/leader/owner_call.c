@@ -128,6 +128,9 @@ static uint32_t choose(struct owner *o, const struct owner_call *c)
     uint32_t host = slice_machine_find(o->state, o->host);
     uint32_t other = SLICE_NONE;
 
+    if (c->terms.predecessor != 0) {
+        return owner_choose_successor(o, c);
+    }
     if (c->terms.starts_s != 0) {
         return owner_choose_booking(o, c);
     }
@@ -172,7 +175,7 @@ static struct reserve assign(const struct owner *o, uint32_t machine, struct com
         launch->cores = slice_machine_at(o->state, machine)->cores;
         launch->memory_bytes = slice_machine_at(o->state, machine)->memory_bytes;
     }
-    if (launch->terms.starts_s != 0) {
+    if (launch->terms.starts_s != 0 || launch->terms.predecessor != 0) {
         return (struct reserve){.machine = machine};
     }
     return (struct reserve){.machine = machine,
@@ -515,12 +518,15 @@ static void call_loss(struct owner *o, const struct owner_call *c)
     o->loss_asked |= owner_propose(o, c, &loss, NULL) != NULL;
 }
 
+static bool is_keyed(const struct owner_call *c)
+{
+    return c->kind != OWNER_DESTROY && c->kind != OWNER_MACHINE && c->kind != OWNER_LOSS &&
+           c->kind != OWNER_WANT && c->kind != OWNER_OBSERVE && c->kind != OWNER_EXTEND &&
+           c->kind != OWNER_RENEW && c->kind != OWNER_ACCESS;
+}
+
 void owner_call(struct owner *o, const struct owner_call *c, struct owner_now now)
 {
-    bool keyed = c->kind != OWNER_DESTROY && c->kind != OWNER_MACHINE && c->kind != OWNER_LOSS &&
-                 c->kind != OWNER_WANT && c->kind != OWNER_OBSERVE && c->kind != OWNER_EXTEND &&
-                 c->kind != OWNER_RENEW;
-
     o->counters.calls++;
     o->called = now;
     slice_record_prefetch(o->state, &c->key);
@@ -536,7 +542,7 @@ void owner_call(struct owner *o, const struct owner_call *c, struct owner_now no
         refuse(o, c, FLY_UNAVAILABLE, "this owner does not lead its slice yet");
         return;
     }
-    if (keyed && !key_valid(&c->key)) {
+    if (is_keyed(c) && !key_valid(&c->key)) {
         answer(o, c, OWNER_KEY_INVALID);
         return;
     }
@@ -583,6 +589,9 @@ void owner_call(struct owner *o, const struct owner_call *c, struct owner_now no
     case OWNER_EXTEND:
     case OWNER_RENEW:
         owner_call_lifetime(o, c, now);
+        break;
+    case OWNER_ACCESS:
+        owner_call_access(o, c);
         break;
     default:
         refuse(o, c, FLY_UNIMPLEMENTED, "unknown call");

@@ -45,6 +45,9 @@ void owner_ending_applied(struct owner *o)
         if (e->results[i].code != SLICE_OK) {
             continue;
         }
+        if (e->results[i].predecessor != SLICE_NONE) {
+            ending_drop(&o->ending, e->results[i].predecessor);
+        }
         const enum command_type type = e->types[i];
         const bool sharing = slice_totals(o->state)->sharing;
         if (type == COMMAND_LAUNCH_FOR || (type == COMMAND_LAUNCH && sharing) ||

@@ -39,10 +39,20 @@ void owner_labels_lead(struct owner *o)
     }
 }
 
+static void count_labels(struct owner *o, uint32_t slot, uint32_t machine, bool came)
+{
+    char labels[FLY_LABELS_SIZE];
+
+    slice_vm_labels(o->state, slot, labels);
+    if (labels[0] != '\0') {
+        (came ? labels_add : labels_drop)(&o->book.labels, slice_record_at(o->state, slot)->subject,
+                                          labels, machine);
+    }
+}
+
 void owner_labels_applied(struct owner *o)
 {
     const struct slice_effects *e = &o->effects;
-    char labels[FLY_LABELS_SIZE];
 
     if (!o->leading || slice_totals(o->state)->labelled == 0) {
         return;
@@ -54,10 +64,9 @@ void owner_labels_applied(struct owner *o)
         if (r->code != SLICE_OK || (!came && !command_destroys(type))) {
             continue;
         }
-        slice_vm_labels(o->state, r->record, labels);
-        if (labels[0] != '\0') {
-            (came ? labels_add : labels_drop)(
-                &o->book.labels, slice_record_at(o->state, r->record)->subject, labels, r->machine);
+        count_labels(o, r->record, r->machine, came);
+        if (r->predecessor != SLICE_NONE) {
+            count_labels(o, r->predecessor, r->machine, false);
         }
     }
 }
@@ -83,6 +92,7 @@ struct placing_spec owner_spec(const struct owner *o, const struct owner_call *c
                                  .starts_ms = booking_ms(c->terms.starts_s),
                                  .calendar = c->terms.calendar,
                                  .subject = c->subject,
+                                 .predecessor = c->terms.predecessor,
                                  .until_ms = stay_end_ms(&c->terms, c->ttl_s, o->called.wall_ms)};
 }
 
@@ -93,7 +103,9 @@ struct placing_machine owner_describe(const struct owner *o, uint32_t slot,
 
     m.is_host =
         spec->whole && (strcmp(m.name, o->own_machine) == 0 || strcmp(m.name, o->host) == 0);
-    m.own_bookings = spec->starts_ms != 0 ? slice_own_bookings(o->state, slot, spec->subject) : 0;
+    m.own_bookings = spec->starts_ms != 0
+                         ? slice_own_bookings(o->state, slot, spec->subject, spec->predecessor)
+                         : 0;
     return m;
 }
 

@@ -106,6 +106,12 @@ void owner_refuse_booked(struct owner *o, uint64_t ticket, uint32_t slot);
 void owner_booking_tick(struct owner *o, struct owner_now now);
 int64_t owner_booking_deadline(const struct owner *o);
 
+/* owner_access.c. ACCESS; the log has refused one for the VM in `slot`. */
+void owner_call_access(struct owner *o, const struct owner_call *c);
+void owner_refuse_access(struct owner *o, uint64_t ticket, const struct command *c, uint32_t slot);
+/* The machine that a launch with a predecessor names, if it may have it; or SLICE_NONE. */
+uint32_t owner_choose_successor(const struct owner *o, const struct owner_call *c);
+
 /* owner_fences.c. Whether it must place no VM now. */
 bool owner_awaits_fences(const struct owner *o);
 

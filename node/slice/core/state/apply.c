@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "node/slice/core/queue/work_entry.h"
+#include "node/slice/core/state/access.h"
 #include "node/slice/core/state/apply_parts.h"
 #include "node/slice/core/state/calendar.h"
 #include "node/slice/core/state/machine_room.h"
@@ -21,16 +22,6 @@
 static struct slice_totals *totals(struct step *t)
 {
     return &t->s->core.totals;
-}
-
-/* The key's last life begins. */
-static void start_last_life(struct step *t, uint32_t slot)
-{
-    struct slice_record *r = state_record_write(t->s, slot);
-
-    r->expires_ms =
-        totals(t)->slice_ms + (key_minted(&r->key) ? SLICE_KEY_LIFE_MS : SLICE_HASHED_KEY_LIFE_MS);
-    state_queue_append(t->s, state_queue_of(r), slot);
 }
 
 static void note_purged(struct slice_totals *sum, uint32_t mint_s)
@@ -145,12 +136,12 @@ static enum slice_code judge_conditions(const struct slice_state *s, const struc
 /* Likewise its VMs and its devices. */
 static enum slice_code judge_terms(const struct slice_state *s, const struct command *c)
 {
-    const bool is_later = c->terms.starts_s != 0;
-    const bool is_taken = !is_later && slice_machine_at(s, c->machine)->vm_count > 0;
+    const bool follows_holders = c->terms.starts_s != 0 || c->terms.predecessor != 0;
+    const bool is_taken = !follows_holders && slice_machine_at(s, c->machine)->vm_count > 0;
     struct devices devices;
 
     slice_machine_devices(s, c->machine, &devices);
-    if (is_later) {
+    if (follows_holders) {
         devices_set_free(&devices, true);
     }
     if (c->terms.whole && (is_taken || reservation_is_partial(c->reservation))) {
@@ -171,7 +162,8 @@ static bool is_in_time(const struct slice_state *s, const struct command *c)
         return slice_may_book(s, c->machine, c->subject, &c->terms, now);
     }
     const int64_t end_ms = stay_end_ms(&c->terms, c->ttl_s, now.wall_ms);
-    return end_ms > now.wall_ms && end_ms <= slice_boundary_ms(s, c->machine);
+    return end_ms > now.wall_ms &&
+           (c->terms.predecessor != 0 || end_ms <= slice_boundary_ms(s, c->machine));
 }
 
 static enum slice_code judge_machine(const struct slice_state *s, const struct command *c)
@@ -182,6 +174,10 @@ static enum slice_code judge_machine(const struct slice_state *s, const struct c
         c->memory_bytes < 1 || c->cores > SLICE_MACHINE_CORES_MAX ||
         (machine_is_shut(m) && !(is_maintenance(&c->terms) && c->terms.starts_s != 0)) ||
         (!c->terms.whole && !machine_has_room(m, RESERVED(c)))) {
+        return SLICE_NO_ROOM;
+    }
+    if (c->terms.predecessor != 0 &&
+        !slice_may_succeed(s, c->machine, c->subject, &c->terms, s->core.totals.slice_ms)) {
         return SLICE_NO_ROOM;
     }
     const enum slice_code code =
@@ -253,36 +249,12 @@ static enum slice_code apply_launch(struct step *t, const struct command *c)
         (slot = claim_record(t, c, slot)) == SLICE_NONE) {
         return SLICE_TABLE_FULL;
     }
-    const struct slice_machine *m = slice_machine_at(t->s, c->machine);
-    t->result->machine = c->machine;
-    struct slice_record *r = state_record_write(t->s, slot);
-    r->kind = RECORD_VM;
-    r->digest = c->digest;
-    r->hold = c->hold;
-    r->number = ++totals(t)->vms_created;
-    r->vm = vmid_make(totals(t)->tag, r->number);
-    if (c->name[0] != '\0') {
-        memcpy(r->name, c->name, sizeof r->name);
-    } else if (t->head->version == 1) {
-        r->named = NAMED_BY_NUMBER;
-        vmid_name_1(r->vm, r->name);
+    if (c->terms.predecessor != 0) {
+        apply_succession(t, c, slot);
+    } else if (c->terms.starts_s != 0) {
+        apply_book(t, &c->terms, apply_create_vm(t, c, slot));
     } else {
-        r->named = NAMED_BY_ID;
-        vmid_name(r->vm, r->name);
-    }
-    memcpy(r->labels, c->labels, sizeof r->labels);
-    r->conditions = c->conditions;
-    r->machine = c->machine;
-    r->cores = c->cores;
-    r->memory_bytes = c->memory_bytes;
-    r->reservation = c->reservation;
-    memcpy(r->machine_name, m->name, sizeof r->machine_name);
-    memcpy(r->region, m->region, sizeof r->region);
-    r->created_ms = t->stamp_ms;
-    if (c->terms.starts_s != 0) {
-        apply_book(t, &c->terms, r);
-    } else {
-        start_vm(t, c, r);
+        start_vm(t, c, apply_create_vm(t, c, slot));
     }
     state_vm_index(t->s, slot);
     return SLICE_OK;
@@ -349,7 +321,7 @@ static enum slice_code apply_cancel(struct step *t, const struct command *c)
         return SLICE_TABLE_FULL;
     }
     state_record_write(t->s, slot)->kind = RECORD_CANCELLED;
-    start_last_life(t, slot);
+    apply_last_life(t, slot);
     return SLICE_OK;
 }
 
@@ -372,7 +344,7 @@ static enum slice_code apply_destroy(struct step *t, const struct command *c)
         if (!apply_unbook(t, c, slot)) {
             return SLICE_REPLAYED;
         }
-        start_last_life(t, slot);
+        apply_last_life(t, slot);
         return SLICE_OK;
     }
     struct slice_record *r = state_record_write(t->s, slot);
@@ -396,7 +368,7 @@ static enum slice_code apply_destroy(struct step *t, const struct command *c)
     r->tenure.former_end_ms = 0;
     r->destroyed_ms = t->stamp_ms;
     totals(t)->vms_started--;
-    start_last_life(t, slot);
+    apply_last_life(t, slot);
     return SLICE_OK;
 }
 
@@ -412,7 +384,7 @@ static enum slice_code apply_release(struct step *t, const struct command *c)
     if (r->expires_ms != 0) {
         return SLICE_REPLAYED;
     }
-    start_last_life(t, slot);
+    apply_last_life(t, slot);
     return SLICE_OK;
 }
 
@@ -536,6 +508,8 @@ static enum slice_code apply_by_type(struct step *t, const struct command *c)
         return apply_destroy(t, c);
     case COMMAND_START:
         return apply_start(t, c);
+    case COMMAND_ACCESS:
+        return apply_access(t, c);
     case COMMAND_KEEP:
         return apply_keep(t, c);
     case COMMAND_SHORTEN:
@@ -557,6 +531,7 @@ static enum slice_code apply_by_type(struct step *t, const struct command *c)
     case COMMAND_DATED:
     case COMMAND_EXPLAINED:
     case COMMAND_UNTIL:
+    case COMMAND_SUCCEEDING:
     default:
         FLY_UNREACHABLE();
     }
@@ -654,8 +629,10 @@ enum fly_status slice_apply(struct slice_state *s, const uint8_t *data, size_t s
         entry_command_read(&r, &c);
         first.stamp_ms = c.type == COMMAND_STAMP ? c.stamp_ms : first.stamp_ms;
         t.by = asker_of(&c, has_row_author, asker);
-        *t.result =
-            (struct slice_result){.record = SLICE_NONE, .event = SLICE_NONE, .machine = SLICE_NONE};
+        *t.result = (struct slice_result){.record = SLICE_NONE,
+                                          .event = SLICE_NONE,
+                                          .machine = SLICE_NONE,
+                                          .predecessor = SLICE_NONE};
         t.result->code = c.follows && !launched(&out->results[i - 1]) ? out->results[i - 1].code
                                                                       : apply_command(&t, &c);
         state_settle(s);

@@ -217,6 +217,8 @@ enum slice_code apply_machine(struct step *t, const struct command *c)
     case COMMAND_START:
     case COMMAND_STAMP:
     case COMMAND_UNTIL:
+    case COMMAND_ACCESS:
+    case COMMAND_SUCCEEDING:
     default:
         FLY_UNREACHABLE();
     }

@@ -40,6 +40,14 @@ enum slice_code apply_care(struct step *t, const struct command *c);
 void apply_care_after(struct step *t, const struct slice_record *r);
 /* Like apply_lead_lifetimes, for the claims of cleanings. */
 void apply_lead_cares(struct step *t);
+/* apply_record.c. The key's last life begins. */
+void apply_last_life(struct step *t, uint32_t slot);
+/* The key's record becomes a VM of the launch's machine, as yet without a state or an event. */
+struct slice_record *apply_create_vm(struct step *t, const struct command *c, uint32_t slot);
+/* apply_access.c. ACCESS. */
+enum slice_code apply_access(struct step *t, const struct command *c);
+/* A launch with a predecessor, which has been judged, gets the key's record in `slot`. */
+void apply_succession(struct step *t, const struct command *c, uint32_t slot);
 /* apply_booking.c. The record of a launch becomes a booking. */
 void apply_book(struct step *t, const struct vm_terms *terms, struct slice_record *r);
 /* DESTROY or EXPIRE of a booking. False: it stays. */

@@ -88,13 +88,13 @@ int64_t slice_extended_end(const struct slice_record *r, int64_t end_ms)
 
 /* A missed booking needs no cleaning, but keeps its time in case the clock was wrong. */
 static bool is_time_free(const struct slice_state *s, uint32_t machine, uint32_t starts_s,
-                         uint32_t until_s, uint32_t clean_s)
+                         uint32_t until_s, uint32_t clean_s, uint64_t omitted)
 {
     const struct booking *b = NULL;
 
     for (uint32_t i = 0; (b = slice_booking_at(s, machine, i)) != NULL; i++) {
         const int64_t gap_s = b->missed ? 0 : clean_s;
-        if (starts_s < b->until_s + gap_s && b->starts_s < until_s + gap_s) {
+        if (b->vm != omitted && starts_s < b->until_s + gap_s && b->starts_s < until_s + gap_s) {
             return false;
         }
     }
@@ -143,13 +143,15 @@ uint32_t booking_start_s(const struct vm_terms *terms, int64_t wall_ms)
     return terms->starts_s > wall_ms / 1000 ? terms->starts_s : (uint32_t)(wall_ms / 1000);
 }
 
-uint32_t slice_own_bookings(const struct slice_state *s, uint32_t machine, const char *subject)
+uint32_t slice_own_bookings(const struct slice_state *s, uint32_t machine, const char *subject,
+                            uint64_t omitted)
 {
     const uint32_t count = slice_machine_at(s, machine)->bookings;
     uint32_t own = 0;
 
     for (uint32_t i = 0; count >= BOOKINGS_OWN_MAX && i < count; i++) {
-        own += slice_vm_is_of(s, slice_vm_find(s, slice_booking_at(s, machine, i)->vm), subject);
+        const uint64_t vm = slice_booking_at(s, machine, i)->vm;
+        own += vm != omitted && slice_vm_is_of(s, slice_vm_find(s, vm), subject);
     }
     return own;
 }
@@ -162,9 +164,10 @@ bool slice_may_book(const struct slice_state *s, uint32_t machine, const char *s
     const int64_t boundary_ms = slice_time_at(now, booking_boundary_ms(starts_s, clean_s));
 
     return terms->whole && terms->lease_s == 0 && starts_s < terms->until_s &&
-           is_time_free(s, machine, starts_s, terms->until_s, clean_s) &&
-           !booking_calendar_is_full(terms->calendar, slice_machine_at(s, machine)->bookings,
-                                     slice_own_bookings(s, machine, subject)) &&
+           is_time_free(s, machine, starts_s, terms->until_s, clean_s, terms->predecessor) &&
+           !booking_calendar_is_full(
+               terms->calendar, slice_machine_at(s, machine)->bookings - (terms->predecessor != 0),
+               slice_own_bookings(s, machine, subject, terms->predecessor)) &&
            (is_maintenance(terms) ||
             !is_held_beyond(s, machine, now, boundary_ms + BOOKING_SLACK_MS));
 }
@@ -191,7 +194,7 @@ bool calendar_add(struct slice_state *s, const struct slice_record *r)
                               r->tenure.starts_s, r->tenure.until_s};
 
     if (slice_machine_at(s, r->machine)->bookings == BOOKINGS_MAX ||
-        !is_time_free(s, r->machine, b.starts_s, b.until_s, 0)) {
+        !is_time_free(s, r->machine, b.starts_s, b.until_s, 0, 0)) {
         return false;
     }
     struct calendar *c = chunks_write(&s->calendars, r->machine);

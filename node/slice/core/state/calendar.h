@@ -68,11 +68,13 @@ uint32_t booking_start_s(const struct vm_terms *terms, int64_t wall_ms);
  * STAY_ENDLESS, or INT64_MIN for an empty machine. O(records) if one of them has VMs. */
 void slice_last_ends(const struct slice_state *s, struct slice_now now, uint32_t first,
                      uint32_t count, int64_t *ends_ms);
-/* For applying a stored entry, whose result must never change. Everybody else asks placing.h. */
+/* For applying a stored entry, whose result must never change. Everybody else asks placing.h.
+ * A predecessor must be a booking of the machine, and does not count. */
 bool slice_may_book(const struct slice_state *s, uint32_t machine, const char *subject,
                     const struct vm_terms *terms, struct slice_now now);
 /* The subject's bookings of the machine; 0 while it has too few for a user's limit to matter. */
-uint32_t slice_own_bookings(const struct slice_state *s, uint32_t machine, const char *subject);
+uint32_t slice_own_bookings(const struct slice_state *s, uint32_t machine, const char *subject,
+                            uint64_t omitted);
 /* Whether COMMAND_START would give the booking its machine. */
 bool slice_booking_may_start(const struct slice_state *s, uint32_t machine, const struct booking *b,
                              int64_t wall_ms);

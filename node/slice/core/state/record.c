@@ -7,6 +7,7 @@
 #include "proto/base/check.h"
 #include "proto/model/booking.h"
 #include "proto/model/devices.h"
+#include "proto/model/guests.h"
 #include "proto/model/machine_labels.h"
 #include "proto/model/quota/quota.h"
 #include "proto/model/vmid.h"
@@ -206,6 +207,39 @@ static void open_remarks(const struct slice_state *s, const uint32_t strings[sta
     }
 }
 
+_Static_assert(FLY_GUESTS_SIZE - 1 <= 2 * SHARED_BYTES, "two strings hold the guests");
+_Static_assert(sizeof(uint64_t) + FLY_SUBJECT_SIZE <= SHARED_BYTES, "one holds the rest");
+
+static void take_access(struct slice_state *s, const struct vm_access *access,
+                        uint32_t out[static ACCESS_STRINGS])
+{
+    const size_t head = strnlen(access->guests, SHARED_BYTES);
+    const size_t name = strlen(access->offered_to);
+    uint8_t rest[SHARED_BYTES];
+
+    fly_store_u64(rest, access->continues);
+    memcpy(rest + sizeof(uint64_t), access->offered_to, name);
+    out[0] = shared_take(&s->strings, access->guests, head);
+    out[1] = shared_take(&s->strings, access->guests + head, strlen(access->guests + head));
+    out[2] = shared_take(&s->strings, rest,
+                         access->continues != 0 || name > 0 ? sizeof(uint64_t) + name : 0);
+    s->core.totals.extras = true;
+}
+
+static void open_access(const struct slice_state *s, const uint32_t strings[static ACCESS_STRINGS],
+                        bool pictured, struct vm_access *out)
+{
+    if (strings[0] != 0) {
+        copy_string(s, strings[0], pictured, out->guests);
+        copy_string(s, strings[1], pictured, out->guests + strlen(out->guests));
+    }
+    if (strings[2] != 0) {
+        const struct shared_string *rest = shared_at(&s->strings, strings[2], pictured);
+        out->continues = fly_load_u64((const uint8_t *)rest->bytes);
+        memcpy(out->offered_to, rest->bytes + sizeof(uint64_t), rest->size - sizeof(uint64_t));
+    }
+}
+
 static void take_tenure(struct slice_state *s, const struct slice_record *r, struct packed_run *run)
 {
     const struct vm_tenure *tenure = &r->tenure;
@@ -235,6 +269,9 @@ static void take_tenure(struct slice_state *s, const struct slice_record *r, str
     if (vm_tenure_has_remarks(tenure)) {
         take_remarks(s, tenure, run->tenure.strings + TENURE_STRINGS);
     }
+    if (vm_access_given(&tenure->access)) {
+        take_access(s, &tenure->access, run->tenure.strings + TENURE_STRINGS + REMARK_STRINGS);
+    }
     s->core.totals.sharing = true;
     s->core.totals.extras |= tenure->maintenance || tenure->former_end_ms != 0;
     s->core.totals.dated = s->core.totals.dated || tenure->starts_s != 0;
@@ -256,6 +293,7 @@ static void open_tenure(const struct slice_state *s, const struct packed_run *ru
     out->missed = run->missed;
     copy_string(s, run->tenure.strings[2], pictured, out->revoked_by);
     open_remarks(s, run->tenure.strings + TENURE_STRINGS, pictured, out);
+    open_access(s, run->tenure.strings + TENURE_STRINGS + REMARK_STRINGS, pictured, &out->access);
     if (run->tenure.strings[0] != 0) {
         const struct shared_string *head = shared_at(&s->strings, run->tenure.strings[0], pictured);
         const struct shared_string *rest = shared_at(&s->strings, run->tenure.strings[1], pictured);

@@ -16,6 +16,8 @@ enum {
     TENURE_STRINGS = 3, /* further ones: two parts of the devices, and who has revoked it */
     REASON_STRINGS = 3,
     REMARK_STRINGS = REASON_STRINGS + 1, /* and the additions */
+    ACCESS_STRINGS = 3, /* two parts of the guests, and the first reservation with the offer */
+    TENURE_STRINGS_MAX = TENURE_STRINGS + REMARK_STRINGS + ACCESS_STRINGS,
 };
 
 /* Times are of 48 bits: they last for 8,900 years. Numbers of strings are shared.h's. */
@@ -47,7 +49,7 @@ struct packed_tenure {
     uint32_t extended_s;
     uint32_t starts_s;
     uint32_t until_s;
-    uint32_t strings[TENURE_STRINGS + REMARK_STRINGS];
+    uint32_t strings[TENURE_STRINGS_MAX];
 };
 
 /* What runs in a VM, its partial reservation, its conditions and its tenure; by the slots of the

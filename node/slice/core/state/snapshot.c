@@ -11,6 +11,7 @@
 #include "node/slice/core/state/state_parts.h"
 #include "proto/base/check.h"
 #include "proto/model/devices.h"
+#include "proto/model/guests.h"
 #include "proto/model/vmid.h"
 
 #define MAGIC UINT32_C(0x53594c46) /* "FLYS" */
@@ -28,7 +29,7 @@ enum {
     RECORD_BYTES_MAX = 576,
     TENURE_BYTES_MAX = 29 + FLY_SUBJECT_SIZE + DEVICES_BYTES_MAX,
     REMARKS_BYTES_MAX = FLY_NOTE_SIZE + 8 * SLICE_ADDITIONS_MAX,
-    EXTRAS_BYTES_MAX = 1 + 8,
+    EXTRAS_BYTES_MAX = 1 + 8 + sizeof(struct vm_access),
     FINISHED_BYTES_MIN = 1 + FLY_KEY_RANDOM_SIZE,
     FINISHED_BYTES_MAX = 32 + FLY_SUBJECT_SIZE,
 };
@@ -327,7 +328,9 @@ static bool tenure_possible(const struct slice_record *r)
                     : t->limit_ms == 0 &&
                           (t->revoked_by[0] == '\0' || (!lives && t->end_reason[0] != '\0'))) &&
            (t->end_reason[0] == '\0' || t->revoked_by[0] != '\0') &&
-           (!has_devices || (lives && !t->whole));
+           (!has_devices || (lives && !t->whole)) &&
+           (!vm_access_given(&t->access) || (lives && t->reserved)) &&
+           (t->access.offered_to[0] == '\0' || (r->state == VM_STARTED && t->whole && !t->held));
 }
 
 /* The two bytes that a minted key ends in take longer than all else here: they count where the key
@@ -407,8 +410,7 @@ static bool queue_in_order(const struct slice_state *s, const struct slice_recor
 /* The tables have room for what any log makes; only a damaged snapshot has more. */
 static bool strings_fit(const struct slice_state *s)
 {
-    return s->strings.count + RECORD_STRINGS_MAX + TENURE_STRINGS + REMARK_STRINGS <=
-           s->strings.max;
+    return s->strings.count + RECORD_STRINGS_MAX + TENURE_STRINGS_MAX <= s->strings.max;
 }
 
 /* Looking for each key and VM would take half of the time. Snapshots of many are read that way only

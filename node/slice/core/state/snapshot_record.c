@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "proto/model/devices.h"
+#include "proto/model/guests.h"
 #include "proto/model/vmid.h"
 
 /* --- versions 1 to 3: every field, every time --- */
@@ -123,15 +124,22 @@ enum {
 enum {
     EXTRA_MAINTENANCE = 1,
     EXTRA_FORMER_END = 2,
-    EXTRA_LAST = EXTRA_FORMER_END,
+    EXTRA_ACCESS = 4,
+    EXTRA_LAST = EXTRA_ACCESS,
 };
 
 static void put_extras(struct fly_writer *w, const struct vm_tenure *tenure)
 {
     fly_put_u8(w, (tenure->maintenance ? EXTRA_MAINTENANCE : 0) |
-                      (tenure->former_end_ms != 0 ? EXTRA_FORMER_END : 0));
+                      (tenure->former_end_ms != 0 ? EXTRA_FORMER_END : 0) |
+                      (vm_access_given(&tenure->access) ? EXTRA_ACCESS : 0));
     if (tenure->former_end_ms != 0) {
         fly_put_u64(w, (uint64_t)tenure->former_end_ms);
+    }
+    if (vm_access_given(&tenure->access)) {
+        fly_put_string8(w, tenure->access.guests);
+        fly_put_string8(w, tenure->access.offered_to);
+        fly_put_u64(w, tenure->access.continues);
     }
 }
 
@@ -143,6 +151,12 @@ static void get_extras(struct fly_reader *r, struct vm_tenure *out)
     if ((flags & EXTRA_FORMER_END) != 0) {
         out->former_end_ms = (int64_t)fly_get_u64(r);
         r->failed = r->failed || out->former_end_ms <= 0 || out->held || !out->reserved;
+    }
+    if ((flags & EXTRA_ACCESS) != 0) {
+        fly_get_string8(r, out->access.guests, sizeof out->access.guests);
+        fly_get_string8(r, out->access.offered_to, sizeof out->access.offered_to);
+        out->access.continues = fly_get_u64(r);
+        r->failed = r->failed || !vm_access_given(&out->access) || !vm_access_ok(&out->access);
     }
     r->failed = r->failed || flags >= 2 * EXTRA_LAST || (out->maintenance && out->starts_s == 0);
 }

@@ -35,9 +35,8 @@ static struct table_sizes sizes_of(const struct slice_config *config)
 {
     uint64_t by_memory = config->memory_max / SLICE_RECORD_BYTES;
     uint32_t records = by_memory > config->records_max ? (uint32_t)by_memory : config->records_max;
-    uint64_t strings =
-        (RECORD_STRINGS_MAX + TENURE_STRINGS + REMARK_STRINGS) * (uint64_t)config->records_max +
-        2 * (uint64_t)config->machines_max + config->memory_max / SLICE_STRING_BYTES;
+    uint64_t strings = (RECORD_STRINGS_MAX + TENURE_STRINGS_MAX) * (uint64_t)config->records_max +
+                       2 * (uint64_t)config->machines_max + config->memory_max / SLICE_STRING_BYTES;
 
     return (struct table_sizes){
         .records = records,
@@ -429,14 +428,23 @@ bool state_has_room_for_tenure(const struct slice_state *s)
            SHARED_MAX;
 }
 
-bool state_has_room_for_remarks(const struct slice_state *s)
+static bool has_room_for_strings(const struct slice_state *s, uint32_t strings)
 {
     const struct slice_totals *sum = &s->core.totals;
-    const uint32_t strings = TENURE_STRINGS + REMARK_STRINGS;
 
     return s->strings.count + sum->machines_max + RECORD_STRINGS_MAX + strings <= SHARED_MAX &&
            (sum->memory_max == 0 ||
             slice_memory_used(s) + (uint64_t)strings * SLICE_STRING_BYTES <= sum->memory_max);
+}
+
+bool state_has_room_for_remarks(const struct slice_state *s)
+{
+    return has_room_for_strings(s, TENURE_STRINGS + REMARK_STRINGS);
+}
+
+bool state_has_room_for_access(const struct slice_state *s)
+{
+    return has_room_for_strings(s, ACCESS_STRINGS);
 }
 
 void state_expect(struct slice_state *s, uint32_t records, bool unseen)

@@ -108,6 +108,7 @@ struct vm_tenure {
     /* Never of a held VM: its latest end before it was shortened for being idle, in slice time.
      * INT64_MAX: it had none; 0: it was not. */
     int64_t former_end_ms;
+    struct vm_access access;
     /* Its remarks: */
     char end_reason[FLY_NOTE_SIZE];
     uint64_t additions[SLICE_ADDITIONS_MAX]; /* of its last PROLONGs, newest first; then zeros */
@@ -197,9 +198,10 @@ enum slice_code {
 
 struct slice_result {
     enum slice_code code;
-    uint32_t record;  /* slot of the key's or VM's record; SLICE_NONE */
-    uint32_t event;   /* index into effects.events; SLICE_NONE */
-    uint32_t machine; /* slot of one that changed, or on which something did; SLICE_NONE */
+    uint32_t record;      /* slot of the key's or VM's record; SLICE_NONE */
+    uint32_t event;       /* index into effects.events; SLICE_NONE */
+    uint32_t machine;     /* slot of one that changed, or on which something did; SLICE_NONE */
+    uint32_t predecessor; /* slot of the record that a launch has ended; SLICE_NONE */
 };
 
 struct slice_effects {
@@ -208,7 +210,7 @@ struct slice_effects {
     struct slice_result results[SLICE_BATCH_COMMANDS_MAX];
     enum command_type types[SLICE_BATCH_COMMANDS_MAX];
     uint32_t event_count;
-    struct event events[SLICE_BATCH_COMMANDS_MAX];
+    struct event events[2 * SLICE_BATCH_COMMANDS_MAX]; /* a launch with a predecessor has two */
 };
 
 /* Counters of the whole state, all kept by apply. */

@@ -88,6 +88,7 @@ bool state_has_room(const struct slice_state *s);
 /* Whether every replica has room for the strings of one more tenure. */
 bool state_has_room_for_tenure(const struct slice_state *s);
 bool state_has_room_for_remarks(const struct slice_state *s);
+bool state_has_room_for_access(const struct slice_state *s);
 struct slice_machine *state_machine_write(struct slice_state *s, uint32_t slot);
 /* Opened for a change, which counts from the next state_settle on. */
 struct slice_record *state_record_write(struct slice_state *s, uint32_t slot);

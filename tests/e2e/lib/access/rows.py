@@ -280,6 +280,8 @@ app("GET /logs", SHARED, "shop")
 for verb in "stop", "start", "restart":
     http("POST /v1/vms/{id}/" + verb, SHARED, "/v1/vms/{vm}/" + verb)
 rpc("Edge/Extend", OWNER, {"vm": "{vm}", "ttl_s": 60}, unmet="runs a program")
+rpc("Edge/ChangeAccess", OWNER, {"vm": "{vm}", "change": "ACCESS_CHANGE_ALLOWED", "user": "somebody"},
+    unmet="not a reservation")
 rpc("Edge/Lease", OWNER, {"vm": "{vm}", "lease_s": 60}, unmet="runs a program")
 rpc("Edge/Lease", OWNER, {"vm": "{vm}", "release": True}, unmet="not held")
 http("POST /v1/vms/{id}/extend", OWNER, "/v1/vms/{vm}/extend", {"ttl": 60}, unmet="runs a program")

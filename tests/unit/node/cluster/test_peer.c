@@ -126,6 +126,7 @@ static const struct {
     {"fly.v1.Edge/Status", SOME, TOKEN_SCOPE_READ, 0},
     {"fly.v1.Edge/Destroy", SOME, TOKEN_SCOPE_DESTROY, 0},
     {"fly.v1.Edge/Extend", SOME, TOKEN_SCOPE_LAUNCH, 0},
+    {"fly.v1.Edge/ChangeAccess", SOME, TOKEN_SCOPE_LAUNCH, 0},
     {"fly.v1.Edge/Lease", SOME, TOKEN_SCOPE_LAUNCH, 0},
     {"fly.v1.Edge/Watch", SOME, TOKEN_SCOPE_WATCH, 0},
     {"fly.v1.Edge/Candidates", SOME, TOKEN_SCOPE_READ, 0},

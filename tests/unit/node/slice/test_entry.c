@@ -117,6 +117,15 @@ static struct command some_command(enum command_type type)
         c = some_command(COMMAND_EXTEND);
         c.end_s = 1800003600;
         return c;
+    case COMMAND_ACCESS:
+        c.vm = 1234567;
+        c.access = ACCESS_OFFERED;
+        memcpy(c.name, "ben", 4);
+        return c;
+    case COMMAND_SUCCEEDING:
+        c = some_command(COMMAND_DATED);
+        c.terms.predecessor = 1234567;
+        return c;
     case COMMAND_PROLONG:
         c.vm = 1234567;
         c.ttl_s = 60;
