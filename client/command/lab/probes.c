@@ -170,6 +170,7 @@ static bool step(const struct probe_method *method, struct running *r, bool is_r
     (void)waitid(P_PID, (id_t)r->process, &end, WEXITED | WNOHANG | WNOWAIT);
     if (end.si_pid != 0) {
         const int status = end_command(r);
+        r->probe->exit_code = WIFEXITED(status) ? WEXITSTATUS(status) : -1;
         conclude(r, tend_result_of(status), probe_status_text(status, text));
     } else if (is_late) {
         (void)end_command(r);
@@ -220,6 +221,7 @@ void probes_run(const struct probe_method *method, struct probe *probes, size_t 
     FLY_CHECK(all != NULL && most <= CONNECTIONS_MAX);
     for (size_t i = 0; i < count; i++) {
         probes[i].result = TEND_UNCHECKED;
+        probes[i].exit_code = -1;
         probes[i].note[0] = probes[i].output[0] = '\0';
     }
     for (size_t next = 0; (next < count || running > 0) && goes_on(user);) {

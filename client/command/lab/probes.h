@@ -15,6 +15,7 @@ struct probe_method {
 struct probe {
     Fly__V1__Vm vm; /* its machine and variables; the texts are borrowed */
     enum tend_result result;
+    int exit_code;              /* of a command that has exited in time; otherwise -1 */
     char note[FLY_NOTE_SIZE];   /* for every user: why it has failed, or could not be checked */
     char output[FLY_NOTE_SIZE]; /* only for tend's log: the same with the end of the output */
 };

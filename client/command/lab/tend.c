@@ -22,6 +22,8 @@
 #include "fly/v1/tending.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/model/idle.h"
+#include "proto/model/workload.h"
 
 enum {
     KEY_CHECK = 0x200,
@@ -32,8 +34,12 @@ enum {
     KEY_CHECK_TIMEOUT,
     KEY_LEASE,
     KEY_JOBS,
+    KEY_IDLE,
+    KEY_IDLE_GRACE,
 };
 enum { TEND_EVERY_S = 10, TEND_CHECK_TIMEOUT_S = 10, TEND_JOBS = 32, TEND_TIME_MAX_S = 3600 };
+enum { TEND_GRACE_S = 30 * 60 };
+enum { STARTER, CHECKER, IDLER, CHILDREN };
 enum {
     WAIT_MS = 4000,  /* of a call for work; a silent edge costs about as much again */
     CALL_MS = 12000, /* with several edges, a call gets half of it */
@@ -47,7 +53,7 @@ struct child {
 };
 
 static int lifeline_end = -1;    /* a signal handler writes to it */
-static const char *check_option; /* given, and only for --check */
+static const char *check_option; /* given, and only for --check or --idle */
 static const char *clean_option; /* likewise for --clean */
 
 static int64_t read_time(const char *option, const char *value, int least_s)
@@ -60,6 +66,18 @@ static int64_t read_time(const char *option, const char *value, int least_s)
                       least_s);
     }
     return ms;
+}
+
+static uint32_t read_grace(const char *value)
+{
+    int64_t ms = 0;
+
+    if (!fly_duration_parse(command_plain(value), &ms) || ms / 1000 < IDLE_GRACE_MIN_S ||
+        ms / 1000 > WORKLOAD_TTL_MAX_S) {
+        command_usage("--idle-grace: invalid duration '%.40s': must be %dm to %dd, such as 30m",
+                      value, IDLE_GRACE_MIN_S / 60, WORKLOAD_TTL_MAX_S / 86400);
+    }
+    return (uint32_t)(ms / 1000);
 }
 
 /* A missing script would otherwise show only when it closes a machine. */
@@ -108,6 +126,10 @@ static void take(int key, const char *value, void *user)
         tend->clean = read_command("--clean", value, tend->clean);
     } else if (key == KEY_CLEAN_SHARE) {
         tend->clean_share = read_command(clean_option = "--clean-share", value, tend->clean_share);
+    } else if (key == KEY_IDLE) {
+        tend->idle = read_command("--idle", value, tend->idle);
+    } else if (key == KEY_IDLE_GRACE) {
+        tend->grace_s = read_grace(value);
     } else if (key == KEY_WHERE) {
         machine_take_where(value, tend->where);
     } else if (key == KEY_EVERY) {
@@ -130,11 +152,15 @@ static void check_options(const struct tend *tend)
     if (clean_option != NULL && tend->clean == NULL) {
         command_usage("%s needs --clean", clean_option);
     }
-    if (check_option != NULL && !probe_method_given(&tend->check)) {
-        command_usage("%s needs --check", check_option);
+    if (tend->grace_s != 0 && tend->idle == NULL) {
+        command_usage("--idle-grace needs --idle");
     }
-    if (tend->clean == NULL && !probe_method_given(&tend->check)) {
-        command_usage("give --check, --clean or both, as in --check tcp:22 --clean ./wipe.sh");
+    if (check_option != NULL && !probe_method_given(&tend->check) && tend->idle == NULL) {
+        command_usage("%s needs --check or --idle", check_option);
+    }
+    if (tend->clean == NULL && !probe_method_given(&tend->check) && tend->idle == NULL) {
+        command_usage(
+            "give --check, --clean or both, or --idle, as in --check tcp:22 --clean ./wipe.sh");
     }
 }
 
@@ -223,7 +249,7 @@ static bool is_refused(const struct failure *failure)
             failure->status == FLY_FAILED_PRECONDITION);
 }
 
-static int serve(struct tend *tend, struct child *starter, struct child *checker)
+static int serve(struct tend *tend, struct child children[static CHILDREN])
 {
     Fly__V1__TendWorkRequest request = FLY__V1__TEND_WORK_REQUEST__INIT;
     struct command *command = &tend->command;
@@ -237,7 +263,8 @@ static int serve(struct tend *tend, struct child *starter, struct child *checker
         Fly__V1__Tender tender = tend_describe(tend);
         request.tender = &tender;
         pause_ms = RETRY_MS;
-        if (has_died(starter) || has_died(checker)) {
+        if (has_died(&children[STARTER]) || has_died(&children[CHECKER]) ||
+            has_died(&children[IDLER])) {
             code = tend_stops(tend, 0) ? code
                                        : command_fail_text(command, "a process of tend has died");
         } else if (session_call(&command->session, &rpc_tending_work, &request.base, CALL_MS,
@@ -246,7 +273,8 @@ static int serve(struct tend *tend, struct child *starter, struct child *checker
                 command_say(command, "the cluster answers again");
             }
             failures = 0;
-            pause_ms = offer_work(tend, starter, (const Fly__V1__TendWorkReply *)reply.message);
+            pause_ms =
+                offer_work(tend, &children[STARTER], (const Fly__V1__TendWorkReply *)reply.message);
             context_renew(&command->settings, command->session.ca_pem);
         } else if (failure.status == FLY_UNAUTHENTICATED && command_reread_token(command)) {
             pause_ms = 0;
@@ -282,7 +310,7 @@ static int announce(struct tend *tend)
     return code;
 }
 
-static int connect_and_serve(struct tend *tend, struct child *starter, struct child *checker)
+static int connect_and_serve(struct tend *tend, struct child children[static CHILDREN])
 {
     Fly__V1__TendWorkRequest request = FLY__V1__TEND_WORK_REQUEST__INIT;
     Fly__V1__Tender tender = tend_describe(tend);
@@ -302,15 +330,17 @@ static int connect_and_serve(struct tend *tend, struct child *starter, struct ch
     if (code != EXIT_DONE) {
         return code;
     }
-    if (checker->pid > 0) {
-        (void)send(checker->socket, "", 1, MSG_NOSIGNAL);
+    for (size_t i = CHECKER; i <= IDLER; i++) {
+        if (children[i].pid > 0) {
+            (void)send(children[i].socket, "", 1, MSG_NOSIGNAL);
+        }
     }
-    return serve(tend, starter, checker);
+    return serve(tend, children);
 }
 
 static int run(struct tend *tend)
 {
-    struct child children[2] = {{.socket = -1}, {.socket = -1}};
+    struct child children[CHILDREN] = {{.socket = -1}, {.socket = -1}, {.socket = -1}};
     int ends[2] = {-1, -1};
     int code = EXIT_DONE;
 
@@ -325,10 +355,12 @@ static int run(struct tend *tend)
     tend->lifeline = ends[0];
     lifeline_end = ends[1];
     if (has_lifeline &&
-        (tend->clean == NULL || start_child(tend, &children[0], tend_starter_run)) &&
-        (!probe_method_given(&tend->check) || start_child(tend, &children[1], tend_checker_run))) {
+        (tend->clean == NULL || start_child(tend, &children[STARTER], tend_starter_run)) &&
+        (tend->idle == NULL || start_child(tend, &children[IDLER], tend_idler_run)) &&
+        (!probe_method_given(&tend->check) ||
+         start_child(tend, &children[CHECKER], tend_checker_run))) {
         handle_signals(on_signal);
-        code = connect_and_serve(tend, &children[0], &children[1]);
+        code = connect_and_serve(tend, children);
     } else {
         command_say(&tend->command, "cannot start a process: %s", strerror(errno));
         code = EXIT_ERROR;
@@ -350,8 +382,10 @@ int command_machines_tend(int argc, char **argv)
         {"clean", KEY_CLEAN, "COMMAND", 0, "Clean a machine that has no holder left", 0},
         {"clean-share", KEY_CLEAN_SHARE, "COMMAND", 0,
          "Clean up after a share that ends beside other holders (default: it is free at once)", 0},
+        {"idle", KEY_IDLE, "COMMAND", 0, "Shorten each reservation for which this exits 10", 0},
+        {"idle-grace", KEY_IDLE_GRACE, "TIME", 0, "It then ends after this time (default: 30m)", 0},
         {"where", KEY_WHERE, "CONDITION", 0, MACHINE_WHERE_HELP, 0},
-        {"check-every", KEY_EVERY, "TIME", 0, "Interval of the checks (default: 10s)", 0},
+        {"check-every", KEY_EVERY, "TIME", 0, "Interval of --check and --idle (default: 10s)", 0},
         {"check-timeout", KEY_CHECK_TIMEOUT, "TIME", 0, "A slower check fails (default: 10s)", 0},
         {"jobs", KEY_JOBS, "N", 0, "Cleanings at once, and check commands at once (default: 32)",
          0},
@@ -379,6 +413,7 @@ int command_machines_tend(int argc, char **argv)
 
     command_begin(&tend.command, &spec, argc, argv);
     check_options(&tend);
+    tend.grace_s = tend.grace_s != 0 ? tend.grace_s : TEND_GRACE_S;
     tend.json = tend.command.json;
     return command_end(&tend.command, run(&tend));
 }

@@ -136,26 +136,6 @@ static void report(struct checker *c)
     }
 }
 
-/* An edge that is cut off would list no machine to check. It refuses this call, and the session
- * then moves on. The first process reports an outage. */
-static bool find_edge(struct tend *tend)
-{
-    Fly__V1__TendWorkRequest request = FLY__V1__TEND_WORK_REQUEST__INIT;
-    Fly__V1__Tender tender = tend_describe(tend);
-    struct rpc_reply reply = {0};
-    struct failure failure = {0};
-
-    request.tender = &tender;
-    tend->command.session.stop_fd = tend->lifeline;
-    const enum fly_status status =
-        session_call_again(&tend->command.session, &rpc_tending_work, &request.base,
-                           tend->command.timeout_ms, &reply, &failure);
-    rpc_reply_fini(&reply);
-    failure_fini(&failure);
-    tend->command.session.stop_fd = -1;
-    return status == FLY_OK;
-}
-
 static void run_round(struct checker *c)
 {
     struct command *command = &c->tend->command;
@@ -164,7 +144,7 @@ static void run_round(struct checker *c)
     session_limit(&command->session, 0, 0);
     c->list = (struct machine_list){0};
     memcpy(c->list.where, c->tend->where, sizeof c->list.where);
-    if (find_edge(c->tend) && machine_list_fetch(command, "", "", 0, &c->list) == EXIT_DONE) {
+    if (tend_find_edge(c->tend) && machine_list_fetch(command, "", "", 0, &c->list) == EXIT_DONE) {
         check_all(c);
         if (goes_on(c->tend)) {
             tell_of_round(c);

@@ -7,6 +7,7 @@
 
 #include "client/cli/print.h"
 #include "client/lib/output/shape.h"
+#include "fly/v1/tending.rpc.h"
 #include "proto/base/clock.h"
 #include "proto/base/program.h"
 #include "proto/base/text.h"
@@ -23,6 +24,24 @@ Fly__V1__Tender tend_describe(struct tend *tend)
     tender.failing_checks = atomic_load(&tend->shared->failing_checks);
     tender.unrunnable_checks = atomic_load(&tend->shared->unrunnable_checks);
     return tender;
+}
+
+bool tend_find_edge(struct tend *tend)
+{
+    Fly__V1__TendWorkRequest request = FLY__V1__TEND_WORK_REQUEST__INIT;
+    Fly__V1__Tender tender = tend_describe(tend);
+    struct rpc_reply reply = {0};
+    struct failure failure = {0};
+
+    request.tender = &tender;
+    tend->command.session.stop_fd = tend->lifeline;
+    const enum fly_status status =
+        session_call_again(&tend->command.session, &rpc_tending_work, &request.base,
+                           tend->command.timeout_ms, &reply, &failure);
+    rpc_reply_fini(&reply);
+    failure_fini(&failure);
+    tend->command.session.stop_fd = -1;
+    return status == FLY_OK;
 }
 
 pid_t tend_fork(struct tend *tend)

@@ -2,6 +2,7 @@
  * tend_parts - what the processes of `flyrpc machines tend` share.
  *
  *     tend (asks for work) ─┬─ checker ── check commands
+ *                           ├─ idler ── commands of --idle
  *                           └─ starter ── cleaner (one for each cleaning) ── guard ── command
  *
  * Each process blocks only on its own job, so no slow check or call delays a renewal. A guard must
@@ -34,6 +35,8 @@ struct tend {
     struct probe_method check; /* zero: no machine is checked */
     const char *clean;         /* NULL: no machine is cleaned */
     const char *clean_share;   /* may be NULL */
+    const char *idle;          /* NULL: no reservation is shortened */
+    uint32_t grace_s;
     char where[FLY_WHERE_SIZE];
     int64_t every_ms;
     uint32_t lease_s;
@@ -52,7 +55,8 @@ struct tend_offer {
     char machines[TEND_OFFER_MAX][FLY_NAME_SIZE];
 };
 
-/* The lives of the children. The checker waits for one message on its socket. */
+/* The lives of the children. The first two wait for one message on their sockets. */
+void tend_idler_run(struct tend *tend, int socket);
 void tend_checker_run(struct tend *tend, int socket);
 void tend_starter_run(struct tend *tend, int socket);
 enum tend_attempt tend_cleaner_run(struct tend *tend, const char *machine,
@@ -60,6 +64,9 @@ enum tend_attempt tend_cleaner_run(struct tend *tend, const char *machine,
 
 /* How this tend describes itself in a call for work. The result borrows from `tend`. */
 Fly__V1__Tender tend_describe(struct tend *tend);
+/* An edge that is cut off would list no machine to check. It refuses this call, and the session
+ * then moves on. The first process reports an outage. */
+bool tend_find_edge(struct tend *tend);
 /* Like fork. The child gets a session of its own, so that only tend hears the terminal. */
 pid_t tend_fork(struct tend *tend);
 /* Returns whether the lifeline closes within this time. */
