@@ -242,6 +242,7 @@ void launching_fill_request(const struct launching_spec *spec, char *names[stati
     request->starts_at_ms = spec->starts_ms;
     request->ends_at_ms = spec->ends_ms;
     request->nested = spec->nested;
+    request->maintenance = spec->maintenance;
 }
 
 size_t launching_fill_parts(const struct launching_spec *spec, struct launching_parts *out)

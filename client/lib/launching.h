@@ -54,6 +54,7 @@ struct launching_spec {
     int64_t starts_ms; /* these two: as in fly.v1.LaunchRequest */
     int64_t ends_ms;
     bool nested;
+    bool maintenance;
     /* Its further parts. Each only describes machines, and names its VMs. */
     const struct launching_spec *more;
     size_t more_count;

@@ -5,6 +5,7 @@
 #include "dash/api/detached.h"
 #include "dash/api/lifetime.h"
 #include "dash/api/line.h"
+#include "dash/api/maintenance.h"
 #include "dash/api/quotas.h"
 #include "dash/api/task.h"
 #include "dash/api/teams.h"
@@ -133,6 +134,7 @@ const struct api_route api_routes[] = {
      api_uncordon_machine},
     {HTTP_POST, "/v1/machines/{name}/ready", TOKEN_SCOPE_ADMIN, "declareMachineReady",
      declare_machine_ready},
+    {HTTP_POST, "/v1/maintenances", TOKEN_SCOPE_ADMIN, "maintainMachines", api_maintain},
     {HTTP_GET, "/v1/tending", TOKEN_SCOPE_READ, "getTending", get_tending},
     {HTTP_GET, "/v1/candidates", TOKEN_SCOPE_READ, "listCandidates", api_get_candidates},
     {HTTP_GET, "/v1/line", TOKEN_SCOPE_READ, "listWaiters", api_list_waiters},

@@ -160,7 +160,7 @@ bool front_launch_places(struct front *f, struct rpc_call *call, const Fly__V1__
                                                   front_launch_regions(f, call, regions, spec) &&
                                                   take_candidates(f, call, q, spec);
 
-    if (valid && !workload_given(&spec->workload)) {
+    if (valid && !workload_given(&spec->workload) && !is_maintenance(&spec->terms)) {
         drop_offline(f, spec);
     }
     return valid;

@@ -19,7 +19,7 @@
 #include "proto/base/check.h"
 
 command_main command_cordon, command_drain, command_machines_apply, command_machines_export,
-    command_machines_ready, command_uncordon;
+    command_machines_maintain, command_machines_ready, command_uncordon;
 
 enum { KEY_REGION = 1, KEY_NAME, KEY_LIMIT, KEY_WHERE };
 
@@ -149,6 +149,8 @@ COMMAND_MAIN(command_machines)
         {"uncordon", command_uncordon, "Allow new VMs on a node or machine again", "beta"},
         {"ready", command_machines_ready, "Declare a machine clean and working", "pi-01"},
         {"drain", command_drain, "Cordon a node or machine and move its VMs elsewhere", "beta"},
+        {"maintain", command_machines_maintain, "Book listed machines for a maintenance",
+         "--where rack=3 --at \"tue 9:00\" --until 12:00 --reason firmware"},
         {"tend", command_machines_tend, "Check listed machines, and clean them after each use",
          "--check tcp:22 --clean ./wipe.sh"},
         {"remove", command_machines_remove, "Remove a machine from the cluster", NULL},

@@ -60,10 +60,11 @@ static const char *describe(const Fly__V1__Vm *vm, holding_clock *clock,
         return out;
     }
     fly_text_append(out, HOLDING_TEXT_SIZE, &used, "%s's %s %s (%s) on %s", vm->subject,
-                    vm->state == FLY__V1__VM_STATE__VM_STATE_BOOKED ? "booking"
-                    : vm->reserved                                  ? "reservation"
-                    : is_allocation                                 ? "allocation"
-                                                                    : "VM",
+                    vm->maintenance                                   ? "maintenance"
+                    : vm->state == FLY__V1__VM_STATE__VM_STATE_BOOKED ? "booking"
+                    : vm->reserved                                    ? "reservation"
+                    : is_allocation                                   ? "allocation"
+                                                                      : "VM",
                     vm->name, vm->id, vm->machine);
     if (is_allocation && vm->state != FLY__V1__VM_STATE__VM_STATE_DESTROYED) {
         fly_text_append(out, HOLDING_TEXT_SIZE, &used, ", %s", holding_until_by(clock, vm, until));
