@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "client/lib/output/shape_care.h"
+#include "dash/api/cordon.h"
 #include "dash/api/detached.h"
 #include "dash/api/lifetime.h"
 #include "dash/api/line.h"
@@ -135,6 +136,10 @@ const struct api_route api_routes[] = {
     {HTTP_POST, "/v1/machines/{name}/ready", TOKEN_SCOPE_ADMIN, "declareMachineReady",
      declare_machine_ready},
     {HTTP_POST, "/v1/maintenances", TOKEN_SCOPE_ADMIN, "maintainMachines", api_maintain},
+    {HTTP_GET, "/v1/restored-machines", TOKEN_SCOPE_READ, "listRestoredMachines",
+     api_list_restored_machines},
+    {HTTP_POST, "/v1/restored-machines/open", TOKEN_SCOPE_ADMIN, "openRestoredMachines",
+     api_open_restored_machines},
     {HTTP_GET, "/v1/tending", TOKEN_SCOPE_READ, "getTending", get_tending},
     {HTTP_GET, "/v1/candidates", TOKEN_SCOPE_READ, "listCandidates", api_get_candidates},
     {HTTP_GET, "/v1/line", TOKEN_SCOPE_READ, "listWaiters", api_list_waiters},

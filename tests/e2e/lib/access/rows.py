@@ -137,6 +137,8 @@ rpc("MachinesFile/Export MachinesFile/CloseRestored MachinesFile/OpenRestored", 
 rpc("MachinesFile/RestoreBooking", ADMIN, unmet="a booking needs")
 http("POST /v1/machines/{name}/cordon", ADMIN, "/v1/machines/nothing/cordon", unmet="no machine")
 http("POST /v1/machines/{name}/uncordon", ADMIN, "/v1/machines/a/uncordon")
+http("GET /v1/restored-machines", USERS)
+http("POST /v1/restored-machines/open", ADMIN)
 http("POST /v1/machines/{name}/ready", ADMIN, "/v1/machines/nothing/ready", unmet="no machine")
 rpc("Tending/DeclareReady", ADMIN, {"machine": "nothing"}, unmet="no machine")
 rpc("Tending/Work", ADMIN, {"tender": {"id": 1}})
