@@ -10,6 +10,7 @@
 #include "dash/api/quotas.h"
 #include "dash/api/task.h"
 #include "dash/api/teams.h"
+#include "dash/api/timeline.h"
 #include "fly/v1/edge.rpc.h"
 #include "fly/v1/tending.rpc.h"
 
@@ -142,6 +143,7 @@ const struct api_route api_routes[] = {
      api_open_restored_machines},
     {HTTP_GET, "/v1/tending", TOKEN_SCOPE_READ, "getTending", get_tending},
     {HTTP_GET, "/v1/candidates", TOKEN_SCOPE_READ, "listCandidates", api_get_candidates},
+    {HTTP_GET, "/v1/timeline", TOKEN_SCOPE_READ, "getTimeline", api_get_timeline},
     {HTTP_GET, "/v1/line", TOKEN_SCOPE_READ, "listWaiters", api_list_waiters},
     {HTTP_POST, "/v1/line", TOKEN_SCOPE_LAUNCH, "waitInLine", api_wait_in_line},
     {HTTP_DELETE, "/v1/line/{ticket}", TOKEN_SCOPE_LAUNCH, "leaveLine", api_leave_line},

@@ -247,6 +247,7 @@ rpc("LineNodes/Wait LineNodes/Leave LineNodes/List LineNodes/Wake LineNodes/Deta
 rpc("""TendingNodes/Claim TendingNodes/Renew TendingNodes/Finish TendingNodes/Report TendingNodes/DeclareReady
     TendingNodes/Tenders""", NODES)
 rpc("LineNodes/Announce LineNodes/Adopt LineNodes/Awaited", NODES)
+http("GET /v1/timeline", USERS)
 http("GET /v1/holdings", USERS, "/v1/holdings?user=somebody")
 rpc("Tending/Status", USERS)
 http("GET /v1/tending", USERS)
