@@ -483,7 +483,9 @@ static void put_holding(const Fly__V1__Vm *vm)
     if (vm->reserved && lives) {
         (void)snprintf(words, sizeof words, "%s%s",
                        vm->whole_machine ? "the whole machine" : "a part of the machine",
-                       vm->held ? ", while a command runs" : "");
+                       vm->held          ? ", while a command runs"
+                       : vm->maintenance ? ", for a maintenance"
+                                         : "");
         command_put_line("reserves", words);
     }
     command_put_line("created", vm->created_at_ms != 0 ? command_time_text(vm->created_at_ms, time)
@@ -494,6 +496,13 @@ static void put_holding(const Fly__V1__Vm *vm)
     }
     if (holding_end_ms(vm) != 0) {
         command_put_line("ends", command_time_text(holding_end_ms(vm), time));
+    }
+    if (vm->former_end_at_ms != 0 || vm->formerly_endless) {
+        (void)snprintf(words, sizeof words, "%s; it seemed idle, and may be extended %s",
+                       vm->formerly_endless ? "none"
+                                            : command_time_text(vm->former_end_at_ms, time),
+                       vm->formerly_endless ? "to any time" : "until then");
+        command_put_line("former end", words);
     }
     if (vm->revoked_by[0] != '\0' && lives) {
         (void)snprintf(words, sizeof words,
