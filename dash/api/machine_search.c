@@ -6,6 +6,7 @@
 
 #include "proto/base/check.h"
 #include "proto/model/machine_labels.h"
+#include "proto/model/text_search.h"
 
 static const char separators[] = " \t,";
 
@@ -50,7 +51,7 @@ void machine_search_fetch(struct machine_search *search, struct session *session
 static bool has_device(const struct devices *devices, const char *word)
 {
     for (size_t i = 0; i < FLY_ARRAY_COUNT(devices->kinds) && devices->kinds[i].count != 0; i++) {
-        if (strcasestr(devices->kinds[i].name, word) != NULL) {
+        if (text_search_finds(word, devices->kinds[i].name)) {
             return true;
         }
     }
@@ -69,8 +70,8 @@ static bool has_holder(const struct holders *holders, const struct picture_machi
     (void)snprintf(slice, sizeof slice, "%06x", machine->slice & 0xffffff);
     const struct machine_holders there = holders_of(holders, slice, machine->name);
     for (size_t i = 0; i < there.count; i++) {
-        if (strcasestr(there.vms[i]->subject, word) != NULL ||
-            strcasestr(there.vms[i]->name, word) != NULL) {
+        if (text_search_finds(word, there.vms[i]->subject) ||
+            text_search_finds(word, there.vms[i]->name)) {
             return true;
         }
     }
@@ -86,6 +87,27 @@ static bool is_region(const struct picture_region *region, const char *word)
            (at != NULL && (at == region->city || at[-1] == ' '));
 }
 
+/* A machine can be in several of these states at once. */
+static bool is_in_state(const struct picture_machine *machine, const char *word)
+{
+    const enum care_state care = machine_care_state(machine->care);
+    const struct {
+        const char *word;
+        bool holds;
+    } states[] = {{"down", care == CARE_DOWN},
+                  {"cleaning", care != CARE_NONE && care != CARE_DOWN},
+                  {"failing", machine_care_fails(machine->care)},
+                  {"cordoned", machine->cordoned},
+                  {"unreachable", machine->unreachable}};
+
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(states); i++) {
+        if (states[i].holds && strcasecmp(states[i].word, word) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool machine_search_matches(const struct machine_search *search, const struct picture *picture,
                             uint32_t index, const struct picture_machine *machine)
 {
@@ -94,9 +116,9 @@ bool machine_search_matches(const struct machine_search *search, const struct pi
     const char *word = search->words;
 
     for (size_t i = 0; matches && i < search->word_count; i++, word += strlen(word) + 1) {
-        matches = strcasestr(machine->name, word) != NULL ||
-                  strcasestr(details->labels, word) != NULL ||
-                  strcasestr(details->address, word) != NULL ||
+        matches = text_search_finds(word, machine->name) ||
+                  text_search_finds(word, details->labels) ||
+                  text_search_finds(word, details->address) || is_in_state(machine, word) ||
                   has_device(picture_devices(picture, index), word) ||
                   is_region(picture_region_at(picture, machine->region), word) ||
                   has_holder(&search->holders, machine, word);

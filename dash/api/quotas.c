@@ -1,9 +1,12 @@
 #include "dash/api/quotas.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "client/lib/output/shape.h"
 #include "client/lib/output/shape_quota.h"
+#include "client/lib/output/shape_reply.h"
+#include "dash/api/lifetime.h"
 #include "dash/api/task.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/model/quota/quota.h"
@@ -23,9 +26,10 @@ static json_t *quotas_json(const ProtobufCMessage *message)
         api_append(&unreachable, shape_text(reply->unreachable[i]));
     }
     const bool has_default = reply->default_quota != NULL && reply->default_quota->max != NULL;
-    return json_pack("{s:o,s:o,s:o,s:b,s:o}", "quotas", quotas, "default",
+    return json_pack("{s:o,s:o,s:o,s:o,s:b,s:o}", "quotas", quotas, "default",
                      has_default ? shape_quota(reply->default_quota) : json_null(), "unreachable",
-                     unreachable, "uncounted", (int)reply->uncounted, "destroy_policy",
+                     unreachable, "absent", shape_absent_peers(reply->absent, reply->n_absent),
+                     "uncounted", (int)reply->uncounted, "destroy_policy",
                      shape_text(reply->destroy_policy));
 }
 
@@ -103,7 +107,13 @@ static bool take_limits(struct http_call *call, json_t *object, Fly__V1__Quota *
             return false;
         }
         if (!json_is_null(value) && json_integer_value(value) < 1) {
-            api_refuse_input(call, "", "%s must be a positive whole number, or null", name);
+            char message[96];
+            (void)snprintf(message, sizeof message, "%s must be a positive whole number, or null",
+                           name);
+            api_refuse(call, &(struct api_refusal){.status = 400,
+                                                   .code = "INVALID_ARGUMENT",
+                                                   .message = message,
+                                                   .field = name});
             return false;
         }
         *limit = (uint64_t)json_integer_value(value);
@@ -125,8 +135,11 @@ static void set_quota(struct api *api, struct http_call *call, const char *subje
     Fly__V1__Quota quota = FLY__V1__QUOTA__INIT;
     Fly__V1__Use max = FLY__V1__USE__INIT;
     char devices[QUOTA_DEVICES_TEXT_SIZE] = "";
+    char confirm[8] = "";
+    const struct api_param param = {"confirm", confirm, sizeof confirm};
 
-    if (!api_params(call, NULL, 0)) {
+    if (!api_params(call, &param, 1) ||
+        !api_take_flag_param(call, "confirm", confirm, &request.confirmed)) {
         return;
     }
     const struct fly_bytes body = http_body(call);

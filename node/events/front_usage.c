@@ -19,6 +19,7 @@
 #include "node/events/history_query.h"
 #include "node/events/stored_events.h"
 #include "node/events/usage_machines.h"
+#include "node/server/absence.h"
 #include "node/server/forward.h"
 #include "node/server/front_timers.h"
 #include "proto/base/check.h"
@@ -409,6 +410,7 @@ static void answer(struct report *r, struct rpc_call *call)
 {
     Fly__V1__UsageReply reply = FLY__V1__USAGE_REPLY__INIT;
     struct slice_texts silent;
+    struct absent_peers absent = {.count = 0};
 
     for (const struct part *p = r->parts; p < r->parts + r->count; p++) {
         count_machines(r, p);
@@ -424,8 +426,11 @@ static void answer(struct report *r, struct rpc_call *call)
             slice_format(p->stored.tag, silent.texts[reply.n_unreachable]);
             silent.pointers[reply.n_unreachable] = silent.texts[reply.n_unreachable];
             reply.n_unreachable++;
+            absent_peers_add(&absent, r->front, p->stored.tag);
         }
     }
+    reply.absent = absent.pointers;
+    reply.n_absent = absent.count;
     rpc_call_reply(call, &reply.base);
 }
 

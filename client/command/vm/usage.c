@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "client/cli/absent_peer.h"
 #include "client/cli/arguments.h"
 #include "client/cli/command.h"
 #include "client/cli/dispatch.h"
@@ -140,8 +141,10 @@ static void say_limits(const struct command *command, const Fly__V1__UsageReply 
                     period_text(report->uncovered_until_ms, until));
     }
     for (size_t i = 0; i < report->n_unreachable; i++) {
-        command_say(command, "slice %s does not answer: some of its reservations may be missing",
-                    report->unreachable[i]);
+        char peer[ABSENT_PEER_TEXT_SIZE];
+        command_say(
+            command, "%s does not answer: some of its reservations may be missing",
+            absent_peer_text(report->unreachable[i], report->absent, report->n_absent, peer));
     }
     if (report->omitted_rows > 0) {
         command_say(command, "the %u smallest rows are left out: use --owner or --machine for them",

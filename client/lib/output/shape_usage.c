@@ -5,6 +5,7 @@
 
 #include "client/lib/output/csv.h"
 #include "client/lib/output/shape.h"
+#include "client/lib/output/shape_reply.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"
 
@@ -86,13 +87,14 @@ json_t *shape_usage(const ProtobufCMessage *message)
         (void)json_array_append_new(unreachable, shape_text(report->unreachable[i]));
     }
     return json_pack(
-        "{s:o,s:o,s:s,s:o,s:o,s:I,s:o,s:o,s:o}", "since", time_json(report->since_ms), "until",
+        "{s:o,s:o,s:s,s:o,s:o,s:I,s:o,s:o,s:o,s:o*}", "since", time_json(report->since_ms), "until",
         time_json(report->until_ms), "by", shape_usage_group(report->by), "rows",
         rows_json(report->rows, report->n_rows), "unused",
         rows_json(report->unused, report->n_unused), "omitted_rows",
         (json_int_t)report->omitted_rows, "total", row_json(report->total), "uncovered_until",
         report->uncovered_until_ms != 0 ? time_json(report->uncovered_until_ms) : json_null(),
-        "unreachable", unreachable);
+        "unreachable", unreachable, "absent",
+        report->n_absent > 0 ? shape_absent_peers(report->absent, report->n_absent) : NULL);
 }
 
 /* Both rows have their kinds sorted, and the total has them all. */
