@@ -140,6 +140,8 @@ http("POST /v1/machines/{name}/uncordon", ADMIN, "/v1/machines/a/uncordon")
 http("GET /v1/restored-machines", USERS)
 http("POST /v1/restored-machines/open", ADMIN)
 http("POST /v1/machines/{name}/ready", ADMIN, "/v1/machines/nothing/ready", unmet="no machine")
+http("POST /v1/maintenances", ADMIN, "/v1/maintenances?plan=true", unmet="must end",
+     body={"where": "rack", "starts_at": "2100-01-01T09:00:00Z", "ends_at": "2100-01-01T12:00:00Z", "reason": "fans"})
 rpc("Tending/DeclareReady", ADMIN, {"machine": "nothing"}, unmet="no machine")
 rpc("Tending/Work", ADMIN, {"tender": {"id": 1}})
 rpc("Tending/Claim Tending/Renew", ADMIN, {"machine": "a", "claim": 1, "lease_s": 1})
