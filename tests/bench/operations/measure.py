@@ -11,18 +11,35 @@ import re
 import statistics
 import time
 import traceback
+from concurrent.futures import ThreadPoolExecutor
 
 import grpc
 from cluster import Cluster
-from table import OPERATIONS, reserve
+from table import HOUR_S, OPERATIONS, WHOLE, reserve, tomorrow
 
 SETTLE_S = 0.02  # the other nodes learn of a change after its reply
 
 
-def fill(cluster):
-    """Reserves half of the machines, and notes the rest."""
+def book_half(cluster, names):
+    """At the time that the operations ask for. Concurrent calls share their log entries."""
+    def book(name):
+        cluster.grpc("Edge/Launch", **WHOLE, candidates=[name], starts_at_ms=start_ms, ttl_s=24 * HOUR_S)
+
+    start_ms = tomorrow()[0] - 12 * HOUR_S * 1000
+    cluster.taken = names[::2]
+    cluster.free = names[1::2]
+    book(cluster.taken[0])  # opens the channel
+    with ThreadPoolExecutor(64) as pool:
+        list(pool.map(book, cluster.taken[1:]))
+
+
+def fill(cluster, is_booked):
+    """Reserves or books half of the machines, and notes the rest."""
     names = [f"m-{i}" for i in range(cluster.machines - 1)]
     cluster.cleaned = f"m-{cluster.machines - 1}"
+    if is_booked:
+        book_half(cluster, names)
+        return
     for left in range(cluster.machines // 2, 0, -1000):
         reserve(cluster, count=min(left, 1000), where=f"name!={cluster.cleaned}", labels="standing")
     taken, after = set(), None
@@ -91,11 +108,12 @@ def main():
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--only", default="")
     parser.add_argument("--seed", type=int, default=1)
+    parser.add_argument("--booked", action="store_true")
     options = parser.parse_args()
     clusters = {"small": options.small, "large": options.large}
     rng = random.Random(options.seed)
     for cluster in clusters.values():
-        fill(cluster)
+        fill(cluster, options.booked)
     failed = []
     for operation in OPERATIONS:
         if not re.search(options.only, operation.__name__):

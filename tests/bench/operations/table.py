@@ -4,6 +4,7 @@ Lists are read to their ends, in the largest pages unless the name says otherwis
 """
 import datetime
 import time
+import urllib.parse
 import uuid
 
 OPERATIONS = []
@@ -197,8 +198,8 @@ def clean(c, rng):
     yield (over_grpc,)
 
 
-def tomorrow():
-    start_s = int(time.time()) + 24 * HOUR_S
+def tomorrow(later_s=0):
+    start_s = int(time.time()) + 24 * HOUR_S + later_s
     return 1000 * start_s, datetime.datetime.fromtimestamp(start_s, datetime.timezone.utc).isoformat()
 
 
@@ -209,6 +210,25 @@ def book(c, rng):
     yield (lambda: c.command(f"{RESERVE} {name} --at {start}"),
            lambda: c.grpc("Edge/Launch", **GRPC_WHOLE, candidates=[name], starts_at_ms=start_ms),
            lambda: c.http("POST /v1/vms", {**HTTP_WHOLE, "candidates": [name], "starts_at": start}))
+    release(c, with_booked=True)
+
+
+def booking_six(c, options, **fields):
+    start_ms, start = tomorrow()
+    return (lambda: c.command(f"{RESERVE} --count 6 --at {start} {options}"),
+            lambda: c.grpc("Edge/LaunchMany", launch={**GRPC_WHOLE, "starts_at_ms": start_ms, **fields}, count=6),
+            lambda: c.http("POST /v1/vms", {**HTTP_WHOLE, "count": 6, "starts_at": start, **fields}))
+
+
+@operation(on_one=True)
+def book_six(c, _):
+    yield booking_six(c, "")
+    release(c, with_booked=True)
+
+
+@operation(on_one=True)
+def book_six_where(c, _):
+    yield booking_six(c, "--where board", where="board")
     release(c, with_booked=True)
 
 
@@ -264,6 +284,15 @@ def candidates(c, rng):
     where = f"rack!={rng.randrange(1, 500)}"
     yield reading(c, f"candidates --cores 1 --memory 1 --where {where}", "Edge/Candidates",
                   f"/v1/candidates?cores=1&memory={10**9}&where={where}", cores=1, memory_bytes=10**9, where=where)
+
+
+@operation()
+def candidates_at(c, _):
+    start_ms, start = tomorrow()
+    end_ms, end = tomorrow(HOUR_S)
+    query = urllib.parse.urlencode({"starts_at": start, "ends_at": end, "count": 1000})
+    yield reading(c, f"candidates --at {start} --ttl 1h --count 1000", "Edge/Candidates", f"/v1/candidates?{query}",
+                  whole_machine=True, starts_at_ms=start_ms, ends_at_ms=end_ms, count=1000)
 
 
 def machines_and_holders(c, **page):

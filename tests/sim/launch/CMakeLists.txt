@@ -15,10 +15,11 @@ fly_test(NAME sim.loss COMMAND sim_run --loss --seeds ${few}0 --cover)
 fly_test(NAME sim.cleaning COMMAND sim_run --cleaning --seeds ${few}0 --cover)
 fly_test(NAME sim.booking COMMAND sim_run --booking --seeds ${few}0 --cover)
 fly_test(NAME sim.handover COMMAND sim_run --handover --seeds ${few}0 --cover)
+fly_test(NAME sim.groups COMMAND sim_run --groups --seeds ${few}0 --cover)
 fly_test(NAME sim.today COMMAND bash -c
     "exec $<TARGET_FILE:sim_run> --seed $(date -u +%Y%m%d)000 --seeds ${seeds}")
 set_tests_properties(sim.seeds PROPERTIES LABELS sim COST 10)
-set_tests_properties(sim.replay sim.long sim.loss sim.cleaning sim.booking sim.handover sim.today
+set_tests_properties(sim.replay sim.long sim.loss sim.cleaning sim.booking sim.handover sim.groups sim.today
     PROPERTIES LABELS "sim;slow")
 if(NOT FLY_SANITIZE)
     fly_test(NAME sim.cover COMMAND sim_run --seed 1 --seeds 1000 --cover) # of fewer, not every case is seen

@@ -2,11 +2,11 @@
  * sim_run - runs seeds. A violation prints the one line that replays it and exits 1.
  *
  *   sim_run [--seed S] [--seeds N] [--steps N] [--twice] [--cover] [--verbose]
- *           [--loss | --cleaning | --booking | --handover]
+ *           [--loss | --cleaning | --booking | --handover | --groups]
  *
  * --twice runs each seed again and compares the hash of the whole trace. --cover prints how often
  * each thing happened and fails when one that must happen never did. --loss runs the scenario
- * of loss.h instead, and the next three those of cleaning.h, booking.h and handover.h.
+ * of loss.h instead, and each later option that of its own header.
  */
 #include <inttypes.h>
 #include <signal.h>
@@ -19,6 +19,7 @@
 #include "proto/base/check.h"
 #include "tests/sim/launch/booking.h"
 #include "tests/sim/launch/cleaning.h"
+#include "tests/sim/launch/groups.h"
 #include "tests/sim/launch/handover.h"
 #include "tests/sim/launch/loss.h"
 #include "tests/sim/launch/sim.h"
@@ -37,6 +38,7 @@ static const struct scenario {
     {" --cleaning", cleaning_run, cleaning_covered},
     {" --booking", booking_run, booking_covered},
     {" --handover", handover_run, handover_covered},
+    {" --groups", groups_run, groups_covered},
 };
 static const struct scenario *scenario = scenarios;
 
@@ -125,9 +127,9 @@ int main(int argc, char **argv)
         } else if (strcmp(argv[i], "--verbose") == 0) {
             verbose = true;
         } else if (!choose_scenario(argv[i])) {
-            (void)fprintf(stderr,
-                          "usage: sim_run [--seed S] [--seeds N] [--steps N] [--twice] "
-                          "[--cover] [--verbose] [--loss | --cleaning | --booking | --handover]\n");
+            (void)fprintf(stderr, "usage: sim_run [--seed S] [--seeds N] [--steps N] [--twice] "
+                                  "[--cover] [--verbose] [--loss | --cleaning | --booking | "
+                                  "--handover | --groups]\n");
             return 64;
         }
     }
