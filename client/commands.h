@@ -64,6 +64,8 @@ COMMAND("work", command_work, "Manage job queues and run workers", NULL)
 HEADING("VMs:")
 COMMAND("ssh", command_ssh, "Log in to the machine that you have reserved", "pi-01")
 COMMAND("extend", command_extend, "Give a reservation a new end", "krvnwd50h8q9 4h")
+COMMAND("reschedule", command_reschedule, "Move bookings to another time",
+        "class --at \"thu 15:00\" --until 19:00")
 COMMAND("notices", command_notices, "Show what has happened to your reservations", NULL)
 COMMAND("cancel", command_cancel, "Cancel a launch or a detached waiter by its key", "order-17")
 COMMAND("place", command_place_vm, "Preview where a launch would go, and how many VMs fit",

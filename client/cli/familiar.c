@@ -57,6 +57,7 @@ static const struct familiar commands[] = {
     {"flyrpc", " free unreserve unlock deallocate scancel ", "destroy",
      "It releases a reservation."},
     {"flyrpc", " renew prolong ", "extend", NULL},
+    {"flyrpc", " rebook postpone ", "reschedule", NULL},
     {"flyrpc cluster", " status health info show ", NULL,
      "'flyrpc doctor' checks the cluster, and 'flyrpc members' lists its nodes"},
     {"flyrpc machines", " show status inspect info ", NULL,

@@ -242,6 +242,8 @@ void launching_fill_request(const struct launching_spec *spec, char *names[stati
     request->starts_at_ms = spec->starts_ms;
     request->ends_at_ms = spec->ends_ms;
     request->nested = spec->nested;
+    request->take = spec->take;
+    request->moves = text_or_empty(spec->moves);
     request->maintenance = spec->maintenance;
 }
 
@@ -289,6 +291,15 @@ static enum fly_status try_once(struct run *run)
     char *names[REGION_LIST_MAX];
     struct launching_parts parts;
 
+    /* An edge of the previous release would make an ordinary launch of it. */
+    if (run->spec->take || run->spec->moves != NULL) {
+        const enum fly_status status =
+            session_requires(run->session, run->spec->take ? CHANGE_GUESTS : CHANGE_MOVED_BOOKINGS,
+                             left_ms(run), &result->failure);
+        if (status != FLY_OK) {
+            return status;
+        }
+    }
     if (!result->has_key) {
         enum fly_status status = mint_first(run);
         if (status != FLY_OK) {

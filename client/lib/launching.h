@@ -54,6 +54,8 @@ struct launching_spec {
     int64_t starts_ms; /* these two: as in fly.v1.LaunchRequest */
     int64_t ends_ms;
     bool nested;
+    bool take; /* these two: as in fly.v1.LaunchRequest; the text may be NULL */
+    const char *moves;
     bool maintenance;
     /* Its further parts. Each only describes machines, and names its VMs. */
     const struct launching_spec *more;

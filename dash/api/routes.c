@@ -8,6 +8,7 @@
 #include "dash/api/line.h"
 #include "dash/api/maintenance.h"
 #include "dash/api/quotas.h"
+#include "dash/api/reschedule.h"
 #include "dash/api/task.h"
 #include "dash/api/teams.h"
 #include "dash/api/timeline.h"
@@ -150,6 +151,7 @@ const struct api_route api_routes[] = {
     {HTTP_GET, "/v1/detached", TOKEN_SCOPE_READ, "listDetached", api_list_detached},
     {HTTP_POST, "/v1/detached", TOKEN_SCOPE_LAUNCH, "detach", api_detach},
     {HTTP_DELETE, "/v1/detached", TOKEN_SCOPE_LAUNCH, "withdraw", api_withdraw},
+    {HTTP_POST, "/v1/bookings/{id}/reschedule", TOKEN_SCOPE_LAUNCH, "reschedule", api_reschedule},
     {HTTP_GET, "/v1/holdings", TOKEN_SCOPE_READ, "listHoldings", api_get_holdings},
     {HTTP_GET, "/v1/notices", TOKEN_SCOPE_READ, "listNotices", api_list_notices},
     {HTTP_GET, "/v1/vms", TOKEN_SCOPE_READ, "listVms", api_list_vms},

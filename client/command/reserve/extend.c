@@ -212,6 +212,10 @@ static int extend_group(struct extend *e, const struct vm_group *group)
     if (extended == count) {
         return EXIT_DONE;
     }
+    if (group->named.is_booked && !command->json) {
+        command_say(command, "hint: before its start, use 'flyrpc reschedule %.63s --until WHEN'",
+                    command->words[0]);
+    }
     if (extended > 0) {
         command_say(command, "only %zu of %zu VMs have the new end", extended, count);
     }

@@ -25,7 +25,7 @@ REASONS = {
         users quota remove, cluster keys share, cluster keys rotate, cluster keys retire, members allow,
         users withdraw, cluster destroy-policy, users key add, users key remove, users team add, users team remove"""),
     "it changes a queue or a launch, which belong to no app": names("""work put, work cron, work run, work retry,
-        work cancel, work set, cancel, reserve, extend"""),
+        work cancel, work set, cancel, reserve, reschedule, extend"""),
     "it changes a setting or a cache that no running app uses": names("""notify set, notify test, notify heartbeat,
         notify notices, notify off, regions add, backup setup, backup off, images cache"""),
     "it moves the cluster's log, which is the same for all apps: see tests/e2e/cluster": names("""cluster store local,
