@@ -250,6 +250,7 @@ rpc("""TendingNodes/Claim TendingNodes/Renew TendingNodes/Finish TendingNodes/Re
     TendingNodes/Tenders""", NODES)
 rpc("LineNodes/Announce LineNodes/Adopt LineNodes/Awaited", NODES)
 http("GET /v1/timeline", USERS)
+http("POST /v1/bookings/{id}/reschedule", USERS, "/v1/bookings/nothing/reschedule", {"ttl": 60}, unmet="no booking")
 http("GET /v1/holdings", USERS, "/v1/holdings?user=somebody")
 rpc("Tending/Status", USERS)
 http("GET /v1/tending", USERS)
