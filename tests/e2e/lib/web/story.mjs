@@ -25,7 +25,7 @@ try {
   await lookAt(one, 'overview')
   await one.goto(`${url}/history`)
   await shows('[data-app-event="shop"]', 'rolled back to release 1')
-  check((await one.locator('tbody tr', { hasText: /destroyed|stopping/ }).count()) === 0, 'the history tells of replicas that merely ended')
+  check((await one.locator('tbody tr', { hasText: /destroyed|began to stop/ }).count()) === 0, 'the history tells of replicas that merely ended')
   await lookAt(one, 'history')
   await one.goto(`${url}/history?kind=vms`)
   await shows('tbody tr', /shop\s*was destroyed/)

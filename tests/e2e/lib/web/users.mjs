@@ -1,4 +1,4 @@
-/* users - an admin sets quotas, withdraws an invite, and removes a user. ADA_TOKEN is that user's. */
+/* users - an admin sets quotas, edits a team, withdraws an invite, and removes a user. ADA_TOKEN is that user's. */
 import { execFileSync } from 'node:child_process'
 import { browser, check, failed, lookAt, page, signIn, until, url } from './lib.mjs'
 
@@ -13,7 +13,7 @@ function step(words) {
 
 const chrome = await browser()
 try {
-  const one = await page(chrome, { width: 1440, height: 900 })
+  const one = await page(chrome, { width: 1440, height: 900, zone: 'Asia/Tokyo' })
   const shows = (selector, hasText = '', on = one) => on.locator(selector, { hasText }).first().waitFor()
   async function submit() {
     await one.click('dialog[open] [data-submit]')
@@ -34,6 +34,18 @@ try {
   await one.fill('[data-devices]', 'gpu')
   await one.click('dialog[open] [data-submit]')
   await shows('dialog[open] [role="alert"]', 'such as gpu=2')
+  await one.fill('[data-devices]', 'gpus=2')
+  await one.fill('[data-hours]', '0')
+  await one.click('dialog[open] [data-submit]')
+  await shows('dialog[open] [role="alert"]', '“Longest time in hours” must be more than 0')
+  await one.fill('[data-hours]', '')
+  await one.click('dialog[open] [data-submit]')
+  await shows('dialog[open] [role="alert"]', 'did you mean gpu?')
+  await one.check('[data-confirm]')
+  await look('unknown-device')
+  await submit()
+  await shows('[data-default-quota]', '2 gpus')
+  await one.click('[data-default-quota] [data-limit]')
   await one.fill('[data-devices]', 'gpu=2')
   await one.fill('[data-hours]', '1.5')
   await submit()
@@ -53,6 +65,18 @@ try {
     await shows('[data-user="ada"] [data-quota]', text)
   }
 
+  step('a team gains and loses members')
+  await one.getByRole('button', { name: 'Edit the team fw' }).click()
+  await one.getByRole('checkbox', { name: 'ada' }).check()
+  await one.getByLabel('Further names').fill('ci-fw, bob')
+  await look('team')
+  await submit()
+  await shows('[data-user="ada"]', 'Teams fw')
+  await one.getByRole('button', { name: 'Edit the team fw' }).click()
+  await one.getByRole('checkbox', { name: 'bob' }).uncheck()
+  await submit()
+  check(/ada.*ci-fw|ci-fw.*ada/.test(flyrpc('users', 'team', 'list')) && !flyrpc('users', 'team', 'list').includes('bob'), 'the command lists other members')
+
   step('an open invite is listed, and is withdrawn')
   const { invite } = json('users', 'invite', 'eve', '--scope', 'read,admin')
   await shows('[data-open-invite="eve"]', 'Admin, valid until')
@@ -60,6 +84,8 @@ try {
   await one.click('[data-open-invite="eve"] [data-withdraw]')
   await submit()
   await one.locator('[data-open-invite]').waitFor({ state: 'detached' })
+  await one.locator('[data-user="eve"]').waitFor({ state: 'detached' })
+  check(!json('users', 'quota', 'list').some((row) => row.subject === 'eve'), 'a withdrawn invite has a quota')
   const login = await fetch(`${url}/v1/login`, { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: JSON.stringify({ invite }) })
   check(login.status === 401, `a withdrawn invite got ${login.status}`)
 
@@ -69,11 +95,18 @@ try {
   await one.click('[data-user="ada"] [data-remove]')
   await shows('[data-holdings]', /training on gpu-1 \(gpu no\. 0\), without an end/)
   await shows('[data-holdings]', /board on pi-1, until/)
+  await shows('[data-plans]', /booking class on fw-2, from .* 14:00 until .* 15:00/)
+  await shows('[data-plans]', 'membership of fw')
   await look('remove')
   await submit()
   const left = () => flyrpc('list', '--subject', 'ada', '--json').trim()
   check(left().includes('training'), 'a reservation was released unasked')
   await shows('[data-user="ada"]', 'Removed on')
+  await one.click('[data-user="ada"] [data-remove]')
+  await shows('dialog[open] h2', 'Review what ada still has')
+  await shows('[data-holdings]', 'training')
+  check((await one.locator('[data-plans]').count()) === 0, 'a booking or a team has outlasted the removal')
+  await one.keyboard.press('Escape')
   await one.click('[data-invite]')
   await one.fill('dialog[open] input.field', 'ada')
   await one.click('dialog[open] [data-submit]')
