@@ -4,6 +4,7 @@
  */
 import { apiUrl, takeAnswer } from '../core/early'
 import type { Care, Program, Terms, Vm, Who } from '../core/types'
+import { absentOf } from './absent'
 import { reachable } from './reach'
 
 export class ApiError extends Error {
@@ -257,6 +258,8 @@ export function vmOf(from: Json): Vm {
 export interface VmPage {
   readonly vms: Vm[]
   readonly unreachable: string[]
+  /** The nodes of those slices. */
+  readonly absent: string[]
   readonly more: boolean
 }
 
@@ -264,6 +267,7 @@ export interface VmPage {
 export async function listVms(max: number, subject = ''): Promise<VmPage> {
   const vms: Vm[] = []
   const unreachable = new Set<string>()
+  const answers: Json[] = []
   let after = ''
   for (;;) {
     const answer = await ask('GET', `/v1/vms?limit=500${subject && `&subject=${encodeURIComponent(subject)}`}${after === '' ? '' : `&after=${encodeURIComponent(after)}`}`)
@@ -273,6 +277,7 @@ export async function listVms(max: number, subject = ''): Promise<VmPage> {
         vms.push(vmOf(one))
       }
     }
+    answers.push(answer)
     const gone = Array.isArray(answer['unreachable']) ? answer['unreachable'] : []
     for (const one of gone) {
       unreachable.add(String(one))
@@ -280,7 +285,7 @@ export async function listVms(max: number, subject = ''): Promise<VmPage> {
     const next = answer['next']
     const more = (typeof next === 'string' && next !== '') || (typeof next === 'number' && next > 0)
     if (!more || vms.length >= max) {
-      return { vms, unreachable: [...unreachable], more }
+      return { vms, unreachable: [...unreachable], absent: absentOf(...answers), more }
     }
     after = String(next)
   }

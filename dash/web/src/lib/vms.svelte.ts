@@ -32,6 +32,8 @@ class Vms {
   /** By time of creation, newest first. */
   all = $state.raw<readonly Vm[]>([])
   unreachable = $state.raw<readonly string[]>([])
+  /** The nodes of those slices. */
+  absent = $state.raw<readonly string[]>([])
   /** There are more than LIST_MAX; the list shows the first. */
   more = $state(false)
   loaded = $state(false)
@@ -311,6 +313,7 @@ class Vms {
       }
       this.#byId = listed
       this.unreachable = page.unreachable
+      this.absent = page.absent
       this.#again ||= page.unreachable.length > 0 // until it has told what it holds
       this.more = page.more
       this.error = null

@@ -1,6 +1,7 @@
 <!-- Vms - all VMs, the unwell ones first, then the user's own reservations; the list changes by itself. -->
 <script lang="ts">
   import type { Vm } from '../core/types'
+  import { emptyText } from '../lib/absent'
   import { count, plural } from '../lib/format'
   import { isAllocation } from '../lib/holding'
   import { live } from '../lib/live.svelte'
@@ -9,6 +10,7 @@
   import { vmTrouble } from '../lib/trouble'
   import { trouble } from '../lib/unwell.svelte'
   import { vms } from '../lib/vms.svelte'
+  import Absent from '../parts/Absent.svelte'
   import Act from '../parts/Act.svelte'
   import Destroy from '../parts/Destroy.svelte'
   import Launch from '../parts/Launch.svelte'
@@ -64,21 +66,17 @@
   {#if vms.error !== null && vms.error.status !== 401}
     <p class="note bad">The VMs could not be listed: {vms.error.message} <span class="muted">{vms.error.hint}</span></p>
   {/if}
-  {#if vms.unreachable.length > 0}
-    <p class="note warn">
-      {plural(vms.unreachable.length, 'slice')} did not answer ({vms.unreachable.join(', ')}), so this list may be incomplete.
-    </p>
-  {/if}
+  <Absent nodes={vms.absent} what="VMs" />
   <VmTable
     vms={shown}
     full
     ondestroy={(vm) => destroy.ask(vm)}
     none={!vms.loaded
       ? 'Loading VMs…'
-      : live.machines === 0
+      : live.machines === 0 && vms.absent.length === 0
         ? 'The cluster has no machines. Add one on the Machines page.'
         : q === ''
-          ? 'No VMs yet. Launch one here or from the command line.'
+          ? emptyText(vms.absent, 'No VMs yet. Launch one here or from the command line.')
           : `No VM matches “${route.get('q')}”. The search covers names, IDs, machines, owners and states.`}
   />
   {#if matching.length > shown.length}
