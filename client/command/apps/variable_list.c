@@ -7,6 +7,7 @@
 #include "client/apps/app_argument.h"
 #include "client/cli/print.h"
 #include "client/deploy/kept/persistent.h"
+#include "client/lib/release/secrecy.h"
 #include "proto/model/container/env_names.h"
 
 static struct deploy_target target;
@@ -34,17 +35,34 @@ static int read_app(void)
     return code == EXIT_DONE ? deploy_target_load(&target) : code;
 }
 
+static bool reveals(const char *text)
+{
+    for (size_t i = 0; i < target.process_count; i++) {
+        const struct variables *all = &target.processes[i].program->variables;
+        if (secrecy_reveals((struct secrecy_env){all->list, all->count}, text)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A hidden variable gets no line, because a script would take any placeholder for its value. */
 static void put_variable(const struct variables *variables, const Fly__V1__Variable *one,
                          size_t index)
 {
+    const bool is_hidden = !one->secret && reveals(one->value);
+
     if (one->secret && command.json) {
         command_put_json_element(json_string(one->name), index);
     } else if (one->secret) {
         (void)puts(one->name);
     } else if (command.json) {
-        command_put_json_element(json_pack("{s:s,s:s,s:b}", "name", one->name, "value", one->value,
-                                           "persistent", persistent_has(variables, one->name)),
+        command_put_json_element(json_pack("{s:s,s:s?,s:b}", "name", one->name, "value",
+                                           is_hidden ? NULL : one->value, "persistent",
+                                           persistent_has(variables, one->name)),
                                  index);
+    } else if (is_hidden) {
+        command_say(&command, "%s is hidden, because its value contains a secret", one->name);
     } else {
         (void)printf("%s=", one->name);
         command_put_log_line(stdout, one->value, strlen(one->value));

@@ -5,6 +5,7 @@
 #include "client/deploy/kept/filled.h"
 #include "client/deploy/kept/persistent.h"
 #include "client/deploy/kept/service_identity.h"
+#include "client/lib/release/secrecy.h"
 #include "proto/base/check.h"
 #include "proto/model/container/env_names.h"
 
@@ -76,6 +77,7 @@ void service_secrets_read(struct service_secrets *s, const char *app,
 
     s->stored = count > 0 ? persistent_read_record(&live[0].program->variables, ENV_SECRETS_RECORD)
                           : new_object();
+    (void)json_object_del(s->stored, SECRECY_FORMER); /* each rollout writes it anew */
     s->own = copy_object(json_object_get(s->stored, "own"));
     s->removed = copy_object(json_object_get(s->stored, "removed"));
     s->defaults = copy_object(json_object_get(s->stored, "defaults"));

@@ -12,6 +12,7 @@
 #include "client/cli/summary_print.h"
 #include "client/deploy/kept/persistent.h"
 #include "client/deploy/rollout/first_limits.h"
+#include "client/deploy/rollout/former_secrets.h"
 #include "client/deploy/rollout/kept_volumes.h"
 #include "client/deploy/rollout/network.h"
 #include "client/deploy/rollout/preset.h"
@@ -338,6 +339,7 @@ static int deploy(struct deploy_target *t)
 
     code = code == EXIT_DONE && t->build != NULL ? t->build(t->user) : code;
     code = code == EXIT_DONE && t->approve != NULL ? t->approve(t, t->approver) : code;
+    code = code == EXIT_DONE ? former_secrets_record(t) : code;
     if (code == EXIT_DONE) {
         const struct merges_target merges = deploy_target_merges(t);
         request.rollout = deploy_spec_rollout(t);

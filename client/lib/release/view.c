@@ -9,6 +9,7 @@
 #include "client/lib/output/shape_summary.h"
 #include "client/lib/output/text.h"
 #include "client/lib/release/effective.h"
+#include "client/lib/release/secrecy.h"
 #include "proto/base/check.h"
 #include "proto/base/reservation.h"
 #include "proto/base/shell_word.h"
@@ -18,29 +19,9 @@
 
 #define INTERNAL "FLYLIGHT_"
 
-/* A shorter secret, such as "true", would also match unrelated text. */
-enum { SECRET_SEARCH_MIN = 6 };
-
 static bool begins(const char *text, const char *prefix)
 {
     return strncmp(text, prefix, strlen(prefix)) == 0;
-}
-
-/* Also finds the secret as a shell word quotes it. */
-static bool contains(const char *text, const char *secret)
-{
-    static const char apostrophe[] = "'\\''";
-
-    for (const char *from = text; *from != '\0' && strchr(secret, '\'') != NULL; from++) {
-        const char *rest = secret;
-        for (const char *at = from; *rest != '\0' && *at == *rest; rest++) {
-            at += begins(at, apostrophe) ? strlen(apostrophe) : 1;
-        }
-        if (*rest == '\0') {
-            return true;
-        }
-    }
-    return strstr(text, secret) != NULL;
 }
 
 /* Whether a text contains a secret of the release, as a database URL may. */
@@ -48,11 +29,8 @@ static bool reveals(const struct release_view *release, const char *text)
 {
     for (size_t i = 0; i < release->count; i++) {
         const Fly__V1__Workload *all = release->processes[i].variables;
-        for (size_t k = 0; k < all->n_env; k++) {
-            const Fly__V1__Variable *v = all->env[k];
-            if (v->secret && strlen(v->value) >= SECRET_SEARCH_MIN && contains(text, v->value)) {
-                return true;
-            }
+        if (secrecy_reveals((struct secrecy_env){all->env, all->n_env}, text)) {
+            return true;
         }
     }
     return false;
@@ -337,7 +315,7 @@ json_t *release_view_config(const struct release_view *release)
 /* --- differences --- */
 
 struct diff {
-    const struct release_view *releases[2]; /* whose secrets stay hidden */
+    const struct release_view *releases[3]; /* whose secrets stay hidden */
     json_t *changes;
 };
 
@@ -397,11 +375,26 @@ static json_t *value_of(const struct diff *d, const struct summary_entry *e,
         return whole_text(public);
     }
     char *text = p != NULL ? private_value(e, p) : NULL;
-    json_t *value = text == NULL || reveals(d->releases[0], text) || reveals(d->releases[1], text)
-                        ? json_null()
-                        : whole_text(text);
+    bool is_hidden = text == NULL;
+    for (size_t i = 0; !is_hidden && i < FLY_ARRAY_COUNT(d->releases); i++) {
+        is_hidden = reveals(d->releases[i], text);
+    }
+    json_t *value = is_hidden ? json_null() : whole_text(text);
     free(text);
     return value;
+}
+
+/* Whether a user has set the variable or schedule after a deploy, in either release. */
+static bool is_persistent(const struct summary_entry *e)
+{
+    char name[sizeof APP_CRON_VARIABLE + APP_CRON_NAME_SIZE];
+
+    (void)snprintf(name, sizeof name, APP_CRON_VARIABLE "%s", e->name);
+    const char *variable = is(e, "schedule", NULL)   ? name
+                           : is(e, "variable", NULL) ? e->name
+                                                     : NULL;
+    return variable != NULL &&
+           (summary_persists(e->before, variable) || summary_persists(e->after, variable));
 }
 
 /* Writes an entry of the summary in the older form of `changes`, which has one entry for a process
@@ -423,18 +416,20 @@ static void add_change(void *user, const struct summary_entry *e)
     }
     (void)json_array_append_new(
         d->changes,
-        json_pack(
-            "{s:o,s:s,s:o,s:s,s:o,s:o}", "process",
-            shape_text(e->after != NULL ? e->after->name : e->service), "kind", kind, "name",
-            shape_text(own_kind ? "" : e->name), "change",
-            stays || e->action == SUMMARY_IGNORED ? "changed" : summary_action_name(e->action),
-            "from", value_of(d, e, e->before, e->from), "to", value_of(d, e, e->after, e->to)));
+        json_pack("{s:o,s:s,s:o,s:s,s:o,s:o,s:b}", "process",
+                  shape_text(e->after != NULL ? e->after->name : e->service), "kind", kind, "name",
+                  shape_text(own_kind ? "" : e->name), "change",
+                  stays || e->action == SUMMARY_IGNORED ? "changed"
+                                                        : summary_action_name(e->action),
+                  "from", value_of(d, e, e->before, e->from), "to", value_of(d, e, e->after, e->to),
+                  "persistent", is_persistent(e)));
 }
 
-json_t *release_view_diff(const struct release_view *from, const struct release_view *to)
+json_t *release_view_diff(const struct release_view *from, const struct release_view *to,
+                          const struct release_view *live)
 {
     struct summary_app *sides = calloc(2, sizeof *sides);
-    struct diff d = {{from, to}, json_array()};
+    struct diff d = {{from, to, live}, json_array()};
 
     FLY_CHECK(sides != NULL);
     describe(from, &sides[0]);

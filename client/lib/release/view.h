@@ -30,7 +30,10 @@ json_t *release_view_config(const struct release_view *release);
 /* The settings of one process, as in effective.h. The array is empty without `live`. */
 json_t *release_view_settings(const struct release_view *release, const struct release_process *p);
 /* A summary (client/lib/output/shape_summary.h), with its entries also in "changes", as {"process",
- * "kind", "name", "change", "from", "to"}. */
-json_t *release_view_diff(const struct release_view *from, const struct release_view *to);
+ * "kind", "name", "change", "from", "to", "persistent"}. `live` knows the secrets that came after
+ * both releases.
+ */
+json_t *release_view_diff(const struct release_view *from, const struct release_view *to,
+                          const struct release_view *live);
 
 #endif

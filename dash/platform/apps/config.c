@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/lib/absent_host.h"
 #include "client/lib/app_output/shape_app.h"
 #include "client/lib/app_snapshot.h"
 #include "client/lib/app_source.h"
@@ -78,17 +79,17 @@ static void stored_close(struct stored *s)
 
 static void fail_unread(struct task *task, const Fly__V1__ReleasesReply *reply, uint32_t number)
 {
+    const char *host = ABSENT_HOST(reply);
     char message[RPC_TEXT_SIZE];
 
-    if (reply->n_unreachable > 0) {
+    if (host != NULL) {
         (void)snprintf(message, sizeof message,
-                       "release %u cannot be read: host %s does not answer", number,
-                       reply->unreachable[0]);
+                       "release %u cannot be read: host %s does not answer", number, host);
     } else {
         (void)snprintf(message, sizeof message, "no host stores release %u", number);
     }
-    task->status = failure_set(&task->failure,
-                               reply->n_unreachable > 0 ? FLY_UNAVAILABLE : FLY_NOT_FOUND, message);
+    task->status =
+        failure_set(&task->failure, host != NULL ? FLY_UNAVAILABLE : FLY_NOT_FOUND, message);
 }
 
 static bool take_process(const struct stored *s, const Fly__V1__HostRelease *host,
@@ -280,14 +281,19 @@ static void read_diff(struct task *task, struct session *session)
     struct reading *reading = task->user;
     struct release_view from = {.count = 0};
     struct release_view to = {.count = 0};
+    struct release_view live = {.count = 0};
     struct stored s;
 
     if (stored_open(&s, task, session) && read_release(&s, reading->from, &from) &&
         read_release(&s, reading->to, &to)) {
-        reading->result = api_merge(
-            json_pack("{s:o,s:o}", "from", api_number(from.number), "to", api_number(to.number)),
-            release_view_diff(&from, &to));
+        const uint32_t number = shape_app_release(s.app)->number;
+        if (number == from.number || number == to.number || read_release(&s, number, &live)) {
+            reading->result = api_merge(json_pack("{s:o,s:o}", "from", api_number(from.number),
+                                                  "to", api_number(to.number)),
+                                        release_view_diff(&from, &to, &live));
+        }
     }
+    view_free(&live);
     view_free(&from);
     view_free(&to);
     stored_close(&s);
