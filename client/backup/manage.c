@@ -12,6 +12,7 @@
 
 #include "client/backup/prune.h"
 #include "client/cli/say.h"
+#include "client/lib/advice.h"
 #include "client/lib/app_output/shape_backup.h"
 #include "client/lib/output/shape.h"
 
@@ -72,10 +73,14 @@ static bool check_directory(struct backup_job *job, const char *path)
     struct stat root;
 
     if (stat(place, &here) != 0) {
-        return backup_fail(
-            job, FLY_NOT_FOUND,
-            "node %s cannot find %s: %s; mount the disk, or name its node with --node", node, place,
-            strerror(errno));
+        return backup_fail(job, FLY_NOT_FOUND,
+                           "node %s cannot find %s: %s; mount the disk, or name its node with %s",
+                           node, place, strerror(errno), ADVISE_ACTION(ADVICE_CHOOSE_BACKUP_NODE));
+    }
+    if (!S_ISDIR(here.st_mode)) {
+        return backup_fail(job, FLY_FAILED_PRECONDITION,
+                           "%s on node %s is a file, and a repository needs a directory", place,
+                           node);
     }
     if (is_private_tmp(place)) {
         return backup_fail(job, FLY_FAILED_PRECONDITION,

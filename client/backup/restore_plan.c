@@ -6,6 +6,7 @@
 #include "client/backup/restore.h"
 #include "client/lib/advice.h"
 #include "client/lib/output/shape.h"
+#include "fly/v1/apps.rpc.h"
 #include "fly/v1/edge.rpc.h"
 #include "fly/v1/work.rpc.h"
 #include "proto/base/check.h"
@@ -392,6 +393,31 @@ static bool choose_copy(struct restoring *r, const struct backup_catalog *catalo
     return r->manifest != NULL && check_named(r) && restore_make_copy(r, named_app(r), record);
 }
 
+/* A restore of several apps goes on without one whose name is taken, and reports that. */
+static bool check_names(struct restoring *r)
+{
+    const Fly__V1__StartBackupRequest *q = r->job->request;
+
+    for (size_t i = 0; q->app[0] != '\0' && i < r->plan.n_apps; i++) {
+        Fly__V1__GetAppRequest request = FLY__V1__GET_APP_REQUEST__INIT;
+        request.name = r->plan.apps[i]->record->name;
+        request.owner = r->plan.apps[i]->record->owner;
+        request.with_pending = true;
+        const Fly__V1__GetAppReply *got = backup_call(r->job, &rpc_apps_get, &request.base);
+        if (got == NULL) {
+            return false;
+        }
+        if (got->name_taken[0] != '\0') {
+            const bool copies = q->copy_name[0] != '\0';
+            return backup_fail(r->job, FLY_ALREADY_EXISTS, "%s: %s%s", got->name_taken,
+                               copies ? "choose another name for the copy"
+                                      : "free it, or restore a copy with ",
+                               copies ? "" : ADVISE_ACTION(ADVICE_RESTORE_AS_COPY));
+        }
+    }
+    return true;
+}
+
 bool restore_plan(struct restoring *r)
 {
     struct backup_job *job = r->job;
@@ -416,5 +442,5 @@ bool restore_plan(struct restoring *r)
     }
     select_all(r);
     r->volume_tried = backup_alloc(job, r->plan.n_volumes * sizeof(bool));
-    return restore_check_obstacles(r) && restore_plan_holds(r);
+    return check_names(r) && restore_check_obstacles(r) && restore_plan_holds(r);
 }

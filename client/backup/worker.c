@@ -63,10 +63,10 @@ static bool run(struct backup_job *job)
     if (!ok && job->error.status == FLY_NOT_FOUND && job->request->action != ACTION(SETUP) &&
         job->request->action != ACTION(NOW) && backup_is_directory(repository->location) &&
         access(backup_text(job, "%s/config", repository->location), F_OK) != 0) {
-        return backup_fail(job, FLY_NOT_FOUND,
-                           "node %s has no repository at %s: mount its disk, or name its node with "
-                           "--node",
-                           job->order->node, repository->location);
+        return backup_fail(
+            job, FLY_NOT_FOUND,
+            "node %s has no repository at %s: mount its disk, or name its node with %s",
+            job->order->node, repository->location, ADVISE_ACTION(ADVICE_CHOOSE_BACKUP_NODE));
     }
     return ok;
 }

@@ -13,6 +13,7 @@
 #include "client/cli/hint.h"
 #include "client/cli/print.h"
 #include "client/cli/redact.h"
+#include "client/lib/advice.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
 #include "proto/base/check.h"
@@ -79,7 +80,10 @@ _Noreturn void command_usage(const char *format, ...)
         _exit(EXIT_USAGE);
     }
     text_clean(hint_skip_prefix(text), failure.message, sizeof failure.message);
-    (void)fprintf(stderr, "%s: %s\nTry '%s --help'.\n", usage_name, failure.message, usage_name);
+    (void)fprintf(stderr, "%s: %s\n", usage_name, failure.message);
+    if (advice_has_command_line()) {
+        (void)fprintf(stderr, "Try '%s --help'.\n", usage_name);
+    }
     if (usage_json) {
         json_t *object = shape_error(&failure);
         (void)json_object_set_new(json_object_get(object, "error"), "reason", json_string("USAGE"));

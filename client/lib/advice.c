@@ -224,6 +224,7 @@ struct phrase {
 static const struct {
     struct phrase terminal;
     struct phrase elsewhere;
+    const char *form; /* replaces `elsewhere` and the subject in the dashboard; may be NULL */
 } actions[ADVICE_ACTION_COUNT] = {
     [ADVICE_CHOOSE_NAME] = {{"--name", ""}, .elsewhere = {"name", ""}},
     [ADVICE_CHOOSE_URL_SECRET] = {{"--variable", ""}, .elsewhere = {"\"Secret for its URL\"", ""}},
@@ -240,6 +241,11 @@ static const struct {
     [ADVICE_RESTORE_AS_COPY] = {{"--as NAME", ""}, .elsewhere = {"the mode \"As a copy\"", ""}},
     [ADVICE_COPY_EACH_APP] = {{"--app and --as NAME", ""},
                               .elsewhere = {"the mode \"As a copy\" for that app alone", ""}},
+    [ADVICE_CHOOSE_BACKUP_NODE] = {{"--node", ""},
+                                   .elsewhere = {"\"Node with the directory\"", ""}},
+    [ADVICE_CHANGE_SECRET] = {{"`flyrpc secrets`", ""},
+                              .elsewhere = {"`flyrpc secrets`", ""},
+                              .form = "\"Secrets\" in the app's settings"},
     [ADVICE_RESTORE_APP] = {{"--app ", ""}, .elsewhere = {"choosing the app ", ""}},
     [ADVICE_RESTORE_APP_AND_DATABASES] =
         {{"--app ", " --with-databases"},
@@ -250,12 +256,19 @@ static const struct {
                                .elsewhere = {"the mode \"Only what the cluster lacks\" for ", ""}},
     [ADVICE_ABANDON_RESTORE] = {{"`--app ", " --abandon`"},
                                 .elsewhere = {"`flyrpc backup restore --app ", " --abandon`"}},
+    [ADVICE_SET_CREDENTIAL] = {{"'flyrpc credentials set ", "'"},
+                               .elsewhere = {"'flyrpc credentials set ", "'"},
+                               .form = "\"Credentials\" in Settings"},
 };
 
 struct advice_text advice_of_action(enum advice_action action, const char *subject)
 {
     struct advice_text result;
 
+    if (current_entrance == ADVICE_FORM && actions[action].form != NULL) {
+        (void)snprintf(result.text, sizeof result.text, "%s", actions[action].form);
+        return result;
+    }
     const struct phrase *phrase =
         advice_has_command_line() ? &actions[action].terminal : &actions[action].elsewhere;
     (void)snprintf(result.text, sizeof result.text, "%s%s%s", phrase->before,

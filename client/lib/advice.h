@@ -37,12 +37,16 @@ enum advice_action {
     ADVICE_RESTORE_EACH_APP,
     ADVICE_RESTORE_AS_COPY,
     ADVICE_COPY_EACH_APP,
+    ADVICE_CHOOSE_BACKUP_NODE,
+    ADVICE_CHANGE_SECRET,
     /* The subject of these is an app. */
     ADVICE_RESTORE_APP,
     ADVICE_RESTORE_APP_AND_DATABASES,
     ADVICE_COPY_APP,
     ADVICE_FINISH_RESTORE,
     ADVICE_ABANDON_RESTORE,
+    /* The subject is the target of `flyrpc credentials set`, with its options. */
+    ADVICE_SET_CREDENTIAL,
     ADVICE_ACTION_COUNT,
 };
 

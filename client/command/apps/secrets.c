@@ -17,6 +17,7 @@
 #include "client/deploy/kept/filled.h"
 #include "client/deploy/kept/persistent.h"
 #include "client/deploy/rollout/rollout.h"
+#include "client/lib/advice.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/model/container/env_names.h"
@@ -55,8 +56,8 @@ static void refuse_secret(const struct deploy_target *t, const char *name)
         const struct deploy_process *p = &t->processes[i];
         const Fly__V1__Variable *old = variables_get(&p->program->variables, name);
         if (old != NULL && old->secret && deploy_target_includes(t, p)) {
-            command_usage("%.64s is a secret of %s: change it with `flyrpc secrets`", name,
-                          t->name);
+            command_usage("%.64s is a secret of %s: change it with %s", name, t->name,
+                          ADVISE_ACTION(ADVICE_CHANGE_SECRET));
         }
     }
 }

@@ -376,11 +376,11 @@ int deploy_inherit_secrets(struct deploy_inherit *in)
         const bool is_variable = is_given && !variables_get(given, name)->secret;
         if (is_variable || (in_file != NULL && strcmp(in_file, json_string_value(value)) != 0)) {
             char text[RPC_TEXT_SIZE];
-            (void)snprintf(text, sizeof text, "the secret %s takes precedence over its value %s",
-                           name,
-                           is_variable ? "among this deploy's variables; `flyrpc secrets` changes "
-                                         "or removes it"
-                                       : "in the app's files");
+            (void)snprintf(text, sizeof text,
+                           "the secret %s takes precedence over its value %s%.100s%s", name,
+                           is_variable ? "among this deploy's variables; " : "in the app's files",
+                           is_variable ? ADVISE_ACTION(ADVICE_CHANGE_SECRET) : "",
+                           is_variable ? " changes or removes it" : "");
             command_say(t->command, "%s", text);
             deploy_target_ignore(t, "variable", name, text);
         }

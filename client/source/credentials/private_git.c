@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/lib/advice.h"
 #include "client/lib/scratch.h"
 #include "client/source/credentials/capture.h"
 #include "client/source/credentials/stored.h"
@@ -220,13 +221,13 @@ static enum git_outcome conclude(const Fly__V1__CredentialEntry *entry, enum git
     if (outcome == GIT_DONE) {
         last = (struct fly_error){0};
     } else if (outcome == GIT_HOST_KEY) {
-        (void)fly_error_set(&last, cause.status,
-                            "%.60s: to trust its new key, run 'flyrpc credentials set %.150s "
-                            "--host-key KEY'",
-                            cause.text, c->target);
+        char words[FLY_ERROR_TEXT_SIZE];
+        (void)snprintf(words, sizeof words, "%.150s --host-key KEY", c->target);
+        (void)fly_error_set(&last, cause.status, "%.60s: to trust its new key, use %.200s",
+                            cause.text, ADVISE_ACTION_ON(ADVICE_SET_CREDENTIAL, words));
     } else if (outcome == GIT_REFUSED || outcome == GIT_FAILED) {
-        (void)fly_error_set(&last, cause.status, "%.140s: 'flyrpc credentials set %.120s' %s",
-                            cause.text, c->target,
+        (void)fly_error_set(&last, cause.status, "%.140s: %.145s %s", cause.text,
+                            ADVISE_ACTION_ON(ADVICE_SET_CREDENTIAL, c->target),
                             is_key ? "shows the key to allow" : "replaces the token");
     }
     return !is_key && lacks_git && outcome != GIT_DONE ? GIT_ANONYMOUS : outcome;
@@ -401,10 +402,11 @@ const char *private_git_advice(const char *url)
         (void)snprintf(advice, sizeof advice, "the stored credentials are unavailable: %.200s",
                        stored_problem());
     } else {
-        (void)snprintf(advice, sizeof advice, "%s with 'flyrpc credentials set %s'",
-                       https ? "check the URL; if it is private, store a token"
-                             : "the cluster needs a deploy key: create one",
-                       strlen(url) <= URL_SHOWN_MAX ? url : "URL");
+        (void)snprintf(
+            advice, sizeof advice, "%s with %.120s",
+            https ? "check the URL; if it is private, store a token"
+                  : "the cluster needs a deploy key: create one",
+            ADVISE_ACTION_ON(ADVICE_SET_CREDENTIAL, strlen(url) <= URL_SHOWN_MAX ? url : "URL"));
     }
     return advice;
 }

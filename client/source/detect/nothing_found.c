@@ -144,10 +144,11 @@ enum fly_status detect_say_nothing_found(const char *folder, struct fly_error *e
                              other);
     }
     const bool has_nested = list_manifests(folder, manifests);
-    return fly_error_set(error, FLY_NOT_FOUND,
-                         "cannot detect a start command: %sadd a Dockerfile, a Compose file, or a "
-                         "Procfile with a line such as web: ./server%s%s%s",
-                         advice_has_command_line() ? "give the command after --, or " : "",
-                         manifests, has_nested ? "; to deploy one directory, use " : "",
-                         has_nested ? ADVISE_SETTING("subdirectory", "PATH") : "");
+    return fly_error_set(
+        error, FLY_NOT_FOUND,
+        "cannot detect a start command: %sadd a Dockerfile, a Compose file, or a "
+        "Procfile with a line such as web: ./server; a static site needs an index.html%s%s%s",
+        advice_has_command_line() ? "give the command after --, or " : "", manifests,
+        has_nested ? "; to deploy one directory, use " : "",
+        has_nested ? ADVISE_SETTING("subdirectory", "PATH") : "");
 }

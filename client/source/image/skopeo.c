@@ -12,6 +12,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "client/lib/advice.h"
 #include "client/lib/output/progress.h"
 #include "client/lib/scratch.h"
 #include "client/lib/session/session.h"
@@ -111,14 +112,14 @@ static enum fly_status explain_in_worker(const struct skopeo *skopeo, struct fly
                              "credentials are unavailable: %.150s",
                              host, stored_problem());
     }
+    char words[FLY_ERROR_TEXT_SIZE];
+    (void)snprintf(words, sizeof words, "%.60s --user NAME", host);
     return fly_error_set(
-        error, FLY_FAILED_PRECONDITION,
-        "cannot be fetched: %s, store a%s login with 'flyrpc credentials set %.60s "
-        "--user NAME'",
+        error, FLY_FAILED_PRECONDITION, "cannot be fetched: %s, store a%s login with %.100s",
         limited ? "the registry's rate limit is used up (HTTP 429): try again "
                   "later; to raise the limit"
                 : "access is denied: check the image's name; if it is private",
-        skopeo->had_login ? "nother" : "", host);
+        skopeo->had_login ? "nother" : "", ADVISE_ACTION_ON(ADVICE_SET_CREDENTIAL, words));
 }
 
 static enum fly_status explain(const struct skopeo *skopeo, const char *message,

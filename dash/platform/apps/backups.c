@@ -43,10 +43,11 @@ static json_t *job_json(const ProtobufCMessage *message)
 
 /* A start whose outcome is unknown is not repeated, because a restore could then run twice. */
 static void start_job(struct task *task, struct session *session,
-                      const Fly__V1__StartBackupRequest *request)
+                      Fly__V1__StartBackupRequest *request)
 {
     struct reading *reading = task->user;
 
+    request->from_form = true;
     task->once = true;
     if (reading_call(task, session, &rpc_backups_start, &request->base)) {
         reading->result = job_json(task->reply.message);
@@ -86,7 +87,6 @@ static void run_action(struct task *task, struct session *session)
     request.with_databases = is_set(body, "with_databases");
     request.purge = is_set(body, "purge");
     request.dry_run = is_set(body, "dry_run");
-    request.from_form = true;
     if (read_status(task, session) != NULL) {
         start_job(task, session, &request);
     }

@@ -16,12 +16,10 @@ void push_put_lines(FILE *out, const Fly__V1__Deploy *deploy, struct push_shown 
         git_put_message(out, "[%" PRIu64 " lines were omitted]", first - shown->next_line);
     }
     for (size_t i = 0; i < deploy->n_lines; i++) {
-        if (strncmp(deploy->lines[i], "Try 'flyrpc ", strlen("Try 'flyrpc ")) != 0) {
-            const struct progress_notice notice =
-                notice_of_line(deploy->lines, deploy->notices, deploy->n_notices, i);
-            git_put_message(out, "%s%s%s", notice_label(&notice), notice.text, notice.suffix);
-            (void)snprintf(shown->last_line, sizeof shown->last_line, "%s", deploy->lines[i]);
-        }
+        const struct progress_notice notice =
+            notice_of_line(deploy->lines, deploy->notices, deploy->n_notices, i);
+        git_put_message(out, "%s%s%s", notice_label(&notice), notice.text, notice.suffix);
+        (void)snprintf(shown->last_line, sizeof shown->last_line, "%s", deploy->lines[i]);
     }
 }
 

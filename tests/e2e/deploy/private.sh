@@ -108,7 +108,7 @@ done
 
 step "a registry login is verified, and serves only its user and its path"
 pull 422 acme
-expect_text "$out" "flyrpc credentials set $registry --user"
+expect_json '.error.message | test("store a login with \"Credentials\" in Settings")'
 expect_exit 1 store wrong "$registry/acme" --user ada
 expect_text "$out" "the registry refused the login"
 dash PUT /v1/credentials -H 'Content-Type: application/json' \
@@ -122,7 +122,7 @@ pull 422 other
 expect_text "$out" "store another login"
 expect_exit 0 flyrpc apps share tools bob
 FLYRPC_TOKEN=$bob pull 422 acme
-expect_text "$out" "flyrpc credentials set"
+expect_json '.error.message | contains("\"Credentials\" in Settings")'
 
 step "for a client without skopeo, the edge fetches an image with the stored login"
 mkdir "$tmp/bare"
@@ -168,7 +168,7 @@ expect_text "$out" "is hidden"
 
 step "a token is verified, and reaches only the paths below its target"
 plan 422 "$https/acme/shop.git"
-expect_text "$out" "flyrpc credentials set $https/acme/shop.git"
+expect_json '.error.message | contains("store a token with \"Credentials\" in Settings")'
 expect_exit 1 store wrong-secret-1 "$https/acme"
 expect_text "$out" "the server refused the credential"
 refuse_text "$out" secret-1
@@ -213,14 +213,14 @@ dash GET /v1/apps/keyed/source
 expect_text "$out" "$ssh/acme/shop.git"
 post 200 /v1/apps "{\"name\":\"keyed\",\"source\":\"$ssh/acme/shop.git\",\"source_version\":\"$(json_get .version)\"}"
 
-step "a removed token and another host key stop deploys, and the errors say what to run"
+step "a removed token and another host key stop deploys, and the errors say what to do"
 dash DELETE "/v1/credentials?target=$https/acme"
 http_is 200
 kill "$sshd"
 wait "$sshd"
 start_sshd "$tmp/other_key"
 plan 422 "$ssh/acme/shop.git"
-expect_text "$out" "--host-key"
+expect_text "$out" "to trust its new key"
 expect_exit 1 flyrpc credentials set "$ssh/acme/shop.git"
 expect_text "$err" "does not have the pinned host key"
 expect_exit 0 flyrpc credentials set "$ssh/acme/shop.git" --host-key "$(<"$tmp/other_key.pub")" --json

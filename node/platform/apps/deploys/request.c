@@ -169,7 +169,7 @@ static enum fly_status check_source(const Fly__V1__StartDeployRequest *q, struct
     }
     if (git && !git_url_is_allowed(q->git_url)) {
         return INVALID("the git URL must be an https URL without a user name or password, or an "
-                       "SSH address; `flyrpc credentials set` stores a token or deploy key");
+                       "SSH address; store a token or a deploy key as a credential");
     }
     if (q->git_push && (q->archive_size == 0 || !git_branch_ok(q->branch) || q->follow)) {
         return INVALID("git_push needs archive_size and a branch, and excludes follow");
