@@ -92,7 +92,8 @@ static enum fly_status group_vms(struct command *command, const char *name, stru
                 }
             }
             if (page->n_unreachable > 0) {
-                (void)snprintf(list->missing, sizeof list->missing, "%s", page->unreachable[0]);
+                (void)absent_peer_text(page->unreachable[0], page->absent, page->n_absent,
+                                       list->missing);
             }
             request.after = page->next;
         }

@@ -3,16 +3,17 @@
 #define FLY_CLIENT_APPS_APP_LIST_H
 
 #include "client/apps/app_calls.h"
+#include "client/cli/absent_peer.h"
 #include "client/lib/app_groups.h"
 
-enum { APP_LIST_SLICE_SIZE = 32, APP_ADDRESS_SIZE = 256 };
+enum { APP_ADDRESS_SIZE = 256 };
 
 /* Start with {0}. */
 struct app_list {
     bool with_pending;               /* the caller sets it to get apps without a release too */
     const Fly__V1__AppStatus **apps; /* ordered by name */
     size_t count;
-    char missing[APP_LIST_SLICE_SIZE]; /* a silent slice that makes the result incomplete, or "" */
+    char missing[ABSENT_PEER_TEXT_SIZE]; /* a peer that makes the result incomplete, or "" */
     struct rpc_reply *pages;
     size_t page_count;
     struct app_groups groups;

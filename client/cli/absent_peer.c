@@ -17,6 +17,17 @@ const char *absent_peer_text(const char *slice, Fly__V1__AbsentPeer *const *abse
     return out;
 }
 
+void command_say_absent(const struct command *command, Fly__V1__AbsentPeer *const *absent,
+                        size_t count, const char *what)
+{
+    char host[ABSENT_PEER_TEXT_SIZE];
+
+    for (size_t i = 0; i < count; i++) {
+        command_say(command, "%s is not running, so its %s not included",
+                    absent_peer_text(absent[i]->slice, absent, count, host), what);
+    }
+}
+
 int command_say_unheard(const struct command *command, char *const *slices, size_t count,
                         Fly__V1__AbsentPeer *const *absent, size_t absent_count)
 {

@@ -12,5 +12,8 @@ const char *absent_peer_text(const char *slice, Fly__V1__AbsentPeer *const *abse
 /* Says whose machines are missing from what was shown, and returns the exit code. */
 int command_say_unheard(const struct command *command, char *const *slices, size_t count,
                         Fly__V1__AbsentPeer *const *absent, size_t absent_count);
+/* Names the hosts that a round has not asked. `what` is such as "volumes are". */
+void command_say_absent(const struct command *command, Fly__V1__AbsentPeer *const *absent,
+                        size_t count, const char *what);
 
 #endif

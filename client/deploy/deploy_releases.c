@@ -7,6 +7,7 @@
 
 #include "client/apps/app_service.h"
 #include "client/deploy/deploy_calls.h"
+#include "client/lib/absent_host.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 #include "proto/model/app/retention.h"
@@ -92,6 +93,17 @@ static void insert(struct deploy_release *list, size_t *count, size_t max,
     one->vms += strcmp(one->digest, of->digest) == 0 ? host->vms : 0;
 }
 
+/* Only then does a host that was shut down matter. */
+static bool lacks_live(const struct deploy_releases *found, const Fly__V1__App *record)
+{
+    bool lacks = record != NULL && record->current != NULL;
+
+    for (size_t i = 0; lacks && i < found->count; i++) {
+        lacks = found->list[i].number != record->current->number;
+    }
+    return lacks;
+}
+
 int deploy_releases_find(struct deploy_releases *out, struct command *command, const char *owner,
                          const char *app, const Fly__V1__App *record)
 {
@@ -117,8 +129,9 @@ int deploy_releases_find(struct deploy_releases *out, struct command *command, c
                 insert(out->others, &out->other_count, DEPLOY_STORED_MAX, host);
             }
         }
-        if (told->n_unreachable > 0) {
-            (void)snprintf(out->missing, sizeof out->missing, "%s", told->unreachable[0]);
+        const char *absent = ABSENT_HOST(told);
+        if (absent != NULL && (told->n_unreachable > 0 || lacks_live(out, record))) {
+            (void)snprintf(out->missing, sizeof out->missing, "%s", absent);
         }
     }
     rpc_reply_fini(&reply);

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/lib/output/shape_reply.h"
 #include "client/lib/output/shape_work.h"
 #include "dash/platform/ask_work.h"
 #include "dash/platform/platform_internal.h"
@@ -267,7 +268,9 @@ static void tell_all(struct ask *ask, struct http_call *call)
     name = ask->q.kind == FLY__V1__WORK_KIND__WORK_KIND_LIST      ? "jobs"
            : ask->q.kind == FLY__V1__WORK_KIND__WORK_KIND_WORKERS ? "workers"
                                                                   : name;
-    api_reply(call, 200, NULL, json_pack("{s:o,s:o}", name, all, "unreachable", missing));
+    api_reply(call, 200, NULL,
+              json_pack("{s:o,s:o,s:o}", name, all, "unreachable", missing, "absent",
+                        shape_absent_peers(told->absent, told->n_absent)));
 }
 
 void api_list_queues(struct api *api, struct http_call *call, const char *rest)

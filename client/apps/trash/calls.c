@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "client/cli/absent_peer.h"
 #include "fly/v1/trash.rpc.h"
 
 enum { CALL_MS = 30000 }; /* a restore asks the hosts twice */
@@ -50,6 +51,7 @@ int trash_say_hosts(const struct command *command, const Fly__V1__TrashReply *to
         command_say(command, "host %.63s does not answer, so its trash is not included",
                     told->unreachable[i]);
     }
+    command_say_absent(command, told->absent, told->n_absent, "trash is");
     return told->n_unreachable > 0 ? EXIT_TRY_AGAIN : EXIT_DONE;
 }
 

@@ -73,7 +73,7 @@ static int show_apps(const struct command_spec *spec, int argc, char **argv,
         code = put(&command, &list);
     }
     if (code == EXIT_DONE && list.missing[0] != '\0') {
-        command_say(&command, "incomplete result: slice %s does not answer", list.missing);
+        command_say(&command, "incomplete result: %s does not answer", list.missing);
         code = EXIT_TRY_AGAIN;
     }
     failure_fini(&failure);

@@ -139,7 +139,7 @@ static int add_all(struct survey *s)
     if (app_list_all(s->command, &list, &failure) != FLY_OK) {
         code = command_fail(s->command, &failure);
     } else if (list.missing[0] != '\0') {
-        command_say(s->command, "incomplete result: slice %s does not answer", list.missing);
+        command_say(s->command, "incomplete result: %s does not answer", list.missing);
         s->incomplete = true;
     }
     s->command->json = false; /* the failure of one app is not the result */

@@ -268,8 +268,7 @@ static void look_at_apps(struct doctor *d, const Fly__V1__MembersReply *all)
     if (list.missing[0] != '\0') {
         doctor_put_incomplete(
             d, "apps",
-            doctor_text(d, "some apps could not be checked: slice %s does not answer",
-                        list.missing),
+            doctor_text(d, "some apps could not be checked: %s does not answer", list.missing),
             "flyrpc cluster slice list");
     }
     for (size_t i = 0; i < list.count; i++) {

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/cli/absent_peer.h"
 #include "client/cli/print.h"
 #include "fly/v1/work.rpc.h"
 #include "proto/base/check.h"
@@ -34,9 +35,11 @@ const Fly__V1__WorkJob *work_job_of(const struct rpc_reply *reply)
 
 int work_say_missing(const struct command *command, const Fly__V1__WorkReply *told)
 {
+    char peer[ABSENT_PEER_TEXT_SIZE];
+
     for (size_t i = 0; i < told->n_unreachable; i++) {
-        command_say(command, "incomplete result: slice %.16s does not answer",
-                    told->unreachable[i]);
+        command_say(command, "incomplete result: %s does not answer",
+                    absent_peer_text(told->unreachable[i], told->absent, told->n_absent, peer));
     }
     return told->n_unreachable > 0 ? EXIT_TRY_AGAIN : EXIT_DONE;
 }

@@ -8,6 +8,7 @@
 #include "client/command/trash/restore.h"
 #include "client/deploy/rollout/preset.h"
 #include "client/deploy/rollout/rollout.h"
+#include "client/lib/absent_host.h"
 #include "client/lib/advice.h"
 #include "client/lib/output/shape_summary.h"
 #include "fly/v1/domains.rpc.h"
@@ -34,10 +35,11 @@ struct revival {
 static int refuse_missing(const struct command *command, const Fly__V1__TrashReply *told,
                           const char *what)
 {
-    if (told->n_unreachable > 0) {
+    const char *absent = ABSENT_HOST(told);
+
+    if (absent != NULL) {
         return deploy_refuse(command, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE,
-                             "no reachable host has %s, and host %s does not answer", what,
-                             told->unreachable[0]);
+                             "no reachable host has %s, and host %s does not answer", what, absent);
     }
     return deploy_refuse(command, FLY_NOT_FOUND, NO_REASON, "no host has %s any more", what);
 }

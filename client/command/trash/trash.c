@@ -10,6 +10,7 @@
 #include "client/command/trash/restore.h"
 #include "client/command/trash/restore_app.h"
 #include "client/deploy/deploy_calls.h"
+#include "client/lib/absent_host.h"
 #include "client/lib/app_output/shape_trash.h"
 #include "client/lib/output/progress.h"
 #include "client/lib/output/shape.h"
@@ -178,6 +179,7 @@ static const Fly__V1__TrashEntry *find_entry(const struct command *command,
                                              const char *owner, int *code)
 {
     const Fly__V1__TrashEntry *found = NULL;
+    const char *absent = ABSENT_HOST(told);
     bool has_other_kind = false;
 
     for (size_t i = 0; i < told->n_entries; i++) {
@@ -201,10 +203,11 @@ static const Fly__V1__TrashEntry *find_entry(const struct command *command,
     if (found != NULL && (strcmp(found->id, word) == 0 || told->n_unreachable == 0)) {
         return found;
     }
-    if (trash_say_hosts(command, told) != EXIT_DONE) {
+    (void)trash_say_hosts(command, told);
+    if (absent != NULL) {
         *code = deploy_refuse(command, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE,
-                              "host %s may have '%.63s': try again when it is back%s",
-                              told->unreachable[0], word, found != NULL ? ", or give an id" : "");
+                              "host %s may have '%.63s': try again when it is back%s", absent, word,
+                              found != NULL ? ", or give an id" : "");
     } else {
         *code = deploy_refuse(command, FLY_NOT_FOUND, FLY__V1__REASON__REASON_NOT_FOUND,
                               "the trash has no entry '%.63s': see `flyrpc trash list`", word);

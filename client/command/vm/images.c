@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/cli/absent_peer.h"
 #include "client/cli/command.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
@@ -109,6 +110,7 @@ static int run(int argc, char **argv, bool prune)
                         told->unreachable[i]);
             code = EXIT_TRY_AGAIN;
         }
+        command_say_absent(&command, told->absent, told->n_absent, "images are");
     }
     rpc_reply_fini(&reply);
     return command_end(&command, code);

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "client/cli/absent_peer.h"
 #include "client/cli/command.h"
 #include "client/cli/print.h"
 #include "client/lib/app_output/shape_build_cache.h"
@@ -74,6 +75,7 @@ static int report(const struct command *command, const Fly__V1__BuildCachesReply
         command_say(command, "incomplete result: host %.63s does not answer",
                     reply->unreachable[i]);
     }
+    command_say_absent(command, reply->absent, reply->n_absent, "caches are");
     return left + reply->n_unreachable > 0 ? EXIT_TRY_AGAIN : EXIT_DONE;
 }
 

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/cli/absent_peer.h"
 #include "client/cli/confirm.h"
 #include "client/cli/vm_word.h"
 #include "client/command/vm/app_word.h"
@@ -117,6 +118,7 @@ static int search_retained(struct command *command, struct search *search)
             command_say(command, "node %s is unreachable, so its logs are missing",
                         list->unreachable[i]);
         }
+        command_say_absent(command, list->absent, list->n_absent, "logs are");
     }
     rpc_reply_fini(&reply);
     return code;

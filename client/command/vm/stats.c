@@ -9,6 +9,7 @@
 #include "client/apps/app_outage.h"
 #include "client/apps/app_service.h"
 #include "client/apps/app_word.h"
+#include "client/cli/absent_peer.h"
 #include "client/cli/command.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
@@ -177,9 +178,10 @@ static bool show_all(struct input *input, struct table *table, int *missing)
             }
         }
         for (size_t i = 0; i < page->n_unreachable; i++) {
+            char peer[ABSENT_PEER_TEXT_SIZE];
             command_say(&input->command,
-                        "incomplete result: slice %s does not answer, so its VMs are missing",
-                        page->unreachable[i]);
+                        "incomplete result: %s does not answer, so its VMs are missing",
+                        absent_peer_text(page->unreachable[i], page->absent, page->n_absent, peer));
             *missing = EXIT_TRY_AGAIN;
         }
         list.after = page->next > list.after ? page->next : 0;

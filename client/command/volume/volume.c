@@ -108,11 +108,7 @@ static int say_unreachable(const struct command *command, const Fly__V1__Volumes
     for (size_t i = 0; i < told->n_unreachable; i++) {
         command_say(command, "incomplete result: host %.63s does not answer", told->unreachable[i]);
     }
-    for (size_t i = 0; i < told->n_absent; i++) {
-        char host[ABSENT_PEER_TEXT_SIZE];
-        command_say(command, "%s is not running, so its volumes are not included",
-                    absent_peer_text(told->absent[i]->slice, told->absent, told->n_absent, host));
-    }
+    command_say_absent(command, told->absent, told->n_absent, "volumes are");
     return told->n_unreachable > 0 ? EXIT_TRY_AGAIN : EXIT_DONE;
 }
 

@@ -1,6 +1,7 @@
 #include "client/lib/app_output/shape_build_cache.h"
 
 #include "client/lib/output/shape.h"
+#include "client/lib/output/shape_reply.h"
 #include "fly/v1/edge.pb-c.h"
 #include "proto/base/time.h"
 
@@ -23,6 +24,7 @@ json_t *shape_build_caches(const ProtobufCMessage *message)
     for (size_t i = 0; i < reply->n_unreachable; i++) {
         (void)json_array_append_new(unreachable, shape_text(reply->unreachable[i]));
     }
-    return json_pack("{s:o,s:o,s:I}", "caches", caches, "unreachable", unreachable, "freed_bytes",
+    return json_pack("{s:o,s:o,s:o,s:I}", "caches", caches, "unreachable", unreachable, "absent",
+                     shape_absent_peers(reply->absent, reply->n_absent), "freed_bytes",
                      (json_int_t)reply->freed_bytes);
 }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "client/lib/output/shape.h"
+#include "client/lib/output/shape_reply.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"
 
@@ -75,8 +76,9 @@ json_t *shape_trash(const ProtobufCMessage *message)
     for (size_t i = 0; i < reply->n_unreachable; i++) {
         (void)json_array_append_new(unreachable, shape_text(reply->unreachable[i]));
     }
-    return json_pack("{s:o,s:o,s:o,s:[]}", "entries", shape_trash_entries(reply, false), "evicted",
-                     shape_trash_entries(reply, true), "unreachable", unreachable, "outdated");
+    return json_pack("{s:o,s:o,s:o,s:o,s:[]}", "entries", shape_trash_entries(reply, false),
+                     "evicted", shape_trash_entries(reply, true), "unreachable", unreachable,
+                     "absent", shape_absent_peers(reply->absent, reply->n_absent), "outdated");
 }
 
 static json_t *shape_directory(const Fly__V1__WrittenDirectory *directory)

@@ -4,6 +4,7 @@
 
 #include "client/lib/app_output/old_copy.h"
 #include "client/lib/output/shape.h"
+#include "client/lib/output/shape_reply.h"
 #include "client/lib/volume/missing.h"
 #include "client/lib/volume/space.h"
 #include "dash/api/input.h"
@@ -73,8 +74,9 @@ static json_t *list_json(const ProtobufCMessage *message)
                              shape_text_or_null(v->last_mount != NULL ? v->last_mount->app : ""),
                              "disk", all_volumes_disk(v)));
     }
-    return json_pack("{s:o,s:o,s:o}", "volumes", list, "missing", missing_json(reply),
-                     "unreachable", names_json(reply->unreachable, reply->n_unreachable));
+    return json_pack("{s:o,s:o,s:o,s:o}", "volumes", list, "missing", missing_json(reply),
+                     "unreachable", names_json(reply->unreachable, reply->n_unreachable), "absent",
+                     shape_absent_peers(reply->absent, reply->n_absent));
 }
 
 static json_t *old_copies_json(const Fly__V1__ListStandbysReply *reply)

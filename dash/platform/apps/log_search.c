@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/lib/absent_host.h"
 #include "client/lib/app_build_log.h"
 #include "client/lib/app_output/shape_app.h"
 #include "client/lib/log_filter.h"
@@ -287,6 +288,10 @@ static json_t *search_all(struct task *task, struct session *session,
     for (size_t i = 0; i < retained->n_unreachable; i++) {
         warn(&s, json_sprintf("Host %s is unreachable, so its logs are missing.",
                               retained->unreachable[i]));
+    }
+    for (size_t i = 0; i < retained->n_absent; i++) {
+        warn(&s, json_sprintf("Host %s is not running, so its logs are missing.",
+                              absent_host_name(retained->absent[i])));
     }
     read_build_log(&s, status->app);
     const size_t count = list_sources(status, retained, sources);

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/lib/absent_host.h"
 #include "client/lib/app_output/shape_app.h"
 #include "client/lib/output/shape.h"
 #include "dash/api/input.h"
@@ -117,10 +118,12 @@ static void read_releases(struct task *task, struct session *session)
              release != NULL; release = reading_release_below(stored, app, release->number)) {
             api_append(&reading->result, release_json(stored, release));
         }
-        if (stored->n_unreachable > 0 &&
-            (!reading->partial || json_array_size(reading->result) == 0)) {
-            fail_incomplete(task, "host", stored->unreachable[0]);
-        } else if (json_array_size(reading->result) == 0) {
+        const char *absent = ABSENT_HOST(stored);
+        const bool is_empty = json_array_size(reading->result) == 0;
+        if (absent != NULL && (is_empty ? app != NULL || stored->n_unreachable > 0
+                                        : stored->n_unreachable > 0 && !reading->partial)) {
+            fail_incomplete(task, "host", absent);
+        } else if (is_empty) {
             reading_fail_missing(task, "no host stores a release of this app");
         }
     }

@@ -7,6 +7,7 @@
 #include "fly/v1/work.rpc.h"
 #include "node/platform/jobs/feature_state.h"
 #include "node/platform/jobs/front_work_parts.h"
+#include "node/server/absence.h"
 #include "proto/base/check.h"
 
 enum {
@@ -173,7 +174,8 @@ static void on_located(struct front_work *w, struct rpc_call *call, enum home_ou
         front_turn_away(
             call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
             "start its node; if the node is permanently lost, use `flyrpc machines remove`",
-            "slice %06x may hold this queue and is unreachable", search->silent);
+            "slice %06x may hold this queue and is unreachable: %s does not answer", search->silent,
+            absence_of(w->front, search->silent).who);
     } else if (outcome == HOME_CONFLICT) {
         front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
                         "try again in a moment", "no slice can accept this new queue yet");

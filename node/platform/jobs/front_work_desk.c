@@ -239,8 +239,9 @@ static void fail_all(struct front_work *w, struct work_desk *d)
 
 struct asked {
     struct desk_call call;
-    bool next;                /* and then … */
-    struct work_command then; /* … a LEASE */
+    bool next;                  /* and then … */
+    struct work_command then;   /* … a LEASE */
+    struct work_worker *worker; /* that asks for either lease; may be NULL */
 };
 
 static void ask_desk(struct front_work *w, struct rpc_call *call, uint32_t slice,
@@ -263,6 +264,7 @@ static void ask_desk(struct front_work *w, struct rpc_call *call, uint32_t slice
         memcpy(w->slots[(uint32_t)c.ticket].who, c.command.who, WORK_NAME_SIZE);
         w->slots[(uint32_t)c.ticket].lease = q->lease;
         w->slots[(uint32_t)c.ticket].next = asked->next;
+        w->slots[(uint32_t)c.ticket].worker = asked->worker;
         desk_call(owner_desk(owner), &c, now.boot_ms);
         if (asked->next) { /* both are in one entry of the log */
             c.command = asked->then;
@@ -274,6 +276,7 @@ static void ask_desk(struct front_work *w, struct rpc_call *call, uint32_t slice
 void work_look(struct front_work *w, uint32_t slice, struct owner *owner,
                const Fly__V1__WorkRequest *q, struct owner_now now, work_tell *tell, void *user)
 {
+    work_workers_refresh(w, now.wall_ms);
     if (q->kind == FLY__V1__WORK_KIND__WORK_KIND_LIST) {
         work_tell_list(owner, q, now, tell, user);
     } else if (q->kind == FLY__V1__WORK_KIND__WORK_KIND_QUEUES) {
@@ -318,7 +321,8 @@ void work_serve(struct front_work *w, struct rpc_call *call, uint32_t slice,
         asked.next =
             q->next && q->queue[0] != '\0' && c->type >= WORK_DONE && c->type <= WORK_NEVER;
         if (c->type == WORK_LEASE || asked.next) {
-            work_worker_asks(w, asked.then.who, q->queue, user->subject, now.wall_ms);
+            asked.worker =
+                work_worker_asks(w, asked.then.who, q->queue, user->subject, now.wall_ms);
         }
         ask_desk(w, call, slice, owner, q, &asked, now);
     }
@@ -383,7 +387,7 @@ static void give_back(struct owner *owner, const struct desk_answer *a, struct o
 }
 
 /* Its answer was taken, and the worker waits on for the next job. */
-static bool goes_on(struct front_work *w, const struct desk_answer *a)
+static bool goes_on(struct front_work *w, const struct desk_answer *a, struct owner_now now)
 {
     struct work_slot *slot = &w->slots[(uint32_t)a->ticket];
     const bool taken = a->code == WORK_OK || a->code == WORK_REPLAYED;
@@ -393,7 +397,7 @@ static bool goes_on(struct front_work *w, const struct desk_answer *a)
     }
     slot->next = false;
     slot->kind = FLY__V1__WORK_KIND__WORK_KIND_LEASE;
-    work_worker_ends(w, slot->lease);
+    work_worker_ends(w, slot->lease, now.wall_ms);
     slot->lease = 0;
     return true;
 }
@@ -410,7 +414,7 @@ static void answer(struct front_work *w, struct work_desk *d, struct owner *owne
         }
         return;
     }
-    if (goes_on(w, a)) {
+    if (goes_on(w, a, now)) {
         return;
     }
     struct rpc_call *call = work_slot_give(w, a->ticket, &was);
@@ -421,6 +425,9 @@ static void answer(struct front_work *w, struct work_desk *d, struct owner *owne
         return;
     }
     d->waiting--;
+    if (was.worker != NULL && !rpc_call_cancelled(call)) {
+        was.worker->seen_ms = now.wall_ms;
+    }
     if (a->code != WORK_OK && a->code != WORK_REPLAYED && a->code != WORK_EMPTY) {
         work_refuse(call, a->code,
                     a->number != 0 ? vmid_make(slice_totals(owner_state(owner))->tag, a->number)
@@ -428,7 +435,7 @@ static void answer(struct front_work *w, struct work_desk *d, struct owner *owne
         return;
     }
     if (was.lease != 0 && was.kind != FLY__V1__WORK_KIND__WORK_KIND_EXTEND) {
-        work_worker_ends(w, was.lease);
+        work_worker_ends(w, was.lease, now.wall_ms);
     }
     if (a->lease != 0 && rpc_call_cancelled(call) && still_so(work, a)) {
         give_back(owner, a, now);

@@ -6,6 +6,7 @@
 
 #include "fly/v1/work.rpc.h"
 #include "node/platform/jobs/front_work_parts.h"
+#include "node/server/absence.h"
 #include "proto/base/check.h"
 
 struct work_round {
@@ -29,12 +30,13 @@ static void round_add(void *user, const ProtobufCMessage *answer)
 static void round_miss(struct work_round *r, uint32_t slice)
 {
     Fly__V1__WorkReply silent = FLY__V1__WORK_REPLY__INIT;
-    char text[SLICE_TEXT_SIZE];
-    char *name = text;
+    struct absent_peers absent;
 
-    slice_format(slice, text);
-    silent.unreachable = &name;
-    silent.n_unreachable = 1;
+    absent.count = 0;
+    absent_peers_add(&absent, r->work->front, slice);
+    silent.absent = absent.pointers;
+    silent.unreachable = &absent.pointers[0]->slice;
+    silent.n_absent = silent.n_unreachable = 1;
     round_add(r, &silent.base);
 }
 

@@ -36,9 +36,10 @@ struct work_slot {
     uint32_t next_free; /* + 1 */
     uint32_t slice;     /* 0: it is another node's to answer */
     Fly__V1__WorkKind kind;
-    uint64_t lease;           /* that was answered */
-    bool next;                /* once that is taken, the next job is the answer */
-    char who[WORK_NAME_SIZE]; /* PLAN: the schedule's owner */
+    uint64_t lease;             /* that was answered */
+    bool next;                  /* once that is taken, the next job is the answer */
+    char who[WORK_NAME_SIZE];   /* PLAN: the schedule's owner */
+    struct work_worker *worker; /* that waits with this call; may be NULL */
 };
 
 /* Where this edge last found a queue. The slice checks every request, so a stale route is safe. */
@@ -63,7 +64,8 @@ struct work_worker {
     char user[WORK_NAME_SIZE];
     int64_t since_ms; /* wall clock */
     int64_t asked_ms;
-    uint64_t job; /* id; 0: it waits */
+    int64_t seen_ms; /* when it last had a call open */
+    uint64_t job;    /* id; 0: it waits */
     uint64_t lease;
     int64_t job_since_ms;
     uint64_t done;
@@ -298,11 +300,13 @@ bool work_schedules_delay(struct work_schedules *s, struct rpc_call *call,
 const Fly__V1__WorkRequest *work_request_of(const struct rpc_call *call);
 
 /* front_work_workers.c */
-void work_worker_asks(struct front_work *w, const char *name, const char *queue, const char *user,
-                      int64_t wall_ms);
+struct work_worker *work_worker_asks(struct front_work *w, const char *name, const char *queue,
+                                     const char *user, int64_t wall_ms);
 void work_worker_begins(struct front_work *w, const char *name, const char *queue, uint64_t job,
                         uint64_t lease, int64_t wall_ms);
-void work_worker_ends(struct front_work *w, uint64_t lease);
+void work_worker_ends(struct front_work *w, uint64_t lease, int64_t wall_ms);
+/* Notes the workers that wait now. The two functions below rely on it. */
+void work_workers_refresh(struct front_work *w, int64_t wall_ms);
 uint32_t work_workers_of(const struct front_work *w, const char *queue, int64_t wall_ms);
 void work_tell_workers(const struct front_work *w, struct owner_now now, work_tell *tell,
                        void *user);

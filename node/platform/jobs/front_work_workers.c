@@ -8,7 +8,7 @@
 #include "node/platform/jobs/front_work_parts.h"
 #include "proto/base/check.h"
 
-enum { GONE_MS = 90000 }; /* one that neither asks nor works for so long has gone */
+enum { GONE_MS = 10000 }; /* one that neither waits nor works for so long has gone */
 
 /* A worker that dies tells nobody, so only the job says whether its lease still holds. */
 static bool is_working(const struct front_work *w, const struct work_worker *worker)
@@ -28,7 +28,7 @@ static bool is_gone(const struct front_work *w, const struct work_worker *worker
     const bool lost_job = worker->job != 0 && worker->asked_ms <= worker->job_since_ms;
 
     return worker->name[0] == '\0' ||
-           (!is_working(w, worker) && (lost_job || llabs(wall_ms - worker->asked_ms) > GONE_MS));
+           (!is_working(w, worker) && (lost_job || llabs(wall_ms - worker->seen_ms) > GONE_MS));
 }
 
 static struct work_worker *find(struct front_work *w, const char *name, const char *queue)
@@ -56,8 +56,8 @@ static struct work_worker *place(struct front_work *w)
     return oldest;
 }
 
-void work_worker_asks(struct front_work *w, const char *name, const char *queue, const char *user,
-                      int64_t wall_ms)
+struct work_worker *work_worker_asks(struct front_work *w, const char *name, const char *queue,
+                                     const char *user, int64_t wall_ms)
 {
     struct work_worker *at = find(w, name, queue);
 
@@ -68,7 +68,18 @@ void work_worker_asks(struct front_work *w, const char *name, const char *queue,
         (void)fly_copy_string(at->queue, sizeof at->queue, queue);
         (void)fly_copy_string(at->user, sizeof at->user, user);
     }
-    at->asked_ms = wall_ms;
+    at->asked_ms = at->seen_ms = wall_ms;
+    return at;
+}
+
+void work_workers_refresh(struct front_work *w, int64_t wall_ms)
+{
+    for (uint32_t i = 0; i < w->fresh; i++) {
+        const struct work_slot *slot = &w->slots[i];
+        if (slot->call != NULL && slot->worker != NULL && !rpc_call_cancelled(slot->call)) {
+            slot->worker->seen_ms = wall_ms;
+        }
+    }
 }
 
 void work_worker_begins(struct front_work *w, const char *name, const char *queue, uint64_t job,
@@ -83,11 +94,12 @@ void work_worker_begins(struct front_work *w, const char *name, const char *queu
     }
 }
 
-void work_worker_ends(struct front_work *w, uint64_t lease)
+void work_worker_ends(struct front_work *w, uint64_t lease, int64_t wall_ms)
 {
     for (uint32_t i = 0; i < w->workers_used; i++) {
         if (w->workers[i].job != 0 && w->workers[i].lease == lease) {
             w->workers[i].job = 0;
+            w->workers[i].seen_ms = wall_ms;
             w->workers[i].done++;
             return;
         }

@@ -5,9 +5,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/ledger/ledger_sync.h"
 #include "node/platform/platform_base/front_round.h"
 #include "node/platform/platform_base/handler.h"
+#include "node/server/absence.h"
 #include "node/server/forward.h"
+#include "node/slice/publish.h"
 #include "proto/base/check.h"
 #include "proto/wire/validate.h"
 
@@ -183,6 +186,56 @@ static struct round *begin(struct front *f, struct rpc_call *call, const struct 
     return r;
 }
 
+/* A removal empties the slice that records text keys, and leaves it to another peer. */
+static bool may_have_data(const struct front *f, uint32_t slice)
+{
+    const struct catalog *catalog = f->config.catalog;
+    struct catalog_slice_state state;
+    struct catalog_slice_sums sums;
+    const bool is_emptied = catalog_slice_read(catalog, slice, &state) &&
+                            state.stale_ms < CATALOG_SILENT_MS &&
+                            !catalog_slice_unheard(catalog, slice) &&
+                            catalog_slice_sums(catalog, slice, &sums) && sums.machines == 0;
+
+    return !is_emptied && !streams_find(f->config.streams, slice)->retired &&
+           !publish_never_hosted(front_ledger(f), slice);
+}
+
+/* A round asks no host that was shut down, or that gossip has not listed since this node started.
+ * A node that is starting does not say yet whether it is a host. */
+uint32_t front_round_unasked(const struct front *f, uint32_t slices[static STREAMS_MAX])
+{
+    const uint32_t total = front_slices_from(f, 0, slices);
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < total; i++) {
+        const struct gossip_member *m = directory_host(f->config.directory, slices[i]);
+        if (slices[i] != f->config.tag &&
+            (m == NULL || (m->meta.runs ? m->state == GOSSIP_LEFT
+                                        : m->state == GOSSIP_ALIVE && !m->meta.serving)) &&
+            may_have_data(f, slices[i])) {
+            slices[count++] = slices[i];
+        }
+    }
+    return count;
+}
+
+static void add_unasked(struct round *r)
+{
+    Fly__V1__ImagesReply unasked = FLY__V1__IMAGES_REPLY__INIT; /* as any kind says it */
+    uint32_t slices[STREAMS_MAX];
+    const uint32_t count = front_round_unasked(r->front, slices);
+    struct absent_peers absent;
+
+    absent.count = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        absent_peers_add(&absent, r->front, slices[i]);
+    }
+    unasked.absent = absent.pointers;
+    unasked.n_absent = absent.count;
+    append(r, &unasked.base);
+}
+
 bool front_round(struct front *f, struct rpc_call *call, const struct round_kind *kind,
                  const void *what, const struct agent_upload *about, round_done *done, void *user)
 {
@@ -194,6 +247,9 @@ bool front_round(struct front *f, struct rpc_call *call, const struct round_kind
     }
     r->done = done;
     r->user = user;
+    if (protobuf_c_message_descriptor_get_field_by_name(kind->reply, "absent") != NULL) {
+        add_unasked(r);
+    }
     for (uint32_t i = 0; i < d->member_count; i++) {
         const struct gossip_member *m = &d->members[i];
         if (!m->self && m->meta.runs && !front_host_is_gone(f, m)) {

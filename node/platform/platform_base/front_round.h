@@ -26,6 +26,9 @@ round_done front_round_answer;
 /* `about`: for the agent here. False: refused here, and `done` does not run. */
 bool front_round(struct front *f, struct rpc_call *call, const struct round_kind *kind,
                  const void *what, const struct agent_upload *about, round_done *done, void *user);
+/* Writes the slices of the hosts that a round leaves out, and returns their number. A reply that
+ * has the field `absent` names them there. */
+uint32_t front_round_unasked(const struct front *f, uint32_t slices[static STREAMS_MAX]);
 /* Answers another node's call with what the agent here says. */
 void front_round_here(struct front *f, struct rpc_call *call, const struct round_kind *kind,
                       const struct agent_upload *about);

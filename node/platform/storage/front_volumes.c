@@ -11,7 +11,6 @@
 #include "node/platform/storage/volume_lookup.h"
 #include "node/platform/storage/volume_records.h"
 #include "node/platform/storage/volume_users.h"
-#include "node/server/absence.h"
 
 enum { QUESTION_MAX = 512 };
 
@@ -125,17 +124,6 @@ static Fly__V1__VolumesReply copy_of(const ProtobufCMessage *all, struct pool *p
     return reply;
 }
 
-static void find_unasked(const struct front *f, struct absent_peers *out)
-{
-    uint32_t slices[STREAMS_MAX];
-    const uint32_t count = front_volumes_unasked(f, slices);
-
-    out->count = 0;
-    for (uint32_t i = 0; i < count; i++) {
-        absent_peers_add(out, f, slices[i]);
-    }
-}
-
 static bool may_see(const struct front *f, const struct gate_peer *caller, const char *owner,
                     const char *name)
 {
@@ -183,10 +171,6 @@ static void answer_list(struct front *f, struct rpc_call *call, const ProtobufCM
         }
     }
     volume_users_name(f, &reply, &pool);
-    struct absent_peers absent;
-    find_unasked(f, &absent);
-    reply.absent = absent.pointers;
-    reply.n_absent = absent.count;
     rpc_call_reply(call, &reply.base);
     pool_free(&pool);
 }

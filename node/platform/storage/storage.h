@@ -12,8 +12,6 @@ void front_uploaded(struct front *f, uint64_t ticket, const struct agent_told *t
 /* All volumes of `owner` that the caller may see. If it is refused here, `user` is freed. */
 void front_volumes_of(struct front *f, struct rpc_call *call, const char *owner, round_done *done,
                       void *user);
-/* Writes the slices of the hosts that such a question leaves out, and returns their number. */
-uint32_t front_volumes_unasked(const struct front *f, uint32_t slices[static STREAMS_MAX]);
 /* Refuses the call with the error of volumes_place. */
 void front_volumes_refuse(struct rpc_call *call, const struct fly_error *why);
 

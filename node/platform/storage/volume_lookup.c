@@ -7,7 +7,6 @@
 #include "node/ledger/ledger_sync.h"
 #include "node/platform/platform_base/handler.h"
 #include "node/platform/storage/storage.h"
-#include "node/slice/publish.h"
 #include "proto/base/id.h"
 
 #define CAUSE(name) FLY__V1__MISSING_VOLUME_CAUSE__MISSING_VOLUME_##name
@@ -77,40 +76,6 @@ const char *volume_lookup_host(const struct front *f, const struct ledger_entry 
     return out;
 }
 
-/* A removal empties the slice that records text keys, and leaves it to another peer. */
-static bool may_have_volumes(const struct front *f, uint32_t slice)
-{
-    const struct catalog *catalog = f->config.catalog;
-    struct catalog_slice_state state;
-    struct catalog_slice_sums sums;
-    const bool is_emptied = catalog_slice_read(catalog, slice, &state) &&
-                            state.stale_ms < CATALOG_SILENT_MS &&
-                            !catalog_slice_unheard(catalog, slice) &&
-                            catalog_slice_sums(catalog, slice, &sums) && sums.machines == 0;
-
-    return !is_emptied && !streams_find(f->config.streams, slice)->retired &&
-           !publish_never_hosted(front_ledger(f), slice);
-}
-
-/* A round asks no host that was shut down, or that gossip has not listed since this node started.
- * A node that is starting does not say yet whether it is a host. */
-uint32_t front_volumes_unasked(const struct front *f, uint32_t slices[static STREAMS_MAX])
-{
-    const uint32_t total = front_slices_from(f, 0, slices);
-    uint32_t count = 0;
-
-    for (uint32_t i = 0; i < total; i++) {
-        const struct gossip_member *m = directory_host(f->config.directory, slices[i]);
-        if (slices[i] != f->config.tag &&
-            (m == NULL || (m->meta.runs ? m->state == GOSSIP_LEFT
-                                        : m->state == GOSSIP_ALIVE && !m->meta.serving)) &&
-            may_have_volumes(f, slices[i])) {
-            slices[count++] = slices[i];
-        }
-    }
-    return count;
-}
-
 static bool is_covered_by_name(const struct front *f, const char *node)
 {
     const struct directory *d = f->config.directory;
@@ -131,7 +96,7 @@ static const char *find_uncovered(const struct volume_lookup *l, char out[static
 {
     const struct front *f = l->front;
     uint32_t slices[STREAMS_MAX];
-    const uint32_t count = front_volumes_unasked(f, slices);
+    const uint32_t count = front_round_unasked(f, slices);
 
     for (size_t i = 0; i < l->told->n_unreachable; i++) {
         if (!is_covered_by_name(f, l->told->unreachable[i])) {

@@ -5,6 +5,7 @@
 #include "fly/v1/app_metrics.rpc.h"
 #include "node/platform/apps/records/apps.h"
 #include "node/platform/monitoring/usage/parts.h"
+#include "node/platform/platform_base/front_round.h"
 #include "node/server/forward.h"
 #include "node/server/pool.h"
 #include "proto/base/check.h"
@@ -216,7 +217,7 @@ static struct query *begin(struct front *f, struct rpc_call *call,
     q->reply.n_apps = wanted->n_apps;
     q->reply.apps = pool_take(&q->pool, wanted->n_apps, sizeof(void *));
     q->reply.unreachable =
-        pool_take(&q->pool, f->config.directory->member_count + 1, sizeof(char *));
+        pool_take(&q->pool, f->config.directory->member_count + STREAMS_MAX + 1, sizeof(char *));
     q->points = pool_take(&q->pool, wanted->n_apps * wanted->points, sizeof q->points[0]);
     for (size_t i = 0; i < wanted->n_apps; i++) {
         Fly__V1__AppSeries *series = pool_message(&q->pool, &fly__v1__app_series__descriptor);
@@ -275,6 +276,9 @@ static void ask_others(struct front *f, struct query *q, const struct rpc_call *
                        const Fly__V1__NodeMetricsRequest *wanted)
 {
     const struct directory *d = f->config.directory;
+    uint32_t unasked[STREAMS_MAX];
+    const uint32_t unasked_count = front_round_unasked(f, unasked);
+    char name[FLY_NAME_SIZE];
 
     q->asked = pool_take(&q->pool, d->member_count + 1, sizeof q->asked[0]);
     for (uint32_t i = 0; i < d->member_count; i++) {
@@ -291,6 +295,12 @@ static void ask_others(struct front *f, struct query *q, const struct rpc_call *
         q->asked[i] = pool_text(&q->pool, m->credential.name);
         if (m->state != GOSSIP_ALIVE || !fanout_send(&q->fan, &remote, i)) {
             note_unreachable(q, q->asked[i]);
+        }
+    }
+    for (uint32_t i = 0; i < unasked_count; i++) {
+        const struct gossip_member *m = directory_host(d, unasked[i]);
+        if (m == NULL || front_host_is_gone(f, m)) { /* the others were asked as edges, or start */
+            note_unreachable(q, front_host_name(f, unasked[i], name));
         }
     }
 }
