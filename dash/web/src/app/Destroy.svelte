@@ -24,7 +24,7 @@
 </section>
 
 <Question bind:this={question} title="Destroy {name}?" verb="Destroy {name}" danger submit={() => page.change(`Destroying ${name}…`, 'DELETE', page.path, withDatabases || purge ? { with_databases: withDatabases, purge } : undefined)}>
-  <p>{app?.pending ? "The app's variables and secrets" : 'This destroys all replicas. The last release and its secrets'} stay in the trash for up to seven days, and are then deleted. Volumes are kept.</p>
+  <p>{app?.pending ? "The app's variables and secrets" : 'This destroys all replicas. The last release and its secrets'} {purge ? 'are deleted at once, and cannot be restored' : 'stay in the trash for up to seven days, and are then deleted'}. Volumes are kept.</p>
   {#if users.length > 0}<p class="note warn" data-users>These link to {name}, and can then no longer reach it: {users.join(', ')}</p>{/if}
   {#if app !== null && app.databases.length > 0}
     <label class="check"><input type="checkbox" bind:checked={withDatabases} data-with-databases /> Also destroy its own databases, unless another app uses them: {app.databases.join(', ')}</label>

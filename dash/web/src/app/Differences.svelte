@@ -12,8 +12,10 @@
     to: number
     /** The kinds of differences to leave out. */
     omit?: (one: Difference) => boolean
+    /** Gets all of them. */
+    onload?: (all: readonly Difference[]) => void
   }
-  let { page, from, to, omit = () => false }: Props = $props()
+  let { page, from, to, omit = () => false, onload }: Props = $props()
 
   const SHOWN = 8
   const path = $derived(page.denied('run') === '' ? `${page.path}/diff?from=${from}&to=${to}` : '')
@@ -24,7 +26,7 @@
 
   $effect(() => {
     void path
-    untrack(() => void diff.refresh())
+    untrack(() => void diff.refresh().then(() => onload?.(diff.value?.changes ?? [])))
   })
 </script>
 
@@ -38,7 +40,7 @@
         {#if line.to !== null}<code>{line.to || '""'}</code>{/if}
       </li>
     {:else}
-      <li class="muted">{diff.error || (diff.value === null ? 'Comparing…' : 'No setting differs.')}</li>
+      <li class="muted">{diff.error || (diff.value === null ? 'Comparing…' : diff.value.changes.length > 0 ? 'Nothing changes.' : 'No setting differs.')}</li>
     {/each}
     {#if !expanded && lines.length > SHOWN}
       <li><button type="button" class="button slim" onclick={() => (expanded = true)}>Show all {lines.length} changes</button></li>

@@ -133,7 +133,7 @@
         </div>
         <div class="acts">
           {#if domain.method === 'http' || domain.method === 'dns'}
-            <Act class="slim" {denied} onpress={() => void renew(domain.name)} aria-label="Renew the certificate of {domain.name}">Renew</Act>
+            <Act class="slim" {denied} onpress={() => renew(domain.name)} aria-label="Renew the certificate of {domain.name}">Renew</Act>
           {/if}
           <Act class="slim" {denied} onpress={() => remove(domain.name, '')} aria-label="Remove {domain.name}" data-remove>Remove…</Act>
         </div>

@@ -190,7 +190,7 @@
         </div>
       {:else}
         <p class="muted">
-          {#if found === null}{error === '' ? 'Loading the log…' : ''}{:else if filtered}No line matches. Hosts keep the last 4 to 8 MB of each replica, and the log of a replaced replica for up to 24 hours.{:else}No output yet.{/if}
+          {#if found === null}{error === '' ? 'Loading the log…' : ''}{:else if found.warnings.length > 0}The logs that could be read have no {filtered ? 'matching line' : 'output'}.{:else if filtered}No line matches. Hosts keep the last 4 to 8 MB of each replica, and the log of a replaced replica for up to 24 hours.{:else}No output yet.{/if}
         </p>
       {/each}
     </div>

@@ -30,7 +30,7 @@
         <span class="cut" class:muted={line.from === 'fly'} title={logText(line.text)}>{logText(line.text)}</span>
       </div>
     {:else}
-      <p class="muted">{page.denied('run') || (log.value !== null ? (log.value.lines.length === 0 ? 'No output yet.' : 'The live release has no recent output.') : log.error === '' ? 'Loading the log…' : '')}</p>
+      <p class="muted">{page.denied('run') || (log.value !== null ? (log.value.warnings.length > 0 ? 'The logs that could be read have no recent output.' : log.value.lines.length === 0 ? 'No output yet.' : 'The live release has no recent output.') : log.error === '' ? 'Loading the log…' : '')}</p>
     {/each}
   </div>
 </section>

@@ -6,6 +6,7 @@
   import Question from '../parts/Question.svelte'
   import Summary from '../parts/Summary.svelte'
   import Differences from './Differences.svelte'
+  import { subjectsOf, survivesRollback } from './differences'
   import type { Page } from './page.svelte'
   import ReleaseItem from './ReleaseItem.svelte'
   import { otherEvents, releaseRows, volumesChangedAfter, type ReleaseRow } from './releases'
@@ -26,6 +27,9 @@
   let target = $state(0)
   let restoreEnv = $state(false)
   let skipSnapshot = $state(false)
+  let differences = $state.raw<readonly Difference[]>([])
+  const stays = (one: Difference): boolean => survivesRollback(one, restoreEnv)
+  const kept = $derived(differences.filter(stays))
 
   $effect(() => {
     void [current, rolling]
@@ -37,18 +41,15 @@
 
   function ask(release: number): void {
     target = release
+    differences = []
     restoreEnv = skipSnapshot = false
     question.open()
   }
-  /** What a rollback leaves as it is now. */
-  function stays({ kind, name, change, process }: Difference): boolean {
-    const persists = page.config.value?.processes.some((one) => one.name === process && one.env.some((v) => v.name === name && v.persistent))
-    return (
-      kind === 'secret' ||
-      (kind === 'setting' && (name === 'memory' || name === 'cores')) ||
-      (kind === 'volume' && change === 'removed') ||
-      (kind === 'variable' && !restoreEnv && persists === true)
-    )
+  function rollBack(more: object): Promise<string> {
+    const [from, to, stayed] = [current, target, kept.length > 0 ? ` These stay as they were: ${subjectsOf(kept)}.` : '']
+    const ended = page.change(`Rolling back to release ${to}…`, 'POST', `${page.path}/rollback`, { release: to, restore_env: restoreEnv, ...(skipSnapshot ? { skip_snapshot: true } : {}), ...more })
+    page.describe = (release) => (release === from ? `The rollback has changed nothing, and release ${from} is still live.` : `Release ${release} is the rollback to release ${to}.`) + stayed
+    return ended
   }
 </script>
 
@@ -89,16 +90,11 @@
   {/if}
 </section>
 
-<Question
-  bind:this={question}
-  title="Roll back to release {target}?"
-  verb="Roll back to {target}"
-  cause={page.cause}
-  submit={(more) => page.change(`Rolling back to release ${target}…`, 'POST', `${page.path}/rollback`, { release: target, restore_env: restoreEnv, ...(skipSnapshot ? { skip_snapshot: true } : {}), ...more })}
->
+<Question bind:this={question} title="Roll back to release {target}?" verb="Roll back to {target}" cause={page.cause} submit={rollBack}>
   <Starts app={page.app} />
-  <p>A new release gets the files and settings of release {target}:</p>
-  <Differences {page} from={current} to={target} omit={stays} />
+  <p>{kept.length > 0 && kept.length === differences.length ? `The app already has the files and settings of release ${target}` : `A new release gets the files and settings of release ${target}`}:</p>
+  <Differences {page} from={current} to={target} omit={stays} onload={(changes) => (differences = changes)} />
+  {#if kept.length > 0}<p class="note warn" role="status" data-stays>These differ from release {target}, but stay as they are now: {subjectsOf(kept)}.</p>{/if}
   <label class="check"><input type="checkbox" bind:checked={restoreEnv} /> Also restore variables and schedules that were set after the deploy</label>
   <label class="check"><input type="checkbox" bind:checked={skipSnapshot} /> Skip the snapshot that volumes get before another image starts</label>
   <p class="muted small">Secrets, sizes, replica counts and the data in volumes stay as they are.</p>

@@ -34,7 +34,8 @@
   const isListed = $derived(pane === 'releases' && failure !== null && failure.release !== null)
   let dismissed = $state('')
   const warnings = $derived(progressOf(notices).warnings)
-  const changed = $derived(!page.quiet && page.progress?.ended === true && page.progress.code === 0 && summaryOf(page.progress.result, true).lines.length + warnings.length > 0)
+  const outcome = $derived(page.describe?.(page.detail?.release ?? 0) ?? '')
+  const changed = $derived(!page.quiet && page.progress?.ended === true && page.progress.code === 0 && (outcome !== '' || summaryOf(page.progress.result, true).lines.length + warnings.length > 0))
   let refused = $state('')
 
   // The outcome of a change does not follow the user to another tab.
@@ -72,7 +73,7 @@
           </p>
         {/if}
       </div>
-      {#if rollout !== null}<Act class="slim" denied={page.denied('run')} onpress={() => void cancel()}>Cancel rollout</Act>{/if}
+      {#if rollout !== null}<Act class="slim" denied={page.denied('run')} onpress={cancel}>Cancel rollout</Act>{/if}
     </div>
   {:else if (page.failed !== '' || failure !== null) && !isListed}
     <div class="panel" data-failed>
@@ -91,7 +92,7 @@
   {:else if changed}
     <div class="panel" data-changed>
       <Shape tone={warnings.length > 0 ? 'warn' : 'ok'} size={18} />
-      <div><strong>What changed</strong><Summary source={page.progress?.result} /><Steps {notices} state="done" /></div>
+      <div><strong>What changed</strong>{#if outcome !== ''}<p class="small">{outcome}</p>{/if}<Summary source={page.progress?.result} /><Steps {notices} state="done" /></div>
       <button class="button slim" onclick={() => (page.progress = null)}>Dismiss</button>
     </div>
   {/if}

@@ -50,6 +50,7 @@
 <Question bind:this={setting} title={known ? `Change ${name}` : 'Add a schedule'} verb="Save and deploy" cause={page.cause} submit={(more) => send({ set: { [name]: `${times.trim()} ${command}` }, ...more })}>
   <Starts app={page.app} />
   {#if !known}<label>Name <input class="field" required pattern={'\\w{1,32}'} title="1 to 32 letters, digits and _" autocapitalize="off" spellcheck="false" bind:value={name} /></label>{/if}
+  {#if !known && page.detail?.schedules.some((one) => one.name === name)}<p class="note warn" role="status" data-replaces>This replaces the present schedule {name}.</p>{/if}
   <label>
     Times: minute, hour, day, month and weekday, or @daily
     <input class="field mono" required pattern={' *(@[a-z]+|[^ ]+( +[^ ]+){4}) *'} title="Five crontab fields, or a word such as @daily" placeholder="0 3 * * *" autocapitalize="off" spellcheck="false" bind:value={times} />

@@ -31,7 +31,8 @@
   const latest = new Resource<Source>(() => (page.denied('run') === '' ? `${page.path}/source` : ''))
   let pulls = $state(false)
   let downtime = $state(false)
-  let planning = $state(false)
+  /** Cancels the plan that is being made. */
+  let planning = $state.raw<AbortController | null>(null)
   let review = $state.raw<Review | null>(null)
   let FileDiff = $state.raw<typeof import('../editor/FileDiff.svelte').default>()
   let panel: HTMLElement | undefined = $state()
@@ -72,24 +73,24 @@
     }
   }
   /** A plan reads no registry, so a second request says what the tags name now. */
-  async function reviewOf(asked: string, updatesImages: boolean): Promise<Review> {
+  async function reviewOf(asked: string, updatesImages: boolean, signal: AbortSignal): Promise<Review> {
     const { path } = page
-    const end = await changeApp('POST', '/v1/apps/plan', JSON.parse(asked) as Json, () => undefined)
+    const end = await changeApp('POST', '/v1/apps/plan', JSON.parse(asked) as Json, () => undefined, { signal })
     if (end.code !== 0) {
       return { request: asked, plan: null, error: failureOf(end), cause: causeOf(end) }
     }
-    const tags = updatesImages && imagesOf(end.result).length > 0 ? await changeApp('POST', `${path}/outdated`, undefined, () => undefined) : null
+    const tags = updatesImages && imagesOf(end.result).length > 0 ? await changeApp('POST', `${path}/outdated`, undefined, () => undefined, { signal }) : null
     return { request: asked, plan: end.result, expected: expectedOf(end.result, tags?.result ?? null), error: '' }
   }
   async function plan(): Promise<void> {
     const asked = JSON.stringify(request)
-    planning = true
+    const { signal } = (planning = new AbortController())
     review = null
     const comparer = editor.edits.size > 0 ? import('../editor/FileDiff.svelte').catch(() => null) : null
-    const made = await reviewOf(asked, pulls || source?.compose === false).catch((thrown: unknown) => ({ request: asked, plan: null, error: reasonOf(thrown) }))
+    const made = await reviewOf(asked, pulls || source?.compose === false, signal).catch((thrown: unknown) => ({ request: asked, plan: null, error: reasonOf(thrown) }))
     FileDiff = (await comparer)?.default // the button must not appear before the diff
-    review = made
-    planning = false
+    review = signal.aborted ? null : made
+    planning = null
     await tick()
     panel?.focus({ preventScroll: true })
     panel?.scrollIntoView({ block: 'nearest' })
@@ -155,6 +156,7 @@
         {#if source.compose && !page.database}<label class="check"><input type="checkbox" bind:checked={pulls} data-pull /> Also update images whose tags have moved</label>{/if}
         <p class="acts">
           <Act class={shown?.plan ? '' : 'main'} denied={blocked} onpress={() => void plan()} data-review>{planning ? 'Planning…' : editor.edits.size > 0 ? 'Review the changes' : 'Review a redeploy'}</Act>
+          {#if planning}<button type="button" class="button" onclick={() => planning?.abort()} data-cancel-check>Cancel</button>{/if}
           {#if editor.edits.size > 0}<button type="button" class="button" onclick={() => discarding.open()} data-discard>Discard edits…</button>{/if}
         </p>
         {#if shown !== null}

@@ -3,7 +3,7 @@
   import { plural } from '../lib/format'
   import Act from '../parts/Act.svelte'
   import Question from '../parts/Question.svelte'
-  import { variablesOf } from './lines.svelte'
+  import { remarks, variablesOf } from './lines.svelte'
   import type { Page } from './page.svelte'
   import ProcessSelect from './ProcessSelect.svelte'
   import Starts from './Starts.svelte'
@@ -17,6 +17,7 @@
     readonly processes: string[]
   }
   type Kind = 'env' | 'secrets'
+  const LIST = 'The list'
   const NOUN = { env: 'variable', secrets: 'secret' }
 
   const processes = $derived(page.config.value?.processes ?? [])
@@ -28,6 +29,8 @@
   let removing: Question
   let kind = $state<Kind>('env')
   let known = $state(false)
+  /** The page does not have the value of the row that is being changed. */
+  let isHidden = $state(false)
   let name = $state('')
   let value = $state('')
   let process = $state('')
@@ -45,10 +48,26 @@
   function ask(question: Question, of: Kind, row?: Row): void {
     kind = of
     known = row !== undefined
+    isHidden = row?.value === null
     name = row?.name ?? ''
     value = row?.value ?? ''
     process = !compose || row === undefined || row.processes.length === processes.length ? '' : (row.processes[0] ?? '')
     question.open()
+  }
+  /** Those of the names that a save would replace. */
+  function existing(names: readonly string[]): string[] {
+    const chosen = processes.filter((one) => process === '' || one.name === process)
+    const all = chosen.flatMap((one) => [...one.env.map((entry) => entry.name), ...(kind === 'secrets' ? one.secrets : [])])
+    return [...new Set(names)].filter((one) => all.includes(one))
+  }
+  async function paste(more: object): Promise<string> {
+    const set = await variablesOf(LIST, value)
+    if (Object.keys(set).length > 0) {
+      return send({ set, ...more })
+    }
+    const error = `The list sets no ${NOUN[kind]}. ${remarks[LIST] ?? ''}`
+    remarks[LIST] = ''
+    return error
   }
   function send(body: object): Promise<string> {
     return page.change(`Changing the ${NOUN[kind]}s…`, 'POST', `${page.path}/${kind}`, { ...body, ...(process === '' ? {} : { process }) })
@@ -98,22 +117,30 @@
   </section>
 {/snippet}
 
+{#snippet replaces(names: readonly string[])}
+  {@const found = existing(names)}
+  {#if found.length > 0}<p class="note warn" role="status" data-replaces>This replaces the present value of {found.join(', ')}.</p>{/if}
+{/snippet}
+
 {@render list('env', 'Variables', 'each change deploys a new release')}
 {@render list('secrets', 'Secrets', 'the dashboard never shows their values')}
 
 <Question bind:this={setting} title={known ? `Change ${name}` : `Add a ${NOUN[kind]}`} verb="Save{andDeploy}" cause={page.cause} submit={(more) => send({ set: { [name]: value }, ...more })} onclose={() => (value = '')}>
   <Starts app={page.app} />
   {#if !known}<label>Name <input class="field mono" required autocomplete="off" autocapitalize="off" spellcheck="false" bind:value={name} data-name /></label>{/if}
+  {@render replaces(known ? [] : [name])}
+  {#if isHidden && kind === 'env'}<p>The present value is hidden because it contains a secret. Enter the whole new value, or cancel to keep it.</p>{/if}
   <label>
-    {known && kind === 'secrets' ? 'New value' : 'Value'}
-    <textarea class="field mono" rows="2" required={kind === 'secrets'} autocomplete="off" autocapitalize="off" spellcheck="false" bind:value data-value></textarea>
+    {isHidden ? 'New value' : 'Value'}
+    <textarea class="field mono" rows="2" required={isHidden || kind === 'secrets'} autocomplete="off" autocapitalize="off" spellcheck="false" bind:value data-value></textarea>
   </label>
   {#if compose}<ProcessSelect {page} bind:value={process} all="All processes" />{/if}
   <p class="muted small">Later deploys keep this value.</p>
 </Question>
-<Question bind:this={pasting} title="Set several {NOUN[kind]}s" verb="Save{andDeploy}" cause={page.cause} submit={async (more) => send({ set: await variablesOf('The list', value), ...more })} onclose={() => (value = '')}>
+<Question bind:this={pasting} title="Set several {NOUN[kind]}s" verb="Save{andDeploy}" cause={page.cause} submit={paste} onclose={() => (value = '')}>
   <Starts app={page.app} />
   <label>One NAME=value per line <textarea class="field mono" rows="8" required autocomplete="off" autocapitalize="off" spellcheck="false" bind:value></textarea></label>
+  {@render replaces(value.match(/\w+(?=\s*=)/g) ?? [])}
   {#if compose}<ProcessSelect {page} bind:value={process} all="All processes" />{/if}
   <p class="muted small">The rules are those of a .env file. A # after a space begins a comment, and single quotes keep a value unchanged.</p>
 </Question>

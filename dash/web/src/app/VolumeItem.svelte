@@ -106,7 +106,7 @@
         {#if leader !== null}
           <span class="muted small">follows the protection of {leader}</span>
         {:else if standby?.state === 'moving'}
-          <Act class="slim" denied={page.denied('change')} onpress={() => void run('standby', 'cancel')}>Cancel the move</Act>
+          <Act class="slim" denied={page.denied('change')} onpress={() => run('standby', 'cancel')}>Cancel the move</Act>
         {:else if hasStandby && standby?.primary_reachable === false}
           <Act class="slim danger" denied={page.denied('change') || (standby.time_ms === null ? 'The standby has no complete copy.' : '')} onpress={() => ask(promoting)} data-promote>Promote…</Act>
         {:else}
@@ -133,7 +133,7 @@
           {#if disk?.busy}<li class="muted"><span role="status">Working: {disk.percent}%</span></li>{/if}
         </ul>
       </dd>
-      <dd class="acts"><Act class="slim" denied={unusable} onpress={() => void run('volumes', 'snapshot')} data-take>Take a snapshot</Act></dd>
+      <dd class="acts"><Act class="slim" denied={unusable} onpress={() => run('volumes', 'snapshot')} data-take>Take a snapshot</Act></dd>
     </div>
   </dl>
 

@@ -42,7 +42,7 @@
   <div class="bar">
     <h2 id="volumes-title">Volumes</h2>
     <span class="acts end">
-      {#if all.length > 0 && backups?.enabled !== false}<Act class="slim" denied={noBackup} onpress={() => void backUp()} data-back-up>Back up the cluster</Act>{/if}
+      {#if all.length > 0 && backups?.enabled !== false}<Act class="slim" denied={noBackup} onpress={backUp} data-back-up>Back up the cluster</Act>{/if}
       {#if backups !== null}
         <Act class="slim" denied={denial(live.who, 'admin')} onpress={() => route.go(`/backups?app=${page.name}`)} data-open-backups>{backups.enabled ? 'Restore a backup…' : 'Set up backups…'}</Act>
       {/if}

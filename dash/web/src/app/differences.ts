@@ -14,8 +14,17 @@ export interface Line {
 }
 
 function subjectOf({ kind, name }: Difference): string {
-  const words = kind === 'setting' ? name.replaceAll('_', ' ') : `${kind} ${name}`.trim()
-  return words.charAt(0).toUpperCase() + words.slice(1)
+  return kind === 'setting' ? name.replaceAll('_', ' ') : `${kind} ${name}`.trim()
+}
+
+/** Whether a rollback leaves this as it is now. */
+export function survivesRollback({ kind, name, change, persistent }: Difference, restoresEnv: boolean): boolean {
+  return kind === 'secret' || (kind === 'setting' && (name === 'memory' || name === 'cores')) || (kind === 'volume' && change === 'removed') || (persistent === true && !restoresEnv)
+}
+
+/** "variable MODE, secret KEY" */
+export function subjectsOf(differences: readonly Difference[]): string {
+  return [...new Set(differences.map(subjectOf))].join(', ')
 }
 
 /** The same change in several processes becomes one line. */
@@ -23,7 +32,7 @@ export function linesOf(differences: readonly Difference[]): Line[] {
   const lines = new Map<string, Line>()
   for (const one of differences) {
     const same = one.from === one.to && one.from !== null // such as a new image under the same tag
-    const line = { what: `${subjectOf(one)} ${one.change}`, from: same ? null : one.from, to: one.to }
+    const line = { what: `${subjectOf(one).replace(/^./, (first) => first.toUpperCase())} ${one.change}`, from: same ? null : one.from, to: one.to }
     const key = JSON.stringify(line)
     lines.set(key, { ...line, processes: one.kind === 'process' ? [] : [...(lines.get(key)?.processes ?? []), one.process] })
   }

@@ -30,6 +30,8 @@ export class Page {
   failed = $state('')
   /** The page need not say what the last change has changed. */
   quiet = $state(false)
+  /** Words the outcome of the last change, given the live release. Null: the change's summary says enough. */
+  describe = $state.raw<((release: number) => string) | null>(null)
   #recorded = $state.raw<{ error: string; event: AppEvent } | null>(null)
 
   constructor(name: string) {
@@ -88,6 +90,7 @@ export class Page {
     const revision = this.detail?.revision
     const earlier = lastFailure(this.detail?.history ?? [])
     this.quiet = false
+    this.describe = null
     this.doing = doing
     this.failed = ''
     this.progress = null

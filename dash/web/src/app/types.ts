@@ -143,6 +143,8 @@ export interface Difference {
   readonly change: 'added' | 'removed' | 'changed'
   readonly from: string | null
   readonly to: string | null
+  /** A user has set this variable or schedule after a deploy. */
+  readonly persistent?: boolean
 }
 
 export interface Release {

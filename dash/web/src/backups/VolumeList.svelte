@@ -2,12 +2,14 @@
 <script lang="ts">
   import { onMount } from 'svelte'
   import type { Volume } from '../app/types'
+  import { absentOf, emptyText, type Incomplete } from '../lib/absent'
   import { ask, reasonOf } from '../lib/api'
   import { apps } from '../lib/apps.svelte'
   import { bytes, plural } from '../lib/format'
   import { live } from '../lib/live.svelte'
   import { Resource } from '../lib/resource.svelte'
   import { denial } from '../lib/rights'
+  import Absent from '../parts/Absent.svelte'
   import Act from '../parts/Act.svelte'
   import Question from '../parts/Question.svelte'
   import VolumeFacts from '../parts/VolumeFacts.svelte'
@@ -29,9 +31,19 @@
     readonly note: string | null
   }
 
+  /** The cluster has a record of it, but no host has listed it. */
+  interface Missing {
+    readonly name: string
+    readonly owner: string
+    readonly host: string
+    readonly lost: boolean
+  }
+
   const CALM_MS = 5000
-  const listing = new Resource<{ volumes: Listed[]; old_copies: OldCopy[] | null; unreachable: string[] }>(() => '/v1/volumes')
+  const listing = new Resource<Incomplete & { volumes: Listed[]; missing: Missing[]; old_copies: OldCopy[] | null }>(() => '/v1/volumes')
   const all = $derived(listing.value?.volumes ?? [])
+  const absent = $derived(absentOf(listing.value))
+  const missing = $derived(listing.value?.missing ?? [])
   const oldCopies = $derived(listing.value?.old_copies ?? [])
   const stateful = $derived(apps.all.filter((app) => app.hasVolumes && denial(live.who, 'run', app) === ''))
   /** An app's row shows only the copy that the app uses. The cluster decides whether another one may go. */
@@ -59,7 +71,7 @@
 <section class="sect" aria-labelledby="volumes-title" data-list="volumes">
   <div class="bar"><h2 id="volumes-title">Volumes and databases</h2></div>
   {#if listing.error !== '' || apps.error !== ''}<p class="note warn">The list could not be updated: {listing.error || apps.error}</p>{/if}
-  {#each listing.value?.unreachable ?? [] as host, i (i)}<p class="note warn">{host} does not answer, so the list may lack its volumes.</p>{/each}
+  <Absent nodes={absent} what="volumes" />
   {#if listing.value?.old_copies === null}<p class="note warn">The old copies of volumes could not be listed.</p>{/if}
   <ul class="items">
     {#each stateful as app (app.name)}
@@ -91,6 +103,14 @@
         <div class="acts"><Act class="slim danger" denied={denial(live.who, 'run') || obstacle(one)} onpress={() => ((chosen = one), (purge = false), question.open())} aria-label="Delete {one.name}" data-delete>Delete…</Act></div>
       </li>
     {/each}
+    {#each missing as one (`${one.owner}/${one.name}/${one.host}`)}
+      <li data-missing-volume={one.name}>
+        <div class="owner"><span>{one.lost ? 'Lost' : 'Unavailable'}</span></div>
+        <div class="what wide">
+          <span><strong>{one.name}</strong> <span class="muted small">{one.lost ? `was on ${one.host}` : `on ${one.host}, which does not answer`}, owned by {one.owner}</span></span>
+        </div>
+      </li>
+    {/each}
     {#each oldCopies as copy, i (i)}
       <li data-old-copy={copy.volumes[0]}>
         <div class="owner"><span>Old copy</span><span class="muted small">left by a failover or a move</span></div>
@@ -106,12 +126,12 @@
         </div>
       </li>
     {/each}
-    {#if stateful.length + others.length + oldCopies.length === 0 && listing.error === ''}<li class="muted">{listing.value === null || !apps.loaded ? 'Loading…' : 'No volumes.'}</li>{/if}
+    {#if stateful.length + others.length + missing.length + oldCopies.length === 0 && listing.error === ''}<li class="muted">{listing.value === null || !apps.loaded ? 'Loading…' : emptyText(absent, 'No volumes.')}</li>{/if}
   </ul>
 </section>
 
 <Question bind:this={question} title="Delete the volume {chosen?.name}?" verb="Delete the volume" danger submit={remove}>
-  <p>It holds {bytes(chosen?.disk.used_bytes ?? 0)} on {chosen?.disk.machine}, and belongs to {chosen?.owner}. The trash keeps it for up to 7 days, unless that machine needs the space.</p>
+  <p>It holds {bytes(chosen?.disk.used_bytes ?? 0)} on {chosen?.disk.machine}, and belongs to {chosen?.owner}. {purge ? 'It is deleted at once, and cannot be restored.' : 'The trash keeps it for up to 7 days, unless that machine needs the space.'}</p>
   <label class="check"><input type="checkbox" bind:checked={purge} data-purge /> Purge: delete it at once, and keep nothing in the trash</label>
 </Question>
 

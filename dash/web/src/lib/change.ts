@@ -48,21 +48,35 @@ export function causeOf(end: AppChange | null): string {
   return isObject(error) ? text(error, 'cause') : ''
 }
 
-/** Begins it, and tells how it goes until it has ended. `archive` is the source of a deploy. */
+interface Extras {
+  /** The source of a deploy. */
+  readonly archive?: Blob | undefined
+  readonly sent?: (fraction: number) => void
+  /** Cancels the change, and then `changeApp` throws. */
+  readonly signal?: AbortSignal | undefined
+}
+
+/** Begins it, and tells how it goes until it has ended. */
 export async function changeApp(
   method: 'POST' | 'PUT' | 'DELETE',
   path: string,
   body: Record<string, unknown> | undefined,
   told: (now: AppChange) => void,
-  archive?: Blob,
-  sent: (fraction: number) => void = () => undefined,
+  { archive, sent = () => undefined, signal }: Extras = {},
 ): Promise<AppChange> {
   const { change } = await ask(method, path, archive === undefined ? body : { ...body, archive_size: archive.size })
+  const cancel = (): void => void ask('DELETE', `/v1/changes/${String(change)}`).catch(() => undefined) // it may have ended
+  if (signal?.aborted) {
+    cancel()
+  }
+  signal?.throwIfAborted()
+  signal?.addEventListener('abort', cancel)
   if (archive !== undefined) {
     await upload(`/v1/changes/${String(change)}/archive`, archive, sent)
   }
   for (;;) {
     const answer = await progressOf(String(change))
+    signal?.throwIfAborted()
     const result = isObject(answer['result']) ? answer['result'] : {}
     const error = isObject(result['error']) ? result['error'] : {}
     const now = {

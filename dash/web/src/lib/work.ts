@@ -1,8 +1,9 @@
 /*
  * work - queues of jobs: what the dash tells of them, and how fast they go. All but the questions is pure.
  */
-import { ask, isObject, number, text, time, type Json } from './api'
-import { age } from './format'
+import { absentOf } from './absent'
+import { ask, number, objects, text, time, type Json } from './api'
+import { age, dayClock } from './format'
 
 export interface Queue {
   readonly name: string
@@ -25,11 +26,15 @@ export interface Job {
   readonly attemptsMax: number
   readonly putMs: number
   readonly changedMs: number
+  /** Of a delayed job; otherwise 0. */
+  readonly startsMs: number
   readonly user: string
   readonly worker: string
   readonly error: string
   /** Of a plan, which puts jobs at these times; "": it is a job. */
   readonly times: string
+  /** Of the clock that `times` follow: "UTC", or such as "UTC+0200". */
+  readonly zone: string
 }
 
 export interface Worker {
@@ -41,13 +46,8 @@ export interface Worker {
   readonly done: number
 }
 
-function list(answer: Json, name: string): Json[] {
-  const all = answer[name]
-  return Array.isArray(all) ? all.filter(isObject) : []
-}
-
-export async function queues(): Promise<Queue[]> {
-  return list(await ask('GET', '/v1/work'), 'queues')
+function queuesOf(answer: Json): Queue[] {
+  return objects(answer, 'queues')
     .map((one) => ({
       name: text(one, 'queue'),
       pending: number(one, 'pending'),
@@ -62,7 +62,7 @@ export async function queues(): Promise<Queue[]> {
     .sort((a, b) => (a.name < b.name ? -1 : 1))
 }
 
-function jobOf(one: Json): Job {
+function jobOf(one: Json, nowMs: number): Job {
   return {
     id: text(one, 'id'),
     queue: text(one, 'queue'),
@@ -71,39 +71,72 @@ function jobOf(one: Json): Job {
     attemptsMax: number(one, 'attempts_max'),
     putMs: time(one, 'put_at'),
     changedMs: time(one, 'changed_at'),
+    startsMs: one['status'] === 'accepted' && number(one, 'ends_in_ms') > 0 ? nowMs + number(one, 'ends_in_ms') : 0,
     user: text(one, 'user'),
     worker: text(one, 'worker'),
     error: text(one, 'error'),
     times: text(one, 'times'),
+    zone: `UTC${text(one, 'utc_offset')}`,
   }
 }
 
-export const JOBS_MAX = 100
+const JOBS_MAX = 100
 
 /** A job's state, and since when it has it. */
 export function stateOf(job: Job, nowMs: number): string {
   if (job.times !== '') {
-    return `scheduled at ${job.times} UTC`
+    return `scheduled at ${job.times} ${job.zone}`
+  }
+  if (job.startsMs > 0) {
+    return `delayed until ${dayClock(job.startsMs)}, submitted ${age(nowMs - job.putMs)} ago`
   }
   const since = age(nowMs - job.changedMs)
   const hasEnded = job.status === 'worked' || job.status === 'failed'
   return `${hasEnded ? `${job.status === 'worked' ? 'finished' : 'failed'} ${since} ago` : `${job.status} for ${since}`}, submitted ${age(nowMs - job.putMs)} ago`
 }
 
-/** Of one queue; "": of all, only those that failed. */
-export async function jobs(queue: string): Promise<Job[]> {
-  const about = queue === '' ? 'status=failed' : `queue=${encodeURIComponent(queue)}`
-  return list(await ask('GET', `/v1/jobs?limit=${JOBS_MAX}&${about}`), 'jobs').map(jobOf)
+/** The slices answer in any order. With the oldest failure first, a new one moves no row. */
+export function byFailure(a: Job, b: Job): number {
+  return a.changedMs - b.changedMs || (a.id < b.id ? -1 : 1)
 }
 
-export async function workers(): Promise<Worker[]> {
-  return list(await ask('GET', '/v1/workers'), 'workers').map((one) => ({
+/** The owner and the app whose schedules the queue has; null: it is another queue. */
+export function appOfQueue(queue: string): { owner: string; name: string } | null {
+  const [, owner, name] = /^flylight\.cron\.([^.]+)\.(.+)$/.exec(queue) ?? []
+  return owner === undefined || name === undefined ? null : { owner, name }
+}
+
+function workersOf(answer: Json): Worker[] {
+  return objects(answer, 'workers').map((one) => ({
     name: text(one, 'name'),
     queue: text(one, 'queue'),
     job: text(one, 'job'),
     sinceMs: time(one, 'job_since') || time(one, 'asked_at'),
     done: number(one, 'done'),
   }))
+}
+
+export interface Work {
+  readonly queues: readonly Queue[]
+  readonly failed: readonly Job[]
+  /** The queue's other jobs, in the order in which they run. */
+  readonly others: readonly Job[]
+  readonly workers: readonly Worker[]
+  readonly absent: readonly string[]
+}
+
+/** `queue` is "" for the failed jobs of all queues. A list begins with the waiting jobs, so the failed ones need their own. */
+export async function readWork(queue: string): Promise<Work> {
+  const path = `/v1/jobs?limit=${JOBS_MAX}${queue && `&queue=${encodeURIComponent(queue)}`}`
+  const answers = await Promise.all([ask('GET', '/v1/work'), ask('GET', `${path}&status=failed`), queue === '' ? {} : ask('GET', path), ask('GET', '/v1/workers')])
+  const jobsOf = (answer: Json): Job[] => objects(answer, 'jobs').map((one) => jobOf(one, Date.now()))
+  return {
+    queues: queuesOf(answers[0]),
+    failed: jobsOf(answers[1]).sort(byFailure),
+    others: jobsOf(answers[2]).filter((job) => job.status !== 'failed'),
+    workers: workersOf(answers[3]),
+    absent: absentOf(...answers),
+  }
 }
 
 export async function retryJob(id: string): Promise<void> {

@@ -1,7 +1,7 @@
 <!-- Credentials - the user's registry logins, git tokens and deploy keys, which the cluster's deploys use. -->
 <script lang="ts">
   import { onMount } from 'svelte'
-  import { ask, reasonOf, text } from '../lib/api'
+  import { ApiError, ask, reasonOf, text } from '../lib/api'
   import { dayClock } from '../lib/format'
   import { live } from '../lib/live.svelte'
   import { Resource } from '../lib/resource.svelte'
@@ -26,7 +26,7 @@
     git_token: { title: 'Git token (HTTPS)', label: 'URL of a host, group or repository', example: 'https://github.com/acme', pattern: 'https://.+' },
     deploy_key: { title: 'Deploy key (SSH)', label: 'SSH address of the repository', example: 'git@github.com:acme/shop.git', pattern: '.+@.+' },
   }
-  const empty = (): { target: string; user: string; secret: string; host_key: string; skip_verification: boolean } => ({ target: '', user: '', secret: '', host_key: '', skip_verification: false })
+  const empty = (): { target: string; user: string; secret: string; key: string; host_key: string; skip_verification: boolean } => ({ target: '', user: '', secret: '', key: '', host_key: '', skip_verification: false })
 
   const denied = $derived(denial(live.who, 'run'))
   const stored = new Resource<{ readonly credentials: readonly Credential[] }>(() => '/v1/credentials')
@@ -42,19 +42,22 @@
 
   onMount(() => stored.watch(10000))
 
+  /** The hint of a failed check names an option, for which the form has a checkbox. */
+  const refusalOf = (thrown: unknown): string => (thrown instanceof ApiError && thrown.code === 'FAILED_PRECONDITION' ? `${thrown.message}. Nothing was stored.` : reasonOf(thrown))
+
   async function store(body: Record<string, string | boolean>): Promise<string> {
     outcome = failed = ''
     const error = await ask('PUT', '/v1/credentials', body).then((reply) => {
       const note = reply['note']
       outcome = `${text(reply, 'target')} is stored${typeof note === 'string' ? `, but not verified: ${note}.` : ' and verified.'}`
       return ''
-    }, reasonOf)
+    }, refusalOf)
     await stored.refresh()
-    return error.replace(/nothing was stored; --no-verify.*/, 'Nothing was stored.') // the form has a checkbox for that option
+    return error
   }
   function add(): Promise<string> {
     const common = { target: form.target.trim(), secret: form.secret, skip_verification: form.skip_verification }
-    return store(kind === 'deploy_key' ? { ...common, secret: form.secret.trim(), host_key: form.host_key.trim() } : { ...common, user: form.user.trim() })
+    return store(kind === 'deploy_key' ? { ...common, secret: form.key.trim(), host_key: form.host_key.trim() } : { ...common, user: form.user.trim() })
   }
   async function verify(target: string): Promise<void> {
     checking = target
@@ -98,7 +101,7 @@
         </div>
         <span class="acts end">
           {#if one.public_key !== null}
-            <Act class="slim" denied={denied || (checking === '' ? '' : 'A check is in progress.')} onpress={() => void verify(one.target)} data-credential-verify>{checking === one.target ? 'Verifying…' : 'Verify'}</Act>
+            <Act class="slim" denied={denied || (checking === '' ? '' : 'A check is in progress.')} onpress={() => verify(one.target)} data-credential-verify>{checking === one.target ? 'Verifying…' : 'Verify'}</Act>
           {/if}
           <Act class="slim" {denied} onpress={() => confirmRemoval(one.target)} data-credential-remove>Remove…</Act>
         </span>
@@ -119,13 +122,13 @@
 <Question bind:this={adding} title="Add a credential" verb="Store the credential" submit={add} onclose={() => (form = empty())}>
   <label>
     Kind
-    <select class="field" bind:value={kind} onchange={() => (form = empty())}>
+    <select class="field" bind:value={kind}>
       {#each Object.entries(KINDS) as [value, about] (value)}<option {value}>{about.title}</option>{/each}
     </select>
   </label>
   <label>{KINDS[kind].label} <input class="field" required pattern={KINDS[kind].pattern} placeholder={KINDS[kind].example} autocomplete="off" autocapitalize="off" spellcheck="false" bind:value={form.target} data-credential-target /></label>
   {#if kind === 'deploy_key'}
-    <label>Private key <textarea class="field" rows="3" placeholder="Leave empty to generate a key" autocomplete="off" spellcheck="false" bind:value={form.secret}></textarea></label>
+    <label>Private key <textarea class="field" rows="3" placeholder="Leave empty to generate a key" autocomplete="off" spellcheck="false" bind:value={form.key}></textarea></label>
     <label>Host key <input class="field" placeholder="SHA256:…, or empty to pin the server's key" autocomplete="off" spellcheck="false" bind:value={form.host_key} data-host-key /></label>
   {:else}
     <label>User name{kind === 'registry' ? '' : ' (optional)'} <input class="field" required={kind === 'registry'} autocomplete="off" autocapitalize="off" spellcheck="false" bind:value={form.user} data-credential-user /></label>

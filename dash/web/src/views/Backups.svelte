@@ -88,7 +88,7 @@
   <div class="tools">
     <a class="button" href="/trash" data-trash>Trash</a>
     <Act class={enabled ? '' : 'main'} denied={blocked} onpress={() => setup.open(settings)} data-set-up>{enabled ? 'Settings…' : 'Set up backups…'}</Act>
-    {#if enabled}<Act class="main" denied={blocked} onpress={() => void run('Backing up the cluster', 'The backup is complete and verified.', '')} data-back-up>Back up now</Act>{/if}
+    {#if enabled}<Act class="main" denied={blocked} onpress={() => run('Backing up the cluster', 'The backup is complete and verified.', '')} data-back-up>Back up now</Act>{/if}
   </div>
 </div>
 
@@ -120,7 +120,7 @@
     <div class="bar">
       <h2 id="list-title">Backups</h2>
       <span class="acts end">
-        <Act class="slim" denied={blocked} onpress={() => void run('Verifying the repository', 'The repository is intact.', '/check')} data-verify>Verify all data</Act>
+        <Act class="slim" denied={blocked} onpress={() => run('Verifying the repository', 'The repository is intact.', '/check')} data-verify>Verify all data</Act>
         <Act class="slim" denied={blocked} onpress={() => stopping.open()} data-off>Turn off…</Act>
       </span>
     </div>

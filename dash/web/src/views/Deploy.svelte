@@ -4,6 +4,7 @@
 -->
 <script lang="ts">
   import { onMount, tick, untrack } from 'svelte'
+  import { deployCommand } from '../app/command'
   import { expectedOf } from '../app/expected'
   import { pasted } from '../app/pasted.svelte'
   import Remarks from '../app/Remarks.svelte'
@@ -29,8 +30,9 @@
   const KINDS = { git: 'Git repository', image: 'Image', upload: 'Upload', compose: 'Compose file' } as const
   const READS = { git: 'Clone the repository', image: 'Check the image name', upload: 'Read the files', compose: 'Read the Compose file' } as const
   const COMPOSE_EXAMPLE = 'services:\n  web:\n    image: nginx:1.27\n    ports: ["8080:80"]'
+  const NAME = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/
   /** The app that the user came from. */
-  const target = untrack(() => (/^[a-z0-9][a-z0-9-]{0,62}$/.test(route.get('app')) ? route.get('app') : ''))
+  const target = untrack(() => (NAME.test(route.get('app')) ? route.get('app') : ''))
   /** The version of that app's source, if this upload is a redeploy. */
   const again = untrack(() => route.get('again'))
 
@@ -44,6 +46,11 @@
   /** The settings that choose between a program and a Compose project in the same source. */
   let chosenKind = $state.raw<Readonly<Record<string, unknown>>>({})
   let name = $state(target)
+  /** The user has typed the name, so no plan may replace it. */
+  let isNamed = $state(false)
+  /** Counts the deployed apps that the user has left for another source, which begins with an empty form. */
+  let round = $state(0)
+  let checking: AbortController | null = null
   let form: DeploySettings | undefined = $state()
   /** What is under way, or was last. */
   let part = $state<'none' | 'plan' | 'deploy'>('none')
@@ -53,6 +60,7 @@
   let busy = $state(false)
   /** The last deploy was not the app's first. */
   let replaces = $state(false)
+  let asking: HTMLElement | undefined
   let steps: HTMLElement | undefined = $state()
   let outcome: HTMLElement | undefined = $state()
   let choices: HTMLElement | undefined = $state()
@@ -73,10 +81,13 @@
   /** Why nothing runs after the deploy. Empty: the replicas have passed their health check. */
   const idle = $derived(now?.notices.find((one) => one.code === 'no_replicas')?.text ?? '')
   const url = $derived(existing?.url ?? '')
+  const hasDirectory = $derived(kind === 'git' || kind === 'upload')
+  const command = $derived(deployCommand(kind === 'git' || kind === 'image' ? source.trim() || example : '', { branch: kind === 'git' ? branch : '', subdirectory: hasDirectory ? subdirectory : '', name }))
 
   onMount(() => {
     void apps.refresh()
     return () => {
+      checking?.abort()
       if (pasted.deployed) {
         Object.assign(pasted, { compose: '', files: [], deployed: false })
       }
@@ -85,7 +96,7 @@
 
   async function work(path: string, settings: Record<string, unknown>, database = ''): Promise<AppChange | null> {
     const where = { git: { source: source.trim(), ...(branch.trim() === '' ? {} : { branch: branch.trim() }) }, image: { image: source.trim() }, upload: again !== '' && settings['name'] === target ? { source_version: again } : {}, compose: {} }[kind]
-    const directory = (kind === 'git' || kind === 'upload') && subdirectory.trim() !== '' ? { subdirectory: subdirectory.trim() } : {}
+    const directory = hasDirectory && subdirectory.trim() !== '' ? { subdirectory: subdirectory.trim() } : {}
     busy = true
     failed = ''
     now = null
@@ -99,7 +110,7 @@
       }
       const archive = kind === 'compose' ? tar([{ path: 'compose.yaml', text: pasted.compose }, ...pasted.files]) : kind === 'upload' ? upload?.archive : undefined
       sent = kind === 'upload' ? 0 : 1
-      const end = await changeApp('POST', path, { ...where, ...directory, ...chosenKind, ...settings }, (told) => (now = told), archive, (fraction) => (sent = fraction))
+      const end = await changeApp('POST', path, { ...where, ...directory, ...chosenKind, ...settings }, (told) => (now = told), { archive, sent: (fraction) => (sent = fraction), signal: checking?.signal })
       failed = failureOf(end)
       return failed === '' ? end : null
     } catch (thrown) {
@@ -109,23 +120,30 @@
       busy = false
     }
   }
-  async function look(event?: SubmitEvent, renamed = ''): Promise<void> {
+  async function look(event?: SubmitEvent): Promise<void> {
     event?.preventDefault()
     if (busy || denied !== '') {
       return
     }
-    const wanted = renamed || target || (kind === 'upload' && upload?.named === false ? upload.name : '')
+    const wanted = isNamed && NAME.test(name) ? name : target || (kind === 'upload' && upload?.named === false ? upload.name : '')
+    const { signal } = (checking = new AbortController())
     part = 'plan'
     plan = null
     plan = (await work('/v1/apps/plan', wanted === '' ? {} : { name: wanted }))?.result ?? null
-    name = text(plan?.['name']) || (kind === 'upload' && causeOf(now) === 'NEEDS_NAME' ? (upload?.name ?? '') : '') || name
+    if (!isNamed) {
+      name = text(plan?.['name']) || (kind === 'upload' && causeOf(now) === 'NEEDS_NAME' ? (upload?.name ?? '') : '') || name
+    }
     // Without a name, the plan does not compare the source with an app that has another origin.
     if (wanted === '' && (plan === null ? causeOf(now) === 'NEEDS_NAME' && name !== '' : apps.all.some((one) => one.name === name))) {
       plan = null
       plan = (await work('/v1/apps/plan', { name }))?.result ?? null
     }
+    checking = null
+    if (signal.aborted) {
+      forget()
+    }
     await tick()
-    steps?.focus()
+    ;(signal.aborted ? asking?.querySelector<HTMLElement>('[data-check]') : steps)?.focus()
   }
   async function deploy(settings: Record<string, unknown>, database: string): Promise<void> {
     replaces = existing !== undefined
@@ -143,9 +161,18 @@
   }
   /** The plan described another source. */
   function forget(): void {
+    if (done) {
+      round++
+      name = target
+      isNamed = false
+    }
     part = 'none'
     plan = null
     chosenKind = {}
+  }
+  function rename(typed: string): void {
+    name = typed
+    isNamed = true
   }
   function edited(): void {
     pasted.deployed = false
@@ -188,6 +215,9 @@
     <p class="say small muted sending" aria-live="off" data-sending><progress value={sent} aria-label="Upload"></progress> Uploading {bytes(upload.archive.size)}</p>
   {/if}
 {/snippet}
+{#snippet credentials()}
+  <p class="say small muted">A private source needs a credential: <a href="/settings" target="_blank" data-open-credentials>open Settings</a>.</p>
+{/snippet}
 {#snippet notes(all: readonly string[], look: string)}
   {#if all.length > 0}<ul class="say small {look}">{#each all as note, i (i)}<li>{note}</li>{/each}</ul>{/if}
 {/snippet}
@@ -195,7 +225,7 @@
 <nav class="crumb small muted" aria-label="Breadcrumb"><a href="/apps">Apps</a> /{#if target !== ''}&nbsp;<a href="/app/{target}">{target}</a> /{/if}</nav>
 <div class="head"><h1 tabindex="-1">Deploy {target || 'an app'}</h1></div>
 {#if live.who !== null && denied !== ''}<p class="note warn">{denied} Sign in with another token to deploy.</p>{/if}
-<form class="ask" onsubmit={(event) => void look(event)}>
+<form class="ask" bind:this={asking} onsubmit={(event) => void look(event)}>
   <fieldset disabled={busy}>
     <legend class="hidden-text">Source</legend>
     {#each Object.entries(KINDS) as [value, title] (value)}
@@ -219,7 +249,7 @@
   {/if}
   <div class="line">
     {#if kind === 'git' || kind === 'image'}
-      <input id="source" class="field" type="text" required pattern={kind === 'git' ? 'https://.+|.+@.+' : undefined} placeholder={example} autocomplete="off" autocapitalize="off" spellcheck="false" readonly={busy} bind:value={source} oninput={forget} />
+      <input id="source" class="field" type="text" required placeholder={example} autocomplete="off" autocapitalize="off" spellcheck="false" readonly={busy} bind:value={source} oninput={forget} />
     {/if}
     {#if kind === 'git'}
       <input class="field branch" placeholder="branch" aria-label="Branch (optional)" autocomplete="off" autocapitalize="off" spellcheck="false" readonly={busy} bind:value={branch} oninput={forget} />
@@ -227,72 +257,82 @@
     {#if kind === 'git' || (kind === 'upload' && upload !== null)}
       <input class="field branch" placeholder="subdirectory" aria-label="Subdirectory (optional)" autocomplete="off" autocapitalize="off" spellcheck="false" readonly={busy} bind:value={subdirectory} oninput={forget} data-subdirectory />
     {/if}
+    {#if isNamed && plan === null && !busy}
+      <input class="field branch" placeholder="name" aria-label="Name of the app" autocomplete="off" autocapitalize="off" spellcheck="false" bind:value={name} data-kept-name />
+    {/if}
     {#if kind !== 'upload' || (upload !== null && plan === null && !busy)}
       <button class="button" class:main={plan === null} aria-disabled={busy || denied !== ''} title={denied || undefined} data-check>{plan === null ? 'Check' : 'Check again'}</button>
     {/if}
+    {#if busy && part === 'plan'}<button type="button" class="button" onclick={() => checking?.abort()} data-cancel-check>Cancel</button>{/if}
     {#if kind === 'compose'}<button type="button" class="button" disabled={busy} onclick={(event) => void addFile(event)} data-add-file>Add .env or another file</button>{/if}
   </div>
 </form>
 {#if part === 'none'}
   <p class="muted small gap">The app starts only after you confirm.</p>
   <GitDeploy app={target} />
-{:else}
-  <ol aria-live="polite" aria-label="Steps" tabindex="-1" bind:this={steps}>
+{/if}
+<!-- The settings stay in the page while the source changes, so that they keep what was typed. -->
+<ol hidden={part === 'none'} aria-live="polite" aria-label="Steps" tabindex="-1" bind:this={steps}>
+  {#if part !== 'none'}
     <li>
       {@render step(READS[kind], plan !== null ? 'done' : busy ? 'now' : 'fail', plan === null ? failed : expected.lines.join())}
       {#if part === 'plan'}{@render progress()}{/if}
       {#if part === 'plan' && plan === null}{@render lines()}{/if}
+      {#if plan === null && !busy && kind === 'git'}{@render credentials()}{/if}
     </li>
-    {#if plan !== null}
-      <li data-plan>
-        {#if services !== null}
-          {@render step(`Plan ${plural(services.length, 'service')}`, unsupported.length > 0 ? 'fail' : 'done', unsupported.length > 0 ? 'The cluster cannot run these settings. Change them, and check again.' : '')}
-          {@render notes(unsupported, 'note bad')}
-          <div class="say plain"><ComposePlan {services} /></div>
-          {@render notes(texts(plan['host_access']).map((one) => `Needs access to the host: ${one}`), 'note warn')}
-        {:else}
-          {@render step('Detect the app', 'done', kind === 'image' ? `Runs the image ${source.trim()}.` : `${String(plan['found'])}. Runs ${text(plan['start']) || text(plan['image']) || 'as a static site'}.`)}
-        {/if}
-        {@render notes(texts(plan['notes']), 'muted')}
-        {#if editing && Object.keys(chosenKind).length > 0}
-          <p class="say"><button type="button" class="button" onclick={() => chooseKind({})} data-other-kind>{services === null ? 'Deploy the Compose project instead' : 'Deploy only the app instead'}</button></p>
-        {:else if editing && alternative !== null}
-          <p class="say"><button type="button" class="button" onclick={() => chooseKind(alternative.kind === 'compose' ? { compose_files: alternative.compose_files } : { unset: ['compose'] })} data-other-kind>{alternative.kind === 'compose' ? 'Deploy the Compose project instead' : 'Deploy only the app instead'}</button></p>
-        {/if}
-      </li>
-    {/if}
-    <li hidden={!ready} bind:this={choices}>
-      {@render step('Choose a name and settings', editing ? 'turn' : 'done', editing ? '' : name)}
-      <DeploySettings bind:this={form} bind:name plan={ready && editing ? plan : null} git={kind === 'git'} cause={causeOf(now)} ondeploy={(settings, database) => void deploy(settings, database)} onrename={() => void look(undefined, name)} />
-    </li>
-    {#if part === 'deploy'}
-      <li tabindex="-1" bind:this={outcome} data-outcome>
-        {@render step(done && idle !== '' ? 'Install' : 'Install, start and check health', busy ? 'now' : done ? 'done' : 'fail', failed)}
-        {@render progress()}
-        {@render lines()}
-        <Remarks />
-        {#if editing}
-          <p class="say fields">
-            <button type="button" class="button" onclick={() => choices?.querySelector('form')?.requestSubmit()} data-retry>Try again</button>
-            <button type="button" class="button" onclick={() => choices?.querySelector('input')?.focus()}>Change the settings</button>
-          </p>
-        {/if}
-      </li>
-      {#if done}
-        <li data-live>
-          {@render step(idle === '' ? 'The app is live' : 'The app is deployed, but does not run', 'done', idle && `${idle}. Scale it on its page to start one.`)}
-          {#if replaces}<div class="say"><Summary source={now?.result} /></div>{/if}
-          {#if existing !== undefined}<div class="say plain"><Audiences entrances={existing.entrances} /></div>{/if}
-          <p class="say fields">
-            {#if url !== '' && idle === ''}<a class="button main" href={url} target="_blank" rel="noreferrer">Open {name}</a>{/if}
-            <a class="button" href="/app/{name}">View details</a>
-          </p>
-        </li>
+  {/if}
+  {#if plan !== null}
+    <li data-plan>
+      {#if services !== null}
+        {@render step(`Plan ${plural(services.length, 'service')}`, unsupported.length > 0 ? 'fail' : 'done', unsupported.length > 0 ? 'The cluster cannot run these settings. Change them, and check again.' : '')}
+        {@render notes(unsupported, 'note bad')}
+        <div class="say plain"><ComposePlan {services} /></div>
+        {@render notes(texts(plan['host_access']).map((one) => `Needs access to the host: ${one}`), 'note warn')}
+      {:else}
+        {@render step('Detect the app', 'done', kind === 'image' ? `Runs the image ${source.trim()}.` : `${String(plan['found'])}. Runs ${text(plan['start']) || text(plan['image']) || 'as a static site'}.`)}
       {/if}
+      {@render notes(texts(plan['notes']), 'muted')}
+      {#if editing && Object.keys(chosenKind).length > 0}
+        <p class="say"><button type="button" class="button" onclick={() => chooseKind({})} data-other-kind>{services === null ? 'Deploy the Compose project instead' : 'Deploy only the app instead'}</button></p>
+      {:else if editing && alternative !== null}
+        <p class="say"><button type="button" class="button" onclick={() => chooseKind(alternative.kind === 'compose' ? { compose_files: alternative.compose_files } : { unset: ['compose'] })} data-other-kind>{alternative.kind === 'compose' ? 'Deploy the Compose project instead' : 'Deploy only the app instead'}</button></p>
+      {/if}
+    </li>
+  {/if}
+  <li hidden={!ready} bind:this={choices}>
+    {@render step('Choose a name and settings', editing ? 'turn' : 'done', editing ? '' : name)}
+    {#key round}
+      <DeploySettings bind:this={form} bind:name={() => name, rename} plan={ready && editing ? plan : null} git={kind === 'git'} cause={causeOf(now)} ondeploy={(settings, database) => void deploy(settings, database)} onrename={() => void look()} />
+    {/key}
+  </li>
+  {#if part === 'deploy'}
+    <li tabindex="-1" bind:this={outcome} data-outcome>
+      {@render step(done && idle !== '' ? 'Install' : 'Install, start and check health', busy ? 'now' : done ? 'done' : 'fail', failed)}
+      {@render progress()}
+      {@render lines()}
+      <Remarks />
+      {#if editing && kind === 'image'}{@render credentials()}{/if}
+      {#if editing}
+        <p class="say fields">
+          <button type="button" class="button" onclick={() => choices?.querySelector('form')?.requestSubmit()} data-retry>Try again</button>
+          <button type="button" class="button" onclick={() => choices?.querySelector('input')?.focus()}>Change the settings</button>
+        </p>
+      {/if}
+    </li>
+    {#if done}
+      <li data-live>
+        {@render step(idle === '' ? 'The app is live' : 'The app is deployed, but does not run', 'done', idle && `${idle}. Scale it on its page to start one.`)}
+        {#if replaces}<div class="say"><Summary source={now?.result} /></div>{/if}
+        {#if existing !== undefined}<div class="say plain"><Audiences entrances={existing.entrances} /></div>{/if}
+        <p class="say fields">
+          {#if url !== '' && idle === ''}<a class="button main" href={url} target="_blank" rel="noreferrer">Open {name}</a>{/if}
+          <a class="button" href="/app/{name}">View details</a>
+        </p>
+      </li>
     {/if}
-  </ol>
-{/if}
-<p class="same">Command line: <code>flyrpc deploy {kind === 'git' || kind === 'image' ? source || example : ''}</code></p>
+  {/if}
+</ol>
+<p class="same">Command line: <code>{command}</code></p>
 
 <style>
   [data-outcome] {
@@ -384,6 +424,9 @@
     min-width: 0;
     overflow-wrap: anywhere;
     white-space: pre-wrap;
+  }
+  .say a:not(.button) {
+    text-decoration: underline;
   }
   .sending {
     display: flex;

@@ -1,6 +1,7 @@
 <!-- Trash - deleted apps, volumes and files, and the dialogs that restore them or delete them permanently. -->
 <script lang="ts">
   import { onMount } from 'svelte'
+  import { absentOf, emptyText, type Incomplete } from '../lib/absent'
   import { ask, reasonOf, text } from '../lib/api'
   import { changeApp, failureOf } from '../lib/change'
   import { apps } from '../lib/apps.svelte'
@@ -9,6 +10,7 @@
   import { resultsOf } from '../lib/progress'
   import { Resource } from '../lib/resource.svelte'
   import { denial } from '../lib/rights'
+  import Absent from '../parts/Absent.svelte'
   import Act from '../parts/Act.svelte'
   import Question from '../parts/Question.svelte'
 
@@ -23,10 +25,9 @@
     readonly expires_at: string | null
     readonly machines: readonly string[]
   }
-  interface Trash {
+  interface Trash extends Incomplete {
     readonly entries: readonly Entry[]
     readonly evicted: readonly Entry[]
-    readonly unreachable: readonly string[]
   }
 
   const RETURNS: Readonly<Record<string, string>> = {
@@ -39,7 +40,7 @@
   }
 
   const trash = new Resource<Trash>(() => '/v1/trash')
-  const partial = $derived((trash.value?.unreachable.length ?? 0) > 0)
+  const absent = $derived(absentOf(trash.value))
   let restoring: Question
   let deleting: Question
   let report: HTMLElement | undefined = $state()
@@ -75,7 +76,7 @@
     const error = await ask('DELETE', `/v1/trash/${entry.id}`).then(() => '', reasonOf)
     await trash.refresh()
     if (error === '') {
-      outcome = { text: partial ? `The hosts that answered have deleted the ${titleOf(entry)}.` : `Deleted the ${titleOf(entry)}.`, app: '', said: [] }
+      outcome = { text: absent.length > 0 ? `The hosts that answered have deleted the ${titleOf(entry)}.` : `Deleted the ${titleOf(entry)}.`, app: '', said: [] }
     }
     return error
   }
@@ -93,7 +94,7 @@
     </div>
   {/if}
   {#if trash.error !== ''}<p class="note warn" role="alert">The trash could not be read: {trash.error}</p>{/if}
-  {#each trash.value?.unreachable ?? [] as host (host)}<p class="note warn">Host {host} does not answer, so its trash is not included.</p>{/each}
+  <Absent nodes={absent} what="entries" />
   <ul class="items">
     {#each trash.value?.entries ?? [] as entry (entry.id)}
       <li data-entry="{entry.kind} {entry.name}">
@@ -110,7 +111,7 @@
         </div>
       </li>
     {:else}
-      <li class="muted" data-empty>{trash.error !== '' ? 'The contents are unknown.' : trash.value === null ? 'Loading…' : partial ? 'The hosts that answered have no entries.' : 'The trash is empty.'}</li>
+      <li class="muted" data-empty>{trash.error !== '' ? 'The contents are unknown.' : trash.value === null ? 'Loading…' : emptyText(absent, 'The trash is empty.')}</li>
     {/each}
     {#each trash.value?.evicted ?? [] as entry (entry.id)}
       <li class="muted">The {titleOf(entry)} was deleted early, because {entry.machines.join(', ')} needed the disk space.</li>

@@ -1,10 +1,16 @@
 <!-- Work - queues with their depth and speed; of one its jobs, and of all what failed, to be tried again. -->
 <script lang="ts">
+  import { untrack } from 'svelte'
+  import { emptyText } from '../lib/absent'
+  import { reasonOf } from '../lib/api'
+  import { apps } from '../lib/apps.svelte'
   import { age, count, plural, word } from '../lib/format'
   import { live } from '../lib/live.svelte'
   import { poll } from '../lib/poll'
   import { route } from '../lib/route.svelte'
-  import { cancelJob, jobs, JOBS_MAX, queues, rate, remember, retryJob, stateOf, workers, type Job, type Moment, type Queue, type Worker } from '../lib/work'
+  import { appOfQueue, cancelJob, rate, readWork, remember, retryJob, stateOf, type Job, type Moment, type Queue, type Work } from '../lib/work'
+  import Absent from '../parts/Absent.svelte'
+  import Act from '../parts/Act.svelte'
   import Chart from '../parts/Chart.svelte'
   import Command from '../parts/Command.svelte'
   import Question from '../parts/Question.svelte'
@@ -12,50 +18,59 @@
 
   const LOOK_MS = 2000
 
-  let all = $state.raw<readonly Queue[]>([])
-  let listed = $state.raw<readonly Job[]>([])
-  let busy = $state.raw<readonly Worker[]>([])
+  let work = $state.raw<Work | null>(null)
   let past = $state.raw<ReadonlyMap<string, readonly Moment[]>>(new Map())
-  let loaded = $state(false)
-  let refused = $state('')
+  let unread = $state('')
+  /** Of the last press. It stays until the next one. */
+  let outcome = $state.raw<{ text: string; isRefusal: boolean } | null>(null)
   let schedule = $state.raw<Job | null>(null)
   let deleting: Question
 
   const name = $derived(route.get('q'))
+  const all = $derived(work?.queues ?? [])
+  const absent = $derived(work?.absent ?? [])
+  const busy = $derived(work?.workers.filter((worker) => name === '' || worker.queue === name) ?? [])
   const one = $derived(all.find((queue) => queue.name === name))
   const moments = $derived(past.get(name) ?? [])
   const most = $derived(Math.max(1, ...moments.map((moment) => moment.open)))
   const failed = $derived(all.reduce((sum, queue) => sum + queue.failed, 0))
-  const total = $derived(one === undefined ? failed : one.pending + one.accepted + one.working + one.worked + one.failed)
 
   async function look(): Promise<number> {
-    try {
-      const [now, jobsNow, workersNow] = await Promise.all([queues(), jobs(name), workers()])
-      const timeMs = Date.now()
-      past = new Map(now.map((queue) => [queue.name, remember(past.get(queue.name) ?? [], queue, timeMs)]))
-      all = now
-      listed = jobsNow
-      busy = workersNow
-      loaded = true
-      refused = ''
-    } catch (thrown) {
-      refused = thrown instanceof Error ? thrown.message : String(thrown)
+    const asked = name
+    const now = await readWork(asked).catch(reasonOf)
+    if (asked !== name) {
+      return LOOK_MS
+    }
+    unread = typeof now === 'string' ? now : ''
+    if (typeof now !== 'string') {
+      past = new Map(now.queues.map((queue) => [queue.name, remember(past.get(queue.name) ?? [], queue, Date.now())]))
+      work = now
     }
     return LOOK_MS
   }
   $effect(() => {
     void name
+    outcome = null
+    work = untrack(() => work && { ...work, failed: [], others: [] })
     return live.has('read') ? poll(look) : undefined
   })
 
-  async function act(what: (id: string) => Promise<void>, id: string): Promise<void> {
-    try {
-      await what(id)
-    } catch (thrown) {
-      refused = thrown instanceof Error ? thrown.message : String(thrown)
-      return
-    }
+  /** `done` is what the page then says. */
+  async function act(what: (id: string) => Promise<void>, job: Job, done: string): Promise<void> {
+    outcome = await what(job.id).then(
+      () => ({ text: done, isRefusal: false }),
+      (thrown: unknown) => ({ text: `Job ${job.id}: ${reasonOf(thrown)}`, isRefusal: true }),
+    )
     await look()
+  }
+  function cancel(job: Job): Promise<void> {
+    const runsOn = job.status === 'working' ? ` Its program on ${job.worker} runs on until the worker notices that, and its result is discarded.` : ''
+    return act(cancelJob, job, `Job ${job.id} is cancelled.${runsOn}`)
+  }
+  /** The app whose release has this schedule, so that only its page can change it. */
+  function appOf(job: Job): string | undefined {
+    const named = appOfQueue(job.queue)
+    return apps.all.find((app) => app.name === named?.name && app.owner === named.owner)?.name
   }
 
   function speed(queue: Queue): string {
@@ -63,6 +78,42 @@
     return now === null ? '' : `${now < 10 ? now.toFixed(1) : count(Math.round(now))}/s`
   }
 </script>
+
+{#snippet list(title: string, jobs: readonly Job[], total: number, command: string)}
+  {#if jobs.length > 0}
+    <h2 class="gap">{title}</h2>
+    {#if total > jobs.length}
+      <p class="muted small" data-more>The list has {count(jobs.length)} of {count(total)} jobs. <code>flyrpc work {command} --limit 1000</code> shows more.</p>
+    {/if}
+    <table class="rows jobs">
+      <tbody>
+        {#each jobs as job (job.id)}
+          <tr data-job={job.id}>
+            <td>
+              <span class="numbers">{job.id}</span>
+              <span class="muted small">
+                {one === undefined ? `${job.queue}, ` : ''}{stateOf(job, live.now)} by
+                {job.user}{job.attempts > 0 ? `, attempt ${job.attempts} of ${job.attemptsMax}` : ''}{job.worker === '' ? '' : ` by ${job.worker}`}
+              </span>
+              {#if job.error !== ''}<span class="small">{job.error}</span>{/if}
+            </td>
+            <td class="right">
+              {#if job.times !== '' && appOf(job) !== undefined}
+                <a class="button" href="/app/{appOf(job)}?tab=schedules">Open the app</a>
+              {:else if live.has('run') && job.status === 'failed'}
+                <Act denied="" onpress={() => act(retryJob, job, `Job ${job.id} waits for a worker again.`)}>Retry</Act>
+              {:else if live.has('run') && job.times !== ''}
+                <button class="button" onclick={() => ((schedule = job), deleting.open())}>Delete…</button>
+              {:else if live.has('run') && job.status !== 'worked'}
+                <Act denied="" onpress={() => cancel(job)}>Cancel</Act>
+              {/if}
+            </td>
+          </tr>
+        {/each}
+      </tbody>
+    </table>
+  {/if}
+{/snippet}
 
 <div class="head">
   <h1 tabindex="-1">{one === undefined ? 'Queues' : one.name}</h1>
@@ -75,7 +126,7 @@
 
 {#if live.who !== null && !live.has('read')}
   <p class="note warn">This token lacks the scope "read": queues cannot be listed.</p>
-{:else if loaded && all.length === 0}
+{:else if work !== null && all.length + absent.length === 0 && unread === ''}
   <div class="none">
     <h2>No queues yet</h2>
     <p class="muted">Submit a job to create a queue. Any program can be a worker:</p>
@@ -83,7 +134,8 @@
     <Command text="flyrpc work run thumbs -- ./resize.sh" />
   </div>
 {:else}
-  {#if refused !== ''}<p class="note warn" role="alert">{refused}</p>{/if}
+  {#if unread !== ''}<p class="note warn" role="alert">The queues could not be read: {unread}</p>{/if}
+  <Absent nodes={absent} what="queues and jobs" />
   {#if one === undefined}
     <table class="rows">
       <thead>
@@ -103,7 +155,7 @@
             <td class="right numbers muted wide">{speed(queue)}</td>
           </tr>
         {:else}
-          <tr><td colspan="6" class="muted">Loading queues…</td></tr>
+          <tr><td colspan="6" class="muted">{unread !== '' ? 'The queues are unknown.' : work === null ? 'Loading queues…' : emptyText(absent, 'No queues.')}</td></tr>
         {/each}
       </tbody>
     </table>
@@ -117,45 +169,14 @@
     />
   {/if}
 
-  {#if listed.length > 0}
-    <h2 class="gap">{one === undefined ? 'Failed jobs' : 'Jobs'}</h2>
-    {#if listed.length >= JOBS_MAX}
-      <p class="muted small" data-more>
-        The list ends after {JOBS_MAX}{total > JOBS_MAX ? ` of ${count(total)}` : ''} jobs. <code>flyrpc work {one === undefined ? 'dead' : `list ${word(one.name)}`} --limit 1000</code> shows more.
-      </p>
-    {/if}
-    <table class="rows jobs">
-      <tbody>
-        {#each listed as job (job.id)}
-          <tr data-job={job.id}>
-            <td>
-              <span class="numbers">{job.id}</span>
-              <span class="muted small">
-                {one === undefined ? `${job.queue}, ` : ''}{stateOf(job, live.now)} by
-                {job.user}{job.attempts > 0 ? `, attempt ${job.attempts} of ${job.attemptsMax}` : ''}{job.worker === '' ? '' : ` by ${job.worker}`}
-              </span>
-              {#if job.error !== ''}<span class="small">{job.error}</span>{/if}
-            </td>
-            <td class="right">
-              {#if live.has('run') && job.status === 'failed'}
-                <button class="button" onclick={() => void act(retryJob, job.id)}>Retry</button>
-              {:else if live.has('run') && job.times !== ''}
-                <button class="button" onclick={() => ((schedule = job), deleting.open())}>Delete…</button>
-              {:else if live.has('run') && job.status !== 'worked'}
-                <button class="button" onclick={() => void act(cancelJob, job.id)}>Cancel</button>
-              {/if}
-            </td>
-          </tr>
-        {/each}
-      </tbody>
-    </table>
-  {/if}
+  {@render list('Failed jobs', work?.failed ?? [], one?.failed ?? (name === '' ? failed : 0), name === '' ? 'dead' : `dead ${word(name)}`)}
+  {@render list('Jobs', work?.others ?? [], one === undefined ? 0 : one.pending + one.accepted + one.working + one.worked, `list ${word(name)}`)}
 
   {#if busy.length > 0}
     <h2 class="gap">Workers</h2>
     <table class="rows workers">
       <tbody>
-        {#each busy.filter((worker) => one === undefined || worker.queue === one.name) as worker (worker.name + worker.queue)}
+        {#each busy as worker (worker.name + worker.queue)}
           <tr>
             <td>{worker.name}</td>
             <td class="muted">{worker.job === '' ? `waiting for ${worker.queue}` : `working on ${worker.job}`}</td>
@@ -166,6 +187,11 @@
       </tbody>
     </table>
   {/if}
+{/if}
+{#if outcome !== null}
+  <p class="note outcome" class:bad={outcome.isRefusal} role={outcome.isRefusal ? 'alert' : 'status'} data-outcome>
+    {outcome.text} <button class="button slim" onclick={() => (outcome = null)}>Dismiss</button>
+  </p>
 {/if}
 <p class="same">Command line: <code>flyrpc work stats</code>, <code>flyrpc work dead</code>, <code>flyrpc work workers</code></p>
 
@@ -182,6 +208,17 @@
   }
   .gap {
     margin-top: var(--s5);
+  }
+  /* It is in view beside any row, and moves none. */
+  .outcome {
+    position: sticky;
+    bottom: calc(5rem + env(safe-area-inset-bottom));
+    display: flex;
+    align-items: center;
+    justify-content: space-between;
+    gap: var(--s3);
+    margin-top: var(--s4);
+    box-shadow: var(--shadow);
   }
   .jobs td {
     padding-block: var(--s2);
