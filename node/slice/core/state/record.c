@@ -274,7 +274,7 @@ static void take_tenure(struct slice_state *s, const struct slice_record *r, str
     }
     s->core.totals.sharing = true;
     s->core.totals.extras |= tenure->maintenance || tenure->former_end_ms != 0;
-    s->core.totals.dated = s->core.totals.dated || tenure->starts_s != 0;
+    s->core.totals.dated = s->core.totals.dated || tenure->starts_s != 0 || tenure->fixed_end;
 }
 
 static void open_tenure(const struct slice_state *s, const struct packed_run *run, bool pictured,

@@ -230,9 +230,11 @@ static void get_tenure(struct fly_reader *r, unsigned version, struct vm_tenure 
     if (version >= SNAPSHOT_EXTRAS) {
         get_extras(r, out);
     }
-    const unsigned unknown = version >= SNAPSHOT_REMARKS ? 2 * TENURE_MISSED : TENURE_REMARKS;
+    /* Release 0.20.0 wrote a fixed end into version 10 too. */
+    const unsigned unknown =
+        version >= SNAPSHOT_REMARKS ? 0 : TENURE_REMARKS | TENURE_BOOKED | TENURE_MISSED;
     r->failed =
-        r->failed || flags >= unknown || (flags & TENURE_GIVEN) == 0 || !vm_tenure_given(out);
+        r->failed || (flags & unknown) != 0 || (flags & TENURE_GIVEN) == 0 || !vm_tenure_given(out);
 }
 
 static void put_vm(struct fly_writer *w, unsigned version, const struct slice_record *r)

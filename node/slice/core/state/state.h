@@ -229,7 +229,7 @@ struct slice_totals {
     bool sharing;         /* likewise a machine's devices or a VM's tenure */
     bool remarks;         /* likewise the remarks of a tenure */
     bool tending;         /* likewise the care of a machine */
-    bool dated;           /* likewise a booking */
+    bool dated;           /* likewise a booking or a fixed end */
     bool extras;          /* likewise what only SNAPSHOT_EXTRAS has of a tenure */
     uint32_t share_cleanings;
     uint32_t bookings;
