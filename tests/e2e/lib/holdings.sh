@@ -10,7 +10,7 @@ mapfile -t kinds < <(sed -n 's/^ *ROW(HOLDING_[A-Z_]*, "\([a-z_]*\)").*/\1/p' "$
 # OPERATION:USER, in the order in which they run. Each user has one holding of each kind, on a machine of its own. An
 # operation that uses its holdings up needs its own user.
 operations=(report_user:ana report_machine:ana report_node:ana delete_row:ana revoke_tokens:dee remove_user:ben
-    move_row:cy remove_node:ana restore:ana)
+    move_row:cy shorten_idle:ida maintain:ida remove_node:ana restore:ana)
 
 # --- the table ---
 
@@ -87,6 +87,17 @@ cell move_row team 'is_member && has_team && machine_is ".region == \"NRT\""'
 cell remove_node team 'is_member && has_team'
 cell restore team 'is_member && has_team'
 
+cell shorten_idle reservation 'says "idle .*$id" && flyrpc status "$id" --json | jq -e .former_end_at'
+cell shorten_idle "vm booking missed_booking $waiting cleaning cordon" '! says "idle .*$user.*$machine," && exists'
+none shorten_idle "ssh_key team" "it changes only the end of a reservation"
+
+cell maintain reservation 'says "shorten .*$id" && exists && is_maintained'
+cell maintain vm 'says "blocked .*$id" && says "machines drain" && exists && ! is_maintained'
+cell maintain booking 'says "cancel .*$id" && ! is_listed "user=$user" && is_maintained'
+cell maintain "missed_booking $waiting cleaning cordon" 'exists && is_maintained'
+cell maintain team 'is_member && has_team && is_maintained'
+none maintain ssh_key "a key opens whatever its user holds"
+
 # --- what the checks use ---
 
 says() { grep -q -- "$1" "$said"; }
@@ -97,6 +108,7 @@ is_listed() {
     http_is 200
     jq -e --arg kind "$kind" --arg machine "$machine" 'any(.holdings[]; .kind == $kind and .machine == $machine)' "$out"
 }
+is_maintained() { flyrpc list --booked --json | jq -e --arg name "$machine" 'any(.maintenance and .machine == $name)'; }
 is_member() { dash GET "/v1/holdings?user=$user" && jq -e --arg id "$id" 'any(.holdings[]; .kind == "team" and .id == $id)' "$out"; }
 has_team() { machine_is ".teams == [\"$id\"]"; }
 exists() { is_listed "machine=$machine"; }
@@ -157,6 +169,22 @@ do_remove_user() { expect_exit 0 flyrpc users remove "$user"; }
 do_move_row() {
     sed -Ei "s/^($(machines_of_user)),SIN/\1,NRT/" "$file"
     expect_exit 0 flyrpc machines apply "$file" --detach
+}
+do_shorten_idle() {
+    flyrpc machines tend --idle "echo \$FLY_MACHINE | grep -qxE '$(machines_of_user)' && exit 10" >"$tmp/idle" 2>&1 </dev/null &
+    local tend=$!
+    wait_for 30 "the idle reservation" grep -q "${id_of[$user:reservation]}" "$tmp/idle"
+    kill "$tend" && expect_end "$tend" 0
+    run cat "$tmp/idle"
+}
+do_maintain() {
+    local names options=(--at +10m --until +3h --reason fans --yes)
+    IFS='|' read -ra names <<<"$(machines_of_user)"
+    expect_exit 2 flyrpc machines maintain "${names[@]}" "${options[@]}"
+    cat "$out" "$err" >"$tmp/refused"
+    mapfile -t names < <(printf '%s\n' "${names[@]}" | grep -vx "${machine_of[$user:vm]}")
+    expect_exit 0 flyrpc machines maintain "${names[@]}" "${options[@]}"
+    grep -E 'blocked|hint' "$tmp/refused" >>"$out"
 }
 do_remove_node() {
     expect_exit 1 flyrpc machines remove b --yes --json

@@ -59,6 +59,7 @@ wait_for 30 "the cleaning times" machines_are "map(select(.clean_s == 1)) | leng
 for user in "${users[@]}"; do tokens[$user]=$(user_token "$user"); done
 for_each_holding make_holding
 for_each_holding finish_holding
+expect_exit 0 flyrpc machines maintain "${of_a[0]}" --at +1d --until +1h --reason fans --name saved
 python3 "$root/tests/e2e/lib/quick_repository.py" "$tmp/repository" "$RESTIC_PASSWORD"
 expect_exit 0 flyrpc backup setup "$tmp/repository" --every 365d --node a
 expect_exit 0 flyrpc backup now
@@ -74,6 +75,9 @@ for entry in "${operations[@]}"; do
         [ -z "${checks[$operation:$kind]:-}" ] || wait_for 30 "$operation of $kind, after: $(<"$said")" holds
     done
 done
+
+step "a maintenance returns as one"
+machine=${of_a[0]} is_maintained >/dev/null || fail "the restore has lost the maintenance"
 
 step "a restored machine is neither cleaned nor booked until an admin opens it, and a cordon then stays"
 machine=${machine_of[ana:cleaning]}
