@@ -185,7 +185,8 @@ static void serve(struct front *f, struct rpc_call *call, const Fly__V1__SliceCa
         return;
     }
     /* The edge may have another regions file. The key may still have its VM. */
-    if (run == NULL && !c.succeeds && (c.kind == OWNER_OPEN || c.kind == OWNER_HOLD) &&
+    if (run == NULL && !c.succeeds && !is_maintenance(&c.terms) &&
+        (c.kind == OWNER_OPEN || c.kind == OWNER_HOLD) &&
         catalog_region_offline(catalog_region_find(f->config.catalog, c.region))) {
         c.purpose = PURPOSE_KEY;
     }

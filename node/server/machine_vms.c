@@ -38,6 +38,7 @@ Fly__V1__Holder machine_booking_message(const struct machine_booking *b)
     holder.subject = (char *)(uintptr_t)b->subject;
     holder.starts_at_ms = b->starts_ms;
     holder.ends_at_ms = b->ends_ms;
+    holder.maintenance = b->maintenance;
     return holder;
 }
 

@@ -69,7 +69,8 @@ static void add_booking(const struct obstacle_list *list, const Fly__V1__Obstacl
     const Fly__V1__Holder *first = o->bookings[0];
     char period[HOLDING_TEXT_SIZE];
 
-    fly_text_append(out, CLAUSE_SIZE, used, " is booked by %s %s", first->subject,
+    fly_text_append(out, CLAUSE_SIZE, used, " is booked by %s%s %s", first->subject,
+                    first->maintenance ? " for a maintenance" : "",
                     holding_period_by(list->clock, first->starts_at_ms, first->ends_at_ms, period));
 }
 

@@ -124,6 +124,8 @@ machines_are 'any(.name == "closed" and .cordoned)' || fail "the cordon has ende
 wait_for 30 "ana's notice" has_notice ana ".kind == \"shortened\" and .vm == \"${id[endless]}\" and .reason == \"maintenance: firmware\""
 wait_for 30 "ben's notice" has_notice ben ".kind == \"ended\" and .vm == \"${id[overlapping]}\" and .reason == \"maintenance: firmware\""
 as ana expect_exit 2 flyrpc extend "${id[endless]}" 3h
+as ana expect_exit 2 flyrpc reserve endless --at "$(minute 150)" --until +1h
+expect_text "$err" "booked by admin for a maintenance"
 expect_line patient
 expect_exit 0 flyrpc reserve web --at "$(minute 130)" --until "$(minute 135)" --json
 expect_exit 0 flyrpc destroy "$(json_get .id)" --yes
@@ -170,9 +172,10 @@ expect_vm slipped "$(ends_at 120)"
 expect_vm booked '.state == "destroyed"'
 expect_exit 0 flyrpc destroy maintenance --yes
 
-step "a repeat finishes an interrupted run, also over a holder that came just before a booking"
+step "a repeat finishes an interrupted run, also over a holder that came just before a booking, and offline"
 takes ana first m1
 takes ben last m9
+expect_exit 0 flyrpc regions add SIN Singapore --status offline
 expect_exit 0 launch "\"candidates\": [\"m9\"], \"name\": \"many\", $times"
 many=(flyrpc machines maintain --where rack=5 "${period[@]}" --reason power --yes)
 "${many[@]}" >/dev/null 2>&1 </dev/null &
