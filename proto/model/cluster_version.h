@@ -43,6 +43,7 @@ enum {
     ALLOWS(CHANGE_MAINTENANCES, 21, "a maintenance")                                               \
     ALLOWS(CHANGE_IDLE_RESERVATIONS, 21, "shortening idle reservations")                           \
     ALLOWS(CHANGE_GROUP_BOOKINGS, 21, "a booking of anything but one named machine")               \
+    ALLOWS(CHANGE_RECENT_LEDGER, 21, "a file of the ledger's recent changes")                      \
     MIGRATES(CHANGE_CORDONS_FILE, 19, "the ledger replaces the file `cordons`")
 
 enum cluster_change {
