@@ -14,6 +14,7 @@
 #include "fly/v1/edge.rpc.h"
 #include "fly/v1/machines_file.rpc.h"
 #include "proto/model/cordon_note.h"
+#include "proto/model/word_list.h"
 
 enum { PER_CALL = 1000, NOTES_MAX = 100 };
 
@@ -211,6 +212,25 @@ static bool was_removed(const struct restoring *r, const Fly__V1__TokensReply *b
     return false;
 }
 
+static void allow_guests(struct restoring *r, const Fly__V1__TokensReply *tokens, char *vm,
+                         const char *guests)
+{
+    Fly__V1__ChangeAccessRequest request = FLY__V1__CHANGE_ACCESS_REQUEST__INIT;
+    char guest[WORD_LIST_WORD_SIZE];
+
+    request.vm = vm;
+    request.change = FLY__V1__ACCESS_CHANGE__ACCESS_CHANGE_ALLOWED;
+    request.user = guest;
+    for (const char *at = guests[0] != '\0' ? guests : NULL; word_list_next(&at, guest);) {
+        char *what = backup_text(r->job, "the guest %s of the booking %s", guest, vm);
+        if (was_removed(r, tokens, guest)) {
+            restore_note(r, backup_text(r->job, "%s does not return: that user was removed", what));
+        } else if (backup_call(r->job, &rpc_edge_change_access, &request.base) == NULL) {
+            (void)restore_problem(r, what, "in the backup", "");
+        }
+    }
+}
+
 /* False: the cluster does not take bookings now, so the others need not wait for it too. */
 static bool book(struct restoring *r, const Fly__V1__TokensReply *tokens, char *machine,
                  Fly__V1__Vm saved)
@@ -232,6 +252,7 @@ static bool book(struct restoring *r, const Fly__V1__TokensReply *tokens, char *
         backup_call(r->job, &rpc_machines_file_restore_booking, &request.base);
     if (reply != NULL) {
         restore_done(r, text, backup_text(r->job, "as %s", reply->vm), "");
+        allow_guests(r, tokens, reply->vm, booking->guests);
     } else {
         (void)restore_problem(r, text, "in the backup", "");
     }

@@ -28,12 +28,13 @@ struct table *booking_table(const Fly__V1__Vm **vms, size_t count)
 {
     static const struct table_column columns[] = {
         {"ID", false},     {"NAME", false}, {"MACHINE", false}, {"OWNER", false},
-        {"STARTS", false}, {"ENDS", false}, {"STATE", false}};
+        {"STARTS", false}, {"ENDS", false}, {"STATE", false},   {"GUESTS", false}};
     struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
     char start[FLY_TIME_TEXT_SIZE];
     char end[FLY_TIME_TEXT_SIZE];
 
-    TABLE_RANK(table, "MACHINE", "OWNER", "STARTS", "ENDS", "STATE", "NAME");
+    TABLE_RANK(table, "MACHINE", "OWNER", "STARTS", "ENDS", "STATE", "NAME", "GUESTS");
+    TABLE_OPTIONAL(table, "GUESTS");
     table_set_content(table, "STARTS", TABLE_STARTS);
     table_set_content(table, "ENDS", TABLE_ENDS);
     qsort((void *)vms, count, sizeof(const Fly__V1__Vm *), by_start);
@@ -41,9 +42,9 @@ struct table *booking_table(const Fly__V1__Vm **vms, size_t count)
         const Fly__V1__Vm *vm = vms[i];
         fly_time_format(vm->starts_at_ms, start);
         fly_time_format(vm->ends_at_ms, end);
-        FLY_CHECK(
-            table_add(table, (const char *const[]){vm->id, vm->name, vm->machine, vm->subject,
-                                                   start, end, vm->missed ? "missed" : "booked"}));
+        FLY_CHECK(table_add(
+            table, (const char *const[]){vm->id, vm->name, vm->machine, vm->subject, start, end,
+                                         vm->missed ? "missed" : "booked", vm->guests}));
     }
     return table;
 }

@@ -8,34 +8,57 @@
 #include "client/lib/name_group.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/append.h"
+#include "proto/model/guests.h"
+
+struct on_machine {
+    struct machine_word *word;
+    struct machine_word visits; /* as if the caller owned what it is a guest of */
+};
+
+static void add_own(struct machine_word *word, const Fly__V1__Vm *vm)
+{
+    size_t used = strlen(word->own_list);
+
+    fly_text_append(word->own_list, sizeof word->own_list, &used, "%s%.16s (%.63s)",
+                    word->own_count++ > 0 ? ", " : "", vm->id, vm->name);
+    (void)snprintf(word->own, sizeof word->own, "%s", vm->id);
+}
 
 static void look_at_living(void *user, const Fly__V1__Vm *vm)
 {
-    struct machine_word *word = user;
-    size_t used = strlen(word->own_list);
+    struct on_machine *found = user;
+    struct machine_word *word = found->word;
 
     if (!vm->reserved || strcasecmp(vm->machine, word->machine) != 0) {
         return;
     }
-    if (strcmp(vm->subject, word->caller) != 0) {
-        (void)holding_text(vm, word->other);
+    if (strcmp(vm->subject, word->caller) == 0) {
+        add_own(word, vm);
         return;
     }
-    fly_text_append(word->own_list, sizeof word->own_list, &used, "%s%.16s (%.63s)",
-                    word->own_count++ > 0 ? ", " : "", vm->id, vm->name);
-    (void)snprintf(word->own, sizeof word->own, "%s", vm->id);
+    (void)holding_text(vm, word->other);
+    if (word->takes_visits && guests_have(vm->guests, word->caller)) {
+        add_own(&found->visits, vm);
+    }
 }
 
 enum fly_status machine_word_look(struct command *command, struct machine_word *word,
                                   struct vm_search *listing, struct failure *failure)
 {
     Fly__V1__ListRequest request = FLY__V1__LIST_REQUEST__INIT;
+    struct on_machine found = {word, *word};
 
     request.machine = (char *)(uintptr_t)word->machine;
     request.reserved = true;
     listing->visit = look_at_living;
-    listing->user = word;
-    return vm_search_run(command, listing, request, failure);
+    listing->user = &found;
+    const enum fly_status status = vm_search_run(command, listing, request, failure);
+
+    listing->user = NULL;
+    if (word->own_count == 0 && found.visits.own_count > 0) {
+        *word = found.visits;
+    }
+    return status;
 }
 
 bool machine_word_exists(struct command *command, const char *name)

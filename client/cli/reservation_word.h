@@ -12,13 +12,15 @@
 struct machine_word {
     const char *machine;
     const char *caller;
+    bool takes_visits; /* without a reservation of its own, those count of which it is a guest */
     uint32_t own_count;
     char own[VMID_TEXT_SIZE];      /* the id of one of the caller's */
     char own_list[RPC_TEXT_SIZE];  /* "ID (NAME), ID (NAME)" */
     char other[HOLDING_TEXT_SIZE]; /* describes one of another user; empty: there is none */
 };
 
-/* Fills `word`, which has its first two members. `listing` says whether that may be incomplete. */
+/* Fills `word`, which has its first three members. `listing` says whether that may be incomplete.
+ */
 enum fly_status machine_word_look(struct command *command, struct machine_word *word,
                                   struct vm_search *listing, struct failure *failure);
 /* The id of a reservation with this name. `owner` "": anybody's. False: none is known. */

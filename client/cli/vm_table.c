@@ -46,10 +46,10 @@ static void add_row(struct table *table, const Fly__V1__Vm *vm)
     }
     put_about(vm, about);
     (void)holding_end(vm, end);
-    FLY_CHECK(
-        table_add(table, (const char *const[]){vm->id, vm->name, vm->region, vm->machine, cores,
-                                               memory, shape_vm_word(&running), created, about,
-                                               vm->subject, end, vm->devices}));
+    FLY_CHECK(table_add(table, (const char *const[]){vm->id, vm->name, vm->region, vm->machine,
+                                                     cores, memory, shape_vm_word(&running),
+                                                     created, about, vm->subject, end, vm->devices,
+                                                     vm->guests, vm->offered_to}));
 }
 
 static int by_age(const void *a, const void *b)
@@ -64,9 +64,10 @@ static int by_age(const void *a, const void *b)
 struct table *vm_table(const Fly__V1__Vm **vms, size_t count)
 {
     static const struct table_column columns[] = {
-        {"ID", false},    {"NAME", false},  {"REGION", false}, {"MACHINE", false},
-        {"CORES", true},  {"MEMORY", true}, {"STATE", false},  {"CREATED", false},
-        {"ABOUT", false}, {"OWNER", false}, {"ENDS", false},   {"DEVICES", false}};
+        {"ID", false},     {"NAME", false},      {"REGION", false}, {"MACHINE", false},
+        {"CORES", true},   {"MEMORY", true},     {"STATE", false},  {"CREATED", false},
+        {"ABOUT", false},  {"OWNER", false},     {"ENDS", false},   {"DEVICES", false},
+        {"GUESTS", false}, {"OFFERED TO", false}};
     struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
     bool has_about = false;
     bool has_allocations = false;
@@ -76,13 +77,13 @@ struct table *vm_table(const Fly__V1__Vm **vms, size_t count)
         has_about = has_about || runs || vms[i]->replaced_by[0] != '\0';
         has_allocations = has_allocations || !runs;
     }
-    TABLE_OPTIONAL(table, "DEVICES");
+    TABLE_OPTIONAL(table, "DEVICES", "GUESTS", "OFFERED TO");
     if (!has_about) {
         table_keep_for_pipe(table, "ABOUT");
     }
     if (has_allocations) {
-        TABLE_RANK(table, "MACHINE", "OWNER", "DEVICES", "ENDS", "MEMORY", "CORES", "ABOUT",
-                   "REGION", "CREATED");
+        TABLE_RANK(table, "MACHINE", "OWNER", "DEVICES", "ENDS", "GUESTS", "OFFERED TO", "MEMORY",
+                   "CORES", "ABOUT", "REGION", "CREATED");
         table_rank_strictly(table);
     } else {
         TABLE_RANK(table, "MACHINE", "OWNER", "CREATED", "ABOUT", "REGION", "MEMORY", "CORES",

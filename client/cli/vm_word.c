@@ -24,6 +24,7 @@
 #include "proto/base/append.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/model/guests.h"
 
 enum { SHOWN_MAX = 8 };
 
@@ -41,10 +42,12 @@ struct search {
     char found[VMID_TEXT_SIZE];     /* id of the one that is called so */
     char (*copies)[VMID_TEXT_SIZE]; /* of an app, among those; the first one is well if any is */
     size_t copy_count;
-    const char *caller;         /* "": unknown */
-    bool only_own;              /* the names of other users' VMs do not fit */
-    uint32_t own_count;         /* of the caller's VMs that have the name */
-    uint32_t named_count;       /* of all VMs that have it */
+    const char *caller;   /* "": unknown */
+    bool only_own;        /* the names of other users' VMs do not fit */
+    uint32_t own_count;   /* of the caller's VMs that have the name */
+    uint32_t named_count; /* of all VMs that have it */
+    uint32_t visit_count; /* of those of which the caller is a guest */
+    char visit[VMID_TEXT_SIZE];
     char ended[VMID_TEXT_SIZE]; /* the caller's VM of that name that has ended last */
     int64_t ended_ms;
     char passed_over[VMID_TEXT_SIZE]; /* for that one: the only living VM of the name */
@@ -123,6 +126,10 @@ static void look_at(void *user, const Fly__V1__Vm *vm)
     }
     search->own_count += exact && is_own;
     search->named_count += exact;
+    if (exact && guests_have(vm->guests, search->caller)) {
+        search->visit_count++;
+        (void)snprintf(search->visit, sizeof search->visit, "%s", vm->id);
+    }
     const size_t used = strlen(hint);
     if (!begins || (search->name_wins && exact)) {
         (void)snprintf(search->found, sizeof search->found, "%s", vm->id);
@@ -205,11 +212,16 @@ static enum fly_status look_for_own_first(struct command *command, struct search
                                  .begins_id = search->count > search->named_count};
     if (status == FLY_OK && search->own_count == 0 && search->copy_count == 0 &&
         !search->only_app && !search->listing.is_partial) {
-        search->on_machine =
-            (struct machine_word){.machine = search->name, .caller = search->caller};
+        search->on_machine = (struct machine_word){
+            .machine = search->name, .caller = search->caller, .takes_visits = search->name_wins};
         status = machine_word_look(command, &search->on_machine, &search->listing, failure);
         if (search->on_machine.own_count > 0) {
             take_machine(search, search->count - search->named_count);
+            return status;
+        }
+        if (search->name_wins && search->visit_count == 1) {
+            search->count = 1;
+            memcpy(search->found, search->visit, sizeof search->found);
             return status;
         }
     }

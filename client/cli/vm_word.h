@@ -8,7 +8,8 @@
 
 /* The VM that a word of the command line means, by id, beginning of an id or name, as an edge takes
  * it. A name means the caller's own VM first, then the caller's reservation on the machine of that
- * name, and then another user's VM. Ends the process when the word means none, or several. */
+ * name, and then another user's VM, first one of which the caller is a guest. Ends the process when
+ * the word means none, or several. */
 const char *command_vm_word(struct command *command, int index, char out[static VMID_TEXT_SIZE]);
 /* The same, but if no living VM fits, the word may mean a reservation that has ended. */
 const char *command_vm_word_or_ended(struct command *command, int index,

@@ -15,19 +15,24 @@
 
 enum { ALLOW_SIZE = 64 };
 
-/* `rest` is what stands for {id}, "" where the pattern has none. False: another path. */
+/* `rest` is what stands for the pattern's placeholders, with slashes between them. False: another
+ * path. */
 static bool match(const char *pattern, const char *path, char rest[static HTTP_PATH_MAX + 1])
 {
-    size_t fixed = strcspn(pattern, "{");
-    const char *behind = strchr(pattern, '}');
+    size_t used = 0;
 
     rest[0] = '\0';
-    if (behind == NULL || strncmp(pattern, path, fixed) != 0) {
-        return strcmp(pattern, path) == 0;
+    for (const char *behind = NULL; (behind = strchr(pattern, '}')) != NULL; pattern = behind + 1) {
+        const size_t fixed = strcspn(pattern, "{");
+        const size_t size = strncmp(pattern, path, fixed) == 0 ? strcspn(path + fixed, "/") : 0;
+        if (size == 0) {
+            return false;
+        }
+        fly_text_append(rest, HTTP_PATH_MAX + 1, &used, "%s%.*s", used > 0 ? "/" : "", (int)size,
+                        path + fixed);
+        path += fixed + size;
     }
-    size_t size = strcspn(path + fixed, "/");
-    (void)snprintf(rest, HTTP_PATH_MAX + 1, "%.*s", (int)size, path + fixed);
-    return size > 0 && strcmp(path + fixed + size, behind + 1) == 0;
+    return strcmp(pattern, path) == 0;
 }
 
 static const char *method_name(enum http_method method)

@@ -96,6 +96,7 @@ void api_list_vms(struct api *api, struct http_call *call, const char *rest)
     char machine[EVENT_NAME_SIZE] = "";
     char name[EVENT_NAME_SIZE] = "";
     char subject[EVENT_NAME_SIZE] = "";
+    char shared_with[EVENT_NAME_SIZE] = "";
     char state[24] = "";
     char after[24] = "";
     char limit[24] = "";
@@ -103,7 +104,7 @@ void api_list_vms(struct api *api, struct http_call *call, const char *rest)
         {"region", region, sizeof region}, {"machine", machine, sizeof machine},
         {"name", name, sizeof name},       {"subject", subject, sizeof subject},
         {"state", state, sizeof state},    {"after", after, sizeof after},
-        {"limit", limit, sizeof limit}};
+        {"limit", limit, sizeof limit},    {"shared_with", shared_with, sizeof shared_with}};
     uint64_t number = API_PAGE_DEFAULT;
     uint64_t place = 0;
     uint32_t vm_state = 0;
@@ -126,6 +127,7 @@ void api_list_vms(struct api *api, struct http_call *call, const char *rest)
     request.machine = machine;
     request.name_prefix = name;
     request.subject = subject;
+    request.shared_with = shared_with;
     request.state = (Fly__V1__VmState)vm_state;
     request.after = place;
     request.limit = (uint32_t)number;

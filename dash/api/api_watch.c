@@ -22,16 +22,16 @@ static bool take_types(struct http_call *call, const char *text, struct sse_quer
     while (*text != '\0') {
         size_t size = strcspn(text, ",");
         uint32_t type = EVENT_MACHINE_ADDED;
-        while (type <= EVENT_VM_UNBOOKED && !(strlen(shape_event_type(type)) == size &&
-                                              strncmp(shape_event_type(type), text, size) == 0)) {
+        while (type <= EVENT_VM_ACCESS && !(strlen(shape_event_type(type)) == size &&
+                                            strncmp(shape_event_type(type), text, size) == 0)) {
             type++;
         }
-        if (type > EVENT_VM_UNBOOKED || query->type_count == SSE_TYPES_MAX) {
+        if (type > EVENT_VM_ACCESS || query->type_count == SSE_TYPES_MAX) {
             api_refuse_input(
                 call,
                 "machine_added, machine_resized, machine_removed, vm_started, "
                 "vm_destroyed, vm_changed, machine_cordoned, machine_uncordoned, machine_changed, "
-                "vm_booked, vm_unbooked",
+                "vm_booked, vm_unbooked, vm_access",
                 "invalid event type '%.*s'", (int)(size < 40 ? size : 40), text);
             return false;
         }

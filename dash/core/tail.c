@@ -275,6 +275,7 @@ const char *dash_event_type(uint8_t type)
         [EVENT_MACHINE_CHANGED] = "machine_changed",
         [EVENT_VM_BOOKED] = "vm_booked",
         [EVENT_VM_UNBOOKED] = "vm_unbooked",
+        [EVENT_VM_ACCESS] = "vm_access",
     };
 
     return type != 0 && type < FLY_ARRAY_COUNT(names) ? names[type] : "unknown";

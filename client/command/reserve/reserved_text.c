@@ -75,7 +75,10 @@ void reserved_put(FILE *out, const struct command *command, const Fly__V1__Vm *v
     fly_text_append(line, sizeof line, &size, ". Its id is %.16s.", vm->id);
     put_clean(out, line);
     if (vm->fixed_end && vm->former_end_at_ms == 0) {
-        put_clean(out, "It has passed a waiter in the line, so it cannot be extended.");
+        put_clean(out,
+                  vm->continues[0] != '\0'
+                      ? "It was handed over past a waiter in the line, so it cannot be extended."
+                      : "It has passed a waiter in the line, so it cannot be extended.");
     }
     if (vm->devices[0] != '\0') {
         (void)snprintf(line, sizeof line, "The numbers of its devices are %.256s.", vm->devices);

@@ -318,6 +318,9 @@ static void add_reservation_note(struct history *h, const Fly__V1__Event *event)
         fly_duration_format(event->waited_ms / 1000, text);
         fly_text_append(note, sizeof note, &size, ": waited %s", text);
     }
+    if (access_words(event, text)[0] != '\0') {
+        fly_text_append(note, sizeof note, &size, ": %s", text);
+    }
     if (end_words(event, text)[0] != '\0') {
         fly_text_append(note, sizeof note, &size, ": %s", text);
     }

@@ -8,6 +8,7 @@
 
 #include "client/cli/print.h"
 #include "client/command/watch/watch.h"
+#include "client/lib/output/event_words.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/shape_care.h"
 #include "client/lib/output/shape_member_event.h"
@@ -16,7 +17,10 @@
 #include "proto/base/time.h"
 #include "proto/model/machine.h"
 
-enum { STATE_SIZE = SHAPE_VM_WORDS_SIZE + 16, TENURE_SIZE = FLY_TIME_TEXT_SIZE + 8 };
+enum {
+    STATE_SIZE = SHAPE_VM_WORDS_SIZE + 16,
+    TENURE_SIZE = sizeof "  disallowed=" + FLY_NAME_SIZE
+};
 
 static const char *or_none(const char *text)
 {
@@ -55,6 +59,11 @@ static const char *tenure_text(const Fly__V1__Event *event, char out[static TENU
 
     if (event->revoked) {
         return "  revoked=true";
+    }
+    if (event->type == FLY__V1__EVENT_TYPE__EVENT_VM_ACCESS) {
+        (void)snprintf(out, TENURE_SIZE, "  %s=%.63s", access_change_name(event->access_change),
+                       event->access_user);
+        return out;
     }
     if (event->type != FLY__V1__EVENT_TYPE__EVENT_VM_CHANGED || event->ends_at_ms == 0) {
         return "";

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "client/lib/output/shape.h"
+#include "proto/base/check.h"
 
 enum event_kind event_kind_of_message(const Fly__V1__Event *e)
 {
@@ -37,5 +38,30 @@ const char *end_words(const Fly__V1__Event *event, char out[static END_WORDS_SIZ
     const char *by = cause[0] != '\0' ? event->by : "";
 
     (void)snprintf(out, END_WORDS_SIZE, "%s%s%.63s", cause, by[0] != '\0' ? " by " : "", by);
+    return out;
+}
+
+const char *access_change_name(Fly__V1__AccessChange change)
+{
+    static const char *const names[] = {"",        "allowed",   "disallowed",
+                                        "offered", "withdrawn", "taken"};
+
+    return (size_t)change < FLY_ARRAY_COUNT(names) ? names[change] : "";
+}
+
+const char *access_words(const Fly__V1__Event *event, char out[static END_WORDS_SIZE])
+{
+    const Fly__V1__AccessChange change = event->access_change;
+    const char *link = change == FLY__V1__ACCESS_CHANGE__ACCESS_CHANGE_OFFERED     ? " to "
+                       : change >= FLY__V1__ACCESS_CHANGE__ACCESS_CHANGE_WITHDRAWN ? " from "
+                                                                                   : " ";
+
+    out[0] = '\0';
+    if (change != FLY__V1__ACCESS_CHANGE__ACCESS_CHANGE_NONE) {
+        (void)snprintf(out, END_WORDS_SIZE, "%s%s%.63s", access_change_name(change), link,
+                       event->access_user);
+    } else if (event->predecessor[0] != '\0') {
+        (void)snprintf(out, END_WORDS_SIZE, "moved from %.16s", event->predecessor);
+    }
     return out;
 }

@@ -111,6 +111,7 @@ static const struct {
     {FLY__V1__EVENT_TYPE__EVENT_VM_CHANGED, "vm_changed"},
     {FLY__V1__EVENT_TYPE__EVENT_VM_BOOKED, "vm_booked"},
     {FLY__V1__EVENT_TYPE__EVENT_VM_UNBOOKED, "vm_unbooked"},
+    {FLY__V1__EVENT_TYPE__EVENT_VM_ACCESS, "vm_access"},
     {FLY__V1__EVENT_TYPE__EVENT_MACHINE_ADDED, "machine_added"},
     {FLY__V1__EVENT_TYPE__EVENT_MACHINE_RESIZED, "machine_resized"},
     {FLY__V1__EVENT_TYPE__EVENT_MACHINE_REMOVED, "machine_removed"},
@@ -462,6 +463,9 @@ static void put_tenure(struct json_out *out, const Fly__V1__Vm *vm)
     json_out_time_if_any(out, "former_end_at", vm->former_end_at_ms);
     json_out_value_if_any(out, "formerly_endless", vm->formerly_endless ? json_true() : NULL);
     json_out_value_if_any(out, "devices", shape_device_numbers(vm->devices));
+    put_labels_if_any(out, "guests", vm->guests);
+    json_out_text_if_any(out, "offered_to", vm->offered_to);
+    json_out_text_if_any(out, "continues", vm->continues);
 }
 
 void shape_put_vm(struct json_out *out, const Fly__V1__Vm *vm, enum shape_reader reader)
@@ -525,6 +529,8 @@ const char *shape_end_cause(Fly__V1__EndCause cause)
         [FLY__V1__END_CAUSE__END_CAUSE_LEASE_LOST] = "lease_lost",
         [FLY__V1__END_CAUSE__END_CAUSE_DESTROYED] = "destroyed",
         [FLY__V1__END_CAUSE__END_CAUSE_MISSED] = "missed",
+        [FLY__V1__END_CAUSE__END_CAUSE_TAKEN] = "taken",
+        [FLY__V1__END_CAUSE__END_CAUSE_MOVED] = "moved",
     };
 
     return (size_t)cause < FLY_ARRAY_COUNT(names) ? names[cause] : "";
@@ -541,6 +547,10 @@ static void put_event_tenure(struct json_out *out, const Fly__V1__Event *event)
     if (event->type == FLY__V1__EVENT_TYPE__EVENT_VM_STARTED) {
         json_out_number(out, "waited_ms", event->waited_ms);
     }
+    json_out_text_if_any(out, "access_change", access_change_name(event->access_change));
+    json_out_text_if_any(out, "access_user", event->access_user);
+    json_out_text_if_any(out, "predecessor", event->predecessor);
+    json_out_text_if_any(out, "successor", event->successor);
 }
 
 void shape_put_event(struct json_out *out, const Fly__V1__Event *event, const char *cursor)

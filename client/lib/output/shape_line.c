@@ -145,14 +145,14 @@ json_t *shape_notices(const ProtobufCMessage *message)
         const Fly__V1__OwnerNotice *n = reply->notices[i];
         (void)json_array_append_new(
             notices,
-            json_pack("{s:o,s:s,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:b,s:o}", "id",
+            json_pack("{s:o,s:s,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:b,s:o*,s:o}", "id",
                       shape_text(n->id), "kind", notice_kind_word(n->kind), "time",
                       shape_time_or_null(n->time_ms), "owner", shape_text(n->owner), "vm",
                       shape_text(n->vm), "name", shape_text(n->name), "machine",
                       shape_text(n->machine), "starts_at", shape_time_or_null(n->starts_at_ms),
                       "ends_at", shape_time_or_null(n->ends_at_ms), "by", shape_text_or_null(n->by),
-                      "reason", shape_text_or_null(n->reason), "held", n->held, "text",
-                      shape_text(n->text)));
+                      "reason", shape_text_or_null(n->reason), "held", n->held, "taken",
+                      n->taken ? json_true() : NULL, "text", shape_text(n->text)));
     }
     return json_pack("{s:o,s:o}", "notices", notices, "cursor", shape_text(reply->cursor));
 }

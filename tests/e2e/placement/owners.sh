@@ -31,7 +31,7 @@ launch "$ana" --name board --ttl 2h
 anas=$id
 ends=$(json_get .ends_at)
 expect_exit 0 flyrpc list
-expect_equal "$(head -n 1 "$out" | xargs)" "ID NAME REGION MACHINE CORES MEMORY STATE CREATED ABOUT OWNER ENDS DEVICES" "the titles"
+expect_equal "$(head -n 1 "$out" | xargs)" "ID NAME REGION MACHINE CORES MEMORY STATE CREATED ABOUT OWNER ENDS DEVICES GUESTS OFFERED TO" "the titles"
 expect_equal "$(awk 'NR == 2 { print $(NF - 2), substr($(NF - 1), 1, 13) }' "$out")" "ana ${ends:0:13}" "the last cells"
 launch "$ana" --name other --ttl 2h
 expect_exit 0 script -qec "stty cols 80 rows 24; flyrpc list" /dev/null

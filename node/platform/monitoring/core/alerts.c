@@ -307,6 +307,7 @@ const char *alert_event(const char *key)
                                             {"reservation:cordoned:", "booking_cordoned"},
                                             {"reservation:down:", "booking_down"},
                                             {"reservation:missed:", "booking_missed"},
+                                            {"reservation:moved:", "booking_moved"},
                                             {"branch:", "branch_failed"},
                                             {"old_copy:", "old_copy_ahead"},
                                             {"tending:missing", "tend_missing"},
