@@ -10,7 +10,8 @@ mapfile -t kinds < <(sed -n 's/^ *ROW(HOLDING_[A-Z_]*, "\([a-z_]*\)").*/\1/p' "$
 # OPERATION:USER, in the order in which they run. Each user has one holding of each kind, on a machine of its own. An
 # operation that uses its holdings up needs its own user.
 operations=(report_user:ana report_machine:ana report_node:ana delete_row:ana revoke_tokens:dee remove_user:ben
-    move_row:cy shorten_idle:ida maintain:ida remove_node:ana restore:ana)
+    move_row:cy shorten_idle:ida maintain:ida book_group:eva extend_name:eva destroy_name:eva reschedule:eva
+    cancel_name:eva remove_node:ana restore:ana)
 
 # --- the table ---
 
@@ -98,6 +99,25 @@ cell maintain "missed_booking $waiting cleaning cordon" 'exists && is_maintained
 cell maintain team 'is_member && has_team && is_maintained'
 none maintain ssh_key "a key opens whatever its user holds"
 
+cell book_group "$started booking $waiting cordon team" 'says "^$machine: 0 of 2"'
+cell book_group "missed_booking cleaning" 'says "^$machine: 2 of 2"'
+none book_group ssh_key "a key opens whatever its user holds"
+
+# Only reservations and bookings have the name.
+cell extend_name reservation 'says "$id" && exists'
+cell extend_name "vm booking missed_booking $waiting cleaning cordon" '! says "$id" && exists'
+cell destroy_name reservation 'says "$id" && ! exists'
+cell destroy_name "vm booking missed_booking $waiting cleaning cordon" '! says "$id" && exists'
+cell reschedule booking 'says "^$machine is booked" && ! says "$id" && exists'
+cell reschedule "vm missed_booking $waiting cleaning cordon" '! says "^$machine " && exists'
+none reschedule reservation "it keeps its name's bookings from moving, which reschedule.sh checks"
+cell cancel_name "booking missed_booking" '! exists'
+cell cancel_name "vm $waiting cleaning cordon" exists
+none cancel_name reservation "it stays, which name_groups.sh checks"
+for operation in extend_name destroy_name reschedule cancel_name; do
+    none "$operation" "ssh_key team" "it has no VM's name"
+done
+
 # --- what the checks use ---
 
 says() { grep -q -- "$1" "$said"; }
@@ -124,10 +144,10 @@ as_user() { FLYRPC_TOKEN=${tokens[$user]} "$@"; }
 take_id() { as_user expect_exit 0 flyrpc "$@" --json && id=$(json_get .id); }
 occupy() { id=$user-${kind//_/-} && expect_exit 0 flyrpc reserve "$machine" --ttl 2h; }
 
-make_reservation() { take_id reserve "$machine" --ttl 1h; }
+make_reservation() { take_id reserve "$machine" --ttl 1h --name "$user-course"; }
 make_vm() { take_id launch --region SIN --candidates "$machine" --cores 1 --memory 1 --name "$user-vm"; }
-make_booking() { take_id reserve "$machine" --at +2h --until +1h; }
-make_missed_booking() { make_cleaning && take_id reserve "$machine" --at +3s --until +1s; }
+make_booking() { take_id reserve "$machine" --at +2h --until +1h --name "$user-course"; }
+make_missed_booking() { make_cleaning && take_id reserve "$machine" --at +3s --until +1s --name "$user-course"; }
 make_waiter() { occupy && as_user waits "$id" reserve "$machine" --ttl 1h; }
 make_detached_waiter() {
     occupy
@@ -186,6 +206,21 @@ do_maintain() {
     expect_exit 0 flyrpc machines maintain "${names[@]}" "${options[@]}"
     grep -E 'blocked|hint' "$tmp/refused" >>"$out"
 }
+# Another user asks for each machine together with a free one.
+do_book_group() {
+    local kind name
+    for kind in "${kinds[@]}"; do
+        name=${machine_of[$user:$kind]}
+        FLYRPC_TOKEN=${tokens[ana]} run flyrpc reserve "${of_a[1]}" "$name" --at +30m --ttl 2h --name pair
+        echo "$name: $(flyrpc list --booked --name pair --json | jq length) of 2"
+        [ "$code" != 0 ] || FLYRPC_TOKEN=${tokens[ana]} expect_exit 0 flyrpc destroy pair
+    done >"$tmp/pairs"
+    run cat "$tmp/pairs"
+}
+do_extend_name() { as_user expect_exit 0 flyrpc extend "$user-course" 90m; }
+do_destroy_name() { as_user expect_exit 0 flyrpc destroy "$user-course"; }
+do_reschedule() { as_user expect_exit 0 flyrpc reschedule "$user-course" --at +150m; }
+do_cancel_name() { as_user expect_exit 0 flyrpc destroy "$user-course" --booked; }
 do_remove_node() {
     expect_exit 1 flyrpc machines remove b --yes --json
     expect_text "$err" "flyrpc usage --since"
