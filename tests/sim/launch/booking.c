@@ -137,6 +137,31 @@ static void extend(struct office *o)
     (void)post(&o->slice, call);
 }
 
+/* The steps of a maintenance come in any order, as after interruptions. */
+static void take_back(struct office *o)
+{
+    struct sim_world *w = o->slice.w;
+    struct owner_call call = {
+        .kind = OWNER_EXTEND, .vm = pick_vm(o), .subject = "root", .note = "why"};
+
+    if (sim_chance(w, 250)) {
+        call = (struct owner_call){.commit = true, .ttl_s = 1, .subject = "root", .by = "root"};
+        (void)snprintf(call.machine, sizeof call.machine, "m%u",
+                       (unsigned)sim_below(w, AGENDA_MACHINES));
+        call.terms.whole = call.terms.reserved = true;
+        call.terms.calendar = CALENDAR_MAINTENANCE;
+        call.terms.starts_s = pick_time_s(w, true_wall_s(w) - 300, 3600);
+        call.terms.until_s = pick_time_s(w, call.terms.starts_s, 1200);
+        (void)lone_launch(&o->slice, call);
+        return;
+    }
+    call.shortens = sim_chance(w, 700) ? SHORTENS_IDLE : SHORTENS_FOR_ADMIN;
+    call.ttl_s = (uint32_t)sim_between(w, 800, 1200);
+    call.terms.until_s =
+        call.shortens == SHORTENS_IDLE ? 0 : pick_time_s(w, true_wall_s(w) - 600, 3600);
+    (void)lone_post(&o->slice, call, (struct care_step){.action = 0});
+}
+
 static void end_what_has_no_end(struct office *o)
 {
     for (const struct agenda *a = o->agendas; a < o->agendas + AGENDA_MACHINES; a++) {
@@ -164,6 +189,9 @@ static void act(struct office *o)
     }
     if (sim_chance(w, 60)) {
         launch(l);
+    }
+    if (w->seed % 3 == 1 && sim_chance(w, 60)) {
+        take_back(o);
     }
     if (sim_chance(w, 20)) {
         extend(o);

@@ -21,6 +21,9 @@ enum agenda_case {
     AGENDA_EXTENSION_REFUSED,
     AGENDA_LEASE_CUT_SHORT,
     AGENDA_LEASE_OVERRUNS,
+    AGENDA_HOLDER_PASSED, /* by a maintenance */
+    AGENDA_SHORTENED,
+    AGENDA_IDLE,
     AGENDA_OWN_LIMIT, /* these three: a booking has taken the last place */
     AGENDA_SHARED_LIMIT,
     AGENDA_ADMIN_LIMIT,
@@ -33,7 +36,8 @@ struct agenda_entry {
     char owner[EVENT_NAME_SIZE]; /* of a booking */
     bool holds;
     bool missed;
-    bool is_senior; /* the machine had no booking when it began */
+    bool is_senior; /* the machine had no booking when it began, and no maintenance since */
+    bool has_lease;
     uint32_t cores;
     int64_t starts_ms; /* these two: wall, of a booking */
     int64_t until_ms;

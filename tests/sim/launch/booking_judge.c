@@ -85,8 +85,15 @@ static void judge_booking(struct lone *l, struct agenda *a, const struct event *
             sim_fail(l->w, "two bookings of %s overlap", e->machine);
         }
         /* Only the first leader's slice time moves with every end that the judge knows. */
-        if (b->holds && l->term == 1 && b->end_slice_ms > slice_time_of(l, e, starts_ms) + 1000) {
+        if (b->holds && !e->maintenance && l->term == 1 &&
+            b->end_slice_ms > slice_time_of(l, e, starts_ms) + 1000) {
             sim_fail(l->w, "%s is booked for a time at which a holder has it", e->machine);
+        }
+    }
+    for (struct agenda_entry *h = a->entries; e->maintenance && h < a->entries + a->count; h++) {
+        h->is_senior = false;
+        if (h->holds && h->end_slice_ms == 0) {
+            agenda_note(AGENDA_HOLDER_PASSED);
         }
     }
     judge_limits(l, a, e);
@@ -132,8 +139,23 @@ static void judge_start(struct lone *l, struct agenda *a, const struct event *e)
     own = own != NULL ? own : add(a, e->vm);
     own->holds = true;
     own->is_senior = !has_bookings;
+    own->has_lease = e->lease_s != 0;
     own->cores = e->cores;
     own->end_slice_ms = e->ends_ms != 0 ? slice_time_of(l, e, e->ends_ms) : 0;
+}
+
+static void judge_shortening(struct lone *l, const struct agenda_entry *own, const struct event *e)
+{
+    const bool is_held = own->has_lease && e->machine_leases > 0 && e->tenure.whole;
+
+    if (l->term == 1 && own->end_slice_ms != 0 &&
+        slice_time_of(l, e, e->ends_ms) > own->end_slice_ms) {
+        sim_fail(l->w, "a shortening on %s has postponed the end", e->machine);
+    }
+    if (e->idle && (is_held || own->starts_ms != 0 || e->ends_ms - e->time_ms < 900 * 1000)) {
+        sim_fail(l->w, "idleness on %s has taken what it must spare", e->machine);
+    }
+    agenda_note(e->idle ? AGENDA_IDLE : AGENDA_SHORTENED);
 }
 
 static void judge_extension(struct lone *l, struct agenda *a, const struct event *e)
@@ -141,8 +163,10 @@ static void judge_extension(struct lone *l, struct agenda *a, const struct event
     struct agenda_entry *own = agenda_find(a, e->vm);
     const int64_t end_ms = e->ends_ms != 0 ? slice_time_of(l, e, e->ends_ms) : 0;
 
-    if (end_ms > own->end_slice_ms && e->ends_ms > e->time_ms &&
-        e->ends_ms > first_start_ms(a, UINT64_MAX)) {
+    if (e->shortened && e->note[0] != '\0') {
+        judge_shortening(l, own, e);
+    } else if (end_ms > own->end_slice_ms && e->ends_ms > e->time_ms &&
+               e->ends_ms > first_start_ms(a, UINT64_MAX)) {
         sim_fail(l->w, "an extension on %s runs into a booking", e->machine);
     }
     own->end_slice_ms = end_ms;
