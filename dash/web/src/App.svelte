@@ -79,7 +79,7 @@
   }
 
   /** The entry of the menu under which each page stands. */
-  const UNDER: Partial<Record<View, View>> = { vm: 'vms', machine: 'machines', app: 'apps', deploy: 'apps', trash: 'backups' }
+  const UNDER: Partial<Record<View, View>> = { vm: 'vms', machine: 'machines', app: 'apps', deploy: 'apps', trash: 'backups', keys: 'reservations' }
   const here = $derived(UNDER[route.view] ?? route.view)
   const title = $derived(route.id !== '' ? route.id : (PAGES.find((place) => place.view === route.view)?.title ?? 'Not found'))
   $effect(() => {

@@ -1,8 +1,7 @@
-/* Who has a machine until when, and the timeline's scale. */
+/* Who has a machine until when. */
 import { expect, test } from 'vitest'
 import { vmOf } from '../src/lib/api'
 import { endOf, left, untilText } from '../src/lib/holding'
-import { freeAt, holdersByMachine, spanFor, SPANS, ticks } from '../src/lib/timeline'
 
 const HOUR = 3_600_000
 const now = new Date(2030, 0, 2, 10, 30).getTime()
@@ -21,25 +20,8 @@ test('an end that the page has not read is not called endless', () => {
   const { terms, ...told } = vm('a')
   expect(terms).toBeDefined()
   expect(untilText(told, now)).toBe('')
-  expect(freeAt([vm('b', { ends_at: at(1) }), told])).toBeNull()
   expect(untilText(vm('a'), now)).toBe('without an end')
-  expect(untilText(vm('a', { ends_at: at(24) }), now)).toBe('until 3 Jan 10:30')
-})
-
-test('a machine is free after its last allocation, and programs hold none', () => {
-  const holders = holdersByMachine([vm('a', { ends_at: at(3) }), vm('b', { ends_at: at(1) }), vm('c', { want: 'run' }), vm('d', { machine: 'lab-2' })])
-  expect(holders.get('lab-1')?.map((one) => one.id)).toEqual(['b', 'a'])
-  expect(freeAt(holders.get('lab-1') ?? [])).toBe(now + 3 * HOUR)
-  expect(freeAt(holders.get('lab-2') ?? [])).toBe(Infinity)
-})
-
-test('one long reservation does not decide the span', () => {
-  const title = (...hours: number[]) => SPANS[spanFor(hours.map((one) => now + one * HOUR), now)]?.title
-  expect(title()).toBe('4 hours')
-  expect(title(1, 2, 3, 500, Infinity)).toBe('4 hours')
-  expect(title(1, 30)).toBe('2 days')
-  expect(title(500)).toBe('7 days')
-  expect(ticks(now, 12 * HOUR, 3 * HOUR).map((ms) => new Date(ms).getHours())).toEqual([12, 15, 18, 21])
+  expect(untilText(vm('a', { ends_at: at(24) }), now)).toBe('until Thu 3 Jan 10:30')
 })
 
 test('the time that is left is never more than there is', () => {

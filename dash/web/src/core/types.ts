@@ -177,6 +177,15 @@ export interface Terms {
   /** Why that user has destroyed it. */
   readonly endReason: string
   readonly replacedBy: string
+  /** It has passed a waiter, so nobody can extend it. */
+  readonly fixedEnd: boolean
+  /** Not 0: it was shortened for being idle, from this end. */
+  readonly formerEndMs: number
+  /** A booking whose time has passed without a start. It blocks nobody. */
+  readonly missed: boolean
+  readonly maintenance: boolean
+  readonly guests: readonly string[]
+  readonly offeredTo: string
 }
 
 export interface Program {

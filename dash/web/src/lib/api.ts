@@ -230,6 +230,12 @@ function termsOf(from: Json): Terms {
     revokedBy: text(from, 'revoked_by'),
     endReason: text(from, 'end_reason'),
     replacedBy: text(from, 'replaced_by'),
+    fixedEnd: from['fixed_end'] === true,
+    formerEndMs: from['formerly_endless'] === true ? Infinity : time(from, 'former_end_at'),
+    missed: from['missed'] === true,
+    maintenance: from['maintenance'] === true,
+    guests: texts(from, 'guests'),
+    offeredTo: text(from, 'offered_to'),
   }
 }
 
@@ -367,6 +373,7 @@ export interface MachineFacts {
   readonly isHost: boolean
   readonly care: Care | null
   readonly labels: readonly string[]
+  readonly teams: readonly string[]
   readonly address: string
   readonly devices: string
   readonly cordonedBy: string
@@ -385,6 +392,7 @@ export async function factsOf(index: number): Promise<MachineFacts | null> {
     isHost: machine['is_host'] === true,
     care: careOf(machine),
     labels: texts(machine, 'labels'),
+    teams: texts(machine, 'teams'),
     address: text(machine, 'address'),
     devices: devicesText(machine),
     cordonedBy: text(machine, 'cordoned_by'),
@@ -435,6 +443,8 @@ export interface Spec {
   /** These two of a booking, in RFC 3339. */
   readonly starts_at?: string
   readonly ends_at?: string
+  /** It accepts the offer of its candidate. */
+  readonly take?: boolean
   /** It has no place in the line. */
   readonly newcomer?: boolean
   /** These as on the command line. */
@@ -468,9 +478,8 @@ export async function destroyVm(id: string, reason: string): Promise<Vm> {
   return vmOf(isObject(answer['vm']) ? answer['vm'] : {})
 }
 
-/** `time` counts from now, as "4h" does, or from the end, as "+2h" does, once for each `key`. */
-export async function extendVm(id: string, time: string, shortens: boolean, key: string): Promise<{ vm: Vm; unchanged: boolean }> {
-  const body = time.startsWith('+') ? { add: time.slice(1) } : shortens ? { ttl: time } : { at_least: time }
+/** An addition counts once for each `key`. */
+export async function extendVm(id: string, body: Json, key: string): Promise<{ vm: Vm; unchanged: boolean }> {
   const answer = await ask('POST', `/v1/vms/${encodeURIComponent(id)}/extend`, body, { 'Idempotency-Key': key })
   return { vm: vmOf(answer), unchanged: answer['unchanged'] === true }
 }

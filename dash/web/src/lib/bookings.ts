@@ -1,79 +1,86 @@
 /*
- * bookings - reservations of whole machines for a later time, and the gaps between them.
+ * bookings - periods, how a form shows them in this browser's zone, and bookings that belong together. Pure.
  */
-import { ask, objects, text, time } from './api'
+import type { Vm } from '../core/types'
+import { localMs, localText } from './format'
 import { clock } from './holding'
 
-const PAGES_MAX = 16
-const STEP_MS = 900_000
+export const HOUR_MS = 3_600_000
+const STEP_MS = HOUR_MS / 4
+const USUAL_MS = 4 * HOUR_MS
 
-export interface Booking {
-  readonly id: string
-  readonly name: string
-  readonly subject: string
-  readonly machine: string
-  readonly startsMs: number
-  readonly endsMs: number
-  /** Its time has passed without a start. It blocks nobody. */
-  readonly missed: boolean
-}
-
-export interface Gap {
+export interface Period {
   readonly fromMs: number
-  /** Infinity: no booking follows. */
   readonly toMs: number
 }
 
-/** The earliest first. `isComplete`: every peer has answered, and the list is not cut. */
-export async function listBookings(): Promise<{ bookings: Booking[]; isComplete: boolean }> {
-  const bookings: Booking[] = []
-  let isComplete = true
-  let after = ''
-  for (let page = 0; page === 0 || (after !== '' && page < PAGES_MAX); page++) {
-    const answer = await ask('GET', `/v1/vms?state=booked&limit=500${after && `&after=${encodeURIComponent(after)}`}`)
-    for (const one of objects(answer, 'vms')) {
-      bookings.push({ id: text(one, 'id'), name: text(one, 'name'), subject: text(one, 'subject'), machine: text(one, 'machine'), startsMs: time(one, 'starts_at'), endsMs: time(one, 'ends_at'), missed: one['missed'] === true })
-    }
-    const { next, unreachable } = answer
-    isComplete &&= !Array.isArray(unreachable) || unreachable.length === 0
-    after = typeof next === 'string' || (typeof next === 'number' && next > 0) ? String(next) : ''
-  }
-  return { bookings: bookings.sort((a, b) => a.startsMs - b.startsMs), isComplete: isComplete && after === '' }
+/** Bookings of one user with the same name and times, as one request makes them. */
+export interface Group extends Period {
+  readonly key: string
+  readonly first: Vm
+  readonly vms: readonly Vm[]
 }
 
 /** "14:00 to 18:00", with the dates that differ. */
-export function periodText(fromMs: number, toMs: number, now: number): string {
-  return toMs === Infinity ? `from ${clock(fromMs, now)}` : `${clock(fromMs, now)} to ${clock(toMs, fromMs)}`
+export function periodText({ fromMs, toMs }: Period, now: number): string {
+  return `${clock(fromMs, now)} to ${clock(toMs, fromMs)}`
 }
 
-/** Where a booking fits, in quarters of an hour. The machine's holders leave at `freeMs`, and a cleaning follows each use. */
-export function gapsOf(bookings: readonly Booking[], freeMs: number, cleanMs: number, now: number): Gap[] {
-  const gaps: Gap[] = []
-  let earliest = Math.max(now, freeMs === 0 ? 0 : freeMs + cleanMs)
-  for (const { startsMs, endsMs } of [...bookings, { startsMs: Infinity, endsMs: Infinity }]) {
-    const gap = { fromMs: Math.ceil(earliest / STEP_MS) * STEP_MS, toMs: Math.floor((startsMs - cleanMs) / STEP_MS) * STEP_MS }
-    if (gap.toMs > gap.fromMs) {
-      gaps.push(gap)
-    }
-    earliest = Math.max(earliest, endsMs + cleanMs)
+export function periodOf({ terms }: Vm): Period {
+  return { fromMs: terms?.startsMs ?? 0, toMs: terms?.endsMs ?? 0 }
+}
+
+/** For a request. */
+export function timesOf({ fromMs, toMs }: Period): { starts_at: string; ends_at: string } {
+  return { starts_at: new Date(fromMs).toISOString(), ends_at: new Date(toMs).toISOString() }
+}
+
+/** The earliest first. */
+export function groupsOf(vms: readonly Vm[]): Group[] {
+  const groups = new Map<string, Group & { vms: Vm[] }>()
+  for (const vm of vms.filter(({ state }) => state === 'booked')) {
+    const period = periodOf(vm)
+    const key = [vm.subject, vm.name || vm.id, period.fromMs, period.toMs, vm.terms?.missed].join()
+    const group = groups.get(key) ?? { ...period, key, first: vm, vms: [] }
+    group.vms.push(vm)
+    groups.set(key, group)
   }
-  return gaps
+  return [...groups.values()].sort((a, b) => a.fromMs - b.fromMs || (a.key < b.key ? -1 : 1))
 }
 
-/** A booking of `lengthMs` within the gap, which begins near `atMs`. */
-export function proposal({ fromMs, toMs }: Gap, atMs: number, lengthMs: number): Gap {
+/** A booking within the gap that begins near `atMs`, in quarters of an hour where the gap allows that. */
+export function proposal(gap: Period, atMs: number): Period {
+  const inner = { fromMs: Math.ceil(gap.fromMs / STEP_MS) * STEP_MS, toMs: Math.floor(gap.toMs / STEP_MS) * STEP_MS }
+  const { fromMs, toMs } = inner.toMs > inner.fromMs ? inner : gap
   const start = Math.max(fromMs, Math.min(Math.floor(atMs / STEP_MS) * STEP_MS, toMs - STEP_MS))
-  return { fromMs: start, toMs: Math.min(start + lengthMs, toMs) }
+  return { fromMs: start, toMs: Math.min(start + USUAL_MS, toMs) }
 }
 
-/** The value of a datetime-local field, in this browser's zone. */
-export function localText(ms: number): string {
-  return new Date(ms - new Date(ms).getTimezoneOffset() * 60_000).toISOString().slice(0, 16)
+/** What a form proposes if the user has pointed at no time. */
+export function usualPeriod(now: number): Period {
+  return proposal({ fromMs: 0, toMs: Infinity }, new Date(now + HOUR_MS).setMinutes(0) + (new Date(now).getMinutes() >= 30 ? HOUR_MS : 0))
 }
 
-/** Null: the text is no time, or a change of daylight time skips or repeats it. */
-export function localMs(value: string): number | null {
-  const ms = new Date(value).getTime()
-  const readings = Number.isNaN(ms) ? [] : [-60, -30, 0, 30, 60].filter((minutes) => localText(ms + minutes * 60_000) === value)
-  return readings.length === 1 ? ms : null
+/** Two datetime-local fields. A time that the user has not edited keeps its instant, even in an hour that is repeated. */
+export interface TypedPeriod {
+  from: string
+  until: string
+  readonly given: Period
+}
+
+export function typedPeriod(given: Period): TypedPeriod {
+  return { from: localText(given.fromMs), until: localText(given.toMs), given }
+}
+
+/** The period, or why the fields are none. */
+export function readPeriod({ from, until, given }: TypedPeriod): Period | string {
+  const fromMs = from === localText(given.fromMs) ? given.fromMs : localMs(from)
+  const toMs = until === localText(given.toMs) ? given.toMs : localMs(until)
+  if (from === '' || until === '') {
+    return 'Enter a date and a time in both fields.'
+  }
+  if (fromMs === null || toMs === null) {
+    return `A change of daylight time skips or repeats ${(fromMs === null ? from : until).slice(-5)} on that day. Choose another time.`
+  }
+  return toMs > fromMs ? { fromMs, toMs } : 'The end must be after the start.'
 }

@@ -1,7 +1,7 @@
 /*
  * detached - the routes of the requests for which an edge waits, and of the notices about reservations.
  */
-import { ask, number, objects, text, texts, time, type Json, type Spec } from './api'
+import { ask, objects, text, texts, time, type Json, type Spec } from './api'
 import { waiterOf } from './line'
 
 /** The most that an edge waits. */
@@ -16,6 +16,9 @@ export interface Detached {
   /** 0: it has no place at the moment. */
   readonly position: number
   readonly atQuota: boolean
+  /** These two: as in Waiter. */
+  readonly startMs: number
+  readonly noStart: string
   readonly untilMs: number
   readonly cancelledBy: string
   readonly refusal: string
@@ -24,7 +27,7 @@ export interface Detached {
 
 export interface Notice {
   readonly id: string
-  /** "turn", "booking", "ending", "ended", "shortened", "cordoned", "down" or "missed" */
+  /** A row of the table in docs/reference/RESERVATIONS.md. */
   readonly kind: string
   readonly vm: string
   readonly name: string
@@ -34,17 +37,22 @@ export interface Notice {
   readonly endsMs: number
   readonly by: string
   readonly reason: string
+  /** Of the kind "ended": `by` has accepted the owner's offer. */
+  readonly isTaken: boolean
 }
 
 function detachedOf(from: Json): Detached {
   const detached = (from['detached'] ?? {}) as Json
+  const { wants, position, atQuota, startMs, noStart } = waiterOf(from)
   return {
     key: text(detached, 'key'),
     state: text(from, 'state'),
     name: text(from, 'name'),
-    wants: waiterOf(from).wants,
-    position: number(from, 'position'),
-    atQuota: from['at_quota'] === true,
+    wants,
+    position,
+    atQuota,
+    startMs,
+    noStart,
     untilMs: time(detached, 'until'),
     cancelledBy: text(from, 'cancelled_by'),
     refusal: text(from, 'refusal'),
@@ -78,6 +86,7 @@ export async function listNotices(): Promise<Notice[]> {
     endsMs: time(from, 'ends_at'),
     by: text(from, 'by'),
     reason: text(from, 'reason'),
+    isTaken: from['taken'] === true,
   }))
 }
 

@@ -1,53 +1,106 @@
 /*
- * ended - the user's reservations that have just ended. The list of VMs shows that one has gone, and the history then
- * says why. The history also has those that ended before the page was opened.
+ * ended - the user's reservations that have ended, and bookings that others have cancelled. The list of holdings shows
+ * that one has gone, and the history then says why. The history also has those that ended while no page was open.
  */
 import { untrack } from 'svelte'
-import type { Change, Vm } from '../core/types'
-import { history } from './history_api'
+import type { Vm } from '../core/types'
+import { ask, number, objects, text, time, type Json } from './api'
+import { HOUR_MS } from './bookings'
 import { live } from './live.svelte'
 import { poll } from './poll'
+import { reserving } from './reserving.svelte'
 import { onSignOut } from './signout'
-import { vms } from './vms.svelte'
 
-export type End = Pick<Change, 'vm' | 'name' | 'machine' | 'timeMs' | 'by' | 'endCause' | 'endReason'>
+export interface End {
+  readonly vm: string
+  readonly name: string
+  readonly machine: string
+  /** "vm_destroyed", or "vm_unbooked" for a booking that never started. */
+  readonly type: string
+  readonly timeMs: number
+  readonly by: string
+  /** Absent until the history has told of it. */
+  readonly endCause?: string
+  readonly endReason?: string
+  /** Of a booking that never started. */
+  readonly startsMs: number
+  /** When it began after a wait in the line; else 0. */
+  readonly turnMs: number
+}
 
-const KEPT_MS = 3_600_000
-const SHOWN = 5
+/** A turn may come and go during a weekend or a holiday. */
+const KEPT_MS = 7 * 24 * HOUR_MS
+/** An end that the user has caused or expected is no news for long. */
+const PLAIN_KEPT_MS = HOUR_MS
+/** A shorter wait was over before its user could leave. */
+const WAITED_MIN_MS = 1000
+const PAGES_MAX = 8
 /** The history may learn of an end a moment after the page. */
 const CATCH_UP_MS = 20_000
 const SOON_MS = 1000
 const CALM_MS = 60_000
 
 let known = $state.raw<ReadonlyMap<string, End>>(new Map())
-let dismissed = $state.raw<readonly string[]>([])
+/** By VM, when its turn came. */
+let turns = new Map<string, number>()
+/** The history before this time has been read. */
+let readMs = 0
 onSignOut(() => {
-  known = new Map()
-  dismissed = []
+  ;[known, turns, readMs] = [new Map(), new Map<string, number>(), 0]
 })
 
-function add(ends: readonly End[]): void {
-  known = new Map([...known, ...ends.map((end) => [end.vm, end] as const)].filter(([, end]) => end.timeMs > Date.now() - KEPT_MS))
+function isNews(end: End, reader: string): boolean {
+  const isOwn = end.by === reader || end.endCause === 'released'
+  if (end.type === 'vm_unbooked') {
+    return !isOwn && end.endCause !== 'moved' && end.endCause !== 'missed' && end.timeMs > Date.now() - KEPT_MS
+  }
+  return end.timeMs > Date.now() - (!isOwn && (end.turnMs > 0 || end.by !== '') ? KEPT_MS : PLAIN_KEPT_MS)
+}
+
+function add(ends: readonly End[], reader: string): void {
+  known = new Map([...known, ...ends.map((end) => [end.vm, end] as const)].filter(([, end]) => isNews(end, reader)))
+}
+
+function endOf(from: Json): End {
+  const [vm, type] = [text(from, 'vm'), text(from, 'type')]
+  const startsMs = type === 'vm_unbooked' ? time(from, 'starts_at') : 0
+  return { vm, type, name: text(from, 'name'), machine: text(from, 'machine'), timeMs: time(from, 'time'), by: text(from, 'by'), endCause: text(from, 'end_cause'), endReason: text(from, 'end_reason'), startsMs, turnMs: turns.get(vm) ?? 0 }
+}
+
+async function readHistory(owner: string): Promise<void> {
+  const beganMs = Date.now()
+  const query = new URLSearchParams({ owner, type: 'vm_started,vm_destroyed,vm_unbooked', since: new Date(Math.max(readMs - HOUR_MS, beganMs - KEPT_MS)).toISOString() })
+  const changes: Json[] = []
+  let isPartial = false
+  for (let page = 0; page === 0 || (query.get('before') !== '' && page < PAGES_MAX); page++) {
+    const answer = await ask('GET', `/v1/history?${query}`)
+    changes.push(...objects(answer, 'changes').filter((one) => one['reserved'] === true || known.has(text(one, 'vm'))))
+    isPartial ||= Array.isArray(answer['unreachable']) && answer['unreachable'].length > 0
+    query.set('before', text(answer, 'next'))
+  }
+  if (owner === live.who?.subject) {
+    changes.filter((one) => number(one, 'waited_ms') >= WAITED_MIN_MS).forEach((one) => turns.set(text(one, 'vm'), time(one, 'time')))
+    add(changes.filter((one) => one['type'] !== 'vm_started').map(endOf), owner)
+    readMs = isPartial ? readMs : beganMs
+  }
 }
 
 export function dismiss(end: End): void {
-  dismissed = [...dismissed, end.vm]
+  reserving.dismiss(`ended ${end.vm}`)
 }
 
-/** Call while a component is made. `own` gives the user's living reservations. */
-export function watchEnded(own: () => readonly Vm[]): { readonly all: readonly End[] } {
+/** Call while a component is made. `own` gives the user's reservations and bookings, or null while they are not known. */
+export function watchEnded(own: () => readonly Vm[] | null): { readonly all: readonly End[] } {
   let before: readonly Vm[] = []
   let losses = $state(0)
   $effect.pre(() => {
     const now = own()
     untrack(() => {
-      const living = new Set(now.map((vm) => vm.id))
-      const gone = vms.loaded ? before.filter((vm) => !living.has(vm.id)) : []
-      before = now
-      if (gone.length > 0) {
-        add(gone.map(({ id, name, machine }) => known.get(id) ?? { vm: id, name, machine, timeMs: Date.now(), by: '' }))
-        losses++
-      }
+      const gone = now === null ? [] : before.filter(({ id }) => !now.some((vm) => vm.id === id))
+      const started = gone.filter(({ state }) => state !== 'booked')
+      before = now ?? []
+      add(started.map(({ id, name, machine }) => known.get(id) ?? { vm: id, name, machine, type: 'vm_destroyed', timeMs: Date.now(), by: '', startsMs: 0, turnMs: 0 }), live.who?.subject ?? '')
+      losses += gone.length
     })
   })
   const owner = $derived(live.link === 'live' && live.has('watch') ? (live.who?.subject ?? '') : '')
@@ -55,16 +108,12 @@ export function watchEnded(own: () => readonly Vm[]): { readonly all: readonly E
     void losses
     const asked = owner
     const read = async (): Promise<number> => {
-      const since = new Date(Date.now() - KEPT_MS).toISOString()
-      const page = await history({ owner: asked, type: 'vm_destroyed', since }).catch(() => null)
-      if (page !== null && asked === live.who?.subject) {
-        add(page.changes.filter((end) => end.reservation !== undefined || known.has(end.vm)))
-      }
+      await readHistory(asked).catch(() => null)
       return [...known.values()].some((end) => end.endCause === undefined && end.timeMs > Date.now() - CATCH_UP_MS) ? SOON_MS : CALM_MS
     }
     return asked === '' ? undefined : untrack(() => poll(read))
   })
-  const all = $derived([...known.values()].filter((end) => !own().some((vm) => vm.id === end.vm)).sort((a, b) => b.timeMs - a.timeMs).slice(0, SHOWN).filter((end) => !dismissed.includes(end.vm)))
+  const all = $derived([...known.values()].filter((end) => !own()?.some((vm) => vm.id === end.vm) && !reserving.dismissed.includes(`ended ${end.vm}`)).sort((a, b) => b.timeMs - a.timeMs))
   return {
     get all() {
       return all

@@ -84,6 +84,23 @@ export function dayClock(ms: number, seconds = false): string {
   return `${date.getDate()} ${MONTHS[date.getMonth()] ?? ''} ${date.toTimeString().slice(0, seconds ? 8 : 5)}`
 }
 
+/** Thu, in this browser's zone. */
+export function weekday(ms: number): string {
+  return new Date(ms).toDateString().slice(0, 3)
+}
+
+/** The value of a datetime-local field, in this browser's zone. */
+export function localText(ms: number): string {
+  return new Date(ms - new Date(ms).getTimezoneOffset() * 60_000).toISOString().slice(0, 16)
+}
+
+/** Null: the text is no time, or a change of daylight time skips or repeats it. */
+export function localMs(value: string): number | null {
+  const ms = new Date(value).getTime()
+  const readings = Number.isNaN(ms) ? [] : [-60, -30, 0, 30, 60].filter((minutes) => localText(ms + minutes * 60_000) === value)
+  return readings.length === 1 ? ms : null
+}
+
 /** RFC 3339 in UTC with milliseconds. */
 export function stamp(ms: number): string {
   return ms > 0 ? new Date(ms).toISOString() : '–'

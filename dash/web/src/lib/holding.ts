@@ -2,7 +2,9 @@
  * holding - who has a machine and until when, or why it is closed. Pure.
  */
 import type { Care, Terms, Vm } from '../core/types'
-import { dayClock, plural } from './format'
+import { dayClock, localMs, localText, plural, weekday } from './format'
+
+const DAY_MS = 86_400_000
 
 /** When the VM ends at the latest. Infinity: it has no end. Null: the page does not know yet. */
 export function endOf(vm: Vm): number | null {
@@ -14,10 +16,12 @@ export function endOf(vm: Vm): number | null {
   return (held && revokedBy === '' ? limitMs : endsMs) || Infinity
 }
 
-/** "16:05" on the same day, and else "29 Dec 16:05". */
+/** "16:05" on the same day, and else "Tue 29 Dec 16:05". A time that a change of daylight time repeats has its offset. */
 export function clock(ms: number, now: number): string {
-  const text = dayClock(ms)
-  return new Date(ms).toDateString() === new Date(now).toDateString() ? text.slice(-5) : text
+  const date = new Date(ms)
+  const changes = new Date(ms - DAY_MS).getTimezoneOffset() !== new Date(ms + DAY_MS).getTimezoneOffset()
+  const offset = changes && localMs(localText(ms)) === null ? ` ${date.toTimeString().slice(12, 17)}` : ''
+  return (date.toDateString() === new Date(now).toDateString() ? dayClock(ms).slice(-5) : `${weekday(ms)} ${dayClock(ms)}`) + offset
 }
 
 /** "1 h 59 min", "3 d 4 h" or "40 s". */

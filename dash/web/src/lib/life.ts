@@ -4,6 +4,7 @@
  * read that, from the changes too. Pure.
  */
 import type { Change, Vm } from '../core/types'
+import { deedOf } from './event-kinds'
 
 /** A line of the log that begins with "fly". */
 export interface Said {
@@ -62,13 +63,23 @@ function askedOf({ timeMs, state, by, kind }: Change): Step | null {
   return by === '' || did === undefined ? null : { timeMs, tone: 'idle', words: `${by} ${did}` }
 }
 
+/** The kinds of a reservation's changes that need no further words. */
+const SHARED = ['booking_began', 'guest_allowed', 'guest_removed', 'offered', 'offer_withdrawn', 'taken_over', 'missed']
+/** The ends that are no destruction. */
+const ENDS: Readonly<Record<string, string>> = { cancelled: 'cancelled', left_time: 'moved to another time', handed_over: 'taken over' }
+
+function sharedOf(change: Change): Step {
+  return { timeMs: change.timeMs, tone: 'idle', words: `${deedOf(change).did}${change.otherUser === undefined ? '' : `: ${change.otherUser}`}` }
+}
+
 /** Newest first. `said` in any order, and any line of it more than once. */
 export function lifeOf(vm: Vm, said: readonly Said[], changes: readonly Change[], goneMs: number): Step[] {
-  const made = vm.state === 'booked' ? 'booked' : 'launched'
+  const own = changes.filter((change) => change.vm === vm.id)
+  const made = vm.state === 'booked' || own.some((change) => change.type.endsWith('booked')) ? 'booked' : 'launched'
   const steps: Step[] = [
     { timeMs: vm.createdMs, tone: 'idle', words: vm.subject === '' ? made : `${made} by ${vm.subject}` },
+    ...own.filter((change) => SHARED.includes(change.kind)).map(sharedOf),
   ]
-  const own = changes.filter((change) => change.vm === vm.id)
   const changed = own.filter((change) => change.type === 'vm_changed')
   const heard = changed.filter((change) => !Object.hasOwn(TENURE, change.kind)).map(({ timeMs, state }) => ({ timeMs, text: state }))
   steps.push(...changed.flatMap((change) => askedOf(change) ?? []))
@@ -82,9 +93,9 @@ export function lifeOf(vm: Vm, said: readonly Said[], changes: readonly Change[]
     before = one.text
   }
   if (goneMs > 0) {
-    const by = own.find((change) => change.type === 'vm_destroyed')?.by ?? ''
+    const { by = '', kind = '' } = own.find((change) => change.type === 'vm_destroyed' || change.type === 'vm_unbooked') ?? {}
     const reason = own.find((change) => change.endReason !== undefined)?.endReason ?? ''
-    steps.push({ timeMs: goneMs, tone: 'idle', words: `destroyed${by && ` by ${by}`}${reason && `: ${reason}`}` })
+    steps.push({ timeMs: goneMs, tone: 'idle', words: `${ENDS[kind] ?? 'destroyed'}${by && ` by ${by}`}${reason && `: ${reason}`}` })
   }
   // what was asked for comes before what it led to in the same moment
   return steps.sort((a, b) => a.timeMs - b.timeMs).reverse()

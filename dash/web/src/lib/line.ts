@@ -11,7 +11,12 @@ export interface Waiter {
   readonly urgent: boolean
   readonly atQuota: boolean
   readonly arrivedMs: number
+  /** 0: it has no expected start, and `noStart` may say why. */
+  readonly startMs: number
+  readonly noStart: string
   readonly wants: string
+  /** Those of the machines asked about for which it waits. */
+  readonly machines: readonly string[]
 }
 
 /** What the cluster gives a reservation that asks only for devices. */
@@ -54,12 +59,22 @@ export function waiterOf(from: Json): Waiter {
     urgent: from['urgent'] === true,
     atQuota: from['at_quota'] === true,
     arrivedMs: time(from, 'arrived_at'),
+    startMs: time(from, 'expected_start_at'),
+    noStart: text(from, 'no_start'),
+    machines: texts(from, 'machines'),
     wants: [from, ...objects(from, 'and')].map(partText).join(', and '),
   }
 }
 
-/** The first page. */
-export async function listWaiters(): Promise<{ waiters: Waiter[]; more: boolean }> {
-  const answer = await ask('GET', '/v1/line')
-  return { waiters: objects(answer, 'waiters').map(waiterOf), more: Boolean(answer['next']) }
+export interface Line {
+  readonly waiters: readonly Waiter[]
+  readonly more: boolean
+  /** Its node has only just taken it over, so some waiters may still return. */
+  readonly isIncomplete: boolean
+}
+
+/** The first page. With names and commas, it has only those who wait for these machines. */
+export async function listWaiters(machines = ''): Promise<Line> {
+  const answer = await ask('GET', `/v1/line${machines && `?machine=${encodeURIComponent(machines)}`}`)
+  return { waiters: objects(answer, 'waiters').map(waiterOf), more: Boolean(answer['next']), isIncomplete: answer['incomplete'] === true }
 }

@@ -3,7 +3,6 @@
  */
 import type { Care } from '../core/types'
 import { ask, careOf, isObject, number, objects, text, texts, type Json } from './api'
-import { MEMORY_MIN } from './line'
 
 export interface DeviceShare {
   readonly kind: string
@@ -18,16 +17,12 @@ export interface MachineRow {
   readonly slice: string
   /** "free", "full", "cleaning", "down", "cordoned" or "unreachable". */
   readonly state: string
-  readonly inUse: boolean
   readonly isHost: boolean
   readonly labels: readonly string[]
+  /** It serves only their members. */
+  readonly teams: readonly string[]
   readonly address: string
   readonly devices: readonly DeviceShare[]
-  /** Even a reservation of devices alone takes a little memory. */
-  readonly hasMemory: boolean
-  /** It is cleaned after each reservation. */
-  readonly cleans: boolean
-  readonly cleanMs: number
   readonly care: Care | null
   readonly cordonedBy: string
   readonly cordonReason: string
@@ -48,21 +43,18 @@ function sharesOf(machine: Json): DeviceShare[] {
   return kinds.flatMap(([kind, share]) => (isObject(share) ? { kind, free: number(share, 'free'), total: number(share, 'total') } : []))
 }
 
-function rowOf(from: Json): MachineRow {
+export function rowOf(from: Json): MachineRow {
   return {
     index: number(from, 'index'),
     name: text(from, 'name'),
     region: text(from, 'region'),
     slice: text(from, 'slice'),
     state: text(from, 'state'),
-    inUse: number(from, 'memory_free') < number(from, 'memory'),
     isHost: from['is_host'] === true,
     labels: texts(from, 'labels'),
+    teams: texts(from, 'teams'),
     address: text(from, 'address'),
     devices: sharesOf(from),
-    hasMemory: number(from, 'memory_free') >= MEMORY_MIN,
-    cleans: number(from, 'clean_s') > 0,
-    cleanMs: number(from, 'clean_s') * 1000,
     care: careOf(from),
     cordonedBy: text(from, 'cordoned_by'),
     cordonReason: text(from, 'cordon_reason'),

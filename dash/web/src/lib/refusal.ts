@@ -2,8 +2,9 @@
  * refusal - a refusal in the page's own words, from its fields. The server's hint is for the command line and for
  * programs, so no page about machines shows it. Pure.
  */
-import { ApiError, careOf, number, objects, reasonOf, text, texts, time, type Json } from './api'
+import { ApiError, careOf, isObject, number, objects, reasonOf, text, texts, time, type Json } from './api'
 import { count, plural } from './format'
+import { periodText } from './bookings'
 import { careText, clock, cordonText } from './holding'
 
 const MACHINES_SHOWN = 3
@@ -19,6 +20,10 @@ function holderText(holder: Json, now: number): string {
   return `${text(holder, 'subject')} ${holder['held'] === true ? `while a command runs${until && `, at most ${until}`}` : until || 'without an end'}`
 }
 
+function bookedText(booking: Json, now: number): string {
+  return `for ${periodText({ fromMs: time(booking, 'starts_at'), toMs: time(booking, 'ends_at') }, now)}`
+}
+
 function obstacleText(obstacle: Json, now: number): string {
   const [machine, state] = [text(obstacle, 'machine'), text(obstacle, 'state')]
   const holders = objects(obstacle, 'holders')
@@ -28,7 +33,7 @@ function obstacleText(obstacle: Json, now: number): string {
   }
   const [booking] = objects(obstacle, 'bookings')
   if (booking !== undefined && holders.length === 0) {
-    return `${machine} is booked by ${text(booking, 'subject')} from ${clock(time(booking, 'starts_at'), now)} until ${clock(time(booking, 'ends_at'), now)}`
+    return `${machine} is booked by ${text(booking, 'subject')} ${bookedText(booking, now)}`
   }
   if (holders.length > 0) {
     const others = holders.length > HOLDERS_SHOWN || obstacle['holders_incomplete'] === true ? ', and by others' : ''
@@ -67,6 +72,11 @@ export function unknownKeysText(keys: readonly string[]): string {
   return keys.length === 0 ? '' : `No machine has the label${keys.length > 1 ? 's' : ''} “${keys.join('”, “')}”.`
 }
 
+/** The server's message about a token has a time in UTC. Empty: the refusal is about something else. */
+export function tokenText({ code, fields }: ApiError): string {
+  return fields['cause'] === 'TOKEN_REVOKED' ? 'The token was revoked.' : code === 'TOKEN_EXPIRED' ? 'The token has expired.' : ''
+}
+
 /** Of any request about machines. */
 export function refusalText(thrown: unknown): string {
   if (!(thrown instanceof ApiError) || thrown.status === 0) {
@@ -75,8 +85,12 @@ export function refusalText(thrown: unknown): string {
   if (text(thrown.fields, 'field') !== '') {
     return 'The time must be a duration such as 90m, 4h or 7d, of at most a year.'
   }
+  const { period } = thrown.fields
+  if (isObject(period)) {
+    return `${text(period, 'summary')} ${bookedText(period, Date.now())}.`
+  }
   const again = thrown.code === 'RATE' && thrown.retryAfterS > 0 ? ` Try again in ${plural(thrown.retryAfterS, 'second')}.` : thrown.status >= 500 ? ' Try again in a moment.' : ''
-  return sentence(thrown.message) + again
+  return tokenText(thrown) || sentence(thrown.message) + again
 }
 
 /** Of a launch, or of a place in the line. */
@@ -90,5 +104,5 @@ export function launchRefusalText(thrown: unknown, now: number): string {
   if (thrown.code === 'NO_MATCH') {
     return unknownKeysText(texts(thrown.fields, 'unknown_keys')) || 'No machine meets these conditions and has these devices.'
   }
-  return thrown.code === 'TOO_LARGE' ? 'No suitable machine has that many cores, that much memory and those devices, even when it is empty.' : refusalText(thrown)
+  return thrown.code === 'TOO_LARGE' ? 'The suitable machines are too few, or lack the cores, the memory or the devices, even when they are empty.' : refusalText(thrown)
 }

@@ -3,11 +3,12 @@
  * depend on this page.
  */
 import type { Vm } from '../core/types'
+import { offersFor } from '../plan/offers'
 import { ApiError, isLost, launchVm, mintKey, vmOf, type Spec } from './api'
-import { detach, listDetached, withdraw, type Detached } from './detached'
+import { detach, listDetached, withdraw, type Detached, type Notice } from './detached'
 import { keep, kept } from './kept'
 import { demandText } from './line'
-import { canWait, unknownKeysText } from './refusal'
+import { canWait, refusalText, unknownKeysText } from './refusal'
 import { onSignOut } from './signout'
 import { vms } from './vms.svelte'
 
@@ -52,17 +53,27 @@ class Reserving {
   requests = $state.raw<readonly Detached[]>([])
   /** The last look has failed, or has missed an edge. */
   isUnsure = $state(false)
+  /** The edges that it has missed. */
+  absent = $state.raw<readonly string[]>([])
   /** By VM, what the answer to its launch has remarked. */
   notes = $state<Record<string, string>>({})
-  /** Counts the bookings that this page has made or cancelled. */
-  bookings = $state(0)
+  /** Counts what this page has changed, after each of which it reads its lists again. */
+  deeds = $state(0)
+  /** The id or key of the user's last request, which the list of reservations brings into view. */
+  newest = $state('')
+  /** The last of those that it has brought there. */
+  shown = ''
+  notices = $state.raw<readonly Notice[]>([])
   /** Notices and keys that the reader has seen in this browser. */
   dismissed = $state.raw<readonly string[]>(readDismissed())
   /** An answer to an earlier question is outdated. */
   #version = 0
 
-  /** Returns the VM, or null if the request now waits. Throws if it is refused. */
-  async reserve(spec: Spec, waits: boolean): Promise<Vm | null> {
+  /**
+   * Returns the VM, or null if the request now waits. Throws if it is refused. Unless the user `insists`, that includes a
+   * request which would fit now with an earlier end.
+   */
+  async reserve(spec: Spec, waits: boolean, insists = false): Promise<Vm | null> {
     if (spec.starts_at === undefined && this.requests.some((one) => one.state === 'waiting' && one.wants === demandText(spec) && one.name === (spec.name ?? ''))) {
       throw new Error('You already wait for this. To ask for a second one, give it another name.')
     }
@@ -71,7 +82,7 @@ class Reserving {
       this.notes[vm.id] = unknownKeysText(unknownKeys)
       return this.#take(vm)
     } catch (thrown) {
-      if (!waits || !canWait(thrown)) {
+      if (!waits || !canWait(thrown) || (!insists && offersFor(thrown, spec, 0).some(({ request }) => request.starts_at === undefined))) {
         throw thrown
       }
     }
@@ -85,9 +96,8 @@ class Reserving {
   }
 
   #take(vm: Vm): Vm {
-    if (vm.state === 'booked') {
-      this.bookings++
-    } else {
+    this.deeds++
+    if (vm.state !== 'booked') {
       vms.started(vm)
     }
     return vm
@@ -100,6 +110,7 @@ class Reserving {
     if (version === this.#version) {
       const known = found?.waiters ?? []
       this.isUnsure = found === null || found.unreachable.length > 0
+      this.absent = found?.unreachable ?? []
       const missing = this.isUnsure ? this.requests.filter(({ key }) => !known.some((one) => one.key === key)) : []
       this.requests = [...known, ...missing.map((one) => ({ ...one, position: 0 }))]
     }
@@ -112,6 +123,13 @@ class Reserving {
     await this.refresh()
   }
 
+  /** Returns why the change was refused, or "". */
+  async change(act: () => Promise<unknown>): Promise<string> {
+    const error = await act().then(() => '', refusalText)
+    this.deeds++
+    return error
+  }
+
   dismiss(id: string): void {
     this.dismissed = [...new Set([...readDismissed(), ...this.dismissed, id])].slice(-DISMISSED_MAX)
     keep('dismissed', this.dismissed.join('\n'))
@@ -120,6 +138,7 @@ class Reserving {
   forget(): void {
     this.#version++
     this.requests = []
+    this.notices = []
     this.notes = {}
   }
 }

@@ -11,6 +11,7 @@ export type View =
   | 'vms'
   | 'machines'
   | 'reservations'
+  | 'keys'
   | 'usage'
   | 'members'
   | 'history'
@@ -54,6 +55,7 @@ export const NUMBERED: readonly Place[] = PLACES.filter((place) => place.view !=
 export const PAGES: readonly Place[] = [
   ...PLACES,
   { view: 'deploy', path: '/deploy', title: 'Deploy an app' },
+  { view: 'keys', path: '/keys', title: 'Your SSH keys' },
   { view: 'trash', path: '/trash', title: 'Trash' },
 ]
 

@@ -1,83 +1,83 @@
 /*
- * timeline - the holders of each machine, when it becomes free, and the scale of the time axis. Pure.
+ * timeline - GET /v1/timeline: the machines of a search with their holders, bookings and gaps, as the cluster judges them.
  */
 import type { Vm } from '../core/types'
-import type { Booking } from './bookings'
-import { byEnd, endOf, isAllocation } from './holding'
-import type { DeviceShare, MachineRow } from './machines'
-
-const HOUR_MS = 3_600_000
+import { absentOf, type Incomplete } from './absent'
+import { ask, isObject, number, objects, text, texts, time, vmOf, type Json } from './api'
+import { timesOf, type Period } from './bookings'
+import { byEnd, isAllocation } from './holding'
+import { rowOf, type MachineRow } from './machines'
 
 export interface Lane {
   readonly machine: MachineRow
   /** The earliest end first. */
   readonly holders: readonly Vm[]
-  /** The earliest first. */
-  readonly bookings?: readonly Booking[]
-  /** It may have allocations that the page does not know. */
-  readonly unsure: boolean
+  /** Those in view, the earliest first. */
+  readonly bookings: readonly Vm[]
+  readonly laterBookings: number
+  readonly gaps: readonly Period[]
+  /** Why the user cannot have the whole machine now, such as "in_use" or "team". */
+  readonly whyNot: readonly string[]
+  readonly hasFreeDevices: boolean
+  /** Of a free machine. 0: no booking follows. */
+  readonly freeUntilMs: number
+  /** Of any other. 0: that is not known. */
+  readonly freeFromMs: number
 }
 
-/** A release reaches the page before the machine's row does, and frees the machine at once unless a cleaning follows. */
-export function isEmpty({ machine, holders, unsure }: Lane): boolean {
-  return holders.length === 0 && !unsure && machine.care === null && (machine.cleans ? machine.state === 'free' && !machine.inUse : ['free', 'full'].includes(machine.state))
+export interface Question {
+  readonly search: string
+  /** "free", "taken" or "". */
+  readonly show: string
+  readonly limit: number
+  readonly view: Period
+  /** Only machines that could be booked for it count. */
+  readonly period: Period | null
 }
 
-/** The devices that somebody could reserve now, beside the holders. */
-export function freeDevices({ machine, holders, unsure }: Lane): DeviceShare[] {
-  const isOpen = !unsure && !machine.isHost && machine.hasMemory && ['free', 'full'].includes(machine.state) && !holders.some((vm) => vm.terms?.whole)
-  return isOpen ? machine.devices.filter((share) => share.free > 0) : []
+export interface Timeline {
+  readonly question: Question
+  readonly lanes: readonly Lane[]
+  readonly matching: number
+  /** These three count what the search finds. */
+  readonly machines: number
+  readonly free: number
+  readonly withFreeDevices: number
+  /** The search as a launch's conditions. Empty: it has other words too. */
+  readonly where: string
+  readonly bookable: { readonly machines: number; readonly isTruncated: boolean; readonly overQuota: number; readonly awaited: number }
+  readonly absent: readonly string[]
 }
 
-/** The allocations of each machine, the earliest end first. */
-export function holdersByMachine(vms: readonly Vm[]): Map<string, Vm[]> {
-  const found = new Map<string, Vm[]>()
-  for (const vm of vms.filter(isAllocation).sort(byEnd)) {
-    const there = found.get(vm.machine)
-    if (there === undefined) {
-      found.set(vm.machine, [vm])
-    } else {
-      there.push(vm)
-    }
+function laneOf(from: Json): Lane {
+  return {
+    machine: rowOf(isObject(from['machine']) ? from['machine'] : {}),
+    holders: objects(from, 'holders').map(vmOf).filter(isAllocation).sort(byEnd),
+    bookings: objects(from, 'bookings').map(vmOf),
+    laterBookings: number(from, 'later_bookings'),
+    gaps: objects(from, 'gaps').map((gap) => ({ fromMs: time(gap, 'starts_at'), toMs: time(gap, 'ends_at') })),
+    whyNot: texts(from, 'why_not'),
+    hasFreeDevices: from['has_free_devices'] === true,
+    freeUntilMs: time(from, 'free_until'),
+    freeFromMs: time(from, 'free_from'),
   }
-  return found
 }
 
-/** When the last of these allocations ends. Null: the end of one is not known. */
-export function freeAt(holders: readonly Vm[]): number | null {
-  return holders.reduce<number | null>((latest, vm) => {
-    const end = endOf(vm)
-    return latest === null || end === null ? null : Math.max(latest, end)
-  }, 0)
-}
-
-export const SPANS: readonly { readonly ms: number; readonly stepMs: number; readonly title: string }[] = [
-  { ms: 4 * HOUR_MS, stepMs: HOUR_MS, title: '4 hours' },
-  { ms: 12 * HOUR_MS, stepMs: 3 * HOUR_MS, title: '12 hours' },
-  { ms: 48 * HOUR_MS, stepMs: 12 * HOUR_MS, title: '2 days' },
-  { ms: 7 * 24 * HOUR_MS, stepMs: 48 * HOUR_MS, title: '7 days' },
-  { ms: 30 * 24 * HOUR_MS, stepMs: 168 * HOUR_MS, title: '30 days' },
-]
-
-/** Only a user chooses a longer span. */
-const FITTING_MAX = 3
-
-/** The shortest span that shows three quarters of the ends, so that one long reservation does not squeeze the others. */
-export function spanFor(ends: readonly number[], now: number): number {
-  const sorted = ends.filter(Number.isFinite).sort((a, b) => a - b)
-  const needed = (sorted[Math.ceil(sorted.length * 0.75) - 1] ?? now) - now
-  const index = SPANS.findIndex((span) => span.ms >= needed)
-  return index < 0 || index > FITTING_MAX ? FITTING_MAX : index
-}
-
-/** The round times of this browser's zone within the span. */
-export function ticks(now: number, spanMs: number, stepMs: number): number[] {
-  const found: number[] = []
-  const at = new Date(now)
-  for (at.setHours(0, 0, 0, 0); at.getTime() < now + spanMs; at.setHours(at.getHours() + stepMs / HOUR_MS)) {
-    if (at.getTime() > now) {
-      found.push(at.getTime())
-    }
+export async function readTimeline(question: Question): Promise<Timeline> {
+  const { search, show, limit, view, period } = question
+  const { starts_at: since, ends_at: until } = timesOf(view)
+  const fields = Object.entries({ search, show, limit: String(limit), since, until, ...(period && timesOf(period)) })
+  const answer = await ask('GET', `/v1/timeline?${new URLSearchParams(fields.filter(([, value]) => value !== ''))}`)
+  const bookable = isObject(answer['period']) ? answer['period'] : {}
+  return {
+    question,
+    lanes: objects(answer, 'lanes').map(laneOf),
+    matching: number(answer, 'matching'),
+    machines: number(answer, 'machines'),
+    free: number(answer, 'free'),
+    withFreeDevices: number(answer, 'with_free_devices'),
+    where: text(answer, 'search_where'),
+    bookable: { machines: number(bookable, 'machines'), isTruncated: bookable['truncated'] === true, overQuota: number(bookable, 'over_quota'), awaited: number(bookable, 'awaited') },
+    absent: absentOf(answer as Incomplete, bookable as Incomplete),
   }
-  return found
 }

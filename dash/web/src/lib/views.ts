@@ -12,6 +12,7 @@ export const later: Readonly<Partial<Record<View, () => Promise<{ default: Compo
   vms: () => import('../views/Vms.svelte'),
   machines: () => import('../views/Machines.svelte'),
   reservations: () => import('../views/Reservations.svelte'),
+  keys: () => import('../views/Keys.svelte'),
   usage: () => import('../views/Usage.svelte'),
   members: () => import('../views/Members.svelte'),
   history: () => import('../views/Events.svelte'),

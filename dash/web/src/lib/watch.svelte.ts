@@ -14,8 +14,8 @@ const CALM_MS = 2000
 /** VMs that one question answers: a longer list is asked for only when the stream had a gap. */
 const PAGE = 500
 
-const SHOWN: readonly View[] = ['overview', 'vms', 'vm', 'machine', 'reservations']
-const WITH_TERMS: readonly View[] = ['overview', 'vms', 'machine', 'machines', 'reservations']
+const SHOWN: readonly View[] = ['overview', 'vms', 'vm', 'machine']
+const WITH_TERMS: readonly View[] = ['overview', 'vms', 'machine', 'machines']
 
 /** Call while the shell is made. */
 export function watchVms(): void {

@@ -22,9 +22,10 @@
     vms: readonly Vm[]
     /** Unlike its state, this also tells of a machine that is cordoned too. */
     care: Care | null
+    teams: readonly string[]
     onreserve: (machine: string) => void
   }
-  let { machine, listed, vms, care, onreserve }: Props = $props()
+  let { machine, listed, vms, care, teams, onreserve }: Props = $props()
 
   const EVERY_MS = 10_000
 
@@ -33,6 +34,12 @@
   let reason = $state('')
   /** As it was when the dialog opened, so that another admin's change cannot turn the button around. */
   let opens = $state(false)
+
+  const TEAMS_MS = 60_000
+  const lane = new Resource<{ lanes: { why_not: string[] }[] }>(() => `/v1/timeline?limit=1&search=name%3D${machine.name}`)
+  const teamNames = $derived(teams.join())
+  $effect(() => (teamNames === '' ? undefined : untrack(() => lane.watch(TEAMS_MS))))
+  const isServed = $derived(teamNames === '' || lane.value?.lanes[0]?.why_not.includes('team') === false)
 
   /** With several, a button would not say which one it means. */
   const own = $derived(vms.filter((vm) => isAllocation(vm) && vm.subject === live.who?.subject))
@@ -66,7 +73,7 @@
 
 <div class="acts">
   {#if own.length === 1 && own[0] !== undefined}<HolderActs vm={own[0]} />{/if}
-  {#if listed && !machine.cordoned && !own.some((vm) => vm.terms?.whole)}
+  {#if listed && isServed && !machine.cordoned && !own.some((vm) => vm.terms?.whole)}
     <Act class="slim" denied={denial(live.who, 'launch')} onpress={() => onreserve(machine.name)} aria-label="Reserve {machine.name}" data-reserve>Reserve…</Act>
   {/if}
   {#if live.has('admin')}

@@ -3,8 +3,9 @@
   small screen also the way to the views that have no tab.
 -->
 <script lang="ts">
-  import { stamp } from '../lib/format'
+  import { dayClock } from '../lib/format'
   import { keep } from '../lib/kept'
+  import { lab } from '../lib/lab.svelte'
   import { live } from '../lib/live.svelte'
   import { PLACES, type View } from '../lib/route.svelte'
   import { leave, login } from '../lib/session.svelte'
@@ -23,6 +24,8 @@
   /** Each opening starts without the previous code. */
   let opened = $state(0)
   const THEMES: readonly ThemeChoice[] = ['auto', 'light', 'dark']
+  const expiresMs = $derived(login.expiresMs || (live.who?.expiresMs ?? 0))
+  const yearOf = (ms: number): number => new Date(ms).getFullYear()
 
   export function open(): void {
     refused = ''
@@ -54,8 +57,9 @@
     <h2>{live.who.subject}</h2>
     <p class="muted">
       Scopes: {live.who.scopes.join(', ')}<br />
-      Expires: <span class="numbers">{stamp(login.expiresMs || live.who.expiresMs).slice(0, 16).replace('T', ' ')}</span> UTC{login.expiresMs === 0 ? '' : ', unless you keep using this dashboard. After signing out, you need a code from another device, or a new invite.'}
+      Expires: <span class="numbers">{dayClock(expiresMs)}{yearOf(expiresMs) === yearOf(live.now) ? '' : `, ${yearOf(expiresMs)}`}</span>{login.expiresMs === 0 ? '' : ', unless you keep using this dashboard. After signing out, you need a code from another device, or a new invite.'}
     </p>
+    {#if lab.hasMachines}<p><a href="/keys" onclick={() => dialog.close()}>Your SSH keys</a></p>{/if}
     {#if login.expiresMs !== 0}{#key opened}<AddDevice />{/key}{/if}
   {/if}
   <fieldset>

@@ -1,12 +1,13 @@
-<!-- Notices - tells the user on every page of a turn, a booking's start, a near end, an upset plan, and a lost wait. -->
+<!-- Notices - tells the user of a turn, a booking's start, a near end, an upset plan, an offer and a lost wait. It stays in view on every page. -->
 <script lang="ts">
   import { untrack } from 'svelte'
-  import { listNotices, lossText, type Notice } from '../lib/detached'
-  import { clock } from '../lib/holding'
+  import { listNotices, lossText } from '../lib/detached'
+  import { untilText } from '../lib/holding'
+  import { followOwn } from '../plan/holdings.svelte'
   import { live } from '../lib/live.svelte'
   import { reserving } from '../lib/reserving.svelte'
   import { route } from '../lib/route.svelte'
-  import { vms } from '../lib/vms.svelte'
+  import { noticeText, type Told } from '../plan/words'
 
   /** Gets a few words for the tab's title, or "". */
   let { onheadline }: { onheadline: (words: string) => void } = $props()
@@ -16,18 +17,17 @@
   const SOON_MS = 200
   const SHOWN = 3
 
-  interface Item {
+  interface Item extends Told {
     readonly id: string
-    readonly headline: string
-    readonly detail: string
     readonly href: string
     readonly warns: boolean
   }
 
-  let notices = $state.raw<readonly Notice[]>([])
+  const holdings = followOwn()
+  const vms = $derived(holdings.value?.vms ?? [])
   const reader = $derived(live.link === 'live' && live.has('read') ? (live.who?.subject ?? '') : '')
   /** Changes with each start, end and extension of the user's reservations. */
-  const own = $derived(vms.all.flatMap((vm) => (vm.subject === reader && vm.terms?.reserved ? [`${vm.id}${vm.terms.held ? '' : vm.terms.endsMs}${vm.terms.revokedBy}`] : [])).join())
+  const own = $derived(vms.flatMap(({ id, state, terms }) => (terms?.reserved ? [`${id}${state}${terms.held ? '' : terms.endsMs}${terms.revokedBy}`] : [])).join())
   const waits = $derived(reserving.requests.some((one) => one.state === 'waiting'))
 
   // Unlike other polls, this one goes on in a hidden tab, whose title is to tell of the turn.
@@ -38,7 +38,7 @@
     async function look(): Promise<void> {
       const [found] = await Promise.all([listNotices().catch(() => null), reserving.refresh()])
       if (!isOver) {
-        notices = found ?? notices
+        reserving.notices = found ?? reserving.notices
         timer = window.setTimeout(() => void look(), untrack(() => waits) ? WAITING_MS : CALM_MS)
       }
     }
@@ -51,33 +51,18 @@
     }
   })
 
-  function itemOf({ id, kind, vm, name, machine, startsMs, endsMs, by, reason }: Notice): Item[] {
-    const item = { id, href: `/vm/${vm}`, warns: kind !== 'turn' && kind !== 'booking' }
-    const why = reason && `The reason is “${reason}”.`
-    const booking = `booking of ${machine} for ${clock(startsMs, 0)}`
-    if (kind === 'ended') {
-      return [{ ...item, headline: startsMs > 0 ? `${by} cancelled your ${booking}` : `${by} ended your reservation of ${machine}`, detail: why }]
-    }
-    if (kind === 'cordoned') {
-      return [{ ...item, headline: `Your ${booking} is at risk`, detail: `${by} has cordoned the machine. ${why}` }]
-    }
-    if (kind === 'down') {
-      return [{ ...item, headline: `Your ${booking} is at risk`, detail: `The machine has failed a check, and ${name} cannot start while it is down. ${why}` }]
-    }
-    if (kind === 'missed') {
-      return [{ ...item, headline: `Your ${booking} was missed`, detail: `${name} could not start before its end.` }]
-    }
-    if (!own.includes(vm)) {
-      return []
-    }
-    if (kind === 'shortened') {
-      return [{ ...item, headline: `${by} shortened your reservation of ${machine}`, detail: `The new end of ${name} is ${clock(endsMs, 0)}.` }]
-    }
-    if (kind === 'ending') {
-      return [{ ...item, headline: `Your time on ${machine} ends at ${clock(endsMs, live.now)}`, detail: `Save your work, or extend ${name}.` }]
-    }
-    return [{ ...item, headline: kind === 'turn' ? `Your turn on ${machine}` : `Your booking of ${machine} has begun`, detail: `The reservation ${name} is yours now.` }]
-  }
+  const told = $derived(
+    reserving.notices.flatMap((notice): Item[] => {
+      const words = noticeText(notice, vms.find(({ id }) => id === notice.vm), live.now)
+      return words === null ? [] : [{ ...words, id: notice.id, href: `/vm/${notice.vm}`, warns: !['turn', 'booking'].includes(notice.kind) && !notice.isTaken }]
+    }),
+  )
+  const offers = $derived(
+    vms.flatMap((vm): Item[] => {
+      const words = { headline: `${vm.subject} offers you ${vm.machine}`, detail: `You can take it over with its files, ${untilText(vm, live.now)}.` }
+      return vm.terms?.offeredTo === reader && reader !== '' ? [{ ...words, id: `offer ${vm.id}`, href: `/vm/${vm.id}`, warns: false }] : []
+    }),
+  )
 
   /** The list of the user's reservations has these too. */
   const losses = $derived(
@@ -86,15 +71,23 @@
       return loss === '' ? [] : [{ id: one.key, headline: 'You no longer wait', detail: `You asked for ${one.wants}. ${loss}`, href: '/reservations', warns: true }]
     }),
   )
-  const items = $derived([...losses, ...notices.flatMap(itemOf)].filter(({ id }) => !reserving.dismissed.includes(id)).reverse())
+  const items = $derived([...losses, ...told, ...offers].filter(({ id }) => !reserving.dismissed.includes(id)).reverse())
 
   $effect(() => {
     onheadline(items[0]?.headline ?? '')
     return () => onheadline('')
   })
+
+  // Whatever else stays in view, or is scrolled to, keeps below the notices.
+  let height = $state(0)
+  $effect(() => {
+    const { style } = document.documentElement
+    style.setProperty('--notices', `${height}px`)
+    return () => style.removeProperty('--notices')
+  })
 </script>
 
-<div class="notices" aria-live="polite" data-notices>
+<div class="notices" aria-live="polite" bind:offsetHeight={height} data-notices>
   {#each items.slice(0, SHOWN) as { id, headline, detail, href, warns } (id)}
     <p class="note" class:warn={warns} data-notice>
       <span><a {href}><strong>{headline}</strong></a>. {detail}</span>
@@ -104,6 +97,19 @@
 </div>
 
 <style>
+  :global(html) {
+    scroll-padding-top: calc(var(--notices, 0px) + 3.5rem);
+  }
+  .notices:has(.note) {
+    position: sticky;
+    top: 0;
+    z-index: 10;
+    max-height: 35dvh;
+    margin-bottom: var(--s4);
+    padding-top: var(--s2);
+    overflow-y: auto;
+    background: var(--page);
+  }
   .note {
     display: flex;
     align-items: center;
@@ -114,9 +120,6 @@
   }
   .note:not(.warn) {
     border-left-color: var(--ok);
-  }
-  .note:last-child {
-    margin-bottom: var(--s5);
   }
   button {
     flex: none;

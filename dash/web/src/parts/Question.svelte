@@ -13,8 +13,10 @@
     cause?: string
     onclose?: () => void
     children: Snippet
+    /** Follows the error. */
+    advice?: Snippet
   }
-  let { title, verb, danger = false, submit, cause = '', onclose, children }: Props = $props()
+  let { title, verb, danger = false, submit, cause = '', onclose, children, advice }: Props = $props()
 
   const id = $props.id()
   let dialog: HTMLDialogElement | undefined
@@ -64,6 +66,7 @@
       <h2 {id}>{title}</h2>
       {@render children()}
       {#if error !== ''}<p class="note bad" role="alert">{error}</p>{/if}
+      {@render advice?.()}
       {#if downtime || (error !== '' && cause === 'NEEDS_DOWNTIME')}
         <label class="check"><input type="checkbox" bind:checked={downtime} /> Allow downtime: stop the old replica first</label>
       {/if}

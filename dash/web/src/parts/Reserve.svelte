@@ -1,46 +1,52 @@
-<!-- Reserve - the dialog that reserves a whole machine or a part of one, books it, or joins the line for it. -->
+<!-- Reserve - the dialog that reserves machines or a part of one, books them, or joins the line for them. -->
 <script lang="ts" module>
-  import type { Gap } from '../lib/bookings'
+  import type { Period } from '../lib/bookings'
 
   /** What the form begins with. */
   export interface Wish {
-    /** The reservation takes one of these. None: the cluster chooses. */
-    readonly machines?: readonly string[]
-    /** That has found those machines. */
+    readonly machine?: string
+    /** The reservation takes what these words find. */
     readonly search?: string
     readonly where?: string
     readonly devices?: string
     /** Of a booking. */
-    readonly period?: Gap
+    readonly period?: Period
   }
 </script>
 
 <script lang="ts">
   import { tick } from 'svelte'
   import type { Spec } from '../lib/api'
-  import { localMs, localText, proposal } from '../lib/bookings'
+  import { periodText, readPeriod, timesOf, typedPeriod, usualPeriod } from '../lib/bookings'
   import { live } from '../lib/live.svelte'
   import { canWait, launchRefusalText } from '../lib/refusal'
   import { reserving } from '../lib/reserving.svelte'
   import { route } from '../lib/route.svelte'
+  import { CANDIDATES_MAX, findCandidates } from '../plan/candidates'
+  import { noTimeText, offersFor, type Offer } from '../plan/offers'
+  import Offers from '../plan/Offers.svelte'
+  import PeriodFields from '../plan/PeriodFields.svelte'
   import Question from './Question.svelte'
   import TermsFields, { filled, type Typed } from './TermsFields.svelte'
 
-  const HOUR_MS = 3_600_000
+  interface Request {
+    readonly spec: Spec
+    /** The user has chosen the line although a shorter time works now. */
+    readonly insists?: boolean
+  }
 
   function formOf({ where = '', devices = '', period }: Wish) {
-    const { fromMs, toMs } = period ?? proposal({ fromMs: 0, toMs: Infinity }, Date.now() + HOUR_MS, 4 * HOUR_MS)
     return {
       region: 'any',
       /** Null: the user has not chosen, so the devices decide, as for `flyrpc reserve`. */
       whole: null as boolean | null,
       cores: null as number | null,
       memoryGb: null as number | null,
+      count: 1,
       followsSearch: true,
       waits: true,
       books: period !== undefined,
-      from: localText(fromMs),
-      until: localText(toMs),
+      period: typedPeriod(period ?? usualPeriod(Date.now())),
       typed: { name: '', where, devices, labels: '', ttl: '4h' } satisfies Typed,
     }
   }
@@ -48,74 +54,95 @@
   let question: Question
   let wish = $state.raw<Wish>({})
   let form = $state(formOf({}))
-  /** Selects the new row of the user's reservations. */
-  let result = ''
+  let offers = $state.raw<readonly Offer<Request>[]>([])
+  /** The offer that is being submitted instead of the form. */
+  let taken: Request | null = null
 
   const places = $derived(live.regions.filter((one) => one.machines > 0).sort((a, b) => (a.code < b.code ? -1 : 1)))
-  const candidates = $derived(form.followsSearch ? (wish.machines ?? []) : [])
-  const named = $derived(wish.search === undefined ? (wish.machines?.[0] ?? '') : '')
+  const named = $derived(wish.machine ?? '')
+  const search = $derived(form.followsSearch ? (wish.search ?? '') : '')
   const hasDevices = $derived(form.typed.devices.trim() !== '')
-  const whole = $derived(form.whole ?? !hasDevices)
-  const books = $derived(form.books && whole && named !== '')
+  const whole = $derived(form.books || (form.whole ?? !hasDevices))
+  const period = $derived(readPeriod(form.period))
+  const verb = $derived(form.books ? 'Book' : 'Reserve')
 
   export function open(wanted: Wish): void {
     wish = wanted
     form = formOf(wanted)
-    result = ''
+    offers = []
     question.open()
   }
 
-  async function submit(): Promise<string> {
-    const { cores, memoryGb } = form
-    const waits = form.waits && !books
-    const [fromMs, untilMs] = [localMs(form.from), localMs(form.until)]
-    if (books && (fromMs === null || untilMs === null)) {
-      return 'A change of daylight time skips or repeats this hour. Choose another time.'
+  // A refusal and its offers are about the form as it was.
+  $effect(() => {
+    void JSON.stringify(form)
+    offers = []
+    question.clear()
+  })
+
+  async function specOfForm(): Promise<Spec> {
+    const { cores, memoryGb, count, books } = form
+    if (books && typeof period === 'string') {
+      throw new Error(period)
     }
     const spec: Spec = {
       ...filled(books ? { ...form.typed, ttl: '' } : form.typed),
-      ...(books ? { starts_at: new Date(fromMs ?? 0).toISOString(), ends_at: new Date(untilMs ?? 0).toISOString() } : {}),
-      ...(candidates.length === 0 ? { region: form.region } : { region: 'any', candidates }),
+      ...(books && typeof period !== 'string' ? timesOf(period) : {}),
+      ...(count > 1 ? { count } : {}),
+      ...(named === '' ? { region: search === '' ? form.region : 'any' } : { region: 'any', candidates: [named] }),
       ...(whole ? { whole_machine: true } : { reserved: true, ...(cores === null ? {} : { cores }), ...(memoryGb === null ? {} : { memory: Math.round(memoryGb * 1e9) }) }),
     }
+    return search === '' ? spec : { ...spec, candidates: await findCandidates(search, spec) }
+  }
+
+  function refuse(thrown: unknown, spec: Spec): string {
+    const mayWait = canWait(thrown) && spec.starts_at === undefined && spec.ttl !== undefined
+    offers = [
+      ...offersFor(thrown, spec, Date.now()).map((offer) => ({ ...offer, request: { spec: offer.request } })),
+      ...(mayWait ? [{ words: 'The cluster can wait for you, even if you close this page.', verb: 'Wait in line', request: { spec, insists: true } }] : []),
+    ]
+    return `${launchRefusalText(thrown, Date.now())} ${spec.starts_at === undefined ? '' : noTimeText(thrown)}`
+  }
+
+  async function submit(): Promise<string> {
+    const offer = taken
+    taken = null
+    const { spec, insists = false } = offer ?? { spec: await specOfForm() }
     try {
-      const vm = await reserving.reserve(spec, waits)
-      result = vm === null ? '[data-request]' : `[data-vm="${vm.id}"]`
+      const vm = await reserving.reserve(spec, insists || (offer === null && form.waits && !form.books), insists)
+      result = vm?.id ?? reserving.requests.at(-1)?.key ?? ''
     } catch (thrown) {
-      return launchRefusalText(thrown, Date.now()) + (canWait(thrown) && !waits && !books ? ' You can wait in line.' : '')
-    }
-    if (route.view !== 'reservations') {
-      route.go('/reservations')
+      return refuse(thrown, spec)
     }
     return ''
   }
 
-  /** The button may be far below the user's reservations. */
+  let result = ''
   async function showResult(): Promise<void> {
+    if (result !== '' && route.view !== 'reservations') {
+      route.go('/reservations')
+    }
     await tick()
-    const row = result === '' ? undefined : [...document.querySelectorAll<HTMLElement>(`[data-own] ${result}`)].at(-1)
-    row?.focus({ preventScroll: true })
-    row?.scrollIntoView({ block: 'center' })
+    ;[reserving.newest, result] = [result || reserving.newest, '']
   }
 </script>
 
-<Question bind:this={question} title="{books ? 'Book' : 'Reserve'} {named || 'a machine'}" verb={books ? 'Book' : 'Reserve'} {submit} onclose={() => void showResult()}>
-  <fieldset>
-    <legend class="hidden-text">How much</legend>
-    <label class="check"><input type="radio" name="share" checked={whole} onchange={() => (form.whole = true)} /> The whole machine</label>
-    <label class="check"><input type="radio" name="share" checked={!whole} onchange={() => (form.whole = false)} /> Some cores, memory and devices</label>
-  </fieldset>
+<Question bind:this={question} title="{verb} {named || (form.count > 1 ? `${form.count} machines` : 'a machine')}" {verb} {submit} onclose={() => void showResult()}>
+  <label class="check"><input type="checkbox" bind:checked={form.books} /> Book it for a later time</label>
+  {#if form.books}
+    <PeriodFields bind:typed={form.period} />
+    <p class="muted small numbers" data-period>{typeof period === 'string' ? period : `${periodText(period, 0)}, in your time zone.`} A booking takes whole machines.</p>
+  {:else}
+    <fieldset>
+      <legend class="hidden-text">How much</legend>
+      <label class="check"><input type="radio" name="share" checked={whole} onchange={() => (form.whole = true)} /> The whole machine</label>
+      <label class="check"><input type="radio" name="share" checked={!whole} onchange={() => (form.whole = false)} /> Some cores, memory and devices</label>
+    </fieldset>
+  {/if}
   {#if wish.search !== undefined}
-    <label class="check" data-candidates><input type="checkbox" bind:checked={form.followsSearch} /> <span>Only what “{wish.search}” has found: {wish.machines?.join(', ')}</span></label>
+    <label class="check" data-candidates><input type="checkbox" bind:checked={form.followsSearch} /> <span>Only machines that the search for “{wish.search}” finds</span></label>
   {/if}
-  {#if whole && named !== ''}<label class="check"><input type="checkbox" bind:checked={form.books} /> Book it for a later time</label>{/if}
-  {#if books}
-    <div class="two period">
-      <label>From<input class="field numbers" type="datetime-local" required bind:value={form.from} /></label>
-      <label>Until<input class="field numbers" type="datetime-local" required min={form.from} bind:value={form.until} /></label>
-    </div>
-  {/if}
-  <TermsFields bind:typed={form.typed} omit={named === '' ? [] : books ? ['where', 'ttl'] : ['where']} />
+  <TermsFields bind:typed={form.typed} omit={[...(named === '' ? [] : ['where' as const]), ...(form.books ? ['ttl' as const] : [])]} />
   {#if !whole}
     <div class="two">
       <label>Cores<input class="field numbers" type="number" min="1" max="1024" step="1" required={!hasDevices} placeholder={hasDevices ? 'shared' : ''} bind:value={form.cores} /></label>
@@ -124,16 +151,22 @@
   {:else if hasDevices}
     <p class="note">A whole machine comes with all its devices, even if it has more than you ask for.</p>
   {/if}
-  {#if candidates.length === 0 && places.length > 1}
-    <label>
-      Region
-      <select class="field" bind:value={form.region}>
-        <option value="any">Any region</option>
-        {#each places as one (one.index)}<option value={one.code}>{one.city || one.code} ({one.code})</option>{/each}
-      </select>
-    </label>
+  {#if named === ''}
+    <div class="two">
+      <label>How many<input class="field numbers" type="number" min="1" max={search === '' ? 1000 : CANDIDATES_MAX} step="1" required bind:value={form.count} /></label>
+      {#if search === '' && places.length > 1}
+        <label>
+          Region
+          <select class="field" bind:value={form.region}>
+            <option value="any">Any region</option>
+            {#each places as one (one.index)}<option value={one.code}>{one.city || one.code} ({one.code})</option>{/each}
+          </select>
+        </label>
+      {/if}
+    </div>
   {/if}
-  {#if !books}<label class="check"><input type="checkbox" bind:checked={form.waits} /> If it is taken, wait in line for up to a day</label>{/if}
+  {#if !form.books}<label class="check"><input type="checkbox" bind:checked={form.waits} /> If it is taken, wait in line for up to a day</label>{/if}
+  {#snippet advice()}<Offers {offers} ontake={(request) => (taken = request)} />{/snippet}
 </Question>
 
 <style>
@@ -150,8 +183,5 @@
     display: grid;
     grid-template-columns: repeat(2, minmax(0, 1fr));
     gap: var(--s4);
-  }
-  .period {
-    grid-template-columns: repeat(auto-fit, minmax(13rem, 1fr));
   }
 </style>

@@ -23,7 +23,7 @@
     /** Identifies its latest launch since the page was opened. */
     launch?: string | undefined
     /** Its buttons. */
-    acts?: Snippet<[machine: Detail, listed: boolean, vms: readonly Vm[], care: Care | null]> | undefined
+    acts?: Snippet<[machine: Detail, listed: boolean, vms: readonly Vm[], care: Care | null, teams: readonly string[]]> | undefined
   }
   let { machine, unreachable, vms, large = false, alone = false, launch, acts }: Props = $props()
 
@@ -42,6 +42,7 @@
   const look = $derived(machineLook(machine, unreachable, listed ? watched.facts?.host : (host ?? undefined)))
   const address = $derived((listed ? undefined : nodeAddress) ?? watched.facts?.address)
   const labels = $derived(watched.facts?.labels ?? [])
+  const teams = $derived(watched.facts?.teams ?? [])
   const holders = $derived(listed ? vms.filter(isAllocation).sort(byEnd) : [])
   const peer = $derived(leaderOf(live.members, machine.slice)?.name)
 </script>
@@ -66,6 +67,7 @@
   {#if labels.length > 0}
     <p class="labels small" data-labels>{#each labels as label (label)}<code>{label}</code>{/each}</p>
   {/if}
+  {#if teams.length > 0}<p class="says small" data-teams>Only for the {teams.length > 1 ? 'teams' : 'team'} {teams.join(', ')}</p>{/if}
   {#if machine.cordoned && watched.facts}<p class="says small" data-cordon-note>{cordonText(watched.facts)}</p>{/if}
   {#if watched.facts?.care}<p class="says small" data-care>{careText(watched.facts.care, live.now)}</p>{/if}
   {#if holders.length > 0}
@@ -100,7 +102,7 @@
       {#if vms.length > SHOWN}<li class="muted small">and {count(vms.length - SHOWN)} more</li>{/if}
     </ul>
   {/if}
-  {#if watched.facts !== undefined}{@render acts?.(machine, listed, vms, watched.facts?.care ?? null)}{/if}
+  {#if watched.facts !== undefined}{@render acts?.(machine, listed, vms, watched.facts?.care ?? null, teams)}{/if}
 </article>
 
 <style>

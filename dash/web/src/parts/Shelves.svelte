@@ -18,7 +18,7 @@
     machines: readonly Detail[]
     /** On a page of their own: with names in the cells. */
     large?: boolean
-    acts?: Snippet<[machine: Detail, listed: boolean, vms: readonly Vm[], care: Care | null]>
+    acts?: Snippet<[machine: Detail, listed: boolean, vms: readonly Vm[], care: Care | null, teams: readonly string[]]>
   }
   let { machines, large = false, acts }: Props = $props()
 

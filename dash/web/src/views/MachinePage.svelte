@@ -16,6 +16,7 @@
   import Shape from '../parts/Shape.svelte'
   import Shelf from '../parts/Shelf.svelte'
   import VmTable from '../parts/VmTable.svelte'
+  import MachineBookings from '../plan/MachineBookings.svelte'
 
   // the shell makes the page anew for another name
   const name = untrack(() => route.id)
@@ -63,7 +64,7 @@
 {#if machine !== undefined}
   <div class="split">
     <Shelf {machine} unreachable={late} vms={on} large alone>
-      {#snippet acts(shown, listed, there, care)}<MachineActs machine={shown} {listed} {care} vms={there} onreserve={() => reserve.open({ machines: [name] })} />{/snippet}
+      {#snippet acts(shown, listed, there, care, teams)}<MachineActs machine={shown} {listed} {care} {teams} vms={there} onreserve={() => reserve.open({ machine: name })} />{/snippet}
     </Shelf>
     <dl class="facts">
       <div><dt>Cores</dt><dd class="numbers">{count(machine.coresFree)} of {count(machine.cores)} free{late ? ' when last heard' : ''}</dd></div>
@@ -79,6 +80,7 @@
     <div class="bar"><h2 id="on-title">VMs</h2></div>
     <VmTable vms={on} together none={vms.emptyText(machine.slice)} />
   </section>
+  {#if host.facts?.isHost === false}<MachineBookings machine={name} />{/if}
   {#if !late}<Host {machine} />{/if}
 {:else if error !== ''}
   <p class="muted">{error} The machine may have been removed, or the link may be wrong. <a href="/machines">All machines</a></p>

@@ -123,7 +123,7 @@
     <Fleet region={code} search={q} />
   {:else if shown.length > 0}
     <Shelves machines={shown} large>
-      {#snippet acts(machine, listed, vms, care)}<MachineActs {machine} {listed} {vms} {care} onreserve={(name) => reserve.open({ machines: [name] })} />{/snippet}
+      {#snippet acts(machine, listed, vms, care, teams)}<MachineActs {machine} {listed} {vms} {care} {teams} onreserve={(name) => reserve.open({ machine: name })} />{/snippet}
     </Shelves>
   {:else if sums.machines === 0 && live.link !== 'connecting'}
     <p class="muted">

@@ -5,10 +5,11 @@
 <script lang="ts">
   import { onMount } from 'svelte'
   import { ApiError, ask, useCode, useInvite } from '../lib/api'
-  import { age, stamp } from '../lib/format'
+  import { age, localText } from '../lib/format'
   import { isDeviceCode, pastedCode } from '../lib/invite'
   import { keep, kept } from '../lib/kept'
   import { live } from '../lib/live.svelte'
+  import { tokenText } from '../lib/refusal'
   import { enter, link } from '../lib/session.svelte'
   import { readToken } from '../lib/token'
   import Command from '../parts/Command.svelte'
@@ -28,7 +29,7 @@
   const present = $derived(link.invite !== '' && live.link !== 'signedout' ? live.who?.subject : undefined)
 
   function day(ms: number): string {
-    return `${stamp(ms).slice(0, 16).replace('T', ' ')} UTC`
+    return localText(ms).replace('T', ' ')
   }
 
   /** Why the cluster refuses that user's token before its end. Empty: it does not. Null: it has not answered. */
@@ -39,7 +40,7 @@
     field.focus()
     if (who !== '') {
       void ask('GET', '/v1/session')
-        .then(() => '', (thrown: unknown) => (thrown instanceof ApiError && thrown.fields['cause'] === 'TOKEN_REVOKED' ? thrown.message : ''))
+        .then(() => '', (thrown: unknown) => (thrown instanceof ApiError && thrown.fields['cause'] === 'TOKEN_REVOKED' ? 'it was revoked' : ''))
         .then((said) => (refusal = said))
     }
   })
@@ -47,8 +48,9 @@
   async function onsubmit(event: SubmitEvent): Promise<void> {
     event.preventDefault()
     let given = pastedCode(token)
-    if (given === '') {
-      error = new ApiError(0, 'NO_TOKEN', 'Paste a token first.', '', false, 0)
+    if (!/^(v4\.|fly-invite-)/.test(given) && !isDeviceCode(given)) {
+      const words = given === '' ? 'Paste an invite code or a token first.' : 'This is neither an invite code, which begins with fly-invite-, nor a token, which begins with v4.public.'
+      error = new ApiError(0, 'NO_TOKEN', words, given && 'Copy all of it again, or open the link that you were sent.', false, 0)
       field.focus()
       return
     }
@@ -81,9 +83,9 @@
 <div class="around" data-signin>
   <form {onsubmit} autocomplete="off">
     <Mark size={48} />
-    <h1>{isDeviceCode(link.invite) ? 'Sign in on this device' : link.invite !== '' ? 'You are invited' : who === '' ? 'Your apps, on your own machines' : greeting}</h1>
+    <h1>{isDeviceCode(link.invite) ? 'Sign in on this device' : link.invite !== '' ? 'You are invited' : who === '' ? 'Your own machines, shared' : greeting}</h1>
     <p class="muted">
-      Flylight runs apps as containers on your machines, and <b>{live.node.name || window.location.host}</b> is one of its nodes.
+      With Flylight, you reserve and book your machines, and run apps on them. <b>{live.node.name || window.location.host}</b> is one of its nodes.
       {#if link.invite === ''}To sign in, run <code>flyrpc dash --open</code>, or paste your token or invite code. If another browser is signed in, get a code there with <b>Add a device</b>.{/if}
     </p>
     {#if link.error !== ''}
@@ -108,7 +110,7 @@
       autocomplete="off"
       spellcheck="false"
       autocapitalize="none"
-      placeholder="v4.public.…"
+      placeholder="fly-invite-… or v4.public.…"
       aria-describedby={error === null ? undefined : 'token-error'}
       aria-invalid={error === null ? undefined : 'true'}
       bind:value={token}
@@ -131,7 +133,7 @@
     <div aria-live="assertive">
       {#if error !== null}
         <p class="note bad" id="token-error">
-          {error.message}
+          {tokenText(error) || error.message}
           {#if error.hint !== ''}<br /><span class="muted">{error.hint}</span>{/if}
           {#if error.retryAfterS > 0}<br /><span class="muted">Try again in {error.retryAfterS} s.</span>{/if}
         </p>

@@ -7,11 +7,16 @@
   import { apiUrl } from '../core/early'
   import type { Change, Vm } from '../core/types'
   import { ApiError, deleteLog, oneVm, vmSaid } from '../lib/api'
+  import { groupsOf } from '../lib/bookings'
+  import { causeText } from '../lib/ends'
   import { history } from '../lib/history_api'
   import { age, bytes, stamp } from '../lib/format'
+  import { clock } from '../lib/holding'
   import { launcher } from '../lib/launcher.svelte'
   import { lifeOf, saidOf, type Said } from '../lib/life'
   import { live } from '../lib/live.svelte'
+  import { reserving } from '../lib/reserving.svelte'
+  import { Resource } from '../lib/resource.svelte'
   import { extendDenial } from '../lib/rights'
   import { route } from '../lib/route.svelte'
   import { cpuText, vmLook, vmReason, whyText } from '../lib/status'
@@ -27,6 +32,9 @@
   import Shape from '../parts/Shape.svelte'
   import Usage from '../parts/Usage.svelte'
   import VmFacts from '../parts/VmFacts.svelte'
+  import Awaited from '../plan/Awaited.svelte'
+  import BookingActs from '../plan/BookingActs.svelte'
+  import ShareActs from '../plan/ShareActs.svelte'
 
   const SAID_MAX = 1000
 
@@ -49,6 +57,9 @@
     heard.find((change) => change.type === 'vm_destroyed' || (change.type === 'vm_unbooked' && change.by !== ''))?.timeMs ?? (vm?.destroyedMs || destroyedMs),
   )
   const status = $derived(gone > 0 ? 'destroyed' : (vm?.state ?? ''))
+  const ending = $derived([...heard, ...past].find((change) => change.type === 'vm_destroyed' || change.type === 'vm_unbooked'))
+  const wasBooking = $derived(status === 'booked' || ending?.type === 'vm_unbooked')
+  const booking = $derived(vm !== null && status === 'booked' ? groupsOf([vm])[0] : undefined)
   const look = $derived((gone === 0 && vm !== null && status !== 'failed' ? vmTrouble(vm) : null) ?? vmLook(status, vmReason(vm)))
   const ended = $derived(status === 'stopped' || status === 'failed')
   const launchedHere = $derived(launcher.state === 'launched' && launcher.vm === vm?.id)
@@ -62,6 +73,16 @@
         : '',
   )
   const near = $derived(runs && barred === '')
+
+  /** Only the cluster's policy lets a user end another's allocation. */
+  const isOthers = $derived(vm !== null && vm.program === null && gone === 0 && vm.subject !== live.who?.subject && !live.has('admin'))
+  const policy = new Resource<{ destroy_policy: string }>(() => '/v1/quotas')
+  $effect(() => {
+    if (isOthers) {
+      void policy.refresh()
+    }
+  })
+  const mayEnd = $derived(!isOthers || policy.value?.destroy_policy === 'everyone')
 
   // answers may overtake each other: only that to the last question counts
   let asked = 0
@@ -94,10 +115,11 @@
     void latest
     void live.resyncs
     void live.absent
+    void reserving.deeds
     untrack(() => void read())
   })
   // what happened before this page was opened; without it, what was heard since
-  const known = $derived(vm?.id ?? '')
+  const known = $derived(vm?.id ?? (error?.status === 404 ? id : ''))
   $effect(() => {
     void latest
     if (known !== '' && live.has('watch')) {
@@ -131,7 +153,7 @@
   {#if vm !== null}
     <span class="mono small muted">{vm.id}</span>
     <p class="is">
-      <span class="tag" role="status" data-state={status}><Shape tone={look.tone} />{look.word}</span>
+      <span class="tag" role="status" data-state={status}><Shape tone={look.tone} />{gone > 0 && wasBooking ? (ending?.kind === 'left_time' ? 'moved' : 'cancelled') : look.word}</span>
       {#if gone === 0 && status !== 'stopped' && whyText(vm) !== ''}<strong>{whyText(vm)}</strong>{/if}
       {#if gone === 0 && vm.program !== null && vm.program.url !== ''}
         <a href={vm.program.url} target="_blank" rel="noreferrer" data-url>{vm.program.url.replace(/^https?:\/\//, '')}</a>
@@ -142,15 +164,18 @@
         {cpuText(vm)} and {bytes(vm.memory)} on <a href="/machine/{vm.machine}">{vm.machine}</a>, {live.region(vm.region)?.city || vm.region}
       </span>
       <span class="muted numbers" title={stamp(vm.createdMs)}>
-        {launchedHere ? `launched in ${Math.round(launcher.tookMs)} ms` : vm.createdMs === 0 ? '' : `${status === 'booked' ? 'booked' : 'launched'} ${age(live.now - vm.createdMs)} ago`}
+        {launchedHere ? `launched in ${Math.round(launcher.tookMs)} ms` : vm.createdMs === 0 ? '' : `${wasBooking ? 'booked' : 'launched'} ${age(live.now - vm.createdMs)} ago`}
       </span>
     </p>
     <div class="tools">
       {#if near}<Controls {vm} onchanged={(now) => (vm = now)} onrefused={(why) => (refused = why)} />{/if}
-      {#if gone === 0 && vm.program === null && status !== 'booked'}
+      {#if booking !== undefined}
+        <BookingActs group={booking} isUnguarded={mayEnd} onmoved={(now) => route.go(`/vm/${now.id}`)} />
+      {:else if gone === 0 && vm.program === null}
+        <ShareActs {vm} ontaken={(now) => route.go(`/vm/${now.id}`)} />
         <Act denied={extendDenial(live.who, vm.subject)} onpress={() => vm !== null && extend.ask(vm)} data-extend>Extend…</Act>
       {/if}
-      {#if gone === 0}
+      {#if gone === 0 && booking === undefined && mayEnd}
         <button
           class="button danger"
           disabled={!live.has('destroy')}
@@ -165,7 +190,10 @@
 <div aria-live="assertive">
   {#if refused !== null}<p class="note bad">{refused.message} <span class="muted">{refused.hint}</span></p>{/if}
 </div>
-{#if error !== null && (gone === 0 || error.status !== 404)}
+{#if vm === null && ending !== undefined && error?.replacedBy === ''}
+  {@const cause = causeText(past.find(({ type }) => type === ending.type) ?? ending, live.who?.subject ?? '')}
+  <p class="note" data-forgotten>{ending.name} on <a href="/machine/{ending.machine}">{ending.machine}</a> ended at {clock(ending.timeMs, live.now)}{cause && `, because ${cause}`}. The cluster has only its history now.</p>
+{:else if error !== null && (gone === 0 || error.status !== 404)}
   <p class="note bad" role="alert">
     {error.message}
     {#if error.replacedBy !== ''}A drain has replaced it with <a href="/vm/{error.replacedBy}">{error.replacedBy}</a>.
@@ -175,12 +203,15 @@
 {/if}
 
 {#if vm !== null}
-  {#if vm.program === null}
+  {#if wasBooking}
+    <p class="muted gap">{gone > 0 ? 'This booking never started.' : `This ${vm.terms?.maintenance ? 'maintenance' : 'booking'} keeps the machine for a later time, and becomes a reservation then.`}</p>
+  {:else if vm.program === null}
     <p class="muted gap">This VM runs no program: it is an allocation that {gone > 0 ? 'reserved' : 'reserves'} {cpuText(vm)} and {bytes(vm.memory)}.</p>
   {:else if gone === 0 && barred !== ''}
     <p class="muted gap" data-why>{barred}</p>
   {/if}
   <VmFacts {vm} {gone} {past} />
+  {#if status === 'started' && vm.terms?.reserved}<div class="gap"><Awaited machine={vm.machine} /></div>{/if}
 
   {#if near}
     <section class="sect" aria-label="Resource usage">
@@ -230,6 +261,11 @@
   }
   .note {
     margin-bottom: var(--s4);
+  }
+  .tools > :global(.slim) {
+    min-height: var(--control);
+    padding-inline: 14px;
+    font-size: inherit;
   }
   .gap {
     margin-top: var(--s5);

@@ -81,7 +81,7 @@ try {
   await press(ana, 'Cancel')
   await finds(ana, 'gpu', 'big-01')
   await press(ana, 'Reserve a machine…')
-  await shows(ana, '[data-candidates]', 'big-01')
+  await shows(ana, '[data-candidates]', '“gpu”')
   for (const label of [/^Conditions/, /^Name/]) {
     check((await dialogOf(ana).getByLabel(label).inputValue()) === '', `${label} outlasts its form`)
   }

@@ -94,9 +94,9 @@ try {
     body: JSON.stringify({ region: 'any', whole_machine: true, candidates: ['m3'], starts_at: inHours(48), ends_at: inHours(50) }),
   })
   await api('POST', '/v1/machines/m3/cordon', { reason: 'dead <i>fan</i>' })
-  await shows(ana, '[data-notices]', /Your booking of m3 for \d+ \w+ \d\d:\d\d is at risk.*dead <i>fan<\/i>/s)
+  await shows(ana, '[data-notices]', /Your booking of m3 for \w+ \d+ \w+ \d\d:\d\d is at risk.*dead <i>fan<\/i>/s)
   await api('DELETE', `/v1/vms/${(await later.json()).vm.id}`)
-  await shows(ana, '[data-notices]', /admin cancelled your booking of m3 for \d+ \w+/)
+  await shows(ana, '[data-notices]', /admin cancelled your booking of m3 for \w+ \d+ \w+/)
 
   now = 'an admin has the webhook post the notices'
   const admin = await page(chrome, { width: 1440, height: 900, scheme: 'light' })
