@@ -1,6 +1,10 @@
 #include "client/cli/free_times.h"
 
+#include <stdio.h>
+#include <string.h>
+
 #include "client/lib/output/holding.h"
+#include "proto/auth/token_chain.h"
 #include "proto/base/append.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -97,7 +101,43 @@ static void advise_period(const Fly__V1__Refusal *refusal, const struct launchin
     }
 }
 
-struct free_times free_times_of_refusal(const Fly__V1__Refusal *refusal,
+static const Fly__V1__Holder *own_booking(Fly__V1__Holder *const *all, size_t count,
+                                          const char *user)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (all[i]->starts_at_ms != 0 && strcmp(all[i]->subject, user) == 0) {
+            return all[i];
+        }
+    }
+    return NULL;
+}
+
+/* A request never takes its user's booking by itself, or two jobs of one user would share it. */
+static void advise_inside(const struct command *command, const struct obstacle_list *list,
+                          const struct launching_spec *spec, char out[static LINE_SIZE])
+{
+    struct token_claims claims;
+
+    if (spec->starts_ms != 0 || !token_claims_peek(command->settings.token, &claims)) {
+        return;
+    }
+    for (size_t i = 0; i < list->shown_count; i++) {
+        const Fly__V1__Obstacle *o = list->shown[i];
+        const Fly__V1__Holder *own = own_booking(o->holders, o->n_holders, claims.subject);
+        own = own != NULL ? own : own_booking(o->bookings, o->n_bookings, claims.subject);
+        if (own != NULL) {
+            const char *word = own->name[0] != '\0' ? own->name : own->vm;
+            (void)snprintf(out, LINE_SIZE,
+                           "your own booking of %.63s is in the way: to work inside it, use "
+                           "'flyrpc reserve --in %.63s -- COMMAND'",
+                           o->machine, word);
+            return;
+        }
+    }
+}
+
+struct free_times free_times_of_refusal(const struct command *command,
+                                        const Fly__V1__Refusal *refusal,
                                         const struct launching_spec *spec)
 {
     struct free_times times = {{"", ""}};
@@ -119,11 +159,13 @@ struct free_times free_times_of_refusal(const Fly__V1__Refusal *refusal,
     } else {
         advise_start(&list, spec, is_single(spec), times.lines[1]);
     }
+    advise_inside(command, &list, spec, times.lines[2]);
     return times;
 }
 
 /* A waiter gets the machine without booking it. */
-struct free_times free_times_of_waiter(Fly__V1__Obstacle *const *obstacles, size_t count,
+struct free_times free_times_of_waiter(const struct command *command,
+                                       Fly__V1__Obstacle *const *obstacles, size_t count,
                                        const struct launching_spec *spec, bool is_first)
 {
     const struct obstacle_list list = list_of(obstacles, count, (uint32_t)count);
@@ -131,6 +173,7 @@ struct free_times free_times_of_waiter(Fly__V1__Obstacle *const *obstacles, size
 
     advise_end(&list, spec, is_first && is_single(spec), times.lines[0]);
     advise_start(&list, spec, false, times.lines[1]);
+    advise_inside(command, &list, spec, times.lines[2]);
     return times;
 }
 
@@ -145,6 +188,11 @@ struct free_times free_times_of_extension(const Fly__V1__Refusal *refusal)
         advise_end(&list, &spec, true, times.lines[0]);
     }
     return times;
+}
+
+bool free_times_given(const struct free_times *times)
+{
+    return times->lines[0][0] != '\0' || times->lines[1][0] != '\0' || times->lines[2][0] != '\0';
 }
 
 void free_times_say(const struct command *command, const struct free_times *times)

@@ -9,19 +9,23 @@
 /* Words the message of a refusal again from its fields. */
 void free_times_reword(struct failure *failure);
 
-/* At most one sentence about an end, and one about a start. Unused ones are empty. */
+/* At most one sentence about an end, and one about a start, and one about the user's own booking.
+ * Unused ones are empty. */
 struct free_times {
-    char lines[2][2 * OBSTACLE_SENTENCE_SIZE];
+    char lines[3][2 * OBSTACLE_SENTENCE_SIZE];
 };
 
 /* The sentences for a refusal, each with the options that would succeed. */
-struct free_times free_times_of_refusal(const Fly__V1__Refusal *refusal,
+struct free_times free_times_of_refusal(const struct command *command,
+                                        const Fly__V1__Refusal *refusal,
                                         const struct launching_spec *spec);
 /* The same for a waiter, who gets options only while nobody is ahead. */
-struct free_times free_times_of_waiter(Fly__V1__Obstacle *const *obstacles, size_t count,
+struct free_times free_times_of_waiter(const struct command *command,
+                                       Fly__V1__Obstacle *const *obstacles, size_t count,
                                        const struct launching_spec *spec, bool is_first);
 /* The latest end of a refused extension. */
 struct free_times free_times_of_extension(const Fly__V1__Refusal *refusal);
+bool free_times_given(const struct free_times *times);
 /* Prints them as hints. */
 void free_times_say(const struct command *command, const struct free_times *times);
 

@@ -20,6 +20,7 @@ enum { /* as proc(5) numbers them */
        FIELD_PARENT = 4,
        FIELD_GROUP = 5,
        FIELD_IGNORED = 33,
+       FIELD_CAUGHT = 34,
        FIELD_ARGUMENTS_BEGIN = 48,
        FIELD_ARGUMENTS_END = 49,
        FIELD_ENVIRONMENT_BEGIN = 50,
@@ -31,6 +32,7 @@ struct process {
     pid_t parent;
     pid_t group;
     uint64_t ignored; /* a bit for each signal */
+    uint64_t caught;
     bool zombie;
 };
 
@@ -99,6 +101,7 @@ static bool read_process(int proc, const char *name, struct process *process)
                                 .parent = (pid_t)stat_number(fields, FIELD_PARENT),
                                 .group = (pid_t)stat_number(fields, FIELD_GROUP),
                                 .ignored = stat_number(fields, FIELD_IGNORED),
+                                .caught = stat_number(fields, FIELD_CAUGHT),
                                 .zombie = fields[0] == 'Z'};
     return true;
 }
@@ -214,6 +217,27 @@ void descendants_terminate(enum descendants_part part, const struct descendants_
         }
     }
     free(all);
+}
+
+size_t descendants_signal_handlers(int number)
+{
+    const uint64_t bit = UINT64_C(1) << (number - 1);
+    size_t found = 0;
+    struct process *all = list_descendants(&found);
+    size_t signalled = 0;
+
+    for (size_t i = 0; i < found; i++) {
+        bool is_below = false;
+        for (size_t k = 0; k < i && !is_below; k++) {
+            is_below = all[k].pid == all[i].parent && (all[k].caught & bit) != 0;
+        }
+        const bool has_it = is_below || ((all[i].caught & bit) != 0 && !all[i].zombie &&
+                                         kill(all[i].pid, number) == 0);
+        signalled += has_it && !is_below;
+        all[i].caught = has_it ? bit : 0; /* for its children, which come later */
+    }
+    free(all);
+    return signalled;
 }
 
 size_t descendants_signal(int number, pid_t *refused)

@@ -19,6 +19,9 @@ bool descendants_only_children(pid_t one, pid_t other);
 /* Returns how many there are, without zombies. *refused becomes one that may not be signalled, and
  * otherwise stays. `refused` may be NULL. */
 size_t descendants_signal(int number, pid_t *refused);
+/* Signals those that have a handler for it, but none below such a one. Returns how many. A shell
+ * around the real program thus neither dies of the signal nor keeps it. */
+size_t descendants_signal_handlers(int number);
 /* Whom a signal has reached already. */
 struct descendants_reached {
     int signal; /* 0: nobody */

@@ -31,8 +31,9 @@ static void put_waiting(const struct command *command, const struct launch_input
                         const Fly__V1__DetachedWaiter *waiter)
 {
     const struct launching_spec spec = launch_spec(input, command, (struct fly_bytes){0});
-    const struct free_times times = free_times_of_waiter(
-        waiter->obstacles, waiter->n_obstacles, &spec, waiter->position == 1 && !waiter->at_quota);
+    const struct free_times times =
+        free_times_of_waiter(command, waiter->obstacles, waiter->n_obstacles, &spec,
+                             waiter->position == 1 && !waiter->at_quota);
     const Fly__V1__Detachment *detached = waiter->demand->detached;
     char until[MOMENT_TEXT_SIZE];
     char position[48] = ", and has no place in the line yet";

@@ -12,13 +12,18 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "client/cli/print.h"
+#include "client/command/reserve/descendants.h"
 #include "client/command/reserve/guard.h"
 #include "client/command/reserve/hold_variables.h"
-#include "client/command/reserve/leases.h"
+#include "client/command/reserve/hold_warning.h"
+#include "client/command/reserve/inside.h"
 #include "client/command/reserve/reserved_text.h"
 #include "client/command/vm/launch.h"
 #include "client/lib/config/context_renew.h"
 #include "client/lib/moment/moment_text.h"
+#include "client/lib/output/holding.h"
+#include "client/lib/output/shape.h"
 #include "proto/auth/token_chain.h"
 #include "proto/base/clock.h"
 #include "proto/base/program.h"
@@ -28,12 +33,12 @@
 enum {
     PATIENCE_MS = 30000, /* of the first renewal and the release; enough for a takeover */
     NOTE_SIZE = 160,
-    SAME_LIMIT_MS = 2000, /* two answers about one limit differ by a moment */
 };
 
 struct hold {
     struct command *command;
-    struct leases leases;
+    struct leases *leases;
+    struct hold_warning warning;
     char last_failure[RPC_TEXT_SIZE]; /* empty: the last renewal succeeded */
     bool lacks_token;                 /* which was the reason for that failure */
     bool has_run;
@@ -43,6 +48,7 @@ struct hold {
     int64_t told_limit_ms; /* of which the user was warned */
 };
 
+static uint32_t warn_s;
 static int fatal_signal; /* of the command; 0: it has exited */
 
 static bool needs_no_call(const struct leases *leases)
@@ -95,7 +101,7 @@ static void say_kept(const struct leases *leases)
 
 static void release(struct hold *hold, uint32_t keep_s)
 {
-    struct leases *leases = &hold->leases;
+    struct leases *leases = hold->leases;
     const int64_t until_ms = leases_grant(leases).until_ms;
 
     if (!session_resume() && !hold->has_run) {
@@ -113,49 +119,102 @@ static void release(struct hold *hold, uint32_t keep_s)
     }
 }
 
-/* The first limit of its VMs stops the command. */
-static void warn_of_end(struct hold *hold)
+/* The first end of its VMs stops the command. NULL: none has one. */
+static const Fly__V1__Vm *first_to_end(const struct leases *leases)
 {
     const Fly__V1__Vm *first = NULL;
-    char left[FLY_TIME_TEXT_SIZE];
 
-    for (size_t i = 0; i < hold->leases.count; i++) {
-        const Fly__V1__Vm *vm = hold->leases.all[i].vm;
-        if (vm->limit_at_ms != 0 && (first == NULL || vm->limit_at_ms < first->limit_at_ms)) {
+    for (size_t i = 0; i < leases->count; i++) {
+        const Fly__V1__Vm *vm = leases->all[i].vm;
+        if (holding_end_ms(vm) != 0 &&
+            (first == NULL || holding_end_ms(vm) < holding_end_ms(first))) {
             first = vm;
         }
     }
-    if (first == NULL || hold->leases.cause != HOLD_RUNNING ||
-        llabs(first->limit_at_ms - hold->told_limit_ms) < SAME_LIMIT_MS) {
+    return first;
+}
+
+static const char *left_text(int64_t left_ms, char out[static FLY_TIME_TEXT_SIZE])
+{
+    fly_duration_format((uint32_t)(left_ms < 120000 ? left_ms / 1000 : left_ms / 60000 * 60), out);
+    return out;
+}
+
+static void warn_of_end(struct hold *hold)
+{
+    const Fly__V1__Vm *first = first_to_end(hold->leases);
+    char left[FLY_TIME_TEXT_SIZE];
+
+    if (first == NULL || hold->leases->cause != HOLD_RUNNING ||
+        llabs(holding_end_ms(first) - hold->told_limit_ms) < HOLD_SAME_END_MS) {
         return;
     }
-    const int64_t left_ms = first->limit_at_ms - session_wall_ms(&hold->command->session);
-    const int64_t lead_ms = notice_lead_ms(first->limit_at_ms - first->created_at_ms);
+    const int64_t left_ms = holding_end_ms(first) - session_wall_ms(&hold->command->session);
+    const int64_t lead_ms = notice_lead_ms(holding_end_ms(first) - first->created_at_ms);
 
     /* The next renewal may come only after the command is stopped. */
     if (lead_ms > 0 && left_ms >= 1000 &&
-        left_ms <= lead_ms + (leases_due_ms(&hold->leases) - fly_clock_boot_ms())) {
-        fly_duration_format((uint32_t)(left_ms < 120000 ? left_ms / 1000 : left_ms / 60000 * 60),
-                            left);
+        left_ms <= lead_ms + (leases_due_ms(hold->leases) - fly_clock_boot_ms())) {
         command_say(hold->command, "warning: the reservation %s on %s ends in %s", first->id,
-                    first->machine, left);
-        hold->told_limit_ms = first->limit_at_ms;
+                    first->machine, left_text(left_ms, left));
+        hold->told_limit_ms = holding_end_ms(first);
     }
+}
+
+static void plan_signal(struct hold *hold)
+{
+    const Fly__V1__Vm *first = first_to_end(hold->leases);
+    const int64_t to_boot_ms = fly_clock_boot_ms() - session_wall_ms(&hold->command->session);
+
+    hold_warning_follow(&hold->warning, first != NULL ? holding_end_ms(first) + to_boot_ms : 0,
+                        leases_grant(hold->leases).pace_ms);
+}
+
+static void send_signal(struct hold *hold)
+{
+    const bool was_handled = descendants_signal_handlers(SIGUSR1) > 0;
+    const int64_t now_ms = fly_clock_boot_ms();
+    const int64_t left_ms = hold->warning.end_ms - now_ms + 500;
+    char left[FLY_TIME_TEXT_SIZE];
+
+    if (was_handled) {
+        command_say(hold->command, "sent SIGUSR1: the reservation ends in %s",
+                    left_text(left_ms > 1000 ? left_ms : 1000, left));
+    } else if (!hold->warning.has_missed) {
+        command_say(hold->command, "warning: SIGUSR1 is due, and waits for a process of the "
+                                   "command that has a handler for it");
+    }
+    hold_warning_tried(&hold->warning, was_handled, now_ms);
 }
 
 /* Pings would cost the edge as much as the renewals. A short lease needs their early warning. */
 static void spare_pings(struct hold *hold)
 {
-    const struct hold_grant grant = leases_grant(&hold->leases);
+    const struct hold_grant grant = leases_grant(hold->leases);
 
-    if (hold_interval_ms(&grant) == HOLD_INTERVAL_MAX_S * 1000LL) {
+    if (hold->leases->lease_s != 0 && hold_interval_ms(&grant) == HOLD_INTERVAL_MAX_S * 1000LL) {
         session_stop_pinging(&hold->command->session);
+    }
+}
+
+static void say_outage(const struct hold *hold, int64_t left_ms)
+{
+    const char *cause = hold->leases->failure.message;
+
+    if (hold->leases->lease_s == 0) {
+        command_say(hold->command,
+                    "warning: cannot follow the reservation, so its last known end counts: %s",
+                    cause);
+    } else {
+        command_say(hold->command,
+                    "warning: cannot renew the reservation, and keeps trying for %lld s: %s",
+                    (long long)(left_ms + 999) / 1000, cause);
     }
 }
 
 static void renew(struct hold *hold)
 {
-    struct leases *leases = &hold->leases;
+    struct leases *leases = hold->leases;
 
     leases_pass(leases);
     spare_pings(hold);
@@ -167,19 +226,19 @@ static void renew(struct hold *hold)
     }
     if (leases->failure.status == FLY_OK) {
         if (hold->has_warned && !hold->has_explained) {
-            command_say(hold->command, "the reservation is renewed again");
+            command_say(hold->command, leases->lease_s != 0 ? "the reservation is renewed again"
+                                                            : "the cluster answers again");
         }
         hold->has_warned = hold->lacks_token = false;
         hold->last_failure[0] = '\0';
         warn_of_end(hold);
+        plan_signal(hold);
         context_renew(&hold->command->settings, hold->command->session.ca_pem);
     } else if (leases->failure.status != FLY_CANCELLED) { /* by a report of the guard */
         const int64_t left_ms = hold_notice_ms(&grant) - now_ms;
         /* A single failure is only the loss of an edge. */
         if (!hold->has_warned && hold->last_failure[0] != '\0' && left_ms > 0) {
-            command_say(hold->command,
-                        "warning: cannot renew the reservation, and keeps trying for %lld s: %s",
-                        (long long)(left_ms + 999) / 1000, leases->failure.message);
+            say_outage(hold, left_ms);
             hold->has_warned = true;
         }
         hold->lacks_token = leases->failure.status == FLY_UNAUTHENTICATED;
@@ -201,10 +260,10 @@ static void explain(struct hold *hold, enum hold_cause cause, const char *result
         command_say(command,
                     "hint: --ttl, --until, 'flyrpc extend', your quota and bookings set that time");
     } else if (cause == HOLD_DESTROYED ||
-               (cause == HOLD_ENDED && hold->leases.revoked_by[0] != '\0')) {
+               (cause == HOLD_ENDED && hold->leases->revoked_by[0] != '\0')) {
         command_say(command, "%s: %s has destroyed the reservation%s%s", result,
-                    hold->leases.revoked_by, hold->leases.end_reason[0] != '\0' ? ": " : "",
-                    hold->leases.end_reason);
+                    hold->leases->revoked_by, hold->leases->end_reason[0] != '\0' ? ": " : "",
+                    hold->leases->end_reason);
     } else if (cause == HOLD_ENDED) {
         command_say(command, "%s: the reservation has ended", result);
     } else if (cause == HOLD_UNRENEWED) {
@@ -241,23 +300,29 @@ static int run_program(struct hold *hold)
 {
     static char note[NOTE_SIZE];
     struct command *command = hold->command;
-    const struct hold_grant grant = leases_grant(&hold->leases);
+    const struct hold_grant grant = leases_grant(hold->leases);
     struct guard_report report = {.news = GUARD_NOTHING};
 
     (void)snprintf(note, sizeof note,
                    "\n%.40s: a suspended job renews nothing, so resume it before its lease of %u s "
                    "runs out\n",
-                   command->name, hold->leases.lease_s);
-    hold_guard_start(&grant, note);
+                   command->name, hold->leases->lease_s);
+    hold_guard_start(&grant, hold->leases->lease_s != 0 ? note : "");
+    hold->warning.lead_ms = warn_s * 1000LL;
+    plan_signal(hold);
     if (session_resume()) { /* the signal came just before the handler that passes it on */
         (void)raise(SIGTERM);
     }
     command->session.stop_fd = hold_guard_fd();
     spare_pings(hold);
     while (report.news != GUARD_FINISHED) {
-        const int64_t due_ms = leases_due_ms(&hold->leases);
-        report = hold_guard_wait(due_ms);
-        if (report.news == GUARD_NOTHING && fly_clock_boot_ms() >= due_ms) {
+        const int64_t due_ms = leases_due_ms(hold->leases);
+        const int64_t signal_ms =
+            hold->has_explained ? INT64_MAX : hold_warning_due_ms(&hold->warning);
+        report = hold_guard_wait(signal_ms < due_ms ? signal_ms : due_ms);
+        if (report.news == GUARD_NOTHING && fly_clock_boot_ms() >= signal_ms) {
+            send_signal(hold);
+        } else if (report.news == GUARD_NOTHING && fly_clock_boot_ms() >= due_ms) {
             renew(hold);
         } else if (report.news == GUARD_STOPPING) {
             explain(hold, report.cause, "stopping the command");
@@ -271,7 +336,7 @@ static int run_program(struct hold *hold)
     }
     const int code = code_of(report.cause, report.status);
     hold->has_run = true;
-    hold->leases.time_is_up = report.cause == HOLD_TIME_UP;
+    hold->leases->time_is_up = report.cause == HOLD_TIME_UP;
     hold->has_failed = report.cause == HOLD_EXITED && code != EXIT_DONE && !is_cancellation(code) &&
                        !hold_guard_was_cancelled();
     return code;
@@ -329,21 +394,59 @@ static int put_unrenewed(const struct command *command, struct failure *failure)
 static int hold_granted(struct command *command, const struct launch_input *input,
                         const struct launching_result *result)
 {
-    struct hold hold = {.command = command};
+    struct leases leases;
+    struct hold hold = {.command = command, .leases = &leases};
     int code = EXIT_ERROR;
 
-    leases_init(&hold.leases, command, result, input->lease_s);
-    if (!call_patiently(&hold.leases, INT64_MAX) || session_interrupted()) {
-        code = put_unrenewed(command, &hold.leases.failure);
-    } else if (hold.leases.cause != HOLD_RUNNING) {
-        explain(&hold, hold.leases.cause, "the command has not run");
-        code = code_of(hold.leases.cause, 0);
-    } else if (announce(&hold.leases, input, result)) {
-        hold_variables_set(&hold.leases);
+    leases_init(&leases, command, result, input->lease_s);
+    if (!call_patiently(&leases, INT64_MAX) || session_interrupted()) {
+        code = put_unrenewed(command, &leases.failure);
+    } else if (leases.cause != HOLD_RUNNING) {
+        explain(&hold, leases.cause, "the command has not run");
+        code = code_of(leases.cause, 0);
+    } else if (announce(&leases, input, result)) {
+        hold_variables_set(&leases);
         code = run_program(&hold);
     }
     release(&hold, hold.has_failed ? input->keep_s : 0);
-    leases_fini(&hold.leases);
+    leases_fini(&leases);
+    return code;
+}
+
+static bool announce_inside(const struct leases *leases)
+{
+    const bool is_json = leases->command->json;
+
+    for (size_t i = 0; i < leases->count; i++) {
+        if (!is_json) {
+            reserved_put(stderr, leases->command, leases->all[i].vm);
+        } else if (leases->count == 1) {
+            command_put_json(shape_vm(leases->all[i].vm));
+        } else {
+            command_put_json_element(shape_vm(leases->all[i].vm), i);
+        }
+    }
+    if (is_json && leases->count > 1) {
+        command_end_json_elements(leases->count);
+    }
+    return fly_program_flush();
+}
+
+static int hold_inside(struct command *command, int64_t wait_ms)
+{
+    struct inside inside = {.count = 0};
+    struct hold hold = {.command = command, .leases = &inside.leases};
+    int code = inside_enter(&inside, command, wait_ms);
+
+    if (code == EXIT_DONE && !needs_no_call(hold.leases)) {
+        explain(&hold, HOLD_TIME_UP, "the command has not run");
+        code = EXIT_DEADLINE;
+    } else if (code == EXIT_DONE) {
+        hold_variables_set(hold.leases);
+        code = announce_inside(hold.leases) ? run_program(&hold) : EXIT_ERROR;
+        command->session.stop_fd = -1;
+    }
+    inside_fini(&inside);
     return code;
 }
 
@@ -389,7 +492,7 @@ static void die_of(int number)
     (void)raise(number);
 }
 
-int hold_main(struct command *command, struct launch_input *input)
+int hold_main(struct command *command, struct launch_input *input, struct hold_options options)
 {
     const int refusal = check_program(command->program[0]);
     struct fly_error error = {0};
@@ -409,7 +512,10 @@ int hold_main(struct command *command, struct launch_input *input)
                            command_fail_as(command, &failure,
                                            refusal == ENOENT ? GUARD_NOT_FOUND : GUARD_CANNOT_RUN));
     }
-    const int code = command_end(command, launch_perform(command, input, hold_granted));
+    warn_s = options.warn_s;
+    const int code =
+        command_end(command, options.is_inside ? hold_inside(command, input->wait_for_room_ms)
+                                               : launch_perform(command, input, hold_granted));
     if (fatal_signal != 0) {
         die_of(fatal_signal);
     }

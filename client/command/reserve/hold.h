@@ -10,8 +10,13 @@
 
 #include "client/workload/launch_options.h"
 
+struct hold_options {
+    uint32_t warn_s; /* not 0: the program gets SIGUSR1 so long before the end */
+    bool is_inside;  /* nothing is launched or released: see inside.h */
+};
+
 /* Launches, runs command->program, releases, and ends `command`. Returns the exit code, or dies of
  * the signal that has killed the program. If the program fails, its VMs stay for input->keep_s. */
-int hold_main(struct command *command, struct launch_input *input);
+int hold_main(struct command *command, struct launch_input *input, struct hold_options options);
 
 #endif

@@ -8,6 +8,8 @@ enum {
     KILL_AGAIN_MS = 100,
 };
 
+#define ENDLESS_MS (INT64_C(1) << 40)
+
 static int64_t least(int64_t a, int64_t b)
 {
     return a < b ? a : b;
@@ -34,6 +36,16 @@ struct hold_grant hold_grant_of(int64_t sent_ms, int64_t left_ms, int64_t lease_
         .is_last = total_ms > 0 && left_ms < lease_ms};
 }
 
+struct hold_grant hold_grant_of_end(int64_t sent_ms, int64_t left_ms, int64_t total_ms)
+{
+    const int64_t granted_ms = least(left_ms, ENDLESS_MS);
+    struct hold_grant grant = hold_grant_of(sent_ms, 0, HOLD_LEASE_DEFAULT_S * 1000LL, total_ms);
+
+    grant.until_ms = sent_ms + granted_ms - granted_ms / DRIFT_DIVISOR;
+    grant.is_last = grant.may_shorten = true;
+    return grant;
+}
+
 int64_t hold_interval_ms(const struct hold_grant *grant)
 {
     return least(grant->pace_ms / 6, HOLD_INTERVAL_MAX_S * 1000LL);
@@ -51,7 +63,7 @@ void hold_timer_init(struct hold_timer *timer, const struct hold_grant *grant)
 
 void hold_timer_renewed(struct hold_timer *timer, const struct hold_grant *grant)
 {
-    if (grant->until_ms > timer->grant.until_ms) {
+    if (grant->until_ms > timer->grant.until_ms || grant->may_shorten) {
         timer->grant = *grant;
     }
     timer->grant.is_last = grant->is_last;

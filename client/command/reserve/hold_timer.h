@@ -43,6 +43,7 @@ struct hold_grant {
     int64_t until_ms; /* the earliest time at which the owner may end the reservation */
     int64_t pace_ms;  /* the intervals above are fractions of this: the lease, or less */
     bool is_last;     /* the total time ends then */
+    bool may_shorten; /* there is no lease, so this replaces a longer grant too */
 };
 
 /* Caller's memory; fields may be read. */
@@ -58,6 +59,8 @@ struct hold_timer {
  * only a small part of it. 0: the total time has no limit. */
 struct hold_grant hold_grant_of(int64_t sent_ms, int64_t left_ms, int64_t lease_ms,
                                 int64_t total_ms);
+/* Of a reservation without a lease, which ends after `left_ms`, or never with INT64_MAX. */
+struct hold_grant hold_grant_of_end(int64_t sent_ms, int64_t left_ms, int64_t total_ms);
 /* The time from the sending of this renewal to that of the next. */
 int64_t hold_interval_ms(const struct hold_grant *grant);
 /* When the command gets SIGTERM, unless a renewal follows. */

@@ -13,6 +13,8 @@ enum {
     CALL_MAX_MS = 10000, /* a long --timeout must not spend the lease on one silent edge */
     RETRY_MS = 250,      /* up to twice that, by chance */
     BATCH_SIZE = 128,
+    FOLLOW_MS = 2000,
+    FOLLOW_EACH_MS = 20, /* spares the edge a large group's questions */
 };
 
 struct call {
@@ -21,18 +23,29 @@ struct call {
     struct rpc_reply reply;
 };
 
+void leases_init_followed(struct leases *leases, struct command *command, size_t count)
+{
+    *leases = (struct leases){.command = command, .count = count};
+    leases->all = calloc(leases->count, sizeof *leases->all);
+    FLY_CHECK(leases->all != NULL);
+    session_limit(&command->session, 0, 0);
+}
+
 void leases_init(struct leases *leases, struct command *command,
                  const struct launching_result *result, uint32_t lease_s)
 {
-    *leases = (struct leases){.command = command,
-                              .count = result->many != NULL ? result->many->n_vms : 1,
-                              .lease_s = lease_s};
-    leases->all = calloc(leases->count, sizeof *leases->all);
-    FLY_CHECK(leases->all != NULL);
+    leases_init_followed(leases, command, result->many != NULL ? result->many->n_vms : 1);
+    leases->lease_s = lease_s;
     for (size_t i = 0; i < leases->count; i++) {
         leases->all[i].vm = launching_vm(result, i);
     }
-    session_limit(&command->session, 0, 0);
+}
+
+int64_t leases_follow_ms(const struct leases *leases)
+{
+    const int64_t each_ms = (int64_t)leases->count * FOLLOW_EACH_MS;
+
+    return each_ms > FOLLOW_MS ? each_ms : FOLLOW_MS;
 }
 
 void leases_fini(struct leases *leases)
@@ -53,16 +66,29 @@ void leases_begin_release(struct leases *leases, uint32_t keep_s)
     }
 }
 
-static Fly__V1__LeaseRequest request_of(const struct leases *leases, const struct lease *lease)
+union request {
+    ProtobufCMessage base;
+    Fly__V1__LeaseRequest lease;
+    Fly__V1__StatusRequest status;
+};
+
+static const struct rpc_method *method_of(const struct leases *leases)
+{
+    return leases->lease_s != 0 ? &rpc_edge_lease : &rpc_edge_status;
+}
+
+static union request request_of(const struct leases *leases, const struct lease *lease)
 {
     Fly__V1__LeaseRequest request = FLY__V1__LEASE_REQUEST__INIT;
+    Fly__V1__StatusRequest status = FLY__V1__STATUS_REQUEST__INIT;
 
-    request.vm = (char *)(uintptr_t)lease->vm->id;
+    status.vm = request.vm = (char *)(uintptr_t)lease->vm->id;
     request.release = leases->releases && leases->keep_s == 0;
     request.time_is_up = request.release && leases->time_is_up;
     request.keep_s = leases->keep_s;
     request.lease_s = leases->releases ? 0 : leases->lease_s;
-    return request;
+    return leases->lease_s != 0 ? (union request){.lease = request}
+                                : (union request){.status = status};
 }
 
 static void note_revoker(struct leases *leases, const Fly__V1__Vm *vm)
@@ -71,11 +97,24 @@ static void note_revoker(struct leases *leases, const Fly__V1__Vm *vm)
     (void)fly_copy_string(leases->end_reason, sizeof leases->end_reason, vm->end_reason);
 }
 
+static void follow_end(struct leases *leases, struct lease *lease)
+{
+    const Fly__V1__Vm *vm = lease->vm;
+    const int64_t now_ms = fly_clock_boot_ms();
+    const int64_t left_ms = vm->ends_at_ms - session_wall_ms(&leases->command->session);
+
+    lease->grant = vm->ends_at_ms != 0
+                       ? hold_grant_of_end(now_ms, left_ms, vm->ends_at_ms - vm->created_at_ms)
+                       : hold_grant_of_end(now_ms, INT64_MAX, 0);
+    lease->due_ms = now_ms + leases_follow_ms(leases);
+}
+
 static void take_answer(struct leases *leases, struct lease *lease, struct rpc_reply *reply,
                         int64_t sent_ms)
 {
     const Fly__V1__LeaseReply *answer = (const Fly__V1__LeaseReply *)reply->message;
-    const Fly__V1__Vm *vm = answer->vm;
+    const Fly__V1__Vm *vm =
+        leases->lease_s != 0 ? answer->vm : ((const Fly__V1__StatusReply *)reply->message)->vm;
     const int64_t lease_ms = leases->lease_s * 1000LL;
 
     if (vm == NULL) {
@@ -94,6 +133,8 @@ static void take_answer(struct leases *leases, struct lease *lease, struct rpc_r
     if (lease->has_ended) {
         leases->cause = HOLD_ENDED;
         note_revoker(leases, vm);
+    } else if (leases->lease_s == 0) {
+        follow_end(leases, lease);
     } else if (answer->left_ms > 0) {
         const int64_t total_ms = vm->limit_at_ms != 0 ? vm->limit_at_ms - vm->created_at_ms : 0;
         const int64_t left_ms =
@@ -141,10 +182,10 @@ static size_t call_batch(struct leases *leases, size_t first, int64_t pass_ms, i
     FLY_CHECK(sem_init(&answered, 0, 0) == 0);
     for (; next < leases->count && count < BATCH_SIZE; next++) {
         if (leases->all[next].due_ms <= pass_ms) {
-            const Fly__V1__LeaseRequest request = request_of(leases, &leases->all[next]);
+            const union request request = request_of(leases, &leases->all[next]);
             const struct rpc_call_options options = session_options(session, timeout_ms);
             calls[count] = (struct call){.lease = &leases->all[next], .answered = &answered};
-            count += rpc_channel_start(session->channel, &rpc_edge_lease, &request.base, &options,
+            count += rpc_channel_start(session->channel, method_of(leases), &request.base, &options,
                                        on_answer, &calls[count], NULL) == FLY_OK;
         }
     }
@@ -180,9 +221,9 @@ void leases_pass(struct leases *leases)
         return;
     }
     /* The first call goes through the session, which connects, and leaves a bad edge. */
-    const Fly__V1__LeaseRequest request = request_of(leases, &leases->all[next]);
+    const union request request = request_of(leases, &leases->all[next]);
     failure_fini(&leases->failure);
-    if (session_call(&command->session, &rpc_edge_lease, &request.base, timeout_ms, &reply,
+    if (session_call(&command->session, method_of(leases), &request.base, timeout_ms, &reply,
                      &leases->failure) == FLY_OK) {
         take_answer(leases, &leases->all[next], &reply, pass_ms);
     } else {

@@ -1,4 +1,8 @@
-/* leases - renews and releases the VMs of one held command, which stand or fall together. Shell. */
+/*
+ * leases - renews and releases the VMs of one held command, which stand or fall together. Shell.
+ *
+ * A command inside its user's own reservations has no lease, and only follows their ends.
+ */
 #ifndef FLY_CLIENT_COMMAND_RESERVE_LEASES_H
 #define FLY_CLIENT_COMMAND_RESERVE_LEASES_H
 
@@ -19,7 +23,7 @@ struct leases {
     struct command *command;
     struct lease *all;
     size_t count;
-    uint32_t lease_s;
+    uint32_t lease_s; /* 0: the VMs are only followed */
     bool releases;
     bool time_is_up;       /* the command was stopped for that reason */
     uint32_t keep_s;       /* with `releases`; not 0: the VMs stay for so long, without a lease */
@@ -32,6 +36,10 @@ struct leases {
 /* Borrows both. Every renewal is due at once. */
 void leases_init(struct leases *leases, struct command *command,
                  const struct launching_result *result, uint32_t lease_s);
+/* Likewise, but the caller then gives each entry a `vm` with an id. */
+void leases_init_followed(struct leases *leases, struct command *command, size_t count);
+/* The time between two questions about followed VMs. */
+int64_t leases_follow_ms(const struct leases *leases);
 void leases_fini(struct leases *leases);
 /* From now on, the calls release the VMs, and each is due at once. */
 void leases_begin_release(struct leases *leases, uint32_t keep_s);

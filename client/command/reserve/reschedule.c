@@ -102,7 +102,7 @@ static int put_failure(struct reschedule *s, struct failure *failure)
                                            : command_fail(command, failure);
     if (refusal != NULL && !command->json) {
         const struct free_times times =
-            free_times_of_waiter(refusal->obstacles, refusal->n_obstacles,
+            free_times_of_waiter(command, refusal->obstacles, refusal->n_obstacles,
                                  &(struct launching_spec){.starts_ms = r->starts_ms}, false);
         free_times_say(command, &times);
     }

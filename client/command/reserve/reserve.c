@@ -1,5 +1,6 @@
 /* flyrpc reserve - `launch` with the defaults of a team that shares machines. */
 #include <stdio.h>
+#include <string.h>
 #include <sys/random.h>
 
 #include "client/cli/dispatch.h"
@@ -14,13 +15,16 @@
 #include "proto/base/time.h"
 #include "proto/model/workload.h"
 
-enum { KEY_LEASE = 0x400, KEY_KEEP, KEY_AT, KEY_UNTIL, KEY_DETACH, KEY_AND };
+enum { KEY_LEASE = 0x400, KEY_KEEP, KEY_AT, KEY_UNTIL, KEY_DETACH, KEY_AND, KEY_IN, KEY_WARN };
 
 /* They are resolved after all options, because the end counts from the start. */
 static const char *at_text;
 static const char *until_text;
 
 static bool detaches;
+static struct hold_options hold;
+static const char *in_text;
+static const char *launch_option; /* one that describes a new reservation */
 
 static const char doc[] =
     "Reserves whole listed machines, by their names or in any region, or a share of a machine with "
@@ -31,11 +35,46 @@ static const char doc[] =
     "Exit codes: those of 'flyrpc launch', or the command's own; 75 if the reservation was lost; "
     "124 if --ttl ran out.";
 
+static const struct argp_option *list_options(void);
+
+static void note_launch_option(int key)
+{
+    for (const struct argp_option *o = list_options(); o->name != NULL; o++) {
+        if (o->key == key && launch_option == NULL && strcmp(o->name, "wait-for-room") != 0) {
+            launch_option = o->name;
+        }
+    }
+}
+
+static uint32_t read_seconds(const char *option, const char *value, const char *example)
+{
+    int64_t ms = 0;
+
+    if (!fly_duration_parse(command_plain(value), &ms) || ms < 1000 ||
+        ms / 1000 > WORKLOAD_TTL_MAX_S) {
+        command_usage("%s: invalid duration '%.40s': must be 1s to 366d, such as %s", option, value,
+                      example);
+    }
+    return (uint32_t)(ms / 1000);
+}
+
 static void take(int key, const char *value, void *user)
 {
     struct launch_input *input = user;
     int64_t ms = 0;
 
+    if (key == KEY_WARN) {
+        hold.warn_s = read_seconds("--warn", value, "10m");
+        return;
+    }
+    if (key == KEY_IN) {
+        if (in_text != NULL) {
+            command_usage("--in is given twice: give the reservations one name");
+        }
+        in_text = command_filter("--in", value);
+        return;
+    }
+    note_launch_option(key);
     if (key == KEY_DETACH) {
         detaches = true;
         return;
@@ -49,13 +88,7 @@ static void take(int key, const char *value, void *user)
         return;
     }
     if (key == KEY_KEEP) {
-        if (!fly_duration_parse(command_plain(value), &ms) || ms < 1000 ||
-            ms / 1000 > WORKLOAD_TTL_MAX_S) {
-            command_usage(
-                "--keep-on-failure: invalid duration '%.40s': must be 1s to 366d, such as 2h",
-                value);
-        }
-        input->keep_s = (uint32_t)(ms / 1000);
+        input->keep_s = read_seconds("--keep-on-failure", value, "2h");
         return;
     }
     if (key != KEY_LEASE) {
@@ -77,7 +110,7 @@ static const struct argp_option *list_options(void)
         "key",           "name",      "spread",   "binpack",   "candidates",    "count",
         "partial",       "label",     "not-with", "where",     "wait-for-room", "ttl",
         "whole-machine", "device",    "urgent"};
-    static struct argp_option options[6 + FLY_ARRAY_COUNT(shared) + 1] = {
+    static struct argp_option options[8 + FLY_ARRAY_COUNT(shared) + 1] = {
         {"at", KEY_AT, "WHEN", 0,
          "Book whole machines, all or none, from this time on, such as 14:00, \"thu 14:00\", "
          "2026-11-01T09:30 "
@@ -93,6 +126,13 @@ static const struct argp_option *list_options(void)
          0},
         {"keep-on-failure", KEY_KEEP, "TIME", 0,
          "With a command: if it fails, keep its machines reserved for this time, for debugging", 0},
+        {"warn", KEY_WARN, "TIME", 0,
+         "With a command: send it SIGUSR1 this long before the end, and again after an extension",
+         0},
+        {"in", KEY_IN, "NAME", 0,
+         "Run the command inside your own reservation or next booking of this name, which stays "
+         "afterwards. --wait-for-room waits for its start",
+         0},
         {"detach", KEY_DETACH, NULL, 0,
          "With --wait-for-room and an end: an edge waits for you, and this command returns", 0},
         {"and", KEY_AND, NULL, 0,
@@ -101,8 +141,25 @@ static const struct argp_option *list_options(void)
          "to all parts",
          0}};
 
-    launch_options_take(shared, FLY_ARRAY_COUNT(shared), options + 6);
+    launch_options_take(shared, FLY_ARRAY_COUNT(shared), options + 8);
     return options;
+}
+
+/* The name becomes the command's word, so that it is resolved like any other. */
+static void complete_inside(struct command *command)
+{
+    if (command->program_count == 0) {
+        command_usage("--in needs a command after --, as in -- ./tests.sh");
+    }
+    if (launch_option != NULL) {
+        command_usage("--in reserves nothing, so it takes no --%s", launch_option);
+    }
+    if (command->word_count > 0) {
+        command_usage("--in gives the command all machines of that name: omit '%.40s'",
+                      command->words[0]);
+    }
+    command->words[command->word_count++] = in_text;
+    hold.is_inside = true;
 }
 
 static void complete_input(struct launch_input *input, const struct command *command)
@@ -116,6 +173,13 @@ static void complete_input(struct launch_input *input, const struct command *com
     }
     if (command->program == NULL && input->keep_s != 0) {
         command_usage("--keep-on-failure needs a command after --");
+    }
+    if (command->program == NULL && hold.warn_s != 0) {
+        command_usage("--warn needs a command after --");
+    }
+    if (hold.warn_s != 0 && input->program.workload.ttl_s != 0 &&
+        hold.warn_s >= input->program.workload.ttl_s) {
+        command_usage("--warn must be shorter than --ttl");
     }
     if (command->program != NULL) {
         input->lease_s = input->lease_s != 0 ? input->lease_s : HOLD_LEASE_DEFAULT_S;
@@ -167,12 +231,16 @@ COMMAND_MAIN(command_reserve)
 
     program_init(&input.program);
     command_begin(&command, &spec, argc, argv);
-    complete_input(&input, &command);
+    if (in_text != NULL) {
+        complete_inside(&command);
+    } else {
+        complete_input(&input, &command);
+    }
     if (detaches) {
         detach_check(&input, &command);
         return command_end(&command, detach_perform(&command, &input));
     }
     return command.program != NULL
-               ? hold_main(&command, &input)
+               ? hold_main(&command, &input, hold)
                : command_end(&command, launch_perform(&command, &input, put_reserved));
 }

@@ -280,10 +280,10 @@ static bool memory_is_there(const struct session *session, uint64_t memory_bytes
 static int fail_with_times(const struct command *command, const struct launching_spec *spec,
                            const struct failure *failure)
 {
-    const struct free_times times = free_times_of_refusal(failure->refusal, spec);
+    const struct free_times times = free_times_of_refusal(command, failure->refusal, spec);
     struct failure bare = *failure;
 
-    if (command->json || (times.lines[0][0] == '\0' && times.lines[1][0] == '\0')) {
+    if (command->json || !free_times_given(&times)) {
         return command_fail(command, failure);
     }
     bare.hint[0] = '\0';

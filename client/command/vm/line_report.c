@@ -54,8 +54,9 @@ bool line_report_is_due(const struct line_report *r, const Fly__V1__WaitReply *l
 void line_report_place(struct line_report *r, const struct launching_spec *spec,
                        const Fly__V1__WaitReply *answer)
 {
-    const struct free_times times = free_times_of_waiter(
-        answer->obstacles, answer->n_obstacles, spec, answer->position == 1 && !answer->at_quota);
+    const struct free_times times =
+        free_times_of_waiter(r->command, answer->obstacles, answer->n_obstacles, spec,
+                             answer->position == 1 && !answer->at_quota);
     char holders[LINE_REPORT_HOLDERS][HOLDING_TEXT_SIZE] = {""};
     char start[EXPECTED_START_SIZE];
     size_t count = 0;

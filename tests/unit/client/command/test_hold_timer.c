@@ -103,7 +103,7 @@ static void follow(const struct story *story)
     int64_t next_ms = 0;
     enum hold_action action;
 
-    hold_timer_init(&timer, &(struct hold_grant){LEASE, LEASE, story->is_last});
+    hold_timer_init(&timer, &(struct hold_grant){LEASE, LEASE, story->is_last, false});
     while ((action = hold_timer_step(&timer, now_ms, &next_ms)) != HOLD_KILL) {
         if (action == HOLD_TERMINATE) {
             assert_int_equal(terminate_ms, NEVER);
@@ -113,7 +113,8 @@ static void follow(const struct story *story)
         now_ms = next_ms;
         if (event < end && event->at_ms <= next_ms) {
             now_ms = event->at_ms + event->asleep_ms;
-            hold_timer_renewed(&timer, &(struct hold_grant){event->held_until_ms, LEASE, false});
+            hold_timer_renewed(&timer,
+                               &(struct hold_grant){event->held_until_ms, LEASE, false, false});
             if (event->cause != HOLD_RUNNING) {
                 hold_timer_stop(&timer, event->cause, now_ms);
             }
@@ -125,7 +126,7 @@ static void follow(const struct story *story)
         fail_msg("%s: SIGTERM at %lld, SIGKILL at %lld, cause %d", story->what,
                  (long long)terminate_ms, (long long)now_ms, (int)timer.cause);
     }
-    hold_timer_renewed(&timer, &(struct hold_grant){now_ms + LEASE, LEASE, false});
+    hold_timer_renewed(&timer, &(struct hold_grant){now_ms + LEASE, LEASE, false, false});
     assert_int_equal(hold_timer_step(&timer, next_ms, &next_ms), HOLD_KILL);
 }
 
