@@ -28,6 +28,7 @@ struct ssh_command {
     struct command command;
     const char *argv[PASSED_MAX + 16];
     size_t count;
+    const char *warning_argv[PASSED_MAX + 20];
     bool has_terminal;
     bool has_port;
     struct {
@@ -294,6 +295,23 @@ static const char *choose_destination(struct ssh_command *s, const char *host,
     return uses_name ? name : host;
 }
 
+/* The second login has the first one's options, but must ask nothing and forward no port. */
+static void pass_warnings(struct ssh_command *s, const char *destination)
+{
+    static const char *const first[] = {"ssh", "-nT", "-oBatchMode=yes",
+                                        "-oClearAllForwardings=yes"};
+    const char **at = s->warning_argv + FLY_ARRAY_COUNT(first);
+
+    memcpy((void *)s->warning_argv, (const void *)first, sizeof first);
+    for (size_t i = 1; i < s->count; i++) {
+        *at++ = s->argv[i];
+    }
+    *at++ = "--";
+    *at++ = destination;
+    *at = ssh_remote_warning_line();
+    ssh_child_pass_warnings(s->warning_argv);
+}
+
 static int run_ssh(struct ssh_command *s)
 {
     const struct command *command = &s->command;
@@ -318,6 +336,9 @@ static int run_ssh(struct ssh_command *s)
     const char *destination = choose_destination(s, login.target, &settings);
     const bool lacks_separator = command->program != NULL && command->program[-1] != NULL;
     char *line = ssh_remote_line(command->program, lacks_separator, s->has_terminal);
+    if (command->program_count > 0) { /* a login shell would die of the signal */
+        pass_warnings(s, destination);
+    }
     add(s, s->has_terminal ? "-tt" : "-T", "--");
     add(s, destination, line);
     const int error = ssh_child_start(s->argv, &settings);

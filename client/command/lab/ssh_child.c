@@ -31,9 +31,17 @@ static struct {
     int wake[2];
     int status;
     bool is_suspended;
-    bool has_link;
+    char *program;      /* ssh's path, if `ssh` is the link; else NULL */
+    char *proxy_option; /* may be NULL */
     char link_directory[SCRATCH_PATH_SIZE];
 } child;
+
+/* The second ssh, which brings SIGUSR1 to the remote command. */
+static struct {
+    volatile sig_atomic_t is_due;
+    pid_t pid; /* 0: none is running */
+    const char *const *argv;
+} messenger;
 
 static struct {
     pid_t pid;
@@ -46,7 +54,10 @@ static void on_signal(int number)
 {
     const int saved = errno;
 
-    if (number == SIGCHLD) {
+    if (number == SIGUSR1) {
+        messenger.is_due = 1;
+    }
+    if (number == SIGCHLD || number == SIGUSR1) {
         (void)!write(child.wake[1], "", 1);
     } else if (child.pid > 0) {
         child.was_signalled = 1;
@@ -68,6 +79,7 @@ static _Noreturn void become_ssh(const char *program, const char *const *argv, p
         (void)sigaction(changed[i],
                         &(struct sigaction){.sa_handler = stays_ignored ? SIG_IGN : SIG_DFL}, NULL);
     }
+    (void)sigaction(SIGUSR1, &(struct sigaction){.sa_handler = SIG_IGN}, NULL); /* for the job */
     (void)sigprocmask(SIG_SETMASK, mask, NULL);
     (void)execvp(program, (char *const *)(uintptr_t)argv);
     const int error = errno;
@@ -77,7 +89,7 @@ static _Noreturn void become_ssh(const char *program, const char *const *argv, p
 
 static void remove_link(void)
 {
-    if (child.has_link) {
+    if (child.program != NULL) {
         scratch_remove(child.link_directory);
     }
 }
@@ -98,12 +110,59 @@ static const char **with_first_option(const char *const *argv, const char *optio
     return words;
 }
 
+/* Call it with all signals blocked. `mask` is for ssh. */
+static pid_t fork_ssh(const char *const *argv, const sigset_t *mask)
+{
+    const pid_t self = getpid();
+    const pid_t pid = fork();
+
+    if (pid == 0) {
+        argv = child.proxy_option != NULL ? with_first_option(argv, child.proxy_option) : argv;
+        become_ssh(child.program != NULL ? child.program : argv[0], argv, self, mask);
+    }
+    return pid;
+}
+
+void ssh_child_pass_warnings(const char *const *argv)
+{
+    messenger.argv = argv;
+}
+
+static void say_unwarned(void)
+{
+    fly_program_say("warning: SIGUSR1 has not reached the remote command: it has no handler, or a "
+                    "second login needs a password");
+}
+
+static void tend_messenger(void)
+{
+    sigset_t all;
+    sigset_t mask;
+    int status = 0;
+
+    if (messenger.pid > 0 && waitpid(messenger.pid, &status, WNOHANG) > 0) {
+        messenger.pid = 0;
+        if (status != 0 && child.was_signalled == 0) {
+            say_unwarned();
+        }
+    }
+    if (messenger.pid <= 0 && messenger.is_due != 0 && child.pid > 0) {
+        messenger.is_due = 0;
+        (void)sigfillset(&all);
+        (void)pthread_sigmask(SIG_SETMASK, &all, &mask);
+        messenger.pid = fork_ssh(messenger.argv, &mask);
+        (void)pthread_sigmask(SIG_SETMASK, &mask, NULL);
+        if (messenger.pid < 0) {
+            fly_program_say("warning: cannot pass SIGUSR1 on: %s", strerror(errno));
+        }
+    }
+}
+
 int ssh_child_start(const char *const *argv, const struct ssh_settings *settings)
 {
     const bool has_proxy = settings != NULL && settings->has_proxy;
     const struct sigaction ours = {.sa_handler = on_signal, .sa_flags = SA_RESTART};
     const struct sigaction ignore = {.sa_handler = SIG_IGN}; /* as under nohup */
-    const pid_t self = getpid();
     struct sigaction before;
     sigset_t all;
     sigset_t mask;
@@ -111,24 +170,21 @@ int ssh_child_start(const char *const *argv, const struct ssh_settings *settings
     if (pipe2(child.wake, O_CLOEXEC | O_NONBLOCK) != 0) {
         return errno;
     }
-    char *program = has_proxy ? ssh_link_enter_for_proxies(child.link_directory) : NULL;
-    child.has_link = program != NULL;
+    child.program = has_proxy ? ssh_link_enter_for_proxies(child.link_directory) : NULL;
+    if (has_proxy && settings->proxy_option[0] != '\0') {
+        child.proxy_option = strdup(settings->proxy_option);
+        FLY_CHECK(child.proxy_option != NULL);
+    }
     (void)sigaction(SIGCHLD, &ours, NULL);
     (void)sigfillset(&all);
     (void)pthread_sigmask(SIG_SETMASK, &all, &mask);
-    const pid_t pid = fork();
-    if (pid == 0) {
-        if (has_proxy && settings->proxy_option[0] != '\0') {
-            argv = with_first_option(argv, settings->proxy_option);
-        }
-        become_ssh(program != NULL ? program : argv[0], argv, self, &mask);
-    }
+    const pid_t pid = fork_ssh(argv, &mask);
     const int error = pid < 0 ? errno : 0;
-    free(program);
     if (pid < 0) {
         remove_link();
     }
     child.pid = pid;
+    (void)sigaction(SIGUSR1, messenger.argv != NULL ? &ours : &ignore, NULL);
     for (size_t i = 0; pid > 0 && i < FLY_ARRAY_COUNT(passed); i++) {
         (void)sigaction(passed[i], NULL, &before);
         const bool ignores = before.sa_handler == SIG_IGN || fly_program_was_ignored(passed[i]);
@@ -166,6 +222,7 @@ static void await_ssh(int fd, int64_t until_ms, bool suspends_too)
         if (look_at_ssh() && suspends_too && poll(fds, 1, 0) == 0) {
             (void)raise(SIGTSTP);
         }
+        tend_messenger();
         const int64_t left_ms = until_ms - fly_clock_boot_ms();
         if (child.pid == 0 || left_ms <= 0) {
             return;

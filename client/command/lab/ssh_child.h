@@ -11,6 +11,9 @@
  * the first connection, because that starts threads. */
 void ssh_child_create_supervisor(int (*await_end)(void *user), void *user, void *order,
                                  size_t size);
+/* From ssh's start on, each SIGUSR1 runs a second ssh with these arguments, which it borrows.
+ * Without this call, the signal is ignored. */
+void ssh_child_pass_warnings(const char *const *argv);
 /* ssh ends with this process. The proxies of `settings`, which may be NULL, share no connection.
  * Returns an errno. One of the next two functions follows a success. */
 int ssh_child_start(const char *const *argv, const struct ssh_settings *settings);

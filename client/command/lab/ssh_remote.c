@@ -1,8 +1,10 @@
 #include "client/command/lab/ssh_remote.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/random.h>
 #include <unistd.h>
 
 #include "client/command/reserve/hold_variables.h"
@@ -31,6 +33,27 @@ static const char before_command[] =
     ") </dev/null >/dev/null 2>&1 & (";
 static const char after_command[] = "); set -- $? $!; connected && kill -KILL $2; exit $1";
 
+/* - The signal's number depends on the architecture.
+ * - A process may overwrite its environment, so its ancestors' marks count too. */
+static const char send_warning[] =
+    "n=1; while [ $n -lt 32 ] && [ \"$(kill -l $n)\" != USR1 ]; do n=$((n+1)); done; "
+    "look() { read -r l </proc/$1/stat && set -- ${l##*) } && u=$2 c=$((${32} >> (n-1) & 1)); }; "
+    "for t in 1 2 3 4 5 6 7 8 9 10; do s=; m=$(grep -l $mark /proc/[0-9]*/environ); "
+    "for d in /proc/[0-9]*; do p=${d#/proc/}; [ -O $d ] && look $p && [ $c = 1 ] || continue; "
+    "q=$p h= top=; while [ $q -gt 1 ] && look $q; do [ $c = 0 ] || h=$q; "
+    "case $m in */$q/*) top=$h;; esac; q=$u; done; "
+    "[ \"$top\" = $p ] && s=\"$s $p\"; done; "
+    "[ \"$s\" ] && kill -USR1 $s && exit; sleep 1; done 2>/dev/null; exit 1";
+
+/* Finds this program's remote processes among those of the account's other jobs. */
+static uint64_t job_mark(void)
+{
+    static uint64_t mark;
+
+    FLY_CHECK(mark != 0 || getrandom(&mark, sizeof mark, 0) == (ssize_t)sizeof mark);
+    return mark;
+}
+
 static void put_word(FILE *out, const char *word)
 {
     (void)fputc(' ', out);
@@ -46,7 +69,7 @@ static bool is_set(const char *name)
 
 static void put_variables(FILE *out)
 {
-    (void)fputs("unset __ ___; export", out);
+    (void)fprintf(out, "unset __ ___; export SSH_JOB_MARK=%016" PRIx64, job_mark());
     for (char **at = environ; *at != NULL; at++) {
         if (hold_variables_include(*at)) {
             put_word(out, *at);
@@ -85,10 +108,25 @@ static void put_encoded(FILE *out, const char *script)
     }
 }
 
+/* Frees the script. Even `eval` is in a variable, or `pkill -f eval` would find the shell. */
+static char *line_of(char *script)
+{
+    char *line = NULL;
+    size_t size = 0;
+    FILE *out = open_memstream(&line, &size);
+
+    FLY_CHECK(out != NULL);
+    (void)fputs("exec env '___=", out);
+    put_encoded(out, script);
+    (void)fputs("' '__=eval eval \"$(printf \"$___\")\"' sh -c '$__'", out);
+    FLY_CHECK(fclose(out) == 0);
+    free(script);
+    return line;
+}
+
 char *ssh_remote_line(char *const *program, bool joins, bool has_terminal)
 {
     char *script = NULL;
-    char *line = NULL;
     size_t size = 0;
     FILE *out = open_memstream(&script, &size);
 
@@ -98,14 +136,14 @@ char *ssh_remote_line(char *const *program, bool joins, bool has_terminal)
     put_command(out, program, joins);
     (void)fputs(has_terminal ? "" : after_command, out);
     FLY_CHECK(fclose(out) == 0);
+    return line_of(script);
+}
 
-    /* Even `eval` is in a variable, or `pkill -f eval` would find the shell. */
-    out = open_memstream(&line, &size);
-    FLY_CHECK(out != NULL);
-    (void)fputs("exec env '___=", out);
-    put_encoded(out, script);
-    (void)fputs("' '__=eval eval \"$(printf \"$___\")\"' sh -c '$__'", out);
-    FLY_CHECK(fclose(out) == 0);
-    free(script);
-    return line;
+char *ssh_remote_warning_line(void)
+{
+    char *script = NULL;
+
+    FLY_CHECK(asprintf(&script, "unset __ ___; mark=%016" PRIx64 "; %s", job_mark(), send_warning) >
+              0);
+    return line_of(script);
 }

@@ -19,5 +19,9 @@ enum { SSH_REMOTE_END_MS = 2000 }; /* from the end of the connection to that of 
  * the account's shell, and so are several with `joins`, as under ssh. Otherwise they stay as they
  * are. None means a login shell. The caller frees the line. */
 char *ssh_remote_line(char *const *program, bool joins, bool has_terminal);
+/* A line for a second connection, because ssh cannot pass a signal on. It sends SIGUSR1 as
+ * descendants_signal_handlers does, among the processes of this program's first line. It fails if
+ * none has a handler within a few seconds. The caller frees it. */
+char *ssh_remote_warning_line(void);
 
 #endif
