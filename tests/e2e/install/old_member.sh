@@ -108,6 +108,9 @@ rm "$tmp/b/state/tokens"
 start a
 wait_for 30 "the finding" finds version_held_back
 expect_text "$out" "upgrade and start that node"
+expect_exit 75 flyrpc machines maintain a-box --at +1h --until +1h --reason fans --yes
+expect_text "$err" "a maintenance needs Flylight $version"
+expect_exit 75 flyrpc rpc call fly.v1.Tending/Shorten '{"vm": "0", "idleGraceS": 900}'
 version_is "$previous" || fail "the version has risen while a member is off"
 
 step "a node that has never met the absent member does not raise it either"
