@@ -74,7 +74,7 @@ class Reserving {
    * request which would fit now with an earlier end.
    */
   async reserve(spec: Spec, waits: boolean, insists = false): Promise<Vm | null> {
-    if (spec.starts_at === undefined && this.requests.some((one) => one.state === 'waiting' && one.wants === demandText(spec) && one.name === (spec.name ?? ''))) {
+    if (waits && this.requests.some((one) => one.state === 'waiting' && one.wants === demandText(spec) && one.name === (spec.name ?? ''))) {
       throw new Error('You already wait for this. To ask for a second one, give it another name.')
     }
     try {

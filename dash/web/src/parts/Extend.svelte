@@ -25,7 +25,7 @@
   let shortens = $state(false)
   /** Each has an end. */
   let offers = $state.raw<readonly Offer<number>[]>([])
-  let takenMs = 0
+  let takenMs: number | null = null
   /** One for each opening, so that pressing the button again after an error adds the time only once. */
   let key = ''
 
@@ -39,9 +39,8 @@
   }
 
   function body(): Record<string, string> {
-    const [untilMs, typed] = [takenMs, time.trim()]
-    takenMs = 0
-    return untilMs > 0 ? { until: new Date(untilMs).toISOString() } : adds ? { add: typed.slice(1) } : shortens ? { ttl: typed } : { at_least: typed }
+    const typed = time.trim()
+    return takenMs !== null ? { until: new Date(takenMs).toISOString() } : adds ? { add: typed.slice(1) } : shortens ? { ttl: typed } : { at_least: typed }
   }
 
   async function submit(): Promise<string> {

@@ -106,7 +106,6 @@
 
   async function submit(): Promise<string> {
     const offer = taken
-    taken = null
     const { spec, insists = false } = offer ?? { spec: await specOfForm() }
     try {
       const vm = await reserving.reserve(spec, insists || (offer === null && form.waits && !form.books), insists)

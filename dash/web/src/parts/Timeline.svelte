@@ -12,8 +12,10 @@
     now: number
     isOutdated: boolean
     onreserve: (lane: Row, period: Period | null) => void
+    /** The user wants to see this day alone. */
+    onday: (midnightMs: number) => void
   }
-  let { timeline, stepHours, now, isOutdated, onreserve }: Props = $props()
+  let { timeline, stepHours, now, isOutdated, onreserve, onday }: Props = $props()
 
   /** Beyond this many days, only Mondays have room for a name. */
   const NAMED_MAX = 10
@@ -47,11 +49,11 @@
       <th scope="col" class="machine">Machine</th>
       <th scope="col" class="track">
         <span class="hidden-text">Holders and bookings</span>
-        <div class="days numbers" aria-hidden="true" data-days>
+        <div class="days numbers" data-days>
           {#each named as { fromMs }, i (fromMs)}
             {@const [date, month] = dayClock(fromMs).split(' ')}
             <div style:--from={place(view, fromMs)} style:--to={place(view, named[i + 1]?.fromMs ?? view.toMs)}>
-              <span class="day">{weekday(fromMs)} {date} <span class="month">{month}</span></span>
+              <button class="day" title="Show only this day" onclick={() => onday(fromMs)}>{weekday(fromMs)} {date} <span class="month">{month}</span></button>
             </div>
           {/each}
         </div>
@@ -89,10 +91,10 @@
     width: 18%;
   }
   th.free {
-    width: 9.5rem;
+    width: 10rem;
   }
   th.act {
-    width: 5.75rem;
+    width: 6.25rem;
   }
   .days,
   .hours {
@@ -114,6 +116,16 @@
     font-weight: 600;
     container-type: inline-size;
   }
+  .day {
+    padding: 0;
+    border: 0;
+    outline-offset: -2px;
+    background: none;
+    cursor: pointer;
+  }
+  .day:hover {
+    color: var(--link);
+  }
   .hours {
     font-size: var(--t-tiny);
   }
@@ -122,9 +134,10 @@
       display: none;
     }
   }
-  @container (max-width: 3.1rem) {
+  @container (max-width: 3.4rem) {
     .day {
       font-size: var(--t-tiny);
+      font-weight: 400;
       letter-spacing: -0.03em;
     }
   }

@@ -65,11 +65,12 @@
             {@const label = `Book ${machine.name} ${gap.toMs > view.toMs ? `from ${clock(gap.fromMs, now)}` : periodText(gap, now)}`}
             <button class="small" style:--from={place(view, gap.fromMs)} style:--to={place(view, gap.toMs)} aria-label={label} title={label} onclick={(event) => book(event, gap)} data-gap></button>
           {/each}
-          {#each lane.bookings as vm (vm.id)}
+          {#each lane.bookings as vm, i (vm.id)}
             {@const times = periodOf(vm)}
-            {@const words = `${vm.terms?.maintenance ? 'plans a maintenance' : 'booked'} ${periodText(times, now)} · ${vm.name}`}
-            <a class="small" class:own={vm.subject === live.who?.subject} class:upkeep={vm.terms?.maintenance} style:--from={place(view, times.fromMs)} style:--to={place(view, times.toMs)} href="/vm/{vm.id}" title="{vm.subject} {words}" data-booked>
-              <b>{vm.subject}</b> {words}
+            {@const did = vm.terms?.maintenance ? 'plans a maintenance' : 'booked'}
+            {@const next = lane.bookings[i + 1]}
+            <a class="small" class:own={vm.subject === live.who?.subject} class:upkeep={vm.terms?.maintenance} style:--from={place(view, times.fromMs)} style:--to={place(view, times.toMs)} style:--next={next === undefined ? 1 : place(view, periodOf(next).fromMs)} href="/vm/{vm.id}" title="{vm.subject} {did} {periodText(times, now)} · {vm.name}" data-booked>
+              <span class="label"><span class="cut"><b>{vm.subject}</b> <span class:hidden-text={did === 'booked'}>{did}</span> {periodText(times, Math.max(times.fromMs, view.fromMs))} · {vm.name}</span></span>
             </a>
           {/each}
         </div>
@@ -77,10 +78,16 @@
     </div>
   </td>
   <td class="free numbers" data-free>
-    {#if lane.whyNot.length === 0 || spare.length > 0 || lane.freeFromMs > 0}<span class="phone muted">Free:</span>{/if}
-    {#if spare.length > 0}
-      {spare.map((share) => `${share.free} of ${share.total} ${share.kind}`).join(', ')} now <span class="below muted small">all: {free}</span>
-    {:else}{free}{/if}
+    {#if period !== null && !isOutdated}
+      {@const endMs = lane.gaps.find((gap) => gap.fromMs <= period.fromMs && period.fromMs < gap.toMs)?.toMs ?? Infinity}
+      <span class="phone muted">Free</span> then{endMs < view.toMs ? `, until ${clock(endMs, period.fromMs)}` : ''}
+    {:else}
+      {#if lane.whyNot.length === 0 || spare.length > 0 || lane.freeFromMs > 0}<span class="phone muted">Free</span>{/if}
+      {#if spare.length > 0}
+        {spare.map((share) => `${share.free} of ${share.total} ${share.kind}`).join(', ')} now <span class="below muted small">all: {free}</span>
+      {:else}{free}{/if}
+      {#if lane.freeUntilMs > 0 && !isOutdated}<span class="below muted small">until {clock(lane.freeUntilMs, now)}</span>{/if}
+    {/if}
     {#if lane.laterBookings > 0}<a class="below small" href="/machine/{machine.name}">{plural(lane.laterBookings, 'later booking')}</a>{/if}
   </td>
   <td class="right">
@@ -92,7 +99,8 @@
 </tr>
 
 <style>
-  tr td.machine {
+  tr td.machine,
+  tr td.free {
     padding-block: 6px;
   }
   td.track {
@@ -150,31 +158,39 @@
   .strip {
     position: relative;
     height: 28px;
+    container-type: inline-size;
   }
   .strip > * {
     position: absolute;
     inset: 0 auto 0 calc(100% * var(--from));
     width: max(3px, 100% * (var(--to) - var(--from)) - 1px);
     padding: 0;
-    overflow: hidden;
     line-height: 25px;
     text-align: left;
-    text-indent: 3px;
     white-space: nowrap;
+  }
+  /* It runs on to the next booking, because a bar of hours has no room for it. Presses go through it to the gap. */
+  .label {
+    position: absolute;
+    left: 3px;
+    width: calc(100cqw * (var(--next) - var(--from)) - 6px);
+    pointer-events: none;
+    container-type: inline-size;
+  }
+  @container (max-width: 2rem) {
+    .label > span {
+      opacity: 0;
+    }
   }
   .strip button {
     border: 1px dashed color-mix(in srgb, var(--edge) 60%, transparent);
     border-radius: var(--r-small);
     background: none;
-    color: var(--link);
     cursor: pointer;
   }
   .strip button:is(:hover, :focus-visible) {
     border-color: var(--link);
     background: color-mix(in srgb, var(--link) 10%, transparent);
-  }
-  .strip button:is(:hover, :focus-visible)::before {
-    content: '+ Book';
   }
   .care {
     overflow-wrap: anywhere;

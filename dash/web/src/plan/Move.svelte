@@ -39,7 +39,6 @@
   async function submit(): Promise<string> {
     const period = readPeriod(typed)
     const spec = taken ?? (typeof period === 'string' ? period : { region: 'any', count: group?.vms.length ?? 1, ...timesOf(period) })
-    taken = null
     if (typeof spec === 'string') {
       return spec
     }

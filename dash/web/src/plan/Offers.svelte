@@ -2,12 +2,14 @@
 <script lang="ts" generics="T">
   import type { Offer } from './offers'
 
-  let { offers, ontake }: { offers: readonly Offer<T>[]; ontake: (request: T) => void } = $props()
+  /** `ontake` gets the request just before the submission, and null after it. */
+  let { offers, ontake }: { offers: readonly Offer<T>[]; ontake: (request: T | null) => void } = $props()
 
   /** It is no submit button, because the first of those would get the Enter key of every field. */
   function take({ form }: HTMLButtonElement, request: T): void {
     ontake(request)
     form?.requestSubmit()
+    ontake(null)
   }
 </script>
 

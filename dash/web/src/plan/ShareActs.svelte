@@ -29,7 +29,7 @@
   const give = (): Promise<string> => reserving.change(() => (offeredTo === '' ? ask('PUT', `/v1/vms/${vm.id}/offer`, { user: user.trim() }) : ask('DELETE', `/v1/vms/${vm.id}/offer`)))
 
   async function take(): Promise<void> {
-    const own = await reserving.reserve({ region: 'any', whole_machine: true, candidates: [vm.machine], name: vm.name, take: true }, false)
+    const own = await reserving.reserve({ region: 'any', whole_machine: true, candidates: [vm.machine], take: true }, false)
     if (own !== null) {
       ontaken?.(own)
     }

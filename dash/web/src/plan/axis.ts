@@ -10,12 +10,13 @@ export interface Span {
   readonly stepHours: number
 }
 
+export const DAY: Span = { title: '1 day', hours: 24, stepHours: 6 }
 const WEEK: Span = { title: '7 days', hours: 7 * 24, stepHours: 0 }
 const MONTH: Span = { title: '30 days', hours: 30 * 24, stepHours: 0 }
 export const SPANS: readonly Span[] = [
   { title: '4 hours', hours: 4, stepHours: 1 },
   { title: '12 hours', hours: 12, stepHours: 3 },
-  { title: '1 day', hours: 24, stepHours: 6 },
+  DAY,
   { title: '2 days', hours: 48, stepHours: 12 },
   WEEK,
   MONTH,

@@ -13,9 +13,9 @@ const WAITERS_NAMED = 3
 const CLOSED = [['unreachable', 'unreachable'], ['team', 'only for its team'], ['cordoned', 'cordoned'], ['down', 'down'], ['cleaning', 'cleaning'], ['host', 'only in shares']] as const
 
 /** When the whole machine is free. */
-export function freeText({ whyNot, freeUntilMs, freeFromMs, holders, machine }: Lane, now: number): string {
+export function freeText({ whyNot, freeFromMs, holders, machine }: Lane, now: number): string {
   if (whyNot.length === 0) {
-    return freeUntilMs > 0 ? `now, until ${clock(freeUntilMs, now)}` : 'now'
+    return 'now'
   }
   const unknown = holders.some((vm) => endOf(vm) === Infinity) ? 'when released' : machine.care === null ? 'unknown' : 'after cleaning'
   return CLOSED.find(([why]) => whyNot.includes(why))?.[1] ?? (freeFromMs > 0 ? `from ${clock(freeFromMs, now)}` : unknown)

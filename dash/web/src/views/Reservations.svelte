@@ -16,7 +16,7 @@
   import Reserve from '../parts/Reserve.svelte'
   import Timeline from '../parts/Timeline.svelte'
   import Waiters from '../parts/Waiters.svelte'
-  import { addHours, midnightOf, spanFor, SPANS, turned } from '../plan/axis'
+  import { addHours, DAY, midnightOf, spanFor, SPANS, turned } from '../plan/axis'
   import Finder from '../plan/Finder.svelte'
 
   const ROWS = 40
@@ -47,7 +47,7 @@
   const isOutdated = $derived(live.link !== 'live' || followed.error !== '')
   const sums = $derived.by(() => {
     const { free = 0, machines = 0, withFreeDevices: partly = 0 } = timeline ?? {}
-    return machines === 0 || isOutdated ? '' : `${someAre(free, machines, 'machine')} free${partly > 0 ? `, and ${count(partly)} ${partly === 1 ? 'has' : 'have'} free devices` : ''}`
+    return machines === 0 || isOutdated || period !== null ? '' : `${someAre(free, machines, 'machine')} free${partly > 0 ? `, and ${count(partly)} ${partly === 1 ? 'has' : 'have'} free devices` : ''}`
   })
 
   function choose(chosen: Period | null): void {
@@ -57,6 +57,10 @@
   }
   function begin(ms: number): void {
     route.set('from', ms <= now && period === null ? '' : new Date(ms).toISOString())
+  }
+  function showDay(midnightMs: number): void {
+    route.set('span', DAY.title)
+    begin(midnightMs)
   }
 
   /** Conditions say what a search means for any number of machines. Other words are looked up when the user confirms. */
@@ -114,7 +118,7 @@
     {#if timeline === null}
       {#if followed.error === ''}<p class="muted" role="status">Loading the machines…</p>{/if}
     {:else if timeline.lanes.length > 0}
-      <Timeline {timeline} stepHours={span.stepHours} {now} {isOutdated} onreserve={reserveLane} />
+      <Timeline {timeline} stepHours={span.stepHours} {now} {isOutdated} onreserve={reserveLane} onday={showDay} />
       {#if timeline.matching > timeline.lanes.length}
         <p class="more">
           {#if limit < ROWS_MAX}<button class="button slim" onclick={() => (limit = Math.min(2 * limit, ROWS_MAX))}>Show more</button>{/if}
