@@ -15,7 +15,7 @@ static void put_hash(const char *name, char out[static TOKEN_GROUP_LENGTH + 1])
     uint8_t hash[TOKEN_GROUP_LENGTH / 2];
 
     (void)crypto_generichash(hash, sizeof hash, (const uint8_t *)name, strlen(name), NULL, 0);
-    (void)sodium_bin2hex(out, TOKEN_GROUP_LENGTH + 1, hash, sizeof hash);
+    fly_hex_encode(hash, sizeof hash, out);
 }
 
 /* The two names themselves are too long for a note's value. */
