@@ -64,6 +64,10 @@ COMMAND("work", command_work, "Manage job queues and run workers", NULL)
 HEADING("VMs:")
 COMMAND("ssh", command_ssh, "Log in to the machine that you have reserved", "pi-01")
 COMMAND("extend", command_extend, "Give a reservation a new end", "krvnwd50h8q9 4h")
+COMMAND("allow", command_allow, "Let a guest log in to the machine that you have reserved",
+        "pi-01 ben")
+COMMAND("give", command_give, "Offer your reserved machine to another user, with its files",
+        "pi-01 ben")
 COMMAND("reschedule", command_reschedule, "Move bookings to another time",
         "class --at \"thu 15:00\" --until 19:00")
 COMMAND("notices", command_notices, "Show what has happened to your reservations", NULL)

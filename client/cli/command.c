@@ -488,6 +488,12 @@ static void put_holding(const Fly__V1__Vm *vm)
                                          : "");
         command_put_line("reserves", words);
     }
+    if (vm->guests[0] != '\0') {
+        command_put_line("guests", vm->guests);
+    }
+    if (vm->offered_to[0] != '\0') {
+        command_put_line("offered to", vm->offered_to);
+    }
     command_put_line("created", vm->created_at_ms != 0 ? command_time_text(vm->created_at_ms, time)
                                                        : "unknown");
     if (vm->starts_at_ms != 0) {

@@ -152,30 +152,19 @@ static enum holding_kind kind_of_vm(const Fly__V1__Vm *vm)
     return vm->reserved ? HOLDING_RESERVATION : HOLDING_VM;
 }
 
-static void list_vms(const struct search *s)
+static void list_pages(const struct search *s, uint32_t kinds, Fly__V1__ListRequest request,
+                       void (*take)(const struct search *s, const Fly__V1__Vm *vm))
 {
-    const uint32_t kinds = HOLDINGS_STARTED | HOLDINGS_BOOKED;
-    const struct holdings_query *q = s->query;
-    Fly__V1__ListRequest request = FLY__V1__LIST_REQUEST__INIT;
-
     request.limit = VMS_PER_PAGE;
-    request.subject = q->user != NULL ? (char *)(uintptr_t)q->user : request.subject;
-    request.reserved = (q->kinds & HOLDINGS_OF(HOLDING_VM)) == 0;
-    if ((q->kinds & HOLDINGS_STARTED) == 0) {
-        request.state = FLY__V1__VM_STATE__VM_STATE_BOOKED;
-    } else {
-        request.with_booked = (q->kinds & HOLDINGS_BOOKED) != 0;
-    }
-    if (q->machine_count <= FLY_LIST_MACHINES_MAX) {
-        request.machines = (char **)(uintptr_t)q->machines;
-        request.n_machines = q->machine_count;
+    if (s->query->machine_count <= FLY_LIST_MACHINES_MAX) {
+        request.machines = (char **)(uintptr_t)s->query->machines;
+        request.n_machines = s->query->machine_count;
     }
     do {
         const Fly__V1__ListReply *page = ask(s, kinds, &rpc_edge_list, &request.base);
         for (size_t i = 0; page != NULL && i < page->n_vms; i++) {
-            const Fly__V1__Vm *vm = page->vms[i];
-            if (is_wanted(s->slice, vm->slice)) {
-                add(s, (struct holding){kind_of_vm(vm), vm->subject, vm->machine, .vm = vm});
+            if (is_wanted(s->slice, page->vms[i]->slice)) {
+                take(s, page->vms[i]);
             }
         }
         for (size_t i = 0; page != NULL && i < page->n_unreachable; i++) {
@@ -183,6 +172,61 @@ static void list_vms(const struct search *s)
         }
         request.after = page != NULL ? page->next : 0;
     } while (request.after != 0);
+}
+
+static void add_vm(const struct search *s, const Fly__V1__Vm *vm)
+{
+    add(s, (struct holding){kind_of_vm(vm), vm->subject, vm->machine, .vm = vm});
+}
+
+static void list_vms(const struct search *s)
+{
+    const uint32_t kinds = HOLDINGS_STARTED | HOLDINGS_BOOKED;
+    const struct holdings_query *q = s->query;
+    Fly__V1__ListRequest request = FLY__V1__LIST_REQUEST__INIT;
+
+    request.subject = q->user != NULL ? (char *)(uintptr_t)q->user : request.subject;
+    request.reserved = (q->kinds & HOLDINGS_OF(HOLDING_VM)) == 0;
+    if ((q->kinds & HOLDINGS_STARTED) == 0) {
+        request.state = FLY__V1__VM_STATE__VM_STATE_BOOKED;
+    } else {
+        request.with_booked = (q->kinds & HOLDINGS_BOOKED) != 0;
+    }
+    list_pages(s, kinds, request, add_vm);
+}
+
+static char *copy_text(struct holdings *out, const char *text)
+{
+    char *copy = strdup(text);
+
+    FLY_CHECK(copy != NULL);
+    out->texts = make_room((void *)out->texts, out->text_count, sizeof *out->texts);
+    out->texts[out->text_count++] = copy;
+    return copy;
+}
+
+static void add_shares(const struct search *s, const Fly__V1__Vm *vm)
+{
+    for (char *rest = vm->guests[0] != '\0' ? copy_text(s->out, vm->guests) : NULL; rest != NULL;) {
+        add(s, (struct holding){HOLDING_GUEST, strsep(&rest, ","), vm->machine, .vm = vm});
+    }
+    if (vm->offered_to[0] != '\0') {
+        add(s, (struct holding){HOLDING_OFFER, vm->offered_to, vm->machine, .vm = vm});
+    }
+}
+
+static void list_shares(const struct search *s)
+{
+    Fly__V1__ListRequest request = FLY__V1__LIST_REQUEST__INIT;
+    struct failure failure = {0};
+
+    (void)session_requires(s->session, CHANGE_GUESTS, s->query->timeout_ms, &failure);
+    if (failure.reason != FLY__V1__REASON__REASON_OLDER_NODE) {
+        request.reserved = request.with_booked = true;
+        request.shared_with = (char *)(uintptr_t)(s->query->user != NULL ? s->query->user : "");
+        list_pages(s, HOLDINGS_SHARED, request, add_shares);
+    }
+    failure_fini(&failure);
 }
 
 static void add_closures(const struct search *s, const Fly__V1__Machine *m)
@@ -349,6 +393,9 @@ enum fly_status holdings_fetch(struct holdings *out, struct session *session,
     if (has_slices && (query->kinds & (HOLDINGS_STARTED | HOLDINGS_BOOKED)) != 0) {
         list_vms(&s);
     }
+    if (has_slices && (query->kinds & HOLDINGS_SHARED) != 0) {
+        list_shares(&s);
+    }
     list_waiters(&s);
     if (has_slices && (query->kinds & HOLDINGS_CLOSING) != 0) {
         list_machines(&s);
@@ -369,6 +416,10 @@ void holdings_fini(struct holdings *holdings)
     for (size_t i = 0; i < holdings->reply_count; i++) {
         rpc_reply_fini(&holdings->replies[i]);
     }
+    for (size_t i = 0; i < holdings->text_count; i++) {
+        free(holdings->texts[i]);
+    }
+    free((void *)holdings->texts);
     free(holdings->replies);
     free(holdings->items);
     free((void *)holdings->silent);
@@ -383,6 +434,13 @@ const char *holding_describe(const struct holding *h, char out[static HOLDING_TE
     const char *before_owner = h->kind == HOLDING_CLEANING ? " after " : " by ";
     size_t used = 0;
 
+    if ((HOLDINGS_OF(h->kind) & HOLDINGS_SHARED) != 0) {
+        char text[HOLDING_TEXT_SIZE];
+        fly_text_append(out, HOLDING_TEXT_SIZE, &used, "%s's %s %s", h->owner,
+                        h->kind == HOLDING_GUEST ? "access as a guest to" : "offer to take over",
+                        holding_text(h->vm, text));
+        return out;
+    }
     if (h->vm != NULL) {
         return holding_text(h->vm, out);
     }

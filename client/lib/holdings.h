@@ -21,6 +21,8 @@
     ROW(HOLDING_VM, "vm") /* any other that has started */                                         \
     ROW(HOLDING_BOOKING, "booking")                                                                \
     ROW(HOLDING_MISSED_BOOKING, "missed_booking") /* it keeps nobody from its machine */           \
+    ROW(HOLDING_GUEST, "guest") /* these two belong to the user whom they name */                  \
+    ROW(HOLDING_OFFER, "offer")                                                                    \
     ROW(HOLDING_WAITER, "waiter")                                                                  \
     ROW(HOLDING_DETACHED_WAITER, "detached_waiter")                                                \
     ROW(HOLDING_CLEANING, "cleaning")                                                              \
@@ -40,6 +42,7 @@ enum holding_kind {
 #define HOLDINGS_ALL (HOLDINGS_OF(HOLDING_KIND_COUNT) - 1)
 #define HOLDINGS_STARTED (HOLDINGS_OF(HOLDING_RESERVATION) | HOLDINGS_OF(HOLDING_VM))
 #define HOLDINGS_BOOKED (HOLDINGS_OF(HOLDING_BOOKING) | HOLDINGS_OF(HOLDING_MISSED_BOOKING))
+#define HOLDINGS_SHARED (HOLDINGS_OF(HOLDING_GUEST) | HOLDINGS_OF(HOLDING_OFFER))
 #define HOLDINGS_WAITING (HOLDINGS_OF(HOLDING_WAITER) | HOLDINGS_OF(HOLDING_DETACHED_WAITER))
 #define HOLDINGS_CLOSING (HOLDINGS_OF(HOLDING_CLEANING) | HOLDINGS_OF(HOLDING_CORDON))
 
@@ -75,6 +78,8 @@ struct holdings {
     struct failure failure; /* of the first call that has failed */
     struct rpc_reply *replies;
     size_t reply_count;
+    char **texts; /* what the items borrow that is in no reply */
+    size_t text_count;
 };
 
 /* Replaces `out`, which has whatever could be read. Returns the status of `out->failure`. */

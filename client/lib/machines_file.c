@@ -124,8 +124,8 @@ void machines_file_find_holdings(struct holdings *out, struct session *session,
 {
     const char **names = (const char **)calloc(plan->n_changes + 1, sizeof *names);
     struct holdings_query query = {
-        .kinds =
-            HOLDINGS_ALL & ~(HOLDINGS_OF(HOLDING_MISSED_BOOKING) | HOLDINGS_OF(HOLDING_CORDON)),
+        .kinds = HOLDINGS_ALL & ~(HOLDINGS_OF(HOLDING_MISSED_BOOKING) |
+                                  HOLDINGS_OF(HOLDING_CORDON) | HOLDINGS_SHARED),
         .machines = names,
         .timeout_ms = timeout_ms < HOLDINGS_MS ? timeout_ms : HOLDINGS_MS};
 

@@ -104,8 +104,8 @@ static void add_volumes(const struct search *s)
 /* Waiters have ended with the user's tokens. */
 static void add_holdings(const struct search *s)
 {
-    const struct holdings_query query = {HOLDINGS_STARTED | HOLDINGS_BOOKED, .user = s->user,
-                                         .timeout_ms = s->timeout_ms};
+    const struct holdings_query query = {HOLDINGS_STARTED | HOLDINGS_BOOKED | HOLDINGS_SHARED,
+                                         .user = s->user, .timeout_ms = s->timeout_ms};
     struct holdings held = {.count = 0};
     char text[HOLDING_TEXT_SIZE];
 

@@ -136,6 +136,24 @@ static void leave_teams(struct user_removal *r, struct session *session,
     rpc_reply_fini(&reply);
 }
 
+/* Nor a machine that somebody has shared with this name. */
+static void end_share(struct user_removal *r, struct session *session, const struct holding *share,
+                      struct failure *failure)
+{
+    Fly__V1__ChangeAccessRequest request = FLY__V1__CHANGE_ACCESS_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+
+    request.vm = share->vm->id;
+    request.user = (char *)(uintptr_t)share->owner;
+    request.change = share->kind == HOLDING_GUEST ? FLY__V1__ACCESS_CHANGE__ACCESS_CHANGE_DISALLOWED
+                                                  : FLY__V1__ACCESS_CHANGE__ACCESS_CHANGE_WITHDRAWN;
+    if (session_call_again(session, &rpc_edge_change_access, &request.base, r->timeout_ms, &reply,
+                           failure->status == FLY_OK ? failure : NULL) == FLY_OK) {
+        (void)json_array_append_new(r->cancelled, shape_holding(share));
+    }
+    rpc_reply_fini(&reply);
+}
+
 static void explain(const struct user_removal *r, struct failure *failure)
 {
     char cause[sizeof failure->message];
@@ -153,7 +171,8 @@ static void explain(const struct user_removal *r, struct failure *failure)
 enum fly_status user_removal_finish(struct user_removal *r, struct session *session,
                                     struct failure *failure)
 {
-    const struct holdings_query query = {HOLDINGS_BOOKED | HOLDINGS_OF(HOLDING_TEAM),
+    const struct holdings_query query = {HOLDINGS_BOOKED | HOLDINGS_SHARED |
+                                             HOLDINGS_OF(HOLDING_TEAM),
                                          .user = r->user, .timeout_ms = r->timeout_ms};
     const int64_t until_ms = fly_clock_boot_ms() + LEAVE_MS;
     struct holdings found = {.count = 0};
@@ -162,8 +181,10 @@ enum fly_status user_removal_finish(struct user_removal *r, struct session *sess
     *failure = found.failure;
     found.failure = (struct failure){0};
     for (size_t i = 0; i < found.count; i++) {
-        (found.items[i].kind == HOLDING_TEAM ? leave_teams : cancel_booking)(
-            r, session, &found.items[i], failure);
+        const uint32_t kind = HOLDINGS_OF(found.items[i].kind);
+        ((kind & HOLDINGS_BOOKED) != 0   ? cancel_booking
+         : (kind & HOLDINGS_SHARED) != 0 ? end_share
+                                         : leave_teams)(r, session, &found.items[i], failure);
     }
     if (failure->status == FLY_OK && found.silent_count > 0 &&
         silence_hides_bookings(r, session, &found)) {

@@ -328,6 +328,7 @@ struct launching_spec launch_spec(const struct launch_input *input, const struct
         .lease_s = input->lease_s,
         .holder = input->holder,
         .urgent = input->urgent,
+        .take = input->take,
         .starts_ms = input->starts_ms,
         .ends_ms = input->ends_ms,
         .key_given = input->key_given,

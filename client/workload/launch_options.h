@@ -42,6 +42,7 @@ struct launch_input {
     uint64_t holder;
     uint32_t keep_s; /* a held VM stays for so long if its command fails */
     bool urgent;
+    bool take;                       /* it accepts the offer of its machine */
     int64_t starts_ms;               /* wall; not 0: it is a booking */
     int64_t ends_ms;                 /* wall; 0: none was given */
     const struct launch_input *more; /* the parts behind --and */

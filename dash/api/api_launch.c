@@ -139,8 +139,8 @@ static bool take_choice(struct http_call *call, const char *name, const json_t *
     if (strcmp(name, "newcomer") == 0) {
         return api_take_flag(call, name, value, &out->newcomer);
     }
-    if (strcmp(name, "nested") == 0) {
-        return api_take_flag(call, name, value, &out->nested);
+    if (strcmp(name, "nested") == 0 || strcmp(name, "take") == 0) {
+        return api_take_flag(call, name, value, name[0] == 'n' ? &out->nested : &out->take);
     }
     if (strcmp(name, "urgent") == 0) {
         return api_take_flag(call, name, value, &out->urgent);
@@ -165,7 +165,7 @@ static bool take_choice(struct http_call *call, const char *name, const json_t *
         "valid fields: region, cores, memory, name, packing, useless, latitude, "
         "longitude, candidates, ttl, starts_at, ends_at, labels, count, partial, where, not_with, "
         "whole_machine, reserved, lease, devices, only_existing, and, ticket, newcomer, urgent, "
-        "nested",
+        "nested, take",
         "unknown field '%.64s' in the launch request", name);
     return false;
 }

@@ -12,6 +12,7 @@
 #include "dash/api/task.h"
 #include "dash/api/teams.h"
 #include "dash/api/timeline.h"
+#include "dash/api/vm_access.h"
 #include "fly/v1/edge.rpc.h"
 #include "fly/v1/tending.rpc.h"
 
@@ -159,6 +160,11 @@ const struct api_route api_routes[] = {
     {HTTP_GET, "/v1/vms/{id}", TOKEN_SCOPE_READ, "getVm", get_vm},
     {HTTP_DELETE, "/v1/vms/{id}", TOKEN_SCOPE_DESTROY, "destroyVm", destroy_vm},
     {HTTP_POST, "/v1/vms/{id}/extend", TOKEN_SCOPE_LAUNCH, "extendVm", api_extend_vm},
+    {HTTP_PUT, "/v1/vms/{id}/guests/{user}", TOKEN_SCOPE_LAUNCH, "allowGuest", api_allow_guest},
+    {HTTP_DELETE, "/v1/vms/{id}/guests/{user}", TOKEN_SCOPE_LAUNCH, "removeGuest",
+     api_remove_guest},
+    {HTTP_PUT, "/v1/vms/{id}/offer", TOKEN_SCOPE_LAUNCH, "offerVm", api_offer_vm},
+    {HTTP_DELETE, "/v1/vms/{id}/offer", TOKEN_SCOPE_LAUNCH, "withdrawOffer", api_withdraw_offer},
     {HTTP_PUT, "/v1/vms/{id}/lease", TOKEN_SCOPE_LAUNCH, "renewLease", api_renew_lease},
     {HTTP_DELETE, "/v1/vms/{id}/lease", TOKEN_SCOPE_LAUNCH, "releaseLease", api_release_lease},
     {HTTP_POST, "/v1/vms/{id}/start", TOKEN_SCOPE_RUN, "startVm", start_vm},

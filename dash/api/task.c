@@ -52,6 +52,7 @@ static struct launching_spec spec_of(const struct launch_part *part)
         .starts_ms = choices->starts_ms,
         .ends_ms = choices->ends_ms,
         .nested = choices->nested,
+        .take = choices->take,
     };
 }
 

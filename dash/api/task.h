@@ -34,6 +34,7 @@ struct launch_choices {
     int64_t starts_ms;
     int64_t ends_ms;
     bool nested;
+    bool take;
 };
 
 /* One kind of machine that a launch asks for. The first part also has the rest of the request. */

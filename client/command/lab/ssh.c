@@ -21,6 +21,7 @@
 #include "proto/base/append.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/model/guests.h"
 
 enum { PASSED_MAX = 128, ASK_EVERY_MS = 2000, ASK_SOONEST_MS = 200, ASK_MS = 5000 };
 
@@ -35,6 +36,7 @@ struct ssh_command {
         char vm[VMID_TEXT_SIZE]; /* empty: a held command's guard ends ssh */
         int64_t stop_ms;         /* of the boot clock: the remote work must then begin to end */
         bool is_held;
+        char guest[FLY_SUBJECT_SIZE]; /* the caller; "": it is the owner */
     } followed;
     char host_option[sizeof "HostName=" + 2 * (size_t)SSH_DESTINATION_SIZE];
     char alias_option[sizeof "HostKeyAlias=[]:" + 2 * (size_t)SSH_DESTINATION_SIZE];
@@ -102,6 +104,11 @@ static bool has_ended(const Fly__V1__Vm *vm)
     return vm->state == FLY__V1__VM_STATE__VM_STATE_DESTROYED || vm->revoked_by[0] != '\0';
 }
 
+static bool admits(const struct ssh_command *s, const Fly__V1__Vm *vm)
+{
+    return s->followed.guest[0] == '\0' || guests_have(vm->guests, s->followed.guest);
+}
+
 static void take_end(struct ssh_command *s, const Fly__V1__Vm *vm)
 {
     const int64_t share_ms = (vm->ends_at_ms - vm->created_at_ms) / 8;
@@ -134,9 +141,16 @@ static int accept_vm(struct ssh_command *s, const Fly__V1__Vm *vm)
     }
     if (token_claims_peek(command->settings.token, &claims) &&
         strcmp(claims.subject, vm->subject) != 0) {
+        (void)fly_copy_string(s->followed.guest, sizeof s->followed.guest, claims.subject);
+    }
+    if (!admits(s, vm)) {
         (void)snprintf(message, sizeof message, "not yours: %s", holding_text(vm, text));
         return refuse(command, FLY_PERMISSION_DENIED, message,
                       "'flyrpc reserve --wait-for-room' waits for your turn");
+    }
+    if (vm->state == FLY__V1__VM_STATE__VM_STATE_BOOKED) {
+        return refuse(command, FLY_FAILED_PRECONDITION, "the booking has not started",
+                      "'flyrpc list --booked' shows its time");
     }
     (void)fly_copy_string(s->followed.vm, sizeof s->followed.vm, vm->id);
     take_end(s, vm);
@@ -176,7 +190,7 @@ static bool is_destroyed(struct ssh_command *s)
     if (session_call(&s->command.session, &rpc_edge_status, &request.base,
                      timeout_ms < ASK_MS ? timeout_ms : ASK_MS, &reply, &failure) == FLY_OK) {
         const Fly__V1__Vm *vm = ((const Fly__V1__StatusReply *)reply.message)->vm;
-        destroyed = vm != NULL && has_ended(vm);
+        destroyed = vm != NULL && (has_ended(vm) || !admits(s, vm));
         if (vm != NULL && !destroyed) {
             take_end(s, vm);
         }
@@ -214,8 +228,9 @@ static int follow_reservation(struct ssh_command *s)
     if (was_ended) {
         command_say(&s->command, "the connection was closed: %s",
                     code == EXIT_DEADLINE    ? "the reservation's time is up"
-                    : code == EXIT_TRY_AGAIN ? "the reservation has ended"
-                                             : "the process that follows the reservation has died");
+                    : code != EXIT_TRY_AGAIN ? "the process that follows the reservation has died"
+                    : s->followed.guest[0] != '\0' ? "your access as a guest has ended"
+                                                   : "the reservation has ended");
     }
     return code;
 }
@@ -366,7 +381,7 @@ COMMAND_MAIN(command_ssh)
     const struct command_spec spec = {
         .name = "flyrpc ssh",
         .args_doc = "[[ACCOUNT@]NAME] [[--] COMMAND...]",
-        .doc = "Runs OpenSSH to the machine that you have reserved.\v"
+        .doc = "Runs OpenSSH to the machine that you have reserved, or on which you are a guest.\v"
                "NAME is that of the reservation or of its machine, and a held command can omit it. "
                "The remote side gets the reservation's variables, and CUDA_VISIBLE_DEVICES. After "
                "--, one word is a line for the remote shell, and several words arrive unchanged. "

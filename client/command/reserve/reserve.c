@@ -15,7 +15,17 @@
 #include "proto/base/time.h"
 #include "proto/model/workload.h"
 
-enum { KEY_LEASE = 0x400, KEY_KEEP, KEY_AT, KEY_UNTIL, KEY_DETACH, KEY_AND, KEY_IN, KEY_WARN };
+enum {
+    KEY_LEASE = 0x400,
+    KEY_KEEP,
+    KEY_AT,
+    KEY_UNTIL,
+    KEY_DETACH,
+    KEY_AND,
+    KEY_IN,
+    KEY_WARN,
+    KEY_TAKE
+};
 
 /* They are resolved after all options, because the end counts from the start. */
 static const char *at_text;
@@ -79,6 +89,10 @@ static void take(int key, const char *value, void *user)
         detaches = true;
         return;
     }
+    if (key == KEY_TAKE) {
+        input->take = true;
+        return;
+    }
     if (key == KEY_AND) {
         parts_begin_next(input);
         return;
@@ -110,7 +124,7 @@ static const struct argp_option *list_options(void)
         "key",           "name",      "spread",   "binpack",   "candidates",    "count",
         "partial",       "label",     "not-with", "where",     "wait-for-room", "ttl",
         "whole-machine", "device",    "urgent"};
-    static struct argp_option options[8 + FLY_ARRAY_COUNT(shared) + 1] = {
+    static struct argp_option options[9 + FLY_ARRAY_COUNT(shared) + 1] = {
         {"at", KEY_AT, "WHEN", 0,
          "Book whole machines, all or none, from this time on, such as 14:00, \"thu 14:00\", "
          "2026-11-01T09:30 "
@@ -135,13 +149,17 @@ static const struct argp_option *list_options(void)
          0},
         {"detach", KEY_DETACH, NULL, 0,
          "With --wait-for-room and an end: an edge waits for you, and this command returns", 0},
+        {"take", KEY_TAKE, NULL, 0,
+         "Take the named machine over, with its files and its end, after its holder's 'flyrpc "
+         "give'",
+         0},
         {"and", KEY_AND, NULL, 0,
          "Also reserve the machines that the following options describe, as in --where board --and "
          "--where tgen: all parts or none. --ttl, --until, --key and the options for waiting apply "
          "to all parts",
          0}};
 
-    launch_options_take(shared, FLY_ARRAY_COUNT(shared), options + 8);
+    launch_options_take(shared, FLY_ARRAY_COUNT(shared), options + 9);
     return options;
 }
 
@@ -160,6 +178,19 @@ static void complete_inside(struct command *command)
     }
     command->words[command->word_count++] = in_text;
     hold.is_inside = true;
+}
+
+static void check_take(const struct launch_input *input, const struct command *command)
+{
+    if (input->candidates.count != 1 || !input->whole_machine || input->count > 1 ||
+        input->more_count > 0) {
+        command_usage("--take is for one whole machine by its name, as in: flyrpc reserve --take "
+                      "pi-01");
+    }
+    if (command->program != NULL || at_text != NULL || input->wait_for_room_ms > 0 || detaches) {
+        command_usage("--take begins at once, and runs no command: omit --at, --wait-for-room, "
+                      "--detach and what follows --");
+    }
 }
 
 static void complete_input(struct launch_input *input, const struct command *command)
@@ -190,6 +221,9 @@ static void complete_input(struct launch_input *input, const struct command *com
         parts_take_machines(input, command->words, (size_t)command->word_count, at_text != NULL);
     }
     parts_complete(input);
+    if (input->take) {
+        check_take(input, command);
+    }
     times_complete(input, at_text, until_text);
 }
 
@@ -198,6 +232,10 @@ static int put_reserved(struct command *command, const struct launch_input *inpu
 {
     const Fly__V1__Vm *vm = launching_vm(result, 0);
 
+    if (vm->continues[0] != '\0') {
+        command_say(command, "the previous holder's `flyrpc ssh` sessions end, but that user's "
+                             "other open logins to a shared account stay");
+    }
     /* A repeated key may lead to a VM that has ended, or whose slice is down. */
     if (command->json || result->many != NULL ||
         (vm->state != FLY__V1__VM_STATE__VM_STATE_STARTED &&

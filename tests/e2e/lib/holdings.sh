@@ -118,6 +118,26 @@ for operation in extend_name destroy_name reschedule cancel_name; do
     none "$operation" "ssh_key team" "it has no VM's name"
 done
 
+shared="guest offer"
+
+cell report_user "$shared" 'is_listed "user=$user"'
+cell report_machine "$shared" exists
+cell report_node "$shared" 'is_listed node=b && ! is_listed node=a'
+cell delete_row "$shared" 'says "$id" && ! says "$user.s \(access\|offer\)"'
+cell revoke_tokens "$shared" exists
+cell remove_user "$shared" 'says "cancelled $user.s .*$id" && ! exists && flyrpc status "$id"'
+cell move_row "$shared" 'says "$id" && exists'
+cell remove_node "$shared" 'says "vm:$id" && ! exists'
+cell shorten_idle "$shared" exists
+cell maintain guest 'says "cancel .*$id" && ! is_listed "user=$user" && is_maintained'
+cell maintain offer 'says "shorten .*$id" && exists && is_maintained'
+cell book_group "$shared" 'says "^$machine: 0 of 2"'
+for operation in extend_name destroy_name reschedule cancel_name; do
+    cell "$operation" "$shared" '! says "$id" && exists'
+done
+cell restore guest 'is_listed "user=$user"'
+cell restore offer 'says "$machine stays closed.*$id" && ! exists'
+
 # --- what the checks use ---
 
 says() { grep -q -- "$1" "$said"; }
@@ -147,6 +167,14 @@ occupy() { id=$user-${kind//_/-} && expect_exit 0 flyrpc reserve "$machine" --tt
 make_reservation() { take_id reserve "$machine" --ttl 1h --name "$user-course"; }
 make_vm() { take_id launch --region SIN --candidates "$machine" --cores 1 --memory 1 --name "$user-vm"; }
 make_booking() { take_id reserve "$machine" --at +2h --until +1h --name "$user-course"; }
+make_guest() {
+    expect_exit 0 flyrpc reserve "$machine" --at +2h --until +1h --json && id=$(json_get .id)
+    expect_exit 0 flyrpc allow "$id" "$user"
+}
+make_offer() {
+    expect_exit 0 flyrpc reserve "$machine" --ttl 2h --json && id=$(json_get .id)
+    expect_exit 0 flyrpc give "$id" "$user"
+}
 make_missed_booking() { make_cleaning && take_id reserve "$machine" --at +3s --until +1s --name "$user-course"; }
 make_waiter() { occupy && as_user waits "$id" reserve "$machine" --ttl 1h; }
 make_detached_waiter() {

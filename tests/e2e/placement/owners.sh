@@ -32,7 +32,7 @@ anas=$id
 ends=$(json_get .ends_at)
 expect_exit 0 flyrpc list
 expect_equal "$(head -n 1 "$out" | xargs)" "ID NAME REGION MACHINE CORES MEMORY STATE CREATED ABOUT OWNER ENDS DEVICES GUESTS OFFERED TO" "the titles"
-expect_equal "$(awk 'NR == 2 { print $(NF - 2), substr($(NF - 1), 1, 13) }' "$out")" "ana ${ends:0:13}" "the last cells"
+expect_equal "$(awk 'NR == 2 { print $(NF - 4), substr($(NF - 3), 1, 13) }' "$out")" "ana ${ends:0:13}" "the last cells"
 launch "$ana" --name other --ttl 2h
 expect_exit 0 script -qec "stty cols 80 rows 24; flyrpc list" /dev/null
 expect_equal "$(head -n 1 "$out" | tr -d '\r' | xargs)" "ID NAME REGION MACHINE CORES MEMORY STATE OWNER ENDS" "80 columns"

@@ -32,7 +32,7 @@ REASONS = {
         cluster store rescue, cluster store together, cluster slice move"""),
     "it gives up a lost or stolen machine: see tests/e2e/cluster": names("""cluster slice forget, members revoke"""),
     "it concerns listed machines, which run no app: see tests/e2e/placement": names("""machines apply, machines export,
-        machines maintain, machines ready, machines tend, ssh"""),
+        machines maintain, machines ready, machines tend, ssh, allow, give"""),
     "it needs ssh and systemd: see tests/e2e/system/fleet": names("machines add, machines upgrade"),
     "it needs a certificate authority, and changes only a certificate": names("domains renew"),
     "it needs a followed branch: see the model's variant `sources`": names("follow stop, follow webhook"),

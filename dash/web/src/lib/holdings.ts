@@ -32,6 +32,8 @@ export const FATES: Readonly<Record<string, 'ends' | 'stays'>> = {
   vm: 'stays',
   booking: 'ends',
   missed_booking: 'ends',
+  guest: 'ends',
+  offer: 'ends',
   waiter: 'ends',
   detached_waiter: 'ends',
   cleaning: 'stays',
