@@ -148,7 +148,7 @@ rpc("Tending/Claim Tending/Renew", ADMIN, {"machine": "a", "claim": 1, "lease_s"
 rpc("Tending/Finish", ADMIN, {"machine": "a", "claim": 1, "outcome": "CLEANING_STOPPED"})
 rpc("Tending/Report", ADMIN)
 rpc("Tending/Reservations", ADMIN)
-rpc("Tending/Shorten", ADMIN)
+rpc("Tending/Shorten", ADMIN, unmet="set either")
 http("GET /v1/machines/file", ADMIN)
 http("PUT /v1/machines/file", ADMIN, "/v1/machines/file?plan=true", b"name,region,cores,memory\nm1,SIN,4,8GB\n")
 
