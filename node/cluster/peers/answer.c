@@ -257,6 +257,7 @@ void refusal_set(struct refusal *r, enum fly_status status, Fly__V1__Reason reas
     r->unknown_keys = NULL;
     r->summary = NULL;
     r->period.starts_ms = 0;
+    memset(&r->bookable, 0, sizeof r->bookable);
     r->obstacles = NULL;
     r->obstacles_shown = 0;
     r->obstacle_count = 0;
