@@ -12,12 +12,16 @@ export interface UsageRow {
   readonly core_hours: number
   readonly device_hours: Readonly<Record<string, number>>
   readonly waiting_hours: number
+  /** Only of machines and their labels. */
+  readonly utilization: { readonly fraction: number; readonly down_hours: number; readonly cordoned_hours: number } | null
 }
 export interface Usage extends Incomplete {
   readonly since: string
   readonly until: string
   readonly by: string
   readonly rows: readonly UsageRow[]
+  /** The machines, or their labels, without a reservation. */
+  readonly unused: readonly UsageRow[]
   readonly omitted_rows: number
   readonly total: UsageRow
   readonly uncovered_until: string | null
@@ -49,6 +53,8 @@ export interface Measure {
   readonly key: string
   readonly title: string
   readonly of: (row: UsageRow) => number
+  /** It is a part of 1, and not a number of hours. */
+  readonly isFraction?: true
 }
 
 export function measuresOf(total: UsageRow): Measure[] {
@@ -57,11 +63,17 @@ export function measuresOf(total: UsageRow): Measure[] {
     title: `${kind} hours`,
     of: (row) => (Object.hasOwn(row.device_hours, kind) ? (row.device_hours[kind] ?? 0) : 0),
   })
+  const ofMachines = (...measures: Measure[]): Measure[] => (total.utilization === null ? [] : measures)
   return [
+    ...ofMachines({ key: 'utilization', title: 'Utilization', of: (row) => row.utilization?.fraction ?? 0, isFraction: true }),
     { key: 'machines', title: 'Machine hours', of: (row) => row.machine_hours },
     ...Object.keys(total.device_hours).map(ofKind),
     { key: 'cores', title: 'Core hours', of: (row) => row.core_hours },
     { key: 'waiting', title: 'Waiting hours', of: (row) => row.waiting_hours },
+    ...ofMachines(
+      { key: 'down', title: 'Hours down', of: (row) => row.utilization?.down_hours ?? 0 },
+      { key: 'cordoned', title: 'Hours cordoned', of: (row) => row.utilization?.cordoned_hours ?? 0 },
+    ),
   ]
 }
 
@@ -69,4 +81,12 @@ export function measuresOf(total: UsageRow): Measure[] {
 export function hours(value: number): string {
   const digits = value === 0 || value >= 100 ? 0 : value >= 1 ? 1 : 2
   return value > 0 && value < 0.005 ? '<0.01' : value.toLocaleString('en-US', { minimumFractionDigits: digits, maximumFractionDigits: digits })
+}
+
+export function percent(fraction: number): string {
+  return `${fraction > 0 && fraction < 0.005 ? '<1' : Math.round(100 * fraction)} %`
+}
+
+export function figureOf({ of, isFraction }: Measure, row: UsageRow): string {
+  return (isFraction === true ? percent : hours)(of(row))
 }

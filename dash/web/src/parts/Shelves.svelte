@@ -48,7 +48,7 @@
   interface Cell {
     readonly index: number
     readonly name: string
-    readonly kind: 'late' | 'shut' | 'tended' | 'full' | ''
+    readonly kind: 'late' | 'shut' | 'ailing' | 'tended' | 'full' | ''
     /** How much of it is taken: 0 to 1. */
     readonly part: number
     readonly word: string
@@ -64,13 +64,16 @@
     readonly cells: readonly Cell[]
   }
 
+  const isAiling = ({ state, failing }: Detail): boolean => state === 'down' || failing
+
   function cellOf(machine: Detail): Cell {
     const { index, name, cordoned, coresFree } = machine
     const late = unreachable(machine, live.regions)
     const taken = takenOf([machine])
     const tended = isTended(machine.state)
-    const word = late || machine.state !== 'free' ? machineLook(machine, late).word : `${taken} %`
-    return { index, name, kind: late ? 'late' : cordoned ? 'shut' : tended ? 'tended' : taken === 100 ? 'full' : '', part: tended ? 0 : taken / 100, word, coresFree }
+    const closed = isAiling(machine) ? 'ailing' : tended ? 'tended' : ''
+    const word = !late && !cordoned && machine.failing ? 'failing' : late || machine.state !== 'free' ? machineLook(machine, late).word : `${taken} %`
+    return { index, name, kind: late ? 'late' : cordoned ? 'shut' : closed || (taken === 100 ? 'full' : ''), part: tended ? 0 : taken / 100, word, coresFree }
   }
 
   function siteOf(region: Region | undefined, here: readonly Detail[]): Site {
@@ -140,7 +143,8 @@
   <p class="key">
     <span>Each cell shows how much of a machine is allocated.</span>
     <span><i class="full"></i>no free core, memory or device</span><span><i class="late"></i>unreachable</span><span><i class="shut"></i>cordoned: no new VMs</span>
-    {#if machines.some((machine) => isTended(machine.state))}<span><i class="tended"></i>cleaning or down</span>{/if}
+    {#if machines.some(({ state }) => state === 'cleaning')}<span><i class="tended"></i>cleaning</span>{/if}
+    {#if machines.some(isAiling)}<span><i class="ailing"></i>down, or its cleaning fails</span>{/if}
   </p>
 {/if}
 
@@ -275,7 +279,12 @@
   .key .tended {
     border: 2px dotted var(--warn);
   }
+  li.ailing,
+  .key .ailing {
+    border: 3px double var(--bad);
+  }
   .key .shut,
+  .key .ailing,
   .key .tended {
     background: none;
   }

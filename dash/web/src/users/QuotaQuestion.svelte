@@ -95,7 +95,7 @@
     align-items: end;
     gap: var(--s3);
   }
-  input {
+  input.field {
     width: 100%;
   }
 </style>

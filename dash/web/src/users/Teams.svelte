@@ -60,8 +60,10 @@
   <ul class="items">
     {#each teams as team (team.name)}
       <li data-team={team.name}>
-        <div class="what"><strong>{team.name}</strong><span class="muted small">{plural(team.machines, 'machine')}</span></div>
-        <div class="what small members" class:muted={team.members.length === 0}>{team.members.join(', ') || 'No members'}</div>
+        <div class="what members">
+          <span><strong>{team.name}</strong> <span class="muted small">{plural(team.machines, 'machine')}</span></span>
+          <span class="small" class:muted={team.members.length === 0}>{team.members.join(', ') || 'No members'}</span>
+        </div>
         <div class="acts"><Act class="slim" denied="" onpress={() => open(team)} aria-label="Edit the team {team.name}">Edit…</Act></div>
       </li>
     {:else}

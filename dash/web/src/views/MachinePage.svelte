@@ -6,12 +6,15 @@
   import { bytes, count } from '../lib/format'
   import { fleet, live } from '../lib/live.svelte'
   import { lookAt } from '../lib/look.svelte'
+  import { Resource } from '../lib/resource.svelte'
   import { route } from '../lib/route.svelte'
   import { watchHost } from '../lib/host.svelte'
   import { leaderOf, machineLook } from '../lib/status'
+  import { hours, percent, type Usage } from '../lib/usage'
   import { vms } from '../lib/vms.svelte'
   import Host from '../parts/Host.svelte'
   import MachineActs from '../parts/MachineActs.svelte'
+  import Maintain from '../parts/Maintain.svelte'
   import Reserve from '../parts/Reserve.svelte'
   import Shape from '../parts/Shape.svelte'
   import Shelf from '../parts/Shelf.svelte'
@@ -22,6 +25,7 @@
   const name = untrack(() => route.id)
 
   let reserve: Reserve
+  let maintain: Maintain
   let index = $state<number | null>(null)
   let error = $state('')
   const looked = lookAt('machine', () => (index === null ? [] : [index]))
@@ -47,6 +51,12 @@
   })
 
   const host = watchHost(() => machine?.index)
+
+  const USAGE_MS = 60_000
+  const usage = new Resource<Usage>(() => `/v1/usage?by=machine&since=30d&machine=${encodeURIComponent(name)}`)
+  const hasUsage = $derived(host.facts?.isHost === false && live.has('watch'))
+  $effect(() => (hasUsage ? untrack(() => usage.watch(USAGE_MS)) : undefined))
+  const utilization = $derived(usage.value?.unreachable?.length === 0 ? usage.value.total.utilization : null)
 </script>
 
 <nav class="crumb small muted" aria-label="Breadcrumb">
@@ -58,6 +68,7 @@
   {#if machine !== undefined}
     {@const look = machineLook(machine, late, host.facts?.host)}
     <span class="tag"><Shape tone={look.tone} />{look.word}</span>
+    {#if host.facts?.isHost === false && live.has('admin')}<div class="tools"><button class="button" onclick={() => maintain.open(name)}>Maintenance…</button></div>{/if}
   {/if}
 </div>
 
@@ -73,6 +84,12 @@
         <dt>{late || (owner !== undefined && owner.state !== 'alive') ? 'Last served by' : 'Served by'}</dt>
         <dd>{#if owner !== undefined}<a href="/members?q={owner.name}">{owner.name}</a>{owner.state === 'alive' ? '' : owner.state === 'left' ? ', which has left' : `, which is ${owner.state}`}{:else}slice <span class="mono">{machine.slice}</span>{/if}</dd>
       </div>
+      {#if utilization !== null}
+        <div data-utilization>
+          <dt>Utilization</dt>
+          <dd class="numbers"><a href="/usage?by=machine">{percent(utilization.fraction)}</a> in the last 30 days{utilization.down_hours > 0 ? `, down for ${hours(utilization.down_hours)} h` : ''}</dd>
+        </div>
+      {/if}
     </dl>
   </div>
 
@@ -91,6 +108,7 @@
   Command line: <code>flyrpc machines{region === undefined ? '' : ` --region ${region.code}`}</code>
 </p>
 <Reserve bind:this={reserve} />
+<Maintain bind:this={maintain} />
 
 <style>
   .split {

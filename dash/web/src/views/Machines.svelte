@@ -7,6 +7,7 @@
   import { exceptText } from '../core/words'
   import { reasonOf } from '../lib/api'
   import { bytes, count, plural, word } from '../lib/format'
+  import { lab } from '../lib/lab.svelte'
   import { live } from '../lib/live.svelte'
   import { lookAtRegion, NAMED_MAX } from '../lib/look.svelte'
   import { searchMachines } from '../lib/machines'
@@ -19,16 +20,19 @@
   import AppliedFile from '../parts/AppliedFile.svelte'
   import MachineActs from '../parts/MachineActs.svelte'
   import MachinesFile from '../parts/MachinesFile.svelte'
+  import Maintain from '../parts/Maintain.svelte'
   import Needs from '../parts/Needs.svelte'
   import OnlyName from '../parts/OnlyName.svelte'
   import OwnReservations from '../parts/OwnReservations.svelte'
   import Reserve from '../parts/Reserve.svelte'
+  import RestoredMachines from '../parts/RestoredMachines.svelte'
   import Shelves from '../parts/Shelves.svelte'
   import Fleet from './Fleet.svelte'
 
   const SEARCH_EVERY_MS = 10_000
 
   let reserve: Reserve
+  let maintain: Maintain
   let applied = $state.raw<Applied | null>(null)
 
   const code = $derived(route.get('region').toUpperCase())
@@ -107,11 +111,13 @@
         {#each places as one (one.index)}<option value={one.code}>{one.city || one.code} ({one.code})</option>{/each}
       </select>
     {/if}
+    {#if lab.hasMachines && live.has('admin')}<button class="button" onclick={() => maintain.open()}>Maintenance…</button>{/if}
     <MachinesFile onapplied={(result) => (applied = result)} />
     <AddMachine />
   </div>
 </div>
 {#if applied !== null}<AppliedFile {applied} onclose={() => (applied = null)} />{/if}
+<RestoredMachines />
 <Needs all={unwell} />
 <OwnReservations />
 
@@ -145,6 +151,7 @@
   <p class="same">Command line: <code>flyrpc machines{region === undefined ? '' : ` --region ${word(region.code)}`}</code></p>
 {/if}
 <Reserve bind:this={reserve} />
+<Maintain bind:this={maintain} />
 
 <style>
   .room {

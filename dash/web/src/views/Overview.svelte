@@ -45,17 +45,19 @@
     let coresFree = 0
     let unreachable = 0
     let cordoned = 0
+    let ailing = 0
     let room = false
     for (const region of live.regions) {
       cores += region.coresTotal
       coresFree += region.coresFree
       unreachable += region.unreachable
       cordoned += region.cordoned
+      ailing += region.down + region.failing
       room ||= region.memoryFree > 0
     }
     // The sums of a region include its unreachable machines.
     room &&= unreachable === 0 || fleet.cells.some((cell, i) => (cell & (CELL_MACHINE | CELL_CORDONED)) === CELL_MACHINE && (cell & CELL_LEVEL) < CELL_LEVEL && !isUnreachable(fleet, i))
-    const left = unreachable >= live.machines ? '' : room ? ', with free capacity' : cordoned > 0 ? ', but full or cordoned' : ', but full'
+    const left = unreachable >= live.machines ? '' : room ? ', with free capacity' : ailing > 0 ? ', but none is free' : cordoned > 0 ? ', but full or cordoned' : ', but full'
     return { cores, coresFree, unreachable, left }
   })
   /** The VMs that are no replicas of an app. */

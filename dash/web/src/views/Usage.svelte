@@ -1,4 +1,4 @@
-<!-- Usage - the hours of reservations in a period, by user, machine or label, with bars for the chosen measure. -->
+<!-- Usage - the hours of reservations in a period, by user, machine or label, and the utilization of machines, with bars for the chosen measure. -->
 <script lang="ts">
   import { untrack } from 'svelte'
   import { absentOf } from '../lib/absent'
@@ -8,7 +8,7 @@
   import { live } from '../lib/live.svelte'
   import { Resource } from '../lib/resource.svelte'
   import { route } from '../lib/route.svelte'
-  import { GROUPS, hours, measuresOf, periodOptions, periodQuery, PERIODS, type Usage, type UsageRow } from '../lib/usage'
+  import { figureOf, GROUPS, measuresOf, periodOptions, periodQuery, PERIODS, type Usage, type UsageRow } from '../lib/usage'
   import Absent from '../parts/Absent.svelte'
 
   const EVERY_MS = 60_000
@@ -34,8 +34,8 @@
   const measure = $derived(
     measures.find((one) => one.key === route.get('measure')) ?? measures.find((one) => usage !== null && one.of(usage.total) > 0) ?? measures[0],
   )
-  const rows = $derived(usage === null || measure === undefined ? [] : [...usage.rows].sort((a, b) => measure.of(b) - measure.of(a)))
-  const share = (row: UsageRow): number => (measure === undefined ? 0 : measure.of(row) / (measure.of(rows[0] ?? row) || 1))
+  const rows = $derived(usage === null || measure === undefined ? [] : [...usage.rows, ...usage.unused].sort((a, b) => measure.of(b) - measure.of(a)))
+  const share = (row: UsageRow): number => (measure === undefined ? 0 : measure.of(row) / (measure.isFraction ? 1 : measure.of(rows[0] ?? row) || 1))
   const when = (time: string): string => dayClock(Date.parse(time))
   let showsAll = $state(false)
   let failure = $state('')
@@ -90,7 +90,7 @@
       {#each measures as one (one.key)}
         <button aria-pressed={one === measure} data-measure={one.key} onclick={() => route.set('measure', one.key)}>
           <span class="muted small">{one.title}</span>
-          <strong class="numbers">{hours(one.of(usage.total))}</strong>
+          <strong class="numbers">{figureOf(one, usage.total)}</strong>
         </button>
       {/each}
     </div>
@@ -112,8 +112,8 @@
               {:else}{row.name}{/if}
             </td>
             <td class="drawn">{#if share(row) > 0}<i style:width="{100 * share(row)}%"></i>{/if}</td>
-            <td class="right numbers value">{hours(measure.of(row))}</td>
-            {#each measures.filter((one) => one !== measure) as one (one.key)}<td class="right numbers muted more">{hours(one.of(row))}</td>{/each}
+            <td class="right numbers value">{figureOf(measure, row)}</td>
+            {#each measures.filter((one) => one !== measure) as one (one.key)}<td class="right numbers muted more">{figureOf(one, row)}</td>{/each}
             <td class="right numbers muted more">{count(row.reservations)}</td>
           </tr>
         {/each}
@@ -124,6 +124,7 @@
     {/if}
     <p class="muted small after">
       Machine hours are those of whole machines, which also count with all their cores and devices.
+      {#if usage.total.utilization !== null}Utilization is the reserved part of the time in which the cluster had a machine.{/if}
       {#if by.endsWith('label')}A reservation counts for each label, so the rows may add up to more than the total.{/if}
       {#if usage.omitted_rows > 0}The {count(usage.omitted_rows)} smallest rows are left out.{/if}
     </p>

@@ -69,12 +69,15 @@
     return scopes.includes('admin') ? 'Admin' : scopes.some((scope) => !['regions', 'read', 'watch'].includes(scope)) ? 'User' : 'Read only'
   }
 
+  /** In this browser's zone. */
+  const dateOf = (time: string): string => new Date(time).toLocaleDateString('en-GB', { dateStyle: 'medium' })
+
   function accessOf(user: User): string {
     const until = user.tokens.map((token) => token.expires_at ?? '').sort().at(-1)
     if (until === undefined) {
-      return isRemoved(user) ? `Removed on ${user.revoked_at?.slice(0, 10)}` : user.invites.length > 0 ? 'Invited' : 'No token is on record'
+      return isRemoved(user) ? `Removed on ${dateOf(user.revoked_at ?? '')}` : user.invites.length > 0 ? 'Invited' : 'No token is on record'
     }
-    return `${roleOf(user.tokens)}, ${plural(user.tokens.length, 'token')}, valid until ${until.slice(0, 10)}`
+    return `${roleOf(user.tokens)}, ${plural(user.tokens.length, 'token')}, valid until ${dateOf(until)}`
   }
 
   async function withdraw(): Promise<string> {
