@@ -9,7 +9,8 @@ mapfile -t kinds < <(sed -n 's/^ *ROW(HOLDING_[A-Z_]*, "\([a-z_]*\)").*/\1/p' "$
 
 # OPERATION:USER, in the order in which they run. Each user has one holding of each kind, on a machine of its own. An
 # operation that uses its holdings up needs its own user.
-operations=(report_user:ana report_machine:ana report_node:ana delete_row:ana revoke_tokens:dee remove_user:ben
+operations=(report_user:ana report_machine:ana report_node:ana report_usage:ana report_waiters:ana run_inside:ana
+    delete_row:ana revoke_tokens:dee remove_user:ben
     move_row:cy shorten_idle:ida maintain:ida book_group:eva extend_name:eva destroy_name:eva reschedule:eva
     cancel_name:eva remove_node:ana restore:ana)
 
@@ -138,8 +139,29 @@ done
 cell restore guest 'is_listed "user=$user"'
 cell restore offer 'says "$machine stays closed.*$id" && ! exists'
 
+cell report_usage "reservation offer cleaning" 'usage_is ".rows[0].utilization.used_hours > 0"'
+cell report_usage "vm booking guest" 'usage_is ".unused[0].utilization | .used_hours == 0 and .listed_hours > 0"'
+cell report_usage cordon 'usage_is ".unused[0].utilization.cordoned_hours > 0"'
+cell report_usage missed_booking 'usage_is ".total.reservations == 1"' # the one that has soiled its machine
+none report_usage "$waiting" "a wait counts once its reservation has begun"
+none report_usage "ssh_key team" "it takes no time of a machine"
+
+cell report_waiters "$waiting" 'flyrpc status "$machine" --json | jq -e ".waiters | map(.name) == [\"$id\"]"'
+cell report_waiters "$started booking missed_booking $shared cleaning cordon ssh_key team" \
+    'flyrpc list --waiting --machine "$machine" --json | jq -e "length == 0"'
+
+cell run_inside reservation 'enters 0 && exists'
+cell run_inside vm 'enters 1 && exists'
+cell run_inside "booking missed_booking" 'enters 2 && exists'
+cell run_inside "$shared" 'enters 77 && exists'
+cell run_inside cleaning 'enters 1'
+none run_inside "$waiting cordon ssh_key team" "it is no reservation, and has no id of one"
+
 # --- what the checks use ---
 
+usage_is() { flyrpc usage --by machine --machine "$machine" --json | jq -e "$1"; }
+# enters CODE
+enters() { as_user run flyrpc reserve --in "$id" -- true && [ "$code" = "$1" ]; }
 says() { grep -q -- "$1" "$said"; }
 machine_is() { flyrpc machines --json | jq -e --arg name "$machine" "map(select(.name == \$name)) | length == 1 and (.[0] | $1)"; }
 # is_listed QUERY
@@ -208,6 +230,9 @@ machines_of_user() { for kind in "${kinds[@]}"; do echo "${machine_of[$user:$kin
 do_report_user() { :; }
 do_report_machine() { :; }
 do_report_node() { :; }
+do_report_usage() { :; }
+do_report_waiters() { :; }
+do_run_inside() { :; }
 do_delete_row() {
     grep -vE "^($(machines_of_user))," "$file" >"$tmp/fewer.csv"
     expect_exit 0 flyrpc machines apply "$tmp/fewer.csv" --plan

@@ -1,6 +1,7 @@
 #!/bin/bash
 # Usage by machine has unused machines, and the time that each was listed, reserved, down or cordoned.
 # Labels: slow cost=15
+# shellcheck disable=SC2016 # variables of jq, and of the check
 . "$(dirname "${BASH_SOURCE[0]}")/../lib/lib.sh"
 . "$root/tests/e2e/lib/rows.sh"
 . "$root/tests/e2e/lib/held.sh"
@@ -84,7 +85,7 @@ expect_json '.unused == [] and all(.rows[], .total; .utilization == null)'
 report "$since" "$until"
 refuse_text "$out" USED
 report "$since" "$until" --by machine
-grep -qE '^server .* 25\.0% ' "$out" && grep -qE '^idle .* 0\.0% ' "$out" || fail "the table lacks a machine"
+for line in '^server .* 25\.0% ' '^idle .* 0\.0% '; do grep -qE "$line" "$out" || fail "the table lacks $line"; done
 report "$since" "$until" --by machine --csv
 cp "$out" "$tmp/csv"
 python3 -c 'import csv, sys; print({r["machine"]: r["utilization"][:4] for r in csv.DictReader(sys.stdin)})' <"$tmp/csv" >"$out"
