@@ -120,7 +120,7 @@ shell.expect_code(0)
 print("a closed terminal brings no hangup from flyrpc")
 closing = Shell()
 closing.type('flyrpc reserve -- python3 -c "$SENDERS"\n')
-closing.expect("listening")
+closing.expect("listening\r\n")  # unbuffered, a later write of the line would fail
 os.close(closing.fd)
 os.waitpid(closing.pid, 0)
 with open(FIFO, encoding="utf-8") as fifo:
